@@ -103,6 +103,10 @@ bench-shapes: build $(PEER) ## the same with realistic data shapes; BENCH='-shap
 lint: ## run golangci-lint over everything
 	$(GOLANGCI) run ./...
 
+.PHONY: fmt
+fmt: ## format the Go code as make lint expects: gofumpt, sorted imports, lines of at most 120 columns
+	$(GOLANGCI) fmt ./...
+
 .PHONY: sbom
 sbom: build ## write bin/raftmetrics.cdx.json: the modules in the binary (CycloneDX)
 	$(SBOM) bin -json -std -version $(VERSION) -output bin/raftmetrics.cdx.json bin/raftmetrics

@@ -15,7 +15,8 @@ func TestHealthNamesFutureSamples(t *testing.T) {
 	if err := during(t, n, func() {
 		write := func(name string, ahead time.Duration) {
 			t.Helper()
-			sample := fmt.Sprintf(`{"metric_name":%q,"value":1,"timestamp":%q}`, name, time.Now().Add(ahead).UTC().Format(time.RFC3339))
+			sample := fmt.Sprintf(`{"metric_name":%q,"value":1,"timestamp":%q}`,
+				name, time.Now().Add(ahead).UTC().Format(time.RFC3339))
 			if status, body := doRequest(t, n, http.MethodPost, "/metrics", sample); status != http.StatusCreated {
 				t.Fatalf("POST: %d %s", status, body)
 			}
@@ -29,10 +30,12 @@ func TestHealthNamesFutureSamples(t *testing.T) {
 			t.Fatalf("metrics ahead: %q, want web load only", names)
 		}
 		status, body := doRequest(t, n, http.MethodGet, "/health", "")
-		if status != http.StatusOK || !strings.Contains(body, `"status":"healthy"`) || !strings.Contains(body, "raftmetrics rm --from ") {
+		if status != http.StatusOK || !strings.Contains(body, `"status":"healthy"`) ||
+			!strings.Contains(body, "raftmetrics rm --from ") {
 			t.Errorf("/health: %d %s", status, body)
 		}
-		if status, body := doRequest(t, n, http.MethodDelete, "/metrics/web%20load?from="+(after+1).String(), ""); status != http.StatusNoContent {
+		if status, body := doRequest(t, n, http.MethodDelete, "/metrics/web%20load?from="+(after+1).String(),
+			""); status != http.StatusNoContent {
 			t.Fatalf("DELETE: %d %s", status, body)
 		}
 		if names, _ := n.member.Load().health.MetricsAhead(); len(names) != 0 {

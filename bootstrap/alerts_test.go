@@ -31,12 +31,16 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsDown":               {`up{`: 0},
 	"RaftMetricsShardWithoutLeader": {`raftmetrics_shard_serving{shard="meta"}`: 0},
 	"RaftMetricsDiskFull":           {`raftmetrics_disk_free_bytes`: 1 << 20},
-	"RaftMetricsServerErrors":       {`raftmetrics_http_requests_total{code="disk_full",method="POST",route="/metrics",status="507"}`: 1e6},
-	"RaftMetricsDiskFilling":        {`raftmetrics_disk_free_bytes`: 900 << 30},
-	"RaftMetricsSeriesLimit":        {`raftmetrics_shard_series{shard="0"}`: 900_000},
-	"RaftMetricsMetricSeriesLimit":  {`raftmetrics_shard_largest_metric_series{shard="0"}`: 900_000},
-	"RaftMetricsIdempotencyKeys":    {`raftmetrics_shard_idempotency_keys_used_ratio{shard="0"}`: 0.9},
-	"RaftMetricsSeriesRefused":      {`raftmetrics_http_requests_total{code="series_limit",method="POST",route="/metrics",status="422"}`: 60},
+	"RaftMetricsServerErrors": {
+		`raftmetrics_http_requests_total{code="disk_full",method="POST",route="/metrics",status="507"}`: 1e6,
+	},
+	"RaftMetricsDiskFilling":       {`raftmetrics_disk_free_bytes`: 900 << 30},
+	"RaftMetricsSeriesLimit":       {`raftmetrics_shard_series{shard="0"}`: 900_000},
+	"RaftMetricsMetricSeriesLimit": {`raftmetrics_shard_largest_metric_series{shard="0"}`: 900_000},
+	"RaftMetricsIdempotencyKeys":   {`raftmetrics_shard_idempotency_keys_used_ratio{shard="0"}`: 0.9},
+	"RaftMetricsSeriesRefused": {
+		`raftmetrics_http_requests_total{code="series_limit",method="POST",route="/metrics",status="422"}`: 60,
+	},
 	"RaftMetricsMemtableFull":       {`raftmetrics_storage_memtable_bytes`: 1 << 40},
 	"RaftMetricsMemoryShort":        {`raftmetrics_memory_needed_bytes`: 1 << 50},
 	"RaftMetricsUnderReplicated":    {`raftmetrics_under_replicated_shards`: 1},
@@ -55,7 +59,8 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsTargetsDown":        {`raftmetrics_targets{health="down"}`: 3},
 	"RaftMetricsMixedVersions":      {`raftmetrics_build_info{version="another"}`: 1},
 	"RaftMetricsSlowDisk": {
-		`raftmetrics_replication_log_sync_seconds_bucket{le="5"}`: 1e6, `raftmetrics_replication_log_sync_seconds_bucket{le="+Inf"}`: 1e6,
+		`raftmetrics_replication_log_sync_seconds_bucket{le="5"}`:    1e6,
+		`raftmetrics_replication_log_sync_seconds_bucket{le="+Inf"}`: 1e6,
 	},
 	"RaftMetricsLinkDown":             {`raftmetrics_links_down`: 2},
 	"RaftMetricsMonitoringDiffers":    {`raftmetrics_monitoring_config_differs`: 1},
@@ -121,16 +126,20 @@ func scrapeMetrics(t *testing.T) string {
 	var text string
 	err = during(t, n, func() {
 		book.await(t, "member of the cluster")
-		for i, status := range []int{http.StatusCreated, http.StatusUnprocessableEntity, http.StatusInsufficientStorage} {
+		for i, status := range []int{
+			http.StatusCreated, http.StatusUnprocessableEntity, http.StatusInsufficientStorage,
+		} {
 			if status == http.StatusInsufficientStorage {
 				d.free.Store(0)
 			}
 			for deadline := time.Now().Add(30 * time.Second); ; {
-				r := httptest.NewRequest(http.MethodPost, "/metrics", strings.NewReader(fmt.Sprintf(`{"metric_name":"m","value":1,"tags":{"series":"%d"}}`, i)))
+				r := httptest.NewRequest(http.MethodPost, "/metrics",
+					strings.NewReader(fmt.Sprintf(`{"metric_name":"m","value":1,"tags":{"series":"%d"}}`, i)))
 				r.Host = "localhost"
 				r.Header.Set("Authorization", "Bearer "+string(c.AuthToken))
 				w := httptest.NewRecorder()
-				if n.server.ServeHTTP(w, r); w.Code == status {
+				n.server.ServeHTTP(w, r)
+				if w.Code == status {
 					break
 				}
 				if time.Now().After(deadline) {
@@ -154,7 +163,8 @@ func scrapeMetrics(t *testing.T) string {
 	return text
 }
 
-// seriesOf reads from Prometheus text the series that the rules need, and adds what Prometheus itself knows of its target.
+// seriesOf reads from Prometheus text the series that the rules need, and adds what Prometheus itself knows of its
+// target.
 func seriesOf(text, rules string) map[string]float64 {
 	series := map[string]float64{"up{}": 1}
 	for line := range strings.Lines(text) {
@@ -199,16 +209,19 @@ func writeAlertTests(t *testing.T, series map[string]float64, alerts []string) s
 				fmt.Fprintf(&b, "  - series: '%s'\n    values: '%s'\n", ofTarget(changed), values(to, to, hours))
 			}
 		}
-		fmt.Fprintf(&b, "  promql_expr_test:\n  - eval_time: %dh\n    expr: '%s'\n    exp_samples: %s\n", hours, expression, expected)
+		fmt.Fprintf(&b, "  promql_expr_test:\n  - eval_time: %dh\n    expr: '%s'\n    exp_samples: %s\n",
+			hours, expression, expected)
 	}
 	add("all is well", `max_over_time(ALERTS[30h])`, "[]", nil)
 	for _, alert := range alerts {
 		for changed := range causes[alert] {
-			if !strings.Contains(changed, "another") && !slices.ContainsFunc(slices.Collect(maps.Keys(series)), func(name string) bool { return strings.HasPrefix(name, changed) }) {
+			if !strings.Contains(changed, "another") && !slices.ContainsFunc(slices.Collect(maps.Keys(series)),
+				func(name string) bool { return strings.HasPrefix(name, changed) }) {
 				t.Errorf("%s: the node shows no %s", alert, changed)
 			}
 		}
-		add(alert, `count(count by (alertname) (max_over_time(ALERTS{alertname="`+alert+`",alertstate="firing"}[30h])))`, `[{labels: "{}", value: 1}]`, causes[alert])
+		add(alert, `count(count by (alertname) (max_over_time(ALERTS{alertname="`+alert+
+			`",alertstate="firing"}[30h])))`, `[{labels: "{}", value: 1}]`, causes[alert])
 	}
 	path := filepath.Join(t.TempDir(), "alerts_test.yml")
 	if err := os.WriteFile(path, []byte(b.String()), 0o600); err != nil {

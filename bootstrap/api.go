@@ -41,7 +41,8 @@ func (m *member) buildRequests(placement shard.Map) {
 	m.local = &node.Local{Querier: query.NewLocal(m.replication, m.storage.shards, memory)} // see completeLocalNode
 	m.members = route.Peers{Self: n.self().ID(), Own: m.local, Others: m.peers}
 	m.numberer = ingest.NewNumberer(m.local, m.replication, m.storage.shards, system.Entropy{})
-	m.proposer = route.NewProposer(routes, route.Peers{Self: n.self().ID(), Own: m.numberer.Own(m.local), Others: m.peers})
+	m.proposer = route.NewProposer(routes,
+		route.Peers{Self: n.self().ID(), Own: m.numberer.Own(m.local), Others: m.peers})
 	m.writer = ingest.New(ingest.Options{
 		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, WriteGate: m.storage.shards,
 		Limits: n.config.SeriesLimits(), Ending: n.config.EndingPolicy(),
@@ -54,10 +55,12 @@ func (m *member) buildRequests(placement shard.Map) {
 		MemoryBytesMax: config.StatementMemory(config.MemoryBytes()), Threads: n.config.Threads(), Now: m.clock.Now,
 		Failed: func(err error) { n.logger.Warn().Err(err).Msg("a statement failed") },
 		SandboxIncomplete: func(missing []string) {
-			n.logger.Warn().Strs("missing", missing).Msg("this system lacks a part of the sandbox for SQL statements; DuckDB's own limits hold")
+			n.logger.Warn().Strs("missing", missing).
+				Msg("this system lacks a part of the sandbox for SQL statements; DuckDB's own limits hold")
 		},
 	})
-	m.analysis = analysis.New(m.authorizedQueries, promql.New(m.authorizedQueries, n.config.PromQLOptions()), m.sandboxes)
+	m.analysis = analysis.New(m.authorizedQueries, promql.New(m.authorizedQueries, n.config.PromQLOptions()),
+		m.sandboxes)
 }
 
 // buildAdministration builds the use cases of operators.
@@ -66,8 +69,9 @@ func (m *member) buildAdministration() {
 	self := n.self()
 	m.admin = admin.New(admin.Config{
 		Self: self.ID(), View: m.view, Peers: m.members, Replicas: m.replication, Recruiter: m.recruiter,
-		Prober: m.peers, Locator: m.locator, RepairAfter: n.config.RepairAfter, SecretOfNodes: n.config.HasStrongSecret(),
-		Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
+		Prober: m.peers, Locator: m.locator, RepairAfter: n.config.RepairAfter,
+		SecretOfNodes: n.config.HasStrongSecret(),
+		Timer:         n.clock, Entropy: system.Entropy{}, Observer: n.events,
 	})
 	m.documents = admin.NewDocuments(m.admin, m.heartbeat)
 	m.ruleFiles = rulefiles.New(m.documents, rulefile.Parser{Enabled: n.config.Features, Cluster: m.view})
@@ -95,12 +99,16 @@ func (m *member) buildBackup() {
 // ports returns the use cases of the HTTP API.
 func (m *member) ports() httpapi.Ports {
 	a := authz.NewAdministration(authz.UseCases{
-		Cluster: clusterPort{m.admin, m.retention}, Storage: storagePort{m.verifier, m.backup}, Running: m.queryAdmin, Rules: rulesPort{m.monitors, m.ruleFiles, m.monitoring.backfiller},
-		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners}, Targets: m.monitors,
+		Cluster: clusterPort{m.admin, m.retention}, Storage: storagePort{m.verifier, m.backup}, Running: m.queryAdmin,
+		Rules:      rulesPort{m.monitors, m.ruleFiles, m.monitoring.backfiller},
+		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners},
+		Targets: m.monitors,
 	})
 	return httpapi.Ports{
-		Recorder: authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries})),
-		Queries:  m.authorizedQueries, Statements: m.analysis,
+		Recorder: authz.NewRecorder(
+			m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries}),
+		),
+		Queries: m.authorizedQueries, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 		Routing: authz.NewRouting(m.monitoring.routing),
 	}
@@ -138,7 +146,8 @@ func (m *member) buildSchedule(maker *backup.Maker) {
 	m.schedule = backup.NewSchedule(backup.ScheduleConfig{
 		Source: maker, Observer: n.events, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
 		Store: &archive.Shelf{
-			Dir: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes, FreeBytesMin: backupFreeBytesMin,
+			Dir: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes,
+			FreeBytesMin: backupFreeBytesMin,
 		},
 	})
 	n.metrics.Watch(telemetry.BackupLastSuccess, func() float64 {

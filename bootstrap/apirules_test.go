@@ -7,14 +7,15 @@ import (
 	"time"
 )
 
-// TestRulesOverTheAPI sets a rule file on a node that has none, waits until the rule has recorded something, and finds the file
-// again after a restart.
+// TestRulesOverTheAPI sets a rule file on a node that has none, waits until the rule has recorded something, and finds
+// the file again after a restart.
 func TestRulesOverTheAPI(t *testing.T) {
 	environment := map[string]string{"DATA_DIR": t.TempDir(), "SHARDS": "2"}
 	const file = "groups:\n- name: web\n  interval: 1s\n  rules:\n  - record: load:max\n    expr: max(load)\n"
 	n := newNode(t, environment)
 	err := during(t, n, func() {
-		if status, body := doRequest(t, n, http.MethodPut, "/rules/a", strings.Replace(file, "expr", "exp", 1)); status != http.StatusBadRequest ||
+		if status, body := doRequest(t, n, http.MethodPut, "/rules/a",
+			strings.Replace(file, "expr", "exp", 1)); status != http.StatusBadRequest ||
 			!strings.Contains(body, "line 6: field exp not found") {
 			t.Errorf("a wrong file: %d %s", status, body)
 		}
@@ -22,7 +23,8 @@ func TestRulesOverTheAPI(t *testing.T) {
 			t.Fatalf("%d %s", status, body)
 		}
 		for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-			if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"load","value":7}`); status != created {
+			if status, body := doRequest(t, n, http.MethodPost, "/metrics",
+				`{"metric_name":"load","value":7}`); status != created {
 				t.Fatalf("%d %s", status, body)
 			}
 			status, body := doRequest(t, n, http.MethodGet, "/metrics/load:max", "")
@@ -33,7 +35,8 @@ func TestRulesOverTheAPI(t *testing.T) {
 				t.Fatalf("nothing is recorded: %d %s", status, body)
 			}
 		}
-		if status, body := doRequest(t, n, http.MethodGet, "/api/v1/rules", ""); status != ok || !strings.Contains(body, `"file":"api/a"`) {
+		if status, body := doRequest(t, n, http.MethodGet, "/api/v1/rules", ""); status != ok ||
+			!strings.Contains(body, `"file":"api/a"`) {
 			t.Errorf("%d %s", status, body)
 		}
 	})
@@ -76,7 +79,8 @@ func TestStoredRulesThatDoNotLoad(t *testing.T) {
 		if problem := m.monitoring.inspector.ConfigurationFails(); !strings.Contains(problem, "api/a") {
 			t.Errorf("the problem is %q, want one that names the file", problem)
 		}
-		if err := m.monitoring.notifying.heartbeat.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "ENABLE_FEATURE") {
+		if err := m.monitoring.notifying.heartbeat.Check(t.Context()); err == nil ||
+			!strings.Contains(err.Error(), "ENABLE_FEATURE") {
 			t.Errorf("the heartbeat stops for %v, want the error of the file", err)
 		}
 		if (monitoringConfiguration{m}).IsLoaded() {

@@ -40,60 +40,119 @@ var bravoData = regexp.MustCompile(`bravo|\b3133[78]\.5\b`)
 
 // attempts has requests for each operation of the API. Those that write have bodies that an administrator could send.
 var attempts = map[string][]attempt{
-	"GET /health":                     {{"/health", "", ok, false}},
-	"GET /metrics":                    {{"/metrics", "", rejected, false}},
-	"GET /metrics/{name}":             {{"/metrics/shared", "", ok, true}, {"/metrics/bravo_only", "", unknown, true}},
-	"GET /aggregate":                  {{"/aggregate?metric=shared&agg=max", "", ok, true}, {"/aggregate?metric=shared&group_by=team", "", ok, true}, {"/aggregate?metric=bravo_only&agg=max", "", unknown, true}, {"/aggregate?metric=shared&metric=alpha_only&agg=max", "", ok, true}},
-	"GET /samples":                    {{"/samples?metric=shared", "", ok, true}, {"/samples?metric=shared&limit=1000&format=csv", "", ok, true}, {"/samples?metric=shared&format=parquet", "", ok, true}, {"/samples?metric=bravo_only", "", ok, true}, {"/samples?metric=__exemplars__", "", ok, false}},
-	"POST /sql":                       {{"/sql", "SELECT * FROM shared", ok, true}, {"/sql", "SELECT count(*) AS n FROM bravo_only", unknown, false}, {"/sql", "SELECT * FROM bravo_only", unknown, true}, {"/sql", "SELECT max(value) FROM shared", ok, true}, {"/sql", "SHOW ALL TABLES", ok, true}, {"/sql", "FROM promql('shared or bravo_only')", ok, true}},
-	"GET /series":                     {{"/series", "", ok, true}, {"/series?list=metrics", "", ok, true}, {"/series?list=tag_keys", "", ok, true}, {"/series?list=tag_values&key=team", "", ok, true}, {"/series?metric=bravo_only", "", ok, true}, {"/series?metric=__metadata__", "", ok, true}, {"/series?metric=__exemplars__", "", ok, true}},
-	"GET /series/top":                 {{"/series/top", "", rejected, true}},
-	"GET /queries":                    {{"/queries", "", rejected, false}}, // has the slowest ones only, of whatever team
-	"GET /cluster":                    {{"/cluster", "", rejected, false}},
-	"GET /cluster/retention":          {{"/cluster/retention", "", rejected, false}},
-	"GET /api/v1/query":               {{"/api/v1/query?query=shared", "", ok, true}, {"/api/v1/query?query=sum(shared)", "", ok, true}, {`/api/v1/query?query=count(%7B__name__%3D~%22.%2B%22%7D)by(__name__)`, "", ok, true}, {"/api/v1/query?query=absent(bravo_only)", "", ok, false}},
-	"GET /api/v1/query_range":         {{"/api/v1/query_range?query=max(shared)&step=60&start=FROM&end=TO", "", ok, true}, {"/api/v1/query_range?query=bravo_only&step=60&start=FROM&end=TO", "", ok, true}},
-	"GET /api/v1/series":              {{"/api/v1/series?match[]=shared", "", ok, true}, {"/api/v1/series?match[]=%7B__name__%3D~%22.%2B%22%7D", "", ok, true}},
-	"GET /api/v1/labels":              {{"/api/v1/labels", "", ok, true}, {"/api/v1/labels?match[]=shared", "", ok, true}},
-	"GET /api/v1/label/{name}/values": {{"/api/v1/label/__name__/values", "", ok, true}, {"/api/v1/label/team/values", "", ok, true}},
-	"GET /api/v1/metadata":            {{"/api/v1/metadata", "", ok, true}, {"/api/v1/metadata?metric=bravo_only", "", ok, true}},
-	"GET /api/v1/query_exemplars":     {{"/api/v1/query_exemplars?query=shared", "", ok, true}},
-	"GET /api/v1/format_query":        {{"/api/v1/format_query?query=shared", "", ok, false}},
-	"GET /api/v1/status/buildinfo":    {{"/api/v1/status/buildinfo", "", ok, false}},
-	"GET /api/v1/rules":               {{"/api/v1/rules", "", rejected, false}},
-	"GET /api/v1/alerts":              {{"/api/v1/alerts", "", rejected, false}},
-	"GET /api/v1/targets":             {{"/api/v1/targets", "", rejected, false}},
-	"GET /api/v1/alertmanagers":       {{"/api/v1/alertmanagers", "", rejected, false}},
-	"GET /api/v1/status/tsdb":         {{"/api/v1/status/tsdb", "", rejected, true}},
+	"GET /health":         {{"/health", "", ok, false}},
+	"GET /metrics":        {{"/metrics", "", rejected, false}},
+	"GET /metrics/{name}": {{"/metrics/shared", "", ok, true}, {"/metrics/bravo_only", "", unknown, true}},
+	"GET /aggregate": {
+		{"/aggregate?metric=shared&agg=max", "", ok, true},
+		{"/aggregate?metric=shared&group_by=team", "", ok, true},
+		{"/aggregate?metric=bravo_only&agg=max", "", unknown, true},
+		{"/aggregate?metric=shared&metric=alpha_only&agg=max", "", ok, true},
+	},
+	"GET /samples": {
+		{"/samples?metric=shared", "", ok, true},
+		{"/samples?metric=shared&limit=1000&format=csv", "", ok, true},
+		{"/samples?metric=shared&format=parquet", "", ok, true},
+		{"/samples?metric=bravo_only", "", ok, true},
+		{"/samples?metric=__exemplars__", "", ok, false},
+	},
+	"POST /sql": {
+		{"/sql", "SELECT * FROM shared", ok, true},
+		{"/sql", "SELECT count(*) AS n FROM bravo_only", unknown, false},
+		{"/sql", "SELECT * FROM bravo_only", unknown, true},
+		{"/sql", "SELECT max(value) FROM shared", ok, true},
+		{"/sql", "SHOW ALL TABLES", ok, true},
+		{"/sql", "FROM promql('shared or bravo_only')", ok, true},
+	},
+	"GET /series": {
+		{"/series", "", ok, true},
+		{"/series?list=metrics", "", ok, true},
+		{"/series?list=tag_keys", "", ok, true},
+		{"/series?list=tag_values&key=team", "", ok, true},
+		{"/series?metric=bravo_only", "", ok, true},
+		{"/series?metric=__metadata__", "", ok, true},
+		{"/series?metric=__exemplars__", "", ok, true},
+	},
+	"GET /series/top": {{"/series/top", "", rejected, true}},
+	// has the slowest ones only, of whatever team
+	"GET /queries":           {{"/queries", "", rejected, false}},
+	"GET /cluster":           {{"/cluster", "", rejected, false}},
+	"GET /cluster/retention": {{"/cluster/retention", "", rejected, false}},
+	"GET /api/v1/query": {
+		{"/api/v1/query?query=shared", "", ok, true},
+		{"/api/v1/query?query=sum(shared)", "", ok, true},
+		{`/api/v1/query?query=count(%7B__name__%3D~%22.%2B%22%7D)by(__name__)`, "", ok, true},
+		{"/api/v1/query?query=absent(bravo_only)", "", ok, false},
+	},
+	"GET /api/v1/query_range": {
+		{"/api/v1/query_range?query=max(shared)&step=60&start=FROM&end=TO", "", ok, true},
+		{"/api/v1/query_range?query=bravo_only&step=60&start=FROM&end=TO", "", ok, true},
+	},
+	"GET /api/v1/series": {{"/api/v1/series?match[]=shared", "", ok, true}, {
+		"/api/v1/series?match[]=%7B__name__%3D~%22.%2B%22%7D", "", ok, true,
+	}},
+	"GET /api/v1/labels": {
+		{"/api/v1/labels", "", ok, true}, {"/api/v1/labels?match[]=shared", "", ok, true},
+	},
+	"GET /api/v1/label/{name}/values": {
+		{"/api/v1/label/__name__/values", "", ok, true}, {"/api/v1/label/team/values", "", ok, true},
+	},
+	"GET /api/v1/metadata": {
+		{"/api/v1/metadata", "", ok, true}, {"/api/v1/metadata?metric=bravo_only", "", ok, true},
+	},
+	"GET /api/v1/query_exemplars":  {{"/api/v1/query_exemplars?query=shared", "", ok, true}},
+	"GET /api/v1/format_query":     {{"/api/v1/format_query?query=shared", "", ok, false}},
+	"GET /api/v1/status/buildinfo": {{"/api/v1/status/buildinfo", "", ok, false}},
+	"GET /api/v1/rules":            {{"/api/v1/rules", "", rejected, false}},
+	"GET /api/v1/alerts":           {{"/api/v1/alerts", "", rejected, false}},
+	"GET /api/v1/targets":          {{"/api/v1/targets", "", rejected, false}},
+	"GET /api/v1/alertmanagers":    {{"/api/v1/alertmanagers", "", rejected, false}},
+	"GET /api/v1/status/tsdb":      {{"/api/v1/status/tsdb", "", rejected, true}},
 
-	"POST /metrics":                {{"/metrics", `{"metric_name":"shared","value":1,"tags":{"team":"alpha"}}`, created, false}, {"/metrics", `[{"metric_name":"shared","value":1,"tags":{"team":"alpha"}},{"metric_name":"stolen","value":1}]`, rejected, false}},
-	"POST /write":                  {{"/write", "shared,team=alpha value=1", done, false}, {"/write", "stolen value=1", rejected, false}},
-	"POST /api/v2/write":           {{"/api/v2/write", "shared,team=alpha value=1", done, false}, {"/api/v2/write", "stolen value=1", rejected, false}},
-	"POST /api/v1/write":           {{"/api/v1/write", promWrite("shared", "alpha", 1), done, false}, {"/api/v1/write", promWrite("stolen", "other", 1), http.StatusBadRequest, false}},
+	"POST /metrics": {
+		{"/metrics", `{"metric_name":"shared","value":1,"tags":{"team":"alpha"}}`, created, false},
+		{
+			"/metrics",
+			`[{"metric_name":"shared","value":1,"tags":{"team":"alpha"}},{"metric_name":"stolen","value":1}]`,
+			rejected,
+			false,
+		},
+	},
+	"POST /write": {
+		{"/write", "shared,team=alpha value=1", done, false}, {"/write", "stolen value=1", rejected, false},
+	},
+	"POST /api/v2/write": {{"/api/v2/write", "shared,team=alpha value=1", done, false}, {
+		"/api/v2/write", "stolen value=1", rejected, false,
+	}},
+	"POST /api/v1/write": {{"/api/v1/write", promWrite("shared", "alpha", 1), done, false}, {
+		"/api/v1/write", promWrite("stolen", "other", 1), http.StatusBadRequest, false,
+	}},
 	"POST /v1/metrics":             {{"/v1/metrics", otlpStolen, ok, false}},
 	"POST /api/v1/otlp/v1/metrics": {{"/api/v1/otlp/v1/metrics", otlpStolen, ok, false}},
 	"GET /query":                   {{"/query?q=SHOW+SERIES", "", http.StatusBadRequest, false}},
 
-	"POST /alerts/test":               {{"/alerts/test", "", rejected, false}},
-	"GET /api/v2/status":              {{"/api/v2/status", "", ok, false}},
-	"GET /api/v2/receivers":           {{"/api/v2/receivers", "", ok, false}},
-	"GET /api/v2/alerts":              {{"/api/v2/alerts", "", ok, false}},
-	"GET /api/v2/alerts/groups":       {{"/api/v2/alerts/groups", "", ok, false}},
-	"POST /api/v2/alerts":             {{"/api/v2/alerts", "[]", rejected, false}},
-	"GET /api/v2/silences":            {{"/api/v2/silences", "", rejected, false}},
-	"POST /api/v2/silences":           {{"/api/v2/silences", "{}", rejected, false}},
-	"GET /api/v2/silence/{id}":        {{"/api/v2/silence/x", "", rejected, false}},
-	"DELETE /api/v2/silence/{id}":     {{"/api/v2/silence/x", "", rejected, false}},
-	"DELETE /metrics/{name}":          {{"/metrics/shared", "", rejected, false}},
-	"GET /dashboards":                 {{"/dashboards", "", rejected, false}},
-	"GET /dashboards/{name}":          {{"/dashboards/x", "", rejected, false}},
-	"PUT /dashboards/{name}":          {{"/dashboards/x", `{"charts":[]}`, rejected, false}},
-	"DELETE /dashboards/{name}":       {{"/dashboards/x", "", rejected, false}},
-	"DELETE /queries/{id}":            {{"/queries/x", "", rejected, false}},
-	"GET /debug/pprof/{profile}":      {{"/debug/pprof/heap", "", rejected, false}},
-	"GET /rules":                      {{"/rules", "", rejected, false}},
-	"GET /rules/{name}":               {{"/rules/x", "", rejected, false}},
-	"PUT /rules/{name}":               {{"/rules/x", `{"groups":[{"name":"x","rules":[{"record":"stolen","expr":"bravo_only"}]}]}`, rejected, false}},
+	"POST /alerts/test":           {{"/alerts/test", "", rejected, false}},
+	"GET /api/v2/status":          {{"/api/v2/status", "", ok, false}},
+	"GET /api/v2/receivers":       {{"/api/v2/receivers", "", ok, false}},
+	"GET /api/v2/alerts":          {{"/api/v2/alerts", "", ok, false}},
+	"GET /api/v2/alerts/groups":   {{"/api/v2/alerts/groups", "", ok, false}},
+	"POST /api/v2/alerts":         {{"/api/v2/alerts", "[]", rejected, false}},
+	"GET /api/v2/silences":        {{"/api/v2/silences", "", rejected, false}},
+	"POST /api/v2/silences":       {{"/api/v2/silences", "{}", rejected, false}},
+	"GET /api/v2/silence/{id}":    {{"/api/v2/silence/x", "", rejected, false}},
+	"DELETE /api/v2/silence/{id}": {{"/api/v2/silence/x", "", rejected, false}},
+	"DELETE /metrics/{name}":      {{"/metrics/shared", "", rejected, false}},
+	"GET /dashboards":             {{"/dashboards", "", rejected, false}},
+	"GET /dashboards/{name}":      {{"/dashboards/x", "", rejected, false}},
+	"PUT /dashboards/{name}":      {{"/dashboards/x", `{"charts":[]}`, rejected, false}},
+	"DELETE /dashboards/{name}":   {{"/dashboards/x", "", rejected, false}},
+	"DELETE /queries/{id}":        {{"/queries/x", "", rejected, false}},
+	"GET /debug/pprof/{profile}":  {{"/debug/pprof/heap", "", rejected, false}},
+	"GET /rules":                  {{"/rules", "", rejected, false}},
+	"GET /rules/{name}":           {{"/rules/x", "", rejected, false}},
+	"PUT /rules/{name}": {
+		{"/rules/x", `{"groups":[{"name":"x","rules":[{"record":"stolen","expr":"bravo_only"}]}]}`, rejected, false},
+	},
 	"POST /rules/{name}/evaluate":     {{"/rules/x/evaluate?from=-1h", "", rejected, false}},
 	"DELETE /rules/{name}":            {{"/rules/x", "", rejected, false}},
 	"POST /cluster/nodes":             {{"/cluster/nodes", "{}", rejected, false}},
@@ -120,11 +179,17 @@ func promWrite(name, team string, value float64) string {
 	now := time.Now().UnixMilli()
 	message := prompb.WriteRequest{
 		Timeseries: []prompb.TimeSeries{{
-			Labels:    []prompb.Label{{Name: "__name__", Value: name}, {Name: "of_" + team, Value: "x"}, {Name: "team", Value: team}},
-			Samples:   []prompb.Sample{{Value: value, Timestamp: now}},
-			Exemplars: []prompb.Exemplar{{Labels: []prompb.Label{{Name: "trace", Value: team}}, Value: value, Timestamp: now}},
+			Labels: []prompb.Label{
+				{Name: "__name__", Value: name}, {Name: "of_" + team, Value: "x"}, {Name: "team", Value: team},
+			},
+			Samples: []prompb.Sample{{Value: value, Timestamp: now}},
+			Exemplars: []prompb.Exemplar{
+				{Labels: []prompb.Label{{Name: "trace", Value: team}}, Value: value, Timestamp: now},
+			},
 		}},
-		Metadata: []prompb.MetricMetadata{{MetricFamilyName: name, Type: prompb.MetricMetadata_GAUGE, Help: "of " + team}},
+		Metadata: []prompb.MetricMetadata{
+			{MetricFamilyName: name, Type: prompb.MetricMetadata_GAUGE, Help: "of " + team},
+		},
 	}
 	body, err := message.Marshal()
 	if err != nil {
@@ -146,14 +211,18 @@ named read{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
 			promWrite("shared", "alpha", 1), promWrite("alpha_only", "alpha", 1),
 			promWrite("shared", "bravo", bravoValue), promWrite("bravo_only", "bravo", bravoValue), // the newest
 		} {
-			if status, body := doRequestWith(t, n, "token-of-root", http.MethodPost, "/api/v1/write", data); status != done {
+			if status, body := doRequestWith(t, n, "token-of-root", http.MethodPost, "/api/v1/write",
+				data); status != done {
 				t.Fatalf("%d %s", status, body)
 			}
 		}
 		for _, operation := range operations(t, n) {
 			list := attempts[operation]
 			if len(list) == 0 {
-				t.Errorf("%s is not in the table of tries: add requests that could show what others store, and what a token for a part gets", operation)
+				t.Errorf(
+					"%s is not in the table of tries: add requests that could show what others store, "+
+						"and what a token for a part gets", operation,
+				)
 			}
 			method, _, _ := strings.Cut(operation, " ")
 			for _, one := range list {
@@ -162,7 +231,8 @@ named read{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
 		}
 		for path, own := range map[string]string{
 			"/series?list=metrics": `"metrics":["alpha_only","shared"]`, "/aggregate?metric=shared&agg=max": `"max":1`,
-			"/api/v1/query?query=count(%7Bteam!=%22%22%7D)": `"3"`, "/api/v1/query_exemplars?query=shared": `"trace":"alpha"`,
+			"/api/v1/query?query=count(%7Bteam!=%22%22%7D)": `"3"`,
+			"/api/v1/query_exemplars?query=shared":          `"trace":"alpha"`,
 		} {
 			for _, token := range []string{"token-of-alpha", "token-of-named"} {
 				if _, body := doRequestWith(t, n, token, http.MethodGet, path, ""); !strings.Contains(body, own) {
@@ -170,7 +240,8 @@ named read{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
 				}
 			}
 		}
-		if _, body := doRequestWith(t, n, "token-of-root", http.MethodGet, "/series?list=metrics", ""); strings.Contains(body, "stolen") {
+		if _, body := doRequestWith(t, n, "token-of-root", http.MethodGet, "/series?list=metrics",
+			""); strings.Contains(body, "stolen") {
 			t.Errorf("a series outside the pattern was stored: %s", body)
 		}
 	})
@@ -183,7 +254,8 @@ named read{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
 func (one attempt) check(t *testing.T, n *Node, method string) {
 	t.Helper()
 	now := time.Now()
-	path := strings.NewReplacer("FROM", seconds(now.Add(-10*time.Minute)), "TO", seconds(now.Add(time.Minute))).Replace(one.path)
+	path := strings.NewReplacer("FROM", seconds(now.Add(-10*time.Minute)), "TO", seconds(now.Add(time.Minute))).
+		Replace(one.path)
 	ours := func(body string) string { // without what the request itself says
 		for _, own := range []string{"bravo_only", "BRAVO_ONLY"} {
 			if strings.Contains(path+one.body, own) {
@@ -225,7 +297,8 @@ func operations(t *testing.T, n *Node) (list []string) {
 	}
 	for path, item := range doc.Paths.Map() {
 		for method := range maps.Keys(item.Operations()) {
-			both := method == http.MethodPost && item.Get != nil && (strings.HasPrefix(path, "/api/v1/") || path == "/query")
+			both := method == http.MethodPost && item.Get != nil &&
+				(strings.HasPrefix(path, "/api/v1/") || path == "/query")
 			if operation := method + " " + path; !both && !slices.Contains(withoutToken, operation) {
 				list = append(list, operation)
 			}
@@ -249,7 +322,8 @@ func TestEveryPortIsAuthorized(t *testing.T) {
 			name := reflect.TypeFor[httpapi.Ports]().Field(i).Name
 			of := reflect.ValueOf(ports.Field(i).Interface()).Type()
 			if confined := strings.HasPrefix(of.String(), "*authz."); confined == (free[name] != "") {
-				t.Errorf("the port %s is a %s; confined=%v, and the reason for another is %q", name, of, confined, free[name])
+				t.Errorf("the port %s is a %s; confined=%v, and the reason for another is %q",
+					name, of, confined, free[name])
 			}
 		}
 	})
@@ -264,11 +338,13 @@ func TestTokenRateLimit(t *testing.T) {
 	n := newNode(t, map[string]string{"TOKENS_FILE": tokens, "STORAGE": "memory", "SHARDS": "1"})
 	err := during(t, n, func() {
 		many := strings.Repeat(",{\"metric_name\":\"m\",\"value\":1}", 1000)
-		if status, body := doRequestWith(t, n, "token-of-agent", http.MethodPost, "/metrics", "["+many[1:]+"]"); status != created {
+		if status, body := doRequestWith(t, n, "token-of-agent", http.MethodPost, "/metrics",
+			"["+many[1:]+"]"); status != created {
 			t.Errorf("the first write: %d %s", status, body)
 		}
 		const one = `{"metric_name":"m","value":1}`
-		if status, body := doRequestWith(t, n, "token-of-agent", http.MethodPost, "/metrics", one); status != http.StatusTooManyRequests || !strings.Contains(body, "token_samples") {
+		if status, body := doRequestWith(t, n, "token-of-agent", http.MethodPost, "/metrics",
+			one); status != http.StatusTooManyRequests || !strings.Contains(body, "token_samples") {
 			t.Errorf("the next write: %d %s", status, body)
 		}
 		if status, body := doRequestWith(t, n, "token-of-root", http.MethodPost, "/metrics", one); status != created {

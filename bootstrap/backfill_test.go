@@ -37,7 +37,8 @@ func TestBackfill(t *testing.T) {
 		if status, body := doRequest(t, n, http.MethodPut, "/rules/a", file); status != created {
 			t.Fatalf("%d %s", status, body)
 		}
-		from := "from=" + url.QueryEscape(begin.Format(time.RFC3339)) + "&to=" + url.QueryEscape(end.Format(time.RFC3339))
+		from := "from=" + url.QueryEscape(begin.Format(time.RFC3339)) + "&to=" +
+			url.QueryEscape(end.Format(time.RFC3339))
 		evaluate := func(more string) (int, string) {
 			return doRequest(t, n, http.MethodPost, "/rules/a/evaluate?"+from+more, "")
 		}
@@ -53,7 +54,8 @@ func TestBackfill(t *testing.T) {
 		compared := 0
 		for ; at.Before(end); at = at.Add(30 * time.Second) {
 			for recorded, expression := range map[string]string{
-				"load:avg": `label_replace(avg_over_time(load[2m]), "of", "past", "", "")`, "load:sum": `sum(label_replace(avg_over_time(load[2m]), "of", "past", "", "")) by (of)`,
+				"load:avg": `label_replace(avg_over_time(load[2m]), "of", "past", "", "")`,
+				"load:sum": `sum(label_replace(avg_over_time(load[2m]), "of", "past", "", "")) by (of)`,
 			} {
 				got, want := valuesAt(t, n, recorded, at), valuesAt(t, n, expression, at)
 				if got != want || want == "" {
@@ -65,7 +67,8 @@ func TestBackfill(t *testing.T) {
 		if compared < 900 {
 			t.Errorf("compared %d results", compared)
 		}
-		if status, body := doRequest(t, n, http.MethodPost, "/write", fmt.Sprintf("load:sum value=7 %d\n", begin.Add(time.Second+time.Millisecond).UnixNano())); status != done {
+		if status, body := doRequest(t, n, http.MethodPost, "/write",
+			fmt.Sprintf("load:sum value=7 %d\n", begin.Add(time.Second+time.Millisecond).UnixNano())); status != done {
 			t.Fatalf("%d %s", status, body)
 		}
 		if status, body := evaluate(""); status != http.StatusConflict || !strings.Contains(body, `"samples":1`) {
@@ -85,7 +88,8 @@ func TestBackfill(t *testing.T) {
 
 func timeOfFirst(t *testing.T, n *Node, name string, from time.Time) time.Time {
 	t.Helper()
-	status, body := doRequest(t, n, http.MethodGet, "/samples?metric="+url.QueryEscape(name)+"&limit=1&from="+url.QueryEscape(from.Format(time.RFC3339)), "")
+	status, body := doRequest(t, n, http.MethodGet,
+		"/samples?metric="+url.QueryEscape(name)+"&limit=1&from="+url.QueryEscape(from.Format(time.RFC3339)), "")
 	var first struct{ Timestamp time.Time }
 	if err := json.Unmarshal([]byte(body), &first); status != ok || err != nil {
 		t.Fatalf("%d %s, %v", status, body, err)
@@ -96,7 +100,9 @@ func timeOfFirst(t *testing.T, n *Node, name string, from time.Time) time.Time {
 // valuesAt returns the labels, without the name, and the values of an expression.
 func valuesAt(t *testing.T, n *Node, expression string, at time.Time) string {
 	t.Helper()
-	query := url.Values{"query": {`label_replace(` + expression + `, "__name__", "", "", "")`}, "time": {strconv.FormatFloat(float64(at.UnixMilli())/1000, 'f', 3, 64)}}
+	query := url.Values{"query": {`label_replace(` + expression + `, "__name__", "", "", "")`}, "time": {
+		strconv.FormatFloat(float64(at.UnixMilli())/1000, 'f', 3, 64),
+	}}
 	status, body := doRequest(t, n, http.MethodGet, "/api/v1/query?"+query.Encode(), "")
 	var response struct {
 		Data struct {

@@ -24,9 +24,12 @@ import (
 func (m *member) buildCluster() {
 	n := m.node
 	self := n.self()
-	m.balancer = lead.NewBalancer(m.view, m.replies, m.replication, n.clock, n.clock.Beat(), n.config.RepairAfter, n.events)
+	m.balancer = lead.NewBalancer(m.view, m.replies, m.replication, n.clock, n.clock.Beat(),
+		n.config.RepairAfter, n.events)
 	m.locator.Connect(m.peers, m.members, m.balancer)
-	m.timekeeper = retention.NewTimekeeper(retention.TimekeeperConfig{Leader: m.locator, Replies: m.replies, Clock: n.clock})
+	m.timekeeper = retention.NewTimekeeper(retention.TimekeeperConfig{
+		Leader: m.locator, Replies: m.replies, Clock: n.clock,
+	})
 	m.replicaSync = clustermember.NewReplicaSync(self.ID(), m.view, m.replicas, n.identity, n.clock, n.events)
 	m.owners = owners.New(owners.Config{
 		Self: self.ID(), Cluster: m.view, Peers: m.members, Replicas: m.replication,
@@ -35,15 +38,17 @@ func (m *member) buildCluster() {
 	m.leadership = clustermember.NewLeadership(m.view, m.replication, m.owners, n.clock.Beat(), n.events)
 	m.heartbeat = clustermember.NewHeartbeat(clustermember.HeartbeatConfig{
 		Self: clustermember.Identity{
-			Node: self.ID(), Incarnation: self.Incarnation(), Key: self.Key(), Role: self.Role(), Address: self.Address(),
+			Node: self.ID(), Incarnation: self.Incarnation(), Key: self.Key(), Role: self.Role(),
+			Address: self.Address(),
 		},
 		View: m.view, Peers: m.members, Replies: m.replies, Replicas: m.replication, Sync: m.replicaSync,
 		Leadership: m.leadership, Locator: m.locator, Witness: m.witness, Host: newHost(n), Version: release(),
 		Clock: n.clock, Timer: n.clock.Beat(), RepairAfter: n.config.RepairAfter, Observer: n.events,
 	})
 	m.recruiter = join.NewRecruiter(join.RecruiterConfig{
-		Self: self.ID(), Hosts: n.config.Hosts(), View: m.view, Founding: m.founding, Storage: n.config.Storage, Balancer: m.balancer,
-		Locator: m.locator, Contact: rpc.NewRecruiter(&link.Dialer{Keyring: n.keyring}, n.adoptionKey),
+		Self: self.ID(), Hosts: n.config.Hosts(), View: m.view, Founding: m.founding, Storage: n.config.Storage,
+		Balancer: m.balancer,
+		Locator:  m.locator, Contact: rpc.NewRecruiter(&link.Dialer{Keyring: n.keyring}, n.adoptionKey),
 		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
 	})
 }
@@ -91,11 +96,13 @@ func (m *member) completeLocalNode() {
 	mon := m.monitoring
 	*m.local = node.Local{
 		Querier: m.local.Querier, Replication: m.replication, Registrar: ingest.NewRegistrar(m.replication, m.machine),
-		Maintainer: m.maintainer, Machine: m.machine, Snapshots: m.replicas, Timekeeper: m.timekeeper, Balancer: m.balancer,
-		Journal: m.node.journal, Telemetry: m.node.metrics,
+		Maintainer: m.maintainer, Machine: m.machine, Snapshots: m.replicas, Timekeeper: m.timekeeper,
+		Balancer: m.balancer,
+		Journal:  m.node.journal, Telemetry: m.node.metrics,
 		Monitoring: node.Monitoring{
 			Evaluator: mon.evaluator, Scraper: mon.scraper, Owners: m.owners,
-			Notifier: mon.notifying.notifier, Alertmanagers: &mon.notifying.managers, Feed: mon.feed, Router: mon.routing,
+			Notifier: mon.notifying.notifier, Alertmanagers: &mon.notifying.managers, Feed: mon.feed,
+			Router: mon.routing,
 		},
 	}
 }
@@ -141,7 +148,8 @@ func (m *member) closeFormerPeers(ctx context.Context) error {
 		changed := m.view.Changed()
 		m.peers.Retain(func(id cluster.NodeID) bool { _, ok := m.view.State().Node(id); return ok })
 		for _, id := range m.node.keyring.Revoke() {
-			m.node.logger.Info().Stringer("peer", id).Msg("closed the connections of a node that is not a member of the cluster any more")
+			m.node.logger.Info().Stringer("peer", id).
+				Msg("closed the connections of a node that is not a member of the cluster any more")
 		}
 		select {
 		case <-ctx.Done():

@@ -19,7 +19,9 @@ import (
 
 // clientCommands returns all commands except serve and version.
 func clientCommands(getenv func(string) string, alerts []byte) []*cobra.Command {
-	list := commands.All(func(flags cli.ConnectionFlags) (client.Server, error) { return config.ServerOf(flags, getenv) }, commands.ServerDecoders(), alerts)
+	list := commands.All(func(flags cli.ConnectionFlags) (client.Server, error) {
+		return config.ServerOf(flags, getenv)
+	}, commands.ServerDecoders(), alerts)
 	for _, c := range append(offlineCommands(getenv), healthCommand(getenv)) {
 		c.GroupID = commands.Cluster
 		list = append(list, c)
@@ -35,7 +37,9 @@ func healthCommand(getenv func(string) string) *cobra.Command {
 	for i := range all {
 		all[i].Hidden = !slices.Contains(shown, all[i].Name)
 	}
-	cmd := &cobra.Command{Use: "health", Short: "show the health of the local server; exit code 0 unless it rejects requests"}
+	cmd := &cobra.Command{
+		Use: "health", Short: "show the health of the local server; exit code 0 unless it rejects requests",
+	}
 	flags := cli.AddOptions(cmd, all)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := config.LoadForCommand(flags, getenv)
@@ -55,7 +59,9 @@ func healthCommand(getenv func(string) string) *cobra.Command {
 func offlineCommands(getenv func(string) string) []*cobra.Command {
 	return offline.Commands(offline.Program{
 		Options: func(names ...string) []cli.Option {
-			return slices.DeleteFunc(config.Options(), func(o cli.Option) bool { return o.Name != config.FileOption && !slices.Contains(names, o.Name) })
+			return slices.DeleteFunc(config.Options(), func(o cli.Option) bool {
+				return o.Name != config.FileOption && !slices.Contains(names, o.Name)
+			})
 		},
 		Server: func(flags cli.ConnectionFlags) (client.Server, error) { return config.ServerOf(flags, getenv) },
 		Settings: func(flags map[string]string) (offline.Settings, error) {

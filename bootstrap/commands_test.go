@@ -22,12 +22,15 @@ func TestCommandTrustsGivenCA(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "yes") }))
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, "yes")
+	}))
 	server.TLS = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate}}
 	server.StartTLS()
 	defer server.Close()
 	doRequest := func(authority string) (string, error) {
-		to, err := config.ServerOf(cli.ConnectionFlags{Server: strings.Replace(server.URL, "127.0.0.1", "localhost", 1), Token: "t", CA: authority}, func(string) string { return "" })
+		to, err := config.ServerOf(cli.ConnectionFlags{Server: strings.Replace(server.URL, "127.0.0.1", "localhost",
+			1), Token: "t", CA: authority}, func(string) string { return "" })
 		if err != nil {
 			return "", err
 		}
@@ -42,7 +45,8 @@ func TestCommandTrustsGivenCA(t *testing.T) {
 	if response, err := doRequest(write(t, string(pair.Certificate))); response != "yes" || err != nil {
 		t.Errorf("with --ca: %q, %v", response, err)
 	}
-	if _, err := doRequest(write(t, "no certificate")); err == nil || !strings.Contains(err.Error(), "has no certificate") {
+	if _, err := doRequest(write(t, "no certificate")); err == nil ||
+		!strings.Contains(err.Error(), "has no certificate") {
 		t.Errorf("with a file without certificate: %v", err)
 	}
 }

@@ -20,7 +20,8 @@ func TestCommandsAreDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	documented := map[string][]string{} // the options of each command line
-	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|(.*?) \\|").FindAllStringSubmatch(string(content), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|(.*?) \\|").
+		FindAllStringSubmatch(string(content), -1) {
 		documented[strings.ReplaceAll(row[1], `\|`, "|")] = regexp.MustCompile(`--[a-z-]+`).FindAllString(row[2], -1)
 	}
 	got := map[string]bool{}
@@ -46,7 +47,8 @@ func TestCommandsAreDocumented(t *testing.T) {
 
 // common are options that the document explains once, or leaves to --help.
 var common = []string{
-	"--help", "--server", "--token", "--ca", "--output", "--config-file", "--port", "--bind-addr", "--auth-token", "--metric-spread",
+	"--help", "--server", "--token", "--ca", "--output", "--config-file", "--port", "--bind-addr", "--auth-token",
+	"--metric-spread",
 	"--replication-factor", "--duckdb-memory-limit", "--memtable-memory-limit", "--duckdb-threads", "--node-id",
 }
 
@@ -58,7 +60,9 @@ func checkOptions(t *testing.T, path []string, line string, documented map[strin
 		return
 	}
 	var help, errs bytes.Buffer
-	if code := Run(t.Context(), append(path, "--help"), func(string) string { return "" }, nil, &help, &errs); code != 0 {
+	if code := Run(t.Context(), append(path, "--help"), func(string) string {
+		return ""
+	}, nil, &help, &errs); code != 0 {
 		t.Fatalf("%s --help: %d %s", line, code, errs.String())
 	}
 	_, flags, _ := strings.Cut(help.String(), "\nFlags:\n")

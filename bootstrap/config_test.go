@@ -50,7 +50,8 @@ func TestQuotesOfEarlierReleases(t *testing.T) {
 	}
 	start(`"data"`)
 	start(`"data"`)
-	if c, err := load(map[string]string{"CONFIG_FILE": file, "DATA_DIR": "other"}, nil); err != nil || c.DataDir != "other" {
+	if c, err := load(map[string]string{"CONFIG_FILE": file, "DATA_DIR": "other"}, nil); err != nil ||
+		c.DataDir != "other" {
 		t.Errorf("DATA_DIR=%s, %v, want the variable's", c.DataDir, err)
 	}
 }
@@ -100,7 +101,9 @@ func rewrite(t *testing.T, path, content string) {
 // TestTokensAreReloaded changes TOKENS_FILE of a running node. An invalid file leaves the tokens as they are.
 func TestTokensAreReloaded(t *testing.T) {
 	path := write(t, "grafana read first-token\n")
-	c, err := load(map[string]string{"STORAGE": "memory", "DATA_DIR": t.TempDir(), "TOKENS_FILE": path, "BIND_ADDR": "127.0.0.1"}, map[string]string{"PORT": "0"})
+	c, err := load(map[string]string{
+		"STORAGE": "memory", "DATA_DIR": t.TempDir(), "TOKENS_FILE": path, "BIND_ADDR": "127.0.0.1",
+	}, map[string]string{"PORT": "0"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +131,8 @@ func TestTokensAreReloaded(t *testing.T) {
 		}
 		rewrite(t, path, "grafana read second-token\n")
 		book.await(t, `"options":"TOKENS_FILE"`, "is in use")
-		if first, second := status("first-token"), status("second-token"); first != http.StatusUnauthorized || second != http.StatusNotFound {
+		if first, second := status("first-token"), status("second-token"); first != http.StatusUnauthorized ||
+			second != http.StatusNotFound {
 			t.Errorf("after the change: %d with the first, %d with the second token, want 401 and 404", first, second)
 		}
 	})
@@ -140,9 +144,11 @@ func TestTokensAreReloaded(t *testing.T) {
 // TestFilesWithProblems breaks files of a running node. It keeps their previous content, and /health reports the
 // problem until they are fixed.
 func TestFilesWithProblems(t *testing.T) {
-	tokens, root, nodes := write(t, "grafana read grafana-token\n"), write(t, "first-root-token\n"), write(t, "secret-of-the-nodes")
+	tokens, root, nodes := write(t,
+		"grafana read grafana-token\n"), write(t, "first-root-token\n"), write(t, "secret-of-the-nodes")
 	n, log := logged(t, map[string]string{
-		"STORAGE": "memory", "TOKENS_FILE": tokens, "AUTH_TOKEN_FILE": root, "CLUSTER_SECRET_FILE": nodes, "BIND_ADDR": "127.0.0.1",
+		"STORAGE": "memory", "TOKENS_FILE": tokens, "AUTH_TOKEN_FILE": root, "CLUSTER_SECRET_FILE": nodes,
+		"BIND_ADDR": "127.0.0.1",
 	})
 	status := func(token string) int {
 		t.Helper()
@@ -156,7 +162,8 @@ func TestFilesWithProblems(t *testing.T) {
 			t.Fatal(err)
 		}
 		log.await(t, "CLUSTER_SECRET_FILE: open "+nodes)
-		if got := n.find("file_refused"); !strings.Contains(got, "; CLUSTER_SECRET_FILE: open: no such file") || strings.Contains(got, nodes) {
+		if got := n.find("file_refused"); !strings.Contains(got, "; CLUSTER_SECRET_FILE: open: no such file") ||
+			strings.Contains(got, nodes) {
 			t.Errorf("%q, want both files without their paths", got)
 		}
 		rewrite(t, tokens, "# nobody\n")
@@ -165,7 +172,8 @@ func TestFilesWithProblems(t *testing.T) {
 		log.await(t, "a problem is over", "file_refused")
 		rewrite(t, root, "second-root-token\n")
 		log.await(t, `"options":"AUTH_TOKEN_FILE"`, "is in use")
-		if first, second := status("first-root-token"), status("second-root-token"); first != http.StatusUnauthorized || second != http.StatusNotFound {
+		if first, second := status("first-root-token"), status("second-root-token"); first != http.StatusUnauthorized ||
+			second != http.StatusNotFound {
 			t.Errorf("after the change: %d with the first, %d with the second token, want 401 and 404", first, second)
 		}
 		if got := n.find("secrets_exposed"); got != "" {
@@ -184,7 +192,8 @@ func expose(t *testing.T, path string) {
 	if err := os.Chmod(path, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for folder := filepath.Dir(path); folder != filepath.Clean(os.TempDir()) && folder != "/"; folder = filepath.Dir(folder) {
+	for folder := filepath.Dir(path); folder != filepath.Clean(os.TempDir()) &&
+		folder != "/"; folder = filepath.Dir(folder) {
 		if err := os.Chmod(folder, 0o755); err != nil {
 			t.Fatal(err)
 		}

@@ -63,7 +63,8 @@ func TestStartWaitsForDiskSpace(t *testing.T) {
 	}
 	d.free.Store(1 << 40)
 	log.await(t, "member of the cluster")
-	if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusCreated {
+	if status, body := doRequest(t, n, http.MethodPost, "/metrics",
+		`{"metric_name":"m","value":1}`); status != http.StatusCreated {
 		t.Errorf("POST: %d %s", status, body)
 	}
 	if lines := log.count("waits for space"); lines != 1 {
@@ -75,7 +76,8 @@ func TestHealthReportsAFullDisk(t *testing.T) {
 	d := &disk{}
 	d.free.Store(1 << 40)
 	n, log, _ := runOn(t, t.TempDir(), d)
-	if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusCreated {
+	if status, body := doRequest(t, n, http.MethodPost, "/metrics",
+		`{"metric_name":"m","value":1}`); status != http.StatusCreated {
 		t.Fatalf("POST: %d %s", status, body)
 	}
 	log.await(t, "member of the cluster") // until then /health says "starting"
@@ -92,7 +94,8 @@ func TestHealthReportsAFullDisk(t *testing.T) {
 	}
 	d.free.Store(200 << 20)
 	log.await(t, "writes are rejected")
-	if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1}`); status != http.StatusInsufficientStorage {
+	if status, body := doRequest(t, n, http.MethodPost, "/metrics",
+		`{"metric_name":"m","value":1}`); status != http.StatusInsufficientStorage {
 		t.Errorf("POST: %d %s", status, body)
 	}
 	if status, body := doRequest(t, n, http.MethodGet, "/metrics/m", ""); status != http.StatusOK {

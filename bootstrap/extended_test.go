@@ -74,7 +74,8 @@ func TestExtendedSeriesAreStoredAndSelected(t *testing.T) {
 		n := newNode(t, environment)
 		err := during(t, n, func() {
 			if !restarted {
-				if status, body := doRequest(t, n, http.MethodPost, "/api/v1/write", remoteWrite(t, sets...)); status != done {
+				if status, body := doRequest(t, n, http.MethodPost, "/api/v1/write",
+					remoteWrite(t, sets...)); status != done {
 					t.Errorf("write: %d %s", status, body)
 				}
 			}
@@ -98,7 +99,8 @@ func TestOnlyAdminWritesClusterState(t *testing.T) {
 		}
 		for _, name := range []string{"__rules__", "__alerts__", "__notices__", "__scrapes__"} {
 			sample := `{"metric_name":"` + name + `","value":1}`
-			mixed := remoteWrite(t, map[string]string{"__name__": name}, map[string]string{"__name__": "next_to" + name})
+			mixed := remoteWrite(t, map[string]string{"__name__": name},
+				map[string]string{"__name__": "next_to" + name})
 			f("token-of-agent", http.MethodPost, "/metrics", sample, rejected)
 			f("token-of-agent", http.MethodPost, "/write", name+" value=1", rejected)
 			f("token-of-agent", http.MethodPost, "/api/v1/write", mixed, http.StatusBadRequest)

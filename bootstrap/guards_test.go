@@ -35,7 +35,8 @@ func TestRulesThatCouldNeverBeEvaluated(t *testing.T) {
 	inMemory(t, func(_ *Node, expect func(string, string, string, int, string)) {
 		f := func(group, rule string, status int, part string) {
 			t.Helper()
-			expect(http.MethodPut, "/rules/r", fmt.Sprintf("groups: [{name: %q, rules: [{%s}]}]", group, rule), status, part)
+			expect(http.MethodPut, "/rules/r", fmt.Sprintf("groups: [{name: %q, rules: [{%s}]}]", group, rule),
+				status, part)
 		}
 		const bad = http.StatusBadRequest
 		// A short request comes first: a starting node responds without reading the body, which breaks a long upload.
@@ -68,7 +69,8 @@ func TestRetentionPatternsThatWouldKeepNothing(t *testing.T) {
 			expect(http.MethodPut, path, policy(pattern), http.StatusBadRequest, form)
 			expect(http.MethodPost, path+"/preview", policy(pattern), http.StatusBadRequest, form)
 		}
-		for _, pattern := range []string{"late_.*", "http.*", "billing_a_*", "future_.*", "("} { // The first one is in force.
+		for _, pattern := range []string{"late_.*", "http.*", "billing_a_*", "future_.*", "("} {
+			// The first one is in force.
 			expect(http.MethodPut, path, policy(pattern), ok, "")
 		}
 		const shorter = `{"default":"1d","rules":[{"metric":"billing_*","keep":"0"},{"metric":"typo*","keep":"0"}]}`
@@ -113,14 +115,17 @@ func TestAlertsAreStoredBeyondLimits(t *testing.T) {
 		err = during(t, n, func() {
 			doRequest(t, n, http.MethodPost, "/write", "first value=1")
 			d.free.Store(freeBytes)
-			if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"second","value":1}`); status != rejected {
+			if status, body := doRequest(t, n, http.MethodPost, "/metrics",
+				`{"metric_name":"second","value":1}`); status != rejected {
 				t.Errorf("a client's write: %d %s, want %d", status, body, rejected)
 			}
-			doRequest(t, n, http.MethodPut, "/rules/"+file, "groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
+			doRequest(t, n, http.MethodPut, "/rules/"+file,
+				"groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
 			poll := time.NewTicker(20 * time.Millisecond)
 			defer poll.Stop()
 			for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); <-poll.C {
-				_, body := doRequest(t, n, http.MethodGet, "/api/v1/query?query=ALERTS+and+on()+__alerts__+and+on()+__rules__", "")
+				_, body := doRequest(t, n, http.MethodGet,
+					"/api/v1/query?query=ALERTS+and+on()+__alerts__+and+on()+__rules__", "")
 				if strings.Contains(body, "firing") {
 					return
 				}

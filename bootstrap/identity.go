@@ -51,7 +51,8 @@ func (n *Node) openIdentity() error {
 	}
 	n.close.add("unlock the data directory", d.Close)
 	d.Rebuilt = func(record string) {
-		n.logger.Warn().Str("record", record).Msg("a record in DATA_DIR was corrupt or missing; it was rebuilt from its copy")
+		n.logger.Warn().Str("record", record).
+			Msg("a record in DATA_DIR was corrupt or missing; it was rebuilt from its copy")
 	}
 	n.identity, n.directory, n.disk.Gauge = d, d.Path(), n.config.Disk
 	if n.disk.Gauge == nil {
@@ -69,7 +70,8 @@ func (n *Node) openIdentity() error {
 func (n *Node) warnOfIgnoredData() {
 	if used, err := datadir.Used(n.config.DataDir); err != nil || used {
 		n.logger.Warn().Err(err).Str("data_dir", n.config.DataDir).
-			Msg("STORAGE is memory, so this node starts empty; DATA_DIR holds stored samples, which STORAGE=duckdb opens")
+			Msg("STORAGE is memory, so this node starts empty; DATA_DIR holds stored samples, " +
+				"which STORAGE=duckdb opens")
 	}
 }
 
@@ -94,7 +96,8 @@ func (n *Node) identify() error {
 			return err
 		}
 	}
-	self, err := cluster.NewNode(id, n.config.Role(), n.advertised(membership), cluster.Incarnation(identity.Incarnation))
+	self, err := cluster.NewNode(id, n.config.Role(), n.advertised(membership),
+		cluster.Incarnation(identity.Incarnation))
 	if err != nil {
 		return err
 	}

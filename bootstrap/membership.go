@@ -51,7 +51,8 @@ func (n *Node) rejected(r link.Rejection) {
 	if !n.newcomer.Reject(join.Rejection(r)) {
 		return
 	}
-	event := n.logger.Warn().Stringer("by", r.By.ID()).Str("address", r.By.Address()).Str("cluster", r.ClusterID).Str("reason", r.Reason)
+	event := n.logger.Warn().Stringer("by", r.By.ID()).Str("address", r.By.Address()).Str("cluster", r.ClusterID).
+		Str("reason", r.Reason)
 	if own := n.keyring.ClusterID(); own != "" {
 		event.Str("own_cluster", own).Msg("a node of another cluster tried to adopt this node; it stays in its own")
 		return
@@ -84,7 +85,8 @@ func (n *Node) runMember(ctx context.Context) error {
 		err = m.run(ctx, func() {
 			n.health.Joined(m.heartbeat)
 			n.health.Opened()
-			n.logger.WithLevel(n.config.StartLogLevel()).Str("cluster", n.keyring.ClusterID()).Uint64("replayed", m.replicas.Replayed()).Msg("member of the cluster")
+			n.logger.WithLevel(n.config.StartLogLevel()).Str("cluster", n.keyring.ClusterID()).
+				Uint64("replayed", m.replicas.Replayed()).Msg("member of the cluster")
 			if n.welcome != nil {
 				n.welcome.Print(n.Addr())
 			}
@@ -140,7 +142,9 @@ func (n *Node) retire(cause error) error {
 }
 
 // recoverWithoutLog carries out node.NewLog. The old log is kept in another directory.
-func (n *Node) recoverWithoutLog(ctx context.Context, membership outbound.Membership, view *meta.View, why error) (*member, error) {
+func (n *Node) recoverWithoutLog(
+	ctx context.Context, membership outbound.Membership, view *meta.View, why error,
+) (*member, error) {
 	n.logger.Warn().Err(why).Str("kept", filepath.Join(n.directory, datadir.DamagedLogFolder)).
 		Msg("RECOVER_WITHOUT_LOG: the Raft log is set aside; samples that only it had are lost")
 	membership.LogCreated = false

@@ -118,7 +118,8 @@ func (n *Node) message() string { return n.health.Health(context.Background()).M
 func TestRepeatedNodeIDIsLoggedOnBothNodes(t *testing.T) {
 	first, _ := runLogged(t, "worker-1", cluster.Worker)
 	second, rejectedLog := runLogged(t, "worker-1", cluster.Worker)
-	_, controlLog := runLogged(t, "control-1", cluster.Control, "WORKER_HOSTS", fmt.Sprintf("%s,%s", first.Addr(), second.Addr()))
+	_, controlLog := runLogged(t, "control-1", cluster.Control, "WORKER_HOSTS",
+		fmt.Sprintf("%s,%s", first.Addr(), second.Addr()))
 	reason := fmt.Sprintf("NODE_ID worker-1 at %s belongs to the living node at %s", second.Addr(), first.Addr())
 	rejectedLog.await(t, `"level":"warn"`, "this node was rejected", `"by":"control-1"`, reason)
 	controlLog.await(t, "rejects a node: "+reason)
@@ -168,7 +169,8 @@ func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
 	worker, workerLog := runLogged(t, "worker-1", cluster.Worker)
 	reject := func(clusterID, reason string) {
 		t.Helper()
-		if err := outsider(t, clusterID).Reject(t.Context(), worker.Addr().String(), worker.adoptionKey, reason); err != nil {
+		if err := outsider(t, clusterID).Reject(t.Context(), worker.Addr().String(), worker.adoptionKey,
+			reason); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -180,7 +182,8 @@ func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
 	if got := worker.message(); !strings.HasSuffix(got, "; rejected: for another") {
 		t.Errorf("the rejected node says %q", got)
 	}
-	if once, twice := workerLog.count("this node was rejected", "for a reason"), workerLog.count("this node was rejected"); once != 1 || twice != 2 {
+	if once, twice := workerLog.count("this node was rejected",
+		"for a reason"), workerLog.count("this node was rejected"); once != 1 || twice != 2 {
 		t.Errorf("%d lines of the first reason and %d in all, want 1 and 2", once, twice)
 	}
 	runLogged(t, "control-1", cluster.Control, "WORKER_HOSTS", worker.Addr().String())
@@ -194,7 +197,10 @@ func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
 	for range 2 {
 		reject("elsewhere", "it is a member of another")
 	}
-	asked := []string{"a node of another cluster tried to adopt this node", `"by":"stranger"`, `"address":"stranger:1"`, `"cluster":"elsewhere"`}
+	asked := []string{
+		"a node of another cluster tried to adopt this node", `"by":"stranger"`, `"address":"stranger:1"`,
+		`"cluster":"elsewhere"`,
+	}
 	workerLog.await(t, asked...)
 	reject(worker.keyring.ClusterID(), "too late")
 	if n, late := workerLog.count(asked...), workerLog.count("too late"); n != 1 || late != 0 {

@@ -48,8 +48,12 @@ func (s *storage) registerMetrics(t *telemetry.Telemetry) {
 	if !ok {
 		return
 	}
-	t.WatchTotal(telemetry.StorageCompactedSamples, func() float64 { return float64(files.CompactionTotals().RowsCompacted) })
-	t.WatchTotal(telemetry.StorageDroppedSamples, func() float64 { return float64(files.CompactionTotals().RowsExpired) })
+	t.WatchTotal(telemetry.StorageCompactedSamples, func() float64 {
+		return float64(files.CompactionTotals().RowsCompacted)
+	})
+	t.WatchTotal(telemetry.StorageDroppedSamples, func() float64 {
+		return float64(files.CompactionTotals().RowsExpired)
+	})
 	t.WatchTotal(telemetry.StorageFreedBytes, func() float64 { return float64(files.CompactionTotals().BytesFreed) })
 	t.WatchTotal(telemetry.CacheHits, func() float64 { hits, _, _ := files.CacheUse(); return float64(hits) })
 	t.WatchTotal(telemetry.CacheMisses, func() float64 { _, misses, _ := files.CacheUse(); return float64(misses) })

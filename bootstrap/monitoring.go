@@ -108,7 +108,8 @@ func (m *member) buildMonitoring() (err error) {
 	mon.supervisor = monitoring.NewSupervisor(monitoring.SupervisorConfig{
 		Loader: mon.loader, Registry: n.registry, View: m.view, Scraper: mon.scraper,
 		HasPrometheusConfig: n.setup != nil,
-		HasReceivers:        n.config.AlertWebhook != "" || n.config.AlertHeartbeat != "" || n.config.AlertRouting != "",
+		HasReceivers: n.config.AlertWebhook != "" || n.config.AlertHeartbeat != "" ||
+			n.config.AlertRouting != "",
 	})
 	sources := []outbound.FailureSource{mon.loader}
 	if n.setup != nil {

@@ -72,7 +72,8 @@ func (l localStatus) Status() ownership.Status {
 			monitoring.OptionWebhook:    monitoring.Digest(string(n.config.AlertWebhook)),
 			monitoring.OptionHeartbeat:  monitoring.Digest(string(n.config.AlertHeartbeat)),
 		},
-		Rejected: n.reloader.IsRejected(monitoring.OptionPrometheus) || n.reloader.IsRejected(monitoring.OptionTemplate),
+		Rejected: n.reloader.IsRejected(monitoring.OptionPrometheus) ||
+			n.reloader.IsRejected(monitoring.OptionTemplate),
 	}
 	if n.setup != nil {
 		s.Jobs = n.setup.JobNames()

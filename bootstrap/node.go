@@ -78,7 +78,8 @@ type Node struct {
 // the data, which may take long. An error of kind Invalid is an error in the configuration.
 func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *Node, err error) {
 	n := &Node{
-		config: c, logger: logger, clock: system.NewClock(), metrics: telemetry.New(version()), registry: rules.NewRegistry(),
+		config: c, logger: logger, clock: system.NewClock(), metrics: telemetry.New(version()),
+		registry: rules.NewRegistry(),
 		reloader: config.NewReloader(c, logger), tokens: access.NewTokens(),
 		logFailed: make(chan error, 1), removed: make(chan struct{}, 1),
 	}
@@ -108,7 +109,8 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 		return nil, err
 	}
 	n.inspector = &health.Inspector{
-		Reporter: n.health, Disk: n.disk, Credentials: credentials{n.reloader, n.server, n.tokens, n.certificate}, Clock: n.clock,
+		Reporter: n.health, Disk: n.disk, Credentials: credentials{n.reloader, n.server, n.tokens, n.certificate},
+		Clock: n.clock,
 	}
 	n.registerMetrics()
 	if c.Role() == cluster.Embedded {
@@ -140,12 +142,17 @@ func (n *Node) closeListener() error {
 
 // buildServer builds the server for clients and other nodes, which share a port.
 func (n *Node) buildServer() (err error) {
-	options := link.ServerOptions{Keyring: n.keyring, Log: n.logger, Refresh: n.refreshMembers, Acceptors: map[link.Purpose]func(context.Context, *link.Conn){}}
+	options := link.ServerOptions{
+		Keyring: n.keyring, Log: n.logger, Refresh: n.refreshMembers,
+		Acceptors: map[link.Purpose]func(context.Context, *link.Conn){},
+	}
 	for _, p := range []link.Purpose{link.RPC, link.Proposals, link.Raft, link.Snapshot} {
 		options.Acceptors[p] = n.accept
 	}
 	if n.config.Role() != cluster.Embedded {
-		options.Adoption = &link.AdoptionOptions{Key: n.adoptionKey, Adopt: n.adopt, Rejected: n.rejected, Settings: n.config.Settings()}
+		options.Adoption = &link.AdoptionOptions{
+			Key: n.adoptionKey, Adopt: n.adopt, Rejected: n.rejected, Settings: n.config.Settings(),
+		}
 	}
 	n.links = link.NewServer(options)
 	n.journal = running.NewJournal(n.config.NodeID, n.clock)
@@ -174,7 +181,8 @@ func (n *Node) buildServer() (err error) {
 	}
 	n.series = seriescache.NewIndex(config.SeriesCacheMemory(config.MemoryBytes()))
 	n.server, err = httpapi.New(httpapi.Config{
-		Tokens: n.tokens, Certificate: n.certificate, Metrics: n.metrics.Handler(), Health: authz.NewHealth(n.health), NodeLink: n.links,
+		Tokens: n.tokens, Certificate: n.certificate, Metrics: n.metrics.Handler(), Health: authz.NewHealth(n.health),
+		NodeLink: n.links,
 		Observer: n.metrics, Logger: n.logger, DrainWait: drainWait, SlowAfter: n.config.SlowQuery,
 		ConnectionsMax: connections, PromQL: n.config.PromQLOptions(), QueryTimeout: n.config.QueryTimeout,
 		Series: n.series,

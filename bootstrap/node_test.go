@@ -71,7 +71,8 @@ func doRequestWith(t *testing.T, n *Node, token, method, path, body string) (int
 	t.Helper()
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for deadline := time.Now().Add(time.Minute); ; {
-		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+n.Addr().String()+path, strings.NewReader(body))
+		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+n.Addr().String()+path,
+			strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -102,7 +103,8 @@ func TestNodeKeepsSamplesOverRestart(t *testing.T) {
 	}
 	n := newNode(t, environment)
 	err = during(t, n, func() {
-		if status, body := doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"m","value":1.5}`); status != http.StatusCreated {
+		if status, body := doRequest(t, n, http.MethodPost, "/metrics",
+			`{"metric_name":"m","value":1.5}`); status != http.StatusCreated {
 			t.Errorf("POST: %d %s", status, body)
 		}
 	})
@@ -111,14 +113,17 @@ func TestNodeKeepsSamplesOverRestart(t *testing.T) {
 	}
 	n = newNode(t, environment)
 	err = during(t, n, func() {
-		if status, body := doRequest(t, n, http.MethodGet, "/metrics/m", ""); status != http.StatusOK || !strings.Contains(body, `"value":1.5`) {
+		if status, body := doRequest(t, n, http.MethodGet, "/metrics/m", ""); status != http.StatusOK ||
+			!strings.Contains(body, `"value":1.5`) {
 			t.Errorf("GET: %d %s", status, body)
 		}
 		if replayed := n.member.Load().replicas.Replayed(); replayed != 0 {
 			t.Errorf("%d entries are replayed after an orderly stop", replayed)
 		}
 		_, metrics := doRequest(t, n, http.MethodGet, "/metrics", "")
-		for _, want := range []string{"raftmetrics_replication_log_sync_seconds", "raftmetrics_shard_leader", "raftmetrics_http_requests_total"} {
+		for _, want := range []string{
+			"raftmetrics_replication_log_sync_seconds", "raftmetrics_shard_leader", "raftmetrics_http_requests_total",
+		} {
 			if !strings.Contains(metrics, want) {
 				t.Errorf("GET /metrics does not show %s", want)
 			}
@@ -133,7 +138,8 @@ func TestNodeInMemory(t *testing.T) {
 	n := newNode(t, map[string]string{"STORAGE": "memory", "DATA_DIR": filepath.Join(t.TempDir(), "none")})
 	err := during(t, n, func() {
 		doRequest(t, n, http.MethodPost, "/metrics", `[{"metric_name":"m","value":1},{"metric_name":"m","value":2}]`)
-		if _, body := doRequest(t, n, http.MethodGet, "/aggregate?metric=m&agg=sum", ""); !strings.Contains(body, `"sum":3`) {
+		if _, body := doRequest(t, n, http.MethodGet, "/aggregate?metric=m&agg=sum",
+			""); !strings.Contains(body, `"sum":3`) {
 			t.Errorf("aggregate: %s", body)
 		}
 	})
@@ -152,7 +158,8 @@ func TestSmallestMemtableAcceptsLargeBatches(t *testing.T) {
 			for i := range 10_000 {
 				fmt.Fprintf(&lines, "m%d,host=h%d value=1 %d\n", i%10, i%100, 1_764_239_400_000+batch*10_000+i)
 			}
-			if status, body := doRequest(t, n, http.MethodPost, "/write?precision=ms", lines.String()); status != http.StatusNoContent {
+			if status, body := doRequest(t, n, http.MethodPost, "/write?precision=ms",
+				lines.String()); status != http.StatusNoContent {
 				t.Errorf("batch %d: %d %s", batch, status, body)
 				return
 			}
@@ -232,7 +239,9 @@ func TestListeningIsAlwaysLogged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := during(t, n, func() { book.await(t, `"level":"info"`, `"address":"`+n.Addr().String(), "listening") }); err != nil {
+	if err := during(t, n, func() {
+		book.await(t, `"level":"info"`, `"address":"`+n.Addr().String(), "listening")
+	}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -249,7 +258,8 @@ func TestLogHidesTheToken(t *testing.T) {
 		Node   string
 		Config map[string]any
 	}
-	if err := json.Unmarshal(out.Bytes(), &line); err != nil || line.Node != "node-1" || line.Config["data_dir"] != "./data" {
+	if err := json.Unmarshal(out.Bytes(), &line); err != nil || line.Node != "node-1" ||
+		line.Config["data_dir"] != "./data" {
 		t.Errorf("line=%s, %v", out.String(), err)
 	}
 	if strings.Contains(out.String(), "s3cret") {

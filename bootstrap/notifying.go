@@ -65,7 +65,8 @@ func (n *Node) buildWebhook() (err error) {
 				return err
 			}
 			if err := n.webhook.TemplateWarning(); err != nil {
-				n.logger.Warn().Err(err).Str("options", monitoring.OptionTemplate).Msg("the template fails on a sample alert")
+				n.logger.Warn().Err(err).Str("options", monitoring.OptionTemplate).
+					Msg("the template fails on a sample alert")
 			}
 			n.templateDigest.Store(new(monitoring.Digest(string(contents[0]))))
 			return nil

@@ -24,15 +24,21 @@ func (n *Node) checks() []health.Check {
 	return append(n.inspector.Checks(), []health.Check{
 		{Code: "link_down", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).LinksDown)},
 		{Code: "prometheus_failing", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).ConfigurationFails)},
-		{Code: "jobs_without_targets", After: downAfter, Informational: true, Find: n.inspect((*monitoring.Inspector).EmptyJobs)},
+		{Code: "jobs_without_targets", After: downAfter, Informational: true, Find: n.inspect(
+			(*monitoring.Inspector).EmptyJobs,
+		)},
 		{Code: "prometheus_left_out", Informational: true, Find: n.findIgnoredConfig},
 		{Code: "rules_behind", After: behindAfter, Find: n.inspect((*monitoring.Inspector).RulesBehind)},
 		{Code: "rules_failing", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).RulesFailing)},
-		{Code: "targets_down", After: downAfter, Informational: true, Find: n.inspect((*monitoring.Inspector).TargetsDown)},
+		{Code: "targets_down", After: downAfter, Informational: true, Find: n.inspect(
+			(*monitoring.Inspector).TargetsDown,
+		)},
 		{Code: "prometheus_differs", After: setupAfter, Find: n.inspect((*monitoring.Inspector).PrometheusDiffers)},
 		{Code: "receivers_differ", After: setupAfter, Find: n.inspect((*monitoring.Inspector).ReceiversDiffer)},
 		{Code: "monitoring_unassigned", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).Unassigned)},
-		{Code: "notifications_rerouted", After: notifyAfter, Informational: true, Find: n.inspect((*monitoring.Inspector).Rerouted)},
+		{Code: "notifications_rerouted", After: notifyAfter, Informational: true, Find: n.inspect(
+			(*monitoring.Inspector).Rerouted,
+		)},
 		{Code: "notifications_fail", After: notifyAfter, Find: n.ofMember((*member).findUnnotified)},
 		{Code: "notifications_backlog", Find: n.ofQueue(health.WebhookBacklog)},
 		{Code: "notifications_dropped", Find: n.ofQueue(health.NotificationsDropped)},

@@ -36,13 +36,16 @@ func TestHealthWarnsOfTheSeriesLimit(t *testing.T) {
 	if err := during(t, n, func() {
 		for i := range 5 {
 			if i == 4 {
-				log.await(t, `"problem":"series_limit"`, "new series of the metric m will be rejected at 5: shard 0 has 4")
+				log.await(t, `"problem":"series_limit"`,
+					"new series of the metric m will be rejected at 5: shard 0 has 4")
 			}
-			if status, body := doRequest(t, n, http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m","value":1,"tags":{"series":"%d"}}`, i)); status != http.StatusCreated {
+			if status, body := doRequest(t, n, http.MethodPost, "/metrics",
+				fmt.Sprintf(`{"metric_name":"m","value":1,"tags":{"series":"%d"}}`, i)); status != http.StatusCreated {
 				t.Fatalf("POST: %d %s", status, body)
 			}
 		}
-		if got := n.find("series_limit"); !strings.Contains(got, "new series of the metric m are rejected: shard 0 has 5") {
+		if got := n.find("series_limit"); !strings.Contains(got,
+			"new series of the metric m are rejected: shard 0 has 5") {
 			t.Errorf("at the limit it says %q", got)
 		}
 	}); err != nil {
@@ -82,7 +85,8 @@ func TestHealthWarnsOfTokenExpiry(t *testing.T) {
 		if err := n.tokens.Replace([]byte("# clients\n" + line)); err != nil {
 			t.Fatal(err)
 		}
-		if got := n.find("token_ends"); !strings.Contains(got, want) || (got == "") != (want == "") || strings.Contains(got, "grafana") {
+		if got := n.find("token_ends"); !strings.Contains(got, want) || (got == "") != (want == "") ||
+			strings.Contains(got, "grafana") {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}

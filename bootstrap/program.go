@@ -35,7 +35,8 @@ func Run(ctx context.Context, args []string, getenv func(string) string, alerts 
 		Serve: func(ctx context.Context, flags map[string]string) error {
 			err := serve(ctx, func() (config.Config, error) { return config.Load(flags, getenv) }, getenv, stderr)
 			if errors.Is(err, health.ErrNoSpace) && ctx.Err() == nil {
-				err = errors.Join(err, system.Restart()) // After a failed write, only a new process knows what is on the disk.
+				// After a failed write, only a new process knows what is on the disk.
+				err = errors.Join(err, system.Restart())
 			}
 			return err
 		},
@@ -49,7 +50,9 @@ const (
 )
 
 // serve runs a node with the configuration that read returns, until ctx ends. SIGHUP reloads the configuration.
-func serve(ctx context.Context, read func() (config.Config, error), getenv func(string) string, stderr io.Writer) error {
+func serve(
+	ctx context.Context, read func() (config.Config, error), getenv func(string) string, stderr io.Writer,
+) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // never unregistered, so that SIGHUP cannot end the process
 	c, err := read()

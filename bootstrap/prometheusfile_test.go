@@ -24,7 +24,9 @@ func TestPrometheusFileIsReloaded(t *testing.T) {
 		}
 	}
 	put("prometheus.yml", "global: {scrape_interval: often}")
-	n := newNode(t, map[string]string{"STORAGE": "memory", "PROMETHEUS_CONFIG": filepath.Join(folder, "prometheus.yml"), "BIND_ADDR": "127.0.0.1"})
+	n := newNode(t, map[string]string{
+		"STORAGE": "memory", "PROMETHEUS_CONFIG": filepath.Join(folder, "prometheus.yml"), "BIND_ADDR": "127.0.0.1",
+	})
 	defer func() {
 		if err := n.close.run(); err != nil {
 			t.Error(err)
@@ -60,8 +62,9 @@ func TestPrometheusFileIsReloaded(t *testing.T) {
 	}
 	put("prometheus.yml", "rule_files: [rule*.yml]\nstorage: {}")
 	look(0)
-	if found := n.findIgnoredConfig(); found != "parts of PROMETHEUS_CONFIG are ignored: line 2: storage has no effect here; "+
-		"no file matches rule*.yml" {
+	if found := n.findIgnoredConfig(); found !=
+		"parts of PROMETHEUS_CONFIG are ignored: line 2: storage has no effect here; "+
+			"no file matches rule*.yml" {
 		t.Errorf("found %q", found)
 	}
 	evaluated(0)
@@ -104,7 +107,8 @@ func TestBrokenFilesKeepWhatWasRunning(t *testing.T) {
 	put("jobs/a.yml", "scrape_configs: [{job_name: a, bearer_token_file: token}]")
 	put("rules.yml", "groups: [{name: g}]")
 	dangle("rules-lock.yml")
-	n := newNode(t, map[string]string{"STORAGE": "memory", monitoring.OptionPrometheus: filepath.Join(folder, "prometheus.yml")})
+	n := newNode(t,
+		map[string]string{"STORAGE": "memory", monitoring.OptionPrometheus: filepath.Join(folder, "prometheus.yml")})
 	defer func() { check(n.close.run()) }()
 	expect := func(reason string) {
 		t.Helper()

@@ -394,11 +394,14 @@ func observeEffect(t *testing.T, n *Node) effect {
 	if m == nil {
 		return works
 	}
-	if _, stopsHeartbeat := target.Uncovered(m.monitoring.inspector.ClusterFailures()); stopsHeartbeat && m.monitoring.inspector.ConfigurationFails() != "" {
+	if _, stopsHeartbeat := target.Uncovered(m.monitoring.inspector.ClusterFailures()); stopsHeartbeat &&
+		m.monitoring.inspector.ConfigurationFails() != "" {
 		return effectOf(m.monitoring.inspector.Failures(), nil)
 	}
-	if sending := m.monitoring.notifying; sending.managers.Count() > 0 || n.config.AlertHeartbeat != "" || n.webhook != nil {
-		doRequest(t, n, http.MethodPut, "/rules/r", "groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
+	if sending := m.monitoring.notifying; sending.managers.Count() > 0 || n.config.AlertHeartbeat != "" ||
+		n.webhook != nil {
+		doRequest(t, n, http.MethodPut, "/rules/r",
+			"groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]")
 	}
 	var found effect
 	shown := []effect{leftOut, noTargets, targetDown, deliveryFails, beatFails}

@@ -34,7 +34,8 @@ func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
 			environment := map[string]string{"DATA_DIR": t.TempDir(), "SHARDS": "2"}
 			write := func(n *Node, metric int) {
 				t.Helper()
-				if status, body := doRequest(t, n, http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m%d","value":1}`, metric)); status != http.StatusCreated {
+				if status, body := doRequest(t, n, http.MethodPost, "/metrics",
+					fmt.Sprintf(`{"metric_name":"m%d","value":1}`, metric)); status != http.StatusCreated {
 					t.Errorf("POST: %d %s", status, body)
 				}
 			}
@@ -46,7 +47,8 @@ func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
 			}
 			damage(t, filepath.Join(environment["DATA_DIR"], "raftlog"))
 			err := newNode(t, environment).Run(t.Context())
-			if err == nil || fault.From(err).Code() != "log_lost" || !strings.Contains(fault.From(err).Message(), "RECOVER_WITHOUT_LOG=true") {
+			if err == nil || fault.From(err).Code() != "log_lost" ||
+				!strings.Contains(fault.From(err).Message(), "RECOVER_WITHOUT_LOG=true") {
 				t.Fatalf("Run=%v, want what is lost and what to do", err)
 			}
 			environment["RECOVER_WITHOUT_LOG"] = "true"
@@ -58,7 +60,8 @@ func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
 			n = newNode(t, environment)
 			err = during(t, n, func() {
 				for metric := range 3 {
-					if status, body := doRequest(t, n, http.MethodGet, fmt.Sprintf("/metrics/m%d", metric), ""); status != http.StatusOK {
+					if status, body := doRequest(t, n, http.MethodGet, fmt.Sprintf("/metrics/m%d", metric),
+						""); status != http.StatusOK {
 						t.Errorf("m%d: %d %s", metric, status, body)
 					}
 				}
@@ -76,7 +79,8 @@ func TestSingleNodeStartsWithATruncatedLog(t *testing.T) {
 	for metric := range 2 { // the second start writes what the first one logged to a table
 		n := newNode(t, environment)
 		err := during(t, n, func() {
-			if status, body := doRequest(t, n, http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m%d","value":1}`, metric)); status != http.StatusCreated {
+			if status, body := doRequest(t, n, http.MethodPost, "/metrics",
+				fmt.Sprintf(`{"metric_name":"m%d","value":1}`, metric)); status != http.StatusCreated {
 				t.Errorf("POST: %d %s", status, body)
 			}
 		})
@@ -94,11 +98,13 @@ func TestSingleNodeStartsWithATruncatedLog(t *testing.T) {
 	n := newNode(t, environment)
 	err = during(t, n, func() {
 		for metric := range 2 {
-			if status, body := doRequest(t, n, http.MethodGet, fmt.Sprintf("/metrics/m%d", metric), ""); status != http.StatusOK {
+			if status, body := doRequest(t, n, http.MethodGet, fmt.Sprintf("/metrics/m%d", metric),
+				""); status != http.StatusOK {
 				t.Errorf("m%d: %d %s", metric, status, body)
 			}
 		}
-		if found := n.find("log_shortened"); !strings.Contains(found, "samples from just before the node ended may be missing") {
+		if found := n.find("log_shortened"); !strings.Contains(found,
+			"samples from just before the node ended may be missing") {
 			t.Errorf("the problem is %q, want what may be missing", found)
 		}
 	})

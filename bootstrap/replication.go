@@ -21,11 +21,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// buildReplication builds the state machine, the replicas, and the transport to the replicas of other nodes. It completes
-// bridge.
+// buildReplication builds the state machine, the replicas, and the transport to the replicas of other nodes. It
+// completes bridge.
 func (m *member) buildReplication(bridge *raftBridge) (err error) {
 	n, shards := m.node, m.storage.shards
-	m.machine = apply.New(apply.Options{Writer: shards, Keeper: shards, Reader: shards, Timer: n.clock, Features: m.view})
+	m.machine = apply.New(apply.Options{
+		Writer: shards, Keeper: shards, Reader: shards, Timer: n.clock, Features: m.view,
+	})
 	m.peers = rpc.NewPeers(&link.Dialer{Keyring: n.keyring}, m.locator.Address, m.locator.Suspect, m.view)
 	m.transport, err = stream.New(stream.Config{
 		Dial:   dialFor(m.peers, link.Raft),
@@ -47,10 +49,13 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 		},
 		Log: m.storage.log, Storage: shards, Machine: m.machine, Meta: n.identity,
 		NewMetaMachine: bridge.newMetaMachine, Founding: m.founding, Locate: bridge.locate,
-		Fetch: func(ctx context.Context, from cluster.NodeID, id shard.ID, manifest []byte, w outbound.SnapshotWriter) error {
+		Fetch: func(
+			ctx context.Context, from cluster.NodeID, id shard.ID, manifest []byte, w outbound.SnapshotWriter,
+		) error {
 			return fetcher.Fetch(ctx, from, id, manifest, n.metrics.SnapshotWriter(w))
 		},
-		DiskFull: n.disk.IsFull, Logger: n.logger, SingleNode: single, RecreateLogs: single && n.config.RecoverWithoutLog,
+		DiskFull: n.disk.IsFull, Logger: n.logger, SingleNode: single, RecreateLogs: single &&
+			n.config.RecoverWithoutLog,
 	})
 	if err != nil {
 		return err
@@ -74,8 +79,8 @@ func dialFor(peers *rpc.Peers, purpose link.Purpose) func(context.Context, clust
 }
 
 // raftBridge closes the dependency cycles around the replicas. They use the transport, the storage and the meta group's
-// state machine, and each of these calls back: with messages, corrupt files and durable indexes. No such call comes before
-// a replica is started, and by then buildReplication has set all fields.
+// state machine, and each of these calls back: with messages, corrupt files and durable indexes. No such call comes
+// before a replica is started, and by then buildReplication has set all fields.
 type raftBridge struct {
 	node     *Node
 	view     *meta.View

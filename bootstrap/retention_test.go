@@ -22,8 +22,10 @@ func TestRetention(t *testing.T) {
 	err := during(t, n, func() {
 		write := func(name string, age time.Duration, status int, code string) {
 			t.Helper()
-			body := fmt.Sprintf(`{"metric_name":%q,"value":1,"timestamp":%q}`, name, time.Now().Add(-age).UTC().Format(time.RFC3339))
-			if got, text := doRequest(t, n, http.MethodPost, "/metrics", body); got != status || !strings.Contains(text, code) {
+			body := fmt.Sprintf(`{"metric_name":%q,"value":1,"timestamp":%q}`,
+				name, time.Now().Add(-age).UTC().Format(time.RFC3339))
+			if got, text := doRequest(t, n, http.MethodPost, "/metrics", body); got != status ||
+				!strings.Contains(text, code) {
 				t.Fatalf("%s of %v ago: %d %s, want %d %s", name, age, got, text, status, code)
 			}
 		}
@@ -45,8 +47,10 @@ func TestRetention(t *testing.T) {
 		}
 
 		const day = `{"default":"0","rules":[{"metric":"c*","keep":"1d"}]}`
-		if status, text := doRequest(t, n, http.MethodPost, "/cluster/retention/preview", day); status != http.StatusOK ||
-			!strings.Contains(text, `"samples":1,"exact":true,"spans":[{"metric":"c*","keep":"1d","from":"0001-01-01T00:00:00Z"`) {
+		if status, text := doRequest(t, n, http.MethodPost, "/cluster/retention/preview",
+			day); status != http.StatusOK ||
+			!strings.Contains(text,
+				`"samples":1,"exact":true,"spans":[{"metric":"c*","keep":"1d","from":"0001-01-01T00:00:00Z"`) {
 			t.Errorf("preview: %d %s", status, text)
 		}
 		if status, text := doRequest(t, n, http.MethodGet, "/metrics/cpu", ""); status != http.StatusOK {
@@ -54,10 +58,12 @@ func TestRetention(t *testing.T) {
 		}
 
 		const hour = `{"default":"1h","rules":[]}`
-		if status, text := doRequest(t, n, http.MethodPut, "/cluster/retention", hour); status != http.StatusOK || strings.TrimSpace(text) != hour {
+		if status, text := doRequest(t, n, http.MethodPut, "/cluster/retention", hour); status != http.StatusOK ||
+			strings.TrimSpace(text) != hour {
 			t.Fatalf("PUT: %d %s", status, text)
 		}
-		if status, text := doRequest(t, n, http.MethodGet, "/cluster/retention", ""); status != http.StatusOK || strings.TrimSpace(text) != hour {
+		if status, text := doRequest(t, n, http.MethodGet, "/cluster/retention", ""); status != http.StatusOK ||
+			strings.TrimSpace(text) != hour {
 			t.Fatalf("GET: %d %s", status, text)
 		}
 		if _, text := doRequest(t, n, http.MethodGet, "/cluster", ""); !strings.Contains(text, hour) {
@@ -74,7 +80,8 @@ func TestRetention(t *testing.T) {
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
-		if _, text := doRequest(t, n, http.MethodGet, "/metrics", ""); !strings.Contains(text, "raftmetrics_samples_expired_total 3") ||
+		if _, text := doRequest(t, n, http.MethodGet, "/metrics", ""); !strings.Contains(text,
+			"raftmetrics_samples_expired_total 3") ||
 			!strings.Contains(text, "raftmetrics_retention_cutoff_age_seconds") {
 			t.Errorf("the node's metrics do not show what was rejected:\n%s", text)
 		}
@@ -91,7 +98,8 @@ func TestOperatorConfirmsAClockJump(t *testing.T) {
 	environment := map[string]string{"DATA_DIR": folder, "SHARDS": "2", "RETENTION": "30d"}
 	count := func(n *Node, want string) {
 		t.Helper()
-		if status, text := doRequest(t, n, http.MethodGet, "/aggregate?metric=cpu&agg=count", ""); status != http.StatusOK || !strings.Contains(text, want) {
+		if status, text := doRequest(t, n, http.MethodGet, "/aggregate?metric=cpu&agg=count",
+			""); status != http.StatusOK || !strings.Contains(text, want) {
 			t.Errorf("%d %s, want %s", status, text, want)
 		}
 	}
@@ -99,7 +107,8 @@ func TestOperatorConfirmsAClockJump(t *testing.T) {
 	if err := during(t, n, func() {
 		log.await(t, "member of the cluster")
 		for _, days := range []int{0, 10, 20} {
-			body := fmt.Sprintf(`{"metric_name":"cpu","value":1,"timestamp":%q}`, time.Now().AddDate(0, 0, -days).UTC().Format(time.RFC3339))
+			body := fmt.Sprintf(`{"metric_name":"cpu","value":1,"timestamp":%q}`,
+				time.Now().AddDate(0, 0, -days).UTC().Format(time.RFC3339))
 			if status, text := doRequest(t, n, http.MethodPost, "/metrics", body); status != http.StatusCreated {
 				t.Fatalf("%d %s", status, text)
 			}
@@ -118,7 +127,8 @@ func TestOperatorConfirmsAClockJump(t *testing.T) {
 	n, log = logged(t, environment)
 	if err := during(t, n, func() {
 		log.await(t, `"problem":"clock_jumped"`, "as if it were 40d earlier", "raftmetrics retention confirm")
-		if status, text := doRequest(t, n, http.MethodPut, "/cluster/retention", `{"default":"0","rules":[{"metric":"c*","keep":"15d"}]}`); status != http.StatusOK {
+		if status, text := doRequest(t, n, http.MethodPut, "/cluster/retention",
+			`{"default":"0","rules":[{"metric":"c*","keep":"15d"}]}`); status != http.StatusOK {
 			t.Fatalf("PUT: %d %s", status, text)
 		}
 		count(n, `"count":3`)
@@ -129,15 +139,18 @@ func TestOperatorConfirmsAClockJump(t *testing.T) {
 			Spans       []struct{ Metric string }
 		}
 		status, text := doRequest(t, n, http.MethodGet, "/cluster/retention/confirm", "")
-		if err := json.Unmarshal([]byte(text), &backlog); err != nil || status != http.StatusOK || backlog.Samples != 1 || !backlog.Exact ||
+		if err := json.Unmarshal([]byte(text), &backlog); err != nil || status != http.StatusOK ||
+			backlog.Samples != 1 || !backlog.Exact ||
 			len(backlog.Spans) != 1 || backlog.Spans[0].Metric != "c*" {
 			t.Fatalf("GET: %d %s, %v, want one sample of the rule", status, text, err)
 		}
-		if status, text := doRequest(t, n, http.MethodPost, "/cluster/retention/confirm", `{"cluster_time":"2200-01-01T00:00:00Z"}`); status != http.StatusConflict {
+		if status, text := doRequest(t, n, http.MethodPost, "/cluster/retention/confirm",
+			`{"cluster_time":"2200-01-01T00:00:00Z"}`); status != http.StatusConflict {
 			t.Errorf("another time: %d %s", status, text)
 		}
 		count(n, `"count":3`)
-		if status, text := doRequest(t, n, http.MethodPost, "/cluster/retention/confirm", `{"cluster_time":"`+backlog.ClusterTime+`"}`); status != http.StatusNoContent {
+		if status, text := doRequest(t, n, http.MethodPost, "/cluster/retention/confirm",
+			`{"cluster_time":"`+backlog.ClusterTime+`"}`); status != http.StatusNoContent {
 			t.Fatalf("POST: %d %s", status, text)
 		}
 		count(n, `"count":2`)
@@ -152,7 +165,8 @@ func TestWarnsOfAnotherRetention(t *testing.T) {
 	start := func(retention string) string {
 		t.Helper()
 		log := newTestLog()
-		c, err := load(map[string]string{"DATA_DIR": folder, "SHARDS": "1", "RETENTION": retention}, map[string]string{"PORT": "0"})
+		c, err := load(map[string]string{"DATA_DIR": folder, "SHARDS": "1", "RETENTION": retention},
+			map[string]string{"PORT": "0"})
 		if err != nil {
 			t.Fatal(err)
 		}

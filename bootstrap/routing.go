@@ -47,7 +47,8 @@ func (m *member) buildRouting(mon *monitor) {
 		Node:   n.self().ID().String(),
 		Router: &router.Router{Source: &n.routes, Silencer: m.silences, Clock: m.clock, Logger: n.slogger()},
 		Store:  ledger.New(m.ownRecorder(), m.queries, m.clock), Owners: m.owners,
-		Peers: m.members, Silences: m.silences, Decorator: decorator, Clock: m.clock, Timer: n.clock, Observer: n.events,
+		Peers: m.members, Silences: m.silences, Decorator: decorator, Clock: m.clock, Timer: n.clock,
+		Observer: n.events,
 	}
 	if n.config.Role() != cluster.Embedded {
 		c.Handover = owners.Handover

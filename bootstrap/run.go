@@ -21,7 +21,8 @@ func (n *Node) Run(ctx context.Context) error {
 	defer fail(nil)
 	if n.welcome == nil {
 		// Log, not Info: LOG_LEVEL must not hide where the node listens.
-		n.logger.Log().Str(zerolog.LevelFieldName, zerolog.LevelInfoValue).Stringer("address", n.Addr()).Msg("listening")
+		n.logger.Log().Str(zerolog.LevelFieldName, zerolog.LevelInfoValue).Stringer("address", n.Addr()).
+			Msg("listening")
 	}
 	// The tasks stop in this order, so that none stops while another one needs it.
 	tasks := []*task{

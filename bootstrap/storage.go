@@ -45,7 +45,9 @@ type storage struct {
 
 // openStorage opens the Raft log and the shards, on disk or in memory. used means that the node has replicas. corrupt
 // is called for each open shard whose file later turns out to be corrupt.
-func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.View, corrupt func(shard.ID, error)) (_ *storage, err error) {
+func openStorage(
+	n *Node, membership outbound.Membership, used bool, view *meta.View, corrupt func(shard.ID, error),
+) (_ *storage, err error) {
 	s := &storage{}
 	defer func() {
 		if err != nil {
@@ -64,7 +66,8 @@ func openStorage(n *Node, membership outbound.Membership, used bool, view *meta.
 	s.close.add("close the log", s.log.Close)
 	c := n.config
 	if n.directory == "" {
-		options := memory.Options{BytesMax: memory.BytesMaxDefault} // higher than a memtable's default, since it holds all data
+		// higher than a memtable's default, since it holds all data
+		options := memory.Options{BytesMax: memory.BytesMaxDefault}
 		if c.IsSet("MEMTABLE_MEMORY_LIMIT") {
 			options.BytesMax = int64(c.MemtableMemory)
 		}

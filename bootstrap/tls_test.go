@@ -36,7 +36,9 @@ func TestHTTPS(t *testing.T) {
 	environment := certified(t, pair)
 	environment["TLS_CLIENT_CA_FILE"] = write(t, string(pair.Certificate))
 	n := newNode(t, environment)
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: certs.Client(t, pair, pair)}}
+	client := http.Client{
+		Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: certs.Client(t, pair, pair)},
+	}
 	get := func(url string) (string, error) {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, http.NoBody)
 		if err != nil {
@@ -53,7 +55,8 @@ func TestHTTPS(t *testing.T) {
 	}
 	err := during(t, n, func() {
 		address := n.Addr().String()
-		if text, err := get("https://" + address + "/metrics"); err != nil || !strings.Contains(text, "\nraftmetrics_tls_certificate_expiry_timestamp_seconds ") {
+		if text, err := get("https://" + address + "/metrics"); err != nil ||
+			!strings.Contains(text, "\nraftmetrics_tls_certificate_expiry_timestamp_seconds ") {
 			t.Errorf("https: %s, %v, want the gauge of the certificate's expiry", text, err)
 		}
 		for _, path := range []string{"/metrics", "/livez"} {
@@ -66,7 +69,9 @@ func TestHTTPS(t *testing.T) {
 		environment["PORT"] = port
 		for deadline := time.Now().Add(10 * time.Second); ; { // the node starts
 			var out, complaints bytes.Buffer
-			code := Run(context.Background(), []string{"health"}, func(name string) string { return environment[name] }, nil, &out, &complaints)
+			code := Run(context.Background(), []string{"health"}, func(name string) string {
+				return environment[name]
+			}, nil, &out, &complaints)
 			if code == cli.ExitOK {
 				break
 			}
@@ -87,7 +92,8 @@ func TestTLSRejections(t *testing.T) {
 		t.Helper()
 		environment := certified(t, pair)
 		environment[name] = value
-		if _, err := load(environment, nil); fault.KindOf(err) != fault.Invalid || !strings.HasPrefix(err.Error(), want) {
+		if _, err := load(environment, nil); fault.KindOf(err) != fault.Invalid ||
+			!strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s=%q: %v, want an Invalid error that begins with %s", name, value, err, want)
 		}
 	}
@@ -96,7 +102,8 @@ func TestTLSRejections(t *testing.T) {
 	f("TLS_CERT_FILE", "no such file", "TLS_CERT_FILE: is \"no such file\"")
 	f("TLS_KEY_FILE", write(t, string(other.Key)), "TLS_CERT_FILE: the certificate and its key")
 	f("TLS_CLIENT_CA_FILE", write(t, "none"), "TLS_CERT_FILE: the CA file")
-	if _, err := load(map[string]string{"TLS_CLIENT_CA_FILE": write(t, string(pair.Certificate))}, nil); err == nil || !strings.HasPrefix(err.Error(), "TLS_CLIENT_CA_FILE") {
+	if _, err := load(map[string]string{"TLS_CLIENT_CA_FILE": write(t, string(pair.Certificate))}, nil); err == nil ||
+		!strings.HasPrefix(err.Error(), "TLS_CLIENT_CA_FILE") {
 		t.Errorf("TLS_CLIENT_CA_FILE alone: %v", err)
 	}
 }

@@ -81,7 +81,8 @@ func encodeManifest(b outbound.Backup) ([]byte, error) {
 	}
 	for _, s := range b.Shards {
 		m.Shards = append(m.Shards, shardManifest{
-			Shard: s.Shard, Index: s.Index, Time: s.Time, Samples: s.Samples, Bytes: s.Bytes, SHA256: hex.EncodeToString(s.SHA256[:]),
+			Shard: s.Shard, Index: s.Index, Time: s.Time, Samples: s.Samples, Bytes: s.Bytes,
+			SHA256: hex.EncodeToString(s.SHA256[:]),
 		})
 	}
 	content, err := json.MarshalIndent(m, "", "  ")
@@ -97,11 +98,13 @@ func decodeManifest(content []byte) (b outbound.Backup, err error) {
 		return b, corrupt("its manifest is not valid JSON")
 	}
 	if m.Format < 1 || m.Format > formatVersion {
-		return b, fault.Newf(fault.Invalid, "backup_format", "the backup has format %d, this program reads up to %d; use the version that made it: %s",
+		return b, fault.Newf(fault.Invalid, "backup_format",
+			"the backup has format %d, this program reads up to %d; use the version that made it: %s",
 			m.Format, formatVersion, m.Version)
 	}
 	b = outbound.Backup{
-		Version: m.Version, ClusterID: m.ClusterID, TakenAt: m.TakenAt, ReplicationFactor: m.ReplicationFactor, Chunks: m.Format > 1,
+		Version: m.Version, ClusterID: m.ClusterID, TakenAt: m.TakenAt, ReplicationFactor: m.ReplicationFactor,
+		Chunks: m.Format > 1,
 	}
 	if b.Placement, err = shard.NewMap(len(m.Shards), m.MetricSpread); err == nil {
 		b.Placement, err = b.Placement.WithVersion(max(m.ShardMapVersion, 1))
@@ -129,5 +132,6 @@ func decodeManifest(content []byte) (b outbound.Backup, err error) {
 
 // corrupt returns the error for an archive that is corrupt or incomplete.
 func corrupt(format string, args ...any) error {
-	return fault.New(fault.Corrupt, "backup_damaged", "the backup is corrupt or incomplete: "+fmt.Sprintf(format, args...))
+	return fault.New(fault.Corrupt, "backup_damaged",
+		"the backup is corrupt or incomplete: "+fmt.Sprintf(format, args...))
 }

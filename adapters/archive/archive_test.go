@@ -41,7 +41,8 @@ func sample(t *testing.T) (b outbound.Backup, data []string) {
 	data = []string{strings.Repeat("a shard ", 300), "another"}
 	for i, content := range data {
 		b.Shards = append(b.Shards, outbound.BackupShard{
-			Shard: shard.ID(i), Index: 7, Time: b.TakenAt, Samples: 5, Bytes: int64(len(content)), SHA256: sha256.Sum256([]byte(content)),
+			Shard: shard.ID(i), Index: 7, Time: b.TakenAt, Samples: 5, Bytes: int64(len(content)),
+			SHA256: sha256.Sum256([]byte(content)),
 		})
 	}
 	return b, data
@@ -138,8 +139,10 @@ func TestFormatIsStable(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden, err := os.ReadFile(filepath.Join("testdata", "v1.manifest.json"))
-	if want := "shards/0.duckdb shards/1.duckdb manifest.json SHA256SUMS"; err != nil || strings.Join(names, " ") != want || !bytes.Equal(content, golden) {
-		t.Errorf("%v: the backup has the files %q, want %s; its manifest is\n%s\nwant\n%s", err, names, want, content, golden)
+	if want := "shards/0.duckdb shards/1.duckdb manifest.json SHA256SUMS"; err != nil ||
+		strings.Join(names, " ") != want || !bytes.Equal(content, golden) {
+		t.Errorf("%v: the backup has the files %q, want %s; its manifest is\n%s\nwant\n%s",
+			err, names, want, content, golden)
 	}
 }
 
@@ -169,12 +172,14 @@ func TestFlippedByteIsDetected(t *testing.T) {
 func TestWriteShardVerifiesChecksum(t *testing.T) {
 	b, data := sample(t)
 	for _, mismatched := range []string{data[1][1:], "Another"} {
-		if err := NewWriter(io.Discard).WriteShard(b.Shards[1], strings.NewReader(mismatched)); fault.KindOf(err) != fault.Corrupt {
+		if err := NewWriter(io.Discard).
+			WriteShard(b.Shards[1], strings.NewReader(mismatched)); fault.KindOf(err) != fault.Corrupt {
 			t.Errorf("%q was written: %v", mismatched, err)
 		}
 	}
 	full := errors.New("the disk is full")
-	if err := NewWriter(failingWriter{full}).WriteShard(b.Shards[0], strings.NewReader(data[0])); !errors.Is(err, full) {
+	if err := NewWriter(failingWriter{full}).
+		WriteShard(b.Shards[0], strings.NewReader(data[0])); !errors.Is(err, full) {
 		t.Errorf("err=%v, want %v", err, full)
 	}
 }
@@ -190,7 +195,8 @@ func TestCheck(t *testing.T) {
 	check := func(archive []byte) (outbound.Backup, []shard.ID, error) {
 		return Check(bytes.NewReader(archive), func(shard.ID, int64) { begun++ })
 	}
-	if got, mismatched, err := check(whole); err != nil || len(mismatched) > 0 || begun != 2 || !reflect.DeepEqual(got, want) {
+	if got, mismatched, err := check(whole); err != nil || len(mismatched) > 0 || begun != 2 ||
+		!reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, wrong %v, %v, after %d shards", got, mismatched, err, begun)
 	}
 	corrupt := bytes.Clone(whole)
@@ -216,8 +222,10 @@ func TestCheck(t *testing.T) {
 // and a link.
 func TestWriteFileIgnoresPlantedFiles(t *testing.T) {
 	folder := t.TempDir()
-	open, linked, other := filepath.Join(folder, "open.tar"), filepath.Join(folder, "linked.tar"), filepath.Join(folder, "other")
-	if err := errors.Join(os.WriteFile(open+partialSuffix, nil, 0o644), os.WriteFile(other, nil, 0o644), os.Symlink(other, linked+partialSuffix)); err != nil {
+	open, linked, other := filepath.Join(folder, "open.tar"), filepath.Join(folder, "linked.tar"),
+		filepath.Join(folder, "other")
+	if err := errors.Join(os.WriteFile(open+partialSuffix, nil, 0o644), os.WriteFile(other, nil, 0o644),
+		os.Symlink(other, linked+partialSuffix)); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{open, linked} {

@@ -16,7 +16,8 @@ const partialSuffix = ".partial"
 // file.
 func WriteFile(path string, write func(io.Writer) error) error {
 	partial := path + partialSuffix
-	if err := os.Remove(partial); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by a crash, or planted by another user
+	if err := os.Remove(partial); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		// left by a crash, or planted by another user
 		return fmt.Errorf("create a backup: %w", err)
 	}
 	file, err := os.OpenFile(partial, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fileMode)

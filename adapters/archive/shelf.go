@@ -110,13 +110,16 @@ type spaceCheckingWriter struct {
 
 // Write implements io.Writer.
 func (w *spaceCheckingWriter) Write(b []byte) (int, error) {
-	if w.until -= int64(len(b)); w.until < 0 {
+	w.until -= int64(len(b))
+	if w.until < 0 {
 		free, err := w.shelf.Free()
 		if err != nil {
 			return 0, fmt.Errorf("read the free space of the backups' disk: %w", err)
 		}
 		if free-spaceCheckBytes-int64(len(b)) < w.shelf.FreeBytesMin {
-			return 0, fault.Newf(fault.DiskFull, "backup_disk_full", "the disk of BACKUP_DIR has only %d MiB free, and %d MiB must stay free", free>>20, w.shelf.FreeBytesMin>>20)
+			return 0, fault.Newf(fault.DiskFull, "backup_disk_full",
+				"the disk of BACKUP_DIR has only %d MiB free, and %d MiB must stay free",
+				free>>20, w.shelf.FreeBytesMin>>20)
 		}
 		w.until = spaceCheckBytes
 	}

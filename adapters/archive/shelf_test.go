@@ -66,7 +66,8 @@ func TestShelf(t *testing.T) {
 	if err := errors.Join(add(1, nil), s.Keep(begun.Add(time.Hour), 2)); err != nil {
 		t.Error(err)
 	}
-	if all, err := s.times(backupSuffix); err != nil || len(all) != 2 || !all[0].Equal(begun.Add(time.Hour)) || !all[1].Equal(begun.Add(3*time.Hour)) {
+	if all, err := s.times(backupSuffix); err != nil || len(all) != 2 || !all[0].Equal(begun.Add(time.Hour)) ||
+		!all[1].Equal(begun.Add(3*time.Hour)) {
 		t.Errorf("%v, %v; want the newest one, and the one before", all, err)
 	}
 }

@@ -37,7 +37,8 @@ func (w *Writer) WriteShard(s outbound.BackupShard, data io.Reader) error {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
 	if n != s.Bytes || [sha256.Size]byte(hash.Sum(nil)) != s.SHA256 {
-		return fault.Newf(fault.Corrupt, "snapshot_damaged", "the data of shard %v does not match its checksum", s.Shard)
+		return fault.Newf(fault.Corrupt, "snapshot_damaged",
+			"the data of shard %v does not match its checksum", s.Shard)
 	}
 	w.addSum(name, s.SHA256)
 	return nil

@@ -39,7 +39,8 @@ type Option struct {
 	Hidden  bool // omitted from --help
 }
 
-// AddOptions adds a flag for each option to cmd. Parsing stores the flags that are set in the returned map, by option name.
+// AddOptions adds a flag for each option to cmd. Parsing stores the flags that are set in the returned map, by option
+// name.
 func AddOptions(cmd *cobra.Command, options []Option) map[string]string {
 	values := map[string]string{}
 	for _, o := range options {
@@ -119,7 +120,8 @@ func (p Program) root() *cobra.Command {
 		hidden[i].Hidden = true // so that the list of commands fits on the screen
 	}
 	root := p.serveCommand("raftmetrics", "a metrics store that loses nothing", hidden)
-	root.Long = "raftmetrics: a metrics store that loses nothing. Without a command it starts the server, as serve does.\n" +
+	root.Long = "raftmetrics: a metrics store that loses nothing. Without a command it starts the server, " +
+		"as serve does.\n" +
 		"raftmetrics serve --help lists the server's limits and options, which this form accepts too."
 	root.Args = rootArgs
 	root.Version = p.Version

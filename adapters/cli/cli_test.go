@@ -18,7 +18,9 @@ import (
 func run(err error, args ...string) (code int, flags map[string]string, stdout, stderr string) {
 	var out, complaints bytes.Buffer
 	code = Run(context.Background(), args, Program{
-		Options: []Option{{Name: "DATA_DIR", Default: "./data", Help: "where data lives"}, {Name: "PORT", Help: "the port"}},
+		Options: []Option{
+			{Name: "DATA_DIR", Default: "./data", Help: "where data lives"}, {Name: "PORT", Help: "the port"},
+		},
 		Limits:  []Limit{{Name: "samples of one write", Max: "100000", Error: "413 too_many_samples"}},
 		Version: "v1.2.3",
 		Serve: func(_ context.Context, got map[string]string) error {
@@ -49,7 +51,8 @@ func TestCommands(t *testing.T) {
 	} {
 		code, flags, stdout, stderr := run(nil, strings.Fields(c.args)...)
 		if code != c.code || stdout != c.stdout || (flags == nil) != (c.flags == nil) || !maps.Equal(flags, c.flags) {
-			t.Errorf("%q: code=%d flags=%v stdout=%q stderr=%q, want %d %v %q", c.args, code, flags, stdout, stderr, c.code, c.flags, c.stdout)
+			t.Errorf("%q: code=%d flags=%v stdout=%q stderr=%q, want %d %v %q", c.args, code, flags, stdout, stderr,
+				c.code, c.flags, c.stdout)
 		}
 		if (stderr != "") != (code != ExitOK) {
 			t.Errorf("%q: stderr=%q with code %d", c.args, stderr, code)
@@ -86,7 +89,8 @@ func TestHelpListsOptions(t *testing.T) {
 func TestHelpListsLimits(t *testing.T) {
 	f := func(want bool, args ...string) {
 		t.Helper()
-		if _, _, stdout, _ := run(nil, args...); strings.Contains(stdout, "  samples of one write  100000  413 too_many_samples\n") != want {
+		if _, _, stdout, _ := run(nil, args...); strings.Contains(stdout,
+			"  samples of one write  100000  413 too_many_samples\n") != want {
 			t.Errorf("%v: limits shown: %v, want %v, in\n%s", args, !want, want, stdout)
 		}
 	}
@@ -116,7 +120,8 @@ func TestOtherCommands(t *testing.T) {
 	f := func(args string, code int, want string) {
 		t.Helper()
 		var out, complaints bytes.Buffer
-		if got := Run(t.Context(), strings.Fields(args), program(), &out, &complaints); got != code || !strings.Contains(out.String()+complaints.String(), want) {
+		if got := Run(t.Context(), strings.Fields(args), program(), &out, &complaints); got != code ||
+			!strings.Contains(out.String()+complaints.String(), want) {
 			t.Errorf("%q: %d %s %s; want %d %s", args, got, out.String(), complaints.String(), code, want)
 		}
 	}

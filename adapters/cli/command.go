@@ -15,8 +15,10 @@ type ConnectionFlags struct {
 // AddTo adds the flags to cmd.
 func (f *ConnectionFlags) AddTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.Server, "server", "", "`URL` of the server; default: RAFTMETRICS_SERVER, or the local server at PORT")
-	flags.StringVar(&f.Token, "token", "", "bearer `token`; default: AUTH_TOKEN, or for the local server one from its token files")
+	flags.StringVar(&f.Server, "server", "",
+		"`URL` of the server; default: RAFTMETRICS_SERVER, or the local server at PORT")
+	flags.StringVar(&f.Token, "token", "",
+		"bearer `token`; default: AUTH_TOKEN, or for the local server one from its token files")
 	flags.StringVar(&f.CA, "ca", "", "PEM `file` with the CA certificates to trust; default: those of the system")
 }
 
@@ -50,8 +52,8 @@ func checkArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// RequireFlags returns a PreRunE function that fails with ExitUsage unless all named flags are set. The error of cobra's
-// MarkFlagRequired cannot be told from a failure of the command.
+// RequireFlags returns a PreRunE function that fails with ExitUsage unless all named flags are set. The error of
+// cobra's MarkFlagRequired cannot be told from a failure of the command.
 func RequireFlags(names ...string) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, _ []string) error {
 		for _, name := range names {

@@ -27,8 +27,10 @@ func NewProgress(out io.Writer, total int64) *Progress {
 	p := &Progress{out: out}
 	if IsTerminal(out) {
 		p.bar = progressbar.NewOptions64(total,
-			progressbar.OptionSetWriter(delayedWriter{out, time.Now().Add(progressDelay)}), progressbar.OptionShowBytes(true), progressbar.OptionUseIECUnits(true),
-			progressbar.OptionThrottle(progressInterval), progressbar.OptionClearOnFinish(), progressbar.OptionSetPredictTime(true),
+			progressbar.OptionSetWriter(delayedWriter{out, time.Now().Add(progressDelay)}),
+			progressbar.OptionShowBytes(true), progressbar.OptionUseIECUnits(true),
+			progressbar.OptionThrottle(progressInterval), progressbar.OptionClearOnFinish(),
+			progressbar.OptionSetPredictTime(true),
 			progressbar.OptionFullWidth())
 	}
 	return p

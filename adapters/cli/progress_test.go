@@ -34,7 +34,8 @@ func TestProgressShowsTheTimeLeft(t *testing.T) {
 		time.Sleep(2 * progressInterval) // until it is drawn
 		p.End()
 		time.Sleep(time.Second) // until nothing draws any more
-		if drawn := out.String(); !strings.Contains(drawn, "25%") || !strings.Contains(drawn, "10 MiB/s") || !strings.Contains(drawn, ":30s]") {
+		if drawn := out.String(); !strings.Contains(drawn, "25%") || !strings.Contains(drawn, "10 MiB/s") ||
+			!strings.Contains(drawn, ":30s]") {
 			t.Errorf("drawn %q, want a quarter of the work at 10 MiB/s and 30 s left", drawn)
 		}
 	})
@@ -70,7 +71,8 @@ func TestProgressEnds(t *testing.T) {
 				work(p)
 				p.End()
 				drawn := out.String()
-				if !strings.Contains(drawn, "copying") || strings.TrimSpace(drawn[strings.LastIndexByte(strings.TrimSuffix(drawn, "\r"), '\r'):]) != "" {
+				if !strings.Contains(drawn, "copying") ||
+					strings.TrimSpace(drawn[strings.LastIndexByte(strings.TrimSuffix(drawn, "\r"), '\r'):]) != "" {
 					t.Errorf("drawn %q, want the step, and an empty line in the end", drawn)
 				}
 				time.Sleep(time.Second)

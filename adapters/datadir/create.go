@@ -35,7 +35,8 @@ func (d *Dir) begin() error {
 	}
 	for _, e := range entries {
 		if e.Name() != lockFile && e.Name() != "lost+found" {
-			return fault.Newf(fault.Invalid, "data_dir_used", "DATA_DIR: %s holds %q; expected an empty directory", d.path, e.Name())
+			return fault.Newf(fault.Invalid, "data_dir_used", "DATA_DIR: %s holds %q; expected an empty directory",
+				d.path, e.Name())
 		}
 	}
 	if err := os.WriteFile(filepath.Join(d.path, unfinishedFile), nil, 0o600); err != nil {

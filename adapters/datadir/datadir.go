@@ -51,7 +51,8 @@ func Open(path string) (*Dir, error) {
 	}
 	if d.has(unfinishedFile) {
 		return nil, errors.Join(fault.Newf(fault.Invalid, "data_dir_unfinished",
-			"DATA_DIR: %s is incomplete, because a restore into it was interrupted; repeat that command, or choose another directory", d.path), d.Close())
+			"DATA_DIR: %s is incomplete, because a restore into it was interrupted; repeat that command, "+
+				"or choose another directory", d.path), d.Close())
 	}
 	return d, nil
 }
@@ -64,7 +65,8 @@ func openAny(path string) (*Dir, error) {
 	}
 	if i := strings.IndexFunc(path, isUnsupportedInPath); i >= 0 {
 		return nil, fault.Newf(fault.Invalid, "data_dir_name",
-			"DATA_DIR: %q has a character that DuckDB cannot have in a path: %q; choose another name", path, path[i:i+1])
+			"DATA_DIR: %q has a character that DuckDB cannot have in a path: %q; choose another name",
+			path, path[i:i+1])
 	}
 	if err := makeDir(path, syncDir); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)

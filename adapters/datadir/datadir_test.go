@@ -17,7 +17,8 @@ import (
 )
 
 var membership = outbound.Membership{
-	ClusterID: "00000000deadbeef", Key: []byte("0123456789abcdef0123456789abcdef"), Address: "worker-1:8081", Listen: ":8081",
+	ClusterID: "00000000deadbeef", Key: []byte("0123456789abcdef0123456789abcdef"), Address: "worker-1:8081",
+	Listen:   ":8081",
 	Founding: []byte(`{"format":1}`), LogCreated: true,
 }
 
@@ -107,7 +108,9 @@ func TestRecordsRoundTrip(t *testing.T) {
 	if err != nil || !found || cmp.Diff(membership, got) != "" {
 		t.Fatalf("Membership: %v, %v, (-want +got)\n%s", found, err, cmp.Diff(membership, got))
 	}
-	state := outbound.AppliedState{Index: 9, Term: 3, LogTime: 5, Membership: []byte{1, 2}, Machine: []byte(`{"format":1}`)}
+	state := outbound.AppliedState{
+		Index: 9, Term: 3, LogTime: 5, Membership: []byte{1, 2}, Machine: []byte(`{"format":1}`),
+	}
 	if err := d.SaveMeta(context.Background(), state); err != nil {
 		t.Fatal(err)
 	}
@@ -138,10 +141,13 @@ func TestRecordsGolden(t *testing.T) {
 	if err := d.SaveMembership(membership); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.SaveMeta(context.Background(), outbound.AppliedState{Index: 9, Term: 3, LogTime: 5, Membership: []byte{1}, Machine: []byte(`{"format":1}`)}); err != nil {
+	if err := d.SaveMeta(context.Background(), outbound.AppliedState{
+		Index: 9, Term: 3, LogTime: 5, Membership: []byte{1}, Machine: []byte(`{"format":1}`),
+	}); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.publish(nodeKeyFile, nodeKeyRecord{Format: FormatVersion, Seed: []byte(strings.Repeat("seed", nodeKeyBytes/4))}); err != nil {
+	if err := d.publish(nodeKeyFile,
+		nodeKeyRecord{Format: FormatVersion, Seed: []byte(strings.Repeat("seed", nodeKeyBytes/4))}); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{identityFile, nodeKeyFile, membershipFile, metaFile} {
@@ -251,7 +257,8 @@ func fillRecords(t *testing.T, d *Dir) {
 	t.Helper()
 	_, err := d.Identify("worker-1", "duckdb", 7)
 	if err = errors.Join(err, d.SaveMembership(membership), d.SaveState([]byte(`{"format":1,"x":7}`)),
-		d.SaveMeta(context.Background(), outbound.AppliedState{Index: 9, Machine: []byte(`{"format":1}`)})); err != nil {
+		d.SaveMeta(context.Background(),
+			outbound.AppliedState{Index: 9, Machine: []byte(`{"format":1}`)})); err != nil {
 		t.Fatal(err)
 	}
 }

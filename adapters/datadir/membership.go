@@ -71,7 +71,8 @@ func (d *Dir) Identify(nodeID, storageKind string, incarnation uint64) (Identity
 
 func mismatch(name string, wanted, stored any) error {
 	return fault.Newf(fault.Invalid, "data_dir_mismatch",
-		"%s: is %v, but DATA_DIR was made with %v; expected %v (it can't be changed later), or another DATA_DIR that is empty", name, wanted, stored, stored)
+		"%s: is %v, but DATA_DIR was made with %v; expected %v (it can't be changed later), "+
+			"or another DATA_DIR that is empty", name, wanted, stored, stored)
 }
 
 // Membership returns the stored membership and whether there is one.
@@ -82,14 +83,16 @@ func (d *Dir) Membership() (outbound.Membership, bool, error) {
 		err = corrupt(membershipFile, errors.New("a required field is missing"))
 	}
 	return outbound.Membership{
-		ClusterID: r.ClusterID, Key: r.Key, Address: r.Address, Listen: r.Listen, Founding: r.Founding, LogCreated: r.LogCreated,
+		ClusterID: r.ClusterID, Key: r.Key, Address: r.Address, Listen: r.Listen, Founding: r.Founding,
+		LogCreated: r.LogCreated,
 	}, found, err
 }
 
 // SaveMembership durably stores the membership.
 func (d *Dir) SaveMembership(m outbound.Membership) error {
 	return d.publish(membershipFile, membershipRecord{
-		Format: FormatVersion, ClusterID: m.ClusterID, Key: m.Key, Address: m.Address, Listen: m.Listen, Founding: m.Founding, LogCreated: m.LogCreated,
+		Format: FormatVersion, ClusterID: m.ClusterID, Key: m.Key, Address: m.Address, Listen: m.Listen,
+		Founding: m.Founding, LogCreated: m.LogCreated,
 	})
 }
 
@@ -168,7 +171,8 @@ func (d *Dir) rejectForeignContent() error {
 		case lockFile, unfinishedFile, identityFile + newSuffix, identityFile + copySuffix + newSuffix, "lost+found":
 		default:
 			return fault.Newf(fault.Invalid, "data_dir_foreign",
-				"DATA_DIR: %s holds %q but no %s; expected a data directory of raftmetrics, or an empty one", d.path, e.Name(), identityFile)
+				"DATA_DIR: %s holds %q but no %s; expected a data directory of raftmetrics, or an empty one",
+				d.path, e.Name(), identityFile)
 		}
 	}
 	return nil

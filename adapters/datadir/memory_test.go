@@ -15,7 +15,8 @@ func TestMemoryKeepsRecordsUntilItRetires(t *testing.T) {
 		t.Fatalf("a new store has a membership (%v, %v)", found, err)
 	}
 	for _, drawn := range []uint64{7, 8} {
-		if got, err := m.Identify("worker-1", "memory", drawn); err != nil || got.Incarnation != 7 || got.NodeID != "worker-1" {
+		if got, err := m.Identify("worker-1", "memory", drawn); err != nil || got.Incarnation != 7 ||
+			got.NodeID != "worker-1" {
 			t.Fatalf("Identify=%+v, %v, want incarnation 7", got, err)
 		}
 	}

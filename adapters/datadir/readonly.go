@@ -22,7 +22,8 @@ func OpenReadOnly(path string) (*Dir, error) {
 	}
 	d := &Dir{path: path, readOnly: true}
 	if !d.has(identityFile) && !d.has(identityFile+copySuffix) {
-		return nil, fault.Newf(fault.Invalid, "data_dir_foreign", "%s holds no %s; expected the data directory of a node", path, identityFile)
+		return nil, fault.Newf(fault.Invalid, "data_dir_foreign",
+			"%s holds no %s; expected the data directory of a node", path, identityFile)
 	}
 	lock, err := os.Open(filepath.Join(path, lockFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -32,7 +33,8 @@ func OpenReadOnly(path string) (*Dir, error) {
 		return nil, fmt.Errorf("open lock of data directory: %w", err)
 	}
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_SH|unix.LOCK_NB); err != nil {
-		return nil, errors.Join(fault.Newf(fault.Conflict, "data_dir_locked", "%s is in use by a running node; stop it first", path), lock.Close())
+		return nil, errors.Join(fault.Newf(fault.Conflict, "data_dir_locked",
+			"%s is in use by a running node; stop it first", path), lock.Close())
 	}
 	d.lock = lock
 	return d, nil

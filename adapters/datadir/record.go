@@ -118,9 +118,11 @@ func (d *Dir) readFile(name string) (content []byte, reason, err error) {
 }
 
 func corrupt(name string, cause error) error {
-	return fault.Wrap(cause, fault.Corrupt, "record_damaged", "the record "+name+" in DATA_DIR is corrupt, and so is its copy. "+
-		"The samples are in other files, so keep DATA_DIR: restore "+name+" from a backup of this directory. "+
-		"Only a node whose cluster has replicas of all its shards elsewhere may start with a new, empty DATA_DIR instead")
+	return fault.Wrap(cause, fault.Corrupt, "record_damaged",
+		"the record "+name+" in DATA_DIR is corrupt, and so is its copy. "+
+			"The samples are in other files, so keep DATA_DIR: restore "+name+" from a backup of this directory. "+
+			"Only a node whose cluster has replicas of all its shards elsewhere may start with a new, "+
+			"empty DATA_DIR instead")
 }
 
 // publish stores a record durably and atomically: a crash leaves either the old record or the new one.

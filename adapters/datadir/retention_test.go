@@ -25,7 +25,9 @@ func TestRetentionTimeRoundTrip(t *testing.T) {
 		t.Fatal(err)
 	}
 	want("a node without a cluster", outbound.RetentionTime{})
-	if err := d.SaveMembership(outbound.Membership{ClusterID: "c", Key: []byte("k"), Founding: []byte("{}")}); err != nil {
+	if err := d.SaveMembership(outbound.Membership{
+		ClusterID: "c", Key: []byte("k"), Founding: []byte("{}"),
+	}); err != nil {
 		t.Fatal(err)
 	}
 	log := filepath.Join(d.Path(), LogFolder, "1.log")

@@ -28,7 +28,9 @@ func invalidCredentials() map[string][]string {
 	return map[string][]string{
 		"none": nil, "empty": {""}, "no scheme": {token}, "wrong": {"Bearer x"}, "empty token": {"Bearer "},
 		"longer": {"Bearer " + token + "x"}, "shorter": {"Bearer " + token[1:]}, "other scheme": {"Token " + token},
-		"basic": {"Basic " + token}, "token as user": {"Basic " + base64.StdEncoding.EncodeToString([]byte(token+":x"))}, "two": {"Bearer " + token, "Bearer " + token}, "comma": {"Bearer " + token + ", Bearer x"},
+		"basic":         {"Basic " + token},
+		"token as user": {"Basic " + base64.StdEncoding.EncodeToString([]byte(token+":x"))},
+		"two":           {"Bearer " + token, "Bearer " + token}, "comma": {"Bearer " + token + ", Bearer x"},
 	}
 }
 
@@ -80,7 +82,8 @@ func TestProbesNeedNoToken(t *testing.T) {
 			t.Errorf("%s: %d %s", target, w.Code, w.Body)
 		}
 	}
-	if w := rg.do(request("GET", "/health", "")); w.Code != http.StatusTooManyRequests || w.Header().Get("Retry-After") == "" {
+	if w := rg.do(request("GET", "/health", "")); w.Code != http.StatusTooManyRequests ||
+		w.Header().Get("Retry-After") == "" {
 		t.Errorf("a request too many: %d %v, want 429 with Retry-After", w.Code, w.Header())
 	}
 }
@@ -97,7 +100,9 @@ func TestHealthIsExemptFromTokenLimit(t *testing.T) {
 		}
 	})
 	rg.health.EXPECT().Health(gomock.Any()).Return(healthy)
-	for target, want := range map[string]int{"/health": http.StatusOK, "/aggregate?metric=m": http.StatusTooManyRequests} {
+	for target, want := range map[string]int{
+		"/health": http.StatusOK, "/aggregate?metric=m": http.StatusTooManyRequests,
+	} {
 		if w := rg.do(request("GET", target, "", "Authorization", "Bearer probe-token")); w.Code != want {
 			t.Errorf("%s: %d %s, want %d", target, w.Code, w.Body, want)
 		}
@@ -137,7 +142,8 @@ func FuzzTokenHeader(f *testing.F) {
 			t.Fatalf("allow(%q) = true", header)
 		}
 		_, password, _ := r.BasicAuth()
-		if allow(r, &response.Dialect{PasswordInQuery: true}) && password != token && (!carried || !strings.EqualFold(fields[0], "bearer") && !strings.EqualFold(fields[0], "token")) {
+		if allow(r, &response.Dialect{PasswordInQuery: true}) && password != token &&
+			(!carried || !strings.EqualFold(fields[0], "bearer") && !strings.EqualFold(fields[0], "token")) {
 			t.Fatalf("allow(%q) = true for Influx", header)
 		}
 	})
@@ -199,7 +205,8 @@ func TestUnauthenticatedRequestsCannotFloodLog(t *testing.T) {
 			rg.do(r)
 		}
 	}
-	if lines := strings.Count(rg.log.String(), "\n"); lines < 1 || lines > 2*sampledLinesMax { // allow for a period boundary
+	if lines := strings.Count(rg.log.String(), "\n"); lines < 1 || lines > 2*sampledLinesMax {
+		// allow for a period boundary
 		t.Errorf("requests without a token wrote %d lines, want 1 to %d", lines, sampledLinesMax)
 	}
 	rg.do(request("GET", "/nowhere", "", response.HeaderRequestID, "known"))
@@ -211,7 +218,9 @@ func TestUnauthenticatedRequestsCannotFloodLog(t *testing.T) {
 func TestSuccessfulRequestsAreLoggedAtDebugLevel(t *testing.T) {
 	rg := newRig(t, func(c *Config) { c.Logger = c.Logger.Level(zerolog.InfoLevel) })
 	condition := healthy
-	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().DoAndReturn(func(context.Context) inbound.Health { return condition })
+	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().DoAndReturn(func(context.Context) inbound.Health {
+		return condition
+	})
 	for _, condition.Status = range []inbound.Status{inbound.Healthy, inbound.Starting, inbound.Degraded} {
 		for _, target := range []string{"/livez", "/readyz", "/health", "/metrics"} {
 			rg.do(request("GET", target, ""))
@@ -226,9 +235,11 @@ func TestSuccessfulRequestsAreLoggedAtDebugLevel(t *testing.T) {
 	if got := rg.log.String(); got != "" {
 		t.Fatalf("logged %s", got)
 	}
-	rg.storage.EXPECT().Verify(gomock.Any()).Return(inbound.Verification{}, fault.New(fault.Unavailable, "no_leader", "m"))
+	rg.storage.EXPECT().Verify(gomock.Any()).
+		Return(inbound.Verification{}, fault.New(fault.Unavailable, "no_leader", "m"))
 	rg.do(request("GET", "/cluster/verify", ""))
-	if got := rg.log.String(); !strings.Contains(got, `"level":"warn"`) || !strings.Contains(got, `"code":"no_leader"`) {
+	if got := rg.log.String(); !strings.Contains(got, `"level":"warn"`) ||
+		!strings.Contains(got, `"code":"no_leader"`) {
 		t.Fatalf("logged %s", got)
 	}
 }
@@ -236,7 +247,8 @@ func TestSuccessfulRequestsAreLoggedAtDebugLevel(t *testing.T) {
 // TestSlowQueriesAreLogged checks that the log has the query's parameters but no credentials.
 func TestSlowQueriesAreLogged(t *testing.T) {
 	rg := newRig(t, func(c *Config) { c.Logger, c.SlowAfter = c.Logger.Level(zerolog.InfoLevel), time.Hour })
-	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(aggregateOver([]metric.Sample{sample(t, "a", received, 1)}))
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().
+		DoAndReturn(aggregateOver([]metric.Sample{sample(t, "a", received, 1)}))
 	send := func(query string) { rg.do(request("GET", "/aggregate?"+query, "")) }
 	send("metric=a")
 	if got := rg.log.String(); got != "" {
@@ -265,7 +277,8 @@ func TestRequestIDs(t *testing.T) {
 		}
 		seen[id] = true
 	}
-	if w := rg.do(request("GET", "/livez", "", response.HeaderRequestID, "trace_1.a-B")); w.Header().Get(response.HeaderRequestID) != "trace_1.a-B" {
+	if w := rg.do(request("GET", "/livez", "", response.HeaderRequestID,
+		"trace_1.a-B")); w.Header().Get(response.HeaderRequestID) != "trace_1.a-B" {
 		t.Errorf("a good X-Request-Id was replaced by %q", w.Header().Get(response.HeaderRequestID))
 	}
 }
@@ -308,9 +321,11 @@ func TestPanicAfterHeaderAbortsResponse(t *testing.T) {
 func TestNamesMayHoldAnyCharacter(t *testing.T) {
 	rg := newRig(t, nil)
 	for target, want := range map[string]string{
-		"/metrics/a%2Fb": "a/b", "/metrics/a+b": "a+b", "/metrics/a%20b": "a b", "/metrics/%2E%2E": "..", "/metrics/..": "..",
-		"/metrics/%25": "%", "/metrics/a%252Fb": "a%2Fb", "/metrics/%C3%A9%F0%9F%98%80": "é😀", "/metrics/a?tag.k%2F=v%2Fw": "a",
-		"/metrics/%7Bname%7D": "{name}", "/metrics/a;b": "a;b",
+		"/metrics/a%2Fb": "a/b", "/metrics/a+b": "a+b", "/metrics/a%20b": "a b", "/metrics/%2E%2E": "..",
+		"/metrics/..":  "..",
+		"/metrics/%25": "%", "/metrics/a%252Fb": "a%2Fb", "/metrics/%C3%A9%F0%9F%98%80": "é😀",
+		"/metrics/a?tag.k%2F=v%2Fw": "a",
+		"/metrics/%7Bname%7D":       "{name}", "/metrics/a;b": "a;b",
 	} {
 		var got inbound.LatestRequest
 		rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).DoAndReturn(
@@ -321,7 +336,8 @@ func TestNamesMayHoldAnyCharacter(t *testing.T) {
 		if w := rg.do(request("GET", target, "")); w.Code != http.StatusOK || got.Metric.String() != want {
 			t.Errorf("%s: %d, name %q, want %q", target, w.Code, got.Metric, want)
 		}
-		if strings.Contains(target, "tag.") && !cmp.Equal(got.Matchers.List(), []metric.Matcher{{Key: "k/", Op: metric.MatchAnyOf, Values: []string{"v/w"}}}) {
+		if strings.Contains(target, "tag.") && !cmp.Equal(got.Matchers.List(),
+			[]metric.Matcher{{Key: "k/", Op: metric.MatchAnyOf, Values: []string{"v/w"}}}) {
 			t.Errorf("%s: matchers %v", target, got.Matchers.List())
 		}
 	}
@@ -348,7 +364,8 @@ func TestNewRejectsInvalidConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	ports := rg.ports
-	if ports.Recorder = nil; server.SetPorts(ports) == nil {
+	ports.Recorder = nil
+	if server.SetPorts(ports) == nil {
 		t.Error("SetPorts accepts no recorder")
 	}
 }
@@ -362,13 +379,16 @@ func TestStartingNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	withoutPorts := map[string]bool{
-		"GET /livez": true, "GET /readyz": true, "GET /health": true, "GET /metrics": true, "GET /ping": true, "GET /query": true, "POST /query": true,
-		"GET /": true, "GET /ui": true, "GET /ui/": true, "GET /ui/{file}": true, "GET /openapi.yaml": true, "GET /graph": true, "GET /debug/pprof/{profile}": true,
+		"GET /livez": true, "GET /readyz": true, "GET /health": true, "GET /metrics": true, "GET /ping": true,
+		"GET /query": true, "POST /query": true,
+		"GET /": true, "GET /ui": true, "GET /ui/": true, "GET /ui/{file}": true, "GET /openapi.yaml": true,
+		"GET /graph": true, "GET /debug/pprof/{profile}": true,
 	}
 	for pattern, rt := range server.routes {
 		for method := range rt.Methods {
 			w := httptest.NewRecorder()
-			server.ServeHTTP(w, request(method, strings.NewReplacer("{name}", "cpu", "{id}", "node-1", "{profile}", "heap").Replace(pattern), ""))
+			server.ServeHTTP(w, request(method,
+				strings.NewReplacer("{name}", "cpu", "{id}", "node-1", "{profile}", "heap").Replace(pattern), ""))
 			starting := w.Code == http.StatusServiceUnavailable && strings.Contains(w.Body.String(), "starting")
 			if want := !withoutPorts[method+" "+pattern]; starting != want {
 				t.Errorf("%s %s: %d %s, want starting=%v", method, pattern, w.Code, w.Body, want)
@@ -380,7 +400,8 @@ func TestStartingNode(t *testing.T) {
 	}
 	rg.acceptWrites()
 	w := httptest.NewRecorder()
-	if server.ServeHTTP(w, request("POST", "/metrics", `{"metric_name":"m","value":1}`)); w.Code != http.StatusCreated {
+	server.ServeHTTP(w, request("POST", "/metrics", `{"metric_name":"m","value":1}`))
+	if w.Code != http.StatusCreated {
 		t.Errorf("after SetPorts: %d %s", w.Code, w.Body)
 	}
 }

@@ -42,7 +42,8 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 	if !event.Enabled() {
 		return
 	}
-	event = event.Str("request_id", x.ID).Str("method", methodLabel(r.Method)).Str("route", x.Route).Int("status", x.Status).
+	event = event.Str("request_id", x.ID).Str("method", methodLabel(r.Method)).Str("route", x.Route).
+		Int("status", x.Status).
 		Int64("bytes", x.Sent).Dur("duration_ms", duration).Str("remote", r.RemoteAddr)
 	if x.Authenticated {
 		event = event.Str("caller", x.Caller.Name())

@@ -29,14 +29,20 @@ func longOTLP(t *testing.T) (body string, points int) {
 		gauge := &metrics.Gauge{}
 		for i := range 7000 {
 			gauge.DataPoints = append(gauge.DataPoints, &metrics.NumberDataPoint{
-				TimeUnixNano: uint64(1_700_000_000_000_000_000 + i), Value: &metrics.NumberDataPoint_AsInt{AsInt: int64(i)},
-				Attributes: []*common.KeyValue{attribute("queue", "orders of the shop"), attribute("number", strconv.Itoa(i)), attribute("zone", "eu-central-1")},
+				TimeUnixNano: uint64(1_700_000_000_000_000_000 + i),
+				Value:        &metrics.NumberDataPoint_AsInt{AsInt: int64(i)},
+				Attributes: []*common.KeyValue{attribute("queue",
+					"orders of the shop"), attribute("number", strconv.Itoa(i)), attribute("zone", "eu-central-1")},
 			})
 		}
 		points += len(gauge.GetDataPoints())
 		request.ResourceMetrics = append(request.ResourceMetrics, &metrics.ResourceMetrics{
-			Resource:     &resource.Resource{Attributes: []*common.KeyValue{attribute("service.instance.id", strconv.Itoa(host))}},
-			ScopeMetrics: []*metrics.ScopeMetrics{{Metrics: []*metrics.Metric{{Name: "size", Data: &metrics.Metric_Gauge{Gauge: gauge}}}}},
+			Resource: &resource.Resource{
+				Attributes: []*common.KeyValue{attribute("service.instance.id", strconv.Itoa(host))},
+			},
+			ScopeMetrics: []*metrics.ScopeMetrics{
+				{Metrics: []*metrics.Metric{{Name: "size", Data: &metrics.Metric_Gauge{Gauge: gauge}}}},
+			},
 		})
 	}
 	text, err := proto.Marshal(request)

@@ -9,7 +9,8 @@ import (
 )
 
 // errNotFinite reports a bug: a result has a value that JSON cannot represent.
-var errNotFinite = fault.New(fault.Internal, "not_finite", "a value of the result is not finite; this is a bug, please report it")
+var errNotFinite = fault.New(fault.Internal, "not_finite",
+	"a value of the result is not finite; this is a bug, please report it")
 
 // estimateBytes estimates the encoded size of results with the given number of aggregations.
 func estimateBytes(results []aggregate.Result, aggregations int) int {

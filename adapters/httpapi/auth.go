@@ -16,13 +16,15 @@ import (
 // expired.
 func unauthenticated(d *response.Dialect, expired access.Caller) error {
 	if expired.Name() != "" {
-		return fault.Newf(fault.Unauthenticated, "unauthenticated", "the token of %s has expired; request a new one", expired.Name())
+		return fault.Newf(fault.Unauthenticated, "unauthenticated", "the token of %s has expired; request a new one",
+			expired.Name())
 	}
 	header := "Bearer <token>"
 	if d != nil {
 		header = "Token <token>, or Basic with the token as password"
 	}
-	return fault.New(fault.Unauthenticated, "unauthenticated", "the request carries no valid token; send the header Authorization: "+header)
+	return fault.New(fault.Unauthenticated, "unauthenticated",
+		"the request carries no valid token; send the header Authorization: "+header)
 }
 
 // caller authenticates r. It returns false if r has no valid token. Influx clients may use their own authentication

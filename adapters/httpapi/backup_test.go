@@ -18,13 +18,14 @@ func TestBackupIsStreamed(t *testing.T) {
 	rg := newRig(t, nil)
 	archive := strings.Repeat("archive", 10_000)
 	var fails error
-	rg.storage.EXPECT().WriteBackup(gomock.Any(), gomock.Any()).Times(3).DoAndReturn(func(_ context.Context, to io.Writer) error {
-		if fault.KindOf(fails) == fault.Exhausted {
-			return fails
-		}
-		_, err := io.WriteString(to, archive)
-		return errors.Join(err, fails)
-	})
+	rg.storage.EXPECT().WriteBackup(gomock.Any(), gomock.Any()).Times(3).
+		DoAndReturn(func(_ context.Context, to io.Writer) error {
+			if fault.KindOf(fails) == fault.Exhausted {
+				return fails
+			}
+			_, err := io.WriteString(to, archive)
+			return errors.Join(err, fails)
+		})
 	server := httptest.NewServer(rg)
 	defer server.Close()
 	f := func(method string, status int, body string, whole bool) {
@@ -41,7 +42,8 @@ func TestBackupIsStreamed(t *testing.T) {
 		defer closeNow(t, resp.Body)
 		got, err := io.ReadAll(resp.Body)
 		if resp.StatusCode != status || (err == nil) != whole || body != "" && string(got) != body {
-			t.Errorf("%s with error %v: %d %.100q, %v; want %d %.100q, whole=%v", method, fails, resp.StatusCode, got, err, status, body, whole)
+			t.Errorf("%s with error %v: %d %.100q, %v; want %d %.100q, whole=%v", method, fails, resp.StatusCode, got,
+				err, status, body, whole)
 		}
 		if status == http.StatusOK && resp.Header.Get("Content-Type") != "application/x-tar" {
 			t.Errorf("Content-Type %q", resp.Header.Get("Content-Type"))

@@ -21,16 +21,20 @@ var defaultHeaders = http.Header{
 }
 
 var (
-	errCrossOrigin = fault.New(fault.Forbidden, "cross_origin", "a browser sent this request for a page of another site; such requests need the header Authorization: Bearer <token>")
-	errHostName    = fault.New(fault.Forbidden, "host_not_allowed",
-		"the development token is public, so it is accepted only for localhost, an IP address or a name without a dot; set AUTH_TOKEN")
+	errCrossOrigin = fault.New(fault.Forbidden, "cross_origin",
+		"a browser sent this request for a page of another site; such requests need the header Authorization: "+
+			"Bearer <token>")
+	errHostName = fault.New(fault.Forbidden, "host_not_allowed",
+		"the development token is public, so it is accepted only for localhost, an IP address or a name without a "+
+			"dot; set AUTH_TOKEN")
 )
 
 // checkCrossOrigin rejects a request that a browser sent for a cross-origin page without a CORS preflight. Browsers
 // attach Basic credentials and client certificates automatically. Bearer and Token headers are set by the page, which
 // requires a preflight.
 func (s *Server) checkCrossOrigin(r *http.Request) error {
-	if scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") || strings.EqualFold(scheme, "Token") {
+	if scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") ||
+		strings.EqualFold(scheme, "Token") {
 		return nil
 	}
 	if err := s.crossOrigin.Check(r); err != nil {

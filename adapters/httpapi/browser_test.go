@@ -51,8 +51,12 @@ func TestCrossOriginRequests(t *testing.T) {
 		f(yes, host)
 	}
 	// Browsers attach Basic automatically. Bearer and Token come from programs, or from pages that passed a preflight.
-	for scheme, want := range map[string]int{"Bearer " + token: yes, "Token " + token: yes, "Basic " + base64.StdEncoding.EncodeToString([]byte("u:"+token)): no} {
-		r := request("POST", "/write", "m a=1", "Authorization", scheme, "Origin", "https://example.com", "Sec-Fetch-Site", "cross-site")
+	for scheme, want := range map[string]int{
+		"Bearer " + token: yes, "Token " + token: yes,
+		"Basic " + base64.StdEncoding.EncodeToString([]byte("u:"+token)): no,
+	} {
+		r := request("POST", "/write", "m a=1", "Authorization", scheme, "Origin", "https://example.com",
+			"Sec-Fetch-Site", "cross-site")
 		if w := rg.do(r); w.Code != want {
 			t.Errorf("%.6s for another site: %d %s, want %d", scheme, w.Code, w.Body, want)
 		}

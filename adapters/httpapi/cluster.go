@@ -66,7 +66,8 @@ func (s *Server) deleteNode(x *response.Exchange, r *http.Request, vars map[stri
 		x.WriteHeader(http.StatusNoContent)
 		return nil
 	}
-	return x.SendValue(r, http.StatusAccepted, removalJSON{ID: id.String(), State: "draining", Replicas: removal.Replicas})
+	return x.SendValue(r, http.StatusAccepted,
+		removalJSON{ID: id.String(), State: "draining", Replicas: removal.Replicas})
 }
 
 // postKey rotates the key that the nodes share.
@@ -97,7 +98,9 @@ func (s *Server) postRebalance(x *response.Exchange, r *http.Request, _ map[stri
 
 // postUpgrade enables the newest formats that all nodes can read.
 func (s *Server) postUpgrade(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return serveAdmin(x, r, s.ports.Cluster.Upgrade, func(level cluster.FormatLevel) upgradeJSON { return upgradeJSON{FormatLevel: level} })
+	return serveAdmin(x, r, s.ports.Cluster.Upgrade, func(level cluster.FormatLevel) upgradeJSON {
+		return upgradeJSON{FormatLevel: level}
+	})
 }
 
 // postFlush makes every node flush and compact its data, which may rewrite much of it.
@@ -119,7 +122,9 @@ func (s *Server) getVerify(x *response.Exchange, r *http.Request, _ map[string]s
 }
 
 // serveAdmin serves an administrative request: it calls run and responds with the result, converted by toJSON.
-func serveAdmin[T, J any](x *response.Exchange, r *http.Request, run func(context.Context) (T, error), toJSON func(T) J) error {
+func serveAdmin[T, J any](
+	x *response.Exchange, r *http.Request, run func(context.Context) (T, error), toJSON func(T) J,
+) error {
 	ctx, cancel, err := adminContext(x, r)
 	if err != nil {
 		return err
@@ -133,7 +138,9 @@ func serveAdmin[T, J any](x *response.Exchange, r *http.Request, run func(contex
 }
 
 // removeNamed serves an administrative request that removes the object named in the path.
-func removeNamed(x *response.Exchange, r *http.Request, vars map[string]string, remove func(context.Context, string) error) error {
+func removeNamed(
+	x *response.Exchange, r *http.Request, vars map[string]string, remove func(context.Context, string) error,
+) error {
 	name, err := pathName(vars)
 	if err != nil {
 		return err
@@ -166,7 +173,9 @@ func adminContext(x *response.Exchange, r *http.Request) (context.Context, conte
 }
 
 // adminContextWithDefault is like adminContext with a different default timeout.
-func adminContextWithDefault(x *response.Exchange, r *http.Request, fallback time.Duration) (context.Context, context.CancelFunc, error) {
+func adminContextWithDefault(
+	x *response.Exchange, r *http.Request, fallback time.Duration,
+) (context.Context, context.CancelFunc, error) {
 	p, err := params.Parse(r, "timeout")
 	if err != nil {
 		return nil, nil, err
@@ -175,7 +184,9 @@ func adminContextWithDefault(x *response.Exchange, r *http.Request, fallback tim
 }
 
 // adminContextFromParams is like adminContextWithDefault for a request whose parameters are already parsed.
-func adminContextFromParams(x *response.Exchange, p params.Params, r *http.Request, fallback time.Duration) (context.Context, context.CancelFunc, error) {
+func adminContextFromParams(
+	x *response.Exchange, p params.Params, r *http.Request, fallback time.Duration,
+) (context.Context, context.CancelFunc, error) {
 	timeout, err := p.Timeout()
 	if err != nil {
 		return nil, nil, err
@@ -195,14 +206,17 @@ func adminContextFromParams(x *response.Exchange, p params.Params, r *http.Reque
 // readAddress reads {"address":"host:port"}.
 func (s *Server) readAddress(x *response.Exchange, r *http.Request) (string, error) {
 	if lines, err := admission.IsNDJSON(r.Header); err != nil || lines {
-		return "", fault.New(fault.Unsupported, "unsupported_media_type", "cannot read this Content-Type here; send application/json")
+		return "", fault.New(fault.Unsupported, "unsupported_media_type",
+			"cannot read this Content-Type here; send application/json")
 	}
 	body, done := s.bodies.SmallBody(x, r, adminBodyBytesMax)
 	defer done()
 	decoder := json.NewDecoder(body)
 	members := map[string]json.RawMessage{}
 	if err := decoder.Decode(&members); err != nil {
-		return "", fault.Wrap(err, fault.Invalid, "invalid_json", fmt.Sprintf(`the body is not a JSON object of at most %d bytes; send {"address":"host:port"}`, adminBodyBytesMax))
+		return "", fault.Wrap(err, fault.Invalid, "invalid_json",
+			fmt.Sprintf(`the body is not a JSON object of at most %d bytes; send {"address":"host:port"}`,
+				adminBodyBytesMax))
 	}
 	var unknown []string
 	for name := range members {

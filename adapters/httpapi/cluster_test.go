@@ -31,11 +31,14 @@ func member(t *testing.T, name string, role cluster.Role) cluster.Node {
 // overview returns a cluster overview that covers every field.
 func overview(t *testing.T) inbound.ClusterOverview {
 	t.Helper()
-	c, w, g := member(t, "control", cluster.Control), member(t, "worker-1", cluster.Worker), member(t, "gone", cluster.Worker)
+	c, w, g := member(t, "control", cluster.Control), member(t, "worker-1", cluster.Worker), member(t, "gone",
+		cluster.Worker)
 	return inbound.ClusterOverview{
 		ClusterID: "c1", Epoch: 7, FormatLevel: 2,
 		Nodes: []inbound.NodeOverview{
-			{Node: c, State: inbound.NodeAlive, LastHeard: 250 * time.Millisecond, DiskFree: new(int64(1 << 40)), ClockOffset: new(-30 * time.Millisecond), Version: "v1.2.0"},
+			{Node: c, State: inbound.NodeAlive, LastHeard: 250 * time.Millisecond, DiskFree: new(
+				int64(1 << 40),
+			), ClockOffset: new(-30 * time.Millisecond), Version: "v1.2.0"},
 			{Node: g, State: inbound.NodeUnknown},
 			{Node: w, State: inbound.NodeDraining, DiskFree: new(int64(0)), Version: "v1.1.0"},
 		},
@@ -43,8 +46,12 @@ func overview(t *testing.T) inbound.ClusterOverview {
 		Shards: []inbound.ShardOverview{
 			{
 				Shard: 0, Leader: w.ID(), Epoch: 2, Replicas: []inbound.ReplicaOverview{
-					{Replica: cluster.Replica{ID: 2, Node: w.ID()}, Role: inbound.ReplicaVoter, Reported: true, Leader: true, Term: 3, Commit: 9, Applied: 9},
-					{Replica: cluster.Replica{ID: 5, Node: c.ID()}, Role: inbound.ReplicaLearner, Reported: true, Term: 3, Commit: 5, Applied: 4, Lag: 5},
+					{Replica: cluster.Replica{
+						ID: 2, Node: w.ID(),
+					}, Role: inbound.ReplicaVoter, Reported: true, Leader: true, Term: 3, Commit: 9, Applied: 9},
+					{Replica: cluster.Replica{
+						ID: 5, Node: c.ID(),
+					}, Role: inbound.ReplicaLearner, Reported: true, Term: 3, Commit: 5, Applied: 4, Lag: 5},
 					{Replica: cluster.Replica{ID: 3, Node: g.ID()}, Role: inbound.ReplicaDeparting},
 				},
 			},
@@ -60,7 +67,9 @@ func TestGoldenRetention(t *testing.T) {
 		r := request(method, "/cluster/retention", body, headers...)
 		tr.add(r, body, rg.do(r))
 	}
-	month := metric.RetentionPolicy{Default: 30 * 24 * time.Hour, Rules: []metric.RetentionRule{{Pattern: "debug_*", Keep: 25 * time.Hour}}}
+	month := metric.RetentionPolicy{
+		Default: 30 * 24 * time.Hour, Rules: []metric.RetentionRule{{Pattern: "debug_*", Keep: 25 * time.Hour}},
+	}
 	rg.cluster.EXPECT().Retention(gomock.Any()).Return(month, nil)
 	f("GET", "")
 	rg.cluster.EXPECT().Retention(gomock.Any()).Return(metric.RetentionPolicy{}, nil)
@@ -69,7 +78,8 @@ func TestGoldenRetention(t *testing.T) {
 	f("PUT", `{"default":"30d","rules":[{"metric":"debug_*","keep":"25h"}]}`)
 	rg.cluster.EXPECT().SetRetention(gomock.Any(), metric.RetentionPolicy{}).Return(nil)
 	f("PUT", `{"default":"0"}`)
-	rg.cluster.EXPECT().SetRetention(gomock.Any(), gomock.Any()).Return(fault.New(fault.Unavailable, "no_leader", "nobody leads"))
+	rg.cluster.EXPECT().SetRetention(gomock.Any(), gomock.Any()).
+		Return(fault.New(fault.Unavailable, "no_leader", "nobody leads"))
 	f("PUT", `{"default":"2w"}`)
 	f("PUT", `{"rules":[]}`)
 	f("PUT", `{"default":"30m"}`)
@@ -96,17 +106,22 @@ func TestGoldenRetention(t *testing.T) {
 	rg.cluster.EXPECT().Backlog(gomock.Any()).Return(inbound.RetentionBacklog{
 		ClusterTime: at("2026-03-04T05:06:07.5Z"), RetentionTime: at("2026-01-02T03:04:05Z"), Partial: true,
 		Spans: []inbound.BacklogSpan{
-			{Pattern: "debug_*", Keep: time.Hour, From: at("2026-01-02T02:00:00Z"), To: at("2026-03-04T04:00:00Z"), Samples: 7},
+			{Pattern: "debug_*", Keep: time.Hour, From: at("2026-01-02T02:00:00Z"), To: at(
+				"2026-03-04T04:00:00Z",
+			), Samples: 7},
 			{Keep: 24 * time.Hour, From: at("2026-01-01T03:00:00Z"), To: at("2026-03-03T05:00:00Z"), Samples: 11},
 		},
 	}, nil)
 	confirm("GET", "")
-	rg.cluster.EXPECT().Expiring(gomock.Any(), gomock.Any()).DoAndReturn(func(_ context.Context, p metric.RetentionPolicy) (inbound.RetentionBacklog, error) {
-		return inbound.RetentionBacklog{
-			ClusterTime: at("2026-03-04T05:06:07.5Z"), RetentionTime: at("2026-03-04T05:06:07.5Z"),
-			Spans: []inbound.BacklogSpan{{Keep: p.Default, From: metric.TimestampMin, To: at("2026-02-02T05:00:00Z"), Samples: 3}},
-		}, nil
-	})
+	rg.cluster.EXPECT().Expiring(gomock.Any(), gomock.Any()).
+		DoAndReturn(func(_ context.Context, p metric.RetentionPolicy) (inbound.RetentionBacklog, error) {
+			return inbound.RetentionBacklog{
+				ClusterTime: at("2026-03-04T05:06:07.5Z"), RetentionTime: at("2026-03-04T05:06:07.5Z"),
+				Spans: []inbound.BacklogSpan{
+					{Keep: p.Default, From: metric.TimestampMin, To: at("2026-02-02T05:00:00Z"), Samples: 3},
+				},
+			}, nil
+		})
 	preview := func(body string) {
 		r := request("POST", "/cluster/retention/preview", body)
 		tr.add(r, body, rg.do(r))
@@ -130,7 +145,8 @@ func TestGoldenCluster(t *testing.T) {
 	}
 	rg.cluster.EXPECT().Overview(gomock.Any()).Return(overview(t), nil)
 	f("GET", "/cluster", "")
-	rg.cluster.EXPECT().Overview(gomock.Any()).Return(inbound.ClusterOverview{}, fault.New(fault.Unavailable, "not_adopted", "no cluster yet"))
+	rg.cluster.EXPECT().Overview(gomock.Any()).
+		Return(inbound.ClusterOverview{}, fault.New(fault.Unavailable, "not_adopted", "no cluster yet"))
 	f("GET", "/cluster", "")
 	f("GET", "/cluster?verbose=1", "")
 
@@ -139,7 +155,8 @@ func TestGoldenCluster(t *testing.T) {
 	f("POST", "/cluster/nodes", `{"address":"worker-1:8080"}`)
 	rg.cluster.EXPECT().AddNode(gomock.Any(), "worker-1:8080").Return(inbound.AddedNode{Node: w}, nil)
 	f("POST", "/cluster/nodes", `{"address":"worker-1:8080"}`, "Content-Type", "application/x-www-form-urlencoded")
-	rg.cluster.EXPECT().AddNode(gomock.Any(), "x").Return(inbound.AddedNode{}, fault.Field("address", `is "x"`, "host:port"))
+	rg.cluster.EXPECT().AddNode(gomock.Any(), "x").
+		Return(inbound.AddedNode{}, fault.Field("address", `is "x"`, "host:port"))
 	f("POST", "/cluster/nodes", `{"address":"x"}`)
 	f("POST", "/cluster/nodes", `{"address":"a:1","role":"worker"}`)
 	f("POST", "/cluster/nodes", `{"address":7}`)
@@ -152,16 +169,21 @@ func TestGoldenCluster(t *testing.T) {
 	f("DELETE", "/cluster/nodes/worker-1", "")
 	rg.cluster.EXPECT().RemoveNode(gomock.Any(), w.ID()).Return(inbound.Removal{Gone: true}, nil)
 	f("DELETE", "/cluster/nodes/worker-1", "")
-	rg.cluster.EXPECT().RemoveNode(gomock.Any(), w.ID()).Return(inbound.Removal{}, fault.New(fault.Conflict, "last_node", "it is the last"))
+	rg.cluster.EXPECT().RemoveNode(gomock.Any(), w.ID()).
+		Return(inbound.Removal{}, fault.New(fault.Conflict, "last_node", "it is the last"))
 	f("DELETE", "/cluster/nodes/worker-1", "")
 	f("DELETE", "/cluster/nodes/-", "")
 
 	rg.cluster.EXPECT().ChangeKey(gomock.Any()).Return(inbound.KeyChange{}, nil)
 	f("POST", "/cluster/key", "")
-	rg.cluster.EXPECT().ChangeKey(gomock.Any()).Return(inbound.KeyChange{Pending: true, WaitsFor: []cluster.NodeID{w.ID()}}, nil)
+	rg.cluster.EXPECT().ChangeKey(gomock.Any()).
+		Return(inbound.KeyChange{Pending: true, WaitsFor: []cluster.NodeID{w.ID()}}, nil)
 	f("POST", "/cluster/key", "")
 
-	moves := []cluster.Move{{Group: cluster.ShardGroup(3), From: w.ID(), To: member(t, "b", cluster.Worker).ID()}, {Group: cluster.MetaGroup(), To: w.ID()}}
+	moves := []cluster.Move{
+		{Group: cluster.ShardGroup(3), From: w.ID(), To: member(t, "b", cluster.Worker).ID()},
+		{Group: cluster.MetaGroup(), To: w.ID()},
+	}
 	rg.cluster.EXPECT().Rebalance(gomock.Any()).Return(inbound.Rebalance{Moves: moves, UnderWay: 2}, nil)
 	f("POST", "/cluster/rebalance", "")
 	rg.cluster.EXPECT().Rebalance(gomock.Any()).Return(inbound.Rebalance{}, nil)
@@ -169,20 +191,29 @@ func TestGoldenCluster(t *testing.T) {
 
 	rg.cluster.EXPECT().Upgrade(gomock.Any()).Return(cluster.FormatLevel(2), nil)
 	f("POST", "/cluster/upgrade", "")
-	rg.cluster.EXPECT().Upgrade(gomock.Any()).Return(cluster.FormatLevel(0), fault.New(fault.Conflict, "version_behind", "node b runs v1"))
+	rg.cluster.EXPECT().Upgrade(gomock.Any()).
+		Return(cluster.FormatLevel(0), fault.New(fault.Conflict, "version_behind", "node b runs v1"))
 	f("POST", "/cluster/upgrade", "")
 
 	rg.storage.EXPECT().Flush(gomock.Any()).Return(nil)
 	f("POST", "/cluster/flush", "")
-	rg.storage.EXPECT().Flush(gomock.Any()).Return(fault.New(fault.Unavailable, "not_flushed", "not all did").WithDetail("nodes", []string{"worker-1"}))
+	rg.storage.EXPECT().Flush(gomock.Any()).
+		Return(fault.New(fault.Unavailable, "not_flushed", "not all did").WithDetail("nodes", []string{"worker-1"}))
 	f("POST", "/cluster/flush", "")
 
-	rg.storage.EXPECT().Verify(gomock.Any()).Return(inbound.Verification{Result: inbound.ReplicasIncomplete, Shards: []inbound.ShardVerification{
-		{Shard: 0, Index: 12, Result: inbound.ReplicasEqual, Replicas: []inbound.ReplicaVerification{{Node: w.ID(), Digest: []byte{1, 0xfe}}}},
-		{Shard: 1, Index: 3, Result: inbound.ReplicasIncomplete, Replicas: []inbound.ReplicaVerification{
-			{Node: w.ID(), Digest: []byte{2}}, {Node: member(t, "b", cluster.Worker).ID(), Failure: "no response in time"},
-		}},
-	}}, nil)
+	rg.storage.EXPECT().Verify(gomock.Any()).Return(inbound.Verification{
+		Result: inbound.ReplicasIncomplete,
+		Shards: []inbound.ShardVerification{
+			{Shard: 0, Index: 12, Result: inbound.ReplicasEqual, Replicas: []inbound.ReplicaVerification{
+				{Node: w.ID(), Digest: []byte{1, 0xfe}},
+			}},
+			{Shard: 1, Index: 3, Result: inbound.ReplicasIncomplete, Replicas: []inbound.ReplicaVerification{
+				{Node: w.ID(), Digest: []byte{2}}, {
+					Node: member(t, "b", cluster.Worker).ID(), Failure: "no response in time",
+				},
+			}},
+		},
+	}, nil)
 	f("GET", "/cluster/verify", "")
 	golden(t, "cluster.txt", tr.String())
 }
@@ -218,7 +249,9 @@ func TestAdminRequestErrors(t *testing.T) {
 	failure := errors.New("disk on fire")
 	rg.storage.EXPECT().Verify(gomock.Any()).Return(inbound.Verification{}, failure)
 	rg.cluster.EXPECT().Rebalance(gomock.Any()).Return(inbound.Rebalance{}, failure)
-	for _, r := range []*http.Request{request("GET", "/cluster/verify", ""), request("POST", "/cluster/rebalance", "")} {
+	for _, r := range []*http.Request{
+		request("GET", "/cluster/verify", ""), request("POST", "/cluster/rebalance", ""),
+	} {
 		if w := rg.do(r); w.Code != http.StatusInternalServerError {
 			t.Errorf("%s: %d", r.URL, w.Code)
 		}
@@ -248,9 +281,10 @@ func TestLongAdminRequestKeepsItsConnection(t *testing.T) {
 			}
 		}
 		s.storage.EXPECT().Flush(gomock.Any()).AnyTimes().DoAndReturn(work)
-		s.storage.EXPECT().Verify(gomock.Any()).AnyTimes().DoAndReturn(func(ctx context.Context) (inbound.Verification, error) {
-			return inbound.Verification{Result: inbound.ReplicasEqual}, work(ctx)
-		})
+		s.storage.EXPECT().Verify(gomock.Any()).AnyTimes().
+			DoAndReturn(func(ctx context.Context) (inbound.Verification, error) {
+				return inbound.Verification{Result: inbound.ReplicasEqual}, work(ctx)
+			})
 		f := func(method, path string, work time.Duration, want int) {
 			t.Helper()
 			takes = work

@@ -114,11 +114,14 @@ func identityJSONOf(n cluster.Node) identityJSON {
 func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
 	response := overviewJSON{
 		ClusterID: o.ClusterID, Epoch: o.Epoch, Retention: retentionJSONOf(o.Retention), FormatLevel: o.FormatLevel,
-		Nodes: []nodeJSON{}, Meta: metaJSON{Leader: nameOf(o.Meta.Leader), Members: []replicaJSON{}}, Shards: []shardJSON{},
+		Nodes: []nodeJSON{}, Meta: metaJSON{Leader: nameOf(o.Meta.Leader), Members: []replicaJSON{}},
+		Shards: []shardJSON{},
 	}
 	version := "" // of an earlier node
 	for _, n := range o.Nodes {
-		node := nodeJSON{identityJSON: identityJSONOf(n.Node), State: string(n.State), DiskFree: n.DiskFree, Version: n.Version}
+		node := nodeJSON{
+			identityJSON: identityJSONOf(n.Node), State: string(n.State), DiskFree: n.DiskFree, Version: n.Version,
+		}
 		response.MixedVersions = response.MixedVersions || n.Version != "" && version != "" && n.Version != version
 		version = cmp.Or(n.Version, version)
 		if n.State != inbound.NodeUnknown {
@@ -133,7 +136,10 @@ func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
 		response.Meta.Members = append(response.Meta.Members, replicaJSON{ID: uint64(r.ID), Node: r.Node.String()})
 	}
 	for _, s := range o.Shards {
-		shard := shardJSON{Shard: uint32(s.Shard), Leader: nameOf(s.Leader), Epoch: s.Epoch, Settled: s.Settled, Replicas: []replicaJSON{}}
+		shard := shardJSON{
+			Shard: uint32(s.Shard), Leader: nameOf(s.Leader), Epoch: s.Epoch, Settled: s.Settled,
+			Replicas: []replicaJSON{},
+		}
 		for _, r := range s.Replicas {
 			shard.Replicas = append(shard.Replicas, replicaJSONOf(r))
 		}
@@ -153,16 +159,20 @@ func replicaJSONOf(r inbound.ReplicaOverview) replicaJSON {
 func rebalanceJSONOf(result inbound.Rebalance) rebalanceJSON {
 	response := rebalanceJSON{Moves: []moveJSON{}, UnderWay: result.UnderWay}
 	for _, m := range result.Moves {
-		response.Moves = append(response.Moves, moveJSON{Group: m.Group.String(), From: nameOf(m.From), To: nameOf(m.To)})
+		response.Moves = append(response.Moves,
+			moveJSON{Group: m.Group.String(), From: nameOf(m.From), To: nameOf(m.To)})
 	}
 	return response
 }
 
 func verificationJSONOf(v inbound.Verification) verificationJSON {
-	response := verificationJSON{Equal: v.Result == inbound.ReplicasEqual, Result: string(v.Result), Shards: []shardVerificationJSON{}}
+	response := verificationJSON{
+		Equal: v.Result == inbound.ReplicasEqual, Result: string(v.Result), Shards: []shardVerificationJSON{},
+	}
 	for _, s := range v.Shards {
 		shard := shardVerificationJSON{
-			Shard: uint32(s.Shard), Index: s.Index, Equal: s.Result == inbound.ReplicasEqual, Result: string(s.Result), Digests: map[string]string{},
+			Shard: uint32(s.Shard), Index: s.Index, Equal: s.Result == inbound.ReplicasEqual, Result: string(s.Result),
+			Digests: map[string]string{},
 		}
 		for _, r := range s.Replicas {
 			if r.Digest != nil {

@@ -73,8 +73,10 @@ type Ports struct {
 
 // isComplete reports whether every port is set.
 func (p Ports) isComplete() bool {
-	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil && p.Running != nil &&
-		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Routing != nil && p.Now != nil
+	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil &&
+		p.Running != nil &&
+		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Routing != nil &&
+		p.Now != nil
 }
 
 // Observer is notified of what the server does. Its methods are called concurrently and must not block.

@@ -52,7 +52,9 @@ func (s *Server) getDashboard(x *response.Exchange, r *http.Request, vars map[st
 	if err != nil {
 		return err
 	}
-	return serveAdmin(x, r, func(ctx context.Context) (inbound.Dashboard, error) { return s.ports.Dashboards.Dashboard(ctx, name) }, dashboardJSONOf)
+	return serveAdmin(x, r, func(ctx context.Context) (inbound.Dashboard, error) {
+		return s.ports.Dashboards.Dashboard(ctx, name)
+	}, dashboardJSONOf)
 }
 
 // putDashboard sets the charts of a dashboard. If the body has a revision, only that revision is replaced.
@@ -65,7 +67,8 @@ func (s *Server) putDashboard(x *response.Exchange, r *http.Request, vars map[st
 		Revision *uint64      `json:"revision"`
 		Charts   *[]chartJSON `json:"charts"`
 	}
-	const example = `charts and, if wanted, revision; send {"charts":[{"title":"Load","questions":"metric=load&by=host"}]}`
+	const example = `charts and, if wanted, ` +
+		`revision; send {"charts":[{"title":"Load","questions":"metric=load&by=host"}]}`
 	if err := s.readStrictJSON(x, r, &body, example); err != nil {
 		return err
 	}
@@ -79,7 +82,9 @@ func (s *Server) putDashboard(x *response.Exchange, r *http.Request, vars map[st
 	for _, c := range *body.Charts {
 		d.Charts = append(d.Charts, inbound.Chart(c))
 	}
-	return serveAdmin(x, r, func(ctx context.Context) (inbound.Dashboard, error) { return s.ports.Dashboards.SetDashboard(ctx, d) }, dashboardJSONOf)
+	return serveAdmin(x, r, func(ctx context.Context) (inbound.Dashboard, error) {
+		return s.ports.Dashboards.SetDashboard(ctx, d)
+	}, dashboardJSONOf)
 }
 
 // deleteDashboard removes a dashboard.

@@ -52,7 +52,8 @@ func TestGoldenDashboards(t *testing.T) {
 		r := request(method, path, body)
 		tr.add(r, body[:min(len(body), 120)], rg.do(r))
 	}
-	const charts = `"charts":[{"title":"Load <b>","questions":"metric=load&by=host"},{"title":"","questions":"metric=x"}]`
+	const charts = `"charts":[{"title":"Load ` +
+		`<b>","questions":"metric=load&by=host"},{"title":"","questions":"metric=x"}]`
 	f("GET", "/dashboards", "")
 	f("PUT", "/dashboards/a%2Fb%20c", `{`+charts+`}`)
 	f("PUT", "/dashboards/a%2Fb%20c", `{"revision":0,`+charts+`}`)

@@ -55,7 +55,8 @@ func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[st
 func pathMetric(encoded string) (metric.Metric, error) {
 	text, err := url.PathUnescape(encoded)
 	if err != nil {
-		return metric.Metric{}, fault.Field("metric_name", "has an invalid escape in the path", "%XX with two hexadecimal digits")
+		return metric.Metric{}, fault.Field("metric_name", "has an invalid escape in the path",
+			"%XX with two hexadecimal digits")
 	}
 	return metric.New(text)
 }

@@ -68,7 +68,8 @@ func TestClientsThatWaitFor100ContinueAreNotWaitedFor(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		began := time.Now()
-		conn := s.raw(t, "POST /metrics HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+token+"\r\nExpect: 100-continue\r\nContent-Length: 99999999\r\n\r\n")
+		conn := s.raw(t, "POST /metrics HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+token+
+			"\r\nExpect: 100-continue\r\nContent-Length: 99999999\r\n\r\n")
 		defer closeNow(t, conn)
 		if status, text := roundTrip(t, conn, ""); status != http.StatusRequestEntityTooLarge {
 			t.Errorf("%d %s, want 413", status, text)

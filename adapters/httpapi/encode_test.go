@@ -15,7 +15,10 @@ func BenchmarkAppendResponse(b *testing.B) {
 		b.Run(fmt.Sprintf("%d hosts of %d hours", c.hosts, c.hours), func(b *testing.B) {
 			resp := hourly(b, c.hosts, c.hours)
 			sent := 0
-			text := response.NewEncoder(nil, response.PieceBytes, func(piece []byte) error { sent += len(piece); return nil })
+			text := response.NewEncoder(nil, response.PieceBytes, func(piece []byte) error {
+				sent += len(piece)
+				return nil
+			})
 			b.ReportAllocs()
 			for b.Loop() {
 				sent, text.Buf = 0, text.Buf[:0]

@@ -34,7 +34,10 @@ type transcript struct{ bytes.Buffer }
 
 func (tr *transcript) add(r *http.Request, shown string, w *httptest.ResponseRecorder) {
 	fmt.Fprintf(&tr.Buffer, "> %s %s %s\n< %d", r.Method, r.URL.RequestURI(), shown, w.Code)
-	for _, h := range []string{"Allow", "Retry-After", "Www-Authenticate", headerLevel, headerNext, influx.HeaderSkipped, headerDeleted, "X-Influxdb-Version"} {
+	for _, h := range []string{
+		"Allow", "Retry-After", "Www-Authenticate", headerLevel, headerNext, influx.HeaderSkipped, headerDeleted,
+		"X-Influxdb-Version",
+	} {
 		if v := w.Header()[h]; len(v) > 0 {
 			fmt.Fprintf(&tr.Buffer, " %s: %s;", h, strings.Join(v, ", "))
 		}
@@ -51,12 +54,14 @@ func TestGoldenWrites(t *testing.T) {
 		tr.add(r, strings.TrimSpace(strings.Join(headers, " ")+" "+body), rg.do(r))
 	}
 	const form, lines = "application/x-www-form-urlencoded", "application/x-ndjson"
-	f("{\n  \"metric_name\": \"cpu_usage\",\n  \"value\": 75.5,\n  \"timestamp\": \"2024-08-01T12:00:00Z\",\n}", "Content-Type", "application/json")
+	f("{\n  \"metric_name\": \"cpu_usage\",\n  \"value\": 75.5,\n  \"timestamp\": \"2024-08-01T12:00:00Z\",\n}",
+		"Content-Type", "application/json")
 	f(`{"metric_name":"cpu_usage","value":75.5}`, "Content-Type", form)
 	f(`{"metric_name":"cpu \"é\"","value":1e300,"tags":{"host":"b","az":"\\"}}`)
 	f(`{"metric_name":"cpu","value":-0.0000001}`, "Content-Type", "Application/JSON; charset=utf-8")
 	f(`[{"metric_name":"cpu_usage","value":1},{"metric_name":"cpu_usage","value":2}]`)
-	f("{\"metric_name\":\"cpu_usage\",\"value\":1}\n{\"metric_name\":\"cpu_usage\",\"value\":2}\n", "Content-Type", lines)
+	f("{\"metric_name\":\"cpu_usage\",\"value\":1}\n{\"metric_name\":\"cpu_usage\",\"value\":2}\n",
+		"Content-Type", lines)
 	f("{\"metric_name\":\"cpu_usage\",\"value\":1}\n", "Content-Type", lines)
 	f(`{"metric_name":"cpu_usage"}`)
 	f(`{"metric_name":"cpu_usage","value":"high"}`)
@@ -91,7 +96,8 @@ func TestGoldenLatest(t *testing.T) {
 	f("/metrics/cpu_usage?level=none&tag.host=b", sample(t, `cpu_usage{host="b"}`, received+1, 1), nil)
 	f("/metrics/cpu_usage?level=eventual", plain, nil)
 	f("/metrics/cpu_usage?freshness=5s", plain, nil)
-	f("/metrics/cpu_usage?freshness=1m&level=none", plain, fault.New(fault.Timeout, "stale", "may be older").WithDetail("shards", []uint32{3}))
+	f("/metrics/cpu_usage?freshness=1m&level=none",
+		plain, fault.New(fault.Timeout, "stale", "may be older").WithDetail("shards", []uint32{3}))
 	f("/metrics/cpu_usage?freshness=5s&level=linearizable", plain, nil)
 	f("/metrics/cpu_usage?freshness=0s", plain, nil)
 	f("/metrics/cpu_usage?freshness=soon", plain, nil)
@@ -100,7 +106,8 @@ func TestGoldenLatest(t *testing.T) {
 	f("/metrics/cpu_usage?tag.host=a&tag.host=b", plain, nil)
 	f("/metrics/a%00b", plain, nil)
 	f("/metrics/", plain, nil)
-	f("/metrics/cpu_usage", metric.Sample{}, fault.New(fault.NotFound, "metric_not_found", "metric cpu_usage has no series; record a sample first"))
+	f("/metrics/cpu_usage", metric.Sample{},
+		fault.New(fault.NotFound, "metric_not_found", "metric cpu_usage has no series; record a sample first"))
 	golden(t, "latest.txt", tr.String())
 }
 
@@ -134,7 +141,8 @@ func tableOf(q aggregate.Query, samples []metric.Sample) (aggregate.Table, error
 	b := aggregate.NewBuilder(q)
 	folds := map[string]bool{}
 	for _, s := range samples {
-		if key := s.Series().Key(); s.Series().Name() != q.Metric() || folds[key] || !q.Matchers().Match(s.Series().Tags()) {
+		if key := s.Series().Key(); s.Series().Name() != q.Metric() || folds[key] ||
+			!q.Matchers().Match(s.Series().Tags()) {
 			continue
 		}
 		folds[s.Series().Key()] = true
@@ -224,7 +232,9 @@ func TestGoldenAdvancedAggregate(t *testing.T) {
 	f("metric=requests&agg=count&not.host=a&not.host=b")
 	f("metric=requests&agg=count&match.host=[ab]&not.az=2")
 	f("metric=requests&metric=load&metric=requests&agg=count,last&tag.host=a")
-	f("metric=requests&agg=stddev,p50,increase,count&window=1m&fill=0&to=2024-08-01T12:01:00Z&from=2024-08-01T11:59:00Z&tag.host=a")
+	f(
+		"metric=requests&agg=stddev,p50,increase,count&window=1m&fill=0&to=2024-08-01T12:01:00Z&from=2024-08-01T11:59:00Z&tag.host=a",
+	)
 	f("metric=requests&agg=count,rate&window=1d&timezone=America/New_York&from=2024-08-01&tag.host=a")
 	f("metric=requests&agg=count&window=1mo&tag.host=a")
 	f("metric=requests&window=1d&timezone=Rome")
@@ -272,14 +282,32 @@ func TestGoldenHealth(t *testing.T) {
 		}
 	}
 	f(healthy)
-	f(inbound.Health{Status: inbound.Starting, Rejects: true, Message: "worker-1 waits to be adopted", NodeID: "worker-1", Role: "worker"})
-	f(inbound.Health{Status: inbound.Degraded, Ready: true, Rejects: true, Message: "worker-1 has shards without a leader", NodeID: "worker-1", Role: "worker", Shards: 8, Impeded: []uint32{2, 5}})
-	f(inbound.Health{Status: inbound.Degraded, Rejects: true, Message: "worker-1 is alone", NodeID: "worker-1", Role: "worker", Shards: 8, Impeded: []uint32{0, 1}})
-	f(inbound.Health{Status: inbound.Degraded, Ready: true, Message: "worker-1 has a problem: copies are missing", NodeID: "worker-1", Role: "worker", Cluster: "c1", Shards: 8, UnderReplicated: 3})
-	f(inbound.Health{Status: inbound.Stopping, Rejects: true, Message: "worker-1 is stopping", NodeID: "worker-1", Role: "worker", Shards: 8})
 	f(inbound.Health{
-		Status: inbound.Degraded, Ready: true, Rejects: true, Message: "worker-1 has a problem: one", NodeID: "worker-1", Role: "worker", Shards: 8,
-		Problems: []inbound.Problem{{Code: "disk_full", Message: "one", Since: time.Unix(1764239400, 0)}, {Code: "other", Message: "two", Since: time.Unix(1764239401, 0)}},
+		Status: inbound.Starting, Rejects: true, Message: "worker-1 waits to be adopted", NodeID: "worker-1",
+		Role: "worker",
+	})
+	f(inbound.Health{
+		Status: inbound.Degraded, Ready: true, Rejects: true, Message: "worker-1 has shards without a leader",
+		NodeID: "worker-1", Role: "worker", Shards: 8, Impeded: []uint32{2, 5},
+	})
+	f(inbound.Health{
+		Status: inbound.Degraded, Rejects: true, Message: "worker-1 is alone", NodeID: "worker-1", Role: "worker",
+		Shards: 8, Impeded: []uint32{0, 1},
+	})
+	f(inbound.Health{
+		Status: inbound.Degraded, Ready: true, Message: "worker-1 has a problem: copies are missing",
+		NodeID: "worker-1", Role: "worker", Cluster: "c1", Shards: 8, UnderReplicated: 3,
+	})
+	f(inbound.Health{
+		Status: inbound.Stopping, Rejects: true, Message: "worker-1 is stopping", NodeID: "worker-1",
+		Role: "worker", Shards: 8,
+	})
+	f(inbound.Health{
+		Status: inbound.Degraded, Ready: true, Rejects: true, Message: "worker-1 has a problem: one",
+		NodeID: "worker-1", Role: "worker", Shards: 8,
+		Problems: []inbound.Problem{{Code: "disk_full", Message: "one", Since: time.Unix(1764239400, 0)}, {
+			Code: "other", Message: "two", Since: time.Unix(1764239401, 0),
+		}},
 	})
 	for _, target := range []string{"/livez", "/health?verbose=1", "/metrics", "/metrics?name[]=x"} {
 		r := request("GET", target, "")
@@ -292,7 +320,8 @@ func TestGoldenHealth(t *testing.T) {
 func allFaults() []error {
 	var all []error
 	for kind := fault.Internal; kind <= fault.Canceled; kind++ {
-		all = append(all, fault.Wrap(errors.New("the cause, which stays inside"), kind, fmt.Sprintf("code_%d", kind), "message for people"))
+		all = append(all, fault.Wrap(errors.New("the cause, which stays inside"), kind, fmt.Sprintf("code_%d", kind),
+			"message for people"))
 	}
 	return append(
 		all, errors.New("a foreign error, which stays inside"),
@@ -417,7 +446,9 @@ func TestLongResponsesAreCompressed(t *testing.T) {
 	if plain.Header().Get("Content-Encoding") != "" || plain.Header().Get("Vary") != "Accept-Encoding" {
 		t.Fatalf("plain response: %v", plain.Header())
 	}
-	for header, compressed := range map[string]bool{"gzip": true, "br, GZIP;q=0.5": true, "gzip;q=0": false, "br": false, "gzip; q=x": false} {
+	for header, compressed := range map[string]bool{
+		"gzip": true, "br, GZIP;q=0.5": true, "gzip;q=0": false, "br": false, "gzip; q=x": false,
+	} {
 		w := rg.do(request("GET", "/aggregate?metric=a&window=1m", "", "Accept-Encoding", header))
 		if got := w.Header().Get("Content-Encoding") == "gzip"; got != compressed {
 			t.Errorf("Accept-Encoding %q: compressed %v, want %v", header, got, compressed)

@@ -19,7 +19,8 @@ import (
 // ServeHTTP serves one request. It matches the route, checks the token and the limits, calls the endpoint, and logs and
 // counts the response.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// Compare what the client sent: r.URL.Path is decoded, and a proxy that hides the path may compare the encoded form.
+	// Compare what the client sent: r.URL.Path is decoded, and a proxy that hides the path may compare the encoded
+	// form.
 	if s.config.NodeLink != nil && r.RequestURI == NodeLinkPath {
 		s.config.NodeLink.ServeHTTP(w, r)
 		return
@@ -37,7 +38,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-var errHTTPSRequired = fault.New(fault.Invalid, "https_required", "this server speaks HTTPS; use a URL that begins with https://")
+var errHTTPSRequired = fault.New(fault.Invalid, "https_required",
+	"this server speaks HTTPS; use a URL that begins with https://")
 
 // dispatch is the part of ServeHTTP that authorizes the request and calls the endpoint.
 func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Route, vars map[string]string) error {
@@ -47,16 +49,20 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 	if err := s.checkCrossOrigin(r); err != nil {
 		return err
 	}
-	if found.Open { // unauthenticated clients may never read the response, so they do not count against the request and connection limits
+	if found.Open {
+		// unauthenticated clients may never read the response, so they do not count against the request and connection
+		// limits
 		op, err := operationOf(found, x, r.Method)
 		if err != nil {
 			return err
 		}
 		return op.Handler(x, r, vars)
 	}
-	if x.Caller, x.Authenticated = s.caller(r, found); !x.Authenticated {
+	x.Caller, x.Authenticated = s.caller(r, found)
+	if !x.Authenticated {
 		x.Header().Set("WWW-Authenticate", `Bearer realm="raftmetrics"`)
-		if found.Dialect != nil && r.Header.Get("Authorization") == "" && r.Header.Get("Sec-Fetch-Site") == "" { // a browser would prompt for a password
+		if found.Dialect != nil && r.Header.Get("Authorization") == "" && r.Header.Get("Sec-Fetch-Site") == "" {
+			// a browser would prompt for a password
 			x.Header().Add("WWW-Authenticate", `Basic realm="raftmetrics"`)
 		}
 		return unauthenticated(found.Dialect, x.Caller)
@@ -130,7 +136,8 @@ func (s *Server) finish(x *response.Exchange, r *http.Request, found routes.Rout
 // methodLabel maps unknown methods to "other", to keep client input out of logs and metrics.
 func methodLabel(method string) string {
 	switch method {
-	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions:
+	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete,
+		http.MethodOptions:
 		return method
 	}
 	return "other"

@@ -32,7 +32,8 @@ func BenchmarkPostLines(b *testing.B) {
 			b.ReportAllocs()
 			b.SetBytes(int64(len(body)))
 			for b.Loop() {
-				r, err := http.NewRequestWithContext(b.Context(), http.MethodPost, server.URL+"/write", bytes.NewReader([]byte(body)))
+				r, err := http.NewRequestWithContext(b.Context(), http.MethodPost, server.URL+"/write",
+					bytes.NewReader([]byte(body)))
 				if err != nil {
 					b.Fatal(err)
 				}

@@ -23,9 +23,15 @@ const oneLine = `cpu,host=h1 usage_user=12.5,value=3i,model="x" 1722513600000000
 
 func TestLinesReachTheRecorder(t *testing.T) {
 	rg := newRig(t, nil)
-	for _, target := range []string{"/write?db=telegraf", "/api/v2/write?org=o&bucket=b&precision=ns", "/write?precision=n&u=me&rp=&consistency=one"} {
+	for _, target := range []string{
+		"/write?db=telegraf", "/api/v2/write?org=o&bucket=b&precision=ns",
+		"/write?precision=n&u=me&rp=&consistency=one",
+	} {
 		for _, headers := range [][]string{
-			{}, {"Content-Type", "text/plain; charset=utf-8"}, {"Content-Encoding", "gzip"}, {admission.HeaderIdempotencyKey, "k"},
+			{},
+			{"Content-Type", "text/plain; charset=utf-8"},
+			{"Content-Encoding", "gzip"},
+			{admission.HeaderIdempotencyKey, "k"},
 		} {
 			body := oneLine
 			if len(headers) > 1 && headers[1] == "gzip" {
@@ -33,19 +39,23 @@ func TestLinesReachTheRecorder(t *testing.T) {
 			}
 			rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(
 				func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-					if !req.Replace || len(req.Observations) != 2 || (req.Idempotency != nil) != (len(headers) > 0 && headers[0] == admission.HeaderIdempotencyKey) {
+					if !req.Replace || len(req.Observations) != 2 ||
+						(req.Idempotency != nil) != (len(headers) > 0 && headers[0] == admission.HeaderIdempotencyKey) {
 						t.Errorf("%s: recorded %+v", target, req)
 					}
 					for i, want := range []string{`cpu_usage_user{host="h1"} 12.5`, `cpu{host="h1"} 3`} {
 						s := req.Observations[i].At(received)
-						if got := s.Series().Key() + " " + strings.TrimSpace(string(response.AppendNumber(nil, s.Value()))); got != want || s.Timestamp() != received {
+						if got := s.Series().Key() + " " + strings.TrimSpace(
+							string(response.AppendNumber(nil, s.Value())),
+						); got != want || s.Timestamp() != received {
 							t.Errorf("%s: sample %d is %s at %s, want %s", target, i, got, s.Timestamp(), want)
 						}
 					}
 					return inbound.RecordReply{Stored: 2}, nil
 				})
 			w := rg.do(request("POST", target, body, headers...))
-			if skipped := map[string][]string(w.Header())[influx.HeaderSkipped]; w.Code != http.StatusNoContent || w.Body.Len() != 0 || len(skipped) != 1 || skipped[0] != "1; cpu_model" {
+			if skipped := map[string][]string(w.Header())[influx.HeaderSkipped]; w.Code != http.StatusNoContent ||
+				w.Body.Len() != 0 || len(skipped) != 1 || skipped[0] != "1; cpu_model" {
 				t.Errorf("%s %v: %d %s %v", target, headers, w.Code, w.Body, w.Header())
 			}
 		}
@@ -79,7 +89,8 @@ func TestGoldenInflux(t *testing.T) {
 	f("POST", "/write", "")
 	f("POST", "/write?strings=error", "m s=\"text\"")
 	f("POST", "/write?precision=s", "m a=1 1722513600\nm,t= a=1 1722513600")
-	f("POST", "/api/v2/write?org=o&bucket=b&precision=ms", "m a=1 1722513600000\n\n# comment\nm a=x\nm,t= a=1\nm,t=1,t=2 a=1\nm a=1 noon\nm")
+	f("POST", "/api/v2/write?org=o&bucket=b&precision=ms",
+		"m a=1 1722513600000\n\n# comment\nm a=x\nm,t= a=1\nm,t=1,t=2 a=1\nm a=1 noon\nm")
 	f("POST", "/write?precision=d", "m a=1")
 	f("POST", "/write?strings=drop", "m a=1")
 	f("POST", "/write?measurement=cpu", "m a=1")
@@ -89,9 +100,12 @@ func TestGoldenInflux(t *testing.T) {
 	f("POST", "/write", "m a=1", "Authorization", "Token wrong")
 	f("GET", "/write", "")
 	for _, failure = range []error{
-		fault.New(fault.Unavailable, "no_leader", "shard 3 has no leader").WithDetail("stored", 0).WithDetail("unknown", 1),
-		fault.New(fault.Exhausted, "memtable_full", "wait").WithRetryAfter(2 * time.Second), fault.New(fault.DiskFull, "disk_full", "no room"),
-		fault.New(fault.Unprocessable, "series_limit", "too many series"), fault.New(fault.Internal, "internal", "not shown"),
+		fault.New(fault.Unavailable, "no_leader", "shard 3 has no leader").WithDetail("stored", 0).
+			WithDetail("unknown", 1),
+		fault.New(fault.Exhausted, "memtable_full", "wait").WithRetryAfter(2 * time.Second),
+		fault.New(fault.DiskFull, "disk_full", "no room"),
+		fault.New(fault.Unprocessable, "series_limit", "too many series"),
+		fault.New(fault.Internal, "internal", "not shown"),
 	} {
 		f("POST", "/write", "m a=1", response.HeaderRequestID, "id-1")
 	}
@@ -103,7 +117,8 @@ func TestInfluxWritesArePartial(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-			why := fault.New(fault.Forbidden, "series_not_allowed", "not yours").WithDetail("series", []string{"theirs"})
+			why := fault.New(fault.Forbidden, "series_not_allowed", "not yours").
+				WithDetail("series", []string{"theirs"})
 			var theirs []int
 			for i, o := range req.Observations {
 				if o.Series().Name().String() == "theirs" {
@@ -121,18 +136,22 @@ func TestInfluxWritesArePartial(t *testing.T) {
 		t.Helper()
 		for _, target := range []string{"/write?precision=s", "/api/v2/write?precision=s"} {
 			w := rg.do(request("POST", target, body, headers...))
-			if got := w.Body.String(); w.Code != status || !strings.Contains(got, want) || !strings.Contains(got, `"reason":"series_not_allowed"`) {
+			if got := w.Body.String(); w.Code != status || !strings.Contains(got, want) ||
+				!strings.Contains(got, `"reason":"series_not_allowed"`) {
 				t.Errorf("%s: %d %s, want %d with %s", target, w.Code, got, status, want)
 			}
 		}
 	}
-	f("ours value=1 1722513600\ntheirs value=1 1722513600", http.StatusBadRequest, `"error":"partial write: series_not_allowed dropped=1; not yours"`)
+	f("ours value=1 1722513600\ntheirs value=1 1722513600", http.StatusBadRequest,
+		`"error":"partial write: series_not_allowed dropped=1; not yours"`)
 	f("ours value=1 1722513600\ntheirs value=1 1722513600", http.StatusBadRequest, fmt.Sprintf(counts, 1, 1))
 	f("theirs value=1 1722513600\ntheirs value=1 1722513601", http.StatusForbidden, fmt.Sprintf(counts, 0, 2))
-	f("ours value=1 1722513600\ntheirs value=1 1722513600", http.StatusForbidden, `"error":"not yours"`, admission.HeaderIdempotencyKey, "k")
+	f("ours value=1 1722513600\ntheirs value=1 1722513600", http.StatusForbidden, `"error":"not yours"`,
+		admission.HeaderIdempotencyKey, "k")
 	f = func(body string, status int, want string, headers ...string) {
 		t.Helper()
-		if w := rg.do(request("POST", "/write?precision=s", body, headers...)); w.Code != status || !strings.Contains(w.Body.String(), want) {
+		if w := rg.do(request("POST", "/write?precision=s", body, headers...)); w.Code != status ||
+			!strings.Contains(w.Body.String(), want) {
 			t.Errorf("%s: %d %s, want %d with %s", body, w.Code, w.Body, status, want)
 		}
 	}
@@ -207,7 +226,8 @@ func TestIdempotencyDigestCoversParameters(t *testing.T) {
 		})
 	f := func(target, body string, known bool) {
 		t.Helper()
-		if w := rg.do(request("POST", target, body, admission.HeaderIdempotencyKey, "k")); w.Code != http.StatusNoContent {
+		if w := rg.do(request("POST", target, body, admission.HeaderIdempotencyKey,
+			"k")); w.Code != http.StatusNoContent {
 			t.Fatalf("%s: %d %s", target, w.Code, w.Body)
 		}
 		if first, ok := seen[digest]; ok != known {

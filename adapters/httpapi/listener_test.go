@@ -140,7 +140,8 @@ func TestConnectionLimitRejectsClientsButNotNodes(t *testing.T) {
 		if status, text := roundTrip(t, client, askLive); status != http.StatusOK {
 			t.Errorf("a request that needs no token: %d %s", status, text)
 		}
-		if status, text := roundTrip(t, client, healthRequest); status != http.StatusServiceUnavailable || !strings.Contains(text, "too_many_connections") {
+		if status, text := roundTrip(t, client, healthRequest); status != http.StatusServiceUnavailable ||
+			!strings.Contains(text, "too_many_connections") {
 			t.Errorf("a client over the limit: %d %s, want 503", status, text)
 		}
 		wantClosed(t, "its connection", client)

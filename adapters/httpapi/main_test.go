@@ -135,7 +135,8 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	rg.queries.EXPECT().Reserve(gomock.Any()).AnyTimes().DoAndReturn(rg.memory.reserve)
 	err = rg.SetPorts(Ports{
 		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
-		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards, Notifications: &notifications{}, Routing: &routedAlerts{}, Now: received.Time,
+		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards,
+		Notifications: &notifications{}, Routing: &routedAlerts{}, Now: received.Time,
 	})
 	if err != nil {
 		tb.Fatal(err)
@@ -182,7 +183,8 @@ func golden(t *testing.T, name, got string) {
 		t.Fatalf("%v (write it with -rewrite)", err)
 	}
 	if got != string(want) {
-		t.Errorf("%s: got\n%s\nwant\n%s\nif the change is intended, write the file with -rewrite and review its diff", path, got, want)
+		t.Errorf("%s: got\n%s\nwant\n%s\nif the change is intended, write the file with -rewrite and review its diff",
+			path, got, want)
 	}
 }
 
@@ -206,4 +208,7 @@ func sample(tb testing.TB, key string, at metric.Timestamp, value float64) metri
 	return s
 }
 
-var healthy = inbound.Health{Status: inbound.Healthy, Ready: true, Message: "worker-1 is operational", NodeID: "worker-1", Role: "embedded", Shards: 8}
+var healthy = inbound.Health{
+	Status: inbound.Healthy, Ready: true, Message: "worker-1 is operational", NodeID: "worker-1",
+	Role: "embedded", Shards: 8,
+}

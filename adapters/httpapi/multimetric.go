@@ -30,7 +30,9 @@ func (s *Server) aggregateAll(ctx context.Context, requests []inbound.AggregateR
 
 // aggregateEach runs the requests with bounded concurrency. A permanent error cancels only the requests after it, so
 // the same HTTP request always gets the same error, whichever metric finishes first.
-func (s *Server) aggregateEach(ctx context.Context, requests []inbound.AggregateRequest, results []aggregate.Result, errs []error) {
+func (s *Server) aggregateEach(
+	ctx context.Context, requests []inbound.AggregateRequest, results []aggregate.Result, errs []error,
+) {
 	work, cancels := make([]func(), len(requests)), make([]context.CancelFunc, len(requests))
 	for i, request := range requests {
 		own, cancel := context.WithCancel(ctx)

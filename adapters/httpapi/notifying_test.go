@@ -20,7 +20,8 @@ type notifications struct{ silence silence.Silence }
 
 // TryNotifying implements inbound.Notifications.
 func (n *notifications) TryNotifying(context.Context) ([]notification.Response, error) {
-	return []notification.Response{{Receiver: "good"}, {Receiver: "bad", Err: fault.New(fault.Unavailable, "x", "it responded with 500")}, {Receiver: "worse", Err: errors.New("secret")}}, nil
+	return []notification.Response{{Receiver: "good"}, {Receiver: "bad", Err: fault.New(fault.Unavailable, "x",
+		"it responded with 500")}, {Receiver: "worse", Err: errors.New("secret")}}, nil
 }
 
 // Silences implements inbound.Notifications.
@@ -57,10 +58,20 @@ func TestGoldenNotifying(t *testing.T) {
 		tr.add(r, body, rg.do(r))
 	}
 	at := func(d time.Duration) string { return received.Time().Add(d).Format(time.RFC3339Nano) }
-	f("POST", "/api/v2/silences", `{"matchers":[{"name":"alertname","value":"Disk.*","isRegex":true},{"name":"host","value":"b","isRegex":false,"isEqual":false}],"startsAt":"`+
-		at(-time.Hour)+`","endsAt":"`+at(time.Hour)+`","createdBy":"ops","comment":"<b>"}`)
+	f(
+		"POST",
+		"/api/v2/silences",
+		`{"matchers":[{"name":"alertname","value":"Disk.*","isRegex":true},{"name":"host","value":"b","isRegex":false,"isEqual":false}],"startsAt":"`+
+			at(
+				-time.Hour,
+			)+`","endsAt":"`+at(
+			time.Hour,
+		)+`","createdBy":"ops","comment":"<b>"}`,
+	)
 	f("GET", "/api/v2/silences", "")
-	for _, filter := range []string{`alertname%3D~"Disk.*"`, `host%3Db`, `%7Bhost!%3D"b"%7D`, `zone%3D""`, `zone!%3D""`, `zone`} {
+	for _, filter := range []string{
+		`alertname%3D~"Disk.*"`, `host%3Db`, `%7Bhost!%3D"b"%7D`, `zone%3D""`, `zone!%3D""`, `zone`,
+	} {
 		f("GET", "/api/v2/silences?filter="+filter, "")
 	}
 	f("GET", "/api/v2/silences?creator=me", "")
@@ -123,7 +134,8 @@ func TestGoldenRouting(t *testing.T) {
 		tr.add(r, body, rg.do(r))
 	}
 	for _, path := range []string{
-		"status", "receivers", "receivers?receiver_matchers=team%3Dops", "alerts", "alerts?silenced=false&inhibited=false",
+		"status", "receivers", "receivers?receiver_matchers=team%3Dops", "alerts",
+		"alerts?silenced=false&inhibited=false",
 		"alerts?active=false&inhibited=false", `alerts?filter=alertname%3D~"Hot%5Cd"`, "alerts?receiver=pag.*",
 		"alerts?receiver=(", "alerts?filter=x", "alerts/groups?receiver_matchers=team%3Dops",
 		"alerts/groups?muted=false&filter=alertname%3DDown",

@@ -54,7 +54,8 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	}
 	for _, route := range routes {
 		if !slices.Contains(described, route) {
-			t.Errorf("openapi.yaml lacks %s. Add it under paths, next to a route that is like it: tags (its folder in Postman), "+
+			t.Errorf("openapi.yaml lacks %s. Add it under paths, next to a route that is like it: "+
+				"tags (its folder in Postman), "+
 				"a summary, its parameters with an example for those that are needed, and a schema for each response. "+
 				"Then run: go test ./adapters/httpapi -run 'Described|Postman' -rewrite", route)
 		}
@@ -76,7 +77,10 @@ var (
 // TestResponsesMatchOpenAPI validates all responses in the golden files, and the parameters of the successful requests.
 // Each operation must have at least one successful response.
 func TestResponsesMatchOpenAPI(t *testing.T) {
-	for _, contentType := range []string{"application/x-ndjson", "text/html", "application/octet-stream", "application/x-protobuf", contentTypeTar, response.ContentTypeParquet, contentTypeArrow} {
+	for _, contentType := range []string{
+		"application/x-ndjson", "text/html", "application/octet-stream", "application/x-protobuf", contentTypeTar,
+		response.ContentTypeParquet, contentTypeArrow,
+	} {
 		openapi3filter.RegisterBodyDecoder(contentType, openapi3filter.PlainBodyDecoder)
 	}
 	doc := description(t)
@@ -105,26 +109,33 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", file, err)
 			}
-			request, err := http.NewRequestWithContext(t.Context(), words[0], "http://localhost:8080"+words[1], http.NoBody)
+			request, err := http.NewRequestWithContext(t.Context(), words[0], "http://localhost:8080"+words[1],
+				http.NoBody)
 			if err != nil {
 				t.Fatalf("%s: %v", file, err)
 			}
 			route, variables, err := router.FindRoute(request)
 			if err != nil {
-				if status != http.StatusNotFound && status != http.StatusMethodNotAllowed && words[0] != http.MethodHead && words[1] != "/" {
+				if status != http.StatusNotFound && status != http.StatusMethodNotAllowed &&
+					words[0] != http.MethodHead && words[1] != "/" {
 					t.Errorf("%s: %s returns %d, and is not in openapi.yaml: %v", file, sent, status, err)
 				}
 				continue
 			}
 			input := &openapi3filter.RequestValidationInput{
 				Request: request, PathParams: variables, Route: route,
-				Options: &openapi3filter.Options{ExcludeRequestBody: true, IncludeResponseStatus: true, AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
+				Options: &openapi3filter.Options{
+					ExcludeRequestBody: true, IncludeResponseStatus: true,
+					AuthenticationFunc: openapi3filter.NoopAuthenticationFunc,
+				},
 			}
 			if err := openapi3filter.ValidateRequest(t.Context(), input); err != nil && status < 300 {
 				t.Errorf("%s: %s gets status %d, but openapi.yaml does not allow it: %v", file, sent, status, err)
 			}
 			err = openapi3filter.ValidateResponse(t.Context(), &openapi3filter.ResponseValidationInput{
-				RequestValidationInput: input, Status: status, Header: http.Header{"Content-Type": {contentTypes.FindString(head)}},
+				RequestValidationInput: input, Status: status, Header: http.Header{
+					"Content-Type": {contentTypes.FindString(head)},
+				},
 				Body: io.NopCloser(strings.NewReader(strings.TrimSpace(body))), Options: input.Options,
 			})
 			if err != nil {
@@ -149,7 +160,8 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	t.Logf("%d responses are as described", checked)
 }
 
-// TestReadsAreDescribedWithTheirFreshness finds reads of Prometheus' API that take a parameter which openapi.yaml lacks.
+// TestReadsAreDescribedWithTheirFreshness finds reads of Prometheus' API that take a parameter which openapi.yaml
+// lacks.
 func TestReadsAreDescribedWithTheirFreshness(t *testing.T) {
 	rg := newRig(t, nil)
 	for path, item := range description(t).Paths.Map() {
@@ -157,7 +169,8 @@ func TestReadsAreDescribedWithTheirFreshness(t *testing.T) {
 			continue
 		}
 		for _, name := range []string{"level", "freshness", "timeout"} {
-			target := strings.ReplaceAll(path, "{name}", "host") + "?query=up&match[]=up&start=1&end=2&step=1&" + name + "=wrong"
+			target := strings.ReplaceAll(path, "{name}", "host") + "?query=up&match[]=up&start=1&end=2&step=1&" +
+				name + "=wrong"
 			taken := strings.Contains(rg.do(request("GET", target, "")).Body.String(), `"field":"`+name+`"`)
 			if described := item.Get.Parameters.GetByInAndName("query", name) != nil; described != taken {
 				t.Errorf("GET %s takes %s: %v, but openapi.yaml says %v", path, name, taken, described)
@@ -173,7 +186,8 @@ func TestCredentialsAreDescribed(t *testing.T) {
 	rg.started.Store(false)
 	doc := description(t)
 	ways := map[string]struct{ header, query string }{
-		"token": {"Bearer " + token, ""}, "influx": {"Token " + token, ""}, "basic": {basic(token), ""}, "password": {"", "?p=" + token},
+		"token": {"Bearer " + token, ""}, "influx": {"Token " + token, ""}, "basic": {basic(token), ""},
+		"password": {"", "?p=" + token},
 	}
 	for path, item := range doc.Paths.Map() {
 		for method, operation := range item.Operations() {
@@ -190,9 +204,13 @@ func TestCredentialsAreDescribed(t *testing.T) {
 					r.Header.Del("Authorization")
 				}
 				taken := rg.do(r).Code != http.StatusUnauthorized
-				described := slices.ContainsFunc(security, func(one openapi3.SecurityRequirement) bool { _, ok := one[scheme]; return ok })
+				described := slices.ContainsFunc(security, func(one openapi3.SecurityRequirement) bool {
+					_, ok := one[scheme]
+					return ok
+				})
 				if taken != described {
-					t.Errorf("%s %s takes the credentials %s: %v, but openapi.yaml says %v", method, path, scheme, taken, described)
+					t.Errorf("%s %s takes the credentials %s: %v, but openapi.yaml says %v",
+						method, path, scheme, taken, described)
 				}
 			}
 		}

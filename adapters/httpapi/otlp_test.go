@@ -42,11 +42,15 @@ func TestOTLP(t *testing.T) {
 		response                          string
 	}{
 		{"/v1/metrics", gaugeJSON, response.ContentTypeJSON, "", nil, 0, http.StatusOK, "{}"},
-		{"/api/v1/otlp/v1/metrics", zipped(t, gaugeJSON), response.ContentTypeJSON, "gzip", nil, 0, http.StatusOK, "{}"},
+		{"/api/v1/otlp/v1/metrics", zipped(
+			t, gaugeJSON,
+		), response.ContentTypeJSON, "gzip", nil, 0, http.StatusOK, "{}"},
 		{"/v1/metrics", "", protobuf, "", nil, 0, http.StatusOK, ""},
 		{"/v1/metrics", gaugeJSON, response.ContentTypeJSON, "", nil, 1, http.StatusOK, `"rejectedDataPoints":"1"`},
-		{"/v1/metrics", gaugeJSON, response.ContentTypeJSON, "", fault.New(fault.Exhausted, "memtable_full", "full"), 0, http.StatusServiceUnavailable, `{"message":"full","reason":"memtable_full"}`},
-		{"/v1/metrics", gaugeJSON, response.ContentTypeJSON, "", fault.New(fault.Internal, "internal", "broken"), 0, http.StatusServiceUnavailable, `{"message":`},
+		{"/v1/metrics", gaugeJSON, response.ContentTypeJSON, "", fault.New(fault.Exhausted, "memtable_full",
+			"full"), 0, http.StatusServiceUnavailable, `{"message":"full","reason":"memtable_full"}`},
+		{"/v1/metrics", gaugeJSON, response.ContentTypeJSON, "", fault.New(fault.Internal, "internal",
+			"broken"), 0, http.StatusServiceUnavailable, `{"message":`},
 		{"/v1/metrics", "x", protobuf, "", nil, 0, http.StatusBadRequest, "is not a valid"},
 		{"/v1/metrics", "x", "text/plain", "", nil, 0, http.StatusUnsupportedMediaType, "cannot read"},
 		{"/v1/metrics", "x", protobuf, "zstd", nil, 0, http.StatusUnsupportedMediaType, "zstd"},
@@ -54,7 +58,8 @@ func TestOTLP(t *testing.T) {
 		failure, rejected = c.failure, c.rejected
 		w := rg.do(request("POST", c.path, c.body, "Content-Type", c.contentType, "Content-Encoding", c.encoding))
 		if w.Code != c.status || !strings.Contains(w.Body.String(), c.response) {
-			t.Errorf("%.20q as %s to %s: %d %q, want %d %s", c.body, c.contentType, c.path, w.Code, w.Body, c.status, c.response)
+			t.Errorf("%.20q as %s to %s: %d %q, want %d %s", c.body, c.contentType, c.path, w.Code, w.Body,
+				c.status, c.response)
 		}
 		if got := w.Header().Get("Content-Type"); c.contentType != "text/plain" && got != c.contentType {
 			t.Errorf("%.20q as %s gets a response of type %s", c.body, c.contentType, got)

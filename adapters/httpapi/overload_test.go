@@ -17,11 +17,14 @@ func TestOverloadNeverMakesAgentsDropSamples(t *testing.T) {
 				"\r\nContent-Type: application/x-protobuf\r\nConnection: close\r\nContent-Length: 5\r\n\r\n"+body)
 			defer closeNow(t, conn)
 			response, err := io.ReadAll(conn)
-			if err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 503 ") || !strings.Contains(string(response), "\r\nRetry-After: 1\r\n") {
+			if err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 503 ") ||
+				!strings.Contains(string(response), "\r\nRetry-After: 1\r\n") {
 				t.Errorf("POST %s with %s: %v %.300s, want 503 with Retry-After", target, why, err, response)
 			}
 		}
-		for _, target := range []string{"/write", "/api/v2/write", "/api/v1/write", "/v1/metrics", "/api/v1/otlp/v1/metrics"} {
+		for _, target := range []string{
+			"/write", "/api/v2/write", "/api/v1/write", "/v1/metrics", "/api/v1/otlp/v1/metrics",
+		} {
 			f("a slow upload", target, "{")
 			release := s.exhaustBodyBudget(t, target)
 			f("no memory for bodies", target, "m a=1")

@@ -14,10 +14,11 @@ import (
 func TestRelativeTimesUseClusterTime(t *testing.T) {
 	rg := newRig(t, nil)
 	var requested []aggregate.TimeRange
-	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(func(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
-		requested = append(requested, req.Query.Range())
-		return aggregate.Result{}, nil
-	})
+	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().
+		DoAndReturn(func(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
+			requested = append(requested, req.Query.Range())
+			return aggregate.Result{}, nil
+		})
 	f := func(query, from, to string) {
 		t.Helper()
 		requested = nil

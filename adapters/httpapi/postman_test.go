@@ -79,7 +79,8 @@ func TestPostmanCollection(t *testing.T) {
 		},
 	}
 	for _, tag := range doc.Tags {
-		collection.Item = append(collection.Item, postmanItem{Name: tag.Name, Description: tag.Description, Item: postmanItems(t, doc, tag.Name)})
+		collection.Item = append(collection.Item,
+			postmanItem{Name: tag.Name, Description: tag.Description, Item: postmanItems(t, doc, tag.Name)})
 	}
 	var got bytes.Buffer
 	encoder := json.NewEncoder(&got)
@@ -94,7 +95,10 @@ func TestPostmanCollection(t *testing.T) {
 		}
 	}
 	if want, err := os.ReadFile(postmanFile); err != nil || !bytes.Equal(want, got.Bytes()) {
-		t.Errorf("%s is not what openapi.yaml gives; write it with: go test ./adapters/httpapi -run Postman -rewrite (%v)", postmanFile, err)
+		t.Errorf(
+			"%s is not what openapi.yaml gives; write it with: go test ./adapters/httpapi -run Postman -rewrite (%v)",
+			postmanFile, err,
+		)
 	}
 }
 
@@ -105,25 +109,32 @@ func postmanItems(t *testing.T, doc *openapi3.T, tag string) []postmanItem {
 	for _, path := range doc.Paths.InMatchingOrder() {
 		item := doc.Paths.Value(path)
 		for method, operation := range item.Operations() {
-			if operation.Tags[0] != tag || method == http.MethodPost && item.Get != nil && item.Get.Summary == operation.Summary {
+			if operation.Tags[0] != tag ||
+				method == http.MethodPost && item.Get != nil && item.Get.Summary == operation.Summary {
 				continue
 			}
-			request := postmanRequestOf(t, method, path, slices.Concat(item.Parameters, operation.Parameters), operation)
+			request := postmanRequestOf(t, method, path, slices.Concat(item.Parameters, operation.Parameters),
+				operation)
 			items = append(items, postmanItem{Name: operation.Summary, Request: &request})
 		}
 	}
 	slices.SortFunc(items, func(a, b postmanItem) int {
-		return cmp.Or(strings.Compare(a.Request.URL.Raw, b.Request.URL.Raw), strings.Compare(a.Request.Method, b.Request.Method))
+		return cmp.Or(strings.Compare(a.Request.URL.Raw, b.Request.URL.Raw),
+			strings.Compare(a.Request.Method, b.Request.Method))
 	})
 	return items
 }
 
-func postmanRequestOf(t *testing.T, method, path string, parameters openapi3.Parameters, operation *openapi3.Operation) postmanRequest {
+func postmanRequestOf(
+	t *testing.T, method, path string, parameters openapi3.Parameters, operation *openapi3.Operation,
+) postmanRequest {
 	t.Helper()
 	path = strings.NewReplacer("{", ":", "}", "").Replace(path)
 	request := postmanRequest{
 		Method: method, Header: []postmanVariable{}, Description: operation.Description,
-		URL: postmanURL{Protocol: "http", Host: []string{"{{host}}"}, Port: "{{port}}", Path: strings.Split(path[1:], "/")},
+		URL: postmanURL{
+			Protocol: "http", Host: []string{"{{host}}"}, Port: "{{port}}", Path: strings.Split(path[1:], "/"),
+		},
 	}
 	var query []string // the enabled parameters
 	for _, p := range parameters {
@@ -138,7 +149,8 @@ func postmanRequestOf(t *testing.T, method, path string, parameters openapi3.Par
 		case p.Value.In == "header":
 			request.Header = append(request.Header, v)
 		case v.Key == "tags": // a placeholder for any number of tags
-			request.URL.Query = append(request.URL.Query, postmanVariable{Key: "tag.host", Value: "web-1", Description: v.Description, Disabled: true})
+			request.URL.Query = append(request.URL.Query,
+				postmanVariable{Key: "tag.host", Value: "web-1", Description: v.Description, Disabled: true})
 		default:
 			if !v.Disabled {
 				query = append(query, v.Key+"="+v.Value)

@@ -14,7 +14,8 @@ import (
 
 func TestPrettyResponses(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().Return(sample(t, `cpu{host="b"}`, received, 1), nil)
+	rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).AnyTimes().
+		Return(sample(t, `cpu{host="b"}`, received, 1), nil)
 	f := func(target, want string) {
 		t.Helper()
 		if got := rg.do(request("GET", target, "")).Body.String(); got != want {
@@ -64,7 +65,8 @@ func TestLongPrettyResponses(t *testing.T) {
 	if err := json.Indent(&want, rg.do(request("GET", target, "")).Body.Bytes(), "", "  "); err != nil {
 		t.Fatal(err)
 	}
-	if got := rg.do(request("GET", target+"&pretty", "")).Body; want.Len() < 1<<20 || !bytes.Equal(got.Bytes(), want.Bytes()) {
+	if got := rg.do(request("GET", target+"&pretty", "")).Body; want.Len() < 1<<20 ||
+		!bytes.Equal(got.Bytes(), want.Bytes()) {
 		t.Errorf("%d bytes differ from the %d of encoding/json", got.Len(), want.Len())
 	}
 }

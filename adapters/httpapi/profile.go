@@ -22,7 +22,8 @@ const (
 	profileSecondsMax     = 30
 )
 
-var errProfileRunning = fault.New(fault.Conflict, "profile_running", "a CPU profile is already being recorded; try again when it is done")
+var errProfileRunning = fault.New(fault.Conflict, "profile_running",
+	"a CPU profile is already being recorded; try again when it is done")
 
 // getProfile serves a pprof profile of the process. The Go runtime supports only one CPU profile at a time.
 func (s *Server) getProfile(x *response.Exchange, r *http.Request, vars map[string]string) error {
@@ -38,7 +39,8 @@ func (s *Server) getProfile(x *response.Exchange, r *http.Request, vars map[stri
 	if name := vars["profile"]; name != profileCPU {
 		found := pprof.Lookup(name)
 		if found == nil {
-			return fault.New(fault.NotFound, "profile_not_found", "there is no such profile; there are "+strings.Join(profiles(), ", "))
+			return fault.New(fault.NotFound, "profile_not_found",
+				"there is no such profile; there are "+strings.Join(profiles(), ", "))
 		}
 		err = found.WriteTo(&profile, 0)
 	} else if r.Method != http.MethodHead {

@@ -52,7 +52,8 @@ func TestQueriesReserveMemory(t *testing.T) {
 		w := rg.prom("query", url.Values{"query": {c.query}, "time": {"1700000020"}})
 		held, most := rg.memory.held, rg.memory.peak
 		if most < c.least || c.least == 0 && most > 64<<10 {
-			t.Errorf("%.60s reserved %d bytes, want at least %d, and little for a small query; %d %.200s", c.query, most, c.least, w.Code, w.Body)
+			t.Errorf("%.60s reserved %d bytes, want at least %d, and little for a small query; %d %.200s",
+				c.query, most, c.least, w.Code, w.Body)
 		}
 		if held != 0 {
 			t.Errorf("%.60s still holds %d bytes after the response", c.query, held)
@@ -64,7 +65,10 @@ func TestQueriesReserveMemory(t *testing.T) {
 // engine allocates all steps for each.
 func TestCountedValuesReserveMemory(t *testing.T) {
 	const steps = 1001
-	for query, values := range map[string]int64{`count_values("v",cpu)`: 3, `count_values("v",cpu*2)`: steps, `count_values("v",cpu)+count_values("v",-cpu)`: 2 * steps} {
+	for query, values := range map[string]int64{
+		`count_values("v",cpu)`: 3, `count_values("v",cpu*2)`: steps,
+		`count_values("v",cpu)+count_values("v",-cpu)`: 2 * steps,
+	} {
 		rg := newRig(t, nil)
 		rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).DoAndReturn(
 			func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
@@ -74,7 +78,8 @@ func TestCountedValuesReserveMemory(t *testing.T) {
 				}
 				return response, func() {}, nil
 			})
-		w := rg.prom("query_range", url.Values{"query": {query}, "start": {"1700000000"}, "end": {"1700001000"}, "step": {"1"}})
+		w := rg.prom("query_range",
+			url.Values{"query": {query}, "start": {"1700000000"}, "end": {"1700001000"}, "step": {"1"}})
 		total := rg.memory.peak
 		if least := values * steps * 16; total < least && least > 64<<10 || total > 2*least+steps*16*64 {
 			t.Errorf("%s reserved %d bytes, want about %d; %d %.200s", query, total, least, w.Code, w.Body)
@@ -97,7 +102,8 @@ func TestCostlyPatternsAreRejected(t *testing.T) {
 		{"query", "query", `label_replace(cpu,"a","$1","b","` + repeated + `")`, "at most 10000"},
 		{"query", "query", `label_replace(cpu,"a","$1","b",("` + repeated + `"))`, "at most 10000"},
 	} {
-		if w := rg.prom(c.path, url.Values{c.name: {c.text}}); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), c.want) {
+		if w := rg.prom(c.path, url.Values{c.name: {c.text}}); w.Code != http.StatusBadRequest ||
+			!strings.Contains(w.Body.String(), c.want) {
 			t.Errorf("%s %.40s…: %d %.300s, want 400 with %q", c.path, c.text, w.Code, w.Body, c.want)
 		}
 	}

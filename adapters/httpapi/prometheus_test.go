@@ -34,14 +34,17 @@ func storedSeries(t *testing.T, key string, values ...float64) rawdata.Series {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return rawdata.Series{Series: series, Columns: []rawdata.Column{rawdata.NewRegularColumn(stored, 10*second, values)}}
+	return rawdata.Series{
+		Series: series, Columns: []rawdata.Column{rawdata.NewRegularColumn(stored, 10*second, values)},
+	}
 }
 
 // storedHistogram returns a series with one native histogram.
 func storedHistogram(t *testing.T, key string) rawdata.Series {
 	t.Helper()
 	message := writev2.FromIntHistogram(0, 0, &histogram.Histogram{
-		Schema: 0, Count: 3, Sum: 4.5, ZeroThreshold: 0.001, PositiveSpans: []histogram.Span{{Offset: 0, Length: 2}}, PositiveBuckets: []int64{1, 1},
+		Schema: 0, Count: 3, Sum: 4.5, ZeroThreshold: 0.001, PositiveSpans: []histogram.Span{{Offset: 0, Length: 2}},
+		PositiveBuckets: []int64{1, 1},
 	})
 	values, err := payload.AppendHistogram(nil, &message)
 	if err != nil {
@@ -71,7 +74,8 @@ func annotated(t *testing.T, key string, values []float64) rawdata.Series {
 func TestGoldenPrometheus(t *testing.T) {
 	rg := newRig(t, nil)
 	all := []rawdata.Series{
-		storedSeries(t, `cpu{host="a"}`, 1, 2.5, 4), storedSeries(t, `cpu{host="b"}`, 10, math.Inf(1), metric.StaleMarker),
+		storedSeries(t, `cpu{host="a"}`, 1, 2.5, 4),
+		storedSeries(t, `cpu{host="b"}`, 10, math.Inf(1), metric.StaleMarker),
 		storedSeries(t, `requests`, 100, 160, 20), storedHistogram(t, `latency`),
 	}
 	var failure error
@@ -133,10 +137,15 @@ func TestGoldenPrometheus(t *testing.T) {
 	get("/api/v1/series")
 	get("/api/v1/series?match[]=")
 	get("/api/v1/series?match[]=cpu&start=noon")
-	all = append(all, annotated(t, `__metadata__{__metric__="cpu"}`, storable(payload.AppendMetadata(nil, prompb.MetricMetadata{Type: prompb.MetricMetadata_GAUGE, Help: "How busy.", Unit: "ratio"}))),
-		annotated(t, `__metadata__{__metric__="requests"}`, storable(payload.AppendMetadata(nil, prompb.MetricMetadata{Type: prompb.MetricMetadata_COUNTER}))),
+	all = append(all,
+		annotated(t, `__metadata__{__metric__="cpu"}`, storable(payload.AppendMetadata(nil,
+			prompb.MetricMetadata{Type: prompb.MetricMetadata_GAUGE, Help: "How busy.", Unit: "ratio"}))),
+		annotated(t, `__metadata__{__metric__="requests"}`,
+			storable(payload.AppendMetadata(nil, prompb.MetricMetadata{Type: prompb.MetricMetadata_COUNTER}))),
 		annotated(t, `__exemplars__{__metric__="cpu",host="a"}`, slices.Concat(
-			storable(payload.AppendExemplar(nil, prompb.Exemplar{Value: 2.5, Labels: []prompb.Label{{Name: "trace_id", Value: "abc"}, {Name: "span_id", Value: "1"}}})),
+			storable(payload.AppendExemplar(nil, prompb.Exemplar{
+				Value: 2.5, Labels: []prompb.Label{{Name: "trace_id", Value: "abc"}, {Name: "span_id", Value: "1"}},
+			})),
 			storable(payload.AppendExemplar(nil, prompb.Exemplar{Value: math.Inf(1)})))))
 	get("/api/v1/metadata")
 	get("/api/v1/metadata?limit=-1")
@@ -163,8 +172,13 @@ func TestPrometheusListsFromStart(t *testing.T) {
 			requested = append(requested, req.Listing)
 			return inbound.Listed{}, nil
 		})
-	for _, target := range []string{"series?match[]=cpu", "labels?match[]={host=%22a%22}", "label/host/values?match[]=cpu", "label/__name__/values?match[]=cpu"} {
-		for start, want := range map[string]metric.Timestamp{"": 0, "&start=1700000000.5&end=1700000001": 1_699_999_700_500_000} {
+	for _, target := range []string{
+		"series?match[]=cpu", "labels?match[]={host=%22a%22}", "label/host/values?match[]=cpu",
+		"label/__name__/values?match[]=cpu",
+	} {
+		for start, want := range map[string]metric.Timestamp{
+			"": 0, "&start=1700000000.5&end=1700000001": 1_699_999_700_500_000,
+		} {
 			requested = nil
 			w := rg.do(request("GET", "/api/v1/"+target+start, ""))
 			if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"data":[]`) || len(requested) == 0 {
@@ -186,7 +200,9 @@ func TestPrometheusCountsSamples(t *testing.T) {
 		func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 			response := make(rawdata.Result, len(req.Query.Selectors()))
 			for i := range response {
-				response[i] = []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2, 3), storedSeries(t, `cpu{host="b"}`, 4)}
+				response[i] = []rawdata.Series{
+					storedSeries(t, `cpu{host="a"}`, 1, 2, 3), storedSeries(t, `cpu{host="b"}`, 4),
+				}
 			}
 			return response, func() {}, nil
 		})
@@ -206,7 +222,8 @@ func TestPrometheusCountsSamples(t *testing.T) {
 			t.Errorf("%s read %d samples, want %d", c.target, got, c.want)
 		}
 	}
-	if _, got, err := promql.New(rg.queries, promql.Options{}).Vector(t.Context(), "cpu*2", time.Unix(1_700_000_020, 0)); got != 4 || err != nil {
+	if _, got, err := promql.New(rg.queries, promql.Options{}).
+		Vector(t.Context(), "cpu*2", time.Unix(1_700_000_020, 0)); got != 4 || err != nil {
 		t.Errorf("a rule read %d samples, want 4 (%v)", got, err)
 	}
 }
@@ -214,7 +231,8 @@ func TestPrometheusCountsSamples(t *testing.T) {
 // TestPrometheusBuildInfo checks that no features are listed, or Grafana would mistake the node for Mimir.
 func TestPrometheusBuildInfo(t *testing.T) {
 	w := newRig(t, nil).do(request("GET", "/api/v1/status/buildinfo", ""))
-	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"version":"3.`) || strings.Contains(w.Body.String(), "features") {
+	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"version":"3.`) ||
+		strings.Contains(w.Body.String(), "features") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }

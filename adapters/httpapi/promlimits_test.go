@@ -34,24 +34,28 @@ func TestComplexQueriesAreRejected(t *testing.T) {
 		"a" + strings.Repeat(" or a", parts),
 	} {
 		for _, path := range []string{"format_query", "query"} {
-			if w := rg.prom(path, url.Values{"query": {query}}); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "more than 1000 operators") {
+			if w := rg.prom(path, url.Values{"query": {query}}); w.Code != http.StatusBadRequest ||
+				!strings.Contains(w.Body.String(), "more than 1000 operators") {
 				t.Errorf("%s of %.20s…: %d %.200s", path, query, w.Code, w.Body)
 			}
 		}
 	}
 	// Patterns and lists are as long as they need to be.
-	long := `sum by (` + strings.Repeat("host,", promql.OperatorsMax) + `host) ({a="b"` + strings.Repeat(`,c!="d"`, promql.OperatorsMax) + `})`
+	long := `sum by (` + strings.Repeat("host,", promql.OperatorsMax) + `host) ({a="b"` + strings.Repeat(`,c!="d"`,
+		promql.OperatorsMax) + `})`
 	if w := rg.prom("format_query", url.Values{"query": {long}}); w.Code != http.StatusOK {
 		t.Errorf("a query with long lists: %d %.200s", w.Code, w.Body)
 	}
-	if w := rg.prom("format_query", url.Values{"query": {"1" + strings.Repeat("+1", promql.OperatorsMax)}}); w.Code != http.StatusOK {
+	if w := rg.prom("format_query",
+		url.Values{"query": {"1" + strings.Repeat("+1", promql.OperatorsMax)}}); w.Code != http.StatusOK {
 		t.Errorf("a query at the limit: %d %.200s", w.Code, w.Body)
 	}
 }
 
 func TestFormsAreBounded(t *testing.T) {
 	w := newRig(t, nil).prom("query", url.Values{"query": {strings.Repeat("1", prometheus.FormBytesMax)}})
-	if w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "the form exceeds 1048576 bytes") {
+	if w.Code != http.StatusRequestEntityTooLarge ||
+		!strings.Contains(w.Body.String(), "the form exceeds 1048576 bytes") {
 		t.Errorf("%d %.200s, want 413 with the limit", w.Code, w.Body)
 	}
 }
@@ -90,7 +94,8 @@ func TestComputedSeriesTakeMemory(t *testing.T) {
 		w := &memoryRecorder{ResponseRecorder: httptest.NewRecorder(), memory: &rg.memory}
 		rg.ServeHTTP(w, request("GET", "/api/v1/"+query, ""))
 		if w.Code != http.StatusOK || w.held < points*16 || rg.memory.held != 0 {
-			t.Errorf("%s: %d %s; %d bytes held while the response is sent and %d afterwards, want %d points and nothing",
+			t.Errorf("%s: %d %s; %d bytes held while the response is sent and %d afterwards, "+
+				"want %d points and nothing",
 				query, w.Code, w.Body, w.held, rg.memory.held, points)
 		}
 	}
@@ -100,15 +105,17 @@ func TestComputedSeriesTakeMemory(t *testing.T) {
 // beyond the first metric.ListingMax.
 func TestListingsFilterNamesOnNodes(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).Times(2).DoAndReturn(func(_ context.Context, r inbound.ListRequest) (inbound.Listed, error) {
-		for name, want := range map[string]bool{"a": false, "zebra": true, "zoo": false} {
-			if of, err := metric.New(name); err != nil || r.Listing.Covers(of) != want {
-				t.Errorf("the listing covers %s: %v, want %v (%v)", name, !want, want, err)
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).Times(2).
+		DoAndReturn(func(_ context.Context, r inbound.ListRequest) (inbound.Listed, error) {
+			for name, want := range map[string]bool{"a": false, "zebra": true, "zoo": false} {
+				if of, err := metric.New(name); err != nil || r.Listing.Covers(of) != want {
+					t.Errorf("the listing covers %s: %v, want %v (%v)", name, !want, want, err)
+				}
 			}
-		}
-		return inbound.Listed{Items: []string{"zebra"}}, nil
-	})
-	if w := rg.prom("label/__name__/values", url.Values{"match[]": {`{__name__=~"z.*",__name__!="zoo"}`}}); !strings.Contains(w.Body.String(), `["zebra"]`) {
+			return inbound.Listed{Items: []string{"zebra"}}, nil
+		})
+	if w := rg.prom("label/__name__/values",
+		url.Values{"match[]": {`{__name__=~"z.*",__name__!="zoo"}`}}); !strings.Contains(w.Body.String(), `["zebra"]`) {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
@@ -117,12 +124,15 @@ func TestListingsFilterNamesOnNodes(t *testing.T) {
 // those beyond the listing limit.
 func TestMetricsBeyondAListingAreNotMissed(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Listed{Items: []string{"a"}, Truncated: true}, nil)
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().
+		Return(inbound.Listed{Items: []string{"a"}, Truncated: true}, nil)
 	form := url.Values{"query": {`{__name__=~"z.*"}`}}
-	if w := rg.prom("query", form); w.Code != http.StatusUnprocessableEntity || !strings.Contains(w.Body.String(), "metrics") {
+	if w := rg.prom("query", form); w.Code != http.StatusUnprocessableEntity ||
+		!strings.Contains(w.Body.String(), "metrics") {
 		t.Errorf("%d %s, want 422", w.Code, w.Body)
 	}
-	if w := rg.prom("label/__name__/values", nil); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"data":["a"],"warnings":["results truncated due to limit`) {
+	if w := rg.prom("label/__name__/values", nil); w.Code != http.StatusOK ||
+		!strings.Contains(w.Body.String(), `"data":["a"],"warnings":["results truncated due to limit`) {
 		t.Errorf("%d %s, want what there is, with a warning", w.Code, w.Body)
 	}
 }

@@ -28,7 +28,9 @@ func (b *fakeRules) Groups(context.Context) (inbound.RuleOverview, error) { retu
 func (b *fakeRules) Targets(context.Context) (inbound.TargetOverview, error) { return b.targets, nil }
 
 func statusOf(r rule.Rule, state rule.State, alerts ...rule.Alert) rule.Status {
-	return rule.Status{Rule: r, State: state, LastEvaluation: received.Time(), Took: 1500 * time.Microsecond, Alerts: alerts}
+	return rule.Status{
+		Rule: r, State: state, LastEvaluation: received.Time(), Took: 1500 * time.Microsecond, Alerts: alerts,
+	}
 }
 
 // TestGoldenRules has one group that is evaluated, one whose rule fails, and one whose node is unreachable.
@@ -53,10 +55,14 @@ func TestGoldenRules(t *testing.T) {
 	since := received.Time().Add(-90 * time.Second)
 	high := rule.Rule{
 		Alert: "High", Expression: "sum by(host)(load)>5", Labels: map[string]string{"severity": "page"},
-		Annotations: map[string]string{"summary": "{{ $labels.host }} <b>"}, For: time.Minute, KeepFiringFor: 5 * time.Minute,
+		Annotations: map[string]string{"summary": "{{ $labels.host }} <b>"}, For: time.Minute,
+		KeepFiringFor: 5 * time.Minute,
 	}
 	alert := func(host string, state rule.State) rule.Alert {
-		return rule.Alert{Labels: map[string]string{"alertname": "High", "host": host}, Annotations: map[string]string{"summary": host}, State: state, Value: 7.25, ActiveAt: since}
+		return rule.Alert{
+			Labels:      map[string]string{"alertname": "High", "host": host},
+			Annotations: map[string]string{"summary": host}, State: state, Value: 7.25, ActiveAt: since,
+		}
 	}
 	kept := alert("b", rule.Firing)
 	kept.KeepFiringSince = received.Time()
@@ -66,14 +72,21 @@ func TestGoldenRules(t *testing.T) {
 		Alertmanagers: []string{"http://alertmanager:9093/api/v2/alerts"},
 		Groups: []rule.GroupStatus{
 			{
-				Group: rule.Group{File: "a.yml", Name: "first", Interval: 15 * time.Second, Limit: 9}, Node: "n1", LastEvaluation: received.Time(), Took: time.Second,
+				Group: rule.Group{File: "a.yml", Name: "first", Interval: 15 * time.Second, Limit: 9}, Node: "n1",
+				LastEvaluation: received.Time(), Took: time.Second,
 				Rules: []rule.Status{
 					statusOf(high, rule.Firing, alert("a", rule.Pending), kept, alert("gone", rule.Inactive)),
-					statusOf(rule.Rule{Record: "load:sum", Expression: "sum(load)", Labels: map[string]string{"team": "a"}}, rule.Inactive),
+					statusOf(rule.Rule{
+						Record: "load:sum", Expression: "sum(load)", Labels: map[string]string{"team": "a"},
+					}, rule.Inactive),
 				},
 			},
-			{Group: rule.Group{File: "b.yml", Name: "first", Interval: time.Minute}, Node: "n2", LastEvaluation: received.Time(), Rules: []rule.Status{failing}},
-			{Group: rule.Group{File: "b.yml", Name: "second", Interval: time.Minute}, Rules: []rule.Status{{Rule: high, State: rule.Inactive}}},
+			{Group: rule.Group{
+				File: "b.yml", Name: "first", Interval: time.Minute,
+			}, Node: "n2", LastEvaluation: received.Time(), Rules: []rule.Status{failing}},
+			{Group: rule.Group{
+				File: "b.yml", Name: "second", Interval: time.Minute,
+			}, Rules: []rule.Status{{Rule: high, State: rule.Inactive}}},
 		},
 	}
 	rg.rules.Missing = map[string]string{"n3": "node n3 is unreachable; try again"}
@@ -82,7 +95,8 @@ func TestGoldenRules(t *testing.T) {
 	f("/api/v1/alertmanagers")
 	rg.rules.Missing = nil
 	f("/api/v1/rules", "type", "record", "rule_name[]", "load:sum", "rule_name[]", "x")
-	f("/api/v1/rules", "type", "alert", "exclude_alerts", "true", "file[]", "a.yml", "file", "another", "rule_group[]", "first")
+	f("/api/v1/rules", "type", "alert", "exclude_alerts", "true", "file[]", "a.yml", "file", "another",
+		"rule_group[]", "first")
 	f("/api/v1/rules", "match[]", `{team="a"}`, "match[]", `{team="b"}`)
 	f("/api/v1/rules", "rule_name[]", "none")
 	for _, wrong := range []string{"type", "exclude_alerts", "group_limit", "group_next_token", "match[]"} {
@@ -97,7 +111,9 @@ func TestRulesPagination(t *testing.T) {
 	rg := newRig(t, nil)
 	for i := range 5 {
 		rg.rules.Report.Groups = append(rg.rules.Report.Groups, rule.GroupStatus{
-			Group: rule.Group{File: "f", Name: strconv.Itoa(i)}, Rules: []rule.Status{{Rule: rule.Rule{Record: "r", Expression: "1"}}},
+			Group: rule.Group{File: "f", Name: strconv.Itoa(i)}, Rules: []rule.Status{
+				{Rule: rule.Rule{Record: "r", Expression: "1"}},
+			},
 		})
 	}
 	token, read := "", 0
@@ -119,7 +135,8 @@ func TestRulesPagination(t *testing.T) {
 			}
 			read++
 		}
-		if token = response.Data.Next; token == "" {
+		token = response.Data.Next
+		if token == "" {
 			break
 		}
 	}
@@ -141,11 +158,14 @@ func TestGoldenTargets(t *testing.T) {
 	rg.rules.targets.Report = target.Report{
 		Active: []target.Status{
 			{
-				Job: "node", URL: "http://db:9100/metrics", Labels: map[string]string{"instance": "db:9100", "job": "node"}, Discovered: found, Node: "n1",
-				Health: target.Down, Error: "connection refused", Since: received.Time().Add(-time.Hour), LastScrape: received.Time(), Took: 1500 * time.Microsecond,
+				Job: "node", URL: "http://db:9100/metrics",
+				Labels: map[string]string{"instance": "db:9100", "job": "node"}, Discovered: found, Node: "n1",
+				Health: target.Down, Error: "connection refused", Since: received.Time().Add(-time.Hour),
+				LastScrape: received.Time(), Took: 1500 * time.Microsecond,
 				Interval: time.Minute, Timeout: 10 * time.Second,
 			},
-			{Job: "web", URL: "http://web/metrics", Node: "n2", Health: target.Unknown, Interval: 15 * time.Second, Timeout: time.Second},
+			{Job: "web", URL: "http://web/metrics", Node: "n2", Health: target.Unknown, Interval: 15 *
+				time.Second, Timeout: time.Second},
 		},
 		Dropped: []target.Dropped{{Job: "node", Discovered: found}}, DroppedCount: map[string]int{"node": 3, "web": 0},
 	}

@@ -19,13 +19,19 @@ func TestGoldenTSDB(t *testing.T) {
 		func(_ context.Context, req inbound.ListRequest) (listed inbound.Listed, err error) {
 			switch l := req.Listing; l.Kind() {
 			case metric.RankMetrics:
-				return inbound.Listed{Items: []string{"700\tcpu", "90\t__exemplars__", "4\t__metadata__", "3\ta\"b"}, Truncated: truncated}, nil
+				return inbound.Listed{Items: []string{
+					"700\tcpu", "90\t__exemplars__", "4\t__metadata__", "3\ta\"b",
+				}, Truncated: truncated}, nil
 			case metric.RankTags:
 				return inbound.Listed{Items: []string{"90\ttrace_id", "5\thost", "4\tzone"}}, nil
 			case metric.ListMetrics:
 				return inbound.Listed{Items: []string{"a\"b", "cpu"}}, nil
 			default:
-				return inbound.Listed{Items: map[string][]string{"host": {"a", "b", "c", "d", "e", "f"}, "zone": {"1", "2", "3", "4"}}[l.Key()]}, nil
+				return inbound.Listed{
+					Items: map[string][]string{
+						"host": {"a", "b", "c", "d", "e", "f"}, "zone": {"1", "2", "3", "4"},
+					}[l.Key()],
+				}, nil
 			}
 		})
 	var tr transcript

@@ -20,10 +20,11 @@ import (
 func TestGoldenProtocols(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.acceptWrites()
-	rg.storage.EXPECT().WriteBackup(gomock.Any(), gomock.Any()).DoAndReturn(func(_ context.Context, to io.Writer) error {
-		_, err := io.WriteString(to, "an archive")
-		return err
-	})
+	rg.storage.EXPECT().WriteBackup(gomock.Any(), gomock.Any()).
+		DoAndReturn(func(_ context.Context, to io.Writer) error {
+			_, err := io.WriteString(to, "an archive")
+			return err
+		})
 	var tr transcript
 	f := func(method, target, body string, headers ...string) {
 		r := request(method, target, body, headers...)

@@ -79,7 +79,9 @@ func (s *Server) deleteQuery(x *response.Exchange, r *http.Request, vars map[str
 }
 
 func queriesJSONOf(o inbound.QueryOverview) queriesJSON {
-	response := queriesJSON{Running: []queryJSON{}, Slowest: []queryJSON{}, MostTime: []queryTotalJSON{}, Missing: o.Missing}
+	response := queriesJSON{
+		Running: []queryJSON{}, Slowest: []queryJSON{}, MostTime: []queryTotalJSON{}, Missing: o.Missing,
+	}
 	for _, q := range o.Running {
 		response.Running = append(response.Running, queryJSONOf(q))
 	}
@@ -90,7 +92,8 @@ func queriesJSONOf(o inbound.QueryOverview) queriesJSON {
 	}
 	for _, t := range o.Totals[:min(len(o.Totals), queryTotalsMax)] {
 		response.MostTime = append(response.MostTime, queryTotalJSON{
-			Route: t.Route, Query: t.Text, Count: t.Count, Total: t.Took.Milliseconds(), Slowest: t.Slowest.Milliseconds(), SamplesRead: t.SamplesRead,
+			Route: t.Route, Query: t.Text, Count: t.Count, Total: t.Took.Milliseconds(),
+			Slowest: t.Slowest.Milliseconds(), SamplesRead: t.SamplesRead,
 			Caller: t.Caller,
 		})
 	}

@@ -25,7 +25,9 @@ type watcher struct {
 	done []running.Query
 }
 
-func (w *watcher) Watch(ctx context.Context, timeout time.Duration, q running.Query) (context.Context, func(int64, error) error) {
+func (w *watcher) Watch(
+	ctx context.Context, timeout time.Duration, q running.Query,
+) (context.Context, func(int64, error) error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	if strings.Contains(q.ID, "end") {
 		cancel()
@@ -47,11 +49,13 @@ func TestQueriesAreWatched(t *testing.T) {
 	rg := newRig(t, nil)
 	one := sample(t, "a b", received, 1)
 	rg.queries.EXPECT().Latest(gomock.Any(), gomock.Any()).Return(one, nil)
-	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).DoAndReturn(func(ctx context.Context, _ inbound.ListRequest) (inbound.Listed, error) {
-		return inbound.Listed{}, ctx.Err()
-	})
+	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).
+		DoAndReturn(func(ctx context.Context, _ inbound.ListRequest) (inbound.Listed, error) {
+			return inbound.Listed{}, ctx.Err()
+		})
 	rg.do(request("GET", "/metrics/a%20b?tag.x=1&level=none", "", response.HeaderRequestID, "1"))
-	if w := rg.do(request("GET", "/series?list=metrics", "", response.HeaderRequestID, "end-2")); w.Code != http.StatusConflict {
+	if w := rg.do(request("GET", "/series?list=metrics", "", response.HeaderRequestID,
+		"end-2")); w.Code != http.StatusConflict {
 		t.Errorf("an ended query: %d %s, want 409", w.Code, w.Body)
 	}
 	want := []running.Query{
@@ -75,7 +79,8 @@ func TestGoldenQueries(t *testing.T) {
 		tr.add(r, "", rg.do(r))
 	}
 	q := running.Query{
-		ID: "9f-1", Node: "worker-1", Route: "/aggregate", Text: "metric=cpu&agg=p95", Span: "from=2024-08-01T00:00:00Z",
+		ID: "9f-1", Node: "worker-1", Route: "/aggregate", Text: "metric=cpu&agg=p95",
+		Span:    "from=2024-08-01T00:00:00Z",
 		Started: time.Unix(1764239400, 0), Took: 1500 * time.Millisecond,
 	}
 	ended := q
@@ -84,7 +89,10 @@ func TestGoldenQueries(t *testing.T) {
 	rg.running.EXPECT().Queries(gomock.Any()).Times(2).Return(inbound.QueryOverview{
 		Report: running.Report{
 			Running: []running.Query{q}, Slowest: []running.Query{ended},
-			Totals: []running.Total{{Route: "/aggregate", Text: "metric=cpu", Caller: "billing", Count: 3, Took: 4 * time.Second, Slowest: 2 * time.Second, SamplesRead: 51}},
+			Totals: []running.Total{
+				{Route: "/aggregate", Text: "metric=cpu", Caller: "billing", Count: 3, Took: 4 *
+					time.Second, Slowest: 2 * time.Second, SamplesRead: 51},
+			},
 		},
 		Missing: map[string]string{"worker-2": "node worker-2 is unreachable; try again"},
 	})
@@ -96,7 +104,8 @@ func TestGoldenQueries(t *testing.T) {
 	f("GET", "/queries?limit=1")
 	rg.running.EXPECT().EndQuery(gomock.Any(), "9f-1").Return(nil)
 	f("DELETE", "/queries/9f-1")
-	rg.running.EXPECT().EndQuery(gomock.Any(), "9f-2").Return(fault.New(fault.NotFound, "query_not_found", "no such query"))
+	rg.running.EXPECT().EndQuery(gomock.Any(), "9f-2").
+		Return(fault.New(fault.NotFound, "query_not_found", "no such query"))
 	f("DELETE", "/queries/9f-2")
 	f("DELETE", "/queries/a%20b")
 	f("GET", "/queries/9f-1")

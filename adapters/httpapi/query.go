@@ -20,7 +20,9 @@ const headerLevel = "X-RaftMetrics-Level"
 
 // beginRead sets headerLevel and returns the context of a read, with the requested timeout. The read is tracked until
 // end is called with its error; end returns the error to respond with.
-func (s *Server) beginRead(x *response.Exchange, r *http.Request, p params.Params, need consistency.Requirement) (_ context.Context, end func(error) error, err error) {
+func (s *Server) beginRead(
+	x *response.Exchange, r *http.Request, p params.Params, need consistency.Requirement,
+) (_ context.Context, end func(error) error, err error) {
 	timeout, err := p.Timeout()
 	if err != nil {
 		return nil, nil, err
@@ -85,7 +87,8 @@ func latestRequest(p params.Params, encodedName string) (req inbound.LatestReque
 
 // aggregateParams are the parameters of GET /aggregate.
 var aggregateParams = []string{
-	"metric" + params.Repeatable, "from", "to", "timezone", "agg", "where", "window", "fill", params.TagPrefix, "group_by", "top", "bottom", "limit", "approx",
+	"metric" + params.Repeatable, "from", "to", "timezone", "agg", "where", "window", "fill", params.TagPrefix,
+	"group_by", "top", "bottom", "limit", "approx",
 	"level", "freshness", "timeout",
 }
 

@@ -50,7 +50,8 @@ func (s *Server) postMetrics(x *response.Exchange, r *http.Request, _ map[string
 		x.SendJSON(r, http.StatusCreated, append(response, '}'))
 		return nil
 	}
-	x.SendJSON(r, http.StatusCreated, appendSample(make([]byte, 0, response.ShortBytes), req.Observations[0].At(reply.Received)))
+	x.SendJSON(r, http.StatusCreated,
+		appendSample(make([]byte, 0, response.ShortBytes), req.Observations[0].At(reply.Received)))
 	return nil
 }
 
@@ -64,7 +65,9 @@ func (s *Server) putScratch(scratch *writeScratch) {
 }
 
 // readWrite reads and decodes a write's body. The observations are valid until scratch is reset.
-func (s *Server) readWrite(x *response.Exchange, r *http.Request, scratch *writeScratch) (req inbound.RecordRequest, many bool, err error) {
+func (s *Server) readWrite(
+	x *response.Exchange, r *http.Request, scratch *writeScratch,
+) (req inbound.RecordRequest, many bool, err error) {
 	lines, err := admission.IsNDJSON(r.Header)
 	if err != nil {
 		return req, false, err
@@ -85,7 +88,9 @@ func (s *Server) readWrite(x *response.Exchange, r *http.Request, scratch *write
 }
 
 // decodeBody reads b to its end.
-func decodeBody(b *admission.Body, scratch *writeScratch, lines bool, length int64) (observations []metric.Observation, many bool, err error) {
+func decodeBody(
+	b *admission.Body, scratch *writeScratch, lines bool, length int64,
+) (observations []metric.Observation, many bool, err error) {
 	if lines {
 		observations, err = scratch.decoder.DecodeLines(b)
 		if err != nil {

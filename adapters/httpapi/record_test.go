@@ -58,8 +58,12 @@ func TestWritesReachTheRecorder(t *testing.T) {
 		{zipped(t, oneSample), []string{"Content-Encoding", "gzip"}, 1, nil},
 		{zipped(t, oneSample+"\n"+oneSample), []string{"Content-Encoding", "GZIP", "Content-Type", lines}, 2, nil},
 		{oneSample + " ", []string{admission.HeaderIdempotencyKey, "k"}, 1, digest("", oneSample+" ")},
-		{oneSample, []string{admission.HeaderIdempotencyKey, strings.Repeat("k", 255), "Content-Type", lines}, 1, digest(lines, oneSample)},
-		{zipped(t, oneSample), []string{admission.HeaderIdempotencyKey, "k", "Content-Encoding", "gzip"}, 1, digest("", zipped(t, oneSample))},
+		{oneSample, []string{
+			admission.HeaderIdempotencyKey, strings.Repeat("k", 255), "Content-Type", lines,
+		}, 1, digest(lines, oneSample)},
+		{zipped(t, oneSample), []string{
+			admission.HeaderIdempotencyKey, "k", "Content-Encoding", "gzip",
+		}, 1, digest("", zipped(t, oneSample))},
 	} {
 		called := false
 		rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(
@@ -87,7 +91,8 @@ func TestBadIdempotencyKeysAreRejected(t *testing.T) {
 	for _, keys := range [][]string{{""}, {strings.Repeat("k", 256)}, {"a", "a"}, {"a\x7f"}, {"a\tb"}} {
 		r := request("POST", "/metrics", oneSample)
 		r.Header[admission.HeaderIdempotencyKey] = keys
-		if w := rg.do(r); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), admission.HeaderIdempotencyKey) {
+		if w := rg.do(r); w.Code != http.StatusBadRequest ||
+			!strings.Contains(w.Body.String(), admission.HeaderIdempotencyKey) {
 			t.Errorf("keys %q: %d %s", keys, w.Code, w.Body)
 		}
 	}
@@ -117,11 +122,13 @@ func TestLimitsOnBodies(t *testing.T) {
 	f("one byte more, lines", pad(admission.BodyBytesMax+1), -1, tooLarge, "Content-Type", "application/x-ndjson")
 	bomb := zipped(t, pad(admission.BodyBytesMax+1))
 	f("one byte more, compressed", bomb, int64(len(bomb)), tooLarge, "Content-Encoding", "gzip")
-	f("one byte more, compressed lines", bomb, -1, tooLarge, "Content-Encoding", "gzip", "Content-Type", "application/x-ndjson")
+	f("one byte more, compressed lines", bomb, -1, tooLarge, "Content-Encoding", "gzip", "Content-Type",
+		"application/x-ndjson")
 	fits := zipped(t, pad(admission.BodyBytesMax))
 	f("as long as may be, compressed", fits, int64(len(fits)), created, "Content-Encoding", "gzip")
 	f("a length that is a lie", oneSample, admission.BodyBytesMax+1, tooLarge)
-	f("too many samples", "["+strings.Repeat(`{"metric_name":"a","value":1},`, metric.BatchSamplesMax)+`{"metric_name":"a","value":1}]`, -1, tooLarge)
+	f("too many samples", "["+strings.Repeat(`{"metric_name":"a","value":1},`,
+		metric.BatchSamplesMax)+`{"metric_name":"a","value":1}]`, -1, tooLarge)
 }
 
 func TestBodyBudgetIsBoundedAndReleased(t *testing.T) {
@@ -130,11 +137,19 @@ func TestBodyBudgetIsBoundedAndReleased(t *testing.T) {
 	body := "[" + strings.Repeat(oneSample+",", 5000) + oneSample + "]"
 	compressed := zipped(t, body)
 	attempts := map[string]func() *http.Request{
-		"plain":           func() *http.Request { return request("POST", "/metrics", body) },
-		"of no length":    func() *http.Request { r := request("POST", "/metrics", body); r.ContentLength = -1; return r },
-		"compressed":      func() *http.Request { return request("POST", "/metrics", compressed, "Content-Encoding", "gzip") },
-		"that fails":      func() *http.Request { return request("POST", "/metrics", body+"x") },
-		"no gzip":         func() *http.Request { return request("POST", "/metrics", body, "Content-Encoding", "gzip") },
+		"plain": func() *http.Request { return request("POST", "/metrics", body) },
+		"of no length": func() *http.Request {
+			r := request("POST", "/metrics", body)
+			r.ContentLength = -1
+			return r
+		},
+		"compressed": func() *http.Request {
+			return request("POST", "/metrics", compressed, "Content-Encoding", "gzip")
+		},
+		"that fails": func() *http.Request { return request("POST", "/metrics", body+"x") },
+		"no gzip": func() *http.Request {
+			return request("POST", "/metrics", body, "Content-Encoding", "gzip")
+		},
 		"that breaks off": func() *http.Request { return brokenRequest(body) },
 	}
 	for why, attempt := range attempts {
@@ -165,7 +180,8 @@ func TestBrokenBodies(t *testing.T) {
 	garbled := []byte(whole)
 	garbled[12] ^= 0xff
 	for body, code := range map[string]string{
-		whole[:len(whole)-3]: "incomplete_body", string(flipped): "invalid_gzip", string(garbled): "invalid_gzip", "not gzip at all": "invalid_gzip", "": "incomplete_body",
+		whole[:len(whole)-3]: "incomplete_body", string(flipped): "invalid_gzip", string(garbled): "invalid_gzip",
+		"not gzip at all": "invalid_gzip", "": "incomplete_body",
 	} {
 		for _, media := range []string{"application/json", "application/x-ndjson"} {
 			w := rg.do(request("POST", "/metrics", body, "Content-Encoding", "gzip", "Content-Type", media))
@@ -174,7 +190,8 @@ func TestBrokenBodies(t *testing.T) {
 			}
 		}
 	}
-	if w := rg.do(brokenRequest(oneSample)); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "incomplete_body") {
+	if w := rg.do(brokenRequest(oneSample)); w.Code != http.StatusBadRequest ||
+		!strings.Contains(w.Body.String(), "incomplete_body") {
 		t.Errorf("a body that breaks off: %d %s", w.Code, w.Body)
 	}
 }
@@ -222,7 +239,8 @@ func TestObserverSeesRequestsAndSamples(t *testing.T) {
 	rg.do(request("POST", "/metrics", "["+oneSample+","+oneSample+"]"))
 	rg.do(request("BREW", "/no/where", ""))
 	rg.do(request("POST", "/write", oneLine))
-	want := "recorded 2; POST /metrics 201 13 bytes; other none 404 route_not_found 147 bytes; recorded 2; skipped 1; POST /write 204 0 bytes; "
+	want := "recorded 2; POST /metrics 201 13 bytes; other none 404 route_not_found 147 bytes; " +
+		"recorded 2; skipped 1; POST /write 204 0 bytes; "
 	if heard.String() != want {
 		t.Fatalf("heard %q, want %q", heard.String(), want)
 	}
@@ -231,7 +249,9 @@ func TestObserverSeesRequestsAndSamples(t *testing.T) {
 // recordingObserver records the calls of an Observer.
 type recordingObserver struct{ strings.Builder }
 
-func (l *recordingObserver) RequestDone(method, route string, status int, code string, bytesSent int64, duration time.Duration) {
+func (l *recordingObserver) RequestDone(
+	method, route string, status int, code string, bytesSent int64, duration time.Duration,
+) {
 	if duration < 0 {
 		l.WriteString("negative duration; ")
 	}
@@ -248,8 +268,10 @@ func (l *recordingObserver) StringFieldsSkipped(fields int) {
 
 func FuzzQueryParameters(f *testing.F) {
 	for _, seed := range []string{
-		"metric=a&from=2024-08-01T12:00:00+02:00&window=1h&fill=null", "metric=a&agg=avg,max&group_by=x,y&tag.a=b&tag.=&timeout=1s&level=none",
-		"metric=%ff&window=9223372036854775807w", "metric=a;b", "metric=a&window=1ms&from=0001-01-01T00:00:00Z&to=9999-12-31T23:59:59Z", "%zz",
+		"metric=a&from=2024-08-01T12:00:00+02:00&window=1h&fill=null",
+		"metric=a&agg=avg,max&group_by=x,y&tag.a=b&tag.=&timeout=1s&level=none",
+		"metric=%ff&window=9223372036854775807w", "metric=a;b",
+		"metric=a&window=1ms&from=0001-01-01T00:00:00Z&to=9999-12-31T23:59:59Z", "%zz",
 		"metric=a&from=0001-01-01T00:00:00Z&window=1w",
 	} {
 		f.Add(seed)
@@ -300,7 +322,9 @@ func FuzzAppendNumber(f *testing.F) {
 func BenchmarkPostOneSample(b *testing.B) {
 	rg := newRig(b, nil)
 	rg.Server.ports.Recorder = recorderFunc{record: reply}
-	body := []byte(`{"metric_name":"cpu_usage","value":75.5,"timestamp":"2024-08-01T12:00:00Z","tags":{"host":"host-1"}}`)
+	body := []byte(
+		`{"metric_name":"cpu_usage","value":75.5,"timestamp":"2024-08-01T12:00:00Z","tags":{"host":"host-1"}}`,
+	)
 	b.ReportAllocs()
 	for b.Loop() {
 		r := request("POST", "/metrics", "")
@@ -348,14 +372,23 @@ func BenchmarkPostBatch(b *testing.B) {
 		if i > 0 {
 			text.WriteByte(',')
 		}
-		fmt.Fprintf(&text, `{"metric_name":"cpu_usage_%d","value":%d.%02d,"timestamp":"2024-08-01T12:%02d:%02dZ","tags":{"host":"host-%d","region":"eu-west-1"}}`,
-			i%10, i%100, i%97, i/60%60, i%60, i/10%100)
+		fmt.Fprintf(
+			&text,
+			`{"metric_name":"cpu_usage_%d","value":%d.%02d,"timestamp":"2024-08-01T12:%02d:%02dZ","tags":{"host":"host-%d","region":"eu-west-1"}}`,
+			i%10,
+			i%100,
+			i%97,
+			i/60%60,
+			i%60,
+			i/10%100,
+		)
 	}
 	text.WriteByte(']')
 	b.ReportAllocs()
 	b.SetBytes(int64(text.Len()))
 	for b.Loop() {
-		r, err := http.NewRequestWithContext(b.Context(), http.MethodPost, server.URL+"/metrics", bytes.NewReader(text.Bytes()))
+		r, err := http.NewRequestWithContext(b.Context(), http.MethodPost, server.URL+"/metrics",
+			bytes.NewReader(text.Bytes()))
 		if err != nil {
 			b.Fatal(err)
 		}

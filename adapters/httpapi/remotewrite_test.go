@@ -22,13 +22,16 @@ import (
 const contentTypeWrite2 = "application/x-protobuf;proto=io.prometheus.write.v2.Request"
 
 // remoteWrite sends a message as Prometheus does.
-func (rg *rig) remoteWrite(t *testing.T, contentType string, message interface{ Marshal() ([]byte, error) }) *httptest.ResponseRecorder {
+func (rg *rig) remoteWrite(
+	t *testing.T, contentType string, message interface{ Marshal() ([]byte, error) },
+) *httptest.ResponseRecorder {
 	t.Helper()
 	body, err := message.Marshal()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return rg.do(request("POST", "/api/v1/write", string(snappy.Encode(nil, body)), "Content-Type", contentType, "Content-Encoding", "snappy"))
+	return rg.do(request("POST", "/api/v1/write", string(snappy.Encode(nil, body)), "Content-Type", contentType,
+		"Content-Encoding", "snappy"))
 }
 
 // written returns the headers that count what was written.
@@ -41,9 +44,13 @@ func written(w *httptest.ResponseRecorder) string {
 }
 
 func writeOf(values ...float64) *writev2.Request {
-	r := &writev2.Request{Symbols: []string{"", "__name__", "up", "trace_id", "x"}, Timeseries: []writev2.TimeSeries{{LabelsRefs: []uint32{1, 2}}}}
+	r := &writev2.Request{
+		Symbols:    []string{"", "__name__", "up", "trace_id", "x"},
+		Timeseries: []writev2.TimeSeries{{LabelsRefs: []uint32{1, 2}}},
+	}
 	for i, value := range values {
-		r.Timeseries[0].Samples = append(r.Timeseries[0].Samples, writev2.Sample{Value: value, Timestamp: int64(1000 + i)})
+		r.Timeseries[0].Samples = append(r.Timeseries[0].Samples,
+			writev2.Sample{Value: value, Timestamp: int64(1000 + i)})
 	}
 	r.Timeseries[0].Exemplars = []writev2.Exemplar{{LabelsRefs: []uint32{3, 4}, Value: 1, Timestamp: 1000}}
 	return r
@@ -56,18 +63,23 @@ func TestRemoteWrite(t *testing.T) {
 			if !req.Replace || !req.Special || req.Rejections == nil || req.Idempotency != nil {
 				t.Errorf("the request is %+v, want one that replaces, with special values, and records rejections", req)
 			}
-			if first := req.Observations[0].At(0); first.Series().Key() != "up" || first.Timestamp() != 1_000_000 || !metric.IsStale(req.Observations[1].At(0).Value()) {
+			if first := req.Observations[0].At(0); first.Series().Key() != "up" || first.Timestamp() != 1_000_000 ||
+				!metric.IsStale(req.Observations[1].At(0).Value()) {
 				t.Errorf("the first sample is %v", first)
 			}
 			return reply(ctx, req)
 		})
-	if w := rg.remoteWrite(t, contentTypeWrite2, writeOf(1, metric.StaleMarker)); w.Code != http.StatusNoContent || written(w) != "2 0 1" {
+	if w := rg.remoteWrite(t, contentTypeWrite2, writeOf(1, metric.StaleMarker)); w.Code != http.StatusNoContent ||
+		written(w) != "2 0 1" {
 		t.Errorf("version 2: %d %s, written %s", w.Code, w.Body, written(w))
 	}
-	one := &prompb.WriteRequest{Metadata: []prompb.MetricMetadata{{MetricFamilyName: "up", Type: prompb.MetricMetadata_GAUGE}}}
+	one := &prompb.WriteRequest{
+		Metadata: []prompb.MetricMetadata{{MetricFamilyName: "up", Type: prompb.MetricMetadata_GAUGE}},
+	}
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(reply)
 	for range 2 { // the second request hits the cache
-		if w := rg.remoteWrite(t, "application/x-protobuf", one); w.Code != http.StatusNoContent || strings.TrimSpace(written(w)) != "" {
+		if w := rg.remoteWrite(t, "application/x-protobuf", one); w.Code != http.StatusNoContent ||
+			strings.TrimSpace(written(w)) != "" {
 			t.Errorf("version 1: %d %s, written %s", w.Code, w.Body, written(w))
 		}
 	}
@@ -82,7 +94,8 @@ func TestRemoteWriteStoresTheRest(t *testing.T) {
 			return inbound.RecordReply{Stored: len(req.Observations) - 1}, nil
 		})
 	w := rg.remoteWrite(t, contentTypeWrite2, writeOf(1, 2, 3))
-	if w.Code != http.StatusBadRequest || written(w) != "2 0 1" || !strings.Contains(w.Body.String(), `"code":"timestamp_expired","refused":1`) {
+	if w.Code != http.StatusBadRequest || written(w) != "2 0 1" ||
+		!strings.Contains(w.Body.String(), `"code":"timestamp_expired","refused":1`) {
 		t.Errorf("%d %s, written %s", w.Code, w.Body, written(w))
 	}
 }
@@ -90,7 +103,8 @@ func TestRemoteWriteStoresTheRest(t *testing.T) {
 // TestRemoteWriteIsRetried checks that no transient error gets a status that makes Prometheus drop samples.
 func TestRemoteWriteIsRetried(t *testing.T) {
 	for _, why := range []error{
-		fault.New(fault.Exhausted, "memtable_full", "full"), fault.New(fault.Unavailable, "no_leader", "none"), fault.New(fault.DiskFull, "disk_full", "full"),
+		fault.New(fault.Exhausted, "memtable_full", "full"), fault.New(fault.Unavailable, "no_leader", "none"),
+		fault.New(fault.DiskFull, "disk_full", "full"),
 		fault.New(fault.Timeout, "late", "late"), errors.New("unknown"), admission.ErrReadTimeout,
 	} {
 		rg := newRig(t, nil)
@@ -107,14 +121,16 @@ func TestLongRemoteWritesAreSplit(t *testing.T) {
 	count, calls := 0, 0
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-			if count, calls = count+len(req.Observations), calls+1; len(req.Observations) > metric.BatchSamplesMax {
+			count, calls = count+len(req.Observations), calls+1
+			if len(req.Observations) > metric.BatchSamplesMax {
 				t.Errorf("a write of %d samples", len(req.Observations))
 			}
 			return reply(ctx, req)
 		})
 	long := writeOf(make([]float64, metric.BatchSamplesMax+10)...)
 	long.Timeseries[0].Exemplars = nil
-	if w := rg.remoteWrite(t, contentTypeWrite2, long); w.Code != http.StatusNoContent || written(w) != "100010 0 0" || count != 100_010 || calls != 2 {
+	if w := rg.remoteWrite(t, contentTypeWrite2, long); w.Code != http.StatusNoContent || written(w) != "100010 0 0" ||
+		count != 100_010 || calls != 2 {
 		t.Errorf("%d %s, written %s, recorded %d in %d writes", w.Code, w.Body, written(w), count, calls)
 	}
 }
@@ -133,7 +149,8 @@ func TestBadRemoteWrites(t *testing.T) {
 		{string(snappy.Encode(nil, []byte("not a message"))), "", "", http.StatusBadRequest},
 		{bomb, "", "", http.StatusRequestEntityTooLarge},
 	} {
-		w := rg.do(request("POST", "/api/v1/write", c.body, "Content-Type", c.contentType, "Content-Encoding", c.encoding))
+		w := rg.do(request("POST", "/api/v1/write", c.body, "Content-Type", c.contentType, "Content-Encoding",
+			c.encoding))
 		if w.Code != c.status || !strings.Contains(w.Body.String(), `"status":"error"`) {
 			t.Errorf("%.20q of %s: %d %s, want %d", c.body, c.contentType, w.Code, w.Body, c.status)
 		}

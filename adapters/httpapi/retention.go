@@ -33,7 +33,8 @@ type (
 func retentionJSONOf(p metric.RetentionPolicy) retentionJSON {
 	response := retentionJSON{Default: metric.FormatRetention(p.Default), Rules: []retentionRuleJSON{}}
 	for _, r := range p.Rules {
-		response.Rules = append(response.Rules, retentionRuleJSON{Metric: r.Pattern, Keep: metric.FormatRetention(r.Keep)})
+		response.Rules = append(response.Rules,
+			retentionRuleJSON{Metric: r.Pattern, Keep: metric.FormatRetention(r.Keep)})
 	}
 	return response
 }
@@ -95,7 +96,10 @@ type (
 )
 
 func backlogJSONOf(b inbound.RetentionBacklog) backlogJSON {
-	response := backlogJSON{ClusterTime: b.ClusterTime.String(), RetentionTime: b.RetentionTime.String(), Exact: !b.Partial, Spans: []backlogSpanJSON{}}
+	response := backlogJSON{
+		ClusterTime: b.ClusterTime.String(), RetentionTime: b.RetentionTime.String(), Exact: !b.Partial,
+		Spans: []backlogSpanJSON{},
+	}
 	response.Unmatched = b.Unmatched
 	for _, s := range b.Spans {
 		var metrics []expiringMetricJSON
@@ -104,7 +108,8 @@ func backlogJSONOf(b inbound.RetentionBacklog) backlogJSON {
 		}
 		response.Samples += s.Samples
 		response.Spans = append(response.Spans, backlogSpanJSON{
-			Metric: cmp.Or(s.Pattern, "*"), Keep: metric.FormatRetention(s.Keep), From: s.From.String(), To: s.To.String(), Samples: s.Samples,
+			Metric: cmp.Or(s.Pattern, "*"), Keep: metric.FormatRetention(s.Keep), From: s.From.String(),
+			To: s.To.String(), Samples: s.Samples,
 			Metrics: metrics,
 		})
 	}
@@ -132,7 +137,8 @@ func (s *Server) postConfirm(x *response.Exchange, r *http.Request, _ map[string
 	var j struct {
 		ClusterTime string `json:"cluster_time"`
 	}
-	if err := s.readStrictJSON(x, r, &j, `cluster_time, as GET shows it; send {"cluster_time":"2026-01-02T03:04:05Z"}`); err != nil {
+	if err := s.readStrictJSON(x, r, &j,
+		`cluster_time, as GET shows it; send {"cluster_time":"2026-01-02T03:04:05Z"}`); err != nil {
 		return err
 	}
 	at, err := metric.ParseTimestamp("cluster_time", j.ClusterTime)
@@ -159,7 +165,8 @@ const retentionExample = `{"default":"30d","rules":[{"metric":"debug_*","keep":"
 // samples.
 func (s *Server) readRetention(x *response.Exchange, r *http.Request) (metric.RetentionPolicy, error) {
 	var j retentionJSON
-	if err := s.readStrictJSON(x, r, &j, "default and, if wanted, rules, and nothing else; send "+retentionExample); err != nil {
+	if err := s.readStrictJSON(x, r, &j,
+		"default and, if wanted, rules, and nothing else; send "+retentionExample); err != nil {
 		return metric.RetentionPolicy{}, err
 	}
 	return j.policy()
@@ -168,14 +175,16 @@ func (s *Server) readRetention(x *response.Exchange, r *http.Request) (metric.Re
 // readStrictJSON decodes a JSON object into v and rejects unknown fields. what describes the object in error messages.
 func (s *Server) readStrictJSON(x *response.Exchange, r *http.Request, v any, what string) error {
 	if lines, err := admission.IsNDJSON(r.Header); err != nil || lines {
-		return fault.New(fault.Unsupported, "unsupported_media_type", "cannot read this Content-Type here; send application/json")
+		return fault.New(fault.Unsupported, "unsupported_media_type",
+			"cannot read this Content-Type here; send application/json")
 	}
 	body, done := s.bodies.SmallBody(x, r, retentionBodyBytesMax)
 	defer done()
 	var text bytes.Buffer
 	if _, err := text.ReadFrom(body); err != nil {
 		return fault.Wrap(err, fault.Invalid, "invalid_json",
-			fmt.Sprintf("the body is longer than %d bytes or could not be read; send an object with %s", retentionBodyBytesMax, what))
+			fmt.Sprintf("the body is longer than %d bytes or could not be read; send an object with %s",
+				retentionBodyBytesMax, what))
 	}
 	decoder := json.NewDecoder(&text)
 	decoder.DisallowUnknownFields()

@@ -26,28 +26,32 @@ func (s *Server) route() {
 		"/graph":     {Methods: routes.Get(access.Anyone, s.getGraph), Open: true, Quiet: true},
 		"/ui/{file}": {Methods: routes.Get(access.Anyone, s.getConsole), Open: true, Quiet: true},
 
-		"/openapi.yaml":   {Methods: routes.Get(access.Anyone, s.getOpenAPI), Open: true, Quiet: true},
-		"/livez":          {Methods: routes.Get(access.Anyone, s.getLive), Open: true, Quiet: true},
-		"/readyz":         {Methods: routes.Get(access.Anyone, s.getReady), Open: true, Quiet: true},
-		"/health":         {Methods: routes.Get(access.Read, s.getHealth), Influx: true, Quiet: true, Probe: true},
-		"/metrics":        {Methods: routes.Get(access.ReadAll, s.getMetrics).Post(access.Write, s.needsPorts(s.postMetrics)), Quiet: true},
-		"/metrics/{name}": {Methods: routes.Get(access.Read, s.needsPorts(s.getLatest)).Delete(access.Admin, s.needsPorts(s.deleteMetric))},
-		"/aggregate":      {Methods: routes.Get(access.Read, s.needsPorts(s.getAggregate))},
-		"/series":         {Methods: routes.Get(access.Read, s.needsPorts(s.getSeries))},
-		"/samples":        {Methods: routes.Get(access.Read, s.needsPorts(s.getSamples))},
-		"/sql":            {Methods: routes.Post(access.Read, s.needsPorts(s.postSQL))},
-		"/series/top":     {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getSeriesTop))},
+		"/openapi.yaml": {Methods: routes.Get(access.Anyone, s.getOpenAPI), Open: true, Quiet: true},
+		"/livez":        {Methods: routes.Get(access.Anyone, s.getLive), Open: true, Quiet: true},
+		"/readyz":       {Methods: routes.Get(access.Anyone, s.getReady), Open: true, Quiet: true},
+		"/health":       {Methods: routes.Get(access.Read, s.getHealth), Influx: true, Quiet: true, Probe: true},
+		"/metrics": {Methods: routes.Get(access.ReadAll, s.getMetrics).
+			Post(access.Write, s.needsPorts(s.postMetrics)), Quiet: true},
+		"/metrics/{name}": {Methods: routes.Get(access.Read, s.needsPorts(s.getLatest)).
+			Delete(access.Admin, s.needsPorts(s.deleteMetric))},
+		"/aggregate":  {Methods: routes.Get(access.Read, s.needsPorts(s.getAggregate))},
+		"/series":     {Methods: routes.Get(access.Read, s.needsPorts(s.getSeries))},
+		"/samples":    {Methods: routes.Get(access.Read, s.needsPorts(s.getSamples))},
+		"/sql":        {Methods: routes.Post(access.Read, s.needsPorts(s.postSQL))},
+		"/series/top": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getSeriesTop))},
 
 		"/queries":      {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getQueries))},
 		"/queries/{id}": {Methods: routes.Delete(access.Admin, s.needsPorts(s.deleteQuery))},
 
 		"/rules": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRuleFiles))},
-		"/rules/{name}": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRuleFile)).Put(access.Admin, s.needsPorts(s.putRuleFile)).
+		"/rules/{name}": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRuleFile)).
+			Put(access.Admin, s.needsPorts(s.putRuleFile)).
 			Delete(access.Admin, s.needsPorts(s.deleteRuleFile))},
 		"/rules/{name}/evaluate": {Methods: routes.Post(access.Admin, s.needsPorts(s.postBackfill))},
 
 		"/dashboards": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getDashboards))},
-		"/dashboards/{name}": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getDashboard)).Put(access.Admin, s.needsPorts(s.putDashboard)).
+		"/dashboards/{name}": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getDashboard)).
+			Put(access.Admin, s.needsPorts(s.putDashboard)).
 			Delete(access.Admin, s.needsPorts(s.deleteDashboard))},
 
 		"/debug/pprof/{profile}": {Methods: routes.Get(access.Admin, s.getProfile)},
@@ -60,13 +64,15 @@ func (s *Server) route() {
 		"/cluster/key":        {Methods: routes.Post(access.Admin, s.needsPorts(s.postKey))},
 		"/cluster/rebalance":  {Methods: routes.Post(access.Admin, s.needsPorts(s.postRebalance))},
 		"/cluster/upgrade":    {Methods: routes.Post(access.Admin, s.needsPorts(s.postUpgrade))},
-		"/cluster/retention":  {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRetention)).Put(access.Admin, s.needsPorts(s.putRetention))},
-		"/cluster/flush":      {Methods: routes.Post(access.Admin, s.needsPorts(s.postFlush))},
-		"/cluster/backup":     {Methods: routes.Get(access.Admin, s.needsPorts(s.getBackup))},
-		"/cluster/verify":     {Methods: routes.Get(access.Admin, s.needsPorts(s.getVerify))},
+		"/cluster/retention": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRetention)).
+			Put(access.Admin, s.needsPorts(s.putRetention))},
+		"/cluster/flush":  {Methods: routes.Post(access.Admin, s.needsPorts(s.postFlush))},
+		"/cluster/backup": {Methods: routes.Get(access.Admin, s.needsPorts(s.getBackup))},
+		"/cluster/verify": {Methods: routes.Get(access.Admin, s.needsPorts(s.getVerify))},
 
 		"/cluster/retention/preview": {Methods: routes.Post(access.ReadAll, s.needsPorts(s.postPreview))},
-		"/cluster/retention/confirm": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getBacklog)).Post(access.Admin, s.needsPorts(s.postConfirm))},
+		"/cluster/retention/confirm": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getBacklog)).
+			Post(access.Admin, s.needsPorts(s.postConfirm))},
 	}
 	maps.Copy(s.routes, s.influx.Routes(s.needsPorts))
 	maps.Copy(s.routes, s.prometheus.Routes(s.needsPorts))
@@ -120,5 +126,6 @@ func operationOf(rt routes.Route, x *response.Exchange, method string) (routes.O
 	slices.Sort(allowed)
 	list := strings.Join(allowed, ", ")
 	x.Header().Set("Allow", list)
-	return routes.Operation{}, fault.New(fault.Invalid, response.CodeMethodNotAllowed, "this path does not support the method; use "+list)
+	return routes.Operation{}, fault.New(fault.Invalid, response.CodeMethodNotAllowed,
+		"this path does not support the method; use "+list)
 }

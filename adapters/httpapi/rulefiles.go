@@ -80,7 +80,8 @@ func (s *Server) putRuleFile(x *response.Exchange, r *http.Request, vars map[str
 	defer done()
 	var text bytes.Buffer
 	if _, err := text.ReadFrom(body); errors.Is(err, admission.ErrBodyTooLarge) {
-		return fault.Newf(fault.TooLarge, "body_too_large", "the rule file exceeds %d bytes; split it", ruleFileBytesMax).WithDetail("limit", ruleFileBytesMax)
+		return fault.Newf(fault.TooLarge, "body_too_large", "the rule file exceeds %d bytes; split it",
+			ruleFileBytesMax).WithDetail("limit", ruleFileBytesMax)
 	} else if err != nil {
 		return admission.ReadFault(err)
 	}

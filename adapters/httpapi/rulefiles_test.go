@@ -38,7 +38,9 @@ func (o *oneFile) SetFile(_ context.Context, name string, text []byte) (f inboun
 		return f, false, fault.New(fault.Invalid, "invalid_rules", "line 1 is wrong")
 	}
 	added = name != o.file.Name
-	o.file = inbound.RuleFile{Name: name, Text: text, Groups: []rule.Group{{Name: "a", Interval: 1500 * time.Millisecond, Rules: make([]rule.Rule, 2)}}}
+	o.file = inbound.RuleFile{Name: name, Text: text, Groups: []rule.Group{
+		{Name: "a", Interval: 1500 * time.Millisecond, Rules: make([]rule.Rule, 2)},
+	}}
 	return o.file, added, nil
 }
 
@@ -53,10 +55,12 @@ func (o *oneFile) RemoveFile(_ context.Context, name string) error {
 func (o *oneFile) Backfill(ctx context.Context, req inbound.BackfillRequest) (inbound.BackfillReply, error) {
 	_, done := req.Watch(ctx, req.From, req.To)
 	if req.Overwrite == 0 {
-		return inbound.BackfillReply{}, done(fault.New(fault.Conflict, "samples_of_others", "there are others").WithDetail("samples", 7))
+		return inbound.BackfillReply{}, done(fault.New(fault.Conflict, "samples_of_others", "there are others").
+			WithDetail("samples", 7))
 	}
 	return inbound.BackfillReply{
-		Samples: 3, Complete: req.Group != "", Next: req.From + 1e6, Later: []inbound.BackfillStart{{Group: "a", Record: "r", From: req.To}},
+		Samples: 3, Complete: req.Group != "", Next: req.From + 1e6,
+		Later: []inbound.BackfillStart{{Group: "a", Record: "r", From: req.To}},
 	}, done(nil)
 }
 

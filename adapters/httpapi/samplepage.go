@@ -40,7 +40,8 @@ func pageRequest(p params.Params, all inbound.SamplesRequest) (*inbound.PageRequ
 	// The cursor replaces from, which may be relative to now.
 	from, to := metric.Timestamp(0), req.Selector.Range.To()
 	if from, req.Skip, err = parseCursor(cursor); err != nil || from > to {
-		return nil, fault.Field("cursor", "does not belong to this query", "the value of "+headerNext+" from the previous page")
+		return nil, fault.Field("cursor", "does not belong to this query",
+			"the value of "+headerNext+" from the previous page")
 	}
 	req.Selector.Range, err = aggregate.NewTimeRange(&from, &to)
 	return req, err
@@ -66,10 +67,13 @@ func parseCursor(text string) (from metric.Timestamp, skip int, err error) {
 
 // errManySamples is rawdata.ErrTooMany with a hint to paginate.
 var errManySamples = fault.Newf(fault.Unprocessable, rawdata.ErrTooMany.Code(),
-	"there are more than %d samples; paginate with limit=1000000", rawdata.SamplesMax).WithDetail("limit", rawdata.SamplesMax)
+	"there are more than %d samples; paginate with limit=1000000", rawdata.SamplesMax).
+	WithDetail("limit", rawdata.SamplesMax)
 
 // readSamples returns the samples of a page, or all if page is nil, and sets headerNext. The caller must call release.
-func (s *Server) readSamples(ctx context.Context, x *response.Exchange, all inbound.SamplesRequest, page *inbound.PageRequest) (found []rawdata.Series, release func(), err error) {
+func (s *Server) readSamples(
+	ctx context.Context, x *response.Exchange, all inbound.SamplesRequest, page *inbound.PageRequest,
+) (found []rawdata.Series, release func(), err error) {
 	if page == nil {
 		result, release, err := s.ports.Queries.Samples(ctx, all)
 		switch {
@@ -94,7 +98,9 @@ func (s *Server) readSamples(ctx context.Context, x *response.Exchange, all inbo
 // the tables of all pages the same columns.
 func (s *Server) columnsOf(ctx context.Context, page *inbound.PageRequest) ([]rawdata.Series, error) {
 	of := page.Selector
-	listing, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListTagKeys, Metric: of.Metric, Matchers: of.Matchers, Limit: statement.TagsMax})
+	listing, err := metric.NewListing(metric.ListingSpec{
+		Kind: metric.ListTagKeys, Metric: of.Metric, Matchers: of.Matchers, Limit: statement.TagsMax,
+	})
 	if err != nil {
 		return nil, err
 	}

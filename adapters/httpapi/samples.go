@@ -24,7 +24,8 @@ const (
 // getSamples serves the raw samples of a metric, series by series, as NDJSON that POST /metrics accepts, as CSV or as
 // Parquet. With a limit it serves one page.
 func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
-	p, err := s.timedParams(r, "metric", "from", "to", "format", "limit", "cursor", params.TagPrefix, "level", "freshness", "timeout")
+	p, err := s.timedParams(r, "metric", "from", "to", "format", "limit", "cursor", params.TagPrefix, "level",
+		"freshness", "timeout")
 	if err != nil {
 		return err
 	}
@@ -114,7 +115,9 @@ func sampleFormat(p params.Params, r *http.Request) (string, error) {
 }
 
 // eachSample calls add for each sample with a finite value, after terminating any preceding line.
-func eachSample(t *response.Encoder, found []rawdata.Series, add func(series metric.Series, at metric.Timestamp, value float64)) {
+func eachSample(
+	t *response.Encoder, found []rawdata.Series, add func(series metric.Series, at metric.Timestamp, value float64),
+) {
 	for i := range found {
 		for c := range found[i].Columns {
 			column := &found[i].Columns[c]
@@ -125,7 +128,8 @@ func eachSample(t *response.Encoder, found []rawdata.Series, add func(series met
 				if t.HasData() {
 					t.Buf = append(t.Buf, '\n')
 				}
-				if add(found[i].Series, metric.Timestamp(column.At(k)), value); !t.FlushIfFull() {
+				add(found[i].Series, metric.Timestamp(column.At(k)), value)
+				if !t.FlushIfFull() {
 					return
 				}
 			}

@@ -21,16 +21,19 @@ import (
 
 func TestGoldenSamples(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.statements.EXPECT().WriteSamples(gomock.Any(), gomock.Any(), statement.Parquet, gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, found []rawdata.Series, _ statement.Format, to io.Writer) error {
-			_, err := fmt.Fprintf(to, "PAR1…%d series…PAR1", len(found))
-			return err
-		})
-	all := []rawdata.Series{storedSeries(t, `cpu{host="b"}`, 10, metric.StaleMarker), storedSeries(t, `cpu{host="a,\"1\"",zone="x"}`, 1, -2.5)}
+	rg.statements.EXPECT().WriteSamples(gomock.Any(), gomock.Any(), statement.Parquet, gomock.Any()).AnyTimes().
+		DoAndReturn(
+			func(_ context.Context, found []rawdata.Series, _ statement.Format, to io.Writer) error {
+				_, err := fmt.Fprintf(to, "PAR1…%d series…PAR1", len(found))
+				return err
+			})
+	all := []rawdata.Series{storedSeries(t, `cpu{host="b"}`, 10, metric.StaleMarker), storedSeries(t,
+		`cpu{host="a,\"1\"",zone="x"}`, 1, -2.5)}
 	var failure error
 	rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
-			if of := req.Query.Selectors()[0]; of.Metric.String() != "cpu" || of.Matchers.IsZero() != (of.Range.From() < 0) {
+			if of := req.Query.Selectors()[0]; of.Metric.String() != "cpu" ||
+				of.Matchers.IsZero() != (of.Range.From() < 0) {
 				return rawdata.Result{nil}, func() {}, failure
 			}
 			return rawdata.Result{all}, func() {}, failure
@@ -60,20 +63,24 @@ func TestGoldenSamples(t *testing.T) {
 
 func TestGoldenSamplePages(t *testing.T) {
 	rg := newRig(t, nil)
-	rg.statements.EXPECT().WriteSamples(gomock.Any(), gomock.Any(), statement.Parquet, gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, found []rawdata.Series, _ statement.Format, to io.Writer) error {
-			columns, err := statement.TagColumns(found)
-			if err == nil {
-				_, err = fmt.Fprintf(to, "PAR1…%s…PAR1", columns)
-			}
-			return err
-		})
+	rg.statements.EXPECT().WriteSamples(gomock.Any(), gomock.Any(), statement.Parquet, gomock.Any()).AnyTimes().
+		DoAndReturn(
+			func(_ context.Context, found []rawdata.Series, _ statement.Format, to io.Writer) error {
+				columns, err := statement.TagColumns(found)
+				if err == nil {
+					_, err = fmt.Fprintf(to, "PAR1…%s…PAR1", columns)
+				}
+				return err
+			})
 	listed := inbound.Listed{Items: []string{"host", "zone"}}
 	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(context.Context, inbound.ListRequest) (inbound.Listed, error) { return listed, nil })
 	rg.queries.EXPECT().SamplesPage(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, req inbound.PageRequest) (inbound.Page, func(), error) {
-			page := inbound.Page{Series: []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2)}, More: true, Next: 1_700_000_010_000_000, Skip: 1}
+			page := inbound.Page{
+				Series: []rawdata.Series{storedSeries(t, `cpu{host="a"}`, 1, 2)}, More: true,
+				Next: 1_700_000_010_000_000, Skip: 1,
+			}
 			if req.Skip == 1 && req.Selector.Range.From() == page.Next {
 				page = inbound.Page{Series: []rawdata.Series{storedSeries(t, `cpu{host="b"}`, 3)}}
 			}
@@ -106,7 +113,8 @@ func TestManySamples(t *testing.T) {
 	for i := range values {
 		values[i] = float64(i) / 8
 	}
-	rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).Return(rawdata.Result{{storedSeries(t, "cpu", values...)}}, func() {}, nil)
+	rg.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).Return(rawdata.Result{{storedSeries(t, "cpu", values...)}},
+		func() {}, nil)
 	w := rg.do(request("GET", "/samples?metric=cpu&format=csv", ""))
 	if w.Code != http.StatusOK {
 		t.Fatalf("status %d: %s", w.Code, w.Body)

@@ -19,7 +19,9 @@ import (
 func scoped(t *testing.T) func(*Config) {
 	t.Helper()
 	return func(c *Config) {
-		if err := c.Tokens.Replace([]byte("reader read reader-token\nwriter write writer-token\nboth read,write both-token")); err != nil {
+		if err := c.Tokens.Replace(
+			[]byte("reader read reader-token\nwriter write writer-token\nboth read,write both-token"),
+		); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -41,10 +43,12 @@ func TestEveryRouteHasItsScope(t *testing.T) {
 			}
 			table.WriteString(method + " " + pattern + " " + scope.String() + "\n")
 			for token, may := range map[string][]access.Scope{
-				"reader-token": {access.Read}, "writer-token": {access.Write}, "both-token": {access.Read, access.Write},
-				token: {access.Read, access.Write, access.Admin},
+				"reader-token": {access.Read}, "writer-token": {access.Write},
+				"both-token": {access.Read, access.Write},
+				token:        {access.Read, access.Write, access.Admin},
 			} {
-				w := rg.do(request(method, strings.NewReplacer("{name}", "m", "{id}", "n").Replace(pattern), "", "Authorization", "Bearer "+token))
+				w := rg.do(request(method, strings.NewReplacer("{name}", "m", "{id}", "n").Replace(pattern), "",
+					"Authorization", "Bearer "+token))
 				allowed := found.Open || scope == access.Known
 				for _, s := range may {
 					allowed = allowed || s.String() == scope.String()
@@ -53,7 +57,8 @@ func TestEveryRouteHasItsScope(t *testing.T) {
 				if strings.HasPrefix(pattern, "/api/v2/") { // Alertmanager errors are plain strings
 					says = "with the scope " + scope.String()
 				}
-				if rejected := w.Code == http.StatusForbidden && strings.Contains(w.Body.String(), says); rejected == allowed {
+				if rejected := w.Code == http.StatusForbidden &&
+					strings.Contains(w.Body.String(), says); rejected == allowed {
 					t.Errorf("%s %s with %s: %d %s, want allowed=%v", method, pattern, token, w.Code, w.Body, allowed)
 				}
 			}
@@ -74,7 +79,8 @@ func TestInfluxTokensHaveScopes(t *testing.T) {
 		if len(headers) == 0 {
 			r.Header.Del("Authorization")
 		}
-		if w := rg.do(r); w.Code != want || want == http.StatusForbidden && !strings.Contains(w.Body.String(), `"reason":"missing_scope"`) {
+		if w := rg.do(r); w.Code != want ||
+			want == http.StatusForbidden && !strings.Contains(w.Body.String(), `"reason":"missing_scope"`) {
 			t.Errorf("POST %s %v: %d %s, want %d", target, headers, w.Code, w.Body, want)
 		}
 	}
@@ -104,7 +110,8 @@ func TestAudit(t *testing.T) {
 	})
 	rg.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).AnyTimes()
 	rg.cluster.EXPECT().SetRetention(gomock.Any(), gomock.Any()).AnyTimes()
-	rg.cluster.EXPECT().AddNode(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.AddedNode{}, fault.New(fault.Unavailable, "no_answer", "silent"))
+	rg.cluster.EXPECT().AddNode(gomock.Any(), gomock.Any()).AnyTimes().
+		Return(inbound.AddedNode{}, fault.New(fault.Unavailable, "no_answer", "silent"))
 	rg.cluster.EXPECT().RemoveNode(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Removal{Gone: true}, nil)
 	f := func(method, target, body string, want ...string) {
 		t.Helper()
@@ -117,15 +124,19 @@ func TestAudit(t *testing.T) {
 			}
 		}
 	}
-	f("DELETE", "/metrics/pay%2Froll?from=2025-01-01T00:00:00Z", "", `"request":"DELETE /metrics/{name}"`, `"name":"pay/roll"`, `"from":"2025-01-01T00:00:00Z"`, `"status":204`)
-	f("PUT", "/cluster/retention", `{"default":"1h","rules":[{"metric":"debug_*","keep":"7d"}]}`, `"retention":"1h,debug_*=7d"`, `"status":200`)
-	f("POST", "/cluster/nodes", `{"address":"10.0.0.1:80"}`, `"address":"10.0.0.1:80"`, `"status":503`, `"code":"no_answer"`)
+	f("DELETE", "/metrics/pay%2Froll?from=2025-01-01T00:00:00Z", "", `"request":"DELETE /metrics/{name}"`,
+		`"name":"pay/roll"`, `"from":"2025-01-01T00:00:00Z"`, `"status":204`)
+	f("PUT", "/cluster/retention", `{"default":"1h","rules":[{"metric":"debug_*","keep":"7d"}]}`,
+		`"retention":"1h,debug_*=7d"`, `"status":200`)
+	f("POST", "/cluster/nodes", `{"address":"10.0.0.1:80"}`, `"address":"10.0.0.1:80"`, `"status":503`,
+		`"code":"no_answer"`)
 	f("DELETE", "/cluster/nodes/worker-2", "", `"id":"worker-2"`, `"status":204`)
 
 	rg.do(request("GET", "/cluster/retention?x", ""))
 	before := rg.log.String()
 	rg.do(request("DELETE", "/metrics/payroll", "", "Authorization", "Bearer writer-token"))
-	if line := rg.log.String()[len(before):]; !strings.Contains(line, `"caller":"writer"`) || !strings.Contains(line, `"name":"payroll","code":"missing_scope"`) {
+	if line := rg.log.String()[len(before):]; !strings.Contains(line, `"caller":"writer"`) ||
+		!strings.Contains(line, `"name":"payroll","code":"missing_scope"`) {
 		t.Errorf("a rejected deletion logged %s", line)
 	}
 	if lines := strings.Count(before, "\n"); lines != 4 {
@@ -138,7 +149,8 @@ func TestAudit(t *testing.T) {
 	}
 	before = rg.log.String()
 	rg.do(request("DELETE", "/metrics/payroll", "", "Authorization", "Bearer reader-token"))
-	if line := rg.log.String()[len(before):]; !strings.Contains(line, `"caller":"reader"`) || !strings.Contains(line, `"name":"payroll"`) {
+	if line := rg.log.String()[len(before):]; !strings.Contains(line, `"caller":"reader"`) ||
+		!strings.Contains(line, `"name":"payroll"`) {
 		t.Errorf("after much noise a rejected deletion logged %q", line)
 	}
 	if lines := strings.Count(before, "\n"); lines > 5+2*sampledLinesMax {

@@ -58,7 +58,8 @@ func listing(p params.Params, list string) (metric.Listing, error) {
 	spec := metric.ListingSpec{Kind: kind}
 	spec.Key, _ = p.Get("key")
 	if (kind == metric.ListTagValues) != (spec.Key != "") {
-		return metric.Listing{}, fault.Field("key", "does not go with list", "a tag key with list=tag_values, and only there")
+		return metric.Listing{}, fault.Field("key", "does not go with list",
+			"a tag key with list=tag_values, and only there")
 	}
 	var err error
 	if text, given := p.Get("metric"); given {
@@ -98,7 +99,8 @@ func writeListed(t *response.Encoder, list string, listed inbound.Listed) {
 func writeSeries(t *response.Encoder, key string) {
 	series, err := metric.ParseSeriesKey(key)
 	if err != nil {
-		t.Err = fmt.Errorf("list series: %w", fault.Wrap(err, fault.Internal, "internal", "a listed series has no canonical key"))
+		t.Err = fmt.Errorf("list series: %w",
+			fault.Wrap(err, fault.Internal, "internal", "a listed series has no canonical key"))
 		return
 	}
 	t.Buf = append(t.Buf, `{"metric_name":`...)

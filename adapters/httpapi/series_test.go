@@ -59,12 +59,15 @@ func TestSeriesParametersReachThePort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := func(target string, kind metric.ListingKind, name metric.Metric, key string, limit int, level consistency.Level) {
+	f := func(
+		target string, kind metric.ListingKind, name metric.Metric, key string, limit int, level consistency.Level,
+	) {
 		t.Helper()
 		rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).DoAndReturn(
 			func(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
 				l := req.Listing
-				if l.Kind() != kind || l.Metric() != name || l.Key() != key || l.Limit() != limit || req.Requirement.Level() != level {
+				if l.Kind() != kind || l.Metric() != name || l.Key() != key || l.Limit() != limit ||
+					req.Requirement.Level() != level {
 					t.Errorf("%s: the request is %+v", target, req)
 				}
 				if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > QueryTimeoutDefault {
@@ -78,11 +81,13 @@ func TestSeriesParametersReachThePort(t *testing.T) {
 	}
 	f("/series", metric.ListSeries, metric.Metric{}, "", metric.ListingDefault, consistency.Linearizable)
 	f("/series?list=series&metric=cpu&limit=7", metric.ListSeries, cpu, "", 7, consistency.Linearizable)
-	f("/series?list=metrics&level=none", metric.ListMetrics, metric.Metric{}, "", metric.ListingDefault, consistency.None)
+	f("/series?list=metrics&level=none", metric.ListMetrics, metric.Metric{}, "", metric.ListingDefault,
+		consistency.None)
 	f("/series?list=tag_keys", metric.ListTagKeys, metric.Metric{}, "", metric.ListingDefault, consistency.Linearizable)
 	f("/series/top", metric.RankMetrics, metric.Metric{}, "", 20, consistency.Linearizable)
 	f("/series/top?by=tag&limit=7&level=none", metric.RankTags, metric.Metric{}, "", 7, consistency.None)
-	f("/series?list=tag_values&key=host&limit=100000&timeout=1s", metric.ListTagValues, metric.Metric{}, "host", metric.ListingMax, consistency.Linearizable)
+	f("/series?list=tag_values&key=host&limit=100000&timeout=1s", metric.ListTagValues, metric.Metric{}, "host",
+		metric.ListingMax, consistency.Linearizable)
 }
 
 func TestGoldenDelete(t *testing.T) {
@@ -118,15 +123,16 @@ func TestDeleteNamesMetricAndRange(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rg.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).DoAndReturn(func(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-			if req.Metric.String() != name || req.Range != want {
-				t.Errorf("%s: the request is %+v, want %s in %v", target, req, name, want)
-			}
-			if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > admission.RecordTimeoutMax {
-				t.Errorf("%s: no deadline", target)
-			}
-			return inbound.DeleteReply{}, nil
-		})
+		rg.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).
+			DoAndReturn(func(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+				if req.Metric.String() != name || req.Range != want {
+					t.Errorf("%s: the request is %+v, want %s in %v", target, req, name, want)
+				}
+				if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > admission.RecordTimeoutMax {
+					t.Errorf("%s: no deadline", target)
+				}
+				return inbound.DeleteReply{}, nil
+			})
 		if w := rg.do(request("DELETE", target, "")); w.Code != http.StatusNoContent || w.Body.Len() > 0 {
 			t.Errorf("%s: %d %s", target, w.Code, w.Body)
 		}

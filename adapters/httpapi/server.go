@@ -96,7 +96,8 @@ func New(config Config) (*Server, error) {
 	s.anonymousLog, s.rejections.logger = sampled(config.Logger), config.Logger
 	observer := config.Observer
 	s.influx, err = influx.New(influx.Config{
-		Bodies: s.bodies, Series: config.Series, Recorded: observer.SamplesRecorded, Skipped: observer.StringFieldsSkipped,
+		Bodies: s.bodies, Series: config.Series, Recorded: observer.SamplesRecorded,
+		Skipped: observer.StringFieldsSkipped,
 	})
 	if err != nil {
 		return nil, err
@@ -121,9 +122,11 @@ func (s *Server) SetPorts(ports Ports) error {
 	s.ports = ports
 	s.influx.SetPorts(influx.Ports{Recorder: ports.Recorder, Now: ports.Now})
 	s.prometheus.SetPorts(prometheus.Ports{
-		Recorder: ports.Recorder, Queries: ports.Queries, Rules: ports.Rules, Targets: ports.Targets, Now: ports.Now, BeginRead: s.beginRead,
+		Recorder: ports.Recorder, Queries: ports.Queries, Rules: ports.Rules, Targets: ports.Targets, Now: ports.Now,
+		BeginRead: s.beginRead,
 	})
-	s.alertmanager.Notifications, s.alertmanager.Routing, s.alertmanager.Now = ports.Notifications, ports.Routing, ports.Now
+	s.alertmanager.Notifications, s.alertmanager.Routing, s.alertmanager.Now = ports.Notifications,
+		ports.Routing, ports.Now
 	s.started.Store(true)
 	return nil
 }

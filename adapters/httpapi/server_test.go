@@ -150,8 +150,11 @@ func TestSlowClientsAreCutOff(t *testing.T) {
 		}
 		const auth = "Host: node\r\nAuthorization: Bearer " + token + "\r\n"
 		f("half a header", "GET /health HTTP/1.1\r\nHost:", readHeaderTimeout, "")
-		f("half a body", "POST /metrics HTTP/1.1\r\n"+auth+"Content-Length: 50\r\nConnection: close\r\n\r\n{", admission.ReadTimeoutMax, `408 Request Timeout`)
-		f("half a chunk", "POST /metrics HTTP/1.1\r\n"+auth+"Transfer-Encoding: chunked\r\nConnection: close\r\n\r\n5\r\n{", admission.ReadTimeoutMax, `"code":"request_timeout"`)
+		f("half a body", "POST /metrics HTTP/1.1\r\n"+auth+"Content-Length: 50\r\nConnection: close\r\n\r\n{",
+			admission.ReadTimeoutMax, `408 Request Timeout`)
+		f("half a chunk",
+			"POST /metrics HTTP/1.1\r\n"+auth+"Transfer-Encoding: chunked\r\nConnection: close\r\n\r\n5\r\n{",
+			admission.ReadTimeoutMax, `"code":"request_timeout"`)
 		f("no further request", "GET /health HTTP/1.1\r\n"+auth+"\r\n", idleTimeout, "200 OK")
 	})
 }
@@ -207,7 +210,8 @@ func TestWritesGetTheirWholeDeadlineAfterASlowBody(t *testing.T) {
 			t.Fatal(err)
 		}
 		closeNow(t, resp.Body)
-		if took := time.Since(began); resp.StatusCode != http.StatusGatewayTimeout || took != slow+admission.RecordTimeoutMax {
+		if took := time.Since(began); resp.StatusCode != http.StatusGatewayTimeout ||
+			took != slow+admission.RecordTimeoutMax {
 			t.Errorf("after %s: %d; want 504 after %s", took, resp.StatusCode, slow+admission.RecordTimeoutMax)
 		}
 	})
@@ -224,7 +228,8 @@ func TestLongHeadersAreRejected(t *testing.T) {
 		defer closeNow(t, conn)
 		go func() {
 			// The server may respond before it has read everything, in which case this write fails.
-			_, _ = io.WriteString(conn, "GET /health HTTP/1.1\r\nX: "+strings.Repeat("x", HeaderBytesMax+slack)+"\r\n\r\n")
+			_, _ = io.WriteString(conn,
+				"GET /health HTTP/1.1\r\nX: "+strings.Repeat("x", HeaderBytesMax+slack)+"\r\n\r\n")
 		}()
 		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		if err != nil {
@@ -264,7 +269,8 @@ func TestStopFinishesRequestsInFlight(t *testing.T) {
 		began := time.Now()
 		s.stop()
 		synctest.Wait()
-		if status, text := s.do(t, "GET", "/readyz", ""); status != http.StatusServiceUnavailable || text != "stopping\n" {
+		if status, text := s.do(t, "GET", "/readyz", ""); status != http.StatusServiceUnavailable ||
+			text != "stopping\n" {
 			t.Errorf("/readyz while stopping: %d %s", status, text)
 		}
 		select {
@@ -424,7 +430,9 @@ func TestNodeLinkIsServedWithoutAToken(t *testing.T) {
 		if got, err := io.ReadAll(conn); string(got) != "linked" {
 			t.Errorf("got %q, %v", got, err)
 		}
-		for _, path := range []string{"/internal%2flink", "/%69nternal/link", "//internal/link", "http://node/internal/link", "/internal/link?x"} {
+		for _, path := range []string{
+			"/internal%2flink", "/%69nternal/link", "//internal/link", "http://node/internal/link", "/internal/link?x",
+		} {
 			conn := s.raw(t, "GET "+path+" HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n")
 			if got, err := io.ReadAll(conn); !strings.HasPrefix(string(got), "HTTP/1.1 401") {
 				t.Errorf("%s: got %q, %v; want status 401", path, got, err)

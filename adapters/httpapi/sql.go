@@ -44,7 +44,9 @@ func (s *Server) postSQL(x *response.Exchange, r *http.Request, _ map[string]str
 }
 
 // readStatement reads the body.
-func (s *Server) readStatement(x *response.Exchange, r *http.Request, format statement.Format) (none statement.Statement, err error) {
+func (s *Server) readStatement(
+	x *response.Exchange, r *http.Request, format statement.Format,
+) (none statement.Statement, err error) {
 	if given := r.Header.Get("Content-Type"); given != "" {
 		switch media, _, _ := mime.ParseMediaType(given); media {
 		case "text/plain", "application/sql", "application/x-www-form-urlencoded": // curl -d sends the last one
@@ -54,7 +56,8 @@ func (s *Server) readStatement(x *response.Exchange, r *http.Request, format sta
 		}
 	}
 	if compressed, err := admission.IsGzip(r.Header); err != nil || compressed {
-		return none, fault.New(fault.Unsupported, "unsupported_encoding", "cannot read a compressed statement; send it as it is")
+		return none, fault.New(fault.Unsupported, "unsupported_encoding",
+			"cannot read a compressed statement; send it as it is")
 	}
 	body, done := s.bodies.SmallBody(x, r, statement.TextBytesMax+1) // one more, so that New sees that it is too long
 	defer done()

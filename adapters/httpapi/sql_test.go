@@ -21,7 +21,10 @@ func TestGoldenSQL(t *testing.T) {
 			if failure != nil {
 				return 0, failure
 			}
-			result := map[statement.Format]string{statement.JSON: "[\n\t{\"n\":1}\n]\n", statement.CSV: "n\n1\n", statement.Parquet: "PAR1…PAR1", statement.Arrow: "ARROW"}
+			result := map[statement.Format]string{
+				statement.JSON: "[\n\t{\"n\":1}\n]\n", statement.CSV: "n\n1\n", statement.Parquet: "PAR1…PAR1",
+				statement.Arrow: "ARROW",
+			}
 			_, err := io.WriteString(to, result[req.Statement.Format()])
 			return 1, err
 		})

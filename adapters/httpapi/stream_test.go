@@ -81,7 +81,8 @@ func (w *countingWriter) Write(b []byte) (int, error) {
 func TestLargeResponsesOfSeveralMetrics(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(aggregateOver(sparse(t, 6)))
-	w := rg.do(request("HEAD", "/aggregate?metric=a&metric=a&metric=a&group_by=host&window=1m&fill=null&agg="+manyFunctions(), ""))
+	w := rg.do(request("HEAD",
+		"/aggregate?metric=a&metric=a&metric=a&group_by=host&window=1m&fill=null&agg="+manyFunctions(), ""))
 	if w.Code != http.StatusOK {
 		t.Errorf("3 metrics of 1,920,000 values: %d %s", w.Code, w.Body)
 	}
@@ -97,7 +98,8 @@ func TestEveryResponseIsJSON(t *testing.T) {
 			return aggregateOver(samples)(ctx, req)
 		})
 	number := rapid.OneOf(rapid.Float64(), rapid.SampledFrom([]float64{
-		0, math.Copysign(0, -1), 1, math.MaxFloat64, -math.MaxFloat64, math.MaxFloat64 / 2, math.SmallestNonzeroFloat64, 1e-310,
+		0, math.Copysign(0, -1), 1, math.MaxFloat64, -math.MaxFloat64, math.MaxFloat64 / 2,
+		math.SmallestNonzeroFloat64, 1e-310,
 	}))
 	check := func(t rapid.TB, query string) {
 		t.Helper()
@@ -117,9 +119,14 @@ func TestEveryResponseIsJSON(t *testing.T) {
 			at += metric.Timestamp(rapid.SampledFrom([]int{1, 40_000, 1_000_000}).Draw(r, "step"))
 			samples = append(samples, sample(t, key, at, number.Draw(r, "value")))
 		}
-		query := "metric=a&agg=" + strings.Join(rapid.SliceOfNDistinct(rapid.SampledFrom(functions), 1, 5, rapid.ID).Draw(r, "agg"), ",") +
-			rapid.SampledFrom([]string{"", "&window=1ms", "&window=100ms", "&window=1s&fill=null", "&window=100ms&fill=0", "&window=100ms&fill=previous"}).Draw(r, "window") +
-			rapid.SampledFrom([]string{"", "&group_by=host", "&group_by=host&top=1", "&group_by=host&bottom=2"}).Draw(r, "groups") +
+		query := "metric=a&agg=" + strings.Join(rapid.SliceOfNDistinct(rapid.SampledFrom(functions), 1, 5, rapid.ID).
+			Draw(r, "agg"), ",") +
+			rapid.SampledFrom([]string{
+				"", "&window=1ms", "&window=100ms", "&window=1s&fill=null", "&window=100ms&fill=0",
+				"&window=100ms&fill=previous",
+			}).Draw(r, "window") +
+			rapid.SampledFrom([]string{"", "&group_by=host", "&group_by=host&top=1", "&group_by=host&bottom=2"}).
+				Draw(r, "groups") +
 			rapid.SampledFrom([]string{"", "&metric=a"}).Draw(r, "more")
 		check(r, query)
 	})
@@ -184,7 +191,9 @@ func TestUnreadResponsesEndAtDeadline(t *testing.T) {
 	serve(t, observe, func(t *testing.T, s *served) {
 		t.Helper()
 		s.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).DoAndReturn(aggregateOver(sparse(t, 1)))
-		conn := s.raw(t, "GET /aggregate?metric=a&window=1m&fill=0&timeout=2s HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+token+"\r\n\r\n")
+		conn := s.raw(t,
+			"GET /aggregate?metric=a&window=1m&fill=0&timeout=2s HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+
+				token+"\r\n\r\n")
 		defer closeNow(t, conn)
 		if took := <-done.took; took != 2*time.Second {
 			t.Errorf("the request ended after %s, want its timeout of 2s", took)

@@ -18,7 +18,8 @@ func TestConsole(t *testing.T) {
 		w := rg.do(r)
 		return w.Code, w.Header(), w.Body.String()
 	}
-	if code, headers, _ := get("/graph?g0.expr=a%2Bb+%3E+1&g0.tab=1"); code != http.StatusFound || headers.Get("Location") != "ui/#/explore?mode=promql&promql=a%2Bb+%3E+1" {
+	if code, headers, _ := get("/graph?g0.expr=a%2Bb+%3E+1&g0.tab=1"); code != http.StatusFound ||
+		headers.Get("Location") != "ui/#/explore?mode=promql&promql=a%2Bb+%3E+1" {
 		t.Errorf("a link to an expression leads to %q (%d)", headers.Get("Location"), code)
 	}
 	if code, headers, _ := get("/"); code != http.StatusFound || headers.Get("Location") != "/ui/" {
@@ -30,13 +31,15 @@ func TestConsole(t *testing.T) {
 		name := todo[0]
 		todo = todo[1:]
 		code, headers, body := get("/ui/" + name)
-		if code != http.StatusOK || headers.Get("Content-Security-Policy") != console.ContentSecurityPolicy || headers.Get("Content-Type") == "" {
+		if code != http.StatusOK || headers.Get("Content-Security-Policy") != console.ContentSecurityPolicy ||
+			headers.Get("Content-Type") == "" {
 			t.Errorf("GET /ui/%s: %d %v", name, code, headers)
 		}
 		if again, _, _ := get("/ui/"+name, "If-None-Match", headers.Get("ETag")); again != http.StatusNotModified {
 			t.Errorf("GET /ui/%s again: %d, want 304", name, again)
 		}
-		if strings.Contains(strings.ReplaceAll(body, "http://www.w3.org", ""), "http://") || strings.Contains(body, "https://") {
+		if strings.Contains(strings.ReplaceAll(body, "http://www.w3.org", ""), "http://") ||
+			strings.Contains(body, "https://") {
 			t.Errorf("/ui/%s names another host", name)
 		}
 		for _, m := range references.FindAllStringSubmatch(body, -1) {

@@ -35,8 +35,10 @@ func (s *served) upload(t *testing.T, announced int, text string) net.Conn {
 
 func (s *served) uploadTo(t *testing.T, target string, announced int, text string) net.Conn {
 	t.Helper()
-	return s.raw(t, fmt.Sprintf("%s HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer %s\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: %d\r\n\r\n%s",
-		target, token, announced, text))
+	return s.raw(t,
+		fmt.Sprintf("%s HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer %s\r\nContent-Type: "+
+			"application/x-www-form-urlencoded\r\nContent-Length: %d\r\n\r\n%s",
+			target, token, announced, text))
 }
 
 func TestIdleUploadsReserveNoMemory(t *testing.T) {
@@ -76,14 +78,18 @@ func TestStalledUploadsAreEvictedForMemory(t *testing.T) {
 		if status, text := roundTrip(t, first, ""); status != http.StatusTooManyRequests {
 			t.Errorf("the stalled upload: %d %s, want 429", status, text)
 		}
-		if status, text := roundTrip(t, second, oneSample[:1]); status != http.StatusBadRequest { // has the announced length, but is not JSON
+		if status, text := roundTrip(t, second, oneSample[:1]); status != http.StatusBadRequest {
+			// has the announced length, but is not JSON
 			t.Errorf("the upload that went on: %d %s, want 400", status, text)
 		}
 	})
 }
 
 func TestStalledUploadsAreEvictedForRequests(t *testing.T) {
-	targets := []string{"POST /metrics", "POST /write", "POST /query", "POST /api/v1/query", "POST /api/v1/series", "POST /cluster/nodes", "PUT /cluster/retention"}
+	targets := []string{
+		"POST /metrics", "POST /write", "POST /query", "POST /api/v1/query", "POST /api/v1/series",
+		"POST /cluster/nodes", "PUT /cluster/retention",
+	}
 	serve(t, func(c *Config) { c.RequestsInFlightMax = len(targets) }, func(t *testing.T, s *served) {
 		t.Helper()
 		s.acceptWrites()

@@ -52,7 +52,8 @@ func (h *windowHeads) append(b []byte, start, end metric.Timestamp) []byte {
 	b = append(b, `,"end":`...)
 	endFrom := len(b) - from
 	b = appendTimestamp(b, end)
-	if h.last = nil; len(b)-from > headBytes {
+	h.last = nil
+	if len(b)-from > headBytes {
 		slot.size = 0
 		return b
 	}
@@ -70,11 +71,13 @@ func (h *windowHeads) slot(start metric.Timestamp) *windowHead {
 	}
 	at := h.next
 	if s := &h.slots[at]; s.size == 0 || s.start != start {
-		if at = int(start / h.width % metric.Timestamp(n)); at < 0 { // before 1970
+		at = int(start / h.width % metric.Timestamp(n))
+		if at < 0 { // before 1970
 			at += n
 		}
 	}
-	if h.next = at + 1; h.next == n {
+	h.next = at + 1
+	if h.next == n {
 		h.next = 0
 	}
 	return &h.slots[at]

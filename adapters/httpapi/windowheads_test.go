@@ -17,7 +17,8 @@ func TestCachedWindowHeads(t *testing.T) {
 	q := byHostAndHour(t)
 	width := metric.Timestamp(q.Window().Width())
 	rapid.Check(t, func(r *rapid.T) {
-		groups := rapid.SliceOfN(rapid.SliceOfNDistinct(rapid.Int64Range(-4, 8), 0, 8, rapid.ID), 0, 6).Draw(r, "windows of groups")
+		groups := rapid.SliceOfN(rapid.SliceOfNDistinct(rapid.Int64Range(-4, 8), 0, 8, rapid.ID), 0, 6).
+			Draw(r, "windows of groups")
 		response := aggregate.Result{Query: q}
 		for _, windows := range groups {
 			response.CellCount += len(windows)

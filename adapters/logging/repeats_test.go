@@ -43,7 +43,8 @@ func TestRepeatedLinesAreWrittenOnceAMinute(t *testing.T) {
 			}
 		}
 		warn := func(shard string, took int) {
-			log.Warn().Str("shard", shard).Int("took", took).Str("request_id", strings.Repeat("x", took)).Msgf("failed after %d ms", took)
+			log.Warn().Str("shard", shard).Int("took", took).Str("request_id", strings.Repeat("x", took)).
+				Msgf("failed after %d ms", took)
 		}
 		warn("1", 1)
 		warn("2", 2)
@@ -55,7 +56,8 @@ func TestRepeatedLinesAreWrittenOnceAMinute(t *testing.T) {
 			`{"level":"warn","shard":"2","took":2,"request_id":"xx","message":"failed after 2 ms"}`,
 			`{"level":"debug","message":"d"}`, `{"level":"debug","message":"d"}`)
 		time.Sleep(time.Minute)
-		check("a minute later", `{"level":"warn","shard":"1","took":4,"request_id":"xxxx","message":"failed after 4 ms","repeated":2}`)
+		check("a minute later",
+			`{"level":"warn","shard":"1","took":4,"request_id":"xxxx","message":"failed after 4 ms","repeated":2}`)
 		warn("1", 5)
 		warn("2", 6)
 		check("then", `{"level":"warn","shard":"2","took":6,"request_id":"xxxxxx","message":"failed after 6 ms"}`)

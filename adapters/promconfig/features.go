@@ -28,8 +28,8 @@ type Features struct {
 	ExperimentalFunctions bool
 }
 
-// ParseFeatures returns the features that names enable. Unlike Prometheus it rejects a name that it does not support, because
-// the feature would silently be missing.
+// ParseFeatures returns the features that names enable. Unlike Prometheus it rejects a name that it does not support,
+// because the feature would silently be missing.
 func ParseFeatures(names []string) (s Features, err error) {
 	for _, name := range names {
 		name = strings.TrimSpace(name)

@@ -18,7 +18,8 @@ func TestParseFeatures(t *testing.T) {
 	f("", promconfig.Features{}, "")
 	f("exemplar-storage,native-histograms,", promconfig.Features{}, "")
 	f("exemplar-storage, promql-experimental-functions", promconfig.Features{ExperimentalFunctions: true}, "")
-	f("promql-experimental-functions,old-ui", promconfig.Features{}, `ENABLE_FEATURE: has the unsupported feature "old-ui"`)
+	f("promql-experimental-functions,old-ui", promconfig.Features{},
+		`ENABLE_FEATURE: has the unsupported feature "old-ui"`)
 }
 
 func TestErrorsNameTheOption(t *testing.T) {

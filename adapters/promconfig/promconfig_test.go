@@ -80,7 +80,8 @@ func TestUnsupportedPartsAreSkipped(t *testing.T) {
 	t.Parallel()
 	s, dir := open(t)
 	write(t, dir, "rules/b.yml", "groups: []")
-	write(t, dir, "jobs/more.yml", "scrape_configs:\n  - job_name: more\n    scrape_interval: 5s\n  - job_name: like-node\n")
+	write(t, dir, "jobs/more.yml",
+		"scrape_configs:\n  - job_name: more\n    scrape_interval: 5s\n  - job_name: like-node\n")
 	before := s.Changed()
 	if err := use(t, s, dir, whole); err != nil {
 		t.Fatal(err)
@@ -98,17 +99,20 @@ func TestUnsupportedPartsAreSkipped(t *testing.T) {
 	if want := []string{"node", "cloud", "like-node", "more"}; !slices.Equal(jobs, want) {
 		t.Errorf("jobs %q, want %q", jobs, want)
 	}
-	if job := got.Config.ScrapeConfigs[2]; time.Duration(job.ScrapeInterval) != 15*time.Second || time.Duration(job.ScrapeTimeout) != 3*time.Second ||
+	if job := got.Config.ScrapeConfigs[2]; time.Duration(job.ScrapeInterval) != 15*time.Second ||
+		time.Duration(job.ScrapeTimeout) != 3*time.Second ||
 		job.HTTPClientConfig.BasicAuth.PasswordFile != filepath.Join(dir, "secret.txt") {
 		t.Errorf("job %+v", job)
 	}
 	if all, err := got.Config.GetScrapeConfigs(); err != nil || len(all) != len(jobs) {
 		t.Errorf("Prometheus sees %d jobs (%v), want %d", len(all), err, len(jobs))
 	}
-	if len(got.RuleFiles) != 1 || got.RuleFiles[0].Name != "rules/b.yml" || string(got.RuleFiles[0].Content) != "groups: []" {
+	if len(got.RuleFiles) != 1 || got.RuleFiles[0].Name != "rules/b.yml" ||
+		string(got.RuleFiles[0].Content) != "groups: []" {
 		t.Errorf("rule files %+v", got.RuleFiles)
 	}
-	if got.Config.AlertingConfig.AlertmanagerConfigs[0].Scheme != "http" || got.Config.GlobalConfig.ExternalLabels.Get("site") != "rome" {
+	if got.Config.AlertingConfig.AlertmanagerConfigs[0].Scheme != "http" ||
+		got.Config.GlobalConfig.ExternalLabels.Get("site") != "rome" {
 		t.Errorf("config %v", got.Config)
 	}
 	want := []string{
@@ -146,14 +150,16 @@ func TestInvalidFilesChangeNothing(t *testing.T) {
 		"\nglobal:\n  sample_limit: hunter2": "line 3: cannot unmarshal !!str a value into",
 		"rule_files: ['a/*/b']":              "invalid rule file path",
 	} {
-		if err := use(t, s, dir, content); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+		if err := use(t, s, dir, content); err == nil || !strings.Contains(err.Error(), want) ||
+			strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, want %s", content, err, want)
 		}
 	}
 	if s.Current() != before {
 		t.Error("a wrong file has changed something")
 	}
-	if err := use(t, s, dir, ""); err != nil || len(s.Current().Config.ScrapeConfigs) != 0 || s.Current().Config.GlobalConfig.ScrapeInterval == 0 {
+	if err := use(t, s, dir, ""); err != nil || len(s.Current().Config.ScrapeConfigs) != 0 ||
+		s.Current().Config.GlobalConfig.ScrapeInterval == 0 {
 		t.Errorf("an empty file: %v, %v", err, s.Current().Config)
 	}
 }

@@ -44,7 +44,8 @@ func expand(n *node, left *int) (*node, error) {
 	for n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
-	if *left--; *left < 0 {
+	*left--
+	if *left < 0 {
 		return nil, errTooLarge
 	}
 	whole := &node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line}

@@ -39,7 +39,9 @@ func (a *Annotations) Close() {
 }
 
 // annotations reads the selected series.
-func (e *Engine) annotations(ctx context.Context, requirement consistency.Requirement, selectors []rawdata.Selector) (*Annotations, error) {
+func (e *Engine) annotations(
+	ctx context.Context, requirement consistency.Requirement, selectors []rawdata.Selector,
+) (*Annotations, error) {
 	query, err := rawdata.NewQuery(selectors...)
 	if err != nil {
 		return nil, err
@@ -55,7 +57,9 @@ func (e *Engine) annotations(ctx context.Context, requirement consistency.Requir
 }
 
 // Exemplars returns the exemplars of the series that a query selects, with times between from and to.
-func (e *Engine) Exemplars(ctx context.Context, text string, from, to time.Time, requirement consistency.Requirement) (*Annotations, error) {
+func (e *Engine) Exemplars(
+	ctx context.Context, text string, from, to time.Time, requirement consistency.Requirement,
+) (*Annotations, error) {
 	selected, err := e.selectorsOf(text)
 	if err != nil || len(selected) == 0 {
 		return &Annotations{}, err
@@ -88,7 +92,9 @@ func (e *Engine) Exemplars(ctx context.Context, text string, from, to time.Time,
 }
 
 // Metadata returns the metadata that clients sent in the day before now, for one metric or, if name is empty, for all.
-func (e *Engine) Metadata(ctx context.Context, name string, now time.Time, requirement consistency.Requirement) (*Annotations, error) {
+func (e *Engine) Metadata(
+	ctx context.Context, name string, now time.Time, requirement consistency.Requirement,
+) (*Annotations, error) {
 	of, err := metric.New(payload.MetadataMetric)
 	if err != nil {
 		return nil, err
@@ -99,7 +105,9 @@ func (e *Engine) Metadata(ctx context.Context, name string, now time.Time, requi
 		return nil, err
 	}
 	if name != "" {
-		if selector.Matchers, err = metric.NewMatchers([]metric.Tag{{Key: payload.MetricTag, Value: name}}); err != nil {
+		if selector.Matchers, err = metric.NewMatchers(
+			[]metric.Tag{{Key: payload.MetricTag, Value: name}},
+		); err != nil {
 			return nil, err
 		}
 	}

@@ -22,11 +22,14 @@ var operators = map[parser.ItemType]func(a, b float64) float64{
 // isArithmetic reports whether combine supports a binary expression.
 func isArithmetic(n *parser.BinaryExpr) bool {
 	m := n.VectorMatching
-	return operators[n.Op] != nil && (m == nil || m.FillValues == parser.VectorMatchFillValues{} && !slices.ContainsFunc(m.Include, schema.IsMetadataLabel))
+	return operators[n.Op] != nil && (m == nil || m.FillValues == parser.VectorMatchFillValues{} &&
+		!slices.ContainsFunc(m.Include, schema.IsMetadataLabel))
 }
 
 // arithmetic evaluates a binary expression whose operands are pushed-down results or numbers. Otherwise it returns nil.
-func (q *queryable) arithmetic(n *parser.BinaryExpr, steps int, results map[parser.Expr]*seriesSet) (set *seriesSet, err error) {
+func (q *queryable) arithmetic(
+	n *parser.BinaryExpr, steps int, results map[parser.Expr]*seriesSet,
+) (set *seriesSet, err error) {
 	side := func(e parser.Expr) (operand, bool) {
 		if number, ok := unwrap(e).(*parser.NumberLiteral); ok {
 			return operand{number: number.Val}, true
@@ -64,7 +67,8 @@ type pair struct {
 // left to the engine.
 func pairs(n *parser.BinaryExpr, left, right operand) (all []pair, ok bool) {
 	if left.set != nil && right.set != nil {
-		if all, ok = match(n.VectorMatching, left.set.series, right.set.series); !ok {
+		all, ok = match(n.VectorMatching, left.set.series, right.set.series)
+		if !ok {
 			return nil, false
 		}
 	} else {
@@ -112,7 +116,8 @@ func match(m *parser.VectorMatching, many, one []*series) (all []pair, ok bool) 
 			continue
 		}
 		b.Reset(s.labels)
-		switch b.Del(reserved...); {
+		b.Del(reserved...)
+		switch {
 		case m.Card != parser.CardOneToOne:
 			for _, name := range m.Include {
 				b.Set(name, partner.labels.Get(name)) // an empty value removes the label
@@ -156,7 +161,8 @@ func combine(op parser.ItemType, all []pair, left, right operand) *seriesSet {
 			if bs != nil {
 				b = bs[i]
 			}
-			if values[i] = metric.StaleMarker; !metric.IsStale(a) && !metric.IsStale(b) {
+			values[i] = metric.StaleMarker
+			if !metric.IsStale(a) && !metric.IsStale(b) {
 				values[i] = metric.Canonical(compute(a, b))
 			}
 		}

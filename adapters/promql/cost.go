@@ -30,7 +30,8 @@ const (
 
 // ErrTooManyStates is returned for a query that exceeds StatesMax.
 var ErrTooManyStates = fault.Newf(fault.Invalid, "query_patterns",
-	"the patterns of the query have more than %d states; repeat less in them, or split the query", StatesMax).WithDetail("limit", StatesMax)
+	"the patterns of the query have more than %d states; repeat less in them, or split the query", StatesMax).
+	WithDetail("limit", StatesMax)
 
 // cost is the memory that an evaluation needs in addition to the samples that it reads. Prometheus' engine has no hook
 // for memory accounting, so the cost is estimated from the expression. The numbers are floats so that they cannot
@@ -110,7 +111,8 @@ func (c *cost) add(n parser.Node, g grid) (longest size, constant float64, err e
 		constant++
 		if created, ok := createdLabel(n, longest); ok {
 			longest.keys, longest.bytes = longest.keys+created.keys, longest.bytes+created.bytes
-			c.keys, c.labelBytes, c.fixed = c.keys+longest.keys, c.labelBytes+longest.bytes, c.fixed+longest.bytes*constant
+			c.keys, c.labelBytes, c.fixed = c.keys+longest.keys, c.labelBytes+longest.bytes, c.fixed+
+				longest.bytes*constant
 		}
 		if n.Func.Name == "label_replace" {
 			err = checkLabelReplace(n)

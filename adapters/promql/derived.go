@@ -41,7 +41,8 @@ func (q *queryable) derive(e parser.Expr, steps int, results map[parser.Expr]*se
 	case *parser.BinaryExpr:
 		set, err = q.arithmetic(n, steps, results)
 	case *parser.AggregateExpr:
-		if set = first; set != nil {
+		set = first
+		if set != nil {
 			keepTop(n, set)
 		}
 	case *parser.Call:

@@ -81,7 +81,8 @@ type Query struct {
 func (e *Engine) Exec(ctx context.Context, q Query) (*Result, error) {
 	if q.Step > 0 && q.End.Sub(q.Start)/q.Step > StepsMax {
 		return nil, fault.Newf(fault.Invalid, "too_many_steps",
-			"exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)")
+			"exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query "+
+				"resolution (?step=XX)")
 	}
 	if q.Lookback == 0 {
 		q.Lookback = lookbackDefault
@@ -135,7 +136,8 @@ func classify(err error) error {
 	case errors.As(err, &stored): // it does not unwrap by itself
 		return fault.From(stored.Err)
 	case errors.As(err, &timeout), errors.Is(err, context.DeadlineExceeded):
-		return fault.Wrap(err, fault.Timeout, "query_timeout", "the query did not finish in time; select a shorter range or fewer series, or raise QUERY_TIMEOUT")
+		return fault.Wrap(err, fault.Timeout, "query_timeout",
+			"the query did not finish in time; select a shorter range or fewer series, or raise QUERY_TIMEOUT")
 	case errors.As(err, &canceled):
 		return outbound.FaultOf(fmt.Errorf("evaluate: %w", context.Canceled))
 	case errors.As(err, &tooMany):

@@ -72,7 +72,9 @@ func (x *execution) run(ctx context.Context, memory aggregate.MemoryBudget) (out
 
 // evaluateSlices evaluates a range target in time slices. Steps are independent, so the result is the same. Only the
 // result stays in memory, and a series has a cost only in the slices in which it has samples.
-func (x *execution) evaluateSlices(ctx context.Context, t target, s *slicer) (promql.Matrix, annotations.Annotations, error) {
+func (x *execution) evaluateSlices(
+	ctx context.Context, t target, s *slicer,
+) (promql.Matrix, annotations.Annotations, error) {
 	var warnings annotations.Annotations
 	result := joinedMatrix{memory: s.query, index: map[string]int{}}
 	for s.left > 0 {
@@ -123,7 +125,9 @@ func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.Mem
 // parse returns a query of Prometheus' engine for a target. Evaluation modifies the syntax tree, so each evaluation
 // parses the text again. It is parsed as the whole query, so that start(), end() and the positions in warnings keep
 // their meaning.
-func (x *execution) parse(ctx context.Context, t target, from *queryable) (query promql.Query, s *parser.EvalStmt, err error) {
+func (x *execution) parse(
+	ctx context.Context, t target, from *queryable,
+) (query promql.Query, s *parser.EvalStmt, err error) {
 	q, options := x.query, promql.NewPrometheusQueryOpts(false, x.query.Lookback, nil)
 	if q.Step == 0 {
 		query, err = x.engine.engine.NewInstantQuery(ctx, from, options, q.Text, q.Start)

@@ -18,8 +18,10 @@ import (
 // The functions and aggregations that package rangefunc can compute, by their PromQL names.
 var (
 	pushdownFunctions = map[string]rangefunc.Function{
-		"rate": rangefunc.Rate, "increase": rangefunc.Increase, "delta": rangefunc.Delta, "sum_over_time": rangefunc.SumOverTime,
-		"avg_over_time": rangefunc.AvgOverTime, "min_over_time": rangefunc.MinOverTime, "max_over_time": rangefunc.MaxOverTime,
+		"rate": rangefunc.Rate, "increase": rangefunc.Increase, "delta": rangefunc.Delta,
+		"sum_over_time": rangefunc.SumOverTime,
+		"avg_over_time": rangefunc.AvgOverTime, "min_over_time": rangefunc.MinOverTime,
+		"max_over_time":   rangefunc.MaxOverTime,
 		"count_over_time": rangefunc.CountOverTime, "last_over_time": rangefunc.LastOverTime,
 		"irate": rangefunc.IRate, "idelta": rangefunc.IDelta, "changes": rangefunc.Changes, "resets": rangefunc.Resets,
 		"present_over_time": rangefunc.PresentOverTime, "quantile_over_time": rangefunc.QuantileOverTime,
@@ -27,7 +29,8 @@ var (
 		"deriv": rangefunc.Deriv, "predict_linear": rangefunc.PredictLinear,
 	}
 	pushdownAggregations = map[parser.ItemType]rangefunc.Aggregation{
-		parser.SUM: rangefunc.Sum, parser.AVG: rangefunc.Avg, parser.MIN: rangefunc.Min, parser.MAX: rangefunc.Max, parser.COUNT: rangefunc.Count,
+		parser.SUM: rangefunc.Sum, parser.AVG: rangefunc.Avg, parser.MIN: rangefunc.Min, parser.MAX: rangefunc.Max,
+		parser.COUNT: rangefunc.Count,
 	}
 )
 
@@ -89,7 +92,8 @@ func (f *pushdownFinder) visit(at *parser.Expr) {
 		case "absent", "info", "timestamp", "start_timestamp": // these treat selectors specially
 			return
 		}
-		if found, ok := f.bareCall(n); ok && (f.statement.Interval == 0 || f.statement.Interval >= unaggregatedStepMin) {
+		if found, ok := f.bareCall(n); ok &&
+			(f.statement.Interval == 0 || f.statement.Interval >= unaggregatedStepMin) {
 			f.record(found, at)
 			return
 		}
@@ -175,7 +179,8 @@ func (f *pushdownFinder) bareCall(n *parser.Call) (found pushdownExpr, ok bool) 
 // aggregation returns the pushdown for n, and whether package rangefunc can compute it.
 func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushdownExpr, ok bool) {
 	p := &found.part
-	if p.Aggregation, ok = pushdownAggregations[n.Op]; !ok {
+	p.Aggregation, ok = pushdownAggregations[n.Op]
+	if !ok {
 		return found, false
 	}
 	p.Without, p.Tags = n.Without, slices.Clone(n.Grouping)
@@ -198,7 +203,8 @@ func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushdownExp
 // call sets the function of a pushdown, and reports whether package rangefunc can compute it.
 func (f *pushdownFinder) call(to *pushdownExpr, of *parser.Call) (ok bool) {
 	p := &to.part
-	if p.Function, ok = pushdownFunctions[of.Func.Name]; !ok {
+	p.Function, ok = pushdownFunctions[of.Func.Name]
+	if !ok {
 		return false
 	}
 	var selector *parser.VectorSelector
@@ -271,7 +277,9 @@ func annotationsOf(p *rangefunc.Part, call *parser.Call) *annotations.Annotation
 		return nil
 	}
 	name := p.Metric.String()
-	if slices.ContainsFunc([]string{"_total", "_sum", "_count", "_bucket"}, func(suffix string) bool { return strings.HasSuffix(name, suffix) }) {
+	if slices.ContainsFunc([]string{"_total", "_sum", "_count", "_bucket"}, func(suffix string) bool {
+		return strings.HasSuffix(name, suffix)
+	}) {
 		return nil
 	}
 	all := annotations.New().Add(annotations.NewPossibleNonCounterInfo(name, call.Args[0].PositionRange()))

@@ -28,7 +28,8 @@ func (it *iterator) decode() {
 		it.previous = nil // the samples between two windows may be missing
 	}
 	// Prometheus' own storage never reports a reset, only the absence of one.
-	if before := it.previous; it.hint == histogram.UnknownCounterReset && before != nil && before.CounterResetHint != histogram.GaugeType &&
+	if before := it.previous; it.hint == histogram.UnknownCounterReset && before != nil &&
+		before.CounterResetHint != histogram.GaugeType &&
 		!value.IsStaleNaN(it.histogram.Sum) && !it.histogram.DetectReset(before) {
 		it.hint = histogram.NotCounterReset
 	}

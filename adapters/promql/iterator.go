@@ -133,7 +133,8 @@ func (it *iterator) readNaN(value float64) {
 		return
 	}
 	var ok bool
-	if it.payload, ok = it.Read(it.payload[:0], value, it.at); ok {
+	it.payload, ok = it.Read(it.payload[:0], value, it.at)
+	if ok {
 		it.decode()
 	}
 }

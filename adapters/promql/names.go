@@ -63,7 +63,9 @@ func (e *Engine) Series(ctx context.Context, n Names) (inbound.Listed, error) {
 }
 
 // union returns the union of what list returns for each selector.
-func (e *Engine) union(n Names, list func(*querier, []*labels.Matcher) (inbound.Listed, error)) (all inbound.Listed, err error) {
+func (e *Engine) union(
+	n Names, list func(*querier, []*labels.Matcher) (inbound.Listed, error),
+) (all inbound.Listed, err error) {
 	q := &querier{queryable: &queryable{queries: e.queries, requirement: n.Requirement}}
 	if !n.Start.IsZero() {
 		q.since = micros(n.Start.Add(-lookbackDefault).UnixMilli(), 0)
@@ -94,7 +96,8 @@ func add(all *inbound.Listed, listed inbound.Listed) {
 	if len(all.Items) < 2*metric.ListingMax {
 		return
 	}
-	if distinct(all); len(all.Items) > metric.ListingMax {
+	distinct(all)
+	if len(all.Items) > metric.ListingMax {
 		all.Items, all.Truncated = slices.Clip(all.Items[:metric.ListingMax]), true
 	}
 }
@@ -120,7 +123,9 @@ func (q *querier) metricNames(ctx context.Context, matchers []*labels.Matcher) (
 
 // listEach lists items of the series that matchers select. If they do not restrict the metric name, a single listing
 // suffices.
-func (q *querier) listEach(ctx context.Context, matchers []*labels.Matcher, spec metric.ListingSpec) (all inbound.Listed, err error) {
+func (q *querier) listEach(
+	ctx context.Context, matchers []*labels.Matcher, spec metric.ListingSpec,
+) (all inbound.Listed, err error) {
 	ofMetric := func(m *labels.Matcher) bool { return m.Name == model.MetricNameLabel }
 	if !slices.ContainsFunc(matchers, ofMetric) {
 		var tags []metric.Matcher
@@ -149,13 +154,17 @@ func (q *querier) listEach(ctx context.Context, matchers []*labels.Matcher, spec
 }
 
 // LabelNames implements storage.LabelQuerier. The engine does not call it.
-func (q *querier) LabelNames(ctx context.Context, _ *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
+func (q *querier) LabelNames(
+	ctx context.Context, _ *storage.LabelHints, matchers ...*labels.Matcher,
+) ([]string, annotations.Annotations, error) {
 	listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagKeys})
 	return listed.Items, nil, err
 }
 
 // LabelValues implements storage.LabelQuerier. The engine does not call it.
-func (q *querier) LabelValues(ctx context.Context, name string, _ *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
+func (q *querier) LabelValues(
+	ctx context.Context, name string, _ *storage.LabelHints, matchers ...*labels.Matcher,
+) ([]string, annotations.Annotations, error) {
 	listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagValues, Key: name})
 	return listed.Items, nil, err
 }

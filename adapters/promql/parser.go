@@ -19,7 +19,8 @@ const (
 
 // ErrTooManyOperators is returned for a query that exceeds OperatorsMax.
 var ErrTooManyOperators = fault.Newf(fault.Invalid, "query_too_complex",
-	"the query has more than %d operators, functions, brackets and parentheses; split it", OperatorsMax).WithDetail("limit", OperatorsMax)
+	"the query has more than %d operators, functions, brackets and parentheses; split it", OperatorsMax).
+	WithDetail("limit", OperatorsMax)
 
 // boundedParser rejects queries that would take long to parse.
 type boundedParser struct{ parser.Parser }

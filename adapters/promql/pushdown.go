@@ -77,7 +77,8 @@ func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[par
 		if err != nil {
 			return nil, nil //nolint:nilnil // the engine reports the error
 		}
-		result, err := q.queries.Pushdown(ctx, inbound.PushdownRequest{Query: query.WithMemoryBudget(memory), Requirement: q.requirement})
+		result, err := q.queries.Pushdown(ctx,
+			inbound.PushdownRequest{Query: query.WithMemoryBudget(memory), Requirement: q.requirement})
 		if err != nil {
 			return nil, err
 		}

@@ -72,7 +72,8 @@ func (q *queryable) replace(at *parser.Expr, set *seriesSet, isResult bool) erro
 	return nil
 }
 
-// computed returns the result of a range query if Pushdown has replaced all of it, so that the engine has nothing to evaluate.
+// computed returns the result of a range query if Pushdown has replaced all of it, so that the engine has nothing to
+// evaluate.
 func (q *queryable) computed(query promql.Query) (*promql.Result, bool) {
 	s, ok := query.Statement().(*parser.EvalStmt)
 	if !ok || s.Interval == 0 {

@@ -49,7 +49,8 @@ func quantileRow(quantile float64, group []*series) []float64 {
 	bounds := make([]float64, len(group))
 	for i, s := range group {
 		var err error
-		if bounds[i], err = strconv.ParseFloat(s.labels.Get(model.BucketLabel), 64); err != nil || math.IsNaN(bounds[i]) {
+		if bounds[i], err = strconv.ParseFloat(s.labels.Get(model.BucketLabel), 64); err != nil ||
+			math.IsNaN(bounds[i]) {
 			return nil
 		}
 	}
@@ -61,7 +62,8 @@ func quantileRow(quantile float64, group []*series) []float64 {
 				buckets = append(buckets, promql.Bucket{UpperBound: bounds[i], Count: count})
 			}
 		}
-		if values[step] = metric.StaleMarker; len(buckets) == 0 {
+		values[step] = metric.StaleMarker
+		if len(buckets) == 0 {
 			continue
 		}
 		value, nonMonotonic, _, _, _, _ := promql.BucketQuantile(quantile, buckets)

@@ -41,10 +41,12 @@ type queryable struct {
 }
 
 func (e *Engine) newQueryable(q Query, memory aggregate.MemoryBudget) *queryable {
-	// A batch takes a sixteenth of the memory for queries, so that several can stream at once. Larger ones gain nothing.
+	// A batch takes a sixteenth of the memory for queries, so that several can stream at once. Larger ones gain
+	// nothing.
 	const batchDivisor, batchSamplesMax = 16, 1 << 21
 	return &queryable{
-		queries: e.queries, requirement: q.Requirement, lookback: q.Lookback.Milliseconds(), memory: outbound.NewMemoryScope(memory),
+		queries: e.queries, requirement: q.Requirement, lookback: q.Lookback.Milliseconds(),
+		memory:       outbound.NewMemoryScope(memory),
 		batchSamples: int(max(1, min(e.options.MemoryBytesMax/batchDivisor/rawdata.SampleBytes, batchSamplesMax))),
 	}
 }
@@ -88,7 +90,9 @@ type querier struct {
 }
 
 // Select implements storage.Querier.
-func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+func (q *querier) Select(
+	ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher,
+) storage.SeriesSet {
 	if len(matchers) == 0 { // the result of a subquery, which has its series already
 		return storage.EmptySeriesSet()
 	}
@@ -106,7 +110,9 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 		s.newest = hints.Range == 0 && hints.End-hints.Start < q.lookback
 		s.readsAtOnce = hints.Func == "timestamp" || hints.Func == "start_timestamp"
 		if start := micros(hints.Start, 0); q.onGrid[matchers[0]] && start.UnixMilli() == hints.Start {
-			s.windows = rawdata.Windows{Start: int64(start), Step: hints.Step * microsPerMilli, Width: s.reads.width * microsPerMilli}
+			s.windows = rawdata.Windows{
+				Start: int64(start), Step: hints.Step * microsPerMilli, Width: s.reads.width * microsPerMilli,
+			}
 		}
 	}
 	q.pending = append(q.pending, s)
@@ -198,7 +204,9 @@ func (q *querier) sourcesOf(ctx context.Context, s *seriesSet) ([]source, error)
 	}
 	sources := make([]source, len(selected.metrics))
 	for i, name := range selected.metrics {
-		selector := rawdata.Selector{Metric: name, Matchers: selected.tags, Range: span, Newest: s.newest, Windows: s.windows}
+		selector := rawdata.Selector{
+			Metric: name, Matchers: selected.tags, Range: span, Newest: s.newest, Windows: s.windows,
+		}
 		sources[i] = source{set: s, selector: selector}
 	}
 	return sources, nil

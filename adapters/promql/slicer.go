@@ -25,7 +25,9 @@ type slicer struct {
 
 func (x *execution) newSlicer(t target, memory aggregate.MemoryBudget) *slicer {
 	size := min(t.steps(), rangefunc.StepsMax)
-	return &slicer{query: memory, budget: x.engine.options.MemoryBytesMax / 2, left: t.steps(), size: size, sizeMax: size}
+	return &slicer{
+		query: memory, budget: x.engine.options.MemoryBytesMax / 2, left: t.steps(), size: size, sizeMax: size,
+	}
 }
 
 // memory returns the memory for the next slice.
@@ -56,7 +58,8 @@ func (s *slicer) retry(err error) bool {
 
 // isTooLarge reports whether an evaluation exceeded a memory limit by itself, on this node or on another one.
 func isTooLarge(err error) bool {
-	return errors.Is(err, outbound.ErrMemoryScope) || errors.Is(err, rawdata.ErrTooMany) || codeOf(err) == "question_too_large"
+	return errors.Is(err, outbound.ErrMemoryScope) || errors.Is(err, rawdata.ErrTooMany) ||
+		codeOf(err) == "question_too_large"
 }
 
 func codeOf(err error) string {

@@ -52,7 +52,9 @@ type request struct {
 
 // read returns the series of each request, deferring those beyond inlineMax samples. It reads histograms a second time
 // if their source has to be widened.
-func (q *querier) read(ctx context.Context, requests []request, inlineMax int, memory aggregate.MemoryBudget) (rawdata.Result, error) {
+func (q *querier) read(
+	ctx context.Context, requests []request, inlineMax int, memory aggregate.MemoryBudget,
+) (rawdata.Result, error) {
 	result, err := q.readOnce(ctx, requests, inlineMax, memory)
 	if err != nil {
 		return nil, err
@@ -72,7 +74,9 @@ func (q *querier) read(ctx context.Context, requests []request, inlineMax int, m
 }
 
 // readOnce executes requests, in groups of at most rawdata.SelectorsMax.
-func (q *querier) readOnce(ctx context.Context, requests []request, inlineMax int, memory aggregate.MemoryBudget) (result rawdata.Result, err error) {
+func (q *querier) readOnce(
+	ctx context.Context, requests []request, inlineMax int, memory aggregate.MemoryBudget,
+) (result rawdata.Result, err error) {
 	for some := range slices.Chunk(requests, rawdata.SelectorsMax) {
 		selectors := make([]rawdata.Selector, len(some))
 		for i, r := range some {

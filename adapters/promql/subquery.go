@@ -75,12 +75,16 @@ func (t target) inner(i int, sub *parser.SubqueryExpr) target {
 		first += interval
 	}
 	last := t.start.UnixMilli() + (t.steps()-1)*t.step.Milliseconds() - offset
-	return target{path: append(slices.Clip(t.path), i), start: time.UnixMilli(first), end: time.UnixMilli(last), step: step}
+	return target{
+		path: append(slices.Clip(t.path), i), start: time.UnixMilli(first), end: time.UnixMilli(last), step: step,
+	}
 }
 
 // replaceSubqueries evaluates the subqueries of a statement, and replaces each by a selector that has its result
 // already, as the engine would. It returns the series of all results.
-func (x *execution) replaceSubqueries(ctx context.Context, t target, from *queryable, s *parser.EvalStmt) (all promql.Matrix, err error) {
+func (x *execution) replaceSubqueries(
+	ctx context.Context, t target, from *queryable, s *parser.EvalStmt,
+) (all promql.Matrix, err error) {
 	for i, sub := range subqueriesOf(s.Expr) {
 		if sub.Step != 0 && sub.Step < time.Millisecond {
 			continue // the engine reports the error

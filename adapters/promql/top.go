@@ -13,7 +13,8 @@ import (
 // topCount returns the k of a topk or bottomk, if it is a number literal of at least 1.
 func topCount(n *parser.AggregateExpr) (k int, ok bool) {
 	number, ok := unwrap(n.Param).(*parser.NumberLiteral)
-	if ok = ok && (n.Op == parser.TOPK || n.Op == parser.BOTTOMK) && number.Val >= 1 && number.Val <= math.MaxInt32; !ok {
+	ok = ok && (n.Op == parser.TOPK || n.Op == parser.BOTTOMK) && number.Val >= 1 && number.Val <= math.MaxInt32
+	if !ok {
 		return 0, false
 	}
 	return int(number.Val), true

@@ -14,7 +14,9 @@ import (
 var errNoVector = fault.New(fault.Invalid, "rule_type", "the expression of a rule is neither a vector nor a scalar")
 
 // Vector evaluates an instant query for rules. A scalar is returned as a vector with one series.
-func (e *Engine) Vector(ctx context.Context, text string, at time.Time) (found promql.Vector, samplesRead int64, err error) {
+func (e *Engine) Vector(
+	ctx context.Context, text string, at time.Time,
+) (found promql.Vector, samplesRead int64, err error) {
 	result, err := e.Exec(ctx, Query{Text: text, Start: at, End: at})
 	if err != nil {
 		return nil, 0, err

@@ -50,8 +50,9 @@ func (c *Client) Alerts(ctx context.Context, known []uint64) (snapshots []routin
 		for _, a := range m.GetAlerts() {
 			s.Alerts = append(s.Alerts, routing.Alert{
 				Source: s.Source, Labels: a.GetLabels(), RuleLabels: a.GetRuleLabels(), Annotations: a.GetAnnotations(),
-				GeneratorURL: a.GetGeneratorUrl(), StartsAt: timeOf(a.GetStartsAt()), ResolvedAt: timeOf(a.GetResolvedAt()),
-				UpdatedAt: s.At, ValidUntil: timeOf(a.GetValidUntil()),
+				GeneratorURL: a.GetGeneratorUrl(), StartsAt: timeOf(a.GetStartsAt()),
+				ResolvedAt: timeOf(a.GetResolvedAt()),
+				UpdatedAt:  s.At, ValidUntil: timeOf(a.GetValidUntil()),
 			})
 		}
 		snapshots = append(snapshots, s)

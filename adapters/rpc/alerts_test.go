@@ -13,7 +13,9 @@ import (
 func (r *remote) Alerts(_ context.Context, known []uint64) ([]routing.Snapshot, error) {
 	at := time.UnixMicro(1764239400000001).UTC()
 	return []routing.Snapshot{{Source: 7, At: at, Interval: time.Minute, Digest: known[0], Alerts: []routing.Alert{{
-		Source: 7, Labels: map[string]string{"alertname": "High", "site": "a"}, RuleLabels: map[string]string{"alertname": "High"},
+		Source: 7, Labels: map[string]string{"alertname": "High", "site": "a"}, RuleLabels: map[string]string{
+			"alertname": "High",
+		},
 		Annotations: map[string]string{"summary": "2"}, GeneratorURL: "http://node/graph",
 		StartsAt: at.Add(-time.Hour), ResolvedAt: at.Add(-time.Minute), UpdatedAt: at, ValidUntil: at.Add(time.Hour),
 	}}}}, nil

@@ -42,7 +42,9 @@ type Client struct {
 
 // NewClient returns a client of node; dial opens an authenticated connection to it for link.RPC,
 // link.Proposals or link.Snapshot.
-func NewClient(node cluster.NodeID, dial func(context.Context, link.Purpose) (net.Conn, error), features outbound.Features) *Client {
+func NewClient(
+	node cluster.NodeID, dial func(context.Context, link.Purpose) (net.Conn, error), features outbound.Features,
+) *Client {
 	c := &Client{node: node, dial: dial, features: features, calls: make(chan struct{}, CallsMax)}
 	c.conn = newHTTPConn(func(ctx context.Context) (net.Conn, error) { return dial(ctx, link.RPC) })
 	c.proposals = newConn(func(ctx context.Context) (*stream.Proposals, error) {
@@ -142,12 +144,15 @@ func (c *Client) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte, 
 
 // submit sends one proposal or claim.
 func (c *Client) submit(ctx context.Context, kind frame.Kind, id shard.ID, data []byte) (outcome []byte, err error) {
-	c.submitEach(ctx, kind, []outbound.ShardCommand{{Shard: id, Command: data}}, func(_ int, response []byte, failure error) { outcome, err = response, failure })
+	c.submitEach(ctx, kind, []outbound.ShardCommand{{Shard: id, Command: data}},
+		func(_ int, response []byte, failure error) { outcome, err = response, failure })
 	return outcome, err
 }
 
 // submitEach sends proposals or claims as one call.
-func (c *Client) submitEach(ctx context.Context, kind frame.Kind, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
+func (c *Client) submitEach(
+	ctx context.Context, kind frame.Kind, commands []outbound.ShardCommand, onResult func(int, []byte, error),
+) {
 	select {
 	case c.calls <- struct{}{}:
 		defer func() { <-c.calls }()
@@ -212,7 +217,8 @@ func isConclusive(f *fault.Error) bool {
 
 // Partials implements outbound.ShardQuerier over the remote node's replicas.
 func (c *Client) Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (aggregate.Table, error) {
-	response, _, err := call(ctx, c, c.rpc.Partials, &workerpb.PartialsRequest{Read: encodeRead(read), Query: encodeQuery(q)})
+	response, _, err := call(ctx, c, c.rpc.Partials,
+		&workerpb.PartialsRequest{Read: encodeRead(read), Query: encodeQuery(q)})
 	var table aggregate.Table
 	if err == nil {
 		table, err = decodeTable(response.GetTable(), q)
@@ -224,7 +230,9 @@ func (c *Client) Partials(ctx context.Context, read consistency.Read, q aggregat
 }
 
 // Latest implements outbound.ShardQuerier over the remote node's replicas.
-func (c *Client) Latest(ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {
+func (c *Client) Latest(
+	ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers,
+) (metric.Sample, bool, error) {
 	response, _, err := call(ctx, c, c.rpc.Latest, &workerpb.LatestRequest{
 		Read: encodeRead(read), Metric: name.String(), Matchers: encodeMatchers(matchers),
 	})
@@ -299,7 +307,9 @@ func (c *Client) Shards(ctx context.Context) ([]outbound.ShardStatus, error) {
 }
 
 // TakeSnapshot implements outbound.Node. It uses a dedicated connection.
-func (c *Client) TakeSnapshot(ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error {
+func (c *Client) TakeSnapshot(
+	ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
+) error {
 	dial := func(ctx context.Context) (net.Conn, error) {
 		conn, err := c.dial(ctx, link.Snapshot)
 		if err != nil {

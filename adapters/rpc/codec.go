@@ -30,7 +30,8 @@ func encodeRead(r consistency.Read) *workerpb.Read {
 func decodeRead(m *workerpb.Read) (consistency.Read, error) {
 	n := len(m.GetShards())
 	if n == 0 || n > shard.CountMax {
-		return consistency.Read{}, fault.Field("shards", "are "+strconv.Itoa(n), "1 to "+strconv.Itoa(shard.CountMax)+" shards")
+		return consistency.Read{}, fault.Field("shards", "are "+strconv.Itoa(n),
+			"1 to "+strconv.Itoa(shard.CountMax)+" shards")
 	}
 	r := consistency.Read{Shards: make([]shard.ID, n)}
 	for i, number := range m.GetShards() {
@@ -79,7 +80,8 @@ func encodeQuery(q aggregate.Query) *workerpb.Query {
 	if span, months, shifts, is := q.Window().Calendar(); is {
 		m.WindowWidth, m.Calendar = unequalWidth, &workerpb.Calendar{Span: span, Months: months}
 		for _, s := range shifts {
-			m.Calendar.Shifts, m.Calendar.Offsets = append(m.Calendar.Shifts, s.At), append(m.Calendar.Offsets, s.Offset/microsPerSecond)
+			m.Calendar.Shifts, m.Calendar.Offsets = append(m.Calendar.Shifts, s.At), append(m.Calendar.Offsets,
+				s.Offset/microsPerSecond)
 		}
 	}
 	return m
@@ -130,7 +132,8 @@ func decodeQuery(m *workerpb.Query) (aggregate.Query, error) {
 		Detail: aggregate.Detail(m.GetDetail()), ManyGroups: m.GetManyGroups(),
 	}
 	if op := m.GetWhereOp(); op != 0 {
-		if spec.Where, err = aggregate.NewWhere(aggregate.Comparison(min(op, math.MaxUint8)), m.GetWhereValue()); err != nil {
+		if spec.Where, err = aggregate.NewWhere(aggregate.Comparison(min(op, math.MaxUint8)),
+			m.GetWhereValue()); err != nil {
 			return aggregate.Query{}, err
 		}
 	}
@@ -210,7 +213,10 @@ func decodeTable(m *workerpb.Table, q aggregate.Query) (aggregate.Table, error) 
 	done := 0
 	for i := range t.Groups {
 		n := int(m.GetCells()[i])
-		g := aggregate.Group{Tags: m.GetTags()[i*tagsPerGroup : (i+1)*tagsPerGroup : (i+1)*tagsPerGroup], Cells: cells[done : done+n : done+n]}
+		g := aggregate.Group{
+			Tags:  m.GetTags()[i*tagsPerGroup : (i+1)*tagsPerGroup : (i+1)*tagsPerGroup],
+			Cells: cells[done : done+n : done+n],
+		}
 		if n == 0 || i > 0 && slices.Compare(t.Groups[i-1].Tags, g.Tags) >= 0 {
 			return aggregate.Table{}, fmt.Errorf("decode table: group %d: %w", i, errMessage)
 		}

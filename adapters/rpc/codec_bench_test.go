@@ -55,7 +55,9 @@ func manyGroups(b *testing.B, detail aggregate.Detail) (aggregate.Query, aggrega
 	if err != nil {
 		b.Fatal(err)
 	}
-	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: testName(b), Window: hour, GroupBy: []string{"host"}, Detail: detail})
+	q, err := aggregate.NewQuery(aggregate.QuerySpec{
+		Metric: testName(b), Window: hour, GroupBy: []string{"host"}, Detail: detail,
+	})
 	if err != nil {
 		b.Fatal(err)
 	}

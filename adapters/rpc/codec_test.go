@@ -33,14 +33,17 @@ func testName(t rapid.TB) metric.Metric {
 func drawQuery(t *rapid.T) aggregate.Query {
 	window, err := aggregate.WindowOf(rapid.SampledFrom([]int64{0, 100}).Draw(t, "window"))
 	if rapid.Bool().Draw(t, "calendar") {
-		window, err = aggregate.CalendarWindow(0, 2, []aggregate.Shift{{At: 5, Offset: 3600_000_000}, {At: 200, Offset: -1800_000_000}})
+		window, err = aggregate.CalendarWindow(0, 2,
+			[]aggregate.Shift{{At: 5, Offset: 3600_000_000}, {At: 200, Offset: -1800_000_000}})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	spec := aggregate.QuerySpec{
-		Metric: testName(t), Window: window, GroupBy: rapid.SampledFrom([][]string{nil, {"x"}, {"x", "y"}}).Draw(t, "group_by"),
-		Detail: aggregate.Detail(rapid.Uint32().Draw(t, "detail")) & aggregate.DetailAll, ManyGroups: rapid.Bool().Draw(t, "many groups"),
+		Metric: testName(t), Window: window,
+		GroupBy:    rapid.SampledFrom([][]string{nil, {"x"}, {"x", "y"}}).Draw(t, "group_by"),
+		Detail:     aggregate.Detail(rapid.Uint32().Draw(t, "detail")) & aggregate.DetailAll,
+		ManyGroups: rapid.Bool().Draw(t, "many groups"),
 	}
 	if rapid.Bool().Draw(t, "where") {
 		if spec.Where, err = aggregate.ParseWhere("value!=5"); err != nil {
@@ -96,7 +99,8 @@ func drawTable(t *rapid.T, q aggregate.Query) aggregate.Table {
 		times := rapid.SliceOfN(rapid.Int64Range(0, 250), 0, 30).Draw(t, "times")
 		slices.Sort(times)
 		for _, at := range times {
-			value := rapid.OneOf(rapid.Float64Range(-math.MaxFloat64, math.MaxFloat64), rapid.Float64Range(-1, 12)).Draw(t, "value")
+			value := rapid.OneOf(rapid.Float64Range(-math.MaxFloat64, math.MaxFloat64), rapid.Float64Range(-1, 12)).
+				Draw(t, "value")
 			if err := f.Add(metric.Timestamp(at), value); err != nil {
 				t.Fatal(err)
 			}
@@ -126,7 +130,9 @@ func TestManyGroupsRequireOptIn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	q, _, err := aggregate.NewSearch(aggregate.Request{Query: few, Aggregations: aggregate.DefaultAggregations(), Limit: 1}).Next()
+	q, _, err := aggregate.NewSearch(aggregate.Request{
+		Query: few, Aggregations: aggregate.DefaultAggregations(), Limit: 1,
+	}).Next()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +180,8 @@ func TestTableRoundTrip(t *testing.T) {
 			t.Fatalf("table=%+v, want %+v", got, want)
 		}
 		for i, g := range want.Groups {
-			if len(q.GroupBy()) > 0 && !cmp.Equal(g.Tags, got.Groups[i].Tags) || !cmp.Equal(g.Cells, got.Groups[i].Cells, sameBits) {
+			if len(q.GroupBy()) > 0 && !cmp.Equal(g.Tags, got.Groups[i].Tags) ||
+				!cmp.Equal(g.Cells, got.Groups[i].Cells, sameBits) {
 				t.Fatalf("group %d=%+v, want %+v", i, got.Groups[i], g)
 			}
 		}
@@ -195,7 +202,8 @@ func roundTripQuery(t *rapid.T, q aggregate.Query) aggregate.Query {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Where() != q.Where() || got.Detail() != q.Detail() || got.ManyGroups() != q.ManyGroups() || !reflect.DeepEqual(got.Window(), q.Window()) ||
+	if got.Where() != q.Where() || got.Detail() != q.Detail() || got.ManyGroups() != q.ManyGroups() ||
+		!reflect.DeepEqual(got.Window(), q.Window()) ||
 		!cmp.Equal(got.Narrowing().Cells(), q.Narrowing().Cells(), cmpopts.EquateEmpty()) {
 		t.Fatalf("query=%+v, want %+v", got, q)
 	}
@@ -234,7 +242,9 @@ func TestListingRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names, err := metric.NewSelection([]metric.Matcher{{Key: metric.NameKey, Op: metric.MatchPattern, Values: []string{"app_.*"}}})
+	names, err := metric.NewSelection([]metric.Matcher{
+		{Key: metric.NameKey, Op: metric.MatchPattern, Values: []string{"app_.*"}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -249,9 +259,11 @@ func TestListingRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := decodeListing(encodeListing(want))
-		if err != nil || got.Kind() != want.Kind() || got.Key() != want.Key() || got.Limit() != want.Limit() || got.Since() != want.Since() ||
+		if err != nil || got.Kind() != want.Kind() || got.Key() != want.Key() || got.Limit() != want.Limit() ||
+			got.Since() != want.Since() ||
 			got.Before() != want.Before() ||
-			got.Metric() != want.Metric() || !cmp.Equal(got.Matchers().List(), want.Matchers().List()) || !cmp.Equal(got.Names().List(), want.Names().List()) {
+			got.Metric() != want.Metric() || !cmp.Equal(got.Matchers().List(), want.Matchers().List()) ||
+			!cmp.Equal(got.Names().List(), want.Names().List()) {
 			t.Errorf("listing=%+v, %v, want %+v", got, err, want)
 		}
 		if _, err := decodeItems([]string{"b", "a"}, want); err == nil {
@@ -261,7 +273,14 @@ func TestListingRoundTrip(t *testing.T) {
 			t.Error("more items than the limit were taken")
 		}
 	}
-	for _, bad := range []*workerpb.ListSeriesRequest{{}, {Kind: 9}, {Kind: 1, Key: "k"}, {Kind: 1, Limit: math.MaxUint32}, {Kind: 1, Metric: "\x00"}, {Kind: 1, Since: math.MaxInt64}} {
+	for _, bad := range []*workerpb.ListSeriesRequest{
+		{},
+		{Kind: 9},
+		{Kind: 1, Key: "k"},
+		{Kind: 1, Limit: math.MaxUint32},
+		{Kind: 1, Metric: "\x00"},
+		{Kind: 1, Since: math.MaxInt64},
+	} {
 		if l, err := decodeListing(bad); err == nil {
 			t.Errorf("%v: taken as %+v", bad, l)
 		}
@@ -271,8 +290,10 @@ func TestListingRoundTrip(t *testing.T) {
 func TestBrokenNarrowingsAreRejected(t *testing.T) {
 	whole := func() *workerpb.Narrowing {
 		return &workerpb.Narrowing{
-			Tags: []string{"a", "b"}, Starts: []int64{0, 0}, Spans: []uint32{2, 1}, Lows: []float64{0, 2, 0}, Highs: []float64{1, 3, 1},
-			Scales: []uint32{0, 1, 2}, Bins: []uint32{0, 10, 10}, Factors: []float64{0, 10, 0}, Shifts: []uint32{0, 0, 5},
+			Tags: []string{"a", "b"}, Starts: []int64{0, 0}, Spans: []uint32{2, 1}, Lows: []float64{0, 2, 0},
+			Highs:  []float64{1, 3, 1},
+			Scales: []uint32{0, 1, 2}, Bins: []uint32{0, 10, 10}, Factors: []float64{0, 10, 0},
+			Shifts: []uint32{0, 0, 5},
 		}
 	}
 	if n, err := decodeNarrowing(whole(), 1); err != nil || len(n.Cells()) != 2 {

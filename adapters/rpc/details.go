@@ -31,7 +31,8 @@ func encodeDetails(t aggregate.Table, detail aggregate.Detail) *workerpb.Details
 			found = found || d.Ends != nil || d.Sums != nil || d.Steps != nil || d.Spans != nil
 			if d.Ends != nil {
 				for _, e := range []aggregate.End{d.Ends.First, d.Ends.Last} {
-					m.EndTimes, m.EndValues, m.EndSeries = append(m.EndTimes, int64(e.At)), append(m.EndValues, e.Value), append(m.EndSeries, e.Series)
+					m.EndTimes, m.EndValues, m.EndSeries = append(m.EndTimes, int64(e.At)),
+						append(m.EndValues, e.Value), append(m.EndSeries, e.Series)
 				}
 			}
 			sums := d.Sums
@@ -46,7 +47,8 @@ func encodeDetails(t aggregate.Table, detail aggregate.Detail) *workerpb.Details
 				sums = sums[of.Sums:]
 			}
 			if s := d.Steps; s != nil {
-				m.Steps = append(m.Steps, s.Increase.High, s.Increase.Low, s.Delta.High, s.Delta.Low, s.Slope.High, s.Slope.Low)
+				m.Steps = append(m.Steps, s.Increase.High, s.Increase.Low, s.Delta.High, s.Delta.Low, s.Slope.High,
+					s.Slope.Low)
 			}
 			for i := range d.Spans {
 				encodeSpan(m, &d.Spans[i])
@@ -121,7 +123,9 @@ func (r *detailReader) next(group []string, start metric.Timestamp) (d aggregate
 			return d, errMessage
 		}
 		end := func(j int) aggregate.End {
-			return aggregate.End{At: metric.Timestamp(r.m.GetEndTimes()[j]), Value: r.m.GetEndValues()[j], Series: r.m.GetEndSeries()[j]}
+			return aggregate.End{
+				At: metric.Timestamp(r.m.GetEndTimes()[j]), Value: r.m.GetEndValues()[j], Series: r.m.GetEndSeries()[j],
+			}
 		}
 		d.Ends = appendRef(&r.ends, aggregate.Ends{First: end(2 * i), Last: end(2*i + 1)}, r.cells)
 	}
@@ -209,7 +213,9 @@ func (r *detailReader) nextBins(n int) ([]aggregate.Bin, error) {
 	}
 	used := int(r.m.GetBinsUsed()[r.binned])
 	r.binned++
-	for _, column := range []int{len(r.m.GetBins()), len(r.m.GetBinCounts()), len(r.m.GetBinMinima()), len(r.m.GetBinMaxima())} {
+	for _, column := range []int{
+		len(r.m.GetBins()), len(r.m.GetBinCounts()), len(r.m.GetBinMinima()), len(r.m.GetBinMaxima()),
+	} {
 		if used > n || column < r.bin+used {
 			return nil, errMessage
 		}
@@ -263,7 +269,8 @@ func decodeNarrowing(m *workerpb.Narrowing, tagsPerCell int) (aggregate.Narrowin
 		return aggregate.Narrowing{}, fmt.Errorf("decode narrowing: cells: %w", errMessage)
 	}
 	for _, n := range []int{
-		len(m.GetLows()), len(m.GetHighs()), len(m.GetScales()), len(m.GetBins()), len(m.GetFactors()), len(m.GetShifts()),
+		len(m.GetLows()), len(m.GetHighs()), len(m.GetScales()), len(m.GetBins()), len(m.GetFactors()),
+		len(m.GetShifts()),
 	} {
 		if n != total {
 			return aggregate.Narrowing{}, fmt.Errorf("decode narrowing: columns: %w", errMessage)

@@ -21,7 +21,8 @@ import (
 
 func testStatus() []outbound.ShardStatus {
 	return []outbound.ShardStatus{
-		{Shard: 1, Leader: true, Serving: true, LeaderReplica: 9, Term: 3, Commit: 8, Applied: 7}, {Shard: 4, Learner: true},
+		{Shard: 1, Leader: true, Serving: true, LeaderReplica: 9, Term: 3, Commit: 8, Applied: 7},
+		{Shard: 4, Learner: true},
 	}
 }
 
@@ -29,15 +30,21 @@ func TestReport(t *testing.T) {
 	r := newRemote(t)
 	p := r.peers(t)
 	report := outbound.NodeReport{
-		Node: newNode(t, "local", 1).ID(), Incarnation: 1, Key: newRing(t, "local").Self().Key(), Role: cluster.Worker, Address: "local:8080", Epoch: 5,
-		Settled: []outbound.SettledGroup{{Group: cluster.MetaGroup(), Epoch: 2}, {Group: cluster.ShardGroup(3), Epoch: 4}},
-		Corrupt: []outbound.CorruptReplica{{Group: cluster.MetaGroup(), Epoch: 2}, {Group: cluster.ShardGroup(7), Epoch: 6}},
-		Shards:  testStatus(), Clock: 1_700_000_000_000_000, DiskFree: new(int64(0)), Setup: "abc",
+		Node: newNode(t, "local", 1).ID(), Incarnation: 1, Key: newRing(t, "local").Self().Key(), Role: cluster.Worker,
+		Address: "local:8080", Epoch: 5,
+		Settled: []outbound.SettledGroup{
+			{Group: cluster.MetaGroup(), Epoch: 2}, {Group: cluster.ShardGroup(3), Epoch: 4},
+		},
+		Corrupt: []outbound.CorruptReplica{
+			{Group: cluster.MetaGroup(), Epoch: 2}, {Group: cluster.ShardGroup(7), Epoch: 6},
+		},
+		Shards: testStatus(), Clock: 1_700_000_000_000_000, DiskFree: new(int64(0)), Setup: "abc",
 		Version: "v2", FormatLevel: 3, Witness: outbound.Witness{Agree: 5, Differ: 6}, Confirmed: 1_700_000_000_000_001,
 		Relocations: []outbound.Relocation{{Node: newNode(t, "a", 1).ID(), Address: "10.0.0.1:8080", Lasting: true}},
 	}
 	want := outbound.ReportReply{
-		State: []byte("state"), Silent: []cluster.NodeID{newNode(t, "a", 1).ID(), newNode(t, "b", 1).ID()}, Clock: -5, ClockLate: 6, Retention: outbound.RetentionTime{At: -7, Young: true}, Unreached: true,
+		State: []byte("state"), Silent: []cluster.NodeID{newNode(t, "a", 1).ID(), newNode(t, "b", 1).ID()}, Clock: -5,
+		ClockLate: 6, Retention: outbound.RetentionTime{At: -7, Young: true}, Unreached: true,
 	}
 	r.EXPECT().Report(gomock.Any(), report).Return(want, nil)
 	got, err := p.Client(r.id).Report(t.Context(), report)
@@ -64,7 +71,9 @@ func TestReportsOfAnotherNode(t *testing.T) {
 	r := newRemote(t)
 	p := r.peers(t)
 	want := []outbound.HeardReport{
-		{Node: newNode(t, "a", 1).ID(), Age: 3 * time.Second, Shards: testStatus(), DiskFree: new(int64(1 << 40)), ClockOffset: new(-time.Second), Version: "v2", FormatLevel: 3, Setup: "abc"},
+		{Node: newNode(t, "a", 1).ID(), Age: 3 * time.Second, Shards: testStatus(), DiskFree: new(
+			int64(1 << 40),
+		), ClockOffset: new(-time.Second), Version: "v2", FormatLevel: 3, Setup: "abc"},
 		{Node: newNode(t, "b", 1).ID(), Age: time.Minute},
 		{Node: newNode(t, "c", 1).ID(), Shards: []outbound.ShardStatus{}},
 	}
@@ -150,13 +159,15 @@ func TestFlushSurvivesBrokenConnection(t *testing.T) {
 		calls := 0
 		r.EXPECT().Flush(gomock.Any()).Times(c.calls).DoAndReturn(func(ctx context.Context) error {
 			conn := <-conns
-			if calls++; calls <= c.breaks {
+			calls++
+			if calls <= c.breaks {
 				_ = conn.Close()
 				<-ctx.Done()
 			}
 			return nil
 		})
-		if err := client.Flush(t.Context()); (err != nil) != (c.kind != fault.Internal) || err != nil && fault.KindOf(err) != c.kind {
+		if err := client.Flush(t.Context()); (err != nil) != (c.kind != fault.Internal) ||
+			err != nil && fault.KindOf(err) != c.kind {
 			t.Errorf("%d connections broke: %v, want kind %d", c.breaks, err, c.kind)
 		}
 		client.Close()

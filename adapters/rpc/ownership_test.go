@@ -37,7 +37,8 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 func TestTestAlertOfAnotherNode(t *testing.T) {
 	r := newRemote(t)
 	rejected := fault.New(fault.Unprocessable, "webhook_refused", "it responded with 404")
-	r.EXPECT().TestAlert(gomock.Any()).Return([]notification.Response{{Receiver: "a"}, {Receiver: "b", Err: rejected}}, nil)
+	r.EXPECT().TestAlert(gomock.Any()).
+		Return([]notification.Response{{Receiver: "a"}, {Receiver: "b", Err: rejected}}, nil)
 	got, err := r.peers(t).Client(r.id).TestAlert(t.Context())
 	if err != nil || len(got) != 2 || got[0] != (notification.Response{Receiver: "a"}) {
 		t.Fatalf("TestAlert = %v, %v, want two results of which the first is a success", got, err)

@@ -29,17 +29,19 @@ type Peers struct {
 	}
 }
 
-// NewPeers returns the clients of all other nodes; each connects when it is first used. address returns a node's present
-// address. failed is called after a link to a node could not be opened. Neither may block.
+// NewPeers returns the clients of all other nodes; each connects when it is first used. address returns a node's
+// present address. failed is called after a link to a node could not be opened. Neither may block.
 func NewPeers(
-	dialer *link.Dialer, address func(cluster.NodeID) (string, bool), failed func(cluster.NodeID), features outbound.Features,
+	dialer *link.Dialer, address func(cluster.NodeID) (string, bool), failed func(cluster.NodeID),
+	features outbound.Features,
 ) *Peers {
 	p := &Peers{dialer: dialer, address: address, failed: failed, features: features}
 	p.mu.clients = map[cluster.NodeID]*Client{}
 	return p
 }
 
-var errUnknownNode = fault.New(fault.Unavailable, "node_unknown", "this node does not know the other's address yet; try again")
+var errUnknownNode = fault.New(fault.Unavailable, "node_unknown",
+	"this node does not know the other's address yet; try again")
 
 // Dial opens a link to a node at its current address.
 func (p *Peers) Dial(ctx context.Context, node cluster.NodeID, purpose link.Purpose) (net.Conn, error) {
@@ -72,7 +74,9 @@ func (p *Peers) Client(node cluster.NodeID) *Client {
 	defer p.mu.Unlock()
 	c := p.mu.clients[node]
 	if c == nil {
-		c = NewClient(node, func(ctx context.Context, purpose link.Purpose) (net.Conn, error) { return p.Dial(ctx, node, purpose) }, p.features)
+		c = NewClient(node, func(ctx context.Context, purpose link.Purpose) (net.Conn, error) {
+			return p.Dial(ctx, node, purpose)
+		}, p.features)
 		p.mu.clients[node] = c
 	}
 	return c
@@ -115,8 +119,9 @@ func (r *Recruiter) Introduce(ctx context.Context, address string) (outbound.Int
 		return outbound.Introduction{}, recruitFault(err)
 	}
 	return outbound.Introduction{
-		Node: s.Node.ID(), Role: s.Node.Role(), Incarnation: s.Node.Incarnation(), Key: s.Node.Key(), ClusterID: s.ClusterID,
-		Settings: s.Settings,
+		Node: s.Node.ID(), Role: s.Node.Role(), Incarnation: s.Node.Incarnation(), Key: s.Node.Key(),
+		ClusterID: s.ClusterID,
+		Settings:  s.Settings,
 	}, nil
 }
 

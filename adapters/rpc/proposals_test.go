@@ -128,7 +128,9 @@ func TestGoldenClaims(t *testing.T) {
 	f := func(newClaims bool, want string) {
 		t.Helper()
 		near, far := net.Pipe()
-		client := rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) { return near, nil },
+		client := rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) {
+			return near, nil
+		},
 			states.Gate(cluster.Claims, func() bool { return newClaims }))
 		defer client.Close()
 		got := make(chan string, 1)

@@ -45,7 +45,9 @@ func (c *Client) Pushdown(ctx context.Context, read consistency.Read, q rangefun
 
 // pushdownFallback is Pushdown for a query with a function that the node does not support. The node still computes the
 // other parts.
-func (c *Client) pushdownFallback(ctx context.Context, read consistency.Read, q rangefunc.Query) (result rangefunc.Result, _ error) {
+func (c *Client) pushdownFallback(
+	ctx context.Context, read consistency.Read, q rangefunc.Query,
+) (result rangefunc.Result, _ error) {
 	if len(q.Parts()) == 1 {
 		memory := outbound.NewMemoryScope(q.MemoryBudget())
 		defer memory.Release()
@@ -88,8 +90,10 @@ func encodePushdown(read consistency.Read, q rangefunc.Query) *workerpb.SweepReq
 	m := &workerpb.SweepRequest{Read: encodeRead(read), Step: q.Step(), Steps: uint32(q.Steps())}
 	for _, p := range q.Parts() {
 		m.Parts = append(m.Parts, &workerpb.SweepPart{
-			Metric: p.Metric.String(), Matchers: encodeMatchers(p.Matchers), Function: uint32(p.Function), RangeNanos: int64(p.Range),
-			First: p.First, Aggregation: uint32(p.Aggregation), Tags: p.Tags, Without: p.Without, Parameter: p.Parameter,
+			Metric: p.Metric.String(), Matchers: encodeMatchers(p.Matchers), Function: uint32(p.Function),
+			RangeNanos: int64(p.Range),
+			First:      p.First, Aggregation: uint32(p.Aggregation), Tags: p.Tags, Without: p.Without,
+			Parameter: p.Parameter,
 		})
 	}
 	return m
@@ -107,8 +111,10 @@ func decodePushdown(m *workerpb.SweepRequest) (rangefunc.Query, error) {
 			return rangefunc.Query{}, err
 		}
 		parts[i] = rangefunc.Part{
-			Metric: name, Matchers: matchers, Function: rangefunc.Function(min(of.GetFunction(), math.MaxUint8)), Range: time.Duration(of.GetRangeNanos()),
-			First: of.GetFirst(), Aggregation: rangefunc.Aggregation(min(of.GetAggregation(), math.MaxUint8)), Tags: of.GetTags(), Without: of.GetWithout(),
+			Metric: name, Matchers: matchers, Function: rangefunc.Function(min(of.GetFunction(), math.MaxUint8)),
+			Range: time.Duration(of.GetRangeNanos()),
+			First: of.GetFirst(), Aggregation: rangefunc.Aggregation(min(of.GetAggregation(), math.MaxUint8)),
+			Tags: of.GetTags(), Without: of.GetWithout(),
 			Parameter: of.GetParameter(),
 		}
 	}
@@ -162,7 +168,8 @@ func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (ran
 	}
 	result := make(rangefunc.Result, len(tables))
 	for i, table := range tables {
-		result[i].Rejected, result[i].SamplesRead = table.GetRefused(), int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
+		result[i].Rejected, result[i].SamplesRead = table.GetRefused(),
+			int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
 		result[i].Metadata = table.GetMetadata()
 		if table.GetTooLarge() {
 			return nil, rawdata.ErrTooMany

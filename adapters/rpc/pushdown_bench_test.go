@@ -84,7 +84,8 @@ func BenchmarkPushdownDay(b *testing.B) {
 	}
 	for _, step := range []time.Duration{time.Minute, 5 * time.Minute} {
 		q, err := rangefunc.NewQuery(step.Milliseconds(), int(24*time.Hour/step), rangefunc.Part{
-			Metric: found[0].Series.Name(), Function: rangefunc.Rate, Range: 5 * time.Minute, Aggregation: rangefunc.Sum, Tags: []string{"dc"},
+			Metric: found[0].Series.Name(), Function: rangefunc.Rate, Range: 5 * time.Minute,
+			Aggregation: rangefunc.Sum, Tags: []string{"dc"},
 		})
 		if err != nil {
 			b.Fatal(err)
@@ -93,7 +94,8 @@ func BenchmarkPushdownDay(b *testing.B) {
 			b.Run(fmt.Sprintf("step=%v/groups=%v", step, groups), func(b *testing.B) {
 				r := newRemote(b)
 				sent := r.relay(b)
-				r.EXPECT().Samples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().Return(rawdata.Result{found}, nil)
+				r.EXPECT().Samples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().
+					Return(rawdata.Result{found}, nil)
 				r.EXPECT().Pushdown(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 					func(ctx context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
 						return rangefunc.Compute(q, rawdata.Result{found}, ctx.Err)

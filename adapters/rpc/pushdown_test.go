@@ -24,7 +24,8 @@ var pushdownRead = consistency.Read{Shards: []shard.ID{3, 1}}
 func pushdownQuery(t *testing.T) rangefunc.Query {
 	t.Helper()
 	part := rangefunc.Part{
-		Metric: testQuery(t).Metric(), Matchers: testQuery(t).Matchers(), Function: rangefunc.SumOverTime, Range: time.Minute, First: -7,
+		Metric: testQuery(t).Metric(), Matchers: testQuery(t).Matchers(), Function: rangefunc.SumOverTime,
+		Range: time.Minute, First: -7,
 		Parameter:   0.5,
 		Aggregation: rangefunc.Sum, Tags: []string{"dc", "host"}, Without: true,
 	}
@@ -42,15 +43,22 @@ func TestPushdownGroupsRoundTrip(t *testing.T) {
 	q := pushdownQuery(t)
 	tags := []metric.Tag{{Key: "rack", Value: "7"}}
 	want := rangefunc.Result{
-		{SamplesRead: 5, Metadata: "m", Groups: []*rangefunc.Group{{Tags: tags, Counts: []uint32{1, 0, math.MaxUint32}, Sums: []aggregate.Compensated{{High: 0.1}, {}, {High: 1e300, Low: 0.5}}}}},
-		{Groups: []*rangefunc.Group{{Tags: tags, Counts: []uint32{1, 2, 3}, Extremes: []float64{-1, 0, 5}}, {Tags: []metric.Tag{}, Counts: []uint32{1, 0, 0}, Extremes: []float64{1, 0, 0}}}},
+		{SamplesRead: 5, Metadata: "m", Groups: []*rangefunc.Group{
+			{Tags: tags, Counts: []uint32{1, 0, math.MaxUint32}, Sums: []aggregate.Compensated{
+				{High: 0.1}, {}, {High: 1e300, Low: 0.5},
+			}},
+		}},
+		{Groups: []*rangefunc.Group{{Tags: tags, Counts: []uint32{1, 2, 3}, Extremes: []float64{-1, 0, 5}}, {
+			Tags: []metric.Tag{}, Counts: []uint32{1, 0, 0}, Extremes: []float64{1, 0, 0},
+		}}},
 		{Rejected: true, SamplesRead: 7},
 	}
 	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).DoAndReturn(
 		func(_ context.Context, _ consistency.Read, got rangefunc.Query) (rangefunc.Result, error) {
 			same := cmp.Comparer(func(a, b metric.Matchers) bool { return cmp.Equal(a.List(), b.List()) })
 			name := cmp.Comparer(func(a, b metric.Metric) bool { return a == b })
-			if diff := cmp.Diff(q.Parts(), got.Parts(), same, name); diff != "" || got.Step() != 15_000 || got.Steps() != 3 {
+			if diff := cmp.Diff(q.Parts(), got.Parts(), same, name); diff != "" || got.Step() != 15_000 ||
+				got.Steps() != 3 {
 				t.Errorf("%d steps of %d ms, parts %s", got.Steps(), got.Step(), diff)
 			}
 			return want, nil
@@ -60,13 +68,20 @@ func TestPushdownGroupsRoundTrip(t *testing.T) {
 		t.Errorf("error %v, %s", err, diff)
 	}
 	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Return(nil, rawdata.ErrTooMany)
-	if _, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q); fault.From(err).Code() != "too_many_samples" {
+	if _, err := r.peers(t).Client(r.id).
+		Pushdown(t.Context(), pushdownRead, q); fault.From(err).Code() != "too_many_samples" {
 		t.Errorf("error=%v, want too_many_samples", err)
 	}
-	many := rangefunc.Result{{}, {}, {Groups: slices.Repeat([]*rangefunc.Group{{Counts: make([]uint32, 3)}}, 1_400_000)}}
+	many := rangefunc.Result{
+		{}, {}, {Groups: slices.Repeat([]*rangefunc.Group{{Counts: make([]uint32, 3)}}, 1_400_000)},
+	}
 	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Return(many, nil)
-	if _, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q); fault.From(err).Code() != "too_many_samples" {
-		t.Errorf("more cells than a response may have: %v, want too_many_samples, at which the gateway takes fewer steps", err)
+	if _, err := r.peers(t).Client(r.id).
+		Pushdown(t.Context(), pushdownRead, q); fault.From(err).Code() != "too_many_samples" {
+		t.Errorf(
+			"more cells than a response may have: %v, want too_many_samples, at which the gateway takes fewer steps",
+			err,
+		)
 	}
 	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Return(want[:1], nil)
 	if _, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q); err == nil {
@@ -82,7 +97,9 @@ func TestPushdownFromAnOlderNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := []rawdata.Series{{Series: series, Columns: []rawdata.Column{rawdata.NewRegularColumn(-10_000, 10_000_000, []float64{1, 2, 4})}}}
+	found := []rawdata.Series{
+		{Series: series, Columns: []rawdata.Column{rawdata.NewRegularColumn(-10_000, 10_000_000, []float64{1, 2, 4})}},
+	}
 	r := newRemote(t)
 	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Times(4).DoAndReturn(
 		func(_ context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
@@ -107,7 +124,9 @@ func TestDeferredSeriesRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	selector := rawdata.Selector{Metric: series.Name(), Keys: []string{series.Key()}, Windows: rawdata.Windows{Start: -5, Step: 9, Width: 2}}
+	selector := rawdata.Selector{
+		Metric: series.Name(), Keys: []string{series.Key()}, Windows: rawdata.Windows{Start: -5, Step: 9, Width: 2},
+	}
 	q, err := rawdata.NewQuery(selector)
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +135,8 @@ func TestDeferredSeriesRoundTrip(t *testing.T) {
 	r := newRemote(t)
 	r.EXPECT().Samples(gomock.Any(), pushdownRead, gomock.Any()).DoAndReturn(
 		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Result, error) {
-			if s := got.Selectors()[0]; got.InlineMax() != 100 || s.Windows != selector.Windows || !slices.Equal(s.Keys, selector.Keys) {
+			if s := got.Selectors()[0]; got.InlineMax() != 100 || s.Windows != selector.Windows ||
+				!slices.Equal(s.Keys, selector.Keys) {
 				t.Errorf("%+v with %d samples inline, want %+v with 100", s, got.InlineMax(), selector)
 			}
 			return rawdata.Result{{{Series: series, Deferred: want}}}, nil

@@ -49,8 +49,9 @@ func encodeQueries(r running.Report) *workerpb.QueriesResponse {
 	m := &workerpb.QueriesResponse{Running: encodeWatched(r.Running), Slowest: encodeWatched(r.Slowest)}
 	for _, t := range r.Totals {
 		m.Totals = append(m.Totals, &workerpb.QueryTotal{
-			Route: t.Route, Text: t.Text, Count: t.Count, TookNanos: int64(t.Took), SlowestNanos: int64(t.Slowest), SamplesRead: t.SamplesRead,
-			Caller: t.Caller,
+			Route: t.Route, Text: t.Text, Count: t.Count, TookNanos: int64(t.Took), SlowestNanos: int64(t.Slowest),
+			SamplesRead: t.SamplesRead,
+			Caller:      t.Caller,
 		})
 	}
 	return m
@@ -81,7 +82,8 @@ func decodeWatched(list []*workerpb.WatchedQuery) (queries []running.Query) {
 	for _, q := range list {
 		queries = append(queries, running.Query{
 			ID: q.GetId(), Node: q.GetNode(), Route: q.GetRoute(), Text: q.GetText(), Span: q.GetSpan(),
-			Started: time.UnixMicro(q.GetStarted()).UTC(), Took: time.Duration(q.GetTookNanos()), SamplesRead: q.GetSamplesRead(), Code: q.GetCode(),
+			Started: time.UnixMicro(q.GetStarted()).UTC(), Took: time.Duration(q.GetTookNanos()),
+			SamplesRead: q.GetSamplesRead(), Code: q.GetCode(),
 			Caller: q.GetCaller(),
 		})
 	}

@@ -23,12 +23,23 @@ func (r *remote) Queries(context.Context) (running.Report, error) { return testQ
 
 func testQueries() running.Report {
 	q := running.Query{
-		ID: "known", Node: "remote", Route: "/aggregate", Text: "metric=a", Span: "from=x", Started: time.UnixMicro(1764239400000001).UTC(),
-		Took: time.Second, SamplesRead: 7, Code: "query_timeout", Caller: "grafana",
+		ID: "known", Node: "remote", Route: "/aggregate", Text: "metric=a", Span: "from=x",
+		Started: time.UnixMicro(1764239400000001).UTC(),
+		Took:    time.Second, SamplesRead: 7, Code: "query_timeout", Caller: "grafana",
 	}
 	return running.Report{
 		Running: []running.Query{q}, Slowest: []running.Query{q, q},
-		Totals: []running.Total{{Route: "/aggregate", Text: "metric=a", Caller: "grafana", Count: 3, Took: time.Minute, Slowest: time.Second, SamplesRead: 9}},
+		Totals: []running.Total{
+			{
+				Route:       "/aggregate",
+				Text:        "metric=a",
+				Caller:      "grafana",
+				Count:       3,
+				Took:        time.Minute,
+				Slowest:     time.Second,
+				SamplesRead: 9,
+			},
+		},
 	}
 }
 

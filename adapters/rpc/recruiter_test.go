@@ -22,7 +22,8 @@ func TestRecruiter(t *testing.T) {
 	var offered link.Offer
 	var rejected link.Rejection
 	links := link.NewServer(link.ServerOptions{Keyring: ring, Log: zerolog.Nop(), Adoption: &link.AdoptionOptions{
-		Key: []byte("secret"), Settings: cluster.Settings{Shards: 4, Storage: "memory"}, Rejected: func(r link.Rejection) { rejected = r },
+		Key: []byte("secret"), Settings: cluster.Settings{Shards: 4, Storage: "memory"},
+		Rejected: func(r link.Rejection) { rejected = r },
 		Adopt: func(_ context.Context, o link.Offer) error {
 			offered = o
 			return ring.Join(o.ClusterID, o.ClusterKey)
@@ -54,17 +55,24 @@ func TestRecruiter(t *testing.T) {
 	}
 	r := rpc.NewRecruiter(dialer, []byte("secret"))
 	who, err := r.Introduce(t.Context(), address)
-	want := outbound.Introduction{Node: waiting.ID(), Role: cluster.Worker, Incarnation: 5, Key: ring.Self().Key(), Settings: cluster.Settings{Shards: 4, Storage: "memory"}}
+	want := outbound.Introduction{
+		Node: waiting.ID(), Role: cluster.Worker, Incarnation: 5, Key: ring.Self().Key(),
+		Settings: cluster.Settings{Shards: 4, Storage: "memory"},
+	}
 	if err != nil || who != want {
 		t.Fatalf("introduction=%+v, %v; want %+v", who, err, want)
 	}
-	if err := r.Reject(t.Context(), address, "not you"); err != nil || rejected.Reason != "not you" || rejected.ClusterID != "cluster" {
+	if err := r.Reject(t.Context(), address, "not you"); err != nil || rejected.Reason != "not you" ||
+		rejected.ClusterID != "cluster" {
 		t.Errorf("rejection=%+v, %v", rejected, err)
 	}
-	if err := outsider.Reject(t.Context(), address, "nor you"); fault.KindOf(err) != fault.Unauthenticated || rejected.Reason != "not you" {
+	if err := outsider.Reject(t.Context(), address, "nor you"); fault.KindOf(err) != fault.Unauthenticated ||
+		rejected.Reason != "not you" {
 		t.Errorf("rejection=%+v, %v", rejected, err)
 	}
-	adoption := outbound.Adoption{Node: who.Node, Incarnation: who.Incarnation, Founding: []byte("f"), State: []byte("s")}
+	adoption := outbound.Adoption{
+		Node: who.Node, Incarnation: who.Incarnation, Founding: []byte("f"), State: []byte("s"),
+	}
 	wrong := adoption
 	wrong.Incarnation++
 	if err := r.Adopt(t.Context(), address, wrong); fault.KindOf(err) != fault.Conflict {
@@ -82,7 +90,8 @@ func TestRecruiter(t *testing.T) {
 		t.Errorf("introduction=%+v, %v", who, err)
 	}
 	_ = public.Close()
-	if _, err := r.Introduce(t.Context(), address); fault.KindOf(err) != fault.Unavailable || fault.From(err).Message() != "no response: connection refused" {
+	if _, err := r.Introduce(t.Context(), address); fault.KindOf(err) != fault.Unavailable ||
+		fault.From(err).Message() != "no response: connection refused" {
 		t.Errorf("nobody there: %v", err)
 	}
 }

@@ -16,8 +16,9 @@ func encodeStatus(list []outbound.ShardStatus) []*workerpb.ShardStatus {
 	messages := make([]*workerpb.ShardStatus, len(list))
 	for i, s := range list {
 		messages[i] = &workerpb.ShardStatus{
-			Shard: uint32(s.Shard), Leader: s.Leader, Learner: s.Learner, Serving: s.Serving, LeaderReplica: s.LeaderReplica,
-			Term: s.Term, Commit: s.Commit, Applied: s.Applied,
+			Shard: uint32(s.Shard), Leader: s.Leader, Learner: s.Learner, Serving: s.Serving,
+			LeaderReplica: s.LeaderReplica,
+			Term:          s.Term, Commit: s.Commit, Applied: s.Applied,
 		}
 	}
 	return messages
@@ -42,13 +43,16 @@ func encodeReport(r outbound.NodeReport) *workerpb.ReportRequest {
 		SamplesAgree: r.Witness.Agree, SamplesDiffer: r.Witness.Differ, Confirmed: int64(r.Confirmed), Setup: r.Setup,
 	}
 	for _, moved := range r.Relocations {
-		m.Relocations = append(m.Relocations, &workerpb.Relocation{Node: moved.Node.String(), Address: moved.Address, Lasting: moved.Lasting})
+		m.Relocations = append(m.Relocations,
+			&workerpb.Relocation{Node: moved.Node.String(), Address: moved.Address, Lasting: moved.Lasting})
 	}
 	for _, g := range r.Settled {
-		m.Settled = append(m.Settled, &workerpb.SettledGroup{Meta: g.Group.Meta, Shard: uint32(g.Group.Shard), Epoch: g.Epoch})
+		m.Settled = append(m.Settled,
+			&workerpb.SettledGroup{Meta: g.Group.Meta, Shard: uint32(g.Group.Shard), Epoch: g.Epoch})
 	}
 	for _, c := range r.Corrupt {
-		m.Corrupt = append(m.Corrupt, &workerpb.CorruptReplica{Meta: c.Group.Meta, Shard: uint32(c.Group.Shard), Epoch: c.Epoch})
+		m.Corrupt = append(m.Corrupt,
+			&workerpb.CorruptReplica{Meta: c.Group.Meta, Shard: uint32(c.Group.Shard), Epoch: c.Epoch})
 	}
 	return m
 }
@@ -74,14 +78,16 @@ func decodeReport(m *workerpb.ReportRequest) (outbound.NodeReport, error) {
 		Node: id, Incarnation: cluster.Incarnation(m.GetIncarnation()), Address: m.GetAddress(), Epoch: m.GetEpoch(),
 		Shards: decodeStatus(m.GetShards()), Clock: clock, DiskFree: m.DiskFree,
 		Role: role, Version: m.GetVersion(), FormatLevel: cluster.FormatLevel(m.GetFormatLevel()),
-		Witness: outbound.Witness{Agree: m.GetSamplesAgree(), Differ: m.GetSamplesDiffer()}, Confirmed: confirmed, Setup: m.GetSetup(),
+		Witness: outbound.Witness{Agree: m.GetSamplesAgree(), Differ: m.GetSamplesDiffer()}, Confirmed: confirmed,
+		Setup: m.GetSetup(),
 	}
 	for _, moved := range m.GetRelocations() {
 		id, err := cluster.NewNodeID(moved.GetNode())
 		if err != nil {
 			return outbound.NodeReport{}, err
 		}
-		r.Relocations = append(r.Relocations, outbound.Relocation{Node: id, Address: moved.GetAddress(), Lasting: moved.GetLasting()})
+		r.Relocations = append(r.Relocations,
+			outbound.Relocation{Node: id, Address: moved.GetAddress(), Lasting: moved.GetLasting()})
 	}
 	for _, g := range m.GetSettled() {
 		r.Settled = append(r.Settled, outbound.SettledGroup{
@@ -133,7 +139,8 @@ func encodeHeard(reports []outbound.HeardReport) *workerpb.ReportsResponse {
 	for i, r := range reports {
 		m.Reports[i] = &workerpb.HeardReport{
 			Node: r.Node.String(), AgeNanos: int64(r.Age), Reported: r.Shards != nil, Shards: encodeStatus(r.Shards),
-			DiskFree: r.DiskFree, Version: r.Version, FormatLevel: uint32(r.FormatLevel), ClockOffsetNanos: (*int64)(r.ClockOffset), Setup: r.Setup,
+			DiskFree: r.DiskFree, Version: r.Version, FormatLevel: uint32(r.FormatLevel),
+			ClockOffsetNanos: (*int64)(r.ClockOffset), Setup: r.Setup,
 		}
 	}
 	return m

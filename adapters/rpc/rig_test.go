@@ -62,7 +62,8 @@ func newRing(tb testing.TB, id string) *link.Keyring {
 		tb.Fatal(err)
 	}
 	members := []cluster.Node{newNode(tb, "remote", 1), newNode(tb, "local", 1)}
-	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "cluster", Shards: shards, ReplicationFactor: 1}, members, 1)
+	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "cluster", Shards: shards, ReplicationFactor: 1},
+		members, 1)
 	if err != nil {
 		tb.Fatal(err)
 	}

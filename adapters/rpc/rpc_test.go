@@ -98,7 +98,8 @@ func TestStuckShardDoesNotHideOtherOutcomes(t *testing.T) {
 		})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if got := proposeEach(ctx, r.peers(t).Client(r.id), 2, cancel); !slices.Equal(got, []string{"outcome_unknown", "1"}) {
+	if got := proposeEach(ctx, r.peers(t).Client(r.id), 2, cancel); !slices.Equal(got,
+		[]string{"outcome_unknown", "1"}) {
 		t.Errorf("results %q, want an unknown outcome and 1", got)
 	}
 	if err := <-ended; !errors.Is(err, context.Canceled) {
@@ -138,7 +139,8 @@ func (r *remote) proposals() map[string]struct {
 }
 
 func TestProposeErrors(t *testing.T) {
-	rejected := fault.New(fault.Exhausted, "proposals_waiting", "too many; try again").WithRetryAfter(time.Second).WithDetail("limit", 4096)
+	rejected := fault.New(fault.Exhausted, "proposals_waiting", "too many; try again").WithRetryAfter(time.Second).
+		WithDetail("limit", 4096)
 	for _, c := range []struct {
 		name                   string
 		err                    error
@@ -150,7 +152,8 @@ func TestProposeErrors(t *testing.T) {
 		{"rejected", rejected, false, false, "proposals_waiting"},
 		{"defect", errors.New("something broke"), false, true, "outcome_unknown"},
 		{"broken replica", fault.New(fault.Corrupt, "bad_file", "damaged"), false, true, "outcome_unknown"},
-		{"other code, same sentinel", fault.New(fault.Unavailable, "busy", "later").WithCause(outbound.ErrNotProposed), true, false, "busy"},
+		{"other code, same sentinel", fault.New(fault.Unavailable, "busy", "later").
+			WithCause(outbound.ErrNotProposed), true, false, "busy"},
 	} {
 		r := newRemote(t)
 		p := r.peers(t)
@@ -176,12 +179,14 @@ func TestProposeToUnreachableNodeIsNotProposed(t *testing.T) {
 	r.stop()
 	for range 3 { // the second and third fail fast, without dialing
 		for name, way := range r.proposals() {
-			if _, err := way.propose(t.Context(), p); !errors.Is(err, outbound.ErrNotProposed) || errors.Is(err, outbound.ErrAmbiguous) {
+			if _, err := way.propose(t.Context(), p); !errors.Is(err, outbound.ErrNotProposed) ||
+				errors.Is(err, outbound.ErrAmbiguous) {
 				t.Errorf("%s: err=%v, want not proposed", name, err)
 			}
 		}
 	}
-	if _, err := p.Client(newNode(t, "unknown", 1).ID()).Propose(t.Context(), 1, nil); !errors.Is(err, outbound.ErrNotProposed) {
+	if _, err := p.Client(newNode(t, "unknown", 1).ID()).Propose(t.Context(), 1, nil); !errors.Is(err,
+		outbound.ErrNotProposed) {
 		t.Errorf("err=%v, want not proposed", err)
 	}
 	ended, cancel := context.WithCancel(t.Context())
@@ -275,7 +280,9 @@ func testQuery(tb testing.TB, groupBy ...string) aggregate.Query {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: name, Matchers: matchers, Window: window, GroupBy: groupBy})
+	q, err := aggregate.NewQuery(aggregate.QuerySpec{
+		Metric: name, Matchers: matchers, Window: window, GroupBy: groupBy,
+	})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -308,7 +315,8 @@ func TestPartials(t *testing.T) {
 		read := consistency.Read{Shards: []shard.ID{3, 1}, Requirement: requirement}
 		r.EXPECT().Partials(gomock.Any(), read, gomock.Any()).DoAndReturn(
 			func(_ context.Context, _ consistency.Read, got aggregate.Query) (aggregate.Table, error) {
-				if got.Metric() != q.Metric() || got.Range() != q.Range() || got.Window().Width() != q.Window().Width() ||
+				if got.Metric() != q.Metric() || got.Range() != q.Range() ||
+					got.Window().Width() != q.Window().Width() ||
 					!cmp.Equal(got.GroupBy(), q.GroupBy()) || !cmp.Equal(got.Matchers().List(), q.Matchers().List()) {
 					t.Errorf("query=%+v, want %+v", got, q)
 				}
@@ -330,23 +338,29 @@ func TestReadErrors(t *testing.T) {
 	read := consistency.Read{Shards: []shard.ID{3}}
 	failed := fault.New(fault.Unavailable, "no_leader", "shards 3 have no leader").WithDetail("shards", []uint32{3}).
 		WithDetail("limit", 12).WithDetail("why", "x").WithRetryAfter(time.Second)
-	r.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).Return(aggregate.Table{}, fmt.Errorf("read: %w", failed))
+	r.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).
+		Return(aggregate.Table{}, fmt.Errorf("read: %w", failed))
 	_, err := p.Client(r.id).Partials(t.Context(), read, testQuery(t))
 	f := fault.From(err)
-	if f.Kind() != fault.Unavailable || f.Code() != "no_leader" || f.Message() != failed.Message() || f.RetryAfter() != time.Second {
+	if f.Kind() != fault.Unavailable || f.Code() != "no_leader" || f.Message() != failed.Message() ||
+		f.RetryAfter() != time.Second {
 		t.Errorf("fault=%v", f)
 	}
-	want := []fault.Detail{{Name: "shards", Value: json.RawMessage("[3]")}, {Name: "limit", Value: 12}, {Name: "why", Value: "x"}}
+	want := []fault.Detail{
+		{Name: "shards", Value: json.RawMessage("[3]")}, {Name: "limit", Value: 12}, {Name: "why", Value: "x"},
+	}
 	if diff := cmp.Diff(want, f.Details()); diff != "" {
 		t.Errorf("details (-want +got):\n%s", diff)
 	}
 	// Query limit errors keep their identity.
-	r.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).Return(aggregate.Table{}, aggregate.ErrTooManyGroups.WithDetail("limit", 1))
+	r.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).
+		Return(aggregate.Table{}, aggregate.ErrTooManyGroups.WithDetail("limit", 1))
 	if _, err = p.Client(r.id).Partials(t.Context(), read, testQuery(t)); !errors.Is(err, aggregate.ErrTooManyGroups) {
 		t.Errorf("err=%v, want too many groups", err)
 	}
 	// A request without shards is rejected before it reaches the querier.
-	if _, err = p.Client(r.id).Partials(t.Context(), consistency.Read{}, testQuery(t)); fault.KindOf(err) != fault.Invalid {
+	if _, err = p.Client(r.id).Partials(t.Context(), consistency.Read{},
+		testQuery(t)); fault.KindOf(err) != fault.Invalid {
 		t.Errorf("err=%v, want invalid", err)
 	}
 	r.EXPECT().Latest(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
@@ -356,7 +370,8 @@ func TestReadErrors(t *testing.T) {
 		})
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, _, err = p.Client(r.id).Latest(ctx, read, testQuery(t).Metric(), metric.Matchers{}); fault.KindOf(err) != fault.Timeout || !errors.Is(err, context.DeadlineExceeded) {
+	if _, _, err = p.Client(r.id).Latest(ctx, read, testQuery(t).Metric(),
+		metric.Matchers{}); fault.KindOf(err) != fault.Timeout || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("err=%v, want a timeout whose cause is the deadline", err)
 	}
 	r.stop()
@@ -370,7 +385,8 @@ func TestPanicFailsOnlyOneCall(t *testing.T) {
 	p := r.peers(t)
 	r.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
 		func(context.Context, consistency.Read, aggregate.Query) (aggregate.Table, error) { panic("a bug") })
-	if _, err := p.Client(r.id).Partials(t.Context(), consistency.Read{Shards: []shard.ID{1}}, testQuery(t)); fault.KindOf(err) != fault.Internal {
+	if _, err := p.Client(r.id).Partials(t.Context(), consistency.Read{Shards: []shard.ID{1}},
+		testQuery(t)); fault.KindOf(err) != fault.Internal {
 		t.Errorf("err=%v, want internal", err)
 	}
 }

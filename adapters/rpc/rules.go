@@ -56,11 +56,15 @@ func timeOf(micros int64) time.Time {
 }
 
 func encodeRules(r rule.Report) *workerpb.RulesResponse {
-	m := &workerpb.RulesResponse{Alertmanagers: r.Alertmanagers, Unsent: r.Unsent, Groups: make([]*workerpb.RuleGroup, len(r.Groups))}
+	m := &workerpb.RulesResponse{
+		Alertmanagers: r.Alertmanagers, Unsent: r.Unsent, Groups: make([]*workerpb.RuleGroup, len(r.Groups)),
+	}
 	for i, g := range r.Groups {
 		m.Groups[i] = &workerpb.RuleGroup{
-			File: g.File, Name: g.Name, IntervalNanos: int64(g.Interval), QueryOffsetNanos: int64(g.QueryOffset), Limit: int64(g.Limit),
-			Node: g.Node, LastEvaluation: microsOf(g.LastEvaluation), TookNanos: int64(g.Took), Missing: int64(g.Missing), LeftOut: int64(g.Skipped),
+			File: g.File, Name: g.Name, IntervalNanos: int64(g.Interval), QueryOffsetNanos: int64(g.QueryOffset),
+			Limit: int64(g.Limit),
+			Node:  g.Node, LastEvaluation: microsOf(g.LastEvaluation), TookNanos: int64(g.Took),
+			Missing: int64(g.Missing), LeftOut: int64(g.Skipped),
 			Rules: make([]*workerpb.Rule, len(g.Rules)),
 		}
 		for k, s := range g.Rules {
@@ -72,14 +76,18 @@ func encodeRules(r rule.Report) *workerpb.RulesResponse {
 
 func encodeRule(s rule.Status) *workerpb.Rule {
 	m := &workerpb.Rule{
-		Record: s.Record, Alert: s.Alert, Expression: s.Expression, Labels: s.Labels, Annotations: s.Annotations, ForNanos: int64(s.For),
-		KeepFiringForNanos: int64(s.KeepFiringFor), State: string(s.State), Error: s.Error, LastEvaluation: microsOf(s.LastEvaluation),
-		TookNanos: int64(s.Took), Alerts: make([]*workerpb.Alert, len(s.Alerts)),
+		Record: s.Record, Alert: s.Alert, Expression: s.Expression, Labels: s.Labels, Annotations: s.Annotations,
+		ForNanos:           int64(s.For),
+		KeepFiringForNanos: int64(s.KeepFiringFor), State: string(s.State), Error: s.Error,
+		LastEvaluation: microsOf(s.LastEvaluation),
+		TookNanos:      int64(s.Took), Alerts: make([]*workerpb.Alert, len(s.Alerts)),
 	}
 	for i, a := range s.Alerts {
 		m.Alerts[i] = &workerpb.Alert{
-			Labels: a.Labels, Annotations: a.Annotations, State: string(a.State), Value: a.Value, ActiveAt: microsOf(a.ActiveAt),
-			FiredAt: microsOf(a.FiredAt), ResolvedAt: microsOf(a.ResolvedAt), KeepFiringSince: microsOf(a.KeepFiringSince),
+			Labels: a.Labels, Annotations: a.Annotations, State: string(a.State), Value: a.Value,
+			ActiveAt: microsOf(a.ActiveAt),
+			FiredAt:  microsOf(a.FiredAt), ResolvedAt: microsOf(a.ResolvedAt),
+			KeepFiringSince: microsOf(a.KeepFiringSince),
 		}
 	}
 	return m
@@ -90,10 +98,12 @@ func decodeRules(m *workerpb.RulesResponse) rule.Report {
 	for _, g := range m.GetGroups() {
 		status := rule.GroupStatus{
 			Group: rule.Group{
-				File: g.GetFile(), Name: g.GetName(), Interval: time.Duration(g.GetIntervalNanos()), QueryOffset: time.Duration(g.GetQueryOffsetNanos()),
-				Limit: int(g.GetLimit()),
+				File: g.GetFile(), Name: g.GetName(), Interval: time.Duration(g.GetIntervalNanos()),
+				QueryOffset: time.Duration(g.GetQueryOffsetNanos()),
+				Limit:       int(g.GetLimit()),
 			},
-			Node: g.GetNode(), LastEvaluation: timeOf(g.GetLastEvaluation()), Took: time.Duration(g.GetTookNanos()), Missing: int(g.GetMissing()),
+			Node: g.GetNode(), LastEvaluation: timeOf(g.GetLastEvaluation()), Took: time.Duration(g.GetTookNanos()),
+			Missing: int(g.GetMissing()),
 			Skipped: int(g.GetLeftOut()),
 		}
 		for _, s := range g.GetRules() {
@@ -108,15 +118,19 @@ func decodeRules(m *workerpb.RulesResponse) rule.Report {
 func decodeRule(m *workerpb.Rule) rule.Status {
 	s := rule.Status{
 		Rule: rule.Rule{
-			Record: m.GetRecord(), Alert: m.GetAlert(), Expression: m.GetExpression(), Labels: m.GetLabels(), Annotations: m.GetAnnotations(),
-			For: time.Duration(m.GetForNanos()), KeepFiringFor: time.Duration(m.GetKeepFiringForNanos()),
+			Record: m.GetRecord(), Alert: m.GetAlert(), Expression: m.GetExpression(), Labels: m.GetLabels(),
+			Annotations: m.GetAnnotations(),
+			For:         time.Duration(m.GetForNanos()), KeepFiringFor: time.Duration(m.GetKeepFiringForNanos()),
 		},
-		State: rule.State(m.GetState()), Error: m.GetError(), LastEvaluation: timeOf(m.GetLastEvaluation()), Took: time.Duration(m.GetTookNanos()),
+		State: rule.State(m.GetState()), Error: m.GetError(), LastEvaluation: timeOf(m.GetLastEvaluation()),
+		Took: time.Duration(m.GetTookNanos()),
 	}
 	for _, a := range m.GetAlerts() {
 		s.Alerts = append(s.Alerts, rule.Alert{
-			Labels: a.GetLabels(), Annotations: a.GetAnnotations(), State: rule.State(a.GetState()), Value: a.GetValue(), ActiveAt: timeOf(a.GetActiveAt()),
-			FiredAt: timeOf(a.GetFiredAt()), ResolvedAt: timeOf(a.GetResolvedAt()), KeepFiringSince: timeOf(a.GetKeepFiringSince()),
+			Labels: a.GetLabels(), Annotations: a.GetAnnotations(), State: rule.State(a.GetState()),
+			Value: a.GetValue(), ActiveAt: timeOf(a.GetActiveAt()),
+			FiredAt: timeOf(a.GetFiredAt()), ResolvedAt: timeOf(a.GetResolvedAt()),
+			KeepFiringSince: timeOf(a.GetKeepFiringSince()),
 		})
 	}
 	return s

@@ -25,7 +25,9 @@ const (
 
 // Samples implements outbound.ShardQuerier over the remote node's replicas.
 func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error) {
-	request := &workerpb.SamplesRequest{Read: encodeRead(read), Selectors: encodeSelectors(q), InlineMax: uint32(q.InlineMax())}
+	request := &workerpb.SamplesRequest{
+		Read: encodeRead(read), Selectors: encodeSelectors(q), InlineMax: uint32(q.InlineMax()),
+	}
 	// The call holds its connection until the last part has arrived.
 	receive := func(ctx context.Context, request *workerpb.SamplesRequest) (*rawdata.Result, error) {
 		parts, err := c.rpc.Samples(ctx, request)
@@ -52,7 +54,9 @@ func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Q
 }
 
 // Samples implements workerpb.WorkerHandler.
-func (s *Server) Samples(ctx context.Context, req *workerpb.SamplesRequest, to *connect.ServerStream[workerpb.SamplesResponse]) error {
+func (s *Server) Samples(
+	ctx context.Context, req *workerpb.SamplesRequest, to *connect.ServerStream[workerpb.SamplesResponse],
+) error {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	read, err := decodeRead(req.GetRead())
@@ -74,7 +78,8 @@ func encodeSelectors(q rawdata.Query) []*workerpb.Selector {
 	list := make([]*workerpb.Selector, len(q.Selectors()))
 	for i, s := range q.Selectors() {
 		list[i] = &workerpb.Selector{
-			Metric: s.Metric.String(), Matchers: encodeMatchers(s.Matchers), From: int64(s.Range.From()), To: int64(s.Range.To()),
+			Metric: s.Metric.String(), Matchers: encodeMatchers(s.Matchers), From: int64(s.Range.From()),
+			To:     int64(s.Range.To()),
 			Newest: s.Newest, Keys: s.Keys,
 			WindowStart: s.Windows.Start, WindowStep: s.Windows.Step, WindowWidth: s.Windows.Width,
 		}
@@ -86,7 +91,9 @@ func decodeSelectors(list []*workerpb.Selector) (rawdata.Query, error) {
 	selectors := make([]rawdata.Selector, len(list))
 	for i, m := range list {
 		selectors[i].Newest, selectors[i].Keys = m.GetNewest(), m.GetKeys()
-		selectors[i].Windows = rawdata.Windows{Start: m.GetWindowStart(), Step: m.GetWindowStep(), Width: m.GetWindowWidth()}
+		selectors[i].Windows = rawdata.Windows{
+			Start: m.GetWindowStart(), Step: m.GetWindowStep(), Width: m.GetWindowWidth(),
+		}
 		var err error
 		if selectors[i].Metric, err = metric.New(m.GetMetric()); err != nil {
 			return rawdata.Query{}, err
@@ -124,7 +131,8 @@ func sendSamples(result rawdata.Result, send func(*workerpb.SamplesResponse) err
 					piece := column.Slice(first, first+n)
 					series.Columns = append(series.Columns, encodeColumn(&piece))
 					first += n
-					if samples += n; samples < partSamplesMax {
+					samples += n
+					if samples < partSamplesMax {
 						continue
 					}
 					if err := flush(); err != nil {
@@ -188,7 +196,8 @@ func (a *samplesAssembler) add(part *workerpb.SamplesResponse) error {
 			}
 			of := &a.all[m.GetSelector()]
 			*of = append(*of, rawdata.Series{Series: series, Deferred: rawdata.Summary{
-				Samples: int(min(m.GetDeferredSamples(), aggregate.SamplesMax)), First: m.GetDeferredFirst(), Last: m.GetDeferredLast(),
+				Samples: int(min(m.GetDeferredSamples(), aggregate.SamplesMax)), First: m.GetDeferredFirst(),
+				Last: m.GetDeferredLast(),
 			}})
 			a.last = &(*of)[len(*of)-1]
 		}

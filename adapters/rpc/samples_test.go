@@ -44,7 +44,8 @@ func TestSamplesAreStreamedInParts(t *testing.T) {
 	short := []float64{math.Copysign(0, -1), 1e308}
 	want := rawdata.Result{
 		{
-			seriesOf(`cpu{host="a"}`, rawdata.NewRegularColumn(-5, 10, long), rawdata.NewRegularColumn(1<<40, 0, short)),
+			seriesOf(`cpu{host="a"}`, rawdata.NewRegularColumn(-5, 10, long),
+				rawdata.NewRegularColumn(1<<40, 0, short)),
 			seriesOf(`cpu{host="b"}`, rawdata.NewColumn(times, long)),
 		},
 		nil,
@@ -53,7 +54,9 @@ func TestSamplesAreStreamedInParts(t *testing.T) {
 	for range 3000 {
 		want[2] = append(want[2], seriesOf("mem", rawdata.NewRegularColumn(7, 0, short[:1])))
 	}
-	cpu := rawdata.Selector{Metric: testQuery(t).Metric(), Matchers: testQuery(t).Matchers(), Range: testQuery(t).Range()}
+	cpu := rawdata.Selector{
+		Metric: testQuery(t).Metric(), Matchers: testQuery(t).Matchers(), Range: testQuery(t).Range(),
+	}
 	q, err := rawdata.NewQuery(cpu, cpu, cpu)
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +64,8 @@ func TestSamplesAreStreamedInParts(t *testing.T) {
 	read := consistency.Read{Shards: []shard.ID{3, 1}}
 	r.EXPECT().Samples(gomock.Any(), read, gomock.Any()).DoAndReturn(
 		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Result, error) {
-			if len(got.Selectors()) != 3 || got.Selectors()[1].Metric != cpu.Metric || got.Selectors()[1].Range != cpu.Range {
+			if len(got.Selectors()) != 3 || got.Selectors()[1].Metric != cpu.Metric ||
+				got.Selectors()[1].Range != cpu.Range {
 				t.Errorf("selectors=%+v, want three times %+v", got.Selectors(), cpu)
 			}
 			return want, nil
@@ -77,7 +81,8 @@ func TestSamplesAreStreamedInParts(t *testing.T) {
 		for k := range want[i] {
 			gotTimes, gotBits := pointsOf(got[i][k])
 			wantTimes, wantBits := pointsOf(want[i][k])
-			if got[i][k].Series.Key() != want[i][k].Series.Key() || !slices.Equal(gotTimes, wantTimes) || !slices.Equal(gotBits, wantBits) {
+			if got[i][k].Series.Key() != want[i][k].Series.Key() || !slices.Equal(gotTimes, wantTimes) ||
+				!slices.Equal(gotBits, wantBits) {
 				t.Errorf("selector %d: series %d %s differs", i, k, want[i][k].Series.Key())
 			}
 		}

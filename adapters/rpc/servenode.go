@@ -19,7 +19,8 @@ func (s *Server) Report(ctx context.Context, req *workerpb.ReportRequest) (*work
 	}
 	peer, _ := ctx.Value(peerKey{}).(link.Peer)
 	if peer.Node.ID() != report.Node || peer.Node.Incarnation() != report.Incarnation {
-		return nil, encodeFault(fault.Newf(fault.Forbidden, "foreign_report", "node %s reports as %s", peer.Node.ID(), report.Node))
+		return nil, encodeFault(fault.Newf(fault.Forbidden, "foreign_report", "node %s reports as %s", peer.Node.ID(),
+			report.Node))
 	}
 	report.Key = peer.Node.Key()
 	reply, err := s.local.Report(ctx, report)
@@ -30,7 +31,9 @@ func (s *Server) Report(ctx context.Context, req *workerpb.ReportRequest) (*work
 }
 
 // ProposeMeta implements workerpb.WorkerHandler.
-func (s *Server) ProposeMeta(ctx context.Context, req *workerpb.ProposeMetaRequest) (*workerpb.ProposeMetaResponse, error) {
+func (s *Server) ProposeMeta(
+	ctx context.Context, req *workerpb.ProposeMetaRequest,
+) (*workerpb.ProposeMetaResponse, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	outcome, err := s.local.ProposeMeta(ctx, req.GetCommand())

@@ -48,7 +48,8 @@ const (
 
 func http2Config() *http.HTTP2Config {
 	return &http.HTTP2Config{
-		MaxConcurrentStreams: streamsMax, SendPingTimeout: pingAfter, PingTimeout: pingMax, WriteByteTimeout: PeerSilenceMax,
+		MaxConcurrentStreams: streamsMax, SendPingTimeout: pingAfter, PingTimeout: pingMax,
+		WriteByteTimeout: PeerSilenceMax,
 		MaxReadFrameSize: 1 << 20, MaxReceiveBufferPerConnection: 4<<20 - 1, MaxReceiveBufferPerStream: 4<<20 - 1,
 	}
 }
@@ -118,7 +119,8 @@ func (s *Server) Run(ctx context.Context) error {
 var errPanic = errors.New("panic")
 
 func (s *Server) recovered(_ context.Context, spec connect.Spec, _ http.Header, what any) error {
-	s.logger.Error().Str("procedure", spec.Procedure).Any("panic", what).Stack().Msg("a call from another node panicked; this is a bug")
+	s.logger.Error().Str("procedure", spec.Procedure).Any("panic", what).Stack().
+		Msg("a call from another node panicked; this is a bug")
 	return encodeFault(errPanic)
 }
 
@@ -186,7 +188,9 @@ func (s *Server) Latest(ctx context.Context, req *workerpb.LatestRequest) (*work
 }
 
 // ListSeries implements workerpb.WorkerHandler.
-func (s *Server) ListSeries(ctx context.Context, req *workerpb.ListSeriesRequest) (*workerpb.ListSeriesResponse, error) {
+func (s *Server) ListSeries(
+	ctx context.Context, req *workerpb.ListSeriesRequest,
+) (*workerpb.ListSeriesResponse, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
 	read, err := decodeRead(req.GetRead())

@@ -34,9 +34,11 @@ func encodeTargets(r target.Report) *workerpb.TargetsResponse {
 	m := &workerpb.TargetsResponse{DroppedCount: map[string]int64{}}
 	for _, t := range r.Active {
 		m.Active = append(m.Active, &workerpb.Target{
-			Job: t.Job, Url: t.URL, Labels: t.Labels, Discovered: t.Discovered, Node: t.Node, Health: string(t.Health), Error: t.Error,
-			Since: microsOf(t.Since), LastScrape: microsOf(t.LastScrape), TookNanos: int64(t.Took), IntervalNanos: int64(t.Interval),
-			TimeoutNanos: int64(t.Timeout), Samples: int64(t.Samples),
+			Job: t.Job, Url: t.URL, Labels: t.Labels, Discovered: t.Discovered, Node: t.Node, Health: string(t.Health),
+			Error: t.Error,
+			Since: microsOf(t.Since), LastScrape: microsOf(t.LastScrape), TookNanos: int64(t.Took),
+			IntervalNanos: int64(t.Interval),
+			TimeoutNanos:  int64(t.Timeout), Samples: int64(t.Samples),
 		})
 	}
 	for _, d := range r.Dropped {
@@ -52,9 +54,12 @@ func decodeTargets(m *workerpb.TargetsResponse) target.Report {
 	r := target.Report{DroppedCount: map[string]int{}}
 	for _, t := range m.GetActive() {
 		r.Active = append(r.Active, target.Status{
-			Job: t.GetJob(), URL: t.GetUrl(), Labels: t.GetLabels(), Discovered: t.GetDiscovered(), Node: t.GetNode(), Health: target.Health(t.GetHealth()),
-			Error: t.GetError(), Since: timeOf(t.GetSince()), LastScrape: timeOf(t.GetLastScrape()), Took: time.Duration(t.GetTookNanos()),
-			Interval: time.Duration(t.GetIntervalNanos()), Timeout: time.Duration(t.GetTimeoutNanos()), Samples: int(t.GetSamples()),
+			Job: t.GetJob(), URL: t.GetUrl(), Labels: t.GetLabels(), Discovered: t.GetDiscovered(), Node: t.GetNode(),
+			Health: target.Health(t.GetHealth()),
+			Error:  t.GetError(), Since: timeOf(t.GetSince()), LastScrape: timeOf(t.GetLastScrape()),
+			Took:     time.Duration(t.GetTookNanos()),
+			Interval: time.Duration(t.GetIntervalNanos()), Timeout: time.Duration(t.GetTimeoutNanos()),
+			Samples: int(t.GetSamples()),
 		})
 	}
 	for _, d := range m.GetDropped() {

@@ -19,8 +19,10 @@ func testTargets() target.Report {
 	found := map[string]string{"__address__": "db:9100"}
 	return target.Report{
 		Active: []target.Status{{
-			Job: "node", URL: "http://db:9100/metrics", Labels: map[string]string{"instance": "db:9100", "job": "node"}, Discovered: found, Node: "remote",
-			Health: target.Down, Error: "connection refused", Since: at, LastScrape: at.Add(time.Hour), Took: time.Millisecond, Interval: time.Minute,
+			Job: "node", URL: "http://db:9100/metrics", Labels: map[string]string{"instance": "db:9100", "job": "node"},
+			Discovered: found, Node: "remote",
+			Health: target.Down, Error: "connection refused", Since: at, LastScrape: at.Add(time.Hour),
+			Took: time.Millisecond, Interval: time.Minute,
 			Timeout: time.Second, Samples: 7,
 		}},
 		Dropped: []target.Dropped{{Job: "node", Discovered: found}}, DroppedCount: map[string]int{"node": 3},

@@ -74,7 +74,8 @@ func (a *response) read(body []byte, contentType string) error {
 	values, _ := skimmed.Get().(*[]float64)
 	defer skimmed.Put(values)
 	var shape uint64
-	if *values, shape = skim((*values)[:0], body, contentType, c.previous); shape != 0 && shape == c.shape && c.round-c.parsed < metadataEvery {
+	*values, shape = skim((*values)[:0], body, contentType, c.previous)
+	if shape != 0 && shape == c.shape && c.round-c.parsed < metadataEvery {
 		c.skimmed = true
 		k := c.previous
 		for _, v := range *values {
@@ -89,7 +90,8 @@ func (a *response) read(body []byte, contentType string) error {
 	a.seen = make(map[sampleID]struct{}, len(c.series))
 	err := a.parse(body, contentType)
 	c.reports = a.report.exposedIn(a.seen, a.at)
-	if c.shape, c.parsed = 0, c.round; err == nil && a.rejected == 0 && a.scraped == len(*values) && !a.convertsHistograms() {
+	c.shape, c.parsed = 0, c.round
+	if err == nil && a.rejected == 0 && a.scraped == len(*values) && !a.convertsHistograms() {
 		c.shape = shape
 	}
 	return err
@@ -102,10 +104,12 @@ var skimmed = sync.Pool{New: func() any { return new([]float64) }}
 func (a *response) parse(body []byte, contentType string) error {
 	job := a.job.config
 	p, err := textparse.New(body, contentType, labels.NewSymbolTable(), textparse.ParserOptions{
-		IgnoreNativeHistograms:                  !a.flag("__scrape_native_histograms__", job.ScrapeNativeHistogramsEnabled()),
-		ConvertClassicHistogramsToNHCB:          a.convertsHistograms(),
-		KeepClassicOnClassicAndNativeHistograms: a.flag("__always_scrape_classic_histograms__", job.AlwaysScrapeClassicHistogramsEnabled()),
-		FallbackContentType:                     job.ScrapeFallbackProtocol.HeaderMediaType(),
+		IgnoreNativeHistograms: !a.flag("__scrape_native_histograms__",
+			job.ScrapeNativeHistogramsEnabled()),
+		ConvertClassicHistogramsToNHCB: a.convertsHistograms(),
+		KeepClassicOnClassicAndNativeHistograms: a.flag("__always_scrape_classic_histograms__",
+			job.AlwaysScrapeClassicHistogramsEnabled()),
+		FallbackContentType: job.ScrapeFallbackProtocol.HeaderMediaType(),
 	})
 	if p == nil {
 		return err
@@ -196,7 +200,8 @@ func (a *response) sample(p textparse.Parser, isHistogram bool, family []byte, m
 		own = nil
 	}
 	r.options.Exemplars = a.exemplars(p, at, isHistogram)
-	described := meta != nil && (meta.stored == 0 || a.cache.round-meta.stored >= metadataEvery) && isPartOf(k.labels.Get(model.MetricNameLabel), string(family))
+	described := meta != nil && (meta.stored == 0 || a.cache.round-meta.stored >= metadataEvery) &&
+		isPartOf(k.labels.Get(model.MetricNameLabel), string(family))
 	if described {
 		r.options.MetricFamilyName, r.options.Metadata = string(family), meta.Metadata
 	}
@@ -235,7 +240,8 @@ func (a *response) add(k *cacheEntry, own *int64, r sampleValue) bool {
 		a.reject(k, errAhead)
 		return false
 	}
-	if a.used++; job.SampleLimit > 0 && a.used > int(job.SampleLimit) {
+	a.used++
+	if job.SampleLimit > 0 && a.used > int(job.SampleLimit) {
 		a.limit = errSamples
 		return false
 	}
@@ -255,7 +261,8 @@ func (a *response) add(k *cacheEntry, own *int64, r sampleValue) bool {
 		return false
 	}
 	a.sampleBytes += r.bytes()
-	if k.ref = ref; !k.tracked && (own == nil || job.TrackTimestampsStaleness) {
+	k.ref = ref
+	if !k.tracked && (own == nil || job.TrackTimestampsStaleness) {
 		k.tracked, a.fresh = true, append(a.fresh, k)
 	}
 	return true
@@ -280,7 +287,8 @@ func (a *response) undo() {
 
 // reject counts a sample that cannot be stored. The other samples are unaffected.
 func (a *response) reject(k *cacheEntry, reason error) {
-	if a.rejected++; a.rejection == nil {
+	a.rejected++
+	if a.rejection == nil {
 		a.rejection = fmt.Errorf("%.200s: %w", k.labels.Get(model.MetricNameLabel), reason)
 	}
 }
@@ -305,7 +313,8 @@ func (a *response) exemplars(p textparse.Parser, at int64, isHistogram bool) (li
 // missing.
 func isPartOf(series, family string) bool {
 	rest, ok := strings.CutPrefix(series, family)
-	return ok && (rest == "" || rest == "_total" || rest == "_bucket" || rest == "_count" || rest == "_sum" || rest == "_created" ||
+	return ok && (rest == "" || rest == "_total" || rest == "_bucket" || rest == "_count" || rest == "_sum" ||
+		rest == "_created" ||
 		rest == "_gcount" || rest == "_gsum" || rest == "_info")
 }
 
@@ -356,7 +365,8 @@ func addExported(b *labels.Builder, moved []labels.Label) {
 func checkLabels(job *config.ScrapeConfig, ls labels.Labels) error {
 	name := ls.Get(model.MetricNameLabel)
 	if limit := int(job.LabelLimit); limit > 0 && ls.Len() > limit {
-		return fmt.Errorf("label_limit exceeded (metric: %.50s, number of labels: %d, limit: %d)", name, ls.Len(), limit)
+		return fmt.Errorf("label_limit exceeded (metric: %.50s, number of labels: %d, limit: %d)",
+			name, ls.Len(), limit)
 	}
 	names, values := int(job.LabelNameLengthLimit), int(job.LabelValueLengthLimit)
 	if names == 0 && values == 0 {
@@ -365,9 +375,15 @@ func checkLabels(job *config.ScrapeConfig, ls labels.Labels) error {
 	return ls.Validate(func(l labels.Label) error {
 		switch {
 		case names > 0 && len(l.Name) > names:
-			return fmt.Errorf("label_name_length_limit exceeded (metric: %.50s, label name: %.50s, length: %d, limit: %d)", name, l.Name, len(l.Name), names)
+			return fmt.Errorf(
+				"label_name_length_limit exceeded (metric: %.50s, label name: %.50s, length: %d, limit: %d)",
+				name, l.Name, len(l.Name), names,
+			)
 		case values > 0 && len(l.Value) > values:
-			return fmt.Errorf("label_value_length_limit exceeded (metric: %.50s, label name: %.50s, length: %d, limit: %d)", name, l.Name, len(l.Value), values)
+			return fmt.Errorf(
+				"label_value_length_limit exceeded (metric: %.50s, label name: %.50s, length: %d, limit: %d)",
+				name, l.Name, len(l.Value), values,
+			)
 		}
 		return nil
 	})

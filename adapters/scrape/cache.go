@@ -111,7 +111,8 @@ func (c *cache) compact() {
 	for i := range all {
 		k, from := &all[i], names.Len()
 		names.WriteString(k.name)
-		if k.name, k.next = names.String()[from:], nil; i+1 < len(all) {
+		k.name, k.next = names.String()[from:], nil
+		if i+1 < len(all) {
 			k.next = &all[i+1]
 		}
 		c.series[k.name] = k

@@ -56,7 +56,9 @@ scrape_configs:
   - {job_name: six, dns_sd_configs: [{names: [app.test], type: AAAA, port: 9100}]}
   - {job_name: service, dns_sd_configs: [{names: [_metrics._tcp.test]}]}
 `, 3)
-	for job, instance := range map[string]string{"four": "127.0.0.1:9100", "six": "[::1]:9100", "service": "app.test:9100"} {
+	for job, instance := range map[string]string{
+		"four": "127.0.0.1:9100", "six": "[::1]:9100", "service": "app.test:9100",
+	} {
 		if got := found[job]; got.Health != target.Up || got.Labels["instance"] != instance {
 			t.Errorf("%s: %+v, want %s to be up", job, got, instance)
 		}
@@ -66,8 +68,11 @@ scrape_configs:
 // serveDNS resolves the host app.test and the service _metrics._tcp.test.
 func serveDNS(w dns.ResponseWriter, request *dns.Msg) {
 	reply := new(dns.Msg).SetReply(request)
-	for _, text := range []string{"app.test. 1 IN A 127.0.0.1", "app.test. 1 IN AAAA ::1", "_metrics._tcp.test. 1 IN SRV 0 0 9100 app.test."} {
-		if record, err := dns.NewRR(text); err == nil && record.Header().Name == request.Question[0].Name && record.Header().Rrtype == request.Question[0].Qtype {
+	for _, text := range []string{
+		"app.test. 1 IN A 127.0.0.1", "app.test. 1 IN AAAA ::1", "_metrics._tcp.test. 1 IN SRV 0 0 9100 app.test.",
+	} {
+		if record, err := dns.NewRR(text); err == nil && record.Header().Name == request.Question[0].Name &&
+			record.Header().Rrtype == request.Question[0].Qtype {
 			reply.Answer = append(reply.Answer, record)
 		}
 	}
@@ -87,7 +92,8 @@ func runInOwnNetwork(t *testing.T) {
 		t.Fatal(err)
 	}
 	script := fmt.Sprintf(`ip link set lo up && mount --bind %q /etc/resolv.conf && exec "$0" "$@"`, names)
-	inside := exec.CommandContext(t.Context(), unshare, append(own, "sh", "-c", script, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")...)
+	inside := exec.CommandContext(t.Context(), unshare,
+		append(own, "sh", "-c", script, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")...)
 	inside.Env = append(os.Environ(), ownNetwork+"=true")
 	if out, err := inside.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)

@@ -32,7 +32,10 @@ type BodyReservation interface {
 
 var (
 	errBodySize = errors.New("body size limit exceeded")
-	errMemory   = errors.New("the node's memory for bodies is full; set body_size_limit for targets with large responses, or spread the load over more nodes")
+	errMemory   = errors.New(
+		"the node's memory for bodies is full; set body_size_limit for targets with large responses, " +
+			"or spread the load over more nodes",
+	)
 )
 
 // fetcher fetches the metrics of one target. It is not safe for concurrent use.
@@ -49,9 +52,10 @@ type fetcher struct {
 func newClient(job *config.ScrapeConfig, socket string) (*http.Client, error) {
 	var options []httpconfig.HTTPClientOption
 	if socket != "" {
-		options = append(options, httpconfig.WithDialContextFunc(func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", socket)
-		}))
+		options = append(options,
+			httpconfig.WithDialContextFunc(func(ctx context.Context, _, _ string) (net.Conn, error) {
+				return (&net.Dialer{}).DialContext(ctx, "unix", socket)
+			}))
 	}
 	return httpconfig.NewClientFromConfig(job.HTTPClientConfig, job.JobName, options...)
 }
@@ -120,7 +124,9 @@ func acceptHeader(protocols []config.ScrapeProtocol, escaping model.EscapingSche
 
 // fetch reads the response body into into, and returns the reservation of its memory. The caller closes the reservation
 // unless it is nil.
-func (f *fetcher) fetch(ctx context.Context, into *bytes.Buffer) (contentType string, reservation BodyReservation, err error) {
+func (f *fetcher) fetch(
+	ctx context.Context, into *bytes.Buffer,
+) (contentType string, reservation BodyReservation, err error) {
 	ctx, abort := context.WithCancel(ctx)
 	defer abort()
 	response, err := f.client.Do(f.request.WithContext(ctx))
@@ -187,7 +193,8 @@ func (f *fetcher) read(from io.Reader, into *bytes.Buffer, reservation BodyReser
 		n, err := from.Read(free)
 		free, size, complete = free[n:], size+n, errors.Is(err, io.EOF)
 		if int64(size) > reserved {
-			if reserved, ok = reservation.Reach(int64(size)); !ok {
+			reserved, ok = reservation.Reach(int64(size))
+			if !ok {
 				return errMemory
 			}
 		}

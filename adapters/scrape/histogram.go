@@ -10,9 +10,13 @@ import (
 func (a *response) reduceResolution(h *histogram.Histogram, fh *histogram.FloatHistogram) error {
 	job := a.job.config
 	finest, limit := finestSchema(job.NativeHistogramMinBucketFactor), int(job.NativeHistogramBucketLimit)
-	schema, buckets, reduce := func() int32 { return fh.Schema }, func() int { return len(fh.PositiveBuckets) + len(fh.NegativeBuckets) }, fh.ReduceResolution
+	schema, buckets, reduce := func() int32 { return fh.Schema }, func() int {
+		return len(fh.PositiveBuckets) + len(fh.NegativeBuckets)
+	}, fh.ReduceResolution
 	if h != nil {
-		schema, buckets, reduce = func() int32 { return h.Schema }, func() int { return len(h.PositiveBuckets) + len(h.NegativeBuckets) }, h.ReduceResolution
+		schema, buckets, reduce = func() int32 { return h.Schema }, func() int {
+			return len(h.PositiveBuckets) + len(h.NegativeBuckets)
+		}, h.ReduceResolution
 	}
 	if histogram.IsExponentialSchemaReserved(schema()) && schema() > finest {
 		if err := reduce(finest); err != nil {

@@ -142,7 +142,9 @@ func (l *loop) scrape(ctx, store context.Context) {
 
 // stamp returns the timestamp in milliseconds of a scrape that began at now, and a constructor for its appenders. While
 // the format level has no slots, a scrape always gets its scheduled timestamp, so that a duplicate scrape replaces it.
-func (l *loop) stamp(store context.Context, due, now time.Time) (at int64, appender func(succeeded bool) storage.AppenderV2) {
+func (l *loop) stamp(
+	store context.Context, due, now time.Time,
+) (at int64, appender func(succeeded bool) storage.AppenderV2) {
 	if !l.s.c.Cluster.Enabled(cluster.Slots) {
 		return due.UnixMilli(), func(bool) storage.AppenderV2 { return l.s.c.Storage.Appender(store, target.Slot{}) }
 	}
@@ -151,7 +153,8 @@ func (l *loop) stamp(store context.Context, due, now time.Time) (at int64, appen
 	}
 	exact := func(t time.Time) metric.Timestamp { return metric.Timestamp(t.Truncate(time.Millisecond).UnixMicro()) }
 	return now.UnixMilli(), func(succeeded bool) storage.AppenderV2 {
-		return l.s.c.Storage.Appender(store, target.Slot{From: exact(due), At: exact(now), Until: exact(due.Add(l.interval)), Succeeded: succeeded})
+		return l.s.c.Storage.Appender(store,
+			target.Slot{From: exact(due), At: exact(now), Until: exact(due.Add(l.interval)), Succeeded: succeeded})
 	}
 }
 
@@ -200,7 +203,9 @@ func (l *loop) release() {
 
 // read appends the samples of the response. If the scrape failed, it appends stale markers for the previous scrape's
 // series instead.
-func (l *loop) read(appender func(succeeded bool) storage.AppenderV2, at int64, contentType string, failed error) (to storage.AppenderV2, c counts, size int, err error) {
+func (l *loop) read(
+	appender func(succeeded bool) storage.AppenderV2, at int64, contentType string, failed error,
+) (to storage.AppenderV2, c counts, size int, err error) {
 	size = l.body.Len()
 	to = appender(true)
 	a := &response{activeTarget: l.activeTarget, cache: l.cache, report: l.report, memory: &l.memory, to: to, at: at}

@@ -28,7 +28,10 @@ func (nopStorage) CommitAll(all []storage.AppenderV2) []error               { re
 
 func (nopStorage) Commit() error   { return nil }
 func (nopStorage) Rollback() error { return nil }
-func (nopStorage) Append(storage.SeriesRef, labels.Labels, int64, int64, float64, *histogram.Histogram, *histogram.FloatHistogram, storage.AOptions) (storage.SeriesRef, error) {
+func (nopStorage) Append(
+	storage.SeriesRef, labels.Labels, int64, int64, float64, *histogram.Histogram, *histogram.FloatHistogram,
+	storage.AOptions,
+) (storage.SeriesRef, error) {
 	return 1, nil
 }
 
@@ -42,9 +45,12 @@ func (c *trackedMemory) Close()                       { c.closed = true }
 // TestNoMemoryBetweenScrapes scrapes a target once and checks what its loop retains.
 func TestNoMemoryBetweenScrapes(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "a 1\n") }))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, "a 1\n")
+	}))
 	defer server.Close()
-	f, share := someTarget(t, "fallback_scrape_protocol: PrometheusText0.0.4", server.Listener.Addr().String()), &trackedMemory{}
+	f, share := someTarget(t, "fallback_scrape_protocol: PrometheusText0.0.4",
+		server.Listener.Addr().String()), &trackedMemory{}
 	s := New(Config{
 		Storage: nopStorage{}, Logger: slog.New(slog.DiscardHandler),
 		Clock: states.Clock{}, Cluster: meta.NewView(states.New(t, "a", "b")),
@@ -105,7 +111,8 @@ func TestCacheReportsStaleSeries(t *testing.T) {
 			c.begin()
 			for i, name := range names {
 				k := c.find([]byte(name))
-				if known := slices.Contains(before, name) || slices.Contains(names[:i], name); (k != nil) != known || known && k.labels.Get("is") != name {
+				if known := slices.Contains(before, name) || slices.Contains(names[:i], name); (k != nil) != known ||
+					known && k.labels.Get("is") != name {
 					t.Fatalf("%s was found as %+v after %q and %q", name, k, before, names[:i])
 				}
 				if k == nil {
@@ -119,7 +126,8 @@ func TestCacheReportsStaleSeries(t *testing.T) {
 				gone = append(gone, k.labels.Get("is"))
 			}
 			want := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(names, name) })
-			if slices.Sort(gone); !slices.Equal(gone, want) {
+			slices.Sort(gone)
+			if !slices.Equal(gone, want) {
 				t.Fatalf("%q have ended, want %q", gone, want)
 			}
 			before = slices.Compact(slices.Sorted(slices.Values(names)))

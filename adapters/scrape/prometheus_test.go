@@ -43,7 +43,9 @@ type recordingStorage struct {
 }
 
 func newRecordingStorage() *recordingStorage {
-	return &recordingStorage{refs: map[string]storage.SeriesRef{}, values: map[string][]string{}, newest: map[string]int64{}}
+	return &recordingStorage{
+		refs: map[string]storage.SeriesRef{}, values: map[string][]string{}, newest: map[string]int64{},
+	}
 }
 
 func (s *recordingStorage) AppenderV2(context.Context) storage.AppenderV2 {
@@ -59,7 +61,10 @@ type recordingAppender struct {
 	lines [][2]string
 }
 
-func (a *recordingAppender) Append(_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, opts storage.AOptions) (storage.SeriesRef, error) {
+func (a *recordingAppender) Append(
+	_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram,
+	opts storage.AOptions,
+) (storage.SeriesRef, error) {
 	text := fmt.Sprint(v)
 	switch {
 	case value.IsStaleNaN(v):
@@ -122,7 +127,9 @@ func exporter(t *testing.T, contentType string, results ...string) http.Handler 
 // native serves native histograms and exemplars.
 func native() http.Handler {
 	registry := prometheus.NewRegistry()
-	h := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "latency", Help: "How long.", Buckets: []float64{1, 2}, NativeHistogramBucketFactor: 1.01})
+	h := prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name: "latency", Help: "How long.", Buckets: []float64{1, 2}, NativeHistogramBucketFactor: 1.01,
+	})
 	c := prometheus.NewCounter(prometheus.CounterOpts{Name: "asked_total", Help: "How often."})
 	registry.MustRegister(h, c)
 	for i := range 50 {
@@ -138,32 +145,47 @@ const plain = "text/plain; version=0.0.4"
 // times, and compares everything that they store.
 func TestScrapesMatchPrometheus(t *testing.T) {
 	t.Parallel()
-	const some = "# HELP a A.\n# TYPE a counter\na{instance=\"x\",exported_job=\"y\",job=\"z\"} 1\na{b=\"1\"} 2 \nb{long=\"value\"} NaN\nc -Inf\n"
+	const some = "# HELP a A.\n# TYPE a counter\na{instance=\"x\",exported_job=\"y\",job=\"z\"} 1\na{b=\"1\"} 2 \n" +
+		"b{long=\"value\"} NaN\nc -Inf\n"
 	for name, c := range map[string]struct {
 		job     string
 		handler func() http.Handler
 	}{
-		"plain":            {"", func() http.Handler { return exporter(t, plain, some) }},
-		"honor_labels":     {"honor_labels: true", func() http.Handler { return exporter(t, plain, some) }},
-		"series that end":  {"", func() http.Handler { return exporter(t, plain, some, "a{b=\"1\"} 2\n", some) }},
-		"failures":         {"", func() http.Handler { return exporter(t, plain, some, "broken", some) }},
-		"nonsense":         {"", func() http.Handler { return exporter(t, plain, some, "a{ 1\n", some) }},
-		"nothing":          {"", func() http.Handler { return exporter(t, plain, some, "", some) }},
-		"twice the same":   {"", func() http.Handler { return exporter(t, plain, "a 1\na 2\n") }},
-		"sample_limit":     {"sample_limit: 2", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
-		"limit in between": {"sample_limit: 1", func() http.Handler { return exporter(t, plain, "a 1\n", "a 2\nb 1\n", "a 3\n") }},
-		"label_limit":      {"label_limit: 3", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
-		"value lengths":    {"label_value_length_limit: 16", func() http.Handler { return exporter(t, plain, "a 1\nb{c=\"12345678901234567\"} 1\n") }},
-		"target_limit":     {"target_limit: 1\n    static_configs: [{targets: [\"127.0.0.1:1\", \"127.0.0.1:2\"]}]", func() http.Handler { return exporter(t, plain, some) }},
-		"body_size_limit":  {"body_size_limit: 50B", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
-		"no content type":  {"fallback_scrape_protocol: PrometheusText0.0.4", func() http.Handler { return exporter(t, "", some) }},
-		"unknown content":  {"", func() http.Handler { return exporter(t, "text/html", some) }},
-		"extra metrics":    {"extra_scrape_metrics: true", func() http.Handler { return exporter(t, plain, some) }},
-		"own times":        {"", func() http.Handler { return exporter(t, plain, "a 1 1000\nb 1\n", "b 1\n") }},
-		"times not wanted": {"honor_timestamps: false", func() http.Handler { return exporter(t, plain, "a 1 1000\nb 1\n", "b 1\n") }},
-		"tracked times":    {"track_timestamps_staleness: true", func() http.Handler { return exporter(t, plain, "a 1 1000\nb 1\n", "b 1\n") }},
+		"plain":           {"", func() http.Handler { return exporter(t, plain, some) }},
+		"honor_labels":    {"honor_labels: true", func() http.Handler { return exporter(t, plain, some) }},
+		"series that end": {"", func() http.Handler { return exporter(t, plain, some, "a{b=\"1\"} 2\n", some) }},
+		"failures":        {"", func() http.Handler { return exporter(t, plain, some, "broken", some) }},
+		"nonsense":        {"", func() http.Handler { return exporter(t, plain, some, "a{ 1\n", some) }},
+		"nothing":         {"", func() http.Handler { return exporter(t, plain, some, "", some) }},
+		"twice the same":  {"", func() http.Handler { return exporter(t, plain, "a 1\na 2\n") }},
+		"sample_limit":    {"sample_limit: 2", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
+		"limit in between": {"sample_limit: 1", func() http.Handler {
+			return exporter(t, plain, "a 1\n", "a 2\nb 1\n", "a 3\n")
+		}},
+		"label_limit": {"label_limit: 3", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
+		"value lengths": {"label_value_length_limit: 16", func() http.Handler {
+			return exporter(t, plain, "a 1\nb{c=\"12345678901234567\"} 1\n")
+		}},
+		"target_limit": {
+			"target_limit: 1\n    static_configs: [{targets: [\"127.0.0.1:1\", \"127.0.0.1:2\"]}]",
+			func() http.Handler { return exporter(t, plain, some) },
+		},
+		"body_size_limit": {"body_size_limit: 50B", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
+		"no content type": {"fallback_scrape_protocol: PrometheusText0.0.4", func() http.Handler {
+			return exporter(t, "", some)
+		}},
+		"unknown content": {"", func() http.Handler { return exporter(t, "text/html", some) }},
+		"extra metrics":   {"extra_scrape_metrics: true", func() http.Handler { return exporter(t, plain, some) }},
+		"own times":       {"", func() http.Handler { return exporter(t, plain, "a 1 1000\nb 1\n", "b 1\n") }},
+		"times not wanted": {"honor_timestamps: false", func() http.Handler {
+			return exporter(t, plain, "a 1 1000\nb 1\n", "b 1\n")
+		}},
+		"tracked times": {"track_timestamps_staleness: true", func() http.Handler {
+			return exporter(t, plain, "a 1 1000\nb 1\n", "b 1\n")
+		}},
 		"relabeling": {
-			"metric_relabel_configs: [{source_labels: [__name__], regex: a, action: drop}, {source_labels: [long], target_label: short}, {regex: long, action: labeldrop}]",
+			"metric_relabel_configs: [{source_labels: [__name__], regex: a, action: drop}, " +
+				"{source_labels: [long], target_label: short}, {regex: long, action: labeldrop}]",
 			func() http.Handler { return exporter(t, plain, some) },
 		},
 		"classic histograms": {"", native},
@@ -177,7 +199,9 @@ func TestScrapesMatchPrometheus(t *testing.T) {
 			t.Parallel()
 			var differ []string
 			for range attempts {
-				if differ = differences(scrapeWith(t, c.job, c.handler(), runPrometheus), scrapeWith(t, c.job, c.handler(), runOurs)); len(differ) == 0 {
+				differ = differences(scrapeWith(t, c.job, c.handler(), runPrometheus),
+					scrapeWith(t, c.job, c.handler(), runOurs))
+				if len(differ) == 0 {
 					return
 				}
 			}
@@ -211,7 +235,10 @@ func merge(a, b map[string][]string) map[string][]string {
 }
 
 // scrapeWith returns what some scrapes of an exporter store.
-func scrapeWith(t *testing.T, job string, handler http.Handler, run func(context.Context, *testing.T, *promconfig.Source, *recordingStorage)) map[string][]string {
+func scrapeWith(
+	t *testing.T, job string, handler http.Handler,
+	run func(context.Context, *testing.T, *promconfig.Source, *recordingStorage),
+) map[string][]string {
 	t.Helper()
 	server := httptest.NewServer(handler)
 	defer server.Close()
@@ -252,7 +279,8 @@ func scrapeWith(t *testing.T, job string, handler http.Handler, run func(context
 
 func runPrometheus(ctx context.Context, t *testing.T, source *promconfig.Source, to *recordingStorage) {
 	t.Helper()
-	m, err := promscrape.NewManager(&promscrape.Options{DiscoveryReloadInterval: model.Duration(10 * time.Millisecond)}, nil, nil, nil, to, prometheus.NewRegistry())
+	m, err := promscrape.NewManager(&promscrape.Options{DiscoveryReloadInterval: model.Duration(10 * time.Millisecond)},
+		nil, nil, nil, to, prometheus.NewRegistry())
 	if err != nil {
 		t.Error(err)
 		return

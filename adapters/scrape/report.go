@@ -15,14 +15,17 @@ import (
 
 // reports are the metrics that each scrape reports about itself. Prometheus' extra scrape metrics come last.
 var reports = []struct{ name, help, unit string }{
-	{target.HealthMetric, "Health of the scrape target. 1 means the target is healthy, 0 if the scrape failed.", "targets"},
+	{target.HealthMetric, "Health of the scrape target. 1 means the target is healthy, " +
+		"0 if the scrape failed.", "targets"},
 	{"scrape_duration_seconds", "Duration of the last scrape in seconds.", "seconds"},
 	{"scrape_samples_scraped", "Number of samples last scraped.", "samples"},
 	{reportKept, "Number of samples remaining after metric relabeling was applied.", "samples"},
 	{"scrape_series_added", "Number of series in the last scrape.", "series"},
 	{"scrape_timeout_seconds", "The configured scrape timeout for a target.", "seconds"},
-	{"scrape_sample_limit", "The configured sample limit for a target. Returns zero if there is no limit configured.", "samples"},
-	{"scrape_body_size_bytes", "The uncompressed size of the last scrape response, if successful. Scrapes failing because body_size_limit is exceeded report -1, other scrape failures report 0.", "bytes"},
+	{"scrape_sample_limit", "The configured sample limit for a target. Returns zero if there is no " +
+		"limit configured.", "samples"},
+	{"scrape_body_size_bytes", "The uncompressed size of the last scrape response, if successful. Scrapes failing " +
+		"because body_size_limit is exceeded report -1, other scrape failures report 0.", "bytes"},
 }
 
 const (
@@ -70,7 +73,8 @@ func (l *loop) values(took time.Duration, c counts, bytes int, healthy bool) []f
 		health = 1
 	}
 	return []float64{
-		health, took.Seconds(), float64(c.scraped), float64(c.kept), float64(c.added), l.timeout.Seconds(), float64(l.job.config.SampleLimit), float64(bytes),
+		health, took.Seconds(), float64(c.scraped), float64(c.kept), float64(c.added), l.timeout.Seconds(),
+		float64(l.job.config.SampleLimit), float64(bytes),
 	}[:len(l.report.series)]
 }
 
@@ -88,7 +92,9 @@ func (r *report) append(first, last storage.AppenderV2, values []float64, at int
 		k, options := &r.series[i], storage.AOptions{}
 		if k.ref == 0 {
 			meta := reports[i]
-			options.MetricFamilyName, options.Metadata = meta.name, metadata.Metadata{Type: model.MetricTypeGauge, Help: meta.help, Unit: meta.unit}
+			options.MetricFamilyName, options.Metadata = meta.name, metadata.Metadata{
+				Type: model.MetricTypeGauge, Help: meta.help, Unit: meta.unit,
+			}
 		}
 		ref, failed := to.Append(k.ref, k.labels, 0, at, value, nil, nil, options)
 		if failed == nil {

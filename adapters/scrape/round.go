@@ -57,7 +57,8 @@ func (r *round) add(s pendingScrape) (first bool) {
 func (r *round) leave() {
 	r.of.Lock()
 	defer r.of.Unlock()
-	if r.running--; r.running == 0 {
+	r.running--
+	if r.running == 0 {
 		close(r.read)
 	}
 }

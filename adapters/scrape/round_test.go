@@ -29,7 +29,8 @@ func TestScrapesAreStoredTogether(t *testing.T) {
 				scrapes.Go(func() {
 					time.Sleep(time.Duration(ms) * time.Millisecond)
 					first := r.add(pendingScrape{loop: &loop{activeTarget: &activeTarget{hash: uint64(i)}}})
-					if r.leave(); !first {
+					r.leave()
+					if !first {
 						return
 					}
 					for _, s := range r.gather(ctx, time.Minute) {
@@ -37,7 +38,8 @@ func TestScrapesAreStoredTogether(t *testing.T) {
 					}
 				})
 			}
-			if scrapes.Wait(); !slices.Equal(stored, want) {
+			scrapes.Wait()
+			if !slices.Equal(stored, want) {
 				t.Errorf("scrapes of %v ms were stored after %v, want %v", took, stored, want)
 			}
 		}
@@ -52,7 +54,9 @@ func TestScrapesAreStoredTogether(t *testing.T) {
 
 func TestTargetsShareTimesAndAreSpread(t *testing.T) {
 	t.Parallel()
-	for interval, want := range map[time.Duration]int{time.Minute: 60, 15 * time.Second: 15, 5 * time.Second: 10, time.Second: 17, time.Millisecond: 1} {
+	for interval, want := range map[time.Duration]int{
+		time.Minute: 60, 15 * time.Second: 15, 5 * time.Second: 10, time.Second: 17, time.Millisecond: 1,
+	} {
 		slots := map[int64]bool{}
 		for i := range 2000 {
 			slots[slotAt(hashOf("job", strconv.Itoa(i), ""), interval, time.Unix(1e9, 0)).UnixMilli()] = true
@@ -69,7 +73,10 @@ type byTime struct {
 	values map[int64]float64
 }
 
-func (b byTime) Append(_ storage.SeriesRef, _ labels.Labels, _, at int64, v float64, _ *histogram.Histogram, _ *histogram.FloatHistogram, _ storage.AOptions) (storage.SeriesRef, error) {
+func (b byTime) Append(
+	_ storage.SeriesRef, _ labels.Labels, _, at int64, v float64, _ *histogram.Histogram, _ *histogram.FloatHistogram,
+	_ storage.AOptions,
+) (storage.SeriesRef, error) {
 	b.values[at] = v
 	return 1, nil
 }

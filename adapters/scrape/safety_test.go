@@ -23,7 +23,8 @@ type limitedMemory struct{ unlimitedMemory }
 
 func (limitedMemory) Reach(size int64) (int64, bool) { return size, size < 1000 }
 
-// await scrapes the jobs of a configuration until the last scrape of each target has a result that differs from Unknown.
+// await scrapes the jobs of a configuration until the last scrape of each target has a result that differs from
+// Unknown.
 func await(t *testing.T, text string, targets int) map[string]target.Status {
 	t.Helper()
 	source := promconfig.NewSource(filepath.Join(t.TempDir(), "prometheus.yml"), slog.New(slog.DiscardHandler))
@@ -31,8 +32,9 @@ func await(t *testing.T, text string, targets int) map[string]target.Status {
 		t.Fatal(err)
 	}
 	s := scrape.New(scrape.Config{
-		Node: "one", Setup: source, Storage: appenders(newRecordingStorage().inSlot), Logger: slog.New(slog.DiscardHandler),
-		Clock: states.Clock{}, Cluster: testCluster{},
+		Node: "one", Setup: source, Storage: appenders(newRecordingStorage().inSlot),
+		Logger: slog.New(slog.DiscardHandler),
+		Clock:  states.Clock{}, Cluster: testCluster{},
 		History:     history{},
 		ReserveBody: func(func()) (scrape.BodyReservation, bool) { return limitedMemory{}, true },
 	})
@@ -100,9 +102,12 @@ scrape_configs:
   - {job_name: floods, static_configs: [{targets: [%q]}]}
   - {job_name: good, scheme: https, tls_config: {insecure_skip_verify: true}, basic_auth: {username: me, password: secret}, static_configs: [{targets: [%q]}]}
 `, host(hangs), host(floods), host(good)), 3)
-	for job, want := range map[string]string{"hangs": "deadline exceeded", "floods": "memory for bodies is full", "good": ""} {
+	for job, want := range map[string]string{
+		"hangs": "deadline exceeded", "floods": "memory for bodies is full", "good": "",
+	} {
 		got := found[job]
-		if want == "" && (got.Health != target.Up || got.Samples != 1) || want != "" && (got.Health != target.Down || !strings.Contains(got.Error, want)) {
+		if want == "" && (got.Health != target.Up || got.Samples != 1) ||
+			want != "" && (got.Health != target.Down || !strings.Contains(got.Error, want)) {
 			t.Errorf("%s is %s with %d samples: %q, want %q", job, got.Health, got.Samples, got.Error, want)
 		}
 	}

@@ -37,7 +37,8 @@ func skim(values []float64, body []byte, contentType string, first *cacheEntry) 
 			body = rest
 			continue
 		}
-		if k == nil || k.name == "" || len(body) <= len(k.name) || body[len(k.name)] != ' ' || string(body[:len(k.name)]) != k.name {
+		if k == nil || k.name == "" || len(body) <= len(k.name) || body[len(k.name)] != ' ' ||
+			string(body[:len(k.name)]) != k.name {
 			return values, 0
 		}
 		text, rest, ended := bytes.Cut(body[len(k.name)+1:], []byte{'\n'})

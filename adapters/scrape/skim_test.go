@@ -27,7 +27,10 @@ type listAppender struct {
 	lines []string
 }
 
-func (l *listAppender) Append(_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, _ *histogram.Histogram, fh *histogram.FloatHistogram, o storage.AOptions) (storage.SeriesRef, error) {
+func (l *listAppender) Append(
+	_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, _ *histogram.Histogram, fh *histogram.FloatHistogram,
+	o storage.AOptions,
+) (storage.SeriesRef, error) {
 	l.lines = append(l.lines, fmt.Sprint(ls, at, math.Float64bits(v), fh, o.Exemplars))
 	return 1, nil
 }
@@ -59,28 +62,33 @@ func TestSkimMatchesParser(t *testing.T) {
 	t.Parallel()
 	var targets []*activeTarget
 	for _, setting := range []string{
-		"", "sample_limit: 3", "convert_classic_histograms_to_nhcb: true", "metric_relabel_configs: [{source_labels: [__name__], regex: a, action: drop}]",
+		"", "sample_limit: 3", "convert_classic_histograms_to_nhcb: true",
+		"metric_relabel_configs: [{source_labels: [__name__], regex: a, action: drop}]",
 	} {
 		targets = append(targets, someTarget(t, setting, "127.0.0.1:1"))
 	}
 	lines := []string{
 		"up V", `a{b="1",} V`,
-		"a V", `a{b="1"} V`, `a {b="2"} V`, "ab V", `{"a.b"} V`, `c{d="# \n"} V`, "e  V", "# HELP a A.", "# TYPE a gauge", "# TYPE a none", "#", "", "# EOF",
+		"a V", `a{b="1"} V`, `a {b="2"} V`, "ab V", `{"a.b"} V`, `c{d="# \n"} V`, "e  V", "# HELP a A.",
+		"# TYPE a gauge", "# TYPE a none", "#", "", "# EOF",
 		"# TYPE h histogram\n" + `h_bucket{le="+Inf"} 1` + "\nh_sum V\nh_count 1",
 	}
 	odd := []string{
-		"", "1 1000", "1 ", " 1", "1\r", "1_0", "0x1p2", "0x10", "1e999", "-0", "+Inf", "inf", "nan", "-NaN", ".5", "1.", "007", "1e", "9007199254740993", `1 # {a="b"} 1`,
+		"", "1 1000", "1 ", " 1", "1\r", "1_0", "0x1p2", "0x10", "1e999", "-0", "+Inf", "inf", "nan", "-NaN", ".5",
+		"1.", "007", "1e", "9007199254740993", `1 # {a="b"} 1`,
 	}
 	skims := 0
 	rapid.Check(t, func(t *rapid.T) {
 		one := func(of []string) string { return rapid.SampledFrom(of).Draw(t, "one") }
 		seldom := func() bool { return rapid.IntRange(0, 15).Draw(t, "seldom") == 7 }
 		f, caches := rapid.SampledFrom(targets).Draw(t, "target"), [2]*cache{newCache(), newCache()}
-		shape, open := rapid.SliceOfNDistinct(rapid.SampledFrom(lines), 1, 5, rapid.ID).Draw(t, "lines"), rapid.Bool().Draw(t, "OpenMetrics")
+		shape, open := rapid.SliceOfNDistinct(rapid.SampledFrom(lines), 1, 5, rapid.ID).
+			Draw(t, "lines"), rapid.Bool().Draw(t, "OpenMetrics")
 		for range 14 {
 			if seldom() {
 				at := rapid.IntRange(0, len(shape)-1).Draw(t, "at")
-				shape = slices.Insert(slices.Delete(shape, at, at+rapid.IntRange(0, 1).Draw(t, "less")), rapid.IntRange(0, at).Draw(t, "to"), one(lines))
+				shape = slices.Insert(slices.Delete(shape, at, at+rapid.IntRange(0, 1).Draw(t, "less")),
+					rapid.IntRange(0, at).Draw(t, "to"), one(lines))
 			}
 			body, contentType := strings.Join(shape, "\n")+"\n", "text/plain"
 			if open != seldom() {
@@ -90,14 +98,16 @@ func TestSkimMatchesParser(t *testing.T) {
 				body = body[:rapid.IntRange(1, len(body)).Draw(t, "cut")]
 			}
 			for strings.Contains(body, "V") {
-				v := one([]string{strconv.FormatUint(rapid.Uint64().Draw(t, "whole"), 10), fmt.Sprint(rapid.Float64().Draw(t, "number"))})
+				v := one([]string{strconv.FormatUint(rapid.Uint64().Draw(t, "whole"),
+					10), fmt.Sprint(rapid.Float64().Draw(t, "number"))})
 				if seldom() {
 					v = one(odd)
 				}
 				body = strings.Replace(body, "V", v, 1)
 			}
 			caches[1].shape = 0
-			if got, want := readWith(f, caches[0], body, contentType), readWith(f, caches[1], body, contentType); got != want {
+			if got, want := readWith(f, caches[0], body, contentType), readWith(f, caches[1], body,
+				contentType); got != want {
 				t.Fatalf("%q as %s gives\n%s\nwant\n%s", body, contentType, got, want)
 			}
 			if caches[0].skimmed {
@@ -114,7 +124,10 @@ func TestSkimMatchesParser(t *testing.T) {
 func readWith(f *activeTarget, c *cache, body, contentType string) string {
 	l, to := newLoop(New(Config{Logger: slog.New(slog.DiscardHandler)}), f), &listAppender{}
 	l.cache, l.body = c, bytes.NewBufferString(body)
-	_, counts, _, err := l.read(func(bool) storage.AppenderV2 { to = &listAppender{}; return to }, 5000, contentType, nil)
+	_, counts, _, err := l.read(func(bool) storage.AppenderV2 {
+		to = &listAppender{}
+		return to
+	}, 5000, contentType, nil)
 	slices.Sort(to.lines)
 	return fmt.Sprint(to.lines, counts.scraped, counts.kept, counts.added, counts.rejected, counts.rejection, err,
 		err == nil && c.reports != 0)

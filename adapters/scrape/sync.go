@@ -116,7 +116,8 @@ func (s *Scraper) publishLoops() {
 		loops = append(loops, o.loop)
 	}
 	slices.SortFunc(loops, func(a, b *loop) int {
-		return cmp.Or(cmp.Compare(a.job.config.JobName, b.job.config.JobName), cmp.Compare(a.url, b.url), cmp.Compare(a.key, b.key))
+		return cmp.Or(cmp.Compare(a.job.config.JobName, b.job.config.JobName), cmp.Compare(a.url, b.url),
+			cmp.Compare(a.key, b.key))
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -62,7 +62,8 @@ func TestTakeover(t *testing.T) {
 			defer server.Close()
 			source := promconfig.NewSource(filepath.Join(t.TempDir(), "prometheus.yml"), slog.New(slog.DiscardHandler))
 			// The second target is always due, and shows when the first one would have been scraped.
-			text := "scrape_configs: [{job_name: a, scrape_interval: 1h, static_configs: [{targets: [%[1]q], labels: {instance: b}}]}," +
+			text := "scrape_configs: [{job_name: a, scrape_interval: 1h, static_configs: [{targets: " +
+				"[%[1]q], labels: {instance: b}}]}," +
 				" {job_name: due, scrape_interval: 1m, static_configs: [{targets: [%[1]q], labels: {instance: b}}]}]"
 			if err := source.Use(fmt.Appendf(nil, text, server.Listener.Addr()), nil, nil); err != nil {
 				t.Fatal(err)
@@ -76,8 +77,9 @@ func TestTakeover(t *testing.T) {
 			}
 			to, slots := newRecordingStorage(), make(chan target.Slot, 10)
 			s := scrape.New(scrape.Config{
-				Setup: source, Logger: slog.New(slog.DiscardHandler), ReserveBody: func(func()) (scrape.BodyReservation, bool) { return unlimitedMemory{}, true },
-				Clock: fixedClock{now: now}, Cluster: testCluster{alone: c.alone, noSlots: c.noSlots},
+				Setup: source, Logger: slog.New(slog.DiscardHandler),
+				ReserveBody: func(func()) (scrape.BodyReservation, bool) { return unlimitedMemory{}, true },
+				Clock:       fixedClock{now: now}, Cluster: testCluster{alone: c.alone, noSlots: c.noSlots},
 				Storage: appenders(func(ctx context.Context, slot target.Slot) storage.AppenderV2 {
 					slots <- slot
 					return to.AppenderV2(ctx)
@@ -93,7 +95,8 @@ func TestTakeover(t *testing.T) {
 			}
 			close(slots)
 			for slot := range slots {
-				if slot.IsZero() != c.noSlots || !c.noSlots && (!slot.IsValid() || !slot.Succeeded || int64(slot.At) != now.UnixMicro()) {
+				if slot.IsZero() != c.noSlots ||
+					!c.noSlots && (!slot.IsValid() || !slot.Succeeded || int64(slot.At) != now.UnixMicro()) {
 					t.Errorf("a scrape at %d has the slot %+v", now.UnixMicro(), slot)
 				}
 			}

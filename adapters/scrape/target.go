@@ -101,7 +101,8 @@ func findTargets(j *job, groups []*targetgroup.Group, into map[string]*activeTar
 			f := &activeTarget{job: j, target: t, url: target.Redact(address), health: public.String()}
 			f.key = name + "\x00" + f.health + "\x00" + address
 			f.hash = hashOf(name, f.health, address)
-			f.interval, f.timeout = durationOf(t, model.ScrapeIntervalLabel, j.config.ScrapeInterval), durationOf(t, model.ScrapeTimeoutLabel, j.config.ScrapeTimeout)
+			f.interval, f.timeout = durationOf(t, model.ScrapeIntervalLabel, j.config.ScrapeInterval), durationOf(t,
+				model.ScrapeTimeoutLabel, j.config.ScrapeTimeout)
 			own[f.key] = f
 		}
 	}

@@ -11,7 +11,8 @@ func TestMemoryIsReleasedWhenIdle(t *testing.T) {
 		t.Helper()
 		now, busy = now+idleInterval, busy+time.Duration(share*float64(idleInterval))
 		if got := r.isDue(now, busy, unused); got != want {
-			t.Errorf("after %v with %.2f of a processor and %d MiB unused: %v, want %v", now, share, unused>>20, got, want)
+			t.Errorf("after %v with %.2f of a processor and %d MiB unused: %v, want %v",
+				now, share, unused>>20, got, want)
 		}
 	}
 	round(1, 100<<20, false)

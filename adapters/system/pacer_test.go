@@ -37,7 +37,8 @@ func TestEachCollectionIsPaced(t *testing.T) {
 	for round := range 3 {
 		debug.SetGCPercent(unpaced)
 		for metrics.Read(percent); percent[0].Value.Uint64() == unpaced; metrics.Read(percent) {
-			if runtime.GC(); ctx.Err() != nil {
+			runtime.GC()
+			if ctx.Err() != nil {
 				t.Fatalf("round %d: no collection has set the headroom", round)
 			}
 		}

@@ -21,10 +21,12 @@ func TestMemoryBytes(t *testing.T) {
 			"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/\n"), "sys/fs/cgroup/memory.max": file("max\n"),
 		}, 2 << 20, true},
 		"limit of the group": {fstest.MapFS{
-			"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/a/b\n"), "sys/fs/cgroup/a/b/memory.max": file("4096\n"),
+			"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/a/b\n"),
+			"sys/fs/cgroup/a/b/memory.max": file("4096\n"),
 		}, 4096, true},
 		"limit around the group": {fstest.MapFS{
-			"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/a/b\n"), "sys/fs/cgroup/a/memory.max": file("8192\n"),
+			"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/a/b\n"),
+			"sys/fs/cgroup/a/memory.max": file("8192\n"),
 		}, 8192, true},
 		"version 1": {fstest.MapFS{
 			"proc/meminfo": meminfo, "sys/fs/cgroup/memory/memory.limit_in_bytes": file("1048576\n"),
@@ -37,14 +39,17 @@ func TestMemoryBytes(t *testing.T) {
 			"sys/fs/cgroup/memory/b/memory.limit_in_bytes":   file("1\n"),
 		}, 4096, true},
 		"version 1, limit around the group": {fstest.MapFS{
-			"proc/meminfo": meminfo, "proc/self/cgroup": file("8:memory:/a/b:c\n"), "sys/fs/cgroup/memory/a/memory.limit_in_bytes": file("8192\n"),
+			"proc/meminfo": meminfo, "proc/self/cgroup": file("8:memory:/a/b:c\n"),
+			"sys/fs/cgroup/memory/a/memory.limit_in_bytes":     file("8192\n"),
 			"sys/fs/cgroup/memory/a/b:c/memory.limit_in_bytes": file("16384\n"),
 		}, 8192, true},
 		"group outside of the container": {fstest.MapFS{
-			"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/../../x\n"), "sys/fs/cgroup/memory.max": file("4096\n"),
+			"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/../../x\n"),
+			"sys/fs/cgroup/memory.max": file("4096\n"),
 		}, 4096, true},
 		"the kernel slows it down": {fstest.MapFS{
-			"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/a\n"), "sys/fs/cgroup/a/memory.max": file("max\n"), "sys/fs/cgroup/a/memory.high": file("8192\n"),
+			"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/a\n"), "sys/fs/cgroup/a/memory.max": file("max\n"),
+			"sys/fs/cgroup/a/memory.high": file("8192\n"),
 		}, 8192, true},
 	} {
 		got, ok := MemoryBytes(c.root)
@@ -76,7 +81,9 @@ func TestClockAndEntropy(t *testing.T) {
 func TestLoopsWakeUpTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := NewClock()
-		for _, step := range [][2]int64{{100, 100}, {1000, 1000}, {300, 1300}, {0, 1300}, {500, 2000}, {500, 2500}, {100, 2600}, {1000, 4000}} {
+		for _, step := range [][2]int64{
+			{100, 100}, {1000, 1000}, {300, 1300}, {0, 1300}, {500, 2000}, {500, 2500}, {100, 2600}, {1000, 4000},
+		} {
 			<-clock.Beat().After(time.Duration(step[0]) * time.Millisecond)
 			if got := clock.Monotonic(); got.Milliseconds() != step[1] {
 				t.Fatalf("a wait of %d ms ended at %v, want %d ms", step[0], got, step[1])

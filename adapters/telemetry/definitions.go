@@ -123,27 +123,41 @@ var (
 
 // definitions describes every metric of the node, except those of Go, the process and the shards.
 var definitions = map[Metric]definition{
-	HTTPRequests:        {counter, "Requests served, by method, route, status and error code.", []string{"method", "route", "status", "code"}, nil},
-	HTTPResponseBytes:   {counter, "Bytes of response bodies sent, by route.", []string{"route"}, nil},
-	SamplesRecorded:     {counter, "Samples stored by writes through this node.", nil, nil},
-	StringFieldsSkipped: {counter, "String fields of line protocol that were skipped, because samples are numbers.", nil, nil},
-	CommandsProposed:    {counter, "Commands that this node proposed to its shards.", nil, nil},
-	EntriesCommitted:    {counter, "Raft entries that this node saw committed.", nil, nil},
-	LogBytesWritten:     {counter, "Bytes written to the Raft log store.", nil, nil},
-	StorageFlushes:      {counter, "Flushes of memtables to shard files, by result.", []string{"result"}, nil},
-	StorageCompactions:  {counter, "Compaction steps, by result.", []string{"result"}, nil},
-	SamplesExpired:      {counter, "Samples of rejected writes that were older than the retention allows.", nil, nil},
-	Deletions:           {counter, "Successful delete requests served by this node.", nil, nil},
-	QueriesRejected:     {counter, "Queries that exceeded a limit or have no finite result, by error code.", []string{"code"}, nil},
-	RulesEvaluations:    {counter, "Rule group evaluations on this node.", nil, nil},
-	RulesFailures:       {counter, "Failed rule evaluations on this node.", nil, nil},
+	HTTPRequests: {
+		counter, "Requests served, by method, route, status and error code.",
+		[]string{"method", "route", "status", "code"},
+		nil,
+	},
+	HTTPResponseBytes: {counter, "Bytes of response bodies sent, by route.", []string{"route"}, nil},
+	SamplesRecorded:   {counter, "Samples stored by writes through this node.", nil, nil},
+	StringFieldsSkipped: {
+		counter, "String fields of line protocol that were skipped, because samples are numbers.", nil, nil,
+	},
+	CommandsProposed:   {counter, "Commands that this node proposed to its shards.", nil, nil},
+	EntriesCommitted:   {counter, "Raft entries that this node saw committed.", nil, nil},
+	LogBytesWritten:    {counter, "Bytes written to the Raft log store.", nil, nil},
+	StorageFlushes:     {counter, "Flushes of memtables to shard files, by result.", []string{"result"}, nil},
+	StorageCompactions: {counter, "Compaction steps, by result.", []string{"result"}, nil},
+	SamplesExpired:     {counter, "Samples of rejected writes that were older than the retention allows.", nil, nil},
+	Deletions:          {counter, "Successful delete requests served by this node.", nil, nil},
+	QueriesRejected: {
+		counter, "Queries that exceeded a limit or have no finite result, by error code.", []string{"code"}, nil,
+	},
+	RulesEvaluations: {counter, "Rule group evaluations on this node.", nil, nil},
+	RulesFailures:    {counter, "Failed rule evaluations on this node.", nil, nil},
 
 	StorageCompactedSamples: {counter, "Samples in shard files that compactions rewrote.", nil, nil},
-	StorageExpired:          {counter, "Samples of acknowledged writes that were dropped as too old. Always 0, because such writes are rejected.", nil, nil},
-	StorageDroppedSamples:   {counter, "Samples of shard files that were dropped because the retention expired them.", nil, nil},
-	StorageFreedBytes:       {counter, "Bytes of shard files returned to the file system.", nil, nil},
-	CacheHits:               {counter, "Query cache hits for decoded columns of shard files.", nil, nil},
-	CacheMisses:             {counter, "Query cache misses for decoded columns of shard files.", nil, nil},
+	StorageExpired: {
+		counter,
+		"Samples of acknowledged writes that were dropped as too old. Always 0, because such writes are rejected.",
+		nil, nil,
+	},
+	StorageDroppedSamples: {
+		counter, "Samples of shard files that were dropped because the retention expired them.", nil, nil,
+	},
+	StorageFreedBytes: {counter, "Bytes of shard files returned to the file system.", nil, nil},
+	CacheHits:         {counter, "Query cache hits for decoded columns of shard files.", nil, nil},
+	CacheMisses:       {counter, "Query cache misses for decoded columns of shard files.", nil, nil},
 
 	TransportSentBytes:     {counter, "Bytes of Raft messages sent, by peer.", []string{"peer"}, nil},
 	TransportSentMessages:  {counter, "Raft messages sent, by peer.", []string{"peer"}, nil},
@@ -154,34 +168,63 @@ var definitions = map[Metric]definition{
 	SnapshotReceivedBytes:  {counter, "Bytes of shard snapshots received from other nodes.", nil, nil},
 	TransportFailures:      {counter, "Streams that ended or could not be opened, by peer.", []string{"peer"}, nil},
 
-	HTTPRequestSeconds:       {histogram, "Latency from a request's headers to its response, by route and status.", []string{"route", "status"}, requestBuckets},
-	LogSyncSeconds:           {histogram, "Latency of a write to the Raft log store, including fsync.", nil, diskBuckets},
+	HTTPRequestSeconds: {
+		histogram, "Latency from a request's headers to its response, by route and status.",
+		[]string{"route", "status"},
+		requestBuckets,
+	},
+	LogSyncSeconds: {
+		histogram, "Latency of a write to the Raft log store, including fsync.", nil, diskBuckets,
+	},
 	CommitSeconds:            {histogram, "Time from proposing a command to its commit.", nil, diskBuckets},
 	ApplySeconds:             {histogram, "Duration of applying a batch of committed entries.", nil, diskBuckets},
 	EntryCommands:            {histogram, "Commands that share one Raft entry.", nil, countBuckets},
 	StorageFlushSeconds:      {histogram, "Duration of a memtable flush to its shard file.", nil, flushBuckets},
 	StorageCompactionSeconds: {histogram, "Duration of a compaction step.", nil, flushBuckets},
 	TransportRoundTrip:       {histogram, "Round-trip time of pings, by peer.", []string{"peer"}, diskBuckets},
-	TransportQueued:          {histogram, "Raft messages left in the queue when a frame was sent, by peer.", []string{"peer"}, countBuckets},
+	TransportQueued: {
+		histogram, "Raft messages left in the queue when a frame was sent, by peer.", []string{"peer"}, countBuckets,
+	},
 
 	RulesSeconds: {histogram, "Duration of a rule group evaluation.", nil, requestBuckets},
 
-	CacheBytes:         {gauge, "Bytes used by the query cache.", nil, nil},
-	MemtableBytes:      {gauge, "Bytes used by memtables.", nil, nil},
-	BackupLastSuccess:  {gauge, "Unix time of this node's latest scheduled backup; 0 before the first.", nil, nil},
-	RetentionBehind:    {gauge, "Seconds by which the retention time lags the cluster time after a clock jump or downtime; 0 if retention is unlimited.", nil, nil},
-	RetentionCutoffAge: {gauge, "Maximum sample age under the default retention, by the cluster time; 0 if retention is unlimited.", nil, nil},
-	CertificateExpiry:  {gauge, "Unix time at which the client API's TLS certificate expires.", nil, nil},
-	FileProblems:       {gauge, "Files with tokens, secrets or certificates that cannot be used (refused), or whose secrets every user of the machine can read (exposed).", []string{"problem"}, nil},
-	ShardSeriesLimit:   {gauge, "Active series that each shard may have, see raftmetrics_shard_series.", nil, nil},
-	MetricSeries:       {gauge, "Series of the metric with the highest cardinality in the shard.", []string{"shard"}, nil},
-	MetricSeriesLimit:  {gauge, "Series that each metric may have in a shard, see raftmetrics_shard_largest_metric_series.", nil, nil},
-	KeysUsed:           {gauge, "Used fraction of the shard's idempotency key capacity; at 1, writes with new keys are rejected.", []string{"shard"}, nil},
-	MemoryLimit:        {gauge, "Memory of the machine or container.", nil, nil},
-	MemoryNeeded:       {gauge, "Memory that the node needs for its active series.", nil, nil},
-	SeriesCached:       {gauge, "Series that this node recognizes in writes without parsing their labels.", nil, nil},
-	MemtableLimit:      {gauge, "Memory limit of the memtables, at which writes wait.", nil, nil},
-	QueriesInFlight:    {gauge, "Client queries running on this node.", nil, nil},
+	CacheBytes:        {gauge, "Bytes used by the query cache.", nil, nil},
+	MemtableBytes:     {gauge, "Bytes used by memtables.", nil, nil},
+	BackupLastSuccess: {gauge, "Unix time of this node's latest scheduled backup; 0 before the first.", nil, nil},
+	RetentionBehind: {
+		gauge,
+		"Seconds by which the retention time lags the cluster time after a clock jump or downtime; " +
+			"0 if retention is unlimited.", nil, nil,
+	},
+	RetentionCutoffAge: {
+		gauge, "Maximum sample age under the default retention, by the cluster time; 0 if retention is unlimited.",
+		nil, nil,
+	},
+	CertificateExpiry: {gauge, "Unix time at which the client API's TLS certificate expires.", nil, nil},
+	FileProblems: {
+		gauge,
+		"Files with tokens, secrets or certificates that cannot be used (refused), or whose secrets every user of " +
+			"the machine can read (exposed).",
+		[]string{"problem"},
+		nil,
+	},
+	ShardSeriesLimit: {gauge, "Active series that each shard may have, see raftmetrics_shard_series.", nil, nil},
+	MetricSeries: {
+		gauge, "Series of the metric with the highest cardinality in the shard.", []string{"shard"}, nil,
+	},
+	MetricSeriesLimit: {
+		gauge, "Series that each metric may have in a shard, see raftmetrics_shard_largest_metric_series.", nil, nil,
+	},
+	KeysUsed: {
+		gauge, "Used fraction of the shard's idempotency key capacity; at 1, writes with new keys are rejected.",
+		[]string{"shard"},
+		nil,
+	},
+	MemoryLimit:     {gauge, "Memory of the machine or container.", nil, nil},
+	MemoryNeeded:    {gauge, "Memory that the node needs for its active series.", nil, nil},
+	SeriesCached:    {gauge, "Series that this node recognizes in writes without parsing their labels.", nil, nil},
+	MemtableLimit:   {gauge, "Memory limit of the memtables, at which writes wait.", nil, nil},
+	QueriesInFlight: {gauge, "Client queries running on this node.", nil, nil},
 
 	RulesMissing: {gauge, "Outstanding evaluations of the rule groups that this node evaluates.", nil, nil},
 	Targets:      {gauge, "Targets that this node scrapes, by health: up, down or unknown.", []string{"health"}, nil},
@@ -194,7 +237,8 @@ var definitions = map[Metric]definition{
 	WebhookBacklogAge: {gauge, "How long the oldest of those notifications has waited.", nil, nil},
 	WebhookNotifications: {
 		counter, "Notifications that left the webhook's queue: delivered, empty, superseded, expired or overflowed.",
-		[]string{"outcome"}, nil,
+		[]string{"outcome"},
+		nil,
 	},
 
 	ConfigFailures: {gauge, "Configured parts that fail: job, alerting, file or stored_rules.", []string{"part"}, nil},
@@ -202,10 +246,20 @@ var definitions = map[Metric]definition{
 
 	DiskFreeBytes:     {gauge, "Free bytes on the disk of the data directory.", nil, nil},
 	DiskReservedBytes: {gauge, "Bytes of the disk that must stay free; below this, writes are rejected.", nil, nil},
-	DataBytes:         {gauge, "Disk usage of the data directory, by part: shards, raftlog, temp or other.", []string{"part"}, nil},
+	DataBytes: {
+		gauge, "Disk usage of the data directory, by part: shards, raftlog, temp or other.", []string{"part"}, nil,
+	},
 
 	UnderReplicatedShards: {gauge, "Shards of the cluster with fewer live replicas than desired.", nil, nil},
-	Nodes:                 {gauge, "Nodes of the cluster, by state: alive, silent or draining.", []string{"state"}, nil},
-	ClockOffset:           {gauge, "Seconds by which the node's clock is ahead of the cluster time, the median of all clocks.", []string{"node"}, nil},
-	MetricsAhead:          {gauge, "Metrics with samples on this node that are more than a day ahead of the cluster time.", nil, nil},
+	Nodes: {
+		gauge, "Nodes of the cluster, by state: alive, silent or draining.", []string{"state"}, nil,
+	},
+	ClockOffset: {
+		gauge, "Seconds by which the node's clock is ahead of the cluster time, the median of all clocks.",
+		[]string{"node"},
+		nil,
+	},
+	MetricsAhead: {
+		gauge, "Metrics with samples on this node that are more than a day ahead of the cluster time.", nil, nil,
+	},
 }

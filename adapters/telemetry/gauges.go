@@ -7,8 +7,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// WatchDisk adds the gauges of the data directory. free returns nil if the free space is unknown, and usage the bytes of
-// each part of the directory.
+// WatchDisk adds the gauges of the data directory. free returns nil if the free space is unknown, and usage the bytes
+// of each part of the directory.
 func (t *Telemetry) WatchDisk(reservedBytes int64, free func() *int64, usage func() map[string]int64) {
 	t.Watch(DiskReservedBytes, func() float64 { return float64(reservedBytes) })
 	t.WatchEach(DiskFreeBytes, func(emit Emit) {
@@ -64,7 +64,8 @@ func (t *Telemetry) WatchCluster(node string, c Cluster) {
 // WatchLimits adds the gauges of the limits on series and idempotency keys, and of how close each shard is to them.
 // keysUsed returns the used fraction of a shard's keys.
 func (t *Telemetry) WatchLimits(
-	limits outbound.SeriesLimits, replicas outbound.ReplicaStatus, series outbound.ShardWriter, keysUsed func(shard.ID) float64,
+	limits outbound.SeriesLimits, replicas outbound.ReplicaStatus, series outbound.ShardWriter,
+	keysUsed func(shard.ID) float64,
 ) {
 	t.Watch(ShardSeriesLimit, func() float64 { return float64(limits.Shard) })
 	t.Watch(MetricSeriesLimit, func() float64 { return float64(limits.Metric) })

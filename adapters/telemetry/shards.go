@@ -21,7 +21,9 @@ const metaShard = "meta"
 
 // WatchShards exports the status and series count of the replicas that shards returns, and the status of the meta
 // group's replica if this node has one. It must be called at most once.
-func (t *Telemetry) WatchShards(shards func() []outbound.ShardStatus, meta func() (outbound.ShardStatus, bool), counter outbound.ShardWriter) {
+func (t *Telemetry) WatchShards(
+	shards func() []outbound.ShardStatus, meta func() (outbound.ShardStatus, bool), counter outbound.ShardWriter,
+) {
 	desc := func(name, help string) *prometheus.Desc {
 		return prometheus.NewDesc("raftmetrics_shard_"+name, help, []string{"shard"}, nil)
 	}
@@ -34,8 +36,10 @@ func (t *Telemetry) WatchShards(shards func() []outbound.ShardStatus, meta func(
 		term:      desc("term", "Raft term of the shard."),
 		committed: desc("committed_index", "Index of the last log entry known to be committed."),
 		applied:   desc("applied_index", "Index of the last log entry applied here."),
-		series:    desc("series", "Active series of the shard on this node. The limit is raftmetrics_shard_series_limit."),
-		ended:     desc("ended_series", "Ended series of the shard on this node. The limit is ENDED_SERIES_PER_SHARD_MAX."),
+		series: desc("series",
+			"Active series of the shard on this node. The limit is raftmetrics_shard_series_limit."),
+		ended: desc("ended_series",
+			"Ended series of the shard on this node. The limit is ENDED_SERIES_PER_SHARD_MAX."),
 	})
 }
 

@@ -50,7 +50,8 @@ func New(version string) *Telemetry {
 		Name: "raftmetrics_build_info", Help: "Always 1; the label is the running version.",
 		ConstLabels: prometheus.Labels{"version": version},
 	}, func() float64 { return 1 })
-	t.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), build)
+	t.registry.MustRegister(collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), build)
 	t.requests = t.counterVec(HTTPRequests)
 	t.bytesSent = t.counterVec(HTTPResponseBytes)
 	t.durations = t.histogramVec(HTTPRequestSeconds)
@@ -83,7 +84,9 @@ func (t *Telemetry) gather() ([]*dto.MetricFamily, error) {
 	families, err := t.registry.Gather()
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
-			if empty := func(l *dto.LabelPair) bool { return l.GetValue() == "" }; slices.ContainsFunc(m.GetLabel(), empty) {
+			if empty := func(l *dto.LabelPair) bool {
+				return l.GetValue() == ""
+			}; slices.ContainsFunc(m.GetLabel(), empty) {
 				m.Label = slices.DeleteFunc(slices.Clone(m.GetLabel()), empty) // clone: the metric owns the slice
 			}
 		}
@@ -92,7 +95,9 @@ func (t *Telemetry) gather() ([]*dto.MetricFamily, error) {
 }
 
 // RequestDone counts a completed request. method, route and the error code must have low cardinality.
-func (t *Telemetry) RequestDone(method, route string, status int, code string, bytesSent int64, duration time.Duration) {
+func (t *Telemetry) RequestDone(
+	method, route string, status int, code string, bytesSent int64, duration time.Duration,
+) {
 	m := t.requestMeters(requestLabels{method, route, status, code})
 	m.count.Inc()
 	m.bytes.Add(float64(bytesSent))
@@ -123,7 +128,8 @@ func (t *Telemetry) requestMeters(l requestLabels) *requestMeters {
 	}
 	status := strconv.Itoa(l.status)
 	m = &requestMeters{
-		count: t.requests.WithLabelValues(l.method, l.route, status, l.code), bytes: t.bytesSent.WithLabelValues(l.route),
+		count:   t.requests.WithLabelValues(l.method, l.route, status, l.code),
+		bytes:   t.bytesSent.WithLabelValues(l.route),
 		seconds: t.durations.WithLabelValues(l.route, status),
 	}
 	t.requestCache.Lock()
@@ -181,7 +187,8 @@ func (t *Telemetry) histogramVec(m Metric) *prometheus.HistogramVec {
 	defer t.mu.Unlock()
 	v, ok := t.mu.histograms[m]
 	if !ok {
-		v = prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: string(m), Help: d.help, Buckets: d.buckets}, d.labels)
+		v = prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: string(m), Help: d.help, Buckets: d.buckets},
+			d.labels)
 		t.registry.MustRegister(v)
 		t.mu.histograms[m] = v
 	}

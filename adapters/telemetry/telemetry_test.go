@@ -87,7 +87,8 @@ func TestShardMetrics(t *testing.T) {
 	contains(
 		t, text(t, tel), `raftmetrics_shard_leader{shard="0"} 1`, `raftmetrics_shard_serving{shard="0"} 1`,
 		`raftmetrics_shard_term{shard="0"} 3`, `raftmetrics_shard_committed_index{shard="0"} 12`,
-		`raftmetrics_shard_applied_index{shard="0"} 11`, `raftmetrics_shard_serving{shard="7"} 0`, `raftmetrics_shard_serving{shard="meta"} 1`,
+		`raftmetrics_shard_applied_index{shard="0"} 11`, `raftmetrics_shard_serving{shard="7"} 0`,
+		`raftmetrics_shard_serving{shard="meta"} 1`,
 		`raftmetrics_shard_series{shard="7"} 700`,
 	)
 }

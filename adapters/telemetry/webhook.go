@@ -13,8 +13,11 @@ func (t *Telemetry) WatchWebhook(read func() notification.QueueStatus) {
 	d := lookUp(WebhookNotifications, counter)
 	for outcome := range notification.Outcomes {
 		options := prometheus.CounterOpts{
-			Name: string(WebhookNotifications), Help: d.help, ConstLabels: prometheus.Labels{d.labels[0]: outcome.String()},
+			Name: string(WebhookNotifications), Help: d.help,
+			ConstLabels: prometheus.Labels{d.labels[0]: outcome.String()},
 		}
-		t.registry.MustRegister(prometheus.NewCounterFunc(options, func() float64 { return float64(read().Counts[outcome]) }))
+		t.registry.MustRegister(prometheus.NewCounterFunc(options, func() float64 {
+			return float64(read().Counts[outcome])
+		}))
 	}
 }

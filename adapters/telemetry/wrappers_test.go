@@ -66,7 +66,8 @@ func TestSnapshotBytesAreCounted(t *testing.T) {
 	if _, err := io.Copy(tel.SnapshotWriter(writer), data); err != nil {
 		t.Fatal(err)
 	}
-	contains(t, text(t, tel), `raftmetrics_snapshot_sent_bytes_total 1000`, `raftmetrics_snapshot_received_bytes_total 1000`)
+	contains(t, text(t, tel), `raftmetrics_snapshot_sent_bytes_total 1000`,
+		`raftmetrics_snapshot_received_bytes_total 1000`)
 }
 
 func TestRequestsAreCounted(t *testing.T) {
@@ -86,7 +87,8 @@ func TestRequestsAreCounted(t *testing.T) {
 			t.Errorf("Aggregate=%v, want %v", err, want)
 		}
 	}
-	contains(t, text(t, tel), `raftmetrics_deletions_total 1`, `raftmetrics_queries_refused_total{code="`+fault.From(aggregate.ErrTooManyGroups).Code()+`"} 1`)
+	contains(t, text(t, tel), `raftmetrics_deletions_total 1`,
+		`raftmetrics_queries_refused_total{code="`+fault.From(aggregate.ErrTooManyGroups).Code()+`"} 1`)
 }
 
 func TestReplicationIsMeasured(t *testing.T) {

@@ -28,8 +28,9 @@ import (
 type Options struct {
 	Writer outbound.ShardWriter
 	Keeper outbound.ShardKeeper
-	// Reader pins the content at marks, reads under late scrapes and stale markers, and counts the samples of deletions while cluster.DeletedCount
-	// reports that all members read such outcomes. Without those it may be nil: then marks are ignored and nothing is counted.
+	// Reader pins the content at marks, reads under late scrapes and stale markers, and counts the samples of deletions
+	// while cluster.DeletedCount reports that all members read such outcomes. Without those it may be nil: then marks
+	// are ignored and nothing is counted.
 	Reader   outbound.ShardReader
 	Features outbound.Features // nil: none
 	Timer    outbound.Timer    // nil: a failed read of a slot is not retried
@@ -62,8 +63,8 @@ func New(o Options) *StateMachine {
 }
 
 // Restore resumes applying a shard from state, as outbound.ShardKeeper.Open returned it: zero for a new shard. It
-// replaces the shard's machine, if there is one, and must not run concurrently with Apply of the shard. It reads the pages
-// that the state lists, and returns Corrupt if the state fails its check.
+// replaces the shard's machine, if there is one, and must not run concurrently with Apply of the shard. It reads the
+// pages that the state lists, and returns Corrupt if the state fails its check.
 func (s *StateMachine) Restore(ctx context.Context, id shard.ID, state outbound.AppliedState) error {
 	m, err := newMachine(ctx, id, s.options, state)
 	if err != nil {
@@ -85,8 +86,8 @@ func (s *StateMachine) Forget(id shard.ID) {
 	s.mu.cut = slices.DeleteFunc(s.mu.cut, func(cut shard.ID) bool { return cut == id })
 }
 
-// Apply implements inbound.Applier. If storage wants a cut after an entry, Apply cuts the shard there, see CutReady. After
-// an error an entry may be half applied, so the shard applies and cuts nothing more until it is restored.
+// Apply implements inbound.Applier. If storage wants a cut after an entry, Apply cuts the shard there, see CutReady.
+// After an error an entry may be half applied, so the shard applies and cuts nothing more until it is restored.
 func (s *StateMachine) Apply(ctx context.Context, id shard.ID, entries []inbound.Entry) ([][]byte, error) {
 	m, err := s.machine(id)
 	if err != nil {
@@ -139,8 +140,8 @@ func (s *StateMachine) KeysUsed(id shard.ID) float64 {
 	return math.Float64frombits(m.keysUsed.Load())
 }
 
-// State returns the state that a cut would store now. It is equal on all replicas that have applied the same entries. The
-// caller must not change Membership.
+// State returns the state that a cut would store now. It is equal on all replicas that have applied the same entries.
+// The caller must not change Membership.
 func (s *StateMachine) State(id shard.ID) (outbound.AppliedState, error) {
 	m, err := s.machine(id)
 	if err != nil {
@@ -156,9 +157,11 @@ func (s *StateMachine) State(id shard.ID) (outbound.AppliedState, error) {
 
 func (s *StateMachine) listLocked() { s.mu.list = slices.Collect(maps.Values(s.mu.machines)) }
 
-// FindKey looks for an idempotency key in all shards of this node, as they are here now. The outcome is KeyHeld, KeyReused
-// if the key was only recorded with another digest, or zero if no shard has it. Only storage can fail.
-func (s *StateMachine) FindKey(ctx context.Context, id command.KeyID, digest command.Digest) (outcome command.Outcome, err error) {
+// FindKey looks for an idempotency key in all shards of this node, as they are here now. The outcome is KeyHeld,
+// KeyReused if the key was only recorded with another digest, or zero if no shard has it. Only storage can fail.
+func (s *StateMachine) FindKey(
+	ctx context.Context, id command.KeyID, digest command.Digest,
+) (outcome command.Outcome, err error) {
 	s.mu.Lock()
 	list := s.mu.list
 	s.mu.Unlock()

@@ -111,7 +111,8 @@ func BenchmarkKeys(b *testing.B) {
 		if _, err := m.Apply(b.Context(), 0, []inbound.Entry{entry}); err != nil {
 			b.Fatal(err)
 		}
-		entry.Index, entry.LogTime, entry.Commands = entry.Index+1, entry.LogTime+400*time.Microsecond*500, entry.Commands[:0]
+		entry.Index, entry.LogTime, entry.Commands = entry.Index+1, entry.LogTime+400*time.Microsecond*500,
+			entry.Commands[:0]
 	}
 	for b.Loop() {
 		keys++

@@ -83,12 +83,15 @@ func TestADeletionAppliesOnce(t *testing.T) {
 	r.verdict(remove(at(session, 2, 1), none), command.Absent)
 }
 
-// TestWritesWaitLittleForACount deletes from storage that does not count in time: the shard goes on, and nobody learns how many.
+// TestWritesWaitLittleForACount deletes from storage that does not count in time: the shard goes on, and nobody learns
+// how many.
 func TestWritesWaitLittleForACount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, apply.Limits{})
 		counter := outboundmock.NewMockShardReader(gomock.NewController(t))
-		r.machine = apply.New(apply.Options{Writer: r, Keeper: r, Reader: counter, Features: cluster.DeletedCount.Level()})
+		r.machine = apply.New(apply.Options{
+			Writer: r, Keeper: r, Reader: counter, Features: cluster.DeletedCount.Level(),
+		})
 		if err := r.machine.Restore(t.Context(), 0, outbound.AppliedState{}); err != nil {
 			t.Fatal(err)
 		}
@@ -107,7 +110,9 @@ func TestWritesWaitLittleForACount(t *testing.T) {
 
 func TestCutoffsApply(t *testing.T) {
 	r, remover := forgetting(t)
-	c := metric.Cutoffs{Epoch: 5, Default: 3600_000_000, Rules: []metric.CutoffRule{{Pattern: "a*", Before: metric.TimestampMin}}}
+	c := metric.Cutoffs{
+		Epoch: 5, Default: 3600_000_000, Rules: []metric.CutoffRule{{Pattern: "a*", Before: metric.TimestampMin}},
+	}
 	remover.EXPECT().Retain(gomock.Any(), shard.ID(0), c).Return(nil).Times(2)
 	r.verdict(command.EncodeRetain(c), command.Applied)
 	r.verdict(command.EncodeRetain(c), command.Applied)

@@ -20,8 +20,8 @@ const (
 	fewMax = blockNumbers / 16
 )
 
-// identities are the writes of release 301cb36 that a shard has applied under idempotency keys. A home shard counts its keys, so
-// that one takes between a bit and some bytes here. They expire by spans of log time.
+// identities are the writes of release 301cb36 that a shard has applied under idempotency keys. A home shard counts its
+// keys, so that one takes between a bit and some bytes here. They expire by spans of log time.
 type identities struct {
 	spans []*span // ascending
 	count int

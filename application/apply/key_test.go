@@ -115,7 +115,8 @@ func TestKeysOfManyPages(t *testing.T) {
 	}
 	var commands [][]byte
 	for i := range keys {
-		if commands = append(commands, keyed(i)...); len(commands) < 1000 && i < keys-1 {
+		commands = append(commands, keyed(i)...)
+		if len(commands) < 1000 && i < keys-1 {
 			continue
 		}
 		r.now += time.Second
@@ -144,7 +145,8 @@ func TestKeysOfManyPages(t *testing.T) {
 			t.Errorf("key %d is %+v", i, got)
 		}
 		again(i, 2, command.KeyReused)
-		r.verdict(write(at(s, uint64(2*keys+3000+i), 2*keys+1), command.Identity{Home: 1, Number: uint64(i + 1)}, 0, "a"), command.Duplicate)
+		r.verdict(write(at(s, uint64(2*keys+3000+i), 2*keys+1), command.Identity{Home: 1, Number: uint64(i + 1)}, 0,
+			"a"), command.Duplicate)
 	}
 	if len(r.samples) != keys {
 		t.Errorf("%d samples, want %d", len(r.samples), keys)

@@ -45,7 +45,8 @@ func (x *keyIndex) place(hash uint64) (slot int, fingerprint uint32) {
 func (x *keyIndex) add(hash uint64) {
 	i, fingerprint := x.place(hash)
 	for x.slots[i] != 0 {
-		if i++; i == len(x.slots) {
+		i++
+		if i == len(x.slots) {
 			i = 0
 		}
 	}
@@ -60,7 +61,8 @@ func (x *keyIndex) find(hash uint64) (pages uint64) {
 		if x.slots[i]&(1<<fingerprintBits-1) == fingerprint {
 			pages |= 1 << (x.slots[i]>>fingerprintBits - 1)
 		}
-		if i++; i == len(x.slots) {
+		i++
+		if i == len(x.slots) {
 			i = 0
 		}
 	}

@@ -103,7 +103,9 @@ func (r *keyring) find(ctx context.Context, pages *pageStore, id command.KeyID) 
 	return key{}, false, nil
 }
 
-func findInPage(ctx context.Context, pages *pageStore, p *page, id command.KeyID) (k key, touched time.Duration, ok bool, err error) {
+func findInPage(
+	ctx context.Context, pages *pageStore, p *page, id command.KeyID,
+) (k key, touched time.Duration, ok bool, err error) {
 	data, err := pages.data(ctx, p)
 	if err != nil {
 		return key{}, 0, false, err

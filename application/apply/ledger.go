@@ -12,8 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// ledger is the state of a shard's state machine in addition to the samples. It depends only on the shard's commands and
-// their log times.
+// ledger is the state of a shard's state machine in addition to the samples. It depends only on the shard's commands
+// and their log times.
 type ledger struct {
 	limits      Limits
 	now         time.Duration           // log time
@@ -83,7 +83,8 @@ func (l *ledger) session(id uint64) *window {
 // keysUsed returns the fraction of the capacity for keys and identities that is in use. At 1, writes with keys are
 // rejected.
 func (l *ledger) keysUsed() float64 {
-	return max(float64(l.keys.len())/float64(l.limits.KeysMax), float64(l.identities.count)/float64(l.limits.IdentitiesMax))
+	return max(float64(l.keys.len())/float64(l.limits.KeysMax),
+		float64(l.identities.count)/float64(l.limits.IdentitiesMax))
 }
 
 // findKey returns a key that has not expired. Anyone may call it at any time.
@@ -136,7 +137,8 @@ func (l *ledger) lookUp(ctx context.Context, o command.Opening, repeated bool) (
 	if err == nil && o.Also != (command.KeyID{}) && (!known || k.digest != o.Digest) {
 		var other key
 		var found bool
-		if other, found, err = l.findKey(ctx, o.Also); found && other.digest == o.Digest { // else it may be another caller's
+		if other, found, err = l.findKey(ctx, o.Also); found && other.digest == o.Digest {
+			// else it may be another caller's
 			k, known = other, true
 		}
 	}

@@ -54,7 +54,9 @@ func newMachine(ctx context.Context, id shard.ID, o Options, state outbound.Appl
 	if err != nil {
 		return nil, fmt.Errorf("restore shard %v: %w", id, err)
 	}
-	m := &machine{id: id, writer: o.Writer, keeper: o.Keeper, reader: o.Reader, features: o.Features, timer: o.Timer, ledger: l}
+	m := &machine{
+		id: id, writer: o.Writer, keeper: o.Keeper, reader: o.Reader, features: o.Features, timer: o.Timer, ledger: l,
+	}
 	m.marks.init(id, o.Reader)
 	m.mu.applied, m.mu.cut = state, state.Index
 	m.mu.applied.Machine, m.mu.applied.Pages = nil, nil
@@ -62,7 +64,8 @@ func newMachine(ctx context.Context, id shard.ID, o Options, state outbound.Appl
 	return m, nil
 }
 
-// freshPagesMax is how many new pages of keys make a cut: their data, some 460 KB each, is in memory until a flush has written it.
+// freshPagesMax is how many new pages of keys make a cut: their data, some 460 KB each, is in memory until a flush has
+// written it.
 const freshPagesMax = 32
 
 // apply applies entries; it reports whether it froze the shard's recent samples.
@@ -167,7 +170,9 @@ func recorded(kind command.Kind, v command.Verdict) command.Verdict {
 
 // body applies a command's body, unless an earlier proposal of the same command was applied. prior is the verdict of
 // that one, or 0.
-func (m *machine) body(ctx context.Context, h command.Header, body []byte, prior command.Verdict) (command.Outcome, error) {
+func (m *machine) body(
+	ctx context.Context, h command.Header, body []byte, prior command.Verdict,
+) (command.Outcome, error) {
 	opening, opens := command.DecodeOpening(h, body)
 	switch {
 	case opens && (prior == 0 || prior == command.Applied):
@@ -226,7 +231,9 @@ func (m *machine) write(ctx context.Context, h command.Header, body []byte) (com
 }
 
 // open applies a Write that records a key, unless the key is known.
-func (m *machine) open(ctx context.Context, h command.Header, body []byte, o command.Opening, repeated bool) (command.Outcome, error) {
+func (m *machine) open(
+	ctx context.Context, h command.Header, body []byte, o command.Opening, repeated bool,
+) (command.Outcome, error) {
 	known, err := m.ledger.lookUp(ctx, o, repeated)
 	if err != nil || known.Verdict != 0 && known.Verdict != command.KeyKnown {
 		return known, err
@@ -270,7 +277,8 @@ func (m *machine) append(ctx context.Context, columns outbound.Columns) (command
 // missing returns the series of a repeated write that the shard does not have. They were rejected the first time, or
 // removed since. It only informs the gateway, and is no part of the replicated state.
 //
-// An ended series is missing if all its samples are older than the write's: then it was rejected when it tried to return.
+// An ended series is missing if all its samples are older than the write's: then it was rejected when it tried to
+// return.
 func (m *machine) missing(ctx context.Context, columns outbound.Columns) (missing []uint32, err error) {
 	numbers := make([]uint32, len(columns.Keys))
 	m.writer.NumberSeries(m.id, columns.Keys, numbers)
@@ -337,8 +345,8 @@ func (m *machine) delete(ctx context.Context, body []byte) (command.Outcome, err
 	return command.Outcome{Verdict: command.Applied}, nil
 }
 
-// countMax bounds how long a deletion waits for the number of its samples, which only informs clients. The shard's writes wait
-// for as long.
+// countMax bounds how long a deletion waits for the number of its samples, which only informs clients. The shard's
+// writes wait for as long.
 const countMax = 250 * time.Millisecond
 
 // count returns how many finite samples d selects, unless that takes too long.

@@ -20,8 +20,8 @@ const (
 	markAgeMax = time.Minute
 )
 
-// marks are the newest marks in a shard's log with the content pinned at them. They are not part of the replicated state.
-// If a replica has lost them, the caller proposes a new mark.
+// marks are the newest marks in a shard's log with the content pinned at them. They are not part of the replicated
+// state. If a replica has lost them, the caller proposes a new mark.
 type marks struct {
 	id     shard.ID
 	reader outbound.ShardReader
@@ -71,8 +71,8 @@ func (m *marks) expire(now time.Duration) {
 	}
 }
 
-// take returns a mark with its digest function, which no other caller gets. If the mark is unknown, it returns a channel
-// that is closed when the next mark is set.
+// take returns a mark with its digest function, which no other caller gets. If the mark is unknown, it returns a
+// channel that is closed when the next mark is set.
 func (m *marks) take(number uint64) (found mark, ok bool, changed <-chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -90,7 +90,8 @@ func (m *marks) take(number uint64) (found mark, ok bool, changed <-chan struct{
 func (s *StateMachine) DigestAt(ctx context.Context, id shard.ID, number uint64) (outbound.ReplicaDigest, error) {
 	m, err := s.machine(id)
 	if err != nil {
-		return outbound.ReplicaDigest{}, fault.Wrap(err, fault.Unavailable, "no_replica", "the called node holds no replica of shard "+id.String())
+		return outbound.ReplicaDigest{}, fault.Wrap(err, fault.Unavailable, "no_replica",
+			"the called node holds no replica of shard "+id.String())
 	}
 	for {
 		found, ok, changed := m.marks.take(number)
@@ -105,7 +106,8 @@ func (s *StateMachine) DigestAt(ctx context.Context, id shard.ID, number uint64)
 	}
 }
 
-var errMarkUnknown = fault.New(fault.Unavailable, "mark_unknown", "the replica has not applied the mark yet, or has dropped it")
+var errMarkUnknown = fault.New(fault.Unavailable, "mark_unknown",
+	"the replica has not applied the mark yet, or has dropped it")
 
 func (s *StateMachine) digest(ctx context.Context, id shard.ID, m mark) (outbound.ReplicaDigest, error) {
 	switch {

@@ -42,7 +42,8 @@ func (r *rig) wantDigest(mark, index uint64, digest string) {
 
 func (r *rig) wantMarkUnknown(ctx context.Context, mark uint64) {
 	r.t.Helper()
-	if got, err := r.machine.DigestAt(ctx, 0, mark); fault.From(err) == nil || fault.From(err).Code() != "mark_unknown" {
+	if got, err := r.machine.DigestAt(ctx, 0, mark); fault.From(err) == nil ||
+		fault.From(err).Code() != "mark_unknown" {
 		r.t.Fatalf("digest %q, %v; want mark_unknown", got.Digest, err)
 	}
 }
@@ -124,7 +125,9 @@ func TestNoDigest(t *testing.T) {
 	if _, err := r.machine.DigestAt(t.Context(), 0, 1); !errors.Is(err, r.broken) {
 		t.Errorf("err=%v, want %v", err, r.broken)
 	}
-	if raw, err := r.machine.Apply(t.Context(), 0, []inbound.Entry{{Index: 2, Commands: [][]byte{{1, 5, 0, 0, 0, 1}}}}); err != nil || raw[0][1] != byte(command.Malformed) {
+	if raw, err := r.machine.Apply(t.Context(), 0, []inbound.Entry{
+		{Index: 2, Commands: [][]byte{{1, 5, 0, 0, 0, 1}}},
+	}); err != nil || raw[0][1] != byte(command.Malformed) {
 		t.Errorf("a short mark: %v, %v", raw, err)
 	}
 }

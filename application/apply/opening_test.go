@@ -16,7 +16,9 @@ func TestAKeyIsRecordedWithItsSamples(t *testing.T) {
 	r.verdict(keyed(at(s, 1, 1), opening("k", 1), 1, "a", "b", "c"), command.SeriesLimit)
 	first := keyed(at(s, 2, 1), opening("k", 2), 1, "a", "b") // nothing is stored under the key yet
 	r.verdict(first, command.Applied)
-	for _, again := range [][]byte{first, keyed(at(s, 3, 1), opening("k", 2), 1, "a", "b"), keyed(at(s, 3, 1), opening("k", 2), 1, "a", "b")} {
+	for _, again := range [][]byte{
+		first, keyed(at(s, 3, 1), opening("k", 2), 1, "a", "b"), keyed(at(s, 3, 1), opening("k", 2), 1, "a", "b"),
+	} {
 		got := r.verdict(again, command.KeyKnown).Key
 		if !got.IsWhole() || got.Stored != 2 || got.Received != 1000 {
 			t.Fatalf("record %+v", got)

@@ -23,7 +23,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func newPage(number uint64, data []byte, entries int, newest time.Duration) page {
 	return page{
-		Page: outbound.Page{Number: number, Data: data}, entries: entries, newest: newest, sum: crc32.Checksum(data, castagnoli),
+		Page: outbound.Page{Number: number, Data: data}, entries: entries, newest: newest,
+		sum: crc32.Checksum(data, castagnoli),
 	}
 }
 

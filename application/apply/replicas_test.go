@@ -59,7 +59,8 @@ func TestReplicasAreEqualAtEveryMark(t *testing.T) {
 	for n := range replicas {
 		wg.Go(func() {
 			var err error
-			if digests[n], err = applyMarked(t.Context(), rand.New(rand.NewPCG(*replicasSeed, uint64(n+1))), log, marks); err != nil {
+			if digests[n], err = applyMarked(t.Context(), rand.New(rand.NewPCG(*replicasSeed, uint64(n+1))), log,
+				marks); err != nil {
 				t.Errorf("replica %d: %v", n, err)
 			}
 		})
@@ -73,7 +74,8 @@ func TestReplicasAreEqualAtEveryMark(t *testing.T) {
 		first := digests[0][m]
 		for n := range replicas {
 			if d := digests[n][m]; d.Index != first.Index || !bytes.Equal(d.Digest, first.Digest) {
-				t.Fatalf("mark %d: replica %d has %x at %d, replica 0 %x at %d", m+1, n, d.Digest, d.Index, first.Digest, first.Index)
+				t.Fatalf("mark %d: replica %d has %x at %d, replica 0 %x at %d",
+					m+1, n, d.Digest, d.Index, first.Digest, first.Index)
 			}
 		}
 		if seen[string(first.Digest)] {
@@ -84,7 +86,9 @@ func TestReplicasAreEqualAtEveryMark(t *testing.T) {
 }
 
 // applyMarked applies log on a replica of its own and returns the digest at every mark.
-func applyMarked(ctx context.Context, r *rand.Rand, log []inbound.Entry, marks uint64) ([]outbound.ReplicaDigest, error) {
+func applyMarked(
+	ctx context.Context, r *rand.Rand, log []inbound.Entry, marks uint64,
+) ([]outbound.ReplicaDigest, error) {
 	store := memory.New(memory.Options{})
 	state, err := store.Open(ctx, 0)
 	if err != nil {

@@ -89,7 +89,9 @@ func (r *rig) RemoveEmptySeries(context.Context, shard.ID) (int, error) { return
 func (r *rig) SeriesEpoch(shard.ID) uint32                              { return 1 }
 
 // NewestSince knows no samples, so no slot is taken.
-func (r *rig) NewestSince(context.Context, shard.ID, outbound.Columns, metric.Timestamp) ([]outbound.SeriesSample, error) {
+func (r *rig) NewestSince(
+	context.Context, shard.ID, outbound.Columns, metric.Timestamp,
+) ([]outbound.SeriesSample, error) {
 	return nil, nil
 }
 

@@ -15,7 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// settle returns the samples of a scrape without those whose series have one in the slot already, see target.Slot. It changes columns.
+// settle returns the samples of a scrape without those whose series have one in the slot already, see target.Slot. It
+// changes columns.
 func (m *machine) settle(ctx context.Context, columns outbound.Columns) (outbound.Columns, error) {
 	slot := columns.Slot
 	taken, err := m.taken(ctx, columns)
@@ -25,7 +26,8 @@ func (m *machine) settle(ctx context.Context, columns outbound.Columns) (outboun
 	kept := 0
 	for i, key := range columns.Series {
 		at, value := columns.Timestamps[i], columns.Values[i]
-		if stored, ok := taken[key]; ok && slot.IsScrapeTime(metric.Timestamp(at)) && !slot.AcceptsStale(stored.At, metric.Timestamp(at), value) {
+		if stored, ok := taken[key]; ok && slot.IsScrapeTime(metric.Timestamp(at)) &&
+			!slot.AcceptsStale(stored.At, metric.Timestamp(at), value) {
 			if !slot.Replaces(stored.Series.Name(), stored.Value, value) {
 				continue
 			}
@@ -38,7 +40,8 @@ func (m *machine) settle(ctx context.Context, columns outbound.Columns) (outboun
 	return columns, nil
 }
 
-// taken returns the last sample in the slot of each series that has one, by its index in the keys. A stale marker is no sample.
+// taken returns the last sample in the slot of each series that has one, by its index in the keys. A stale marker is no
+// sample.
 func (m *machine) taken(ctx context.Context, columns outbound.Columns) (map[uint32]outbound.SeriesSample, error) {
 	slot := columns.Slot
 	newest, err := m.writer.NewestSince(ctx, m.id, columns, slot.From)
@@ -58,7 +61,8 @@ func (m *machine) taken(ctx context.Context, columns outbound.Columns) (map[uint
 		return aggregate.NewTimeRange(&slot.From, new(slot.Until-1))
 	}
 	for some := range slices.Chunk(hidden, rawdata.SelectorsMax) {
-		// Whether there are too many samples to look at is the same on all replicas. Then those of the scrape are stored.
+		// Whether there are too many samples to look at is the same on all replicas. Then those of the scrape are
+		// stored.
 		err := m.eachValue(ctx, some, rangeOf, func(s outbound.SeriesSample) { taken[s.Key] = s })
 		if err != nil && !errors.Is(err, rawdata.ErrTooMany) {
 			return nil, fmt.Errorf("read the slot of a scrape: %w", err)
@@ -93,7 +97,8 @@ func (m *machine) eachValue(ctx context.Context, series []outbound.SeriesSample,
 		return err
 	}
 	for i, s := range series {
-		k := slices.IndexFunc(result[i], func(f rawdata.Series) bool { return f.Series.Key() == s.Series.Key() }) // others have more tags
+		// others have more tags
+		k := slices.IndexFunc(result[i], func(f rawdata.Series) bool { return f.Series.Key() == s.Series.Key() })
 		if k < 0 {
 			continue
 		}
@@ -110,7 +115,8 @@ func (m *machine) eachValue(ctx context.Context, series []outbound.SeriesSample,
 }
 
 const (
-	// readMax bounds the attempts to read a slot, and readPause is the time between two. The shard's writes wait for as long.
+	// readMax bounds the attempts to read a slot, and readPause is the time between two. The shard's writes wait for as
+	// long.
 	readMax   = time.Minute
 	readPause = 100 * time.Millisecond
 )

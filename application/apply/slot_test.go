@@ -56,14 +56,18 @@ type scrapedSample struct {
 func (s *scraped) scrape(at int64, succeeded bool, samples ...scrapedSample) {
 	s.t.Helper()
 	from := metric.Timestamp((at - at%slotMillis) * 1000)
-	c := outbound.Columns{Replace: true, Slot: target.Slot{From: from, At: metric.Timestamp(at * 1000), Until: from + slotMillis*1000, Succeeded: succeeded}}
+	c := outbound.Columns{Replace: true, Slot: target.Slot{
+		From: from, At: metric.Timestamp(at * 1000), Until: from + slotMillis*1000, Succeeded: succeeded,
+	}}
 	for _, r := range samples {
 		if !slices.Contains(c.Keys, r.key) {
 			c.Keys = append(c.Keys, r.key)
 		}
-		c.Series, c.Timestamps, c.Values = append(c.Series, uint32(slices.Index(c.Keys, r.key))), append(c.Timestamps, at*1000+r.after), append(c.Values, r.value)
+		c.Series, c.Timestamps, c.Values = append(c.Series, uint32(slices.Index(c.Keys, r.key))), append(c.Timestamps,
+			at*1000+r.after), append(c.Values, r.value)
 	}
-	if s.sequence++; s.sequence%2 == 0 {
+	s.sequence++
+	if s.sequence%2 == 0 {
 		c.Numbers = make([]uint32, len(c.Keys))
 		s.store.NumberSeries(0, c.Keys, c.Numbers)
 	}
@@ -98,7 +102,8 @@ func TestASuccessBeatsAFailure(t *testing.T) {
 	s := newScraped(t)
 	ended := scrapedSample{"m", -1000, metric.StaleMarker}
 	s.scrape(1000, false, scrapedSample{"up", 0, 0}, scrapedSample{"scrape_samples_scraped", 0, 0}, ended)
-	s.scrape(2000, true, scrapedSample{"up", 0, 1}, scrapedSample{"scrape_samples_scraped", 0, 1}, scrapedSample{"m", 0, 7})
+	s.scrape(2000, true, scrapedSample{"up", 0, 1}, scrapedSample{"scrape_samples_scraped", 0, 1},
+		scrapedSample{"m", 0, 7})
 	s.scrape(3000, false, scrapedSample{"up", 0, 0}, scrapedSample{"scrape_samples_scraped", 0, 0}, ended)
 	s.want("up", "1000000=1")
 	s.want("scrape_samples_scraped", "1000000=1")
@@ -123,7 +128,8 @@ type busy struct {
 func (*busy) After(d time.Duration) <-chan time.Time { return time.After(d) }
 
 func (b *busy) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
-	if b.failures--; b.failures >= 0 {
+	b.failures--
+	if b.failures >= 0 {
 		return nil, fault.New(fault.Exhausted, "query_memory", "")
 	}
 	return b.Store.ReadSamples(ctx, shards, q)
@@ -144,7 +150,8 @@ func TestLateScrapesOutlastQueries(t *testing.T) {
 func TestSlotsTakePayloadsWholeAndSpareOwnTimes(t *testing.T) {
 	s := newScraped(t)
 	s.scrape(1000, true, scrapedSample{"h", 0, 1}, scrapedSample{"h", 1, 2}, scrapedSample{"own", -7000, 1})
-	s.scrape(2000, true, scrapedSample{"h", 0, 3}, scrapedSample{"h", 1, 4}, scrapedSample{"h", 2, 5}, scrapedSample{"own", -7000, 2})
+	s.scrape(2000, true, scrapedSample{"h", 0, 3}, scrapedSample{"h", 1, 4}, scrapedSample{"h", 2, 5},
+		scrapedSample{"own", -7000, 2})
 	s.want("h", "1000000=1", "1000001=2")
 	s.want("own", "993000=1", "1993000=2")
 }
@@ -160,7 +167,8 @@ func TestEachSlotKeepsItsFirstSample(t *testing.T) {
 			slot := rapid.Int64Range(0, slots-1).Draw(t, "slot")
 			at := slot*slotMillis + rapid.SampledFrom([]int64{0, 1, 1200, slotMillis - 1}).Draw(t, "late")
 			var samples []scrapedSample
-			for _, k := range rapid.SliceOfNDistinct(rapid.IntRange(0, len(keys)-1), 1, -1, rapid.ID).Draw(t, "series") {
+			for _, k := range rapid.SliceOfNDistinct(rapid.IntRange(0, len(keys)-1), 1, -1, rapid.ID).
+				Draw(t, "series") {
 				samples = append(samples, scrapedSample{keys[k], 0, float64(n)})
 				if first[k][slot] == "" {
 					first[k][slot] = fmt.Sprint(at*1000, "=", n)

@@ -46,7 +46,8 @@ func (m *machine) dropCoveringMarkers(ctx context.Context, columns outbound.Colu
 	kept := 0
 	for i, value := range columns.Values {
 		if !metric.IsStale(value) || !covers[positionOf(i)] {
-			columns.Series[kept], columns.Timestamps[kept], columns.Values[kept] = columns.Series[i], columns.Timestamps[i], value
+			columns.Series[kept], columns.Timestamps[kept], columns.Values[kept] = columns.Series[i],
+				columns.Timestamps[i], value
 			kept++
 		}
 	}
@@ -56,7 +57,11 @@ func (m *machine) dropCoveringMarkers(ctx context.Context, columns outbound.Colu
 
 // findStoredValues sets covers for the markers at whose position the shard has a value. The newest sample of a series
 // decides unless it is later than the marker, which is rare; only then are samples read.
-func (m *machine) findStoredValues(ctx context.Context, columns outbound.Columns, markers []marker, covers map[marker]bool,
+func (m *machine) findStoredValues(
+	ctx context.Context,
+	columns outbound.Columns,
+	markers []marker,
+	covers map[marker]bool,
 ) error {
 	earliest := slices.MinFunc(markers, func(a, b marker) int { return cmp.Compare(a.at, b.at) }).at
 	newest := map[uint32]outbound.SeriesSample{}
@@ -82,7 +87,8 @@ func (m *machine) findStoredValues(ctx context.Context, columns outbound.Columns
 	}
 	for some := range slices.Chunk(late, rawdata.SelectorsMax) {
 		err := m.eachValue(ctx, some, rangeOf, func(s outbound.SeriesSample) { covers[marker{s.Key, s.At}] = true })
-		if errors.Is(err, rawdata.ErrTooMany) { // That happens on all replicas or on none. Values matter more than markers.
+		if errors.Is(err, rawdata.ErrTooMany) {
+			// That happens on all replicas or on none. Values matter more than markers.
 			for _, s := range some {
 				covers[marker{s.Key, s.At}] = true
 			}

@@ -18,7 +18,8 @@ import (
 const stateVersion = 2
 
 // errState means that stored bytes are not a ledger.
-var errState = fault.New(fault.Corrupt, "machine_state_corrupt", "the shard's stored sessions and keys fail their check")
+var errState = fault.New(fault.Corrupt, "machine_state_corrupt",
+	"the shard's stored sessions and keys fail their check")
 
 // encode returns the ledger's bytes, equal for equal ledgers: every list is in the order of its
 // touches, forgotten by shard. Log time and the data of pages are not part of them but of outbound.AppliedState.
@@ -212,7 +213,8 @@ func (l *ledger) decodePages(ctx context.Context, r *stateReader) error {
 	return nil
 }
 
-// identitiesOfVersion1 reads the identities as release 301cb36 wrote them, one by one, in the order in which they were applied.
+// identitiesOfVersion1 reads the identities as release 301cb36 wrote them, one by one, in the order in which they were
+// applied.
 func (r *stateReader) identitiesOfVersion1(l *ledger) {
 	before := time.Duration(0)
 	for range r.count() {

@@ -304,7 +304,8 @@ func TestPageGolden(t *testing.T) {
 		if k == "a" {
 			r.verdict(finish(at(s, 9, 1), k, 1, 12), command.Applied)
 		}
-		r.verdict(write(at(s, uint64(i+10), 1), command.Identity{Home: 3, Number: uint64(5000 * (i + 1))}, 1, "m"), command.Applied)
+		r.verdict(write(at(s, uint64(i+10), 1), command.Identity{Home: 3, Number: uint64(5000 * (i + 1))}, 1, "m"),
+			command.Applied)
 	}
 	r.now += apply.IdentityAgeMaxDefault / 10
 	s = r.register()

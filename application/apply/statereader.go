@@ -67,7 +67,9 @@ func (r *stateReader) key() (time.Duration, key) {
 // page reads what page.encode wrote behind the number, and looks up the data that came with the state.
 func (r *stateReader) page(number uint64) page {
 	p := page{entries: int(r.count32()), newest: r.touched(), sum: r.count32()}
-	at, found := slices.BinarySearchFunc(r.pages, number, func(p outbound.Page, n uint64) int { return cmp.Compare(p.Number, n) })
+	at, found := slices.BinarySearchFunc(r.pages, number, func(p outbound.Page, n uint64) int {
+		return cmp.Compare(p.Number, n)
+	})
 	if !found {
 		r.fail("a page is missing")
 		return p

@@ -68,7 +68,9 @@ func (a *Administration) Overview(ctx context.Context) (inbound.ClusterOverview,
 
 // AddNode implements inbound.Cluster.
 func (a *Administration) AddNode(ctx context.Context, address string) (inbound.AddedNode, error) {
-	return guard(ctx, func(ctx context.Context) (inbound.AddedNode, error) { return a.next.Cluster.AddNode(ctx, address) })
+	return guard(ctx, func(ctx context.Context) (inbound.AddedNode, error) {
+		return a.next.Cluster.AddNode(ctx, address)
+	})
 }
 
 // RemoveNode implements inbound.Cluster.
@@ -107,7 +109,9 @@ func (a *Administration) Backlog(ctx context.Context) (inbound.RetentionBacklog,
 }
 
 // Expiring implements inbound.Cluster.
-func (a *Administration) Expiring(ctx context.Context, policy metric.RetentionPolicy) (inbound.RetentionBacklog, error) {
+func (a *Administration) Expiring(
+	ctx context.Context, policy metric.RetentionPolicy,
+) (inbound.RetentionBacklog, error) {
 	return guard(ctx, func(ctx context.Context) (inbound.RetentionBacklog, error) {
 		return a.next.Cluster.Expiring(ctx, policy)
 	})
@@ -134,7 +138,9 @@ func (a *Administration) WriteBackup(ctx context.Context, to io.Writer) error {
 }
 
 // Watch implements inbound.Running, for every caller.
-func (a *Administration) Watch(ctx context.Context, timeout time.Duration, q running.Query) (context.Context, func(int64, error) error) {
+func (a *Administration) Watch(
+	ctx context.Context, timeout time.Duration, q running.Query,
+) (context.Context, func(int64, error) error) {
 	return a.next.Running.Watch(ctx, timeout, q)
 }
 
@@ -167,14 +173,18 @@ func (a *Administration) File(ctx context.Context, name string) (inbound.RuleFil
 }
 
 // SetFile implements inbound.Rules. Rules can read and write any series, so only unrestricted callers may set them.
-func (a *Administration) SetFile(ctx context.Context, name string, text []byte) (f inbound.RuleFile, added bool, err error) {
+func (a *Administration) SetFile(
+	ctx context.Context, name string, text []byte,
+) (f inbound.RuleFile, added bool, err error) {
 	err = guardErr(ctx, func() (err error) { f, added, err = a.next.Rules.SetFile(ctx, name, text); return err })
 	return f, added, err
 }
 
 // Backfill implements inbound.Rules.
 func (a *Administration) Backfill(ctx context.Context, req inbound.BackfillRequest) (inbound.BackfillReply, error) {
-	return guard(ctx, func(ctx context.Context) (inbound.BackfillReply, error) { return a.next.Rules.Backfill(ctx, req) })
+	return guard(ctx, func(ctx context.Context) (inbound.BackfillReply, error) {
+		return a.next.Rules.Backfill(ctx, req)
+	})
 }
 
 // RemoveFile implements inbound.Rules.

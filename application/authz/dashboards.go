@@ -13,12 +13,16 @@ func (a *Administration) Dashboards(ctx context.Context) ([]inbound.Dashboard, e
 
 // Dashboard implements inbound.Dashboards.
 func (a *Administration) Dashboard(ctx context.Context, name string) (inbound.Dashboard, error) {
-	return guard(ctx, func(ctx context.Context) (inbound.Dashboard, error) { return a.next.Dashboards.Dashboard(ctx, name) })
+	return guard(ctx, func(ctx context.Context) (inbound.Dashboard, error) {
+		return a.next.Dashboards.Dashboard(ctx, name)
+	})
 }
 
 // SetDashboard implements inbound.Dashboards.
 func (a *Administration) SetDashboard(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
-	return guard(ctx, func(ctx context.Context) (inbound.Dashboard, error) { return a.next.Dashboards.SetDashboard(ctx, d) })
+	return guard(ctx, func(ctx context.Context) (inbound.Dashboard, error) {
+		return a.next.Dashboards.SetDashboard(ctx, d)
+	})
 }
 
 // RemoveDashboard implements inbound.Dashboards.

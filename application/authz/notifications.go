@@ -19,7 +19,9 @@ func (a *Administration) Silences(ctx context.Context) ([]silence.Silence, error
 
 // Silence implements inbound.Notifications.
 func (a *Administration) Silence(ctx context.Context, id string) (silence.Silence, error) {
-	return guard(ctx, func(ctx context.Context) (silence.Silence, error) { return a.next.Notifications.Silence(ctx, id) })
+	return guard(ctx, func(ctx context.Context) (silence.Silence, error) {
+		return a.next.Notifications.Silence(ctx, id)
+	})
 }
 
 // SetSilence implements inbound.Notifications.

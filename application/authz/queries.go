@@ -18,11 +18,13 @@ import (
 var _ inbound.Queries = (*Queries)(nil)
 
 // errRestricted rejects a request that concerns all series.
-var errRestricted = fault.New(fault.Forbidden, "missing_scope", "this request is about all series, and the token is restricted to some of them; use one without a pattern")
+var errRestricted = fault.New(fault.Forbidden, "missing_scope",
+	"this request is about all series, and the token is restricted to some of them; use one without a pattern")
 
 // errNameFilter rejects a listing whose filter on metric names nodes of an earlier version would ignore.
 var errNameFilter = fault.New(fault.Unavailable, "format_level",
-	"some nodes may run an earlier version, which cannot list by names as the token's pattern needs it; once all run this version, send POST /cluster/upgrade").
+	"some nodes may run an earlier version, which cannot list by names as the token's pattern needs it; "+
+		"once all run this version, send POST /cluster/upgrade").
 	WithRetryAfter(30 * time.Second)
 
 // Queries narrows queries to the series that the caller may read. Other series appear not to exist.
@@ -78,7 +80,9 @@ func (q *Queries) Latest(ctx context.Context, req inbound.LatestRequest) (none m
 }
 
 // Samples implements inbound.Queries.
-func (q *Queries) Samples(ctx context.Context, req inbound.SamplesRequest) (result rawdata.Result, release func(), err error) {
+func (q *Queries) Samples(
+	ctx context.Context, req inbound.SamplesRequest,
+) (result rawdata.Result, release func(), err error) {
 	if part := inbound.PermissionOf(ctx).Reads; !part.IsAll() {
 		if req.Query, err = req.Query.OfPart(part); err != nil {
 			return nil, nil, err
@@ -88,7 +92,9 @@ func (q *Queries) Samples(ctx context.Context, req inbound.SamplesRequest) (resu
 }
 
 // SamplesPage implements inbound.Queries.
-func (q *Queries) SamplesPage(ctx context.Context, req inbound.PageRequest) (page inbound.Page, release func(), err error) {
+func (q *Queries) SamplesPage(
+	ctx context.Context, req inbound.PageRequest,
+) (page inbound.Page, release func(), err error) {
 	if part := inbound.PermissionOf(ctx).Reads; !part.IsAll() {
 		if req.Selector, err = req.Selector.OfPart(part); err != nil {
 			return page, nil, err

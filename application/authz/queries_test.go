@@ -116,19 +116,24 @@ func TestQueriesAreNarrowed(t *testing.T) {
 	for name, reads := range map[string]metric.Part{"restricted": teamA(t), "unrestricted": {}} {
 		t.Run(name, func(t *testing.T) {
 			own, other := must(metric.ParseSeriesKey(`m{team="a"}`)), must(metric.ParseSeriesKey(`m{team="b"}`))
-			allowed := func(m metric.Matchers) bool { return m.Match(own.Tags()) && m.Match(other.Tags()) == reads.IsAll() }
+			allowed := func(m metric.Matchers) bool {
+				return m.Match(own.Tags()) && m.Match(other.Tags()) == reads.IsAll()
+			}
 			next := inboundmock.NewMockQueries(gomock.NewController(t))
 			expect := next.EXPECT()
 			expect.Latest(anything, gomock.Cond(func(r inbound.LatestRequest) bool { return allowed(r.Matchers) }))
-			expect.Aggregate(anything, gomock.Cond(func(r inbound.AggregateRequest) bool { return allowed(r.Query.Matchers()) }))
-			expect.SamplesPage(anything, gomock.Cond(func(r inbound.PageRequest) bool { return allowed(r.Selector.Matchers) }))
+			expect.Aggregate(anything,
+				gomock.Cond(func(r inbound.AggregateRequest) bool { return allowed(r.Query.Matchers()) }))
+			expect.SamplesPage(anything,
+				gomock.Cond(func(r inbound.PageRequest) bool { return allowed(r.Selector.Matchers) }))
 			expect.Samples(anything, gomock.Cond(func(r inbound.SamplesRequest) bool {
 				return allowed(r.Query.Selectors()[0].Matchers)
 			}))
 			expect.Pushdown(anything, gomock.Cond(func(r inbound.PushdownRequest) bool {
 				return allowed(r.Query.Parts()[0].Matchers)
 			}))
-			expect.ListSeries(anything, gomock.Cond(func(r inbound.ListRequest) bool { return allowed(r.Listing.Matchers()) })).
+			expect.ListSeries(anything,
+				gomock.Cond(func(r inbound.ListRequest) bool { return allowed(r.Listing.Matchers()) })).
 				Return(inbound.Listed{Items: []string{"m"}}, nil).MinTimes(1)
 
 			q := authz.NewQueries(next, cluster.ListedNames.Level())
@@ -152,7 +157,9 @@ func TestQueriesAreNarrowed(t *testing.T) {
 }
 
 func aggregateOf(m metric.Metric) inbound.AggregateRequest {
-	return inbound.AggregateRequest{Request: aggregate.Request{Query: must(aggregate.NewQuery(aggregate.QuerySpec{Metric: m}))}}
+	return inbound.AggregateRequest{
+		Request: aggregate.Request{Query: must(aggregate.NewQuery(aggregate.QuerySpec{Metric: m}))},
+	}
 }
 
 // TestMetricOfOthersAppearsNotToExist also checks that the lookup needs no more consistency than the query.
@@ -160,7 +167,8 @@ func TestMetricOfOthersAppearsNotToExist(t *testing.T) {
 	req := aggregateOf(must(metric.New("m")))
 	req.Requirement = consistency.Of(consistency.None)
 	next := inboundmock.NewMockQueries(gomock.NewController(t))
-	next.EXPECT().ListSeries(anything, gomock.Cond(func(r inbound.ListRequest) bool { return r.Requirement == req.Requirement })).
+	next.EXPECT().
+		ListSeries(anything, gomock.Cond(func(r inbound.ListRequest) bool { return r.Requirement == req.Requirement })).
 		DoAndReturn(catalog{`m{team="b"}`, `n{team="a"}`}.ListSeries)
 	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: teamA(t)})
 	_, err := authz.NewQueries(next, cluster.ListedNames.Level()).Aggregate(ctx, req)

@@ -73,7 +73,8 @@ func checkPattern(part metric.Part, observations []metric.Observation) (rejected
 		return nil, nil
 	}
 	return rejected, fault.Newf(fault.Forbidden, "series_not_allowed",
-		"the token may not store %d of %d samples, whose series are not in its pattern: %s; send them with another token, or other tags",
+		"the token may not store %d of %d samples, whose series are not in its pattern: %s; "+
+			"send them with another token, or other tags",
 		len(rejected), len(observations), strings.Join(shown, ", ")).WithDetail("series", shown)
 }
 

@@ -53,11 +53,13 @@ func TestWritesOutsideThePattern(t *testing.T) {
 		})
 	r := authz.NewRecorder(next)
 	_, err := r.Record(ctx, inbound.RecordRequest{Observations: batch})
-	if fault.KindOf(err) != fault.Forbidden || !strings.Contains(err.Error(), `2 of 4 samples`) || !strings.Contains(err.Error(), `m{team="b"}, n`) || len(stored) != 0 {
+	if fault.KindOf(err) != fault.Forbidden || !strings.Contains(err.Error(), `2 of 4 samples`) ||
+		!strings.Contains(err.Error(), `m{team="b"}, n`) || len(stored) != 0 {
 		t.Errorf("%v, stored %q, want a rejection with the names", err, stored)
 	}
 	var rejections inbound.Rejections
-	if _, err := r.Record(ctx, inbound.RecordRequest{Observations: batch, Rejections: &rejections}); err != nil || !slices.Equal(rejections.Observations, []int{1, 2}) {
+	if _, err := r.Record(ctx, inbound.RecordRequest{Observations: batch, Rejections: &rejections}); err != nil ||
+		!slices.Equal(rejections.Observations, []int{1, 2}) {
 		t.Errorf("%v, rejected %v, want the second and third", err, rejections.Observations)
 	}
 	if want := []string{`m{team="a"}`, `m{team="a"}`}; !slices.Equal(stored, want) {
@@ -67,7 +69,8 @@ func TestWritesOutsideThePattern(t *testing.T) {
 		t.Errorf("%v after %s samples, want %v", err, strconv.Itoa(admitted), full)
 	}
 	stored = nil
-	if _, err := r.Record(t.Context(), inbound.RecordRequest{Observations: batch}); err != nil || len(stored) != len(batch) {
+	if _, err := r.Record(t.Context(), inbound.RecordRequest{Observations: batch}); err != nil ||
+		len(stored) != len(batch) {
 		t.Errorf("without a permission: %v, stored %q", err, stored)
 	}
 }

@@ -52,7 +52,9 @@ func (a *Routing) AlertGroups(ctx context.Context) (inbound.AlertGroups, error) 
 	own := inbound.AlertGroups{MissingSources: all.MissingSources}
 	for _, g := range all.Groups {
 		g.RouteLabels = nil // their templates have seen all alerts of the group
-		g.Alerts = slices.DeleteFunc(slices.Clone(g.Alerts), func(s routing.Status) bool { return !mayRead(reads, &s.Alert) })
+		g.Alerts = slices.DeleteFunc(slices.Clone(g.Alerts), func(s routing.Status) bool {
+			return !mayRead(reads, &s.Alert)
+		})
 		if len(g.Alerts) > 0 {
 			own.Groups = append(own.Groups, g)
 		}

@@ -21,7 +21,9 @@ func TestRoutingShowsOnlyOwnAlerts(t *testing.T) {
 		{Receiver: "chat", RouteLabels: b, Alerts: []routing.Status{other, own, relabeled}},
 		{Receiver: "pager", Labels: b, Alerts: []routing.Status{other}},
 	}}
-	config := routing.Config{YAML: "team=b", Version: "1", Receivers: []routing.Receiver{{Name: "chat"}, {Name: "pager"}}}
+	config := routing.Config{
+		YAML: "team=b", Version: "1", Receivers: []routing.Receiver{{Name: "chat"}, {Name: "pager"}},
+	}
 	next := inboundmock.NewMockRouting(gomock.NewController(t))
 	next.EXPECT().AlertGroups(gomock.Any()).Return(all, nil).AnyTimes()
 	next.EXPECT().Receivers(gomock.Any()).Return(config.Receivers, nil).AnyTimes()
@@ -36,7 +38,9 @@ func TestRoutingShowsOnlyOwnAlerts(t *testing.T) {
 		}
 	}
 	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: teamA(t)})
-	same(guarded.AlertGroups(ctx))(inbound.AlertGroups{Groups: []routing.Group{{Receiver: "chat", Alerts: []routing.Status{own}}}})
+	same(guarded.AlertGroups(ctx))(inbound.AlertGroups{
+		Groups: []routing.Group{{Receiver: "chat", Alerts: []routing.Status{own}}},
+	})
 	same(guarded.Receivers(ctx))([]routing.Receiver{{Name: "chat"}})
 	same(guarded.RoutingStatus(ctx))(inbound.RoutingStatus{Config: routing.Config{Version: "1"}})
 	same(guarded.AlertGroups(t.Context()))(all)

@@ -19,20 +19,28 @@ func TestChoose(t *testing.T) {
 			}
 			return c.Source
 		}
-		if found != (end != Position{}) || got.End != end || found && (source(got.File) != from || source(got.Log) != log) {
-			t.Errorf("%s: %v from %q and the log of %q at %v, want %q, %q, %v", name, found, source(got.File), source(got.Log), got.End, from, log, end)
+		if found != (end != Position{}) || got.End != end ||
+			found && (source(got.File) != from || source(got.Log) != log) {
+			t.Errorf("%s: %v from %q and the log of %q at %v, want %q, %q, %v",
+				name, found, source(got.File), source(got.Log), got.End, from, log, end)
 		}
 	}
 	f("nothing", nil, "", "", Position{})
 	f("a replica that was never filled", []Replica{logged(file("a", 0, 0), 0, 0, 0)}, "a", "a", Position{})
 	f("a shard that was never flushed", []Replica{logged(file("a", 0, 0), 1, 2, 9)}, "a", "a", Position{2, 9})
 	f("the file of that shard is lost", []Replica{logged(Replica{Source: "a"}, 1, 2, 9)}, "", "a", Position{2, 9})
-	f("the log goes on", []Replica{logged(file("a", 2, 5), 3, 2, 9), logged(file("b", 2, 7), 3, 2, 8)}, "a", "a", Position{2, 9})
-	f("a later term wins over a longer log", []Replica{logged(file("a", 2, 5), 3, 2, 90), logged(file("b", 2, 5), 3, 3, 7)}, "b", "b", Position{3, 7})
-	f("the file comes from another copy", []Replica{logged(Replica{Source: "a"}, 3, 2, 9), logged(file("b", 2, 5), 3, 2, 8)}, "b", "a", Position{2, 9})
-	f("a gap before the log", []Replica{logged(Replica{Source: "a"}, 7, 2, 9), logged(file("b", 2, 5), 3, 2, 8)}, "b", "b", Position{2, 8})
+	f("the log goes on", []Replica{logged(file("a", 2, 5), 3, 2, 9), logged(file("b", 2, 7), 3, 2, 8)}, "a", "a",
+		Position{2, 9})
+	f("a later term wins over a longer log",
+		[]Replica{logged(file("a", 2, 5), 3, 2, 90), logged(file("b", 2, 5), 3, 3, 7)}, "b", "b", Position{3, 7})
+	f("the file comes from another copy",
+		[]Replica{logged(Replica{Source: "a"}, 3, 2, 9), logged(file("b", 2, 5), 3, 2, 8)}, "b", "a", Position{2, 9})
+	f("a gap before the log", []Replica{logged(Replica{Source: "a"}, 7, 2, 9), logged(file("b", 2, 5), 3, 2, 8)}, "b",
+		"b", Position{2, 8})
 	f("the log is lost", []Replica{file("a", 2, 5), file("b", 2, 4)}, "a", "", Position{2, 5})
-	f("the log was reset to a snapshot that is not installed", []Replica{logged(file("a", 1, 3), 8, 2, 8), file("received", 2, 8)}, "received", "", Position{2, 8})
+	f("the log was reset to a snapshot that is not installed",
+		[]Replica{logged(file("a", 1, 3), 8, 2, 8), file("received", 2, 8)}, "received", "", Position{2, 8})
 	f("a file is ahead of an old log", []Replica{logged(file("a", 3, 8), 3, 2, 20)}, "a", "", Position{3, 8})
-	f("equal copies", []Replica{logged(file("a", 2, 5), 3, 2, 9), logged(file("b", 2, 7), 3, 2, 9)}, "b", "b", Position{2, 9})
+	f("equal copies", []Replica{logged(file("a", 2, 5), 3, 2, 9), logged(file("b", 2, 7), 3, 2, 9)}, "b", "b",
+		Position{2, 9})
 }

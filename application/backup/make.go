@@ -28,8 +28,8 @@ type Config struct {
 	InMemory bool
 }
 
-// Maker copies all shards of a running cluster, one after the other. It is safe for concurrent use, and makes one backup
-// at a time.
+// Maker copies all shards of a running cluster, one after the other. It is safe for concurrent use, and makes one
+// backup at a time.
 type Maker struct {
 	c    Config
 	busy chan struct{}
@@ -39,10 +39,12 @@ type Maker struct {
 func NewMaker(c Config) *Maker { return &Maker{c: c, busy: make(chan struct{}, 1)} }
 
 // ErrBusy is the error of a backup that begins before another one ends.
-var ErrBusy = fault.New(fault.Exhausted, "backup_running", "this node is making another backup; try again when it is finished").
+var ErrBusy = fault.New(fault.Exhausted, "backup_running",
+	"this node is making another backup; try again when it is finished").
 	WithRetryAfter(time.Minute)
 
-var errInMemory = fault.New(fault.Conflict, "backup_in_memory", "this cluster keeps its samples in memory only; backups need STORAGE=duckdb")
+var errInMemory = fault.New(fault.Conflict, "backup_in_memory",
+	"this cluster keeps its samples in memory only; backups need STORAGE=duckdb")
 
 // WriteBackup implements inbound.Storage.
 func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
@@ -76,8 +78,11 @@ func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
 	return archive.Finish(b)
 }
 
-// copyShard copies a shard from the first of its replicas that works. Once some of the data is written, an error is final.
-func (m *Maker) copyShard(ctx context.Context, id shard.ID, archive outbound.BackupWriter) (s outbound.BackupShard, err error) {
+// copyShard copies a shard from the first of its replicas that works. Once some of the data is written, an error is
+// final.
+func (m *Maker) copyShard(
+	ctx context.Context, id shard.ID, archive outbound.BackupWriter,
+) (s outbound.BackupShard, err error) {
 	begun := false
 	write := func(made outbound.ShardSnapshot, data io.Reader) error {
 		begun = true
@@ -104,7 +109,8 @@ func errNoCopy(id shard.ID, errs []error) error {
 			reasons = append(reasons, f.Message())
 		}
 	}
-	return fault.Newf(fault.Unavailable, "no_replica", "no replica of shard %v can be copied now%s", id, strings.Join(reasons, "; ")).WithCause(errors.Join(errs...))
+	return fault.Newf(fault.Unavailable, "no_replica", "no replica of shard %v can be copied now%s",
+		id, strings.Join(reasons, "; ")).WithCause(errors.Join(errs...))
 }
 
 // holders returns the nodes with a replica of the shard, this one first.

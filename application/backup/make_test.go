@@ -88,10 +88,12 @@ func TestABackupHasAllShards(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := to.finished
-	if b == nil || b.ClusterID != "c1" || b.Version != "v1" || b.ReplicationFactor != 3 || !slices.Equal(b.Shards, to.shards) {
+	if b == nil || b.ClusterID != "c1" || b.Version != "v1" || b.ReplicationFactor != 3 ||
+		!slices.Equal(b.Shards, to.shards) {
 		t.Fatalf("finished with %+v", b)
 	}
-	if s := b.Shards[0]; len(b.Shards) != 1 || s.Index != 7 || s.Samples != 3 || s.Bytes != 4 || s.Time.IsZero() || !slices.Equal(n.called, []string{"a"}) {
+	if s := b.Shards[0]; len(b.Shards) != 1 || s.Index != 7 || s.Samples != 3 || s.Bytes != 4 || s.Time.IsZero() ||
+		!slices.Equal(n.called, []string{"a"}) {
 		t.Errorf("shards %+v from %v, want one from this node", b.Shards, n.called)
 	}
 }
@@ -113,7 +115,7 @@ func TestABackupHasTheNewestForm(t *testing.T) {
 		if err := m.WriteBackup(t.Context(), io.Discard); err != nil {
 			t.Fatal(err)
 		}
-		if got := to.finished.Chunks; got != (level.Enabled(cluster.Chunks)) {
+		if got := to.finished.Chunks; got != level.Enabled(cluster.Chunks) {
 			t.Errorf("at level %d chunks=%v", level, got)
 		}
 	}
@@ -128,7 +130,8 @@ func TestAnotherReplicaHelps(t *testing.T) {
 	}
 	n.results["b"] = errors.New("a disk at /somewhere")
 	err := m.WriteBackup(t.Context(), io.Discard)
-	if f := fault.From(err); f.Code() != "no_replica" || !strings.Contains(f.Message(), "it is down") || strings.Contains(f.Message(), "somewhere") {
+	if f := fault.From(err); f.Code() != "no_replica" || !strings.Contains(f.Message(), "it is down") ||
+		strings.Contains(f.Message(), "somewhere") {
 		t.Errorf("err=%v, want no_replica with the reasons that are meant for clients", err)
 	}
 }
@@ -136,7 +139,8 @@ func TestAnotherReplicaHelps(t *testing.T) {
 func TestABrokenTransferIsNotContinued(t *testing.T) {
 	n := &nodes{ending: errors.New("the connection broke")}
 	m, to := newMaker(t, n, nil)
-	if err := m.WriteBackup(t.Context(), io.Discard); !errors.Is(err, n.ending) || to.finished != nil || len(n.called) != 1 {
+	if err := m.WriteBackup(t.Context(), io.Discard); !errors.Is(err, n.ending) || to.finished != nil ||
+		len(n.called) != 1 {
 		t.Errorf("err=%v, finished=%v after calling %v", err, to.finished, n.called)
 	}
 }

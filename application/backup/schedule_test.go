@@ -70,7 +70,8 @@ func TestSchedule(t *testing.T) {
 					}
 				})
 				s := backup.NewSchedule(backup.ScheduleConfig{
-					Source: r, Observer: observer, Store: r, Every: 24 * time.Hour, Keep: 7, Clock: states.Clock{}, Timer: states.Clock{},
+					Source: r, Observer: observer, Store: r, Every: 24 * time.Hour, Keep: 7, Clock: states.Clock{},
+					Timer: states.Clock{},
 				})
 				if err := s.Run(ctx); err != nil || failed != failures || !slices.Equal(r.stored, want) || r.kept != 7 {
 					t.Errorf("%v, %d failures, backups at %v, %d kept; want %v", err, failed, r.stored, r.kept, want)
@@ -83,9 +84,12 @@ func TestSchedule(t *testing.T) {
 	}
 	const day = 24 * time.Hour
 	f("an empty shelf", &rack{}, []time.Duration{time.Minute, time.Minute + day, time.Minute + 2*day}, 0)
-	f("a restart", &rack{stored: []time.Duration{-time.Hour}}, []time.Duration{-time.Hour, day - time.Hour, 2*day - time.Hour}, 0)
-	f("a long stop", &rack{stored: []time.Duration{-9 * day}}, []time.Duration{-9 * day, time.Minute, time.Minute + day, time.Minute + 2*day}, 0)
+	f("a restart", &rack{stored: []time.Duration{-time.Hour}},
+		[]time.Duration{-time.Hour, day - time.Hour, 2*day - time.Hour}, 0)
+	f("a long stop", &rack{stored: []time.Duration{-9 * day}},
+		[]time.Duration{-9 * day, time.Minute, time.Minute + day, time.Minute + 2*day}, 0)
 	f("a clock that was ahead", &rack{stored: []time.Duration{400 * day}}, []time.Duration{400 * day, day, 2 * day}, 0)
 	broken := []error{errors.New("a disk"), fault.New(fault.DiskFull, "backup_disk_full", "full")}
-	f("failures", &rack{fails: broken}, []time.Duration{21 * time.Minute, 21*time.Minute + day, 21*time.Minute + 2*day}, 2)
+	f("failures", &rack{fails: broken}, []time.Duration{21 * time.Minute, 21*time.Minute + day, 21*time.Minute + 2*day},
+		2)
 }

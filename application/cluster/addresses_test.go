@@ -66,7 +66,8 @@ func TestAllNodesMoved(t *testing.T) {
 	w.turns(20)
 	w.wantAddresses("control:2", "worker-1:2", "worker-2:2")
 	for _, name := range w.order {
-		if got := statesOf(w.nodes[name].overview()); !slices.Equal(got, []inbound.NodeState{"alive", "alive", "alive"}) {
+		if got := statesOf(w.nodes[name].overview()); !slices.Equal(got,
+			[]inbound.NodeState{"alive", "alive", "alive"}) {
 			t.Errorf("%s shows the nodes as %v", name, got)
 		}
 	}
@@ -143,7 +144,8 @@ func TestASingleNodeGrows(t *testing.T) {
 	c.begin(c.founding, c.view.State())
 	s := w.quiet()
 	if n, _ := s.Node(c.node().ID()); n.Role() != cluster.Control || len(s.ShardsOn(n.ID())) != 0 {
-		t.Errorf("the first node is called %s and holds %d shards, want control and none", n.Role(), len(s.ShardsOn(n.ID())))
+		t.Errorf("the first node is called %s and holds %d shards, want control and none",
+			n.Role(), len(s.ShardsOn(n.ID())))
 	}
 	for _, name := range workers {
 		if got := len(s.ShardsOn(w.nodes[name].node().ID())); got != 6 {

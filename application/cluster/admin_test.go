@@ -47,7 +47,8 @@ func TestEveryNodeShowsTheWholeCluster(t *testing.T) {
 	w := trio(t)
 	for _, name := range w.order {
 		o := w.nodes[name].overview()
-		if o.ClusterID != "cluster-of-"+control || o.Meta.Leader != mustID(t, "control") || len(o.Meta.Members) != 3 || len(o.Shards) != 8 {
+		if o.ClusterID != "cluster-of-"+control || o.Meta.Leader != mustID(t, "control") || len(o.Meta.Members) != 3 ||
+			len(o.Shards) != 8 {
 			t.Fatalf("%s shows %+v", name, o)
 		}
 		if got := statesOf(o); !slices.Equal(got, []inbound.NodeState{"alive", "alive", "alive"}) {
@@ -59,7 +60,8 @@ func TestEveryNodeShowsTheWholeCluster(t *testing.T) {
 				t.Errorf("%s shows shard %v as %+v", name, s.Shard, s)
 			}
 			for _, r := range s.Replicas {
-				if !r.Reported || r.Role != inbound.ReplicaVoter || r.Applied != 10 || r.Lag != 0 || r.Leader != (r.Replica.Node == s.Leader) {
+				if !r.Reported || r.Role != inbound.ReplicaVoter || r.Applied != 10 || r.Lag != 0 ||
+					r.Leader != (r.Replica.Node == s.Leader) {
 					t.Errorf("%s shows replica %+v of shard %v", name, r, s.Shard)
 				}
 			}
@@ -92,7 +94,8 @@ func TestOverviewShowsUnreachableNodes(t *testing.T) {
 	w.nodes[worker2].alive = false
 	w.turns(5)
 	o := w.nodes[worker1].overview()
-	if got := statesOf(o); !slices.Equal(got, []inbound.NodeState{"alive", "alive", "silent"}) || o.Nodes[2].LastHeard <= 0 {
+	if got := statesOf(o); !slices.Equal(got, []inbound.NodeState{"alive", "alive", "silent"}) ||
+		o.Nodes[2].LastHeard <= 0 {
 		t.Fatalf("nodes are shown as %v, %+v", got, o.Nodes[2])
 	}
 }
@@ -128,7 +131,8 @@ func TestOverviewWithoutAMetaLeader(t *testing.T) {
 		w.nodes[control].alive, w.nodes[worker2].alive = false, false
 		w.turns(2)
 		o := w.nodes[worker1].overview()
-		if got := statesOf(o); !slices.Equal(got, []inbound.NodeState{"silent", "alive", "silent"}) || !o.Meta.Leader.IsZero() {
+		if got := statesOf(o); !slices.Equal(got, []inbound.NodeState{"silent", "alive", "silent"}) ||
+			!o.Meta.Leader.IsZero() {
 			t.Errorf("nodes are shown as %v, meta leader %q", got, o.Meta.Leader)
 		}
 		late, cancel := context.WithTimeout(t.Context(), 0)
@@ -149,7 +153,8 @@ func TestANodeIsAddedThroughAnyNode(t *testing.T) {
 			w.start(worker3, cluster.Worker)
 			for i := range 2 {
 				added, err := w.nodes[through].admin.AddNode(t.Context(), worker3)
-				if err != nil || added.New != (i == 0) || added.Node.ID() != mustID(t, "worker-3") || added.Node.Address() != worker3 {
+				if err != nil || added.New != (i == 0) || added.Node.ID() != mustID(t, "worker-3") ||
+					added.Node.Address() != worker3 {
 					t.Fatalf("call %d: %+v, %v", i, added, err)
 				}
 			}
@@ -307,8 +312,8 @@ func TestANodeKnowsHowTheShardsAre(t *testing.T) {
 	check("a majority of every shard is silent", 8, 8)
 }
 
-// TestASurvivorKnowsWhoIsGone kills two of three nodes at once: no leader is left. The third knows who is gone, also after
-// it has started again.
+// TestASurvivorKnowsWhoIsGone kills two of three nodes at once: no leader is left. The third knows who is gone, also
+// after it has started again.
 func TestASurvivorKnowsWhoIsGone(t *testing.T) {
 	w := trio(t)
 	n := w.nodes[worker1]
@@ -354,7 +359,8 @@ func TestASingleNodeStaysOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: 1}, []cluster.Node{node}, 1)
+	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: 1},
+		[]cluster.Node{node}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

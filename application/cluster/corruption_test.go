@@ -33,11 +33,13 @@ func TestDamagedReplicasAreRecreatedInPlace(t *testing.T) {
 			t.Errorf("%s: worker-2 holds replica %d, want %d in order", group, n.replicas[group], now.ID)
 		}
 		members := w.groups[group].members
-		if at := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == now.ID }); at < 0 || members[at].Learner || len(members) != 3 {
+		if at := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == now.ID }); at < 0 ||
+			members[at].Learner || len(members) != 3 {
 			t.Errorf("%s: members %+v, want replica %d among three voters", group, members, now.ID)
 		}
 		if after.Shard(group.Shard).Epoch > before.Shard(group.Shard).Epoch+1 {
-			t.Errorf("%s was placed again %d times", group, after.Shard(group.Shard).Epoch-before.Shard(group.Shard).Epoch)
+			t.Errorf("%s was placed again %d times", group,
+				after.Shard(group.Shard).Epoch-before.Shard(group.Shard).Epoch)
 		}
 	}
 }

@@ -35,7 +35,8 @@ func TestDocumentsThroughAnyNode(t *testing.T) {
 			if err := n.documents().Fence(ctx); err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
-			if got, err := n.documents().List("note"); err != nil || len(got) != 1 || !bytes.Equal(got[0].Content, d.Content) {
+			if got, err := n.documents().List("note"); err != nil || len(got) != 1 ||
+				!bytes.Equal(got[0].Content, d.Content) {
 				t.Fatalf("%s has %v, %v, want %s", name, got, err, d.Content)
 			}
 		}

@@ -186,7 +186,8 @@ func TestALostRejectionIsResent(t *testing.T) {
 func TestANodeThatCanOnlyNotBeTakenInNowIsNotRejected(t *testing.T) {
 	w := trio(t)
 	waiting := w.start(worker3, cluster.Worker)
-	if err := w.nodes[worker1].recruiter.Recruit(context.Background(), worker3); !errors.Is(err, outbound.ErrNotProposed) {
+	if err := w.nodes[worker1].recruiter.Recruit(context.Background(), worker3); !errors.Is(err,
+		outbound.ErrNotProposed) {
 		t.Fatalf("Recruit by a follower = %v, want ErrNotProposed", err)
 	}
 	if len(waiting.rejections) != 0 {
@@ -201,12 +202,14 @@ func TestAFounderRejectsARepeatedNodeID(t *testing.T) {
 	impostor := w.start("elsewhere:1", cluster.Worker)
 	impostor.name = worker1
 	impostor.deaf = true
-	if _, err := n.founder.Round(context.Background()); err == nil || !strings.Contains(err.Error(), "could not send it the reason (does not listen): NODE_ID worker-1") {
+	if _, err := n.founder.Round(context.Background()); err == nil ||
+		!strings.Contains(err.Error(), "could not send it the reason (does not listen): NODE_ID worker-1") {
 		t.Fatalf("Round = %v, want the node that could not be informed", err)
 	}
 	impostor.deaf = false
 	for range 2 {
-		if state, err := n.founder.Round(context.Background()); state != nil || err == nil || !strings.HasPrefix(err.Error(), "rejects a node: NODE_ID worker-1") {
+		if state, err := n.founder.Round(context.Background()); state != nil || err == nil ||
+			!strings.HasPrefix(err.Error(), "rejects a node: NODE_ID worker-1") {
 			t.Fatalf("Round = %v, %v, want the rejection", state, err)
 		}
 	}
@@ -240,7 +243,8 @@ func TestReportsOfStrangersAreRejected(t *testing.T) {
 			t.Errorf("%s: %v, want %s", name, err, tc.code)
 		}
 	}
-	if _, err := w.nodes[worker1].balancer.Report(context.Background(), outbound.NodeReport{}); fault.From(err).Code() != "no_leader" {
+	if _, err := w.nodes[worker1].balancer.Report(context.Background(),
+		outbound.NodeReport{}); fault.From(err).Code() != "no_leader" {
 		t.Errorf("a follower took a report: %v", err)
 	}
 }
@@ -259,7 +263,9 @@ func TestStateAndCommandsSurviveTheirEncoding(t *testing.T) {
 	if err != nil || string(again) != string(encoded) {
 		t.Fatalf("second encoding %s (%v), want %s", again, err, encoded)
 	}
-	for _, bad := range []string{"", "{}", `{"format":9}`, strings.Replace(string(encoded), `"next_replica":`, `"next_replica":0`, 1)} {
+	for _, bad := range []string{
+		"", "{}", `{"format":9}`, strings.Replace(string(encoded), `"next_replica":`, `"next_replica":0`, 1),
+	} {
 		if _, err := meta.DecodeState([]byte(bad)); fault.KindOf(err) != fault.Corrupt && bad != "" {
 			t.Errorf("DecodeState(%.40q) = %v, want Corrupt", bad, err)
 		}

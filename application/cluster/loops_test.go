@@ -42,7 +42,8 @@ func TestLoopsWorkUntilTheyAreEnded(t *testing.T) {
 	n := w.nodes[control]
 	n.problems = nil // of the time before there was a leader
 	for name, run := range map[string]func(context.Context) error{
-		"leadership": n.leadership.Run, "balancer": n.balancer.Run, "heartbeat": n.heartbeat.Run, "recruiter": n.recruiter.Run,
+		"leadership": n.leadership.Run, "balancer": n.balancer.Run, "heartbeat": n.heartbeat.Run,
+		"recruiter": n.recruiter.Run,
 	} {
 		t.Run(name, func(t *testing.T) { runRounds(t, n, run) })
 	}
@@ -140,9 +141,11 @@ func TestAMemberFarBehindInstallsASnapshot(t *testing.T) {
 	}
 	<-changed
 	if behind.view.Epoch() != leader.view.Epoch() || behind.saved.Index != leader.saved.Index {
-		t.Fatalf("installed epoch %d index %d, want %d and %d", behind.view.Epoch(), behind.saved.Index, leader.view.Epoch(), leader.saved.Index)
+		t.Fatalf("installed epoch %d index %d, want %d and %d", behind.view.Epoch(), behind.saved.Index,
+			leader.view.Epoch(), leader.saved.Index)
 	}
-	if err := behind.meta.Install(context.Background(), outbound.AppliedState{Machine: []byte("junk")}); fault.KindOf(err) != fault.Corrupt {
+	if err := behind.meta.Install(context.Background(),
+		outbound.AppliedState{Machine: []byte("junk")}); fault.KindOf(err) != fault.Corrupt {
 		t.Fatalf("junk was installed: %v", err)
 	}
 }
@@ -161,7 +164,9 @@ func TestEveryCommandKeepsItsMeaningThroughTheLog(t *testing.T) {
 		{"undrain", meta.Command{Drain: &meta.DrainCommand{Node: w1}}, ""},
 		{"drain a stranger", meta.Command{Drain: &meta.DrainCommand{Node: stranger}}, "unknown_node"},
 		{"remove a full node", meta.Command{Remove: w1}, "node_not_empty"},
-		{"move on an old epoch", meta.Command{Move: &cluster.Move{Group: cluster.ShardGroup(1), From: w1, Epoch: 99}}, "placement_changed"},
+		{"move on an old epoch", meta.Command{
+			Move: &cluster.Move{Group: cluster.ShardGroup(1), From: w1, Epoch: 99},
+		}, "placement_changed"},
 		{"settle again", meta.Command{Settle: &meta.SettleCommand{Group: cluster.ShardGroup(1), Epoch: 1}}, ""},
 		{"nothing", meta.Command{}, "empty_command"},
 	} {
@@ -170,7 +175,8 @@ func TestEveryCommandKeepsItsMeaningThroughTheLog(t *testing.T) {
 			t.Errorf("%s: %v, want %q", tc.name, err, tc.code)
 		}
 	}
-	outcomes, err := leader.meta.ApplyMeta(ctx, []inbound.Entry{{Index: 1000, Term: 9, Membership: []byte{1}, Commands: [][]byte{[]byte("junk")}}})
+	outcomes, err := leader.meta.ApplyMeta(ctx,
+		[]inbound.Entry{{Index: 1000, Term: 9, Membership: []byte{1}, Commands: [][]byte{[]byte("junk")}}})
 	if err != nil || codeOf(meta.DecodeOutcome(outcomes[0])) != "unknown_format" {
 		t.Fatalf("junk applied as %q, %v", outcomes, err)
 	}
@@ -189,7 +195,9 @@ func codeOf(err error) string {
 func TestANodeThatMovedIsFoundAtItsNewAddress(t *testing.T) {
 	w := trio(t)
 	n := w.nodes[worker1]
-	r := outbound.NodeReport{Node: n.node().ID(), Incarnation: n.incarnation, Address: "elsewhere:1", Epoch: n.view.Epoch()}
+	r := outbound.NodeReport{
+		Node: n.node().ID(), Incarnation: n.incarnation, Address: "elsewhere:1", Epoch: n.view.Epoch(),
+	}
 	if _, err := w.nodes[control].balancer.Report(context.Background(), r); err != nil {
 		t.Fatal(err)
 	}
@@ -262,7 +270,8 @@ func handsOver(t *testing.T, losses int) (*lossyTransfers, *simGroup, *member.Le
 	c.leader = n.replicas[group]
 	w.elect(c)
 	deaf := &lossyTransfers{simNode: n, group: group, losses: losses}
-	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf, states.Failures(func(action string, err error) { t.Errorf("%s: %v", action, err) }))
+	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf,
+		states.Failures(func(action string, err error) { t.Errorf("%s: %v", action, err) }))
 	leadership.TransferAll(t.Context())
 	return deaf, c, leadership
 }
@@ -300,7 +309,9 @@ func TestFailedTransferBacksOff(t *testing.T) {
 	w := trio(t)
 	group := cluster.ShardGroup(0)
 	c := w.groups[group]
-	preferred, ok := w.nodes[control].view.State().PlanLeaders().Preferred(group.Shard, func(cluster.NodeID) bool { return true })
+	preferred, ok := w.nodes[control].view.State().PlanLeaders().Preferred(group.Shard, func(cluster.NodeID) bool {
+		return true
+	})
 	if !ok {
 		t.Fatal("nobody is preferred")
 	}
@@ -312,13 +323,15 @@ func TestFailedTransferBacksOff(t *testing.T) {
 	w.elect(c)
 	deaf := &lossyTransfers{simNode: n, group: group, losses: 1}
 	told := 0
-	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf, states.Failures(func(string, error) { told++ }))
+	leadership := member.NewLeadership(n.view, deaf, states.Cuts{}, deaf,
+		states.Failures(func(string, error) { told++ }))
 	rounds := 0
 	for ; rounds < 100 && c.leader != preferred.ID; rounds++ {
 		leadership.Round(t.Context())
 	}
 	if len(deaf.requested) != 2 || told != 1 || rounds != 40 {
-		t.Errorf("called %v in %d rounds and reported %d failures, want two in 40 and one", deaf.requested, rounds, told)
+		t.Errorf("called %v in %d rounds and reported %d failures, want two in 40 and one",
+			deaf.requested, rounds, told)
 	}
 }
 
@@ -339,7 +352,8 @@ func (d *lossyTransfers) Configuration(group cluster.RaftGroup) (cluster.Configu
 }
 
 func (d *lossyTransfers) Change(ctx context.Context, group cluster.RaftGroup, step cluster.Step) error {
-	if d.requested = append(d.requested, step.Replica); len(d.requested) <= d.losses {
+	d.requested = append(d.requested, step.Replica)
+	if len(d.requested) <= d.losses {
 		return context.DeadlineExceeded
 	}
 	if d.heard != nil {
@@ -360,7 +374,9 @@ type startedHost struct {
 	started map[cluster.RaftGroup]cluster.ReplicaID
 }
 
-func (h *startedHost) Start(ctx context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID) error {
+func (h *startedHost) Start(
+	ctx context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID,
+) error {
 	h.started[group] = id
 	return h.simNode.Start(ctx, group, id, founding)
 }
@@ -376,7 +392,8 @@ func TestADepartingReplicaRunsAfterARestart(t *testing.T) {
 	}
 	n.view.Update(state)
 	restarted := &startedHost{simNode: n, started: map[cluster.RaftGroup]cluster.ReplicaID{}}
-	if err := member.NewReplicaSync(n.node().ID(), n.view, restarted, n, n, states.Failures(func(string, error) {})).Reconcile(t.Context()); err != nil {
+	if err := member.NewReplicaSync(n.node().ID(), n.view, restarted, n, n, states.Failures(func(string, error) {})).
+		Reconcile(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got, want := restarted.started[group], n.replicas[group]; got != want || want == 0 {

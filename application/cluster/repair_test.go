@@ -117,14 +117,17 @@ func TestANodeThatNeverReportedGetsNothing(t *testing.T) {
 
 // newBalancer returns a balancer that leads the meta group of state and proposes to proposer, and the clock that it
 // reads.
-func newBalancer(t *testing.T, state *cluster.State, proposer *outboundmock.MockMetaGroup) (d *lead.Balancer, clock *time.Duration) {
+func newBalancer(
+	t *testing.T, state *cluster.State, proposer *outboundmock.MockMetaGroup,
+) (d *lead.Balancer, clock *time.Duration) {
 	t.Helper()
 	ctrl := gomock.NewController(t)
 	clock = new(time.Duration)
 	c := outboundmock.NewMockClock(ctrl)
 	c.EXPECT().Monotonic().DoAndReturn(func() time.Duration { return *clock }).AnyTimes()
 	proposer.EXPECT().LeadsMeta().Return(true).AnyTimes()
-	return lead.NewBalancer(meta.NewView(state), states.NoReplies, proposer, c, nil, lead.RepairAfterDefault, nil), clock
+	return lead.NewBalancer(meta.NewView(state), states.NoReplies, proposer, c, nil,
+		lead.RepairAfterDefault, nil), clock
 }
 
 // reports has all nodes but the silent ones report.
@@ -134,7 +137,9 @@ func reports(t *testing.T, d *lead.Balancer, state *cluster.State, silent ...str
 		if slices.Contains(silent, n.ID().String()) {
 			continue
 		}
-		if _, err := d.Report(t.Context(), outbound.NodeReport{Node: n.ID(), Incarnation: n.Incarnation(), Address: n.Address(), Epoch: state.Epoch()}); err != nil {
+		if _, err := d.Report(t.Context(), outbound.NodeReport{
+			Node: n.ID(), Incarnation: n.Incarnation(), Address: n.Address(), Epoch: state.Epoch(),
+		}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -193,13 +198,14 @@ func TestARejectedMoveKeepsNoOtherWaiting(t *testing.T) {
 	}
 	reports(t, d, s)
 	var proposed []cluster.Move
-	proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).DoAndReturn(func(_ context.Context, command []byte) ([]byte, error) {
-		proposed = append(proposed, moveOf(t, command))
-		if len(proposed) == 1 {
-			return outcomeOf(fault.New(fault.Conflict, "placement_changed", "")), nil
-		}
-		return outcomeOf(nil), nil
-	}).Times(2)
+	proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).
+		DoAndReturn(func(_ context.Context, command []byte) ([]byte, error) {
+			proposed = append(proposed, moveOf(t, command))
+			if len(proposed) == 1 {
+				return outcomeOf(fault.New(fault.Conflict, "placement_changed", "")), nil
+			}
+			return outcomeOf(nil), nil
+		}).Times(2)
 	if err := d.Round(t.Context()); err != nil || len(proposed) != 2 || proposed[0].Group == proposed[1].Group {
 		t.Fatalf("moves %+v, %v, want the second too", proposed, err)
 	}
@@ -223,14 +229,15 @@ func TestMovesWithoutProgressGiveTheirPlacesBack(t *testing.T) {
 			d, clock := newBalancer(t, s, proposer)
 			moves := 0
 			var targets []string
-			proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).DoAndReturn(func(_ context.Context, command []byte) ([]byte, error) {
-				m := moveOf(t, command)
-				if !m.Group.Meta {
-					moves++
-					targets = append(targets, m.To.String())
-				}
-				return outcomeOf(s.Apply(m)), nil
-			}).AnyTimes()
+			proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).
+				DoAndReturn(func(_ context.Context, command []byte) ([]byte, error) {
+					m := moveOf(t, command)
+					if !m.Group.Meta {
+						moves++
+						targets = append(targets, m.To.String())
+					}
+					return outcomeOf(s.Apply(m)), nil
+				}).AnyTimes()
 			round := func(silent ...string) {
 				t.Helper()
 				reports(t, d, s, silent...)
@@ -249,12 +256,14 @@ func TestMovesWithoutProgressGiveTheirPlacesBack(t *testing.T) {
 				silent = slices.Clone(targets)
 			}
 			for *clock < tc.waiting {
-				if round(silent...); moves != 2 {
+				round(silent...)
+				if moves != 2 {
 					t.Fatalf("after %v %d moves began, want 2", *clock, moves)
 				}
 				*clock += time.Second
 			}
-			if round(silent...); moves <= 2 {
+			round(silent...)
+			if moves <= 2 {
 				t.Fatalf("after %v no other move began", *clock)
 			}
 		})
@@ -268,7 +277,8 @@ func TestANodeThatCouldNotStartHereIsNoMember(t *testing.T) {
 	n.settings = cluster.Settings{Shards: 4}
 	want := "SHARDS is 4 on node worker-3 at worker-3:1, but 8 in this cluster"
 	_, err := w.nodes[worker1].admin.AddNode(t.Context(), worker3)
-	if wantCode(t, err, "cluster_mismatch"); err == nil || !strings.Contains(fault.From(err).Message(), want) {
+	wantCode(t, err, "cluster_mismatch")
+	if err == nil || !strings.Contains(fault.From(err).Message(), want) {
 		t.Errorf("AddNode=%v, want %q", err, want)
 	}
 	n.wantRejections(t, 1, want)

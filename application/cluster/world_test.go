@@ -89,7 +89,9 @@ func newWorld(t *testing.T) *world {
 
 func (w *world) start(name string, role cluster.Role, hosts ...string) *simNode {
 	w.t.Helper()
-	n := &simNode{w: w, name: name, role: role, hosts: hosts, alive: true, replicas: map[cluster.RaftGroup]cluster.ReplicaID{}}
+	n := &simNode{
+		w: w, name: name, role: role, hosts: hosts, alive: true, replicas: map[cluster.RaftGroup]cluster.ReplicaID{},
+	}
 	n.incarnation = cluster.Incarnation(len(w.order) + 1)
 	w.nodes[name] = n
 	w.order = append(w.order, name)
@@ -100,7 +102,10 @@ func (w *world) start(name string, role cluster.Role, hosts ...string) *simNode 
 // wipe ends a node and starts it with an empty disk.
 func (w *world) wipe(name string) *simNode {
 	old := w.nodes[name]
-	n := &simNode{w: w, name: name, role: old.role, hosts: old.hosts, alive: true, replicas: map[cluster.RaftGroup]cluster.ReplicaID{}}
+	n := &simNode{
+		w: w, name: name, role: old.role, hosts: old.hosts, alive: true,
+		replicas: map[cluster.RaftGroup]cluster.ReplicaID{},
+	}
 	n.incarnation = old.incarnation + 1000
 	w.nodes[name] = n
 	n.waitForCluster()
@@ -140,23 +145,30 @@ func (n *simNode) begin(founding []byte, state *cluster.State) {
 	if n.meta, err = meta.NewMachine(n.saved, n.view, n, n); err != nil {
 		t.Fatal(err)
 	}
-	report := states.Failures(func(action string, err error) { n.problems = append(n.problems, action+": "+err.Error()) })
+	report := states.Failures(func(action string, err error) {
+		n.problems = append(n.problems, action+": "+err.Error())
+	})
 	self := member.Identity{Node: n.node().ID(), Incarnation: n.incarnation, Role: n.role, Address: n.name}
 	n.replicaSync = member.NewReplicaSync(self.Node, n.view, n, n, n, report)
 	n.leadership = member.NewLeadership(n.view, n, states.Cuts{}, n, report)
-	n.balancer = lead.NewBalancer(n.view, states.Replies(func() outbound.Times { return outbound.Times{Retention: n.retained} }), n, n, n, lead.RepairAfterDefault, report)
+	n.balancer = lead.NewBalancer(n.view, states.Replies(func() outbound.Times {
+		return outbound.Times{Retention: n.retained}
+	}), n, n, n, lead.RepairAfterDefault, report)
 	events := events{failures: report, w: w}
 	n.locator = reach.New(reach.Config{Self: self.Node, View: n.view, Clock: n, Timer: n, Observer: events})
 	n.locator.Connect(n, n, n.balancer)
 	n.host = states.Host{Free: new(int64(len(n.name)))}
 	replies := member.NewReplies(n, outbound.RetentionTime{})
 	n.heartbeat = member.NewHeartbeat(member.HeartbeatConfig{
-		Self: self, View: n.view, Peers: n, Replies: replies, Replicas: n, Sync: n.replicaSync, Leadership: n.leadership,
-		Locator: n.locator, Witness: retention.NewWitness(retention.WitnessConfig{Clock: n, Replies: replies}), Host: &n.host,
+		Self: self, View: n.view, Peers: n, Replies: replies, Replicas: n, Sync: n.replicaSync,
+		Leadership: n.leadership,
+		Locator:    n.locator, Witness: retention.NewWitness(retention.WitnessConfig{Clock: n, Replies: replies}),
+		Host:        &n.host,
 		RepairAfter: lead.RepairAfterDefault, Clock: n, Timer: n, Observer: report,
 	})
 	n.recruiter = join.NewRecruiter(join.RecruiterConfig{
-		Self: self.Node, Hosts: n.hosts, View: n.view, Founding: founding, Storage: "duckdb", Balancer: n.balancer, Locator: n.locator, Contact: n, Clock: n, Timer: n, Observer: report,
+		Self: self.Node, Hosts: n.hosts, View: n.view, Founding: founding, Storage: "duckdb", Balancer: n.balancer,
+		Locator: n.locator, Contact: n, Clock: n, Timer: n, Observer: report,
 	})
 	n.admin = admin.New(admin.Config{
 		Self: self.Node, View: n.view, Peers: n, Replicas: n, Recruiter: n.recruiter, Prober: n, Locator: n.locator,
@@ -344,7 +356,9 @@ func (n *simNode) catchUp() {
 
 // ReplicaManager, GroupController, MetaGroup, StateStore.
 
-func (n *simNode) Start(_ context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID) error {
+func (n *simNode) Start(
+	_ context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID,
+) error {
 	n.replicas[group] = id
 	if n.w.groups[group] == nil {
 		g := &simGroup{}
@@ -390,7 +404,9 @@ func (n *simNode) Change(_ context.Context, group cluster.RaftGroup, step cluste
 		for i := range g.members {
 			g.members[i].Learner = g.members[i].Learner && !slices.Contains(step.Promote, g.members[i].ID)
 		}
-		g.members = slices.DeleteFunc(g.members, func(m cluster.Member) bool { return slices.Contains(step.Remove, m.ID) })
+		g.members = slices.DeleteFunc(g.members, func(m cluster.Member) bool {
+			return slices.Contains(step.Remove, m.ID)
+		})
 	default:
 		return fmt.Errorf("step %d is not a change", step.Kind)
 	}
@@ -485,7 +501,10 @@ func (n *simNode) Introduce(_ context.Context, address string) (outbound.Introdu
 	}
 	settings := peer.settings
 	settings.FormatLevel = meta.FormatLevel()
-	return outbound.Introduction{Node: peer.node().ID(), Role: peer.role, Incarnation: peer.incarnation, ClusterID: peer.clusterID, Settings: settings}, nil
+	return outbound.Introduction{
+		Node: peer.node().ID(), Role: peer.role, Incarnation: peer.incarnation, ClusterID: peer.clusterID,
+		Settings: settings,
+	}, nil
 }
 
 func (n *simNode) Adopt(_ context.Context, address string, a outbound.Adoption) error {
@@ -523,7 +542,8 @@ func (n *simNode) Shards() []outbound.ShardStatus {
 			Shard: shard.ID(i), Leader: g.leader == id, Serving: g.leader != 0, LeaderReplica: uint64(g.leader),
 			Term: 1, Commit: 10, Applied: 10,
 		}
-		if at := slices.IndexFunc(g.members, func(m cluster.Member) bool { return m.ID == id }); at < 0 || g.members[at].Learner {
+		if at := slices.IndexFunc(g.members, func(m cluster.Member) bool { return m.ID == id }); at < 0 ||
+			g.members[at].Learner {
 			s.Learner, s.Applied = true, 4
 		}
 		list = append(list, s)

@@ -53,7 +53,8 @@ func cpu(samples, each int) outbound.Columns {
 func BenchmarkWrite(b *testing.B) {
 	const samples = 1000
 	for name, c := range map[string]outbound.Columns{
-		"scrape": scrape(samples), "history": history(samples), "cpu40": cpu(samples, 40), "cpu4": cpu(samples, 4), "cpu1": cpu(samples, 1),
+		"scrape": scrape(samples), "history": history(samples), "cpu40": cpu(samples, 40), "cpu4": cpu(samples, 4),
+		"cpu1": cpu(samples, 1),
 	} {
 		var f command.Frame
 		b.Run("encode/"+name, func(b *testing.B) {

@@ -65,7 +65,9 @@ func vectors() (names []string, data [][]byte) {
 		add(name, f.Seal(h))
 	}
 	add("claim", command.EncodeClaim(command.Claim{Key: key, Digest: command.Digest{1, 2, 3}}))
-	add("claim also", command.EncodeClaim(command.Claim{Key: key, Digest: command.Digest{1, 2, 3}, Also: command.KeyOfCaller("a", "order-1")}))
+	add("claim also", command.EncodeClaim(command.Claim{
+		Key: key, Digest: command.Digest{1, 2, 3}, Also: command.KeyOfCaller("a", "order-1"),
+	}))
 	add("remove empty", command.EncodeRemoveEmpty())
 	add("end", command.EncodeEnd(outbound.Ending{Before: 1_700_000_000_000_000, Limit: 20_000_000}))
 	c = grouped()
@@ -115,7 +117,8 @@ func TestSlots(t *testing.T) {
 		var frame command.Frame
 		frame.EncodeWrite(command.Identity{}, c)
 		h, body, _ := command.DecodeHeader(frame.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1}))
-		if _, got, err := new(command.Decoder).Write(h, body); !errors.Is(err, want) || err == nil && !cmp.Equal(got, c) {
+		if _, got, err := new(command.Decoder).Write(h, body); !errors.Is(err, want) ||
+			err == nil && !cmp.Equal(got, c) {
 			t.Errorf("%+v came back as %+v, %v; want %v", c, got, err, want)
 		}
 	}
@@ -130,7 +133,9 @@ func TestSlots(t *testing.T) {
 }
 
 func openings() []command.Opening {
-	o := command.Opening{Key: command.KeyOf("order-1"), Digest: command.Digest{1, 2, 3}, Received: 1_700_000_000_000_001}
+	o := command.Opening{
+		Key: command.KeyOf("order-1"), Digest: command.Digest{1, 2, 3}, Received: 1_700_000_000_000_001,
+	}
 	whole := o
 	whole.Whole, whole.OnlyKnown = true, true
 	also := o
@@ -217,7 +222,8 @@ func TestVersion3(t *testing.T) {
 		if wasKey(t, h, body) {
 			continue
 		}
-		if latest := now[slices.Index(names, name)]; err != nil || h.Version != 3 || h.DropsExpired() || !bytes.Equal(latest[1:], data[1:]) {
+		if latest := now[slices.Index(names, name)]; err != nil || h.Version != 3 || h.DropsExpired() ||
+			!bytes.Equal(latest[1:], data[1:]) {
 			t.Errorf("%s: header %+v, %v; %x, want %x but for the version", name, h, err, latest, data)
 		}
 	}
@@ -247,7 +253,8 @@ func TestVersion2(t *testing.T) {
 			continue
 		}
 		latest := now[slices.Index(names, name)]
-		if h, _, err := command.DecodeHeader(latest); err != nil || h.DropsExpired() || !bytes.Equal(latest[1:], data[1:]) {
+		if h, _, err := command.DecodeHeader(latest); err != nil || h.DropsExpired() ||
+			!bytes.Equal(latest[1:], data[1:]) {
 			t.Errorf("%s: %x, %v, want %x but for the version", name, latest, err, data)
 		}
 	}
@@ -258,7 +265,9 @@ func wasKey(t *testing.T, h command.Header, body []byte) bool {
 	t.Helper()
 	switch h.Kind {
 	case command.Begin:
-		want := command.BeginBody{Key: command.KeyOf("order-1"), Digest: [32]byte{1, 2, 3}, Received: 1_700_000_000_000_001}
+		want := command.BeginBody{
+			Key: command.KeyOf("order-1"), Digest: [32]byte{1, 2, 3}, Received: 1_700_000_000_000_001,
+		}
 		if got, err := command.DecodeBegin(body); err != nil || got != want {
 			t.Errorf("begin %+v, %v, want %+v", got, err, want)
 		}
@@ -308,7 +317,8 @@ func TestBodiesRoundTrip(t *testing.T) {
 		if opening, ok := command.DecodeOpening(got, body); !ok || opening != o {
 			t.Fatalf("opening=%+v, %v, want %+v", opening, ok, o)
 		}
-		if identity, c, err := new(command.Decoder).Write(got, body); err != nil || !identity.IsNone() || !cmp.Equal(c, columns()) {
+		if identity, c, err := new(command.Decoder).Write(got, body); err != nil || !identity.IsNone() ||
+			!cmp.Equal(c, columns()) {
 			t.Fatalf("%+v %+v, %v, want %+v", identity, c, err, columns())
 		}
 	}
@@ -359,7 +369,9 @@ func TestAnyColumnsRoundTrip(t *testing.T) {
 			identity.Number = rapid.Uint64Min(1).Draw(t, "number")
 		}
 		f.EncodeWrite(identity, want)
-		h := command.Header{Version: command.Version, Kind: command.Write, Session: rapid.Uint64Min(1).Draw(t, "session")}
+		h := command.Header{
+			Version: command.Version, Kind: command.Write, Session: rapid.Uint64Min(1).Draw(t, "session"),
+		}
 		h.Sequence = rapid.Uint64Min(1).Draw(t, "sequence")
 		h.Lowest = rapid.Uint64Range(1, h.Sequence).Draw(t, "lowest")
 		f.Seal(command.Header{Session: math.MaxUint64, Sequence: math.MaxUint64, Lowest: 1})
@@ -400,7 +412,9 @@ func anyValue() *rapid.Generator[float64] {
 		rapid.Map(rapid.IntRange(-100, 100), func(n int) float64 { return float64(n) }),
 		rapid.Map(rapid.Int64(), func(n int64) float64 { return float64(n) / 10_000 }),
 		rapid.Float64Range(-math.MaxFloat64, math.MaxFloat64),
-		rapid.SampledFrom([]float64{0, math.Copysign(0, -1), 1 << 52, 1<<52 - 0.5, -1 << 52, 1 << 53, 0.1 + 0.2, math.SmallestNonzeroFloat64}),
+		rapid.SampledFrom([]float64{
+			0, math.Copysign(0, -1), 1 << 52, 1<<52 - 0.5, -1 << 52, 1 << 53, 0.1 + 0.2, math.SmallestNonzeroFloat64,
+		}),
 	)
 }
 
@@ -523,7 +537,8 @@ func TestHostileWritesAreRejected(t *testing.T) {
 	f("a time out of range", 0, 1, 0, 1, 'm', 1, head, 1, 6, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01, 0)
 	f("a second time out of range", 0, 1, 0, 1, 'm', 2, head, 2, 6, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01, 0, 0)
 	f("an unknown coding", 0, 1, 0, 1, 'm', 1, head|5, 1, 6, 0, 0)
-	f("a whole number too long", 0, 1, 0, 1, 'm', 1, head, 1, 6, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x02)
+	f("a whole number too long", 0, 1, 0, 1, 'm', 1, head, 1, 6, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
+		0xff, 0xff, 0x02)
 	if err := decodeAny("command", []byte{2, 2, 1, 1, 0, 0, 1, 0, 1, 'm', 1, head, 1, 6, 0, 0}); err != nil {
 		t.Errorf("the form that these break: %v", err)
 	}
@@ -581,7 +596,9 @@ func FuzzDecode(f *testing.F) {
 		}
 		var frame command.Frame
 		frame.EncodeWrite(identity, columns)
-		h, body, err = command.DecodeHeader(frame.Seal(command.Header{Session: 1, Sequence: max(h.Sequence, 1), Lowest: 1}))
+		h, body, err = command.DecodeHeader(frame.Seal(command.Header{
+			Session: 1, Sequence: max(h.Sequence, 1), Lowest: 1,
+		}))
 		if err != nil {
 			t.Fatal(err)
 		}

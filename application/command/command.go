@@ -17,8 +17,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Version is the format of the commands that this program writes, and release 03c388b did. A gateway may propose a newer one only
-// once every replica of the shard reads it.
+// Version is the format of the commands that this program writes, and release 03c388b did. A gateway may propose a
+// newer one only once every replica of the shard reads it.
 const Version = 4
 
 // versionLeast is the oldest format that is read: that of release 301cb36.
@@ -54,8 +54,8 @@ const (
 	// RemoveEmpty removes the series without samples. Applying it again removes what is without samples then, so it
 	// belongs to no session. Nodes of release 03c388b send each other requests of kind 8, which are never in a log.
 	RemoveEmpty Kind = 9
-	// End ends the series without recent samples, and does what RemoveEmpty does. It stands outside sessions too. Since format
-	// level 4.
+	// End ends the series without recent samples, and does what RemoveEmpty does. It stands outside sessions too. Since
+	// format level 4.
 	End Kind = 10
 )
 
@@ -78,8 +78,8 @@ type Header struct {
 // that applies such a command late must do what the others did.
 func (h Header) DropsExpired() bool { return h.Version < 3 }
 
-// Identity names a write that a Begin of release 301cb36 has opened, so that each shard applies its part once however often the client
-// retries. The zero Identity is none.
+// Identity names a write that a Begin of release 301cb36 has opened, so that each shard applies its part once however
+// often the client retries. The zero Identity is none.
 type Identity struct {
 	Home   shard.ID // the shard that keeps the key
 	Number uint64   // which key of that shard it was, from 1
@@ -114,7 +114,8 @@ type Opening struct {
 	Key      KeyID
 	Digest   Digest
 	Received metric.Timestamp // what observations without a timestamp have, for retries too
-	// Whole says that the command has all samples of the request. Otherwise other shards get parts with the same Opening.
+	// Whole says that the command has all samples of the request. Otherwise other shards get parts with the same
+	// Opening.
 	Whole bool
 	// OnlyKnown rejects the samples as Expired unless the key is recorded.
 	OnlyKnown bool

@@ -72,7 +72,9 @@ func DecodeRetain(h Header, body []byte) (metric.Cutoffs, error) {
 		return metric.Cutoffs{}, ErrMalformed
 	}
 	for range rules {
-		rule := metric.CutoffRule{Pattern: r.string(metric.RetentionPatternBytesMax), Before: metric.Timestamp(r.Varint())}
+		rule := metric.CutoffRule{
+			Pattern: r.string(metric.RetentionPatternBytesMax), Before: metric.Timestamp(r.Varint()),
+		}
 		if !validTimestamp(int64(rule.Before), 1) {
 			r.fail()
 		}

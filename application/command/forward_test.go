@@ -13,7 +13,9 @@ import (
 
 func TestEnvelopeOfACommand(t *testing.T) {
 	var f command.Frame
-	h, epoch := command.Header{Session: math.MaxUint64, Sequence: math.MaxUint64, Lowest: 1}, command.Epoch{Process: 0x0102, Local: 3}
+	h, epoch := command.Header{
+		Session: math.MaxUint64, Sequence: math.MaxUint64, Lowest: 1,
+	}, command.Epoch{Process: 0x0102, Local: 3}
 	f.EncodeWrite(command.Identity{}, columns())
 	plain := bytes.Clone(f.Seal(h))
 	f.Forward(epoch)
@@ -27,7 +29,8 @@ func TestEnvelopeOfACommand(t *testing.T) {
 	if _, _, err := command.DecodeHeader(wrapped); err == nil {
 		t.Error("a state machine would accept the envelope")
 	}
-	if f.EncodeWrite(command.Identity{}, columns()); !bytes.Equal(f.Seal(h), plain) {
+	f.EncodeWrite(command.Identity{}, columns())
+	if !bytes.Equal(f.Seal(h), plain) {
 		t.Error("the next body of the frame is wrapped, too")
 	}
 }

@@ -14,9 +14,9 @@ type SeriesNumbering struct {
 	numbers []uint32
 }
 
-// Compact returns data or, if that is a Write with keys whose numbers are known, a new command with the numbers in their
-// place, otherwise equal. number looks keys up as outbound.ShardWriter.NumberSeries does, and is called only if there
-// are any. Data that cannot be decoded is returned as it is: the state machine rejects it.
+// Compact returns data or, if that is a Write with keys whose numbers are known, a new command with the numbers in
+// their place, otherwise equal. number looks keys up as outbound.ShardWriter.NumberSeries does, and is called only if
+// there are any. Data that cannot be decoded is returned as it is: the state machine rejects it.
 func (c *SeriesNumbering) Compact(data []byte, number func(keys []string, numbers []uint32)) []byte {
 	h, body, err := DecodeHeader(data)
 	if err != nil || h.Kind != Write {

@@ -38,7 +38,8 @@ func TestCompactNumbersKnownSeries(t *testing.T) {
 		identity, decoded, err := new(command.Decoder).Write(got, body)
 		want := columns
 		want.Keys, want.Numbers = []string{"", "", "new", ""}, []uint32{1_000_000, 5, 0, 9}
-		if diff := cmp.Diff(want, decoded); diff != "" || err != nil || identity != (command.Identity{Home: 3, Number: 4}) {
+		if diff := cmp.Diff(want, decoded); diff != "" || err != nil ||
+			identity != (command.Identity{Home: 3, Number: 4}) {
 			t.Fatalf("%v %v (-want +got):\n%s", identity, err, diff)
 		}
 		if again := c.Compact(data, number); &again[0] != &data[0] {
@@ -60,8 +61,9 @@ func TestCompactLeavesTheRest(t *testing.T) {
 	first := append([]byte{1}, whole[1:]...)
 	f.EncodeDelete(deletion())
 	for what, data := range map[string][]byte{
-		"a deletion": f.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1}), "a registration": command.EncodeRegister(),
-		"nothing": nil, "version 1": first, "half of its table": whole[:9],
+		"a deletion":     f.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1}),
+		"a registration": command.EncodeRegister(),
+		"nothing":        nil, "version 1": first, "half of its table": whole[:9],
 	} {
 		if got := c.Compact(data, everything); !bytes.Equal(got, data) {
 			t.Errorf("%s became %x from %x", what, got, data)

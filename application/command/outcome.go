@@ -62,27 +62,35 @@ const (
 const fullRetryAfter = time.Minute
 
 var rejections = map[Verdict]*fault.Error{
-	Malformed:        fault.New(fault.Internal, "malformed_command", "a replica does not understand the command"),
-	SessionUnknown:   fault.New(fault.Unavailable, "session_unknown", "the gateway's session with the shard has expired; try again"),
-	SequenceResolved: fault.New(fault.Internal, "sequence_resolved", "the command came after its gateway had given it up"),
-	SequenceAhead:    fault.New(fault.Internal, "sequence_ahead", "the command is too far ahead of its session's window"),
-	SessionsFull: fault.New(fault.Exhausted, "session_window_full", "the shard has too many open sessions; try again later").
+	Malformed: fault.New(fault.Internal, "malformed_command", "a replica does not understand the command"),
+	SessionUnknown: fault.New(fault.Unavailable, "session_unknown",
+		"the gateway's session with the shard has expired; try again"),
+	SequenceResolved: fault.New(fault.Internal, "sequence_resolved",
+		"the command came after its gateway had given it up"),
+	SequenceAhead: fault.New(fault.Internal, "sequence_ahead",
+		"the command is too far ahead of its session's window"),
+	SessionsFull: fault.New(fault.Exhausted, "session_window_full",
+		"the shard has too many open sessions; try again later").
 		WithRetryAfter(fullRetryAfter),
 	SeriesLimit: fault.New(fault.Unprocessable, "series_limit",
-		"a shard or metric has reached its series limit; use fewer distinct tag values: GET /series/top shows who has most"),
-	SeriesRemoved: fault.New(fault.Unavailable, "series_removed", "a series was removed while samples of it were written; try again"),
+		"a shard or metric has reached its series limit; use fewer distinct tag values: "+
+			"GET /series/top shows who has most"),
+	SeriesRemoved: fault.New(fault.Unavailable, "series_removed",
+		"a series was removed while samples of it were written; try again"),
 	KeyReused: fault.New(fault.Unprocessable, "idempotency_key_reused",
 		"the Idempotency-Key was used before with another body; use a new key for each write"),
 	KeysFull: fault.New(fault.Exhausted, "idempotency_window_full",
 		"too many Idempotency-Keys were used within the last hour; send the write again later, with the same key").
 		WithRetryAfter(fullRetryAfter),
 	KeyExpired: fault.New(fault.Conflict, "idempotency_key_expired",
-		"the Idempotency-Key is too old to say whether the write was applied; check what is stored before writing it under a new key"),
+		"the Idempotency-Key is too old to say whether the write was applied; check what is stored before writing it "+
+			"under a new key"),
 	Expired: fault.New(fault.Unprocessable, "timestamp_expired",
 		"some samples are older than what is kept; send newer ones, or change the retention"),
 }
 
-var errVerdict = fault.New(fault.Internal, "unknown_outcome", "a replica returned an outcome that this node does not understand")
+var errVerdict = fault.New(fault.Internal, "unknown_outcome",
+	"a replica returned an outcome that this node does not understand")
 
 // Fault returns the error of a rejection, or nil for success.
 func (v Verdict) Fault() *fault.Error {
@@ -103,8 +111,8 @@ func (v Verdict) Fault() *fault.Error {
 type KeyRecord struct {
 	Number   uint64           // counts the shard's keys, from 1
 	Received metric.Timestamp // of the first attempt
-	// Finished says that the shard has applied its part. Only a Begin leaves a key open: its parts are applied under the
-	// identity of the shard and Number.
+	// Finished says that the shard has applied its part. Only a Begin leaves a key open: its parts are applied under
+	// the identity of the shard and Number.
 	Finished bool
 	// Stored is how many samples all shards have stored, 0 if other shards have parts of their own.
 	Stored uint64
@@ -189,7 +197,8 @@ func (r *reader) missing() (missing []uint32) {
 	}
 	for i := range count {
 		step := r.Uvarint()
-		if last += step; i > 0 && step == 0 || last >= metric.BatchSamplesMax {
+		last += step
+		if i > 0 && step == 0 || last >= metric.BatchSamplesMax {
 			r.fail()
 			return nil
 		}

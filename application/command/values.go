@@ -29,7 +29,8 @@ func appendValues(d []byte, values []float64, decimals *int) ([]byte, byte) {
 	start := len(d)
 	for digits := digitsOf(values[0], *decimals); digits <= decimalsMax; digits++ {
 		var whole bool
-		if d, whole = appendDecimals(d[:start], values, scales[digits]); whole {
+		d, whole = appendDecimals(d[:start], values, scales[digits])
+		if whole {
 			*decimals = digits
 			return d, byte(digits)
 		}

@@ -40,7 +40,8 @@ const (
 	flagOnlyKnown             // only with an Opening
 	flagLimits                // outbound.Columns.Limits follow
 	flagAlso                  // only with an Opening, which has Also; since format level 3
-	flagSlot                  // outbound.Columns.Slot follows; only with flagReplace alone or flagLimits, since format level 3
+	// outbound.Columns.Slot follows; only with flagReplace alone or flagLimits, since format level 3
+	flagSlot
 
 	// flagKeepValues is outbound.Columns.KeepValues, since format level 4. It comes with flagReplace and without an
 	// Opening, so it can share a bit.
@@ -74,7 +75,9 @@ func (f *Frame) EncodeWrite(identity Identity, columns outbound.Columns) {
 // EncodeOpening sets the frame's body to a Write of columns that records a key. The columns are as for EncodeWrite.
 func (f *Frame) EncodeOpening(o Opening, columns outbound.Columns) {
 	f.begin(Write)
-	f.data = append(f.data, flagOpening|flagsOf(columns)|flag(o.Whole, flagWhole)|flag(o.OnlyKnown, flagOnlyKnown)|flag(o.Also != (KeyID{}), flagAlso))
+	f.data = append(f.data,
+		flagOpening|flagsOf(columns)|flag(o.Whole, flagWhole)|flag(o.OnlyKnown, flagOnlyKnown)|flag(o.Also != (KeyID{}),
+			flagAlso))
 	f.data = append(f.data, o.Key[:]...)
 	f.data = append(f.data, o.Digest[:]...)
 	f.data = binary.AppendVarint(f.data, int64(o.Received))
@@ -86,17 +89,20 @@ func (f *Frame) EncodeOpening(o Opening, columns outbound.Columns) {
 
 // flagsOf returns the flags for columns.
 func flagsOf(columns outbound.Columns) byte {
-	return flag(columns.Replace, flagReplace) | flag(hasLimits(columns), flagLimits) | flag(!columns.Slot.IsZero(), flagSlot)
+	return flag(columns.Replace, flagReplace) | flag(hasLimits(columns),
+		flagLimits) | flag(!columns.Slot.IsZero(), flagSlot)
 }
 
 // hasLimits reports whether limits must be encoded. Known series need none.
 func hasLimits(columns outbound.Columns) bool {
-	return columns.Limits != (outbound.SeriesLimits{}) && (columns.Numbers == nil || slices.Contains(columns.Numbers, 0))
+	return columns.Limits != (outbound.SeriesLimits{}) &&
+		(columns.Numbers == nil || slices.Contains(columns.Numbers, 0))
 }
 
 func (f *Frame) appendColumns(columns outbound.Columns) {
 	if s := columns.Slot; !s.IsZero() {
-		f.data = appendUvarint(appendUvarint(appendVarint(f.data, int64(s.From)), uint64(s.At-s.From)), uint64(s.Until-s.From))
+		f.data = appendUvarint(appendUvarint(appendVarint(f.data, int64(s.From)), uint64(s.At-s.From)),
+			uint64(s.Until-s.From))
 		f.data = append(f.data, flag(s.Succeeded, 1))
 	}
 	if hasLimits(columns) {
@@ -230,7 +236,8 @@ func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening
 	if c.KeepValues {
 		flags &^= flagKeepValues
 	}
-	if flags&flagSlot != 0 && flags&^flagLimits != flagSlot|flagReplace || flags&flagIdentity != 0 && flags&flagOpening != 0 ||
+	if flags&flagSlot != 0 && flags&^flagLimits != flagSlot|flagReplace ||
+		flags&flagIdentity != 0 && flags&flagOpening != 0 ||
 		flags&flagOpening == 0 && flags&(flagWhole|flagOnlyKnown|flagAlso) != 0 {
 		r.fail()
 	}
@@ -269,7 +276,8 @@ func (r *reader) slot() (s target.Slot) {
 	s.At = s.From + metric.Timestamp(r.Uvarint())
 	s.Until = s.From + metric.Timestamp(r.Uvarint())
 	succeeded := r.Byte()
-	if s.Succeeded = succeeded == 1; succeeded > 1 || !s.IsValid() {
+	s.Succeeded = succeeded == 1
+	if succeeded > 1 || !s.IsValid() {
 		r.fail()
 	}
 	return s
@@ -372,7 +380,8 @@ func (d *Decoder) runs(r *reader, count int) {
 		if head&headSameCount == 0 {
 			samples = r.Uvarint()
 		}
-		if r.failed() || head&^headKnown != 0 || series >= uint64(len(c.Keys)) || samples == 0 || samples > uint64(count-at) {
+		if r.failed() || head&^headKnown != 0 || series >= uint64(len(c.Keys)) || samples == 0 ||
+			samples > uint64(count-at) {
 			r.fail()
 			return
 		}

@@ -37,7 +37,9 @@ type compactionResult struct {
 }
 
 func newCompactions() compactions {
-	return compactions{shards: make(map[shard.ID]*shardCompaction), results: make(chan compactionResult, compactionsMax)}
+	return compactions{
+		shards: make(map[shard.ID]*shardCompaction), results: make(chan compactionResult, compactionsMax),
+	}
 }
 
 func (m *compactions) of(id shard.ID) *shardCompaction {

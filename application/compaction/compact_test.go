@@ -42,7 +42,8 @@ func (p *pieces) NeedsCompaction(id shard.ID) bool {
 
 func (p *pieces) Compact(ctx context.Context, id shard.ID, all bool) (bool, error) {
 	p.mu.Lock()
-	if p.running++; p.running > 1 {
+	p.running++
+	if p.running > 1 {
 		p.t.Errorf("two merges at once")
 	}
 	p.steps = append(p.steps, fmt.Sprintf("%v %v", id, all))

@@ -214,10 +214,11 @@ func TestShardsTakeTurns(t *testing.T) {
 		const shards, hours = 8, 5
 		r := newRig(t, shards)
 		var flushes atomic.Int32
-		r.flusher.EXPECT().Flush(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(func(ctx context.Context, id shard.ID) (uint64, error) {
-			flushes.Add(1)
-			return r.flush(0)(ctx, id)
-		})
+		r.flusher.EXPECT().Flush(gomock.Any(), gomock.Any()).AnyTimes().
+			DoAndReturn(func(ctx context.Context, id shard.ID) (uint64, error) {
+				flushes.Add(1)
+				return r.flush(0)(ctx, id)
+			})
 		for minute := range uint64(hours * 60) {
 			waiting := uint64(0)
 			for id := range shard.ID(shards) {
@@ -227,7 +228,8 @@ func TestShardsTakeTurns(t *testing.T) {
 				r.mu.Unlock()
 			}
 			if waiting > shards*60*5/8 {
-				t.Fatalf("after %d minutes %d entries wait, want a little more than half of an hour's %d", minute, waiting, shards*60)
+				t.Fatalf("after %d minutes %d entries wait, want a little more than half of an hour's %d",
+					minute, waiting, shards*60)
 			}
 			r.pass(time.Minute)
 		}
@@ -266,7 +268,8 @@ func TestFailedFlushIsTriedAgain(t *testing.T) {
 		var at []time.Duration
 		r.flusher.EXPECT().Flush(gomock.Any(), shard.ID(0)).AnyTimes().DoAndReturn(
 			func(ctx context.Context, id shard.ID) (uint64, error) {
-				if at = append(at, r.Monotonic()); len(at) < 4 {
+				at = append(at, r.Monotonic())
+				if len(at) < 4 {
 					return 0, broken
 				}
 				return r.flush(0)(ctx, id)
@@ -286,19 +289,21 @@ func TestFailedFlushIsTriedAgain(t *testing.T) {
 	})
 }
 
-// TestAReplacedShardIsFlushed has storage find a shard corrupt. Once the cluster has replaced the replica, under the same
-// number of the shard, the new one is flushed.
+// TestAReplacedShardIsFlushed has storage find a shard corrupt. Once the cluster has replaced the replica, under the
+// same number of the shard, the new one is flushed.
 func TestAReplacedShardIsFlushed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 2)
 		var replaced atomic.Bool
 		var attempts atomic.Int32
-		r.flusher.EXPECT().Flush(gomock.Any(), shard.ID(0)).AnyTimes().DoAndReturn(func(ctx context.Context, id shard.ID) (uint64, error) {
-			if attempts.Add(1); !replaced.Load() {
-				return 0, fault.New(fault.Corrupt, "file_corrupt", "broken")
-			}
-			return r.flush(0)(ctx, id)
-		})
+		r.flusher.EXPECT().Flush(gomock.Any(), shard.ID(0)).AnyTimes().
+			DoAndReturn(func(ctx context.Context, id shard.ID) (uint64, error) {
+				attempts.Add(1)
+				if !replaced.Load() {
+					return 0, fault.New(fault.Corrupt, "file_corrupt", "broken")
+				}
+				return r.flush(0)(ctx, id)
+			})
 		r.flusher.EXPECT().Flush(gomock.Any(), shard.ID(1)).AnyTimes().DoAndReturn(r.flush(0))
 		r.apply(0, true)
 		r.apply(0, true)
@@ -379,7 +384,8 @@ func TestStopIsBounded(t *testing.T) {
 		began := r.Monotonic()
 		err := r.stop()
 		if err != nil || r.Monotonic()-began != compaction.StopTimeoutDefault {
-			t.Fatalf("Run=%v after %v, want the flushes canceled after %v", err, r.Monotonic()-began, compaction.StopTimeoutDefault)
+			t.Fatalf("Run=%v after %v, want the flushes canceled after %v",
+				err, r.Monotonic()-began, compaction.StopTimeoutDefault)
 		}
 		if r.mu.unfinished != 5 || len(r.mu.failures) > 0 {
 			t.Fatalf("%d shards unfinished, failures %v; want all 5 and none", r.mu.unfinished, r.mu.failures)
@@ -422,7 +428,8 @@ func TestRequestedFlushesTakeTurns(t *testing.T) {
 			}
 			done := make(chan error, 1)
 			go func() { done <- r.Flush(t.Context()) }()
-			if r.pass(1500 * time.Millisecond); want > 1 {
+			r.pass(1500 * time.Millisecond)
+			if want > 1 {
 				r.apply(4, true)
 			}
 			if err := <-done; err != nil || r.mu.most != want {
@@ -465,7 +472,8 @@ func TestFlushOnRequestOutlastsFailures(t *testing.T) {
 		failures, flushes := 2, 0
 		r.flusher.EXPECT().Flush(gomock.Any(), shard.ID(0)).AnyTimes().DoAndReturn(
 			func(ctx context.Context, id shard.ID) (uint64, error) {
-				if flushes++; flushes <= failures {
+				flushes++
+				if flushes <= failures {
 					return 0, full
 				}
 				return r.flush(0)(ctx, id)
@@ -475,7 +483,8 @@ func TestFlushOnRequestOutlastsFailures(t *testing.T) {
 			failures, flushes = fails, 0
 			began := r.Monotonic()
 			if err := r.Flush(t.Context()); !errors.Is(err, want) || r.Monotonic()-began != took || flushes != tried {
-				t.Fatalf("Flush=%v after %v and %d flushes, want %v after %v and %d", err, r.Monotonic()-began, flushes, want, took, tried)
+				t.Fatalf("Flush=%v after %v and %d flushes, want %v after %v and %d",
+					err, r.Monotonic()-began, flushes, want, took, tried)
 			}
 		}
 		r.apply(0, false)

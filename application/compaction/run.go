@@ -183,8 +183,8 @@ func (r *run) progress(id shard.ID) *progress {
 	return p
 }
 
-// start begins as many of the queued flushes as may run. Those that only a request waits for run one by one: each takes some 12 MiB
-// and a processor.
+// start begins as many of the queued flushes as may run. Those that only a request waits for run one by one: each takes
+// some 12 MiB and a processor.
 func (r *run) start(ctx context.Context) {
 	r.pressed = r.pressed && len(r.queue) > 0
 	for len(r.queue) > 0 && (r.running == 0 || r.running < r.options.FlushesMax && (r.pressed || len(r.waiting) == 0)) {
@@ -235,7 +235,8 @@ func (r *run) finished(done result) {
 	if done.err != nil {
 		r.options.Observer.FlushFailed(done.id, done.err)
 		pause := retryBackoff.Delay(p.failures + 1)
-		if p.broken = fault.KindOf(done.err) == fault.Corrupt; p.broken {
+		p.broken = fault.KindOf(done.err) == fault.Corrupt
+		if p.broken {
 			pause = retryBackoff.Max
 		}
 		p.retryAfter = r.options.Clock.Monotonic() + pause
@@ -285,7 +286,9 @@ func (r *run) tick() {
 		return
 	}
 	// Shards that began together take turns from now on, each still once in AgeMax.
-	oldest := slices.MinFunc(waiting, func(a, b shard.ID) int { return cmp.Compare(r.shards[a].since, r.shards[b].since) })
+	oldest := slices.MinFunc(waiting, func(a, b shard.ID) int {
+		return cmp.Compare(r.shards[a].since, r.shards[b].since)
+	})
 	if now-r.shards[oldest].since >= r.options.AgeMax/turnsAfterPart {
 		r.cutOld(oldest, now)
 	}

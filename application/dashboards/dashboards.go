@@ -75,7 +75,8 @@ func (s *Service) SetDashboard(ctx context.Context, d inbound.Dashboard) (inboun
 	if err != nil {
 		return inbound.Dashboard{}, fmt.Errorf("write dashboard %q: %w", d.Name, err)
 	}
-	stored, err := s.documents.Put(ctx, outbound.Document{Kind: kind, Name: d.Name, Revision: d.Revision, Content: encoded})
+	stored, err := s.documents.Put(ctx,
+		outbound.Document{Kind: kind, Name: d.Name, Revision: d.Revision, Content: encoded})
 	if err != nil {
 		return inbound.Dashboard{}, err
 	}
@@ -90,15 +91,20 @@ func (s *Service) RemoveDashboard(ctx context.Context, name string) error {
 
 func validate(charts []inbound.Chart) error {
 	if len(charts) > inbound.DashboardChartsMax {
-		return fault.Field("charts", fmt.Sprintf("has %d charts", len(charts)), fmt.Sprintf("at most %d; create another dashboard", inbound.DashboardChartsMax))
+		return fault.Field("charts", fmt.Sprintf("has %d charts", len(charts)),
+			fmt.Sprintf("at most %d; create another dashboard", inbound.DashboardChartsMax))
 	}
 	for i, c := range charts {
 		if len(c.Title) > inbound.ChartTitleBytesMax {
-			return fault.Field(fmt.Sprintf("charts[%d].title", i), "is too long", fmt.Sprintf("at most %d bytes", inbound.ChartTitleBytesMax))
+			return fault.Field(fmt.Sprintf("charts[%d].title", i), "is too long",
+				fmt.Sprintf("at most %d bytes", inbound.ChartTitleBytesMax))
 		}
 		if c.Queries == "" || len(c.Queries) > inbound.ChartQueriesBytesMax {
 			return fault.Field(fmt.Sprintf("charts[%d].questions", i), "is missing or too long",
-				fmt.Sprintf("the part of the console's URL after #/explore?, such as metric=load&by=host, of at most %d bytes", inbound.ChartQueriesBytesMax))
+				fmt.Sprintf(
+					"the part of the console's URL after #/explore?, such as metric=load&by=host, of at most %d bytes",
+					inbound.ChartQueriesBytesMax,
+				))
 		}
 	}
 	return nil

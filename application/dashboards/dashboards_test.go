@@ -91,7 +91,8 @@ func TestRemoveDashboard(t *testing.T) {
 func TestLimits(t *testing.T) {
 	s, documents := newService(t)
 	documents.Put(gomock.Any(), gomock.Any())
-	chart := inbound.Chart{Title: strings.Repeat("x", inbound.ChartTitleBytesMax), Queries: strings.Repeat("x", inbound.ChartQueriesBytesMax)}
+	chart := inbound.Chart{Title: strings.Repeat("x", inbound.ChartTitleBytesMax), Queries: strings.Repeat("x",
+		inbound.ChartQueriesBytesMax)}
 	set := func(change func(*inbound.Dashboard)) error {
 		d := inbound.Dashboard{Name: "x", Charts: make([]inbound.Chart, inbound.DashboardChartsMax)}
 		for i := range d.Charts {

@@ -28,7 +28,9 @@ func SamplesAhead(names []string, after metric.Timestamp) string {
 	if len(names) > aheadShown {
 		rest = "; the same for the others"
 	}
-	return which + " samples that are more than a day ahead of the cluster's clocks, and stay the newest until then; if these are no forecasts, set the sender's clock right and delete them: " +
+	return which +
+		" samples that are more than a day ahead of the cluster's clocks, and stay the newest until then; " +
+		"if these are no forecasts, set the sender's clock right and delete them: " +
 		strings.Join(commands, " && ") + rest
 }
 

@@ -14,9 +14,9 @@ const (
 	// nextPlacementWait is how long a node that is being filled waits for its next replica, while shards that it could
 	// get are under-replicated. The cluster moves only a few at a time.
 	nextPlacementWait = 10 * time.Second
-	// leaderWait is how long an impeded shard is awaited. Its replica cannot catch up without a leader, and a shard that
-	// has lost its quorum must not keep clients from the others. The same goes for a corrupt replica that is not being
-	// replaced: the cluster does that at once if the other replicas form a quorum.
+	// leaderWait is how long an impeded shard is awaited. Its replica cannot catch up without a leader, and a shard
+	// that has lost its quorum must not keep clients from the others. The same goes for a corrupt replica that is not
+	// being replaced: the cluster does that at once if the other replicas form a quorum.
 	leaderWait = 30 * time.Second
 )
 
@@ -97,7 +97,9 @@ func (r *Reporter) awaited(around ClusterStatus, own []outbound.ShardStatus) ([]
 	if r.phase.Load() == phaseOpening {
 		return nil, 0
 	}
-	v := shardView{own: own, placed: around.Placed(), impeded: around.Impeded(own), underReplicated: around.UnderReplicated()}
+	v := shardView{
+		own: own, placed: around.Placed(), impeded: around.Impeded(own), underReplicated: around.UnderReplicated(),
+	}
 	now := r.clock.Monotonic()
 	r.mu.Lock()
 	defer r.mu.Unlock()

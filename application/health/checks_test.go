@@ -58,7 +58,8 @@ func TestMissingReplicasAreAProblemOnlyAfterAFailure(t *testing.T) {
 	members := &membership{}
 	find := finder(&health.Member{Cluster: members})
 	if find("copies_made") == "" || find("under_replicated") != "" {
-		t.Errorf("while all nodes are up: %q and %q, want only the first", find("copies_made"), find("under_replicated"))
+		t.Errorf("while all nodes are up: %q and %q, want only the first",
+			find("copies_made"), find("under_replicated"))
 	}
 	members.silent = []cluster.NodeID{states.ID(t, "b")}
 	if find("copies_made") != "" || find("under_replicated") == "" {
@@ -74,7 +75,8 @@ func (e adviceError) Advice() string { return string(e) }
 func TestAdviceReplacesTheListOfUnreachableNodes(t *testing.T) {
 	b, locator := states.ID(t, "b"), outboundmock.NewMockLocator(gomock.NewController(t))
 	find := finder(&health.Member{
-		View: meta.NewView(states.New(t, "a", "b")), Cluster: &membership{silent: []cluster.NodeID{b}}, Locator: locator,
+		View: meta.NewView(states.New(t, "a", "b")), Cluster: &membership{silent: []cluster.NodeID{b}},
+		Locator: locator,
 	})
 	const advice = "stop all nodes"
 	for _, failure := range []error{nil, errors.New("no response"), adviceError("")} {
@@ -132,13 +134,17 @@ func TestMemoryShortSaysWhatIsNeeded(t *testing.T) {
 		replicas, storage := outboundmock.NewMockReplication(ctrl), outboundmock.NewMockShardWriter(ctrl)
 		replicas.EXPECT().Shards().Return([]outbound.ShardStatus{{Shard: 0}, {Shard: 1}})
 		storage.EXPECT().CountSeries(gomock.Any()).Return(perShard).Times(2)
-		find := finder(&health.Member{Replicas: replicas, Storage: mockedStorage{storage}, SeriesCache: cache, MemoryBytes: 1 << 30})
+		find := finder(&health.Member{
+			Replicas: replicas, Storage: mockedStorage{storage}, SeriesCache: cache, MemoryBytes: 1 << 30,
+		})
 		if got := find("memory_short"); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%+v, %+v: %q, want %q", perShard, cache, got, want)
 		}
 	}
 	f(outbound.SeriesCount{Stored: 300_000}, seriesCache{held: 1_500_000}, "")
 	f(outbound.SeriesCount{Stored: 1_000_000, Empty: 700_000}, seriesCache{}, "")
-	f(outbound.SeriesCount{Stored: 1_000_000}, seriesCache{}, "has 1GiB of memory but needs 3GiB for about 2000000 active series")
-	f(outbound.SeriesCount{}, seriesCache{held: 1_000_000, overflow: 3_000_000}, "needs 4GiB for about 4000000 active series")
+	f(outbound.SeriesCount{Stored: 1_000_000}, seriesCache{},
+		"has 1GiB of memory but needs 3GiB for about 2000000 active series")
+	f(outbound.SeriesCount{}, seriesCache{held: 1_000_000, overflow: 3_000_000},
+		"needs 4GiB for about 4000000 active series")
 }

@@ -53,7 +53,9 @@ func (d *Disk) IsShort() bool { return d.short.Load() }
 
 // AwaitSpace returns once there is enough space to open the data, or with the cause when ctx ends. Meanwhile reporter
 // shows what the node waits for.
-func (d *Disk) AwaitSpace(ctx context.Context, timer outbound.Timer, reporter *Reporter, observer outbound.Observer) error {
+func (d *Disk) AwaitSpace(
+	ctx context.Context, timer outbound.Timer, reporter *Reporter, observer outbound.Observer,
+) error {
 	if d.Gauge == nil {
 		return nil
 	}

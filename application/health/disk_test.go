@@ -38,7 +38,8 @@ func TestAwaitSpace(t *testing.T) {
 	})
 }
 
-// TestFailureOnAFullDisk: a node that failed on a full disk restarts, where it waits for space. Any other failure ends it.
+// TestFailureOnAFullDisk: a node that failed on a full disk restarts, where it waits for space. Any other failure ends
+// it.
 func TestFailureOnAFullDisk(t *testing.T) {
 	d, failure := outboundmock.NewMockDiskGauge(gomock.NewController(t)), errors.New("the log failed")
 	watched := &health.Disk{Gauge: d}

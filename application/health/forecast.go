@@ -24,12 +24,14 @@ func (f *Forecast) Add(now time.Duration, free int64) {
 		return
 	}
 	f.last = now
-	if f.free = append(f.free, free); len(f.free) > forecastSteps {
+	f.free = append(f.free, free)
+	if len(f.free) > forecastSteps {
 		f.free = f.free[1:]
 	}
 }
 
-// Left returns the time until free bytes have shrunk to reserved, and false if they do not shrink or too little is known.
+// Left returns the time until free bytes have shrunk to reserved, and false if they do not shrink or too little is
+// known.
 func (f *Forecast) Left(free, reserved int64) (time.Duration, bool) {
 	steps := len(f.free) - 1
 	if steps < forecastStepsMin || free >= f.free[0] {

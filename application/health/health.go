@@ -87,8 +87,8 @@ func New(node Node, clock outbound.Clock) *Reporter {
 	return &Reporter{node: node, clock: clock}
 }
 
-// Raise adds a problem for which nothing is rejected, or changes the message of the one that has this code. It stays until
-// Clear. Conditions that can be looked up are better found by a Check.
+// Raise adds a problem for which nothing is rejected, or changes the message of the one that has this code. It stays
+// until Clear. Conditions that can be looked up are better found by a Check.
 func (r *Reporter) Raise(code, message string) {
 	r.raise(inbound.Problem{Code: code, Message: message})
 }
@@ -125,8 +125,8 @@ func (r *Reporter) clear(code string) (p inbound.Problem, was bool) {
 	return p, true
 }
 
-// Waits marks the node as waiting for the cluster, until Joined. why returns the reason for the status text, as a phrase
-// that follows "it". It must not block.
+// Waits marks the node as waiting for the cluster, until Joined. why returns the reason for the status text, as a
+// phrase that follows "it". It must not block.
 func (r *Reporter) Waits(why func() string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -200,7 +200,9 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 	if len(h.Impeded) == 0 && (len(awaited) == 0 || openFor > ClusterAfter) {
 		r.phase.CompareAndSwap(phaseElecting, phaseServing)
 	}
-	h.Rejects = len(h.Impeded) > 0 || rejection != "" || slices.ContainsFunc(h.Problems, func(p inbound.Problem) bool { return p.Rejects })
+	h.Rejects = len(h.Impeded) > 0 || rejection != "" || slices.ContainsFunc(h.Problems, func(p inbound.Problem) bool {
+		return p.Rejects
+	})
 	switch phase := r.phase.Load(); {
 	case phase == phaseStopping:
 		h.Status, h.Message = inbound.Stopping, r.node.ID+" is stopping"
@@ -217,7 +219,8 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 		h.Status, h.Message = inbound.Degraded, r.node.ID+" is not a member of its cluster any more: "+rejection
 	case len(h.Impeded) > 0:
 		h.Status = inbound.Degraded
-		h.Message = fmt.Sprintf("%s cannot serve reads or writes of %s: no leader is known or reached", r.node.ID, shardList(h.Impeded))
+		h.Message = fmt.Sprintf("%s cannot serve reads or writes of %s: no leader is known or reached",
+			r.node.ID, shardList(h.Impeded))
 	case len(awaited) > 0:
 		h.Status, h.Message = inbound.Degraded, r.node.ID+" is not ready: it "+catchingUp(awaited)
 	case slices.ContainsFunc(h.Problems, isWrong):
@@ -240,8 +243,11 @@ func overdue(around ClusterStatus) []inbound.Problem {
 	if len(ids) == 0 {
 		return nil
 	}
-	return []inbound.Problem{{Code: "repair_overdue", Since: since, Message: "replicas are missing, or do not reach their nodes, of " + NameShards(ids) +
-		"; GET /cluster shows which nodes are unreachable: start them again, remove them, or add others"}}
+	return []inbound.Problem{{
+		Code: "repair_overdue", Since: since,
+		Message: "replicas are missing, or do not reach their nodes, of " + NameShards(ids) +
+			"; GET /cluster shows which nodes are unreachable: start them again, remove them, or add others",
+	}}
 }
 
 // NameShards formats shards for a message, such as "shards 1, 4", at most shardsShownMax of them.

@@ -132,7 +132,10 @@ func TestProblemsDegradeAHealthyNode(t *testing.T) {
 		began := time.Now()
 		check := func(status inbound.Status, message string, problems ...inbound.Problem) {
 			t.Helper()
-			want := inbound.Health{Status: status, Message: message, NodeID: "a", Role: "embedded", Shards: 1, Problems: problems, Ready: true}
+			want := inbound.Health{
+				Status: status, Message: message, NodeID: "a", Role: "embedded", Shards: 1, Problems: problems,
+				Ready: true,
+			}
 			if diff := cmp.Diff(want, r.Health(t.Context()), cmpopts.EquateEmpty()); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
@@ -178,28 +181,39 @@ func TestAMemberOfACluster(t *testing.T) {
 	r.Waits(func() string { return "waits to be adopted" })
 	check(inbound.Health{Status: inbound.Starting, Message: "worker-1 is starting: it waits to be adopted"})
 	r.Joined(around{})
-	check(inbound.Health{Status: inbound.Starting, Message: "worker-1 is starting", Cluster: "c1", Impeded: []uint32{7}, UnderReplicated: 2})
+	check(inbound.Health{
+		Status: inbound.Starting, Message: "worker-1 is starting", Cluster: "c1", Impeded: []uint32{7},
+		UnderReplicated: 2,
+	})
 	r.Opened()
 	now = shards(2, 1)
-	check(inbound.Health{Status: inbound.Healthy, Ready: true, Message: "worker-1 is operational", Cluster: "c1", UnderReplicated: 2})
+	check(inbound.Health{
+		Status: inbound.Healthy, Ready: true, Message: "worker-1 is operational", Cluster: "c1", UnderReplicated: 2,
+	})
 	now = nil
 	check(inbound.Health{
-		Status: inbound.Degraded, Ready: true, Message: "worker-1 cannot serve reads or writes of shard 7: no leader is known or reached",
+		Status: inbound.Degraded, Ready: true,
+		Message: "worker-1 cannot serve reads or writes of shard 7: no leader is known or reached",
 		Cluster: "c1", Impeded: []uint32{7}, UnderReplicated: 2,
 	})
 	r.Joined(around{bypassed: true})
 	check(inbound.Health{
-		Status: inbound.Degraded, Message: "worker-1 cannot serve reads or writes of shard 7: no leader is known or reached",
+		Status:  inbound.Degraded,
+		Message: "worker-1 cannot serve reads or writes of shard 7: no leader is known or reached",
 		Cluster: "c1", Impeded: []uint32{7}, UnderReplicated: 2,
 	})
 	r.Joined(around{rejection: "the cluster has no node worker-1"})
 	check(inbound.Health{
-		Status: inbound.Degraded, Message: "worker-1 is not a member of its cluster any more: the cluster has no node worker-1",
+		Status:  inbound.Degraded,
+		Message: "worker-1 is not a member of its cluster any more: the cluster has no node worker-1",
 		Cluster: "c1", Impeded: []uint32{7}, UnderReplicated: 2,
 	})
 	r.Waits(func() string { return "waits" })
 	r.Stopping()
-	check(inbound.Health{Status: inbound.Stopping, Message: "worker-1 is stopping", Cluster: "c1", Impeded: []uint32{7}, UnderReplicated: 2})
+	check(inbound.Health{
+		Status: inbound.Stopping, Message: "worker-1 is stopping", Cluster: "c1", Impeded: []uint32{7},
+		UnderReplicated: 2,
+	})
 }
 
 func TestAnOverdueRepairIsReported(t *testing.T) {
@@ -216,7 +230,8 @@ func TestAnOverdueRepairIsReported(t *testing.T) {
 	if len(h.Problems) != 1 {
 		t.Fatalf("problems %+v, want one", h.Problems)
 	}
-	if p := h.Problems[0]; p.Code != "repair_overdue" || !strings.Contains(p.Message, "shards 6, 7") || !p.Since.Equal(time.Unix(60, 0)) {
+	if p := h.Problems[0]; p.Code != "repair_overdue" || !strings.Contains(p.Message, "shards 6, 7") ||
+		!p.Since.Equal(time.Unix(60, 0)) {
 		t.Errorf("problem %+v, want repair_overdue of shards 6 and 7 since a minute after 1970", p)
 	}
 }
@@ -234,11 +249,14 @@ func (f *findings) set(code, text string) {
 }
 
 func (f *findings) check(code string, after time.Duration) health.Check {
-	return health.Check{Code: code, After: after, Rejects: code == "full", Informational: code == "odd", Find: func() string {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		return f.messages[code]
-	}}
+	return health.Check{
+		Code: code, After: after, Rejects: code == "full", Informational: code == "odd",
+		Find: func() string {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			return f.messages[code]
+		},
+	}
 }
 
 func TestChecksRaiseAndClearProblems(t *testing.T) {
@@ -254,7 +272,9 @@ func TestChecksRaiseAndClearProblems(t *testing.T) {
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
-			r.Watch(ctx, wall{}, []health.Check{found.check("slow", 5*time.Second), found.check("full", 0), found.check("odd", 0)}, func(p inbound.Problem, over bool) {
+			r.Watch(ctx, wall{}, []health.Check{
+				found.check("slow", 5*time.Second), found.check("full", 0), found.check("odd", 0),
+			}, func(p inbound.Problem, over bool) {
 				log = append(log, fmt.Sprint(p.Code, " ", p.Message, " ", over))
 			})
 		}()
@@ -291,7 +311,10 @@ func TestChecksRaiseAndClearProblems(t *testing.T) {
 		found.set("slow", "")
 		<-ended
 		stop()
-		want := []string{"full it is full false", "slow it is slow false", "full it is fuller true", "slow it is slow true", "odd it is odd false"}
+		want := []string{
+			"full it is full false", "slow it is slow false", "full it is fuller true", "slow it is slow true",
+			"odd it is odd false",
+		}
 		if diff := cmp.Diff(want, log); diff != "" {
 			t.Errorf("changes (-want +got):\n%s", diff)
 		}
@@ -305,7 +328,8 @@ func TestForecast(t *testing.T) {
 		free -= 10
 		f.Add(time.Duration(i)*10*time.Minute, free)
 		f.Add(time.Duration(i)*10*time.Minute+time.Minute, 0) // too early to count
-		if left, shrinks := f.Left(free, 100); shrinks != (i >= 6) || shrinks && left.Round(time.Second) != time.Duration(free-100)*time.Minute {
+		if left, shrinks := f.Left(free, 100); shrinks != (i >= 6) ||
+			shrinks && left.Round(time.Second) != time.Duration(free-100)*time.Minute {
 			t.Errorf("after %d steps: %v, %v, want %d minutes", i, left, shrinks, free-100)
 		}
 	}
@@ -325,7 +349,8 @@ func TestFailuresLastUntilASuccess(t *testing.T) {
 	flusher := outboundmock.NewMockShardKeeper(gomock.NewController(t))
 	own := here{1: true, 2: true, 3: true}
 	var failure error
-	flusher.EXPECT().Flush(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(func(context.Context, shard.ID) (uint64, error) { return 0, failure })
+	flusher.EXPECT().Flush(gomock.Any(), gomock.Any()).AnyTimes().
+		DoAndReturn(func(context.Context, shard.ID) (uint64, error) { return 0, failure })
 	flush := func(ctx context.Context, id shard.ID, err error, want string) {
 		t.Helper()
 		failure = err

@@ -135,8 +135,8 @@ func (m *Member) findRetentionPattern() string {
 	return ""
 }
 
-// RetentionBehind returns by how much the retention time is behind the cluster's clocks. It is 0 if either is unknown, and if
-// the time is behind where everything is kept.
+// RetentionBehind returns by how much the retention time is behind the cluster's clocks. It is 0 if either is unknown,
+// and if the time is behind where everything is kept.
 func (m *Member) RetentionBehind() time.Duration {
 	times := m.Cluster.Times()
 	now, retained := times.Cluster, times.Retention.At
@@ -196,8 +196,8 @@ func (m *Member) findCompactionFailed() string {
 	return ""
 }
 
-// MetricsAhead returns the metrics whose newest sample in this node's replicas is after the returned time, which is aheadMax ahead
-// of the latest time that it may be: setting the clocks back must not put samples into the future.
+// MetricsAhead returns the metrics whose newest sample in this node's replicas is after the returned time, which is
+// aheadMax ahead of the latest time that it may be: setting the clocks back must not put samples into the future.
 func (m *Member) MetricsAhead() (names []string, after metric.Timestamp) {
 	now, known := m.Cluster.Times().Latest()
 	if !known {

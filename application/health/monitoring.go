@@ -18,16 +18,21 @@ func RulesBehind(groups []rule.GroupStatus) string {
 		if g.Node == "" {
 			continue
 		}
-		if skipped += g.Skipped; g.Missing >= behindLeast {
+		skipped += g.Skipped
+		if g.Missing >= behindLeast {
 			behind, missing = append(behind, g.Name+" in "+g.File), missing+g.Missing
 		}
 	}
 	switch {
 	case len(behind) > 0:
-		return fmt.Sprintf("the evaluation of rules is behind: %d evaluations are due, of %s; a longer interval or less expensive expressions help if it does not catch up",
+		return fmt.Sprintf("the evaluation of rules is behind: %d evaluations are due, of %s; "+
+			"a longer interval or less expensive expressions help if it does not catch up",
 			missing, first(behind))
 	case skipped > 0:
-		return fmt.Sprintf("%d evaluations of rules were skipped, since they were due for too long; alerts continue from their last state", skipped)
+		return fmt.Sprintf(
+			"%d evaluations of rules were skipped, since they were due for too long; "+
+				"alerts continue from their last state", skipped,
+		)
 	}
 	return ""
 }

@@ -22,17 +22,22 @@ func TestProblemsOfMonitoring(t *testing.T) {
 		}
 	}
 	group := func(node string, missing, skipped int, errs ...string) rule.GroupStatus {
-		g := rule.GroupStatus{Group: rule.Group{File: "f.yml", Name: "g"}, Node: node, Missing: missing, Skipped: skipped}
+		g := rule.GroupStatus{
+			Group: rule.Group{File: "f.yml", Name: "g"}, Node: node, Missing: missing, Skipped: skipped,
+		}
 		for _, text := range errs {
 			g.Rules = append(g.Rules, rule.Status{Rule: rule.Rule{Alert: "High"}, Error: text})
 		}
 		return g
 	}
 	f(RulesBehind([]rule.GroupStatus{group("a", 1, 0), group("", 9, 9)}))
-	f(RulesBehind([]rule.GroupStatus{group("a", 3, 0), group("a", 2, 7)}), "5 evaluations are due", "g in f.yml, and 1 other;")
+	f(RulesBehind([]rule.GroupStatus{group("a", 3, 0), group("a", 2, 7)}), "5 evaluations are due",
+		"g in f.yml, and 1 other;")
 	f(RulesBehind([]rule.GroupStatus{group("a", 0, 7)}), "7 evaluations of rules were skipped")
 	f(RulesFailing([]rule.GroupStatus{group("a", 0, 0, "")}))
-	f(RulesFailing([]rule.GroupStatus{group("a", 0, 0, "", "many-to-many", "x", "y")}), "High (g in f.yml): many-to-many, and 2 others")
+	f(RulesFailing([]rule.GroupStatus{group("a", 0, 0, "", "many-to-many", "x", "y")}),
+		"High (g in f.yml): many-to-many, and 2 others")
 	f(TargetsDown([]target.Status{{Health: target.Up}, {Health: target.Unknown}}))
-	f(TargetsDown([]target.Status{{Health: target.Down, URL: "http://db", Job: "j", Error: "refused"}}), "http://db (j): refused")
+	f(TargetsDown([]target.Status{{Health: target.Down, URL: "http://db", Job: "j", Error: "refused"}}),
+		"http://db (j): refused")
 }

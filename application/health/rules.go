@@ -27,8 +27,8 @@ const (
 	EndsSoon = 14 * 24 * time.Hour
 	// clockOffsetMax is how much this node's clock may differ from the cluster's.
 	clockOffsetMax = time.Second
-	// clockJumpMost is by how much the cluster's clocks may differ from the retention time. Samples expire by whole hours, so
-	// nobody notices less.
+	// clockJumpMost is by how much the cluster's clocks may differ from the retention time. Samples expire by whole
+	// hours, so nobody notices less.
 	clockJumpMost = 2 * time.Hour
 )
 
@@ -37,7 +37,10 @@ func DiskFull(free, least int64) string {
 	if free >= least {
 		return ""
 	}
-	return fmt.Sprintf("writes are rejected: the disk of DATA_DIR has %s free, less than the %s that must stay free; free some space", size(free), size(least))
+	return fmt.Sprintf(
+		"writes are rejected: the disk of DATA_DIR has %s free, less than the %s that must stay free; free some space",
+		size(free), size(least),
+	)
 }
 
 // DiskFilling checks the free bytes at a monotonic time, and remembers them in f.
@@ -47,10 +50,12 @@ func (f *Forecast) DiskFilling(now time.Duration, free, least int64) string {
 	switch {
 	case free < least: // DiskFull says so
 	case shrinks && left < diskLeastLeft:
-		return fmt.Sprintf("at the pace of the last hours writes will be rejected in %v: the disk of DATA_DIR has %s free; free some space or keep samples for a shorter time",
+		return fmt.Sprintf("at the pace of the last hours writes will be rejected in %v: the disk of DATA_DIR has %s "+
+			"free; free some space or keep samples for a shorter time",
 			left.Round(time.Hour), size(free))
 	case free < 2*least:
-		return fmt.Sprintf("the disk of DATA_DIR has %s free, and writes are rejected below %s; free some space", size(free), size(least))
+		return fmt.Sprintf("the disk of DATA_DIR has %s free, and writes are rejected below %s; free some space",
+			size(free), size(least))
 	}
 	return ""
 }
@@ -63,8 +68,8 @@ func size(bytes int64) string {
 	return strconv.FormatInt(bytes>>20, 10) + "MiB"
 }
 
-// ShardsUnavailable checks the shards that this node can't read or write. severed are those of them whose leaders only other
-// nodes reach.
+// ShardsUnavailable checks the shards that this node can't read or write. severed are those of them whose leaders only
+// other nodes reach.
 func ShardsUnavailable(ids []shard.ID, severed map[shard.ID]cluster.NodeID) string {
 	if len(ids) == 0 {
 		return ""
@@ -74,10 +79,14 @@ func ShardsUnavailable(ids []shard.ID, severed map[shard.ID]cluster.NodeID) stri
 		for _, node := range severed {
 			leaders[node.String()] = true
 		}
-		return "this node can't write " + NameShards(slices.Sorted(maps.Keys(severed))) + ": it gets no response from " +
-			strings.Join(slices.Sorted(maps.Keys(leaders)), ", ") + ", which other nodes reach; fix the network between them. Until then /readyz is 503"
+		return "this node can't write " + NameShards(slices.Sorted(maps.Keys(severed))) +
+			": it gets no response from " +
+			strings.Join(slices.Sorted(maps.Keys(leaders)),
+				", ") + ", which other nodes reach; fix the network between them. Until then /readyz is 503"
 	}
-	return "this node can't read or write " + NameShards(ids) + ": no leader is known or reached; GET /cluster shows which nodes are unreachable: start them again, or use raftmetrics recover if most replicas are lost for good"
+	return "this node can't read or write " + NameShards(ids) +
+		": no leader is known or reached; GET /cluster shows which nodes are unreachable: start them again, " +
+		"or use raftmetrics recover if most replicas are lost for good"
 }
 
 // NotAMember checks the reason for which the cluster does not accept this node.
@@ -96,22 +105,29 @@ func ReplicaCorrupt(corrupt, apart []cluster.RaftGroup) string {
 			names[i] = g.String()
 		}
 		slices.Sort(names)
-		return "most replicas have lost what was acknowledged, as when disks are set back, and the cluster goes on without it; only this node still has it, of " + strings.Join(names, ", ") +
-			": stop it, keep its DATA_DIR, and start it with an empty one; raftmetrics recover makes a single node of the kept one, from which raftmetrics export reads the samples"
+		return "most replicas have lost what was acknowledged, as when disks are set back, " +
+			"and the cluster goes on without it; only this node still has it, of " + strings.Join(names, ", ") +
+			": stop it, keep its DATA_DIR, and start it with an empty one; raftmetrics recover makes a single node " +
+			"of the kept one, from which raftmetrics export reads the samples"
 	}
 	if len(corrupt) > 0 {
-		return fmt.Sprintf("%d replicas on this node are corrupt or have lost entries, the first of %v: a cluster replaces them while most replicas are intact; otherwise stop all nodes and use raftmetrics recover; a single node needs a backup", len(corrupt), corrupt[0])
+		return fmt.Sprintf(
+			"%d replicas on this node are corrupt or have lost entries, the first of %v: a cluster replaces them "+
+				"while most replicas are intact; otherwise stop all nodes and use raftmetrics recover; "+
+				"a single node needs a backup", len(corrupt), corrupt[0],
+		)
 	}
 	return ""
 }
 
-// LogShortened checks replicas whose log had lost its end when the node started. It says so until the next start: nobody can
-// bring the samples back.
+// LogShortened checks replicas whose log had lost its end when the node started. It says so until the next start:
+// nobody can bring the samples back.
 func LogShortened(groups []cluster.RaftGroup) string {
 	if len(groups) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the disk had lost the newest part of the Raft log when this node started, seen at %d replicas, the first of %v: samples from just before the node ended may be missing; "+
+	return fmt.Sprintf("the disk had lost the newest part of the Raft log when this node started, seen at %d "+
+		"replicas, the first of %v: samples from just before the node ended may be missing; "+
 		"send them again if you can, and see that the disk keeps what it reports as written", len(groups), groups[0])
 }
 
@@ -122,9 +138,13 @@ func UnderReplicated(ids []shard.ID, hasLeader bool, repairAfter time.Duration) 
 	case len(ids) == 0:
 		return ""
 	case !hasLeader:
-		return fmt.Sprintf("there are too few live replicas of %s, and none are made while the cluster has no leader", NameShards(ids))
+		return fmt.Sprintf("there are too few live replicas of %s, and none are made while the cluster has no leader",
+			NameShards(ids))
 	}
-	return fmt.Sprintf("there are too few live replicas of %s; new ones are made once a node has been unreachable for %v; start it again, or add another", NameShards(ids), repairAfter)
+	return fmt.Sprintf(
+		"there are too few live replicas of %s; new ones are made once a node has been unreachable for %v; "+
+			"start it again, or add another", NameShards(ids), repairAfter,
+	)
 }
 
 // ReplicasAdded reports the progress of shards that are getting more replicas.
@@ -147,9 +167,11 @@ func NodesUnreachable(nodes []cluster.Node, hasLeader bool) string {
 	}
 	if !hasLeader {
 		return "this node hears of no leader, and gets no response from " + strings.Join(places, ", ") +
-			"; start them again; if they have new addresses, name all of these in WORKER_HOSTS of a control node and start it again, or each with raftmetrics node add HOST:PORT"
+			"; start them again; if they have new addresses, name all of these in WORKER_HOSTS of a control node and " +
+			"start it again, or each with raftmetrics node add HOST:PORT"
 	}
-	return "the cluster does not hear of " + strings.Join(names, ", ") + "; start it again, or remove it: raftmetrics node rm " + names[0]
+	return "the cluster does not hear of " + strings.Join(names, ", ") +
+		"; start it again, or remove it: raftmetrics node rm " + names[0]
 }
 
 // MixedVersions checks the versions that nodes report.
@@ -163,7 +185,8 @@ func MixedVersions(reports []outbound.HeardReport) string {
 	if len(versions) < 2 {
 		return ""
 	}
-	return "nodes run different versions: " + strings.Join(slices.Sorted(maps.Keys(versions)), ", ") + "; finish the upgrade"
+	return "nodes run different versions: " + strings.Join(slices.Sorted(maps.Keys(versions)),
+		", ") + "; finish the upgrade"
 }
 
 // ClockOffset checks by how much this node's clock differs from the cluster's.
@@ -171,7 +194,8 @@ func ClockOffset(offset time.Duration) string {
 	if offset.Abs() <= clockOffsetMax {
 		return ""
 	}
-	return fmt.Sprintf("this node's clock differs from the cluster's by %v; let NTP set it", offset.Round(time.Second/10))
+	return fmt.Sprintf("this node's clock differs from the cluster's by %v; let NTP set it",
+		offset.Round(time.Second/10))
 }
 
 // ClockJumped checks by how much the retention time is behind now, the time of the cluster's clocks.
@@ -179,10 +203,13 @@ func ClockJumped(now metric.Timestamp, behind time.Duration) string {
 	const remedy = "; set the clocks right, or if they are, run raftmetrics retention confirm"
 	switch {
 	case behind > clockJumpMost:
-		return fmt.Sprintf("samples are deleted as if it were %s earlier than the cluster's clocks show (%v): these have jumped, or the cluster stood still; "+
-			"that ends by itself when clients send timestamps that agree with the clocks for a while%s", metric.FormatRetention(behind.Round(time.Hour)), now, remedy)
+		return fmt.Sprintf("samples are deleted as if it were %s earlier than the cluster's clocks show (%v): "+
+			"these have jumped, or the cluster stood still; "+
+			"that ends by itself when clients send timestamps that agree with the clocks for a while%s",
+			metric.FormatRetention(behind.Round(time.Hour)), now, remedy)
 	case behind < -clockJumpMost:
-		return fmt.Sprintf("the cluster's clocks (%v) were set back by %s%s", now, metric.FormatRetention(-behind.Round(time.Hour)), remedy)
+		return fmt.Sprintf("the cluster's clocks (%v) were set back by %s%s",
+			now, metric.FormatRetention(-behind.Round(time.Hour)), remedy)
 	}
 	return ""
 }
@@ -192,7 +219,10 @@ func MemtableFull(used, limit int64) string {
 	if used < limit/100*95 {
 		return ""
 	}
-	return fmt.Sprintf("writes wait or are rejected: recent samples take all of their %s of memory; send less, or raise MEMTABLE_MEMORY_LIMIT", size(limit))
+	return fmt.Sprintf(
+		"writes wait or are rejected: recent samples take all of their %s of memory; "+
+			"send less, or raise MEMTABLE_MEMORY_LIMIT", size(limit),
+	)
 }
 
 // SeriesOfMetric checks the metric with most series in a shard.
@@ -201,7 +231,8 @@ func SeriesOfMetric(name metric.Metric, in shard.ID, series, limit int) string {
 	if when == "" {
 		return ""
 	}
-	return fmt.Sprintf("new series of the metric %v %s: shard %v has %d of them; GET /series/top?by=tag shows which tags have most values; send tags with fewer different values, or delete the metric",
+	return fmt.Sprintf("new series of the metric %v %s: shard %v has %d of them; GET /series/top?by=tag shows which "+
+		"tags have most values; send tags with fewer different values, or delete the metric",
 		name, when, in, series)
 }
 
@@ -211,7 +242,10 @@ func SeriesOfShard(id shard.ID, series, limit int) string {
 	if when == "" {
 		return ""
 	}
-	return fmt.Sprintf("new series %s: shard %v has %d; GET /series/top shows who has most; delete metrics, or send tags with fewer different values", when, id, series)
+	return fmt.Sprintf(
+		"new series %s: shard %v has %d; GET /series/top shows who has most; delete metrics, "+
+			"or send tags with fewer different values", when, id, series,
+	)
 }
 
 // rejection says whether something is rejected because there are so many of it, or will be soon.
@@ -234,7 +268,10 @@ func KeysFull(id shard.ID, used float64) string {
 	if used >= 1 {
 		when = "get"
 	}
-	return fmt.Sprintf("writes with an Idempotency-Key %s 429: shard %v remembers %.0f %% of the keys that it can; send larger batches, each with one key, or go on in an hour, when keys are forgotten", when, id, 100*used)
+	return fmt.Sprintf(
+		"writes with an Idempotency-Key %s 429: shard %v remembers %.0f %% of the keys that it can; "+
+			"send larger batches, each with one key, or go on in an hour, when keys are forgotten", when, id, 100*used,
+	)
 }
 
 // CertificateExpires checks when the certificate for clients expires.
@@ -242,9 +279,15 @@ func CertificateExpires(now, expiry time.Time) string {
 	left := expiry.Sub(now)
 	switch {
 	case left <= 0:
-		return fmt.Sprintf("clients reject the certificate in TLS_CERT_FILE, which expired on %s; replace the file, it is read again at once", expiry.UTC().Format(time.DateOnly))
+		return fmt.Sprintf(
+			"clients reject the certificate in TLS_CERT_FILE, which expired on %s; replace the file, "+
+				"it is read again at once", expiry.UTC().Format(time.DateOnly),
+		)
 	case left < EndsSoon:
-		return fmt.Sprintf("the certificate in TLS_CERT_FILE expires on %s, then clients reject it; replace the file, it is read again at once", expiry.UTC().Format(time.DateOnly))
+		return fmt.Sprintf(
+			"the certificate in TLS_CERT_FILE expires on %s, then clients reject it; replace the file, "+
+				"it is read again at once", expiry.UTC().Format(time.DateOnly),
+		)
 	}
 	return ""
 }
@@ -255,8 +298,8 @@ type TokenEnd struct {
 	At   time.Time
 }
 
-// TokenEnds checks tokens that have ended or end soon, the first one first. It names them by their lines: everybody with the
-// scope read sees it.
+// TokenEnds checks tokens that have ended or end soon, the first one first. It names them by their lines: everybody
+// with the scope read sees it.
 func TokenEnds(now time.Time, ends []TokenEnd) string {
 	if len(ends) == 0 {
 		return ""
@@ -270,7 +313,8 @@ func TokenEnds(now time.Time, ends []TokenEnd) string {
 	if ends[0].At.Before(now) {
 		when = "ended on " + first + ", so its clients are rejected"
 	}
-	return fmt.Sprintf("the token in line %d of TOKENS_FILE %s; write a later day or another token, or remove the line (this concerns the lines %s)",
+	return fmt.Sprintf("the token in line %d of TOKENS_FILE %s; write a later day or another token, "+
+		"or remove the line (this concerns the lines %s)",
 		ends[0].Line, when, strings.Join(lines, ", "))
 }
 
@@ -285,5 +329,6 @@ func NotificationsFail(results []error) string {
 	if len(reasons) == 0 {
 		return ""
 	}
-	return "people may miss alerts: " + strings.Join(reasons, "; ") + "; make sure that it is reachable, or change its address, and try it with raftmetrics alerts test"
+	return "people may miss alerts: " + strings.Join(reasons, "; ") +
+		"; make sure that it is reachable, or change its address, and try it with raftmetrics alerts test"
 }

@@ -32,7 +32,8 @@ func TestRules(t *testing.T) {
 	w2 := states.ID(t, "w2")
 	f(ShardsUnavailable(nil, nil), none)
 	f(ShardsUnavailable([]shard.ID{1}, nil), "can't read or write shard 1: no leader")
-	f(ShardsUnavailable([]shard.ID{1, 3}, map[shard.ID]cluster.NodeID{3: w2, 1: w2}), "can't write shards 1, 3: it gets no response from w2, which")
+	f(ShardsUnavailable([]shard.ID{1, 3}, map[shard.ID]cluster.NodeID{3: w2, 1: w2}),
+		"can't write shards 1, 3: it gets no response from w2, which")
 	groups := []cluster.RaftGroup{cluster.ShardGroup(2), cluster.ShardGroup(1)}
 	f(ReplicaCorrupt(nil, nil), none)
 	f(ReplicaCorrupt(groups, nil), "2 replicas on this node are corrupt")
@@ -64,14 +65,16 @@ func TestRules(t *testing.T) {
 	f(SeriesOfMetric(metric.Metric{}, 3, 79, 100), none)
 	f(SeriesOfMetric(metric.Metric{}, 3, 80, 100), "shard 3 has 80 of them")
 	f(NotificationsFail([]error{nil}), none)
-	f(NotificationsFail([]error{nil, fault.New(fault.Unavailable, "away", "the webhook does not answer")}), "people may miss alerts: the webhook does not answer")
+	f(NotificationsFail([]error{nil, fault.New(fault.Unavailable, "away", "the webhook does not answer")}),
+		"people may miss alerts: the webhook does not answer")
 
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	f(CertificateExpires(now, now.Add(EndsSoon)), none)
 	f(CertificateExpires(now, now.Add(EndsSoon-1)), "expires on 2026-03-15")
 	f(CertificateExpires(now, now), "expired on 2026-03-01")
 	f(TokenEnds(now, nil), none)
-	f(TokenEnds(now, []TokenEnd{{4, now.Add(time.Hour)}, {2, now.Add(24 * time.Hour)}}), "line 4 of TOKENS_FILE ends on 2026-03-01")
+	f(TokenEnds(now, []TokenEnd{{4, now.Add(time.Hour)}, {2, now.Add(24 * time.Hour)}}),
+		"line 4 of TOKENS_FILE ends on 2026-03-01")
 	f(TokenEnds(now, []TokenEnd{{4, now.Add(-time.Hour)}}), "ended on 2026-03-01, so its clients are rejected")
 }
 
@@ -86,7 +89,9 @@ func TestAdviceOnUnreachableNodesIsAValidCommand(t *testing.T) {
 		t.Errorf("%q, want the names and a command as it is typed", got)
 	}
 	got = NodesUnreachable(nodes, false)
-	for _, want := range []string{"w1 at " + nodes[0].Address() + ", w2 at " + nodes[1].Address(), "WORKER_HOSTS", "raftmetrics node add"} {
+	for _, want := range []string{
+		"w1 at " + nodes[0].Address() + ", w2 at " + nodes[1].Address(), "WORKER_HOSTS", "raftmetrics node add",
+	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in %q", want, got)
 		}
@@ -97,7 +102,8 @@ func TestAdviceOnUnreachableNodesIsAValidCommand(t *testing.T) {
 func TestAdviceOnFutureSamplesIsShort(t *testing.T) {
 	got := SamplesAhead([]string{"a", "b c", "d", "e"}, 1764239400_000000)
 	const from = "raftmetrics rm --from 2025-11-27T10:30:00.000001Z -- "
-	if !strings.HasPrefix(got, "4 metrics have samples") || !strings.HasSuffix(got, ": "+from+"a && "+from+"'b c' && "+from+"d; the same for the others") {
+	if !strings.HasPrefix(got, "4 metrics have samples") ||
+		!strings.HasSuffix(got, ": "+from+"a && "+from+"'b c' && "+from+"d; the same for the others") {
 		t.Errorf("advice: %s", got)
 	}
 }
@@ -105,7 +111,8 @@ func TestAdviceOnFutureSamplesIsShort(t *testing.T) {
 // TestShellWordsStayText gives names of metrics to a shell, which must take each as one word and run nothing.
 func TestShellWordsStayText(t *testing.T) {
 	for _, text := range []string{
-		"cpu_usage", "web load", "a'b", "$(id)", "`id`", "a;b", "a\\b", `a"b`, "*", "-y", "{a,b}", "!!", "über", "a\u202eb'\\c", "\u200b", "#a", "~", "a&b|c>d",
+		"cpu_usage", "web load", "a'b", "$(id)", "`id`", "a;b", "a\\b", `a"b`, "*", "-y", "{a,b}", "!!", "über",
+		"a\u202eb'\\c", "\u200b", "#a", "~", "a&b|c>d",
 	} {
 		word := shellWord(text)
 		out, err := exec.CommandContext(t.Context(), "bash", "-c", "printf '%s|' "+word).Output()

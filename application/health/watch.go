@@ -21,10 +21,11 @@ type Check struct {
 	Find func() string
 }
 
-// Watch raises and clears problems as checks find them, until ctx ends or the node stops: what is found then says nothing of
-// the condition before. changed is called with each problem that begins,
-// and with each that is over.
-func (r *Reporter) Watch(ctx context.Context, timer outbound.Timer, checks []Check, changed func(p inbound.Problem, over bool)) {
+// Watch raises and clears problems as checks find them, until ctx ends or the node stops: what is found then says
+// nothing of the condition before. changed is called with each problem that begins, and with each that is over.
+func (r *Reporter) Watch(
+	ctx context.Context, timer outbound.Timer, checks []Check, changed func(p inbound.Problem, over bool),
+) {
 	found := map[string]time.Duration{} // by code, the monotonic time since when a check finds something
 	for r.phase.Load() != phaseStopping {
 		now := r.clock.Monotonic()
@@ -43,7 +44,9 @@ func (r *Reporter) Watch(ctx context.Context, timer outbound.Timer, checks []Che
 			if now-found[c.Code] < c.After {
 				continue
 			}
-			if p, begins := r.raise(inbound.Problem{Code: c.Code, Message: message, Rejects: c.Rejects, Informational: c.Informational}); begins {
+			if p, begins := r.raise(inbound.Problem{
+				Code: c.Code, Message: message, Rejects: c.Rejects, Informational: c.Informational,
+			}); begins {
 				changed(p, false)
 			}
 		}

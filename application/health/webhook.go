@@ -23,7 +23,8 @@ func WebhookBacklog(s notification.QueueStatus) string {
 		return fmt.Sprintf("%d notifications wait for the webhook, the oldest for %v; %s",
 			s.Backlog, s.OldestAge.Round(time.Second), advice)
 	case s.Overdue > 0:
-		return fmt.Sprintf("%d notifications in the cluster have waited for the webhook for minutes; %s", s.Overdue, advice)
+		return fmt.Sprintf("%d notifications in the cluster have waited for the webhook for minutes; %s",
+			s.Overdue, advice)
 	default:
 		return ""
 	}
@@ -35,7 +36,8 @@ func NotificationsDropped(s notification.QueueStatus) string {
 	if expired+overflowed == 0 || s.SinceLoss > lossShownFor {
 		return ""
 	}
-	return fmt.Sprintf("the webhook has missed notifications: since this node started, it has given up %d after a day, "+
+	return fmt.Sprintf("the webhook has missed notifications: since this node started, "+
+		"it has given up %d after a day, "+
 		"and %d of alerts with more than %d firings waiting; raftmetrics alerts shows what is firing now",
 		expired, overflowed, notification.FiringsMax)
 }

@@ -65,7 +65,8 @@ func stubRecorder(b *testing.B) *ingest.Recorder {
 		b.Fatal(err)
 	}
 	return ingest.New(ingest.Options{
-		Shards: shards, Series: numbers{}, Proposer: stub{}, WriteGate: stub{}, Clock: stub{}, Timer: stub{}, Entropy: stub{},
+		Shards: shards, Series: numbers{}, Proposer: stub{}, WriteGate: stub{}, Clock: stub{}, Timer: stub{},
+		Entropy: stub{},
 	})
 }
 
@@ -118,7 +119,9 @@ func grid(b *testing.B, samples, count int) []metric.Observation {
 		if err != nil {
 			b.Fatal(err)
 		}
-		tags, err := metric.NewTags([]metric.Tag{{Key: "host", Value: fmt.Sprint("host_", i/10)}, {Key: "region", Value: "eu"}})
+		tags, err := metric.NewTags([]metric.Tag{
+			{Key: "host", Value: fmt.Sprint("host_", i/10)}, {Key: "region", Value: "eu"},
+		})
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -123,7 +123,8 @@ func (c *call) proposeTogether(ctx context.Context) {
 			others = append(others, e)
 			continue
 		}
-		commands, tasks = append(commands, outbound.ShardCommand{Shard: e.Task.shard, Command: e.Command}), append(tasks, e.Task)
+		commands, tasks = append(commands,
+			outbound.ShardCommand{Shard: e.Task.shard, Command: e.Command}), append(tasks, e.Task)
 	}
 	if len(commands) < 2 {
 		return
@@ -192,8 +193,8 @@ func (c *call) take(m message) (Event, bool) {
 	return m.event, m.event.Kind != 0
 }
 
-// end interrupts the write. Proposals that were sent to the inbox but not started are reported as not proposed first, so
-// that their outcome does not count as unknown.
+// end interrupts the write. Proposals that were sent to the inbox but not started are reported as not proposed first,
+// so that their outcome does not count as unknown.
 func (c *call) end(ctx context.Context) {
 	g := &c.recorder.mu
 	g.Lock()

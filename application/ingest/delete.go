@@ -40,7 +40,8 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 	}
 	reply, existed := c.write.Deleted()
 	if !existed {
-		return reply, fault.Newf(fault.NotFound, "metric_not_found", "metric %q has no series; check the name", req.Metric)
+		return reply, fault.Newf(fault.NotFound, "metric_not_found",
+			"metric %q has no series; check the name", req.Metric)
 	}
 	return reply, nil
 }

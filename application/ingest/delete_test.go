@@ -36,7 +36,8 @@ func TestDeleteReachesEveryShardOfTheMetricOnce(t *testing.T) {
 	n.onPropose(func(_ context.Context, id shard.ID, _ []byte, applied bool) error {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		if lost[id]++; applied && lost[id] < 8 {
+		lost[id]++
+		if applied && lost[id] < 8 {
 			return fmt.Errorf("propose: %w", outbound.ErrAmbiguous) // done, but nobody learns of it
 		}
 		return nil
@@ -131,7 +132,8 @@ func TestRetainReachesItsShard(t *testing.T) {
 func TestReplaceReachesStorage(t *testing.T) {
 	n := newNode(t, 1)
 	for _, replace := range []bool{true, false} {
-		_, err := n.recorder.Record(t.Context(), inbound.RecordRequest{Observations: observations(t, 1), Replace: replace})
+		_, err := n.recorder.Record(t.Context(),
+			inbound.RecordRequest{Observations: observations(t, 1), Replace: replace})
 		if err != nil || n.mu.replace != replace {
 			t.Errorf("storage got replace=%v, %v, want %v", n.mu.replace, err, replace)
 		}

@@ -33,8 +33,8 @@ type Event struct {
 // EffectKind is the type of an Effect.
 type EffectKind uint8
 
-// The effects. A task has at most one open Encode, Propose, Claim or Wait. If all tasks of a write wait for tasks of other writes, it
-// has none until an event of another write causes one for it.
+// The effects. A task has at most one open Encode, Propose, Claim or Wait. If all tasks of a write wait for tasks of
+// other writes, it has none until an event of another write causes one for it.
 const (
 	// Prepare: call the write's Prepare, then report Prepared.
 	Prepare EffectKind = iota + 1

@@ -29,18 +29,21 @@ var (
 	errNoLeader = fault.New(fault.Unavailable, "no_leader",
 		"a shard has had no leader that takes writes; try again").WithRetryAfter(retryAfter)
 	errUnheard = fault.New(fault.Unavailable, "no_leader",
-		"this node does not hear from the cluster's leader, so it may miss what others have stored under this Idempotency-Key; try again, or use another node").
+		"this node does not hear from the cluster's leader, so it may miss what others have stored under this "+
+			"Idempotency-Key; try again, or use another node").
 		WithRetryAfter(retryAfter)
 	errCanceled = fault.New(fault.Canceled, "canceled", "the client canceled the write")
 	errLevel    = fault.New(fault.Unavailable, "format_level",
-		"the cluster still writes the formats of an earlier version, which cannot hold these samples; once all nodes run this version, "+
+		"the cluster still writes the formats of an earlier version, which cannot hold these samples; "+
+			"once all nodes run this version, "+
 			"send POST /cluster/upgrade").WithRetryAfter(levelRetryAfter)
 	// errTooLate is the error of a proposal that was not made because the write's time was over.
 	errTooLate  = outbound.ErrNotProposed.WithCause(errTimeOver)
 	errTimeOver = errors.New("the write's time was over")
 	// errKeyedPart rejects a partial write under a key, because a retry could not repeat the response.
-	errKeyedPart = fault.New(fault.Internal, "keyed_part", "a write with an Idempotency-Key is stored as a whole or not at all")
-	errUnknown   = fault.New(fault.Unavailable, "outcome_unknown",
+	errKeyedPart = fault.New(fault.Internal, "keyed_part",
+		"a write with an Idempotency-Key is stored as a whole or not at all")
+	errUnknown = fault.New(fault.Unavailable, "outcome_unknown",
 		"the write's outcome was not seen").WithRetryAfter(retryAfter)
 )
 
@@ -75,7 +78,8 @@ func (w *Write) storeFailure() error {
 		switch t.result {
 		case succeeded:
 			stored += t.samples - t.lost()
-			if notStored += t.lost(); t.lost() == 0 {
+			notStored += t.lost()
+			if t.lost() == 0 {
 				continue
 			}
 		case unknown:
@@ -123,7 +127,8 @@ const adviceReduced = "those of known series are stored; send only the others ag
 
 // deletionFailure is the error of a deletion if some shards have not confirmed it.
 func (w *Write) deletionFailure(why *fault.Error, shards []uint32) error {
-	message := fmt.Sprintf("%[1]s; %[3]d of the %[2]d shards that may have the metric have not confirmed the deletion; send it again",
+	message := fmt.Sprintf("%[1]s; %[3]d of the %[2]d shards that may have the metric have not confirmed the "+
+		"deletion; send it again",
 		why.Message(), len(w.stores), len(shards))
 	return withShards(fault.Wrap(why, why.Kind(), why.Code(), message).WithRetryAfter(why.RetryAfter()), shards)
 }
@@ -163,7 +168,8 @@ func (w *Write) why(t *Task) *fault.Error {
 		return errUnknown.WithCause(t.failure)
 	case errors.Is(t.failure, outbound.ErrNotProposed) && !errors.Is(t.failure, errTimeOver):
 		return errNoLeader.WithCause(t.failure)
-	case t.failure == nil || errors.Is(t.failure, command.SessionUnknown.Fault()) || errors.Is(t.failure, outbound.ErrAmbiguous),
+	case t.failure == nil || errors.Is(t.failure, command.SessionUnknown.Fault()) ||
+		errors.Is(t.failure, outbound.ErrAmbiguous),
 		errors.Is(t.failure, errTimeOver):
 		return ErrTimeout.WithCause(t.failure)
 	}

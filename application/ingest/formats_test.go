@@ -202,14 +202,16 @@ func (p *pipeline) write(ctx context.Context, format string, samples []sent) (re
 	case "lines":
 		for _, s := range samples {
 			l := s.labels()
-			fmt.Fprintf(&body, "m,%s=%s,%s=%s note=\"a\",%s=%d %[6]d\n", l[0].Name, l[0].Value, l[1].Name, l[1].Value, s.name, s.at)
+			fmt.Fprintf(&body, "m,%s=%s,%s=%s note=\"a\",%s=%d %[6]d\n", l[0].Name, l[0].Value, l[1].Name, l[1].Value,
+				s.name, s.at)
 		}
 		cache, err := lineprotocol.NewCache(holdsNothing)
 		p.must(err)
 		d := lineprotocol.NewDecoder(cache, p.index)
 		defer d.Reset()
 		var skipped lineprotocol.Skipped
-		observations, skipped, err = d.Decode(strings.NewReader(body.String()), lineprotocol.Options{Precision: lineprotocol.Milliseconds})
+		observations, skipped, err = d.Decode(strings.NewReader(body.String()),
+			lineprotocol.Options{Precision: lineprotocol.Milliseconds})
 		p.must(err)
 		if skipped.Fields != len(samples) || !slices.Equal(skipped.Names, []string{"m_note"}) {
 			p.t.Fatalf("skipped %+v of %d lines", skipped, len(samples))
@@ -218,7 +220,8 @@ func (p *pipeline) write(ctx context.Context, format string, samples []sent) (re
 		for _, s := range samples {
 			l := s.labels()
 			fmt.Fprintf(&body, `{"metric_name":"m\u005f%s","tags":{%q:%q, %q:%q},"value":%d,"timestamp":%q}`+"\n",
-				s.name, l[0].Name, l[0].Value, l[1].Name, l[1].Value, s.at, time.UnixMilli(s.at).UTC().Format(time.RFC3339Nano))
+				s.name, l[0].Name, l[0].Value, l[1].Name, l[1].Value, s.at,
+				time.UnixMilli(s.at).UTC().Format(time.RFC3339Nano))
 		}
 		cache, err := seriescache.New(holdsNothing)
 		p.must(err)
@@ -233,7 +236,9 @@ func (p *pipeline) write(ctx context.Context, format string, samples []sent) (re
 		p.must(p.remote.Decode(p.remoteWrite(format, samples)))
 		return rejected
 	}
-	_, err := record(inbound.RecordRequest{Observations: observations, Replace: true, Rejections: &inbound.Rejections{}})
+	_, err := record(inbound.RecordRequest{
+		Observations: observations, Replace: true, Rejections: &inbound.Rejections{},
+	})
 	p.must(err)
 	return rejected
 }
@@ -304,7 +309,8 @@ func TestEverySampleReachesItsOwnSeries(t *testing.T) {
 				k := rapid.IntRange(0, 2*len(names)*len(hosts)-1).Draw(t, "series")
 				samples[i] = sent{name: names[k/2%len(names)], host: hosts[k/2/len(names)], swapped: k%2 == 1, at: now}
 			}
-			ctx, allowed := context.Background(), rapid.SampledFrom([][]string{hosts, hosts, hosts[:2], hosts[1:]}).Draw(t, "allowed")
+			ctx, allowed := context.Background(), rapid.SampledFrom([][]string{hosts, hosts, hosts[:2], hosts[1:]}).
+				Draw(t, "allowed")
 			if len(allowed) < len(hosts) {
 				ctx = p.restrictedTo(allowed)
 			}
@@ -329,7 +335,8 @@ func TestEverySampleReachesItsOwnSeries(t *testing.T) {
 				name, err := metric.New("m_" + rapid.SampledFrom(names).Draw(t, "name"))
 				p.must(err)
 				p.loseNext = 0
-				_, _ = p.writer.Delete(context.Background(), inbound.DeleteRequest{Metric: name}) // It may have no series.
+				// It may have no series.
+				_, _ = p.writer.Delete(context.Background(), inbound.DeleteRequest{Metric: name})
 				for _, id := range p.shards.All() {
 					p.must(p.writer.RemoveEmptySeries(context.Background(), id))
 				}
@@ -364,7 +371,8 @@ func TestKnownSeriesTravelByNumber(t *testing.T) {
 					samples[i] = sent{name: "a", host: fmt.Sprint("h", i), at: 1_700_000_000_000 + at}
 				}
 				p.keysSent, p.lazyFound = 0, 0
-				if p.write(t.Context(), format, samples); p.keysSent != wantKeys || p.lazyFound != wantLazy {
+				p.write(t.Context(), format, samples)
+				if p.keysSent != wantKeys || p.lazyFound != wantLazy {
 					t.Fatalf("%s, %+v, write %d: %d keys and %d lazy series, want %d and %d",
 						format, c, at, p.keysSent, p.lazyFound, wantKeys, wantLazy)
 				}

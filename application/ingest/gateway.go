@@ -110,7 +110,9 @@ func (s *stepper) unpark(l *lane) {
 func (s *stepper) claim(w *Write) {
 	t := &w.control
 	if t.command == nil {
-		t.command = command.EncodeClaim(command.Claim{Key: w.key, Digest: command.DigestOf(w.request.Idempotency.Digest), Also: w.also})
+		t.command = command.EncodeClaim(command.Claim{
+			Key: w.key, Digest: command.DigestOf(w.request.Idempotency.Digest), Also: w.also,
+		})
 	}
 	t.state = claimingKey
 	s.effects = append(s.effects, Effect{Kind: Claim, Write: w, Task: t, Command: t.command})
@@ -152,8 +154,8 @@ func (s *stepper) proposed(t *Task, data []byte, err error) {
 	}
 }
 
-// noteFailure remembers why a proposal failed. That the write's time was over says less than what held it up until then, be
-// it another write's registration.
+// noteFailure remembers why a proposal failed. That the write's time was over says less than what held it up until
+// then, be it another write's registration.
 func (s *stepper) noteFailure(t *Task, err error) {
 	l, registers := s.lane(t), t.state == registering
 	switch {

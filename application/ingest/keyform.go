@@ -38,8 +38,8 @@ func (f KeyForm) idsOf(i *inbound.Idempotency) (key, also command.KeyID) {
 	return shared, command.KeyID{}
 }
 
-// joinedFor is how long a gateway uses JoinedKeys. By then every other gateway has heard of the format level, and what was
-// proposed before is in a log or abandoned.
+// joinedFor is how long a gateway uses JoinedKeys. By then every other gateway has heard of the format level, and what
+// was proposed before is in a log or abandoned.
 const joinedFor = time.Minute
 
 // hearWait is the time between two looks whether the cluster's leader has replied to this node.
@@ -63,8 +63,8 @@ func newKeyForms(o Options) *keyForms {
 
 func (f *keyForms) isCurrent() bool { return f.leader == nil || f.leader.HasLeader() }
 
-// now returns the form for a write that begins now. While the leader does not reply to this node, others may use OwnKeys and
-// would not be found: then it waits, and returns an error when ctx ends.
+// now returns the form for a write that begins now. While the leader does not reply to this node, others may use
+// OwnKeys and would not be found: then it waits, and returns an error when ctx ends.
 func (f *keyForms) now(ctx context.Context) (KeyForm, error) {
 	if f.features == nil {
 		return OwnKeys, nil

@@ -198,7 +198,9 @@ func (n *node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand
 }
 
 // proposeEach proposes commands at the same time.
-func proposeEach(ctx context.Context, to outbound.Proposer, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
+func proposeEach(
+	ctx context.Context, to outbound.Proposer, commands []outbound.ShardCommand, onResult func(int, []byte, error),
+) {
 	var work sync.WaitGroup
 	for i, c := range commands {
 		work.Go(func() {

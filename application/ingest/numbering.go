@@ -27,7 +27,8 @@ var _ outbound.BatchProposer = (*Numberer)(nil)
 
 // NewNumberer returns a proposer in front of proposer; series knows what this node has applied.
 func NewNumberer(
-	proposer outbound.BatchProposer, replicas outbound.ReplicaStatus, series outbound.ShardWriter, entropy outbound.Entropy,
+	proposer outbound.BatchProposer, replicas outbound.ReplicaStatus, series outbound.ShardWriter,
+	entropy outbound.Entropy,
 ) *Numberer {
 	c := &Numberer{BatchProposer: proposer, replicas: replicas, series: series, process: entropy.Uint64()}
 	c.scratch.New = func() any { return &command.SeriesNumbering{} }
@@ -60,7 +61,9 @@ func (c *Numberer) Propose(ctx context.Context, id shard.ID, data []byte) ([]byt
 }
 
 // ProposeEach implements outbound.BatchProposer.
-func (c *Numberer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
+func (c *Numberer) ProposeEach(
+	ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error),
+) {
 	proposals, numbered := make([]proposal, 0, len(commands)), make([]outbound.ShardCommand, 0, len(commands))
 	for i, one := range commands {
 		p, ok := c.prepare(one.Shard, one.Command)

@@ -74,7 +74,8 @@ func TestOnlyTheLeaderRejectsStaleNumbers(t *testing.T) {
 	for _, leader := range []bool{true, false} {
 		check := func(_ int, outcome []byte, err error) {
 			o, _ := command.DecodeOutcome(outcome)
-			if leader && (err != nil || o.Verdict != command.SeriesRemoved) || !leader && !errors.Is(err, outbound.ErrNotProposed) {
+			if leader && (err != nil || o.Verdict != command.SeriesRemoved) ||
+				!leader && !errors.Is(err, outbound.ErrNotProposed) {
 				t.Errorf("leader=%v: verdict %v, %v", leader, o.Verdict, err)
 			}
 		}

@@ -100,9 +100,11 @@ func TestSeriesAreIdentifiedByNumber(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !slices.Equal(got.Keys, keys) || !slices.Equal(got.Numbers, numbers) || known.lookups != lookups {
-			t.Fatalf("keys %q, numbers %d, %d lookups; want %q %d %d", got.Keys, got.Numbers, known.lookups, keys, numbers, lookups)
+			t.Fatalf("keys %q, numbers %d, %d lookups; want %q %d %d", got.Keys, got.Numbers, known.lookups, keys,
+				numbers, lookups)
 		}
-		if !slices.Equal(got.Series, []uint32{0, 0, 0, 1, 1, 2}) || !slices.Equal(got.Values, []float64{0, 0, 0, 1, 1, 2}) {
+		if !slices.Equal(got.Series, []uint32{0, 0, 0, 1, 1, 2}) ||
+			!slices.Equal(got.Values, []float64{0, 0, 0, 1, 1, 2}) {
 			t.Fatalf("series %d values %v", got.Series, got.Values)
 		}
 	}
@@ -208,11 +210,13 @@ func TestRequestsAreChecked(t *testing.T) {
 	}
 	one := observations(t, 1)
 	f(inbound.RecordRequest{}, fault.Invalid, "invalid_argument")
-	f(inbound.RecordRequest{Observations: make([]metric.Observation, metric.BatchSamplesMax+1)}, fault.TooLarge, "too_many_samples",
+	f(inbound.RecordRequest{Observations: make([]metric.Observation, metric.BatchSamplesMax+1)}, fault.TooLarge,
+		"too_many_samples",
 		fault.Detail{Name: "limit", Value: metric.BatchSamplesMax})
 	f(inbound.RecordRequest{Observations: one, Idempotency: &inbound.Idempotency{}}, fault.Invalid, "invalid_argument")
 	long := strings.Repeat("k", inbound.IdempotencyKeyBytesMax+1)
-	f(inbound.RecordRequest{Observations: one, Idempotency: &inbound.Idempotency{Key: long}}, fault.Invalid, "invalid_argument")
+	f(inbound.RecordRequest{Observations: one, Idempotency: &inbound.Idempotency{Key: long}}, fault.Invalid,
+		"invalid_argument")
 }
 
 func TestGateRejects(t *testing.T) {
@@ -260,7 +264,8 @@ func TestClockBeyondAllYears(t *testing.T) {
 	clock.EXPECT().Now().Return(time.Date(20_000, 1, 1, 0, 0, 0, 0, time.UTC))
 	o := n.options()
 	o.Clock, o.Proposer = clock, outboundmock.NewMockBatchProposer(ctrl)
-	if _, err := ingest.New(o).Record(t.Context(), inbound.RecordRequest{Observations: observations(t, 1)}); err == nil {
+	if _, err := ingest.New(o).
+		Record(t.Context(), inbound.RecordRequest{Observations: observations(t, 1)}); err == nil {
 		t.Fatal("a timestamp beyond all years was taken")
 	}
 }
@@ -273,7 +278,9 @@ func TestKeysBeyondACommand(t *testing.T) {
 	}
 	var batch []metric.Observation
 	for i := range 2200 {
-		tags, err := metric.NewTags([]metric.Tag{{Key: "k", Value: fmt.Sprintf("%08d%s", i, strings.Repeat("v", 8000))}})
+		tags, err := metric.NewTags([]metric.Tag{
+			{Key: "k", Value: fmt.Sprintf("%08d%s", i, strings.Repeat("v", 8000))},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

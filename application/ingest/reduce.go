@@ -17,10 +17,11 @@ const reductionsMax = 8
 // reduction says how a task's command differs from what Prepare encoded.
 type reduction struct {
 	count  int
-	pruned bool     // series without samples were removed
-	keyed  bool     // all series are named by their keys
-	left   []uint32 // if some were rejected: the series that are left, as indexes in the keys of the write's part, ascending
-	lost   int      // number of samples of rejected series
+	pruned bool // series without samples were removed
+	keyed  bool // all series are named by their keys
+	// if some were rejected: the series that are left, as indexes in the keys of the write's part, ascending
+	left []uint32
+	lost int // number of samples of rejected series
 }
 
 // pruneSeries removes the shard's series without samples and ends its idle ones, once for each task. Otherwise a client
@@ -41,8 +42,8 @@ func (s *stepper) pruneSeries(t *Task) bool {
 // removed proposes the task's command again. If the removal failed, its series are rejected again.
 func (s *stepper) removed(t *Task) { s.reencode(t) }
 
-// reduce proposes the rest of a command after missing series were rejected. It returns false if nothing is left, or after
-// too many attempts.
+// reduce proposes the rest of a command after missing series were rejected. It returns false if nothing is left, or
+// after too many attempts.
 func (s *stepper) reduce(t *Task, missing []uint32) bool {
 	left := t.without(missing)
 	if len(left) == 0 || t.reduction.count >= reductionsMax {

@@ -56,7 +56,8 @@ func TestKnownSeriesAtTheLimit(t *testing.T) {
 				if h, _, _ := command.DecodeHeader(data); h.Kind != command.Write || !applied {
 					return nil
 				}
-				if writes++; doubt && writes == 1 {
+				writes++
+				if doubt && writes == 1 {
 					return outbound.ErrAmbiguous
 				}
 				return nil
@@ -78,7 +79,8 @@ func TestDeletedSeriesFreeCapacity(t *testing.T) {
 	batch := observations(t, 60)
 	n.rejectHosts("h3", "h8")
 	n.mu.removed = func() { n.mu.appends = nil }
-	if reply, err := n.recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch}); err != nil || reply.Stored != len(batch) {
+	if reply, err := n.recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch}); err != nil ||
+		reply.Stored != len(batch) {
 		t.Fatalf("Record=%+v, %v", reply, err)
 	}
 	n.wantSamples(t, batch, 1)
@@ -93,7 +95,8 @@ func TestRetryOfAReducedWrite(t *testing.T) {
 	req := inbound.RecordRequest{Observations: batch, Idempotency: &inbound.Idempotency{Key: "k"}}
 	for range 3 {
 		_, err := n.recorder.Record(t.Context(), req)
-		wantFault(t, err, fault.Unprocessable, "series_limit", fault.Detail{Name: "stored", Value: 38}, fault.Detail{Name: "not_stored", Value: 2})
+		wantFault(t, err, fault.Unprocessable, "series_limit", fault.Detail{Name: "stored", Value: 38},
+			fault.Detail{Name: "not_stored", Value: 2})
 		n.wantSamples(t, without(batch, "h3"), 1)
 	}
 }
@@ -104,11 +107,12 @@ func TestRemovedSeriesAreNamedByKey(t *testing.T) {
 	given := uint32(0)
 	numbers := outboundmock.NewMockShardWriter(gomock.NewController(t))
 	numbers.EXPECT().SeriesEpoch(gomock.Any()).Return(uint32(1)).AnyTimes()
-	numbers.EXPECT().NumberSeries(gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(func(_ shard.ID, _ []string, numbers []uint32) uint32 {
-		given++
-		numbers[0] = given
-		return 1
-	}).AnyTimes()
+	numbers.EXPECT().NumberSeries(gomock.Any(), gomock.Any(), gomock.Any()).
+		DoAndReturn(func(_ shard.ID, _ []string, numbers []uint32) uint32 {
+			given++
+			numbers[0] = given
+			return 1
+		}).AnyTimes()
 	options := n.options()
 	options.Series = numbers
 	n.recorder = ingest.New(options)
@@ -119,7 +123,8 @@ func TestRemovedSeriesAreNamedByKey(t *testing.T) {
 		return nil
 	}
 	batch := observations(t, 60)
-	if reply, err := n.recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch}); err != nil || reply.Stored != len(batch) {
+	if reply, err := n.recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch}); err != nil ||
+		reply.Stored != len(batch) {
 		t.Fatalf("Record=%+v, %v", reply, err)
 	}
 	n.wantSamples(t, batch, 1)

@@ -50,7 +50,8 @@ func NewRegistrar(replicas outbound.Replication, keys KeyFinder) *Registrar {
 func (r *Registrar) Claim(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {
 	claimed, err := command.DecodeClaim(data)
 	if err != nil {
-		return command.AppendOutcome(nil, command.Outcome{Verdict: command.Malformed}), nil //nolint:nilerr // the verdict reports it
+		return command.AppendOutcome(nil,
+			command.Outcome{Verdict: command.Malformed}), nil //nolint:nilerr // the verdict reports it
 	}
 	status, here := r.replicas.Shard(id)
 	if !here || !status.Leader {
@@ -66,8 +67,8 @@ func (r *Registrar) Claim(ctx context.Context, id shard.ID, data []byte) ([]byte
 	return command.AppendOutcome(nil, outcome), nil
 }
 
-// catchUp waits, once a term, until this node's replicas have what was acknowledged before. Of the registrar shard that is
-// a must: commands of versions up to 3 recorded keys there.
+// catchUp waits, once a term, until this node's replicas have what was acknowledged before. Of the registrar shard that
+// is a must: commands of versions up to 3 recorded keys there.
 func (r *Registrar) catchUp(ctx context.Context, id shard.ID, term uint64) error {
 	r.mu.Lock()
 	done := r.mu.terms[id] == term
@@ -97,7 +98,8 @@ func (r *Registrar) claim(ctx context.Context, c command.Claim) (command.Outcome
 	outcome, err := r.keys.FindKey(ctx, c.Key, c.Digest)
 	if err == nil && outcome.Verdict != command.KeyHeld && c.Also != (command.KeyID{}) {
 		var other command.Outcome
-		if other, err = r.keys.FindKey(ctx, c.Also, c.Digest); other.Verdict == command.KeyHeld { // else it may be another caller's
+		if other, err = r.keys.FindKey(ctx, c.Also, c.Digest); other.Verdict == command.KeyHeld {
+			// else it may be another caller's
 			outcome = other
 		}
 	}

@@ -21,7 +21,9 @@ import (
 )
 
 func keyed(key string, digest byte, batch ...metric.Observation) inbound.RecordRequest {
-	return inbound.RecordRequest{Observations: batch, Idempotency: &inbound.Idempotency{Key: key, Digest: [32]byte{digest}}}
+	return inbound.RecordRequest{
+		Observations: batch, Idempotency: &inbound.Idempotency{Key: key, Digest: [32]byte{digest}},
+	}
 }
 
 // countCommands counts the commands that get into a log.
@@ -58,7 +60,8 @@ func TestAKeyedWriteIsOneCommand(t *testing.T) {
 		t.Fatalf("%d commands, %v, want 1", *count, err)
 	}
 	n.advanceClock(time.Minute)
-	if again, err := n.recorder.Record(t.Context(), keyed("k", 1, batch...)); err != nil || again != first || *count != 1 {
+	if again, err := n.recorder.Record(t.Context(), keyed("k", 1, batch...)); err != nil || again != first ||
+		*count != 1 {
 		t.Fatalf("%+v after %d commands, %v, want %+v after 1", again, *count, err, first)
 	}
 	n.advanceClock(-time.Minute)
@@ -102,7 +105,8 @@ func TestOneOfManyBodiesAtOnceIsStored(t *testing.T) {
 		for i, o := range batch {
 			clients.Go(func() {
 				_, err := n.recorder.Record(t.Context(), keyed(fmt.Sprint("k", round), byte(i+1), o))
-				if stored[i] = err == nil; !stored[i] && fault.From(err).Code() != "idempotency_key_reused" {
+				stored[i] = err == nil
+				if !stored[i] && fault.From(err).Code() != "idempotency_key_reused" {
 					t.Error(err)
 				}
 			})
@@ -184,7 +188,8 @@ func TestKeysWaitForTheLeader(t *testing.T) {
 		if _, err := recorder.Record(t.Context(), keyed("1", 1, a)); fault.From(err).Code() != "no_leader" {
 			t.Errorf("with a key: %v, want no_leader", err)
 		}
-		if _, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: []metric.Observation{b}}); err != nil {
+		if _, err := recorder.Record(t.Context(),
+			inbound.RecordRequest{Observations: []metric.Observation{b}}); err != nil {
 			t.Errorf("without a key: %v", err)
 		}
 		n.wantSamples(t, []metric.Observation{b}, 1)

@@ -63,7 +63,10 @@ func TestRetriesAreExact(t *testing.T) {
 }
 
 func TestDeadlines(t *testing.T) {
-	f := func(name string, samples int, fail func(context.Context, shard.ID, []byte, bool) error, code string, want ...fault.Detail) {
+	f := func(name string, samples int, fail func(
+		context.Context, shard.ID, []byte, bool,
+	) error, code string, want ...fault.Detail,
+	) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNode(t, 1)
@@ -132,7 +135,9 @@ func (p proposer) Propose(ctx context.Context, id shard.ID, data []byte) ([]byte
 	return p.by(ctx, id, data)
 }
 
-func (p proposer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
+func (p proposer) ProposeEach(
+	ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error),
+) {
 	proposeEach(ctx, p, commands, onResult)
 }
 
@@ -165,7 +170,8 @@ func TestVerdictsBecomeErrors(t *testing.T) {
 	f(command.Write, command.KeyReused, fault.Unprocessable, "idempotency_key_reused")
 	f(command.Write, command.SessionUnknown, fault.Unavailable, "write_timeout", shards)
 	f(command.Write, command.KeyExpired, fault.Conflict, "idempotency_key_expired")
-	f(command.Write, command.SequenceAhead, fault.Unavailable, "outcome_unknown", fault.Detail{Name: "unknown", Value: 2})
+	f(command.Write, command.SequenceAhead, fault.Unavailable, "outcome_unknown",
+		fault.Detail{Name: "unknown", Value: 2})
 }
 
 // TestOneAmbiguousShardAmongOthers has one shard of several in doubt: the error counts each kind.
@@ -199,7 +205,8 @@ func TestOneAmbiguousShardAmongOthers(t *testing.T) {
 		wantFault(t, err, fault.Unavailable, "write_timeout",
 			fault.Detail{Name: "stored", Value: len(batch) - inDoubt - not},
 			fault.Detail{Name: "not_stored", Value: not}, fault.Detail{Name: "unknown", Value: inDoubt})
-		if got := fmt.Sprint(fault.From(err).Details()); !strings.Contains(got, fmt.Sprint([]uint32{uint32(min(lost, rejected)), uint32(max(lost, rejected))})) {
+		if got := fmt.Sprint(fault.From(err).Details()); !strings.Contains(got,
+			fmt.Sprint([]uint32{uint32(min(lost, rejected)), uint32(max(lost, rejected))})) {
 			t.Fatalf("details %v do not name shards %v and %v", got, lost, rejected)
 		}
 	})
@@ -244,7 +251,8 @@ func TestRegistrationIsHandedOver(t *testing.T) {
 			if kindOf(data) != command.Register || applied {
 				return nil
 			}
-			if registering++; registering == 1 {
+			registering++
+			if registering == 1 {
 				<-ctx.Done()
 				return outbound.ErrAmbiguous
 			}
@@ -315,7 +323,8 @@ func TestWindowBoundsASession(t *testing.T) {
 		}
 		short, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		wantFault(t, record(short), fault.Unavailable, "write_timeout", fault.Detail{Name: "shards", Value: []uint32{0}})
+		wantFault(t, record(short), fault.Unavailable, "write_timeout",
+			fault.Detail{Name: "shards", Value: []uint32{0}})
 		writers.Go(func() {
 			if err := record(t.Context()); err != nil {
 				t.Error(err)

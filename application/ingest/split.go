@@ -60,7 +60,9 @@ var ErrTooLarge = fault.Newf(fault.TooLarge, "batch_too_large",
 	"the names and tags of the batch exceed %d bytes; send smaller batches", KeyBytesMax)
 
 // split fills parts. numberer may be nil. It returns ErrTooLarge if the keys exceed KeyBytesMax.
-func (s *splitter) split(shards shard.Map, numberer outbound.ShardWriter, observations []metric.Observation, received metric.Timestamp) error {
+func (s *splitter) split(
+	shards shard.Map, numberer outbound.ShardWriter, observations []metric.Observation, received metric.Timestamp,
+) error {
 	s.prepare(shards, len(observations))
 	var last metric.Series
 	at := uint32(0)
@@ -145,8 +147,8 @@ func (s *splitter) release() {
 	s.keyed, s.keyBytes = 0, 0
 }
 
-// locate returns the index of the entry of a series, which it adds if it is new. Most samples after the first of a series
-// are found by their handle, without a search.
+// locate returns the index of the entry of a series, which it adds if it is new. Most samples after the first of a
+// series are found by their handle, without a search.
 func (s *splitter) locate(shards shard.Map, numberer outbound.ShardWriter, series metric.Series) uint32 {
 	if series.IsLazy() { // Such a handle is rarely used twice, and KeyHash would parse it.
 		return s.find(shards, numberer, series) - 1
@@ -214,8 +216,8 @@ func (s *splitter) addPart(id shard.ID, numberer outbound.ShardWriter) {
 }
 
 // Prepare splits the write by shard and encodes a command for each part that can be stored next. numberer returns the
-// series numbers that this node has applied; it may be nil. Prepare is the expensive part of a write. It changes only the
-// write and the memos of its series, so drivers call it without a lock.
+// series numbers that this node has applied; it may be nil. Prepare is the expensive part of a write. It changes only
+// the write and the memos of its series, so drivers call it without a lock.
 func (w *Write) Prepare(shards shard.Map, numberer outbound.ShardWriter) {
 	if w.deletion != nil {
 		w.prepareDeletion(shards)
@@ -228,7 +230,8 @@ func (w *Write) Prepare(shards shard.Map, numberer outbound.ShardWriter) {
 		return
 	}
 	w.splitter.leaders = w.leaders
-	if w.err = w.splitter.split(shards, numberer, w.request.Observations, w.received); w.err != nil {
+	w.err = w.splitter.split(shards, numberer, w.request.Observations, w.received)
+	if w.err != nil {
 		return
 	}
 	parts := w.splitter.parts
@@ -237,7 +240,8 @@ func (w *Write) Prepare(shards shard.Map, numberer outbound.ShardWriter) {
 	}
 	w.makeStores(len(parts))
 	for i := range parts {
-		parts[i].columns.Replace, parts[i].columns.Slot, parts[i].columns.Limits = w.request.Replace, w.request.Slot, w.limits
+		parts[i].columns.Replace, parts[i].columns.Slot, parts[i].columns.Limits = w.request.Replace,
+			w.request.Slot, w.limits
 		parts[i].columns.KeepValues = w.keepValues
 		w.stores[i].reset(w, parts[i].shard, len(parts[i].columns.Values))
 		w.stores[i].part = uint32(i)

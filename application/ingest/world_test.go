@@ -239,7 +239,9 @@ func (w *world) draw(next *float64) []metric.Observation {
 	timed := rapid.Bool().Draw(w.t, "timed")
 	for i := range batch {
 		name, _ := metric.New("m")
-		tags, _ := metric.NewTags([]metric.Tag{{Key: "n", Value: strconv.Itoa(rapid.IntRange(0, 9).Draw(w.t, "series"))}})
+		tags, _ := metric.NewTags([]metric.Tag{
+			{Key: "n", Value: strconv.Itoa(rapid.IntRange(0, 9).Draw(w.t, "series"))},
+		})
 		series, _ := metric.NewSeries(name, tags)
 		batch[i], _ = metric.NewObservation(series, *next)
 		if timed {

@@ -158,7 +158,8 @@ func (s *stepper) claimed(w *Write) {
 func (s *stepper) known(w *Write, home shard.ID, record command.KeyRecord) {
 	w.received, w.settled = record.Received, true
 	if record.IsWhole() {
-		if w.succeed(int(record.Stored)); w.reply.Stored < len(w.request.Observations) {
+		w.succeed(int(record.Stored))
+		if w.reply.Stored < len(w.request.Observations) {
 			w.err = w.reducedBefore(w.reply.Stored)
 		}
 		s.complete(w)
@@ -186,7 +187,8 @@ func (s *stepper) stored(w *Write) {
 		}
 		w.existed = w.existed || t.outcome.Verdict != command.Absent
 		w.deleted.Samples += t.outcome.Samples
-		w.deleted.Counted = w.deleted.Counted && (t.outcome.Verdict == command.Deleted || t.outcome.Verdict == command.Absent)
+		w.deleted.Counted = w.deleted.Counted &&
+			(t.outcome.Verdict == command.Deleted || t.outcome.Verdict == command.Absent)
 	}
 	if !w.settled && len(w.stores) > 1 {
 		w.settled, w.begun = true, true
@@ -222,7 +224,8 @@ func (s *stepper) complete(w *Write) {
 	s.effects = append(s.effects, Effect{Kind: Done, Write: w})
 }
 
-// end abandons the open tasks of a write. Commands that may be in a log have an unknown outcome; the rest is not stored.
+// end abandons the open tasks of a write. Commands that may be in a log have an unknown outcome; the rest is not
+// stored.
 func (s *stepper) end(w *Write, cause error) {
 	if w.done {
 		return

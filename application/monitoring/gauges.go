@@ -44,7 +44,9 @@ func (i *Inspector) TargetsByHealth() map[target.Health]int {
 
 // FailuresByPart counts Failures. It has an entry for every part.
 func (i *Inspector) FailuresByPart() map[target.Part]int {
-	counts := map[target.Part]int{target.PartJob: 0, target.PartAlerting: 0, target.PartFile: 0, target.PartStoredRules: 0}
+	counts := map[target.Part]int{
+		target.PartJob: 0, target.PartAlerting: 0, target.PartFile: 0, target.PartStoredRules: 0,
+	}
 	for _, f := range i.Failures() {
 		counts[f.Part]++
 	}

@@ -24,8 +24,10 @@ type known struct {
 	heard  []outbound.HeardReport
 }
 
-func (k known) Local() []rule.GroupStatus                               { return k.groups }
-func (k known) View() *ownership.View                                   { return ownership.NewView(ownership.Reports{Live: k.live}) }
+func (k known) Local() []rule.GroupStatus { return k.groups }
+func (k known) View() *ownership.View {
+	return ownership.NewView(ownership.Reports{Live: k.live})
+}
 func (k known) Reports(context.Context) ([]outbound.HeardReport, error) { return k.heard, nil }
 
 // inspect returns the inspector of node a, whose only source of failures is the scraper.
@@ -40,7 +42,9 @@ func inspect(t *testing.T, k known) (*monitoring.Inspector, *outboundmock.MockSc
 
 func report(t *testing.T, node, option, digest string) ownership.Report {
 	t.Helper()
-	return ownership.Report{Node: states.ID(t, node), Status: ownership.Status{Settings: map[string]string{option: digest}}}
+	return ownership.Report{
+		Node: states.ID(t, node), Status: ownership.Status{Settings: map[string]string{option: digest}},
+	}
 }
 
 func TestClusterFailuresHaveTheCurrentOnesOfThisNode(t *testing.T) {
@@ -50,7 +54,8 @@ func TestClusterFailuresHaveTheCurrentOnesOfThisNode(t *testing.T) {
 	}})
 	scraper.Failures().Return(slices.Repeat([]target.Failure{{Part: target.PartJob}}, 100)).Times(2)
 	got := i.ClusterFailures()
-	if len(got) != 2 || len(got[0].Failures) != 32 || !got[0].Configured || len(got[1].Failures) != 0 || got[1].Configured {
+	if len(got) != 2 || len(got[0].Failures) != 32 || !got[0].Configured || len(got[1].Failures) != 0 ||
+		got[1].Configured {
 		t.Errorf("ClusterFailures = %+v, want 32 of a, none of b, and no entry for the old release", got)
 	}
 	if counts := i.FailuresByPart(); len(counts) != 4 || counts[target.PartJob] != 32 {
@@ -62,7 +67,8 @@ func TestDifferingSettings(t *testing.T) {
 	f := func(k known, prometheus, receivers bool, gauge float64) {
 		t.Helper()
 		i, _ := inspect(t, k)
-		if (i.PrometheusDiffers() != "") != prometheus || (i.ReceiversDiffer() != "") != receivers || i.SettingsDiffer() != gauge {
+		if (i.PrometheusDiffers() != "") != prometheus || (i.ReceiversDiffer() != "") != receivers ||
+			i.SettingsDiffer() != gauge {
 			t.Errorf("got %q, %q, %v; want %v, %v, %v",
 				i.PrometheusDiffers(), i.ReceiversDiffer(), i.SettingsDiffer(), prometheus, receivers, gauge)
 		}
@@ -83,7 +89,8 @@ func TestDifferingSettings(t *testing.T) {
 }
 
 func TestGauges(t *testing.T) {
-	i, scraper := inspect(t, known{groups: []rule.GroupStatus{{Node: "a", Missing: 2}, {Node: "a", Missing: 1}, {Missing: 9}}})
+	i, scraper := inspect(t,
+		known{groups: []rule.GroupStatus{{Node: "a", Missing: 2}, {Node: "a", Missing: 1}, {Missing: 9}}})
 	if got := i.OverdueEvaluations(); got != 3 {
 		t.Errorf("OverdueEvaluations = %v, want the 3 of this node's groups", got)
 	}

@@ -1,5 +1,6 @@
-// Package node is this node as the rest of the cluster sees it: Local serves the requests that nodes send each other, Host
-// acts on what the cluster says about the node, and the functions decide its address and how it recovers from a lost log.
+// Package node is this node as the rest of the cluster sees it: Local serves the requests that nodes send each other,
+// Host acts on what the cluster says about the node, and the functions decide its address and how it recovers from a
+// lost log.
 package node
 
 import (
@@ -93,7 +94,9 @@ func (l *Local) DigestAt(ctx context.Context, id shard.ID, mark uint64) (outboun
 }
 
 // TakeSnapshot implements outbound.Node.
-func (l *Local) TakeSnapshot(ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error {
+func (l *Local) TakeSnapshot(
+	ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
+) error {
 	return l.Snapshots.TakeSnapshot(ctx, id, use)
 }
 

@@ -22,7 +22,8 @@ func TestAdvertisedAddress(t *testing.T) {
 		t.Helper()
 		m := outbound.Membership{Address: address, Listen: listened}
 		if got := node.AdvertisedAddress(m, listen, "host"); got != want {
-			t.Errorf("known at %q while it listened at %q, now at %q: %s, want %s", address, listened, listen, got, want)
+			t.Errorf("known at %q while it listened at %q, now at %q: %s, want %s",
+				address, listened, listen, got, want)
 		}
 	}
 	f("", "", "192.0.2.1:80", "192.0.2.1:80")
@@ -44,7 +45,8 @@ func TestRecoveryFor(t *testing.T) {
 	if r, err := node.RecoveryFor(cluster.Embedded, true, cause); r != node.NewLog || err != nil {
 		t.Errorf("a single node that may lose samples: %v, %v, want NewLog", r, err)
 	}
-	if _, err := node.RecoveryFor(cluster.Embedded, false, cause); !errors.Is(err, cause) || fault.From(err).Code() != "log_lost" {
+	if _, err := node.RecoveryFor(cluster.Embedded, false, cause); !errors.Is(err, cause) ||
+		fault.From(err).Code() != "log_lost" {
 		t.Errorf("a single node: %v, want log_lost", err)
 	}
 }
@@ -79,7 +81,8 @@ func TestHostStoresOnlyChangedAddresses(t *testing.T) {
 }
 
 func TestHostReportsThatItIsUnreachable(t *testing.T) {
-	observer, reporter := outboundmock.NewMockObserver(gomock.NewController(t)), health.New(health.Node{}, states.Clock{})
+	observer, reporter := outboundmock.NewMockObserver(gomock.NewController(t)), health.New(health.Node{},
+		states.Clock{})
 	host := &node.Host{ID: states.ID(t, "a"), Health: reporter, Observer: observer}
 	observer.EXPECT().NodeUnreachable(gomock.Regex("node a at a:80; set ADVERTISE_ADDR"))
 	host.Unreached("a:80", true)

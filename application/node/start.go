@@ -10,9 +10,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// AdvertisedAddress returns the address at which other nodes should reach a node that has none configured and listens at
-// listen. That is the address that its cluster uses, unless the listener has moved since. Otherwise it is listen, with
-// hostname in place of an unspecified IP address.
+// AdvertisedAddress returns the address at which other nodes should reach a node that has none configured and listens
+// at listen. That is the address that its cluster uses, unless the listener has moved since. Otherwise it is listen,
+// with hostname in place of an unspecified IP address.
 func AdvertisedAddress(m outbound.Membership, listen, hostname string) string {
 	if m.Address != "" && isStillValid(m, listen) {
 		return m.Address
@@ -23,8 +23,9 @@ func AdvertisedAddress(m outbound.Membership, listen, hostname string) string {
 	return listen
 }
 
-// isStillValid reports whether the address that the node had in its cluster is valid while the node listens at listen. Earlier
-// versions did not store where the node listened, and gave single nodes addresses that no other machine can reach.
+// isStillValid reports whether the address that the node had in its cluster is valid while the node listens at listen.
+// Earlier versions did not store where the node listened, and gave single nodes addresses that no other machine can
+// reach.
 func isStillValid(m outbound.Membership, listen string) bool {
 	if m.Listen != "" {
 		return m.Listen == listen

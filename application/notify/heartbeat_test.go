@@ -72,7 +72,8 @@ func TestHeartbeat(t *testing.T) {
 	f("there are no rules", 0, situation{})
 	f("a group is behind", 0, situation{reports: []rule.Report{report("a", 0, ""), report("b", 10, "")}})
 	f("the webhook accepts nothing", 0, situation{reports: healthy, delivery: errDown})
-	f("no Alertmanager accepts alerts", 0, situation{reports: []rule.Report{report("a", 0, ""), report("b", 0, "down")}})
+	f("no Alertmanager accepts alerts", 0,
+		situation{reports: []rule.Report{report("a", 0, ""), report("b", 0, "down")}})
 	f("a task has no node", 0, situation{reports: healthy, unassigned: true})
 	f("the configuration fails", 0, situation{reports: healthy, failures: failing})
 }

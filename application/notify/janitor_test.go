@@ -50,7 +50,8 @@ func TestOldEntriesAreDeleted(t *testing.T) {
 		w.evaluate(1)
 		w.resolve("a")
 		w.evaluate(1)
-		if got, entries := len(w.webhook.take()), w.samples.Count(metric.NotificationLedgerName); got != 3 || entries != 2 {
+		if got, entries := len(w.webhook.take()), w.samples.Count(metric.NotificationLedgerName); got != 3 ||
+			entries != 2 {
 			w.t.Fatalf("%d notifications and %d entries, want 3 and 2", got, entries)
 		}
 		w.kill()

@@ -20,8 +20,8 @@ const (
 	streakProven = 20
 	// tolerance is the inverse of the fraction that a gap may exceed the ideal one, and jitter may add to a pause.
 	tolerance = 20
-	// A limit may be lifted, so it is forgotten after pausesRemembered times the last pause, but not before shortestMemory.
-	// Finding it again costs about ten pauses.
+	// A limit may be lifted, so it is forgotten after pausesRemembered times the last pause, but not before
+	// shortestMemory. Finding it again costs about ten pauses.
 	pausesRemembered = 200
 	shortestMemory   = 10 * time.Minute
 )

@@ -134,7 +134,8 @@ func TestDrain(t *testing.T) {
 				ratio := float64(time.Since(began)) / float64(c.ideal)
 				w.t.Logf("%.2f times the ideal time", ratio)
 				if len(keys) != alerts || accepted != alerts || ratio > 1.2 {
-					w.t.Errorf("%d alerts arrived in %d notifications, in %.2f times the ideal time", len(keys), accepted, ratio)
+					w.t.Errorf("%d alerts arrived in %d notifications, in %.2f times the ideal time",
+						len(keys), accepted, ratio)
 				}
 			})
 		})
@@ -151,7 +152,8 @@ func TestRetryAfterPausesTheWholeQueue(t *testing.T) {
 		inFlight := w.webhook.requests
 		w.evaluate(2)
 		if inFlight > 8 || w.webhook.requests != inFlight+1 {
-			w.t.Errorf("%d requests before the pause ended, %d after; want at most 8, and one more", inFlight, w.webhook.requests)
+			w.t.Errorf("%d requests before the pause ended, %d after; want at most 8, and one more",
+				inFlight, w.webhook.requests)
 		}
 		w.webhook.respondWith(nil)
 		w.evaluate(13)

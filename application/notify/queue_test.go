@@ -86,7 +86,9 @@ func TestLedgerWithoutRecords(t *testing.T) {
 	inWorld(t, func(w *world) {
 		write := func(name string, phase notification.Phase) {
 			key := outbound.LedgerKey{Group: testGroup.Key(), Alert: `{"alertname":"` + name + `"}`}
-			entry := outbound.LedgerEntry{LedgerKey: key, Progress: notification.Progress{Fired: time.Now(), Phase: phase}}
+			entry := outbound.LedgerEntry{
+				LedgerKey: key, Progress: notification.Progress{Fired: time.Now(), Phase: phase},
+			}
 			if err := w.ledger.Write(w.t.Context(), []outbound.LedgerEntry{entry}); err != nil {
 				w.t.Fatal(err)
 			}
@@ -213,7 +215,8 @@ func TestExpiry(t *testing.T) {
 		w.evaluate(1)
 		wait(31 * time.Minute) // just after a renewal
 		s := w.node.QueueStatus()
-		if s.Backlog != 1 || s.Overdue != 1 || health.WebhookBacklog(s) == "" || w.node.CheckDelivery(w.t.Context()) == nil {
+		if s.Backlog != 1 || s.Overdue != 1 || health.WebhookBacklog(s) == "" ||
+			w.node.CheckDelivery(w.t.Context()) == nil {
 			w.t.Errorf("the backlog is not reported: %+v", s)
 		}
 		w.failOver()
@@ -224,7 +227,8 @@ func TestExpiry(t *testing.T) {
 		}
 		wait(time.Hour)
 		s = w.node.QueueStatus()
-		if s.Counts[notification.Expired] != 1 || health.WebhookBacklog(s) != "" || health.NotificationsDropped(s) == "" {
+		if s.Counts[notification.Expired] != 1 || health.WebhookBacklog(s) != "" ||
+			health.NotificationsDropped(s) == "" {
 			w.t.Errorf("after a day the status is %+v", s)
 		}
 		w.resolve("a")

@@ -29,7 +29,8 @@ func TestRandomHistories(t *testing.T) {
 					w.fire(name)
 					fired[name] = append(fired[name], time.Now())
 				}
-				response, latency := responses[random.IntN(len(responses))], time.Duration(random.IntN(4000))*time.Millisecond
+				response, latency := responses[random.IntN(len(responses))],
+					time.Duration(random.IntN(4000))*time.Millisecond
 				w.webhook.respondBy(func(notification.Notification) error { time.Sleep(latency); return response })
 				w.evaluate(1)
 				if random.IntN(8) == 0 {

@@ -73,7 +73,9 @@ func (m *mocked) entry(phase notification.Phase) []outbound.LedgerEntry {
 }
 
 func inPhase(phase notification.Phase) gomock.Matcher {
-	return gomock.Cond(func(entries []outbound.LedgerEntry) bool { return len(entries) == 1 && entries[0].Phase == phase })
+	return gomock.Cond(func(entries []outbound.LedgerEntry) bool {
+		return len(entries) == 1 && entries[0].Phase == phase
+	})
 }
 
 func TestLedgerIsReadAgainBeforeSending(t *testing.T) {

@@ -47,7 +47,9 @@ func NewSilences(documents outbound.Documents, clock outbound.Clock, entropy out
 // Mute implements outbound.Silencer.
 func (s *Silences) Mute(labels map[string]string) bool {
 	now := s.clock.Now()
-	return slices.ContainsFunc(s.current(), func(m compiledSilence) bool { return m.State(now) == silence.Active && m.matches(labels) })
+	return slices.ContainsFunc(s.current(), func(m compiledSilence) bool {
+		return m.State(now) == silence.Active && m.matches(labels)
+	})
 }
 
 // Matching returns, at once, the IDs of the active silences that match the labels of an alert.
@@ -192,7 +194,8 @@ func (s *Silences) put(ctx context.Context, one silence.Silence) error {
 	if err != nil {
 		return fmt.Errorf("write a silence: %w", err)
 	}
-	_, err = s.documents.Put(ctx, outbound.Document{Kind: silenceKind, Name: one.ID, Revision: outbound.AnyRevision, Content: content})
+	_, err = s.documents.Put(ctx,
+		outbound.Document{Kind: silenceKind, Name: one.ID, Revision: outbound.AnyRevision, Content: content})
 	return err
 }
 
@@ -203,7 +206,9 @@ func (s *Silences) deleteExpired(ctx context.Context, now time.Time) {
 		return
 	}
 	list = slices.DeleteFunc(list, func(one silence.Silence) bool { return one.State(now) != silence.Expired })
-	slices.SortFunc(list, func(a, b silence.Silence) int { return cmp.Or(b.EndsAt.Compare(a.EndsAt), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(list, func(a, b silence.Silence) int {
+		return cmp.Or(b.EndsAt.Compare(a.EndsAt), cmp.Compare(a.ID, b.ID))
+	})
 	for i, one := range list {
 		if i >= expiredMax || now.Sub(one.EndsAt) > silenceKept {
 			_ = s.documents.Delete(ctx, silenceKind, one.ID, outbound.AnyRevision)

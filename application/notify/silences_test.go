@@ -66,7 +66,9 @@ func TestSilences(t *testing.T) {
 		disk, other := map[string]string{"alertname": "DiskFull", "host": "a"}, map[string]string{"alertname": "Hot"}
 		now := time.Now().UTC()
 		first := silence.Silence{
-			Matchers: []silence.Matcher{{Name: "alertname", Value: "Disk.*", IsRegex: true}, {Name: "host", Value: "b", Negated: true}},
+			Matchers: []silence.Matcher{
+				{Name: "alertname", Value: "Disk.*", IsRegex: true}, {Name: "host", Value: "b", Negated: true},
+			},
 			StartsAt: now.Add(-time.Hour), EndsAt: now.Add(time.Hour), CreatedBy: "ops", Comment: "new disks",
 		}
 		set := func(one silence.Silence) string {
@@ -126,17 +128,25 @@ func TestWrongSilences(t *testing.T) {
 		s := notify.NewSilences(&shelf{changed: make(chan struct{})}, clock{time.Now()}, &one{})
 		good := []silence.Matcher{{Name: "a", Value: "b"}}
 		for what, wrong := range map[string]silence.Silence{
-			"no matcher":        {EndsAt: time.Now().Add(time.Hour)},
-			"all alerts":        {EndsAt: time.Now().Add(time.Hour), Matchers: []silence.Matcher{{Name: "a", Value: ".*", IsRegex: true}}},
-			"a wrong pattern":   {EndsAt: time.Now().Add(time.Hour), Matchers: []silence.Matcher{{Name: "a", Value: "(", IsRegex: true}}},
-			"over":              {EndsAt: time.Now().Add(-time.Hour), Matchers: good},
-			"ends before start": {StartsAt: time.Now().Add(2 * time.Hour), EndsAt: time.Now().Add(time.Hour), Matchers: good},
+			"no matcher": {EndsAt: time.Now().Add(time.Hour)},
+			"all alerts": {EndsAt: time.Now().Add(time.Hour), Matchers: []silence.Matcher{
+				{Name: "a", Value: ".*", IsRegex: true},
+			}},
+			"a wrong pattern": {
+				EndsAt: time.Now().Add(time.Hour), Matchers: []silence.Matcher{{Name: "a", Value: "(", IsRegex: true}},
+			},
+			"over": {EndsAt: time.Now().Add(-time.Hour), Matchers: good},
+			"ends before start": {
+				StartsAt: time.Now().Add(2 * time.Hour), EndsAt: time.Now().Add(time.Hour), Matchers: good,
+			},
 		} {
 			if _, err := s.SetSilence(t.Context(), wrong); fault.KindOf(err) != fault.Invalid {
 				t.Errorf("%s: %v", what, err)
 			}
 		}
-		if _, err := s.SetSilence(t.Context(), silence.Silence{ID: "x", EndsAt: time.Now().Add(time.Hour), Matchers: good}); fault.KindOf(err) != fault.NotFound {
+		if _, err := s.SetSilence(t.Context(), silence.Silence{
+			ID: "x", EndsAt: time.Now().Add(time.Hour), Matchers: good,
+		}); fault.KindOf(err) != fault.NotFound {
 			t.Errorf("an unknown one is changed: %v", err)
 		}
 	})

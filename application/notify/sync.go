@@ -113,7 +113,8 @@ func (q *queue) adopt(a *alert, e outbound.LedgerEntry, stored outbound.Notifica
 			r.Identity = notification.IdentityOf(a.id)
 		}
 		a.latest = notification.Notification{
-			Group: e.Group.String(), Identity: r.Identity, Labels: labelsOf(q.c.Decorator, r.Identity), Source: r.Source,
+			Group: e.Group.String(), Identity: r.Identity, Labels: labelsOf(q.c.Decorator, r.Identity),
+			Source: r.Source,
 		}
 	}
 	now := q.c.Clock.Now()

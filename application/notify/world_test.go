@@ -25,7 +25,9 @@ import (
 var (
 	errDown     = fault.New(fault.Unavailable, "webhook_refused", "503")
 	errRejected = fault.New(fault.Unprocessable, "webhook_refused", "400")
-	testGroup   = rule.Group{File: "f", Name: "g", Interval: 5 * time.Second, Rules: []rule.Rule{{Alert: "a", Expression: "x"}}}
+	testGroup   = rule.Group{
+		File: "f", Name: "g", Interval: 5 * time.Second, Rules: []rule.Rule{{Alert: "a", Expression: "x"}},
+	}
 )
 
 // clock is the time of the test's bubble.
@@ -77,7 +79,8 @@ func (e *environment) TaskFailed(string, error)        { e.failures.Add(1) }
 func (e *environment) config() notify.Config {
 	c := clock{time.Now()}
 	return notify.Config{
-		Alertmanagers: &alertmanagers{}, Decorator: e, Silencer: e, Clock: c, Timer: c, Times: e, Entropy: e, Observer: e,
+		Alertmanagers: &alertmanagers{}, Decorator: e, Silencer: e, Clock: c, Timer: c, Times: e, Entropy: e,
+		Observer: e,
 	}
 }
 

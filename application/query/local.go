@@ -36,7 +36,9 @@ func NewLocal(replicas outbound.Replication, store outbound.ShardReader, pool *R
 
 // Partials implements outbound.ShardQuerier. In addition to its errors and those of storage it returns Timeout
 // (query_timeout) and Canceled (query_canceled).
-func (l *Local) Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (table aggregate.Table, err error) {
+func (l *Local) Partials(
+	ctx context.Context, read consistency.Read, q aggregate.Query,
+) (table aggregate.Table, err error) {
 	memory, release, err := l.pool.budget(ctx, q.MemoryBudget())
 	if err != nil {
 		return table, err
@@ -51,7 +53,9 @@ func (l *Local) Partials(ctx context.Context, read consistency.Read, q aggregate
 }
 
 // Samples implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (result rawdata.Result, err error) {
+func (l *Local) Samples(
+	ctx context.Context, read consistency.Read, q rawdata.Query,
+) (result rawdata.Result, err error) {
 	memory, release, err := l.pool.budget(ctx, q.MemoryBudget())
 	if err != nil {
 		return nil, err
@@ -66,7 +70,9 @@ func (l *Local) Samples(ctx context.Context, read consistency.Read, q rawdata.Qu
 }
 
 // Pushdown implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (result rangefunc.Result, err error) {
+func (l *Local) Pushdown(
+	ctx context.Context, read consistency.Read, q rangefunc.Query,
+) (result rangefunc.Result, err error) {
 	memory, release, err := l.pool.budget(ctx, q.MemoryBudget())
 	if err != nil {
 		return nil, err
@@ -81,7 +87,9 @@ func (l *Local) Pushdown(ctx context.Context, read consistency.Read, q rangefunc
 }
 
 // Latest implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) Latest(ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers) (sample metric.Sample, found bool, err error) {
+func (l *Local) Latest(
+	ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers,
+) (sample metric.Sample, found bool, err error) {
 	err = l.run(ctx, read, func() (err error) {
 		sample, found, err = l.store.Latest(ctx, read.Shards, name, matchers)
 		return err
@@ -90,7 +98,9 @@ func (l *Local) Latest(ctx context.Context, read consistency.Read, name metric.M
 }
 
 // ListSeries implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) ListSeries(ctx context.Context, read consistency.Read, listing metric.Listing) (items []string, err error) {
+func (l *Local) ListSeries(
+	ctx context.Context, read consistency.Read, listing metric.Listing,
+) (items []string, err error) {
 	err = l.run(ctx, read, func() (err error) {
 		items, err = l.store.ListSeries(ctx, read.Shards, listing)
 		return err
@@ -150,7 +160,8 @@ func (l *Local) hosts(shards []shard.ID) error {
 	if missing == nil {
 		return nil
 	}
-	return fault.Newf(fault.Unavailable, "no_replica", "the called node holds no replica of shards %v; try again", missing).
+	return fault.Newf(fault.Unavailable, "no_replica",
+		"the called node holds no replica of shards %v; try again", missing).
 		WithDetail("shards", missing)
 }
 

@@ -18,20 +18,27 @@ var pageWindows = []struct {
 	text  string
 	reach metric.Timestamp // 0: only for a closer look into a wider window
 }{
-	{"1s", 0}, {"1m", hour}, {"1h", 2 * day}, {"1d", 60 * day}, {"1w", 1000 * day}, {"1w", metric.TimestampMax - metric.TimestampMin},
+	{"1s", 0},
+	{"1m", hour},
+	{"1h", 2 * day},
+	{"1d", 60 * day},
+	{"1w", 1000 * day},
+	{"1w", metric.TimestampMax - metric.TimestampMin},
 }
 
 const (
 	hour = 3600 * 1_000_000
 	day  = 24 * hour
-	// pageExcess: the window in which a page ends may have as many samples as the page, divided by this. Otherwise narrower
-	// windows are counted.
+	// pageExcess: the window in which a page ends may have as many samples as the page, divided by this. Otherwise
+	// narrower windows are counted.
 	pageExcess = 4
 )
 
 // SamplesPage implements inbound.Queries, with the same errors as Aggregate. It counts samples by window until it knows
 // where the page ends, and then reads what is before.
-func (s *Service) SamplesPage(ctx context.Context, req inbound.PageRequest) (page inbound.Page, release func(), err error) {
+func (s *Service) SamplesPage(
+	ctx context.Context, req inbound.PageRequest,
+) (page inbound.Page, release func(), err error) {
 	all := req.Selector.Range
 	end, err := s.endOfPage(ctx, req)
 	if err != nil {
@@ -83,9 +90,11 @@ type pageFinder struct {
 	req     inbound.PageRequest
 }
 
-// find returns the end of a window up to which there are more than want samples from the time from on. If there are not so
-// many until the time until, it returns that.
-func (f *pageFinder) find(level int, from, until metric.Timestamp, want int) (end metric.Timestamp, found bool, err error) {
+// find returns the end of a window up to which there are more than want samples from the time from on. If there are not
+// so many until the time until, it returns that.
+func (f *pageFinder) find(
+	level int, from, until metric.Timestamp, want int,
+) (end metric.Timestamp, found bool, err error) {
 	counts, err := f.count(level, from, until)
 	if err != nil {
 		return 0, false, err

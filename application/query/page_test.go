@@ -93,7 +93,9 @@ func (s *pagedStore) page(tb testing.TB, req inbound.PageRequest) (found []pageS
 		tb.Fatal(err)
 	}
 	defer release()
-	if !slices.IsSortedFunc(page.Series, func(a, b rawdata.Series) int { return cmp.Compare(a.Series.Key(), b.Series.Key()) }) {
+	if !slices.IsSortedFunc(page.Series, func(a, b rawdata.Series) int {
+		return cmp.Compare(a.Series.Key(), b.Series.Key())
+	}) {
 		tb.Fatal("the series of a page are not sorted")
 	}
 	for _, series := range page.Series {
@@ -108,14 +110,18 @@ func (s *pagedStore) page(tb testing.TB, req inbound.PageRequest) (found []pageS
 
 // inOrder sorts samples by time, then by series. Those of a series at one time keep their order.
 func inOrder(found []pageSample) []pageSample {
-	slices.SortStableFunc(found, func(a, b pageSample) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.key, b.key)) })
+	slices.SortStableFunc(found, func(a, b pageSample) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.key, b.key))
+	})
 	return found
 }
 
-// TestPagesHaveEverySampleOnce reads random samples in pages of a random size. Many are at the same time, and some are not
-// finite.
+// TestPagesHaveEverySampleOnce reads random samples in pages of a random size. Many are at the same time, and some are
+// not finite.
 func TestPagesHaveEverySampleOnce(t *testing.T) {
-	unit := rapid.SampledFrom([]int64{1, 1000, 1_000_000, 60_000_000, 3_600_000_000, 86_400_000_000, 70 * 86_400_000_000})
+	unit := rapid.SampledFrom([]int64{
+		1, 1000, 1_000_000, 60_000_000, 3_600_000_000, 86_400_000_000, 70 * 86_400_000_000,
+	})
 	rapid.Check(t, func(rt *rapid.T) {
 		s := newPagedStore(t)
 		from := metric.Timestamp(rapid.Int64Range(-20, 5).Draw(rt, "from"))
@@ -135,7 +141,8 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 			}), 1, 30).Draw(rt, "times")
 			values := make([]float64, len(times))
 			for i := range values {
-				if values[i] = float64(i); rapid.IntRange(0, 9).Draw(rt, "stale") == 0 {
+				values[i] = float64(i)
+				if rapid.IntRange(0, 9).Draw(rt, "stale") == 0 {
 					values[i] = metric.StaleMarker
 				} else if span.Contains(metric.Timestamp(times[i])) {
 					want = append(want, pageSample{at: metric.Timestamp(times[i]), key: key, value: values[i]})
@@ -144,7 +151,9 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 			s.append(t, key, times, values)
 		}
 		limit := rapid.IntRange(1, 50).Draw(rt, "limit")
-		req := inbound.PageRequest{Selector: rawdata.Selector{Metric: cpu(t), Range: span}, Limit: limit, Requirement: linearizable}
+		req := inbound.PageRequest{
+			Selector: rawdata.Selector{Metric: cpu(t), Range: span}, Limit: limit, Requirement: linearizable,
+		}
 		var got []pageSample
 		for more := true; more; {
 			found, page := s.page(t, req)
@@ -160,7 +169,8 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 				req.Skip = page.Skip
 			}
 		}
-		if inOrder(want); !slices.Equal(got, want) {
+		inOrder(want)
+		if !slices.Equal(got, want) {
 			rt.Fatalf("pages of %d have %v, want %v", limit, got, want)
 		}
 	})
@@ -177,7 +187,9 @@ func TestPageReadsLittleMoreThanItHas(t *testing.T) {
 		}
 		s.append(t, key, times, make([]float64, samples))
 	}
-	req := inbound.PageRequest{Selector: rawdata.Selector{Metric: cpu(t), Range: aggregate.AllTime()}, Limit: limit, Requirement: linearizable}
+	req := inbound.PageRequest{
+		Selector: rawdata.Selector{Metric: cpu(t), Range: aggregate.AllTime()}, Limit: limit, Requirement: linearizable,
+	}
 	for range 5 {
 		s.read = 0
 		found, page := s.page(t, req)

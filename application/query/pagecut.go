@@ -10,8 +10,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// cutPage returns the first limit finite samples of found, which begins at the time from, after the first skip ones. What
-// comes first is decided by time, and at one time by series key.
+// cutPage returns the first limit finite samples of found, which begins at the time from, after the first skip ones.
+// What comes first is decided by time, and at one time by series key.
 func cutPage(found []rawdata.Series, from metric.Timestamp, skip, limit int) (page inbound.Page) {
 	slices.SortFunc(found, func(a, b rawdata.Series) int { return cmp.Compare(a.Series.Key(), b.Series.Key()) })
 	for i := range found {
@@ -30,8 +30,8 @@ func cutPage(found []rawdata.Series, from metric.Timestamp, skip, limit int) (pa
 	return page
 }
 
-// placeOf returns the time of the sample that has so many before it, and how many of these are at the same time. exists is
-// false if there are no more.
+// placeOf returns the time of the sample that has so many before it, and how many of these are at the same time. exists
+// is false if there are no more.
 func placeOf(found []rawdata.Series, before int) (at int64, same int, exists bool) {
 	first, last, samples := int64(metric.TimestampMax), int64(metric.TimestampMin), 0
 	for i := range found {
@@ -43,7 +43,9 @@ func placeOf(found []rawdata.Series, before int) (at int64, same int, exists boo
 	if samples <= before {
 		return 0, 0, false
 	}
-	at = first + int64(sort.Search(int(last-first), func(i int) bool { return countBefore(found, first+int64(i)+1) > before }))
+	at = first + int64(sort.Search(int(last-first), func(i int) bool {
+		return countBefore(found, first+int64(i)+1) > before
+	}))
 	return at, before - countBefore(found, at), true
 }
 
@@ -72,7 +74,8 @@ func (p *pageCut) of(columns []rawdata.Column) (cut []rawdata.Column) {
 		hi := c.From(0, p.end)
 		more := min(p.atEnd, c.From(hi, p.end+1)-hi)
 		p.skip, p.atEnd = p.skip-lo, p.atEnd-more
-		if hi += more; lo < hi {
+		hi += more
+		if lo < hi {
 			cut = append(cut, c.Slice(lo, hi))
 		}
 	}
@@ -82,7 +85,9 @@ func (p *pageCut) of(columns []rawdata.Column) (cut []rawdata.Column) {
 // finite returns columns without the values that are not finite, and without empty columns. It changes none of them.
 func finite(columns []rawdata.Column) []rawdata.Column {
 	other := func(value float64) bool { return !metric.IsFinite(value) }
-	if !slices.ContainsFunc(columns, func(c rawdata.Column) bool { return c.Len() == 0 || slices.ContainsFunc(c.Values(), other) }) {
+	if !slices.ContainsFunc(columns, func(c rawdata.Column) bool {
+		return c.Len() == 0 || slices.ContainsFunc(c.Values(), other)
+	}) {
 		return columns
 	}
 	var kept []rawdata.Column

@@ -49,7 +49,8 @@ var (
 
 // errCalendar rejects windows that nodes of 03c388b do not know.
 var errCalendar = fault.New(fault.Unavailable, "format_level",
-	"some nodes may run an earlier version, which knows no windows of time zones, months and years; once all run this version, send POST /cluster/upgrade").
+	"some nodes may run an earlier version, which knows no windows of time zones, months and years; "+
+		"once all run this version, send POST /cluster/upgrade").
 	WithRetryAfter(30 * time.Second)
 
 // Service serves queries. It is safe for concurrent use and owns no goroutine.
@@ -64,7 +65,10 @@ type Service struct {
 // New returns a service over the shards of placement. shards reads them on whatever node they are. Results take their
 // memory from pool.
 func New(placement shard.Map, shards outbound.ShardQuerier, pool *ResultMemory, features outbound.Features) *Service {
-	return &Service{placement: placement, shards: shards, pool: pool, features: features, inFlight: make(chan struct{}, InFlightMax)}
+	return &Service{
+		placement: placement, shards: shards, pool: pool, features: features,
+		inFlight: make(chan struct{}, InFlightMax),
+	}
 }
 
 // Aggregate implements inbound.Queries. In addition to the errors of outbound.ShardQuerier it returns
@@ -87,10 +91,13 @@ func (s *Service) Aggregate(ctx context.Context, req inbound.AggregateRequest) (
 }
 
 // compute computes a result and charges its memory to memory.
-func (s *Service) compute(ctx context.Context, req inbound.AggregateRequest, memory *reservation) (aggregate.Result, error) {
+func (s *Service) compute(
+	ctx context.Context, req inbound.AggregateRequest, memory *reservation,
+) (aggregate.Result, error) {
 	query := req.Request
 	query.Query = query.Query.WithMemoryBudget(memory)
-	// Nodes of release 03c388b know neither lead steps nor calendars, so all nodes omit the steps while one of them may run.
+	// Nodes of release 03c388b know neither lead steps nor calendars, so all nodes omit the steps while one of them may
+	// run.
 	query.WithoutLead = !s.features.Enabled(cluster.LeadSteps)
 	if query.WithoutLead {
 		if _, _, _, is := query.Query.Window().Calendar(); is {
@@ -108,7 +115,9 @@ func (s *Service) compute(ctx context.Context, req inbound.AggregateRequest, mem
 }
 
 // search runs the rounds of a search. It stops after the first if the metric has no series.
-func (s *Service) search(ctx context.Context, search *aggregate.Search, memory *reservation, read consistency.Read) error {
+func (s *Service) search(
+	ctx context.Context, search *aggregate.Search, memory *reservation, read consistency.Read,
+) error {
 	for {
 		if err := ctx.Err(); err != nil { // processing the last table may have taken long
 			return err
@@ -132,7 +141,9 @@ func (s *Service) search(ctx context.Context, search *aggregate.Search, memory *
 }
 
 // Samples implements inbound.Queries, with the same errors as Aggregate.
-func (s *Service) Samples(ctx context.Context, req inbound.SamplesRequest) (result rawdata.Result, release func(), err error) {
+func (s *Service) Samples(
+	ctx context.Context, req inbound.SamplesRequest,
+) (result rawdata.Result, release func(), err error) {
 	read := s.readOfAll(req.Query, req.Requirement)
 	err = s.run(ctx, func(ctx context.Context) error {
 		var memory aggregate.MemoryBudget

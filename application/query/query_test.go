@@ -243,13 +243,15 @@ func TestSamplesAreReadFromAllShardsOfTheirMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	q, err := rawdata.NewQuery(rawdata.Selector{Metric: cpu(t)}, rawdata.Selector{Metric: mem}, rawdata.Selector{Metric: cpu(t)})
+	q, err := rawdata.NewQuery(rawdata.Selector{Metric: cpu(t)}, rawdata.Selector{Metric: mem},
+		rawdata.Selector{Metric: cpu(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := rawdata.Result{nil, {{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, 1, []float64{1})}}}, nil}
 	read := func(_ context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
-		if !slices.Equal(slices.Compact(slices.Sorted(slices.Values(shards))), slices.Sorted(slices.Values(shards))) || len(shards) < len(r.shards) {
+		if !slices.Equal(slices.Compact(slices.Sorted(slices.Values(shards))), slices.Sorted(slices.Values(shards))) ||
+			len(shards) < len(r.shards) {
 			t.Errorf("shards=%v, want those of both metrics, each once", shards)
 		}
 		return want, q.MemoryBudget().Take(poolBytes * 3 / 4)
@@ -287,7 +289,9 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 	}
 	defer release()
 	stage := outbound.NewMemoryScope(memory)
-	own, other := inbound.SamplesRequest{Query: q.WithMemoryBudget(stage), Requirement: none}, inbound.SamplesRequest{Query: q, Requirement: none}
+	own, other := inbound.SamplesRequest{
+		Query: q.WithMemoryBudget(stage), Requirement: none,
+	}, inbound.SamplesRequest{Query: q, Requirement: none}
 	if _, _, err := r.Samples(t.Context(), own); err != nil {
 		t.Fatal(err)
 	}
@@ -323,7 +327,9 @@ func TestTooLargeNextToOtherQueries(t *testing.T) {
 // TestPushdownWaitsForWrites also checks that a query without an account keeps no memory.
 func TestPushdownWaitsForWrites(t *testing.T) {
 	r := newRig(t)
-	q, err := rangefunc.NewQuery(0, 1, rangefunc.Part{Metric: cpu(t), Function: rangefunc.Newest, Range: time.Second, First: 1, Aggregation: rangefunc.Sum})
+	q, err := rangefunc.NewQuery(0, 1, rangefunc.Part{
+		Metric: cpu(t), Function: rangefunc.Newest, Range: time.Second, First: 1, Aggregation: rangefunc.Sum,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -335,7 +341,8 @@ func TestPushdownWaitsForWrites(t *testing.T) {
 	r.store.EXPECT().Pushdown(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
 		func(ctx context.Context, _ []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
 			column := rawdata.NewRegularColumn(0, 1, []float64{1, 7})
-			result, err := rangefunc.Compute(q, rawdata.Result{{{Series: series, Columns: []rawdata.Column{column}}}}, ctx.Err)
+			result, err := rangefunc.Compute(q, rawdata.Result{{{Series: series, Columns: []rawdata.Column{column}}}},
+				ctx.Err)
 			return result, errors.Join(err, q.MemoryBudget().Take(poolBytes*3/4))
 		})
 	for range 2 {
@@ -372,7 +379,8 @@ func TestNotFound(t *testing.T) {
 func TestKnownMetricWithoutSamplesInRangeIsNoError(t *testing.T) {
 	r := newRig(t)
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil)
-	r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(aggregate.Table{SeriesKnown: true}, nil)
+	r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).
+		Return(aggregate.Table{SeriesKnown: true}, nil)
 	result, err := r.aggregate(t.Context(), linearizable)
 	if err != nil {
 		t.Fatal(err)
@@ -524,10 +532,12 @@ func TestDeadlineElsewhere(t *testing.T) {
 		_, err = r.aggregate(t.Context(), none)
 		wantFault(t, err, kind, code)
 	}
-	f(fmt.Errorf("partials of node b: %w", fault.Wrap(context.DeadlineExceeded, fault.Timeout, "timeout", "the request ran out of its time")),
+	f(fmt.Errorf("partials of node b: %w",
+		fault.Wrap(context.DeadlineExceeded, fault.Timeout, "timeout", "the request ran out of its time")),
 		fault.Timeout, "query_timeout")
 	f(consistency.Stale([]uint32{1}, time.Second), fault.Timeout, "stale")
-	f(fault.Wrap(context.DeadlineExceeded, fault.Unavailable, "no_replica", "no replica can be read now"), fault.Unavailable, "no_replica")
+	f(fault.Wrap(context.DeadlineExceeded, fault.Unavailable, "no_replica", "no replica can be read now"),
+		fault.Unavailable, "no_replica")
 }
 
 func TestWaitingForATurnEndsWithTheDeadline(t *testing.T) {
@@ -576,7 +586,9 @@ func TestLeadStepsAreOmittedWithOldNodes(t *testing.T) {
 				}
 				return aggregate.Table{}, nil
 			})
-		_, _ = r.Aggregate(t.Context(), inbound.AggregateRequest{Request: aggregate.Request{Query: r.query, Aggregations: []aggregate.Aggregation{aggregate.Increase}}})
+		_, _ = r.Aggregate(t.Context(), inbound.AggregateRequest{
+			Request: aggregate.Request{Query: r.query, Aggregations: []aggregate.Aggregation{aggregate.Increase}},
+		})
 		if !old {
 			continue
 		}
@@ -588,7 +600,9 @@ func TestLeadStepsAreOmittedWithOldNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = r.Aggregate(t.Context(), inbound.AggregateRequest{Request: aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations()}})
+		_, err = r.Aggregate(t.Context(), inbound.AggregateRequest{
+			Request: aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations()},
+		})
 		wantFault(t, err, fault.Unavailable, "format_level")
 	}
 }

@@ -26,7 +26,8 @@ var (
 	ErrTableTooLarge = fault.New(fault.Unprocessable, "question_too_large",
 		"the query needs more memory than QUERY_MEMORY_LIMIT allows; select fewer series, groups, windows or steps")
 	ErrMemoryInUse = fault.New(fault.Exhausted, "question_memory",
-		"other queries use the memory for queries (QUERY_MEMORY_LIMIT); try again shortly or use another node").WithRetryAfter(retryAfter)
+		"other queries use the memory for queries (QUERY_MEMORY_LIMIT); try again shortly or use another node").
+		WithRetryAfter(retryAfter)
 )
 
 // ResultMemory is the memory budget for the tables of all queries on a node, from when they are computed until their
@@ -57,7 +58,9 @@ type reservation struct {
 var _ aggregate.MemoryBudget = (*reservation)(nil)
 
 // budget returns the memory budget of a query: given, or else a new reservation, which release closes.
-func (r *ResultMemory) budget(ctx context.Context, given aggregate.MemoryBudget) (_ aggregate.MemoryBudget, release func(), err error) {
+func (r *ResultMemory) budget(
+	ctx context.Context, given aggregate.MemoryBudget,
+) (_ aggregate.MemoryBudget, release func(), err error) {
 	if given != nil {
 		return given, func() {}, nil
 	}

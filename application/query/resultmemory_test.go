@@ -45,7 +45,8 @@ func TestTenLargeQueriesShareOneBudget(t *testing.T) {
 	var results []aggregate.Result
 	run := func() error {
 		result, err := r.Aggregate(t.Context(), inbound.AggregateRequest{
-			Request: aggregate.Request{Query: grouped, Aggregations: aggregate.DefaultAggregations(), Limit: 1}, Requirement: none,
+			Request:     aggregate.Request{Query: grouped, Aggregations: aggregate.DefaultAggregations(), Limit: 1},
+			Requirement: none,
 		})
 		if err == nil {
 			results = append(results, result)
@@ -72,7 +73,8 @@ func TestTenLargeQueriesShareOneBudget(t *testing.T) {
 func TestListingsShareTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.store.EXPECT().ListSeries(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().Return([]string{strings.Repeat("a", poolBytes*2/5)}, nil)
+		r.store.EXPECT().ListSeries(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().
+			Return([]string{strings.Repeat("a", poolBytes*2/5)}, nil)
 		of, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListSeries, Limit: 1})
 		if err != nil {
 			t.Fatal(err)

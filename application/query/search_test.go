@@ -16,7 +16,9 @@ import (
 )
 
 // manyValues returns tables as storage does, over values of one series.
-func manyValues(t *testing.T, values []float64) func(context.Context, []shard.ID, aggregate.Query) (aggregate.Table, error) {
+func manyValues(
+	t *testing.T, values []float64,
+) func(context.Context, []shard.ID, aggregate.Query) (aggregate.Table, error) {
 	t.Helper()
 	series, err := metric.ParseSeriesKey("cpu")
 	if err != nil {
@@ -57,7 +59,8 @@ func TestQuantilesTakeRounds(t *testing.T) {
 			return respond(ctx, shards, q)
 		})
 	got, err := r.Aggregate(t.Context(), inbound.AggregateRequest{
-		Request: aggregate.Request{Query: r.query, Aggregations: functions(t, "p50,p99,stddev")}, Requirement: linearizable,
+		Request:     aggregate.Request{Query: r.query, Aggregations: functions(t, "p50,p99,stddev")},
+		Requirement: linearizable,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -77,7 +80,8 @@ func TestAnErrorEndsTheRounds(t *testing.T) {
 	calls := 0
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).Times(2).DoAndReturn(
 		func(ctx context.Context, shards []shard.ID, q aggregate.Query) (aggregate.Table, error) {
-			if calls++; calls > 1 {
+			calls++
+			if calls > 1 {
 				return aggregate.Table{}, aggregate.ErrTooManySamples
 			}
 			return respond(ctx, shards, q)
@@ -112,7 +116,8 @@ func TestListSeries(t *testing.T) {
 	if err != nil || !slices.Equal(got.Items, []string{"cpu"}) || got.Truncated {
 		t.Errorf("listed=%+v, %v, want cpu and no more", got, err)
 	}
-	r.store.EXPECT().ListSeries(gomock.Any(), gomock.Any(), all).Return(nil, fault.New(fault.Corrupt, "damaged", "damaged"))
+	r.store.EXPECT().ListSeries(gomock.Any(), gomock.Any(), all).
+		Return(nil, fault.New(fault.Corrupt, "damaged", "damaged"))
 	_, err = r.ListSeries(t.Context(), inbound.ListRequest{Listing: all, Requirement: none})
 	wantFault(t, err, fault.Corrupt, "damaged")
 }

@@ -24,7 +24,8 @@ const (
 
 // errPending is for a change that not all shards have taken.
 var errPending = fault.New(fault.Unavailable, "retention_pending",
-	"the retention was changed, but some shards have not applied it yet; the cluster retries, and until then they keep samples as before")
+	"the retention was changed, but some shards have not applied it yet; the cluster retries, "+
+		"and until then they keep samples as before")
 
 // PolicyStore keeps the policy in the cluster state.
 type PolicyStore interface {

@@ -21,7 +21,8 @@ const (
 	countsMax = 4
 )
 
-var errTimeUnknown = fault.New(fault.Unavailable, "time_unknown", "this node does not know the cluster's time yet; try again when /health says that a node leads")
+var errTimeUnknown = fault.New(fault.Unavailable, "time_unknown",
+	"this node does not know the cluster's time yet; try again when /health says that a node leads")
 
 // Backlog implements inbound.Cluster.
 func (a *Admin) Backlog(ctx context.Context) (inbound.RetentionBacklog, error) {
@@ -63,9 +64,13 @@ func (a *Admin) times(ctx context.Context) (b inbound.RetentionBacklog, err erro
 }
 
 // between adds to b what goes when the cut-offs of a policy move.
-func (a *Admin) between(ctx context.Context, b inbound.RetentionBacklog, policy metric.RetentionPolicy, before, after metric.Cutoffs) (inbound.RetentionBacklog, error) {
+func (a *Admin) between(
+	ctx context.Context, b inbound.RetentionBacklog, policy metric.RetentionPolicy, before, after metric.Cutoffs,
+) (inbound.RetentionBacklog, error) {
 	for i, rule := range policy.Rules {
-		b.Spans = append(b.Spans, inbound.BacklogSpan{Pattern: rule.Pattern, Keep: rule.Keep, From: before.Rules[i].Before, To: after.Rules[i].Before})
+		b.Spans = append(b.Spans, inbound.BacklogSpan{
+			Pattern: rule.Pattern, Keep: rule.Keep, From: before.Rules[i].Before, To: after.Rules[i].Before,
+		})
 	}
 	b.Spans = append(b.Spans, inbound.BacklogSpan{Keep: policy.Default, From: before.Default, To: after.Default})
 	if err := a.count(ctx, policy, &b); err != nil {

@@ -23,16 +23,16 @@ const (
 	slack = 1000
 	// newMax is how long the clocks of a new cluster may be corrected backwards. It deletes nothing by schedule before.
 	newMax = time.Hour
-	// doubtMax is how long they may be if clients' samples were rejected as too old and none has agreed with the clocks since:
-	// these may be ahead.
+	// doubtMax is how long they may be if clients' samples were rejected as too old and none has agreed with the clocks
+	// since: these may be ahead.
 	doubtMax = 24 * time.Hour
 	// made is when this program already existed: the beginning of 2026. A clock that shows less was never set.
 	made metric.Timestamp = 1767225600_000000
 )
 
 // Clock is the retention time: the time from which cut-offs are computed. It follows the clocks of the cluster, but it
-// advances no faster than real time passes, whatever they show. If it is behind them, it catches up once the timestamps of
-// clients agree with the clocks, or an operator confirms these. It does no I/O; times without a date are monotonic.
+// advances no faster than real time passes, whatever they show. If it is behind them, it catches up once the timestamps
+// of clients agree with the clocks, or an operator confirms these. It does no I/O; times without a date are monotonic.
 type Clock struct {
 	at      metric.Timestamp // 0: not known yet
 	looked  time.Duration    // when Advance was last called
@@ -43,8 +43,8 @@ type Clock struct {
 	doubted bool // clients have not agreed since they last did not
 }
 
-// NewClock returns a clock that continues from what is known now. If nothing is, the cluster is new and has nothing to lose:
-// its retention time begins with what the clocks show.
+// NewClock returns a clock that continues from what is known now. If nothing is, the cluster is new and has nothing to
+// lose: its retention time begins with what the clocks show.
 func NewClock(known outbound.RetentionTime, now time.Duration) *Clock {
 	if known.Young && NeverSet(known.At) {
 		known.At = 0
@@ -52,8 +52,8 @@ func NewClock(known outbound.RetentionTime, now time.Duration) *Clock {
 	return &Clock{at: known.At, looked: now, founded: now, young: known.At == 0 || known.Young}
 }
 
-// Advance moves the retention time to now, and returns it. It is unknown as long as a new cluster has clocks that were never
-// set.
+// Advance moves the retention time to now, and returns it. It is unknown as long as a new cluster has clocks that were
+// never set.
 func (c *Clock) Advance(now time.Duration, heard outbound.HeardClocks) outbound.RetentionTime {
 	passed := max(now-c.looked, 0)
 	c.looked = now
@@ -74,7 +74,8 @@ func (c *Clock) Advance(now time.Duration, heard outbound.HeardClocks) outbound.
 		c.agreed, c.doubted = 0, true
 	case w.Agree > 0:
 		c.doubted = false
-		if c.agreed += min(passed, lookMax); c.agreed >= agreeLeast {
+		c.agreed += min(passed, lookMax)
+		if c.agreed >= agreeLeast {
 			step += (catchUpPace - 1) * min(passed, lookMax)
 		}
 	}

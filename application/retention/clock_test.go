@@ -97,7 +97,8 @@ func TestRetentionTime(t *testing.T) {
 	near("a new cluster", l.pass(time.Second), 0)
 	l = newcomer()
 	l.skew = -began
-	if l.pass(time.Hour); l.clock.Advance(l.now, outbound.HeardClocks{Now: l.true() + l.skew}).At != 0 {
+	l.pass(time.Hour)
+	if l.clock.Advance(l.now, outbound.HeardClocks{Now: l.true() + l.skew}).At != 0 {
 		t.Error("clocks that were never set give a retention time")
 	}
 	l.skew = 0
@@ -118,7 +119,8 @@ func TestANewClusterWaitsWhileClientsContradict(t *testing.T) {
 	l := &timeline{clock: retention.NewClock(outbound.RetentionTime{}, 0), skew: year, witness: differing}
 	l.pass(time.Minute)
 	l.witness = outbound.Witness{} // they send nothing more
-	if l.pass(23 * time.Hour); !young(l) {
+	l.pass(23 * time.Hour)
+	if !young(l) {
 		t.Error("the cluster trusts clocks that its clients contradict")
 	}
 	l.skew, l.witness = 0, agreeing
@@ -126,13 +128,14 @@ func TestANewClusterWaitsWhileClientsContradict(t *testing.T) {
 		t.Errorf("once the clocks are right the retention time is %v behind", behind)
 	}
 	l = &timeline{clock: retention.NewClock(outbound.RetentionTime{}, 0), witness: differing}
-	if l.pass(25 * time.Hour); young(l) {
+	l.pass(25 * time.Hour)
+	if young(l) {
 		t.Error("clients with old samples keep a cluster from deleting any")
 	}
 }
 
-// TestNoClockAloneAdvancesTheRetentionTime draws jumps of all clocks, pauses and changes of the leader. Clients never say
-// anything.
+// TestNoClockAloneAdvancesTheRetentionTime draws jumps of all clocks, pauses and changes of the leader. Clients never
+// say anything.
 func TestNoClockAloneAdvancesTheRetentionTime(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := &timeline{clock: retention.NewClock(outbound.RetentionTime{At: began}, 0)}
@@ -146,7 +149,9 @@ func TestNoClockAloneAdvancesTheRetentionTime(t *testing.T) {
 				t.Fatalf("%v ahead of the true time after %v", ahead, passed)
 			}
 			if d > 0 && rapid.Bool().Draw(t, "another leader") {
-				l.clock = retention.NewClock(outbound.RetentionTime{At: l.true() - metric.Timestamp(behind.Microseconds())}, l.now)
+				l.clock = retention.NewClock(outbound.RetentionTime{
+					At: l.true() - metric.Timestamp(behind.Microseconds()),
+				}, l.now)
 			}
 		}
 	})

@@ -103,7 +103,8 @@ func (a *Admin) checkUnmatched(ctx context.Context, field, pattern string, all [
 			return err
 		}
 		if len(selected.Items) > 0 {
-			return fault.Field(field, problem+"selector, since retention applies to whole metrics", oneRuleEach(selected.Items))
+			return fault.Field(field, problem+"selector, since retention applies to whole metrics",
+				oneRuleEach(selected.Items))
 		}
 	}
 	meant := matchingRegexp(pattern, all)
@@ -142,7 +143,8 @@ func asWildcards(pattern string) string {
 	case ends && !starts:
 		pattern = ".*" + pattern
 	}
-	return strings.NewReplacer(".*.*", "*", ".*", "*", ".+", "?*", `\.`, ".", ".", "?", "^", "", "$", "").Replace(pattern)
+	return strings.NewReplacer(".*.*", "*", ".*", "*", ".+", "?*", `\.`, ".", ".", "?", "^", "", "$", "").
+		Replace(pattern)
 }
 
 func filter(names []string, keep func(string) bool) []string {

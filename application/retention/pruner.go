@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// A round comes at least pruneIntervalMin after the one before, and up to pruneJitter later, so that nodes do not all work at once.
+	// A round comes at least pruneIntervalMin after the one before, and up to pruneJitter later, so that nodes do not
+	// all work at once.
 	pruneIntervalMin = time.Minute
 	pruneJitter      = 15 * time.Second
 	// pruneProposalTimeout bounds one shard's proposal.

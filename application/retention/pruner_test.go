@@ -76,9 +76,11 @@ func TestPruner(t *testing.T) {
 			0: {Stored: 10}, 1: {Stored: 95, Empty: 10}, 2: {Stored: 90, Empty: 30},
 		}}
 		observer := outboundmock.NewMockReplication(gomock.NewController(t))
-		observer.EXPECT().Shards().Return([]outbound.ShardStatus{{Shard: 0, Leader: true}, {Shard: 1}, {Shard: 2, Leader: true}}).AnyTimes()
+		observer.EXPECT().Shards().
+			Return([]outbound.ShardStatus{{Shard: 0, Leader: true}, {Shard: 1}, {Shard: 2, Leader: true}}).AnyTimes()
 		c := retention.NewPruner(retention.PrunerConfig{
-			Replicas: observer, Series: seriesCounter{of: s}, PruneProposer: s, Timer: virtualClock{}, Entropy: virtualClock{},
+			Replicas: observer, Series: seriesCounter{of: s}, PruneProposer: s, Timer: virtualClock{},
+			Entropy: virtualClock{},
 			Observer: states.Failures(func(_ string, err error) {
 				s.Lock()
 				defer s.Unlock()
@@ -116,8 +118,9 @@ func TestPrunerEndsSeries(t *testing.T) {
 			replicas := outboundmock.NewMockReplication(gomock.NewController(t))
 			replicas.EXPECT().Shards().Return([]outbound.ShardStatus{{Shard: 0, Leader: true}}).AnyTimes()
 			c := retention.NewPruner(retention.PrunerConfig{
-				Replicas: replicas, Series: seriesCounter{of: s}, PruneProposer: s, Clock: virtualClock{}, Features: level,
-				Ending: outbound.EndingPolicy{After: 6 * time.Hour, Limit: 100},
+				Replicas: replicas, Series: seriesCounter{of: s}, PruneProposer: s, Clock: virtualClock{},
+				Features: level,
+				Ending:   outbound.EndingPolicy{After: 6 * time.Hour, Limit: 100},
 			})
 			first := outbound.Ending{Before: metric.Timestamp(time.Now().Add(-6 * time.Hour).UnixMicro()), Limit: 100}
 			for range 90 {
@@ -127,7 +130,8 @@ func TestPrunerEndsSeries(t *testing.T) {
 				time.Sleep(time.Minute)
 			}
 			if len(s.endings) != want || want > 0 && s.endings[0] != first {
-				t.Errorf("level %d, %d idle, %d ended: proposed %+v, want %d from %+v on", level, idle, ended, s.endings, want, first)
+				t.Errorf("level %d, %d idle, %d ended: proposed %+v, want %d from %+v on",
+					level, idle, ended, s.endings, want, first)
 			}
 		})
 	}

@@ -55,8 +55,8 @@ type Policy interface {
 type Time interface {
 	// RetentionTime returns the earlier one of retention time and cluster time; false if this node does not know it.
 	RetentionTime() (metric.Timestamp, bool)
-	// Young reports whether the cluster is so new that its clocks may still be corrected. Then only a change of the policy
-	// moves cut-offs: they would stay if the clocks were set back.
+	// Young reports whether the cluster is so new that its clocks may still be corrected. Then only a change of the
+	// policy moves cut-offs: they would stay if the clocks were set back.
 	Young() bool
 }
 
@@ -70,8 +70,8 @@ type TimeStore interface {
 type KeeperConfig struct {
 	Shards int // of the cluster
 	Policy Policy
-	// Time knows the time only on the meta group's leader, see Timekeeper. So one keeper works in a cluster, or for a moment
-	// two, which is harmless.
+	// Time knows the time only on the meta group's leader, see Timekeeper. So one keeper works in a cluster, or for a
+	// moment two, which is harmless.
 	Time     Time
 	Replies  outbound.LeaderReplies
 	Store    TimeStore

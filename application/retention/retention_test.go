@@ -43,7 +43,10 @@ func newRig(policy metric.RetentionPolicy) *rig {
 	if !policy.IsZero() {
 		policy.Epoch = 1
 	}
-	return &rig{policy: policy, changed: make(chan struct{}), leads: true, failing: map[shard.ID]bool{}, taken: map[shard.ID][]metric.Cutoffs{}}
+	return &rig{
+		policy: policy, changed: make(chan struct{}), leads: true, failing: map[shard.ID]bool{},
+		taken: map[shard.ID][]metric.Cutoffs{},
+	}
 }
 
 func (r *rig) Retention() metric.RetentionPolicy {
@@ -225,7 +228,9 @@ func TestAFullDiskDoesNotFailTheStop(t *testing.T) {
 	var told error
 	k := retention.NewKeeper(retention.KeeperConfig{
 		Policy: r, Time: r, Timer: r, Entropy: r, Store: failingStore{full},
-		Replies:  states.Replies(func() outbound.Times { return outbound.Times{Retention: outbound.RetentionTime{At: 1}} }),
+		Replies: states.Replies(func() outbound.Times {
+			return outbound.Times{Retention: outbound.RetentionTime{At: 1}}
+		}),
 		Observer: states.Failures(func(_ string, err error) { told = err }),
 	})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -261,10 +266,11 @@ func TestAChangeIsInEffectOnceAcknowledged(t *testing.T) {
 		set := func(text string) error {
 			t.Helper()
 			policy := parse(t, text)
-			next.EXPECT().SetRetention(gomock.Any(), policy).DoAndReturn(func(context.Context, metric.RetentionPolicy) error {
-				known = policy // by others
-				return nil
-			})
+			next.EXPECT().SetRetention(gomock.Any(), policy).
+				DoAndReturn(func(context.Context, metric.RetentionPolicy) error {
+					known = policy // by others
+					return nil
+				})
 			return admin.SetRetention(t.Context(), policy)
 		}
 		if err := set("1d"); err != nil {
@@ -337,7 +343,10 @@ func TestNothingIsForgottenTooEarly(t *testing.T) {
 		k := r.keeper(2)
 		for range rapid.IntRange(1, 8).Draw(t, "steps") {
 			if rapid.Bool().Draw(t, "change") {
-				r.policy = metric.RetentionPolicy{Epoch: r.policy.Epoch + 1, Default: time.Duration(rapid.IntRange(0, 1000).Draw(t, "default")) * time.Hour}
+				r.policy = metric.RetentionPolicy{
+					Epoch:   r.policy.Epoch + 1,
+					Default: time.Duration(rapid.IntRange(0, 1000).Draw(t, "default")) * time.Hour,
+				}
 				for range rapid.IntRange(0, 3).Draw(t, "rules") {
 					r.policy.Rules = append(r.policy.Rules, metric.RetentionRule{
 						Pattern: rapid.SampledFrom(patterns).Draw(t, "pattern"),
@@ -354,8 +363,10 @@ func TestNothingIsForgottenTooEarly(t *testing.T) {
 				for _, c := range taken {
 					for _, name := range names {
 						keep := r.policy.Of(name)
-						if limit := now - metric.Timestamp(keep.Microseconds()); keep == 0 && c.Of(name) != metric.TimestampMin || keep > 0 && c.Of(name) > limit {
-							t.Fatalf("shard %v: cut-off of %v is %v at %v, kept for %v", id, name, c.Of(name), now, keep)
+						if limit := now - metric.Timestamp(keep.Microseconds()); keep == 0 &&
+							c.Of(name) != metric.TimestampMin || keep > 0 && c.Of(name) > limit {
+							t.Fatalf("shard %v: cut-off of %v is %v at %v, kept for %v",
+								id, name, c.Of(name), now, keep)
 						}
 					}
 				}

@@ -23,8 +23,8 @@ type TimekeeperConfig struct {
 	Clock   outbound.Clock
 }
 
-// Timekeeper has the retention time on the leader of the meta group, and adds it to the replies to heartbeats. A new leader
-// continues from the last reply that it got. It is safe for concurrent use.
+// Timekeeper has the retention time on the leader of the meta group, and adds it to the replies to heartbeats. A new
+// leader continues from the last reply that it got. It is safe for concurrent use.
 type Timekeeper struct {
 	config TimekeeperConfig
 	mu     struct {
@@ -57,8 +57,8 @@ func (t *Timekeeper) Young() bool {
 	return at.Young
 }
 
-// advance returns the retention time and what the clocks show, or nothing if this node does not lead. It sets the former to
-// confirmed first, unless that is 0 or the clocks show less.
+// advance returns the retention time and what the clocks show, or nothing if this node does not lead. It sets the
+// former to confirmed first, unless that is 0 or the clocks show less.
 func (t *Timekeeper) advance(confirmed metric.Timestamp) (at outbound.RetentionTime, clocks metric.Timestamp) {
 	heard, leads := t.config.Leader.Clocks()
 	known, now := t.config.Replies.Times().Retention, t.config.Clock.Monotonic()

@@ -20,8 +20,11 @@ func TestTheLeaderKeepsTheRetentionTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		known, clocks, leads := outbound.RetentionTime{At: began}, began, true
 		k := retention.NewTimekeeper(retention.TimekeeperConfig{
-			Leader:  leader(func() (outbound.HeardClocks, bool) { return outbound.HeardClocks{Now: clocks, Late: clocks}, leads }),
-			Replies: states.Replies(func() outbound.Times { return outbound.Times{Retention: known} }), Clock: states.Clock{},
+			Leader: leader(func() (outbound.HeardClocks, bool) {
+				return outbound.HeardClocks{Now: clocks, Late: clocks}, leads
+			}),
+			Replies: states.Replies(func() outbound.Times { return outbound.Times{Retention: known} }),
+			Clock:   states.Clock{},
 		})
 		want := func(what string, r outbound.NodeReport, want metric.Timestamp) {
 			t.Helper()
@@ -52,7 +55,8 @@ func TestTheLeaderKeepsTheRetentionTime(t *testing.T) {
 		leads = false
 		want("a node that does not lead", outbound.NodeReport{}, 0)
 		leads, known = true, outbound.RetentionTime{}
-		if want("the founder of a cluster", outbound.NodeReport{}, clocks); !k.Young() {
+		want("the founder of a cluster", outbound.NodeReport{}, clocks)
+		if !k.Young() {
 			t.Error("a new cluster is not young")
 		}
 	})

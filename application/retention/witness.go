@@ -103,14 +103,16 @@ func (w *Witness) Seen() outbound.Witness {
 		return outbound.Witness{}
 	}
 	w.turn(now)
-	return outbound.Witness{Agree: w.mu.recent.Agree + w.mu.previous.Agree, Differ: w.mu.recent.Differ + w.mu.previous.Differ}
+	return outbound.Witness{
+		Agree: w.mu.recent.Agree + w.mu.previous.Agree, Differ: w.mu.recent.Differ + w.mu.previous.Differ,
+	}
 }
 
 // clockSetMax is how long after the start of a node its machine may take to set the clock.
 const clockSetMax = 10 * time.Minute
 
-// IsClockUnset implements outbound.ClockWitness. A machine without a battery for its clock starts in 1970, or at the time
-// when it stopped; the latter is suspected after a restart, until a client's timestamp agrees with the clock.
+// IsClockUnset implements outbound.ClockWitness. A machine without a battery for its clock starts in 1970, or at the
+// time when it stopped; the latter is suspected after a restart, until a client's timestamp agrees with the clock.
 func (w *Witness) IsClockUnset() bool {
 	times := w.config.Replies.Times()
 	restarted := !times.Retention.Young && w.config.Clock.Monotonic() < clockSetMax

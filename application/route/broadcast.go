@@ -16,7 +16,8 @@ const resultMax = 2 * time.Second
 // Broadcast calls all nodes concurrently and returns their results, in no particular order. missing maps the nodes that
 // failed to the reasons.
 func Broadcast[T any](
-	ctx context.Context, peers outbound.Peers, nodes []cluster.NodeID, call func(context.Context, outbound.Node) (T, error),
+	ctx context.Context, peers outbound.Peers, nodes []cluster.NodeID,
+	call func(context.Context, outbound.Node) (T, error),
 ) (results []T, missing map[string]string) {
 	ctx, cancel := context.WithTimeout(ctx, resultMax)
 	defer cancel()

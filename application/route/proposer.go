@@ -44,14 +44,17 @@ type method func(node outbound.Node, ctx context.Context, id shard.ID, data []by
 
 // send offers data to the likeliest leader among nodes and, as long as it was certainly not proposed, to each other
 // node once. Waiting for an election is left to the caller, which knows its deadline.
-func (p *Proposer) send(ctx context.Context, nodes []cluster.NodeID, id shard.ID, data []byte, by method) ([]byte, error) {
+func (p *Proposer) send(
+	ctx context.Context, nodes []cluster.NodeID, id shard.ID, data []byte, by method,
+) ([]byte, error) {
 	err := error(outbound.ErrNotProposed)
 	for _, node := range nodes {
 		bounded, end := p.bound(ctx, node)
 		var outcome []byte
 		outcome, err = by(p.peers.At(node), bounded, id, data)
 		again, result := p.handleResponse(ctx, bounded, node, id, err)
-		if end(); !again {
+		end()
+		if !again {
 			return outcome, result
 		}
 	}
@@ -67,7 +70,9 @@ type leaderBatch struct {
 }
 
 // ProposeEach implements outbound.BatchProposer. What a node does not take is offered to others as by Propose.
-func (p *Proposer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
+func (p *Proposer) ProposeEach(
+	ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error),
+) {
 	var batches []leaderBatch
 	for i, c := range commands {
 		nodes := p.where.writers(c.Shard)
@@ -93,7 +98,9 @@ func (p *Proposer) ProposeEach(ctx context.Context, commands []outbound.ShardCom
 	}
 }
 
-func (p *Proposer) offerBatch(ctx context.Context, s leaderBatch, work *sync.WaitGroup, onResult func(int, []byte, error)) {
+func (p *Proposer) offerBatch(
+	ctx context.Context, s leaderBatch, work *sync.WaitGroup, onResult func(int, []byte, error),
+) {
 	bounded, end := p.bound(ctx, s.node)
 	defer end()
 	p.peers.At(s.node).ProposeEach(bounded, s.commands, func(k int, outcome []byte, err error) {
@@ -119,7 +126,9 @@ func (p *Proposer) bound(ctx context.Context, node cluster.NodeID) (context.Cont
 
 // handleResponse updates the Map from a node's response for a shard. It returns whether another node may be tried, and
 // the caller's error.
-func (p *Proposer) handleResponse(ctx, bounded context.Context, node cluster.NodeID, id shard.ID, err error) (again bool, result error) {
+func (p *Proposer) handleResponse(
+	ctx, bounded context.Context, node cluster.NodeID, id shard.ID, err error,
+) (again bool, result error) {
 	switch {
 	case err == nil:
 		p.where.leads(id, node)

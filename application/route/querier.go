@@ -67,10 +67,13 @@ func (q *Querier) Samples(ctx context.Context, read consistency.Read, query rawd
 }
 
 // Pushdown implements outbound.ShardQuerier.
-func (q *Querier) Pushdown(ctx context.Context, read consistency.Read, query rangefunc.Query) (rangefunc.Result, error) {
-	results, err := spread(ctx, q, read, func(ctx context.Context, node cluster.NodeID, read consistency.Read) (rangefunc.Result, error) {
-		return q.peers.At(node).Pushdown(ctx, read, query)
-	})
+func (q *Querier) Pushdown(
+	ctx context.Context, read consistency.Read, query rangefunc.Query,
+) (rangefunc.Result, error) {
+	results, err := spread(ctx, q, read,
+		func(ctx context.Context, node cluster.NodeID, read consistency.Read) (rangefunc.Result, error) {
+			return q.peers.At(node).Pushdown(ctx, read, query)
+		})
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +94,9 @@ type found struct {
 }
 
 // Latest implements outbound.ShardQuerier.
-func (q *Querier) Latest(ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {
+func (q *Querier) Latest(
+	ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers,
+) (metric.Sample, bool, error) {
 	call := func(ctx context.Context, node cluster.NodeID, read consistency.Read) (f found, err error) {
 		f.sample, f.ok, err = q.peers.At(node).Latest(ctx, read, name, matchers)
 		return f, err
@@ -111,9 +116,10 @@ func (q *Querier) Latest(ctx context.Context, read consistency.Read, name metric
 
 // ListSeries implements outbound.ShardQuerier.
 func (q *Querier) ListSeries(ctx context.Context, read consistency.Read, l metric.Listing) ([]string, error) {
-	lists, err := spread(ctx, q, read, func(ctx context.Context, node cluster.NodeID, read consistency.Read) ([]string, error) {
-		return q.peers.At(node).ListSeries(ctx, read, l)
-	})
+	lists, err := spread(ctx, q, read,
+		func(ctx context.Context, node cluster.NodeID, read consistency.Read) ([]string, error) {
+			return q.peers.At(node).ListSeries(ctx, read, l)
+		})
 	if err != nil {
 		return nil, err
 	}

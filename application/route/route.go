@@ -33,7 +33,9 @@ type Map struct {
 }
 
 // NewMap returns the map of the node self.
-func NewMap(self cluster.NodeID, view outbound.ClusterView, replicas outbound.ReplicaStatus, clock outbound.Clock) *Map {
+func NewMap(
+	self cluster.NodeID, view outbound.ClusterView, replicas outbound.ReplicaStatus, clock outbound.Clock,
+) *Map {
 	m := &Map{self: self, view: view, replicas: replicas, clock: clock}
 	m.mu.leaders = map[shard.ID]cluster.NodeID{}
 	m.mu.avoid = map[cluster.NodeID]time.Duration{}

@@ -91,7 +91,9 @@ func (w *fakeCluster) call(ctx context.Context, node string, shards []shard.ID) 
 }
 
 // table counts one sample for each shard, so that a merged result counts the shards served.
-func (w *fakeCluster) table(ctx context.Context, node string, shards []shard.ID, q aggregate.Query) (aggregate.Table, error) {
+func (w *fakeCluster) table(
+	ctx context.Context, node string, shards []shard.ID, q aggregate.Query,
+) (aggregate.Table, error) {
 	if err := w.call(ctx, node, shards); err != nil {
 		return aggregate.Table{}, err
 	}
@@ -104,7 +106,9 @@ func (w *fakeCluster) table(ctx context.Context, node string, shards []shard.ID,
 }
 
 // sample responds with the time of the greatest requested shard.
-func (w *fakeCluster) sample(ctx context.Context, node string, shards []shard.ID, name metric.Metric) (metric.Sample, bool, error) {
+func (w *fakeCluster) sample(
+	ctx context.Context, node string, shards []shard.ID, name metric.Metric,
+) (metric.Sample, bool, error) {
 	if err := w.call(ctx, node, shards); err != nil {
 		return metric.Sample{}, false, err
 	}
@@ -149,7 +153,9 @@ func (n node) Pushdown(ctx context.Context, r consistency.Read, _ rangefunc.Quer
 	return n.w.pushdown(ctx, n.name, r.Shards)
 }
 
-func (n node) Latest(ctx context.Context, r consistency.Read, name metric.Metric, _ metric.Matchers) (metric.Sample, bool, error) {
+func (n node) Latest(
+	ctx context.Context, r consistency.Read, name metric.Metric, _ metric.Matchers,
+) (metric.Sample, bool, error) {
 	return n.w.sample(ctx, n.name, r.Shards, name)
 }
 
@@ -219,7 +225,9 @@ func cpuQuery(t *testing.T) aggregate.Query {
 // countQuery counts the series of cpu at one time.
 func countQuery(t *testing.T) rangefunc.Query {
 	t.Helper()
-	q, err := rangefunc.NewQuery(0, 1, rangefunc.Part{Metric: cpuQuery(t).Metric(), Function: rangefunc.Newest, Range: time.Minute, Aggregation: rangefunc.Count})
+	q, err := rangefunc.NewQuery(0, 1, rangefunc.Part{
+		Metric: cpuQuery(t).Metric(), Function: rangefunc.Newest, Range: time.Minute, Aggregation: rangefunc.Count,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -400,7 +408,8 @@ func TestAReaderThatLeavesWhileAReplicaIsSoughtGetsItsOwnReason(t *testing.T) {
 		gone := errors.New("the reader left")
 		ctx, cancel := context.WithCancelCause(t.Context())
 		time.AfterFunc(150*time.Millisecond, func() { cancel(gone) })
-		if _, err := q.Partials(ctx, w.read(), cpuQuery(t)); !errors.Is(err, gone) || fault.KindOf(err) == fault.Unavailable {
+		if _, err := q.Partials(ctx, w.read(), cpuQuery(t)); !errors.Is(err, gone) ||
+			fault.KindOf(err) == fault.Unavailable {
 			t.Errorf("error %v, want only %v", err, gone)
 		}
 	})
@@ -437,7 +446,8 @@ func TestTheSameErrorWinsEachTime(t *testing.T) {
 		t.Fatalf("error %v, want one that lasts", first)
 	}
 	for range 100 {
-		if _, err := q.Partials(t.Context(), w.read(), cpuQuery(t)); fault.From(err).Code() != fault.From(first).Code() {
+		if _, err := q.Partials(t.Context(), w.read(),
+			cpuQuery(t)); fault.From(err).Code() != fault.From(first).Code() {
 			t.Fatalf("error %v after %v", err, first)
 		}
 	}
@@ -466,7 +476,8 @@ func TestWritesFindAnUnknownLeader(t *testing.T) {
 		}
 	}
 	p, _ := w.router(t)
-	if got, err := p.Propose(t.Context(), foreign, nil); err != nil || string(got) != w.state.Shard(foreign).Replicas[0].Node.String() {
+	if got, err := p.Propose(t.Context(), foreign, nil); err != nil ||
+		string(got) != w.state.Shard(foreign).Replicas[0].Node.String() {
 		t.Fatalf("%q took the write, error %v", got, err)
 	}
 }
@@ -498,8 +509,8 @@ func TestOnlyUnproposedCommandsAreRetried(t *testing.T) {
 	}
 }
 
-// TestEachLeaderGetsItsCommandsTogether has shards that b and c lead, one that has moved from b to c, one whose outcome is unknown,
-// one that nobody takes, and one that does not exist.
+// TestEachLeaderGetsItsCommandsTogether has shards that b and c lead, one that has moved from b to c, one whose outcome
+// is unknown, one that nobody takes, and one that does not exist.
 func TestEachLeaderGetsItsCommandsTogether(t *testing.T) {
 	w := newFakeCluster(t, 6, 3, "here", "b", "c")
 	var commands []outbound.ShardCommand
@@ -519,13 +530,15 @@ func TestEachLeaderGetsItsCommandsTogether(t *testing.T) {
 	}
 	p, _ := w.router(t)
 	got := make([]string, len(commands)+1)
-	p.ProposeEach(t.Context(), append(commands, outbound.ShardCommand{Shard: 9}), func(i int, outcome []byte, err error) {
-		if err != nil {
-			outcome = []byte(fault.From(err).Code())
-		}
-		got[i] += string(outcome)
-	})
-	if want := []string{"b", "c", "b", "c", "outcome_unknown", "no_leader", "no_leader"}; !slices.Equal(got, want) || w.batches.Load() != 2 {
+	p.ProposeEach(t.Context(), append(commands, outbound.ShardCommand{Shard: 9}),
+		func(i int, outcome []byte, err error) {
+			if err != nil {
+				outcome = []byte(fault.From(err).Code())
+			}
+			got[i] += string(outcome)
+		})
+	if want := []string{"b", "c", "b", "c", "outcome_unknown", "no_leader", "no_leader"}; !slices.Equal(got, want) ||
+		w.batches.Load() != 2 {
 		t.Errorf("responses %q in %d batches, want %q in 2", got, w.batches.Load(), want)
 	}
 }
@@ -574,7 +587,8 @@ func TestStaleReadSkipsEmptyReplica(t *testing.T) {
 	_, q := w.router(t)
 	read := w.read()
 	read.Requirement = consistency.Of(consistency.None)
-	if _, err := q.Partials(t.Context(), read, cpuQuery(t)); err != nil || len(w.called) == 0 || slices.Contains(w.called, "here") {
+	if _, err := q.Partials(t.Context(), read, cpuQuery(t)); err != nil || len(w.called) == 0 ||
+		slices.Contains(w.called, "here") {
 		t.Fatalf("called %v, error %v; want another node", w.called, err)
 	}
 }

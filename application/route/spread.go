@@ -30,7 +30,10 @@ type reply[T any] struct {
 }
 
 // spread has every shard of read served by exactly one node and returns the results, in no particular order.
-func spread[T any](ctx context.Context, q *Querier, read consistency.Read, call func(context.Context, cluster.NodeID, consistency.Read) (T, error)) ([]T, error) {
+func spread[T any](
+	ctx context.Context, q *Querier, read consistency.Read,
+	call func(context.Context, cluster.NodeID, consistency.Read) (T, error),
+) ([]T, error) {
 	var here error
 	if q.canServeAll(read) { // the usual case on one node, served on this goroutine
 		value, err := call(ctx, q.where.self, read)
@@ -110,7 +113,10 @@ func (q *Querier) canServe(id shard.ID, need consistency.Requirement) bool {
 }
 
 // queryAll queries all nodes for their shards concurrently and waits for all of them.
-func queryAll[T any](ctx context.Context, parts []part, need consistency.Requirement, call func(context.Context, cluster.NodeID, consistency.Read) (T, error)) []reply[T] {
+func queryAll[T any](
+	ctx context.Context, parts []part, need consistency.Requirement,
+	call func(context.Context, cluster.NodeID, consistency.Read) (T, error),
+) []reply[T] {
 	replies := make([]reply[T], len(parts))
 	run := func(i int) {
 		p := parts[i]
@@ -178,11 +184,15 @@ type part struct {
 // assign gives every open shard to a node that has not failed it: this node where it serves the shard, else the node
 // that can take the most, so that few nodes are queried. It returns the shards for which no node is left. Parts are in
 // the order of their first shards.
-func (q *Querier) assign(open []shard.ID, tried map[shard.ID][]cluster.NodeID, need consistency.Requirement) (parts []part, lost []shard.ID) {
+func (q *Querier) assign(
+	open []shard.ID, tried map[shard.ID][]cluster.NodeID, need consistency.Requirement,
+) (parts []part, lost []shard.ID) {
 	candidates := map[shard.ID][]cluster.NodeID{}
 	count := map[cluster.NodeID]int{}
 	for _, id := range open {
-		left := slices.DeleteFunc(q.where.holders(id), func(n cluster.NodeID) bool { return slices.Contains(tried[id], n) })
+		left := slices.DeleteFunc(q.where.holders(id), func(n cluster.NodeID) bool {
+			return slices.Contains(tried[id], n)
+		})
 		if len(left) == 0 {
 			lost = append(lost, id)
 			continue
@@ -240,6 +250,7 @@ func (q *Querier) pause(ctx context.Context, deadline time.Duration, late *fault
 // errNoReplica returns the error for shards that no node could read.
 func errNoReplica(lost []shard.ID) *fault.Error {
 	numbers := numbersOf(lost)
-	return fault.Newf(fault.Unavailable, "no_replica", "no replica of shards %v can be read now: a majority or its nodes are missing; try again", numbers).
+	return fault.Newf(fault.Unavailable, "no_replica",
+		"no replica of shards %v can be read now: a majority or its nodes are missing; try again", numbers).
 		WithDetail("shards", numbers)
 }

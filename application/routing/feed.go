@@ -30,8 +30,8 @@ type FeedConfig struct {
 	Clock     outbound.Clock
 }
 
-// Feed keeps the newest alerts of the rule groups that this node evaluates, for the router and the API on any node. It is
-// safe for concurrent use.
+// Feed keeps the newest alerts of the rule groups that this node evaluates, for the router and the API on any node. It
+// is safe for concurrent use.
 type Feed struct {
 	c  FeedConfig
 	mu struct {
@@ -82,7 +82,8 @@ func (f *Feed) snapshot(source routing.Source, group *rule.Group, at time.Time, 
 			continue
 		}
 		routed := routing.Alert{
-			Source: source, Labels: validUTF8(labels), Annotations: validUTF8(a.Annotations), StartsAt: a.FiredAt, ResolvedAt: a.ResolvedAt,
+			Source: source, Labels: validUTF8(labels), Annotations: validUTF8(a.Annotations), StartsAt: a.FiredAt,
+			ResolvedAt:   a.ResolvedAt,
 			GeneratorURL: f.c.Decorator.GeneratorURL(group.ExpressionOf(a)),
 			UpdatedAt:    at, ValidUntil: group.ValidUntil(at),
 		}

@@ -22,7 +22,9 @@ func (siteDecorator) Labels(labels map[string]string) (map[string]string, bool) 
 }
 
 func TestFeed(t *testing.T) {
-	group := rule.Group{File: "f", Name: "g", Interval: time.Minute, Rules: []rule.Rule{{Alert: "Down", Expression: "up == 0"}}}
+	group := rule.Group{
+		File: "f", Name: "g", Interval: time.Minute, Rules: []rule.Rule{{Alert: "Down", Expression: "up == 0"}},
+	}
 	w, now := newWorld(t), time.Now()
 	w.mu.groups = []uint64{ownership.ID(group.Key().String())}
 	shards, err := shard.NewMap(8, 8)
@@ -30,7 +32,9 @@ func TestFeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	alerts := []rule.Alert{
-		{Labels: map[string]string{"alertname": "Down"}, Annotations: map[string]string{"summary": "Z\xc3"}, FiredAt: now},
+		{Labels: map[string]string{"alertname": "Down"}, Annotations: map[string]string{
+			"summary": "Z\xc3",
+		}, FiredAt: now},
 		{Labels: map[string]string{"alertname": "Noise"}, FiredAt: now},
 		{Labels: map[string]string{"alertname": "Pending"}},
 	}
@@ -45,7 +49,8 @@ func TestFeed(t *testing.T) {
 		t.Fatalf("got %+v, want one snapshot with the alert Down", snapshots)
 	}
 	a := snapshots[0].Alerts[0]
-	if a.Labels["site"] != "x" || len(a.RuleLabels) != 1 || a.Annotations["summary"] != "Z\uFFFD" || a.GeneratorURL != "/graph?up == 0" {
+	if a.Labels["site"] != "x" || len(a.RuleLabels) != 1 || a.Annotations["summary"] != "Z\uFFFD" ||
+		a.GeneratorURL != "/graph?up == 0" {
 		t.Errorf("got %+v, want the external label, valid UTF-8 and the rule's expression", a)
 	}
 	if again := feed.Snapshots([]uint64{snapshots[0].Digest}); len(again) != 1 || again[0].Alerts != nil {

@@ -22,8 +22,8 @@ const (
 	renewAfter = 20 * time.Minute
 )
 
-// notificationLog is Alertmanager's notification log in the replicated store. It keeps a copy in memory, so that an entry
-// that cannot be stored does not repeat its notification. It is safe for concurrent use.
+// notificationLog is Alertmanager's notification log in the replicated store. It keeps a copy in memory, so that an
+// entry that cannot be stored does not repeat its notification. It is safe for concurrent use.
 type notificationLog struct {
 	store outbound.NotificationStore
 	clock outbound.Clock
@@ -263,7 +263,8 @@ func (l *notificationLog) save(
 				return err
 			}
 			records[i].Value = encodeEntry(entries[records[i].Key], d)
-			if err := l.store.Save(ctx, logKind, records[i:i+1]); err != nil && (d == withoutAlerts || !isTooLarge(err)) {
+			if err := l.store.Save(ctx, logKind, records[i:i+1]); err != nil &&
+				(d == withoutAlerts || !isTooLarge(err)) {
 				return err
 			}
 		}

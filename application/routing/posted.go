@@ -22,14 +22,14 @@ const (
 	PostedAlertsMax = 10_000
 	// postedKind is the kind of their records in the store.
 	postedKind = "routing/alerts"
-	// revisionKind has a record for each node, which it writes after alerts. While none changes, the alerts are not read
-	// again for cacheAgeMax.
+	// revisionKind has a record for each node, which it writes after alerts. While none changes, the alerts are not
+	// read again for cacheAgeMax.
 	revisionKind = "routing/revision"
 	cacheAgeMax  = time.Minute
 	// resolvedKept is how long a resolved one is kept, so that the next router knows when it ended.
 	resolvedKept = 15 * time.Minute
-	// maintenanceBackdate is how long before its read maintenance dates its writes, so that they lose against a post that
-	// the read did not see. It covers the duration of that post and the difference of clocks.
+	// maintenanceBackdate is how long before its read maintenance dates its writes, so that they lose against a post
+	// that the read did not see. It covers the duration of that post and the difference of clocks.
 	maintenanceBackdate = time.Minute
 )
 
@@ -163,7 +163,8 @@ func (p *postedAlerts) save(ctx context.Context, alerts []routing.Alert, now tim
 	if err := p.store.Save(ctx, postedKind, slices.Collect(maps.Values(records))); err != nil {
 		return fmt.Errorf("store the posted alerts: %w", err)
 	}
-	if err := p.store.Save(ctx, revisionKind, []outbound.NotificationRecord{{Key: p.self, Value: []byte{1}}}); err != nil {
+	if err := p.store.Save(ctx, revisionKind,
+		[]outbound.NotificationRecord{{Key: p.self, Value: []byte{1}}}); err != nil {
 		return fmt.Errorf("store the revision of the posted alerts: %w", err)
 	}
 	return rejected

@@ -167,19 +167,22 @@ func (w *world) start(name string) *routingservice.Service {
 		w.locked(func() { c = routing.Config{Generation: w.mu.generation, ResolveTimeout: time.Minute} })
 		return c
 	}).AnyTimes()
-	router.EXPECT().Group(anything, anything).DoAndReturn(func(_ context.Context, alerts []routing.Alert) ([]routing.Group, error) {
-		w.note(name+" lists", alerts)
-		return nil, nil
-	}).AnyTimes()
-	router.EXPECT().Start(anything, anything).DoAndReturn(func(term outbound.RoutingTerm, alerts []routing.Alert) outbound.Dispatcher {
-		w.locked(func() { w.mu.terms[name] = term })
-		w.note(name+" starts", alerts)
-		return dispatcher
-	}).AnyTimes()
+	router.EXPECT().Group(anything, anything).
+		DoAndReturn(func(_ context.Context, alerts []routing.Alert) ([]routing.Group, error) {
+			w.note(name+" lists", alerts)
+			return nil, nil
+		}).AnyTimes()
+	router.EXPECT().Start(anything, anything).
+		DoAndReturn(func(term outbound.RoutingTerm, alerts []routing.Alert) outbound.Dispatcher {
+			w.locked(func() { w.mu.terms[name] = term })
+			w.note(name+" starts", alerts)
+			return dispatcher
+		}).AnyTimes()
 	c := clock{time.Now()}
 	s := routingservice.New(routingservice.Config{
-		Node: name, Router: router, Store: w, Owners: owners{w: w, name: name}, Peers: peers, Silences: w, Handover: handover,
-		Clock: c, Timer: c, Observer: w,
+		Node: name, Router: router, Store: w, Owners: owners{w: w, name: name}, Peers: peers, Silences: w,
+		Handover: handover,
+		Clock:    c, Timer: c, Observer: w,
 	})
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.Run(w.t.Context()) })
@@ -193,7 +196,9 @@ func inWorld(t *testing.T, test func(w *world)) {
 }
 
 func sent(state string, firing ...routing.Alert) routing.LogEntry {
-	return routing.LogEntry{SentAt: time.Now(), ExpiresAt: time.Now().Add(time.Hour), State: []byte(state), Firing: firing}
+	return routing.LogEntry{
+		SentAt: time.Now(), ExpiresAt: time.Now().Add(time.Hour), State: []byte(state), Firing: firing,
+	}
 }
 
 func (w *world) expectEntry(node, want string) {
@@ -306,7 +311,8 @@ func TestReturningRouterForgetsWhatAnotherHasDeleted(t *testing.T) {
 			w.expect(2*time.Second, "a stops")
 			w.locked(func() { w.mu.owner, w.mu.writeErr = "b", nil })
 			time.Sleep(handover + time.Second)
-			w.term("b").Record(w.t.Context(), "key", routing.LogEntry{SentAt: time.Now(), ExpiresAt: time.Now().Add(time.Second)})
+			w.term("b").Record(w.t.Context(), "key",
+				routing.LogEntry{SentAt: time.Now(), ExpiresAt: time.Now().Add(time.Second)})
 			time.Sleep(away)
 			w.locked(func() { w.mu.owner, w.mu.events = "a", nil })
 			w.expect(handover+time.Second, "b stops", "a starts")
@@ -358,7 +364,9 @@ func TestRecordsAreRenewedUntilTheyExpire(t *testing.T) {
 		s := w.start("a")
 		w.expect(handover+time.Second, "a starts")
 		w.term("a").Record(w.t.Context(), "key", sent("x"))
-		posted := routing.Alert{Labels: map[string]string{"alertname": "Long"}, ValidUntil: time.Now().Add(40 * time.Minute)}
+		posted := routing.Alert{
+			Labels: map[string]string{"alertname": "Long"}, ValidUntil: time.Now().Add(40 * time.Minute),
+		}
 		if err := s.PostAlerts(w.t.Context(), []routing.Alert{posted}); err != nil {
 			w.t.Fatal(err)
 		}
@@ -366,7 +374,8 @@ func TestRecordsAreRenewedUntilTheyExpire(t *testing.T) {
 			w.t.Helper()
 			for _, kind := range []string{"routing/log", "routing/alerts"} {
 				records, err := w.Load(w.t.Context(), kind)
-				if err != nil || len(records) != want || want > 0 && time.Since(records[0].Version.Time()) > 30*time.Minute {
+				if err != nil || len(records) != want ||
+					want > 0 && time.Since(records[0].Version.Time()) > 30*time.Minute {
 					w.t.Errorf("%s has %v, %v; want %d recent records", kind, records, err, want)
 				}
 			}
@@ -444,7 +453,9 @@ func (s *mapStore) Save(ctx context.Context, kind string, records []outbound.Not
 func TestLimitOfPostedAlerts(t *testing.T) {
 	samples, router := &samplestore.Store{}, outboundmock.NewMockAlertRouter(gomock.NewController(t))
 	router.EXPECT().Config().Return(routing.Config{Generation: 1, ResolveTimeout: time.Hour}).AnyTimes()
-	store := &mapStore{NotificationStore: ledger.New(samples, samples, clock{}), alerts: map[string]outbound.NotificationRecord{}}
+	store := &mapStore{
+		NotificationStore: ledger.New(samples, samples, clock{}), alerts: map[string]outbound.NotificationRecord{},
+	}
 	stored := store.alerts
 	s := routingservice.New(routingservice.Config{Node: "a", Router: router, Store: store, Clock: clock{time.Now()}})
 	alerts := make([]routing.Alert, routingservice.PostedAlertsMax+1)

@@ -182,7 +182,8 @@ func (t *term) dispatch(dispatcher outbound.Dispatcher, table *routing.Table) ou
 		return dispatcher
 	}
 	if missing := table.Missing(t.c.Owners.View()); missing > 0 {
-		t.c.Observer.TaskFailed("wait for all alerts before routing", fmt.Errorf("%d rule groups did not report in time", missing))
+		t.c.Observer.TaskFailed("wait for all alerts before routing",
+			fmt.Errorf("%d rule groups did not report in time", missing))
 	}
 	alerts := table.Firing()
 	for _, a := range changes {

@@ -28,7 +28,8 @@ func (gr *groupRunner) saveSent(ctx context.Context, at time.Time) {
 				continue // its labels cannot be stored, see evaluation.apply
 			}
 			for i, value := range state.Values {
-				if o, err := metric.NewRawObservationAt(state.Series, metric.Timestamp(at.UnixMicro()+int64(i)), value); err == nil {
+				if o, err := metric.NewRawObservationAt(state.Series, metric.Timestamp(at.UnixMicro()+int64(i)),
+					value); err == nil {
 					batch = append(batch, o)
 				}
 			}
@@ -49,7 +50,8 @@ func (gr *groupRunner) saveSent(ctx context.Context, at time.Time) {
 // restoreSent reconciles the stored state with the early notifications that another node may have sent before it had
 // evaluated their alerts.
 func (gr *groupRunner) restoreSent(ctx context.Context, s *State, now time.Time) (*State, error) {
-	from := metric.Timestamp(s.last.Add(-quietMax - stepMax - gr.plan.group.Interval).UnixMicro()) // earlier notifications are in the state
+	// earlier notifications are in the state
+	from := metric.Timestamp(s.last.Add(-quietMax - stepMax - gr.plan.group.Interval).UnixMicro())
 	newest, err := gr.latest(ctx, earlyTagsOf(gr.key), rule.StateName, from, now)
 	if err != nil || newest == from {
 		return s, err

@@ -45,7 +45,9 @@ type evaluation struct {
 
 // Evaluate evaluates a group at a timestamp, whether or not this node owns it. before is the state after the previous
 // evaluation, or nil if there was none.
-func (e *Evaluator) Evaluate(ctx context.Context, g rule.Group, before *State, at time.Time) (after *State, rules []rule.Status, err error) {
+func (e *Evaluator) Evaluate(
+	ctx context.Context, g rule.Group, before *State, at time.Time,
+) (after *State, rules []rule.Status, err error) {
 	if before == nil {
 		before = &State{}
 	}
@@ -56,7 +58,8 @@ func (e *Evaluator) Evaluate(ctx context.Context, g rule.Group, before *State, a
 
 func (e *Evaluator) newEvaluation(p *plan, before *State, at time.Time) *evaluation {
 	return &evaluation{
-		Evaluator: e, plan: p, before: before, began: e.config.Clock.Monotonic(), written: seriesSet{}, rules: make([]rule.Status, len(p.keys)),
+		Evaluator: e, plan: p, before: before, began: e.config.Clock.Monotonic(), written: seriesSet{},
+		rules: make([]rule.Status, len(p.keys)),
 		after: &State{
 			last: at, alerts: map[string]rule.Alerts{}, series: map[string]seriesSet{}, heavy: map[string]bool{},
 			noInput: map[string]time.Time{},
@@ -154,7 +157,8 @@ func (v *evaluation) evalRule(ctx context.Context, i int, holder *holder) outcom
 	if r.Record != "" {
 		o.samples, o.err = v.config.Engine.Record(own, g, r, v.after.last)
 		if n := len(o.samples); g.Limit > 0 && n > g.Limit {
-			o.samples, o.err = nil, fault.Newf(fault.Unprocessable, "rule_results", "exceeded limit of %d with %d series", g.Limit, n)
+			o.samples, o.err = nil, fault.Newf(fault.Unprocessable, "rule_results",
+				"exceeded limit of %d with %d series", g.Limit, n)
 		}
 	} else {
 		o.err = v.evalAlert(own, i, holder, &o)

@@ -30,7 +30,8 @@ func TestStagesAreStoredInOrderBeforeTheJournal(t *testing.T) {
 				r.wantWrites("a=1 b=1")
 				return r.samples("c"), nil
 			})
-		r.evaluate(groupOf(rule.Rule{Record: "a"}, rule.Rule{Record: "b"}, rule.Rule{Record: "c", Expression: "a"}), nil)
+		r.evaluate(groupOf(rule.Rule{Record: "a"}, rule.Rule{Record: "b"}, rule.Rule{Record: "c", Expression: "a"}),
+			nil)
 		r.wantWrites("c=1", "__rules__")
 	})
 }
@@ -40,7 +41,8 @@ func TestRetryableErrorsFailTheEvaluation(t *testing.T) {
 	for _, want := range []error{errUnavailable, errDiskFull, errTooSlow, context.Canceled} {
 		inRig(t, func(r *rig) {
 			r.engine.Record(anything, anything, anything, anything).Return(nil, want)
-			if _, _, err := r.Evaluate(r.t.Context(), groupOf(rule.Rule{Record: "a"}), nil, time.Now()); !errors.Is(err, want) {
+			if _, _, err := r.Evaluate(r.t.Context(), groupOf(rule.Rule{Record: "a"}), nil,
+				time.Now()); !errors.Is(err, want) {
 				r.t.Errorf("Evaluate = %v, want %v", err, want)
 			}
 		})
@@ -112,7 +114,8 @@ func TestOnlyTheClustersOwnAlertsUseTheReserve(t *testing.T) {
 			g := groupOf(rule.Rule{Record: "a"})
 			g.File = file
 			r.engine.Record(anything, anything, anything, anything).Return(r.samples("a"), nil)
-			r.recorder.Record(anything, gomock.Cond(func(req inbound.RecordRequest) bool { return req.UseReserve == want })).
+			r.recorder.Record(anything,
+				gomock.Cond(func(req inbound.RecordRequest) bool { return req.UseReserve == want })).
 				Times(2)
 			r.evaluate(g, nil)
 		})
@@ -172,7 +175,8 @@ func TestQueryOffsetShiftsResultsButNotTheJournal(t *testing.T) {
 		var state *rules.State
 		for range 2 { // a result, and then its stale marker
 			gomock.InOrder(
-				r.recorder.Record(anything, at(time.Now().Add(-time.Minute))), r.recorder.Record(anything, at(time.Now())),
+				r.recorder.Record(anything, at(time.Now().Add(-time.Minute))),
+				r.recorder.Record(anything, at(time.Now())),
 			)
 			state, _ = r.evaluate(g, state)
 			time.Sleep(g.Interval)

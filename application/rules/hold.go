@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// chainMax is how long further gaps extend a hold. Otherwise targets that miss scrapes all the time would mute a rule.
+	// chainMax is how long further gaps extend a hold. Otherwise targets that miss scrapes all the time would mute a
+	// rule.
 	chainMax = 5 * time.Minute
 	// inputsMax bounds the inputs of a rule, with those of the recording rules that it reads.
 	inputsMax = 1000

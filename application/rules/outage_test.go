@@ -52,7 +52,9 @@ func TestOutageResolvesNoAlert(t *testing.T) {
 			time.Sleep(time.Until(begin))
 			n := &node{world: w, began: begin}
 			e := rules.New(rules.Config{
-				Node: "n", Registry: rules.NewRegistry(), Engine: scraped{engine{n}, begin.Add(5 * time.Minute), begin.Add(missing), begin.Add(ends)},
+				Node: "n", Registry: rules.NewRegistry(), Engine: scraped{
+					engine{n}, begin.Add(5 * time.Minute), begin.Add(missing), begin.Add(ends),
+				},
 				Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
 			})
 			var state *rules.State
@@ -77,8 +79,10 @@ func TestOutageResolvesNoAlert(t *testing.T) {
 					}
 				}
 			}
-			if !last.FiredAt.Equal(begin) || fires == 0 != last.ResolvedAt.IsZero() || fires > 0 && !last.ResolvedAt.Equal(begin.Add(fires)) {
-				t.Errorf("%s, other nodes %v: fired after %v, resolved after %v, want 0s and %v", name, others, last.FiredAt.Sub(begin), last.ResolvedAt.Sub(begin), fires)
+			if !last.FiredAt.Equal(begin) || fires == 0 != last.ResolvedAt.IsZero() ||
+				fires > 0 && !last.ResolvedAt.Equal(begin.Add(fires)) {
+				t.Errorf("%s, other nodes %v: fired after %v, resolved after %v, want 0s and %v",
+					name, others, last.FiredAt.Sub(begin), last.ResolvedAt.Sub(begin), fires)
 			}
 			if last.Annotations["summary"] == "" {
 				t.Errorf("%s, other nodes %v: the annotations are lost", name, others)

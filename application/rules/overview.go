@@ -25,12 +25,14 @@ func NewOverview(view outbound.ClusterView, peers outbound.Peers) *Overview {
 
 // Groups implements the method of inbound.Rules.
 func (s *Overview) Groups(ctx context.Context) (inbound.RuleOverview, error) {
-	reports, missing := route.Broadcast(ctx, s.peers, s.view.NodeIDs(), func(ctx context.Context, n outbound.Node) (rule.Report, error) { return n.Rules(ctx) })
+	reports, missing := route.Broadcast(ctx, s.peers, s.view.NodeIDs(),
+		func(ctx context.Context, n outbound.Node) (rule.Report, error) { return n.Rules(ctx) })
 	return inbound.RuleOverview{Report: rule.Merge(reports...), Missing: missing}, nil
 }
 
 // Targets implements inbound.Targets.
 func (s *Overview) Targets(ctx context.Context) (inbound.TargetOverview, error) {
-	reports, missing := route.Broadcast(ctx, s.peers, s.view.NodeIDs(), func(ctx context.Context, n outbound.Node) (target.Report, error) { return n.Targets(ctx) })
+	reports, missing := route.Broadcast(ctx, s.peers, s.view.NodeIDs(),
+		func(ctx context.Context, n outbound.Node) (target.Report, error) { return n.Targets(ctx) })
 	return inbound.TargetOverview{Report: target.Merge(reports...), Missing: missing}, nil
 }

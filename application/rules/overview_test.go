@@ -29,11 +29,13 @@ func groupStatus(file, name, node string, evaluated int64) rule.GroupStatus {
 // unreachable.
 func TestEachGroupIsShownOnce(t *testing.T) {
 	local := rule.Report{
-		Groups:        []rule.GroupStatus{groupStatus("f", "z", "a", 5), groupStatus("f", "own", "a", 5), groupStatus("f", "of-b", "", 0), groupStatus("f", "of-c", "", 0)},
+		Groups: []rule.GroupStatus{groupStatus("f", "z", "a", 5), groupStatus("f", "own", "a",
+			5), groupStatus("f", "of-b", "", 0), groupStatus("f", "of-c", "", 0)},
 		Alertmanagers: []string{"http://two", "http://one"},
 	}
 	remote := rule.Report{
-		Groups:        []rule.GroupStatus{groupStatus("f", "z", "b", 9), groupStatus("f", "own", "", 0), groupStatus("f", "of-b", "b", 5), groupStatus("e", "z", "b", 1)},
+		Groups: []rule.GroupStatus{groupStatus("f", "z", "b", 9), groupStatus("f", "own", "",
+			0), groupStatus("f", "of-b", "b", 5), groupStatus("e", "z", "b", 1)},
 		Alertmanagers: []string{"http://two"},
 	}
 	ctrl := gomock.NewController(t)
@@ -66,7 +68,8 @@ func TestEachGroupIsShownOnce(t *testing.T) {
 		t.Errorf("missing %v, want c", got.Missing)
 	}
 	scraped, err := s.Targets(t.Context())
-	if err != nil || len(scraped.Active) != 2 || scraped.Active[0].Job != "of a" || scraped.Active[1].Job != "of b" || scraped.Missing["c"] == "" {
+	if err != nil || len(scraped.Active) != 2 || scraped.Active[0].Job != "of a" || scraped.Active[1].Job != "of b" ||
+		scraped.Missing["c"] == "" {
 		t.Errorf("targets: %+v, %v, want those of a and b, without c", scraped, err)
 	}
 }

@@ -25,7 +25,8 @@ func newPlan(g rule.Group, engine outbound.RuleEngine) *plan {
 	for i := range g.Rules {
 		r := &g.Rules[i]
 		reads, known := engine.Reads(r)
-		if len(written) > 0 && (!known || slices.ContainsFunc(reads, func(name string) bool { return slices.Contains(written, name) })) {
+		if len(written) > 0 &&
+			(!known || slices.ContainsFunc(reads, func(name string) bool { return slices.Contains(written, name) })) {
 			p.stages, written = append(p.stages, i), nil
 		}
 		if r.Record != "" {

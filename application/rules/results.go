@@ -23,7 +23,10 @@ func (v *evaluation) apply(i int, o outcome) {
 	if isRetryable(o.err) {
 		v.after.heavy[key] = true
 	}
-	v.rules[i] = rule.Status{Rule: v.plan.group.Rules[i], State: o.alerts.State(), LastEvaluation: v.after.last, Took: o.took, Alerts: o.alerts.Sorted()}
+	v.rules[i] = rule.Status{
+		Rule: v.plan.group.Rules[i], State: o.alerts.State(), LastEvaluation: v.after.last, Took: o.took,
+		Alerts: o.alerts.Sorted(),
+	}
 	if o.err != nil {
 		v.rules[i].Error = reasonOf(o.err)
 		v.after.series[key] = v.before.series[key] // they may continue in the next evaluation
@@ -63,7 +66,8 @@ func (v *evaluation) preferStored(ctx context.Context, first int, outcomes []out
 	}
 	for i, o := range outcomes {
 		if v.plan.looksBack[first+i] && len(o.samples) > 0 && len(selectors) < rawdata.SelectorsMax {
-			selectors, of = append(selectors, rawdata.Selector{Metric: o.samples[0].Series.Name(), Range: times}), append(of, i)
+			selectors, of = append(selectors,
+				rawdata.Selector{Metric: o.samples[0].Series.Name(), Range: times}), append(of, i)
 		}
 	}
 	if len(selectors) == 0 {

@@ -76,7 +76,8 @@ func inRig(t *testing.T, test func(r *rig)) {
 		r.engine.Inputs(anything).DoAndReturn(func(*rule.Rule) []rule.Input { return r.inputs }).AnyTimes()
 		r.engine.Reads(anything).
 			DoAndReturn(func(of *rule.Rule) ([]string, bool) { return []string{of.Expression}, true }).AnyTimes()
-		owners.EXPECT().Offer(anything, anything).Do(func(kind ownership.Kind, ids []uint64) { r.offered[kind] = ids }).AnyTimes()
+		owners.EXPECT().Offer(anything, anything).Do(func(kind ownership.Kind, ids []uint64) { r.offered[kind] = ids }).
+			AnyTimes()
 		owners.EXPECT().Unassigned(anything).AnyTimes()
 		owners.EXPECT().Owns(anything).DoAndReturn(func(ownership.Task) bool { return !r.notOwner.Load() }).AnyTimes()
 		queries.EXPECT().Samples(anything, anything).DoAndReturn(r.read).AnyTimes()

@@ -55,7 +55,8 @@ func (w *world) request(do func()) error {
 		do()
 		return nil
 	}
-	took, before, after := time.Duration(w.random.Int64N(int64(30*time.Millisecond))), w.random.Float64() < w.failing/2, w.random.Float64() < w.failing/2
+	took, before, after := time.Duration(w.random.Int64N(int64(30*time.Millisecond))), w.random.Float64() < w.failing/2,
+		w.random.Float64() < w.failing/2
 	w.Unlock()
 	time.Sleep(took)
 	if before {
@@ -91,7 +92,9 @@ func (w *world) put(o metric.Observation) {
 }
 
 // Samples implements inbound.Queries.
-func (n *node) Samples(_ context.Context, req inbound.SamplesRequest) (result rawdata.Result, release func(), err error) {
+func (n *node) Samples(
+	_ context.Context, req inbound.SamplesRequest,
+) (result rawdata.Result, release func(), err error) {
 	err = n.request(func() {
 		for _, selector := range req.Query.Selectors() {
 			result = append(result, n.find(selector))
@@ -113,7 +116,8 @@ func (w *world) find(selector rawdata.Selector) (found []rawdata.Series) {
 			}
 		}
 		if len(times) > 0 {
-			found = append(found, rawdata.Series{Series: series, Columns: []rawdata.Column{rawdata.NewColumn(times, values)}})
+			found = append(found,
+				rawdata.Series{Series: series, Columns: []rawdata.Column{rawdata.NewColumn(times, values)}})
 		}
 	}
 	return found
@@ -124,7 +128,9 @@ func (n *node) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.Del
 	return inbound.DeleteReply{}, n.request(func() {
 		for key, series := range n.series {
 			if series.Name() == req.Metric {
-				maps.DeleteFunc(n.samples[key], func(at metric.Timestamp, _ float64) bool { return at >= req.Range.From() && at <= req.Range.To() })
+				maps.DeleteFunc(n.samples[key], func(at metric.Timestamp, _ float64) bool {
+					return at >= req.Range.From() && at <= req.Range.To()
+				})
 			}
 		}
 	})
@@ -215,7 +221,9 @@ func (e engine) HasNoInput(context.Context, *rule.Group, *rule.Rule, time.Time) 
 }
 
 // Record implements outbound.RuleEngine.
-func (e engine) Record(_ context.Context, _ *rule.Group, r *rule.Rule, at time.Time) (samples []rule.Sample, err error) {
+func (e engine) Record(
+	_ context.Context, _ *rule.Group, r *rule.Rule, at time.Time,
+) (samples []rule.Sample, err error) {
 	name, _ := metric.New(r.Record)
 	steps, _ := metric.New("steps")
 	series, _ := metric.NewSeries(name, metric.Tags{})
@@ -258,7 +266,11 @@ func TestNoEvaluationIsMissedOrRepeated(t *testing.T) {
 	for round := range rounds {
 		seed := seed + uint64(round)
 		synctest.Test(t, func(t *testing.T) {
-			w := &world{random: rand.New(rand.NewPCG(seed, 0)), draws: rand.New(rand.NewPCG(seed, 1)), series: map[string]metric.Series{}, samples: map[string]map[metric.Timestamp]float64{}, early: map[time.Time]bool{}}
+			w := &world{
+				random: rand.New(rand.NewPCG(seed, 0)), draws: rand.New(rand.NewPCG(seed, 1)),
+				series: map[string]metric.Series{}, samples: map[string]map[metric.Timestamp]float64{},
+				early: map[time.Time]bool{},
+			}
 			if err := w.run(t); err != nil {
 				t.Errorf("seed %d: %v", seed, err)
 			}
@@ -282,7 +294,8 @@ func (w *world) run(t *testing.T) error {
 		n := &node{world: w, began: time.Now(), alerted: map[time.Time]bool{}}
 		w.nodes = append(w.nodes, n)
 		e := rules.New(rules.Config{
-			Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
+			Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n,
+			Notifier: n, Clock: n, Timer: n,
 			Observer: observer{},
 		})
 		wg.Go(func() { _ = e.Run(ctx) })
@@ -361,7 +374,8 @@ func (w *world) check() error {
 			if w.early[at] && at.Unix()/int64(period.Seconds())%2 == 1 {
 				continue
 			}
-			if since := at.Add(-pending).Unix(); since%int64(period.Seconds()) != 0 || since/int64(period.Seconds())%2 != 1 {
+			if since := at.Add(-pending).Unix(); since%int64(period.Seconds()) != 0 ||
+				since/int64(period.Seconds())%2 != 1 {
 				return fmt.Errorf("an alert fired at %v", at)
 			}
 		}

@@ -73,7 +73,9 @@ func alertSamples(a rule.Alert) ([]rule.Sample, error) {
 		return nil, err
 	}
 	since, err := newSeries(forStateName, a.Labels)
-	return []rule.Sample{{Series: shown, Values: []float64{1}}, {Series: since, Values: []float64{float64(a.ActiveAt.Unix())}}}, err
+	return []rule.Sample{
+		{Series: shown, Values: []float64{1}}, {Series: since, Values: []float64{float64(a.ActiveAt.Unix())}},
+	}, err
 }
 
 // stateSample encodes what another node needs to continue an alert: its timestamps, and that of State.noInput.

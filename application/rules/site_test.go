@@ -31,7 +31,8 @@ type site struct {
 		sync.Mutex
 		labels       []map[string]string // of the alerts
 		begins, ends time.Time
-		// fail returns the error of a request: an inbound.RecordRequest, an inbound.SamplesRequest, or the time of a rule's evaluation.
+		// fail returns the error of a request: an inbound.RecordRequest, an inbound.SamplesRequest, or the time of a
+		// rule's evaluation.
 		fail     func(request any) error
 		notified []notified
 	}
@@ -48,12 +49,17 @@ type notified struct {
 func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{random: rand.New(rand.NewPCG(1, 0)), series: map[string]metric.Series{}, samples: map[string]map[metric.Timestamp]float64{}}
+		w := &world{
+			random: rand.New(rand.NewPCG(1, 0)), series: map[string]metric.Series{},
+			samples: map[string]map[metric.Timestamp]float64{},
+		}
 		shards, err := shard.NewMap(1, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := &site{world: w, t: t, registry: rules.NewRegistry(), group: rule.Group{File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{{Alert: "A"}}}}
+		s := &site{world: w, t: t, registry: rules.NewRegistry(), group: rule.Group{
+			File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{{Alert: "A"}},
+		}}
 		s.mu.labels = []map[string]string{{"alertname": "A"}}
 		s.mu.begins = time.Now().Add(30 * time.Second)
 		s.registry.Set("files", []rule.Group{s.group})
@@ -65,7 +71,8 @@ func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 			n := &node{world: w, began: time.Now()}
 			w.nodes = append(w.nodes, n)
 			e := rules.New(rules.Config{
-				Node: name, Registry: s.registry, Engine: switched{s}, Shards: shards, Ownership: n, Recorder: guarded{n, s}, Queries: guarded{n, s},
+				Node: name, Registry: s.registry, Engine: switched{s}, Shards: shards, Ownership: n,
+				Recorder: guarded{n, s}, Queries: guarded{n, s},
 				Notifier: s, Clock: n, Timer: n, Observer: observer{},
 			})
 			s.evaluators = append(s.evaluators, e)

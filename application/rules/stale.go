@@ -30,8 +30,12 @@ func (gr *groupRunner) scheduleStale(next *plan) {
 	}
 	g := &gr.plan.group
 	sampleTime := gr.state.last.Add(-g.QueryOffset)
-	p := staleBatch{last: sampleTime, end: sampleTime.Add(g.Interval), series: seriesSet{}, due: gr.state.last.Add(3 * g.Interval)}
-	after := &State{last: gr.state.last, alerts: gr.state.alerts, series: map[string]seriesSet{}, noInput: gr.state.noInput}
+	p := staleBatch{
+		last: sampleTime, end: sampleTime.Add(g.Interval), series: seriesSet{}, due: gr.state.last.Add(3 * g.Interval),
+	}
+	after := &State{
+		last: gr.state.last, alerts: gr.state.alerts, series: map[string]seriesSet{}, noInput: gr.state.noInput,
+	}
 	for key, set := range gr.state.series {
 		if kept[key] {
 			after.series[key] = set
@@ -73,7 +77,9 @@ func (gr *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Ti
 			selectors = append(selectors, rawdata.Selector{Metric: name, Range: times, Newest: true})
 		}
 	}
-	if err := gr.selectSeries(ctx, selectors, func(_ int, s rawdata.Series) { delete(p.series, s.Series.Key()) }); err != nil {
+	if err := gr.selectSeries(ctx, selectors, func(_ int, s rawdata.Series) {
+		delete(p.series, s.Series.Key())
+	}); err != nil {
 		return err
 	}
 	var batch []metric.Observation
@@ -90,7 +96,8 @@ func (gr *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Ti
 	if len(batch) == 0 {
 		return nil
 	}
-	_, err = gr.config.Recorder.Record(ctx, inbound.RecordRequest{Observations: batch, Replace: true, Special: true, Rejections: &inbound.Rejections{}})
+	_, err = gr.config.Recorder.Record(ctx,
+		inbound.RecordRequest{Observations: batch, Replace: true, Special: true, Rejections: &inbound.Rejections{}})
 	if isFormatLevel(err) {
 		return nil // they expire with the lookback
 	}

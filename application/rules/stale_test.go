@@ -25,7 +25,10 @@ func TestRemovedRulesAreMarkedStale(t *testing.T) {
 	f := func(what string, ends bool, next ...rule.Group) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
-			w := &world{random: rand.New(rand.NewPCG(1, 0)), series: map[string]metric.Series{}, samples: map[string]map[metric.Timestamp]float64{}}
+			w := &world{
+				random: rand.New(rand.NewPCG(1, 0)), series: map[string]metric.Series{},
+				samples: map[string]map[metric.Timestamp]float64{},
+			}
 			shards, err := shard.NewMap(1, 1)
 			if err != nil {
 				t.Fatal(err)
@@ -34,7 +37,8 @@ func TestRemovedRulesAreMarkedStale(t *testing.T) {
 			registry := rules.NewRegistry()
 			registry.Set("files", []rule.Group{group("a", steps, twice), group("b", steps)})
 			e := rules.New(rules.Config{
-				Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n, Notifier: n, Clock: n, Timer: n,
+				Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n,
+				Notifier: n, Clock: n, Timer: n,
 				Observer: observer{t: t},
 			})
 			ctx, stop := context.WithCancel(t.Context())
@@ -53,8 +57,10 @@ func TestRemovedRulesAreMarkedStale(t *testing.T) {
 			}
 			times := slices.Sorted(maps.Keys(w.samples["twice"]))
 			last := times[len(times)-1]
-			if stale := metric.IsStale(w.samples["twice"][last]); stale != ends || ends && last.Time().Sub(changed) > 2*interval {
-				t.Errorf("%s: the last sample is as of %v after the change, stale: %v, want %v", what, last.Time().Sub(changed), stale, ends)
+			if stale := metric.IsStale(w.samples["twice"][last]); stale != ends ||
+				ends && last.Time().Sub(changed) > 2*interval {
+				t.Errorf("%s: the last sample is as of %v after the change, stale: %v, want %v",
+					what, last.Time().Sub(changed), stale, ends)
 			}
 		})
 	}

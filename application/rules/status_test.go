@@ -22,7 +22,8 @@ func TestAlertsStayVisible(t *testing.T) {
 			t.Helper()
 			time.Sleep(2 * time.Second)
 			status := s.evaluators[node].Local()[0]
-			if status.Node != name || !status.LastEvaluation.Equal(last) || len(status.Rules[0].Alerts) != 1 || status.Rules[0].State != rule.Firing {
+			if status.Node != name || !status.LastEvaluation.Equal(last) || len(status.Rules[0].Alerts) != 1 ||
+				status.Rules[0].State != rule.Firing {
 				t.Errorf("%s: the group is shown as %+v", what, status)
 			}
 		}

@@ -24,7 +24,9 @@ func (e *Evaluator) lastEvaluation(ctx context.Context, key rule.Key, now time.T
 
 // latest returns the timestamp of the newest sample between from and now in an internal metric with these tags, or from
 // if there is none.
-func (e *Evaluator) latest(ctx context.Context, tags []metric.Tag, name string, from metric.Timestamp, now time.Time) (last metric.Timestamp, err error) {
+func (e *Evaluator) latest(
+	ctx context.Context, tags []metric.Tag, name string, from metric.Timestamp, now time.Time,
+) (last metric.Timestamp, err error) {
 	last = from
 	err = e.read(ctx, tags, name, true, from, metric.Timestamp(now.UnixMicro()), func(s rawdata.Series) {
 		c := &s.Columns[len(s.Columns)-1]
@@ -47,7 +49,8 @@ func (e *Evaluator) deleteFuture(ctx context.Context, now time.Time) error {
 	}
 	found := false
 	future := rawdata.Selector{Metric: name, Range: times, Newest: true}
-	if err := e.selectSeries(ctx, []rawdata.Selector{future}, func(int, rawdata.Series) { found = true }); err != nil || !found {
+	if err := e.selectSeries(ctx, []rawdata.Selector{future}, func(int, rawdata.Series) { found = true }); err != nil ||
+		!found {
 		return err
 	}
 	_, err = e.config.Recorder.Delete(ctx, inbound.DeleteRequest{Metric: name, Range: times})
@@ -55,7 +58,10 @@ func (e *Evaluator) deleteFuture(ctx context.Context, now time.Time) error {
 }
 
 // read calls use for each series with these tags in an internal metric, with all of its samples or only the newest.
-func (e *Evaluator) read(ctx context.Context, tags []metric.Tag, name string, newest bool, from, to metric.Timestamp, use func(rawdata.Series)) error {
+func (e *Evaluator) read(
+	ctx context.Context, tags []metric.Tag, name string, newest bool, from, to metric.Timestamp,
+	use func(rawdata.Series),
+) error {
 	of, err := metric.New(name)
 	if err != nil {
 		return err
@@ -73,7 +79,9 @@ func (e *Evaluator) read(ctx context.Context, tags []metric.Tag, name string, ne
 }
 
 // selectSeries calls use for each series that the selectors match, with the index of the selector.
-func (e *Evaluator) selectSeries(ctx context.Context, selectors []rawdata.Selector, use func(i int, s rawdata.Series)) error {
+func (e *Evaluator) selectSeries(
+	ctx context.Context, selectors []rawdata.Selector, use func(i int, s rawdata.Series),
+) error {
 	query, err := rawdata.NewQuery(selectors...)
 	if err != nil {
 		return err
@@ -112,7 +120,8 @@ const resumeMax = stepMax / 2
 func (e *Evaluator) resume(ctx context.Context, p *plan, last time.Time) (*State, error) {
 	s := &State{last: last, series: map[string]seriesSet{}}
 	var err error
-	if s.alerts, s.noInput, err = e.alertsAt(ctx, tagsOf(p.group.Key()), metric.Timestamp(last.UnixMicro())); err != nil {
+	if s.alerts, s.noInput, err = e.alertsAt(ctx, tagsOf(p.group.Key()),
+		metric.Timestamp(last.UnixMicro())); err != nil {
 		return nil, err
 	}
 	errs := make([]error, len(p.keys))
@@ -141,7 +150,9 @@ func (e *Evaluator) resume(ctx context.Context, p *plan, last time.Time) (*State
 }
 
 // alertsAt returns the alerts that were stored at a timestamp, and when rules last had no input, by rule key.
-func (e *Evaluator) alertsAt(ctx context.Context, tags []metric.Tag, at metric.Timestamp) (alerts map[string]rule.Alerts, noInput map[string]time.Time, err error) {
+func (e *Evaluator) alertsAt(
+	ctx context.Context, tags []metric.Tag, at metric.Timestamp,
+) (alerts map[string]rule.Alerts, noInput map[string]time.Time, err error) {
 	alerts, noInput = map[string]rule.Alerts{}, map[string]time.Time{}
 	err = e.read(ctx, tags, rule.StateName, false, at, at+alertTimes-1, func(s rawdata.Series) {
 		a, missed, key := parseAlert(s.Series, valuesOf(s))

@@ -42,7 +42,8 @@ func completeAccess(c *Config) error {
 			c.BindAddr = "127.0.0.1"
 		}
 		if !isLoopback(c.BindAddr) {
-			return fault.Field("AUTH_TOKEN", "is missing while BIND_ADDR is "+c.BindAddr, "a token, or BIND_ADDR on loopback")
+			return fault.Field("AUTH_TOKEN", "is missing while BIND_ADDR is "+c.BindAddr,
+				"a token, or BIND_ADDR on loopback")
 		}
 	}
 	if c.AuthToken != "" && !access.IsToken(string(c.AuthToken)) {
@@ -61,7 +62,8 @@ func completeTokens(c *Config) error {
 	if c.Role() != cluster.Embedded && c.AuthToken == "" {
 		switch {
 		case c.TokensFile == "":
-			return fault.Field("AUTH_TOKEN", "is missing", "a token, the same on every node of the cluster, or TOKENS_FILE")
+			return fault.Field("AUTH_TOKEN", "is missing",
+				"a token, the same on every node of the cluster, or TOKENS_FILE")
 		case c.ClusterSecret == "":
 			return fault.Field("CLUSTER_SECRET", "is missing", "a secret, the same on every node of the cluster")
 		}
@@ -107,16 +109,21 @@ func (c Config) WarnOfTokens(logger zerolog.Logger) {
 	switch {
 	case c.Development && c.Welcome: // The welcome text mentions it.
 	case c.Development:
-		logger.Warn().Msg("AUTH_TOKEN is not set: the node listens on loopback only, with the documented development token")
+		logger.Warn().
+			Msg("AUTH_TOKEN is not set: the node listens on loopback only, with the documented development token")
 	case access.IsPublic(string(c.AuthToken)) && !isLoopback(c.BindAddr):
-		logger.Warn().Msg("AUTH_TOKEN is the documented development token: everybody who reaches this node may read and delete everything; set another one")
+		logger.Warn().
+			Msg("AUTH_TOKEN is the documented development token: everybody who reaches this node may read and delete " +
+				"everything; set another one")
 	}
 	for _, name := range c.secretFlags {
 		instead := name + "_FILE"
 		if strings.HasPrefix(name, "ALERT_") {
 			instead = FileOption
 		}
-		logger.Warn().Msgf("%s is given as a flag, which every user of this machine can see in the list of processes; use %s", name, instead)
+		logger.Warn().
+			Msgf("%s is given as a flag, which every user of this machine can see in the list of processes; use %s",
+				name, instead)
 	}
 }
 
@@ -136,7 +143,8 @@ func (c Config) Listen(ctx context.Context) (net.Listener, error) {
 	listener, err := how.Listen(ctx, "tcp", c.ListenAddr())
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, fault.Newf(fault.Conflict, "port_in_use",
-			"another program listens on %s, perhaps a second raftmetrics; stop it, or choose another port with --port or PORT", c.ListenAddr())
+			"another program listens on %s, perhaps a second raftmetrics; stop it, or choose another port with "+
+				"--port or PORT", c.ListenAddr())
 	}
 	return listener, err
 }

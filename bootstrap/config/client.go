@@ -50,7 +50,9 @@ func LoadForCommand(flags map[string]string, variables func(string) string) (Con
 // Local returns the server that this configuration describes, as commands on this machine reach it.
 func (c Config) Local() (client.Server, error) {
 	secure, err := c.probeTLS()
-	return client.Server{URL: c.LocalURL(), Token: c.localToken(access.Read.String()), TokenFor: c.localToken, TLS: secure}, err
+	return client.Server{
+		URL: c.LocalURL(), Token: c.localToken(access.Read.String()), TokenFor: c.localToken, TLS: secure,
+	}, err
 }
 
 // isLocal reports whether a URL names this machine.

@@ -17,13 +17,16 @@ func TestLocalTokensAreNotSentElsewhere(t *testing.T) {
 		getenv := func(name string) string { return environment[name] }
 		got, err := ServerOf(cli.ConnectionFlags{Server: server, Token: given}, getenv)
 		if err != nil || got.Token != want {
-			t.Errorf("--server %q --token %q with %v: token %q, %v, want %q", server, given, environment, got.Token, err, want)
+			t.Errorf("--server %q --token %q with %v: token %q, %v, want %q",
+				server, given, environment, got.Token, err, want)
 			return
 		}
-		if local := strings.Contains(server, "localhost") || server == ""; given == "" && (got.TokenFor != nil) != local {
+		if local := strings.Contains(server, "localhost") ||
+			server == ""; given == "" && (got.TokenFor != nil) != local {
 			t.Errorf("--server %q with %v: other tokens are offered: %v", server, environment, got.TokenFor != nil)
 		}
-		if got.TokenFor != nil && environment["TOKENS_FILE"] != "" && (got.TokenFor("write") != "token-of-writer" || got.TokenFor("admin") != "token-of-admin") {
+		if got.TokenFor != nil && environment["TOKENS_FILE"] != "" &&
+			(got.TokenFor("write") != "token-of-writer" || got.TokenFor("admin") != "token-of-admin") {
 			t.Errorf("--server %q: %q writes and %q administers", server, got.TokenFor("write"), got.TokenFor("admin"))
 		}
 	}
@@ -37,5 +40,9 @@ func TestLocalTokensAreNotSentElsewhere(t *testing.T) {
 	f("db-1:8080", "", single, "")
 	f("db-1:8080", "", map[string]string{"AUTH_TOKEN": "given-token"}, "given-token") // docs/commands.md
 	f("db-1:8080", "", nil, access.DevelopmentToken)
-	f("", "", map[string]string{"AUTH_TOKEN": "given-token", "CLUSTER_SECRET": "a-secret-of-nodes", "NODE_ROLE": "control", "CONTROL_HOSTS": "localhost:8081"}, "given-token") // docs/operations.md
+	// docs/operations.md
+	f("", "", map[string]string{
+		"AUTH_TOKEN": "given-token", "CLUSTER_SECRET": "a-secret-of-nodes", "NODE_ROLE": "control",
+		"CONTROL_HOSTS": "localhost:8081",
+	}, "given-token")
 }

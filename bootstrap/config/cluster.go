@@ -34,7 +34,8 @@ func completeCluster(c *Config) error {
 		list  []string
 	}{{"WorkerHosts", c.WorkerHosts}, {"ControlHosts", c.ControlHosts}} {
 		for i, h := range hosts.list {
-			if hosts.list[i] = withPort(h); !isHostPort(hosts.list[i]) {
+			hosts.list[i] = withPort(h)
+			if !isHostPort(hosts.list[i]) {
 				return invalid(hosts.field, strconv.Quote(h))
 			}
 		}
@@ -43,7 +44,8 @@ func completeCluster(c *Config) error {
 	case c.AdvertiseAddr != "" && !isHostPort(c.AdvertiseAddr):
 		return invalid("AdvertiseAddr", strconv.Quote(c.AdvertiseAddr))
 	case len(c.Hosts()) > 0 && c.Role() != cluster.Control:
-		return fault.Field("NODE_ROLE", "is "+strconv.Quote(c.NodeRole)+" while WORKER_HOSTS or CONTROL_HOSTS is set", "control: only control nodes add nodes to a cluster")
+		return fault.Field("NODE_ROLE", "is "+strconv.Quote(c.NodeRole)+" while WORKER_HOSTS or CONTROL_HOSTS is set",
+			"control: only control nodes add nodes to a cluster")
 	case c.ReplicationFactor < 1 || c.ReplicationFactor > cluster.ReplicationFactorMax:
 		return invalid("ReplicationFactor", strconv.Itoa(c.ReplicationFactor))
 	case c.RepairAfter < repairAfterMin:
@@ -83,7 +85,9 @@ func (c Config) Role() cluster.Role {
 
 // Hosts returns the addresses of the nodes that a control node adds to its cluster.
 func (c Config) Hosts() []string {
-	return slices.DeleteFunc(slices.Concat(c.WorkerHosts, c.ControlHosts), func(h string) bool { return h == c.AdvertiseAddr })
+	return slices.DeleteFunc(slices.Concat(c.WorkerHosts, c.ControlHosts), func(h string) bool {
+		return h == c.AdvertiseAddr
+	})
 }
 
 // CheckMembership returns an error if an option that was set differs from the settings that the cluster was founded
@@ -95,7 +99,8 @@ func (c Config) CheckMembership(m outbound.Membership) error {
 	}
 	if d, differs := state.Blueprint().Differs(c.Settings(), c.Storage); differs {
 		return fault.Newf(fault.Invalid, "cluster_mismatch",
-			"%s: is %s, but this cluster was founded with %s; expected %s (it can't be changed later), or another DATA_DIR that is empty",
+			"%s: is %s, but this cluster was founded with %s; expected %s (it can't be changed later), "+
+				"or another DATA_DIR that is empty",
 			strings.ToUpper(d.Setting), d.Node, d.Cluster, d.Cluster)
 	}
 	return nil
@@ -121,6 +126,7 @@ func (c Config) Settings() cluster.Settings {
 func (c Config) WarnOfRetention(logger zerolog.Logger, state *cluster.State) {
 	if kept := state.Retention(); c.IsSet("RETENTION") && !c.RetentionPolicy.Equal(kept) {
 		logger.Warn().Stringer("configured", c.RetentionPolicy).Stringer("cluster", kept).
-			Msg("RETENTION differs from the cluster's retention, which applies; change that with PUT /cluster/retention")
+			Msg("RETENTION differs from the cluster's retention, which applies; " +
+				"change that with PUT /cluster/retention")
 	}
 }

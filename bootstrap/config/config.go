@@ -1,7 +1,7 @@
 // Package config reads, checks and reloads the configuration of a node.
 //
-// Config lists the options, and Load reads them from flags, environment variables and CONFIG_FILE. A Reloader applies a new
-// configuration on SIGHUP, and reads the files that options name again when they change.
+// Config lists the options, and Load reads them from flags, environment variables and CONFIG_FILE. A Reloader applies a
+// new configuration on SIGHUP, and reads the files that options name again when they change.
 package config
 
 import (
@@ -111,7 +111,10 @@ func (s secret) GoString() string { return s.String() }
 
 // Options lists every option for flags and help.
 func Options() []cli.Option {
-	list := []cli.Option{{Name: FileOption, Help: "file of NAME=value lines with any of these options; flags and environment variables override it"}}
+	list := []cli.Option{
+		{Name: FileOption, Help: "file of NAME=value lines with any of these options; " +
+			"flags and environment variables override it"},
+	}
 	for f := range reflect.TypeFor[Config]().Fields() {
 		if name := f.Tag.Get("env"); name != "" {
 			list = append(list, cli.Option{Name: name, Default: f.Tag.Get("envDefault"), Help: f.Tag.Get("help")})
@@ -134,7 +137,8 @@ func Load(flags map[string]string, getenv func(string) string) (Config, error) {
 		if c.quoted, err = readConfigFile(path, merged); err != nil {
 			return Config{}, err
 		}
-		if merged["AUTH_TOKEN"]+merged["CLUSTER_SECRET"]+merged["ALERT_WEBHOOK_URL"]+merged["ALERT_HEARTBEAT_URL"] != "" {
+		if merged["AUTH_TOKEN"]+merged["CLUSTER_SECRET"]+merged["ALERT_WEBHOOK_URL"]+
+			merged["ALERT_HEARTBEAT_URL"] != "" {
 			c.secretsIn = path
 		}
 	}
@@ -270,7 +274,8 @@ func checkBackups(c *Config) error {
 	case c.BackupKeep < 1:
 		return invalid("BackupKeep", strconv.Itoa(c.BackupKeep))
 	case c.BackupDir != "" && c.Storage == StorageMemory:
-		return fault.Field("BACKUP_DIR", "is set while STORAGE is "+StorageMemory, "STORAGE="+StorageDuckDB+", or no BACKUP_DIR")
+		return fault.Field("BACKUP_DIR", "is set while STORAGE is "+StorageMemory,
+			"STORAGE="+StorageDuckDB+", or no BACKUP_DIR")
 	}
 	return nil
 }
@@ -278,7 +283,9 @@ func checkBackups(c *Config) error {
 // checkNotifying validates the URLs of receivers, without revealing them.
 func checkNotifying(c *Config) error {
 	for _, o := range []struct{ field, address string }{
-		{"AlertWebhook", string(c.AlertWebhook)}, {"AlertHeartbeat", string(c.AlertHeartbeat)}, {"ExternalURL", c.ExternalURL},
+		{"AlertWebhook", string(c.AlertWebhook)},
+		{"AlertHeartbeat", string(c.AlertHeartbeat)},
+		{"ExternalURL", c.ExternalURL},
 	} {
 		if _, err := webhook.New(o.address, webhook.Options{}); o.address != "" && err != nil {
 			return invalid(o.field, "not usable")

@@ -26,7 +26,8 @@ func TestDefaults(t *testing.T) {
 		t.Errorf("the defaults are %s, want %s", got, want)
 	}
 	if c.MemtableMemory < 16<<20 || c.MemtableTarget() > 256<<20 {
-		t.Errorf("MEMTABLE_MEMORY_LIMIT is %v with a target of %d, want at least 16MiB with one of at most 256MiB", c.MemtableMemory, c.MemtableTarget())
+		t.Errorf("MEMTABLE_MEMORY_LIMIT is %v with a target of %d, want at least 16MiB with one of at most 256MiB",
+			c.MemtableMemory, c.MemtableTarget())
 	}
 	if c.FlushEvery != compaction.AgeMaxDefault {
 		t.Errorf("FLUSH_EVERY=%v, want %v", c.FlushEvery, compaction.AgeMaxDefault)
@@ -64,7 +65,8 @@ func TestTokenOpensAllAddresses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c.AuthToken != "s3cret-token" || c.Development || c.ListenAddr() != ":8080" || c.LocalURL() != "http://127.0.0.1:8080" {
+		if c.AuthToken != "s3cret-token" || c.Development || c.ListenAddr() != ":8080" ||
+			c.LocalURL() != "http://127.0.0.1:8080" {
 			t.Errorf("%v: development=%v listen=%s local=%s", environment, c.Development, c.ListenAddr(), c.LocalURL())
 		}
 		if text := fmt.Sprintf("%v %+v %#v %s", c, c, c, c.AuthToken); strings.Contains(text, "s3cret") {
@@ -119,7 +121,8 @@ func TestRejections(t *testing.T) {
 		{"CONFIG_FILE", "no such file", "readable"},
 	} {
 		_, err := load(map[string]string{c.name: c.value}, nil)
-		if fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), c.name) || !strings.Contains(err.Error(), c.expected) {
+		if fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), c.name) ||
+			!strings.Contains(err.Error(), c.expected) {
 			t.Errorf("%s=%q: %v, want an Invalid error that names it and expects %q", c.name, c.value, err, c.expected)
 		}
 	}
@@ -137,7 +140,8 @@ func TestClusterSecretIsNoToken(t *testing.T) {
 	for secret, token := range map[string]string{shared: shared, "fifteen-letters": "another-token"} {
 		c, err := load(map[string]string{"CLUSTER_SECRET": secret, "AUTH_TOKEN": token}, nil)
 		if err != nil || c.HasStrongSecret() {
-			t.Errorf("CLUSTER_SECRET=%s AUTH_TOKEN=%s: %v, want it accepted and POST /cluster/nodes rejected", secret, token, err)
+			t.Errorf("CLUSTER_SECRET=%s AUTH_TOKEN=%s: %v, want it accepted and POST /cluster/nodes rejected",
+				secret, token, err)
 		}
 	}
 }
@@ -176,7 +180,9 @@ func TestTokensFileNeedsNoAuthToken(t *testing.T) {
 	f("root-token", "", map[string]string{"TOKENS_FILE": inClear, "AUTH_TOKEN": "root-token"})
 	f("", "AUTH_TOKEN", map[string]string{"NODE_ROLE": "worker", "NODE_ID": "w", "CLUSTER_SECRET": "a-secret-of-nodes"})
 	f("", "CLUSTER_SECRET", map[string]string{"NODE_ROLE": "worker", "NODE_ID": "w", "TOKENS_FILE": inClear})
-	f("reader-token", "", map[string]string{"NODE_ROLE": "worker", "NODE_ID": "w", "TOKENS_FILE": inClear, "CLUSTER_SECRET": "a-secret-of-nodes"})
+	f("reader-token", "", map[string]string{
+		"NODE_ROLE": "worker", "NODE_ID": "w", "TOKENS_FILE": inClear, "CLUSTER_SECRET": "a-secret-of-nodes",
+	})
 }
 
 func TestWarnings(t *testing.T) {
@@ -188,7 +194,9 @@ func TestWarnings(t *testing.T) {
 		}
 		var log strings.Builder
 		c.WarnOfSizes(zerolog.New(&log))
-		if c.WarnOfTokens(zerolog.New(&log)); !strings.Contains(log.String(), want) || (want == "") != (log.Len() == 0) || strings.Contains(log.String(), "s3cret") {
+		c.WarnOfTokens(zerolog.New(&log))
+		if !strings.Contains(log.String(), want) || (want == "") != (log.Len() == 0) ||
+			strings.Contains(log.String(), "s3cret") {
 			t.Errorf("%v %v: logged %q, want %q", environment, flags, log.String(), want)
 		}
 	}
@@ -228,7 +236,8 @@ func TestConfigFileQuotes(t *testing.T) {
 
 // TestFilesOfEditors reads files as Windows' editors save them.
 func TestFilesOfEditors(t *testing.T) {
-	c, err := load(nil, map[string]string{"CONFIG_FILE": write(t, "\ufeffAUTH_TOKEN_FILE="+write(t, "\ufeffs3cret-token\r\n")+"\r\n")})
+	c, err := load(nil,
+		map[string]string{"CONFIG_FILE": write(t, "\ufeffAUTH_TOKEN_FILE="+write(t, "\ufeffs3cret-token\r\n")+"\r\n")})
 	if err != nil || c.AuthToken != "s3cret-token" {
 		t.Errorf("AUTH_TOKEN=%q, %v", string(c.AuthToken), err)
 	}
@@ -251,7 +260,8 @@ func TestPackagedConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !isLoopback(c.BindAddr) || c.DataDir != "/var/lib/raftmetrics" || c.Development {
-		t.Errorf("BIND_ADDR=%s DATA_DIR=%s development=%v, want loopback, /var/lib/raftmetrics and a token", c.BindAddr, c.DataDir, c.Development)
+		t.Errorf("BIND_ADDR=%s DATA_DIR=%s development=%v, want loopback, /var/lib/raftmetrics and a token",
+			c.BindAddr, c.DataDir, c.Development)
 	}
 	examples := regexp.MustCompile(`(?m)^#([A-Z_]+)=(.+)$`).FindAllStringSubmatch(active, -1)
 	if len(examples) == 0 {
@@ -320,7 +330,8 @@ func TestMemory(t *testing.T) {
 
 func TestByteSize(t *testing.T) {
 	for text, want := range map[string]ByteSize{
-		"0": 0, "17": 17, "17B": 17, "64KiB": 64 << 10, "1.5GiB": 3 << 29, "256 MiB": 256 << 20, "1GB": 1e9, "2TiB": 2 << 40,
+		"0": 0, "17": 17, "17B": 17, "64KiB": 64 << 10, "1.5GiB": 3 << 29, "256 MiB": 256 << 20, "1GB": 1e9,
+		"2TiB": 2 << 40,
 	} {
 		var got ByteSize
 		if err := got.UnmarshalText([]byte(text)); err != nil || got != want {
@@ -333,7 +344,9 @@ func TestByteSize(t *testing.T) {
 			t.Errorf("%q=%d, want an error", text, got)
 		}
 	}
-	for size, want := range map[ByteSize]string{0: "0B", 1000: "1000B", 256 << 20: "256MiB", 3 << 29: "1536MiB", 4 << 30: "4GiB"} {
+	for size, want := range map[ByteSize]string{
+		0: "0B", 1000: "1000B", 256 << 20: "256MiB", 3 << 29: "1536MiB", 4 << 30: "4GiB",
+	} {
 		if got := size.String(); got != want {
 			t.Errorf("%d prints %s, want %s", int64(size), got, want)
 		}
@@ -341,8 +354,12 @@ func TestByteSize(t *testing.T) {
 }
 
 func TestHostsWithoutPort(t *testing.T) {
-	c, err := load(map[string]string{"NODE_ROLE": "control", "NODE_ID": "c", "AUTH_TOKEN": "s3cret-token", "WORKER_HOSTS": "worker-1,10.0.0.2,worker-3:81", "CONTROL_HOSTS": "d"}, nil)
-	if want := []string{"worker-1:8080", "10.0.0.2:8080", "worker-3:81", "d:8080"}; err != nil || !slices.Equal(c.Hosts(), want) {
+	c, err := load(map[string]string{
+		"NODE_ROLE": "control", "NODE_ID": "c", "AUTH_TOKEN": "s3cret-token",
+		"WORKER_HOSTS": "worker-1,10.0.0.2,worker-3:81", "CONTROL_HOSTS": "d",
+	}, nil)
+	if want := []string{"worker-1:8080", "10.0.0.2:8080", "worker-3:81", "d:8080"}; err != nil ||
+		!slices.Equal(c.Hosts(), want) {
 		t.Errorf("hosts %v, %v; want %v", c.Hosts(), err, want)
 	}
 }

@@ -41,7 +41,8 @@ func readConfigFile(path string, merged map[string]string) (quoted map[string]se
 		case !ok:
 			return nil, fault.Field(at, "is not an assignment", "NAME=value")
 		case !known[name]:
-			return nil, fault.Field(at, "names the unknown option "+strconv.Quote(name), "an option that raftmetrics serve --help lists")
+			return nil, fault.Field(at, "names the unknown option "+strconv.Quote(name),
+				"an option that raftmetrics serve --help lists")
 		}
 		if _, twice := merged[name]; twice {
 			return nil, fault.Field(at, "sets "+name+" again", "each option once")
@@ -74,8 +75,8 @@ func uncommented(value string) string {
 	return value
 }
 
-// unquote returns the value without the quotes around it, as a shell and systemd's EnvironmentFile read it. Quotes around
-// only a part belong to the value.
+// unquote returns the value without the quotes around it, as a shell and systemd's EnvironmentFile read it. Quotes
+// around only a part belong to the value.
 func unquote(value string) string {
 	if quoted := doubleQuoted.FindStringSubmatch(value); quoted != nil {
 		return escaped.ReplaceAllString(quoted[1], "$1")

@@ -54,9 +54,12 @@ var writeLimits = []limit{
 	{"a metric name and its tags together", ByteSize(metric.SeriesKeyBytesMax), errArgument},
 	{"an Idempotency-Key, bytes", inbound.IdempotencyKeyBytesMax, errArgument},
 	{"Idempotency-Keys of a shard in an hour", apply.KeysMaxDefault, command.KeysFull.Fault()},
-	{"rule files and other config objects of the cluster, compressed", ByteSize(cluster.ConfigObjectsBytesMax), cluster.ErrConfigObjectsFull},
+	{"rule files and other config objects of the cluster, compressed", ByteSize(
+		cluster.ConfigObjectsBytesMax,
+	), cluster.ErrConfigObjectsFull},
 	{"alerts posted to /api/v2/alerts that fire at once", routing.PostedAlertsMax, routing.ErrTooManyAlerts},
-	{"active series of a shard, unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
+	{"active series of a shard, " +
+		"unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
 	{"time for a body to arrive", admission.ReadTimeoutMax, admission.ErrReadTimeout},
 	{"time for a write after that", admission.RecordTimeoutMax, ingest.ErrTimeout},
 	{"writes in flight on a node", ingest.WritesMaxDefault, ingest.ErrTooManyWrites},
@@ -78,10 +81,13 @@ var queryLimits = []limit{
 	{"operators, functions and brackets of a PromQL query", promql.OperatorsMax, promql.ErrTooManyOperators},
 	{"a statement in SQL", ByteSize(statement.TextBytesMax), errArgument},
 	{"tables of a statement", statement.TablesMax, errArgument},
-	{"tags of a metric that is such a table, or is requested as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
+	{"tags of a metric that is such a table, " +
+		"or is requested as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
 	{"statements that run at once on a node; further ones wait", analysis.RunningMax, analysis.ErrTimeout},
 	{"memory of a statement: an eighth of all, at most", ByteSize(statementMemoryMax), statement.ErrTooLarge},
-	{"memory of the processes of all statements: three eighths of all, at most", ByteSize(process.ResidentFactor * statementMemoryMax), statement.ErrTooLarge},
+	{"memory of the processes of all statements: three eighths of all, at most", ByteSize(
+		process.ResidentFactor * statementMemoryMax,
+	), statement.ErrTooLarge},
 	{"states of all patterns of a PromQL query", promql.StatesMax, promql.ErrTooManyStates},
 	{"metrics of a query", httpapi.MetricsMax, errArgument},
 	{"functions of a query", aggregate.AggregationsMax, errArgument},
@@ -91,11 +97,14 @@ var queryLimits = []limit{
 	{"a condition's pattern, states", metric.PatternStatesMax, errArgument},
 	{"items of a listing", metric.ListingMax, errArgument},
 	{"time for a query (QUERY_TIMEOUT)", httpapi.QueryTimeoutDefault, query.ErrTimeout},
-	{"memory that a query holds at once (QUERY_MEMORY_LIMIT): an eighth of all, at most", ByteSize(queryMemoryMax), query.ErrTableTooLarge},
+	{"memory that a query holds at once (QUERY_MEMORY_LIMIT): an eighth of all, at most", ByteSize(
+		queryMemoryMax,
+	), query.ErrTableTooLarge},
 	{"the same of all queries on a node", ByteSize(queryMemoryMax), query.ErrMemoryInUse},
 	{"queries in flight on a node", query.InFlightMax, query.ErrTooManyQueries},
 	{"requests in flight on a node", httpapi.RequestsInFlightMaxDefault, admission.ErrTooManyRequests},
-	{"client connections to a node, fewer with a low limit of open files; idle ones are closed first", httpapi.ConnectionsMaxDefault, admission.ErrTooManyConnections},
+	{"client connections to a node, fewer with a low limit of open files; " +
+		"idle ones are closed first", httpapi.ConnectionsMaxDefault, admission.ErrTooManyConnections},
 }
 
 // Limits returns every limit, for --help.

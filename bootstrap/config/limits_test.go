@@ -50,7 +50,9 @@ func TestEveryLimitIsListed(t *testing.T) {
 		listed[code] = true
 	}
 	found := 0
-	for _, folder := range []string{"domain", "application", "adapters/httpapi", "adapters/format", "adapters/promql", "adapters/storage"} {
+	for _, folder := range []string{
+		"domain", "application", "adapters/httpapi", "adapters/format", "adapters/promql", "adapters/storage",
+	} {
 		err := filepath.WalkDir(filepath.Join("..", "..", folder), func(name string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 				return err
@@ -91,7 +93,8 @@ func guardCode(n ast.Node) (code string, is bool) {
 		return "", false
 	}
 	for i, arg := range call.Args[:min(3, len(call.Args))] {
-		if kind, ok := arg.(*ast.SelectorExpr); ok && isFault(kind, "TooLarge", "Unprocessable", "Exhausted", "Timeout") {
+		if kind, ok := arg.(*ast.SelectorExpr); ok && isFault(kind, "TooLarge", "Unprocessable", "Exhausted",
+			"Timeout") {
 			if text, ok := call.Args[i+1].(*ast.BasicLit); ok {
 				code, err := strconv.Unquote(text.Value)
 				return code, err == nil

@@ -96,10 +96,12 @@ func StatementMemory(bytes int64) int64 {
 // WarnOfSizes logs a warning for options that are far too high to be useful.
 func (c Config) WarnOfSizes(logger zerolog.Logger) {
 	if c.Shards > shardsAdvised {
-		logger.Warn().Msgf("SHARDS is %d: each shard is a database file, and more than %d take minutes to open", c.Shards, shardsAdvised)
+		logger.Warn().Msgf("SHARDS is %d: each shard is a database file, and more than %d take minutes to open",
+			c.Shards, shardsAdvised)
 	}
 	if c.DuckDBThreads > duckDBThreadsMax {
-		logger.Warn().Msgf("DUCKDB_THREADS is %d, of which %d are used: more threads than CPUs slow each other down", c.DuckDBThreads, duckDBThreadsMax)
+		logger.Warn().Msgf("DUCKDB_THREADS is %d, of which %d are used: more threads than CPUs slow each other down",
+			c.DuckDBThreads, duckDBThreadsMax)
 	}
 }
 

@@ -22,14 +22,15 @@ func connectionsMax(files uint64, shards int) (int, error) {
 	own := uint64(idleFiles + shards)
 	if least := own + 2*connectionsMin; files < least {
 		return 0, fault.Newf(fault.Invalid, "open_files_limit",
-			"this process may open %d files, and needs at least %d with SHARDS=%d; raise the limit: ulimit -n in a shell, LimitNOFILE= in a unit of systemd, --ulimit nofile= of a container",
+			"this process may open %d files, and needs at least %d with SHARDS=%d; raise the limit: "+
+				"ulimit -n in a shell, LimitNOFILE= in a unit of systemd, --ulimit nofile= of a container",
 			files, least, shards)
 	}
 	return int(min((files-own)/2, httpapi.ConnectionsMaxDefault)), nil
 }
 
-// ConnectionsMax returns how many client connections fit in this process' limit of open files. It logs a warning if they
-// are fewer than usual.
+// ConnectionsMax returns how many client connections fit in this process' limit of open files. It logs a warning if
+// they are fewer than usual.
 func (c Config) ConnectionsMax(logger zerolog.Logger) (int, error) {
 	files, err := system.OpenFilesMax()
 	if err != nil {
@@ -38,7 +39,8 @@ func (c Config) ConnectionsMax(logger zerolog.Logger) (int, error) {
 	connections, err := connectionsMax(files, c.Shards)
 	if err == nil && connections < httpapi.ConnectionsMaxDefault {
 		logger.Warn().Uint64("open_files_max", files).Int("connections_max", connections).
-			Msg("few connections of clients fit in the files that this process may open; idle ones are closed for new ones")
+			Msg("few connections of clients fit in the files that this process may open; " +
+				"idle ones are closed for new ones")
 	}
 	return connections, err
 }

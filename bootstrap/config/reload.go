@@ -83,7 +83,8 @@ func changed(before, now Config, except []string) (names []string) {
 		if name == "" || slices.Contains(except, name) {
 			continue
 		}
-		if !reflect.DeepEqual(reflect.ValueOf(before).FieldByIndex(f.Index).Interface(), reflect.ValueOf(now).FieldByIndex(f.Index).Interface()) {
+		if !reflect.DeepEqual(reflect.ValueOf(before).FieldByIndex(f.Index).Interface(),
+			reflect.ValueOf(now).FieldByIndex(f.Index).Interface()) {
 			names = append(names, name)
 		}
 	}

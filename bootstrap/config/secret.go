@@ -26,7 +26,8 @@ func completeSecret(c *Config) error {
 		if err != nil {
 			return invalid("ClusterSecretFile", strconv.Quote(c.ClusterSecretFile)+" ("+err.Error()+")")
 		}
-		if c.ClusterSecret = secret(strings.TrimSpace(string(content))); c.ClusterSecret == "" {
+		c.ClusterSecret = secret(strings.TrimSpace(string(content)))
+		if c.ClusterSecret == "" {
 			return invalid("ClusterSecretFile", "an empty file")
 		}
 	}
@@ -41,8 +42,8 @@ func completeSecret(c *Config) error {
 	return nil
 }
 
-// AdoptionKey returns the key by which nodes trust each other before they are in one cluster; nil for a single node, which
-// never needs it.
+// AdoptionKey returns the key by which nodes trust each other before they are in one cluster; nil for a single node,
+// which never needs it.
 func (c Config) AdoptionKey() ([]byte, error) {
 	switch {
 	case c.Role() == cluster.Embedded:
@@ -62,8 +63,12 @@ func (c Config) WarnOfSecret(logger zerolog.Logger) {
 	switch {
 	case c.Role() == cluster.Embedded || c.HasStrongSecret():
 	case c.ClusterSecret == "":
-		logger.Warn().Msg("CLUSTER_SECRET is not set, or is AUTH_TOKEN, which thus lets nodes join: set a secret that no client knows, the same on every node")
+		logger.Warn().
+			Msg("CLUSTER_SECRET is not set, or is AUTH_TOKEN, which thus lets nodes join: " +
+				"set a secret that no client knows, the same on every node")
 	default:
-		logger.Warn().Msgf("CLUSTER_SECRET has fewer than %d characters, so POST /cluster/nodes is rejected: set a longer one, the same on every node", clusterSecretBytesSafe)
+		logger.Warn().
+			Msgf("CLUSTER_SECRET has fewer than %d characters, so POST /cluster/nodes is rejected: "+
+				"set a longer one, the same on every node", clusterSecretBytesSafe)
 	}
 }

@@ -15,7 +15,8 @@ func secretIn(content []byte) (secret, error) {
 	text := strings.TrimSpace(string(content))
 	if !access.IsToken(text) {
 		return "", fault.Newf(fault.Invalid, "invalid_argument",
-			"the file holds no token or secret; expected %d to %d printable ASCII characters without spaces", access.TokenBytesMin, access.TokenBytesMax)
+			"the file holds no token or secret; expected %d to %d printable ASCII characters without spaces",
+			access.TokenBytesMin, access.TokenBytesMax)
 	}
 	return secret(text), nil
 }
@@ -23,7 +24,8 @@ func secretIn(content []byte) (secret, error) {
 // watchToken loads the admin token from AUTH_TOKEN_FILE, and again when the file changes.
 func (r *Reloader) watchToken(tokens *access.Tokens) error {
 	var settled []string
-	if r.config.Role() == cluster.Embedded || r.config.ClusterSecret != "" { // otherwise nodes use the token until a restart
+	if r.config.Role() == cluster.Embedded || r.config.ClusterSecret != "" {
+		// otherwise nodes use the token until a restart
 		settled = []string{"AUTH_TOKEN"}
 	}
 	return r.Watch(&Files{
@@ -59,7 +61,8 @@ func (r *Reloader) RejectedFiles() (reasons []string) {
 				reason = strings.ReplaceAll(reason, " "+path, "")
 			}
 			options := strings.Join(w.Options, " and ") + ": "
-			reasons = append(reasons, options+strings.TrimPrefix(reason, options)) // A read error names the option already.
+			// A read error names the option already.
+			reasons = append(reasons, options+strings.TrimPrefix(reason, options))
 		}
 	}
 	return reasons
@@ -109,7 +112,8 @@ func (r *Reloader) WatchTokens(tokens *access.Tokens) error {
 	} else if r.config.AuthToken != "" {
 		tokens.AddAdmin("AUTH_TOKEN", string(r.config.AuthToken))
 		if quoted := r.config.quoted["AUTH_TOKEN"]; quoted != "" && !access.IsPublic(string(r.config.AuthToken)) {
-			tokens.AddAdmin("AUTH_TOKEN", string(quoted)) // clients of earlier releases send the quotes of CONFIG_FILE, too
+			// clients of earlier releases send the quotes of CONFIG_FILE, too
+			tokens.AddAdmin("AUTH_TOKEN", string(quoted))
 		}
 	}
 	if r.config.TokensFile == "" {

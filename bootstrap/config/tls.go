@@ -66,7 +66,8 @@ func (c Config) probeTLS() (*tls.Config, error) {
 	return https.Loopback(filesOf(contents))
 }
 
-// WatchCertificate loads the certificate of the HTTP API, and again when its files change. It returns nil for plain HTTP.
+// WatchCertificate loads the certificate of the HTTP API, and again when its files change. It returns nil for plain
+// HTTP.
 func (r *Reloader) WatchCertificate() (*https.Certificate, error) {
 	if r.config.TLSCertFile == "" {
 		return nil, nil //nolint:nilnil // plain HTTP needs none

@@ -115,8 +115,8 @@ func readSmall(path string) (content []byte, err error) {
 	return bytes.TrimPrefix(content, []byte("\ufeff")), err // Some editors write a byte order mark.
 }
 
-// Watch loads files, and again when they change and on SIGHUP. options are those whose values the files hold. Call it before
-// Run.
+// Watch loads files, and again when they change and on SIGHUP. options are those whose values the files hold. Call it
+// before Run.
 func (r *Reloader) Watch(w *Files, options ...string) error {
 	r.files = append(r.files, w)
 	r.OnReload(func(Config) error { return w.load() }, options...)
@@ -130,7 +130,8 @@ func (r *Reloader) PollFiles() {
 		options := strings.Join(w.Options, " and ")
 		switch {
 		case err != nil:
-			r.logger.Error().Err(err).Str("options", options).Msg("a changed file cannot be used; what it held before stays in use")
+			r.logger.Error().Err(err).Str("options", options).
+				Msg("a changed file cannot be used; what it held before stays in use")
 		case changed && w.AtRestart:
 			r.logger.Info().Str("options", options).Msg("the next start will use a changed file")
 		case changed:

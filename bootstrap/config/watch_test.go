@@ -27,8 +27,10 @@ func TestWatchedFiles(t *testing.T) {
 	f := func(wantChanged bool, wantUsed, wantErr string) {
 		t.Helper()
 		changed, err := w.poll()
-		if changed != wantChanged || used != wantUsed || (err != nil) != (wantErr != "") || err != nil && !strings.Contains(err.Error(), wantErr) {
-			t.Errorf("look()=%v, %v with %q in use, want %v, %q with %q", changed, err, used, wantChanged, wantErr, wantUsed)
+		if changed != wantChanged || used != wantUsed || (err != nil) != (wantErr != "") ||
+			err != nil && !strings.Contains(err.Error(), wantErr) {
+			t.Errorf("look()=%v, %v with %q in use, want %v, %q with %q",
+				changed, err, used, wantChanged, wantErr, wantUsed)
 		}
 	}
 	f(false, "1", "")

@@ -36,9 +36,12 @@ func TestWelcome(t *testing.T) {
 			t.Errorf("the token shows in %s", out.String())
 		}
 	}
-	f(nil, "127.0.0.1:8080", "a single node, its data in ./data, ready after", "  Console    http://localhost:8080\n", " demo\n", "local-dev-token-123, for this machine only")
-	f(map[string]string{"AUTH_TOKEN": "s3cret-token", "STORAGE": "memory"}, "[::]:81", "in memory only", " demo --server http://localhost:81\n", "the one in AUTH_TOKEN")
-	f(map[string]string{"AUTH_TOKEN": "s3cret-token", "NODE_ROLE": "worker", "NODE_ID": "w"}, "192.0.2.1:8080", "node w, worker of a cluster", "http://192.0.2.1:8080\n")
+	f(nil, "127.0.0.1:8080", "a single node, its data in ./data, ready after", "  Console    http://localhost:8080\n",
+		" demo\n", "local-dev-token-123, for this machine only")
+	f(map[string]string{"AUTH_TOKEN": "s3cret-token", "STORAGE": "memory"}, "[::]:81", "in memory only",
+		" demo --server http://localhost:81\n", "the one in AUTH_TOKEN")
+	f(map[string]string{"AUTH_TOKEN": "s3cret-token", "NODE_ROLE": "worker", "NODE_ID": "w"}, "192.0.2.1:8080",
+		"node w, worker of a cluster", "http://192.0.2.1:8080\n")
 }
 
 // TestReadmeShowsTheWelcome compares the first screen in README.md with the real one.
@@ -55,7 +58,8 @@ func TestReadmeShowsTheWelcome(t *testing.T) {
 	c.NewWelcome(&out, "v1").Print(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8080})
 	screen, _, _ := strings.Cut(strings.ReplaceAll(out.String(), cli.Name(), "./bin/raftmetrics"), "\n\nCtrl-C")
 	differs := regexp.MustCompile(`RaftMetrics \S+:|after [0-9.]+ s`) // the version and the time
-	if screen = differs.ReplaceAllString(screen, ""); !strings.Contains(differs.ReplaceAllString(string(readme), ""), "$ make run"+screen+"\n```") {
+	screen = differs.ReplaceAllString(screen, "")
+	if !strings.Contains(differs.ReplaceAllString(string(readme), ""), "$ make run"+screen+"\n```") {
 		t.Errorf("README.md does not show\n%s", out.String())
 	}
 }

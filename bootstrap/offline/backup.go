@@ -27,7 +27,8 @@ func backupCommand(p Program) *cobra.Command {
 	var connection cli.ConnectionFlags
 	create := &cobra.Command{
 		Use: "create FILE", Short: "back up a running cluster to a file",
-		Long: "Any node of the cluster can serve the backup. The server keeps running, and its clients are not interrupted.",
+		Long: "Any node of the cluster can serve the backup. The server keeps running, " +
+			"and its clients are not interrupted.",
 		RunE: func(cmd *cobra.Command, args []string) error { return createBackup(cmd, args[0], connection, p) },
 	}
 	connection.AddTo(create)
@@ -41,7 +42,8 @@ func backupCommand(p Program) *cobra.Command {
 		Use: "restore FILE", Short: "create the data directory of a new node from a backup",
 		Long: "Afterwards `raftmetrics` starts with that directory as a single node. It can grow into a cluster.",
 	}
-	flags := cli.AddOptions(restore, p.Options(append(nodeOptions, "DATA_DIR", "SHARDS", "METRIC_SPREAD", "REPLICATION_FACTOR")...))
+	flags := cli.AddOptions(restore,
+		p.Options(append(nodeOptions, "DATA_DIR", "SHARDS", "METRIC_SPREAD", "REPLICATION_FACTOR")...))
 	restore.RunE = func(cmd *cobra.Command, args []string) error { return restoreBackup(cmd, args[0], flags, p) }
 
 	cmd := &cobra.Command{Use: "backup", Short: "create, verify and restore backups"}
@@ -121,7 +123,8 @@ func wrongChecksums(shards []shard.ID) error {
 	for i, id := range shards {
 		names[i] = id.String()
 	}
-	return fault.New(fault.Corrupt, "backup_damaged", "the data of these shards is not what was written: "+strings.Join(names, ", "))
+	return fault.New(fault.Corrupt, "backup_damaged",
+		"the data of these shards is not what was written: "+strings.Join(names, ", "))
 }
 
 func verifyBackup(cmd *cobra.Command, path string) (err error) {
@@ -136,7 +139,8 @@ func verifyBackup(cmd *cobra.Command, path string) (err error) {
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%d of %d checksums right\n", len(b.Shards)-len(wrong), len(b.Shards)); err != nil {
+	if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%d of %d checksums right\n", len(b.Shards)-len(wrong),
+		len(b.Shards)); err != nil {
 		return err
 	}
 	if len(wrong) > 0 {
@@ -222,7 +226,8 @@ func printStartCommand(out io.Writer, node *nodeBuilder) error {
 	if node.settings.IsSet("NODE_ID") {
 		start += " --node-id " + node.settings.NodeID
 	}
-	_, err := fmt.Fprintf(out, "%s is a node of a new cluster, %s. Start it: %s\n", node.dir.Path(), node.state.Blueprint().ClusterID, start)
+	_, err := fmt.Fprintf(out, "%s is a node of a new cluster, %s. Start it: %s\n",
+		node.dir.Path(), node.state.Blueprint().ClusterID, start)
 	return err
 }
 

@@ -57,7 +57,8 @@ func createNode(s Settings, from string, kept inherited, at metric.Timestamp) (_
 		return nil, err
 	}
 	b := &nodeBuilder{settings: s, dir: dir, from: from, scratch: filepath.Join(dir.Path(), scratchFolder)}
-	if err := errors.Join(b.found(kept), dir.SaveRetentionTime(outbound.RetentionTime{At: at}), os.Mkdir(b.scratch, 0o700)); err != nil {
+	if err := errors.Join(b.found(kept), dir.SaveRetentionTime(outbound.RetentionTime{At: at}),
+		os.Mkdir(b.scratch, 0o700)); err != nil {
 		return nil, errors.Join(err, b.discard())
 	}
 	return b, nil
@@ -101,7 +102,8 @@ func (b *nodeBuilder) DistributeShard(ctx context.Context, id shard.ID, data io.
 	if b.distributor == nil {
 		blueprint := b.state.Blueprint()
 		options := b.storageOptions(b.dir.Path(), blueprint.ClusterID)
-		if b.distributor, err = offline.NewDistributor(ctx, options, blueprint.Shards, b.from, filepath.Join(b.scratch, "source")); err != nil {
+		if b.distributor, err = offline.NewDistributor(ctx, options, blueprint.Shards, b.from,
+			filepath.Join(b.scratch, "source")); err != nil {
 			return err
 		}
 	}
@@ -129,14 +131,16 @@ func (b *nodeBuilder) storageOptions(directory, clusterID string) duckdb.Options
 func (b *nodeBuilder) Finish(ctx context.Context) error {
 	if b.store != nil {
 		err := b.store.Close()
-		if b.store = nil; err != nil {
+		b.store = nil
+		if err != nil {
 			return err
 		}
 	}
 	if b.distributor != nil {
 		err := b.distributor.Finish(ctx)
 		err = errors.Join(err, b.distributor.Close())
-		if b.distributor = nil; err != nil {
+		b.distributor = nil
+		if err != nil {
 			return err
 		}
 	} else if err := b.adoptShards(ctx); err != nil {
@@ -153,7 +157,9 @@ func (b *nodeBuilder) Finish(ctx context.Context) error {
 
 // adoptShards gives the placed shards to the new cluster.
 func (b *nodeBuilder) adoptShards(ctx context.Context) error {
-	files, err := offline.Open(offline.Options{Scratch: b.scratch, MemoryBytesMax: b.settings.MemoryBytesMax, Threads: b.settings.Threads}) //nolint:contextcheck // it starts at once
+	files, err := offline.Open(offline.Options{
+		Scratch: b.scratch, MemoryBytesMax: b.settings.MemoryBytesMax, Threads: b.settings.Threads,
+	}) //nolint:contextcheck // it starts at once
 	if err != nil {
 		return err
 	}
@@ -171,7 +177,8 @@ func (b *nodeBuilder) adoptShards(ctx context.Context) error {
 func (b *nodeBuilder) createLogs() error {
 	failed := error(nil)
 	log, err := raftlog.Open(raftlog.Options{
-		Dir: filepath.Join(b.dir.Path(), datadir.LogFolder), FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(err error) { failed = err },
+		Dir: filepath.Join(b.dir.Path(), datadir.LogFolder), FS: raftlog.PrivateFS(), Log: zerolog.Nop(),
+		Fatal: func(err error) { failed = err },
 	})
 	if err != nil {
 		return err

@@ -15,7 +15,8 @@ func TestFilesHaveTheFormatOfTheirCluster(t *testing.T) {
 		if err := b.state.SetFormatLevel(level); err != nil {
 			t.Fatal(err)
 		}
-		if got := b.storageOptions(t.TempDir(), "c").Features; got == nil || got.Enabled(cluster.Chunks) != (level.Enabled(cluster.Chunks)) {
+		if got := b.storageOptions(t.TempDir(), "c").Features; got == nil ||
+			got.Enabled(cluster.Chunks) != level.Enabled(cluster.Chunks) {
 			t.Errorf("at level %d the files are written in the other form", level)
 		}
 	}

@@ -26,16 +26,19 @@ func recoverCommand(p Program) *cobra.Command {
 	var o recoverOptions
 	cmd := &cobra.Command{
 		Use: "recover", Short: "build one node from the data directories that survived a disaster",
-		Long: "For clusters that have permanently lost the quorum of a shard. Stop all nodes first. It shows the best replica of\n" +
+		Long: "For clusters that have permanently lost the quorum of a shard. Stop all nodes first. " +
+			"It shows the best replica of\n" +
 			"each shard and what may be missing. The directories that it reads are not changed.",
 		PreRunE: cli.RequireFlags("from", "to"),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return recoverNode(cmd, o, p) },
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&o.from, "from", nil, "data `directory` of a node of the cluster, or a copy of one; give all that are left")
+	flags.StringArrayVar(&o.from, "from", nil,
+		"data `directory` of a node of the cluster, or a copy of one; give all that are left")
 	flags.StringVar(&o.to, "to", "", "data `directory` to create; must be empty")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would be done, and change nothing")
-	flags.BoolVar(&o.allowMissingShards, "allow-missing-shards", false, "continue if some shards have no replica in any directory; they become empty")
+	flags.BoolVar(&o.allowMissingShards, "allow-missing-shards", false,
+		"continue if some shards have no replica in any directory; they become empty")
 	o.server = cli.AddOptions(cmd, p.Options(nodeOptions...))
 	return cmd
 }
@@ -68,11 +71,13 @@ func recoverNode(cmd *cobra.Command, o recoverOptions, program Program) (err err
 		return err
 	}
 	if len(missing) > 0 && !o.allowMissingShards {
-		return fault.Newf(fault.Corrupt, "shards_missing", "no directory has a replica of these shards: %s; add directories with --from, "+
-			"or go on without what was in them with --allow-missing-shards", strings.Join(missing, ", "))
+		return fault.Newf(fault.Corrupt, "shards_missing",
+			"no directory has a replica of these shards: %s; add directories with --from, "+
+				"or go on without what was in them with --allow-missing-shards", strings.Join(missing, ", "))
 	}
 	if o.dryRun {
-		_, err := fmt.Fprintln(cmd.OutOrStdout(), "Nothing was changed. Without --dry-run this makes a node of a new cluster.")
+		_, err := fmt.Fprintln(cmd.OutOrStdout(),
+			"Nothing was changed. Without --dry-run this makes a node of a new cluster.")
 		return err
 	}
 	return fillNode(ctx, s, from, cmd)
@@ -86,7 +91,8 @@ func makeScratch(to string) (string, error) {
 	}
 	scratch, err := os.MkdirTemp(filepath.Dir(to), ".raftmetrics-recover-")
 	if err != nil {
-		return "", fault.Field("--to", "is in a directory in which nothing can be created ("+err.Error()+")", "a path with an existing parent")
+		return "", fault.Field("--to", "is in a directory in which nothing can be created ("+err.Error()+")",
+			"a path with an existing parent")
 	}
 	return scratch, nil
 }
@@ -94,9 +100,11 @@ func makeScratch(to string) (string, error) {
 // fillNode makes the new node.
 func fillNode(ctx context.Context, s Settings, from *sources, cmd *cobra.Command) error {
 	blueprint := from.State().Blueprint()
-	s.Shards, s.MetricSpread, s.ReplicationFactor = blueprint.Shards.Count(), blueprint.Shards.Spread(), blueprint.ReplicationFactor
+	s.Shards, s.MetricSpread, s.ReplicationFactor = blueprint.Shards.Count(), blueprint.Shards.Spread(),
+		blueprint.ReplicationFactor
 	s.ShardMap = blueprint.Shards.Version()
-	to, err := createNode(s, blueprint.ClusterID, inherited{from.State().Retention(), from.State().ConfigObjects()}, from.retained)
+	to, err := createNode(s, blueprint.ClusterID, inherited{from.State().Retention(), from.State().ConfigObjects()},
+		from.retained)
 	if err != nil {
 		return err
 	}
@@ -106,7 +114,8 @@ func fillNode(ctx context.Context, s Settings, from *sources, cmd *cobra.Command
 	if err != nil {
 		return errors.Join(err, to.discard())
 	}
-	if _, err := fmt.Fprintln(cmd.OutOrStdout(), "Never start the old directories again: their cluster is gone, and this one has what they had."); err != nil {
+	if _, err := fmt.Fprintln(cmd.OutOrStdout(),
+		"Never start the old directories again: their cluster is gone, and this one has what they had."); err != nil {
 		return err
 	}
 	return printStartCommand(cmd.OutOrStdout(), to)

@@ -29,7 +29,8 @@ const (
 	// add up. A decrease is a counter reset to zero; the step is then the new value.
 	Increase
 	// Rate is Increase per second: divided by the window's width or, without windows, by the time between the series'
-	// last sample and the one before the range or, if there is none, the first. The rate of a group is the sum over its series.
+	// last sample and the one before the range or, if there is none, the first. The rate of a group is the sum over its
+	// series.
 	Rate
 	// Delta is the sum of all steps without reset handling, so decreases are negative. It is meant for gauges.
 	Delta
@@ -57,7 +58,8 @@ type aggregation struct {
 // Measure with a new Detail, as spread.go does for stddev. The naive reference implementations in search_test.go,
 // tests/contract and tests/e2e need it too.
 var aggregations = [...]aggregation{
-	Avg: {name: "avg"}, Min: {name: "min"}, Max: {name: "max"}, Sum: {name: "sum"}, Count: {name: "count"}, // see evaluate
+	// see evaluate
+	Avg: {name: "avg"}, Min: {name: "min"}, Max: {name: "max"}, Sum: {name: "sum"}, Count: {name: "count"},
 	First:    {name: "first", detail: DetailEnds, recorded: true, evaluate: first},
 	Last:     {name: "last", detail: DetailEnds, recorded: true, evaluate: last},
 	Stddev:   {name: "stddev", measure: &spread, recorded: true, evaluate: deviation},
@@ -115,7 +117,8 @@ func (f Aggregation) Append(b []byte) []byte {
 }
 
 // aggregationForm describes the syntax of a list of aggregations, for error messages.
-var aggregationForm = "a comma list of " + strings.Join(AggregationNames(), ", ") + ", p50 and other quantiles up to p99.99"
+var aggregationForm = "a comma list of " + strings.Join(AggregationNames(), ", ") +
+	", p50 and other quantiles up to p99.99"
 
 // ParseAggregation parses the name of one aggregation.
 func ParseAggregation(text string) (Aggregation, error) {
@@ -146,7 +149,8 @@ func parseQuantile(text string) (Aggregation, bool) {
 func ParseAggregations(text string) ([]Aggregation, error) {
 	parts := strings.Split(text, ",")
 	if len(parts) > AggregationsMax {
-		return nil, fault.Field(FieldAggregations, "names "+strconv.Itoa(len(parts))+" aggregations", "at most "+strconv.Itoa(AggregationsMax))
+		return nil, fault.Field(FieldAggregations, "names "+strconv.Itoa(len(parts))+" aggregations",
+			"at most "+strconv.Itoa(AggregationsMax))
 	}
 	aggregations := make([]Aggregation, 0, len(parts))
 	for _, part := range parts {

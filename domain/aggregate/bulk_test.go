@@ -15,7 +15,9 @@ func TestAddAllEqualsAdd(t *testing.T) {
 	value := rapid.OneOf(
 		rapid.Float64Range(-100, 100),
 		rapid.Float64Range(-math.MaxFloat64, math.MaxFloat64),
-		rapid.SampledFrom([]float64{0, 1, -1, 1e300, -1e300, math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64}),
+		rapid.SampledFrom([]float64{
+			0, 1, -1, 1e300, -1e300, math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64,
+		}),
 	)
 	rapid.Check(t, func(t *rapid.T) {
 		before := rapid.SliceOfN(value, 0, 3).Draw(t, "before")
@@ -35,7 +37,8 @@ func TestAddAllEqualsAdd(t *testing.T) {
 		}
 		all.AddAll(values)
 		if all.Count() != one.Count() || all.Min() != one.Min() || all.Max() != one.Max() {
-			t.Fatalf("count, min, max are %d %v %v, want %d %v %v", all.Count(), all.Min(), all.Max(), one.Count(), one.Min(), one.Max())
+			t.Fatalf("count, min, max are %d %v %v, want %d %v %v", all.Count(), all.Min(), all.Max(), one.Count(),
+				one.Min(), one.Max())
 		}
 		sum, err := all.Sum()
 		if _, want := one.Sum(); (err == nil) != (want == nil) {
@@ -69,7 +72,8 @@ func TestAddUnsummedEqualsAdd(t *testing.T) {
 			all.addUnsummed(values)
 		}
 		if all.Count() != one.Count() || all.Min() != one.Min() || all.Max() != one.Max() {
-			t.Fatalf("count, min, max are %d %v %v, want %d %v %v", all.Count(), all.Min(), all.Max(), one.Count(), one.Min(), one.Max())
+			t.Fatalf("count, min, max are %d %v %v, want %d %v %v", all.Count(), all.Min(), all.Max(), one.Count(),
+				one.Min(), one.Max())
 		}
 		if _, err := all.Sum(); (err != nil) != (all.Count() > 0) {
 			t.Fatalf("the sum of %d values that were not summed: %v", all.Count(), err)

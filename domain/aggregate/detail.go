@@ -34,7 +34,8 @@ func DetailOf(requested []Aggregation) (d Detail) {
 		if int(f) >= len(aggregations) {
 			continue
 		}
-		if d |= aggregations[f].detail; aggregations[f].measure != nil {
+		d |= aggregations[f].detail
+		if aggregations[f].measure != nil {
 			d |= aggregations[f].measure.Detail
 		}
 	}
@@ -48,8 +49,8 @@ type End struct {
 	Series string // canonical key; breaks timestamp ties
 }
 
-// Details are the plain numbers of a Partial in addition to Parts, for adapters that send or compute them. A field is nil
-// if the Partial does not have that detail. All are nil without samples.
+// Details are the plain numbers of a Partial in addition to Parts, for adapters that send or compute them. A field is
+// nil if the Partial does not have that detail. All are nil without samples.
 type Details struct {
 	Ends  *Ends
 	Steps *Steps
@@ -60,7 +61,8 @@ type Details struct {
 // Ends are the first and the last sample of a cell.
 type Ends struct{ First, Last End }
 
-// merge adds the ends of other samples. If both have samples of the same series and time, those of o are later in the log.
+// merge adds the ends of other samples. If both have samples of the same series and time, those of o are later in the
+// log.
 func (e *Ends) merge(o Ends) {
 	if before(o.First, e.First) {
 		e.First = o.First
@@ -73,7 +75,8 @@ func (e *Ends) merge(o Ends) {
 func before(a, b End) bool { return a.At < b.At || a.At == b.At && a.Series < b.Series }
 
 // ErrNoDetail means that partials are missing a detail that the query needs. It indicates a defect.
-var ErrNoDetail = fault.New(fault.Internal, "partial_without_detail", "internal error: a partial result is missing a detail; please report it")
+var ErrNoDetail = fault.New(fault.Internal, "partial_without_detail",
+	"internal error: a partial result is missing a detail; please report it")
 
 // Details returns the details of p, which share p's memory.
 func (p Partial) Details() Details {
@@ -90,7 +93,8 @@ func (p Partial) WithDetails(q Query, start metric.Timestamp, group []string, d 
 	has := bitIf(d.Ends != nil, DetailEnds) | bitIf(d.Steps != nil, DetailSteps)
 	spans := q.narrowing.Spans(group, start)
 	switch {
-	case p.Count() == 0 || has != carried&(DetailEnds|DetailSteps) || len(d.Sums) != carried.sums() || len(d.Spans) != len(spans):
+	case p.Count() == 0 || has != carried&(DetailEnds|DetailSteps) || len(d.Sums) != carried.sums() ||
+		len(d.Spans) != len(spans):
 		return Partial{}, errParts
 	case d.Ends != nil && !d.Ends.valid(), !spansValid(spans, d.Spans, p.Count()):
 		return Partial{}, errParts

@@ -22,11 +22,14 @@ type earlier struct {
 // needsLookback reports whether FillPrevious needs values from before the range.
 func (s *Search) needsLookback() bool {
 	q := &s.request.Query
-	if s.request.Fill != FillPrevious || s.request.WithoutLead || q.window.IsZero() || q.span.from == metric.TimestampMin {
+	if s.request.Fill != FillPrevious || s.request.WithoutLead || q.window.IsZero() ||
+		q.span.from == metric.TimestampMin {
 		return false
 	}
 	first := q.window.Start(q.span.from)
-	return len(q.groupBy) == 0 && len(s.kept) == 0 || slices.ContainsFunc(s.kept, func(g Group) bool { return g.Cells[0].Start > first })
+	return len(q.groupBy) == 0 && len(s.kept) == 0 || slices.ContainsFunc(s.kept, func(g Group) bool {
+		return g.Cells[0].Start > first
+	})
 }
 
 // newestBefore returns the query for the newest sample of each group before the range of q.

@@ -17,7 +17,8 @@ type finisher struct {
 }
 
 func newFinisher(req Request) *finisher {
-	f := &finisher{query: req.Query, aggregations: req.Aggregations, fill: req.Fill, exactIndexes: make([]int, len(req.Aggregations))}
+	f := &finisher{query: req.Query, aggregations: req.Aggregations, fill: req.Fill, exactIndexes: make([]int,
+		len(req.Aggregations))}
 	place := 0
 	for i, fn := range req.Aggregations {
 		if _, is := fn.Quantile(); is {
@@ -101,7 +102,8 @@ func (f *finisher) spanWindows(t Table) error {
 	if err := CheckWindows(w, f.first, f.last); err != nil {
 		return err
 	}
-	if f.windows = w.count(f.first, f.last, WindowsMax); f.windows*len(f.resultGroups) > CellsMax {
+	f.windows = w.count(f.first, f.last, WindowsMax)
+	if f.windows*len(f.resultGroups) > CellsMax {
 		return ErrTooManyCells.WithDetail("limit", CellsMax)
 	}
 	return nil

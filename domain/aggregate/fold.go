@@ -59,7 +59,8 @@ func (b *Builder) FoldTags(tags metric.Tags) (*Fold, error) {
 }
 
 func (b *Builder) beginFold(tags metric.Tags) (*Fold, error) {
-	if b.endFold(); b.err != nil {
+	b.endFold()
+	if b.err != nil {
 		return nil, b.err
 	}
 	group := b.lastGroup
@@ -220,7 +221,8 @@ func (f *Fold) move(at metric.Timestamp) error {
 		return err
 	}
 	f.inside = false
-	if f.cell = cell; f.detail == 0 {
+	f.cell = cell
+	if f.detail == 0 {
 		return nil
 	}
 	if cell.more == nil {

@@ -40,7 +40,9 @@ func TestStddevPrecision(t *testing.T) {
 					one := &all[i%2]
 					one.times, one.values = append(one.times, int64(i)), append(one.values, v)
 				}
-				query := aggregate.Request{Query: mustQuery(r, aggregate.QuerySpec{}), Aggregations: []aggregate.Aggregation{aggregate.Stddev}}
+				query := aggregate.Request{
+					Query: mustQuery(r, aggregate.QuerySpec{}), Aggregations: []aggregate.Aggregation{aggregate.Stddev},
+				}
 				result, _, err := execute(r, query, &all, func() {})
 				if err != nil {
 					r.Fatal(err)
@@ -136,13 +138,15 @@ func TestFoldLimits(t *testing.T) {
 	t.Run("held", func(t *testing.T) {
 		var plan []aggregate.PlannedCell
 		for i := range 10 {
-			plan = append(plan, aggregate.PlannedCell{Tags: []string{strconv.Itoa(i)}, Spans: []aggregate.Span{{Low: 0, High: 9}}})
+			plan = append(plan,
+				aggregate.PlannedCell{Tags: []string{strconv.Itoa(i)}, Spans: []aggregate.Span{{Low: 0, High: 9}}})
 		}
 		narrowing, err := aggregate.NewNarrowing(plan)
 		if err != nil {
 			t.Fatal(err)
 		}
-		q := mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"host"}, Detail: aggregate.DetailNarrow, Narrowing: narrowing})
+		q := mustQuery(t,
+			aggregate.QuerySpec{GroupBy: []string{"host"}, Detail: aggregate.DetailNarrow, Narrowing: narrowing})
 		b := aggregate.NewBuilder(q)
 		aggregate.SetHeldLeft(b, 200)
 		for i := 0; err == nil && i < 10; i++ {
@@ -172,7 +176,8 @@ func TestMissingDetailIsAnError(t *testing.T) {
 		t.Errorf("a fold over samples without details: %v", err)
 	}
 	for _, f := range []aggregate.Aggregation{aggregate.First, aggregate.Stddev, aggregate.Rate, p(50)} {
-		if _, err := aggregate.Finish(q, b.Table(), []aggregate.Aggregation{f}, aggregate.FillNone); !errors.Is(err, aggregate.ErrNoDetail) {
+		if _, err := aggregate.Finish(q, b.Table(), []aggregate.Aggregation{f},
+			aggregate.FillNone); !errors.Is(err, aggregate.ErrNoDetail) {
 			t.Errorf("%v without its detail: %v", f, err)
 		}
 	}
@@ -209,9 +214,16 @@ func BenchmarkFold(b *testing.B) {
 		{"ends", aggregate.QuerySpec{Detail: aggregate.DetailEnds}},
 		{"spread", aggregate.QuerySpec{Detail: aggregate.DetailSpread}},
 		{"steps", aggregate.QuerySpec{Detail: aggregate.DetailSteps}},
-		{"linear bins", aggregate.QuerySpec{Detail: aggregate.DetailNarrow, Narrowing: plan(whole.Binned(1024, aggregate.Linear))}},
-		{"ordinal bins", aggregate.QuerySpec{Detail: aggregate.DetailNarrow, Narrowing: plan(whole.Binned(1024, aggregate.Ordinal))}},
-		{"two spans", aggregate.QuerySpec{Detail: aggregate.DetailNarrow, Narrowing: plan(aggregate.Span{Low: 95, High: 95.1}, aggregate.Span{Low: 98.9, High: 99})}},
+		{"linear bins", aggregate.QuerySpec{
+			Detail: aggregate.DetailNarrow, Narrowing: plan(whole.Binned(1024, aggregate.Linear)),
+		}},
+		{"ordinal bins", aggregate.QuerySpec{
+			Detail: aggregate.DetailNarrow, Narrowing: plan(whole.Binned(1024, aggregate.Ordinal)),
+		}},
+		{"two spans", aggregate.QuerySpec{
+			Detail: aggregate.DetailNarrow, Narrowing: plan(aggregate.Span{Low: 95, High: 95.1},
+				aggregate.Span{Low: 98.9, High: 99}),
+		}},
 	} {
 		q := mustQuery(b, c.spec)
 		for _, all := range []string{"one by one", "all"} {

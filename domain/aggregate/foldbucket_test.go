@@ -37,7 +37,9 @@ func TestBucketsEqualSamples(t *testing.T) {
 			if scale != Values {
 				first = first.Binned(3, scale)
 			}
-			plan, err := NewNarrowing([]PlannedCell{{Tags: []string{}, Start: spec.Window.Start(0), Spans: []Span{first, {Low: edges[2], High: edges[3]}}}})
+			plan, err := NewNarrowing([]PlannedCell{
+				{Tags: []string{}, Start: spec.Window.Start(0), Spans: []Span{first, {Low: edges[2], High: edges[3]}}},
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -104,6 +106,7 @@ func equalCells(a, b Cell) bool {
 	return a.Start == b.Start && p == q && slices.EqualFunc(x, y, func(p, q SpanCount) bool {
 		byValue := cmp.Compare[float64]
 		return p.Below == q.Below && p.Inside == q.Inside && slices.Equal(p.Bins, q.Bins) &&
-			slices.Equal(slices.SortedFunc(slices.Values(p.Values), byValue), slices.SortedFunc(slices.Values(q.Values), byValue))
+			slices.Equal(slices.SortedFunc(slices.Values(p.Values), byValue),
+				slices.SortedFunc(slices.Values(q.Values), byValue))
 	})
 }

@@ -60,7 +60,8 @@ func (q Query) tableBytes(groups, cells int) int64 {
 
 // charge reserves memory for what the builder adds, in growing steps.
 func (b *Builder) charge(bytes int64) error {
-	if b.credit -= bytes; b.credit >= 0 || b.query.memory == nil {
+	b.credit -= bytes
+	if b.credit >= 0 || b.query.memory == nil {
 		return nil
 	}
 	b.step = min(max(2*b.step, 4<<10), reserveStepMax)

@@ -28,7 +28,8 @@ const (
 // ErrTooManyPlanned and ErrTooManyHeld are returned for quantiles over too many cells.
 var (
 	ErrTooManyPlanned = fault.Newf(fault.Unprocessable, "too_many_quantile_cells",
-		"exact quantiles of more than %d values of group and window; use fewer groups or wider windows", PlannedCellsMax)
+		"exact quantiles of more than %d values of group and window; use fewer groups or wider windows",
+		PlannedCellsMax)
 	ErrTooManyHeld = fault.Newf(fault.Unprocessable, "too_many_held",
 		"quantiles would hold more than %d values and counters in memory; use fewer groups or wider windows", HeldMax)
 )
@@ -141,7 +142,8 @@ func NewNarrowing(cells []PlannedCell) (Narrowing, error) {
 	for i := range cells {
 		c := &cells[i]
 		if len(c.Spans) == 0 || len(c.Spans) > SpansMax {
-			return Narrowing{}, fault.Field("narrowing", "has a cell without spans or with too many", "1 to 32 spans a cell")
+			return Narrowing{}, fault.Field("narrowing", "has a cell without spans or with too many",
+				"1 to 32 spans a cell")
 		}
 		for j := range c.Spans {
 			if err := c.Spans[j].check(); err != nil {
@@ -152,7 +154,8 @@ func NewNarrowing(cells []PlannedCell) (Narrowing, error) {
 			}
 			held += c.Spans[j].Bins * binNumbers
 		}
-		if spans += len(c.Spans); spans > PlannedSpansMax {
+		spans += len(c.Spans)
+		if spans > PlannedSpansMax {
 			return Narrowing{}, ErrTooManyPlanned.WithDetail("limit", PlannedSpansMax)
 		}
 		key := groupKey(c.Tags)

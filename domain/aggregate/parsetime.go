@@ -13,7 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-const timeForm = "a time such as 2025-11-27T10:30:00Z, 2025-11-27 10:30 or 2025-11-27 (in UTC without an offset), the seconds, ms, µs or ns since 1970, or a time before now such as -1h or now-7d"
+const timeForm = "a time such as 2025-11-27T10:30:00Z, 2025-11-27 10:30 or 2025-11-27 (in UTC without an offset), " +
+	"the seconds, ms, µs or ns since 1970, or a time before now such as -1h or now-7d"
 
 var errInvalidTime = errors.New("no form of a time matches")
 
@@ -63,7 +64,10 @@ func isLocalTime(text string) bool {
 	if m := looseISO.FindStringSubmatch(text); m != nil {
 		return m[10] == "" && m[11] == ""
 	}
-	return slices.ContainsFunc(calendarSpans, func(c calendarSpan) bool { _, err := time.Parse(c.layout, text); return err == nil })
+	return slices.ContainsFunc(calendarSpans, func(c calendarSpan) bool {
+		_, err := time.Parse(c.layout, text)
+		return err == nil
+	})
 }
 
 // parseCommonTime is the fast path for the formats that are common in large files.
@@ -119,10 +123,15 @@ type calendarSpan struct {
 }
 
 // calendarSpans are the layouts of days, months and years, which denote their first or last instant.
-var calendarSpans = []calendarSpan{{time.DateOnly, 0, 0, 1}, {"20060102", 0, 0, 1}, {"2006-01", 0, 1, 0}, {"2006", 1, 0, 0}}
+var calendarSpans = []calendarSpan{
+	{time.DateOnly, 0, 0, 1}, {"20060102", 0, 0, 1}, {"2006-01", 0, 1, 0}, {"2006", 1, 0, 0},
+}
 
 // looseISO matches date, time, fraction and offset in the formats of ISO 8601, databases and spreadsheets.
-var looseISO = regexp.MustCompile(`^(\d{4})(-?)(\d\d)(-?)(\d\d)(?:[Tt]| +)(\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d{1,9}))?)? ?(?:([Zz]|UTC|GMT)|([+-]\d\d)(?::?(\d\d))?)?$`)
+var looseISO = regexp.MustCompile(
+	`^(\d{4})(-?)(\d\d)(-?)(\d\d)(?:[Tt]| +)(\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d{1,9}))?)? ` +
+		`?(?:([Zz]|UTC|GMT)|([+-]\d\d)(?::?(\d\d))?)?$`,
+)
 
 // strictISO converts a date and time to the format that metric.ParseTimestamp accepts.
 func strictISO(text string) (strict string, ok bool) {
@@ -140,7 +149,8 @@ func strictISO(text string) (strict string, ok bool) {
 	if m[11] != "" {
 		offset = m[11] + ":" + orElse(m[12], "00")
 	}
-	return m[1] + "-" + m[3] + "-" + m[5] + "T" + m[6] + ":" + m[7] + ":" + orElse(m[8], "00") + "." + orElse(m[9], "0") + offset, true
+	return m[1] + "-" + m[3] + "-" + m[5] + "T" + m[6] + ":" + m[7] + ":" + orElse(m[8], "00") + "." +
+		orElse(m[9], "0") + offset, true
 }
 
 // The range of Unix timestamps, in seconds. No number falls into it in two different units.

@@ -32,8 +32,10 @@ func TestParseTime(t *testing.T) {
 	}
 	const at = "2025-11-27T10:30:00Z"
 	for _, same := range []string{
-		at, "2025-11-27T10:30Z", "2025-11-27T10:30:00", "2025-11-27 10:30:00", "2025-11-27 10:30", " 2025-11-27  10:30 ",
-		"2025-11-27t10:30:00z", "2025-11-27 10:30:00 UTC", "2025-11-27 11:30:00 +0100", "2025-11-27 11:30:00+01", "2025-11-27T05:00-05:30",
+		at, "2025-11-27T10:30Z", "2025-11-27T10:30:00", "2025-11-27 10:30:00", "2025-11-27 10:30",
+		" 2025-11-27  10:30 ",
+		"2025-11-27t10:30:00z", "2025-11-27 10:30:00 UTC", "2025-11-27 11:30:00 +0100", "2025-11-27 11:30:00+01",
+		"2025-11-27T05:00-05:30",
 		"20251127T103000Z", "20251127T1030", "2025-11-27T10:30:00.000000999Z", "2025-11-27 10:30:00,0",
 		"1764239400", "1764239400.0", "1764239400000", "1764239400000000", "1764239400000000999",
 	} {
@@ -67,8 +69,10 @@ func TestParseTimeRejectsInvalidInput(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		"", "-", "now-", "nowish", "1h", "--1h", "-1y", "-1h30m", "2024-02-30", "2024-8", "1e9", "-5", "1.2.3", "NaN", "yesterday", ".5", "+1",
-		"2025-1127T10:30", "2025-11-27T24:00Z", "2025-11-27T10", "2025-11-27 10:30 PM", "2025-11-27 10:30 CET", "99999999999999999999",
+		"", "-", "now-", "nowish", "1h", "--1h", "-1y", "-1h30m", "2024-02-30", "2024-8", "1e9", "-5", "1.2.3", "NaN",
+		"yesterday", ".5", "+1",
+		"2025-1127T10:30", "2025-11-27T24:00Z", "2025-11-27T10", "2025-11-27 10:30 PM", "2025-11-27 10:30 CET",
+		"99999999999999999999",
 	} {
 		f(text, "a time such as 2025-11-27T10:30:00Z")
 	}
@@ -96,10 +100,12 @@ func TestParseTimeRoundTrip(t *testing.T) {
 		}{
 			"ISO 8601": {metric.Timestamp.String, 1},
 			"space":    {func(t metric.Timestamp) string { return t.Time().Format("2006-01-02 15:04:05.999999") }, 1},
-			"offset":   {func(t metric.Timestamp) string { return t.Time().Format("20060102T150405.999999999 -0700") }, 1},
-			"minutes":  {func(t metric.Timestamp) string { return t.Time().Format("2006-01-02T15:04") }, 60_000_000},
-			"day":      {func(t metric.Timestamp) string { return t.Time().Format("20060102") }, 86400_000000},
-			"s":        {func(t metric.Timestamp) string { return strconv.FormatInt(int64(t)/1e6, 10) }, 1e6},
+			"offset": {func(t metric.Timestamp) string {
+				return t.Time().Format("20060102T150405.999999999 -0700")
+			}, 1},
+			"minutes": {func(t metric.Timestamp) string { return t.Time().Format("2006-01-02T15:04") }, 60_000_000},
+			"day":     {func(t metric.Timestamp) string { return t.Time().Format("20060102") }, 86400_000000},
+			"s":       {func(t metric.Timestamp) string { return strconv.FormatInt(int64(t)/1e6, 10) }, 1e6},
 			"s.fraction": {func(t metric.Timestamp) string {
 				return strconv.FormatInt(int64(t)/1e6, 10) + t.Time().Format(".000000")
 			}, 1},
@@ -132,13 +138,15 @@ func TestParseTimeRoundTrip(t *testing.T) {
 
 // couldBeDate reports whether an epoch of the far future looks like a date and a time without separators.
 func couldBeDate(text string) bool {
-	return regexp.MustCompile(`^(19|20|21)\d\d(0[1-9]|1[0-2])([0-2]\d|3[01])([01]\d|2[0-3])[0-5]\d([0-5]\d)?$`).MatchString(text)
+	return regexp.MustCompile(`^(19|20|21)\d\d(0[1-9]|1[0-2])([0-2]\d|3[01])([01]\d|2[0-3])[0-5]\d([0-5]\d)?$`).
+		MatchString(text)
 }
 
 // TestEpochSecondsCompatibility checks that Unix seconds parse as they did before other units were accepted.
 func TestEpochSecondsCompatibility(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		text := strconv.FormatFloat(rapid.Float64Range(315532800, 4e9).Draw(r, "seconds"), 'f', rapid.IntRange(0, 6).Draw(r, "digits"), 64)
+		text := strconv.FormatFloat(rapid.Float64Range(315532800, 4e9).Draw(r, "seconds"), 'f',
+			rapid.IntRange(0, 6).Draw(r, "digits"), 64)
 		seconds, err := strconv.ParseFloat(text, 64)
 		if err != nil {
 			r.Fatal(err)
@@ -154,7 +162,8 @@ func TestEpochSecondsCompatibility(t *testing.T) {
 // not before its first.
 func FuzzParseTime(f *testing.F) {
 	for _, seed := range []string{
-		"2025-11-27T10:30:00Z", "2025-11-27 10:30 +01", "2025", "20251127", "202511", "1764239400.5", "now-1h", "1/2/2025 10:30", "20251127103000", "000001", "\xff",
+		"2025-11-27T10:30:00Z", "2025-11-27 10:30 +01", "2025", "20251127", "202511", "1764239400.5", "now-1h",
+		"1/2/2025 10:30", "20251127103000", "000001", "\xff",
 	} {
 		f.Add(seed)
 	}

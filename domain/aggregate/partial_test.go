@@ -86,7 +86,9 @@ func TestPartialsInAnySplit(t *testing.T) {
 		{"anything", rapid.Float64Range(-1e300, 1e300), 1e-15},
 		{
 			"cancelling",
-			rapid.SampledFrom([]float64{1, 1e16, -1e16, 1e100, -1e100, 0.1, -0.1, 5e-324, -5e-324, 0, math.Copysign(0, -1)}), 1e-15,
+			rapid.SampledFrom([]float64{
+				1, 1e16, -1e16, 1e100, -1e100, 0.1, -0.1, 5e-324, -5e-324, 0, math.Copysign(0, -1),
+			}), 1e-15,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -147,7 +149,8 @@ func TestOverflow(t *testing.T) {
 func TestSumSurvivesIntermediateOverflow(t *testing.T) {
 	huge := math.MaxFloat64
 	rapid.Check(t, func(r *rapid.T) {
-		values := rapid.SliceOfN(rapid.SampledFrom([]float64{huge, huge / 2, 1e308, 1, 0.1, -3, 5e-324}), 0, 40).Draw(r, "values")
+		values := rapid.SliceOfN(rapid.SampledFrom([]float64{huge, huge / 2, 1e308, 1, 0.1, -3, 5e-324}), 0, 40).
+			Draw(r, "values")
 		for _, v := range values[:len(values)-len(values)/10] {
 			values = append(values, -v)
 		}

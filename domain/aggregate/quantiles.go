@@ -24,7 +24,8 @@ const (
 
 // ErrQuantileUnsettled is returned when concurrent writes keep a search from converging.
 var ErrQuantileUnsettled = fault.Newf(fault.Unavailable, "quantile_unsettled",
-	"the values changed faster than their quantile could be found in %d rounds; try again, or query a range that ends in the past", roundsMax)
+	"the values changed faster than their quantile could be found in %d rounds; try again, "+
+		"or query a range that ends in the past", roundsMax)
 
 // quantiles finds the exact quantiles of many cells in rounds. The counts and extremes of the first table give the
 // initial bounds. Each round requests counts for the spans that contain the target values, until few enough values
@@ -82,7 +83,9 @@ func newQuantiles(q Query, t Table, aggregations []Aggregation) (*quantiles, err
 		s.index[groupKey(g.Tags)] = starts
 		for _, c := range g.Cells {
 			starts[c.Start] = len(s.cells)
-			cell := quantileCell{tags: g.Tags, start: c.Start, targets: targets.alloc(len(aggregations))[:len(aggregations)]}
+			cell := quantileCell{
+				tags: g.Tags, start: c.Start, targets: targets.alloc(len(aggregations))[:len(aggregations)],
+			}
 			for i, f := range aggregations {
 				t := &cell.targets[i]
 				t.low, t.high, t.inside = c.Partial.Min(), c.Partial.Max(), c.Partial.Count()
@@ -131,7 +134,8 @@ func (s *quantiles) next() (Narrowing, bool, error) {
 	if s.open == 0 {
 		return Narrowing{}, false, nil
 	}
-	if s.rounds++; s.rounds > roundsMax {
+	s.rounds++
+	if s.rounds > roundsMax {
 		return Narrowing{}, false, ErrQuantileUnsettled
 	}
 	plan := make([]PlannedCell, 0, s.open)

@@ -73,8 +73,10 @@ func TestQuantilesOfManyValues(t *testing.T) {
 		t.Run(d.name, func(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
 				all := tracesOf(r, rapid.IntRange(4_500, 15_000).Draw(r, "n"), d.draw)
-				q := mustQuery(r, aggregate.QuerySpec{GroupBy: rapid.SampledFrom([][]string{nil, {"host"}}).Draw(r, "by")})
-				result, rounds, err := execute(r, aggregate.Request{Query: q, Aggregations: quantileFunctions}, &all, func() {})
+				q := mustQuery(r,
+					aggregate.QuerySpec{GroupBy: rapid.SampledFrom([][]string{nil, {"host"}}).Draw(r, "by")})
+				result, rounds, err := execute(r, aggregate.Request{Query: q, Aggregations: quantileFunctions},
+					&all, func() {})
 				if err != nil {
 					r.Fatal(err)
 				}
@@ -129,7 +131,8 @@ func TestQuantilesWithConcurrentWrites(t *testing.T) {
 				case 1:
 					shift := rapid.SampledFrom([]float64{0, 1e3, -1e3}).Draw(r, "shift")
 					for range rapid.IntRange(0, 20_000).Draw(r, "more") {
-						one.times, one.values = append(one.times, 1e6), append(one.values, min(max(d.draw(rnd), -1e300), 1e300)+shift)
+						one.times, one.values = append(one.times, 1e6), append(one.values,
+							min(max(d.draw(rnd), -1e300), 1e300)+shift)
 					}
 				}
 			}
@@ -177,7 +180,9 @@ func TestTooManyCellsForQuantiles(t *testing.T) {
 	}
 	f := func(cells int, p aggregate.Partial, want error) {
 		t.Helper()
-		s := aggregate.NewSearch(aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count, quantileFunctions[0]}})
+		s := aggregate.NewSearch(aggregate.Request{
+			Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count, quantileFunctions[0]},
+		})
 		if _, _, err := s.Next(); err != nil {
 			t.Fatal(err)
 		}

@@ -104,7 +104,8 @@ func NewQuery(spec QuerySpec) (Query, error) {
 	seen := make(map[string]bool, len(spec.GroupBy))
 	for _, key := range spec.GroupBy {
 		if _, err := metric.NewTags([]metric.Tag{{Key: key, Value: "-"}}); err != nil {
-			return Query{}, fault.Field(FieldGroupBy, "has the bad tag key "+strconv.Quote(key), "a comma list of tag keys")
+			return Query{}, fault.Field(FieldGroupBy, "has the bad tag key "+strconv.Quote(key),
+				"a comma list of tag keys")
 		}
 		if seen[key] {
 			return Query{}, fault.Field(FieldGroupBy, "names "+key+" twice", "each tag key once")
@@ -112,14 +113,17 @@ func NewQuery(spec QuerySpec) (Query, error) {
 		seen[key] = true
 	}
 	if len(spec.GroupBy) > metric.TagsMax {
-		return Query{}, fault.Field(FieldGroupBy, "names "+strconv.Itoa(len(spec.GroupBy))+" keys", "at most "+strconv.Itoa(metric.TagsMax))
+		return Query{}, fault.Field(FieldGroupBy, "names "+strconv.Itoa(len(spec.GroupBy))+" keys",
+			"at most "+strconv.Itoa(metric.TagsMax))
 	}
 	if spec.Detail&^DetailAll != 0 || (spec.Detail&DetailNarrow != 0) == spec.Narrowing.IsZero() {
-		return Query{}, fault.Field("detail", "is unknown or does not go with narrowing", "details that this release knows")
+		return Query{}, fault.Field("detail", "is unknown or does not go with narrowing",
+			"details that this release knows")
 	}
 	q := Query{
 		metric: spec.Metric, matchers: spec.Matchers, span: spec.Range, window: spec.Window,
-		groupBy: slices.Clone(spec.GroupBy), where: spec.Where, detail: spec.Detail, narrowing: spec.Narrowing, manyGroups: spec.ManyGroups,
+		groupBy: slices.Clone(spec.GroupBy), where: spec.Where, detail: spec.Detail, narrowing: spec.Narrowing,
+		manyGroups: spec.ManyGroups,
 	}
 	if spec.Range.from != metric.TimestampMin && spec.Range.to != metric.TimestampMax {
 		if err := CheckWindows(spec.Window, spec.Range.from, spec.Range.to); err != nil {
@@ -134,7 +138,8 @@ func CheckWindows(w Window, first, last metric.Timestamp) error {
 	if w.IsZero() {
 		return nil
 	}
-	if n := (int64(w.Start(last)) - int64(w.Start(first))) / w.Width(); n >= WindowsMax { // approximate for calendar windows
+	if n := (int64(w.Start(last)) - int64(w.Start(first))) / w.Width(); n >= WindowsMax {
+		// approximate for calendar windows
 		return ErrTooManyWindows.WithDetail("limit", WindowsMax)
 	}
 	return nil

@@ -50,7 +50,8 @@ func (r Ranking) rank(groups []Group, values []Value) []Group {
 		if full && compare(i, best[r.Count-1]) > 0 {
 			continue
 		}
-		if best = append(best, i); len(best) == 2*r.Count {
+		best = append(best, i)
+		if len(best) == 2*r.Count {
 			slices.SortFunc(best, compare)
 			best, full = best[:r.Count], true
 		}

@@ -67,7 +67,8 @@ func TestTopOfManyGroups(t *testing.T) {
 		}
 	}
 	sum, median := []aggregate.Aggregation{aggregate.Sum}, []aggregate.Aggregation{p(60)}
-	f(aggregate.Request{Aggregations: sum, Ranking: &aggregate.Ranking{Count: 3}}, name(11_999), name(11_998), name(11_997))
+	f(aggregate.Request{Aggregations: sum, Ranking: &aggregate.Ranking{Count: 3}}, name(11_999), name(11_998),
+		name(11_997))
 	f(aggregate.Request{Aggregations: sum, Ranking: &aggregate.Ranking{Count: 2, Least: true}}, name(0), name(1))
 	f(aggregate.Request{Aggregations: median, Ranking: &aggregate.Ranking{Count: 2}}, name(11_999), name(11_998))
 	f(aggregate.Request{Aggregations: median, Limit: 2}, name(0), name(1))
@@ -85,7 +86,8 @@ func TestManyGroupsRequireRankingOrLimit(t *testing.T) {
 		{aggregate.Request{Query: q}, aggregate.GroupsMax + 1, aggregate.ErrTooManyGroups},
 		{aggregate.Request{Query: q, Limit: 1}, aggregate.GroupsMax + 1, nil},
 		{aggregate.Request{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax, nil},
-		{aggregate.Request{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax + 1, aggregate.ErrTooManyComputed},
+		{aggregate.Request{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax +
+			1, aggregate.ErrTooManyComputed},
 	} {
 		requested, _, err := aggregate.NewSearch(c.query).Next()
 		if err != nil {

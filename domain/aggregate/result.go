@@ -97,7 +97,8 @@ func evaluateDetail(q *Query, fn Aggregation, c *Cell) (float64, error) {
 		return 0, ErrNoDetail
 	}
 	a, x := &aggregations[fn], c.Partial.more
-	if a.detail&DetailEnds != 0 && (x == nil || x.Ends == nil) || a.detail&DetailSteps != 0 && (x == nil || x.Steps == nil) {
+	if a.detail&DetailEnds != 0 && (x == nil || x.Ends == nil) ||
+		a.detail&DetailSteps != 0 && (x == nil || x.Steps == nil) {
 		return 0, ErrNoDetail
 	}
 	if a.measure == nil {

@@ -78,7 +78,9 @@ func TestFinishWithoutWindows(t *testing.T) {
 		groups map[string]map[int64][]float64
 		want   []string
 	}{
-		{"values", plain, map[string]map[int64][]float64{"": {0: {1, 2, 6}}}, []string{"count=3 sum=9 avg=3 min=1 max=6"}},
+		{"values", plain, map[string]map[int64][]float64{"": {0: {1, 2, 6}}}, []string{
+			"count=3 sum=9 avg=3 min=1 max=6",
+		}},
 		{"none", plain, nil, []string{"count=0 sum=null avg=null min=null max=null"}},
 		{
 			"groups", grouped,
@@ -132,16 +134,27 @@ func TestFinishFills(t *testing.T) {
 		}},
 		{"open, no sample", open, aggregate.FillNull, nil, nil},
 		{"half, no sample", half, aggregate.FillNull, nil, nil},
-		{"closed, no sample", aggregate.QuerySpec{Window: ten, Range: mustRange(t, -5, 5)}, aggregate.FillNull, nil, []string{
-			"[-10,0) avg=null count=0", "[0,10) avg=null count=0",
-		}},
-		{"groups span alike", by, aggregate.FillNull, map[string]map[int64][]float64{"a": {0: {1}}, "b": {20: {2}}}, []string{
-			"host=a [0,10) avg=1 count=1", "host=a [10,20) avg=null count=0", "host=a [20,30) avg=null count=0",
-			"host=b [0,10) avg=null count=0", "host=b [10,20) avg=null count=0", "host=b [20,30) avg=2 count=1",
-		}},
+		{
+			"closed, no sample",
+			aggregate.QuerySpec{Window: ten, Range: mustRange(t, -5, 5)},
+			aggregate.FillNull,
+			nil,
+			[]string{
+				"[-10,0) avg=null count=0", "[0,10) avg=null count=0",
+			},
+		},
+		{
+			"groups span alike", by, aggregate.FillNull,
+			map[string]map[int64][]float64{"a": {0: {1}}, "b": {20: {2}}},
+			[]string{
+				"host=a [0,10) avg=1 count=1", "host=a [10,20) avg=null count=0", "host=a [20,30) avg=null count=0",
+				"host=b [0,10) avg=null count=0", "host=b [10,20) avg=null count=0", "host=b [20,30) avg=2 count=1",
+			},
+		},
 	} {
 		q := mustQuery(t, c.spec)
-		a, err := aggregate.Finish(q, tableOf(t, q, c.groups), []aggregate.Aggregation{aggregate.Avg, aggregate.Count}, c.fill)
+		a, err := aggregate.Finish(q, tableOf(t, q, c.groups), []aggregate.Aggregation{aggregate.Avg, aggregate.Count},
+			c.fill)
 		if diff := cmp.Diff(c.want, lines(a)); err != nil || diff != "" {
 			t.Errorf("%s: %v (-want +got):\n%s", c.name, err, diff)
 		}
@@ -156,10 +169,12 @@ func TestFinishLimits(t *testing.T) {
 	count := []aggregate.Aggregation{aggregate.Count}
 	apart := map[string]map[int64][]float64{"": {0: {1}, 10 * aggregate.WindowsMax: {1}}}
 	q := mustQuery(t, aggregate.QuerySpec{Window: ten})
-	if _, err := aggregate.Finish(q, tableOf(t, q, apart), count, aggregate.FillNull); !errors.Is(err, aggregate.ErrTooManyWindows) {
+	if _, err := aggregate.Finish(q, tableOf(t, q, apart), count, aggregate.FillNull); !errors.Is(err,
+		aggregate.ErrTooManyWindows) {
 		t.Errorf("filling too many windows: %v", err)
 	}
-	if a, err := aggregate.Finish(q, tableOf(t, q, apart), count, aggregate.FillNone); err != nil || len(lines(a)) != 2 {
+	if a, err := aggregate.Finish(q, tableOf(t, q, apart), count, aggregate.FillNone); err != nil ||
+		len(lines(a)) != 2 {
 		t.Errorf("two windows far apart: %v, %v", lines(a), err)
 	}
 
@@ -168,7 +183,8 @@ func TestFinishLimits(t *testing.T) {
 		groups[strconv.Itoa(i)] = map[int64][]float64{0: {1}, 10 * 9_999: {1}}
 	}
 	q = mustQuery(t, aggregate.QuerySpec{Window: ten, GroupBy: []string{"k"}})
-	if _, err := aggregate.Finish(q, tableOf(t, q, groups), count, aggregate.FillNull); !errors.Is(err, aggregate.ErrTooManyCells) {
+	if _, err := aggregate.Finish(q, tableOf(t, q, groups), count, aggregate.FillNull); !errors.Is(err,
+		aggregate.ErrTooManyCells) {
 		t.Errorf("filling too many cells: %v", err)
 	}
 }
@@ -182,11 +198,13 @@ func TestFinishOverflow(t *testing.T) {
 		q := mustQuery(t, spec)
 		table := tableOf(t, q, map[string]map[int64][]float64{"": {0: {1e308, 1e308}}})
 		for _, f := range []aggregate.Aggregation{aggregate.Sum, aggregate.Avg} {
-			if a, err := aggregate.Finish(q, table, []aggregate.Aggregation{f}, aggregate.FillNone); !errors.Is(err, aggregate.ErrOverflow) {
+			if a, err := aggregate.Finish(q, table, []aggregate.Aggregation{f},
+				aggregate.FillNone); !errors.Is(err, aggregate.ErrOverflow) {
 				t.Errorf("%s of an overflow: %v, %v", f, lines(a), err)
 			}
 		}
-		a, err := aggregate.Finish(q, table, []aggregate.Aggregation{aggregate.Max, aggregate.Count}, aggregate.FillNone)
+		a, err := aggregate.Finish(q, table, []aggregate.Aggregation{aggregate.Max, aggregate.Count},
+			aggregate.FillNone)
 		if err != nil || !strings.HasSuffix(lines(a)[0], "max=1e+308 count=2") {
 			t.Errorf("max and count next to an overflow: %v, %v", lines(a), err)
 		}

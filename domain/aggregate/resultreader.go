@@ -109,7 +109,8 @@ func (r *ResultReader) evaluate(c *Cell) {
 
 // fillWindow sets the values of a window without samples.
 func (r *ResultReader) fillWindow() {
-	if r.Values = r.filler; r.filling {
+	r.Values = r.filler
+	if r.filling {
 		return
 	}
 	r.filling = true

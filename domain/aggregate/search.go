@@ -72,7 +72,8 @@ func (s *Search) Next() (q Query, more bool, err error) {
 		case stageWhole:
 			return s.request.Query.WithoutWindows(0), true, nil
 		case stageSettled:
-			if s.stage = stageDone; s.needsLookback() {
+			s.stage = stageDone
+			if s.needsLookback() {
 				s.stage = stageBefore
 			}
 			continue
@@ -221,7 +222,8 @@ func (s *Search) narrow() (err error) {
 	return err
 }
 
-var errSearch = fault.New(fault.Internal, "search_order", "internal error: search steps called out of order; please report it")
+var errSearch = fault.New(fault.Internal, "search_order",
+	"internal error: search steps called out of order; please report it")
 
 // Result returns the result once Next has returned more = false. It returns ErrOverflow for a sum or avg out of range,
 // and ErrTooManyWindows or ErrTooManyCells if filling exceeds the limits.

@@ -112,7 +112,8 @@ func naive(fn aggregate.Aggregation, cell []naiveSample, width float64) aggregat
 			continue
 		}
 		delta.Add(delta, newBig(s.value)).Sub(delta, newBig(*s.prev))
-		if grown.Add(grown, newBig(s.value)); s.value >= *s.prev {
+		grown.Add(grown, newBig(s.value))
+		if s.value >= *s.prev {
 			grown.Sub(grown, newBig(*s.prev))
 		}
 	}
@@ -177,7 +178,8 @@ func naiveRate(cell []naiveSample) float64 {
 	for _, list := range bySeries {
 		grown := newBig(0)
 		for i := 1; i < len(list); i++ {
-			if grown.Add(grown, newBig(list[i].value)); list[i].value >= list[i-1].value {
+			grown.Add(grown, newBig(list[i].value))
+			if list[i].value >= list[i-1].value {
 				grown.Sub(grown, newBig(list[i-1].value))
 			}
 		}
@@ -270,9 +272,13 @@ var anyQuery = rapid.Custom(func(r *rapid.T) aggregate.Request {
 		spec.Where, _ = aggregate.NewWhere(op, rapid.SampledFrom([]float64{0, 1, 20, 1e200}).Draw(r, "limit"))
 	}
 	aggregations := rapid.Permutation(richer).Draw(r, "aggregations")
-	query := aggregate.Request{Query: mustQuery(r, spec), Aggregations: aggregations[:rapid.IntRange(1, len(aggregations)).Draw(r, "n")]}
+	query := aggregate.Request{
+		Query: mustQuery(r, spec), Aggregations: aggregations[:rapid.IntRange(1, len(aggregations)).Draw(r, "n")],
+	}
 	if spec.GroupBy != nil && rapid.Bool().Draw(r, "ranked") {
-		query.Ranking = &aggregate.Ranking{Count: rapid.IntRange(1, 4).Draw(r, "top"), Least: rapid.Bool().Draw(r, "least")}
+		query.Ranking = &aggregate.Ranking{
+			Count: rapid.IntRange(1, 4).Draw(r, "top"), Least: rapid.Bool().Draw(r, "least"),
+		}
 	}
 	query.Limit = rapid.IntRange(0, 3).Draw(r, "limit")
 	return query
@@ -357,7 +363,8 @@ func checkValues(r *rapid.T, got []aggregate.Value, cell []naiveSample, width fl
 			bound *= 1e6 * float64(len(all)+1)
 		}
 		if v.Null != want.Null || !sameNumber(v.Aggregation, v.Number, want.Number, bound) {
-			r.Fatalf("%v = %v (null %v), want %v (null %v) of %v", v.Aggregation, v.Number, v.Null, want.Number, want.Null, cell)
+			r.Fatalf("%v = %v (null %v), want %v (null %v) of %v", v.Aggregation, v.Number, v.Null, want.Number,
+				want.Null, cell)
 		}
 	}
 }

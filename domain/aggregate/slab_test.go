@@ -21,15 +21,18 @@ func TestGroupsDoNotAlias(t *testing.T) {
 	aggregations := []aggregate.Aggregation{aggregate.Count, aggregate.Last, aggregate.Stddev, aggregate.Increase}
 	rapid.Check(t, func(r *rapid.T) {
 		spec := aggregate.QuerySpec{
-			Range: mustRange(t, -40, 40), GroupBy: rapid.SampledFrom([][]string{nil, {"i"}, {"host"}, {"host", "i"}}).Draw(r, "by"),
-			Detail: aggregate.DetailOf(aggregations),
+			Range:   mustRange(t, -40, 40),
+			GroupBy: rapid.SampledFrom([][]string{nil, {"i"}, {"host"}, {"host", "i"}}).Draw(r, "by"),
+			Detail:  aggregate.DetailOf(aggregations),
 		}
 		if rapid.Bool().Draw(r, "windows") {
 			spec.Window = window
 		}
 		q := mustQuery(r, spec)
 		table := fold(r, q, anyTraces.Draw(r, "traces"))
-		fill := rapid.SampledFrom([]aggregate.Fill{aggregate.FillNone, aggregate.FillNull, aggregate.FillZero, aggregate.FillPrevious}).Draw(r, "fill")
+		fill := rapid.SampledFrom([]aggregate.Fill{
+			aggregate.FillNone, aggregate.FillNull, aggregate.FillZero, aggregate.FillPrevious,
+		}).Draw(r, "fill")
 		finish := func(t aggregate.Table) aggregate.Result {
 			result, err := aggregate.Finish(q, t, aggregations, fill)
 			if err != nil {

@@ -55,7 +55,8 @@ func (c *SpanCount) add(s *Span, v float64) {
 		c.Inside++
 		c.Bins[s.Bin(v)].add(v)
 	default:
-		if c.Inside++; c.Inside <= SpanValuesMax {
+		c.Inside++
+		if c.Inside <= SpanValuesMax {
 			c.Values = append(c.Values, v)
 		} else {
 			c.Values = nil

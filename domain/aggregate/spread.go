@@ -15,7 +15,9 @@ const (
 	squaresLarge // of values above 2^400, times 2^-600
 )
 
-var spread = Measure{Detail: DetailSpread, Sums: 3, add: func(sums []Compensated, values []float64) { (*Spread)(sums).addAll(values) }}
+var spread = Measure{Detail: DetailSpread, Sums: 3, add: func(sums []Compensated, values []float64) {
+	(*Spread)(sums).addAll(values)
+}}
 
 func deviation(_ *Query, c *Cell, sums []Compensated) (float64, error) {
 	return finite((*Spread)(sums).deviation(c.Partial))

@@ -64,7 +64,10 @@ type slabs struct {
 
 // NewBuilder returns an empty builder for the table of q.
 func NewBuilder(q Query) *Builder {
-	return &Builder{query: q, groups: map[string]*groupBuilder{}, samplesLeft: SamplesMax, samplesInitial: SamplesMax, heldLeft: HeldMax, perCell: q.tableBytes(0, 1)}
+	return &Builder{
+		query: q, groups: map[string]*groupBuilder{}, samplesLeft: SamplesMax, samplesInitial: SamplesMax,
+		heldLeft: HeldMax, perCell: q.tableBytes(0, 1),
+	}
 }
 
 // expectedMax bounds the groups that Expect allocates for, since a few groups may have many series.
@@ -101,7 +104,8 @@ func (b *Builder) Absorb(branch *Builder) error {
 
 // count accounts for samples that were read.
 func (b *Builder) count(n int64) error {
-	if b.samplesLeft -= n; b.samplesLeft < 0 && b.query.detail != 0 {
+	b.samplesLeft -= n
+	if b.samplesLeft < 0 && b.query.detail != 0 {
 		return ErrTooManySamples.WithDetail("limit", SamplesMax)
 	}
 	return nil
@@ -112,7 +116,8 @@ func (b *Builder) Query() Query { return b.query }
 
 // hold accounts for details that grew by n numbers.
 func (b *Builder) hold(n int) error {
-	if b.heldLeft -= n; b.heldLeft < 0 {
+	b.heldLeft -= n
+	if b.heldLeft < 0 {
 		return ErrTooManyHeld.WithDetail("limit", HeldMax)
 	}
 	return b.charge(int64(n) * heldBytes)
@@ -176,8 +181,8 @@ func (b *Builder) add(key string, tags []string) (GroupHandle, error) {
 	return GroupHandle{b: b, g: g}, nil
 }
 
-// Cell returns the partial of the window that starts at start, for the caller to change. The pointer is valid as long as
-// the builder. It returns ErrTooManyCells or ErrTooManyWindows over a limit.
+// Cell returns the partial of the window that starts at start, for the caller to change. The pointer is valid as long
+// as the builder. It returns ErrTooManyCells or ErrTooManyWindows over a limit.
 func (h GroupHandle) Cell(start metric.Timestamp) (*Partial, error) {
 	g := h.g
 	if i := g.find(start); i >= 0 {
@@ -289,7 +294,8 @@ func (b *Builder) Table() Table {
 	b.endFold()
 	// The separator sorts before all characters of tags, so keys have the order of their tags.
 	slices.SortFunc(b.order, func(a, b *groupBuilder) int { return strings.Compare(a.key, b.key) })
-	t := Table{SeriesKnown: b.known, Groups: make([]Group, 0, len(b.order)), SamplesRead: b.read + b.samplesInitial - b.samplesLeft}
+	t := Table{SeriesKnown: b.known, Groups: make([]Group, 0,
+		len(b.order)), SamplesRead: b.read + b.samplesInitial - b.samplesLeft}
 	for _, g := range b.order {
 		cells := g.table()
 		if len(cells) == 0 {

@@ -30,7 +30,9 @@ func hosts(b *testing.B) []metric.Series {
 	b.Helper()
 	list := make([]metric.Series, benchGroups)
 	for i := range list {
-		tags, err := metric.NewTags([]metric.Tag{{Key: "host", Value: "host_" + strconv.Itoa(i)}, {Key: "region", Value: "eu"}})
+		tags, err := metric.NewTags([]metric.Tag{
+			{Key: "host", Value: "host_" + strconv.Itoa(i)}, {Key: "region", Value: "eu"},
+		})
 		if err == nil {
 			list[i], err = metric.NewSeries(cpu(b), tags)
 		}
@@ -84,7 +86,8 @@ func BenchmarkManyGroups(b *testing.B) {
 			for b.Loop() {
 				builder := aggregate.NewBuilder(q)
 				c.fill(builder)
-				resultOf(b, aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Avg}}, builder.Table(), benchGroups)
+				resultOf(b, aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Avg}},
+					builder.Table(), benchGroups)
 			}
 		})
 	}
@@ -142,6 +145,8 @@ func BenchmarkFilledWindows(b *testing.B) {
 	table := builder.Table()
 	b.ReportAllocs()
 	for b.Loop() {
-		resultOf(b, aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations(), Fill: aggregate.FillNull}, table, 1)
+		resultOf(b, aggregate.Request{
+			Query: q, Aggregations: aggregate.DefaultAggregations(), Fill: aggregate.FillNull,
+		}, table, 1)
 	}
 }

@@ -83,7 +83,9 @@ func TestTablesInAnySplit(t *testing.T) {
 		if diff := cmp.Diff(plain(whole), plain(table)); diff != "" {
 			r.Fatalf("merged parts differ from the whole (-whole +merged):\n%s", diff)
 		}
-		if !slices.IsSortedFunc(table.Groups, func(a, b aggregate.Group) int { return slices.Compare(a.Tags, b.Tags) }) {
+		if !slices.IsSortedFunc(table.Groups, func(a, b aggregate.Group) int {
+			return slices.Compare(a.Tags, b.Tags)
+		}) {
 			r.Fatalf("groups are not in order: %v", table.Groups)
 		}
 		for _, g := range table.Groups {

@@ -69,8 +69,9 @@ var calendarUnits = []struct {
 }{{"mo", 1}, {"y", 12}}
 
 const (
-	calendarForm = "a whole number and a unit of ms, s, m, h, d, w, mo (months), y, such as 5m or 1mo, at most 100 years"
-	monthsMax    = 1200
+	calendarForm = "a whole number and a unit of ms, s, m, h, d, w, mo (months), y, " +
+		"such as 5m or 1mo, at most 100 years"
+	monthsMax = 1200
 	// localWidthMin is the smallest width at which windows follow a zone's local time. Narrower ones are the same in
 	// most zones, and would be twice as long where clocks are set back.
 	localWidthMin = 2 * 3600 * microsPerSecond
@@ -104,7 +105,8 @@ func ParseWindowIn(text string, zone Zone) (Window, error) {
 func CalendarWindow(span, months int64, shifts []Shift) (Window, error) {
 	sorted := slices.IsSortedFunc(shifts, func(a, b Shift) int { return cmp.Compare(a.At, b.At) })
 	inside := !slices.ContainsFunc(shifts, func(s Shift) bool { return max(s.Offset, -s.Offset) > offsetMax })
-	if (span == 0) == (months == 0) || span < 0 || span > windowWidthMax || span%microsPerSecond != 0 || months < 0 || months > monthsMax || !sorted || !inside || len(shifts) > ShiftsMax {
+	if (span == 0) == (months == 0) || span < 0 || span > windowWidthMax || span%microsPerSecond != 0 || months < 0 ||
+		months > monthsMax || !sorted || !inside || len(shifts) > ShiftsMax {
 		return Window{}, fault.Field("window", "has a calendar out of bounds", calendarForm)
 	}
 	usual := max(span, months*30*microsPerDay)

@@ -118,9 +118,11 @@ func TestCalendarWindows(t *testing.T) {
 		{"Europe/Rome", "1h", "2025-10-26T01:30:00Z", "2025-10-26T01:00:00Z", "2025-10-26T02:00:00Z"},
 		{"UTC", "1mo", "2024-02-29T23:59:59Z", "2024-02-01T00:00:00Z", "2024-03-01T00:00:00Z"},
 		{"UTC", "1y", "1969-12-31T23:59:59Z", "1969-01-01T00:00:00Z", "1970-01-01T00:00:00Z"},
-		{"Africa/Cairo", "1d", "2024-04-26T12:00:00Z", "2024-04-25T22:00:00Z", "2024-04-26T21:00:00Z"},   // no midnight
-		{"America/Havana", "1d", "2024-11-03T04:30:00Z", "2024-11-03T04:00:00Z", "2024-11-04T05:00:00Z"}, // two midnights
-		{"Pacific/Apia", "1d", "2011-12-30T10:00:00Z", "2011-12-30T10:00:00Z", "2011-12-31T10:00:00Z"},   // a day was skipped
+		{"Africa/Cairo", "1d", "2024-04-26T12:00:00Z", "2024-04-25T22:00:00Z", "2024-04-26T21:00:00Z"}, // no midnight
+		// two midnights
+		{"America/Havana", "1d", "2024-11-03T04:30:00Z", "2024-11-03T04:00:00Z", "2024-11-04T05:00:00Z"},
+		// a day was skipped
+		{"Pacific/Apia", "1d", "2011-12-30T10:00:00Z", "2011-12-30T10:00:00Z", "2011-12-31T10:00:00Z"},
 		{"Asia/Kolkata", "1d", "2024-08-01T12:00:00Z", "2024-07-31T18:30:00Z", "2024-08-01T18:30:00Z"},
 	} {
 		w, err := aggregate.ParseWindowIn(c.window, zoneOf(t, c.zone))
@@ -129,7 +131,8 @@ func TestCalendarWindows(t *testing.T) {
 		}
 		start := w.Start(mustTime(t, c.at))
 		if start.String() != c.start || w.End(start).String() != c.end {
-			t.Errorf("%s window of %s in %s is [%s, %s), want [%s, %s)", c.window, c.at, c.zone, start, w.End(start), c.start, c.end)
+			t.Errorf("%s window of %s in %s is [%s, %s), want [%s, %s)", c.window, c.at, c.zone, start, w.End(start),
+				c.start, c.end)
 		}
 	}
 	for _, text := range []string{"0mo", "1201mo", "101y", "1month", "-1y", "y", "1x"} {
@@ -142,17 +145,22 @@ func TestCalendarWindows(t *testing.T) {
 // TestCalendarWindowsTileTime draws instants, most of them near clock changes.
 func TestCalendarWindowsTileTime(t *testing.T) {
 	var zones []aggregate.Zone
-	for _, name := range []string{"Europe/Rome", "America/Havana", "Africa/Cairo", "Pacific/Apia", "Australia/Lord_Howe", "Africa/Casablanca", "America/Scoresbysund"} {
+	for _, name := range []string{
+		"Europe/Rome", "America/Havana", "Africa/Cairo", "Pacific/Apia", "Australia/Lord_Howe", "Africa/Casablanca",
+		"America/Scoresbysund",
+	} {
 		zones = append(zones, zoneOf(t, name))
 	}
 	rapid.Check(t, func(r *rapid.T) {
 		zone := rapid.SampledFrom(zones).Draw(r, "zone")
-		w, err := aggregate.ParseWindowIn(rapid.SampledFrom([]string{"2h", "6h", "1d", "3d", "1w", "1mo", "5mo", "1y"}).Draw(r, "window"), zone)
+		w, err := aggregate.ParseWindowIn(rapid.SampledFrom([]string{"2h", "6h", "1d", "3d", "1w", "1mo", "5mo", "1y"}).
+			Draw(r, "window"), zone)
 		if err != nil {
 			r.Fatalf("ParseWindowIn: %v", err)
 		}
 		_, _, shifts, _ := w.Calendar()
-		at := metric.Timestamp(rapid.SampledFrom(shifts).Draw(r, "shift").At + rapid.Int64Range(-2*86400, 2*86400).Draw(r, "off")*1_000_000)
+		at := metric.Timestamp(rapid.SampledFrom(shifts).Draw(r, "shift").At +
+			rapid.Int64Range(-2*86400, 2*86400).Draw(r, "off")*1_000_000)
 		start := w.Start(at)
 		end := w.End(start)
 		if start > at || at >= end || w.Start(start) != start || w.Start(end) != end || w.Start(end-1) != start {

@@ -32,7 +32,8 @@ func NewZone(location *time.Location) Zone {
 	for at := time.Unix(zoneFirst, 0).In(location); len(z.shifts) < ShiftsMax; {
 		_, offset := at.Zone()
 		z.shifts = append(z.shifts, Shift{At: at.UnixMicro(), Offset: int64(offset) * microsPerSecond})
-		if _, at = at.ZoneBounds(); at.IsZero() || at.After(last) {
+		_, at = at.ZoneBounds()
+		if at.IsZero() || at.After(last) {
 			break
 		}
 	}
@@ -103,7 +104,8 @@ func monthStart(month int64) int64 {
 
 // modulo returns the remainder of n, never negative.
 func modulo(n, of int64) int64 {
-	if n %= of; n < 0 {
+	n %= of
+	if n < 0 {
 		n += of
 	}
 	return n

@@ -15,7 +15,8 @@ func (s *State) AddNode(n Node) error {
 		return errDuplicateNode(n.id)
 	}
 	if len(s.nodes) >= NodesMax {
-		return fault.Newf(fault.Exhausted, "too_many_nodes", "the cluster has %d nodes already, the most it can have", NodesMax)
+		return fault.Newf(fault.Exhausted, "too_many_nodes",
+			"the cluster has %d nodes already, the most it can have", NodesMax)
 	}
 	s.nodes = slices.Insert(s.nodes, i, n)
 	s.epoch++
@@ -28,10 +29,9 @@ func (s *State) CanChangeRole(n Node, role Role) bool {
 	return roleNames[role] != "" && n.role != role && (n.role == Embedded || len(s.nodes) == 1)
 }
 
-// Readmit updates a known member. With the same incarnation only its address and role change, and its key
-// is added if the cluster does not know it yet. A new incarnation means that
-// its disk was lost, so each of its replicas is replaced by a new one on the same node. The caller must check first that
-// the old incarnation is not alive.
+// Readmit updates a known member. With the same incarnation only its address and role change, and its key is added if
+// the cluster does not know it yet. A new incarnation means that its disk was lost, so each of its replicas is replaced
+// by a new one on the same node. The caller must check first that the old incarnation is not alive.
 func (s *State) Readmit(n Node) error {
 	i, ok := s.find(n.id)
 	if !ok {
@@ -39,7 +39,8 @@ func (s *State) Readmit(n Node) error {
 	}
 	old := s.nodes[i]
 	if old.role != n.role && !s.CanChangeRole(old, n.role) {
-		return fault.Newf(fault.Conflict, "role_changed", "node %s is known as %s and cannot return as %s", n.id, old.role, n.role)
+		return fault.Newf(fault.Conflict, "role_changed", "node %s is known as %s and cannot return as %s",
+			n.id, old.role, n.role)
 	}
 	if old.incarnation == n.incarnation && !old.key.IsZero() {
 		n.key = old.key
@@ -57,8 +58,8 @@ func (s *State) Readmit(n Node) error {
 	return nil
 }
 
-// renew replaces the replica on node, if there is one, by one with a new id. A departing replica is dropped: it has lost its
-// data, so it must not return.
+// renew replaces the replica on node, if there is one, by one with a new id. A departing replica is dropped: it has
+// lost its data, so it must not return.
 func (s *State) renew(p *Placement, node NodeID) {
 	if old, ok := p.On(node); ok {
 		s.replace(p, old.ID, node)
@@ -154,10 +155,10 @@ func (s *State) Apply(m Move) error {
 	return nil
 }
 
-// replace removes replica old, unless it is 0, and adds one on node, unless that is zero. If a replica is departing from node,
-// it returns with its data and its vote; otherwise the new one gets a new id. A replica that is replaced on its own node
-// has lost its data, so it is removed at once and does not depart. The slices are new, because readers may have the old
-// ones.
+// replace removes replica old, unless it is 0, and adds one on node, unless that is zero. If a replica is departing
+// from node, it returns with its data and its vote; otherwise the new one gets a new id. A replica that is replaced on
+// its own node has lost its data, so it is removed at once and does not depart. The slices are new, because readers may
+// have the old ones.
 func (s *State) replace(p *Placement, old ReplicaID, node NodeID) {
 	next := Placement{Replicas: make([]Replica, 0, len(p.Replicas)+1), Epoch: p.Epoch + 1}
 	var added Replica
@@ -212,7 +213,8 @@ func (s *State) at(group RaftGroup, epoch uint64) (*Placement, error) {
 		p = &s.shards[group.Shard]
 	}
 	if p.Epoch != epoch {
-		return nil, fault.Newf(fault.Conflict, "placement_changed", "the placement is at epoch %d, not %d", p.Epoch, epoch)
+		return nil, fault.Newf(fault.Conflict, "placement_changed", "the placement is at epoch %d, not %d",
+			p.Epoch, epoch)
 	}
 	return p, nil
 }

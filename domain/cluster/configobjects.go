@@ -25,7 +25,8 @@ const (
 
 // ErrConfigObjectsFull is returned when the config objects would exceed their total limits.
 var ErrConfigObjectsFull = fault.Newf(fault.Exhausted, "documents_full",
-	"the cluster stores at most %d config objects, such as rule files, with a total of %d KiB after gzip; remove some", ConfigObjectsMax, ConfigObjectsBytesMax>>10)
+	"the cluster stores at most %d config objects, such as rule files, with a total of %d KiB after gzip; remove some",
+	ConfigObjectsMax, ConfigObjectsBytesMax>>10)
 
 // AnyRevision matches any revision of a config object, including its absence.
 const AnyRevision = ^uint64(0)
@@ -104,7 +105,8 @@ func ErrNoConfigObject(kind, name string) error {
 
 func (s *State) checkRevision(kind, name string, revision uint64) error {
 	if stored, _ := s.ConfigObject(kind, name); revision != AnyRevision && revision != stored.Revision {
-		return fault.Newf(fault.Conflict, "document_changed", "the %s named %q was changed concurrently; read it again", kind, name)
+		return fault.Newf(fault.Conflict, "document_changed",
+			"the %s named %q was changed concurrently; read it again", kind, name)
 	}
 	return nil
 }
@@ -117,12 +119,16 @@ func checkConfigObjects(objects []ConfigObject) error {
 	all := 0
 	for _, d := range objects {
 		for _, name := range []string{d.Kind, d.Name} {
-			if name == "" || len(name) > ConfigObjectNameBytesMax || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
-				return fault.Newf(fault.Invalid, "invalid_name", "%q is not a valid config object name; expected 1 to %d bytes of text", name, ConfigObjectNameBytesMax)
+			if name == "" || len(name) > ConfigObjectNameBytesMax || !utf8.ValidString(name) ||
+				strings.ContainsFunc(name, unicode.IsControl) {
+				return fault.Newf(fault.Invalid, "invalid_name",
+					"%q is not a valid config object name; expected 1 to %d bytes of text",
+					name, ConfigObjectNameBytesMax)
 			}
 		}
 		if len(d.Content) > ConfigObjectBytesMax {
-			return fault.Newf(fault.Invalid, "document_too_large", "the %s named %q takes %d bytes after gzip, over the limit of %d; split it",
+			return fault.Newf(fault.Invalid, "document_too_large",
+				"the %s named %q takes %d bytes after gzip, over the limit of %d; split it",
 				d.Kind, d.Name, len(d.Content), ConfigObjectBytesMax)
 		}
 		all += len(d.Content)

@@ -15,7 +15,9 @@ import (
 func TestConfigObjectLimits(t *testing.T) {
 	s := mustFound(t, 1, 1, mustNode(t, "a", cluster.Worker, 1))
 	put := func(name string, size int) error {
-		return s.PutConfigObject(cluster.ConfigObject{Kind: "note", Name: name, Revision: cluster.AnyRevision, Content: bytes.Repeat([]byte{'x'}, size)})
+		return s.PutConfigObject(cluster.ConfigObject{
+			Kind: "note", Name: name, Revision: cluster.AnyRevision, Content: bytes.Repeat([]byte{'x'}, size),
+		})
 	}
 	rejected := func(err error, code string) {
 		t.Helper()

@@ -1,6 +1,7 @@
 package cluster
 
-// Feature is a stored or replicated format that nodes of an earlier release cannot read. It is used only from its format level on.
+// Feature is a stored or replicated format that nodes of an earlier release cannot read. It is used only from its
+// format level on.
 type Feature uint8
 
 // The features, in the order of their levels.
@@ -45,7 +46,8 @@ const (
 var featureLevels = [...]FormatLevel{
 	SpecialValues: 2,
 
-	OwnKeys: 3, DeletedCount: 3, ListedNames: 3, LeadSteps: 3, Chunks: 3, EvenShards: 3, Claims: 3, Slots: 3, Documents: 3,
+	OwnKeys: 3, DeletedCount: 3, ListedNames: 3, LeadSteps: 3, Chunks: 3, EvenShards: 3, Claims: 3, Slots: 3,
+	Documents: 3,
 
 	KeepValues: 4, ExtendedSeries: 4, ExperimentalRules: 4, LogBlobs: 4, EqualRoles: 4, LeaderNumbers: 4,
 	EndedSeries: 4,
@@ -57,7 +59,8 @@ func (f Feature) Level() FormatLevel { return featureLevels[f] }
 // Enabled reports whether the level has the feature.
 func (l FormatLevel) Enabled(f Feature) bool { return l >= f.Level() }
 
-// Enabled reports whether the cluster may use the feature. LeadSteps is never stored, so a single node has it at any level.
+// Enabled reports whether the cluster may use the feature. LeadSteps is never stored, so a single node has it at any
+// level.
 func (s *State) Enabled(f Feature) bool {
 	return s.FormatLevel().Enabled(f) || f == LeadSteps && len(s.Nodes()) <= 1
 }

@@ -2,7 +2,8 @@ package cluster
 
 import "github.com/raftmetrics/raftmetrics/domain/fault"
 
-// SharedKey is a secret that all nodes of a cluster share. Both ends of a link prove that they hold it. It is never shown.
+// SharedKey is a secret that all nodes of a cluster share. Both ends of a link prove that they hold it. It is never
+// shown.
 type SharedKey [32]byte
 
 // IsZero reports whether there is no key.

@@ -26,7 +26,8 @@ func CommonFormatLevel(own FormatLevel, others []Settings) FormatLevel {
 // that all members can read the new one.
 func (s *State) SetFormatLevel(level FormatLevel) error {
 	if level < s.FormatLevel() {
-		return fault.Newf(fault.Conflict, "level_passed", "the cluster has format level %d and cannot return to %d", s.FormatLevel(), level)
+		return fault.Newf(fault.Conflict, "level_passed", "the cluster has format level %d and cannot return to %d",
+			s.FormatLevel(), level)
 	}
 	if level > s.FormatLevel() {
 		s.level = level

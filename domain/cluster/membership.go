@@ -44,13 +44,13 @@ type Step struct {
 	Remove  []ReplicaID
 }
 
-// NextStep returns the next change of configuration c on the way to placement p. The leader of the Raft group carries it
-// out, and then calls NextStep again:
+// NextStep returns the next change of configuration c on the way to placement p. The leader of the Raft group carries
+// it out, and then calls NextStep again:
 //
 //  1. Remove learners that are not in the placement.
 //  2. Add the missing replicas as learners.
-//  3. Swap learners that are caught up for voters that are not in the placement, in one joint change (Raft thesis, section
-//     4.3). So the group never has fewer voters than wanted, and no replica votes without the log.
+//  3. Swap learners that are caught up for voters that are not in the placement, in one joint change (Raft thesis,
+//     section 4.3). So the group never has fewer voters than wanted, and no replica votes without the log.
 //
 // A learner that does not catch up delays only the removal of one voter. A leader that has to leave first transfers its
 // leadership.

@@ -90,7 +90,9 @@ func model(rt *rapid.T, c cluster.Configuration, step cluster.Step) cluster.Conf
 
 func TestNextStepWaits(t *testing.T) {
 	p := cluster.Placement{Replicas: []cluster.Replica{{ID: 1}, {ID: 2}}}
-	behind := cluster.Configuration{Leader: 1, Members: []cluster.Member{{ID: 1, Active: true, CaughtUp: true}, {ID: 2, Learner: true, Active: true}}}
+	behind := cluster.Configuration{Leader: 1, Members: []cluster.Member{
+		{ID: 1, Active: true, CaughtUp: true}, {ID: 2, Learner: true, Active: true},
+	}}
 	if got := cluster.NextStep(p, behind); got.Kind != cluster.StepWait {
 		t.Fatalf("step %+v with a learner behind, want to wait", got)
 	}
@@ -101,7 +103,8 @@ func TestNextStepWaits(t *testing.T) {
 }
 
 func TestDepartingReplicaStaysReachableUntilSettled(t *testing.T) {
-	s := mustFound(t, 1, 2, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2), mustNode(t, "c", cluster.Worker, 3))
+	s := mustFound(t, 1, 2, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2),
+		mustNode(t, "c", cluster.Worker, 3))
 	p := s.Shard(0)
 	var spare cluster.NodeID
 	for _, n := range s.Nodes() {

@@ -27,8 +27,8 @@ func (s *State) wantedMeta(usable func(NodeID) bool) []NodeID {
 	return ids
 }
 
-// planMeta returns a move that brings the meta group closer to wantedMeta. While its placement is changing, it replaces only
-// members that are lost or drained.
+// planMeta returns a move that brings the meta group closer to wantedMeta. While its placement is changing, it replaces
+// only members that are lost or drained.
 func (s *State) planMeta(liveness Liveness) (Move, bool) {
 	wanted := s.wantedMeta(func(id NodeID) bool {
 		n, _ := s.Node(id)
@@ -53,8 +53,8 @@ func (s *State) planMeta(liveness Liveness) (Move, bool) {
 		}
 	}
 	if m.To.IsZero() && !m.From.IsZero() {
-		// There are fewer usable nodes than members. A lost member stays until there is a replacement, but a draining one is
-		// removed.
+		// There are fewer usable nodes than members. A lost member stays until there is a replacement, but a draining
+		// one is removed.
 		if n, _ := s.Node(m.From); !n.draining || !s.onAllUsable(s.meta, liveness) {
 			return Move{}, false
 		}

@@ -20,8 +20,8 @@ import (
 // NodeIDBytesMax bounds a node's id: it must fit a DNS label.
 const NodeIDBytesMax = 63
 
-// NodeID identifies a node permanently: 1 to NodeIDBytesMax letters, digits, '-', '_' or '.', beginning with a letter or
-// digit.
+// NodeID identifies a node permanently: 1 to NodeIDBytesMax letters, digits, '-', '_' or '.', beginning with a letter
+// or digit.
 type NodeID struct{ text string }
 
 // NewNodeID validates text.
@@ -42,7 +42,8 @@ func isAlphanumeric(c byte) bool {
 }
 
 func errNodeID(text string) error {
-	return fault.Field("node id", "is "+strconv.Quote(text), "1 to 63 letters, digits, '-', '_' or '.', beginning with a letter or digit")
+	return fault.Field("node id", "is "+strconv.Quote(text),
+		"1 to 63 letters, digits, '-', '_' or '.', beginning with a letter or digit")
 }
 
 // String returns the id as a string.
@@ -97,8 +98,8 @@ func ParseRole(text string) (Role, error) {
 	return 0, fault.Field("node role", "is "+strconv.Quote(text), "control or worker, or nothing for a single node")
 }
 
-// Incarnation is a random number that is stored in a node's data directory. A node with an empty directory gets a new one.
-// It is never 0.
+// Incarnation is a random number that is stored in a node's data directory. A node with an empty directory gets a new
+// one. It is never 0.
 type Incarnation uint64
 
 // NodeKey is the public key (Ed25519) of a node's data directory. The node proves its identity to others with the

@@ -6,8 +6,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Move changes the placement of one Raft group: From loses its replica and To gets one. A zero From only adds a replica, a
-// zero To only removes one. If From equals To, the replica is replaced on the same node.
+// Move changes the placement of one Raft group: From loses its replica and To gets one. A zero From only adds a
+// replica, a zero To only removes one. If From equals To, the replica is replaced on the same node.
 type Move struct {
 	Group RaftGroup `json:"group"`
 	From  NodeID    `json:"from,omitzero"`
@@ -25,16 +25,18 @@ type Liveness struct {
 }
 
 // Plan returns the next moves: at most movesMax, and at most one for each Raft group. Repairs come first, then missing
-// replicas, then replicas that belong on a worker, then balance. It is deterministic and moves as few replicas as it can.
-// Among equally good nodes it chooses by rendezvous hashing (Thaler and Ravishankar, 1998). While a placement is changing,
-// it is planned again only if the change needs a node that is lost or drained.
+// replicas, then replicas that belong on a worker, then balance. It is deterministic and moves as few replicas as it
+// can. Among equally good nodes it chooses by rendezvous hashing (Thaler and Ravishankar, 1998). While a placement is
+// changing, it is planned again only if the change needs a node that is lost or drained.
 func (s *State) Plan(liveness Liveness, movesMax int) []Move {
 	var moves []Move
 	if m, ok := s.planMeta(liveness); ok {
 		moves = append(moves, m)
 	}
 	load := s.loads()
-	for _, step := range []func(shard.ID, Liveness, map[NodeID]int) (Move, bool){s.planRepair, s.planMissing, s.planRole, s.planBalance} {
+	for _, step := range []func(shard.ID, Liveness, map[NodeID]int) (Move, bool){
+		s.planRepair, s.planMissing, s.planRole, s.planBalance,
+	} {
 		for i := range s.shards {
 			id := shard.ID(i)
 			if len(moves) >= movesMax {
@@ -113,7 +115,9 @@ func (s *State) planRepair(id shard.ID, liveness Liveness, load map[NodeID]int) 
 
 // othersReachable reports whether all replicas other than r are on reachable nodes.
 func othersReachable(p Placement, r Replica, liveness Liveness) bool {
-	return !slices.ContainsFunc(p.Replicas, func(o Replica) bool { return o.ID != r.ID && liveness.Unreachable(o.Node) })
+	return !slices.ContainsFunc(p.Replicas, func(o Replica) bool {
+		return o.ID != r.ID && liveness.Unreachable(o.Node)
+	})
 }
 
 // onAllUsable reports whether every usable node has a replica already, and there is at least one.
@@ -176,8 +180,8 @@ func (s *State) planBalance(id shard.ID, liveness Liveness, load map[NodeID]int)
 	return Move{Group: ShardGroup(id), From: from, To: target, Epoch: p.Epoch}, !from.IsZero()
 }
 
-// bestTarget returns the node that should get the next replica of the shard. A node whose replica is still departing is the
-// best one, because it has the data.
+// bestTarget returns the node that should get the next replica of the shard. A node whose replica is still departing is
+// the best one, because it has the data.
 func (s *State) bestTarget(id shard.ID, liveness Liveness, load map[NodeID]int) (NodeID, bool) {
 	p := s.shards[id]
 	order := targetOrder{shard: id, load: load, equalRoles: s.hasEqualRoles()}

@@ -55,7 +55,8 @@ func (r *raft) configuration(group cluster.RaftGroup) (c cluster.Configuration, 
 		}
 		voters++
 		if m.Active {
-			if live++; c.Leader != r.leaders[group] {
+			live++
+			if c.Leader != r.leaders[group] {
 				c.Leader = m.ID
 			}
 		}
@@ -80,7 +81,9 @@ func (r *raft) change(group cluster.RaftGroup, step cluster.Step) {
 	default:
 	}
 	gone := append([]cluster.ReplicaID{step.Replica}, step.Remove...)
-	members := slices.DeleteFunc(slices.Clone(r.groups[group]), func(m cluster.Member) bool { return slices.Contains(gone, m.ID) })
+	members := slices.DeleteFunc(slices.Clone(r.groups[group]), func(m cluster.Member) bool {
+		return slices.Contains(gone, m.ID)
+	})
 	for i := range members {
 		members[i].Learner = members[i].Learner && !slices.Contains(step.Promote, members[i].ID)
 	}
@@ -128,7 +131,8 @@ func (r *raft) settle(rt *rapid.T) (ended bool) {
 			case !led || step.Kind == cluster.StepWait:
 				return
 			case step.Kind == cluster.StepSettled:
-				if ended = ended || !p.Settled; !p.Settled {
+				ended = ended || !p.Settled
+				if !p.Settled {
 					if err := r.state.Settle(group, p.Epoch); err != nil {
 						rt.Fatal(err)
 					}
@@ -195,7 +199,8 @@ func TestPlannerConverges(t *testing.T) {
 					rt.Fatal(err)
 				}
 			}
-			if r.begin(rt); rapid.Bool().Draw(rt, "rests") {
+			r.begin(rt)
+			if rapid.Bool().Draw(rt, "rests") {
 				r.quiesce(rt)
 			}
 		}

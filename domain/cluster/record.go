@@ -36,7 +36,8 @@ func (s *State) Record() Record {
 func Restore(r Record) (*State, error) {
 	s := &State{
 		blueprint: r.Blueprint, epoch: r.Epoch, nextReplica: r.NextReplica,
-		nodes: slices.Clone(r.Nodes), meta: r.Meta, shards: slices.Clone(r.Shards), retention: r.Retention, level: r.FormatLevel, keys: r.Keys,
+		nodes: slices.Clone(r.Nodes), meta: r.Meta, shards: slices.Clone(r.Shards), retention: r.Retention,
+		level: r.FormatLevel, keys: r.Keys,
 		objects: slices.Clone(r.Documents),
 	}
 	if r.Retention.Check("retention") != nil {
@@ -54,7 +55,8 @@ func Restore(r Record) (*State, error) {
 	seen := map[ReplicaID]bool{}
 	for _, p := range append([]Placement{s.meta}, s.shards...) {
 		for _, replica := range slices.Concat(p.Replicas, p.Departing) {
-			if _, member := s.find(replica.Node); !member || replica.ID == 0 || replica.ID >= s.nextReplica || seen[replica.ID] {
+			if _, member := s.find(replica.Node); !member || replica.ID == 0 || replica.ID >= s.nextReplica ||
+				seen[replica.ID] {
 				return nil, errRecord("a replica's id or node")
 			}
 			seen[replica.ID] = true

@@ -2,8 +2,8 @@ package cluster
 
 import "github.com/raftmetrics/raftmetrics/domain/shard"
 
-// UnderReplicated returns the shards with fewer live replicas than wanted, ascending. Wanted is the replication factor, or
-// the number of nodes that are not draining if that is lower.
+// UnderReplicated returns the shards with fewer live replicas than wanted, ascending. Wanted is the replication factor,
+// or the number of nodes that are not draining if that is lower.
 func (s *State) UnderReplicated(unreachable func(NodeID) bool) []shard.ID {
 	wanted := 0
 	for _, n := range s.nodes {

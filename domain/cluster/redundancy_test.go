@@ -14,7 +14,8 @@ func unreachable(names ...string) func(cluster.NodeID) bool {
 }
 
 func TestRedundancy(t *testing.T) {
-	s := mustFound(t, 1, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2), mustNode(t, "c", cluster.Worker, 3))
+	s := mustFound(t, 1, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2),
+		mustNode(t, "c", cluster.Worker, 3))
 	f := func(when string, unreachable func(cluster.NodeID) bool, under, lost bool) {
 		t.Helper()
 		if got := len(s.UnderReplicated(unreachable)) == 1; got != under {

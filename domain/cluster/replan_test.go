@@ -11,12 +11,15 @@ import (
 // moved is a shard on a, b and c, whose replica on c is to move to d.
 func moved(t *testing.T) (s *cluster.State, before []cluster.Replica) {
 	t.Helper()
-	s = mustFound(t, 1, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2), mustNode(t, "c", cluster.Worker, 3))
+	s = mustFound(t, 1, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2),
+		mustNode(t, "c", cluster.Worker, 3))
 	before = s.Shard(0).Replicas
 	if err := s.AddNode(mustNode(t, "d", cluster.Worker, 4)); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Apply(cluster.Move{Group: cluster.ShardGroup(0), From: mustID(t, "c"), To: mustID(t, "d"), Epoch: 1}); err != nil {
+	if err := s.Apply(cluster.Move{
+		Group: cluster.ShardGroup(0), From: mustID(t, "c"), To: mustID(t, "d"), Epoch: 1,
+	}); err != nil {
 		t.Fatal(err)
 	}
 	return s, before
@@ -81,7 +84,9 @@ func TestUnreachableNodeGetsNoReplicas(t *testing.T) {
 	if moves := planned(s, liveness); len(moves) != 0 {
 		t.Fatalf("moves %+v while the only node for them is unreachable", moves)
 	}
-	if got := replan(t, s, lostNodes()); !slices.ContainsFunc(got, func(r cluster.Replica) bool { return r.Node == mustID(t, "c") }) {
+	if got := replan(t, s, lostNodes()); !slices.ContainsFunc(got, func(r cluster.Replica) bool {
+		return r.Node == mustID(t, "c")
+	}) {
 		t.Fatalf("replicas %v, want one on c", got)
 	}
 }
@@ -117,12 +122,15 @@ func TestMoveWaitsForEachNewReplica(t *testing.T) {
 	if err := s.AddNode(mustNode(t, "e", cluster.Worker, 5)); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Apply(cluster.Move{Group: cluster.ShardGroup(0), From: mustID(t, "a"), To: mustID(t, "e"), Epoch: 2}); err != nil {
+	if err := s.Apply(cluster.Move{
+		Group: cluster.ShardGroup(0), From: mustID(t, "a"), To: mustID(t, "e"), Epoch: 2,
+	}); err != nil {
 		t.Fatal(err)
 	}
 	for node, moving := range map[string]bool{"d": false, "e": false, "b": true} {
 		if got := len(s.Moving(unreachable(node))) == 1; got != moving {
-			t.Errorf("with %s unreachable the move is in progress: %v, want %v; replicas %v", node, got, moving, s.Shard(0).Replicas)
+			t.Errorf("with %s unreachable the move is in progress: %v, want %v; replicas %v",
+				node, got, moving, s.Shard(0).Replicas)
 		}
 	}
 }
@@ -150,7 +158,8 @@ func TestDeadLearnerDoesNotBlockOthers(t *testing.T) {
 // TestDrainedReplicaStaysWhileAnotherIsUnreachable checks that a replica without a successor is kept. Only two replicas
 // would remain, one of which may be dead, so the shard could lose its quorum for good.
 func TestDrainedReplicaStaysWhileAnotherIsUnreachable(t *testing.T) {
-	s := mustFound(t, 1, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2), mustNode(t, "c", cluster.Worker, 3))
+	s := mustFound(t, 1, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2),
+		mustNode(t, "c", cluster.Worker, 3))
 	if err := s.SetDraining(mustID(t, "a"), true); err != nil {
 		t.Fatal(err)
 	}

@@ -99,7 +99,8 @@ func TestUpgradeBalancesOverAllNodes(t *testing.T) {
 	}
 	moves := converge(t, s, lostNodes())
 	if replicas, leaders := loadsOf(s); moves > 3 || !isBalanced(replicas) || !isBalanced(leaders) {
-		t.Errorf("replicas %v and leaders %v after %d moves, want 6 and 2 on each node after at most 3", replicas, leaders, moves)
+		t.Errorf("replicas %v and leaders %v after %d moves, want 6 and 2 on each node after at most 3",
+			replicas, leaders, moves)
 	}
 	planned, _ := s.PlanLeaders().Preferred(shard.ID(0), func(cluster.NodeID) bool { return true })
 	other, ok := s.PlanLeaders().Preferred(shard.ID(0), func(id cluster.NodeID) bool { return id != planned.Node })

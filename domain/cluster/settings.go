@@ -24,8 +24,8 @@ const (
 // Difference is a setting with one value on a node and another in the cluster.
 type Difference struct{ Setting, Node, Cluster string }
 
-// Differs returns the first setting in which a node differs from a cluster of this blueprint and storage, or false if there is
-// none.
+// Differs returns the first setting in which a node differs from a cluster of this blueprint and storage, or false if
+// there is none.
 func (b Blueprint) Differs(s Settings, storage string) (Difference, bool) {
 	for _, o := range []struct {
 		name          string

@@ -20,11 +20,18 @@ func TestMismatchedSettings(t *testing.T) {
 		{cluster.Settings{}, cluster.Difference{}},
 		{cluster.Settings{Shards: 64, MetricSpread: 16, ReplicationFactor: 3, Storage: "duckdb"}, cluster.Difference{}},
 		{cluster.Settings{Shards: 4}, cluster.Difference{Setting: cluster.SettingShards, Node: "4", Cluster: "64"}},
-		{cluster.Settings{MetricSpread: 99}, cluster.Difference{Setting: cluster.SettingMetricSpread, Node: "64", Cluster: "16"}},
-		{cluster.Settings{ReplicationFactor: 1}, cluster.Difference{Setting: cluster.SettingReplicationFactor, Node: "1", Cluster: "3"}},
-		{cluster.Settings{Storage: "memory"}, cluster.Difference{Setting: cluster.SettingStorage, Node: "memory", Cluster: "duckdb"}},
+		{cluster.Settings{MetricSpread: 99}, cluster.Difference{
+			Setting: cluster.SettingMetricSpread, Node: "64", Cluster: "16",
+		}},
+		{cluster.Settings{ReplicationFactor: 1}, cluster.Difference{
+			Setting: cluster.SettingReplicationFactor, Node: "1", Cluster: "3",
+		}},
+		{cluster.Settings{Storage: "memory"}, cluster.Difference{
+			Setting: cluster.SettingStorage, Node: "memory", Cluster: "duckdb",
+		}},
 	} {
-		if got, differs := b.Differs(tc.given, "duckdb"); got != tc.want || differs != (tc.want != cluster.Difference{}) {
+		if got, differs := b.Differs(tc.given, "duckdb"); got != tc.want ||
+			differs != (tc.want != cluster.Difference{}) {
 			t.Errorf("%+v: %+v (%v), want %+v", tc.given, got, differs, tc.want)
 		}
 	}

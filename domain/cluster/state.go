@@ -32,9 +32,9 @@ type Replica struct {
 	Node NodeID    `json:"node"`
 }
 
-// Placement lists the replicas that a Raft group should have. The group's leader changes the Raft configuration step by step
-// (NextStep) and then reports the placement as settled. Until then the departing replicas may still vote, so they must stay
-// reachable and keep their data.
+// Placement lists the replicas that a Raft group should have. The group's leader changes the Raft configuration step by
+// step (NextStep) and then reports the placement as settled. Until then the departing replicas may still vote, so they
+// must stay reachable and keep their data.
 type Placement struct {
 	Epoch     uint64    `json:"epoch"`               // grows with each change of Replicas
 	Settled   bool      `json:"settled"`             // the Raft configuration is known to hold exactly Replicas
@@ -98,15 +98,19 @@ type State struct {
 // different ids.
 func NewState(b Blueprint, nodes []Node, level FormatLevel) (*State, error) {
 	if b.ReplicationFactor < 1 || b.ReplicationFactor > ReplicationFactorMax {
-		return nil, fault.Field("replication factor", "is "+strconv.Itoa(b.ReplicationFactor), "1 to "+strconv.Itoa(ReplicationFactorMax))
+		return nil, fault.Field("replication factor", "is "+strconv.Itoa(b.ReplicationFactor),
+			"1 to "+strconv.Itoa(ReplicationFactorMax))
 	}
 	if b.ClusterID == "" || b.Shards.Count() == 0 {
 		return nil, fault.New(fault.Invalid, "invalid_blueprint", "a cluster needs an id and a shard map")
 	}
 	if len(nodes) == 0 || len(nodes) > NodesMax {
-		return nil, fault.Newf(fault.Invalid, "invalid_cluster", "a cluster has 1 to %d nodes, not %d", NodesMax, len(nodes))
+		return nil, fault.Newf(fault.Invalid, "invalid_cluster", "a cluster has 1 to %d nodes, not %d",
+			NodesMax, len(nodes))
 	}
-	s := &State{blueprint: b, epoch: 1, nextReplica: 1, nodes: slices.Clone(nodes), shards: make([]Placement, b.Shards.Count())}
+	s := &State{
+		blueprint: b, epoch: 1, nextReplica: 1, nodes: slices.Clone(nodes), shards: make([]Placement, b.Shards.Count()),
+	}
 	slices.SortFunc(s.nodes, func(x, y Node) int { return cmp.Compare(x.id.text, y.id.text) })
 	for i := 1; i < len(s.nodes); i++ {
 		if s.nodes[i].id == s.nodes[i-1].id {
@@ -222,7 +226,8 @@ func (s *State) find(id NodeID) (int, bool) {
 }
 
 func errDuplicateNode(id NodeID) error {
-	return fault.Newf(fault.Conflict, "node_exists", "node id %s belongs to another node of the cluster; give each node its own", id)
+	return fault.Newf(fault.Conflict, "node_exists",
+		"node id %s belongs to another node of the cluster; give each node its own", id)
 }
 
 // Clone returns a copy that shares nothing that either may change.

@@ -76,14 +76,16 @@ func converge(t *testing.T, s *cluster.State, liveness cluster.Liveness) int {
 				t.Fatal(err)
 			}
 		}
-		if total += len(moves); total > 10_000 {
+		total += len(moves)
+		if total > 10_000 {
 			t.Fatal("the planner does not come to rest")
 		}
 	}
 }
 
 func TestFoundingPlacesTheThirdReplicaOnTheControlNode(t *testing.T) {
-	s := mustFound(t, 8, 3, mustNode(t, "control", cluster.Control, 1), mustNode(t, "w1", cluster.Worker, 2), mustNode(t, "w2", cluster.Worker, 3))
+	s := mustFound(t, 8, 3, mustNode(t, "control", cluster.Control, 1), mustNode(t, "w1", cluster.Worker, 2),
+		mustNode(t, "w2", cluster.Worker, 3))
 	for i := range 8 {
 		if got := nodesOf(s.Shard(shard.ID(i))); !slices.Equal(got, []string{"control", "w1", "w2"}) {
 			t.Fatalf("shard %d is on %v", i, got)
@@ -95,7 +97,8 @@ func TestFoundingPlacesTheThirdReplicaOnTheControlNode(t *testing.T) {
 }
 
 func TestThirdWorkerTakesOverControlNodeReplicas(t *testing.T) {
-	s := mustFound(t, 8, 3, mustNode(t, "control", cluster.Control, 1), mustNode(t, "w1", cluster.Worker, 2), mustNode(t, "w2", cluster.Worker, 3))
+	s := mustFound(t, 8, 3, mustNode(t, "control", cluster.Control, 1), mustNode(t, "w1", cluster.Worker, 2),
+		mustNode(t, "w2", cluster.Worker, 3))
 	if err := s.AddNode(mustNode(t, "w3", cluster.Worker, 4)); err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +113,8 @@ func TestThirdWorkerTakesOverControlNodeReplicas(t *testing.T) {
 }
 
 func TestWipedNodeGetsNewReplicaIDs(t *testing.T) {
-	s := mustFound(t, 4, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2), mustNode(t, "c", cluster.Worker, 3))
+	s := mustFound(t, 4, 3, mustNode(t, "a", cluster.Worker, 1), mustNode(t, "b", cluster.Worker, 2),
+		mustNode(t, "c", cluster.Worker, 3))
 	before, _ := s.Shard(0).On(mustID(t, "b"))
 	if err := s.Readmit(mustNode(t, "b", cluster.Worker, 99)); err != nil {
 		t.Fatal(err)
@@ -139,11 +143,17 @@ func TestRejections(t *testing.T) {
 		"readmit stranger": {s.Readmit(mustNode(t, "z", cluster.Worker, 5)), "unknown_node"},
 		"readmit as other": {s.Readmit(mustNode(t, "a", cluster.Worker, 1)), "role_changed"},
 		"remove full":      {s.RemoveNode(mustID(t, "b")), "node_not_empty"},
-		"stale move":       {s.Apply(cluster.Move{Group: cluster.ShardGroup(0), From: mustID(t, "a"), Epoch: 7}), "placement_changed"},
-		"unknown shard":    {s.Apply(cluster.Move{Group: cluster.ShardGroup(9), Epoch: 1}), "unknown_shard"},
-		"unknown target":   {s.Apply(cluster.Move{Group: cluster.ShardGroup(0), To: mustID(t, "z"), Epoch: 1}), "unknown_node"},
-		"second replica":   {s.Apply(cluster.Move{Group: cluster.ShardGroup(0), To: mustID(t, "b"), Epoch: 1}), "replica_exists"},
-		"drain stranger":   {s.SetDraining(mustID(t, "z"), true), "unknown_node"},
+		"stale move": {
+			s.Apply(cluster.Move{Group: cluster.ShardGroup(0), From: mustID(t, "a"), Epoch: 7}), "placement_changed",
+		},
+		"unknown shard": {s.Apply(cluster.Move{Group: cluster.ShardGroup(9), Epoch: 1}), "unknown_shard"},
+		"unknown target": {
+			s.Apply(cluster.Move{Group: cluster.ShardGroup(0), To: mustID(t, "z"), Epoch: 1}), "unknown_node",
+		},
+		"second replica": {
+			s.Apply(cluster.Move{Group: cluster.ShardGroup(0), To: mustID(t, "b"), Epoch: 1}), "replica_exists",
+		},
+		"drain stranger": {s.SetDraining(mustID(t, "z"), true), "unknown_node"},
 	} {
 		if got := fault.From(tc.err); got == nil || got.Code() != tc.code {
 			t.Errorf("%s: %v, want %s", name, tc.err, tc.code)
@@ -187,7 +197,8 @@ func TestRecordRoundTrip(t *testing.T) {
 }
 
 func TestPreferredLeadersAreWorkersAndSpread(t *testing.T) {
-	s := mustFound(t, 8, 3, mustNode(t, "control", cluster.Control, 1), mustNode(t, "w1", cluster.Worker, 2), mustNode(t, "w2", cluster.Worker, 3))
+	s := mustFound(t, 8, 3, mustNode(t, "control", cluster.Control, 1), mustNode(t, "w1", cluster.Worker, 2),
+		mustNode(t, "w2", cluster.Worker, 3))
 	count := map[string]int{}
 	for i := range 8 {
 		r, ok := s.PlanLeaders().Preferred(shard.ID(i), func(cluster.NodeID) bool { return true })
@@ -207,7 +218,9 @@ func TestPreferredLeadersAreWorkersAndSpread(t *testing.T) {
 
 func TestRetentionIsPartOfTheState(t *testing.T) {
 	s := mustFound(t, 3, 1, mustNode(t, "control", cluster.Control, 1))
-	policy := metric.RetentionPolicy{Default: 48 * time.Hour, Rules: []metric.RetentionRule{{Pattern: "debug_*", Keep: time.Hour}}}
+	policy := metric.RetentionPolicy{
+		Default: 48 * time.Hour, Rules: []metric.RetentionRule{{Pattern: "debug_*", Keep: time.Hour}},
+	}
 	before := s.Clone()
 	if err := s.SetRetention(policy); err != nil {
 		t.Fatal(err)
@@ -219,7 +232,8 @@ func TestRetentionIsPartOfTheState(t *testing.T) {
 	if !before.Retention().IsZero() {
 		t.Fatalf("a clone got the retention %v", before.Retention())
 	}
-	if err := s.SetRetention(metric.RetentionPolicy{Default: time.Minute}); fault.KindOf(err) != fault.Invalid || s.Epoch() != before.Epoch()+1 {
+	if err := s.SetRetention(metric.RetentionPolicy{Default: time.Minute}); fault.KindOf(err) != fault.Invalid ||
+		s.Epoch() != before.Epoch()+1 {
 		t.Fatalf("a minute: %v, epoch %d", err, s.Epoch())
 	}
 	restored, err := cluster.Restore(s.Record())
@@ -228,7 +242,8 @@ func TestRetentionIsPartOfTheState(t *testing.T) {
 	}
 	r := s.Record()
 	r.Retention.Epoch = 0 // as stored by versions without one
-	if old, err := cluster.Restore(r); err != nil || old.SetRetention(r.Retention) != nil || old.Retention().Epoch != r.Epoch+1 {
+	if old, err := cluster.Restore(r); err != nil || old.SetRetention(r.Retention) != nil ||
+		old.Retention().Epoch != r.Epoch+1 {
 		t.Fatalf("the same policy, set again, has epoch %d, %v, want %d", old.Retention().Epoch, err, r.Epoch+1)
 	}
 	r.Retention.Default = time.Minute

@@ -145,7 +145,8 @@ const detailField = "field"
 
 // Field makes an Invalid error about one named input field; expected completes "expected …".
 func Field(field, problem, expected string) *Error {
-	return Newf(Invalid, "invalid_argument", "%s: %s; expected %s", field, problem, expected).WithDetail(detailField, field)
+	return Newf(Invalid, "invalid_argument", "%s: %s; expected %s", field, problem, expected).
+		WithDetail(detailField, field)
 }
 
 // WithFieldNames returns an error made by Field with its field renamed for the receiver; names maps internal field

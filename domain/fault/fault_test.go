@@ -41,7 +41,8 @@ func TestFrom(t *testing.T) {
 	}
 	foreign := errors.New("disk on fire")
 	f := fault.From(foreign)
-	if f.Kind() != fault.Internal || f.Code() != "internal" || f.Message() != "internal error" || !errors.Is(f, foreign) {
+	if f.Kind() != fault.Internal || f.Code() != "internal" || f.Message() != "internal error" ||
+		!errors.Is(f, foreign) {
 		t.Errorf("From of a foreign error is %v of kind %d, want internal that keeps it", f, f.Kind())
 	}
 	if k := fault.KindOf(errLimit); k != fault.Unprocessable {
@@ -63,7 +64,8 @@ func TestCauseIsForLogsOnly(t *testing.T) {
 func TestWithCopies(t *testing.T) {
 	base := errLimit.WithDetail("a", 1)
 	left, right := base.WithDetail("b", 2), base.WithDetail("c", 3)
-	if len(errLimit.Details()) != 0 || len(base.Details()) != 1 || len(left.Details()) != 2 || len(right.Details()) != 2 {
+	if len(errLimit.Details()) != 0 || len(base.Details()) != 1 || len(left.Details()) != 2 ||
+		len(right.Details()) != 2 {
 		t.Fatal("WithDetail changed what it copied")
 	}
 	if left.Details()[1].Name != "b" || right.Details()[1].Name != "c" {

@@ -20,7 +20,8 @@ func alternatives(pattern string) (literals []string, ok bool) {
 		case c == '|':
 			literals, text = append(literals, string(text)), text[:0]
 		case c == '\\':
-			if i++; i == len(pattern) || !isLiteral(pattern[i]) { // \d, \pL and the like
+			i++
+			if i == len(pattern) || !isLiteral(pattern[i]) { // \d, \pL and the like
 				return nil, false
 			}
 			text = append(text, pattern[i])

@@ -97,7 +97,8 @@ func readOffset[T text](text T) (seconds int64, ok bool) {
 	if hours|minutes < 0 || hours > 23 || minutes > 59 {
 		return 0, false
 	}
-	if seconds = hours*3600 + minutes*60; text[0] == '-' {
+	seconds = hours*3600 + minutes*60
+	if text[0] == '-' {
 		seconds = -seconds
 	}
 	return seconds, true

@@ -61,7 +61,8 @@ func NewListing(spec ListingSpec) (Listing, error) {
 		return Listing{}, fault.Field("kind", "is unknown", "a kind of listing that this release knows")
 	}
 	if (spec.Kind == ListTagValues) != (spec.Key != "") {
-		return Listing{}, fault.Field("key", "does not go with the kind", "a tag key to list its values, and only there")
+		return Listing{}, fault.Field("key", "does not go with the kind",
+			"a tag key to list its values, and only there")
 	}
 	if spec.Key != "" {
 		if err := checkName("key", spec.Key); err != nil {
@@ -88,7 +89,8 @@ func NewListing(spec ListingSpec) (Listing, error) {
 
 // Within returns the listing restricted to a metric's series in p; the zero Metric means all metrics.
 func (l Listing) Within(p Part, name Metric) (_ Listing, err error) {
-	if l.metric = name; name.IsZero() {
+	l.metric = name
+	if name.IsZero() {
 		if l.names, err = l.names.and(p.names); err == nil {
 			l.matchers, err = l.matchers.and(p.tags)
 		}

@@ -67,7 +67,8 @@ func NewMatchers(equal []Tag) (Matchers, error) {
 // NewSelection builds a selection by list, which it copies.
 func NewSelection(list []Matcher) (Matchers, error) {
 	if len(list) > MatchersMax {
-		return Matchers{}, fault.Field("tags", "are matched by "+strconv.Itoa(len(list))+" conditions", "at most "+strconv.Itoa(MatchersMax))
+		return Matchers{}, fault.Field("tags", "are matched by "+strconv.Itoa(len(list))+" conditions",
+			"at most "+strconv.Itoa(MatchersMax))
 	}
 	m := Matchers{}
 	for _, one := range list {
@@ -85,7 +86,9 @@ func NewSelection(list []Matcher) (Matchers, error) {
 }
 
 func (m Matchers) sort() {
-	slices.SortFunc(m.list, func(a, b compiled) int { return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Op, b.Op)) })
+	slices.SortFunc(m.list, func(a, b compiled) int {
+		return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Op, b.Op))
+	})
 }
 
 func compile(m Matcher) (compiled, error) {
@@ -93,7 +96,8 @@ func compile(m Matcher) (compiled, error) {
 		m.Field = "tags." + m.Key
 	}
 	if m.Op < MatchAnyOf || m.Op > MatchNotPattern {
-		return compiled{}, fault.Field("tags", "are matched by the unknown comparison "+strconv.Itoa(int(m.Op)), "a comparison that this release knows")
+		return compiled{}, fault.Field("tags", "are matched by the unknown comparison "+strconv.Itoa(int(m.Op)),
+			"a comparison that this release knows")
 	}
 	if err := checkName(m.Field, m.Key); err != nil {
 		return compiled{}, err
@@ -111,7 +115,8 @@ func compile(m Matcher) (compiled, error) {
 		}
 	}
 	if len(m.Values) == 0 || len(m.Values) > MatcherValuesMax {
-		return compiled{}, fault.Field(m.Field, "has "+strconv.Itoa(len(m.Values))+" values", "1 to "+strconv.Itoa(MatcherValuesMax))
+		return compiled{}, fault.Field(m.Field, "has "+strconv.Itoa(len(m.Values))+" values",
+			"1 to "+strconv.Itoa(MatcherValuesMax))
 	}
 	for _, v := range m.Values {
 		if err := checkValue(m.Field, "", v); err != nil {
@@ -210,7 +215,8 @@ func (m Matchers) AppendTags(tags []Tag) (_ []Tag, all bool) {
 // Match reports whether tags satisfy every matcher.
 func (m Matchers) Match(tags Tags) bool { return m.MatchFunc(tags.Get) }
 
-// MatchFunc is Match for callers that find a tag's value without making Tags. valueOf returns it, and whether the tag is set.
+// MatchFunc is Match for callers that find a tag's value without making Tags. valueOf returns it, and whether the tag
+// is set.
 func (m Matchers) MatchFunc(valueOf func(key string) (string, bool)) bool {
 	for i := range m.list {
 		value, set := valueOf(m.list[i].Key)

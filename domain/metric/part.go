@@ -37,7 +37,8 @@ type Part struct {
 // NewPart returns the series that satisfy every matcher. At most PartMatchersMax are allowed, and at least one.
 func NewPart(list []Matcher) (Part, error) {
 	if len(list) == 0 || len(list) > PartMatchersMax {
-		return Part{}, fault.Field("pattern", "has "+strconv.Itoa(len(list))+" conditions", "1 to "+strconv.Itoa(PartMatchersMax))
+		return Part{}, fault.Field("pattern", "has "+strconv.Itoa(len(list))+" conditions",
+			"1 to "+strconv.Itoa(PartMatchersMax))
 	}
 	var names, tags, about []Matcher
 	for _, m := range list {
@@ -105,7 +106,9 @@ func (p Part) Has(s Series) bool {
 
 // matchNothing selects no series.
 var matchNothing = Matchers{list: []compiled{
-	{Matcher: Matcher{Key: NameKey, Op: MatchAnyOf, Values: []string{"-"}}}, {Matcher: Matcher{Key: NameKey, Op: MatchNoneOf, Values: []string{"-"}}},
+	{Matcher: Matcher{Key: NameKey, Op: MatchAnyOf, Values: []string{"-"}}}, {
+		Matcher: Matcher{Key: NameKey, Op: MatchNoneOf, Values: []string{"-"}},
+	},
 }}
 
 // Select returns matchers for the series of a metric that requested selects and that are in p.
@@ -130,7 +133,8 @@ func (m Matchers) and(others Matchers) (Matchers, error) {
 	case m.IsZero():
 		return others, nil
 	case len(m.list)+len(others.list) > MatchersMax:
-		return Matchers{}, fault.Field("tags", "are matched by "+strconv.Itoa(len(m.list))+" conditions", "at most "+strconv.Itoa(MatchersMax-len(others.list))+" with this token")
+		return Matchers{}, fault.Field("tags", "are matched by "+strconv.Itoa(len(m.list))+" conditions",
+			"at most "+strconv.Itoa(MatchersMax-len(others.list))+" with this token")
 	}
 	all := Matchers{list: slices.Concat(m.list, others.list)}
 	all.sort()

@@ -41,11 +41,13 @@ func TestPart(t *testing.T) {
 		`m{team="a"}`: true, `m{team="b"}`: false, `m`: true, `__metadata__{__metric__="m"}`: false, `__other__`: false,
 	})
 	f([]metric.Matcher{app}, map[string]bool{
-		`app_x{team="b"}`: true, `x`: false, `__exemplars__{__metric__="app_x"}`: true, `__exemplars__{__metric__="x"}`: false,
+		`app_x{team="b"}`: true, `x`: false, `__exemplars__{__metric__="app_x"}`: true,
+		`__exemplars__{__metric__="x"}`:    false,
 		`__metadata__{__metric__="app_x"}`: true, `__metadata__{__metric__="x"}`: false,
 	})
 	f([]metric.Matcher{app, equal("team", "a")}, map[string]bool{
-		`app_x{team="a"}`: true, `app_x{team="b"}`: false, `x{team="a"}`: false, `__metadata__{__metric__="app_x"}`: false,
+		`app_x{team="a"}`: true, `app_x{team="b"}`: false, `x{team="a"}`: false,
+		`__metadata__{__metric__="app_x"}`:           false,
 		`__exemplars__{__metric__="app_x",team="a"}`: true,
 	})
 	for _, count := range []int{0, metric.PartMatchersMax + 1} {

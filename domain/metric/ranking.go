@@ -52,7 +52,9 @@ func (l Listing) rank(parts [][]string) []string {
 
 // FormatRanking sorts items by descending count and returns up to most of them as strings.
 func FormatRanking(items []Ranked, most int) []string {
-	slices.SortFunc(items, func(a, b Ranked) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(items, func(a, b Ranked) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Name, b.Name))
+	})
 	formatted := make([]string, min(len(items), most))
 	for i := range formatted {
 		formatted[i] = items[i].String()

@@ -35,7 +35,8 @@ type RetentionPolicy struct {
 	Rules   []RetentionRule
 }
 
-const retentionForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, or 0 to keep everything; optionally followed by per-metric rules, such as 30d,debug_*=7d"
+const retentionForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, " +
+	"or 0 to keep everything; optionally followed by per-metric rules, such as 30d,debug_*=7d"
 
 // ParseRetentionPolicy parses a policy such as "30d,debug_*=7d"; the empty string keeps everything. field names it in
 // errors.
@@ -96,19 +97,22 @@ const retentionMax = 36525 * 24 * time.Hour
 // Check rejects a policy that ParseRetentionPolicy could not have returned.
 func (p RetentionPolicy) Check(field string) error {
 	if len(p.Rules) > RetentionRulesMax {
-		return fault.Field(field, "has "+strconv.Itoa(len(p.Rules))+" rules", "at most "+strconv.Itoa(RetentionRulesMax))
+		return fault.Field(field, "has "+strconv.Itoa(len(p.Rules))+" rules",
+			"at most "+strconv.Itoa(RetentionRulesMax))
 	}
 	keeps := []time.Duration{p.Default}
 	for _, r := range p.Rules {
 		if _, err := path.Match(escapePattern(r.Pattern), ""); err != nil || r.Pattern == "" ||
 			len(r.Pattern) > RetentionPatternBytesMax {
-			return fault.Field(field, "has the pattern "+strconv.Quote(r.Pattern), "a metric's name with * and ? as wildcards")
+			return fault.Field(field, "has the pattern "+strconv.Quote(r.Pattern),
+				"a metric's name with * and ? as wildcards")
 		}
 		keeps = append(keeps, r.Keep)
 	}
 	for _, keep := range keeps {
 		if keep < 0 || keep%time.Hour != 0 || keep > retentionMax {
-			return fault.Field(field, "keeps for "+keep.String(), "whole hours, at most 100 years, or 0 to keep everything")
+			return fault.Field(field, "keeps for "+keep.String(),
+				"whole hours, at most 100 years, or 0 to keep everything")
 		}
 	}
 	return nil
@@ -169,7 +173,8 @@ func (c Cutoffs) Of(name Metric) Timestamp {
 // matchPattern reports whether text matches the glob pattern.
 func matchPattern(pattern, text string) bool {
 	// In path.Match, * does not cross slashes, which are ordinary characters here.
-	ok, err := path.Match(escapePattern(strings.ReplaceAll(pattern, "/", "\x00")), strings.ReplaceAll(text, "/", "\x00"))
+	ok, err := path.Match(escapePattern(strings.ReplaceAll(pattern, "/", "\x00")),
+		strings.ReplaceAll(text, "/", "\x00"))
 	return ok && err == nil
 }
 

@@ -36,7 +36,9 @@ func TestRetentionPolicyString(t *testing.T) {
 			t.Errorf("%q reads as %v, %v", text, p, err)
 		}
 	}
-	for _, text := range []string{"d", "30", "30m", "-1d", "0d", "1.5d", "debug_*=7d", "30d,7d", "30d,=7d", "30d,a=", "30d,", "1000000d"} {
+	for _, text := range []string{
+		"d", "30", "30m", "-1d", "0d", "1.5d", "debug_*=7d", "30d,7d", "30d,=7d", "30d,a=", "30d,", "1000000d",
+	} {
 		wrong(text)
 	}
 }

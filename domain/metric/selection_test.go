@@ -45,7 +45,9 @@ func TestSelection(t *testing.T) {
 	f(metric.MatchNotPattern, "none", true, ".+")
 	for pattern, want := range map[string]bool{"w.*": true, "x.*": false} { // both conditions on the key must hold
 		m, err := metric.NewSelection([]metric.Matcher{
-			{Key: "host", Op: metric.MatchPattern, Values: []string{".*1"}}, {Key: "host", Op: metric.MatchPattern, Values: []string{pattern}},
+			{Key: "host", Op: metric.MatchPattern, Values: []string{".*1"}}, {
+				Key: "host", Op: metric.MatchPattern, Values: []string{pattern},
+			},
 		})
 		if err != nil || m.Match(set) != want {
 			t.Errorf("host matches .*1 and %s: %v, %v, want %v", pattern, m.Match(set), err, want)
@@ -86,7 +88,8 @@ func TestRetentionPolicy(t *testing.T) {
 		_, err := metric.ParseRetentionPolicy("RETENTION", bad)
 		wantInvalid(t, bad, err)
 	}
-	if p, err := metric.ParseRetentionPolicy("RETENTION", ""); err != nil || p.Cutoffs(now).Of(metric.Metric{}) != metric.TimestampMin {
+	if p, err := metric.ParseRetentionPolicy("RETENTION", ""); err != nil ||
+		p.Cutoffs(now).Of(metric.Metric{}) != metric.TimestampMin {
 		t.Errorf("the empty policy forgets something: %v", err)
 	}
 }
@@ -97,7 +100,9 @@ func TestListedValues(t *testing.T) {
 		pattern := rapid.StringOfN(rapid.RuneFrom([]rune(`ab.|\()?:-ž`)), 0, 9, -1).Draw(t, "pattern")
 		value := rapid.StringOfN(rapid.RuneFrom([]rune(`ab.|\-ž`)), 1, 3, -1).Draw(t, "value")
 		reference, bad := regexp.Compile(`^(?s:` + pattern + `)$`)
-		m, err := metric.NewSelection([]metric.Matcher{{Key: "host", Op: metric.MatchPattern, Values: []string{pattern}}})
+		m, err := metric.NewSelection([]metric.Matcher{
+			{Key: "host", Op: metric.MatchPattern, Values: []string{pattern}},
+		})
 		if (err != nil) != (bad != nil) {
 			t.Fatalf("%s: error %v, want %v", pattern, err, bad)
 		}
@@ -110,7 +115,9 @@ func TestListedValues(t *testing.T) {
 	for i := range many {
 		many[i] = fmt.Sprintf(`web-%d\.example\.com`, i)
 	}
-	m, err := metric.NewSelection([]metric.Matcher{{Key: "host", Op: metric.MatchPattern, Values: []string{"(" + strings.Join(many, "|") + ")"}}})
+	m, err := metric.NewSelection([]metric.Matcher{
+		{Key: "host", Op: metric.MatchPattern, Values: []string{"(" + strings.Join(many, "|") + ")"}},
+	})
 	if err != nil || len(m.List()[0].Values) != len(many) {
 		t.Errorf("a pattern that lists %d values: %v, %v", len(many), m.List(), err)
 	}
@@ -120,7 +127,9 @@ func TestListedValues(t *testing.T) {
 func TestPatternsAreBounded(t *testing.T) {
 	f := func(pattern string, want bool) {
 		t.Helper()
-		_, err := metric.NewSelection([]metric.Matcher{{Key: "host", Op: metric.MatchPattern, Values: []string{pattern}}})
+		_, err := metric.NewSelection([]metric.Matcher{
+			{Key: "host", Op: metric.MatchPattern, Values: []string{pattern}},
+		})
 		if want {
 			if err != nil {
 				t.Errorf("%.40s: %v, want it taken", pattern, err)
@@ -128,7 +137,8 @@ func TestPatternsAreBounded(t *testing.T) {
 			return
 		}
 		wantInvalid(t, pattern[:min(len(pattern), 40)], err)
-		if message := fault.From(err).Message(); !strings.HasPrefix(message, "tags.host: ") || !strings.Contains(message, "at most 10000") {
+		if message := fault.From(err).Message(); !strings.HasPrefix(message, "tags.host: ") ||
+			!strings.Contains(message, "at most 10000") {
 			t.Errorf("%.40s: %s, want the tag and the limit", pattern, message)
 		}
 	}
@@ -138,7 +148,8 @@ func TestPatternsAreBounded(t *testing.T) {
 	f("(web-server-[0-9]){1000}", false)
 	f("(?:"+strings.Repeat(".?", 490)+"){1000}", false)
 	f("(("+strings.Repeat("a{10}", 11)+"){10}){10}", false)
-	for _, part := range []string{"a", "a*", ".?", "a|", "[ab]", "(a)", "(?:a|b)+", "k", "ž", "^", "|", `\\pL`} { // a pattern without counted repeats is never too large
+	for _, part := range []string{"a", "a*", ".?", "a|", "[ab]", "(a)", "(?:a|b)+", "k", "ž", "^", "|", `\\pL`} {
+		// a pattern without counted repeats is never too large
 		f(strings.Repeat(part, metric.PatternBytesMax/len(part)), true)
 	}
 }

@@ -66,7 +66,8 @@ func (s Series) KeyHash() uint64 { return s.parsed().keyHash }
 func (s Series) Attach(value any) Series {
 	data := *s.parsed()
 	data.attached, data.lazy = value, nil
-	if n := len(data.name.text); data.key[:n] == data.name.text { // Such handles are long-lived, so share the name with the key.
+	if n := len(data.name.text); data.key[:n] == data.name.text {
+		// Such handles are long-lived, so share the name with the key.
 		data.name.text = data.key[:n]
 	}
 	return Series{data: &data}
@@ -125,7 +126,8 @@ func ParseSeriesKey(key string) (Series, error) {
 }
 
 func errSeriesKey(key string) error {
-	return fault.Newf(fault.Invalid, "invalid_series_key", "series key %q is not canonical; expected name{key=\"value\",…}", key)
+	return fault.Newf(fault.Invalid, "invalid_series_key",
+		"series key %q is not canonical; expected name{key=\"value\",…}", key)
 }
 
 type keyParser struct{ rest string }

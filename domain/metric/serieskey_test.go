@@ -59,7 +59,8 @@ func TestSeriesRebuildsFromParts(t *testing.T) {
 			parts = append(parts, want.Tags().Checked(i).Interned(strings.Clone(tag.Key), strings.Clone(tag.Value)))
 		}
 		got := metric.UncheckedSeries(want.Name().Clone(), metric.UncheckedTags(parts))
-		if got.Key() != want.Key() || got.Name() != want.Name() || got.KeyHash() != want.KeyHash() || got.NameHash() != want.NameHash() {
+		if got.Key() != want.Key() || got.Name() != want.Name() || got.KeyHash() != want.KeyHash() ||
+			got.NameHash() != want.NameHash() {
 			r.Fatalf("joined %s, want %s", got.Key(), want.Key())
 		}
 		if key := metric.AppendSeriesKey([]byte("x"), got.Name(), got.Tags()); string(key) != "x"+want.Key() {

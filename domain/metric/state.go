@@ -35,6 +35,7 @@ func (n Metric) CheckWritable() error {
 		return nil
 	}
 	return fault.Newf(fault.Forbidden, "series_not_allowed",
-		"the metric %s holds the cluster's own state, which only a token with the scope admin may import; use another name",
+		"the metric %s holds the cluster's own state, which only a token with the scope admin may import; "+
+			"use another name",
 		n)
 }

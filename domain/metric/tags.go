@@ -61,8 +61,8 @@ func NewTags(tags []Tag) (Tags, error) {
 	return Tags{sorted: sorted}, nil
 }
 
-// UncheckedTags rebuilds the tags of a series from all of its parts, as Checked returned them, in key order. It does not
-// copy or validate them: the Tags are valid until parts change.
+// UncheckedTags rebuilds the tags of a series from all of its parts, as Checked returned them, in key order. It does
+// not copy or validate them: the Tags are valid until parts change.
 func UncheckedTags(parts []CheckedTag) Tags { return Tags{sorted: parts} }
 
 // Len returns the number of tags.
@@ -76,7 +76,9 @@ func (t Tags) Checked(i int) CheckedTag { return t.sorted[i] }
 
 // Get returns the value of key and whether it is set.
 func (t Tags) Get(key string) (string, bool) {
-	i, ok := slices.BinarySearchFunc(t.sorted, key, func(c CheckedTag, k string) int { return cmp.Compare(c.tag.Key, k) })
+	i, ok := slices.BinarySearchFunc(t.sorted, key, func(c CheckedTag, k string) int {
+		return cmp.Compare(c.tag.Key, k)
+	})
 	if !ok {
 		return "", false
 	}

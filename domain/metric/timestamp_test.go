@@ -71,7 +71,9 @@ func TestTimestampRoundTrip(t *testing.T) {
 }
 
 func TestTimestampLimits(t *testing.T) {
-	for _, micros := range []int64{int64(metric.TimestampMin) - 1, int64(metric.TimestampMax) + 1, -1 << 63, 1<<63 - 1} {
+	for _, micros := range []int64{
+		int64(metric.TimestampMin) - 1, int64(metric.TimestampMax) + 1, -1 << 63, 1<<63 - 1,
+	} {
 		_, err := metric.NewTimestamp(micros)
 		wantInvalid(t, fmt.Sprint("NewTimestamp ", micros), err)
 	}
@@ -94,7 +96,8 @@ func TestFormatMatchesPackageTime(t *testing.T) {
 		check(t, at)
 	}
 	rapid.Check(t, func(r *rapid.T) {
-		check(r, metric.Timestamp(rapid.Int64Range(int64(metric.TimestampMin), int64(metric.TimestampMax)).Draw(r, "at")))
+		check(r,
+			metric.Timestamp(rapid.Int64Range(int64(metric.TimestampMin), int64(metric.TimestampMax)).Draw(r, "at")))
 	})
 }
 
@@ -102,9 +105,11 @@ func TestFormatMatchesPackageTime(t *testing.T) {
 func FuzzParseTimestamp(f *testing.F) {
 	for _, seed := range []string{
 		"2024-08-01T12:00:00Z", "2024-02-29T23:59:59.999999-23:59", "0001-01-01T00:00:00+00:01", "9999-12-31T23:59:59Z",
-		"1900-02-29T00:00:00Z", "2024-08-01T12:00:00,5Z", "2024-08-01T1:00:00Z", "2024-08-01T12:00:60Z", "2024-08-01T12:00:00+24:00",
+		"1900-02-29T00:00:00Z", "2024-08-01T12:00:00,5Z", "2024-08-01T1:00:00Z", "2024-08-01T12:00:60Z",
+		"2024-08-01T12:00:00+24:00",
 		"0000-12-31T23:59:59-00:01", "0000-02-29T00:00:00Z", "2024-08-01T12:00:00.Z", "2024-08-01T12:00:00.1234567Z",
-		"2024-04-31T00:00:00Z", "2024-00-01T00:00:00Z", "2024-13-01T00:00:00Z", "2024-01-00T00:00:00Z", "2024-08-01T12:00:00.5",
+		"2024-04-31T00:00:00Z", "2024-00-01T00:00:00Z", "2024-13-01T00:00:00Z", "2024-01-00T00:00:00Z",
+		"2024-08-01T12:00:00.5",
 	} {
 		f.Add(seed)
 	}
@@ -112,7 +117,8 @@ func FuzzParseTimestamp(f *testing.F) {
 		got, err := metric.ParseTimestamp("timestamp", text)
 		parsed, parseErr := time.Parse(time.RFC3339Nano, text)
 		want, rangeErr := metric.TimestampOf(parsed)
-		if valid := parseErr == nil && rangeErr == nil && isStrict(text); valid != (err == nil) || valid && got != want {
+		if valid := parseErr == nil && rangeErr == nil && isStrict(text); valid != (err == nil) ||
+			valid && got != want {
 			t.Fatalf("ParseTimestamp(%q)=%s, %v, want %s, valid=%v", text, got, err, want, valid)
 		}
 	})
@@ -123,7 +129,8 @@ func FuzzParseTimestamp(f *testing.F) {
 func isStrict(text string) bool {
 	const hourEnd = len("2006-01-02T15")
 	_, fraction, _ := strings.Cut(text, ".")
-	if text[hourEnd] != ':' || strings.Contains(text, ",") || strings.IndexFunc(fraction, func(r rune) bool { return r < '0' || r > '9' }) > 9 {
+	if text[hourEnd] != ':' || strings.Contains(text, ",") ||
+		strings.IndexFunc(fraction, func(r rune) bool { return r < '0' || r > '9' }) > 9 {
 		return false
 	}
 	offset := text[len(text)-len("hh:mm"):]

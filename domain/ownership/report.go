@@ -51,7 +51,8 @@ type Status struct {
 // Report is what a node publishes about its ability to own tasks. It is immutable.
 type Report struct {
 	Node cluster.NodeID
-	// Legacy marks a node of release 078e8c6 or earlier, which reports nothing and owns the tasks of the shards it leads.
+	// Legacy marks a node of release 078e8c6 or earlier, which reports nothing and owns the tasks of the shards it
+	// leads.
 	Legacy bool
 	Status
 	Inventory Inventory

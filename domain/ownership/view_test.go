@@ -24,7 +24,8 @@ func id(name string) cluster.NodeID {
 	return id
 }
 
-// report returns the report of a node that has both tasks and a working webhook, unless the words after its name differ.
+// report returns the report of a node that has both tasks and a working webhook, unless the words after its name
+// differ.
 func report(description string) ownership.Report {
 	words := strings.Fields(description)
 	r := ownership.Report{Node: id(words[0])}
@@ -59,7 +60,8 @@ func report(description string) ownership.Report {
 	return r
 }
 
-// view returns the view of nodes that are described as for report. A description that ends in " down" is of a dead node.
+// view returns the view of nodes that are described as for report. A description that ends in " down" is of a dead
+// node.
 func view(descriptions ...string) *ownership.View {
 	var all ownership.Reports
 	for _, d := range descriptions {

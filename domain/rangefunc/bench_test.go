@@ -39,14 +39,16 @@ func BenchmarkDay(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			steps := int(24 * time.Hour / c.per)
 			q, err := rangefunc.NewQuery(c.per.Milliseconds(), steps, rangefunc.Part{
-				Metric: name, Function: c.function, Range: c.over, First: c.per.Milliseconds(), Aggregation: rangefunc.Sum,
+				Metric: name, Function: c.function, Range: c.over, First: c.per.Milliseconds(),
+				Aggregation: rangefunc.Sum,
 			})
 			if err != nil {
 				b.Fatal(err)
 			}
 			builder, scratch := rangefunc.NewBuilder(q), new(rangefunc.Scratch)
 			for b.Loop() {
-				if err := builder.Add(0, rangefunc.Series{Tags: series.Series.Tags(), Columns: series.Columns}, scratch, never); err != nil {
+				if err := builder.Add(0, rangefunc.Series{Tags: series.Series.Tags(), Columns: series.Columns}, scratch,
+					never); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -54,8 +54,10 @@ func TestRollupsEqualTheirSamples(t *testing.T) {
 			return rapid.Int64Range(least, most).Draw(t, name) * 900_000
 		}
 		q := newQuery(t, quarters("step", 24, 60), rapid.IntRange(1, 5).Draw(t, "steps"), rangefunc.Part{
-			Function: rapid.SampledFrom([]rangefunc.Function{rangefunc.CountOverTime, rangefunc.MinOverTime, rangefunc.MaxOverTime}).Draw(t, "f"),
-			Range:    time.Duration(quarters("range", 24, 100)) * time.Millisecond, Aggregation: rangefunc.Max,
+			Function: rapid.SampledFrom([]rangefunc.Function{
+				rangefunc.CountOverTime, rangefunc.MinOverTime, rangefunc.MaxOverTime,
+			}).Draw(t, "f"),
+			Range: time.Duration(quarters("range", 24, 100)) * time.Millisecond, Aggregation: rangefunc.Max,
 			First: quarters("first", 0, 100) - rapid.Int64Range(0, 1).Draw(t, "early"),
 		})
 		samples := rangefunc.Series{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, hour/perHour, values)}}
@@ -85,7 +87,8 @@ func TestRollupsEqualTheirSamples(t *testing.T) {
 
 // TestSeriesOfDifferentUnitsAreRejected has series that rate makes equal, on one node and on two.
 func TestSeriesOfDifferentUnitsAreRejected(t *testing.T) {
-	q := newQuery(t, 0, 1, rangefunc.Part{Function: rangefunc.Rate, Range: time.Minute, First: 5000, Aggregation: rangefunc.Sum})
+	q := newQuery(t, 0, 1,
+		rangefunc.Part{Function: rangefunc.Rate, Range: time.Minute, First: 5000, Aggregation: rangefunc.Sum})
 	compute := func(keys ...string) rangefunc.Result {
 		samples := rawdata.Result{nil}
 		for _, key := range keys {
@@ -111,10 +114,13 @@ func TestSeriesOfDifferentUnitsAreRejected(t *testing.T) {
 
 // TestLongEvaluationIsCanceled has one series whose windows overlap so much that it alone takes long.
 func TestLongEvaluationIsCanceled(t *testing.T) {
-	q := newQuery(t, 1000, 10_000, rangefunc.Part{Function: rangefunc.StddevOverTime, Range: time.Hour, Aggregation: rangefunc.Sum})
+	q := newQuery(t, 1000, 10_000,
+		rangefunc.Part{Function: rangefunc.StddevOverTime, Range: time.Hour, Aggregation: rangefunc.Sum})
 	ended := errors.New("ended")
 	series := rangefunc.Series{Columns: seriesOf(t, "m", make([]float64, 10_000)...).Columns}
-	if err := rangefunc.NewBuilder(q).Add(0, series, new(rangefunc.Scratch), func() error { return ended }); !errors.Is(err, ended) {
+	if err := rangefunc.NewBuilder(q).Add(0, series, new(rangefunc.Scratch), func() error {
+		return ended
+	}); !errors.Is(err, ended) {
 		t.Errorf("error %v, want that of the caller", err)
 	}
 }

@@ -69,7 +69,8 @@ func naive(f rangefunc.Function, values []float64) float64 {
 	case rangefunc.Increase: // between whole seconds, without extrapolation
 		sum := 0.0
 		for i := 1; i < len(values); i++ {
-			if sum += values[i] - values[i-1]; values[i] < values[i-1] {
+			sum += values[i] - values[i-1]
+			if values[i] < values[i-1] {
 				sum += values[i-1]
 			}
 		}
@@ -92,10 +93,15 @@ func TestLongRanges(t *testing.T) {
 			values[i] = float64(v) // sums are exact
 		}
 		width, step := rapid.IntRange(2, len(whole)).Draw(t, "range"), rapid.IntRange(1, 200).Draw(t, "step")
-		functions := []rangefunc.Function{rangefunc.SumOverTime, rangefunc.MinOverTime, rangefunc.MaxOverTime, rangefunc.Increase}
+		functions := []rangefunc.Function{
+			rangefunc.SumOverTime, rangefunc.MinOverTime, rangefunc.MaxOverTime, rangefunc.Increase,
+		}
 		parts := make([]rangefunc.Part, len(functions))
 		for i, f := range functions {
-			parts[i] = rangefunc.Part{Function: f, Range: time.Duration(width) * time.Second, First: int64(width) * 1000, Aggregation: rangefunc.Max}
+			parts[i] = rangefunc.Part{
+				Function: f, Range: time.Duration(width) * time.Second, First: int64(width) * 1000,
+				Aggregation: rangefunc.Max,
+			}
 		}
 		steps := 1 + max(0, len(values)-width)/step
 		q := newQuery(t, int64(step)*1000, steps, parts...)
@@ -130,14 +136,19 @@ func TestNodesShareAGroup(t *testing.T) {
 	for a := rangefunc.Sum; a <= rangefunc.Count; a++ {
 		for _, without := range []bool{false, true} {
 			parts = append(parts, rangefunc.Part{
-				Function: rangefunc.Newest, Range: time.Second, First: 1000, Aggregation: a, Tags: []string{"dc"}, Without: without,
+				Function: rangefunc.Newest, Range: time.Second, First: 1000, Aggregation: a, Tags: []string{"dc"},
+				Without: without,
 			})
 		}
 	}
 	q := newQuery(t, 1000, 3, parts...)
 	stale := metric.StaleMarker
-	here := []rawdata.Series{seriesOf(t, `m{dc="a",host="1"}`, 0.1, 2, stale), seriesOf(t, `m{dc="b",host="1"}`, 7, stale, 5)}
-	there := []rawdata.Series{seriesOf(t, `m{dc="a",host="2"}`, 0.2, -3, stale), seriesOf(t, `m{host="2"}`, 1e100, 4, 4)}
+	here := []rawdata.Series{
+		seriesOf(t, `m{dc="a",host="1"}`, 0.1, 2, stale), seriesOf(t, `m{dc="b",host="1"}`, 7, stale, 5),
+	}
+	there := []rawdata.Series{
+		seriesOf(t, `m{dc="a",host="2"}`, 0.2, -3, stale), seriesOf(t, `m{host="2"}`, 1e100, 4, 4),
+	}
 	compute := func(series []rawdata.Series) rangefunc.Result {
 		samples := make(rawdata.Result, len(parts))
 		for i := range samples {
@@ -163,7 +174,8 @@ func TestNodesShareAGroup(t *testing.T) {
 	}
 	for i := range parts {
 		if merged[i].SamplesRead != 12 || whole[i].SamplesRead != 12 {
-			t.Errorf("part %d read %d samples on two nodes, %d on one, want 12", i, merged[i].SamplesRead, whole[i].SamplesRead)
+			t.Errorf("part %d read %d samples on two nodes, %d on one, want 12",
+				i, merged[i].SamplesRead, whole[i].SamplesRead)
 		}
 		got := fmt.Sprint(valuesOf(t, q, merged, i))
 		if alone := fmt.Sprint(valuesOf(t, q, whole, i)); got != alone {
@@ -180,9 +192,12 @@ func TestSpecialValuesAreRejected(t *testing.T) {
 	part := rangefunc.Part{Function: rangefunc.SumOverTime, Range: time.Minute, First: 5000, Aggregation: rangefunc.Sum}
 	q := newQuery(t, 0, 1, part, part, part)
 	result, err := rangefunc.Compute(q, rawdata.Result{
-		{seriesOf(t, "m", 1, 2), seriesOf(t, `m{a="b"}`, math.Inf(1))}, {seriesOf(t, "m", 1, 2)}, {seriesOf(t, "m", math.MaxFloat64, math.MaxFloat64)},
+		{seriesOf(t, "m", 1, 2), seriesOf(t, `m{a="b"}`, math.Inf(1))}, {seriesOf(t, "m", 1, 2)}, {
+			seriesOf(t, "m", math.MaxFloat64, math.MaxFloat64),
+		},
 	}, never)
-	if err != nil || !result[0].Rejected || result[1].Rejected || !result[2].Rejected || len(result[0].Groups) > 0 || result[0].SamplesRead != 3 {
+	if err != nil || !result[0].Rejected || result[1].Rejected || !result[2].Rejected || len(result[0].Groups) > 0 ||
+		result[0].SamplesRead != 3 {
 		t.Errorf("result=%+v, %v, want the first and the last part rejected", result, err)
 	}
 	b := rangefunc.NewBuilder(q)
@@ -197,9 +212,11 @@ func TestSpecialValuesAreRejected(t *testing.T) {
 func TestLastSampleOfMillisecondWins(t *testing.T) {
 	s := seriesOf(t, "m")
 	s.Columns = []rawdata.Column{
-		rawdata.NewColumn([]int64{-2500, -1001, -1000, -1}, []float64{1, 2, 3, 4}), rawdata.NewColumn([]int64{-1, 999, 1000}, []float64{5, 6, 7}),
+		rawdata.NewColumn([]int64{-2500, -1001, -1000, -1}, []float64{1, 2, 3, 4}),
+		rawdata.NewColumn([]int64{-1, 999, 1000}, []float64{5, 6, 7}),
 	}
-	q := newQuery(t, 1, 4, rangefunc.Part{Function: rangefunc.SumOverTime, Range: time.Millisecond, First: -3, Aggregation: rangefunc.Sum})
+	q := newQuery(t, 1, 4,
+		rangefunc.Part{Function: rangefunc.SumOverTime, Range: time.Millisecond, First: -3, Aggregation: rangefunc.Sum})
 	result, err := rangefunc.Compute(q, rawdata.Result{{s}}, never)
 	if got := fmt.Sprint(valuesOf(t, q, result, 0)); err != nil || got != "map[[]:[1 2 5 6]]" {
 		t.Errorf("%s, %v, want 1, 2, 5 and 6", got, err)
@@ -209,21 +226,25 @@ func TestLastSampleOfMillisecondWins(t *testing.T) {
 type budget int64
 
 func (b *budget) Take(bytes int64) error {
-	if *b -= budget(bytes); *b < 0 {
+	*b -= budget(bytes)
+	if *b < 0 {
 		return fault.New(fault.Exhausted, "no_memory", "there is none")
 	}
 	return nil
 }
 
 func TestLimits(t *testing.T) {
-	part := rangefunc.Part{Function: rangefunc.Newest, Range: time.Second, First: 1000, Aggregation: rangefunc.Sum, Without: true}
+	part := rangefunc.Part{
+		Function: rangefunc.Newest, Range: time.Second, First: 1000, Aggregation: rangefunc.Sum, Without: true,
+	}
 	q := newQuery(t, 1000, 1000, part)
 	few := budget(100_000)
 	var series []rawdata.Series
 	for i := range 10 {
 		series = append(series, seriesOf(t, fmt.Sprintf(`m{a="%d"}`, i), 1))
 	}
-	if _, err := rangefunc.Compute(q.WithMemoryBudget(&few), rawdata.Result{series}, never); fault.KindOf(err) != fault.Exhausted {
+	if _, err := rangefunc.Compute(q.WithMemoryBudget(&few), rawdata.Result{series},
+		never); fault.KindOf(err) != fault.Exhausted {
 		t.Errorf("ten groups within the memory of four: %v", err)
 	}
 	ended := errors.New("ended")
@@ -244,14 +265,17 @@ func TestLimits(t *testing.T) {
 		{1, 1, rangefunc.Part{Function: 99, Range: time.Second, Aggregation: rangefunc.Sum}, fault.Unsupported},
 		{1, 1, rangefunc.Part{Function: rangefunc.Rate, Range: time.Second, Aggregation: 99}, fault.Unsupported},
 		{1, 1, rangefunc.Part{Function: rangefunc.Rate, Range: 1, Aggregation: rangefunc.Sum}, fault.Invalid},
-		{1, 1, rangefunc.Part{Function: rangefunc.Rate, Range: time.Second, Aggregation: rangefunc.Sum, First: math.MinInt64}, fault.Invalid},
+		{1, 1, rangefunc.Part{
+			Function: rangefunc.Rate, Range: time.Second, Aggregation: rangefunc.Sum, First: math.MinInt64,
+		}, fault.Invalid},
 	} {
 		c.part.Metric = name
 		if _, err := rangefunc.NewQuery(c.step, c.steps, c.part); err == nil || fault.KindOf(err) != c.kind {
 			t.Errorf("%d steps of %d ms, %+v: error %v, want %v", c.steps, c.step, c.part, err, c.kind)
 		}
 	}
-	if _, err := rangefunc.NewQuery(1, 1, rangefunc.Part{Function: rangefunc.Rate, Range: time.Second, Aggregation: rangefunc.Sum}); err == nil {
+	if _, err := rangefunc.NewQuery(1, 1,
+		rangefunc.Part{Function: rangefunc.Rate, Range: time.Second, Aggregation: rangefunc.Sum}); err == nil {
 		t.Error("a part without metric passed")
 	}
 }

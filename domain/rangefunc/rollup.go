@@ -12,8 +12,8 @@ type Rollup struct {
 
 const (
 	hourMicros = int64(time.Hour / time.Microsecond)
-	// shortestRollupRange is the shortest range and step for which rollups are read. The hours at both ends of each range
-	// are read as samples, so with less there is nothing to gain.
+	// shortestRollupRange is the shortest range and step for which rollups are read. The hours at both ends of each
+	// range are read as samples, so with less there is nothing to gain.
 	shortestRollupRange = 6 * time.Hour
 )
 
@@ -32,7 +32,8 @@ func (q Query) SplitsHour(part int, start int64) bool {
 	end := (p.First + 1) * microsPerMilli
 	for _, edge := range [...]int64{end - p.Range.Milliseconds()*microsPerMilli, end} {
 		if step := q.step * microsPerMilli; q.steps > 1 && edge <= start {
-			edge += min((start-edge)/step+1, int64(q.steps-1)) * step // the first such edge after start, if there is one
+			// the first such edge after start, if there is one
+			edge += min((start-edge)/step+1, int64(q.steps-1)) * step
 		}
 		if edge > start && edge < start+hourMicros {
 			return true

@@ -58,7 +58,8 @@ func sumOf(values []float64) (sum aggregate.Compensated) {
 // longSum is sum for long windows that overlap.
 func (s *slide) longSum(values []float64, first, next int) aggregate.Compensated {
 	if s.rebase(first, next) {
-		s.suffixes, s.rest = append(s.suffixes[:0], make([]aggregate.Compensated, next-first)...), aggregate.Compensated{}
+		s.suffixes, s.rest = append(s.suffixes[:0],
+			make([]aggregate.Compensated, next-first)...), aggregate.Compensated{}
 		sum := aggregate.Compensated{}
 		for i := next - 1; i >= first; i-- {
 			sum.Add(aggregate.Compensated{High: values[i]})

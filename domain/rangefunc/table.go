@@ -56,7 +56,8 @@ func (p *Part) NewGroup(tags []metric.Tag, steps int) *Group {
 // Values returns the result of each step, and metric.StaleMarker where no series had a value. It returns false if a
 // result is not finite. Nothing may be added to the group afterwards, since the values may be in its memory.
 func (g *Group) Values(a Aggregation) (values []float64, ok bool) {
-	if values = g.Extremes; values == nil {
+	values = g.Extremes
+	if values == nil {
 		values = make([]float64, len(g.Counts))
 	}
 	for i, n := range g.Counts {

@@ -22,8 +22,8 @@ const (
 	CountDefault = 8
 	// SpreadDefault is the default maximum number of shards that one metric uses.
 	SpreadDefault = 8
-	// MapVersion numbers the placement function of new clusters. Each cluster keeps the one that it was founded with. Version 1
-	// puts series without tags into every other shard.
+	// MapVersion numbers the placement function of new clusters. Each cluster keeps the one that it was founded with.
+	// Version 1 puts series without tags into every other shard.
 	MapVersion = 2
 )
 
@@ -68,7 +68,8 @@ func (m Map) Of(series metric.Series) ID {
 	first := uint32(series.NameHash() % uint64(m.count))
 	key := series.KeyHash()
 	if m.version > 1 {
-		key >>= 32 // The key of a series without tags is its name. Other bits make its step independent of the first shard.
+		// The key of a series without tags is its name. Other bits make its step independent of the first shard.
+		key >>= 32
 	}
 	return ID((first + uint32(key%uint64(m.spread))) % m.count)
 }

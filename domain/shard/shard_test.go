@@ -14,7 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden file of the newest shard.MapVersion; only before its first release")
+var rewrite = flag.Bool("rewrite", false,
+	"write the golden file of the newest shard.MapVersion; only before its first release")
 
 func mustMap(t interface{ Fatalf(string, ...any) }, count, spread int) shard.Map {
 	m, err := shard.NewMap(count, spread)
@@ -51,7 +52,8 @@ func testPlacements(t *testing.T, version int) {
 	t.Helper()
 	keys := []string{
 		`cpu`, `mem`, `a`, `řeka`, `a\{b\}`, `cpu{host="a"}`, `cpu{host="b"}`, `cpu{host="a",zone="x"}`,
-		`http_requests_total{code="200",method="GET",path="/"}`, `http_requests_total{code="500",method="GET",path="/"}`,
+		`http_requests_total{code="200",method="GET",path="/"}`,
+		`http_requests_total{code="500",method="GET",path="/"}`,
 		`long{text="` + strings.Repeat("0123456789", 80) + `"}`,
 	}
 	for i := range 20 {
@@ -112,7 +114,8 @@ func TestPlacementIsEven(t *testing.T) {
 			perShard[m.Of(mustSeries(t, fmt.Sprintf(format, i/tags, i%tags)))]++
 		}
 		for id, n := range perShard {
-			if mean := float64(metrics*tags) / float64(m.Count()); float64(n) < mean*(1-tolerated) || float64(n) > mean*(1+tolerated) {
+			if mean := float64(metrics*tags) / float64(m.Count()); float64(n) < mean*(1-tolerated) ||
+				float64(n) > mean*(1+tolerated) {
 				t.Errorf("shard %d of %d holds %d of %d series such as %s", id, m.Count(), n, metrics*tags, format)
 			}
 		}
@@ -149,7 +152,8 @@ func TestDoublingSplitsEachShardInTwo(t *testing.T) {
 		n := rapid.IntRange(1, shard.CountMax/2).Draw(rt, "shards")
 		spread := rapid.IntRange(1, n).Draw(rt, "spread")
 		version := rapid.IntRange(1, shard.MapVersion).Draw(rt, "version")
-		before, after := mustVersion(rt, mustMap(rt, n, spread), version), mustVersion(rt, mustMap(rt, 2*n, spread), version)
+		before, after := mustVersion(rt, mustMap(rt, n, spread), version), mustVersion(rt,
+			mustMap(rt, 2*n, spread), version)
 		name, upper := rapid.StringMatching("[a-z]{1,8}").Draw(rt, "name"), 0
 		for i := range 200 {
 			series := mustSeries(rt, fmt.Sprintf(`%s%d{h="%d"}`, name, i, i))

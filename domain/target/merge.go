@@ -21,7 +21,9 @@ func Merge(reports ...Report) Report {
 	same := func(a, b Status) int {
 		return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.URL, b.URL), compareLabels(a.Labels, b.Labels))
 	}
-	slices.SortStableFunc(all.Active, func(a, b Status) int { return cmp.Or(same(a, b), b.LastScrape.Compare(a.LastScrape)) })
+	slices.SortStableFunc(all.Active, func(a, b Status) int {
+		return cmp.Or(same(a, b), b.LastScrape.Compare(a.LastScrape))
+	})
 	all.Active = slices.CompactFunc(all.Active, func(a, b Status) bool { return same(a, b) == 0 })
 	gone := func(a, b Dropped) int {
 		return cmp.Or(cmp.Compare(a.Job, b.Job), compareLabels(a.Discovered, b.Discovered))

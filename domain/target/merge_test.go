@@ -12,7 +12,10 @@ import (
 // TestEachTargetIsShownOnce merges the reports of two nodes, one of which has just taken over a target.
 func TestEachTargetIsShownOnce(t *testing.T) {
 	of := func(node, job, instance string, scraped int64) target.Status {
-		return target.Status{Job: job, URL: "http://x/metrics", Labels: map[string]string{"instance": instance}, Node: node, LastScrape: time.Unix(scraped, 0)}
+		return target.Status{
+			Job: job, URL: "http://x/metrics", Labels: map[string]string{"instance": instance}, Node: node,
+			LastScrape: time.Unix(scraped, 0),
+		}
 	}
 	dropped := func(address string) target.Dropped {
 		return target.Dropped{Job: "a", Discovered: map[string]string{"__address__": address}}
@@ -22,7 +25,10 @@ func TestEachTargetIsShownOnce(t *testing.T) {
 			Active:  []target.Status{of("n1", "b", "2", 5), of("n1", "b", "1", 5), of("n1", "a", "1", 5)},
 			Dropped: []target.Dropped{dropped("y"), dropped("x")}, DroppedCount: map[string]int{"a": 2},
 		},
-		target.Report{Active: []target.Status{of("n2", "b", "1", 9)}, Dropped: []target.Dropped{dropped("x")}, DroppedCount: map[string]int{"a": 1, "b": 0}},
+		target.Report{
+			Active: []target.Status{of("n2", "b", "1", 9)}, Dropped: []target.Dropped{dropped("x")},
+			DroppedCount: map[string]int{"a": 1, "b": 0},
+		},
 	)
 	want := target.Report{
 		Active:  []target.Status{of("n1", "a", "1", 5), of("n2", "b", "1", 9), of("n1", "b", "2", 5)},

@@ -9,7 +9,8 @@ import (
 
 func TestSlotsAreInOrder(t *testing.T) {
 	for s, want := range map[target.Slot]bool{
-		{From: 1, At: 1, Until: 2}: true, {}: false, {From: 2, At: 1, Until: 3}: false, {From: 1, At: 2, Until: 2}: false,
+		{From: 1, At: 1, Until: 2}: true, {}: false, {From: 2, At: 1, Until: 3}: false,
+		{From: 1, At: 2, Until: 2}:                false,
 		{From: metric.TimestampMin - 1, Until: 2}: false, {Until: metric.TimestampMax + 1}: false,
 	} {
 		if s.IsValid() != want {

@@ -112,8 +112,8 @@ type KeyChange struct {
 type RetentionBacklog struct {
 	// ClusterTime is what the clocks show, and RetentionTime the time by which samples are deleted until then.
 	ClusterTime, RetentionTime metric.Timestamp
-	// Spans has what would be deleted by the cluster time, for each rule of the policy, and last for all other metrics. Rules
-	// by which nothing would be deleted are missing.
+	// Spans has what would be deleted by the cluster time, for each rule of the policy, and last for all other metrics.
+	// Rules by which nothing would be deleted are missing.
 	Spans []BacklogSpan
 	// Unmatched has the patterns of the rules that apply to no metric.
 	Unmatched []string
@@ -167,9 +167,10 @@ type Verification struct {
 	Shards []ShardVerification // ascending
 }
 
-// Cluster shows and changes the cluster: its nodes, the key that they share, the formats that they write, and how long samples
-// are kept. It works on every node. Methods that change something return Unavailable (no_leader) if the meta group has no leader,
-// and those that are about nodes and keys Conflict (single_node) on a node that runs without a cluster.
+// Cluster shows and changes the cluster: its nodes, the key that they share, the formats that they write, and how long
+// samples are kept. It works on every node. Methods that change something return Unavailable (no_leader) if the meta
+// group has no leader, and those that are about nodes and keys Conflict (single_node) on a node that runs without a
+// cluster.
 type Cluster interface {
 	// Overview combines what this node knows with the reports that the meta group's leader has received. If no leader
 	// responds, that part is missing. It returns Unavailable (not_adopted) on a node without a cluster.
@@ -187,27 +188,27 @@ type Cluster interface {
 	// but later.
 	Rebalance(ctx context.Context) (Rebalance, error)
 
-	// Upgrade switches on the highest format level that a member can read, and returns it. It changes nothing if that is
-	// on. It returns Conflict (version_behind) if another member cannot read it, and Unavailable if the meta group has no
-	// leader (no_leader) or has not heard of any node's version yet (versions_unknown). Earlier versions cannot be started
-	// afterwards.
+	// Upgrade switches on the highest format level that a member can read, and returns it. It changes nothing if that
+	// is on. It returns Conflict (version_behind) if another member cannot read it, and Unavailable if the meta group
+	// has no leader (no_leader) or has not heard of any node's version yet (versions_unknown). Earlier versions cannot
+	// be started afterwards.
 	Upgrade(ctx context.Context) (cluster.FormatLevel, error)
 	// ChangeKey replaces the key by a random one and returns when the former is not accepted any more, or when that
-	// takes long. While a change is pending, a further call joins it. No request of a client fails meanwhile. It returns
-	// Unavailable (no_leader) if the meta group has no leader, and Conflict (single_node) on a node that runs without a
-	// cluster.
+	// takes long. While a change is pending, a further call joins it. No request of a client fails meanwhile. It
+	// returns Unavailable (no_leader) if the meta group has no leader, and Conflict (single_node) on a node that runs
+	// without a cluster.
 	ChangeKey(ctx context.Context) (KeyChange, error)
 
 	// Retention returns the policy that this node knows. It may be about a second old. It returns Unavailable
 	// (not_adopted) on a node without a cluster.
 	Retention(ctx context.Context) (metric.RetentionPolicy, error)
-	// SetRetention replaces the policy and returns once all shards follow it: samples that it does not keep are
-	// deleted permanently, and samples that it keeps are accepted from then on. It is idempotent. It returns Invalid for
-	// an invalid policy, Unavailable (no_leader) if the meta group has no leader, and Unavailable
-	// (retention_pending) if the policy was replaced but some shards do not follow it yet.
+	// SetRetention replaces the policy and returns once all shards follow it: samples that it does not keep are deleted
+	// permanently, and samples that it keeps are accepted from then on. It is idempotent. It returns Invalid for an
+	// invalid policy, Unavailable (no_leader) if the meta group has no leader, and Unavailable (retention_pending) if
+	// the policy was replaced but some shards do not follow it yet.
 	SetRetention(ctx context.Context, policy metric.RetentionPolicy) error
-	// Backlog counts what Confirm would delete, for at most 10 seconds. It returns Unavailable (time_unknown) if this node
-	// does not know the cluster time.
+	// Backlog counts what Confirm would delete, for at most 10 seconds. It returns Unavailable (time_unknown) if this
+	// node does not know the cluster time.
 	Backlog(ctx context.Context) (RetentionBacklog, error)
 	// Expiring counts, as Backlog does, what a new policy would delete at once. Its spans begin with the first sample.
 	Expiring(ctx context.Context, policy metric.RetentionPolicy) (RetentionBacklog, error)

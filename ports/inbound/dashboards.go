@@ -27,13 +27,13 @@ type Dashboard struct {
 
 // Dashboards stores dashboards for the whole cluster.
 type Dashboards interface {
-	// Dashboards returns all by name. It has every change that was acknowledged before the call, as Dashboard has. Both return
-	// Unavailable (no_leader) without a leader of the meta group.
+	// Dashboards returns all by name. It has every change that was acknowledged before the call, as Dashboard has. Both
+	// return Unavailable (no_leader) without a leader of the meta group.
 	Dashboards(ctx context.Context) ([]Dashboard, error)
 	// Dashboard returns one of them, or NotFound (document_unknown).
 	Dashboard(ctx context.Context, name string) (Dashboard, error)
-	// SetDashboard adds a dashboard or replaces the charts of one that has this revision: 0 if there is none, or AnyRevision. It returns
-	// what is kept. Errors are Invalid (invalid_argument), and those of outbound.Documents.Put.
+	// SetDashboard adds a dashboard or replaces the charts of one that has this revision: 0 if there is none, or
+	// AnyRevision. It returns what is kept. Errors are Invalid (invalid_argument), and those of outbound.Documents.Put.
 	SetDashboard(ctx context.Context, d Dashboard) (Dashboard, error)
 	// RemoveDashboard removes a dashboard, or returns NotFound (document_unknown).
 	RemoveDashboard(ctx context.Context, name string) error

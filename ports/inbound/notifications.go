@@ -16,8 +16,8 @@ type Notifications interface {
 	Silences(ctx context.Context) ([]silence.Silence, error)
 	// Silence returns one. It returns NotFound (silence_unknown) if there is none with this id.
 	Silence(ctx context.Context, id string) (silence.Silence, error)
-	// SetSilence adds a silence, which has no id, or changes the one with its id, and returns the id. If the one that is there selects
-	// other alerts or has ended, it stays as it was until now, and the new one gets another id.
+	// SetSilence adds a silence, which has no id, or changes the one with its id, and returns the id. If the one that
+	// is there selects other alerts or has ended, it stays as it was until now, and the new one gets another id.
 	SetSilence(ctx context.Context, s silence.Silence) (id string, err error)
 	// EndSilence expires a silence now, unless it has expired. It returns the errors of Silence.
 	EndSilence(ctx context.Context, id string) error

@@ -80,8 +80,8 @@ func (l Listed) Ranked() []metric.Ranked {
 
 // Queries serves clients' queries from all nodes of the cluster.
 type Queries interface {
-	// Latest returns the selected finite sample with the newest timestamp. If several have it, the last one in the log wins
-	// within a series, and the greater series key wins across series. It returns NotFound (metric_not_found) if no
+	// Latest returns the selected finite sample with the newest timestamp. If several have it, the last one in the log
+	// wins within a series, and the greater series key wins across series. It returns NotFound (metric_not_found) if no
 	// selected series has a sample.
 	Latest(ctx context.Context, req LatestRequest) (metric.Sample, error)
 	// Aggregate returns a complete result or an error, never a partial result. It returns NotFound (metric_not_found)

@@ -31,11 +31,11 @@ type RecordRequest struct {
 	// Slot identifies the scrape that the samples are from. It requires Replace and excludes Idempotency. Samples that
 	// are dropped as duplicates of the slot count as stored. Callers set it only once the whole cluster can read it.
 	Slot target.Slot
-	// Special says that values may be NaNs and infinities. Record returns Unavailable (format_level) until the whole cluster
-	// can read them.
+	// Special says that values may be NaNs and infinities. Record returns Unavailable (format_level) until the whole
+	// cluster can read them.
 	Special bool
-	// UseReserve lets the write exceed the series limits by a margin, and use part of the disk space that is kept free. It
-	// is for the small writes of the cluster itself on which alerts depend.
+	// UseReserve lets the write exceed the series limits by a margin, and use part of the disk space that is kept free.
+	// It is for the small writes of the cluster itself on which alerts depend.
 	UseReserve bool
 	// Rejections makes Record store all samples that it can, and list the others there. If it is nil, one sample that
 	// can never be stored fails the whole write.
@@ -58,8 +58,8 @@ func (r *Rejections) Note(why error, indexes ...int) {
 
 // RecordReply describes what was stored.
 type RecordReply struct {
-	// Received is the timestamp of observations that had none: o.At(Received) is the sample as stored. A retry with
-	// the same key returns the timestamp of the first attempt. It is 0 for a write with a key if all observations had one.
+	// Received is the timestamp of observations that had none: o.At(Received) is the sample as stored. A retry with the
+	// same key returns the timestamp of the first attempt. It is 0 for a write with a key if all observations had one.
 	Received metric.Timestamp
 	// Stored is the number of samples that this write and its earlier attempts stored.
 	Stored int
@@ -96,8 +96,8 @@ type Recorder interface {
 	// samples). Such errors occur because a write is atomic within a shard but not across shards.
 	//
 	// Codes: idempotency_key_reused (Unprocessable: same key, other digest), idempotency_window_full (Exhausted),
-	// idempotency_key_expired (Conflict), series_limit, timestamp_expired and timestamp_in_future (Unprocessable), no_leader
-	// (Unavailable), write_timeout (Unavailable), clock_unset (Unavailable).
+	// idempotency_key_expired (Conflict), series_limit, timestamp_expired and timestamp_in_future (Unprocessable),
+	// no_leader (Unavailable), write_timeout (Unavailable), clock_unset (Unavailable).
 	Record(ctx context.Context, req RecordRequest) (RecordReply, error)
 	// Delete deletes every selected sample that was acknowledged before the call. When it returns, the deletion is
 	// durable on a majority of replicas and visible to all reads. It returns NotFound (metric_not_found) if the

@@ -10,7 +10,8 @@ import (
 // AlertGroups are the firing alerts of the whole cluster, grouped as they are routed.
 type AlertGroups struct {
 	Groups []routing.Group
-	// MissingSources counts the rule groups whose alerts are unknown or out of date, because no node evaluates them on time.
+	// MissingSources counts the rule groups whose alerts are unknown or out of date, because no node evaluates them on
+	// time.
 	MissingSources int
 }
 
@@ -29,7 +30,8 @@ type Routing interface {
 	Receivers(ctx context.Context) ([]routing.Receiver, error)
 	// AlertGroups returns the firing alerts of rules and the posted ones. Each is in at least one group.
 	AlertGroups(ctx context.Context) (AlertGroups, error)
-	// PostAlerts stores alerts durably, see routing.Alert.Accept. It stores the valid ones even if it returns Invalid for
-	// another. It returns Conflict (no_router) if no node has a routing configuration, and Exhausted (too_many_alerts).
+	// PostAlerts stores alerts durably, see routing.Alert.Accept. It stores the valid ones even if it returns Invalid
+	// for another. It returns Conflict (no_router) if no node has a routing configuration, and Exhausted
+	// (too_many_alerts).
 	PostAlerts(ctx context.Context, alerts []routing.Alert) error
 }

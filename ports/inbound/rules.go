@@ -9,8 +9,9 @@ import (
 
 // RuleOverview is what the cluster's nodes know of their rules.
 type RuleOverview struct {
-	rule.Report                   // merged
-	Missing     map[string]string // nodes that did not respond, with the reasons: the groups that they evaluate have no state
+	rule.Report // merged
+	// nodes that did not respond, with the reasons: the groups that they evaluate have no state
+	Missing map[string]string
 }
 
 // RuleFile is a rule file that was set over the API.
@@ -51,20 +52,22 @@ type Rules interface {
 	// Groups returns each group of the cluster once, as the node that evaluates it sees it, by file and name.
 	Groups(ctx context.Context) (RuleOverview, error)
 
-	// Files returns the rule files that were set over the API, by name. It has every change that was acknowledged before the call, as
-	// File has. Both return Unavailable (no_leader) without a leader of the meta group.
+	// Files returns the rule files that were set over the API, by name. It has every change that was acknowledged
+	// before the call, as File has. Both return Unavailable (no_leader) without a leader of the meta group.
 	Files(ctx context.Context) ([]RuleFile, error)
 	// File returns one of them, or NotFound (document_unknown).
 	File(ctx context.Context, name string) (RuleFile, error)
-	// SetFile adds a file or replaces it, and returns whether it is new. All nodes evaluate its groups from the next second on. It
-	// returns Invalid (invalid_rules), with the line, for a text that is no rule file, and the errors of outbound.Documents.Put.
+	// SetFile adds a file or replaces it, and returns whether it is new. All nodes evaluate its groups from the next
+	// second on. It returns Invalid (invalid_rules), with the line, for a text that is no rule file, and the errors of
+	// outbound.Documents.Put.
 	SetFile(ctx context.Context, name string, text []byte) (f RuleFile, added bool, err error)
 	// RemoveFile removes a file, or returns NotFound (document_unknown).
 	RemoveFile(ctx context.Context, name string) error
 
-	// Backfill stores what recording rules would have recorded, at the times at which they would have been evaluated, but never for times
-	// whose samples have partly expired. It replaces what has the same series and time. At ctx's deadline it returns how far it came. A
-	// call that failed may be repeated. It returns NotFound (no_recording_rules), Conflict (samples_of_others, with the detail samples)
-	// if there are more samples that no rule has written than Overwrite, and Exhausted (past_running) while this node has other such work.
+	// Backfill stores what recording rules would have recorded, at the times at which they would have been evaluated,
+	// but never for times whose samples have partly expired. It replaces what has the same series and time. At ctx's
+	// deadline it returns how far it came. A call that failed may be repeated. It returns NotFound
+	// (no_recording_rules), Conflict (samples_of_others, with the detail samples) if there are more samples that no
+	// rule has written than Overwrite, and Exhausted (past_running) while this node has other such work.
 	Backfill(ctx context.Context, req BackfillRequest) (BackfillReply, error)
 }

@@ -18,7 +18,9 @@ type Running interface {
 	// Watch registers a running query, of which ID, Route, Text and Span are set. The returned context ends with ctx,
 	// after timeout, or on EndQuery. The caller must call done once, with the number of samples that were read and the
 	// query's error. done returns the error to respond with: Conflict (query_ended) after EndQuery.
-	Watch(ctx context.Context, timeout time.Duration, q running.Query) (_ context.Context, done func(samplesRead int64, err error) error)
+	Watch(
+		ctx context.Context, timeout time.Duration, q running.Query,
+	) (_ context.Context, done func(samplesRead int64, err error) error)
 	// Queries returns the client queries of all reachable nodes.
 	Queries(ctx context.Context) QueryOverview
 	// EndQuery cancels the queries of the client's request with this id, whichever node has it. It returns NotFound

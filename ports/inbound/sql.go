@@ -18,8 +18,8 @@ type StatementRequest struct {
 // Statements runs SQL statements.
 type Statements interface {
 	// RunStatement writes the result to `to`, and returns how many samples it read. After an error the result is
-	// incomplete. A statement that is wrong, or not a single SELECT, returns Invalid (invalid_statement); one that needs
-	// too much, Unprocessable (statement_too_large).
+	// incomplete. A statement that is wrong, or not a single SELECT, returns Invalid (invalid_statement); one that
+	// needs too much, Unprocessable (statement_too_large).
 	RunStatement(ctx context.Context, req StatementRequest, to io.Writer) (samplesRead int64, err error)
 	// WriteSamples writes samples that were read as a table, with the columns that statements see, series by series. It
 	// omits values that are not finite.

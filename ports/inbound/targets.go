@@ -8,8 +8,9 @@ import (
 
 // TargetOverview is what the cluster's nodes know of their targets.
 type TargetOverview struct {
-	target.Report                   // merged
-	Missing       map[string]string // nodes that did not respond, with the reasons: the targets that they scrape are missing
+	target.Report // merged
+	// nodes that did not respond, with the reasons: the targets that they scrape are missing
+	Missing map[string]string
 }
 
 // Targets shows what is scraped.

@@ -71,8 +71,8 @@ type BackupStore interface {
 	// Add stores the backup that write writes, as of at: whole and durable, or not at all. It returns DiskFull
 	// (backup_disk_full) when little space would be left.
 	Add(at time.Time, write func(io.Writer) error) error
-	// Keep removes all backups but the newest count. last is the time of the newest one: any with a later time were made
-	// before, by a clock that was wrong.
+	// Keep removes all backups but the newest count. last is the time of the newest one: any with a later time were
+	// made before, by a clock that was wrong.
 	Keep(last time.Time, count int) error
 }
 

@@ -48,7 +48,8 @@ type StateStore interface {
 	SaveMeta(ctx context.Context, state AppliedState) error
 	// LoadMeta returns the stored state of the replica, or the zero state if there is none.
 	LoadMeta(ctx context.Context) (AppliedState, error)
-	// SaveState replaces the newest cluster state that this node has acted on by an encoded one, which is durable when it returns.
+	// SaveState replaces the newest cluster state that this node has acted on by an encoded one, which is durable when
+	// it returns.
 	SaveState(encoded []byte) error
 }
 
@@ -159,11 +160,12 @@ type AdviceError interface {
 type ClockWitness interface {
 	// Look counts the observations of a write that arrives at the given times.
 	Look(observations []metric.Observation, times Times)
-	// Rejected counts samples that were rejected as too old. It is 1 for a write that a shard rejected, because shards do
-	// not count them.
+	// Rejected counts samples that were rejected as too old. It is 1 for a write that a shard rejected, because shards
+	// do not count them.
 	Rejected(samples int)
 	// Seen returns how many recent samples agree with the cluster time, and how many do not.
 	Seen() Witness
-	// IsClockUnset reports whether the cluster time may come from a clock that has not been set since its machine started.
+	// IsClockUnset reports whether the cluster time may come from a clock that has not been set since its machine
+	// started.
 	IsClockUnset() bool
 }

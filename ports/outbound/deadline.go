@@ -18,7 +18,8 @@ func FaultOf(err error) *fault.Error {
 	case errors.As(err, &known):
 		return known
 	case errors.Is(err, context.DeadlineExceeded):
-		return fault.Wrap(err, fault.Timeout, CodeTimeout, "the deadline passed before there was a response; request less data or allow more time")
+		return fault.Wrap(err, fault.Timeout, CodeTimeout,
+			"the deadline passed before there was a response; request less data or allow more time")
 	case errors.Is(err, context.Canceled):
 		return fault.Wrap(err, fault.Canceled, "canceled", "the request was canceled")
 	}

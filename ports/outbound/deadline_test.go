@@ -13,7 +13,8 @@ import (
 func TestEndsOfContextsAreNoDefects(t *testing.T) {
 	f := func(err error, kind fault.Kind, code string) {
 		t.Helper()
-		if e := outbound.FaultOf(fmt.Errorf("read: %w", err)); e.Kind() != kind || e.Code() != code || !errors.Is(e, err) {
+		if e := outbound.FaultOf(fmt.Errorf("read: %w", err)); e.Kind() != kind || e.Code() != code ||
+			!errors.Is(e, err) {
 			t.Errorf("From(%v) has kind %d and code %s, want %d and %s", err, e.Kind(), e.Code(), kind, code)
 		}
 	}

@@ -7,11 +7,12 @@ type Membership struct {
 	Key []byte
 	// Address is the address of the node in the cluster state.
 	Address string
-	// Listen is where the node listened when it got this address, or "" if unknown. At another one the address is invalid.
+	// Listen is where the node listened when it got this address, or "" if unknown. At another one the address is
+	// invalid.
 	Listen string
 	// Founding is the encoded state that the cluster was founded with.
 	Founding []byte
-	// LogCreated reports that the Raft log was created. When the log is missing afterwards, it was lost, and with it the
-	// votes of all replicas on the node.
+	// LogCreated reports that the Raft log was created. When the log is missing afterwards, it was lost, and with it
+	// the votes of all replicas on the node.
 	LogCreated bool
 }

@@ -16,7 +16,8 @@ type MemoryScope struct {
 }
 
 // ErrMemoryScope is the error of a scope whose own limit would be exceeded.
-var ErrMemoryScope = fault.New(fault.Unprocessable, "query_share", "a stage of the query needs more than its share of memory")
+var ErrMemoryScope = fault.New(fault.Unprocessable, "query_share",
+	"a stage of the query needs more than its share of memory")
 
 // NewMemoryScope returns an empty scope. Without a parent it has no limit.
 func NewMemoryScope(parent aggregate.MemoryBudget) *MemoryScope { return &MemoryScope{parent: parent} }

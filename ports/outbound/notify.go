@@ -95,8 +95,8 @@ type NotificationRecord struct {
 	Value []byte // empty: the record is deleted
 	// Version is the time of the write, and grows with each write of the key. It is 0 if none is known.
 	Version metric.Timestamp
-	// AsOf, unless zero, is the time that Save gives the write instead of the present. Later writes win over it, even if
-	// they were stored first.
+	// AsOf, unless zero, is the time that Save gives the write instead of the present. Later writes win over it, even
+	// if they were stored first.
 	AsOf metric.Timestamp
 }
 
@@ -104,7 +104,8 @@ type NotificationRecord struct {
 // write wins. A record expires 7 days after its last write, or by retention, so its writer renews it every 30 minutes
 // while it is needed.
 type NotificationStore interface {
-	// Load returns the records of a kind that have the keys, or all of the kind if there are no keys. It is linearizable.
+	// Load returns the records of a kind that have the keys, or all of the kind if there are no keys. It is
+	// linearizable.
 	Load(ctx context.Context, kind string, keys ...string) ([]NotificationRecord, error)
 	// Save stores records, each of which has the newest Version that the caller knows, and sets their new Versions.
 	// After an error any of them may be stored. It skips a record of more than 256 KiB after compression, whose

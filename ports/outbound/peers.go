@@ -41,8 +41,8 @@ type Node interface {
 	// compacted. A replica that cannot catch up within a second flushes what it has applied.
 	Flush(ctx context.Context) error
 	// DigestAt returns the digest of the shard's content as of the log entry with the given mark. The caller has
-	// proposed that mark as a command to compare replicas at the same entry. DigestAt waits until the entry is
-	// applied. It returns Unavailable (mark_unknown) if the entry did not arrive before ctx ended or its digest is no longer
+	// proposed that mark as a command to compare replicas at the same entry. DigestAt waits until the entry is applied.
+	// It returns Unavailable (mark_unknown) if the entry did not arrive before ctx ended or its digest is no longer
 	// kept, because the node restarted or newer marks came.
 	DigestAt(ctx context.Context, id shard.ID, mark uint64) (ReplicaDigest, error)
 	// TakeSnapshot passes use a new snapshot of the shard with its data. It has every write that was acknowledged by
@@ -97,7 +97,9 @@ type ShardQuerier interface {
 	Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error)
 	// Latest returns the newest selected sample of the metric in all of the shards, and whether there is one. Ties
 	// are decided as in inbound.Queries. Its errors are those of Partials.
-	Latest(ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error)
+	Latest(
+		ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers,
+	) (metric.Sample, bool, error)
 	// ListSeries returns the items in all of the shards that l selects, as ShardReader does: one more than the limit if
 	// there are more. Its errors are those of Partials.
 	ListSeries(ctx context.Context, read consistency.Read, l metric.Listing) ([]string, error)

@@ -11,9 +11,11 @@ import (
 // The errors of a Proposer. Both have kind Unavailable.
 var (
 	// ErrNotProposed means that the command is not in the log and never will be. It is safe to propose it again.
-	ErrNotProposed = fault.New(fault.Unavailable, "no_leader", "the shard has no leader that takes writes now; try again")
+	ErrNotProposed = fault.New(fault.Unavailable, "no_leader",
+		"the shard has no leader that takes writes now; try again")
 	// ErrAmbiguous means that the command may be applied, now or later, or not at all.
-	ErrAmbiguous = fault.New(fault.Unavailable, "outcome_unknown", "the outcome is unknown: the request may or may not take effect")
+	ErrAmbiguous = fault.New(fault.Unavailable, "outcome_unknown",
+		"the outcome is unknown: the request may or may not take effect")
 )
 
 // Proposer takes commands and claims for any shard.
@@ -77,10 +79,10 @@ type Replication interface {
 	// ProposeEach is that of BatchProposer, for shards that this node leads.
 	ProposeEach(ctx context.Context, commands []ShardCommand, onResult func(i int, outcome []byte, err error))
 
-	// Fence makes reads see all earlier writes. It returns once this node has applied, in each of shards, every write that was
-	// acknowledged by any node before the call. It uses no clocks (Raft's ReadIndex, section 6.4 of the thesis). It returns
-	// Unavailable (no_leader), with the detail shards, if some shards cannot confirm this before ctx's deadline, and ctx's
-	// cause if ctx is canceled.
+	// Fence makes reads see all earlier writes. It returns once this node has applied, in each of shards, every write
+	// that was acknowledged by any node before the call. It uses no clocks (Raft's ReadIndex, section 6.4 of the
+	// thesis). It returns Unavailable (no_leader), with the detail shards, if some shards cannot confirm this before
+	// ctx's deadline, and ctx's cause if ctx is canceled.
 	Fence(ctx context.Context, shards []shard.ID) error
 	// Freshness returns, at once, an upper bound for the age of what this node's replica of the shard holds. On a
 	// follower that is the time since its leader last sent a commit index that the replica has applied by now; on
@@ -88,18 +90,19 @@ type Replication interface {
 	// clock. known is false if that has not happened yet or there is no replica here.
 	Freshness(id shard.ID) (age time.Duration, known bool)
 
-	// Durable reports that storage has the shard's state up to and including index on disk. The part of the log that recovery
-	// no longer needs may be dropped, except for entries that followers still need.
+	// Durable reports that storage has the shard's state up to and including index on disk. The part of the log that
+	// recovery no longer needs may be dropped, except for entries that followers still need.
 	Durable(id shard.ID, index uint64)
 }
 
 // MetaGroup is Raft in this node's replica of the meta group.
 type MetaGroup interface {
-	// ProposeMeta replicates a change of the cluster state, as Propose of Proposer does in shards. It returns ErrNotProposed if
-	// this node does not lead the meta group.
+	// ProposeMeta replicates a change of the cluster state, as Propose of Proposer does in shards. It returns
+	// ErrNotProposed if this node does not lead the meta group.
 	ProposeMeta(ctx context.Context, command []byte) (outcome []byte, err error)
 	// LeadsMeta reports whether this node leads the meta group.
 	LeadsMeta() bool
-	// DurableMeta reports that the meta group's state up to and including index is saved. The log may be dropped up to there.
+	// DurableMeta reports that the meta group's state up to and including index is saved. The log may be dropped up to
+	// there.
 	DurableMeta(index uint64)
 }

@@ -31,7 +31,8 @@ type NodeReport struct {
 	// Version is the program's version, for display, and FormatLevel the highest level of formats that it reads.
 	Version     string
 	FormatLevel cluster.FormatLevel
-	// Relocations lists the nodes that the reporting one reaches only at other addresses than those in the cluster state.
+	// Relocations lists the nodes that the reporting one reaches only at other addresses than those in the cluster
+	// state.
 	Relocations []Relocation
 	// Witness is what clients' own timestamps say about the cluster time.
 	Witness Witness
@@ -96,8 +97,8 @@ type Times struct {
 	Retention RetentionTime
 }
 
-// Earliest returns the time from which cut-offs are computed: the earlier one of retention time and cluster time. It returns
-// false if the cluster time is unknown.
+// Earliest returns the time from which cut-offs are computed: the earlier one of retention time and cluster time. It
+// returns false if the cluster time is unknown.
 func (t Times) Earliest() (metric.Timestamp, bool) {
 	if t.Retention.At != 0 {
 		return min(t.Cluster, t.Retention.At), t.Cluster != 0
@@ -105,7 +106,8 @@ func (t Times) Earliest() (metric.Timestamp, bool) {
 	return t.Cluster, t.Cluster != 0
 }
 
-// Latest returns the latest time that it may be as far as the cluster knows. It returns false if the cluster time is unknown.
+// Latest returns the latest time that it may be as far as the cluster knows. It returns false if the cluster time is
+// unknown.
 func (t Times) Latest() (metric.Timestamp, bool) {
 	return max(t.Cluster, t.Late, t.Retention.At), t.Cluster != 0
 }
@@ -121,8 +123,8 @@ type HeardReport struct {
 	DiskFree *int64
 	// ClockOffset is how far the node's clock is ahead of the cluster time, or nil if either is unknown.
 	ClockOffset *time.Duration
-	// Version is the version of the node's program, and FormatLevel the highest level of formats that it reads. They are
-	// "" and 0 without a report.
+	// Version is the version of the node's program, and FormatLevel the highest level of formats that it reads. They
+	// are "" and 0 without a report.
 	Version     string
 	FormatLevel cluster.FormatLevel
 	Setup       string // as reported
@@ -130,8 +132,8 @@ type HeardReport struct {
 
 // HeardClocks is what the meta group's leader knows of the time.
 type HeardClocks struct {
-	// Now is the cluster time: the median of the clocks of all live nodes. If their number is even, it is one of the two in
-	// the middle: the one closer to the retention time, or the earlier one if that is unknown.
+	// Now is the cluster time: the median of the clocks of all live nodes. If their number is even, it is one of the
+	// two in the middle: the one closer to the retention time, or the earlier one if that is unknown.
 	Now metric.Timestamp
 	// Late is the later one of the two in the middle, or Now.
 	Late    metric.Timestamp

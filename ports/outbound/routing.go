@@ -36,8 +36,8 @@ type Dispatcher interface {
 
 // RoutingTerm is the time for which this node is the cluster's router, as a Dispatcher uses it.
 type RoutingTerm interface {
-	// Sync returns once the dispatcher has been given the alerts that the cluster had at the call, or their sources were
-	// waited for long enough. It fails only if ctx ends.
+	// Sync returns once the dispatcher has been given the alerts that the cluster had at the call, or their sources
+	// were waited for long enough. It fails only if ctx ends.
 	Sync(ctx context.Context) error
 	// IsOwner reports, at once, whether this node may still send.
 	IsOwner() bool

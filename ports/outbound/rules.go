@@ -22,8 +22,8 @@ type RuleEngine interface {
 	//
 	// The kind of an error says whether it is transient (see fault.IsTransient); other errors are the rule's own.
 	Record(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) ([]rule.Sample, error)
-	// Alert returns what r, an alerting rule of g, finds: with labels, annotations and values, but without states and times.
-	// Errors are as those of Record.
+	// Alert returns what r, an alerting rule of g, finds: with labels, annotations and values, but without states and
+	// times. Errors are as those of Record.
 	Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (rule.Alerts, error)
 	// HasNoInput reports whether none of what r selects has a sample as of a time, so that it could find nothing.
 	HasNoInput(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (bool, error)
@@ -43,7 +43,9 @@ type BackfillEngine interface {
 	// RecordRange calls use once with each series that r, a recording rule of g, would have recorded at from and at
 	// every interval of g after it until to. use must not retain its argument. The errors are those of
 	// RuleEngine.Record, and Unprocessable (too_many_samples, question_too_large) or Timeout if the range is too large.
-	RecordRange(ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error
+	RecordRange(
+		ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error,
+	) error
 }
 
 // RuleParser parses rule files. file becomes the File of their groups, and errors name it.

@@ -37,8 +37,8 @@ type SnapshotWriter interface {
 	Abort() error
 }
 
-// Snapshots move the content of shards to other replicas. One node makes and keeps a snapshot. On the other ReceiveSnapshot copies
-// its data, and InstallSnapshot replaces the content of an open shard by it.
+// Snapshots move the content of shards to other replicas. One node makes and keeps a snapshot. On the other
+// ReceiveSnapshot copies its data, and InstallSnapshot replaces the content of an open shard by it.
 type Snapshots interface {
 	// MakeSnapshot keeps the shard's newest durable state as a snapshot. Later writes, flushes and installations
 	// do not change it. Only Flush of this shard waits meanwhile.

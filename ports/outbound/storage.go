@@ -134,8 +134,9 @@ func (p EndingPolicy) At(now time.Time) Ending {
 	return Ending{Before: min(max(before, metric.TimestampMin), metric.TimestampMax), Limit: p.Limit}
 }
 
-// ShardWriter changes what shards hold, in the order of their logs. Calls for one shard that change it must be serial. Queries see the
-// effect when a method returns. It is durable after a later Cut and Flush, which also free the space of what was deleted over time.
+// ShardWriter changes what shards hold, in the order of their logs. Calls for one shard that change it must be serial.
+// Queries see the effect when a method returns. It is durable after a later Cut and Flush, which also free the space of
+// what was deleted over time.
 type ShardWriter interface {
 	// Append adds samples. Queries see them when it returns; they are durable after a later Cut and Flush. Calls for
 	// one shard must be serial. Append defines series that are new to the shard and numbers them in order of
@@ -175,9 +176,10 @@ type ShardWriter interface {
 	// CountIdle returns how many series EndSeries would end without a limit; 0 if the shard is not open here.
 	CountIdle(id shard.ID, before metric.Timestamp) int
 
-	// A series has the same number on every replica, because it is numbered where it first appears in the log. So a number that one
-	// replica has learnt by applying the log may be used in any later proposal to any leader: every replica has applied the
-	// definition before it applies that proposal. If it has removed the series meanwhile, Append says so.
+	// A series has the same number on every replica, because it is numbered where it first appears in the log. So a
+	// number that one replica has learnt by applying the log may be used in any later proposal to any leader: every
+	// replica has applied the definition before it applies that proposal. If it has removed the series meanwhile,
+	// Append says so.
 
 	// SeriesEpoch returns, at once, an identifier of the storage that holds the shard's series on this node. Series
 	// numbers that were read in an epoch are valid as long as SeriesEpoch returns it. Removing or ending series ends an
@@ -192,11 +194,11 @@ type ShardWriter interface {
 	NewestSince(ctx context.Context, id shard.ID, columns Columns, from metric.Timestamp) ([]SeriesSample, error)
 	// CountSeries returns, at once, how many of its series a shard stores; zero if it is not open here.
 	CountSeries(id shard.ID) SeriesCount
-	// LargestMetric returns, at once, the metric with most active series in a shard, and their number. It returns the zero value if
-	// there is none. Of several it may return another one than other replicas do.
+	// LargestMetric returns, at once, the metric with most active series in a shard, and their number. It returns the
+	// zero value if there is none. Of several it may return another one than other replicas do.
 	LargestMetric(id shard.ID) (name metric.Metric, series int)
-	// MetricsAfter returns, at once, the metrics of which a series has its newest sample after a time; none if the shard is
-	// not open here.
+	// MetricsAfter returns, at once, the metrics of which a series has its newest sample after a time; none if the
+	// shard is not open here.
 	MetricsAfter(id shard.ID, at metric.Timestamp) []metric.Metric
 
 	// A proposed write can no longer be rejected, so it must be admitted first.
@@ -219,11 +221,14 @@ type ShardReader interface {
 	// may be in the result of a later one only. It returns Unprocessable (too_many_samples) for more than
 	// rawdata.SamplesMax. Columns may be shared and must not be modified.
 	ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error)
-	// Pushdown returns what rangefunc.Compute does with the samples of q, with the errors of both. It may need less memory.
+	// Pushdown returns what rangefunc.Compute does with the samples of q, with the errors of both. It may need less
+	// memory.
 	Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error)
 	// Latest returns the newest finite sample of the metric's selected series in shards, and whether there is one. Ties
 	// are decided as in inbound.Queries.
-	Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error)
+	Latest(
+		ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers,
+	) (metric.Sample, bool, error)
 	// ListSeries returns the items in shards that l selects, ascending bytewise and without duplicates. If there are
 	// more than l.Limit, it returns the first l.Limit+1. Series without samples do not count.
 	ListSeries(ctx context.Context, shards []shard.ID, l metric.Listing) ([]string, error)
@@ -241,8 +246,8 @@ type ShardKeeper interface {
 	// its pages, or the zero state for a new shard. It returns Corrupt if stored data fails its check.
 	Open(ctx context.Context, id shard.ID) (AppliedState, error)
 
-	// Destroy and Quarantine must not run concurrently with Append or Cut of the shard. Running queries fail with an error that says
-	// they can be retried. Afterwards the shard is closed, and Open starts with an empty one.
+	// Destroy and Quarantine must not run concurrently with Append or Cut of the shard. Running queries fail with an
+	// error that says they can be retried. Afterwards the shard is closed, and Open starts with an empty one.
 
 	// Destroy deletes everything that is stored of the shard, open or not. The deletion is durable when it
 	// returns. After a crash the shard is either empty or unchanged.

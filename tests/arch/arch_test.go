@@ -52,7 +52,8 @@ func inModule(importPath string) bool {
 // listPackages returns every package of the module, as listed by the go command.
 func listPackages(t *testing.T) []goPackage {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-json=Dir,ImportPath,Name,Standard,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,Imports", "./...")
+	cmd := exec.CommandContext(t.Context(), "go", "list",
+		"-json=Dir,ImportPath,Name,Standard,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,Imports", "./...")
 	cmd.Dir = root(t)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -114,7 +115,9 @@ func adapterFamily(rel string) string {
 var sharedAdapters = []string{"adapters/format", "adapters/promql", "adapters/promconfig"}
 
 // impureForDomain lists the standard library packages with side effects. The domain has no clock and no I/O.
-var impureForDomain = []string{"os", "io/fs", "net", "syscall", "database", "log", "crypto/rand", "math/rand", "context", "sync"}
+var impureForDomain = []string{
+	"os", "io/fs", "net", "syscall", "database", "log", "crypto/rand", "math/rand", "context", "sync",
+}
 
 // forbidden explains why package from may not import to; empty when it may. ok is false when no rule
 // covers from.
@@ -236,7 +239,8 @@ func hasPackageComment(t *testing.T, p goPackage, want string) bool {
 	files = append(append(files, p.GoFiles...), p.CgoFiles...)
 	files = append(append(files, p.TestGoFiles...), p.XTestGoFiles...)
 	for _, name := range files {
-		f, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.PackageClauseOnly|parser.ParseComments)
+		f, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil,
+			parser.PackageClauseOnly|parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -275,7 +279,10 @@ func TestEveryMockIsUsed(t *testing.T) {
 		}
 		for _, mock := range mocks {
 			if !used[side+"mock."+string(mock[1])] {
-				t.Errorf("no test uses %s; remove its port from the generate directive in ports/%s/doc.go and run make generate", mock[1], side)
+				t.Errorf(
+					"no test uses %s; remove its port from the generate directive in ports/%s/doc.go and run "+
+						"make generate", mock[1], side,
+				)
 			}
 		}
 	}

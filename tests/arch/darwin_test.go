@@ -23,7 +23,8 @@ func TestProgramTypeChecksForMacOS(t *testing.T) {
 	if testing.Short() {
 		t.Skip("parses a thousand packages")
 	}
-	list := exec.CommandContext(t.Context(), "go", "list", "-deps", "-json=Dir,ImportPath,GoFiles,CgoFiles,ImportMap", ".")
+	list := exec.CommandContext(t.Context(), "go", "list", "-deps",
+		"-json=Dir,ImportPath,GoFiles,CgoFiles,ImportMap", ".")
 	list.Dir = root(t)
 	list.Env = append(os.Environ(), "GOOS=darwin", "GOARCH=arm64", "CGO_ENABLED=1")
 	var stderr bytes.Buffer

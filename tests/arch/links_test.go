@@ -47,8 +47,8 @@ func read(t *testing.T, name string) string {
 	return string(content)
 }
 
-// hasHeading reports whether a document has a heading with this anchor: in lower case, with hyphens for spaces and without
-// other characters.
+// hasHeading reports whether a document has a heading with this anchor: in lower case, with hyphens for spaces and
+// without other characters.
 func hasHeading(document, anchor string) bool {
 	dropped := regexp.MustCompile(`[^a-z0-9 _-]`)
 	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(document, -1) {
@@ -66,7 +66,8 @@ func TestReadmeHasTheMeasuredFigures(t *testing.T) {
 		`([\d,]+) samples a second in`:                        `(?m)^\| ingest, samples/s \| ([\d,]+) \|`,
 		`hourly averages of a million samples in ([\d.]+) ms`: `(?m)^\| Q3 [^|]*\| ([\d.]+) \|`,
 	} {
-		claimed, measured := regexp.MustCompile(claim).FindStringSubmatch(readme), regexp.MustCompile(row).FindStringSubmatch(table)
+		claimed, measured := regexp.MustCompile(claim).FindStringSubmatch(readme),
+			regexp.MustCompile(row).FindStringSubmatch(table)
 		if claimed == nil || measured == nil || claimed[1] != measured[1] {
 			t.Errorf("README.md claims %q, docs/performance.md has %q", claimed, measured)
 		}

@@ -19,7 +19,9 @@ var foreign = []struct {
 	reason  string
 }{
 	{
-		regexp.MustCompile(`(?i)\b(proxy|sum|registry|index|pypi|deb|security|mirror)\.[a-z0-9-]+(\.[a-z0-9-]+)*\.(org|com|io|net)\b`),
+		regexp.MustCompile(
+			`(?i)\b(proxy|sum|registry|index|pypi|deb|security|mirror)\.[a-z0-9-]+(\.[a-z0-9-]+)*\.(org|com|io|net)\b`,
+		),
 		"names a host that serves packages",
 	},
 	{
@@ -86,14 +88,16 @@ func TestLongTestsHaveATarget(t *testing.T) {
 	long := strings.Fields(list[1])
 	for _, name := range trackedFiles(t) {
 		folder := filepath.ToSlash(filepath.Dir(name))
-		if !strings.HasSuffix(name, "_test.go") || strings.HasPrefix(folder, "application/") || strings.HasPrefix(folder, "domain/") || folder == "tests/arch" {
+		if !strings.HasSuffix(name, "_test.go") || strings.HasPrefix(folder, "application/") ||
+			strings.HasPrefix(folder, "domain/") || folder == "tests/arch" {
 			continue
 		}
 		content, err := os.ReadFile(filepath.Join(root(t), name))
 		if err != nil && !os.IsNotExist(err) { // deleted, not yet committed
 			t.Fatal(err)
 		}
-		shorter := bytes.Contains(content, []byte("testing.Short()")) || bytes.Contains(content, []byte("nodetest.Long(")) || bytes.Contains(content, []byte("contract.Run("))
+		shorter := bytes.Contains(content, []byte("testing.Short()")) ||
+			bytes.Contains(content, []byte("nodetest.Long(")) || bytes.Contains(content, []byte("contract.Run("))
 		if shorter && !slices.Contains(long, "./"+folder) {
 			t.Errorf("%s checks -short, but LONG in the Makefile does not name ./%s", name, folder)
 		}

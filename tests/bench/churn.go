@@ -77,7 +77,8 @@ func (t *trial) measureChurn(ctx context.Context, active, ended int) ([]figures,
 	var oldest *scrape.Pods
 	for first := 0; first < endedPods; first += count {
 		generationsLeft := (endedPods - first + count - 1) / count
-		pods := scrape.NewPods(t.seed, first, min(count, endedPods-first), 1, now.Add(-time.Duration(generationsLeft)*generationAge))
+		pods := scrape.NewPods(t.seed, first, min(count, endedPods-first), 1,
+			now.Add(-time.Duration(generationsLeft)*generationAge))
 		if _, err := t.sendPods(ctx, pods.Scrapes(1)); err != nil {
 			return nil, err
 		}
@@ -137,7 +138,8 @@ func (s *system) awaitEnded(ctx context.Context, active int) (inMemory float64) 
 				inMemory += count
 			}
 		}
-		if err == nil && inMemory <= 1.05*float64(active) || time.Since(began) > endingWaitMax || fleet.Pause(ctx, time.Second) != nil {
+		if err == nil && inMemory <= 1.05*float64(active) || time.Since(began) > endingWaitMax ||
+			fleet.Pause(ctx, time.Second) != nil {
 			return inMemory
 		}
 	}

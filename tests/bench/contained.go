@@ -35,7 +35,10 @@ func (o options) launch(ctx context.Context, program, folder string, environment
 		return s, err
 	}
 	s.container = fmt.Sprintf("raftmetrics-bench-%d-%s", os.Getpid(), filepath.Base(folder))
-	run := []string{"run", "--rm", "--name", s.container, "--network", "host", "--memory", o.memory, "--memory-swap", o.memory, "-v", folder + ":" + folder, "-v", program + ":/server:ro"}
+	run := []string{
+		"run", "--rm", "--name", s.container, "--network", "host", "--memory", o.memory, "--memory-swap", o.memory,
+		"-v", folder + ":" + folder, "-v", program + ":/server:ro",
+	}
 	for _, libraries := range []string{"/usr", "/lib", "/lib64"} {
 		run = append(run, "-v", libraries+":"+libraries+":ro")
 	}
@@ -50,7 +53,8 @@ func makeEmptyImage(ctx context.Context) error {
 	if exec.CommandContext(ctx, "docker", "image", "inspect", emptyImage).Run() == nil {
 		return nil
 	}
-	out, err := exec.CommandContext(ctx, "sh", "-c", "tar c -T /dev/null | docker import - "+emptyImage).CombinedOutput()
+	out, err := exec.CommandContext(ctx, "sh", "-c", "tar c -T /dev/null | docker import - "+emptyImage).
+		CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("make an empty image: %w: %s", err, out)
 	}
@@ -86,7 +90,8 @@ func (s server) stop() (code int, err error) {
 // kill ends the server at once.
 func (s server) kill(ctx context.Context) {
 	if s.container != "" {
-		_ = exec.CommandContext(context.WithoutCancel(ctx), "docker", "rm", "-f", s.container).Run() // it may have ended
+		// it may have ended
+		_ = exec.CommandContext(context.WithoutCancel(ctx), "docker", "rm", "-f", s.container).Run()
 	}
 	s.Kill()
 }

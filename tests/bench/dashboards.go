@@ -64,7 +64,9 @@ func (t *trial) runQueries(ctx context.Context) error {
 		sending, stop := context.WithCancel(ctx)
 		sent := make(chan error, 1)
 		go func() { sent <- t.keepSending(sending, life.New(t.seed, now().Add(t.shape.Span()))) }()
-		err := t.profiled(ctx, t.shape.Name+"."+strings.ReplaceAll(state, " ", "-"), t.systems, func() error { return t.runAll(ctx, state, now) })
+		err := t.profiled(ctx, t.shape.Name+"."+strings.ReplaceAll(state, " ", "-"), t.systems, func() error {
+			return t.runAll(ctx, state, now)
+		})
 		stop()
 		if err := errors.Join(err, <-sent); err != nil {
 			return err
@@ -95,7 +97,8 @@ func (t *trial) watch(ctx context.Context) error {
 			latencies = append(latencies, taken.latencies...)
 		}
 		if len(latencies) > 0 {
-			progress("%s served %d panels meanwhile: median %v, at most %v", s.name, len(latencies), middle(latencies), slices.Max(latencies))
+			progress("%s served %d panels meanwhile: median %v, at most %v", s.name, len(latencies), middle(latencies),
+				slices.Max(latencies))
 		}
 		return nil
 	})

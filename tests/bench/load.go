@@ -86,7 +86,10 @@ const (
 
 var (
 	linesHeaders  = []string{"Content-Type", "text/plain; charset=utf-8"}
-	remoteHeaders = []string{"Content-Type", "application/x-protobuf", "Content-Encoding", "snappy", "X-Prometheus-Remote-Write-Version", "0.1.0"}
+	remoteHeaders = []string{
+		"Content-Type", "application/x-protobuf", "Content-Encoding", "snappy",
+		"X-Prometheus-Remote-Write-Version", "0.1.0",
+	}
 )
 
 // send sends the load to a system's nodes in turn and returns when the last batch is acknowledged.
@@ -123,7 +126,8 @@ func post(ctx context.Context, client *node.Client, path, body string, headers .
 		if a.Status == http.StatusBadRequest {
 			return fmt.Errorf("%s: %w: %.1000s", path, errRejected, a.Body)
 		}
-		again := a.Status == http.StatusTooManyRequests || a.Status == http.StatusServiceUnavailable || a.Status == http.StatusRequestTimeout
+		again := a.Status == http.StatusTooManyRequests || a.Status == http.StatusServiceUnavailable ||
+			a.Status == http.StatusRequestTimeout
 		if !again || attempt == postsMax {
 			return fmt.Errorf("%s responded %d: %.1000s", path, a.Status, a.Body)
 		}

@@ -55,7 +55,8 @@ func measureLone(ctx context.Context, s *system, o options) (l lone, err error) 
 
 // writeOne writes one sample of the lone series.
 func writeOne(ctx context.Context, client *node.Client, at time.Time, value int) error {
-	a, err := client.Do(ctx, http.MethodPost, linesPath, fmt.Sprintf("lone,host=lone value=%d %d\n", value, at.UnixNano()), linesHeaders...)
+	a, err := client.Do(ctx, http.MethodPost, linesPath,
+		fmt.Sprintf("lone,host=lone value=%d %d\n", value, at.UnixNano()), linesHeaders...)
 	if err == nil && a.Status/100 != 2 {
 		err = fmt.Errorf("status %d: %s", a.Status, a.Body)
 	}
@@ -71,7 +72,8 @@ func visible(ctx context.Context, s *system, client *node.Client, value int) (ti
 	}
 	path, seen := "/aggregate?metric=lone&agg=max", fmt.Sprintf(`"max":%d}`, value)
 	if s.peer {
-		path, seen = fmt.Sprintf("/api/v1/query?query=max_over_time(%s[1h])&time=%d&nocache=1", peerLone, at.Add(time.Minute).Unix()), fmt.Sprintf(`"%d"`, value)
+		path, seen = fmt.Sprintf("/api/v1/query?query=max_over_time(%s[1h])&time=%d&nocache=1",
+			peerLone, at.Add(time.Minute).Unix()), fmt.Sprintf(`"%d"`, value)
 	}
 	acknowledged := time.Now()
 	for first := true; time.Since(acknowledged) < visibleWithin; first = false {

@@ -73,22 +73,29 @@ func main() {
 	flag.IntVar(&o.step, "step", workload.StepUsual, "deviation of the load's random walks, in hundredths")
 	flag.IntVar(&o.rounds, "rounds", 5, "rounds of each query, of which the median counts")
 	flag.IntVar(&o.loads, "loads", 1, "fresh loads of each system, of which the median counts")
-	flag.StringVar(&o.chosen, "ask", "", "queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; empty: all")
-	flag.StringVar(&o.shapes, "shapes", "", "measure these shapes of data instead: all, or a comma list of "+shapeNames())
+	flag.StringVar(&o.chosen, "ask", "",
+		"queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; empty: all")
+	flag.StringVar(&o.shapes, "shapes", "",
+		"measure these shapes of data instead: all, or a comma list of "+shapeNames())
 	flag.Float64Var(&o.scale, "scale", 1, "how many times the metrics the shapes have")
-	flag.Float64Var(&o.speed, "speed", 0, "how many times faster than real time the shapes are sent; 0: each as it is made for")
+	flag.Float64Var(&o.speed, "speed", 0,
+		"how many times faster than real time the shapes are sent; 0: each as it is made for")
 	flag.DurationVar(&o.span, "span", 0, "time that the samples of a shape cover; 0: as each is made")
-	flag.IntVar(&o.connections, "connections", 1, "connections that send the shapes to each system; Prometheus opens more where one is too slow")
+	flag.IntVar(&o.connections, "connections", 1,
+		"connections that send the shapes to each system; Prometheus opens more where one is too slow")
 	flag.IntVar(&o.refreshes, "refreshes", 2, "how often each dashboard is loaded")
 	flag.DurationVar(&o.idle, "idle", 0, "how long the systems are idle before the shapes are sent, to measure that")
 	flag.BoolVar(&o.watched, "watched", false, "people look at dashboards every minute while a shape is sent")
-	flag.StringVar(&o.data, "data", "", "keep the data of the shape month in this folder; what is there is not loaded again")
+	flag.StringVar(&o.data, "data", "",
+		"keep the data of the shape month in this folder; what is there is not loaded again")
 	flag.StringVar(&o.memory, "memory", "", "run each system in a container with this much memory, such as 512m")
-	flag.Func("series", "active series of the shapes series, churn and six, as a comma list of sizes (default 100000)", func(text string) (err error) {
-		o.sizes, err = parseSizes(text)
-		return err
-	})
-	flag.IntVar(&o.scrapes, "scrapes", 12, "measured scrapes of known series in the shapes series and six; more where that is under a million samples")
+	flag.Func("series", "active series of the shapes series, churn and six, as a comma list of sizes (default 100000)",
+		func(text string) (err error) {
+			o.sizes, err = parseSizes(text)
+			return err
+		})
+	flag.IntVar(&o.scrapes, "scrapes", 12,
+		"measured scrapes of known series in the shapes series and six; more where that is under a million samples")
 	flag.IntVar(&o.ended, "ended", 1_000_000, "ended series of the shape churn")
 	flag.Func("env", "a setting of the nodes, as NAME=value; may be repeated", func(setting string) error {
 		o.settings = append(o.settings, setting)
@@ -127,7 +134,8 @@ func (o options) check() error {
 		return fmt.Errorf("-step is %d; expected 0 to %d", o.step, stepMax)
 	}
 	if samples := o.shape().Samples(); samples > samplesMax {
-		return fmt.Errorf("%d hosts x 10 x %d are %d samples; expected at most %d", o.hosts, o.times, samples, samplesMax)
+		return fmt.Errorf("%d hosts x 10 x %d are %d samples; expected at most %d",
+			o.hosts, o.times, samples, samplesMax)
 	}
 	return nil
 }

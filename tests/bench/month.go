@@ -77,7 +77,8 @@ func (t *monthTrial) chosenQueries() (chosen []month.Query, err error) {
 		}
 	}
 	if t.options.chosen != "" && t.options.chosen != "none" && len(chosen) != len(wanted) {
-		return nil, fmt.Errorf("-ask is %q, expected none or a comma list of %s", t.options.chosen, strings.Join(names, ", "))
+		return nil, fmt.Errorf("-ask is %q, expected none or a comma list of %s",
+			t.options.chosen, strings.Join(names, ", "))
 	}
 	return chosen, nil
 }

@@ -83,7 +83,8 @@ func (r monthReport) printTable(out io.Writer, system int) {
 			case cost.rejected != "":
 				return "rejected"
 			case found:
-				return fmt.Sprintf("**%.2f** (%.0f / %.0f)", figure(cost)/figure(baseline), figure(cost), figure(baseline))
+				return fmt.Sprintf("**%.2f** (%.0f / %.0f)", figure(cost)/figure(baseline), figure(cost),
+					figure(baseline))
 			}
 			return fmt.Sprintf("%.0f", figure(cost))
 		}

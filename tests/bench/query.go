@@ -129,7 +129,9 @@ func (a *queryStats) warmUp(ctx context.Context, s *system, q workload.Query) (l
 	return latency, err
 }
 
-func (a *queryStats) warmUpAt(ctx context.Context, url string, variants []workload.Request) (latency time.Duration, err error) {
+func (a *queryStats) warmUpAt(
+	ctx context.Context, url string, variants []workload.Request,
+) (latency time.Duration, err error) {
 	client := node.NewClient(url, 1)
 	defer client.Close()
 	began := time.Now()

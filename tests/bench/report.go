@@ -41,7 +41,8 @@ func report(out io.Writer, shape workload.Shape, queries []workload.Query, all [
 			_, _ = fmt.Fprintf(out, "%s is %s\n", m.system.name, m.system.version)
 		}
 	}
-	_, _ = fmt.Fprintf(out, "%d hosts x %d metrics x %d samples = %d samples, %d CPUs\n\n", shape.Hosts, len(workload.Fields), shape.Times, shape.Samples(), runtime.GOMAXPROCS(0))
+	_, _ = fmt.Fprintf(out, "%d hosts x %d metrics x %d samples = %d samples, %d CPUs\n\n",
+		shape.Hosts, len(workload.Fields), shape.Times, shape.Samples(), runtime.GOMAXPROCS(0))
 	reportLoads(out, all)
 	reportQueries(out, queries, all)
 	reportGoals(out, queries, all)
@@ -87,12 +88,16 @@ func reportBefore(out io.Writer, queries []workload.Query, all []*measured) {
 }
 
 func reportLoads(out io.Writer, all []*measured) {
-	_, _ = fmt.Fprintln(out, "load\tsamples/s\tCPU s/million acked\tsettled\tsettling s\tB/sample\twith logs\tRSS MiB\tanonymous\tpeak\tlone write ms\tvisible after\t")
+	_, _ = fmt.Fprintln(out,
+		"load\tsamples/s\tCPU s/million acked\tsettled\tsettling s\tB/sample\twith logs\tRSS "+
+			"MiB\tanonymous\tpeak\tlone write ms\tvisible after\t")
 	for _, m := range all {
 		_, _ = fmt.Fprintf(out, "%s\t%.0f\t%.3f\t%.3f\t%.1f\t%.2f\t%.2f\t%d\t%d\t%d\t%.2f\t%v\t\n", m.system.name,
 			of(m.loads, loaded.rate), of(m.loads, loaded.cpuAcked), of(m.loads, loaded.cpuSettled),
-			of(m.loads, func(l loaded) float64 { return l.settling.Seconds() }), of(m.loads, loaded.bytesASample), of(m.loads, loaded.withLogASample),
-			m.loads[0].memory.Resident/mebi, m.loads[0].memory.Anon/mebi, m.loads[0].memory.Peak/mebi, float64(m.lone.write)/milliseconds, m.lone.visible)
+			of(m.loads, func(l loaded) float64 { return l.settling.Seconds() }), of(m.loads, loaded.bytesASample),
+			of(m.loads, loaded.withLogASample),
+			m.loads[0].memory.Resident/mebi, m.loads[0].memory.Anon/mebi, m.loads[0].memory.Peak/mebi,
+			float64(m.lone.write)/milliseconds, m.lone.visible)
 	}
 	_, _ = fmt.Fprintln(out)
 }
@@ -147,30 +152,37 @@ func reportGoals(out io.Writer, queries []workload.Query, all []*measured) {
 	one, _, three, peer := byRole(all)
 	_, _ = fmt.Fprintln(out, "goal\tours\tpeer\tratio\twanted\tmet\t")
 	ratio := func(name string, ours, theirs, goal float64) {
-		_, _ = fmt.Fprintf(out, "%s\t%.2f\t%.2f\t%.2f\t<= %.2f\t%s\t\n", name, ours, theirs, ours/theirs, goal, yes(ours <= goal*theirs))
+		_, _ = fmt.Fprintf(out, "%s\t%.2f\t%.2f\t%.2f\t<= %.2f\t%s\t\n", name, ours, theirs, ours/theirs, goal,
+			yes(ours <= goal*theirs))
 	}
 	most := func(name string, ours, goal float64) {
-		_, _ = fmt.Fprintf(out, "%s\t%.2f\t%s\t%s\t<= %.2f\t%s\t\n", name, ours, unknown, unknown, goal, yes(ours <= goal))
+		_, _ = fmt.Fprintf(out, "%s\t%.2f\t%s\t%s\t<= %.2f\t%s\t\n", name, ours, unknown, unknown, goal,
+			yes(ours <= goal))
 	}
 	if one != nil && peer != nil {
-		ratio("ingest, one node, CPU s/million settled", of(one.loads, loaded.cpuSettled), of(peer.loads, loaded.cpuSettled), goalIngestRatio)
+		ratio("ingest, one node, CPU s/million settled",
+			of(one.loads, loaded.cpuSettled), of(peer.loads, loaded.cpuSettled), goalIngestRatio)
 	}
 	if three != nil {
 		most("ingest, three nodes, CPU s/million acked", of(three.loads, loaded.cpuAcked), goalThreeAcked)
 		most("ingest, three nodes, CPU s/million settled", of(three.loads, loaded.cpuSettled), goalThreeSettled)
 		rate := of(three.loads, loaded.rate)
-		_, _ = fmt.Fprintf(out, "ingest, three nodes, samples/s\t%.0f\t%s\t%s\t>= %d\t%s\t\n", rate, unknown, unknown, goalThreeRate, yes(rate >= goalThreeRate))
+		_, _ = fmt.Fprintf(out, "ingest, three nodes, samples/s\t%.0f\t%s\t%s\t>= %d\t%s\t\n",
+			rate, unknown, unknown, goalThreeRate, yes(rate >= goalThreeRate))
 	}
 	if one != nil && peer != nil {
 		for q, query := range queries {
 			if ours, theirs := one.stats[q], peer.stats[q]; ours.valid() && theirs.valid() {
-				ratio(query.Name+" "+query.Title+", ms", float64(ours.median())/milliseconds, float64(theirs.median())/milliseconds, query.Goal)
+				ratio(query.Name+" "+query.Title+", ms", float64(ours.median())/milliseconds,
+					float64(theirs.median())/milliseconds, query.Goal)
 			}
 		}
-		ratio("disk, one node, B/sample settled", of(one.loads, loaded.bytesASample), of(peer.loads, loaded.bytesASample), goalDiskRatio)
+		ratio("disk, one node, B/sample settled", of(one.loads, loaded.bytesASample),
+			of(peer.loads, loaded.bytesASample), goalDiskRatio)
 	}
 	if three != nil && peer != nil {
-		ratio("disk, three nodes, B/sample and replica settled", of(three.loads, loaded.bytesASample), of(peer.loads, loaded.bytesASample), goalDiskRatio)
+		ratio("disk, three nodes, B/sample and replica settled", of(three.loads, loaded.bytesASample),
+			of(peer.loads, loaded.bytesASample), goalDiskRatio)
 	}
 	if one != nil {
 		most("lone write, one node, ms", float64(one.lone.write)/milliseconds, float64(goalLone)/milliseconds)

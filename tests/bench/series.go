@@ -42,10 +42,11 @@ func measureSeries(ctx context.Context, o options, folder string, out io.Writer)
 					all[i][rowFlat] = all[i][rowKnown] / first[i][rowKnown]
 				}
 			}
-			t.printFigures(out, fmt.Sprintf("%d active series, %d scrapes", size, 1+warmUpScrapes+o.knownScrapes(size)), []string{
-				rowNew, rowKnown, rowFlat, rowCores, rowPeak, rowLabels, rowValues, rowStartCPU, rowStartTime,
-				rowStartMemory, rowDisk, rowDiskMiB,
-			}, all)
+			t.printFigures(out, fmt.Sprintf("%d active series, %d scrapes", size, 1+warmUpScrapes+o.knownScrapes(size)),
+				[]string{
+					rowNew, rowKnown, rowFlat, rowCores, rowPeak, rowLabels, rowValues, rowStartCPU, rowStartTime,
+					rowStartMemory, rowDisk, rowDiskMiB,
+				}, all)
 			return nil
 		}); err != nil {
 			return fmt.Errorf("%d series: %w", size, err)

@@ -34,7 +34,9 @@ const (
 
 // chosenShapes returns those that -shapes selects, scaled.
 func (o options) chosenShapes() (chosen []scrape.Shape, err error) {
-	names := slices.DeleteFunc(strings.Split(o.shapes, ","), func(name string) bool { return slices.Contains(otherShapes(), name) })
+	names := slices.DeleteFunc(strings.Split(o.shapes, ","), func(name string) bool {
+		return slices.Contains(otherShapes(), name)
+	})
 	for _, s := range scrape.Shapes {
 		if i := slices.Index(names, s.Name); i >= 0 || o.shapes == "all" {
 			chosen = append(chosen, s.Scaled(o.scale))
@@ -63,8 +65,8 @@ func shapeNames() string {
 	return strings.Join(append(names, otherShapes()...), ", ")
 }
 
-// measureShapes sends each shape to all systems at the same time, and prints in Markdown what it took. A cell has the ratio
-// to VictoriaMetrics, and both figures behind it.
+// measureShapes sends each shape to all systems at the same time, and prints in Markdown what it took. A cell has the
+// ratio to VictoriaMetrics, and both figures behind it.
 func measureShapes(ctx context.Context, o options, folder string, out io.Writer) error {
 	shapes, err := o.chosenShapes()
 	if err == nil && len(shapes) > 0 {
@@ -83,7 +85,9 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 
 // measureScraped is measureShapes for the shapes of package scrape.
 func measureScraped(ctx context.Context, o options, shapes []scrape.Shape, folder string, out io.Writer) error {
-	_, _ = fmt.Fprintln(out, "| \t| system \t| million samples \t| CPU-seconds a million, settled \t| MiB at most \t| MiB settled \t| of which anonymous \t| bytes a sample and replica \t| with the log \t|")
+	_, _ = fmt.Fprintln(out,
+		"| \t| system \t| million samples \t| CPU-seconds a million, settled \t| MiB at most \t| MiB settled \t| of "+
+			"which anonymous \t| bytes a sample and replica \t| with the log \t|")
 	_, _ = fmt.Fprintln(out, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
 	var responses []func() // print the cost of queries, after the first table
 	for _, shape := range shapes {
@@ -94,7 +98,8 @@ func measureScraped(ctx context.Context, o options, shapes []scrape.Shape, folde
 			shape.Times = max(1, int(o.span/shape.Interval))
 		}
 		t := &trial{options: o, shape: shape, folder: filepath.Join(folder, shape.Name)}
-		if err := errors.Join(t.run(ctx, out), t.stop(), os.RemoveAll(t.folder)); err != nil { //nolint:contextcheck // what was started ends in any case
+		if err := errors.Join(t.run(ctx, out), t.stop(),
+			os.RemoveAll(t.folder)); err != nil { //nolint:contextcheck // what was started ends in any case
 			return fmt.Errorf("%s: %w", shape.Name, err)
 		}
 		responses = append(responses, func() { t.printQueries(out) })
@@ -140,7 +145,9 @@ func compressed(interval time.Duration, speed float64) time.Duration {
 func (t *trial) run(ctx context.Context, out io.Writer) error {
 	t.pace(t.shape.Speed)
 	t.memory = cmp.Or(t.memory, t.shape.Memory)
-	t.starters = slices.DeleteFunc(starters(t.options), func(s starter) bool { return s.name != "peer" && (s.name == "three") != t.shape.Three })
+	t.starters = slices.DeleteFunc(starters(t.options), func(s starter) bool {
+		return s.name != "peer" && (s.name == "three") != t.shape.Three
+	})
 	if t.shape.Three && t.before != "" {
 		t.starters = append([]starter{{"three-before", startThreeBefore}}, t.starters...)
 	}
@@ -172,7 +179,9 @@ func (t *trial) run(ctx context.Context, out io.Writer) error {
 // pace scales the flush interval of systems that start from now on, for time that passes speed times faster.
 func (t *trial) pace(speed float64) {
 	t.environment = []string{"FLUSH_EVERY=" + compressed(flushInRealTime, speed).String()}
-	t.peerFlags = []string{"-inmemoryDataFlushInterval=" + compressed(peerFlushInRealTime, speed).String(), "-search.latencyOffset=1ms"}
+	t.peerFlags = []string{
+		"-inmemoryDataFlushInterval=" + compressed(peerFlushInRealTime, speed).String(), "-search.latencyOffset=1ms",
+	}
 }
 
 // start starts all systems on what is in the folder.
@@ -198,11 +207,14 @@ func (t *trial) measureIdle(ctx context.Context) error {
 		before[i] = s.cpu()
 	}
 	began := time.Now()
-	if err := t.profiled(ctx, t.shape.Name+"-idle", t.systems, func() error { return fleet.Pause(ctx, t.idle) }); err != nil {
+	if err := t.profiled(ctx, t.shape.Name+"-idle", t.systems, func() error {
+		return fleet.Pause(ctx, t.idle)
+	}); err != nil {
 		return err
 	}
 	for i, s := range t.systems {
-		progress("%s, idle: %.1f ms of CPU a second and node", s.name, float64((s.cpu()-before[i]).Microseconds())/1e3/time.Since(began).Seconds()/float64(len(s.pids)))
+		progress("%s, idle: %.1f ms of CPU a second and node",
+			s.name, float64((s.cpu()-before[i]).Microseconds())/1e3/time.Since(began).Seconds()/float64(len(s.pids)))
 	}
 	return nil
 }
@@ -233,10 +245,13 @@ func formatFigure(figure float64) string {
 func (t *trial) print(out io.Writer, took []loaded) {
 	peer := t.peer()
 	for i, s := range t.systems {
-		progress("%s, %s: %.2f CPU s a million acknowledged, %.2f settled, %d MiB at most, %.2f B a sample, a log of %d MiB at most",
-			t.shape.Title, s.name, took[i].cpuAcked(), took[i].cpuSettled(), took[i].memory.Peak/mebi, took[i].bytesASample(), took[i].logMost/mebi)
+		progress("%s, %s: %.2f CPU s a million acknowledged, %.2f settled, %d MiB at most, %.2f B a sample, "+
+			"a log of %d MiB at most",
+			t.shape.Title, s.name, took[i].cpuAcked(), took[i].cpuSettled(), took[i].memory.Peak/mebi,
+			took[i].bytesASample(), took[i].logMost/mebi)
 		if planned := time.Duration(float64(t.shape.Span()) / t.shape.Speed); took[i].wall > planned*5/4 {
-			progress("%s took %v instead of %v: it flushed more often than in real time, so its CPU time is too high", s.name, took[i].wall.Round(time.Second), planned)
+			progress("%s took %v instead of %v: it flushed more often than in real time, so its CPU time is too high",
+				s.name, took[i].wall.Round(time.Second), planned)
 		}
 		if i == peer {
 			continue
@@ -291,7 +306,8 @@ func sendShape(ctx context.Context, load source, systems []*system, connections 
 		l, cpu, began := &all[i], s.cpu(), time.Now()
 		logMost := s.watchLogs(ctx)
 		l.samples, err = consume(ctx, s, queues[i], connections)
-		if l.logMost = logMost(); err != nil {
+		l.logMost = logMost()
+		if err != nil {
 			return err
 		}
 		l.acked, l.wall = s.cpu()-cpu, time.Since(began)

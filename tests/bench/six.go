@@ -32,7 +32,8 @@ func measureSix(ctx context.Context, o options, folder string, out io.Writer) er
 		case "one":
 			chosen = append(chosen, equalNodes(o.binary, "", clusterNodes), equalNodes(o.binary, "", largeClusterNodes))
 		case "before":
-			chosen = append(chosen, equalNodes(o.before, " before", clusterNodes), equalNodes(o.before, " before", largeClusterNodes))
+			chosen = append(chosen, equalNodes(o.before, " before", clusterNodes),
+				equalNodes(o.before, " before", largeClusterNodes))
 		default:
 			chosen = append(chosen, s)
 		}
@@ -42,7 +43,8 @@ func measureSix(ctx context.Context, o options, folder string, out io.Writer) er
 			all, err := t.measureSix(ctx, size)
 			if err == nil {
 				title := fmt.Sprintf("%d active series, %d connections", size, o.connections)
-				t.printFigures(out, title, []string{rowNodeCPU, rowBusiestCPU, rowDivided, rowNetwork, rowNodeMemory}, all)
+				t.printFigures(out, title, []string{rowNodeCPU, rowBusiestCPU, rowDivided, rowNetwork, rowNodeMemory},
+					all)
 			}
 			return err
 		}); err != nil {

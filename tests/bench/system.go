@@ -155,7 +155,9 @@ func (s *system) awaitIdle(ctx context.Context) error {
 // startNode starts one node with its data in folder. It listens on IPv4 as the peer does, because the CPU cost of IPv6
 // differs, notably where Docker filters IPv4.
 func startNode(ctx context.Context, o options, folder string) (*system, error) {
-	p, err := o.launch(ctx, o.binary, folder, append(slices.Concat(o.environment, o.settings), "DATA_DIR="+folder, "PORT=0", "LOG_LEVEL=warn", "BIND_ADDR=127.0.0.1", "AUTH_TOKEN="+node.Token, fmt.Sprintf("SHARDS=%d", shards)), nil)
+	p, err := o.launch(ctx, o.binary, folder, append(slices.Concat(o.environment, o.settings), "DATA_DIR="+folder,
+		"PORT=0", "LOG_LEVEL=warn", "BIND_ADDR=127.0.0.1", "AUTH_TOKEN="+node.Token, fmt.Sprintf("SHARDS=%d", shards)),
+		nil)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +170,12 @@ func startNode(ctx context.Context, o options, folder string) (*system, error) {
 		p.kill(ctx)
 		return nil, err
 	}
-	s := &system{name: "one node", urls: []string{p.URL}, pids: []int{pid}, folder: folder, logs: []string{filepath.Join(folder, "raftlog")}, newestLog: func() string { return fleet.WithoutRequests(p.Log()) }}
+	s := &system{
+		name: "one node", urls: []string{p.URL}, pids: []int{pid}, folder: folder,
+		logs: []string{filepath.Join(folder, "raftlog")}, newestLog: func() string {
+			return fleet.WithoutRequests(p.Log())
+		},
+	}
 	s.settle = func(ctx context.Context) error { return errors.Join(s.flush(ctx), s.awaitIdle(ctx)) }
 	s.stop = func() error { //nolint:contextcheck // what was started ends in any case
 		code, err := p.stop()
@@ -208,7 +215,8 @@ func startThree(ctx context.Context, o options, folder string) (*system, error) 
 // startCluster starts a cluster with three replicas of each shard.
 func startCluster(ctx context.Context, o options, name string, layout fleet.Options) (*system, error) {
 	layout.Binary = o.binary
-	layout.Environment = append(slices.Concat(o.environment, o.settings), fmt.Sprintf("SHARDS=%d", shards), "LOG_LEVEL=warn")
+	layout.Environment = append(slices.Concat(o.environment, o.settings), fmt.Sprintf("SHARDS=%d", shards),
+		"LOG_LEVEL=warn")
 	f, err := fleet.New(ctx, layout)
 	if err != nil {
 		return nil, err
@@ -272,7 +280,8 @@ func startPeer(ctx context.Context, o options, folder string) (*system, error) {
 	if err := l.Close(); err != nil {
 		return nil, err
 	}
-	p, err := o.launch(ctx, o.peer, folder, nil, append(o.peerFlags, "-httpListenAddr="+address, "-storageDataPath="+folder, "-retentionPeriod=100y", "-loggerLevel=WARN"))
+	p, err := o.launch(ctx, o.peer, folder, nil, append(o.peerFlags, "-httpListenAddr="+address,
+		"-storageDataPath="+folder, "-retentionPeriod=100y", "-loggerLevel=WARN"))
 	if err != nil {
 		return nil, err
 	}

@@ -21,8 +21,8 @@ func hostsOf(f *fleet.Fleet, control *fleet.Node) {
 	control.Environment = append(control.Environment, "WORKER_HOSTS="+strings.Join(hosts, ","))
 }
 
-// TestGrow starts a single node on loopback and stores samples. Then it becomes the control node of two workers, each on a
-// host of its own.
+// TestGrow starts a single node on loopback and stores samples. Then it becomes the control node of two workers, each
+// on a host of its own.
 func TestGrow(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -55,7 +55,8 @@ func expectAddresses(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 		v, err := n.View(ctx)
 		for _, got := range v.Nodes {
 			if want := f.Node(got.ID); got.Address != want.Address || got.Role != want.Role {
-				err = errors.Join(err, fmt.Errorf("node %s is a %s at %s, want a %s at %s", got.ID, got.Role, got.Address, want.Role, want.Address))
+				err = errors.Join(err, fmt.Errorf("node %s is a %s at %s, want a %s at %s", got.ID, got.Role,
+					got.Address, want.Role, want.Address))
 			}
 		}
 		return err
@@ -77,7 +78,8 @@ func TestAllNodesMove(t *testing.T) {
 		must(t, n.Launch(t.Context()))
 	}
 	control := f.Node("c1")
-	expectHealth(t, control, http.StatusServiceUnavailable, `"nodes_silent"`, "w1 at", "w2 at", "WORKER_HOSTS", "node add HOST:PORT")
+	expectHealth(t, control, http.StatusServiceUnavailable, `"nodes_silent"`, "w1 at", "w2 at", "WORKER_HOSTS",
+		"node add HOST:PORT")
 	control.Kill()
 	hostsOf(f, control)
 	must(t, control.Launch(t.Context()))
@@ -120,7 +122,8 @@ func addNode(t *testing.T, through *fleet.Node, address string, status int) {
 
 func write(t *testing.T, n *fleet.Node, sample string) {
 	t.Helper()
-	if a, err := n.Client.Do(t.Context(), http.MethodPost, "/metrics", sample); err != nil || a.Status != http.StatusCreated {
+	if a, err := n.Client.Do(t.Context(), http.MethodPost, "/metrics", sample); err != nil ||
+		a.Status != http.StatusCreated {
 		t.Fatalf("write through %s: %v %v", n.Name, a, err)
 	}
 }
@@ -146,8 +149,10 @@ func TestARemovedNodeEnds(t *testing.T) {
 	expectEnd := func(n *fleet.Node) {
 		t.Helper()
 		code, err := n.Process.Wait()
-		if line := "this node was removed from the cluster"; err != nil || code != 0 || strings.Count(n.Process.Log(), line) != 1 {
-			t.Errorf("%s ended with code %d, %v, want 0 and one line %q:\n%s", n.Name, code, err, line, fleet.WithoutRequests(n.Process.Log()))
+		if line := "this node was removed from the cluster"; err != nil || code != 0 ||
+			strings.Count(n.Process.Log(), line) != 1 {
+			t.Errorf("%s ended with code %d, %v, want 0 and one line %q:\n%s",
+				n.Name, code, err, line, fleet.WithoutRequests(n.Process.Log()))
 		}
 		n.Kill()
 	}

@@ -71,7 +71,8 @@ func (am *alertmanager) take(group string, starts, ends, now time.Time) {
 		last := list[len(list)-1]
 		lapsed := !last.until.After(now) && !last.ended && starts.Equal(last.starts)
 		if last.until.After(now) || !ends.After(now) || lapsed {
-			if last.resends++; !starts.Equal(last.starts) {
+			last.resends++
+			if !starts.Equal(last.starts) {
 				last.moved++
 			}
 			if lapsed && ends.After(now) {
@@ -87,7 +88,9 @@ func (am *alertmanager) take(group string, starts, ends, now time.Time) {
 }
 
 // check compares the notifications with the stored alerts, and returns the number of those alerts.
-func (am *alertmanager) check(group string, shown []points, interval time.Duration) (alerts int, summary string, err error) {
+func (am *alertmanager) check(
+	group string, shown []points, interval time.Duration,
+) (alerts int, summary string, err error) {
 	type span struct{ from, to time.Time }
 	var fired []span
 	if len(shown) == 1 {
@@ -109,12 +112,15 @@ func (am *alertmanager) check(group string, shown []points, interval time.Durati
 		return n.starts.Equal(f.from) || inOutage(n.starts) && !n.starts.Before(f.from) && !n.starts.After(f.to)
 	}
 	fired = slices.DeleteFunc(fired, func(f span) bool {
-		return inOutage(f.from) && time.Since(f.to) > 2*interval && !slices.ContainsFunc(list, func(n *notified) bool { return is(n, f) })
+		return inOutage(f.from) && time.Since(f.to) > 2*interval && !slices.ContainsFunc(list, func(n *notified) bool {
+			return is(n, f)
+		})
 	})
 	var errs []error
 	delay, resends := time.Duration(0), 0
 	for i, n := range list {
-		if resends += n.resends; n.moved > 0 {
+		resends += n.resends
+		if n.moved > 0 {
 			errs = append(errs, fmt.Errorf("%d messages say that alert %d began at another time", n.moved, i+1))
 		}
 		if n.lapsed > 1 || n.lapsed > 0 && am.outage.IsZero() {
@@ -128,6 +134,7 @@ func (am *alertmanager) check(group string, shown []points, interval time.Durati
 	if len(list) != len(fired) {
 		errs = append(errs, fmt.Errorf("%d notifications of %d alerts", len(list), len(fired)))
 	}
-	summary = fmt.Sprintf("%d alerts fired, %d notifications, repeated %d times, the latest one after %v", len(fired), len(list), resends, delay.Round(time.Millisecond))
+	summary = fmt.Sprintf("%d alerts fired, %d notifications, repeated %d times, the latest one after %v",
+		len(fired), len(list), resends, delay.Round(time.Millisecond))
 	return len(fired), summary, errors.Join(errs...)
 }

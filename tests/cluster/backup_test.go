@@ -125,9 +125,11 @@ func fillSeries(t *testing.T, f *fleet.Fleet, batches int) {
 	for batch := range batches {
 		var lines strings.Builder
 		for i := range 50_000 {
-			fmt.Fprintf(&lines, "filled,host=h%d,core=%d value=%.2f %d\n", i%100, i/100%5, random.Float64()*100, 1_767_225_600+batch*100+i/500)
+			fmt.Fprintf(&lines, "filled,host=h%d,core=%d value=%.2f %d\n", i%100, i/100%5, random.Float64()*100,
+				1_767_225_600+batch*100+i/500)
 		}
-		must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error { // a busy machine may elect leaders again
+		must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
+			// a busy machine may elect leaders again
 			a, err := f.Node("c1").Client.Do(ctx, http.MethodPost, "/write?precision=s", lines.String())
 			if err == nil && a.Status != http.StatusNoContent {
 				err = fmt.Errorf("fill with samples: %d %s", a.Status, a.Body)
@@ -140,7 +142,8 @@ func fillSeries(t *testing.T, f *fleet.Fleet, batches int) {
 // filled returns aggregates of what fillSeries wrote, by series.
 func filled(ctx context.Context, t *testing.T, c *node.Client) string {
 	t.Helper()
-	a, err := c.Do(ctx, http.MethodGet, "/aggregate?metric=filled&group_by=host,core&agg=count,sum,min,max,first,last,p95", "")
+	a, err := c.Do(ctx, http.MethodGet,
+		"/aggregate?metric=filled&group_by=host,core&agg=count,sum,min,max,first,last,p95", "")
 	if err != nil || a.Status != http.StatusOK {
 		t.Fatalf("query the filled series: %d %s %v", a.Status, a.Body, err)
 	}

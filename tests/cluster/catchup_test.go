@@ -35,7 +35,8 @@ func TestCatchUp(t *testing.T) {
 				want := sumOfMetric(t, n, flushes) + 2*shards
 				must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
 					if got := sumOfMetric(t, n, flushes); got < want {
-						return errors.Join(fmt.Errorf("%s has flushed %d times, want %d", n.Name, got, want), fleet.Pause(ctx, time.Second))
+						return errors.Join(fmt.Errorf("%s has flushed %d times, want %d", n.Name, got, want),
+							fleet.Pause(ctx, time.Second))
 					}
 					return nil
 				}))
@@ -44,7 +45,9 @@ func TestCatchUp(t *testing.T) {
 			f.Network.Throttle(late.Name, 1<<20)
 			must(t, late.Launch(t.Context()))
 			if retention == "0" {
-				must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error { return saysCatchingUp(ctx, late) }))
+				must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
+					return saysCatchingUp(ctx, late)
+				}))
 			}
 			must(t, late.AwaitReady(t.Context()))
 			received, stored := sumOfMetric(t, late, "raftmetrics_snapshot_received_bytes"), shardFileBytes(t, late)

@@ -56,7 +56,8 @@ func (w *wrongClocks) write() {
 		var batch []string
 		for days := range 25 {
 			at := time.Now().Add(-time.Duration(days) * day).UTC().Truncate(time.Microsecond).Format(time.RFC3339Nano)
-			batch = append(batch, fmt.Sprintf(`{"metric_name":"bill","value":1,"timestamp":%q,"tags":{"day":"%d"}}`, at, days))
+			batch = append(batch,
+				fmt.Sprintf(`{"metric_name":"bill","value":1,"timestamp":%q,"tags":{"day":"%d"}}`, at, days))
 		}
 		w.do(n, http.StatusCreated, http.MethodPost, "/metrics", "["+strings.Join(batch, ",")+"]")
 		w.samples += len(batch)
@@ -73,7 +74,8 @@ func (w *wrongClocks) check(when string) {
 		}
 		w.changes++
 		policy := fmt.Sprintf(`{"default":"%dd"}`, 30+w.changes%2)
-		must(w.t, fleet.Await(w.t.Context(), healMax, func(ctx context.Context) error { // 503 while a shard has no leader
+		must(w.t, fleet.Await(w.t.Context(), healMax, func(ctx context.Context) error {
+			// 503 while a shard has no leader
 			a, err := n.Client.Do(ctx, http.MethodPut, "/cluster/retention", policy)
 			if err == nil && a.Status != http.StatusOK {
 				err = fmt.Errorf("%s: PUT /cluster/retention through %s: %d %s", when, n.Name, a.Status, a.Body)
@@ -140,7 +142,8 @@ func TestWrongClocksDeleteNothing(t *testing.T) {
 	lost.Kill()
 	for _, offset := range []time.Duration{2 * day, -2 * day} {
 		w.set(offset, f.Node("w1"))
-		must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error { // until the third clock does not count
+		must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
+			// until the third clock does not count
 			v, err := f.Node("c1").View(ctx)
 			if err == nil && v.Whole(3, lagMax) == nil {
 				err = fmt.Errorf("the cluster does not miss %s", lost.Name)

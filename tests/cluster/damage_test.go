@@ -37,8 +37,14 @@ func TestDamage(t *testing.T) {
 		name, node string
 		damage     func(t *testing.T, n *fleet.Node, random *rand.Rand)
 	}{
-		{"a worker's data directory deleted", "w1", func(t *testing.T, n *fleet.Node, _ *rand.Rand) { t.Helper(); must(t, n.Wipe()) }},
-		{"the control node's data directory deleted", "c1", func(t *testing.T, n *fleet.Node, _ *rand.Rand) { t.Helper(); must(t, n.Wipe()) }},
+		{"a worker's data directory deleted", "w1", func(t *testing.T, n *fleet.Node, _ *rand.Rand) {
+			t.Helper()
+			must(t, n.Wipe())
+		}},
+		{"the control node's data directory deleted", "c1", func(t *testing.T, n *fleet.Node, _ *rand.Rand) {
+			t.Helper()
+			must(t, n.Wipe())
+		}},
 		{"a bit flipped in a DuckDB file", "w2", flipBit},
 		{"a DuckDB file deleted", "w1", deleteShard},
 		{"a DuckDB WAL cut short", "w2", cutWAL},
@@ -66,7 +72,8 @@ func TestDamage(t *testing.T) {
 			must(t, n.Restart(t.Context()))
 			ready := time.Since(began)
 			awaitWhole(t, f)
-			t.Logf("%s ready after %v, whole after %v", n.Name, ready.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
+			t.Logf("%s ready after %v, whole after %v", n.Name, ready.Round(time.Millisecond),
+				time.Since(began).Round(time.Millisecond))
 			if _, err := l.AwaitEach(t.Context(), recoveryMax); err != nil {
 				t.Fatal(err)
 			}
@@ -232,7 +239,8 @@ func TestDiskFull(t *testing.T) {
 		t.Error(err)
 	}
 	t.Logf("the full node: %s", strings.TrimSpace(rejected))
-	if a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?metric="+fleet.LoadMetric, ""); err != nil || a.Status != http.StatusOK {
+	if a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?metric="+fleet.LoadMetric, ""); err != nil ||
+		a.Status != http.StatusOK {
 		t.Errorf("read through the full node: %d %s %v, want 200", a.Status, a.Body, err)
 	}
 	if _, err := l.AwaitEach(t.Context(), recoveryMax); err != nil {

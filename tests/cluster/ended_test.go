@@ -16,14 +16,15 @@ import (
 )
 
 // TestEndedSeries replaces all pods every day, in shards that have room for little more than one day, and lets some
-// earlier pods return. Meanwhile nodes flush, are killed and lose their disks, and samples are deleted and expire. Every
-// node must have every sample in its own series.
+// earlier pods return. Meanwhile nodes flush, are killed and lose their disks, and samples are deleted and expire.
+// Every node must have every sample in its own series.
 func TestEndedSeries(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
 	const days, pods, returning = 12, 160, 40
 	f := form(t, 2, "SERIES_PER_SHARD_MAX=50")
-	c := churn{t: t, fleet: f, first: time.Now().UTC().Truncate(time.Second).AddDate(0, 0, -days).Add(12 * time.Hour), days: map[int][]int{}}
+	c := churn{t: t, fleet: f, first: time.Now().UTC().Truncate(time.Second).AddDate(0, 0, -days).
+		Add(12 * time.Hour), days: map[int][]int{}}
 	for day := range days {
 		var written []int
 		for pod := range pods {
@@ -50,11 +51,13 @@ func TestEndedSeries(t *testing.T) {
 			must(t, n.Restart(t.Context()))
 			awaitWhole(t, f)
 		case 5: // Pods of day 0 that returned on day 3 keep their first sample.
-			c.do(f.Nodes[0], http.StatusNoContent, http.MethodDelete, "/metrics/up?from="+c.time(3)+"&to="+c.time(3), "")
+			c.do(f.Nodes[0], http.StatusNoContent, http.MethodDelete,
+				"/metrics/up?from="+c.time(3)+"&to="+c.time(3), "")
 			c.forget(func(d int) bool { return d == 3 })
 			c.check("after the deletion")
 		case 10:
-			c.do(f.Nodes[1], http.StatusOK, http.MethodPut, "/cluster/retention", `{"default":"`+strconv.Itoa(days-2)+`d"}`)
+			c.do(f.Nodes[1], http.StatusOK, http.MethodPut, "/cluster/retention",
+				`{"default":"`+strconv.Itoa(days-2)+`d"}`)
 			c.forget(func(d int) bool { return d < 2 })
 		}
 	}
@@ -86,7 +89,8 @@ func (c *churn) write(n *fleet.Node, day int, pods []int) {
 	c.t.Helper()
 	var batch []string
 	for _, pod := range pods {
-		batch = append(batch, fmt.Sprintf(`{"metric_name":"up","value":%d,"timestamp":%q,"tags":{"pod":"%d"}}`, pod, c.time(day), pod))
+		batch = append(batch,
+			fmt.Sprintf(`{"metric_name":"up","value":%d,"timestamp":%q,"tags":{"pod":"%d"}}`, pod, c.time(day), pod))
 		c.days[pod] = append(c.days[pod], day)
 	}
 	c.do(n, http.StatusCreated, http.MethodPost, "/metrics", "["+strings.Join(batch, ",")+"]")
@@ -94,7 +98,8 @@ func (c *churn) write(n *fleet.Node, day int, pods []int) {
 
 func (c *churn) forget(gone func(day int) bool) {
 	for pod, days := range c.days {
-		if c.days[pod] = slices.DeleteFunc(days, gone); len(c.days[pod]) == 0 {
+		c.days[pod] = slices.DeleteFunc(days, gone)
+		if len(c.days[pod]) == 0 {
 			delete(c.days, pod)
 		}
 	}
@@ -113,7 +118,8 @@ func (c *churn) check(when string) {
 				Aggregations node.Aggregations `json:"aggregations"`
 			} `json:"groups"`
 		}
-		must(c.t, n.Client.Get(c.t.Context(), "/aggregate", &result, "metric", "up", "group_by", "pod", "agg", "count,min,max"))
+		must(c.t, n.Client.Get(c.t.Context(), "/aggregate", &result, "metric", "up", "group_by", "pod", "agg",
+			"count,min,max"))
 		got := map[string][3]float64{}
 		for _, g := range result.Groups {
 			got[g.Tags["pod"]] = [3]float64{*g.Aggregations["count"], *g.Aggregations["min"], *g.Aggregations["max"]}

@@ -22,7 +22,11 @@ func TestFailures(t *testing.T) {
 		name string
 		do   func(*testing.T, *fleet.Fleet, *fleet.Node)
 	}{
-		{"killed", kill}, {"stopped for 5 s", freezeProcess}, {"isolated for 5 s", isolate}, {"cut off for 5 s", cutOff}, {"unheard for 5 s", mute},
+		{"killed", kill},
+		{"stopped for 5 s", freezeProcess},
+		{"isolated for 5 s", isolate},
+		{"cut off for 5 s", cutOff},
+		{"unheard for 5 s", mute},
 	} {
 		nodes := f.Nodes
 		if !*longFlag {
@@ -37,10 +41,12 @@ func TestFailures(t *testing.T) {
 			}
 			gaps := l.Gaps(began, time.Now())
 			t.Logf("%s %s: longest gap %v, all shards acknowledged %v after the end; whole after %v", n.Name, way.name,
-				fleet.Worst(gaps).Length.Round(time.Millisecond), took.Round(time.Millisecond), awaitWhole(t, f).Round(time.Millisecond))
+				fleet.Worst(gaps).Length.Round(time.Millisecond), took.Round(time.Millisecond),
+				awaitWhole(t, f).Round(time.Millisecond))
 			if worst := fleet.Worst(gaps); worst.Length > gapWorstMax {
 				_, newest := l.Failures()
-				t.Errorf("%s %s: shard %v took no write for %v, want at most %v; the newest failures: %q", n.Name, way.name, worst.Shard, worst.Length, gapWorstMax, newest)
+				t.Errorf("%s %s: shard %v took no write for %v, want at most %v; the newest failures: %q",
+					n.Name, way.name, worst.Shard, worst.Length, gapWorstMax, newest)
 			}
 		}
 	}
@@ -128,7 +134,8 @@ func TestKills(t *testing.T) {
 	slices.Sort(worst)
 	slices.Sort(all)
 	t.Logf("%d kills: gap of the worst shard a kill: median %v, worst %v; of all shards: median %v", kills,
-		worst[len(worst)/2].Round(time.Millisecond), worst[len(worst)-1].Round(time.Millisecond), all[len(all)/2].Round(time.Millisecond))
+		worst[len(worst)/2].Round(time.Millisecond), worst[len(worst)-1].Round(time.Millisecond),
+		all[len(all)/2].Round(time.Millisecond))
 	if got := worst[len(worst)/2]; got > gapMedianMax {
 		t.Errorf("median gap %v, want at most %v", got, gapMedianMax)
 	}
@@ -163,9 +170,11 @@ func TestRollingRestart(t *testing.T) {
 			awaitWhole(t, f)
 			wait(t, 500*time.Millisecond)
 			worst := fleet.Worst(l.Gaps(began, time.Now()))
-			t.Logf("%s: stopped in %v, longest gap %v", n.Name, stopped.Round(time.Millisecond), worst.Length.Round(time.Millisecond))
+			t.Logf("%s: stopped in %v, longest gap %v", n.Name, stopped.Round(time.Millisecond),
+				worst.Length.Round(time.Millisecond))
 			if worst.Length > gracefulGapMax {
-				t.Errorf("%s: shard %v took no write for %v, want at most %v; its log:\n%s", n.Name, worst.Shard, worst.Length, gracefulGapMax, fleet.WithoutRequests(log))
+				t.Errorf("%s: shard %v took no write for %v, want at most %v; its log:\n%s",
+					n.Name, worst.Shard, worst.Length, gracefulGapMax, fleet.WithoutRequests(log))
 			}
 		}
 	}

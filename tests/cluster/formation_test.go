@@ -33,12 +33,14 @@ func TestFormation(t *testing.T) {
 			began := time.Now()
 			must(t, f.AwaitReady(t.Context()))
 			for i, n := range f.Nodes {
-				a, err := n.Client.Do(t.Context(), http.MethodPost, "/metrics", fmt.Sprintf(`{"metric_name":"m","value":%d}`, i))
+				a, err := n.Client.Do(t.Context(), http.MethodPost, "/metrics",
+					fmt.Sprintf(`{"metric_name":"m","value":%d}`, i))
 				if err != nil || a.Status != http.StatusCreated {
 					t.Fatalf("write through %s: %v %v", n.Name, a, err)
 				}
 			}
-			t.Logf("took writes through every node %v after the last start; whole %v later", time.Since(began).Round(time.Millisecond), awaitWhole(t, f).Round(time.Millisecond))
+			t.Logf("took writes through every node %v after the last start; whole %v later",
+				time.Since(began).Round(time.Millisecond), awaitWhole(t, f).Round(time.Millisecond))
 		})
 	}
 }
@@ -115,7 +117,8 @@ func TestRejections(t *testing.T) {
 		// One that has a cluster learns that the worker belongs elsewhere.
 		stranger.Environment = nil
 		must(t, stranger.Restart(t.Context()))
-		a, err := stranger.Client.Do(t.Context(), http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, f.Node("w1").Peers))
+		a, err := stranger.Client.Do(t.Context(), http.MethodPost, "/cluster/nodes",
+			fmt.Sprintf(`{"address":%q}`, f.Node("w1").Peers))
 		if err != nil || a.Status != http.StatusConflict || !strings.Contains(a.Body, "cluster") {
 			t.Errorf("adding a worker of another cluster: %d %s %v, want 409 that says why", a.Status, a.Body, err)
 		}
@@ -128,9 +131,11 @@ func TestRejections(t *testing.T) {
 		must(t, worker.Launch(t.Context()))
 		expectLog(t, worker, "waits to be adopted")
 		control := f.Node("c1")
-		a, err := control.Client.Do(t.Context(), http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, worker.Peers))
+		a, err := control.Client.Do(t.Context(), http.MethodPost, "/cluster/nodes",
+			fmt.Sprintf(`{"address":%q}`, worker.Peers))
 		if err != nil || a.Status < 400 || !strings.Contains(a.Body, "AUTH_TOKEN or CLUSTER_SECRET differs") {
-			t.Errorf("adding a worker with a wrong secret: %d %s %v, want a rejection that says why", a.Status, a.Body, err)
+			t.Errorf("adding a worker with a wrong secret: %d %s %v, want a rejection that says why",
+				a.Status, a.Body, err)
 		}
 		expectLog(t, worker, "AUTH_TOKEN or CLUSTER_SECRET differs")
 		worker.Kill()
@@ -141,7 +146,8 @@ func TestRejections(t *testing.T) {
 		twin.Environment = []string{"NODE_ID=w1"}
 		must(t, twin.Launch(t.Context()))
 		expectLog(t, twin, "waits to be adopted")
-		a, err := f.Node("c1").Client.Do(t.Context(), http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, twin.Peers))
+		a, err := f.Node("c1").Client.Do(t.Context(), http.MethodPost, "/cluster/nodes",
+			fmt.Sprintf(`{"address":%q}`, twin.Peers))
 		expectLog(t, twin, "this node was rejected")
 		if err != nil || a.Status < 400 || !strings.Contains(a.Body, "w1") {
 			t.Errorf("adding a second w1: %d %s %v, want a rejection that says why", a.Status, a.Body, err)
@@ -196,7 +202,8 @@ func TestThirdWorker(t *testing.T) {
 	must(t, control.Restart(t.Context()))
 	must(t, third.AwaitReady(t.Context()))
 	awaitHolders(t, f, map[string]int{"w1": shards, "w2": shards, "w3": shards})
-	t.Logf("the third worker holds the control node's replicas %v after its start", time.Since(began).Round(time.Millisecond))
+	t.Logf("the third worker holds the control node's replicas %v after its start",
+		time.Since(began).Round(time.Millisecond))
 	if _, err := l.AwaitEach(t.Context(), recoveryMax); err != nil {
 		t.Fatal(err)
 	}

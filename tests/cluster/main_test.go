@@ -62,7 +62,8 @@ func prepare(t *testing.T, workers int, environment ...string) *fleet.Fleet {
 	t.Helper()
 	f, err := fleet.New(t.Context(), fleet.Options{
 		Binary: nodetest.Binary(), Folder: t.TempDir(), Workers: workers,
-		Environment: append([]string{"STORAGE=" + *storageFlag, "DUCKDB_MEMORY_LIMIT=256MiB", "DUCKDB_THREADS=1"}, environment...),
+		Environment: append([]string{"STORAGE=" + *storageFlag, "DUCKDB_MEMORY_LIMIT=256MiB", "DUCKDB_THREADS=1"},
+			environment...),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +122,8 @@ func awaitWhole(t *testing.T, f *fleet.Fleet) time.Duration {
 // load starts eight writers.
 func load(t *testing.T, f *fleet.Fleet) *fleet.Load {
 	t.Helper()
-	l, err := f.StartLoad(context.Background(), fleet.LoadOptions{Shards: shards, Spread: spread, Writers: 8, Pace: pace, Tag: "w"})
+	l, err := f.StartLoad(context.Background(),
+		fleet.LoadOptions{Shards: shards, Spread: spread, Writers: 8, Pace: pace, Tag: "w"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -105,7 +105,8 @@ func (m *monitored) configure(n *fleet.Node, overrides ...string) {
 // setRules adds a rule file over the API.
 func (m *monitored) setRules(text string) {
 	m.t.Helper()
-	response, err := m.Nodes[0].Client.Do(m.t.Context(), http.MethodPut, "/rules/test", text, "Content-Type", "application/yaml")
+	response, err := m.Nodes[0].Client.Do(m.t.Context(), http.MethodPut, "/rules/test", text, "Content-Type",
+		"application/yaml")
 	if err != nil || response.Status != http.StatusCreated {
 		m.t.Fatalf("set the rules: %v, %v", response, err)
 	}
@@ -163,7 +164,8 @@ func (m *monitored) awaitProblem(code, text string) {
 					return nil
 				}
 			}
-			return errors.Join(err, fmt.Errorf("%s has the problems %v, want %s with %q", n.Name, health.Problems, code, text))
+			return errors.Join(err,
+				fmt.Errorf("%s has the problems %v, want %s with %q", n.Name, health.Problems, code, text))
 		}))
 	}
 }
@@ -174,7 +176,8 @@ func (m *monitored) check(since time.Time, repeatsMax int) {
 	t, ctx, until := m.t, m.t.Context(), time.Now()
 	t.Helper()
 	wait(t, 2*scrapeEvery)
-	scrapes := count(ctx, t, m.Nodes[0].Client.WithTimeout(healMax), []string{"clock_0"}, monitoredTargets, since, until, 0)
+	scrapes := count(ctx, t, m.Nodes[0].Client.WithTimeout(healMax), []string{"clock_0"}, monitoredTargets,
+		since, until, 0)
 	t.Logf("scrapes: %d due, %d missing, %d double", scrapes.due, scrapes.missing, scrapes.double)
 	if scrapes.missing+scrapes.double > 0 {
 		t.Errorf("not every target has one sample in each interval:\n%s", strings.Join(scrapes.examples, "\n"))

@@ -20,7 +20,9 @@ import (
 // after one was killed.
 func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 	nodetest.Long(t)
-	exporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "load 7\n") }))
+	exporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, "load 7\n")
+	}))
 	defer exporter.Close()
 	folder := t.TempDir()
 	const groups = 12 // so that every node leads the shard of some
@@ -29,7 +31,8 @@ func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 	for i := range groups {
 		fmt.Fprintf(&rules, "- {name: g%d, interval: 1s, rules: [{alert: Loaded%d, expr: load > %d}]}\n", i, i, i)
 	}
-	config := "global: {scrape_interval: 1s}\nrule_files: [rules.yml]\nscrape_configs:\n- job_name: app\n  static_configs: [{targets: ['" +
+	config := "global: {scrape_interval: 1s}\nrule_files: [rules.yml]\nscrape_configs:\n- job_name: " +
+		"app\n  static_configs: [{targets: ['" +
 		strings.TrimPrefix(exporter.URL, "http://") + "']}]\n"
 	for name, text := range map[string]string{"prometheus.yml": config, "rules.yml": rules.String()} {
 		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
@@ -55,11 +58,14 @@ func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 		t.Helper()
 		err := fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
 			var alerts, targets response
-			err := errors.Join(f.Nodes[i].Client.Get(ctx, "/api/v1/alerts", &alerts), f.Nodes[i].Client.Get(ctx, "/api/v1/targets", &targets))
-			if err != nil || len(alerts.Data.Alerts) == 7 && len(targets.Data.ActiveTargets) == 1 && targets.Data.ActiveTargets[0].Health == "up" {
+			err := errors.Join(f.Nodes[i].Client.Get(ctx, "/api/v1/alerts", &alerts),
+				f.Nodes[i].Client.Get(ctx, "/api/v1/targets", &targets))
+			if err != nil || len(alerts.Data.Alerts) == 7 && len(targets.Data.ActiveTargets) == 1 &&
+				targets.Data.ActiveTargets[0].Health == "up" {
 				return err
 			}
-			return fmt.Errorf("node %s shows %+v and %+v, want 7 alerts and a target that is up", f.Nodes[i].Name, alerts, targets)
+			return fmt.Errorf("node %s shows %+v and %+v, want 7 alerts and a target that is up",
+				f.Nodes[i].Name, alerts, targets)
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -71,13 +77,14 @@ func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 	f.Nodes[2].Kill()
 	see(0)
 	var left response
-	if err := f.Nodes[1].Client.Get(t.Context(), "/api/v1/alerts", &left); err != nil || len(left.Warnings) != 1 || !strings.Contains(left.Warnings[0], "w2") {
+	if err := f.Nodes[1].Client.Get(t.Context(), "/api/v1/alerts", &left); err != nil || len(left.Warnings) != 1 ||
+		!strings.Contains(left.Warnings[0], "w2") {
 		t.Errorf("without w2: %+v, %v, want a warning that names it", left, err)
 	}
 }
 
-// TestClusterScrapesItself sets the rule file of `raftmetrics monitor`. Nodes that join later are scraped, too, and one that is killed is
-// down, until the file is gone.
+// TestClusterScrapesItself sets the rule file of `raftmetrics monitor`. Nodes that join later are scraped, too, and one
+// that is killed is down, until the file is gone.
 func TestClusterScrapesItself(t *testing.T) {
 	nodetest.Long(t)
 	f := form(t, 2)
@@ -108,7 +115,8 @@ func TestClusterScrapesItself(t *testing.T) {
 	}
 	alerts, err := os.ReadFile(filepath.Join("..", "..", "deploy", "alerts.yml"))
 	must(t, err)
-	if a, err := through.Do(t.Context(), http.MethodPut, "/rules/raftmetrics", string(alerts), "Content-Type", "application/yaml"); err != nil || a.Status >= 300 {
+	if a, err := through.Do(t.Context(), http.MethodPut, "/rules/raftmetrics", string(alerts), "Content-Type",
+		"application/yaml"); err != nil || a.Status >= 300 {
 		t.Fatalf("set the rules: %v %v", a, err)
 	}
 	expect("raftmetrics c1 up\nraftmetrics w1 up\nraftmetrics w2 up\n")

@@ -36,7 +36,9 @@ scrape_configs:
 func exporter(t *testing.T) string {
 	t.Helper()
 	registry := prometheus.NewRegistry()
-	sizes := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "size_bytes", Help: "Of what.", NativeHistogramBucketFactor: 1.1})
+	sizes := prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name: "size_bytes", Help: "Of what.", NativeHistogramBucketFactor: 1.1,
+	})
 	registry.MustRegister(sizes)
 	response := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
 	var scrapes atomic.Int64
@@ -54,8 +56,9 @@ func balance(t *testing.T, nodes []*fleet.Node) string {
 	var turn atomic.Int64
 	transport := &http.Transport{}
 	balancer := httptest.NewServer(&httputil.ReverseProxy{
-		Transport:    transport,
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }, // a node is gone
+		Transport: transport,
+		// a node is gone
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(&url.URL{Scheme: "http", Host: nodes[int(turn.Add(1))%len(nodes)].Address})
 		},
@@ -67,9 +70,9 @@ func balance(t *testing.T, nodes []*fleet.Node) string {
 	return balancer.URL
 }
 
-// TestPrometheusWritesWhileNodesCrash has a real Prometheus write to all nodes while one of them is killed and started again.
-// Then the cluster has the samples that Prometheus has. With -long all nodes are, again and again for ten minutes. -prometheus
-// names another version of Prometheus.
+// TestPrometheusWritesWhileNodesCrash has a real Prometheus write to all nodes while one of them is killed and started
+// again. Then the cluster has the samples that Prometheus has. With -long all nodes are, again and again for ten
+// minutes. -prometheus names another version of Prometheus.
 func TestPrometheusWritesWhileNodesCrash(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -88,7 +91,8 @@ func TestPrometheusWritesWhileNodesCrash(t *testing.T) {
 		targets = append(targets, n.Address)
 	}
 	began := time.Now()
-	writer := nodetest.StartPrometheus(ctx, t, t.TempDir(), address, fmt.Sprintf(scrapes, interval, address, exporter(t), node.Token, strings.Join(targets, "','")),
+	writer := nodetest.StartPrometheus(ctx, t, t.TempDir(), address,
+		fmt.Sprintf(scrapes, interval, address, exporter(t), node.Token, strings.Join(targets, "','")),
 		balance(t, f.Nodes), "")
 	itself := node.NewClient("http://"+address, connectionsOfComparison)
 	t.Cleanup(itself.Close)
@@ -105,7 +109,8 @@ func TestPrometheusWritesWhileNodesCrash(t *testing.T) {
 	at := time.Now()
 	ctx, cancel = context.WithTimeout(ctx, healMax)
 	defer cancel()
-	copied, err := node.AwaitCopy(ctx, itself, f.Nodes[1].Client, fmt.Sprintf("{job=~'.+'}[%ds]", int(at.Sub(began).Seconds())+1), at)
+	copied, err := node.AwaitCopy(ctx, itself, f.Nodes[1].Client,
+		fmt.Sprintf("{job=~'.+'}[%ds]", int(at.Sub(began).Seconds())+1), at)
 	if err != nil {
 		t.Fatalf("%v\nthe log of Prometheus:\n%s", err, writer.Log())
 	}

@@ -40,7 +40,8 @@ func TestReadYourWrites(t *testing.T) {
 	for _, m := range misses {
 		count += len(m)
 	}
-	t.Logf("%d times written through one node and read twice through another in %v: %d misses", times, time.Since(began).Round(time.Millisecond), count)
+	t.Logf("%d times written through one node and read twice through another in %v: %d misses",
+		times, time.Since(began).Round(time.Millisecond), count)
 	if count > 0 {
 		t.Errorf("%d misses: %q", count, misses)
 	}
@@ -57,11 +58,14 @@ func readYourWrite(ctx context.Context, f *fleet.Fleet, reader, i int) string {
 	}
 	var latest struct{ Value float64 }
 	if err := to.Client.Get(ctx, "/metrics/"+name, &latest); err != nil || latest.Value != float64(i) {
-		return fmt.Sprintf("latest value through %s after a write through %s: %v %v, want %d", to.Name, from.Name, latest.Value, err, i)
+		return fmt.Sprintf("latest value through %s after a write through %s: %v %v, want %d",
+			to.Name, from.Name, latest.Value, err, i)
 	}
 	var aggregate node.Aggregate
-	if err := to.Client.Get(ctx, "/aggregate", &aggregate, "metric", name, "agg", "count"); err != nil || *aggregate.Aggregations["count"] != float64(i+1) {
-		return fmt.Sprintf("count through %s after a write through %s: %v %v, want %d", to.Name, from.Name, aggregate, err, i+1)
+	if err := to.Client.Get(ctx, "/aggregate", &aggregate, "metric", name, "agg", "count"); err != nil ||
+		*aggregate.Aggregations["count"] != float64(i+1) {
+		return fmt.Sprintf("count through %s after a write through %s: %v %v, want %d",
+			to.Name, from.Name, aggregate, err, i+1)
 	}
 	return ""
 }
@@ -117,7 +121,8 @@ func expectGone(t *testing.T, n *fleet.Node, gone []*fleet.Node) {
 		expectHealth(t, n, http.StatusServiceUnavailable, `"nodes_silent"`, g.Name+" at "+g.Peers)
 	}
 	a, err := n.Client.Do(t.Context(), http.MethodGet, "/metrics", "")
-	for _, gauge := range []string{`nodes{state="alive"} 1`, fmt.Sprintf(`nodes{state="silent"} %d`, len(gone)), fmt.Sprintf("under_replicated_shards %d", shards)} {
+	for _, gauge := range []string{`nodes{state="alive"} 1`, fmt.Sprintf(`nodes{state="silent"} %d`,
+		len(gone)), fmt.Sprintf("under_replicated_shards %d", shards)} {
 		if err != nil || !strings.Contains(a.Body, "raftmetrics_"+gauge) {
 			t.Errorf("the metrics of %s, %v, have no %s", n.Name, err, gauge)
 		}
@@ -143,7 +148,8 @@ func expectRejection(t *testing.T, n *fleet.Node, method, path, body string) {
 	took := time.Since(began)
 	t.Logf("%s %s: %d after %v: %s", method, path, a.Status, took.Round(time.Millisecond), strings.TrimSpace(a.Body))
 	if err != nil || a.Status != http.StatusServiceUnavailable || !strings.Contains(a.Body, `"shards":[`) {
-		t.Errorf("%s %s without a majority: %d %s %v, want 503 that names the shards", method, path, a.Status, a.Body, err)
+		t.Errorf("%s %s without a majority: %d %s %v, want 503 that names the shards",
+			method, path, a.Status, a.Body, err)
 	}
 	if took > rejectionMax {
 		t.Errorf("%s %s without a majority took %v, want at most %v", method, path, took, rejectionMax)
@@ -158,10 +164,14 @@ func TestLevels(t *testing.T) {
 	l := load(t, f)
 	for _, n := range f.Nodes {
 		for _, request := range []struct{ query, want string }{
-			{"", "linearizable"}, {"&level=linearizable", "linearizable"}, {"&level=none", "none"}, {"&freshness=2s", "none"},
+			{"", "linearizable"},
+			{"&level=linearizable", "linearizable"},
+			{"&level=none", "none"},
+			{"&freshness=2s", "none"},
 		} {
 			a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?metric="+fleet.LoadMetric+request.query, "")
-			if err != nil || a.Status != http.StatusOK || !strings.HasPrefix(a.Header.Get("X-RaftMetrics-Level"), request.want) {
+			if err != nil || a.Status != http.StatusOK ||
+				!strings.HasPrefix(a.Header.Get("X-RaftMetrics-Level"), request.want) {
 				t.Errorf("%q through %s: %v %v, want 200 at level %s", request.query, n.Name, a, err, request.want)
 			}
 		}
@@ -171,10 +181,12 @@ func TestLevels(t *testing.T) {
 	f.Isolate(n)
 	n.Avoid()
 	wait(t, 2*time.Second)
-	if a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?level=none&metric="+fleet.LoadMetric, ""); err != nil || a.Status != http.StatusOK {
+	if a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?level=none&metric="+fleet.LoadMetric,
+		""); err != nil || a.Status != http.StatusOK {
 		t.Errorf("level=none through an isolated node: %v %v, want 200", a, err)
 	}
-	if a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?freshness=1s&metric="+fleet.LoadMetric, ""); err != nil || a.Status != http.StatusGatewayTimeout {
+	if a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?freshness=1s&metric="+fleet.LoadMetric,
+		""); err != nil || a.Status != http.StatusGatewayTimeout {
 		t.Errorf("freshness=1s through an isolated node: %v %v, want 504", a, err)
 	}
 	began := time.Now()

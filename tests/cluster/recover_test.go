@@ -78,7 +78,8 @@ func TestRecoverOneOfThree(t *testing.T) {
 	must(t, os.RemoveAll(filepath.Join(left, "raftlog")))
 	must(t, os.RemoveAll(filepath.Join(left, "shards", "3")))
 	to = filepath.Join(t.TempDir(), "data")
-	if code, out := run(t, "recover", "--from", left, "--to", to); code != 1 || !strings.Contains(out, "replica of these shards: 3;") {
+	if code, out := run(t, "recover", "--from", left, "--to", to); code != 1 ||
+		!strings.Contains(out, "replica of these shards: 3;") {
 		t.Errorf("without a shard: %d %s, want 1 and its number", code, out)
 	}
 	succeed(t, "recover", "--from", left, "--to", to, "--allow-missing-shards")

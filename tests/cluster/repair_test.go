@@ -15,7 +15,8 @@ import (
 // add requests that the control node add a worker.
 func add(t *testing.T, f *fleet.Fleet, worker *fleet.Node) (status int, body string) {
 	t.Helper()
-	a, err := f.Node("c1").Client.Do(t.Context(), http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, worker.Peers))
+	a, err := f.Node("c1").Client.Do(t.Context(), http.MethodPost, "/cluster/nodes",
+		fmt.Sprintf(`{"address":%q}`, worker.Peers))
 	must(t, err)
 	return a.Status, a.Body
 }

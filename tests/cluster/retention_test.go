@@ -33,7 +33,9 @@ func TestRetentionHoldsOnAllNodes(t *testing.T) {
 		for _, n := range f.Nodes {
 			var batch []string // of series in every shard
 			for host := range 4 * shards {
-				batch = append(batch, fmt.Sprintf(`{"metric_name":"old","value":1,"timestamp":%q,"tags":{"host":"h%d"}}`, old.Format(time.RFC3339), host))
+				batch = append(batch,
+					fmt.Sprintf(`{"metric_name":"old","value":1,"timestamp":%q,"tags":{"host":"h%d"}}`,
+						old.Format(time.RFC3339), host))
 			}
 			do(n, status, http.MethodPost, "/metrics", "["+strings.Join(batch, ",")+"]")
 			if status == http.StatusCreated {

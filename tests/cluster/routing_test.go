@@ -31,8 +31,8 @@ const (
 	recordWindow = time.Second
 )
 
-// Each incident is 50 alerts Down from two rule groups. They inhibit the alert Slow of a third group, which begins at the
-// same time.
+// Each incident is 50 alerts Down from two rule groups. They inhibit the alert Slow of a third group, which begins at
+// the same time.
 const (
 	incidentRules = `groups:
 - {name: east, interval: 2s, rules: [{alert: Down, expr: '(time() - last_over_time(east[1d])) >= 0 < %[1]v'}]}
@@ -245,7 +245,8 @@ func TestRoutingUnderFaults(t *testing.T) {
 	if sum != (routingTally{unrecorded: sum.unrecorded}) {
 		t.Errorf("got %+v, want nothing but unrecorded repeats", sum)
 		for _, m := range messages {
-			t.Logf("%s %s %v: %d alerts, the first %s", m.at.Format(time.StampMilli), m.ExternalURL, m.GroupLabels, len(m.Alerts), m.Alerts[0].Status)
+			t.Logf("%s %s %v: %d alerts, the first %s", m.at.Format(time.StampMilli), m.ExternalURL, m.GroupLabels,
+				len(m.Alerts), m.Alerts[0].Status)
 		}
 	}
 }

@@ -16,8 +16,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// ruleGroups are the groups of the test. Each counts its own evaluations, so that one too many shows as well as one that is missing, and has
-// an alert that is active every other period. These overlap: at any time one of the alerts is active, whenever the test runs.
+// ruleGroups are the groups of the test. Each counts its own evaluations, so that one too many shows as well as one
+// that is missing, and has an alert that is active every other period. These overlap: at any time one of the alerts is
+// active, whenever the test runs.
 var ruleGroups = []string{"a", "b", "c"}
 
 // notificationMax bounds the delay of a notification on a busy machine.
@@ -41,7 +42,10 @@ func ruled(t *testing.T, interval, period time.Duration, alertmanager string) *r
 	}
 	must(t, os.WriteFile(filepath.Join(folder, "rules.yml"), []byte(rules.String()), 0o600))
 	config := filepath.Join(folder, "prometheus.yml")
-	must(t, os.WriteFile(config, fmt.Appendf(nil, "rule_files: [rules.yml]\nalerting: {alertmanagers: [{static_configs: [{targets: ['%s']}]}]}\n", alertmanager), 0o600))
+	must(t,
+		os.WriteFile(config, fmt.Appendf(nil,
+			"rule_files: [rules.yml]\nalerting: {alertmanagers: [{static_configs: [{targets: ['%s']}]}]}\n",
+			alertmanager), 0o600))
 	f := prepare(t, 2, "PROMETHEUS_CONFIG="+config)
 	w := &wrongClocks{Fleet: f, t: t, folder: t.TempDir()}
 	w.set(0, f.Nodes...)
@@ -80,8 +84,11 @@ func (p points) at(i int) (at, value float64) {
 	return at, value
 }
 
-// checkEvaluations checks that a group was evaluated whenever it was due, once, until at least a time. It returns how often that was.
-func checkEvaluations(ctx context.Context, n *fleet.Node, group string, interval time.Duration, until time.Time) (int, error) {
+// checkEvaluations checks that a group was evaluated whenever it was due, once, until at least a time. It returns how
+// often that was.
+func checkEvaluations(
+	ctx context.Context, n *fleet.Node, group string, interval time.Duration, until time.Time,
+) (int, error) {
 	journal, err := lastHour(ctx, n, `__rules__{__group__="`+group+`"}`)
 	if err != nil {
 		return 0, err
@@ -99,7 +106,8 @@ func checkEvaluations(ctx context.Context, n *fleet.Node, group string, interval
 		at, _ := journal[0].at(i)
 		stepped, count := steps[0].at(i)
 		if want := first + float64(i)*interval.Seconds(); at != want || stepped != want || count != float64(i+1) {
-			return i, fmt.Errorf("group %s: evaluation %d at %v (steps %v) counts %v, want %v", group, i+1, at, stepped, count, want)
+			return i, fmt.Errorf("group %s: evaluation %d at %v (steps %v) counts %v, want %v",
+				group, i+1, at, stepped, count, want)
 		}
 	}
 	last, _ := journal[0].at(len(journal[0].Values) - 1)
@@ -133,7 +141,8 @@ func TestRulesSurviveFailover(t *testing.T) {
 		wait(t, rest)
 		breaks[i%len(breaks)](t, w.Fleet, w.Nodes[random.IntN(3)])
 		w.set(0, w.Nodes[(i+1)%3])
-		t.Logf("round %d: %s was killed, the clock of %s %v off, and a node %s", i+1, n.Name, w.Nodes[(i+1)%3].Name, offset.Round(time.Second),
+		t.Logf("round %d: %s was killed, the clock of %s %v off, and a node %s",
+			i+1, n.Name, w.Nodes[(i+1)%3].Name, offset.Round(time.Second),
 			[]string{"hung", "was isolated", "was cut off", "was unheard"}[i%len(breaks)])
 	}
 	w.check(interval, am)
@@ -189,7 +198,8 @@ func (w *ruledFleet) check(interval time.Duration, am *alertmanager) {
 		}
 		w.t.Logf("group %s: %d evaluations were due and done, none of them twice", g, done)
 		alerts, summary := 0, ""
-		err = fleet.Await(w.t.Context(), notificationMax, func(ctx context.Context) error { // an alert is stored before people are notified
+		err = fleet.Await(w.t.Context(), notificationMax, func(ctx context.Context) error {
+			// an alert is stored before people are notified
 			shown, err := lastHour(ctx, w.Nodes[0], `ALERTS{alertstate="firing",group="`+g+`"}`)
 			if err != nil {
 				return err

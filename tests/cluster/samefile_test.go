@@ -84,10 +84,17 @@ scrape_configs:
 func program(t *testing.T) string {
 	t.Helper()
 	registry := prometheus.NewRegistry()
-	requests := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "requests_total", Help: "Requests."}, []string{"code", "job", "team"})
-	native := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "latency_seconds", Help: "Native.", Buckets: []float64{0.1, 1, 10}, NativeHistogramBucketFactor: 1.1})
-	classic := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "size_bytes", Help: "Classic.", Buckets: []float64{1, 2.5, 1e6}})
-	summary := prometheus.NewSummary(prometheus.SummaryOpts{Name: "wait_seconds", Help: "Summary.", Objectives: map[float64]float64{0.5: 0.05, 1: 0}})
+	requests := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "requests_total", Help: "Requests."},
+		[]string{"code", "job", "team"})
+	native := prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name: "latency_seconds", Help: "Native.", Buckets: []float64{0.1, 1, 10}, NativeHistogramBucketFactor: 1.1,
+	})
+	classic := prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name: "size_bytes", Help: "Classic.", Buckets: []float64{1, 2.5, 1e6},
+	})
+	summary := prometheus.NewSummary(prometheus.SummaryOpts{
+		Name: "wait_seconds", Help: "Summary.", Objectives: map[float64]float64{0.5: 0.05, 1: 0},
+	})
 	registry.MustRegister(requests, native, classic, summary, collectors.NewGoCollector())
 	response := promhttp.HandlerFor(registry, promhttp.HandlerOpts{EnableOpenMetrics: true})
 	var scrapeCount atomic.Int64
@@ -151,7 +158,9 @@ func (s *stills) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.once.Do(func() { //nolint:contextcheck // later requests get the same response
 		a.status = http.StatusBadGateway
 		r.RequestURI = ""
-		response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r.Clone(context.WithoutCancel(r.Context())))
+		response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(
+			r.Clone(context.WithoutCancel(r.Context())),
+		)
 		if err != nil {
 			return
 		}
@@ -181,8 +190,8 @@ func startExporter(ctx context.Context, t *testing.T, command string, environmen
 	return address
 }
 
-// TestSameFileAsPrometheus gives a node and a Prometheus the same file and the same exporters. Then both have the same series with the same
-// labels and values. -prometheus names another version of Prometheus.
+// TestSameFileAsPrometheus gives a node and a Prometheus the same file and the same exporters. Then both have the same
+// series with the same labels and values. -prometheus names another version of Prometheus.
 func TestSameFileAsPrometheus(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -191,7 +200,8 @@ func TestSameFileAsPrometheus(t *testing.T) {
 	defer cancel()
 	folder := t.TempDir()
 	modules := filepath.Join(folder, "blackbox.yml")
-	must(t, os.WriteFile(modules, []byte("modules: {http_2xx: {prober: http, timeout: 5s, http: {preferred_ip_protocol: ip4}}}\n"), 0o600))
+	must(t, os.WriteFile(modules,
+		[]byte("modules: {http_2xx: {prober: http, timeout: 5s, http: {preferred_ip_protocol: ip4}}}\n"), 0o600))
 	shown := &stills{responses: map[string]*still{}}
 	proxy := httptest.NewServer(shown)
 	defer proxy.Close()
@@ -202,7 +212,9 @@ func TestSameFileAsPrometheus(t *testing.T) {
 		"proxy": proxy.Listener.Addr().String(), "prometheus": address, "program": program(t),
 		"node":     startExporter(ctx, t, "prometheus-node-exporter", nil),
 		"blackbox": startExporter(ctx, t, "prometheus-blackbox-exporter", nil, "--config.file="+modules),
-		"postgres": startExporter(ctx, t, "prometheus-postgres-exporter", []string{"DATA_SOURCE_NAME=postgresql:///postgres?host=" + folder}), // where no database is
+		// where no database is
+		"postgres": startExporter(ctx, t, "prometheus-postgres-exporter",
+			[]string{"DATA_SOURCE_NAME=postgresql:///postgres?host=" + folder}),
 	} {
 		if at == "" {
 			at = address
@@ -214,7 +226,8 @@ func TestSameFileAsPrometheus(t *testing.T) {
 	must(t, os.WriteFile(path, []byte(text), 0o600))
 	began := time.Now()
 	nodetest.RunPrometheus(ctx, t, folder, address, strings.Replace(text, native, nodetest.HistogramSetting(t), 1))
-	server, err := node.Start(ctx, nodetest.Binary(), filepath.Join(folder, "node"), "BIND_ADDR="+fleet.Loopback, "STORAGE="+*storageFlag, "PROMETHEUS_CONFIG="+path)
+	server, err := node.Start(ctx, nodetest.Binary(), filepath.Join(folder, "node"), "BIND_ADDR="+fleet.Loopback,
+		"STORAGE="+*storageFlag, "PROMETHEUS_CONFIG="+path)
 	must(t, err)
 	defer server.Kill()
 	theirs, ours := node.NewClient("http://"+address, 1), server.NewClient(1)
@@ -239,15 +252,19 @@ func TestSameFileAsPrometheus(t *testing.T) {
 		if err != nil || slices.Equal(got, want) {
 			return err
 		}
-		differ := slices.DeleteFunc(slices.Concat(got, want), func(s string) bool { return slices.Contains(got, s) && slices.Contains(want, s) })
-		return fmt.Errorf("/api/v1/series has %d, and %d in Prometheus:\n%s", len(got), len(want), strings.Join(differ[:min(len(differ), 40)], "\n"))
+		differ := slices.DeleteFunc(slices.Concat(got, want), func(s string) bool {
+			return slices.Contains(got, s) && slices.Contains(want, s)
+		})
+		return fmt.Errorf("/api/v1/series has %d, and %d in Prometheus:\n%s",
+			len(got), len(want), strings.Join(differ[:min(len(differ), 40)], "\n"))
 	}))
 }
 
 // seriesSince returns the labels of all series, sorted.
 func seriesSince(ctx context.Context, c *node.Client, from time.Time) (all []string, err error) {
 	var response struct{ Data []map[string]string }
-	err = c.Get(ctx, "/api/v1/series", &response, "match[]", `{__name__!=""}`, "start", from.Format(time.RFC3339), "end", time.Now().Format(time.RFC3339))
+	err = c.Get(ctx, "/api/v1/series", &response, "match[]", `{__name__!=""}`, "start", from.Format(time.RFC3339),
+		"end", time.Now().Format(time.RFC3339))
 	for _, labels := range response.Data {
 		name, _ := json.Marshal(labels)
 		all = append(all, string(name))
@@ -280,7 +297,8 @@ func sameResponses(ctx context.Context, theirs, ours *node.Client) (int, error) 
 		}
 	}
 	if len(differ) > 0 || len(all) == 0 {
-		return 0, fmt.Errorf("%d of %d series differ:\n%s", len(differ), len(all), strings.Join(differ[:min(len(differ), 40)], "\n"))
+		return 0, fmt.Errorf("%d of %d series differ:\n%s", len(differ), len(all),
+			strings.Join(differ[:min(len(differ), 40)], "\n"))
 	}
 	return len(all), nil
 }

@@ -45,9 +45,11 @@ func clocks(t *testing.T, targets int) string {
 	}))
 	t.Cleanup(server.Close)
 	var text strings.Builder
-	fmt.Fprintf(&text, "global: {scrape_interval: %s}\nscrape_configs:\n  - job_name: clocks\n    static_configs:\n", scrapeEvery)
+	fmt.Fprintf(&text, "global: {scrape_interval: %s}\nscrape_configs:\n  - job_name: clocks\n    static_configs:\n",
+		scrapeEvery)
 	for i := range targets {
-		fmt.Fprintf(&text, "      - {targets: [%q], labels: {__metrics_path__: /%d, instance: c%d}}\n", strings.TrimPrefix(server.URL, "http://"), i, i)
+		fmt.Fprintf(&text, "      - {targets: [%q], labels: {__metrics_path__: /%d, instance: c%d}}\n",
+			strings.TrimPrefix(server.URL, "http://"), i, i)
 	}
 	path := filepath.Join(t.TempDir(), "prometheus.yml")
 	must(t, os.WriteFile(path, []byte(text.String()), 0o600))
@@ -87,7 +89,8 @@ func TestScrapesWhileNodesFail(t *testing.T) {
 		}
 		must(t, <-failed)
 		breaks[kind]++
-		must(t, fleet.Pause(ctx, time.Until(began.Add(time.Duration(breaks["kill"]+breaks["pause"]+breaks["cut"])*every))))
+		must(t,
+			fleet.Pause(ctx, time.Until(began.Add(time.Duration(breaks["kill"]+breaks["pause"]+breaks["cut"])*every))))
 	}
 	ended := time.Now()
 	must(t, fleet.Pause(ctx, 2*scrapeEvery))
@@ -100,7 +103,8 @@ func TestScrapesWhileNodesFail(t *testing.T) {
 	if beside != nil {
 		beside.check(ctx, t, targets, began, ended)
 	}
-	found, err := f.Nodes[1].Client.PromQL(ctx, fmt.Sprintf("min_over_time(count(clock_0)[%ds:1s])", int(ended.Sub(began).Seconds())), ended)
+	found, err := f.Nodes[1].Client.PromQL(ctx,
+		fmt.Sprintf("min_over_time(count(clock_0)[%ds:1s])", int(ended.Sub(began).Seconds())), ended)
 	must(t, err)
 	if least, err := found[0].Number(); err != nil || int(least) != targets {
 		t.Errorf("at some time there were %v of %d targets in a query (%v)", least, targets, err)
@@ -179,13 +183,17 @@ type tally struct {
 const examplesMax = 20
 
 func (c *tally) String() string {
-	return fmt.Sprintf("%d samples due, %d missing, %d double, %d made up for later, %d over %v from the exporter's clock (at most %v)",
+	return fmt.Sprintf("%d samples due, %d missing, %d double, %d made up for later, %d over %v from the exporter's "+
+		"clock (at most %v)",
 		c.due, c.missing, c.double, c.late, c.apart, clockMax, c.worst)
 }
 
 // scraped returns the names of all series of a target.
 func scraped() []string {
-	names := []string{"up", "scrape_duration_seconds", "scrape_samples_scraped", "scrape_samples_post_metric_relabeling", "scrape_series_added"}
+	names := []string{
+		"up", "scrape_duration_seconds", "scrape_samples_scraped", "scrape_samples_post_metric_relabeling",
+		"scrape_series_added",
+	}
 	for i := range seriesOfTarget {
 		names = append(names, fmt.Sprintf("clock_%d", i))
 	}
@@ -194,7 +202,10 @@ func scraped() []string {
 
 // count queries a server for some series of each target, and tallies their samples, of which one was due per interval.
 // Samples may be early.
-func count(ctx context.Context, t *testing.T, c *node.Client, names []string, targets int, from, to time.Time, early time.Duration) *tally {
+func count(
+	ctx context.Context, t *testing.T, c *node.Client, names []string, targets int, from, to time.Time,
+	early time.Duration,
+) *tally {
 	t.Helper()
 	sum := &tally{}
 	step := scrapeEvery.Milliseconds()
@@ -232,7 +243,8 @@ func count(ctx context.Context, t *testing.T, c *node.Client, names []string, ta
 					sum.double++
 				}
 				if len(sum.examples) < examplesMax {
-					sum.examples = append(sum.examples, fmt.Sprintf("%s%v has %d at %v", name, s.Metric, counts[slot], time.UnixMilli(slot*step+offset)))
+					sum.examples = append(sum.examples, fmt.Sprintf("%s%v has %d at %v", name, s.Metric, counts[slot],
+						time.UnixMilli(slot*step+offset)))
 				}
 			}
 		}
@@ -253,7 +265,8 @@ func offsetOf(t *testing.T, s node.PromSeries) (offset int64) {
 	counts := map[int64]int{}
 	for _, v := range s.Values {
 		at := millisOf(t, v[0]) % scrapeEvery.Milliseconds()
-		if counts[at]++; counts[at] > counts[offset] {
+		counts[at]++
+		if counts[at] > counts[offset] {
 			offset = at
 		}
 	}

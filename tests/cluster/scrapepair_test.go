@@ -15,7 +15,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-var pairFlag = flag.Bool("pair", false, "TestScrapesWhileNodesFail has a pair of Prometheus scrape the same targets, breaks one of them whenever it breaks a node, and counts what they lack")
+var pairFlag = flag.Bool("pair", false,
+	"TestScrapesWhileNodesFail has a pair of Prometheus scrape the same targets, breaks one of them whenever it "+
+		"breaks a node, and counts what they lack")
 
 // pair is a high-availability pair of Prometheus servers that scrape the same targets.
 type pair [2]struct {
@@ -33,7 +35,8 @@ func startPair(ctx context.Context, t *testing.T, config string) *pair {
 		p[i].folder = t.TempDir()
 		p[i].address, err = fleet.FreeAddress(ctx, fleet.Loopback)
 		must(t, err)
-		p[i].config = strings.Replace(string(text), "global: {", fmt.Sprintf("global: {external_labels: {replica: %q}, ", string(rune('a'+i))), 1)
+		p[i].config = strings.Replace(string(text), "global: {",
+			fmt.Sprintf("global: {external_labels: {replica: %q}, ", string(rune('a'+i))), 1)
 		p.start(ctx, t, i)
 	}
 	return p

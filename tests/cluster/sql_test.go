@@ -46,7 +46,8 @@ func TestSQL(t *testing.T) {
 		}
 	}
 	a, err := f.Nodes[1].Client.Do(t.Context(), http.MethodGet, "/samples?metric=cpu&format=parquet", "")
-	if mark := "PAR1"; err != nil || a.Status != http.StatusOK || !strings.HasPrefix(a.Body, mark) || !strings.HasSuffix(a.Body, mark) {
+	if mark := "PAR1"; err != nil || a.Status != http.StatusOK || !strings.HasPrefix(a.Body, mark) ||
+		!strings.HasSuffix(a.Body, mark) {
 		t.Errorf("export as Parquet: %d %.100q %v, want a file", a.Status, a.Body, err)
 	}
 	endGreedy(t, f.Nodes[1])
@@ -94,7 +95,8 @@ func writeForSQL(t *testing.T, n *fleet.Node) {
 			}
 		}
 	}
-	a, err := n.Client.Do(t.Context(), http.MethodPost, "/metrics", lines.String(), "Content-Type", "application/x-ndjson")
+	a, err := n.Client.Do(t.Context(), http.MethodPost, "/metrics", lines.String(), "Content-Type",
+		"application/x-ndjson")
 	if err != nil || a.Status != http.StatusCreated {
 		t.Fatalf("write: %d %s %v", a.Status, a.Body, err)
 	}

@@ -14,7 +14,8 @@ var sqlQueries = []struct {
 }{
 	{
 		"a percentile over a join: memory while the processor was busy",
-		`SELECT host, quantile_cont(m.value, 0.95) FROM cpu c JOIN mem m USING (host, time) WHERE c.value > 80 GROUP BY host ORDER BY host`,
+		`SELECT host, quantile_cont(m.value, 0.95) FROM cpu c JOIN mem m USING (host, time) WHERE c.value > 80 GROUP ` +
+			`BY host ORDER BY host`,
 		func(cpu, mem, _ sqlMetric) [][]any {
 			return eachHost(cpu, func(host string, samples []sqlSample) []any {
 				var found []float64
@@ -29,7 +30,8 @@ var sqlQueries = []struct {
 	},
 	{
 		"the last value before an event",
-		`SELECT j.host, epoch(j.time), c.value FROM jobs j ASOF JOIN cpu c ON j.host = c.host AND j.time >= c.time ORDER BY 1, 2`,
+		`SELECT j.host, epoch(j.time), c.value FROM jobs j ASOF JOIN cpu c ON j.host = c.host AND j.time >= c.time ` +
+			`ORDER BY 1, 2`,
 		func(cpu, _, jobs sqlMetric) (rows [][]any) {
 			for _, host := range slices.Sorted(maps.Keys(jobs)) {
 				for _, j := range jobs[host] {
@@ -71,7 +73,8 @@ var sqlQueries = []struct {
 			return eachHost(cpu, func(_ string, samples []sqlSample) []any {
 				most, run := 0, 0
 				for _, s := range samples {
-					if run++; s.value <= 50 {
+					run++
+					if s.value <= 50 {
 						run = 0
 					}
 					most = max(most, run)
@@ -153,7 +156,8 @@ var sqlQueries = []struct {
 			return eachHost(cpu, func(_ string, samples []sqlSample) []any {
 				total := 0.0
 				for _, s := range samples {
-					if total += s.value; total >= 5000 {
+					total += s.value
+					if total >= 5000 {
 						return []any{sqlBegin + s.at}
 					}
 				}
@@ -163,7 +167,8 @@ var sqlQueries = []struct {
 	},
 	{
 		"the correlation of two metrics",
-		`SELECT host, corr(c.value, m.value) FROM cpu c JOIN mem m USING (host, time) WHERE time < '2026-01-01 02:00:00' GROUP BY host ORDER BY host`,
+		`SELECT host, corr(c.value, m.value) FROM cpu c JOIN mem m USING (host, time) WHERE time < '2026-01-01 ` +
+			`02:00:00' GROUP BY host ORDER BY host`,
 		func(cpu, mem, _ sqlMetric) [][]any {
 			return eachHost(cpu, func(host string, samples []sqlSample) []any {
 				var n, x, y, xx, yy, xy float64

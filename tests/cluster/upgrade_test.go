@@ -18,11 +18,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-var releaseFlag = flag.String("release", "", "the server of the last release, which TestUpgrade replaces by that of -binary; see upgrade.sh")
+var releaseFlag = flag.String("release", "",
+	"the server of the last release, which TestUpgrade replaces by that of -binary; see upgrade.sh")
 
-// TestUpgrade starts a cluster of the last release and replaces its nodes by a version with a higher format level, one by one,
-// while clients write. Then it goes back, and forward again, and switches the new formats on. On the way it deletes, sends
-// keyed writes again, changes the cluster's key and makes a backup, which the release restores.
+// TestUpgrade starts a cluster of the last release and replaces its nodes by a version with a higher format level, one
+// by one, while clients write. Then it goes back, and forward again, and switches the new formats on. On the way it
+// deletes, sends keyed writes again, changes the cluster's key and makes a backup, which the release restores.
 func TestUpgrade(t *testing.T) {
 	if *releaseFlag == "" {
 		t.Skip("needs two versions of the server: run make test-upgrade")
@@ -48,7 +49,8 @@ func TestUpgrade(t *testing.T) {
 			replace(t, f, n, binary)
 			s.goOn(t, f, n)
 			failed, newest := l.Failures()
-			t.Logf("%s runs %s: %d writes so far, %d failed; longest gap %v", n.Name, versionOf(t, n), l.Acked(), failed-before,
+			t.Logf("%s runs %s: %d writes so far, %d failed; longest gap %v",
+				n.Name, versionOf(t, n), l.Acked(), failed-before,
 				fleet.Worst(l.Gaps(began, time.Now())).Length.Round(time.Millisecond))
 			if failed > before {
 				t.Fatalf("%d writes failed; the newest: %q", failed-before, newest)
@@ -70,8 +72,10 @@ func TestUpgrade(t *testing.T) {
 	must(t, err)
 	n.Binary = release
 	must(t, n.Launch(t.Context()))
-	if code, err := n.Process.Wait(); err != nil || code != 1 || !strings.Contains(n.Process.Log(), "start a newer version") {
-		t.Errorf("the release ended with code %d, %v on data of a newer format level, want 1 and the reason:\n%s", code, err, n.Process.Log())
+	if code, err := n.Process.Wait(); err != nil || code != 1 ||
+		!strings.Contains(n.Process.Log(), "start a newer version") {
+		t.Errorf("the release ended with code %d, %v on data of a newer format level, want 1 and the reason:\n%s",
+			code, err, n.Process.Log())
 	}
 	n.Kill()
 }
@@ -85,15 +89,17 @@ type story struct {
 // detailsOf queries what fillSeries wrote. Versions read it from each other's files, which nodes write on shutdown.
 func detailsOf(t *testing.T, c *node.Client) string {
 	t.Helper()
-	a, err := c.Do(t.Context(), http.MethodGet, "/aggregate?metric=filled&group_by=host&window=1m&agg=count,min,max,first,last,p95", "")
+	a, err := c.Do(t.Context(), http.MethodGet,
+		"/aggregate?metric=filled&group_by=host&window=1m&agg=count,min,max,first,last,p95", "")
 	if err != nil || a.Status != http.StatusOK {
 		t.Fatalf("query %s for details: %d %s %v", c.URL(), a.Status, a.Body, err)
 	}
 	return a.Body
 }
 
-// goOn does a step through a node: it writes JSON and a line under keys, deletes a part and changes the cluster's key. Then it
-// sends the writes of all steps again, each through another node, and checks that they count once and what was deleted is gone.
+// goOn does a step through a node: it writes JSON and a line under keys, deletes a part and changes the cluster's key.
+// Then it sends the writes of all steps again, each through another node, and checks that they count once and what was
+// deleted is gone.
 func (s *story) goOn(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 	t.Helper()
 	request := func(n *fleet.Node, status int, method, path, body string, header ...string) {
@@ -105,10 +111,13 @@ func (s *story) goOn(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 	write := func(n *fleet.Node, step int) {
 		t.Helper()
 		at, key := 1764237600+60*step, strconv.Itoa(step)
-		kept, gone := time.Unix(int64(at), 0).UTC().Format(time.RFC3339), time.Unix(int64(at+30), 0).UTC().Format(time.RFC3339)
-		request(n, http.StatusCreated, http.MethodPost, "/metrics", `[{"metric_name":"story","value":1,"timestamp":"`+kept+`"},
+		kept, gone := time.Unix(int64(at), 0).UTC().Format(time.RFC3339),
+			time.Unix(int64(at+30), 0).UTC().Format(time.RFC3339)
+		request(n, http.StatusCreated, http.MethodPost, "/metrics",
+			`[{"metric_name":"story","value":1,"timestamp":"`+kept+`"},
 			{"metric_name":"story","value":100,"timestamp":"`+gone+`"}]`, "Idempotency-Key", "json-"+key)
-		request(n, http.StatusNoContent, http.MethodPost, "/write?precision=s", fmt.Sprintf("story,form=line value=10 %d", at), "Idempotency-Key", "line-"+key)
+		request(n, http.StatusNoContent, http.MethodPost, "/write?precision=s",
+			fmt.Sprintf("story,form=line value=10 %d", at), "Idempotency-Key", "line-"+key)
 		if step == s.steps {
 			request(n, http.StatusNoContent, http.MethodDelete, "/metrics/story?from="+gone+"&to="+gone, "")
 		}
@@ -128,8 +137,10 @@ func (s *story) check(t *testing.T, c *node.Client) {
 	t.Helper()
 	var got node.Aggregate
 	must(t, c.Get(t.Context(), "/aggregate", &got, "metric", "story", "agg", "count,sum"))
-	if count, sum := *got.Aggregations["count"], *got.Aggregations["sum"]; count != float64(2*s.steps) || sum != float64(11*s.steps) {
-		t.Errorf("after %d steps %s has %v samples with the sum %v, want %d with %d", s.steps, c.URL(), count, sum, 2*s.steps, 11*s.steps)
+	if count, sum := *got.Aggregations["count"], *got.Aggregations["sum"]; count != float64(2*s.steps) ||
+		sum != float64(11*s.steps) {
+		t.Errorf("after %d steps %s has %v samples with the sum %v, want %d with %d",
+			s.steps, c.URL(), count, sum, 2*s.steps, 11*s.steps)
 	}
 	if got := detailsOf(t, c); got != s.details {
 		t.Errorf("after %d steps %s returns %.2000s, want %.2000s", s.steps, c.URL(), got, s.details)
@@ -140,7 +151,8 @@ func (s *story) check(t *testing.T, c *node.Client) {
 func (s *story) checkBackup(t *testing.T, file, binary string) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "data")
-	if out, err := exec.CommandContext(t.Context(), binary, "backup", "restore", file, "--data-dir", dir).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), binary, "backup", "restore", file, "--data-dir", dir).
+		CombinedOutput(); err != nil {
 		t.Fatalf("restore: %v\n%s", err, out)
 	}
 	p, err := node.Start(t.Context(), binary, dir, "DUCKDB_THREADS=1", "DUCKDB_MEMORY_LIMIT=256MiB")
@@ -177,7 +189,8 @@ func expectUpgrade(t *testing.T, n *fleet.Node, status int, parts ...string) {
 		a, err := n.Client.Do(ctx, http.MethodPost, "/cluster/upgrade", "")
 		for _, part := range parts {
 			if a.Status != status || !strings.Contains(a.Body, part) {
-				err = errors.Join(err, fmt.Errorf("POST /cluster/upgrade: %d %s, want %d with %q", a.Status, a.Body, status, part))
+				err = errors.Join(err,
+					fmt.Errorf("POST /cluster/upgrade: %d %s, want %d with %q", a.Status, a.Body, status, part))
 			}
 		}
 		return err

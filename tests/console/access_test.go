@@ -42,11 +42,24 @@ const pale = `(() => {
 // checkAccessibility checks each page for controls without an accessible name and for text with low contrast.
 func checkAccessibility(t *testing.T, u *user) {
 	t.Helper()
-	shell(t, `curl -sS -H "Authorization: Bearer $TOKEN" -X PUT `+u.node+`/dashboards/team -d '{"revision": 0, "charts": [{"title": "Load", "questions": "metric=demo_cpu_utilization&by=instance&span=7d"}]}'`)
-	shell(t, `curl -sS -H "Authorization: Bearer $TOKEN" -X PUT `+u.node+`/rules/first --data-binary '{groups: [{name: first, interval: 1s, rules: [{alert: High, expr: "vector(95) > 90"}]}]}'`)
+	shell(t,
+		`curl -sS -H "Authorization: Bearer $TOKEN" -X PUT `+u.node+
+			`/dashboards/team -d '{"revision": 0, "charts": [{"title": `+
+			`"Load", "questions": "metric=demo_cpu_utilization&by=instance&span=7d"}]}'`)
+	shell(t,
+		`curl -sS -H "Authorization: Bearer $TOKEN" -X PUT `+u.node+
+			`/rules/first --data-binary '{groups: [{name: first, interval: 1s, rules: `+
+			`[{alert: High, expr: "vector(95) > 90"}]}]}'`)
 	for page, text := range map[string]string{
-		"#/explore?metric=demo_cpu_utilization&by=instance&span=7d&filter=service%3Dec2": "lines", "#/explore?mode=promql&promql=up": "0 lines",
-		"#/dashboards?name=team": "53ea38", "#/dashboards": "team", "#/metrics": "Most series", "#/alerts": "1 alert firing", "#/targets": "Nothing is scraped", "#/cluster": "8 of 8", "#/queries": "Most total time",
+		"#/explore?metric=demo_cpu_utilization&by=instance&span=7d&filter=service%3Dec2": "lines",
+		"#/explore?mode=promql&promql=up":                                                "0 lines",
+		"#/dashboards?name=team":                                                         "53ea38",
+		"#/dashboards":                                                                   "team",
+		"#/metrics":                                                                      "Most series",
+		"#/alerts":                                                                       "1 alert firing",
+		"#/targets":                                                                      "Nothing is scraped",
+		"#/cluster":                                                                      "8 of 8",
+		"#/queries":                                                                      "Most total time",
 	} {
 		u.visit(page)
 		u.see(text)
@@ -83,15 +96,24 @@ func TestTheFocusStays(t *testing.T) {
 	u.await("document.querySelectorAll('.legend [aria-pressed=false]').length === 1 && " + focused + " === 'b'")
 	u.await("document.querySelector('[name=axis]').focus() === undefined")
 	u.press("log")
-	u.await("location.hash.includes('axis=log') && document.activeElement.name === 'axis' && document.querySelector('.chart').ariaLabel.includes('logarithmic')")
+	u.await(
+		"location.hash.includes('axis=log') && document.activeElement.name === 'axis' && " +
+			"document.querySelector('.chart').ariaLabel.includes('logarithmic')",
+	)
 
-	shell(t, fmt.Sprintf(`curl -sS -H "Authorization: Bearer $TOKEN" -X PUT %s/dashboards/team -d '{"revision": 0, "charts": [{"title": "One", "questions": "metric=load"}, {"title": "Two", "questions": "metric=load"}, {"title": "Three", "questions": "metric=load"}]}'`, p.URL))
+	shell(t,
+		fmt.Sprintf(
+			`curl -sS -H "Authorization: Bearer $TOKEN" -X PUT %s/dashboards/team -d '{"revision": 0, "charts": `+
+				`[{"title": "One", "questions": "metric=load"}, {"title": "Two", "questions": `+
+				`"metric=load"}, {"title": "Three", "questions": "metric=load"}]}'`, p.URL,
+		))
 	u.visit("#/dashboards?name=team")
 	u.see("Three")
 	u.click("Change")
 	u.await("document.querySelector('[aria-label=\"Move it back\"]').focus() === undefined")
 	for _, order := range []string{"Two One Three", "Two Three One"} {
 		u.press(kb.Enter)
-		u.await("[...document.querySelectorAll('.panel h2')].map((h) => h.textContent).join(' ') === '" + order + "' && document.activeElement.closest('.panel')?.querySelector('h2').textContent === 'One'")
+		u.await("[...document.querySelectorAll('.panel h2')].map((h) => h.textContent).join(' ') === '" + order +
+			"' && document.activeElement.closest('.panel')?.querySelector('h2').textContent === 'One'")
 	}
 }

@@ -27,7 +27,8 @@ func TestTheFirstAlert(t *testing.T) {
 	u.must(err)
 	shell(t, command)
 	u.see("No alerts are firing or pending", "first", "api/first")
-	shell(t, `curl -sS -H "Authorization: Bearer `+node.Token+`" `+p.URL+`/metrics -d '{"metric_name": "cpu_usage", "value": 95.5, "tags": {"host": "<b>web-1"}}'`)
+	shell(t, `curl -sS -H "Authorization: Bearer `+node.Token+`" `+p.URL+
+		`/metrics -d '{"metric_name": "cpu_usage", "value": 95.5, "tags": {"host": "<b>web-1"}}'`)
 	u.see("1 alert firing", "High", "cpu_usage > 90", "host=<b>web-1", "95.5", "Explore it")
 	u.await("document.querySelector('.alert .chart').ariaLabel.includes('threshold 90')")
 
@@ -56,7 +57,10 @@ func thresholds(t *testing.T, u *user) {
 			t.Errorf("%s compares %q, want %q", expression, got, compared)
 		}
 	}
-	u.await("import('./alertchart.js').then((m) => { window.comparison = m.comparison; }) && window.comparison !== undefined")
+	u.await(
+		"import('./alertchart.js').then((m) => { window.comparison = m.comparison; " +
+			"}) && window.comparison !== undefined",
+	)
 	f("sum by (host) (load) > 5", "sum by (host) (load)")
 	f("a / b >= -1.5e-3", "a / b")
 	f("(a > 1 and b > 2) != 0", "(a > 1 and b > 2)")
@@ -73,20 +77,28 @@ func quoted(text string) string { return "`" + text + "`" }
 // TestTargets scrapes the node itself, and a server that fails.
 func TestTargets(t *testing.T) {
 	nodetest.Long(t)
-	broken := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }))
+	broken := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusTeapot)
+	}))
 	defer broken.Close()
-	whole := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "a_metric 7\n") }))
+	whole := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, "a_metric 7\n")
+	}))
 	defer whole.Close()
 	config := filepath.Join(t.TempDir(), "prometheus.yml")
 	text := "global: {scrape_interval: 1s}\nscrape_configs:\n- job_name: shop\n  static_configs:\n  - targets: [" +
-		strings.TrimPrefix(broken.URL, "http://") + "]\n    labels: {tier: '<b>front'}\n  - targets: [" + strings.TrimPrefix(whole.URL, "http://") + "]\n"
+		strings.TrimPrefix(broken.URL, "http://") + "]\n    labels: {tier: '<b>front'}\n  - targets: [" +
+		strings.TrimPrefix(whole.URL, "http://") + "]\n"
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	u := open(t, serve(t, "PROMETHEUS_CONFIG="+config).URL)
 	u.click("Targets")
 	u.see("1 of 2 down", "tier=<b>front", "418", "alone")
-	u.await("document.querySelector('tbody tr .bad') !== null && document.querySelectorAll('tbody tr')[1].innerText.includes('up')")
+	u.await(
+		"document.querySelector('tbody tr .bad') !== null && document.querySelectorAll('tbody " +
+			"tr')[1].innerText.includes('up')",
+	)
 	u.write("[type=search]", "teapot front")
 	u.await("document.querySelectorAll('tbody tr').length === 1")
 	u.await("document.querySelector('tbody a').click() === undefined")

@@ -29,7 +29,10 @@ func TestClusterPageShowsFailover(t *testing.T) {
 	u.expected = []string{"status of 503"} // /health, while shards look for a leader
 	u.visit("#/cluster")
 	u.see("3 of 3", "8 of 8", "for ever")
-	u.await("document.querySelectorAll('.nodes .replica').length === 24 && document.querySelectorAll('.nodes .leader').length === 8")
+	u.await(
+		"document.querySelectorAll('.nodes .replica').length === 24 && document.querySelectorAll('.nodes " +
+			".leader').length === 8",
+	)
 
 	u.click("How long samples are kept")
 	u.see("Older samples are deleted permanently")

@@ -29,7 +29,9 @@ func TestChartsAreSaved(t *testing.T) {
 	u.visit("#/dashboards")
 	u.click("team <i>/1")
 	u.see("Of metric=load&by=hosta/b <i>", "Of metric=memory_bytes", "times in ")
-	u.await("document.querySelectorAll('.panel').length === 2 && document.querySelectorAll('.names .mark').length === 3")
+	u.await(
+		"document.querySelectorAll('.panel').length === 2 && document.querySelectorAll('.names .mark').length === 3",
+	)
 	u.click("6h")
 	u.await("location.hash.includes('span=6h') && document.querySelectorAll('.names .mark').length === 3")
 

@@ -40,7 +40,8 @@ func loadAt(t *testing.T, p *node.Process, at time.Time, lines ...string) {
 }
 
 // marks are the lines of the legend, each with the looks of its line.
-const marks = `[...document.querySelectorAll('.legend tbody tr')].map((r) => r.querySelector('th').innerText + ' ' + r.querySelector('.mark').style.background).sort().join('; ')`
+const marks = `[...document.querySelectorAll('.legend tbody tr')].map((r) => r.querySelector('th').innerText + ' ' + ` +
+	`r.querySelector('.mark').style.background).sort().join('; ')`
 
 // TestALineKeepsItsColour queries the same series over other time ranges, where their order differs, and in other
 // languages.
@@ -49,7 +50,8 @@ func TestALineKeepsItsColour(t *testing.T) {
 	p := serve(t)
 	for minutes, order := range [][]int{{3, 2, 1}, {1, 2, 9}} {
 		for host, value := range order {
-			loadAt(t, p, time.Now().Add(-time.Duration(minutes)*2*time.Hour), fmt.Sprintf("load,host=web-%d value=%d", host, value))
+			loadAt(t, p, time.Now().Add(-time.Duration(minutes)*2*time.Hour),
+				fmt.Sprintf("load,host=web-%d value=%d", host, value))
 		}
 	}
 	u := open(t, p.URL)
@@ -62,7 +64,12 @@ func TestALineKeepsItsColour(t *testing.T) {
 	}
 	for _, link := range []string{"6h", "PromQL", "SQL", "Form", "1h"} {
 		u.click(link)
-		u.await(fmt.Sprintf("document.querySelector('.tabs [aria-current=true]') && !document.querySelector('.loading') && %s === %q", marks, before))
+		u.await(
+			fmt.Sprintf(
+				"document.querySelector('.tabs [aria-current=true]') && !document.querySelector('.loading') "+
+					"&& %s === %q", marks, before,
+			),
+		)
 	}
 	u.visit("#/explore?metric=load&by=host&span=1h&filter=host%21%3Dweb-0")
 	u.see("2 lines")
@@ -88,13 +95,15 @@ func axes(t *testing.T, u *user) {
 	}
 	f("valueAxis(3, 60, 5)", "0 20 40 60")
 	f("valueAxis(7, 7, 5)", "6 6.5 7 7.5 8")
-	f("logAxis(1e-9, 2e15, 9, undefined, true)", "0 1e-9 0.000001 0.001 1 1000 1000000 1000000000 1000000000000 1000000000000000")
+	f("logAxis(1e-9, 2e15, 9, undefined, true)",
+		"0 1e-9 0.000001 0.001 1 1000 1000000 1000000000 1000000000000 1000000000000000")
 	f("logAxis(3, 60, 9)", "2 5 10 20 50 100")
 	f("logAxis(3, 60, 3)", "10 100")
 	f("logAxis(40, 43, 5)", "40 41 42 43")
 	f("logAxis(0.001, 4000, 9, unit.stepsOf('seconds'))", "0.001 0.01 0.1 1 10 60 600 3600")
 	f("logAxis(1000, 3000, 9, unit.stepsOf('bytes'))", "512 1024 2048 4096")
-	at, err := browser.Evaluate[string](u.page, "[-5, 0, 1, 10, 100].map(scale.logAxis(1, 100, 5, undefined, true).place).map((at) => at.toFixed(2)).join(' ')")
+	at, err := browser.Evaluate[string](u.page,
+		"[-5, 0, 1, 10, 100].map(scale.logAxis(1, 100, 5, undefined, true).place).map((at) => at.toFixed(2)).join(' ')")
 	u.must(err)
 	if at != "0.00 0.00 0.10 0.55 1.00" {
 		t.Errorf("-5, 0, 1, 10 and 100 are at %s", at)
@@ -106,16 +115,33 @@ func TestPagesDoNotOverflow(t *testing.T) {
 	nodetest.Long(t)
 	p := serve(t)
 	long := strings.Repeat("x", 200)
-	load(t, p, "long_"+long+",pod="+long+" value=1", "tiny value=2e-5", "nano value=3e-9", "huge value=8.4e18", "single value=42", "started_seconds value=1700000000",
-		"kube,namespace=monitoring-production,pod=prometheus-kube-prometheus-stack-prometheus-0,node=ip-10-120-33-201.eu-central-1.compute.internal value=1")
-	shell(t, `curl -sS -H "Authorization: Bearer $TOKEN" -X PUT `+p.URL+`/rules/first --data-binary '{groups: [{name: first, interval: 1s, rules: [{alert: High`+long+`, expr: "single > 1"}, {record: "`+long+`", expr: "label_replace({__name__=~\"tiny|nano\"}, \"__name__\", \"x\", \"\", \"\")"}]}]}'`)
+	load(
+		t,
+		p,
+		"long_"+long+",pod="+long+" value=1",
+		"tiny value=2e-5",
+		"nano value=3e-9",
+		"huge value=8.4e18",
+		"single value=42",
+		"started_seconds value=1700000000",
+		"kube,namespace=monitoring-production,pod=prometheus-kube-prometheus-stack-prometheus-0,node=ip-10-120-33-201.eu-central-1.compute.internal value=1",
+	)
+	shell(t,
+		`curl -sS -H "Authorization: Bearer $TOKEN" -X PUT `+p.URL+
+			`/rules/first --data-binary '{groups: [{name: first, interval: 1s, rules: [{alert: High`+long+
+			`, expr: "single > 1"}, {record: "`+long+
+			`", expr: "label_replace({__name__=~\"tiny|nano\"}, \"__name__\", \"x\", \"\", \"\")"}]}]}'`)
 	u := open(t, p.URL)
 	for _, width := range []int64{390, 1024, 1440} {
 		u.must(u.page.Look(width, 900, false))
 		for page, text := range map[string]string{
-			"#/metrics": "42", "#/explore?by=pod&metric=long_" + long: "1 line", "#/explore?by=node,pod&metric=kube": "1 line",
-			"#/alerts": "1 alert firing", "#/cluster": "Rules fail", "#/explore?mode=promql&promql=single/0": "not finite",
-			"#/explore?metric=tiny": "20µ", "#/explore?metric=nano": "3n", "#/explore?metric=huge": "8.4e18", "#/explore?metric=a" + long: "There is no metric",
+			"#/metrics": "42", "#/explore?by=pod&metric=long_" + long: "1 line",
+			"#/explore?by=node,pod&metric=kube": "1 line",
+			"#/alerts":                          "1 alert firing", "#/cluster": "Rules fail",
+			"#/explore?mode=promql&promql=single/0": "not finite",
+			"#/explore?metric=tiny":                 "20µ", "#/explore?metric=nano": "3n",
+			"#/explore?metric=huge":            "8.4e18",
+			"#/explore?metric=a" + long:        "There is no metric",
 			"#/explore?metric=started_seconds": "Nov 14, 2023",
 		} {
 			u.visit(page)
@@ -128,7 +154,8 @@ func TestPagesDoNotOverflow(t *testing.T) {
 		}
 		u.visit("#/explore?metric=single&also=metric%3Dhuge%26unit%3Dbytes")
 		u.see("avg of single", "avg of huge")
-		u.await("[...document.querySelectorAll('.legend tbody th')].every((name) => name.clientHeight < 60)") // else it has a letter a line
+		// else it has a letter a line
+		u.await("[...document.querySelectorAll('.legend tbody th')].every((name) => name.clientHeight < 60)")
 	}
 	u.visit("#/explore?mode=promql&promql=sum(huuge)")
 	u.see("There is no metric huuge. The nearest is huge.")

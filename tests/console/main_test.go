@@ -81,7 +81,8 @@ func (u *user) press(keys string)           { u.t.Helper(); u.must(u.page.Press(
 // serve starts a node.
 func serve(t *testing.T, environment ...string) *node.Process {
 	t.Helper()
-	p, err := node.Start(t.Context(), nodetest.Binary(), t.TempDir(), append([]string{"NODE_ID=alone"}, environment...)...)
+	p, err := node.Start(t.Context(), nodetest.Binary(), t.TempDir(),
+		append([]string{"NODE_ID=alone"}, environment...)...)
 	if err != nil {
 		t.Fatal(err)
 	}

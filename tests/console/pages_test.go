@@ -104,7 +104,8 @@ func exploreWithTheMouse(t *testing.T, u *user) {
 	}
 
 	u.click("1d")
-	u.await("document.querySelector('[name=from]').value === '-1d' && !document.querySelector('.loading')") // else its lines are replaced
+	// else its lines are replaced
+	u.await("document.querySelector('[name=from]').value === '-1d' && !document.querySelector('.loading')")
 	u.see("each 5m")
 	u.click("5f5533")
 	u.await("document.querySelectorAll('.legend [aria-pressed=false]').length === 1")

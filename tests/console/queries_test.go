@@ -21,7 +21,8 @@ import (
 // module makes a file of the console a variable of the page.
 func (u *user) module(name string) {
 	u.t.Helper()
-	_, err := browser.Evaluate[int](u.page, fmt.Sprintf("(import('./%s.js').then((m) => { window.%[1]s = m; }), 0)", name))
+	_, err := browser.Evaluate[int](u.page,
+		fmt.Sprintf("(import('./%s.js').then((m) => { window.%[1]s = m; }), 0)", name))
 	u.must(err)
 	u.await("window." + name + " !== undefined")
 }
@@ -41,9 +42,12 @@ func typedTimes(t *testing.T, u *user) {
 	u.module("zone")
 	now := time.Date(2026, 12, 24, 9, 10, 11, 123e6, time.UTC)
 	texts := []string{
-		"now", "now-7d", "-3d", "-90m", "-250ms", "-2w", "2026-12-22", "2026-12-22 10:30", "2026-12-22T10:30:15", "2026-12-22T10:30:15.25Z", "2026-12-22 10:30+02:00",
-		"20261222", "2026-12", "2026", "2024-02-29", "1764239400", "1764239400.5", "1764239400000", "1764239400000000", "1764239400000000000", "0", "2026-06-15 00:00", "2026-12-22T10:30 UTC",
-		"", "x", "-0h", "-3", "+3d", "-1mo", "12:30", "2026-13-01", "2026-02-30", "2026-12-22T25:00", "22.12.2026", "12/22/2026", "123456", "202612221030", "2026-12-22T10:30:15.1234567890",
+		"now", "now-7d", "-3d", "-90m", "-250ms", "-2w", "2026-12-22", "2026-12-22 10:30", "2026-12-22T10:30:15",
+		"2026-12-22T10:30:15.25Z", "2026-12-22 10:30+02:00",
+		"20261222", "2026-12", "2026", "2024-02-29", "1764239400", "1764239400.5", "1764239400000", "1764239400000000",
+		"1764239400000000000", "0", "2026-06-15 00:00", "2026-12-22T10:30 UTC",
+		"", "x", "-0h", "-3", "+3d", "-1mo", "12:30", "2026-13-01", "2026-02-30", "2026-12-22T25:00", "22.12.2026",
+		"12/22/2026", "123456", "202612221030", "2026-12-22T10:30:15.1234567890",
 	}
 	for _, name := range []string{"UTC", "Europe/Rome", "America/New_York", "Asia/Kolkata"} {
 		location, err := time.LoadLocation(name)
@@ -52,10 +56,13 @@ func typedTimes(t *testing.T, u *user) {
 		}
 		for _, text := range texts {
 			for _, latest := range []bool{false, true} {
-				got, err := browser.Evaluate[string](u.page, fmt.Sprintf("zone.useZone(%q) && String(moments.readMoment(%q, %d, %t))", name, text, now.UnixMilli(), latest))
+				got, err := browser.Evaluate[string](u.page,
+					fmt.Sprintf("zone.useZone(%q) && String(moments.readMoment(%q, %d, %t))",
+						name, text, now.UnixMilli(), latest))
 				u.must(err)
 				want := "NaN"
-				if at, err := aggregate.ParseTimeIn("from", text, now, latest, aggregate.NewZone(location)); err == nil {
+				if at, err := aggregate.ParseTimeIn("from", text, now, latest,
+					aggregate.NewZone(location)); err == nil {
 					want = strconv.FormatInt(at.Time().UnixMilli(), 10)
 				}
 				if got != want {
@@ -94,7 +101,9 @@ func TestSeveralQueriesInOneChart(t *testing.T) {
 	nodetest.Long(t)
 	p := serve(t)
 	for minutes := range 5 {
-		loadAt(t, p, time.Now().Add(-time.Duration(minutes)*time.Minute), "load,host=a value=1", `load,host=\=b value=2`, "memory_bytes value=3221225472", fmt.Sprintf("orders_total value=%d", 900-60*minutes))
+		loadAt(t, p, time.Now().Add(-time.Duration(minutes)*time.Minute), "load,host=a value=1",
+			`load,host=\=b value=2`, "memory_bytes value=3221225472",
+			fmt.Sprintf("orders_total value=%d", 900-60*minutes))
 	}
 	u := open(t, p.URL)
 	u.visit("#/explore?metric=load&by=host&span=15m")
@@ -109,12 +118,16 @@ func TestSeveralQueriesInOneChart(t *testing.T) {
 	u.see("rate of orders_total", "4 lines", "1/s")
 
 	// What is downloaded has all lines, and nothing that a spreadsheet runs.
-	u.await("(URL.createObjectURL = (blob) => { blob.text().then((text) => { window.saved = text; }); return '#/explore'; }) !== null")
+	u.await(
+		"(URL.createObjectURL = (blob) => { blob.text().then((text) => { window.saved = text; " +
+			"}); return '#/explore'; }) !== null",
+	)
 	u.click("Save as CSV")
 	u.await("window.saved !== undefined")
 	saved, err := browser.Evaluate[string](u.page, "window.saved")
 	u.must(err)
-	if lines := strings.Split(saved, "\r\n"); len(lines) < 7 || lines[0] != "time,avg of load: =b,avg of load: a,avg of memory_bytes,rate of orders_total" {
+	if lines := strings.Split(saved, "\r\n"); len(lines) < 7 ||
+		lines[0] != "time,avg of load: =b,avg of load: a,avg of memory_bytes,rate of orders_total" {
 		t.Errorf("saved is %.400q", saved)
 	}
 
@@ -166,7 +179,13 @@ func TestQueryLanguagesAgree(t *testing.T) {
 		u.await(fmt.Sprintf("document.querySelector('.chips button')?.ariaLabel === %q", "Remove "+filter))
 		for _, language := range []string{"Form", "PromQL", "SQL"} {
 			u.click(language)
-			u.await(fmt.Sprintf("document.querySelector('.parts .tabs [aria-current=true]')?.textContent === %q && !document.querySelector('.loading') && document.querySelector('.legend td')?.textContent === %q", language, sum))
+			u.await(
+				fmt.Sprintf(
+					"document.querySelector('.parts .tabs [aria-current=true]')?.textContent === %q && "+
+						"!document.querySelector('.loading') && document.querySelector('.legend "+
+						"td')?.textContent === %q", language, sum,
+				),
+			)
 		}
 	}
 }

@@ -204,7 +204,9 @@ func (h *endedHistory) anyOperation() operation {
 	case n < 19:
 		cutoffs := metric.Cutoffs{Epoch: uint64(len(h.log))}
 		if h.random.IntN(2) == 0 {
-			cutoffs.Rules = []metric.CutoffRule{{Pattern: h.anySeries().Name().String(), Before: metric.Timestamp(h.anyTime())}}
+			cutoffs.Rules = []metric.CutoffRule{
+				{Pattern: h.anySeries().Name().String(), Before: metric.Timestamp(h.anyTime())},
+			}
 		}
 		return operation{retain: &cutoffs}
 	}
@@ -256,7 +258,9 @@ func (h *endedHistory) checkSome() {
 		keys = append(keys, s.Key())
 	}
 	h.checkSamples([]rawdata.Selector{
-		{Metric: name, Matchers: matchers, Range: h.anyRange()}, {Metric: name}, {Metric: name, Matchers: matchers, Keys: keys},
+		{Metric: name, Matchers: matchers, Range: h.anyRange()}, {Metric: name}, {
+			Metric: name, Matchers: matchers, Keys: keys,
+		},
 	}, samples, 0)
 	h.checkInstant(rawdata.Selector{Metric: name, Range: h.anyRange(), Newest: true}, samples)
 	listing := metric.ListingSpec{Kind: metric.ListingKind(1 + h.random.IntN(4)), Matchers: matchers}

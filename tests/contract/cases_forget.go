@@ -127,7 +127,8 @@ func (s *script) checkAll() {
 		s.check(aggregate.QuerySpec{Metric: of, GroupBy: []string{"h"}}, samples, 0)
 		s.check(aggregate.QuerySpec{Metric: of, Window: windowOf(s, "1h")}, samples, 0)
 		s.checkLatest(of, metric.Matchers{}, samples, 0)
-		s.checkResult(aggregate.QuerySpec{Metric: of, GroupBy: []string{"h"}}, functionsOf(s, "first,last,increase,p50"), samples, 0)
+		s.checkResult(aggregate.QuerySpec{Metric: of, GroupBy: []string{"h"}},
+			functionsOf(s, "first,last,increase,p50"), samples, 0)
 		s.checkList(metric.ListingSpec{Kind: metric.ListSeries, Metric: of}, samples, 0)
 	}
 }
@@ -155,7 +156,8 @@ func testReplace(t env) {
 		write(true, sample{a, 50, 7})
 		write(true, sample{b, 50, 0})
 		write(true, sample{b, 50, math.Copysign(0, -1)}) // Other bits, so another digest.
-		for at := range int64(3) {                       // Equal to the last that was stored, but not to the last that counts.
+		for at := range int64(3) {
+			// Equal to the last that was stored, but not to the last that counts.
 			write(false, sample{a, 100 + at, 1}, sample{a, 100 + at, 2})
 			write(false, sample{a, 100 + at, 3})
 			write(true, sample{a, 100 + at, 2})
@@ -227,7 +229,9 @@ const hour = 3600 * second
 // cutoffsAt returns cut-offs of an epoch: one for metrics that begin with m, one for all others.
 func cutoffsAt(epoch uint64, m, rest int64) operation {
 	return operation{retain: &metric.Cutoffs{
-		Epoch: epoch, Default: metric.Timestamp(rest), Rules: []metric.CutoffRule{{Pattern: "m*", Before: metric.Timestamp(m)}},
+		Epoch: epoch, Default: metric.Timestamp(rest), Rules: []metric.CutoffRule{
+			{Pattern: "m*", Before: metric.Timestamp(m)},
+		},
 	}}
 }
 
@@ -295,7 +299,9 @@ func testForgottenSnapshot(t env) {
 		{samples: []sample{{a, 2, 3}, {a, hour, 4}}, replace: true},
 		{delete: &outbound.Deletion{Metric: a.Name(), Range: rangeOf(t, 1, 1)}},
 		{retain: &metric.Cutoffs{Epoch: 1, Default: metric.Timestamp(5 * hour)}},
-		{retain: &metric.Cutoffs{Epoch: 2, Default: metric.TimestampMin, Rules: []metric.CutoffRule{{Pattern: "n", Before: metric.Timestamp(hour)}}}},
+		{retain: &metric.Cutoffs{Epoch: 2, Default: metric.TimestampMin, Rules: []metric.CutoffRule{
+			{Pattern: "n", Before: metric.Timestamp(hour)},
+		}}},
 		{samples: []sample{{a, 3, 6}, {n, hour, 4}}},
 		{delete: &outbound.Deletion{Metric: n.Name(), Range: aggregate.AllTime()}},
 		{samples: []sample{{n, 2 * hour, 7}}},
@@ -332,14 +338,17 @@ func testListings(t env) {
 	s := start(t, Options{}, 2)
 	var parts [2][]sample
 	for i, key := range []string{
-		`cpu{host="b",zone="x"}`, `cpu{host="a",zone="y"}`, `cpu{host="c"}`, `cpu`, `mem{host="a"}`, `mem{rack="7"}`, "disk", `__exemplars__{host="a"}`,
+		`cpu{host="b",zone="x"}`, `cpu{host="a",zone="y"}`, `cpu{host="c"}`, `cpu`, `mem{host="a"}`, `mem{rack="7"}`,
+		"disk", `__exemplars__{host="a"}`,
 	} {
 		parts[i%2] = append(parts[i%2], sample{seriesOf(t, key), int64(i), 1})
 	}
 	for id, part := range parts {
 		s.append(shard.ID(id), part...)
 	}
-	names, err := metric.NewSelection([]metric.Matcher{{Key: metric.NameKey, Op: metric.MatchPattern, Values: []string{"c.*|disk|__.*"}}})
+	names, err := metric.NewSelection([]metric.Matcher{
+		{Key: metric.NameKey, Op: metric.MatchPattern, Values: []string{"c.*|disk|__.*"}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -349,14 +358,23 @@ func testListings(t env) {
 		for _, name := range []metric.Metric{{}, nameOf(t, "cpu"), nameOf(t, "none"), nameOf(t, "__exemplars__")} {
 			for _, m := range []metric.Matchers{{}, matchersOf(t, metric.Tag{Key: "host", Value: "a"})} {
 				for _, limit := range []int{0, 1, 3} {
-					for _, kind := range []metric.ListingKind{metric.ListSeries, metric.ListMetrics, metric.ListTagKeys} {
+					for _, kind := range []metric.ListingKind{
+						metric.ListSeries, metric.ListMetrics, metric.ListTagKeys,
+					} {
 						s.checkList(metric.ListingSpec{Kind: kind, Metric: name, Matchers: m, Limit: limit}, all, 0, 1)
-						s.checkList(metric.ListingSpec{Kind: kind, Metric: name, Names: names, Matchers: m, Limit: limit}, all, 0, 1)
-						s.checkList(metric.ListingSpec{Kind: kind, Metric: name, Matchers: m, Limit: limit, Since: 3}, all, 0, 1)
+						s.checkList(metric.ListingSpec{
+							Kind: kind, Metric: name, Names: names, Matchers: m, Limit: limit,
+						}, all, 0, 1)
+						s.checkList(metric.ListingSpec{Kind: kind, Metric: name, Matchers: m, Limit: limit, Since: 3},
+							all, 0, 1)
 					}
 					for _, key := range []string{"host", "zone", "none"} {
-						s.checkList(metric.ListingSpec{Kind: metric.ListTagValues, Key: key, Metric: name, Matchers: m, Limit: limit}, all, 0, 1)
-						s.checkList(metric.ListingSpec{Kind: metric.ListTagValues, Key: key, Metric: name, Matchers: m, Limit: limit, Since: 3}, all, 0, 1)
+						s.checkList(metric.ListingSpec{
+							Kind: metric.ListTagValues, Key: key, Metric: name, Matchers: m, Limit: limit,
+						}, all, 0, 1)
+						s.checkList(metric.ListingSpec{
+							Kind: metric.ListTagValues, Key: key, Metric: name, Matchers: m, Limit: limit, Since: 3,
+						}, all, 0, 1)
 					}
 				}
 			}
@@ -423,7 +441,9 @@ func testQueries(t env) {
 	m := nameOf(t, "m")
 	check := func() {
 		t.Helper()
-		for _, functions := range []string{"first,last", "stddev", "rate,increase,delta", "p50,p99.9", "count,avg,min,max,sum"} {
+		for _, functions := range []string{
+			"first,last", "stddev", "rate,increase,delta", "p50,p99.9", "count,avg,min,max,sum",
+		} {
 			for _, spec := range []aggregate.QuerySpec{
 				{Metric: m},
 				{Metric: m, GroupBy: []string{"h"}},

@@ -23,8 +23,10 @@ func testNumbers(t env) {
 			t.Fatalf("numbers %d of epoch %d (now %d), want %d", numbers, epoch, s.store.SeriesEpoch(0), want)
 		}
 		// Only b has a sample so late, and only once c is there.
-		newest, err := s.store.NewestSince(s.ctx, 0, outbound.Columns{Keys: []string{c.Key(), "", "", "other"}, Numbers: []uint32{0, 2, 9, 0}}, 6)
-		if err != nil || len(newest) != min(int(want[0]), 1) || len(newest) > 0 && (newest[0].Key != 1 || newest[0].Series.Key() != b.Key() || newest[0].At != 6 || newest[0].Value != 2) {
+		newest, err := s.store.NewestSince(s.ctx, 0,
+			outbound.Columns{Keys: []string{c.Key(), "", "", "other"}, Numbers: []uint32{0, 2, 9, 0}}, 6)
+		if err != nil || len(newest) != min(int(want[0]), 1) || len(newest) > 0 &&
+			(newest[0].Key != 1 || newest[0].Series.Key() != b.Key() || newest[0].At != 6 || newest[0].Value != 2) {
 			t.Fatalf("the newest samples from 6 on are %+v, %v", newest, err)
 		}
 		return epoch
@@ -51,7 +53,8 @@ func testNumbers(t env) {
 		t.Fatal("an epoch outlived its shard")
 	}
 	numbers := []uint32{7}
-	if epoch := s.store.NumberSeries(1, keys[:1], numbers); epoch != 0 || numbers[0] != 0 || s.store.SeriesEpoch(1) != 0 {
+	if epoch := s.store.NumberSeries(1, keys[:1], numbers); epoch != 0 || numbers[0] != 0 ||
+		s.store.SeriesEpoch(1) != 0 {
 		t.Fatalf("a shard that is not open gave the number %d in epoch %d", numbers[0], epoch)
 	}
 	if n := s.store.CountSeries(0); n != (outbound.SeriesCount{Stored: 3}) {

@@ -176,8 +176,12 @@ func testEdgeWindows(t env) {
 	s := start(t, Options{}, 1)
 	cpu := seriesOf(t, "cpu")
 	var samples []sample
-	for _, after := range []int64{0, 1, 99_999, 100_000, 1800*second + 1, 30 * 3600 * second, 4*86400*second - 1, 4 * 86400 * second, 9*86400*second + 1} {
-		samples = append(samples, sample{cpu, int64(metric.TimestampMin) + after, 1}, sample{cpu, int64(metric.TimestampMax) - after, 2})
+	for _, after := range []int64{
+		0, 1, 99_999, 100_000, 1800*second + 1, 30 * 3600 * second, 4*86400*second - 1, 4 * 86400 * second,
+		9*86400*second + 1,
+	} {
+		samples = append(samples, sample{cpu, int64(metric.TimestampMin) + after, 1},
+			sample{cpu, int64(metric.TimestampMax) - after, 2})
 	}
 	s.everywhere(samples, func() {
 		t.Helper()
@@ -206,11 +210,13 @@ func testGroups(t env) {
 		for _, by := range [][]string{nil, {"host"}, {"zone"}, {"zone", "host"}, {"none"}} {
 			for _, m := range []metric.Matchers{
 				{},
-				matchersOf(t, metric.Tag{Key: "host", Value: "a"}), matchersOf(t, metric.Tag{Key: "host", Value: "none"}),
+				matchersOf(t, metric.Tag{Key: "host", Value: "a"}),
+				matchersOf(t, metric.Tag{Key: "host", Value: "none"}),
 				matchersOf(t, metric.Tag{Key: "host", Value: "a"}, metric.Tag{Key: "zone", Value: "y"}),
 			} {
 				s.check(aggregate.QuerySpec{Metric: cpu, GroupBy: by, Matchers: m}, samples, 0)
-				s.check(aggregate.QuerySpec{Metric: cpu, GroupBy: by, Matchers: m, Window: windowOf(t, "2h")}, samples, 0)
+				s.check(aggregate.QuerySpec{Metric: cpu, GroupBy: by, Matchers: m, Window: windowOf(t, "2h")}, samples,
+					0)
 				s.checkLatest(cpu, m, samples, 0)
 			}
 		}
@@ -220,7 +226,9 @@ func testGroups(t env) {
 func testNames(t env) {
 	s := start(t, Options{}, 1)
 	var samples []sample
-	for i, text := range []string{`a'b`, `a"b`, `'; DROP TABLE samples; --`, `{}`, `a=b,c\`, "žluťoučký 🐎", `%s%d$1?`, " "} {
+	for i, text := range []string{
+		`a'b`, `a"b`, `'; DROP TABLE samples; --`, `{}`, `a=b,c\`, "žluťoučký 🐎", `%s%d$1?`, " ",
+	} {
 		tags, err := metric.NewTags([]metric.Tag{{Key: text, Value: text + text}, {Key: "k", Value: text}})
 		if err != nil {
 			t.Fatal(err)
@@ -278,7 +286,8 @@ func testExtremes(t env) {
 			t.Fatalf("%d cells, want 2", len(cells))
 		}
 		over := cells[0].Partial
-		if sum, err := over.Sum(); !errors.Is(err, aggregate.ErrOverflow) || over.Count() != 2 || over.Max() != math.MaxFloat64 {
+		if sum, err := over.Sum(); !errors.Is(err, aggregate.ErrOverflow) || over.Count() != 2 ||
+			over.Max() != math.MaxFloat64 {
 			t.Errorf("sum=%v, %v of %d samples up to %v, want ErrOverflow of 2", sum, err, over.Count(), over.Max())
 		}
 		if sum, err := cells[1].Partial.Sum(); sum != 1 || err != nil {
@@ -293,7 +302,11 @@ func testLatestEnded(t env) {
 	a, b := seriesOf(t, `m{h="a"}`), seriesOf(t, `m{h="b"}`)
 	var all []sample
 	for _, x := range []sample{
-		{a, int64(metric.TimestampMin), 1}, {a, int64(metric.TimestampMin), math.NaN()}, {b, 10, 2}, {b, 11, math.Inf(1)}, {a, 12, math.NaN()},
+		{a, int64(metric.TimestampMin), 1},
+		{a, int64(metric.TimestampMin), math.NaN()},
+		{b, 10, 2},
+		{b, 11, math.Inf(1)},
+		{a, 12, math.NaN()},
 	} {
 		all = append(all, x)
 		s.append(0, x)
@@ -301,11 +314,14 @@ func testLatestEnded(t env) {
 	}
 }
 
-// testPartsOfHours has ranges with as many samples of an hour, finite or not, as the hour has finite ones outside of them.
+// testPartsOfHours has ranges with as many samples of an hour, finite or not, as the hour has finite ones outside of
+// them.
 func testPartsOfHours(t env) {
 	s := start(t, Options{}, 1)
 	m := seriesOf(t, "m")
-	samples := []sample{{m, 10 * second, 1e16}, {m, 20 * second, math.NaN()}, {m, 30 * second, math.NaN()}, {m, 7200 * second, 5}}
+	samples := []sample{
+		{m, 10 * second, 1e16}, {m, 20 * second, math.NaN()}, {m, 30 * second, math.NaN()}, {m, 7200 * second, 5},
+	}
 	s.append(0, samples...)
 	s.cut(0, 1)
 	s.flush(0, 1)
@@ -330,7 +346,8 @@ func testPartsOfHours(t env) {
 func testLeads(t env) {
 	const day = 86400 * second
 	s := start(t, Options{}, 1)
-	often, daily, monthly, young := seriesOf(t, `m{h="often"}`), seriesOf(t, `m{h="daily"}`), seriesOf(t, `m{h="monthly"}`), seriesOf(t, `m{h="young"}`)
+	often, daily, monthly, young := seriesOf(t, `m{h="often"}`), seriesOf(t, `m{h="daily"}`),
+		seriesOf(t, `m{h="monthly"}`), seriesOf(t, `m{h="young"}`)
 	var samples []sample
 	for i := range int64(3000) {
 		samples = append(samples, sample{often, 90*day + i*second, float64(i % 1000)})
@@ -338,7 +355,8 @@ func testLeads(t env) {
 	for i := range int64(100) {
 		samples = append(samples, sample{daily, i * day, float64(1000 + 10*i)})
 	}
-	samples = append(samples, sample{monthly, 0, 7}, sample{monthly, 30 * day, 8}, sample{monthly, 89 * day, math.NaN()}, sample{monthly, 95 * day, 5}, sample{young, 96 * day, 3})
+	samples = append(samples, sample{monthly, 0, 7}, sample{monthly, 30 * day, 8},
+		sample{monthly, 89 * day, math.NaN()}, sample{monthly, 95 * day, 5}, sample{young, 96 * day, 3})
 	where, err := aggregate.ParseWhere("value<1400")
 	if err != nil {
 		t.Fatal(err)
@@ -346,7 +364,9 @@ func testLeads(t env) {
 	check := func() {
 		t.Helper()
 		for _, from := range []int64{90*day + 1500*second, 91 * day, 95*day - 1} {
-			for _, spec := range []aggregate.QuerySpec{{GroupBy: []string{"h"}}, {Window: windowOf(t, "1d")}, {Where: where, GroupBy: []string{"h"}}} {
+			for _, spec := range []aggregate.QuerySpec{
+				{GroupBy: []string{"h"}}, {Window: windowOf(t, "1d")}, {Where: where, GroupBy: []string{"h"}},
+			} {
 				spec.Metric, spec.Range = often.Name(), rangeOf(t, from, 99*day)
 				s.checkResult(spec, functionsOf(t, "rate,increase,delta,first"), samples, 0)
 			}
@@ -378,7 +398,8 @@ func testPrevious(t env) {
 	const day = 86400 * second
 	s := start(t, Options{}, 1)
 	a, b := seriesOf(t, `m{h="a"}`), seriesOf(t, `m{h="b"}`)
-	s.append(0, sample{a, 0, 1}, sample{a, 10*day + 5, 20}, sample{a, 10*day + 7, 40}, sample{b, 49*day + 1, 4}, sample{b, 52 * day, 9},
+	s.append(0, sample{a, 0, 1}, sample{a, 10*day + 5, 20}, sample{a, 10*day + 7, 40}, sample{b, 49*day + 1, 4},
+		sample{b, 52 * day, 9},
 		sample{a, 53 * day, 7}, sample{a, 11 * day, math.NaN()}, sample{b, 49*day + 2, math.Inf(1)})
 	check := func() {
 		t.Helper()
@@ -389,11 +410,14 @@ func testPrevious(t env) {
 			{aggregate.QuerySpec{Range: rangeOf(t, 20*day, 21*day)}, ": 30 40 0, 30 40 0"},
 			{aggregate.QuerySpec{Range: rangeOf(t, 51*day, 52*day)}, ": 4 4 0, 9 9 1"},
 			{aggregate.QuerySpec{Range: rangeOf(t, 10*day+6, 10*day+6)}, ": 20 20 0"},
-			{aggregate.QuerySpec{Range: rangeOf(t, 51*day, 53*day), GroupBy: []string{"h"}}, "a: 30 40 0, 30 40 0, 7 7 1; b: 4 4 0, 9 9 1, 9 9 0"},
+			{aggregate.QuerySpec{Range: rangeOf(t, 51*day,
+				53*day), GroupBy: []string{"h"}}, "a: 30 40 0, 30 40 0, 7 7 1; b: 4 4 0, 9 9 1, 9 9 0"},
 			{aggregate.QuerySpec{Range: rangeOf(t, -2*day, -1*day)}, ": null null 0, null null 0"},
 		} {
 			c.spec.Metric, c.spec.Window = a.Name(), windowOf(t, "1d")
-			response := s.exec(aggregate.Request{Query: s.query(c.spec), Aggregations: functionsOf(t, "avg,p99,count"), Fill: aggregate.FillPrevious}, 0)
+			response := s.exec(aggregate.Request{
+				Query: s.query(c.spec), Aggregations: functionsOf(t, "avg,p99,count"), Fill: aggregate.FillPrevious,
+			}, 0)
 			var groups []string
 			for r := response.Read(); r.NextGroup(); {
 				name, windows := "", []string{}
@@ -403,7 +427,8 @@ func testPrevious(t env) {
 				for r.NextWindow() {
 					values := make([]string, len(r.Values))
 					for i, v := range r.Values {
-						if values[i] = strconv.FormatFloat(v.Number, 'f', -1, 64); v.Null {
+						values[i] = strconv.FormatFloat(v.Number, 'f', -1, 64)
+						if v.Null {
 							values[i] = "null"
 						}
 					}
@@ -481,7 +506,8 @@ func testShards(t env) {
 	s.crash()
 	states := s.begin(3)
 	if states[0].Index != 0 || states[1].Index != 4 || states[2].Index != 0 {
-		t.Fatalf("indexes after a crash are %d, %d, %d, want 0, 4, 0", states[0].Index, states[1].Index, states[2].Index)
+		t.Fatalf("indexes after a crash are %d, %d, %d, want 0, 4, 0",
+			states[0].Index, states[1].Index, states[2].Index)
 	}
 	check([3][]sample{1: parts[1]})
 }
@@ -495,10 +521,12 @@ func testCancel(t env) {
 	s.append(0, sample{cpu, 2, 2})
 	ctx, cancel := context.WithCancel(s.ctx)
 	cancel()
-	if _, err := s.store.Partials(ctx, []shard.ID{0}, s.query(aggregate.QuerySpec{Metric: cpu.Name()})); !errors.Is(err, context.Canceled) {
+	if _, err := s.store.Partials(ctx, []shard.ID{0},
+		s.query(aggregate.QuerySpec{Metric: cpu.Name()})); !errors.Is(err, context.Canceled) {
 		t.Errorf("Partials with an ended context: %v, want context.Canceled", err)
 	}
-	if _, _, err := s.store.Latest(ctx, []shard.ID{0}, cpu.Name(), metric.Matchers{}); !errors.Is(err, context.Canceled) {
+	if _, _, err := s.store.Latest(ctx, []shard.ID{0}, cpu.Name(),
+		metric.Matchers{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("Latest with an ended context: %v, want context.Canceled", err)
 	}
 	s.check(aggregate.QuerySpec{Metric: cpu.Name()}, []sample{{cpu, 1, 1}, {cpu, 2, 2}}, 0)

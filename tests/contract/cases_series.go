@@ -48,7 +48,8 @@ func testRemovedNumbers(t env) {
 	everything := outbound.Deletion{Metric: nameOf(t, "m"), Range: aggregate.AllTime()}
 	byNumber := func(number uint32) error {
 		return s.store.Append(s.ctx, 0, outbound.Columns{
-			Keys: []string{""}, Numbers: []uint32{number}, Series: []uint32{0}, Timestamps: []int64{1}, Values: []float64{1},
+			Keys: []string{""}, Numbers: []uint32{number}, Series: []uint32{0}, Timestamps: []int64{1},
+			Values: []float64{1},
 		})
 	}
 	for round := range uint32(4) {
@@ -67,7 +68,8 @@ func testRemovedNumbers(t env) {
 			t.Fatal("the numbers of removed series are still valid")
 		}
 		for number := range 3*round + 4 {
-			if err := byNumber(number); number > 0 && (fault.KindOf(err) != fault.Conflict || fault.From(err).Code() != "series_removed") {
+			if err := byNumber(number); number > 0 &&
+				(fault.KindOf(err) != fault.Conflict || fault.From(err).Code() != "series_removed") {
 				t.Fatalf("Append to the removed number %d: %v, want series_removed", number, err)
 			}
 		}
@@ -116,7 +118,8 @@ func testLargestMetric(t env) {
 	}
 	remove := func(name string) {
 		t.Helper()
-		if _, err := s.store.Delete(s.ctx, 0, outbound.Deletion{Metric: nameOf(t, name), Range: aggregate.AllTime()}); err != nil {
+		if _, err := s.store.Delete(s.ctx, 0,
+			outbound.Deletion{Metric: nameOf(t, name), Range: aggregate.AllTime()}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := s.store.RemoveEmptySeries(s.ctx, 0); err != nil {
@@ -125,7 +128,9 @@ func testLargestMetric(t env) {
 	}
 	expect("", 0)
 	for _, key := range []string{"n", `m{h="a"}`, `m{h="b"}`, `m{h="c"}`, `o{h="a"}`, `o{h="b"}`} {
-		if err := s.store.Append(s.ctx, 0, outbound.Columns{Keys: []string{key}, Series: []uint32{0}, Timestamps: []int64{1}, Values: []float64{1}}); err != nil {
+		if err := s.store.Append(s.ctx, 0, outbound.Columns{
+			Keys: []string{key}, Series: []uint32{0}, Timestamps: []int64{1}, Values: []float64{1},
+		}); err != nil {
 			t.Fatal(err)
 		}
 	}

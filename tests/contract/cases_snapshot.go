@@ -298,7 +298,8 @@ func testRemove(t env) {
 				if err := remove(s, 0); err != nil {
 					t.Fatalf("round %d: %v", round, err)
 				}
-				if _, err := s.store.Partials(s.ctx, []shard.ID{0}, s.query(rampSpec(t))); fault.From(err).Code() != "shard_closed" {
+				if _, err := s.store.Partials(s.ctx, []shard.ID{0},
+					s.query(rampSpec(t))); fault.From(err).Code() != "shard_closed" {
 					t.Fatalf("Partials of a removed shard: %v, want shard_closed", err)
 				}
 				if _, err := s.store.OpenSnapshot(s.ctx, 0, made.Manifest); fault.KindOf(err) != fault.NotFound {

@@ -33,7 +33,9 @@ func testConcurrency(t env) {
 			batches[b] = append(batches[b], sample{seriesOf(t, key), int64(b*7919%loadBatches) * second, 1})
 		}
 	}
-	matched := aggregate.QuerySpec{Metric: nameOf(t, "m"), Matchers: matchersOf(t, metric.Tag{Key: "load", Value: "yes"})}
+	matched := aggregate.QuerySpec{
+		Metric: nameOf(t, "m"), Matchers: matchersOf(t, metric.Tag{Key: "load", Value: "yes"}),
+	}
 	l := &load{store: s.store, queries: []aggregate.Query{
 		s.query(aggregate.QuerySpec{Metric: nameOf(t, "m")}), s.query(rampSpec(t)), s.query(matched),
 	}}

@@ -22,7 +22,9 @@ func testDifferential(t env) {
 		t.Fatal(err)
 	}
 	rapid.Check(t.T, func(r *rapid.T) {
-		d := &differential{placement: placement, subject: &subject{failer: r, ctx: t.Context(), node: t.factory(t.T, Options{})}}
+		d := &differential{
+			placement: placement, subject: &subject{failer: r, ctx: t.Context(), node: t.factory(t.T, Options{})},
+		}
 		d.begin(differentialShards)
 		defer func() {
 			if d.store != nil {
@@ -105,9 +107,11 @@ var (
 	fewSeries = rapid.SampledFrom([]string{"cpu", `cpu{host="a"}`})
 	fewTimes  = rapid.Map(rapid.Int64Range(-2, 2), func(m int64) int64 { return m * 1800 * second })
 	// Special values are stored and returned like all others, and no aggregation sees them.
-	specials  = append(metric.AppendPayload(nil, []byte("payload")), math.Inf(1), math.Inf(-1), metric.NaN, metric.StaleMarker)
-	fewValues = rapid.OneOf(rapid.Map(rapid.IntRange(0, 2), func(i int) float64 { return float64(i) }), rapid.SampledFrom(specials))
-	anyValue  = rapid.OneOf(
+	specials = append(metric.AppendPayload(nil, []byte("payload")), math.Inf(1), math.Inf(-1), metric.NaN,
+		metric.StaleMarker)
+	fewValues = rapid.OneOf(rapid.Map(rapid.IntRange(0, 2), func(i int) float64 { return float64(i) }),
+		rapid.SampledFrom(specials))
+	anyValue = rapid.OneOf(
 		rapid.SampledFrom(specials),
 		anyNumber,
 	)
@@ -139,7 +143,9 @@ func anySeries(r *rapid.T) metric.Series {
 
 // appendSome appends a batch to each shard that the map gives one of the drawn samples to.
 func (d *differential) appendSome(r *rapid.T) {
-	d.appendBatch(r, false, func() sample { return sample{anySeries(r), anyTime.Draw(r, "at"), anyValue.Draw(r, "value")} })
+	d.appendBatch(r, false, func() sample {
+		return sample{anySeries(r), anyTime.Draw(r, "at"), anyValue.Draw(r, "value")}
+	})
 }
 
 // replaceSome draws from few series, times and values, so that many are equal.
@@ -182,7 +188,9 @@ func (d *differential) deleteSome(r *rapid.T) {
 // retainSome sets random cut-offs of one shard, of the current epoch, a newer or an older one.
 func (d *differential) retainSome(r *rapid.T) {
 	anyCutoff := rapid.OneOf(
-		rapid.Map(rapid.Int64Range(-3, 1), func(h int64) metric.Timestamp { return metric.Timestamp(h * 3600 * second) }),
+		rapid.Map(rapid.Int64Range(-3, 1), func(h int64) metric.Timestamp {
+			return metric.Timestamp(h * 3600 * second)
+		}),
 		rapid.Just(metric.TimestampMin))
 	id := anyShard.Draw(r, "shard")
 	epoch := d.shards[id].content().epoch() + rapid.Uint64Range(0, 2).Draw(r, "epoch")
@@ -205,7 +213,9 @@ func (d *differential) removeSome(r *rapid.T) {
 func (d *differential) endSome(r *rapid.T) {
 	id := anyShard.Draw(r, "shard")
 	m := &d.shards[id]
-	e := outbound.Ending{Before: metric.Timestamp(anyTime.Draw(r, "before")), Limit: rapid.SampledFrom([]int{100, 3}).Draw(r, "limit")}
+	e := outbound.Ending{
+		Before: metric.Timestamp(anyTime.Draw(r, "before")), Limit: rapid.SampledFrom([]int{100, 3}).Draw(r, "limit"),
+	}
 	d.end(shard.ID(id), e, len(m.content().idle(e)))
 	m.note(operation{end: &e})
 	if rapid.Bool().Draw(r, "flush") {
@@ -327,7 +337,9 @@ func anyCalendar(r *rapid.T) aggregate.Window {
 	}
 	at := rapid.SampledFrom([]int64{-hour, 0, 30 * 60 * second, 1234 * second}).Draw(r, "clocks change")
 	offset := rapid.SampledFrom([]int64{0, hour, -hour, 1800 * second, 2996 * second}).Draw(r, "offset")
-	w, err := aggregate.CalendarWindow(span, months, []aggregate.Shift{{At: -1000 * hour, Offset: offset}, {At: at, Offset: offset + hour}, {At: at + 3*hour, Offset: offset}})
+	w, err := aggregate.CalendarWindow(span, months, []aggregate.Shift{
+		{At: -1000 * hour, Offset: offset}, {At: at, Offset: offset + hour}, {At: at + 3*hour, Offset: offset},
+	})
 	if err != nil {
 		r.Fatalf("CalendarWindow: %v", err)
 	}
@@ -345,7 +357,8 @@ func (d *differential) execAny(r *rapid.T) {
 	spec := anySpec(r)
 	if op := rapid.Uint8Range(0, uint8(aggregate.NotEqual)).Draw(r, "where"); op > 0 {
 		var err error
-		if spec.Where, err = aggregate.NewWhere(aggregate.Comparison(op), rapid.OneOf(rapid.Float64Range(0, 2), anyNumber).Draw(r, "than")); err != nil {
+		if spec.Where, err = aggregate.NewWhere(aggregate.Comparison(op),
+			rapid.OneOf(rapid.Float64Range(0, 2), anyNumber).Draw(r, "than")); err != nil {
 			r.Fatalf("NewWhere: %v", err)
 		}
 	}
@@ -358,7 +371,8 @@ func (d *differential) execAny(r *rapid.T) {
 func (d *differential) listAny(r *rapid.T) {
 	ids, samples := d.scope(r)
 	spec := metric.ListingSpec{
-		Kind:     metric.ListingKind(rapid.Uint8Range(uint8(metric.ListSeries), uint8(metric.ListTagValues)).Draw(r, "list")),
+		Kind: metric.ListingKind(rapid.Uint8Range(uint8(metric.ListSeries), uint8(metric.ListTagValues)).
+			Draw(r, "list")),
 		Matchers: anyMatchers(r),
 		Limit:    rapid.SampledFrom([]int{0, 1, 2, 5}).Draw(r, "limit"),
 	}

@@ -135,12 +135,16 @@ func (c *content) rejects(o operation) bool {
 
 // expired reports whether any cut-offs of the newest epoch forget s.
 func (c *content) expired(s sample) bool {
-	return slices.ContainsFunc(c.cutoffs, func(k metric.Cutoffs) bool { return metric.Timestamp(s.at) < k.Of(s.series.Name()) })
+	return slices.ContainsFunc(c.cutoffs, func(k metric.Cutoffs) bool {
+		return metric.Timestamp(s.at) < k.Of(s.series.Name())
+	})
 }
 
 func (c *content) add(s sample, replace bool) {
 	if replace {
-		c.samples = slices.DeleteFunc(c.samples, func(o sample) bool { return o.at == s.at && o.series.Key() == s.series.Key() })
+		c.samples = slices.DeleteFunc(c.samples, func(o sample) bool {
+			return o.at == s.at && o.series.Key() == s.series.Key()
+		})
 	}
 	c.samples = append(c.samples, s)
 }
@@ -179,7 +183,8 @@ func list(l metric.Listing, samples []sample) []string {
 		}
 	}
 	for _, s := range samples {
-		if !l.Covers(s.series.Name()) || !l.Matchers().Match(s.series.Tags()) || !l.MatchesSince(metric.Timestamp(newest[s.series.Key()])) {
+		if !l.Covers(s.series.Name()) || !l.Matchers().Match(s.series.Tags()) ||
+			!l.MatchesSince(metric.Timestamp(newest[s.series.Key()])) {
 			continue
 		}
 		if !begun[s.series.Key()] {

@@ -35,7 +35,9 @@ func (s *subject) exec(query aggregate.Request, shards ...shard.ID) aggregate.Re
 }
 
 // checkResult compares the result of a query with one computed from samples.
-func (s *subject) checkResult(spec aggregate.QuerySpec, functions []aggregate.Aggregation, samples []sample, shards ...shard.ID) {
+func (s *subject) checkResult(
+	spec aggregate.QuerySpec, functions []aggregate.Aggregation, samples []sample, shards ...shard.ID,
+) {
 	s.Helper()
 	q := s.query(spec)
 	result := s.exec(aggregate.Request{Query: q, Aggregations: functions}, shards...)
@@ -89,7 +91,8 @@ func naive(q aggregate.Query, samples []sample) map[cellKey]*naiveCell {
 			if metric.Timestamp(s.at) < q.Range().From() {
 				continue
 			}
-			key := cellKey{group: strings.Join(q.GroupTags(s.series.Tags()), "\x00"), start: q.Window().Start(metric.Timestamp(s.at))}
+			key := cellKey{group: strings.Join(q.GroupTags(s.series.Tags()),
+				"\x00"), start: q.Window().Start(metric.Timestamp(s.at))}
 			c := cells[key]
 			if c == nil {
 				c = &naiveCell{}
@@ -122,7 +125,9 @@ func naive(q aggregate.Query, samples []sample) map[cellKey]*naiveCell {
 }
 
 // compareValues compares the values of one cell and removes it.
-func (s *subject) compareValues(q aggregate.Query, key cellKey, values []aggregate.Value, cells map[cellKey]*naiveCell) {
+func (s *subject) compareValues(
+	q aggregate.Query, key cellKey, values []aggregate.Value, cells map[cellKey]*naiveCell,
+) {
 	s.Helper()
 	c := cells[key]
 	delete(cells, key)
@@ -135,13 +140,16 @@ func (s *subject) compareValues(q aggregate.Query, key cellKey, values []aggrega
 		}
 		want, tolerance := c.value(q, key.start, v.Aggregation)
 		if v.Null || math.Abs(v.Number-want) > tolerance {
-			s.Fatalf("cell %q %d: %v=%v (null %v), want %v within %v", key.group, key.start, v.Aggregation, v.Number, v.Null, want, tolerance)
+			s.Fatalf("cell %q %d: %v=%v (null %v), want %v within %v", key.group, key.start, v.Aggregation, v.Number,
+				v.Null, want, tolerance)
 		}
 	}
 }
 
 // value returns the value of f for the cell, and the allowed error.
-func (c *naiveCell) value(q aggregate.Query, start metric.Timestamp, f aggregate.Aggregation) (want, tolerance float64) {
+func (c *naiveCell) value(
+	q aggregate.Query, start metric.Timestamp, f aggregate.Aggregation,
+) (want, tolerance float64) {
 	values := make([]float64, len(c.samples))
 	sum, magnitude := newBig(0), newBig(0)
 	for i, s := range c.samples {

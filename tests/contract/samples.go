@@ -40,8 +40,11 @@ func (d *differential) checkPushdown(r *rapid.T, selectors []rawdata.Selector, a
 	parts := make([]rangefunc.Part, len(selectors))
 	for i, s := range selectors {
 		parts[i] = rangefunc.Part{
-			Metric: s.Metric, Matchers: s.Matchers, Range: width, First: at / 1000, Aggregation: rangefunc.Max, Without: true,
-			Function: rapid.SampledFrom([]rangefunc.Function{rangefunc.Newest, rangefunc.CountOverTime, rangefunc.MinOverTime}).Draw(r, "function"),
+			Metric: s.Metric, Matchers: s.Matchers, Range: width, First: at / 1000, Aggregation: rangefunc.Max,
+			Without: true,
+			Function: rapid.SampledFrom([]rangefunc.Function{
+				rangefunc.Newest, rangefunc.CountOverTime, rangefunc.MinOverTime,
+			}).Draw(r, "function"),
 		}
 	}
 	q, err := rangefunc.NewQuery(width.Milliseconds(), steps, parts...)
@@ -55,14 +58,17 @@ func (d *differential) checkPushdown(r *rapid.T, selectors []rawdata.Selector, a
 		d.Fatalf("Pushdown: %v", err)
 	}
 	for _, table := range slices.Concat(got, want) {
-		slices.SortFunc(table.Groups, func(a, b *rangefunc.Group) int { return cmp.Compare(fmt.Sprint(a.Tags), fmt.Sprint(b.Tags)) })
+		slices.SortFunc(table.Groups, func(a, b *rangefunc.Group) int {
+			return cmp.Compare(fmt.Sprint(a.Tags), fmt.Sprint(b.Tags))
+		})
 	}
 	for i := range want {
 		if got[i].Rejected && want[i].Rejected {
 			continue // after any number of samples
 		}
 		if !reflect.DeepEqual(got[i], want[i]) {
-			d.Fatalf("part %d: Pushdown has %d groups, want %d with the same values", i, len(got[i].Groups), len(want[i].Groups))
+			d.Fatalf("part %d: Pushdown has %d groups, want %d with the same values",
+				i, len(got[i].Groups), len(want[i].Groups))
 		}
 	}
 }
@@ -81,7 +87,8 @@ func (s *subject) checkSamples(selectors []rawdata.Selector, samples []sample, s
 	for i, selector := range q.Selectors() {
 		want := map[string][]sample{}
 		for _, e := range samples {
-			if e.series.Name() == selector.Metric && selector.Matchers.Match(e.series.Tags()) && selector.Range.Contains(metric.Timestamp(e.at)) {
+			if e.series.Name() == selector.Metric && selector.Matchers.Match(e.series.Tags()) &&
+				selector.Range.Contains(metric.Timestamp(e.at)) {
 				want[e.series.Key()] = append(want[e.series.Key()], e)
 			}
 		}
@@ -97,7 +104,8 @@ func (s *subject) checkSamples(selectors []rawdata.Selector, samples []sample, s
 			for _, column := range series.Columns {
 				for k, value := range column.Values() {
 					if column.At(k) != of[0].at || math.Float64bits(value) != math.Float64bits(of[0].value) {
-						s.Fatalf("selector %d: %s has %v at %d, want %v at %d", i, series.Series.Key(), value, column.At(k), of[0].value, of[0].at)
+						s.Fatalf("selector %d: %s has %v at %d, want %v at %d",
+							i, series.Series.Key(), value, column.At(k), of[0].value, of[0].at)
 					}
 					of = of[1:]
 				}

@@ -127,7 +127,8 @@ func readMoves(ctx context.Context, store outbound.Storage, q aggregate.Query) e
 		}
 	}
 	if own := count % moveSamples; own != 0 && own != moveSamplesOwn {
-		return fmt.Errorf("a query saw %d samples, want whole flushes of %d and perhaps %d", count, moveSamples, moveSamplesOwn)
+		return fmt.Errorf("a query saw %d samples, want whole flushes of %d and perhaps %d",
+			count, moveSamples, moveSamplesOwn)
 	}
 	return nil
 }

@@ -138,7 +138,8 @@ func (s *subject) checkSeries(id shard.ID, c *content) {
 	}
 	active := len(keys) - len(c.ended)
 	got := make([]uint32, len(keys))
-	if s.store.NumberSeries(id, keys, got); !slices.Equal(got, want) {
+	s.store.NumberSeries(id, keys, got)
+	if !slices.Equal(got, want) {
 		s.Fatalf("shard %d: the series %q have the numbers %d, want %d", id, keys, got, want)
 	}
 	l, err := metric.NewListing(metric.ListingSpec{Kind: metric.RankMetrics})
@@ -153,7 +154,9 @@ func (s *subject) checkSeries(id shard.ID, c *content) {
 	if err != nil || total != active {
 		s.Fatalf("shard %d: the metrics %q have %d series together, %v, want %d", id, ranked, total, err, active)
 	}
-	if got, want := s.store.CountSeries(id), (outbound.SeriesCount{Stored: active, Empty: c.empty(), Ended: len(c.ended)}); got != want {
+	if got, want := s.store.CountSeries(id), (outbound.SeriesCount{
+		Stored: active, Empty: c.empty(), Ended: len(c.ended),
+	}); got != want {
 		s.Fatalf("CountSeries(%d)=%+v, want %+v", id, got, want)
 	}
 }
@@ -239,7 +242,8 @@ func (s *subject) checkLatest(name metric.Metric, matchers metric.Matchers, samp
 	if ok != wantOK {
 		s.Fatalf("Latest(%s)=%v, want %v", name, ok, wantOK)
 	}
-	if ok && (got.Series().Key() != want.series.Key() || int64(got.Timestamp()) != want.at || got.Value() != want.value) {
+	if ok && (got.Series().Key() != want.series.Key() || int64(got.Timestamp()) != want.at ||
+		got.Value() != want.value) {
 		s.Fatalf("Latest(%s)=%s %d %v, want %s %d %v", name, got.Series().Key(), got.Timestamp(), got.Value(),
 			want.series.Key(), want.at, want.value)
 	}

@@ -14,7 +14,10 @@ var documented = []struct{ path, want string }{
 		"/aggregate?metric=requests&from=2026-01-01T00:30:00Z&to=2026-01-01T01:10:00Z",
 		`{"metric":"requests","aggregations":{"avg":40,"min":20,"max":60,"count":2}}`,
 	},
-	{"/aggregate?metric=requests&tag.host=b", `{"metric":"requests","aggregations":{"avg":20,"min":20,"max":20,"count":1}}`},
+	{
+		"/aggregate?metric=requests&tag.host=b",
+		`{"metric":"requests","aggregations":{"avg":20,"min":20,"max":20,"count":1}}`,
+	},
 	{
 		"/aggregate?metric=requests&window=1h", `{"metric":"requests","window":"1h","windows":[` +
 			`{"start":"2026-01-01T00:00:00Z","end":"2026-01-01T01:00:00Z","aggregations":{"avg":15,"min":10,"max":20,"count":2}},` +
@@ -31,7 +34,8 @@ func writeDocumented(ctx context.Context, t *testing.T, s *stack) {
 	t.Helper()
 	first, last := s.fleet.Nodes[0], s.fleet.Nodes[len(s.fleet.Nodes)-1]
 	// The documentation that users start from has this comma after the last member.
-	send(ctx, t, first, 201, "POST", "/metrics", `{"metric_name": "cpu_usage", "value": 75.5, "timestamp": "2026-01-01T00:00:00Z",}`)
+	send(ctx, t, first, 201, "POST", "/metrics",
+		`{"metric_name": "cpu_usage", "value": 75.5, "timestamp": "2026-01-01T00:00:00Z",}`)
 	send(ctx, t, last, 201, "POST", "/metrics", `[
 		{"metric_name":"requests","value":10,"timestamp":"2026-01-01T00:10:00Z","tags":{"host":"a"}},
 		{"metric_name":"requests","value":20,"timestamp":"2026-01-01T00:50:00Z","tags":{"host":"b"}},
@@ -47,7 +51,8 @@ func checkDocumented(ctx context.Context, t *testing.T, s *stack) {
 				t.Errorf("%s: GET %s: %s, want %s", n.Name, d.path, got, d.want)
 			}
 		}
-		if got := send(ctx, t, n, 200, "GET", "/health", "").Body; !strings.HasPrefix(got, `{"status":"healthy","message":"`+n.Name+` is operational"`) {
+		if got := send(ctx, t, n, 200, "GET", "/health", "").Body; !strings.HasPrefix(got,
+			`{"status":"healthy","message":"`+n.Name+` is operational"`) {
 			t.Errorf("%s: GET /health: %s", n.Name, got)
 		}
 		if got := send(ctx, t, n, 200, "GET", "/metrics", "").Body; !strings.Contains(got, "\nraftmetrics_") {

@@ -37,7 +37,8 @@ func TestCompose(t *testing.T) {
 	checkCrossReads(ctx, t, s)
 	typeOriginal(ctx, t, s)
 
-	l, err := s.fleet.StartLoad(context.WithoutCancel(ctx), fleet.LoadOptions{Shards: shards, Spread: shards, Writers: writers, Pace: pace, Tag: "w"})
+	l, err := s.fleet.StartLoad(context.WithoutCancel(ctx),
+		fleet.LoadOptions{Shards: shards, Spread: shards, Writers: writers, Pace: pace, Tag: "w"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,8 +164,10 @@ func (s *stack) breakAndRepair(ctx context.Context, t *testing.T, l *fleet.Load,
 	s.awaitHealthy(ctx, t, n)
 	n.Release()
 	s.awaitWhole(ctx, t)
-	t.Logf("%s %s: all shards acknowledged through the others within %v, longest gap %v, healthy and whole %v after the end", n.Name, way.name,
-		took.Round(time.Millisecond), fleet.Worst(l.Gaps(began, time.Now())).Length.Round(time.Millisecond), time.Since(repaired).Round(time.Millisecond))
+	t.Logf("%s %s: all shards acknowledged through the others within %v, longest gap %v, "+
+		"healthy and whole %v after the end", n.Name, way.name,
+		took.Round(time.Millisecond), fleet.Worst(l.Gaps(began, time.Now())).Length.Round(time.Millisecond),
+		time.Since(repaired).Round(time.Millisecond))
 }
 
 // checkStored checks the acknowledged writes through each port, then on each node's own replicas, and finally compares
@@ -178,7 +181,9 @@ func checkStored(ctx context.Context, t *testing.T, s *stack, l *fleet.Load) {
 		if err := l.Check(ctx, n); err != nil {
 			t.Error(err)
 		}
-		if err := fleet.Await(ctx, settleMax, func(ctx context.Context) error { return l.Check(ctx, n, "level", "none") }); err != nil {
+		if err := fleet.Await(ctx, settleMax, func(ctx context.Context) error {
+			return l.Check(ctx, n, "level", "none")
+		}); err != nil {
 			t.Errorf("its own replicas: %v", err)
 		}
 		if err := n.Verify(ctx); err != nil {
@@ -195,13 +200,15 @@ func checkConfined(ctx context.Context, t *testing.T, s *stack) {
 		if uid := s.do(ctx, t, "docker", "exec", id, "id", "-u"); uid != "10001" {
 			t.Errorf("%s runs as user %s, want 10001", n.Name, uid)
 		}
-		if out, err := s.run(ctx, "docker", "exec", id, "touch", "/usr/local/bin/other"); err == nil || !strings.Contains(err.Error(), "Read-only file system") {
+		if out, err := s.run(ctx, "docker", "exec", id, "touch", "/usr/local/bin/other"); err == nil ||
+			!strings.Contains(err.Error(), "Read-only file system") {
 			t.Errorf("%s can write into its image: %q, %v", n.Name, out, err)
 		}
 		if !strings.Contains(s.do(ctx, t, "docker", "exec", id, "raftmetrics", "health"), n.Name+" is operational") {
 			t.Errorf("%s: raftmetrics health does not say that it is operational", n.Name)
 		}
-		if version := s.do(ctx, t, "docker", "exec", id, "raftmetrics", "version"); strings.Contains(version, "unknown") {
+		if version := s.do(ctx, t, "docker", "exec", id, "raftmetrics",
+			"version"); strings.Contains(version, "unknown") {
 			t.Errorf("%s does not know its version: %s", n.Name, version)
 		}
 	}
@@ -212,7 +219,8 @@ func checkCrossReads(ctx context.Context, t *testing.T, s *stack) {
 	t.Helper()
 	for i := range crossReads {
 		writer, reader := s.fleet.Nodes[i%len(s.fleet.Nodes)], s.fleet.Nodes[(i+1)%len(s.fleet.Nodes)]
-		send(ctx, t, writer, 201, "POST", "/metrics", fmt.Sprintf(`{"metric_name":"turns","value":%d,"tags":{"turn":"%d"}}`, i, i%shards))
+		send(ctx, t, writer, 201, "POST", "/metrics",
+			fmt.Sprintf(`{"metric_name":"turns","value":%d,"tags":{"turn":"%d"}}`, i, i%shards))
 		got := send(ctx, t, reader, 200, "GET", fmt.Sprintf("/metrics/turns?tag.turn=%d", i%shards), "").Body
 		if want := fmt.Sprintf(`"value":%d,`, i); !strings.Contains(got, want) {
 			t.Fatalf("written %d through %s, read through %s: %s", i, writer.Name, reader.Name, got)

@@ -60,7 +60,8 @@ func mounted(t *testing.T, service map[string]any) (paths []string) {
 		t.Fatal(err)
 	}
 	for _, mount := range regexp.MustCompile(`(\./\S+?):(/\S+?):ro`).FindAllStringSubmatch(string(text), -1) {
-		for _, inside := range regexp.MustCompile(regexp.QuoteMeta(mount[2])+`([\w./-]*)`).FindAllStringSubmatch(string(text), -1) {
+		for _, inside := range regexp.MustCompile(regexp.QuoteMeta(mount[2])+`([\w./-]*)`).
+			FindAllStringSubmatch(string(text), -1) {
 			paths = append(paths, mount[1]+inside[1])
 		}
 	}

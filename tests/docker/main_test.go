@@ -83,7 +83,8 @@ func command(ctx context.Context, environment []string, words ...string) (string
 	cmd.Stdout, cmd.Stderr = &out, &diagnostics
 	cmd.WaitDelay = time.Second
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("%s: %w\n%s%s", strings.Join(words, " "), errors.Join(err, context.Cause(ctx)), tail(out.String()), tail(diagnostics.String()))
+		return "", fmt.Errorf("%s: %w\n%s%s", strings.Join(words, " "), errors.Join(err, context.Cause(ctx)),
+			tail(out.String()), tail(diagnostics.String()))
 	}
 	return strings.TrimSpace(out.String()), nil
 }

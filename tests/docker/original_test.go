@@ -13,15 +13,22 @@ var original = []struct {
 	seen  []string
 }{
 	{`docker-compose ps`, []string{"control", "worker-1", "worker-2"}},
-	{`curl -s http://localhost:8080/health -H "Authorization: Bearer local-dev-token-123"`, []string{`{"status":"healthy","message":"control is operational"`}},
-	{`curl -s http://localhost:8081/health -H "Authorization: Bearer local-dev-token-123"`, []string{`"worker-1 is operational"`}},
-	{`curl -s http://localhost:8082/health -H "Authorization: Bearer local-dev-token-123"`, []string{`"worker-2 is operational"`}},
+	{`curl -s http://localhost:8080/health -H "Authorization: Bearer local-dev-token-123"`, []string{
+		`{"status":"healthy","message":"control is operational"`,
+	}},
+	{`curl -s http://localhost:8081/health -H "Authorization: Bearer local-dev-token-123"`, []string{
+		`"worker-1 is operational"`,
+	}},
+	{`curl -s http://localhost:8082/health -H "Authorization: Bearer local-dev-token-123"`, []string{
+		`"worker-2 is operational"`,
+	}},
 	{
 		// The comma after the last member is printed there.
 		`curl -s -w '%{http_code}' -X POST http://localhost:8080/metrics -H "Authorization: Bearer local-dev-token-123" -H "Content-Type: application/json" -d '{
   "metric_name": "memory_usage",
   "value": 75.5,
-}'`, []string{`"metric_name":"memory_usage","value":75.5`, "201"},
+}'`,
+		[]string{`"metric_name":"memory_usage","value":75.5`, "201"},
 	},
 	{
 		`curl -s http://localhost:8080/metrics/memory_usage -H "Authorization: Bearer local-dev-token-123"`,
@@ -36,14 +43,16 @@ var original = []struct {
 		[]string{`"window":"1h"`, `"aggregations":{"avg":75.5,"min":75.5,"max":75.5,"sum":75.5,"count":1}`},
 	},
 	{
-		`curl -s "http://localhost:8080/aggregate?metric=memory_usage&window=1d" -H "Authorization: Bearer local-dev-token-123"`,
+		`curl -s "http://localhost:8080/aggregate?metric=memory_usage&window=1d" -H "Authorization: ` +
+			`Bearer local-dev-token-123"`,
 		[]string{`"window":"1d"`, `"count":1`},
 	},
 	{`docker-compose logs control`, []string{"listening"}},
 	{`docker-compose logs`, []string{"control", "worker-1", "worker-2"}},
 	{`docker-compose restart`, nil},
 	{
-		`curl -s --retry 30 --retry-all-errors --retry-delay 1 --fail http://localhost:8080/metrics/memory_usage -H "Authorization: Bearer local-dev-token-123"`,
+		`curl -s --retry 30 --retry-all-errors --retry-delay 1 --fail http://localhost:8080/metrics/memory_usage -H ` +
+			`"Authorization: Bearer local-dev-token-123"`,
 		[]string{`"value":75.5`},
 	},
 }

@@ -147,7 +147,8 @@ func (s *stack) up(ctx context.Context, t *testing.T) {
 	for _, n := range s.fleet.Nodes {
 		s.awaitHealthy(ctx, t, n)
 	}
-	t.Logf("up -d took %v, all three healthy after %v", started.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
+	t.Logf("up -d took %v, all three healthy after %v",
+		started.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
 }
 
 // remove takes the stack down and fails the test if anything of it is left.
@@ -157,8 +158,11 @@ func (s *stack) remove(ctx context.Context, t *testing.T) {
 	defer cancel()
 	if t.Failed() {
 		logs, err := s.run(ctx, append(slices.Clone(s.compose), "logs", "--no-color", "--tail", "20000")...)
-		lines := slices.DeleteFunc(strings.Split(logs, "\n"), func(line string) bool { return strings.Contains(line, `"message":"request"`) })
-		t.Logf("the end of the containers' logs, without requests (%v):\n%s", err, strings.Join(lines[max(0, len(lines)-linesShown):], "\n"))
+		lines := slices.DeleteFunc(strings.Split(logs, "\n"), func(line string) bool {
+			return strings.Contains(line, `"message":"request"`)
+		})
+		t.Logf("the end of the containers' logs, without requests (%v):\n%s",
+			err, strings.Join(lines[max(0, len(lines)-linesShown):], "\n"))
 	}
 	for _, n := range s.fleet.Nodes { // down does not end what is paused
 		if id, err := s.find(ctx, n); err == nil {
@@ -242,7 +246,9 @@ func (s *stack) awaitWhole(ctx context.Context, t *testing.T) {
 }
 
 // send sends a request and expects the status; header holds further name, value pairs.
-func send(ctx context.Context, t *testing.T, n *fleet.Node, status int, method, path, body string, header ...string) node.Response {
+func send(
+	ctx context.Context, t *testing.T, n *fleet.Node, status int, method, path, body string, header ...string,
+) node.Response {
 	t.Helper()
 	a, err := n.Client.Do(ctx, method, path, body, header...)
 	if err != nil {

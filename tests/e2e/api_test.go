@@ -41,7 +41,8 @@ func TestDocumentedExamples(t *testing.T) {
 			`{"metric":"cpu_usage","aggregations":{"avg":null,"min":null,"max":null,"count":0}}`,
 		},
 		{
-			"/aggregate?metric=cpu_usage&agg=sum,count&from=2025-11-27T12:30:00+02:00&to=2025-11-27T12:30:00+02:00", // both ends inclusive, + as space
+			// both ends inclusive, + as space
+			"/aggregate?metric=cpu_usage&agg=sum,count&from=2025-11-27T12:30:00+02:00&to=2025-11-27T12:30:00+02:00",
 			`{"metric":"cpu_usage","aggregations":{"sum":75.5,"count":1}}`,
 		},
 	} {
@@ -72,9 +73,14 @@ func TestWriteForms(t *testing.T) {
 		want   string
 	}{
 		{`[{"metric_name":"m","value":1,"tags":{"host":"a"}},{"metric_name":"m","value":2,"tags":{"host":"b"}}]`, nil, `{"stored":2}`},
-		{"{\"metric_name\":\"m\",\"value\":3}\n{\"metric_name\":\"m\",\"value\":3.5}\n", []string{"Content-Type", "application/x-ndjson"}, `{"stored":2}`},
+		{"{\"metric_name\":\"m\",\"value\":3}\n{\"metric_name\":\"m\",\"value\":3.5}\n", []string{
+			"Content-Type", "application/x-ndjson",
+		}, `{"stored":2}`},
 		{zipped.String(), []string{"Content-Encoding", "gzip"}, `{"stored":2}`},
-		{`[{"metric_name":"m","value":6}]`, []string{"Content-Type", "application/x-www-form-urlencoded"}, `{"stored":1}`}, // as curl -d sends it
+		// as curl -d sends it
+		{`[{"metric_name":"m","value":6}]`, []string{
+			"Content-Type", "application/x-www-form-urlencoded",
+		}, `{"stored":1}`},
 		{`[{"metric_name":"m","value":7}]`, []string{"Content-Type", ""}, `{"stored":1}`},
 	} {
 		if a := do(t, c, 201, "POST", "/metrics", form.body, form.header...); strings.TrimSpace(a.Body) != form.want {
@@ -84,7 +90,9 @@ func TestWriteForms(t *testing.T) {
 	do(t, c, 200, "GET", "/metrics/m?tag.host=b", "")
 	do(t, c, 404, "GET", "/metrics/m?tag.host=z", "")
 	a := do(t, c, 200, "GET", "/aggregate?metric=m&agg=count,sum,min,max", "")
-	if want := `{"metric":"m","aggregations":{"count":8,"sum":31.5,"min":1,"max":7}}`; strings.TrimSpace(a.Body) != want {
+	if want := `{"metric":"m","aggregations":{"count":8,"sum":31.5,"min":1,"max":7}}`; strings.TrimSpace(
+		a.Body,
+	) != want {
 		t.Errorf("aggregate=%s, want %s", a.Body, want)
 	}
 	a = do(t, c, 200, "GET", "/aggregate?metric=m&agg=count,max&group_by=host", "")
@@ -168,7 +176,10 @@ func TestErrorsAreJSON(t *testing.T) {
 func TestLevels(t *testing.T) {
 	c := connect(t, start(t, t.TempDir()))
 	do(t, c, 201, "POST", "/metrics", `{"metric_name":"m","value":1}`)
-	for query, want := range map[string]string{"": "linearizable", "?level=linearizable": "linearizable", "?level=none": "none", "?freshness=5s": "none; freshness=5s"} {
+	for query, want := range map[string]string{
+		"": "linearizable", "?level=linearizable": "linearizable", "?level=none": "none",
+		"?freshness=5s": "none; freshness=5s",
+	} {
 		if got := do(t, c, 200, "GET", "/metrics/m"+query, "").Header.Get("X-RaftMetrics-Level"); got != want {
 			t.Errorf("%q: X-RaftMetrics-Level=%q, want %q", query, got, want)
 		}

@@ -40,7 +40,8 @@ func expectData(t *testing.T, c *node.Client, path, want string, parameters ...s
 	for i := 0; i < len(parameters); i += 2 {
 		form.Add(parameters[i], parameters[i+1])
 	}
-	a := do(t, c, http.StatusOK, http.MethodPost, path, form.Encode(), "Content-Type", "application/x-www-form-urlencoded")
+	a := do(t, c, http.StatusOK, http.MethodPost, path, form.Encode(), "Content-Type",
+		"application/x-www-form-urlencoded")
 	var response struct{ Data json.RawMessage }
 	if err := json.Unmarshal([]byte(a.Body), &response); err != nil || !strings.Contains(string(response.Data), want) {
 		t.Errorf("%s with %.200q: %s, %v, want %s in it", path, parameters, a.Body, err, want)

@@ -42,8 +42,10 @@ func (w *writer) body(op int) string {
 	var b strings.Builder
 	separator := "["
 	for k := range w.size {
-		fmt.Fprintf(&b, `%s{"metric_name":"crash","value":%g,"timestamp":%q,"tags":{"writer":"%d","part":"%d","age":"%d"}}`,
-			separator, w.value(op, k), crashBase.Add(time.Duration(op)*time.Second).Format(time.RFC3339), w.id, k%5, op/20)
+		fmt.Fprintf(&b,
+			`%s{"metric_name":"crash","value":%g,"timestamp":%q,"tags":{"writer":"%d","part":"%d","age":"%d"}}`,
+			separator, w.value(op, k), crashBase.Add(time.Duration(op)*time.Second).Format(time.RFC3339),
+			w.id, k%5, op/20)
 		separator = ","
 	}
 	return b.String() + "]"
@@ -81,7 +83,8 @@ func (w *writer) check(ctx context.Context, c *node.Client) error {
 	seen := make([]bool, len(w.acked))
 	for first := 0; first < len(w.acked); first += 10_000 {
 		var response node.Aggregate
-		err := c.Get(ctx, "/aggregate", &response, "metric", "crash", "tag.writer", strconv.Itoa(w.id), "window", "1s", "agg", "count,sum,min,max",
+		err := c.Get(ctx, "/aggregate", &response, "metric", "crash", "tag.writer", strconv.Itoa(w.id), "window", "1s",
+			"agg", "count,sum,min,max",
 			"from", crashBase.Add(time.Duration(first)*time.Second).Format(time.RFC3339),
 			"to", crashBase.Add(time.Duration(first+9_999)*time.Second).Format(time.RFC3339))
 		if err != nil {
@@ -164,7 +167,8 @@ func TestKill(t *testing.T) {
 		}
 		failed += w.failed
 	}
-	t.Logf("%d kills in %v: %d acknowledged samples, each there once; %d requests without a response", kills, time.Since(began).Round(time.Millisecond), acked, failed)
+	t.Logf("%d kills in %v: %d acknowledged samples, each there once; %d requests without a response",
+		kills, time.Since(began).Round(time.Millisecond), acked, failed)
 }
 
 // storm runs all writers until this many acknowledgements, kills the server and waits for the writers to stop.
@@ -184,7 +188,8 @@ func storm(t *testing.T, p *node.Process, c *node.Client, writers []*writer, ack
 	for running := true; running; {
 		select {
 		case <-acked:
-			if acknowledgements--; acknowledgements == 0 {
+			acknowledgements--
+			if acknowledgements == 0 {
 				p.Kill()
 			}
 		case <-quiet:
@@ -197,7 +202,8 @@ func storm(t *testing.T, p *node.Process, c *node.Client, writers []*writer, ack
 		}
 	}
 	if acknowledgements > 0 {
-		t.Fatalf("the server ended by itself %d acknowledgements before it was to be killed; log:\n%s", acknowledgements, p.Log())
+		t.Fatalf("the server ended by itself %d acknowledgements before it was to be killed; log:\n%s",
+			acknowledgements, p.Log())
 	}
 }
 
@@ -205,7 +211,8 @@ func storm(t *testing.T, p *node.Process, c *node.Client, writers []*writer, ack
 func (w *writer) settle(t *testing.T, c *node.Client) {
 	t.Helper()
 	if op := len(w.acked) - 1; w.keyed && op >= 0 && !w.acked[op] {
-		do(t, c, http.StatusCreated, http.MethodPost, "/metrics", w.body(op), "Idempotency-Key", fmt.Sprintf("writer-%d-op-%d", w.id, op))
+		do(t, c, http.StatusCreated, http.MethodPost, "/metrics", w.body(op), "Idempotency-Key",
+			fmt.Sprintf("writer-%d-op-%d", w.id, op))
 		w.acked[op] = true
 	}
 }

@@ -18,8 +18,8 @@ import (
 
 const grafana = "../../deploy/grafana/"
 
-// TestDashboards runs every expression of Grafana's dashboards on a node that has what they are about: its own metrics, and
-// those of a real node exporter. None may be without a number.
+// TestDashboards runs every expression of Grafana's dashboards on a node that has what they are about: its own metrics,
+// and those of a real node exporter. None may be without a number.
 func TestDashboards(t *testing.T) {
 	hosts, err := os.ReadFile("testdata/node_exporter.txt") // recorded from version 1.5.0
 	if err != nil {
@@ -83,13 +83,16 @@ func fillScraped(t *testing.T, c *node.Client, job, text string, end time.Time) 
 					delete(tags, label[1])
 				}
 			}
-			sample, err := json.Marshal(map[string]any{"metric_name": line[1], "value": value, "timestamp": at, "tags": tags})
+			sample, err := json.Marshal(map[string]any{
+				"metric_name": line[1], "value": value, "timestamp": at, "tags": tags,
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
 			lines.Write(append(sample, '\n'))
 		}
-		do(t, c, http.StatusCreated, http.MethodPost, "/metrics", lines.String(), "Content-Type", "application/x-ndjson")
+		do(t, c, http.StatusCreated, http.MethodPost, "/metrics", lines.String(), "Content-Type",
+			"application/x-ndjson")
 	}
 }
 
@@ -124,7 +127,8 @@ func checkDashboard(t *testing.T, c *node.Client, file string, end time.Time) {
 		if found == nil {
 			t.Fatalf("%s: the variable %s queries %q, which this test does not know", file, v.Name, v.Query)
 		}
-		if a := do(t, c, http.StatusOK, http.MethodGet, "/api/v1/label/"+found[2]+"/values?match[]="+found[1], ""); !strings.Contains(a.Body, `"db-1"`) {
+		if a := do(t, c, http.StatusOK, http.MethodGet, "/api/v1/label/"+found[2]+"/values?match[]="+found[1],
+			""); !strings.Contains(a.Body, `"db-1"`) {
 			t.Errorf("%s: the variable %s has %s, want db-1", file, v.Name, a.Body)
 		}
 	}
@@ -145,9 +149,11 @@ func checkDashboard(t *testing.T, c *node.Client, file string, end time.Time) {
 func countNumbers(t *testing.T, c *node.Client, expression string, end time.Time) (n int) {
 	t.Helper()
 	form := url.Values{
-		"query": {expression}, "start": {strconv.FormatInt(end.Add(-time.Minute).Unix(), 10)}, "end": {strconv.FormatInt(end.Unix(), 10)}, "step": {"15"},
+		"query": {expression}, "start": {strconv.FormatInt(end.Add(-time.Minute).Unix(), 10)},
+		"end": {strconv.FormatInt(end.Unix(), 10)}, "step": {"15"},
 	}
-	a := do(t, c, http.StatusOK, http.MethodPost, "/api/v1/query_range", form.Encode(), "Content-Type", "application/x-www-form-urlencoded")
+	a := do(t, c, http.StatusOK, http.MethodPost, "/api/v1/query_range", form.Encode(), "Content-Type",
+		"application/x-www-form-urlencoded")
 	var response struct {
 		Data struct{ Result []struct{ Values [][2]any } }
 	}

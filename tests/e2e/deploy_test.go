@@ -42,14 +42,16 @@ func TestDemoPrometheus(t *testing.T) {
 	p := start(t, t.TempDir())
 	serving := strings.TrimPrefix(p.URL, "http://")
 	hosts, _ := exporter(t)
-	config := strings.NewReplacer("/prometheus/token", token, "control:8080", serving, "worker-1:8081", serving, "worker-2:8082", serving,
+	config := strings.NewReplacer("/prometheus/token", token, "control:8080", serving, "worker-1:8081", serving,
+		"worker-2:8082", serving,
 		"node-exporter:9100", hosts, "scrape_interval: 15s", "scrape_interval: 1s").Replace(string(deployed))
 	address, err := fleet.FreeAddress(ctx, fleet.Loopback)
 	if err != nil {
 		t.Fatal(err)
 	}
 	writer := nodetest.RunPrometheus(ctx, t, folder, address, config)
-	if out, err := exec.CommandContext(ctx, promtool, "check", "config", filepath.Join(folder, "prometheus.yml")).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, promtool, "check", "config", filepath.Join(folder, "prometheus.yml")).
+		CombinedOutput(); err != nil {
 		t.Errorf("promtool check config: %v\n%s", err, out)
 	}
 	c := connect(t, p)
@@ -96,7 +98,8 @@ func TestCollectorSnippet(t *testing.T) {
 	}
 	to := c.Exporters[pipeline.Exporters[0]]
 	p := start(t, t.TempDir())
-	exporter, err := otlpmetrichttp.New(t.Context(), otlpmetrichttp.WithEndpointURL(strings.Replace(to.Endpoint, "http://localhost:8080", p.URL, 1)),
+	exporter, err := otlpmetrichttp.New(t.Context(),
+		otlpmetrichttp.WithEndpointURL(strings.Replace(to.Endpoint, "http://localhost:8080", p.URL, 1)),
 		otlpmetrichttp.WithHeaders(to.Headers), otlpmetrichttp.WithCompression(otlpmetrichttp.GzipCompression))
 	if err != nil {
 		t.Fatal(err)

@@ -27,7 +27,10 @@ func TestExamples(t *testing.T) {
 }
 
 // typedDocuments are those whose examples TestExamples types.
-var typedDocuments = []string{"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/commands.md", "docs/operations.md", "docs/prometheus.md"}
+var typedDocuments = []string{
+	"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/commands.md", "docs/operations.md",
+	"docs/prometheus.md",
+}
 
 // TestAllExamplesAreRun finds documents with examples that no test runs.
 func TestAllExamplesAreRun(t *testing.T) {
@@ -45,7 +48,8 @@ func TestAllExamplesAreRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if found := readExamples(t, name, 0); len(found) > 0 && !slices.Contains(typedDocuments, filepath.ToSlash(name)) {
+		if found := readExamples(t, name, 0); len(found) > 0 &&
+			!slices.Contains(typedDocuments, filepath.ToSlash(name)) {
 			t.Errorf("no test types the examples of %s, such as %s", name, found[0].typed)
 		}
 	}
@@ -68,7 +72,9 @@ func readExamples(t *testing.T, file string, atLeast int) []example {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := slices.DeleteFunc(examples(string(document)), func(e example) bool { return elsewhere.MatchString(e.typed) })
+	found := slices.DeleteFunc(examples(string(document)), func(e example) bool {
+		return elsewhere.MatchString(e.typed)
+	})
 	if len(found) < atLeast {
 		t.Fatalf("%s has %d examples, want at least %d", file, len(found), atLeast)
 	}
@@ -107,8 +113,10 @@ func examples(document string) (all []example) {
 
 // unfinished reports whether the command goes on in the next line.
 func unfinished(typed string) bool {
-	return strings.Count(typed, "'")%2 == 1 || strings.Count(typed, `"`)%2 == 1 || strings.HasSuffix(typed, "|\n") || strings.HasSuffix(typed, "\\\n") ||
-		(strings.Contains(typed, "<<END\n") || strings.Contains(typed, "<<'END'\n")) && !strings.HasSuffix(typed, "\nEND\n")
+	return strings.Count(typed, "'")%2 == 1 || strings.Count(typed, `"`)%2 == 1 || strings.HasSuffix(typed, "|\n") ||
+		strings.HasSuffix(typed, "\\\n") ||
+		(strings.Contains(typed, "<<END\n") || strings.Contains(typed, "<<'END'\n")) &&
+			!strings.HasSuffix(typed, "\nEND\n")
 }
 
 func typeExamples(t *testing.T, file string, atLeast int) {
@@ -119,7 +127,8 @@ func typeExamples(t *testing.T, file string, atLeast int) {
 	m.typeAll(t, found, shows)
 }
 
-// machine is where examples are typed: a folder that has the program in bin. Free ports stand for those in the documents.
+// machine is where examples are typed: a folder that has the program in bin. Free ports stand for those in the
+// documents.
 type machine struct {
 	folder      string
 	port        string // for 8080
@@ -143,10 +152,12 @@ func newMachine(t *testing.T) *machine {
 		if m.port == "" {
 			m.port = port
 		}
-		replaced = append(replaced, "localhost:"+documented, "localhost:"+port, "PORT="+documented, "PORT="+port, "worker-3:"+documented, "localhost:"+port)
+		replaced = append(replaced, "localhost:"+documented, "localhost:"+port, "PORT="+documented, "PORT="+port,
+			"worker-3:"+documented, "localhost:"+port)
 	}
 	m.ports = strings.NewReplacer(replaced...)
-	m.environment = []string{"PATH=" + filepath.Join(m.folder, "bin") + ":" + os.Getenv("PATH"), "HOME=" + m.folder, "PORT=" + m.port, "TERM=xterm", "LC_ALL=C.UTF-8"}
+	m.environment = []string{"PATH=" + filepath.Join(m.folder, "bin") + ":" + os.Getenv("PATH"), "HOME=" +
+		m.folder, "PORT=" + m.port, "TERM=xterm", "LC_ALL=C.UTF-8"}
 	m.write(t, ".curlrc", "fail-with-body\nno-progress-meter\n") // so that an error has an exit code
 	if err := os.Symlink(filepath.Dir(nodetest.Binary()), filepath.Join(m.folder, "bin")); err != nil {
 		t.Fatal(err)
@@ -161,7 +172,8 @@ func (m *machine) write(t *testing.T, name, content string) {
 	}
 }
 
-// typeAll types examples into a shell in a terminal. Each must succeed and print what same finds the same as in the document.
+// typeAll types examples into a shell in a terminal. Each must succeed and print what same finds the same as in the
+// document.
 func (m *machine) typeAll(t *testing.T, typed []example, same func(printed, said string) bool) {
 	t.Helper()
 	const mark = "=== exit code "
@@ -171,24 +183,27 @@ func (m *machine) typeAll(t *testing.T, typed []example, same func(printed, said
 	}
 	m.write(t, "typed.sh", commands.String())
 	// The output is a terminal, but the input is not, because nobody would respond to prompts.
-	terminal := exec.CommandContext(t.Context(), "script", "--quiet", "--return", "--command", "stty cols 100; sh typed.sh </dev/null", os.DevNull)
+	terminal := exec.CommandContext(t.Context(), "script", "--quiet", "--return", "--command",
+		"stty cols 100; sh typed.sh </dev/null", os.DevNull)
 	terminal.Dir, terminal.Env = m.folder, m.environment
 	shown, err := terminal.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, shown)
 	}
-	screen := strings.ReplaceAll(regexp.MustCompile(`\x1b\[[0-9;]*m|\r`).ReplaceAllString(string(shown), ""), m.folder, "/srv")
+	screen := strings.ReplaceAll(regexp.MustCompile(`\x1b\[[0-9;]*m|\r`).ReplaceAllString(string(shown), ""),
+		m.folder, "/srv")
 	for _, e := range typed {
 		printed, rest, _ := strings.Cut(screen, mark)
 		code, rest, _ := strings.Cut(rest, "\n")
-		if screen = rest; code != "0" || !same(printed, e.printed) {
+		screen = rest
+		if code != "0" || !same(printed, e.printed) {
 			t.Errorf("%sended with exit code %s and printed\n%s\nwant\n%s", e.typed, code, printed, e.printed)
 		}
 	}
 }
 
-// shows reports whether a command printed what the document says, after its progress. Spaces do not count, and of charts
-// only the words do.
+// shows reports whether a command printed what the document says, after its progress. Spaces do not count, and of
+// charts only the words do.
 func shows(printed, said string) bool {
 	if strings.Contains(said, "┤") {
 		return showsWords(printed, said)

@@ -45,7 +45,9 @@ func TestForget(t *testing.T) {
 		seed = rand.Uint64()
 	}
 	t.Logf("-forget-seed=%d", seed)
-	s := &story{t: t, random: rand.New(rand.NewPCG(seed, 0)), folder: t.TempDir(), kept: map[string]map[string]history{}}
+	s := &story{
+		t: t, random: rand.New(rand.NewPCG(seed, 0)), folder: t.TempDir(), kept: map[string]map[string]history{},
+	}
 	s.begin()
 	for range steps {
 		switch n := s.random.IntN(20); {
@@ -128,7 +130,8 @@ func (s *story) writeSamples() {
 	h := s.kept[metric][host]
 	var samples []string
 	for _, p := range s.run() {
-		samples = append(samples, fmt.Sprintf(`{"metric_name":%q,"value":%v,"timestamp":%q,"tags":{"host":%q}}`, metric, p.value, p.at.Format(time.RFC3339), host))
+		samples = append(samples, fmt.Sprintf(`{"metric_name":%q,"value":%v,"timestamp":%q,"tags":{"host":%q}}`,
+			metric, p.value, p.at.Format(time.RFC3339), host))
 		h = append(h, p)
 	}
 	do(s.t, s.client, http.StatusCreated, http.MethodPost, "/metrics", "["+strings.Join(samples, ",")+"]")
@@ -262,17 +265,20 @@ func TestRetention(t *testing.T) {
 		var b strings.Builder
 		for ago := from; ago < to; ago++ {
 			for _, metric := range []string{"cpu", "debug_cpu", "keep_cpu"} {
-				fmt.Fprintf(&b, "%s,host=h%d value=%d %d\n", metric, ago%3, ago, now.Add(-time.Duration(ago)*30*time.Minute).Unix())
+				fmt.Fprintf(&b, "%s,host=h%d value=%d %d\n", metric, ago%3, ago,
+					now.Add(-time.Duration(ago)*30*time.Minute).Unix())
 			}
 		}
 		do(t, c, status, http.MethodPost, "/write?precision=s", b.String())
 	}
 	write(http.StatusNoContent, 0, 480) // ten days, two a clock hour
 	do(t, c, http.StatusOK, http.MethodPost, "/cluster/flush", "")
-	do(t, c, http.StatusOK, http.MethodPut, "/cluster/retention", `{"default":"2d","rules":[{"metric":"debug_*","keep":"1h"},{"metric":"keep_*","keep":"0"}]}`)
+	do(t, c, http.StatusOK, http.MethodPut, "/cluster/retention",
+		`{"default":"2d","rules":[{"metric":"debug_*","keep":"1h"},{"metric":"keep_*","keep":"0"}]}`)
 	// Cut-offs are whole hours, so the configured hours and the current partial hour are kept.
 	holds := func(got map[string]int, cpu, debug int) bool {
-		return got["keep_cpu"] == 480 && got["cpu"] >= cpu && got["cpu"] <= cpu+4 && got["debug_cpu"] >= debug && got["debug_cpu"] <= debug+4
+		return got["keep_cpu"] == 480 && got["cpu"] >= cpu && got["cpu"] <= cpu+4 && got["debug_cpu"] >= debug &&
+			got["debug_cpu"] <= debug+4
 	}
 	await := func(what string, cpu, debug int) map[string]int {
 		t.Helper()

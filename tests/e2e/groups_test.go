@@ -29,7 +29,8 @@ func TestSomeOfManyHosts(t *testing.T) {
 		var got struct {
 			Groups []struct{ Tags map[string]string }
 		}
-		if err := c.Get(t.Context(), "/aggregate", &got, append([]string{"metric", "load", "group_by", "host"}, query...)...); err != nil {
+		if err := c.Get(t.Context(), "/aggregate", &got,
+			append([]string{"metric", "load", "group_by", "host"}, query...)...); err != nil {
 			t.Fatal(err)
 		}
 		var names []string

@@ -27,9 +27,13 @@ func knots(line, edition int) float64 { return float64((line*37+edition*11)%5000
 func writeImport(t *testing.T, path string, edition int) {
 	t.Helper()
 	var b strings.Builder
-	b.WriteString("# DDL\nCREATE DATABASE pirates\n\n# DML\n# CONTEXT-DATABASE: pirates\n# CONTEXT-RETENTION-POLICY: autogen\n\n")
+	b.WriteString(
+		"# DDL\nCREATE DATABASE pirates\n\n# DML\n# CONTEXT-DATABASE: pirates\n# CONTEXT-RETENTION-POLICY: autogen\n\n",
+	)
 	for i := range importedLines {
-		fmt.Fprintf(&b, `black\ pearl,captain=jack\ s\,,deck=d%d knots=%g,crew=%di,afloat=%t,value=%d,song="yo, \"ho\" = %d" %d`+"\n",
+		fmt.Fprintf(&b,
+			`black\ pearl,captain=jack\ s\,,deck=d%d knots=%g,crew=%di,afloat=%t,value=%d,song="yo, \"ho\" = %d" %d`+
+				"\n",
 			i%importedDecks, knots(i, edition), i, i%2 == 0, -i, i, 1_700_000_000+i)
 	}
 	if err := os.WriteFile(path, []byte(b.String()), 0o600); err != nil {
@@ -46,7 +50,8 @@ func influxImport(t *testing.T, client string, p *node.Process, path, password s
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, client, "-host", at.Hostname(), "-port", at.Port(), "-username", "anybody", "-password", password,
+	out, err := exec.CommandContext(ctx, client, "-host", at.Hostname(), "-port", at.Port(), "-username", "anybody",
+		"-password", password,
 		"-import", "-path="+path, "-precision=s").CombinedOutput()
 	if err != nil {
 		t.Logf("influx: %v", err) // the caller checks the output, not the exit code
@@ -67,7 +72,9 @@ func TestInfluxImport(t *testing.T) {
 	for edition := range 3 {
 		writeImport(t, path, edition)
 		said := influxImport(t, client, p, path, node.Token)
-		for _, want := range []string{"Processed 1 commands", fmt.Sprintf("Processed %d inserts", importedLines), "Failed 0 inserts"} {
+		for _, want := range []string{
+			"Processed 1 commands", fmt.Sprintf("Processed %d inserts", importedLines), "Failed 0 inserts",
+		} {
 			if !strings.Contains(said, want) {
 				t.Fatalf("influx did not say %q but:\n%s", want, said)
 			}
@@ -90,7 +97,8 @@ func checkImport(t *testing.T, c *node.Client, edition int) {
 	getAggregate := func(metric string, want *summary, query ...string) {
 		t.Helper()
 		var got struct{ Aggregations node.Aggregations }
-		if err := c.Get(t.Context(), "/aggregate", &got, append([]string{"metric", metric, "agg", "sum,count,min,max,avg"}, query...)...); err != nil {
+		if err := c.Get(t.Context(), "/aggregate", &got,
+			append([]string{"metric", metric, "agg", "sum,count,min,max,avg"}, query...)...); err != nil {
 			t.Fatal(err)
 		}
 		want.check(t, fmt.Sprint(metric, query, " of edition ", edition), got.Aggregations)
@@ -102,7 +110,8 @@ func checkImport(t *testing.T, c *node.Client, edition int) {
 	getAggregate("black pearl_afloat", &afloat)
 	getAggregate("black pearl", &value)
 	last := importedLines - 1
-	if a := do(t, c, 200, "GET", "/metrics/black%20pearl_knots", ""); !strings.Contains(a.Body, fmt.Sprintf(`"value":%g,`, knots(last, edition))) ||
+	if a := do(t, c, 200, "GET", "/metrics/black%20pearl_knots", ""); !strings.Contains(a.Body,
+		fmt.Sprintf(`"value":%g,`, knots(last, edition))) ||
 		!strings.Contains(a.Body, time.Unix(int64(1_700_000_000+last), 0).UTC().Format(time.RFC3339)) {
 		t.Errorf("the newest sample is %s", a.Body)
 	}

@@ -94,7 +94,8 @@ func TestKubernetesLayout(t *testing.T) {
 	}
 	nodes := make([]*node.Process, len(pods))
 	for i, pod := range pods {
-		environment := []string{"AUTH_TOKEN=" + node.Token, "CLUSTER_SECRET=0123456789abcdef", "DATA_DIR=" + t.TempDir(), "BIND_ADDR=127.0.0.1", "PORT=" + addresses[i][strings.LastIndexByte(addresses[i], ':')+1:]}
+		environment := []string{"AUTH_TOKEN=" + node.Token, "CLUSTER_SECRET=0123456789abcdef", "DATA_DIR=" +
+			t.TempDir(), "BIND_ADDR=127.0.0.1", "PORT=" + addresses[i][strings.LastIndexByte(addresses[i], ':')+1:]}
 		for _, line := range set.environment(pod) {
 			environment = append(environment, strings.NewReplacer(names...).Replace(line))
 		}

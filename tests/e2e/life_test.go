@@ -51,8 +51,10 @@ func TestRejectedStarts(t *testing.T) {
 		{"SHARDS=0", "", "SHARDS"},
 	} {
 		environment := append(strings.Fields(c.environment), "DATA_DIR="+t.TempDir())
-		if code, output := runToEnd(t, environment, strings.Fields(c.args)...); code != 2 || !strings.Contains(output, c.mentions) {
-			t.Errorf("%s raftmetrics %s: exit code %d, %q; want 2 and %s mentioned", c.environment, c.args, code, output, c.mentions)
+		if code, output := runToEnd(t, environment, strings.Fields(c.args)...); code != 2 ||
+			!strings.Contains(output, c.mentions) {
+			t.Errorf("%s raftmetrics %s: exit code %d, %q; want 2 and %s mentioned",
+				c.environment, c.args, code, output, c.mentions)
 		}
 	}
 }
@@ -89,7 +91,8 @@ func TestTakenPort(t *testing.T) {
 func TestCommands(t *testing.T) {
 	p := start(t, t.TempDir())
 	port := p.URL[strings.LastIndexByte(p.URL, ':')+1:]
-	if code, output := runToEnd(t, []string{"PORT=" + port}, "health"); code != 0 || !strings.Contains(output, "operational") {
+	if code, output := runToEnd(t, []string{"PORT=" + port}, "health"); code != 0 ||
+		!strings.Contains(output, "operational") {
 		t.Errorf("health: exit code %d, %s", code, output)
 	}
 	stop(t, p)
@@ -100,7 +103,9 @@ func TestCommands(t *testing.T) {
 		t.Errorf("version: exit code %d, %s", code, output)
 	}
 	code, output := runToEnd(t, nil, "serve", "--help")
-	for _, name := range []string{"PORT", "AUTH_TOKEN", "DATA_DIR", "SHARDS", "METRIC_SPREAD", "STORAGE", "DUCKDB_MEMORY_LIMIT", "LOG_LEVEL"} {
+	for _, name := range []string{
+		"PORT", "AUTH_TOKEN", "DATA_DIR", "SHARDS", "METRIC_SPREAD", "STORAGE", "DUCKDB_MEMORY_LIMIT", "LOG_LEVEL",
+	} {
 		if code != 0 || !strings.Contains(output, name) {
 			t.Errorf("--help: exit code %d without %s", code, name)
 		}

@@ -35,11 +35,14 @@ func TestLimitsAreThoseOfHelp(t *testing.T) {
 		"Content-Type", "application/x-ndjson")
 	f(413, "too_many_samples", "POST", "/write", strings.Repeat("m value=1\n", 100_001))
 	f(400, "invalid_argument", "POST", "/metrics", `{"metric_name":"`+strings.Repeat("n", 4097)+`","value":1}`)
-	f(400, "invalid_argument", "POST", "/metrics", `{"metric_name":"m","value":1}`, "Idempotency-Key", strings.Repeat("k", 256))
+	f(400, "invalid_argument", "POST", "/metrics", `{"metric_name":"m","value":1}`, "Idempotency-Key",
+		strings.Repeat("k", 256))
 
-	f(422, "too_many_windows", "GET", "/aggregate?metric=g&window=1s&from=2026-01-01T00:00:00Z&to=2026-01-02T00:00:00Z", "")
+	f(422, "too_many_windows", "GET", "/aggregate?metric=g&window=1s&from=2026-01-01T00:00:00Z&to=2026-01-02T00:00:00Z",
+		"")
 	f(422, "too_many_groups", "GET", "/aggregate?metric=g&group_by=of", "")
-	f(400, "invalid_argument", "GET", "/aggregate?"+url.Values{"metric": strings.Fields(strings.Repeat("g ", 21))}.Encode(), "")
+	f(400, "invalid_argument", "GET",
+		"/aggregate?"+url.Values{"metric": strings.Fields(strings.Repeat("g ", 21))}.Encode(), "")
 	f(400, "invalid_argument", "GET", "/series?limit=100001", "")
 	f(504, "query_timeout", "GET", "/aggregate?metric=g&timeout=1ns", "")
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// typeMoving follows docs/prometheus.md with a real Prometheus, which runs meanwhile. Afterwards the node has all samples that Prometheus had
-// before the node began to scrape, and none of later ones.
+// typeMoving follows docs/prometheus.md with a real Prometheus, which runs meanwhile. Afterwards the node has all
+// samples that Prometheus had before the node began to scrape, and none of later ones.
 func typeMoving(t *testing.T) {
 	nodetest.Long(t)
 	nodetest.NeedPrometheus(t)
@@ -26,7 +26,9 @@ func typeMoving(t *testing.T) {
 		t.Fatal(err)
 	}
 	folder := t.TempDir()
-	nodetest.RunPrometheus(t.Context(), t, folder, address, "global: {scrape_interval: 500ms}\nscrape_configs:\n- {job_name: prometheus, static_configs: [{targets: ['"+address+"']}]}\n")
+	nodetest.RunPrometheus(t.Context(), t, folder, address,
+		"global: {scrape_interval: 500ms}\nscrape_configs:\n- {job_name: prometheus, static_configs: [{targets: ['"+
+			address+"']}]}\n")
 	prometheus := node.NewClient("http://"+address, 1)
 	defer prometheus.Close()
 	var at time.Time // of a scrape that is stored
@@ -46,9 +48,12 @@ func typeMoving(t *testing.T) {
 	}
 	m := newMachine(t)
 	// The label shows who has scraped.
-	m.write(t, "prometheus.yml", "scrape_configs:\n- {job_name: prometheus, scrape_interval: 500ms, static_configs: [{targets: ['"+address+"'], labels: {by: node}}]}\n")
+	m.write(t, "prometheus.yml",
+		"scrape_configs:\n- {job_name: prometheus, scrape_interval: 500ms, static_configs: [{targets: ['"+address+
+			"'], labels: {by: node}}]}\n")
 	for i := range found {
-		found[i].typed = strings.NewReplacer("/etc/prometheus/", m.folder+"/", "/var/lib/prometheus", filepath.Join(folder, "data")).Replace(found[i].typed)
+		found[i].typed = strings.NewReplacer("/etc/prometheus/", m.folder+"/", "/var/lib/prometheus",
+			filepath.Join(folder, "data")).Replace(found[i].typed)
 	}
 	p := m.serve(t, found[0])
 	if err := p.AwaitReady(t.Context()); err != nil {
@@ -66,7 +71,9 @@ func typeMoving(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.typeAll(t, found[1:], shows)
-	both, err := here.PromQL(t.Context(), `max_over_time(timestamp(up{by=""})[5m:100ms]) > ignoring(by) min_over_time(timestamp(up{by="node"})[5m:100ms])`, time.Now())
+	both, err := here.PromQL(t.Context(),
+		`max_over_time(timestamp(up{by=""})[5m:100ms]) > ignoring(by) `+
+			`min_over_time(timestamp(up{by="node"})[5m:100ms])`, time.Now())
 	if err != nil || len(both) > 0 {
 		t.Errorf("for some time there are samples of both: %v, %v", both, err)
 	}

@@ -23,7 +23,8 @@ const listeningMax = 30 * time.Second
 // startsServer matches a command that runs until it is stopped.
 var startsServer = regexp.MustCompile(`(^|\s)raftmetrics\n$`)
 
-// serve runs the server of an example as in a terminal of its own, with the commands above it, and waits until it listens.
+// serve runs the server of an example as in a terminal of its own, with the commands above it, and waits until it
+// listens.
 func (m *machine) serve(t *testing.T, e example) *node.Process {
 	t.Helper()
 	script := m.ports.Replace(e.before + "exec env " + e.typed)
@@ -52,8 +53,8 @@ func (m *machine) serve(t *testing.T, e example) *node.Process {
 	return p
 }
 
-// typeOperation starts the processes of the cluster in docs/operations.md and has it live through the rest of that document:
-// a fourth node joins, another one leaves, and in the end all nodes are killed.
+// typeOperation starts the processes of the cluster in docs/operations.md and has it live through the rest of that
+// document: a fourth node joins, another one leaves, and in the end all nodes are killed.
 func typeOperation(t *testing.T) {
 	nodetest.Long(t)
 	var servers, alive, afterwards, alike []example
@@ -138,12 +139,15 @@ func typeAccess(t *testing.T) {
 	}
 	c := node.NewClient("http://localhost:"+m.port, 1)
 	defer c.Close()
-	for name, allowed := range map[string]struct{ writes, reads int }{"me": {201, 200}, "agent": {201, 403}, "anna": {403, 200}} {
+	for name, allowed := range map[string]struct{ writes, reads int }{
+		"me": {201, 200}, "agent": {201, 403}, "anna": {403, 200},
+	} {
 		token := regexp.MustCompile(`(?m)^` + name + ` +\w+ +(\w+)$`).FindStringSubmatch(string(tokens))
 		if token == nil {
 			t.Fatalf("no token of %s in\n%s", name, tokens)
 		}
-		do(t, c, allowed.writes, "POST", "/metrics", `{"metric_name":"m","value":1}`, "Authorization", "Bearer "+token[1])
+		do(t, c, allowed.writes, "POST", "/metrics", `{"metric_name":"m","value":1}`, "Authorization",
+			"Bearer "+token[1])
 		do(t, c, allowed.reads, "GET", "/series", "", "Authorization", "Bearer "+token[1])
 	}
 }
@@ -156,7 +160,9 @@ func typeAuthority(t *testing.T, typed []example) {
 	pair := certs.New(t, "db-1", expires, authority)
 	m := newMachine(t)
 	m.environment = append(m.environment, "AUTH=Authorization: Bearer "+node.Token)
-	for name, content := range map[string][]byte{"company-ca.pem": authority.Certificate, "db-1.pem": pair.Certificate, "db-1.key": pair.Key} {
+	for name, content := range map[string][]byte{
+		"company-ca.pem": authority.Certificate, "db-1.pem": pair.Certificate, "db-1.key": pair.Key,
+	} {
 		m.write(t, name, string(content))
 	}
 	m.serve(t, typed[0])

@@ -17,13 +17,16 @@ func TestOpenTelemetryWrites(t *testing.T) {
 	ctx := t.Context()
 	p := start(t, t.TempDir())
 	exporter, err := otlpmetrichttp.New(ctx, otlpmetrichttp.WithEndpointURL(p.URL+"/v1/metrics"),
-		otlpmetrichttp.WithHeaders(map[string]string{"Authorization": "Bearer " + node.Token}), otlpmetrichttp.WithCompression(otlpmetrichttp.GzipCompression))
+		otlpmetrichttp.WithHeaders(map[string]string{"Authorization": "Bearer " + node.Token}),
+		otlpmetrichttp.WithCompression(otlpmetrichttp.GzipCompression))
 	if err != nil {
 		t.Fatal(err)
 	}
 	provider := metric.NewMeterProvider(metric.WithReader(metric.NewPeriodicReader(exporter)),
-		metric.WithResource(resource.NewSchemaless(attribute.String("service.name", "shop"), attribute.String("service.instance.id", "i-1"), attribute.String("region", "eu"))),
-		metric.WithView(metric.NewView(metric.Instrument{Name: "size"}, metric.Stream{Aggregation: metric.AggregationBase2ExponentialHistogram{MaxSize: 160, MaxScale: 20}})))
+		metric.WithResource(resource.NewSchemaless(attribute.String("service.name", "shop"),
+			attribute.String("service.instance.id", "i-1"), attribute.String("region", "eu"))),
+		metric.WithView(metric.NewView(metric.Instrument{Name: "size"},
+			metric.Stream{Aggregation: metric.AggregationBase2ExponentialHistogram{MaxSize: 160, MaxScale: 20}})))
 	meter := provider.Meter("test")
 	orders, err1 := meter.Int64Counter("orders", otelmetric.WithDescription("Orders in all."))
 	queue, err2 := meter.Float64Gauge("queue.length")

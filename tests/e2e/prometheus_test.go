@@ -47,8 +47,12 @@ func exporter(t *testing.T) (address string, scraped func(times int64) <-chan st
 	t.Helper()
 	registry := prometheus.NewRegistry()
 	requests := prometheus.NewCounter(prometheus.CounterOpts{Name: "requests_total", Help: "Requests in all."})
-	idle := prometheus.NewSummary(prometheus.SummaryOpts{Name: "idle_seconds", Help: "Has no values.", Objectives: map[float64]float64{0.5: 0.1}})
-	latency := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "latency_seconds", Help: "How long it took.", NativeHistogramBucketFactor: 1.1})
+	idle := prometheus.NewSummary(prometheus.SummaryOpts{
+		Name: "idle_seconds", Help: "Has no values.", Objectives: map[float64]float64{0.5: 0.1},
+	})
+	latency := prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name: "latency_seconds", Help: "How long it took.", NativeHistogramBucketFactor: 1.1,
+	})
 	registry.MustRegister(requests, idle, latency)
 	observer, ok := latency.(prometheus.ExemplarObserver)
 	if !ok {
@@ -92,7 +96,8 @@ func prom(t *testing.T, c *node.Client, query string) []node.PromSeries {
 	return found
 }
 
-// TestPrometheusWrites has a real Prometheus write to a node that crashes in between. Then the node has what Prometheus has.
+// TestPrometheusWrites has a real Prometheus write to a node that crashes in between. Then the node has what Prometheus
+// has.
 func TestPrometheusWrites(t *testing.T) {
 	nodetest.Long(t)
 	nodetest.NeedPrometheus(t)
@@ -114,7 +119,8 @@ func TestPrometheusWrites(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	writer := nodetest.StartPrometheus(ctx, t, t.TempDir(), address, fmt.Sprintf(scrapeConfig, target), p.URL, writeConfig)
+	writer := nodetest.StartPrometheus(ctx, t, t.TempDir(), address, fmt.Sprintf(scrapeConfig, target), p.URL,
+		writeConfig)
 	await("scrapes", scraped(scrapesBeforeCrash))
 	p.Kill()
 	p = start(t, data, "PORT="+p.URL[strings.LastIndexByte(p.URL, ':')+1:])
@@ -145,8 +151,8 @@ func TestPrometheusWrites(t *testing.T) {
 	checkExtras(t, c)
 }
 
-// goneQuery returns when Prometheus last found its target gone, as far as it has written that. It writes in order, so what
-// came before is written, too.
+// goneQuery returns when Prometheus last found its target gone, as far as it has written that. It writes in order, so
+// what came before is written, too.
 const goneQuery = "timestamp(up) and up == 0"
 
 // checkExtras checks what is no sample: exemplars and metadata.
@@ -158,7 +164,8 @@ func checkExtras(t *testing.T, c *node.Client) {
 	if err := c.Get(t.Context(), "/api/v1/metadata", &metadata); err != nil {
 		t.Fatal(err)
 	}
-	if about := metadata.Data["requests_total"]; len(about) != 1 || about[0].Type != "counter" || about[0].Help != "Requests in all." {
+	if about := metadata.Data["requests_total"]; len(about) != 1 || about[0].Type != "counter" ||
+		about[0].Help != "Requests in all." {
 		t.Errorf("metadata: %v", metadata)
 	}
 	var exemplars struct {
@@ -169,7 +176,8 @@ func checkExtras(t *testing.T, c *node.Client) {
 	if err := c.Get(t.Context(), "/api/v1/query_exemplars", &exemplars, "query", "latency_seconds"); err != nil {
 		t.Fatal(err)
 	}
-	if len(exemplars.Data) != 1 || len(exemplars.Data[0].Exemplars) == 0 || exemplars.Data[0].Exemplars[0].Labels["trace_id"] == "" {
+	if len(exemplars.Data) != 1 || len(exemplars.Data[0].Exemplars) == 0 ||
+		exemplars.Data[0].Exemplars[0].Labels["trace_id"] == "" {
 		t.Errorf("exemplars: %v", exemplars)
 	}
 }

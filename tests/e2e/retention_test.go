@@ -25,7 +25,8 @@ func TestRetentionLengthened(t *testing.T) {
 		sample := fmt.Sprintf(`{"metric_name":%q,"value":1,"timestamp":%q}`, metric, at.Format(time.RFC3339))
 		line := fmt.Sprintf("%s value=1 %d\n", metric, at.Add(time.Second).Unix())
 		do(t, c, http.StatusCreated, http.MethodPost, "/metrics", sample)
-		do(t, c, http.StatusCreated, http.MethodPost, "/metrics", "["+sample+","+sample+"]", "Idempotency-Key", fmt.Sprint("write ", keys))
+		do(t, c, http.StatusCreated, http.MethodPost, "/metrics", "["+sample+","+sample+"]", "Idempotency-Key",
+			fmt.Sprint("write ", keys))
 		keys++
 		do(t, c, http.StatusNoContent, http.MethodPost, "/write?precision=s", line)
 		stored[metric] += 4
@@ -39,7 +40,8 @@ func TestRetentionLengthened(t *testing.T) {
 				t.Errorf("rejected with %s, want timestamp_expired", a.Body)
 			}
 		}
-		do(t, c, http.StatusUnprocessableEntity, http.MethodPost, "/write?precision=s", fmt.Sprintf("%s value=1 %d\n", metric, old.Unix()))
+		do(t, c, http.StatusUnprocessableEntity, http.MethodPost, "/write?precision=s",
+			fmt.Sprintf("%s value=1 %d\n", metric, old.Unix()))
 	}
 	check := func(when string) {
 		t.Helper()
@@ -102,7 +104,8 @@ func TestRetryAfterCutoff(t *testing.T) {
 	bodies := []string{one, "[" + one + strings.Replace(","+one+","+one, `"a"`, `"b"`, 1) + "]"}
 	var responses []string
 	for i, body := range bodies {
-		responses = append(responses, do(t, c, http.StatusCreated, http.MethodPost, "/metrics", body, "Idempotency-Key", strconv.Itoa(i)).Body)
+		responses = append(responses,
+			do(t, c, http.StatusCreated, http.MethodPost, "/metrics", body, "Idempotency-Key", strconv.Itoa(i)).Body)
 	}
 	do(t, c, http.StatusOK, http.MethodPut, "/cluster/retention", `{"default":"1d"}`)
 	for i, body := range bodies {

@@ -87,7 +87,8 @@ func compareDays(t *testing.T, c *node.Client, metric, name string, h history) {
 	}
 	var got node.Aggregate
 	getAggregate(
-		t, c, &got, "metric", metric, "tag.instance", name, "agg", "count,min,max,first,last,stddev,p50", "window", "1d",
+		t, c, &got, "metric", metric, "tag.instance", name, "agg", "count,min,max,first,last,stddev,p50",
+		"window", "1d",
 		"from", from.Format(time.RFC3339), "to", to.Format(time.RFC3339),
 	)
 	if len(got.Windows) != len(days) {

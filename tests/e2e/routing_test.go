@@ -48,7 +48,8 @@ receivers:
 - {name: pager, pagerduty_configs: [{routing_key: s3cret, details: {summaries: '{{ template "summaries" . }}'}}]}
 - {name: mail, email_configs: [{to: ops@example.org, send_resolved: true, text: '{{ template "summaries" . }}'}]}
 `
-	routingTemplate = `{{ define "summaries" }}{{ range .Alerts }}{{ .Status | toUpper }} {{ .Annotations.summary }}; {{ end }}{{ end }}`
+	routingTemplate = `{{ define "summaries" }}{{ range .Alerts }}{{ .Status | toUpper }} {{ .Annotations.summary ` +
+		`}}; {{ end }}{{ end }}`
 )
 
 func writeRoutingFile(t *testing.T, path, content string) {
@@ -116,7 +117,8 @@ func incidentAlerts(startsAt, endsAt time.Time) string {
 		`"alertname":"Muted","team":"night"`, `"alertname":"Silenced"`,
 	} {
 		alerts = append(alerts, fmt.Sprintf(
-			`{"labels":{%s},"annotations":{"summary":"<b>%d & more"},"generatorURL":"http://rules.example/g","startsAt":%q,"endsAt":%q}`,
+			`{"labels":{%s},"annotations":{"summary":"<b>%d & `+
+				`more"},"generatorURL":"http://rules.example/g","startsAt":%q,"endsAt":%q}`,
 			labels, len(alerts), startsAt.Format(time.RFC3339Nano), endsAt.Format(time.RFC3339Nano)))
 	}
 	return "[" + strings.Join(alerts, ",") + "]"
@@ -130,7 +132,8 @@ var pagerDutyDefaults = regexp.MustCompile(`(?m)^   "(num_)?(firing|resolved)": 
 //   - The default e-mail links to schema.org by HTTPS.
 func withoutVersionDifferences(messages []string) []string {
 	for i, message := range messages {
-		messages[i] = strings.ReplaceAll(pagerDutyDefaults.ReplaceAllString(message, ""), "http://schema.org", "https://schema.org")
+		messages[i] = strings.ReplaceAll(pagerDutyDefaults.ReplaceAllString(message, ""), "http://schema.org",
+			"https://schema.org")
 	}
 	slices.Sort(messages)
 	return messages
@@ -151,14 +154,20 @@ func TestRoutingAgreesWithAlertmanager(t *testing.T) {
 	now := time.Now()
 	post("/api/v2/silences", fmt.Sprintf(
 		`{"matchers":[{"name":"alertname","value":"Sil.*","isRegex":true}],"startsAt":%q,"endsAt":%q,"createdBy":"me","comment":"c"}`,
-		now.Format(time.RFC3339), now.Add(time.Hour).Format(time.RFC3339)))
+		now.Format(time.RFC3339),
+		now.Add(time.Hour).Format(time.RFC3339),
+	))
 	now = time.Now()
 	post("/api/v2/alerts", incidentAlerts(now, now.Add(time.Hour)))
 	theirs.await(t, 3)
 	ours.await(t, 3)
 	const path = "/api/v2/alerts"
 	for _, query := range [][]string{
-		nil, {"inhibited", "false", "silenced", "false"}, {"active", "false"}, {"receiver", "mail"}, {"filter", `node!~"a|c"`},
+		nil,
+		{"inhibited", "false", "silenced", "false"},
+		{"active", "false"},
+		{"receiver", "mail"},
+		{"filter", `node!~"a|c"`},
 	} {
 		var want, got []struct {
 			Fingerprint         string
@@ -193,7 +202,8 @@ func TestAmtool(t *testing.T) {
 	f := func(arguments string, want ...string) string {
 		t.Helper()
 		command := exec.CommandContext(t.Context(), binary,
-			append([]string{"--alertmanager.url=" + p.URL, "--http.config.file=" + credentials}, strings.Fields(arguments)...)...)
+			append([]string{"--alertmanager.url=" + p.URL, "--http.config.file=" + credentials},
+				strings.Fields(arguments)...)...)
 		command.Env = []string{"HOME=" + t.TempDir()}
 		var warnings strings.Builder // that its version is another one
 		command.Stderr = &warnings
@@ -235,8 +245,8 @@ func TestAmtool(t *testing.T) {
 	f("alert query", "not Hot")
 }
 
-// TestRoutingReloadsAndRestarts follows one node through a broken file, a changed template, and a restart during which a
-// rule disappears.
+// TestRoutingReloadsAndRestarts follows one node through a broken file, a changed template, and a restart during which
+// a rule disappears.
 func TestRoutingReloadsAndRestarts(t *testing.T) {
 	nodetest.Long(t)
 	in, data := newInbox(t), t.TempDir()
@@ -245,7 +255,8 @@ func TestRoutingReloadsAndRestarts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	prometheus, rules := filepath.Join(filepath.Dir(path), "prometheus.yml"), filepath.Join(filepath.Dir(path), "rules.yml")
+	prometheus, rules := filepath.Join(filepath.Dir(path), "prometheus.yml"), filepath.Join(filepath.Dir(path),
+		"rules.yml")
 	writeRoutingFile(t, prometheus, "{global: {external_labels: {site: x}}, rule_files: [rules.yml]}")
 	const group = "groups: [{name: g, interval: 1s, rules: [%s]}]"
 	const hot, cold = "{alert: Hot, expr: vector(1)}", "{alert: Cold, expr: vector(1)}"
@@ -262,7 +273,8 @@ func TestRoutingReloadsAndRestarts(t *testing.T) {
 	writeRoutingFile(t, path, string(valid))
 	in.await(t, 1)
 
-	writeRoutingFile(t, filepath.Join(filepath.Dir(path), "templates", "own.tmpl"), `{{ define "summaries" }}changed{{ end }}`)
+	writeRoutingFile(t, filepath.Join(filepath.Dir(path), "templates", "own.tmpl"),
+		`{{ define "summaries" }}changed{{ end }}`)
 	awaitText(t, "changed", func() string {
 		do(t, c, http.StatusOK, http.MethodPost, "/alerts/test", "")
 		messages := in.await(t, 2)

@@ -131,7 +131,8 @@ func TestSession(t *testing.T) {
 	f("query cpu_usage", `AVG +MIN +MAX +COUNT\n75\.5 +75\.5 +75\.5 +1\n`)
 	f("demo", `Stored 28922 samples`)
 	f("ls --top", `METRIC +SERIES\ndemo_cpu_utilization +4\n`)
-	f("query demo_request_count --agg sum --window 1h --since 3d", `(?s)┤.*└┬.*■ sum of demo_request_count.*SUM\n *\d+\n`)
+	f("query demo_request_count --agg sum --window 1h --since 3d",
+		`(?s)┤.*└┬.*■ sum of demo_request_count.*SUM\n *\d+\n`)
 	f("query demo_cpu_utilization --by instance --since 7d", `(?s)■ 24ae8d.*INSTANCE +AVG +MIN +MAX +COUNT\n24ae8d`)
 	f("retention set 5w demo_*=3w", `(?s)METRICS +KEPT FOR\ndemo_\* +21d\nall others +35d`)
 	f("queries --slow", `(?s)ID +NODE +STARTED.*metric=demo_cpu_utilization`)
@@ -142,16 +143,20 @@ func TestSession(t *testing.T) {
 	if samples := strings.Count(exported, "\n"); samples != 4*4032 {
 		t.Errorf("%d samples exported, want %d", samples, 4*4032)
 	}
-	f("rm demo_cpu_utilization --yes", `(?s)demo_cpu_utilization has 16128 samples from the oldest at 20.*deleted 16128 samples of demo_cpu_utilization`)
+	f("rm demo_cpu_utilization --yes",
+		`(?s)demo_cpu_utilization has 16128 samples from the oldest at 20.*deleted 16128 samples of `+
+			`demo_cpu_utilization`)
 	for range 2 { // the second one changes nothing
 		f("import "+filepath.Join(folder, "cpu.ndjson"), `stored (0 of )?16128 samples of demo_cpu_utilization`)
 	}
-	if again := export(t, environment, filepath.Join(folder, "again.ndjson"), "demo_cpu_utilization"); again != exported {
+	if again := export(t, environment, filepath.Join(folder, "again.ndjson"),
+		"demo_cpu_utilization"); again != exported {
 		t.Errorf("%d bytes after export and import, want the same %d", len(again), len(exported))
 	}
 	f("rm demo_cpu_utilization --yes", `deleted`)
 	f("import --again "+filepath.Join(folder, "cpu.ndjson"), `stored (0 of )?16128 samples of demo_cpu_utilization`)
-	if again := export(t, environment, filepath.Join(folder, "again.ndjson"), "demo_cpu_utilization"); again != exported {
+	if again := export(t, environment, filepath.Join(folder, "again.ndjson"),
+		"demo_cpu_utilization"); again != exported {
 		t.Errorf("%d bytes after a deletion and import --again, want the same %d", len(again), len(exported))
 	}
 	f("backup create "+filepath.Join(folder, "backup.tar"), `8 shards with 28923 samples`)

@@ -23,8 +23,10 @@ func TestSmallBodiesOfLargeContent(t *testing.T) {
 	}
 	const protobuf = "application/x-protobuf"
 	announced := string(binary.AppendUvarint(nil, 1<<32-1)) + "x"
-	expect(t, c, http.StatusRequestEntityTooLarge, "POST", "/api/v1/write", announced, "Content-Type", protobuf, "Content-Encoding", "snappy")
-	expect(t, c, http.StatusRequestEntityTooLarge, "POST", "/v1/metrics", zeros.String(), "Content-Type", protobuf, "Content-Encoding", "gzip")
+	expect(t, c, http.StatusRequestEntityTooLarge, "POST", "/api/v1/write", announced, "Content-Type", protobuf,
+		"Content-Encoding", "snappy")
+	expect(t, c, http.StatusRequestEntityTooLarge, "POST", "/v1/metrics", zeros.String(), "Content-Type", protobuf,
+		"Content-Encoding", "gzip")
 	expect(t, c, http.StatusRequestEntityTooLarge, "POST", "/write", zeros.String(), "Content-Encoding", "gzip")
 	expect(t, c, http.StatusCreated, "POST", "/metrics", `{"metric_name":"m","value":1}`)
 }

@@ -12,8 +12,10 @@ import (
 func TestForeignPages(t *testing.T) {
 	_, c := start(t)
 	const form = "/write?p=" + node.Token
-	expect(t, c, http.StatusForbidden, "POST", form, "m value=1", "Authorization", "", "Content-Type", "text/plain", "Origin", "https://example.com", "Sec-Fetch-Site", "cross-site")
-	expect(t, c, http.StatusForbidden, "POST", form, "m value=1", "Authorization", "", "Content-Type", "text/plain", "Origin", "https://example.com")
+	expect(t, c, http.StatusForbidden, "POST", form, "m value=1", "Authorization", "", "Content-Type", "text/plain",
+		"Origin", "https://example.com", "Sec-Fetch-Site", "cross-site")
+	expect(t, c, http.StatusForbidden, "POST", form, "m value=1", "Authorization", "", "Content-Type", "text/plain",
+		"Origin", "https://example.com")
 	expect(t, c, http.StatusNotFound, "GET", "/metrics/m", "")
 }
 
@@ -21,7 +23,9 @@ func TestForeignPages(t *testing.T) {
 func TestReboundName(t *testing.T) {
 	p, c := start(t)
 	expect(t, c, http.StatusCreated, "POST", "/metrics", `{"metric_name":"m","value":1}`)
-	if got := statusOf(t, p, "GET /metrics/m HTTP/1.1\r\nHost: pages.example.com\r\nSec-Fetch-Site: same-origin\r\nAuthorization: Bearer "+node.Token+"\r\nConnection: close\r\n\r\n"); got != http.StatusForbidden {
+	if got := statusOf(t, p,
+		"GET /metrics/m HTTP/1.1\r\nHost: pages.example.com\r\nSec-Fetch-Site: same-origin\r\nAuthorization: Bearer "+
+			node.Token+"\r\nConnection: close\r\n\r\n"); got != http.StatusForbidden {
 		t.Errorf("a request to pages.example.com got %d, want 403", got)
 	}
 }

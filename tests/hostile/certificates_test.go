@@ -16,8 +16,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// TestStrangersCertificates connects with the token, but without a certificate, or with a wrong one, to a node that wants
-// certificates of its clients. Then another authority replaces the one that signs them.
+// TestStrangersCertificates connects with the token, but without a certificate, or with a wrong one, to a node that
+// wants certificates of its clients. Then another authority replaces the one that signs them.
 func TestStrangersCertificates(t *testing.T) {
 	expires := time.Now().Add(time.Hour)
 	server := certs.New(t, "server", expires, nil)
@@ -29,8 +29,10 @@ func TestStrangersCertificates(t *testing.T) {
 	_, port, _ := strings.Cut(address, ":")
 	folder := t.TempDir()
 	p, err := node.Spawn(context.Background(), nodetest.Binary(), []string{
-		"AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1", "PORT=" + port, "SHARDS=2", "STORAGE=memory", "DATA_DIR=" + filepath.Join(folder, "data"),
-		"TLS_CERT_FILE=" + writeFile(t, folder, "cert", server.Certificate), "TLS_KEY_FILE=" + writeFile(t, folder, "key", server.Key),
+		"AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1", "PORT=" + port, "SHARDS=2", "STORAGE=memory",
+		"DATA_DIR=" + filepath.Join(folder, "data"),
+		"TLS_CERT_FILE=" + writeFile(t, folder, "cert", server.Certificate), "TLS_KEY_FILE=" + writeFile(t, folder,
+			"key", server.Key),
 		"TLS_CLIENT_CA_FILE=" + writeFile(t, folder, "authority", former.Certificate),
 	})
 	if err != nil {
@@ -51,7 +53,8 @@ func TestStrangersCertificates(t *testing.T) {
 		}
 	}
 	agent := certs.New(t, "agent", expires, former)
-	expiry := fmt.Sprintf("raftmetrics_tls_certificate_expiry_timestamp_seconds %g\n", float64(server.Leaf.NotAfter.Unix()))
+	expiry := fmt.Sprintf("raftmetrics_tls_certificate_expiry_timestamp_seconds %g\n",
+		float64(server.Leaf.NotAfter.Unix()))
 	awaitNode(func() bool { return strings.Contains(metrics(agent), expiry) })
 	for name, own := range map[string]*certs.Pair{
 		"no certificate": nil, "an expired one": certs.New(t, "agent", time.Now().Add(-time.Minute), former),

@@ -41,7 +41,8 @@ func TestCostlyPattern(t *testing.T) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			_, _ = c.Do(t.Context(), "GET", "/aggregate?metric=cpu&timeout=1s&match.host="+url.QueryEscape(pattern), "") // any response will do
+			// any response will do
+			_, _ = c.Do(t.Context(), "GET", "/aggregate?metric=cpu&timeout=1s&match.host="+url.QueryEscape(pattern), "")
 		}()
 		select {
 		case <-done:
@@ -83,7 +84,11 @@ func TestWorstQueries(t *testing.T) {
 	for i := range 20 {
 		queries.Go(func() {
 			window := []string{"1m", "30s"}[i%2]
-			status, err := get(t.Context(), p, "/aggregate?metric=m&group_by=i&fill=0&agg=avg,min,max,sum,count,first,last,stddev,increase,rate&window="+window)
+			status, err := get(
+				t.Context(),
+				p,
+				"/aggregate?metric=m&group_by=i&fill=0&agg=avg,min,max,sum,count,first,last,stddev,increase,rate&window="+window,
+			)
 			if err != nil {
 				t.Error(err)
 			}
@@ -98,7 +103,8 @@ func TestWorstQueries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("responses by status: %v; resident memory: %d MiB before, at most %d MiB", responses, before.Resident>>20, peak>>20)
+	t.Logf("responses by status: %v; resident memory: %d MiB before, at most %d MiB",
+		responses, before.Resident>>20, peak>>20)
 	if peak > queriesMemoryMax || responses[http.StatusOK] == 0 {
 		t.Errorf("the queries took %d MiB, want at most %d, and some results", peak>>20, queriesMemoryMax>>20)
 	}
@@ -122,8 +128,8 @@ func get(ctx context.Context, p *node.Process, path string) (int, error) {
 	return resp.StatusCode, err
 }
 
-// TestSeriesOfOneMetric writes one series after another of a metric, as a tag with request ids does, until the metric has as
-// many as it may have. Then other metrics are still stored.
+// TestSeriesOfOneMetric writes one series after another of a metric, as a tag with request ids does, until the metric
+// has as many as it may have. Then other metrics are still stored.
 func TestSeriesOfOneMetric(t *testing.T) {
 	const most, batch = 40_000, 20_000
 	_, c := start(t, "SHARDS=1", fmt.Sprintf("SERIES_PER_METRIC_MAX=%d", most))
@@ -156,7 +162,8 @@ func TestSilentUploads(t *testing.T) {
 	var uploads crowd
 	defer uploads.close()
 	for range 9 {
-		_, err := uploads.open(t.Context(), addressOf(p), request("POST /metrics", "Content-Type: application/json", "Content-Length: 16777216")+"[")
+		_, err := uploads.open(t.Context(), addressOf(p),
+			request("POST /metrics", "Content-Type: application/json", "Content-Length: 16777216")+"[")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -177,7 +184,8 @@ func TestIdempotencyKeys(t *testing.T) {
 	for client := range clients {
 		sending.Go(func() {
 			for i := range each {
-				a, err := greedy.Do(t.Context(), "POST", "/metrics", `{"metric_name":"m","value":1}`, "Idempotency-Key", fmt.Sprint(client, "-", i))
+				a, err := greedy.Do(t.Context(), "POST", "/metrics", `{"metric_name":"m","value":1}`, "Idempotency-Key",
+					fmt.Sprint(client, "-", i))
 				if err != nil || a.Status == http.StatusTooManyRequests {
 					return
 				}
@@ -185,7 +193,8 @@ func TestIdempotencyKeys(t *testing.T) {
 		})
 	}
 	sending.Wait()
-	expect(t, c, http.StatusCreated, "POST", "/metrics", `{"metric_name":"orders","value":1}`, "Idempotency-Key", "of another client")
+	expect(t, c, http.StatusCreated, "POST", "/metrics", `{"metric_name":"orders","value":1}`, "Idempotency-Key",
+		"of another client")
 }
 
 // TestAuditTrail looks in the log for who deleted what.

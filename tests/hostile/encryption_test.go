@@ -30,11 +30,14 @@ func BenchmarkClientTLS(b *testing.B) {
 		for _, c := range []struct {
 			name, body string
 			fresh      bool
-		}{{"single", "cpu,host=a usage=1 1722513600000000000", false}, {"batch", lines.String(), false}, {"connect", "cpu,host=a usage=1 1722513600000000000", true}} {
+		}{{"single", "cpu,host=a usage=1 1722513600000000000", false}, {"batch", lines.String(), false}, {
+			"connect", "cpu,host=a usage=1 1722513600000000000", true,
+		}} {
 			b.Run(c.name+"/"+scheme, func(b *testing.B) {
 				before := node.CPUOf(pid)
 				for b.Loop() {
-					req, err := http.NewRequestWithContext(b.Context(), http.MethodPost, scheme+"://"+address+"/write", strings.NewReader(c.body))
+					req, err := http.NewRequestWithContext(b.Context(), http.MethodPost, scheme+"://"+address+"/write",
+						strings.NewReader(c.body))
 					if err != nil {
 						b.Fatal(err)
 					}
@@ -45,7 +48,8 @@ func BenchmarkClientTLS(b *testing.B) {
 						b.Fatal(err)
 					}
 					_, _ = io.Copy(io.Discard, resp.Body)
-					if _ = resp.Body.Close(); resp.StatusCode != http.StatusNoContent {
+					_ = resp.Body.Close()
+					if resp.StatusCode != http.StatusNoContent {
 						b.Fatal(resp.Status)
 					}
 				}
@@ -65,9 +69,11 @@ func serveWith(b *testing.B, scheme string, pair *certs.Pair) (address string, p
 	}
 	_, port, _ := strings.Cut(address, ":")
 	folder := b.TempDir()
-	environment := []string{"AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1", "PORT=" + port, "SHARDS=2", "STORAGE=memory", "DATA_DIR=" + filepath.Join(folder, "data")}
+	environment := []string{"AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1", "PORT=" +
+		port, "SHARDS=2", "STORAGE=memory", "DATA_DIR=" + filepath.Join(folder, "data")}
 	if scheme == "https" {
-		environment = append(environment, "TLS_CERT_FILE="+writeFile(b, folder, "cert", pair.Certificate), "TLS_KEY_FILE="+writeFile(b, folder, "key", pair.Key))
+		environment = append(environment, "TLS_CERT_FILE="+writeFile(b, folder, "cert", pair.Certificate),
+			"TLS_KEY_FILE="+writeFile(b, folder, "key", pair.Key))
 	}
 	p, err := node.Spawn(context.Background(), nodetest.Binary(), environment)
 	if err != nil {
@@ -76,7 +82,8 @@ func serveWith(b *testing.B, scheme string, pair *certs.Pair) (address string, p
 	b.Cleanup(p.Kill)
 	l := &load{transport: &http.Transport{TLSClientConfig: certs.Client(b, nil, pair)}}
 	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		if status, problem := l.send(b.Context(), scheme+"://"+address, node.Token, true); status == http.StatusCreated {
+		if status, problem := l.send(b.Context(), scheme+"://"+address, node.Token,
+			true); status == http.StatusCreated {
 			return address, p.PID()
 		} else if time.Now().After(deadline) {
 			b.Fatalf("%s\n%s", problem, p.Log())

@@ -28,7 +28,8 @@ func TestMain(m *testing.M) {
 // start runs a single node, which takes node.Token, until the end of the test.
 func start(t *testing.T, environment ...string) (*node.Process, *node.Client) {
 	t.Helper()
-	environment = append([]string{"AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1", "SHARDS=2", "STORAGE=memory"}, environment...)
+	environment = append([]string{"AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1", "SHARDS=2", "STORAGE=memory"},
+		environment...)
 	p, err := node.Start(context.Background(), nodetest.Binary(), t.TempDir(), environment...)
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +99,8 @@ func (c *crowd) close() {
 
 // request is the text of an HTTP request with the token.
 func request(line string, headers ...string) string {
-	return strings.Join(append([]string{line + " HTTP/1.1", "Host: localhost", "Authorization: Bearer " + node.Token}, headers...), "\r\n") + "\r\n\r\n"
+	return strings.Join(append([]string{line + " HTTP/1.1", "Host: localhost", "Authorization: Bearer " + node.Token},
+		headers...), "\r\n") + "\r\n\r\n"
 }
 
 // addressOf returns host:port of a node.

@@ -17,7 +17,8 @@ func TestPromQLMemory(t *testing.T) {
 	begin := time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
 	for host := range 10 {
 		expect(t, c, http.StatusCreated, "POST", "/metrics", batch(5000, func(i int) string {
-			return fmt.Sprintf(`{"metric_name":"m","value":%d.%d,"timestamp":%q,"tags":{"host":"%d"}}`, i, host, begin.Add(time.Duration(i)*time.Second).Format(time.RFC3339), host)
+			return fmt.Sprintf(`{"metric_name":"m","value":%d.%d,"timestamp":%q,"tags":{"host":"%d"}}`,
+				i, host, begin.Add(time.Duration(i)*time.Second).Format(time.RFC3339), host)
 		}))
 	}
 	repeated := "(?:" + strings.Repeat(".?", 490) + "){1000}"
@@ -35,7 +36,8 @@ func TestPromQLMemory(t *testing.T) {
 	} {
 		began := time.Now()
 		form := fmt.Sprintf("start=%d&end=%d&step=1&query=%s", begin.Unix(), begin.Unix()+5000, url.QueryEscape(query))
-		a, err := c.Do(t.Context(), "POST", "/api/v1/query_range", form, "Content-Type", "application/x-www-form-urlencoded")
+		a, err := c.Do(t.Context(), "POST", "/api/v1/query_range", form, "Content-Type",
+			"application/x-www-form-urlencoded")
 		memory, memoryErr := node.MemoryOf(p.PID())
 		peak := memory.Peak
 		want := 4
@@ -46,7 +48,9 @@ func TestPromQLMemory(t *testing.T) {
 			t.Errorf("%s: %d %.200s, %v; the node took %d MiB, want at most %d and the status %dxx: %v",
 				name, a.Status, a.Body, err, peak>>20, queriesMemoryMax>>20, want, memoryErr)
 		}
-		t.Logf("%s: %d %.150s after %v, %d MiB", name, a.Status, a.Body, time.Since(began).Round(time.Millisecond), peak>>20)
+		t.Logf("%s: %d %.150s after %v, %d MiB", name, a.Status, a.Body,
+			time.Since(began).Round(time.Millisecond), peak>>20)
 	}
-	expect(t, c, http.StatusOK, "GET", fmt.Sprintf("/api/v1/query?time=%d&query=%s", begin.Unix()+100, url.QueryEscape(`label_replace(m,"a","$1","host","(.*)")`)), "")
+	expect(t, c, http.StatusOK, "GET", fmt.Sprintf("/api/v1/query?time=%d&query=%s", begin.Unix()+100,
+		url.QueryEscape(`label_replace(m,"a","$1","host","(.*)")`)), "")
 }

@@ -52,9 +52,11 @@ func (l *load) post(ctx context.Context, url, body, token string, fresh bool) (s
 func (l *load) run(ctx context.Context, nodes []*fleet.Node) {
 	for i := 0; ctx.Err() == nil; i++ {
 		l.token.RLock()
-		status, problem := l.send(context.WithoutCancel(ctx), "https://"+nodes[i%len(nodes)].Address, l.token.text, i%4 == 0)
+		status, problem := l.send(context.WithoutCancel(ctx), "https://"+nodes[i%len(nodes)].Address,
+			l.token.text, i%4 == 0)
 		l.token.RUnlock()
-		if l.requests.Add(1); status != http.StatusCreated {
+		l.requests.Add(1)
+		if status != http.StatusCreated {
 			l.failed.CompareAndSwap(nil, &problem)
 		}
 	}
@@ -81,22 +83,29 @@ func TestRotation(t *testing.T) {
 	f, err := fleet.New(t.Context(), fleet.Options{
 		Binary: nodetest.Binary(), Folder: folder, Workers: 2, Direct: true, Environment: []string{
 			"SHARDS=2", "STORAGE=memory", "TOKENS_FILE=" + file("tokens", "agent write first-token\n"),
-			"TLS_CERT_FILE=" + file("cert", string(first.Certificate)), "TLS_KEY_FILE=" + file("key", string(first.Key)),
-			"TLS_CLIENT_CA_FILE=" + file("authority", string(authority.Certificate)), // nodes need no certificates for each other
+			"TLS_CERT_FILE=" + file("cert", string(first.Certificate)),
+			"TLS_KEY_FILE=" + file("key", string(first.Key)),
+			// nodes need no certificates for each other
+			"TLS_CLIENT_CA_FILE=" + file("authority", string(authority.Certificate)),
 		},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = f.Close() }()
-	l := &load{transport: &http.Transport{TLSClientConfig: certs.Client(t, certs.New(t, "agent", expires, authority), authority)}}
+	l := &load{transport: &http.Transport{
+		TLSClientConfig: certs.Client(t, certs.New(t, "agent", expires, authority), authority),
+	}}
 	defer l.transport.CloseIdleConnections()
 	l.use("first-token")
 	// everywhere waits until each node responds to a write with this token with the status.
 	everywhere := func(status int, token string) {
 		t.Helper()
 		for _, n := range f.Nodes {
-			await(t, f, func() bool { got, _ := l.send(t.Context(), "https://"+n.Address, token, true); return got == status })
+			await(t, f, func() bool {
+				got, _ := l.send(t.Context(), "https://"+n.Address, token, true)
+				return got == status
+			})
 		}
 	}
 	for _, n := range f.Nodes {

@@ -28,7 +28,8 @@ func TestSQLReachesNothing(t *testing.T) {
 		}
 	}
 	expect(t, c, http.StatusNotFound, "POST", "/sql", "FROM '"+file+"'", "Content-Type", "application/sql")
-	if a := expect(t, c, http.StatusOK, "POST", "/sql", "SELECT 6 * 7 AS answer", "Content-Type", "application/sql"); !strings.Contains(a.Body, `{"answer":42}`) {
+	if a := expect(t, c, http.StatusOK, "POST", "/sql", "SELECT 6 * 7 AS answer", "Content-Type",
+		"application/sql"); !strings.Contains(a.Body, `{"answer":42}`) {
 		t.Errorf("%s, want 42", a.Body)
 	}
 }

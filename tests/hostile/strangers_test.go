@@ -43,11 +43,12 @@ func TestIdleConnections(t *testing.T) {
 	expect(t, c, http.StatusCreated, "POST", "/metrics", `{"metric_name":"m","value":1}`)
 }
 
-// TestIdleConnectionsLeaveFilesForTheLog opens more connections than the node may have files. It must go on: without a file for its
-// log it would end.
+// TestIdleConnectionsLeaveFilesForTheLog opens more connections than the node may have files. It must go on: without a
+// file for its log it would end.
 func TestIdleConnectionsLeaveFilesForTheLog(t *testing.T) {
 	const filesMax = 256
-	p, err := node.Spawn(t.Context(), "/bin/sh", []string{"DATA_DIR=" + t.TempDir(), "PORT=0", "SHARDS=2", "AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1"},
+	p, err := node.Spawn(t.Context(), "/bin/sh",
+		[]string{"DATA_DIR=" + t.TempDir(), "PORT=0", "SHARDS=2", "AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1"},
 		"-c", fmt.Sprintf(`ulimit -n %d && exec "$0"`, filesMax), nodetest.Binary())
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +60,8 @@ func TestIdleConnectionsLeaveFilesForTheLog(t *testing.T) {
 	var idle crowd
 	defer idle.close()
 	for range 2 * filesMax {
-		if _, err := idle.open(t.Context(), addressOf(p), "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"); err != nil {
+		if _, err := idle.open(t.Context(), addressOf(p),
+			"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -85,7 +87,8 @@ func TestUnreadResponses(t *testing.T) {
 		if tcp, ok := conn.(*net.TCPConn); !ok || tcp.SetReadBuffer(2048) != nil {
 			t.Fatalf("%T has no buffer to make small", conn)
 		}
-		if _, err := io.WriteString(conn, strings.Repeat("GET /ui/app.js HTTP/1.1\r\nHost: localhost\r\n\r\n", 400)); err != nil {
+		if _, err := io.WriteString(conn,
+			strings.Repeat("GET /ui/app.js HTTP/1.1\r\nHost: localhost\r\n\r\n", 400)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := conn.Read(make([]byte, 1)); err != nil {
@@ -102,7 +105,8 @@ func TestUnreadResponses(t *testing.T) {
 // TestSilentHandshakes floods both nodes of a cluster that forms with upgrades of which nothing follows.
 func TestSilentHandshakes(t *testing.T) {
 	f, err := fleet.New(t.Context(), fleet.Options{
-		Binary: nodetest.Binary(), Folder: t.TempDir(), Workers: 1, Direct: true, Environment: []string{"SHARDS=2", "STORAGE=memory"},
+		Binary: nodetest.Binary(), Folder: t.TempDir(), Workers: 1, Direct: true,
+		Environment: []string{"SHARDS=2", "STORAGE=memory"},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -144,7 +148,8 @@ func upgradeAndWait(ctx context.Context, address string) {
 		return
 	}
 	_ = resp.Body.Close()
-	conn, err = dial(ctx, address, "127.9.9.9", link+"Connection: Upgrade\r\nUpgrade: "+resp.Header.Get("Upgrade")+"\r\n\r\n")
+	conn, err = dial(ctx, address, "127.9.9.9",
+		link+"Connection: Upgrade\r\nUpgrade: "+resp.Header.Get("Upgrade")+"\r\n\r\n")
 	if err != nil {
 		return
 	}

@@ -39,7 +39,8 @@ func TestDashboards(t *testing.T) {
 		queries = append(queries, fmt.Sprintf("{__name__=%q}", name))
 	}
 	for line := range strings.Lines(read(t, "dashboards")) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			if inner, ok := strings.CutPrefix(line, "query_result("); ok {
 				line = strings.TrimSuffix(inner, ")")
 			}
@@ -56,7 +57,9 @@ func TestDashboards(t *testing.T) {
 	})
 	ours := adapter.New(s, adapter.Options{})
 	for _, text := range queries {
-		panel := adapter.Query{Text: text, Start: scrapeEnd.Add(-28 * time.Minute), End: scrapeEnd, Step: 47 * time.Second}
+		panel := adapter.Query{
+			Text: text, Start: scrapeEnd.Add(-28 * time.Minute), End: scrapeEnd, Step: 47 * time.Second,
+		}
 		table := adapter.Query{Text: text, Start: scrapeEnd, End: scrapeEnd}
 		numbers := 0
 		for _, q := range []adapter.Query{panel, table} {
@@ -123,7 +126,8 @@ func compareValues(t *testing.T, variable []string, ours *adapter.Engine, promet
 	compare("series", got, err, want, found.Err())
 }
 
-// fillBoth scrapes all targets for both storages, and returns the names of their metrics. One half is in files, the other in memory.
+// fillBoth scrapes all targets for both storages, and returns the names of their metrics. One half is in files, the
+// other in memory.
 func fillBoth(t *testing.T, ours *store, prometheus storage.Storage) (names []string) {
 	t.Helper()
 	ours.calm = true

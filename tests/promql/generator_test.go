@@ -31,7 +31,8 @@ func (r random) fill(t *testing.T, to storage.AppenderV2) {
 	t.Helper()
 	for _, name := range randomMetrics {
 		for i := range 12 {
-			ls := labels.FromStrings("__name__", name, "host", fmt.Sprint("h", i), "dc", fmt.Sprint("d", i%3), "rack", strconv.Itoa(i%2))
+			ls := labels.FromStrings("__name__", name, "host", fmt.Sprint("h", i), "dc", fmt.Sprint("d", i%3), "rack",
+				strconv.Itoa(i%2))
 			if i%5 == 0 {
 				ls = labels.FromStrings("__name__", name, "host", fmt.Sprint("h", i))
 			}
@@ -45,7 +46,8 @@ func (r random) fill(t *testing.T, to storage.AppenderV2) {
 		r.buckets(t, to, fmt.Sprint("h", host))
 		r.histograms(t, to, fmt.Sprint("h", host))
 	}
-	r.series(t, to, labels.FromStrings("__name__", "level", "host", "h0", "__unit__", "m"), "level") // equal to another but for its unit
+	// equal to another but for its unit
+	r.series(t, to, labels.FromStrings("__name__", "level", "host", "h0", "__unit__", "m"), "level")
 	if err := to.Commit(); err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +89,8 @@ func (r random) buckets(t *testing.T, to storage.AppenderV2, host string) {
 		for i, le := range bounds {
 			added += float64(r.IntN(5))
 			counts[i] += added
-			if _, err := to.Append(0, labels.FromStrings("__name__", "waits_bucket", "host", host, "le", le), 0, at, counts[i], nil, nil, storage.AppendV2Options{}); err != nil {
+			if _, err := to.Append(0, labels.FromStrings("__name__", "waits_bucket", "host", host, "le", le), 0, at,
+				counts[i], nil, nil, storage.AppendV2Options{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -150,7 +153,9 @@ func (r random) query() adapter.Query {
 	case 10:
 		text = r.others()
 	}
-	q := adapter.Query{Text: text, Start: time.UnixMilli(r.Int64N(4 * hour)), Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute}
+	q := adapter.Query{
+		Text: text, Start: time.UnixMilli(r.Int64N(4 * hour)), Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute,
+	}
 	q.End = q.Start
 	if r.IntN(4) > 0 {
 		q.Step = time.Duration(1+r.IntN(20*60)) * time.Second
@@ -172,7 +177,8 @@ func (r random) unordered(top string) string {
 
 // subquery returns a function of a subquery of an expression, or of several in each other.
 func (r random) subquery(of string) string {
-	f := r.one("max_over_time", "min_over_time", "count_over_time", "last_over_time", "absent_over_time", "present_over_time")
+	f := r.one("max_over_time", "min_over_time", "count_over_time", "last_over_time", "absent_over_time",
+		"present_over_time")
 	after := r.one("", "", "", " offset 7m", " offset -90s", " @ 7200", " @ start()")
 	text := fmt.Sprintf("%s((%s)[%s]%s)", f, of, r.one("10m:1m", "1h:7m", "3m:", "20s:5m", "61m:45s"), after)
 	if r.IntN(5) == 0 {
@@ -183,25 +189,31 @@ func (r random) subquery(of string) string {
 
 // others returns a query of native histograms, or of several metrics.
 func (r random) others() string {
-	several := r.one(`{__name__=~".+"}`, `{host="h2"}`, `{__name__=~"level|requests_total"}`, `{dc="d1",__name__!="odd"}`, `{dc="none"}`)
+	several := r.one(`{__name__=~".+"}`, `{host="h2"}`, `{__name__=~"level|requests_total"}`,
+		`{dc="d1",__name__!="odd"}`, `{dc="none"}`)
 	if r.IntN(3) == 0 {
 		several = "last_over_time(" + several + "[20m])"
 	}
 	return r.one(
-		"sizes", "sum(rate(sizes[5m]))", "histogram_quantile(0.9, increase(sizes[1h]))", "timestamp(sizes)", "resets(sizes[7m])",
-		"rate(sizes[10m:1m])", "rate(level[10m:1m])", "timestamp(level)", "level > 0", `count_values("v", round(level, 10))`,
-		"count by (__name__) ("+several+")", "max by (__name__, dc) ("+several+")", "count("+several+")", "min without (host) ("+several+")",
+		"sizes", "sum(rate(sizes[5m]))", "histogram_quantile(0.9, increase(sizes[1h]))",
+		"timestamp(sizes)", "resets(sizes[7m])",
+		"rate(sizes[10m:1m])", "rate(level[10m:1m])", "timestamp(level)", "level > 0",
+		`count_values("v", round(level, 10))`,
+		"count by (__name__) ("+several+")", "max by (__name__, dc) ("+several+")", "count("+several+")",
+		"min without (host) ("+several+")",
 	)
 }
 
-// arithmetic returns operators, so many deep at most. Sums may differ in their last bits, which a difference would show: so there are none.
+// arithmetic returns operators, so many deep at most. Sums may differ in their last bits, which a difference would
+// show: so there are none.
 func (r random) arithmetic(depth int) string {
 	side := func() string {
 		if depth > 1 && r.IntN(4) == 0 {
 			return "(" + r.arithmetic(depth-1) + ")"
 		}
 		of := r.one(randomMetrics...) + r.one("", "", `{dc="d1"}`, `{host="h3"}`, `{host=~"h[1-3]"}`)
-		return fmt.Sprintf(r.one("%s", "%s", "%s offset 7m", "count_over_time(%s[5m])", "max by (dc) (%s)", "min without (rack) (%s)", "count(%s)", "abs(%s)"), of)
+		return fmt.Sprintf(r.one("%s", "%s", "%s offset 7m", "count_over_time(%s[5m])", "max by (dc) (%s)",
+			"min without (rack) (%s)", "count(%s)", "abs(%s)"), of)
 	}
 	op := r.one("+", "-", "*", "/", "%", "^", "atan2")
 	switch r.IntN(6) {
@@ -210,8 +222,10 @@ func (r random) arithmetic(depth int) string {
 	case 1:
 		return r.one("0", "2.5") + " " + op + " " + side()
 	}
-	matching := r.one("", "", "on (host)", "on (host, __name__)", "on ()", "ignoring (rack)", "ignoring (rack, dc)", "on (dc) group_left", "on () group_right (dc)",
-		"on (host) group_left (rack, none)", "ignoring (host, rack) group_right (rack)", "on (host) group_left (__name__)")
+	matching := r.one("", "", "on (host)", "on (host, __name__)", "on ()", "ignoring (rack)", "ignoring (rack, dc)",
+		"on (dc) group_left", "on () group_right (dc)",
+		"on (host) group_left (rack, none)", "ignoring (host, rack) group_right (rack)",
+		"on (host) group_left (__name__)")
 	if strings.HasSuffix(matching, "group_left") {
 		matching += " ()"
 	}
@@ -226,27 +240,33 @@ func (r random) top() string {
 		of, around = r.one("level % 2 * 0", "(level % 3) ^ 0.5", "topk(9, level)"), r.one("count(%s)", "min(%s)")
 	}
 	grouping := r.one("", "", "by (dc)", "by (rack, dc)", "without (host)", "by (__name__)", "without ()")
-	text := fmt.Sprintf("%s %s (%s, %s)", r.one("topk", "bottomk"), grouping, r.one("1", "2", "3", "5", "2.5", "0", "100", "NaN", "(4)", "time() % 3"), of)
+	text := fmt.Sprintf("%s %s (%s, %s)", r.one("topk", "bottomk"), grouping,
+		r.one("1", "2", "3", "5", "2.5", "0", "100", "NaN", "(4)", "time() % 3"), of)
 	return fmt.Sprintf(around, r.unordered(text))
 }
 
 // quantile returns a histogram_quantile, also of buckets that are missing, fall or have no bounds.
 func (r random) quantile() string {
-	of := r.one("waits_bucket", "rate(waits_bucket[5m])", "max by (le) (waits_bucket)", "max by (le, host) (increase(waits_bucket[9m]))", "level", "1 / waits_bucket",
+	of := r.one("waits_bucket", "rate(waits_bucket[5m])", "max by (le) (waits_bucket)",
+		"max by (le, host) (increase(waits_bucket[9m]))", "level", "1 / waits_bucket",
 		`waits_bucket{le!="+Inf"}`, `waits_bucket{host="h1"} * 0`, "topk(99, waits_bucket)")
-	return fmt.Sprintf(r.one("histogram_quantile(%s, %s)", "histogram_quantile(%s, %s) * 1000"), r.one("0", "0.5", "0.9", "0.99", "1", "2", "NaN"), of)
+	return fmt.Sprintf(r.one("histogram_quantile(%s, %s)", "histogram_quantile(%s, %s) * 1000"),
+		r.one("0", "0.5", "0.9", "0.99", "1", "2", "NaN"), of)
 }
 
 // aggregation returns a random one, or only what it would be of.
 func (r random) aggregation() string {
-	selector := r.one(randomMetrics...) + r.one("", "", `{dc="d1"}`, `{host=~"h[1-4]"}`, `{rack!=""}`, `{rack=""}`, `{dc="none"}`)
+	selector := r.one(randomMetrics...) + r.one("", "", `{dc="d1"}`, `{host=~"h[1-4]"}`, `{rack!=""}`, `{rack=""}`,
+		`{dc="none"}`)
 	after := r.one("", "", "", "", "", "", " offset 7m", " offset -3m", " @ 7200", " @ end()")
 	of := selector + after
 	if r.IntN(4) > 0 {
 		call := r.one(
-			"rate(%s)", "increase(%s)", "delta(%s)", "irate(%s)", "idelta(%s)", "changes(%s)", "resets(%s)", "deriv(%s)",
+			"rate(%s)", "increase(%s)", "delta(%s)", "irate(%s)", "idelta(%s)", "changes(%s)", "resets(%s)",
+			"deriv(%s)",
 			"sum_over_time(%s)", "avg_over_time(%s)", "min_over_time(%s)", "max_over_time(%s)", "count_over_time(%s)",
-			"last_over_time(%s)", "present_over_time(%s)", "stddev_over_time(%s)", "stdvar_over_time(%s)", "predict_linear(%s, 600)",
+			"last_over_time(%s)", "present_over_time(%s)", "stddev_over_time(%s)", "stdvar_over_time(%s)",
+			"predict_linear(%s, 600)",
 			"quantile_over_time("+r.one("0", "0.5", "0.95", "1", "1.5")+", %s)",
 		)
 		of = fmt.Sprintf(call, selector+"["+r.one("20s", "1m", "5m", "1h", "100m", "3m1s500ms", "6h")+"]"+after)
@@ -255,6 +275,7 @@ func (r random) aggregation() string {
 		return of
 	}
 	op := r.one("sum", "avg", "min", "max", "count", "stddev")
-	grouping := r.one("", "by (dc)", "by (host)", "by (rack, dc)", "without (host)", "without (dc, rack)", "by ()", "without ()", "by (nothing)")
+	grouping := r.one("", "by (dc)", "by (host)", "by (rack, dc)", "without (host)", "without (dc, rack)", "by ()",
+		"without ()", "by (nothing)")
 	return strings.TrimSpace(fmt.Sprintf("%s %s (%s)", op, grouping, of))
 }

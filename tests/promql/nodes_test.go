@@ -48,12 +48,15 @@ func TestNodesAgreeWithPrometheus(t *testing.T) {
 				points := 0
 				for i := range *queriesFlag {
 					q := r.query()
-					points += compare(t, q, queryNode(t.Context(), nodes[i%size].Client, q), queryPrometheus(t.Context(), prometheus, q))
+					points += compare(t, q, queryNode(t.Context(), nodes[i%size].Client, q),
+						queryPrometheus(t.Context(), prometheus, q))
 				}
-				if t.Logf("%s: %d queries, %d points compared", where, *queriesFlag, points); points < 10**queriesFlag {
+				t.Logf("%s: %d queries, %d points compared", where, *queriesFlag, points)
+				if points < 10**queriesFlag {
 					t.Error("too little was compared")
 				}
-				if a, err := nodes[0].Client.Do(t.Context(), http.MethodPost, "/cluster/flush", ""); err != nil || a.Status >= 300 {
+				if a, err := nodes[0].Client.Do(t.Context(), http.MethodPost, "/cluster/flush", ""); err != nil ||
+					a.Status >= 300 {
 					t.Fatalf("flush: %+v, %v", a, err)
 				}
 			}
@@ -66,7 +69,9 @@ func startNodes(t *testing.T, count int) []*fleet.Node {
 	t.Helper()
 	f, err := fleet.New(t.Context(), fleet.Options{
 		Binary: nodetest.Binary(), Folder: t.TempDir(), Workers: count - 1, Direct: true,
-		Environment: []string{"SHARDS=4", "REPLICATION_FACTOR=1", "QUERY_CACHE_MEMORY_LIMIT=0", "QUERY_MEMORY_LIMIT=16MiB"},
+		Environment: []string{
+			"SHARDS=4", "REPLICATION_FACTOR=1", "QUERY_CACHE_MEMORY_LIMIT=0", "QUERY_MEMORY_LIMIT=16MiB",
+		},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +94,8 @@ func startNodes(t *testing.T, count int) []*fleet.Node {
 type asSent struct{ storage.AppenderV2 }
 
 func (a asSent) Append(
-	ref storage.SeriesRef, ls labels.Labels, start, at int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, o storage.AppendV2Options,
+	ref storage.SeriesRef, ls labels.Labels, start, at int64, v float64, h *histogram.Histogram,
+	fh *histogram.FloatHistogram, o storage.AppendV2Options,
 ) (storage.SeriesRef, error) {
 	if v == 0 {
 		v = 0
@@ -106,10 +112,12 @@ type remoteWriter struct {
 }
 
 func (w *remoteWriter) Append(
-	_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, h *histogram.Histogram, _ *histogram.FloatHistogram, _ storage.AppendV2Options,
+	_ storage.SeriesRef, ls labels.Labels, _, at int64, v float64, h *histogram.Histogram, _ *histogram.FloatHistogram,
+	_ storage.AppendV2Options,
 ) (storage.SeriesRef, error) {
 	if !labels.Equal(ls, w.last) {
-		w.last, w.request.Timeseries = ls, append(w.request.Timeseries, prompb.TimeSeries{Labels: prompb.FromLabels(ls, nil)})
+		w.last, w.request.Timeseries = ls, append(w.request.Timeseries,
+			prompb.TimeSeries{Labels: prompb.FromLabels(ls, nil)})
 	}
 	series := &w.request.Timeseries[len(w.request.Timeseries)-1]
 	if h != nil {
@@ -141,7 +149,8 @@ func queryNode(ctx context.Context, c *node.Client, q adapter.Query) response {
 	path, form := "/api/v1/query", url.Values{"query": {q.Text}, "time": {seconds(q.Start.UnixMilli())}}
 	if q.Step > 0 {
 		path, form = "/api/v1/query_range", url.Values{
-			"query": {q.Text}, "start": form["time"], "end": {seconds(q.End.UnixMilli())}, "step": {seconds(q.Step.Milliseconds())},
+			"query": {q.Text}, "start": form["time"], "end": {seconds(q.End.UnixMilli())},
+			"step": {seconds(q.Step.Milliseconds())},
 		}
 	}
 	if q.Lookback > 0 {

@@ -51,7 +51,10 @@ func queryPrometheus(ctx context.Context, in storage.Queryable, q adapter.Query)
 	defer query.Close()
 	result := query.Exec(ctx)
 	warnings, infos := result.Warnings.AsStrings(q.Text, 0, 0)
-	return response{points: pointsOf(&adapter.Result{Value: result.Value}), remarks: slices.Concat(warnings, infos), err: result.Err}
+	return response{
+		points: pointsOf(&adapter.Result{Value: result.Value}), remarks: slices.Concat(warnings, infos),
+		err: result.Err,
+	}
 }
 
 // randomFill writes the random samples of a seed.
@@ -118,7 +121,8 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 		for _, disable := range []bool{false, true} {
 			l := &limited{store: s, bytesMax: 150 << 10}
 			options := adapter.Options{DisablePushdown: disable, MemoryBytesMax: l.bytesMax}
-			engines[fmt.Sprintf("%s, little memory, pushdown %t", name, !disable)], small = adapter.New(l, options), append(small, l)
+			engines[fmt.Sprintf("%s, little memory, pushdown %t", name, !disable)], small = adapter.New(l, options),
+				append(small, l)
 		}
 	}
 	r := random{Rand: rand.New(rand.NewPCG(seed, 4)), anyOrder: true}
@@ -132,11 +136,13 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 				rejected++
 				continue
 			}
-			if got.err == nil && want.err != nil && strings.Contains(name, "little") && hasSubquery.MatchString(q.Text) {
+			if got.err == nil && want.err != nil && strings.Contains(name, "little") &&
+				hasSubquery.MatchString(q.Text) {
 				continue // The failing step of the subquery may lie between two slices, where no step needs it.
 			}
 			failed := t.Failed()
-			if points += compare(t, q, got, want); t.Failed() != failed {
+			points += compare(t, q, got, want)
+			if t.Failed() != failed {
 				t.Logf("the first difference is of: %s", name)
 			}
 		}
@@ -147,7 +153,8 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 	}
 	for _, l := range small {
 		if l.held != 0 || l.batches == 0 || l.pages == 0 {
-			t.Errorf("%d bytes still held, %d batches and %d pages, want 0 and some of the others", l.held, l.batches, l.pages)
+			t.Errorf("%d bytes still held, %d batches and %d pages, want 0 and some of the others",
+				l.held, l.batches, l.pages)
 		}
 	}
 }
@@ -177,10 +184,15 @@ func TestLargeRangesAreSliced(t *testing.T) {
 	const memory = 400 << 10
 	small := &limited{store: s, bytesMax: memory}
 	for _, e := range []*adapter.Engine{
-		adapter.New(small, adapter.Options{MemoryBytesMax: memory}), adapter.New(busy{small}, adapter.Options{MemoryBytesMax: 4 * memory}),
+		adapter.New(small, adapter.Options{MemoryBytesMax: memory}),
+		adapter.New(busy{small}, adapter.Options{MemoryBytesMax: 4 * memory}),
 	} {
-		for _, text := range []string{"count(level > 0)", "count(level @ 7200 > 0)", "max_over_time(count(odd < 1)[10m:5s])"} {
-			q := adapter.Query{Text: text, Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 4 * time.Second}
+		for _, text := range []string{
+			"count(level > 0)", "count(level @ 7200 > 0)", "max_over_time(count(odd < 1)[10m:5s])",
+		} {
+			q := adapter.Query{
+				Text: text, Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 4 * time.Second,
+			}
 			if compare(t, q, execQuery(t.Context(), e, q), queryPrometheus(t.Context(), prometheus, q)) == 0 {
 				t.Errorf("%s is empty", text)
 			}
@@ -189,6 +201,7 @@ func TestLargeRangesAreSliced(t *testing.T) {
 	all := adapter.Query{Text: "level", Start: time.UnixMilli(0), End: time.UnixMilli(4 * hour), Step: 2 * time.Second}
 	got := execQuery(t.Context(), adapter.New(small, adapter.Options{MemoryBytesMax: memory}), all)
 	if got.err == nil || fault.From(got.err).Code() != "question_too_large" || small.held != 0 {
-		t.Errorf("a result that exceeds the memory: %v, and %d bytes held, want the limit of the query and none", got.err, small.held)
+		t.Errorf("a result that exceeds the memory: %v, and %d bytes held, want the limit of the query and none",
+			got.err, small.held)
 	}
 }

@@ -73,7 +73,9 @@ func replace(ctx context.Context, from storage.Queryable, query promql.Query) er
 }
 
 // NewInstantQuery implements promqltest's engine.
-func (e *pushdownEngine) NewInstantQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, text string, at time.Time) (promql.Query, error) {
+func (e *pushdownEngine) NewInstantQuery(
+	ctx context.Context, q storage.Queryable, opts promql.QueryOpts, text string, at time.Time,
+) (promql.Query, error) {
 	from, ok := e.over(q)
 	query, err := e.Engine.NewInstantQuery(ctx, from, opts, text, at)
 	if err == nil && ok {
@@ -83,7 +85,10 @@ func (e *pushdownEngine) NewInstantQuery(ctx context.Context, q storage.Queryabl
 }
 
 // NewRangeQuery implements promqltest's engine.
-func (e *pushdownEngine) NewRangeQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, text string, start, end time.Time, step time.Duration) (promql.Query, error) {
+func (e *pushdownEngine) NewRangeQuery(
+	ctx context.Context, q storage.Queryable, opts promql.QueryOpts, text string, start, end time.Time,
+	step time.Duration,
+) (promql.Query, error) {
 	from, ok := e.over(q)
 	query, err := e.Engine.NewRangeQuery(ctx, from, opts, text, start, end, step)
 	if err == nil && ok {

@@ -55,7 +55,8 @@ func TestPushedQueriesAgree(t *testing.T) {
 				q := r.query()
 				points += compareResponses(t, q, plain, pushed)
 			}
-			t.Logf("%d aggregations pushed down, %d rejected, %d points compared", counting.pushed, counting.rejected, points)
+			t.Logf("%d aggregations pushed down, %d rejected, %d points compared",
+				counting.pushed, counting.rejected, points)
 			if counting.pushed < randomQueries/4 || counting.rejected == 0 || points < 10*randomQueries {
 				t.Error("too little was compared")
 			}
@@ -86,16 +87,21 @@ func TestNewestSamplesSuffice(t *testing.T) {
 	s := openStore(t)
 	t.Cleanup(func() { _ = s.Close() })
 	r.fill(t, s.AppenderV2(t.Context()))
-	all, newest, points := adapter.New(whole{s}, adapter.Options{DisablePushdown: true}), adapter.New(s, adapter.Options{DisablePushdown: true}), 0
+	all, newest, points := adapter.New(whole{s}, adapter.Options{DisablePushdown: true}), adapter.New(s,
+		adapter.Options{DisablePushdown: true}), 0
 	for range randomQueries {
-		selector := r.one(`{__name__=~".+"}`, `{host="h3"}`, `{dc!=""}`, "level", "odd", "sizes", `{__name__!="level"}`) + r.one("", "", " offset 7m", " offset -3m", " @ 14300")
-		text := r.one("", "count by (__name__) ", "group by (host) ", "topk(2, count by (__name__) ", "(timestamp", "-", "count_over_time((", "absent") + "(" + selector + ")"
+		selector := r.one(`{__name__=~".+"}`, `{host="h3"}`, `{dc!=""}`, "level", "odd", "sizes",
+			`{__name__!="level"}`) + r.one("", "", " offset 7m", " offset -3m", " @ 14300")
+		text := r.one("", "count by (__name__) ", "group by (host) ", "topk(2, count by (__name__) ", "(timestamp", "-",
+			"count_over_time((", "absent") + "(" + selector + ")"
 		text += strings.Repeat(")", strings.Count(text, "(")-strings.Count(text, ")"))
 		if strings.HasPrefix(text, "count_over_time") {
 			text = strings.TrimSuffix(text, ")") + "[3m:1m])"
 		}
 		at := time.UnixMilli(4*hour + r.Int64N(hour/5) - hour/7)
-		points += compareResponses(t, adapter.Query{Text: text, Start: at, End: at, Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute}, all, newest)
+		points += compareResponses(t, adapter.Query{
+			Text: text, Start: at, End: at, Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute,
+		}, all, newest)
 	}
 	if points < 3*randomQueries {
 		t.Errorf("only %d points were compared", points)

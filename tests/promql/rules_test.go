@@ -92,11 +92,12 @@ groups:
   - {alert: High, expr: load > 5, for: 2m, keep_firing_for: 3m, annotations: {is: "{{ $value }}"}}
 `
 
-// TestRulesOfPromtool evaluates the rules that promtool is tested with, over this system's storage. After each evaluation another node
-// takes the group over, which must change nothing.
+// TestRulesOfPromtool evaluates the rules that promtool is tested with, over this system's storage. After each
+// evaluation another node takes the group over, which must change nothing.
 func TestRulesOfPromtool(t *testing.T) {
 	t.Parallel()
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/prometheus/prometheus").Output()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}",
+		"github.com/prometheus/prometheus").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +109,10 @@ func TestRulesOfPromtool(t *testing.T) {
 		}
 	}
 	files := []string{filepath.Join(own, "keep-test.yml")}
-	for _, name := range []string{"unittest.yml", "at-modifier-test.yml", "negative-offset-test.yml", "no-test-group-interval.yml", "start-time-test.yml", "rules_run_no_fuzzy.yml"} {
+	for _, name := range []string{
+		"unittest.yml", "at-modifier-test.yml", "negative-offset-test.yml", "no-test-group-interval.yml",
+		"start-time-test.yml", "rules_run_no_fuzzy.yml",
+	} {
 		files = append(files, filepath.Join(folder, name))
 	}
 	if !testing.Short() {
@@ -131,10 +135,11 @@ func TestRulesOfPromtool(t *testing.T) {
 		}
 		for i, one := range all.Tests {
 			for _, takeovers := range []bool{false, true} {
-				t.Run(fmt.Sprintf("%s/%d %s/takeovers=%v", filepath.Base(file), i, one.Name, takeovers), func(t *testing.T) {
-					t.Parallel()
-					one.run(t, all, takeovers)
-				})
+				t.Run(fmt.Sprintf("%s/%d %s/takeovers=%v", filepath.Base(file), i, one.Name, takeovers),
+					func(t *testing.T) {
+						t.Parallel()
+						one.run(t, all, takeovers)
+					})
 			}
 		}
 	}
@@ -188,7 +193,9 @@ func (rt ruleTest) groups(t *testing.T, all ruleTests) (groups []rule.Group) {
 		}
 		groups = append(groups, of...)
 	}
-	slices.SortStableFunc(groups, func(a, b rule.Group) int { return slices.Index(all.Order, a.Name) - slices.Index(all.Order, b.Name) })
+	slices.SortStableFunc(groups, func(a, b rule.Group) int {
+		return slices.Index(all.Order, a.Name) - slices.Index(all.Order, b.Name)
+	})
 	return groups
 }
 
@@ -305,12 +312,16 @@ func (rt ruleTest) checkAlerts(t *testing.T, shown [][]rule.Status, at, step tim
 		slices.Sort(got)
 		slices.Sort(wanted)
 		if !slices.Equal(got, wanted) {
-			t.Errorf("%s at %v:\n%s\nwant\n%s", want.Name, time.Duration(want.At), strings.Join(got, "\n"), strings.Join(wanted, "\n"))
+			t.Errorf("%s at %v:\n%s\nwant\n%s", want.Name, time.Duration(want.At), strings.Join(got, "\n"),
+				strings.Join(wanted, "\n"))
 		}
 	}
 }
 
-func (rt ruleTest) checkQueries(t *testing.T, query func(context.Context, string, time.Time) (promql.Vector, error), p parser.Parser, start time.Time) {
+func (rt ruleTest) checkQueries(
+	t *testing.T, query func(context.Context, string, time.Time) (promql.Vector, error), p parser.Parser,
+	start time.Time,
+) {
 	t.Helper()
 	for _, q := range rt.Queries {
 		found, err := query(t.Context(), q.Text, start.Add(time.Duration(q.At)))
@@ -336,7 +347,8 @@ func (rt ruleTest) checkQueries(t *testing.T, query func(context.Context, string
 				same = err == nil && got.H != nil && got.H.Equals(values[0].Histogram)
 			}
 			if !ok || !same {
-				t.Errorf("%s at %v: %s is %v %v (%v), want %v%s", q.Text, time.Duration(q.At), ls, got.F, got.H, ok, w.Value, w.Histogram)
+				t.Errorf("%s at %v: %s is %v %v (%v), want %v%s", q.Text, time.Duration(q.At), ls, got.F, got.H, ok,
+					w.Value, w.Histogram)
 			}
 		}
 		if len(found) != len(q.Wanted) {

@@ -51,7 +51,8 @@ func kubernetes() (all []object) {
 		all = append(all, object{kind: "node", names: []string{"$node", `node="` + host + `"`}})
 	}
 	for _, namespace := range []string{"shop", "tools"} {
-		all = append(all, object{kind: "workload", names: []string{"$workload", `namespace="` + namespace + `",deployment="web"`}})
+		all = append(all,
+			object{kind: "workload", names: []string{"$workload", `namespace="` + namespace + `",deployment="web"`}})
 	}
 	for i, pod := range []struct {
 		namespace, name, host string
@@ -64,10 +65,14 @@ func kubernetes() (all []object) {
 		{"tools", "agent-ddddd", "db-2", [2]int{}},
 	} {
 		labels := fmt.Sprintf(`namespace="%s",pod="%s"`, pod.namespace, pod.name)
-		names := []string{"$pod", labels, "$host", pod.host, "$owner", pod.name[:strings.LastIndexByte(pod.name, '-')], "$uid", fmt.Sprint("uid-", i)}
+		names := []string{
+			"$pod", labels, "$host", pod.host, "$owner", pod.name[:strings.LastIndexByte(pod.name, '-')], "$uid",
+			fmt.Sprint("uid-", i),
+		}
 		all = append(all, object{kind: "pod", silent: pod.silent, names: names})
 		for _, container := range []string{"main", "proxy"} {
-			names := append([]string{"$container", labels + `,container="` + container + `"`, "$name", container}, names...)
+			names := append([]string{"$container", labels + `,container="` + container + `"`, "$name", container},
+				names...)
 			all = append(all, object{kind: "container", silent: pod.silent, names: names})
 		}
 	}
@@ -92,7 +97,8 @@ func targets(t *testing.T) (all []target) {
 		kind, _, _ := strings.Cut(head, ":")
 		kinds[kind] = lines
 	}
-	node, postgres, nginx, blackbox, program := read(t, "node"), read(t, "postgres"), read(t, "nginx"), read(t, "blackbox"), read(t, "go")
+	node, postgres, nginx, blackbox, program := read(t, "node"), read(t, "postgres"), read(t, "nginx"),
+		read(t, "blackbox"), read(t, "go")
 	for _, host := range []target{
 		{instance: "db-1"}, {instance: "db-2", down: [2]int{60, 75}}, {instance: "web-1", restarted: 90},
 	} {
@@ -102,13 +108,23 @@ func targets(t *testing.T) (all []target) {
 	}
 	all = append(
 		all,
-		target{job: "postgres", instance: "db-1:9187", text: postgres, restarted: 50}, target{job: "postgres", instance: "db-2:9187", text: postgres, down: [2]int{60, 75}},
+		target{job: "postgres", instance: "db-1:9187", text: postgres, restarted: 50}, target{
+			job: "postgres", instance: "db-2:9187", text: postgres, down: [2]int{60, 75},
+		},
 		target{job: "nginx", instance: "web-1:9113", text: nginx, restarted: 90},
-		target{job: "blackbox", instance: "https://shop.example", text: blackbox}, target{job: "blackbox", instance: "https://pay.example/health", text: blackbox},
-		target{job: "shop", instance: "web-1:8080", text: program, restarted: 120}, target{job: "shop", instance: "db-1:8080", text: program},
+		target{job: "blackbox", instance: "https://shop.example", text: blackbox}, target{
+			job: "blackbox", instance: "https://pay.example/health", text: blackbox,
+		},
+		target{job: "shop", instance: "web-1:8080", text: program, restarted: 120}, target{
+			job: "shop", instance: "db-1:8080", text: program,
+		},
 	)
 	for i, o := range kubernetes() {
-		all = append(all, target{job: "kubernetes", instance: fmt.Sprint("10.0.0.", i), down: o.silent, text: strings.NewReplacer(o.names...).Replace(kinds[o.kind])})
+		all = append(all,
+			target{
+				job: "kubernetes", instance: fmt.Sprint("10.0.0.", i), down: o.silent,
+				text: strings.NewReplacer(o.names...).Replace(kinds[o.kind]),
+			})
 	}
 	return all
 }
@@ -124,7 +140,9 @@ type scraped struct {
 
 var (
 	countsByName = regexp.MustCompile(`_(total|bucket|sum|count)$`)
-	stillByName  = regexp.MustCompile(`(?i)total_bytes|_(size|max|limit|capacity|spec|created|start_time|boot_time|expiry)|resource|allocatable|quota|version|status_code|replicas`)
+	stillByName  = regexp.MustCompile(
+		`(?i)total_bytes|_(size|max|limit|capacity|spec|created|start_time|boot_time|expiry)|resource|allocatable|quota|version|status_code|replicas`,
+	)
 )
 
 // parse returns the series of a target.
@@ -154,9 +172,11 @@ func (g *target) parse(t *testing.T) (all []scraped) {
 			name := s.labels.Get(model.MetricNameLabel)
 			kind, typed := types[name]
 			// Counters of the kernel have no type.
-			s.counter = kind == model.MetricTypeCounter || typed && kind == model.MetricTypeUnknown || !typed && countsByName.MatchString(name)
+			s.counter = kind == model.MetricTypeCounter || typed && kind == model.MetricTypeUnknown ||
+				!typed && countsByName.MatchString(name)
 			s.still = !s.counter && (s.first == 0 || s.first == 1 || stillByName.MatchString(name))
-			s.labels = labels.NewBuilder(s.labels).Set("job", g.job).Set("instance", g.instance).Set("cluster", "prod").Labels()
+			s.labels = labels.NewBuilder(s.labels).Set("job", g.job).Set("instance", g.instance).
+				Set("cluster", "prod").Labels()
 			hash := fnv.New32a()
 			_, _ = hash.Write([]byte(s.labels.String()))
 			s.hash = hash.Sum32()
@@ -167,7 +187,8 @@ func (g *target) parse(t *testing.T) (all []scraped) {
 	return append(all, scraped{labels: up, first: 1, still: true})
 }
 
-// at returns the value in a scrape. Of counters it is what they counted: grown is how much the target did since it began.
+// at returns the value in a scrape. Of counters it is what they counted: grown is how much the target did since it
+// began.
 func (s *scraped) at(scrape int, grown float64, began bool) float64 {
 	value := s.first
 	switch {
@@ -195,7 +216,8 @@ func (g *target) scrape(t *testing.T, random *rand.Rand, into ...storage.Appende
 	offset := random.Int64N(scrapeInterval)
 	grown, was := 0.0, false
 	for scrape := range scrapes {
-		if grown += 0.004 * random.Float64(); scrape == g.restarted {
+		grown += 0.004 * random.Float64()
+		if scrape == g.restarted {
 			grown = 0
 		}
 		responses := scrape < g.down[0] || scrape >= g.down[1]

@@ -37,7 +37,8 @@ type store struct {
 	calm   bool // all stays in memory
 }
 
-// newStore returns an empty store for some lines of Prometheus' tests, which want some 280. With -short they have no files.
+// newStore returns an empty store for some lines of Prometheus' tests, which want some 280. With -short they have no
+// files.
 func newStore(tb testing.TB) storage.Storage {
 	tb.Helper()
 	if testing.Short() {
@@ -119,7 +120,10 @@ type batch struct {
 }
 
 // Append implements storage.AppenderV2.
-func (a *appender) Append(_ storage.SeriesRef, ls labels.Labels, start, at int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, _ storage.AppendV2Options) (storage.SeriesRef, error) {
+func (a *appender) Append(
+	_ storage.SeriesRef, ls labels.Labels, start, at int64, v float64, h *histogram.Histogram,
+	fh *histogram.FloatHistogram, _ storage.AppendV2Options,
+) (storage.SeriesRef, error) {
 	series, err := adapter.SeriesOf(ls)
 	if err != nil {
 		return 0, err
@@ -156,7 +160,8 @@ func (b *batch) add(series metric.Series, at int64, values []float64) {
 	}
 	b.begins = append(b.begins, len(b.Series))
 	for i, v := range values {
-		b.Series, b.Timestamps, b.Values = append(b.Series, number), append(b.Timestamps, at+int64(i)), append(b.Values, v)
+		b.Series, b.Timestamps, b.Values = append(b.Series, number), append(b.Timestamps, at+int64(i)),
+			append(b.Values, v)
 	}
 }
 
@@ -177,7 +182,8 @@ func (a *appender) commit(ctx context.Context) error {
 			}
 			b.begins = b.begins[n:]
 			part := outbound.Columns{
-				Keys: b.Keys, Series: b.Series[first:end], Timestamps: b.Timestamps[first:end], Values: b.Values[first:end], Replace: true,
+				Keys: b.Keys, Series: b.Series[first:end], Timestamps: b.Timestamps[first:end],
+				Values: b.Values[first:end], Replace: true,
 			}
 			if err := a.store.data.Append(ctx, id, part); err != nil {
 				return err

@@ -16,7 +16,13 @@ func (d permitted) covers(release, request, place string) bool {
 
 // allowed lists all differences. Each breaks programs, so it is also in CHANGELOG.md, with a migration.
 var allowed = []permitted{
-	{"301cb36", "GET /aggregate?metric=cpu_usage&agg=p95&approx=1", "body.approximate.relative_error", "quantiles are exact now"},
-	{"301cb36", "GET /metrics/unit_of_lines", "body.timestamp", "seconds without precision= were taken for nanoseconds, which is a time in 1970"},
+	{
+		"301cb36",
+		"GET /aggregate?metric=cpu_usage&agg=p95&approx=1",
+		"body.approximate.relative_error",
+		"quantiles are exact now",
+	},
+	{"301cb36", "GET /metrics/unit_of_lines", "body.timestamp", "seconds without precision= were taken for " +
+		"nanoseconds, which is a time in 1970"},
 	{"301cb36", "$ --help", "body.", "the program has commands now; the options of the server are in serve --help"},
 }

@@ -71,7 +71,8 @@ func (a response) rejected() bool {
 
 // momentary are members whose value says how far a node or its program is, so that it is another one in each release.
 var momentary = []string{
-	"applied", "clock_offset_ms", "commit", "digests", "disk_free_bytes", "duration_ms", "epoch", "format_level", "goVersion", "index", "lag",
+	"applied", "clock_offset_ms", "commit", "digests", "disk_free_bytes", "duration_ms", "epoch", "format_level",
+	"goVersion", "index", "lag",
 	"last_heard_ms", "samples_read", "slowest_ms", "term", "total_ms", "version",
 }
 
@@ -82,7 +83,8 @@ func lasting(value any, failed bool, within string) any {
 	case map[string]any:
 		for name, member := range v {
 			_, text := member.(string)
-			if !failed && (slices.Contains(momentary, name) || name == "errorMessage" || name == "to" && within == "spans") ||
+			if !failed &&
+				(slices.Contains(momentary, name) || name == "errorMessage" || name == "to" && within == "spans") ||
 				failed && text && (name == "message" || name == "error" || name == "reason" && within == "errors") {
 				v[name] = kindOf(member)
 				continue
@@ -175,8 +177,10 @@ func TestCompare(t *testing.T) {
 	}
 	f(`200`, `200 {"X-New":"1"}`+"\n"+`{"new":1}`, "")
 	f(`200 {"X-Old":"1"}`, `200 {"X-New":"1"}`, "header.X-Old")
-	f("200\n"+`{"a":1,"b":[{"c":"<number>"},{"d":"<string>"}]}`, "200\n"+`{"a":1.0,"b":[{"c":7,"e":0},{"d":"x"}],"f":{}}`, "")
-	f("200\n"+`{"a":1,"b":[{"c":"<number>"},{"d":"x"}],"e":null}`, "200\n"+`{"a":2,"b":[{"c":"7"},{}]}`, "body.a body.b[0].c body.b[1].d body.e")
+	f("200\n"+`{"a":1,"b":[{"c":"<number>"},{"d":"<string>"}]}`,
+		"200\n"+`{"a":1.0,"b":[{"c":7,"e":0},{"d":"x"}],"f":{}}`, "")
+	f("200\n"+`{"a":1,"b":[{"c":"<number>"},{"d":"x"}],"e":null}`, "200\n"+`{"a":2,"b":[{"c":"7"},{}]}`,
+		"body.a body.b[0].c body.b[1].d body.e")
 	f("200\n"+`[1]`, "200\n"+`[1,2]`, "body")
 	f("200\n"+`{"a":null}`, "200\n"+`{"a":{}}`, "body.a")
 	f("200\n"+`{"a":{}}`, "200\n"+`{"a":null}`, "body.a")

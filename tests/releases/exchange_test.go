@@ -37,7 +37,8 @@ func parse(text string) (list []exchange, err error) {
 		}
 		var e exchange
 		request, responseText, _ := strings.Cut(block, "\n"+responseMark)
-		if e.request = request; responseText != "" {
+		e.request = request
+		if responseText != "" {
 			if e.response, err = parseResponse(responseText); err != nil {
 				return nil, fmt.Errorf("%s: %w", request, err)
 			}

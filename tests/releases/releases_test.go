@@ -61,8 +61,12 @@ func TestReleases(t *testing.T) {
 			unseen := slices.DeleteFunc(slices.Clone(allowed), func(d permitted) bool { return d.release != release })
 			for i, was := range recorded {
 				compare(was.response, replayed[i].response, func(place, difference string) {
-					unseen = slices.DeleteFunc(unseen, func(d permitted) bool { return d.covers(release, was.request, place) })
-					if !slices.ContainsFunc(allowed, func(d permitted) bool { return d.covers(release, was.request, place) }) {
+					unseen = slices.DeleteFunc(unseen, func(d permitted) bool {
+						return d.covers(release, was.request, place)
+					})
+					if !slices.ContainsFunc(allowed, func(d permitted) bool {
+						return d.covers(release, was.request, place)
+					}) {
 						t.Errorf("%s\n%s %s", was.request, place, difference)
 					}
 				})

@@ -99,7 +99,8 @@ func (s *server) send(ctx context.Context, text string) (a response, err error) 
 		if found == nil {
 			break
 		}
-		if header.Set(found[1], found[2]); found[2] == noHeader {
+		header.Set(found[1], found[2])
+		if found[2] == noHeader {
 			header.Del(found[1])
 		}
 		rest = more
@@ -129,7 +130,8 @@ func (s *server) send(ctx context.Context, text string) (a response, err error) 
 		return a, errors.New("the response has no X-Request-Id")
 	}
 	return response{
-		status: resp.StatusCode, header: headersOf(resp.Header), body: read(resp.Header.Get("Content-Type"), string(body)),
+		status: resp.StatusCode, header: headersOf(resp.Header),
+		body:   read(resp.Header.Get("Content-Type"), string(body)),
 		absent: resp.StatusCode == http.StatusNotFound && strings.Contains(string(body), `"route_not_found"`),
 	}, nil
 }
@@ -146,7 +148,8 @@ func headersOf(all http.Header) map[string]any {
 			}
 			header[name] = methods
 		case name == "X-Content-Type-Options", name == "X-Request-Id":
-		case strings.HasPrefix(name, "X-"), slices.Contains([]string{"Content-Type", "Location", "Retry-After", "Www-Authenticate"}, name):
+		case strings.HasPrefix(name, "X-"),
+			slices.Contains([]string{"Content-Type", "Location", "Retry-After", "Www-Authenticate"}, name):
 			header[name] = value
 		}
 	}

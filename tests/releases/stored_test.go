@@ -47,10 +47,13 @@ const expiryMax = 2 * time.Minute
 var revision = regexp.MustCompile(`"revision":\d+`)
 
 // memberEnvironment starts a cluster of one node, which others could join: only such clusters have a key to change.
-var memberEnvironment = []string{"NODE_ID=node-1", "NODE_ROLE=control", "AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1", "SHARDS=2", "METRIC_SPREAD=2"}
+var memberEnvironment = []string{
+	"NODE_ID=node-1", "NODE_ROLE=control", "AUTH_TOKEN=" + node.Token, "BIND_ADDR=127.0.0.1", "SHARDS=2",
+	"METRIC_SPREAD=2",
+}
 
-// flushed is what a release has in its files: numbers at the ends of their range, two at one time, and a sample that has
-// expired by the retention that follows.
+// flushed is what a release has in its files: numbers at the ends of their range, two at one time, and a sample that
+// has expired by the retention that follows.
 const flushed = `POST /metrics
 [{"metric_name":"room","value":-3.5,"timestamp":"2025-11-27T10:00:00.000001Z","tags":{"host":"a","ü":"\"1\\"}},
 {"metric_name":"room","value":-3.5,"timestamp":"2025-11-27T10:00:00.000001Z","tags":{"host":"a","ü":"\"1\\"}},
@@ -84,8 +87,8 @@ POST /cluster/key
 
 POST /cluster/flush`
 
-// logged is what is in the Raft log only when the release is killed: deletions, of a whole metric and in part, keyed writes,
-// and a value that replaces another.
+// logged is what is in the Raft log only when the release is killed: deletions, of a whole metric and in part, keyed
+// writes, and a value that replaces another.
 const logged = `DELETE /metrics/gone
 
 DELETE /metrics/partly?from=2025-11-27T10:01:00Z&to=2025-11-27T10:01:30Z
@@ -145,7 +148,8 @@ func TestStored(t *testing.T) {
 			t.Parallel()
 			file, data := filepath.Join(t.TempDir(), "backup.tar"), filepath.Join(t.TempDir(), "data")
 			must(t, decompress(backup, func(r io.Reader) error { return writeFile(file, r) }))
-			restore := exec.CommandContext(t.Context(), nodetest.Binary(), "backup", "restore", file, "--data-dir", data)
+			restore := exec.CommandContext(t.Context(), nodetest.Binary(), "backup", "restore", file,
+				"--data-dir", data)
 			if out, err := restore.CombinedOutput(); err != nil {
 				t.Fatalf("restore: %v\n%s", err, out)
 			}
@@ -156,8 +160,8 @@ func TestStored(t *testing.T) {
 	}
 }
 
-// checkStored starts the program twice on a directory, because the second start reads what the first wrote: in the release's
-// forms, and in the newest ones after the upgrade.
+// checkStored starts the program twice on a directory, because the second start reads what the first wrote: in the
+// release's forms, and in the newest ones after the upgrade.
 func checkStored(t *testing.T, data string, recorded []exchange, monitored *monitoring) {
 	t.Helper()
 	hook := startWebhook(t, "")
@@ -171,7 +175,9 @@ func checkStored(t *testing.T, data string, recorded []exchange, monitored *moni
 			now, err := s.execAll(t.Context(), recorded)
 			must(t, err)
 			for i, was := range recorded {
-				compare(was.response, now[i].response, func(place, difference string) { t.Errorf("%s: %s\n%s %s", when, was.request, place, difference) })
+				compare(was.response, now[i].response, func(place, difference string) {
+					t.Errorf("%s: %s\n%s %s", when, was.request, place, difference)
+				})
 			}
 		}
 		check("after the start")
@@ -215,7 +221,9 @@ func checkEnded(t *testing.T, data string, recorded []exchange, monitored *monit
 		now, err := s.execAll(t.Context(), recorded)
 		must(t, err)
 		for i, was := range recorded {
-			compare(was.response, now[i].response, func(place, difference string) { t.Errorf("ended: %s\n%s %s", was.request, place, difference) })
+			compare(was.response, now[i].response, func(place, difference string) {
+				t.Errorf("ended: %s\n%s %s", was.request, place, difference)
+			})
 		}
 		c := node.NewClient(s.url, 1)
 		own, err := c.Do(t.Context(), http.MethodGet, "/metrics", "")
@@ -240,7 +248,8 @@ func store(t *testing.T, folder string) {
 		t.Helper()
 		a, err := s.exec(t.Context(), request)
 		must(t, err)
-		repeatable := strings.HasPrefix(request, "GET ") || strings.Contains(request, "\nIdempotency-Key: ") || strings.Contains(request, "\n"+binaryMark)
+		repeatable := strings.HasPrefix(request, "GET ") || strings.Contains(request, "\nIdempotency-Key: ") ||
+			strings.Contains(request, "\n"+binaryMark)
 		switch {
 		case a.absent:
 			t.Logf("skipped, because the release does not have it: %.50q", request)
@@ -325,16 +334,23 @@ func remoteWrite(t *testing.T) string {
 		return prompb.TimeSeries{Labels: []prompb.Label{{Name: "__name__", Value: name}, {Name: "host", Value: "a"}}}
 	}
 	special, histograms := series("special"), series("duration_seconds")
-	for i, v := range []float64{math.NaN(), math.Float64frombits(value.StaleNaN), math.Inf(1), math.Inf(-1), math.Copysign(0, -1)} {
+	for i, v := range []float64{
+		math.NaN(), math.Float64frombits(value.StaleNaN), math.Inf(1), math.Inf(-1), math.Copysign(0, -1),
+	} {
 		special.Samples = append(special.Samples, prompb.Sample{Value: v, Timestamp: at + int64(i)})
 	}
-	special.Exemplars = []prompb.Exemplar{{Labels: []prompb.Label{{Name: "trace_id", Value: "x"}}, Value: 1, Timestamp: at}}
+	special.Exemplars = []prompb.Exemplar{
+		{Labels: []prompb.Label{{Name: "trace_id", Value: "x"}}, Value: 1, Timestamp: at},
+	}
 	histograms.Histograms = []prompb.Histogram{
-		prompb.FromIntHistogram(at, tsdbutil.GenerateTestHistogram(1)), prompb.FromFloatHistogram(at+1, tsdbutil.GenerateTestFloatHistogram(2)),
+		prompb.FromIntHistogram(at, tsdbutil.GenerateTestHistogram(1)),
+		prompb.FromFloatHistogram(at+1, tsdbutil.GenerateTestFloatHistogram(2)),
 	}
 	request := prompb.WriteRequest{
 		Timeseries: []prompb.TimeSeries{special, histograms},
-		Metadata:   []prompb.MetricMetadata{{Type: prompb.MetricMetadata_GAUGE, MetricFamilyName: "special", Help: "Not numbers.", Unit: "none"}},
+		Metadata: []prompb.MetricMetadata{
+			{Type: prompb.MetricMetadata_GAUGE, MetricFamilyName: "special", Help: "Not numbers.", Unit: "none"},
+		},
 	}
 	plain, err := request.Marshal()
 	must(t, err)

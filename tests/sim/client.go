@@ -97,14 +97,16 @@ func (op *operation) try() {
 		op.after(100*time.Millisecond, op.try)
 		return
 	}
-	if op.attempts++; op.attempts == 1 {
+	op.attempts++
+	if op.attempts == 1 {
 		op.began = op.now
 	}
 	request := inbound.RecordRequest{Idempotency: op.key, Replace: op.replaces}
 	for _, s := range op.samples {
 		request.Observations = append(request.Observations, s.observation)
 	}
-	a := &attempt{op: op, node: n, write: ingest.NewWrite(request, startOfTime+metric.Timestamp((op.now+n.skew).Microseconds()), ingest.OwnKeys)}
+	a := &attempt{op: op, node: n, write: ingest.NewWrite(request,
+		startOfTime+metric.Timestamp((op.now+n.skew).Microseconds()), ingest.OwnKeys)}
 	if op.deletion != nil {
 		a.write = ingest.NewDeletion(*op.deletion)
 	}
@@ -195,7 +197,8 @@ func (op *operation) handleResponse(reply inbound.RecordReply, err error) {
 		op.failf("operation %d: a key with other content returned %+v, %v", op.id, reply, err)
 	case err == nil && op.original != nil:
 		if reply != op.original.reply {
-			op.failf("operation %d returned %+v when it was sent again, %+v before", op.original.id, reply, op.original.reply)
+			op.failf("operation %d returned %+v when it was sent again, %+v before",
+				op.original.id, reply, op.original.reply)
 		}
 	case err == nil:
 		op.acknowledged(reply)
@@ -350,7 +353,8 @@ func (c *client) checkRead(r *replica, series metric.Series, must map[float64]bo
 			return
 		}
 		if d := c.history.deletedBefore(s, began); d != nil {
-			c.failf("node %d shard %d: a read of %s gave %v, which operation %d deleted", r.node.id, r.shard, series.Key(), v, d.id)
+			c.failf("node %d shard %d: a read of %s gave %v, which operation %d deleted",
+				r.node.id, r.shard, series.Key(), v, d.id)
 		}
 		delete(must, v)
 		s.seen = true
@@ -361,7 +365,8 @@ func (c *client) checkRead(r *replica, series metric.Series, must map[float64]bo
 		}
 	}
 	if len(must) > 0 {
-		c.failf("node %d shard %d: a read of %s gave %d samples and missed %d that were acknowledged or read before it began",
+		c.failf("node %d shard %d: a read of %s gave %d samples and missed %d that were acknowledged or read "+
+			"before it began",
 			r.node.id, r.shard, series.Key(), len(got), len(must))
 	}
 }

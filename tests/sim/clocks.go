@@ -19,7 +19,8 @@ const (
 	keepEvery  = 200 * time.Millisecond
 )
 
-// keeper does what the leader of the meta group does: it has the real retention clock, and moves the cut-offs of all shards.
+// keeper does what the leader of the meta group does: it has the real retention clock, and moves the cut-offs of all
+// shards.
 type keeper struct {
 	on     bool
 	rng    *rand.Rand // its own, so that runs without it draw what they drew before
@@ -34,12 +35,13 @@ func (n *node) wall() metric.Timestamp {
 	return startOfTime + metric.Timestamp((n.now + n.skew + n.jump).Microseconds())
 }
 
-// startKeeper draws whether wall clocks are wrong in this run, and from the start. In some runs the cluster is new, in others
-// it has stood still for some hours.
+// startKeeper draws whether wall clocks are wrong in this run, and from the start. In some runs the cluster is new, in
+// others it has stood still for some hours.
 func (w *world) startKeeper(seed uint64) {
 	k := &w.keeper
 	k.before, k.rng = metric.TimestampMin, rand.New(rand.NewPCG(seed, 0xc10c))
-	if k.on = k.rng.IntN(3) == 0; !k.on {
+	k.on = k.rng.IntN(3) == 0
+	if !k.on {
 		return
 	}
 	if k.rng.IntN(2) == 0 {

@@ -37,7 +37,9 @@ func (w *world) place() error {
 	}
 	founders := members[:w.swarm.nodes]
 	var err error
-	w.state, err = cluster.NewState(cluster.Blueprint{ClusterID: "sim", Shards: w.shards, ReplicationFactor: replicasWanted}, founders, 1)
+	w.state, err = cluster.NewState(cluster.Blueprint{
+		ClusterID: "sim", Shards: w.shards, ReplicationFactor: replicasWanted,
+	}, founders, 1)
 	if err != nil {
 		return err
 	}
@@ -93,7 +95,10 @@ func (w *world) replicas(id int) []*replica {
 func (w *world) whole() bool {
 	for s := range w.swarm.shards {
 		p := w.state.Shard(shard.ID(s))
-		lost := slices.ContainsFunc(p.Replicas, func(r cluster.Replica) bool { n := w.named(r.Node); return n.dead || n.shards[s].lacks() })
+		lost := slices.ContainsFunc(p.Replicas, func(r cluster.Replica) bool {
+			n := w.named(r.Node)
+			return n.dead || n.shards[s].lacks()
+		})
 		if !p.Settled || lost || len(p.Replicas) < min(replicasWanted, w.swarm.nodes) {
 			return false
 		}
@@ -122,7 +127,8 @@ func (w *world) wipe() {
 	for s, r := range n.shards {
 		r.disk, r.fetched = memory.NewDisk(), nil
 		replica, on := w.state.Shard(shard.ID(s)).On(n.name)
-		if r.id = uint64(replica.ID); !on {
+		r.id = uint64(replica.ID)
+		if !on {
 			continue
 		}
 		if w.mutant == ReusedID {

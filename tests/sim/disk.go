@@ -46,7 +46,8 @@ func copyWrites(writes []multiraft.LogWrite) []multiraft.LogWrite {
 		entries := make([]*raftpb.Entry, len(copies[i].Entries))
 		for j, e := range copies[i].Entries {
 			entries[j] = &raftpb.Entry{
-				Index: new(e.GetIndex()), Term: new(e.GetTerm()), Type: e.GetType().Enum(), Data: append([]byte(nil), e.GetData()...),
+				Index: new(e.GetIndex()), Term: new(e.GetTerm()), Type: e.GetType().Enum(),
+				Data: append([]byte(nil), e.GetData()...),
 			}
 		}
 		copies[i].Entries = entries
@@ -134,7 +135,8 @@ func (i logImage) apply(w *multiraft.LogWrite) error {
 	}
 	if t := w.Truncate; t != nil {
 		if t.Index < g.state.First() || t.Index > g.state.Last {
-			return fmt.Errorf("truncation of %s at %d is outside [%d, %d]", w.Group, t.Index, g.state.First(), g.state.Last)
+			return fmt.Errorf("truncation of %s at %d is outside [%d, %d]",
+				w.Group, t.Index, g.state.First(), g.state.Last)
 		}
 		g.entries = append([]*raftpb.Entry(nil), g.entries[t.Index-g.state.Truncated.Index:]...)
 		g.state.Truncated = *t
@@ -157,7 +159,8 @@ func (d *logDisk) Entries(id multiraft.GroupID, lo, hi, bytesMax uint64) ([]*raf
 	var bytes uint64
 	var entries []*raftpb.Entry
 	for _, e := range g.entries[lo-g.state.First() : hi-g.state.First()] {
-		if bytes += uint64(len(e.GetData())); bytes > bytesMax && len(entries) > 0 {
+		bytes += uint64(len(e.GetData()))
+		if bytes > bytesMax && len(entries) > 0 {
 			break
 		}
 		entries = append(entries, e)

@@ -108,7 +108,8 @@ func (w *world) heal() {
 		for _, to := range w.nodes {
 			w.links[link{from.id, to.id}].cut = false
 		}
-		if from.frozen = 0; !from.up && !from.dead {
+		from.frozen = 0
+		if !from.up && !from.dead {
 			from.start()
 		}
 	}
@@ -120,8 +121,10 @@ func (w *world) level() bool {
 		replicas := w.replicas(id)
 		want := replicas[0]
 		for _, r := range replicas {
-			if !r.up || !want.up || r.id == 0 || r.retired || want.retired || r.applying || len(r.jobs) > 0 || r.machine.Applied(r.shard) != want.machine.Applied(r.shard) ||
-				r.core.Status().Commit != want.core.Status().Commit || r.core.Status().Applied != r.core.Status().Commit {
+			if !r.up || !want.up || r.id == 0 || r.retired || want.retired || r.applying || len(r.jobs) > 0 ||
+				r.machine.Applied(r.shard) != want.machine.Applied(r.shard) ||
+				r.core.Status().Commit != want.core.Status().Commit ||
+				r.core.Status().Applied != r.core.Status().Commit {
 				return false
 			}
 		}
@@ -142,7 +145,8 @@ func (w *world) stuck() string {
 				fmt.Fprintf(&b, "\nnode %d shard %d replica %d has retired", n.id, r.shard, r.id)
 				continue
 			}
-			fmt.Fprintf(&b, "\nnode %d shard %d replica %d: %+v, applied by the machine %d, %d proposals and %d writes open",
+			fmt.Fprintf(&b,
+				"\nnode %d shard %d replica %d: %+v, applied by the machine %d, %d proposals and %d writes open",
 				n.id, r.shard, r.id, r.core.Status(), r.machine.Applied(r.shard), len(r.proposals), len(n.writes))
 		}
 	}

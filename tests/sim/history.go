@@ -71,7 +71,8 @@ func (h *history) again(w *world) *operation {
 	}
 	op := &operation{world: w, id: len(h.ops), key: original.key, original: original}
 	op.samples = original.samples
-	if op.forged = w.chance(0.3); op.forged {
+	op.forged = w.chance(0.3)
+	if op.forged {
 		op.key = &inbound.Idempotency{Key: original.key.Key, Digest: sha256.Sum256([]byte("forged"))}
 	}
 	h.ops = append(h.ops, op)
@@ -211,10 +212,13 @@ func (w *world) checkReplicas(id int) {
 		otherState, err := r.machine.State(r.shard)
 		r.must(err, "state")
 		if digest != other {
-			w.failf("shard %d: nodes %d and %d hold different samples at index %d", id, first.node.id, r.node.id, state.Index)
+			w.failf("shard %d: nodes %d and %d hold different samples at index %d",
+				id, first.node.id, r.node.id, state.Index)
 		}
-		if !bytes.Equal(state.Machine, otherState.Machine) || state.LogTime != otherState.LogTime || state.Term != otherState.Term {
-			w.failf("shard %d: the state machines of nodes %d and %d differ at index %d", id, first.node.id, r.node.id, state.Index)
+		if !bytes.Equal(state.Machine, otherState.Machine) || state.LogTime != otherState.LogTime ||
+			state.Term != otherState.Term {
+			w.failf("shard %d: the state machines of nodes %d and %d differ at index %d",
+				id, first.node.id, r.node.id, state.Index)
 		}
 	}
 	w.note(state.Index, uint64(state.LogTime))

@@ -68,7 +68,8 @@ func (r *replica) loseTail() {
 	entries, err := r.log.Entries(r.group, last, last+1, 1)
 	r.must(err, "read entries")
 	hard := &raftpb.HardState{
-		Term: new(log.HardState.GetTerm()), Vote: new(log.HardState.GetVote()), Commit: new(min(log.HardState.GetCommit(), last)),
+		Term: new(log.HardState.GetTerm()), Vote: new(log.HardState.GetVote()),
+		Commit: new(min(log.HardState.GetCommit(), last)),
 	}
 	// An entry replaces all that follow it.
 	r.must(r.log.Write([]multiraft.LogWrite{{Group: r.group, HardState: hard, Entries: entries}}), "lose entries")
@@ -117,7 +118,9 @@ func (w *world) replaceRetired() {
 			if at, on := p.On(n.name); !n.up || !r.retired || !on || uint64(at.ID) != r.id || !p.Settled {
 				continue
 			}
-			if err := w.state.Apply(cluster.Move{Group: cluster.ShardGroup(r.shard), From: n.name, To: n.name, Epoch: p.Epoch}); err != nil {
+			if err := w.state.Apply(cluster.Move{
+				Group: cluster.ShardGroup(r.shard), From: n.name, To: n.name, Epoch: p.Epoch,
+			}); err != nil {
 				w.failf("replace: %w", err)
 				return
 			}

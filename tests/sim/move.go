@@ -101,7 +101,8 @@ func (w *world) drain() {
 // rebuilt, as long as there are enough nodes.
 func (w *world) killWhileFilled() {
 	// A drain may leave two replicas, of which none may die.
-	thin := slices.ContainsFunc(w.state.Nodes(), cluster.Node.Draining) || len(w.state.UnderReplicated(func(cluster.NodeID) bool { return false })) > 0
+	thin := slices.ContainsFunc(w.state.Nodes(), cluster.Node.Draining) ||
+		len(w.state.UnderReplicated(func(cluster.NodeID) bool { return false })) > 0
 	left := 0
 	for _, n := range w.nodes {
 		if !n.dead {

@@ -80,7 +80,10 @@ func (n *node) propose(id shard.ID, data []byte, done func(outcome []byte, err e
 
 // forward carries a gateway's request to the node that it believes to lead the shard, and the response back. Unless n
 // crashes, done is called once, with the response or an unknown outcome.
-func (n *node) forward(id shard.ID, data []byte, by func(r *replica, data []byte, done func([]byte, error)), done func(outcome []byte, err error)) {
+func (n *node) forward(
+	id shard.ID, data []byte, by func(r *replica, data []byte, done func([]byte, error)),
+	done func(outcome []byte, err error),
+) {
 	responded := false
 	respond := func(outcome []byte, err error) {
 		if !responded {

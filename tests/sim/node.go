@@ -109,7 +109,8 @@ func (n *node) start() {
 	n.gateway = ingest.NewGateway(n.world.shards, n.world)
 	n.registrar = ingest.NewRegistrar(leaders{}, keys{n})
 	for _, r := range n.hosted() {
-		if r.start(); n.err != nil {
+		r.start()
+		if n.err != nil {
 			return
 		}
 	}

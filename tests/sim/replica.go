@@ -112,7 +112,8 @@ func (r *replica) recover() (multiraft.Recovery, error) {
 		return multiraft.Recovery{}, err
 	}
 	return multiraft.Recover(r.log, r.group, multiraft.AppliedPoint{
-		LogPoint: multiraft.LogPoint{Index: state.Index, Term: state.Term}, LogTime: state.LogTime, Membership: state.Membership,
+		LogPoint: multiraft.LogPoint{Index: state.Index, Term: state.Term}, LogTime: state.LogTime,
+		Membership: state.Membership,
 	})
 }
 
@@ -201,7 +202,8 @@ func (r *replica) step() {
 		r.failf("node %d: replica %d of shard %d has committed entries that a majority lost", r.node.id, r.id, r.shard)
 	}
 	if status := r.core.Status(); status.Leads != r.leads {
-		if r.leads = status.Leads; r.leads {
+		r.leads = status.Leads
+		if r.leads {
 			r.counts.Elections++
 		}
 	}
@@ -235,7 +237,8 @@ func (r *replica) apply(a *multiraft.Apply) {
 	}
 	for _, e := range a.Entries {
 		r.counts.Applied++
-		r.note(uint64(r.now), r.node.id, r.id, uint64(r.shard), e.Index, e.Term, uint64(e.LogTime), uint64(len(e.Commands)))
+		r.note(uint64(r.now), r.node.id, r.id, uint64(r.shard), e.Index, e.Term, uint64(e.LogTime),
+			uint64(len(e.Commands)))
 		for _, c := range e.Commands {
 			_, _ = r.trace.Write(c)
 		}
@@ -321,12 +324,14 @@ func (r *replica) flush() {
 func (r *replica) makeSnapshot() {
 	r.after(r.about(20*time.Millisecond), func() {
 		r.machine.Cut(r.shard)
-		if r.flush(); r.err != nil {
+		r.flush()
+		if r.err != nil {
 			return
 		}
 		data := snapshotData{disk: r.disk.Clone()}
 		var err error
-		if data.state, err = memory.New(memory.Options{Disk: data.disk}).Open(context.Background(), r.shard); err != nil {
+		if data.state, err = memory.New(memory.Options{Disk: data.disk}).
+			Open(context.Background(), r.shard); err != nil {
 			r.must(err, "snapshot")
 			return
 		}

@@ -79,7 +79,8 @@ func (op *operation) retainAll() {
 						return
 					}
 					taken = true
-					if open--; open == 0 {
+					open--
+					if open == 0 {
 						op.over, op.ended = true, op.now
 						op.done()
 					}
@@ -100,7 +101,8 @@ func (w *world) removeEmpty() {
 	}
 	id := shard.ID(round / removeEvery % w.swarm.shards)
 	proposal := command.EncodeRemoveEmpty()
-	if turn := round / removeEvery / w.swarm.shards; turn%2 == 0 { // Even series in use end, so that they return at once.
+	if turn := round / removeEvery / w.swarm.shards; turn%2 == 0 {
+		// Even series in use end, so that they return at once.
 		proposal = command.EncodeEnd(outbound.Ending{Before: metric.TimestampMax, Limit: 1 + turn*turn})
 	}
 	n.propose(id, proposal, func([]byte, error) {})
@@ -117,7 +119,8 @@ func (w *world) checkSeries(a, b *replica) {
 	a.store.NumberSeries(a.shard, keys, own)
 	b.store.NumberSeries(b.shard, keys, other)
 	if !slices.Equal(own, other) || a.store.CountSeries(a.shard) != b.store.CountSeries(b.shard) {
-		w.failf("shard %d: nodes %d and %d number the series %q %d and %d, of %+v and %+v", a.shard, a.node.id, b.node.id, keys,
+		w.failf("shard %d: nodes %d and %d number the series %q %d and %d, of %+v and %+v",
+			a.shard, a.node.id, b.node.id, keys,
 			own, other, a.store.CountSeries(a.shard), b.store.CountSeries(b.shard))
 	}
 	w.counts.Removed += max(0, int(slices.Max(append(own, 0)))-len(own))
@@ -138,7 +141,9 @@ func (op *operation) checkAge(err error) {
 		}
 		before = newest.cutoff()
 	}
-	old := slices.ContainsFunc(op.samples, func(x *written) bool { return isAged(x) && x.observation.At(0).Timestamp() < before })
+	old := slices.ContainsFunc(op.samples, func(x *written) bool {
+		return isAged(x) && x.observation.At(0).Timestamp() < before
+	})
 	rejected := err != nil && fault.From(err).Code() == "timestamp_expired"
 	if err == nil && old && op.original == nil {
 		op.failf("operation %d: samples were acknowledged that are older than the cut-off %v", op.id, before)

@@ -72,7 +72,8 @@ func (h *history) rewrite(w *world) *operation {
 	case 6, 7:
 		return h.age(w)
 	case 1, 2:
-		return h.add(w, h.maybeKey(w), []metric.Series{h.doomed[w.rng.IntN(len(h.doomed))], h.doomed[w.rng.IntN(len(h.doomed))]})
+		return h.add(w, h.maybeKey(w),
+			[]metric.Series{h.doomed[w.rng.IntN(len(h.doomed))], h.doomed[w.rng.IntN(len(h.doomed))]})
 	default:
 		return h.set(w)
 	}

@@ -57,7 +57,8 @@ func TestSim(t *testing.T) {
 		counts.add(result.Counts)
 		if result.Err != nil {
 			report(t, seed, result.Err)
-			if failures++; failures == 5 {
+			failures++
+			if failures == 5 {
 				t.Fatalf("stopping after %d failing seeds", failures)
 			}
 		}
@@ -123,7 +124,8 @@ func TestDeterminism(t *testing.T) {
 	for seed := uint64(1); seed <= 6; seed++ {
 		first, second := run(t, seed, None), run(t, seed, None)
 		if first.Trace != second.Trace || first.Counts != second.Counts {
-			t.Errorf("seed=%d: traces %x %+v and %x %+v, want equal", seed, first.Trace, first.Counts, second.Trace, second.Counts)
+			t.Errorf("seed=%d: traces %x %+v and %x %+v, want equal", seed, first.Trace, first.Counts, second.Trace,
+				second.Counts)
 		}
 	}
 }

@@ -50,7 +50,8 @@ const (
 	ReusedID
 	// CutoffsOnlyRise sends all cut-offs under one epoch, in which a longer retention changes nothing.
 	CutoffsOnlyRise
-	// MovesNotReplanned keeps a placement until its last change has settled, also when the node that it waits for is lost.
+	// MovesNotReplanned keeps a placement until its last change has settled, also when the node that it waits for is
+	// lost.
 	MovesNotReplanned
 	// CutoffsFollowClocks computes cut-offs from what the wall clocks show.
 	CutoffsFollowClocks
@@ -205,7 +206,8 @@ func (w *world) until(limit time.Duration, done func() bool) bool {
 			w.now = limit
 			return false
 		}
-		if w.counts.Events++; w.counts.Events > eventsMax {
+		w.counts.Events++
+		if w.counts.Events > eventsMax {
 			w.failf("%w", errLimit)
 			return false
 		}
@@ -384,24 +386,28 @@ func (w *world) play() {
 	w.heal()
 	const patience = 60 * time.Second
 	if !w.until(w.now+patience, func() bool { return w.idle() && w.whole() }) && w.err == nil {
-		w.failf("after %v without faults operations are still under way or replicas are missing: %s", patience, w.stuck())
+		w.failf("after %v without faults operations are still under way or replicas are missing: %s",
+			patience, w.stuck())
 	}
 	// A minority stays away: the others must do without it.
 	var away *node
 	if len(w.nodes) > 1 && w.chance(0.5) {
-		if away = w.anyNode(); away.dead {
+		away = w.anyNode()
+		if away.dead {
 			away = nil
 		} else {
 			away.crash()
 		}
 	}
-	if w.probeAll(); !w.until(w.now+patience, w.idle) && w.err == nil {
+	w.probeAll()
+	if !w.until(w.now+patience, w.idle) && w.err == nil {
 		w.failf("after %v without faults a shard takes no writes: %s", patience, w.stuck())
 	}
 	if away != nil && w.err == nil {
 		away.start()
 	}
-	if w.probeAll(); !w.until(w.now+patience, func() bool { return w.idle() && w.whole() && w.level() }) && w.err == nil {
+	w.probeAll()
+	if !w.until(w.now+patience, func() bool { return w.idle() && w.whole() && w.level() }) && w.err == nil {
 		w.failf("after %v without faults replicas differ in what they applied: %s", patience, w.stuck())
 	}
 	if w.err == nil {

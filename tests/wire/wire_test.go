@@ -74,7 +74,8 @@ func newHost(t *testing.T, name string, incarnation uint64) *host {
 		t.Fatal(err)
 	}
 	h := &host{listener: l, got: make(chan *raftpb.Message, 1024)}
-	if h.node, err = cluster.NewNode(id, cluster.Worker, l.Addr().String(), cluster.Incarnation(incarnation)); err != nil {
+	if h.node, err = cluster.NewNode(id, cluster.Worker, l.Addr().String(),
+		cluster.Incarnation(incarnation)); err != nil {
 		t.Fatal(err)
 	}
 	h.reach.Store(l.Addr().String())
@@ -100,7 +101,8 @@ func stateOf(t *testing.T, hosts []*host) *cluster.State {
 	if err != nil {
 		t.Fatal(err)
 	}
-	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "cluster", Shards: shards, ReplicationFactor: 1}, nodes, 1)
+	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "cluster", Shards: shards, ReplicationFactor: 1}, nodes,
+		1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,11 +155,16 @@ func (h *host) start(t *testing.T, hosts []*host) {
 		Return(outbound.ReplicaDigest{Index: uint64(h.node.Incarnation())}, nil).AnyTimes()
 	calls := rpc.NewServer(own, log)
 	sender := stream.NewSnapshotSender(shelf{}, nil, 0)
-	links := link.NewServer(link.ServerOptions{Keyring: ring, Log: log, Acceptors: map[link.Purpose]func(context.Context, *link.Conn){
-		link.RPC:      calls.Accept,
-		link.Raft:     func(ctx context.Context, c *link.Conn) { _ = h.transport.Serve(ctx, c.Peer().Node.ID(), c) },
-		link.Snapshot: func(ctx context.Context, c *link.Conn) { _ = sender.Serve(ctx, c) },
-	}})
+	links := link.NewServer(link.ServerOptions{
+		Keyring: ring, Log: log,
+		Acceptors: map[link.Purpose]func(context.Context, *link.Conn){
+			link.RPC: calls.Accept,
+			link.Raft: func(ctx context.Context, c *link.Conn) {
+				_ = h.transport.Serve(ctx, c.Peer().Node.ID(), c)
+			},
+			link.Snapshot: func(ctx context.Context, c *link.Conn) { _ = sender.Serve(ctx, c) },
+		},
+	})
 	h.run(t, links, calls)
 }
 

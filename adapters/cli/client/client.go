@@ -62,7 +62,9 @@ type Client struct {
 // New returns a client for server. The caller must call Close.
 func New(server Server) *Client {
 	c := &Client{server: server, http: &http.Client{
-		Transport: &http.Transport{DisableCompression: true, TLSClientConfig: server.TLS, ResponseHeaderTimeout: responseHeaderTimeout},
+		Transport: &http.Transport{
+			DisableCompression: true, TLSClientConfig: server.TLS, ResponseHeaderTimeout: responseHeaderTimeout,
+		},
 	}}
 	c.token.Store(&server.Token)
 	return c
@@ -129,9 +131,13 @@ func (c *Client) try(ctx context.Context, r Request, use func(io.Reader) error) 
 			return 0, ctx.Err()
 		}
 		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
-			return 0, fault.Newf(fault.Unavailable, "untrusted_server", "the certificate of %s is not trusted: %v; pass the certificate of its CA with --ca", c.URL(), cause(err))
+			return 0, fault.Newf(fault.Unavailable, "untrusted_server",
+				"the certificate of %s is not trusted: %v; pass the certificate of its CA with --ca",
+				c.URL(), cause(err))
 		}
-		return 0, fault.Newf(fault.Unavailable, "no_server", "no server responds at %s: %v; start one with `raftmetrics`, or select another one with --server", c.URL(), cause(err))
+		return 0, fault.Newf(fault.Unavailable, "no_server",
+			"no server responds at %s: %v; start one with `raftmetrics`, or select another one with --server",
+			c.URL(), cause(err))
 	}
 	defer func() { err = errors.Join(err, resp.Body.Close()) }()
 	if resp.StatusCode >= http.StatusMultipleChoices && resp.StatusCode != r.Accept && r.Accept != AnyStatus {
@@ -228,7 +234,8 @@ func faultOf(resp *http.Response) error {
 	}
 	found := report{}
 	if json.Unmarshal(text, &response) == nil && json.Unmarshal(response.Error, &found) != nil {
-		if found = response.report; json.Unmarshal(response.Error, &found.Message) == nil {
+		found = response.report
+		if json.Unmarshal(response.Error, &found.Message) == nil {
 			found.Code = response.ErrorType
 		}
 	}

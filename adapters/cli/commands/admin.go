@@ -30,8 +30,11 @@ func (c *factory) node() *cobra.Command {
 	var wait bool
 	rm := c.clientCommand(&cobra.Command{
 		Use: "rm NODE", Short: "drain a node and remove it from the cluster",
-		Long:              "The node's replicas move to other nodes first, then its process exits. In a terminal it prompts for confirmation.",
-		ValidArgsFunction: c.completeFromServer(func(ctx context.Context, s *session, _ string) ([]string, error) { return s.nodeIDs(ctx) }),
+		Long: "The node's replicas move to other nodes first, then its process exits. In a terminal it prompts for " +
+			"confirmation.",
+		ValidArgsFunction: c.completeFromServer(func(ctx context.Context, s *session, _ string) ([]string, error) {
+			return s.nodeIDs(ctx)
+		}),
 	}, func(ctx context.Context, s *session) error { return runNodeRemove(ctx, s, wait) })
 	rm.Flags().BoolVar(&wait, "wait", false, "wait until the node is removed")
 	c.addYesFlag(rm)
@@ -92,12 +95,15 @@ func (c clusterResponse) describeRemoval(node string) string {
 		return "No node other than " + node + " is reachable."
 	}
 	left := min(replicas, others)
-	text := fmt.Sprintf("%s has %s. Without it there will be %s of each sample", node, pluralOf(own, "replica", "replicas"), pluralOf(left, "replica", "replicas"))
+	text := fmt.Sprintf("%s has %s. Without it there will be %s of each sample",
+		node, pluralOf(own, "replica", "replicas"), pluralOf(left, "replica", "replicas"))
 	if left < replicas {
-		text += fmt.Sprintf(", not %d, because only %s can have any", replicas, pluralOf(others, "other node", "other nodes"))
+		text += fmt.Sprintf(", not %d, because only %s can have any", replicas,
+			pluralOf(others, "other node", "other nodes"))
 	}
 	if spare := (left - 1) / 2; spare > 0 {
-		return text + fmt.Sprintf("; writes continue while at most %s.", pluralOf(spare, "of their nodes fails", "of their nodes fail"))
+		return text + fmt.Sprintf("; writes continue while at most %s.",
+			pluralOf(spare, "of their nodes fails", "of their nodes fail"))
 	}
 	return text + "; writes stop when one of their nodes fails."
 }
@@ -109,7 +115,8 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 		return err
 	}
 	if members := cluster.nodeIDs(); !slices.Contains(members, node) { // the server would report it as already removed
-		return fault.Newf(fault.NotFound, "no_node", "there is no node %s in the cluster; it has %s", node, strings.Join(members, ", "))
+		return fault.Newf(fault.NotFound, "no_node", "there is no node %s in the cluster; it has %s",
+			node, strings.Join(members, ", "))
 	}
 	s.notef("%s", cluster.describeRemoval(node))
 	if err := s.confirmIfTerminal(ctx, "Remove "+node+"?"); err != nil {
@@ -126,7 +133,8 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 			p.End()
 			return s.outf("%s is removed; its process exits on its own, and its data directory can be deleted", node)
 		case !wait:
-			return s.outf("%s is being removed: it still has %s to move to other nodes; --wait waits for that", node, pluralOf(left, "replica", "replicas"))
+			return s.outf("%s is being removed: it still has %s to move to other nodes; --wait waits for that",
+				node, pluralOf(left, "replica", "replicas"))
 		}
 		if left != last {
 			p.Step("%s has %s left", node, pluralOf(left, "replica", "replicas"))
@@ -141,7 +149,8 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 // removeNode requests the removal of a node, and returns how many replicas it still has.
 func (s *session) removeNode(ctx context.Context, node string) (left int, gone bool, err error) {
 	var removal struct{ Replicas int }
-	status, err := s.Do(ctx, client.Request{Method: http.MethodDelete, Path: "/cluster/nodes/" + url.PathEscape(node)}, decodeInto(&removal))
+	status, err := s.Do(ctx, client.Request{Method: http.MethodDelete, Path: "/cluster/nodes/" + url.PathEscape(node)},
+		decodeInto(&removal))
 	return removal.Replicas, status == http.StatusNoContent, err
 }
 
@@ -173,14 +182,17 @@ func (c *factory) retention() *cobra.Command {
 	get := c.tableCommand(&cobra.Command{Use: "show", Short: "show how long samples are kept"}, runShowRetention)
 	set := c.tableCommand(&cobra.Command{
 		Use: "set KEEP [PATTERN=KEEP...]", Short: "set how long samples are kept",
-		Long: "KEEP is hours, days, weeks or years, such as 30d, or 0 for unlimited retention. Rules for metrics may follow,\n" +
-			"such as 'debug_*=7d'; the first match applies. Samples that the new policy expires are deleted at once:\n" +
+		Long: "KEEP is hours, days, weeks or years, such as 30d, or 0 for unlimited retention. " +
+			"Rules for metrics may follow,\n" +
+			"such as 'debug_*=7d'; the first match applies. Samples that the new policy expires are " +
+			"deleted at once:\n" +
 			"the command shows how many, and in a terminal it prompts for confirmation.",
 	}, runSetRetention)
 	c.addYesFlag(set)
 	confirm := c.clientCommand(&cobra.Command{
 		Use: "confirm", Short: "confirm that the cluster's clocks are right, and delete the expired samples",
-		Long: "After a long downtime or a clock jump, expired samples are kept until clients' timestamps or this command confirm\n" +
+		Long: "After a long downtime or a clock jump, expired samples are kept until clients' timestamps or this " +
+			"command confirm\n" +
 			"the clocks. It first shows what would be deleted.",
 	}, runConfirmRetention)
 	c.addYesFlag(confirm)
@@ -222,14 +234,16 @@ func runSetRetention(ctx context.Context, s *session) error {
 	if err := s.previewRetention(ctx, body); err != nil {
 		return err
 	}
-	_, err = fetchAndPrint(ctx, s, client.Request{Method: http.MethodPut, Path: "/cluster/retention", Body: body}, retentionTable)
+	_, err = fetchAndPrint(ctx, s, client.Request{Method: http.MethodPut, Path: "/cluster/retention", Body: body},
+		retentionTable)
 	return err
 }
 
 // previewRetention prints what a new policy would delete at once. If that is anything, or unknown, it prompts for
 // confirmation in a terminal.
 func (s *session) previewRetention(ctx context.Context, policy []byte) error {
-	b, err := fetchJSON[backlogResponse](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/retention/preview", Body: policy})
+	b, err := fetchJSON[backlogResponse](ctx, s,
+		client.Request{Method: http.MethodPost, Path: "/cluster/retention/preview", Body: policy})
 	for _, pattern := range b.Unmatched {
 		s.notef("The rule %s applies to no metric.", show.Plain(pattern))
 	}
@@ -289,7 +303,8 @@ func runConfirmRetention(ctx context.Context, s *session) error {
 	if !b.Exact {
 		count = "are at least"
 	}
-	if err := s.outf("The cluster's clocks show %s. Samples are deleted as if it were %s.\nIf the clocks are right, these are deleted permanently; they %s %s:",
+	if err := s.outf("The cluster's clocks show %s. Samples are deleted as if it were %s.\nIf the clocks are right, "+
+		"these are deleted permanently; they %s %s:",
 		b.ClusterTime, b.RetentionTime, count, plural(b.Samples, "sample")); err != nil {
 		return err
 	}

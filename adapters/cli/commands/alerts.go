@@ -71,7 +71,8 @@ func (r *alertsResponse) merge(routed []routedAlert) (changed bool) {
 		}
 		if len(known) == 0 {
 			r.Data.Alerts = append(r.Data.Alerts, alertResponse{
-				Labels: a.Labels, Annotations: a.Annotations, State: "firing", ActiveAt: a.StartsAt, Suppressed: suppressed,
+				Labels: a.Labels, Annotations: a.Annotations, State: "firing", ActiveAt: a.StartsAt,
+				Suppressed: suppressed,
 			})
 		}
 		changed = changed || len(known) == 0 || len(suppressed) > 0
@@ -127,7 +128,8 @@ func runAlerts(ctx context.Context, s *session) error {
 	case firing > 0:
 		return cli.FoundError(pluralOf(firing, "alert fires", "alerts fire"))
 	case len(response.Warnings) > 0:
-		return fault.New(fault.Unavailable, "alerts_unseen", "no alert is known to fire, but some nodes did not respond")
+		return fault.New(fault.Unavailable, "alerts_unseen",
+			"no alert is known to fire, but some nodes did not respond")
 	}
 	return nil
 }

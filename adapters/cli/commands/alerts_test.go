@@ -13,18 +13,24 @@ func TestAlerts(t *testing.T) {
 	f.results[request] = `{"status":"success","data":{"alerts":[` + pending + `]}}`
 	f.expect("alerts -o table", 0, `STATE    ALERT  LABELS       ACTIVE SINCE         VALUE  SUMMARY  SUPPRESSED
 pending  Slow   az=x host=b  2026-01-02 03:04:05    1.5`, request, routed)
-	f.expect("alerts -o csv", 0, "state,alert,labels,active_since,value,summary,suppressed\npending,Slow,az=x host=b,2026-01-02T03:04:05.5Z,1.5,,", request, routed)
+	f.expect("alerts -o csv", 0,
+		"state,alert,labels,active_since,value,summary,suppressed\npending,Slow,az=x "+
+			"host=b,2026-01-02T03:04:05.5Z,1.5,,", request, routed)
 
-	const firing = `{"labels":{"alertname":"High"},"annotations":{"summary":"too high \u001b[2J"},"state":"firing","activeAt":"2026-01-02T04:00:00Z","value":"+Inf"}`
+	const firing = `{"labels":{"alertname":"High"},"annotations":{"summary":"too high ` +
+		`\u001b[2J"},"state":"firing","activeAt":"2026-01-02T04:00:00Z","value":"+Inf"}`
 	f.results[request] = `{"status":"success","data":{"alerts":[` + pending + "," + firing + `]}}`
 	f.expect("alerts", 3, "1 alert fires", request, routed)
-	if _, out, _ := f.run("alerts", "-o", "table"); !strings.Contains(out, "\nfiring   High") || strings.Index(out, "High") > strings.Index(out, "Slow") || strings.Contains(out, "\x1b") {
+	if _, out, _ := f.run("alerts", "-o", "table"); !strings.Contains(out, "\nfiring   High") ||
+		strings.Index(out, "High") > strings.Index(out, "Slow") || strings.Contains(out, "\x1b") {
 		t.Errorf("the firing alert is not the first, or its text reaches the terminal: %q", out)
 	}
-	f.results[request] = `{"status":"success","data":{"alerts":[]},"warnings":["what node c evaluates is missing: it does not answer"]}`
+	f.results[request] = `{"status":"success","data":{"alerts":[]},"warnings":["what node c evaluates is missing: ` +
+		`it does not answer"]}`
 	f.expect("alerts", 1, "what node c evaluates is missing", request, routed)
 	f.expect("alerts", 1, "some nodes did not respond", request, routed)
-	f.results[request] = `403 {"status":"error","errorType":"forbidden","error":"this request is about all series","code":"missing_scope"}`
+	f.results[request] = `403 {"status":"error","errorType":"forbidden","error":"this request is about all ` +
+		`series","code":"missing_scope"}`
 	f.expect("alerts", 1, "this request is about all series", request)
 }
 
@@ -55,23 +61,29 @@ func TestSuppressedAndPostedAlerts(t *testing.T) {
 func TestTargets(t *testing.T) {
 	const request = "GET /api/v1/targets"
 	const up = `{"scrapePool":"web","labels":{"instance":"web:80"},"scrapeUrl":"http://web:80/metrics","lastError":"","lastScrape":"2026-01-02T03:04:05Z","lastScrapeDuration":0.25,"health":"up","node":"a"}`
-	const down = `{"scrapePool":"db","labels":{},"scrapeUrl":"http://db/metrics","lastError":"connection refused","lastScrape":"2026-01-02T03:04:05Z","lastScrapeDuration":1,"health":"down","healthSince":"2026-01-01T00:00:00Z","node":"b"}`
+	const down = `{"scrapePool":"db","labels":{},"scrapeUrl":"http://db/metrics","lastError":"connection ` +
+		`refused","lastScrape":"2026-01-02T03:04:05Z","lastScrapeDuration":1,"health":"down","healthSince":"2026-01-01T00:00:00Z","node":"b"}`
 	f := &fake{t: t, results: map[string]string{request: `{"data":{"activeTargets":[` + up + `]}}`}}
-	f.expect("targets -o csv", 0, "health,job,instance,since,last_scrape,took,node,error\nup,web,web:80,,2026-01-02T03:04:05Z,250,a,", request)
+	f.expect("targets -o csv", 0,
+		"health,job,instance,since,last_scrape,took,node,error\nup,web,web:80,,2026-01-02T03:04:05Z,250,a,", request)
 	f.results[request] = `{"data":{"activeTargets":[` + up + "," + down + `]}}`
 	f.expect("targets", 3, "1 target is down", request)
-	if _, out, _ := f.run("targets", "-o", "table"); !strings.Contains(out, `HEALTH  JOB  INSTANCE           SINCE                LAST SCRAPE          TOOK   NODE  ERROR
+	if _, out, _ := f.run("targets", "-o", "table"); !strings.Contains(out,
+		`HEALTH  JOB  INSTANCE           SINCE                LAST SCRAPE          TOOK   NODE  ERROR
 down    db   http://db/metrics  2026-01-01 00:00:00  2026-01-02 03:04:05  1s     b     connection refused
 up      web  web:80             -                    2026-01-02 03:04:05  250ms  a`) {
 		t.Errorf("the table is\n%s", out)
 	}
-	f.results[request] = `{"data":{"activeTargets":[]},"warnings":["what node c scrapes is missing: it does not answer"]}`
+	f.results[request] = `{"data":{"activeTargets":[]},"warnings":["what node c scrapes is missing: ` +
+		`it does not answer"]}`
 	f.expect("targets", 1, "some nodes did not respond", request)
 }
 
 func TestTestAlert(t *testing.T) {
 	const request = "POST /alerts/test"
-	f := &fake{t: t, results: map[string]string{request: `{"receivers":[{"receiver":"the webhook","accepted":true,"error":null}]}`}}
+	f := &fake{t: t, results: map[string]string{
+		request: `{"receivers":[{"receiver":"the webhook","accepted":true,"error":null}]}`,
+	}}
 	f.expect("alerts test -o csv", 0, "receiver,answer\nthe webhook,took the alert", request)
 	f.results[request] = `{"receivers":[{"receiver":"the webhook","accepted":false,"error":"it responded with 404"}]}`
 	f.expect("alerts test -o csv", 1, "a receiver did not accept the alert", request)

@@ -41,7 +41,8 @@ type Connector func(cli.ConnectionFlags) (client.Server, error)
 func All(connect Connector, decoders Decoders, alerts []byte) []*cobra.Command {
 	c := &factory{connect: connect, decoders: decoders, alerts: alerts}
 	data := []*cobra.Command{
-		c.query(), c.promql(), c.sql(), c.write(), c.list(), c.importCommand(), c.export(), c.remove(), c.demo(), c.prove(),
+		c.query(), c.promql(), c.sql(), c.write(), c.list(), c.importCommand(), c.export(), c.remove(),
+		c.demo(), c.prove(),
 	}
 	cluster := []*cobra.Command{
 		c.status(), c.showAlerts(), c.monitor(), c.targets(), c.rules(), c.node(), c.retention(), c.queries(),
@@ -151,7 +152,9 @@ func (s *session) outf(format string, args ...any) error {
 }
 
 // fetchAndPrint sends a request and prints the response, either verbatim or as the table that rows builds from it.
-func fetchAndPrint[T any](ctx context.Context, s *session, r client.Request, rows func(T) *show.Table) (response T, err error) {
+func fetchAndPrint[T any](
+	ctx context.Context, s *session, r client.Request, rows func(T) *show.Table,
+) (response T, err error) {
 	if _, err := s.outputFormat(); err != nil {
 		return response, err
 	}
@@ -199,7 +202,9 @@ func decodeInto(value any) func(io.Reader) error {
 const completionTimeout = 2 * time.Second
 
 // completeFromServer returns a completion function that gets its words from the server. It offers none if that fails.
-func (c *factory) completeFromServer(list func(context.Context, *session, string) ([]string, error)) cobra.CompletionFunc {
+func (c *factory) completeFromServer(
+	list func(context.Context, *session, string) ([]string, error),
+) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		var words []string
 		_ = c.withSession(cmd, args, func(ctx context.Context, s *session) (err error) {

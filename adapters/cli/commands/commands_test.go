@@ -47,7 +47,9 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.t.Errorf("unexpected %s %s", r.Method, r.URL)
 	}
 	maps.Copy(w.Header(), f.header)
-	for status, text := range map[int]string{202: "202 ", 204: "204 ", 400: "400 ", 403: "403 ", 404: "404 ", 409: "409 ", 422: "422 ", 503: "503 "} {
+	for status, text := range map[int]string{
+		202: "202 ", 204: "204 ", 400: "400 ", 403: "403 ", 404: "404 ", 409: "409 ", 422: "422 ", 503: "503 ",
+	} {
 		if rest, is := strings.CutPrefix(response, text); is {
 			w.WriteHeader(status)
 			response = rest
@@ -63,9 +65,12 @@ func (f *fake) run(args ...string) (code int, out, errs string) {
 	defer server.Close()
 	f.requests, f.keys = nil, nil
 	var stdout, stderr bytes.Buffer
-	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
-		return client.Server{URL: server.URL + "/", Token: "t0ken"}, nil
-	}, decoders, []byte("groups: []"))}
+	program := cli.Program{
+		Groups: []string{Data, Cluster},
+		Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
+			return client.Server{URL: server.URL + "/", Token: "t0ken"}, nil
+		}, decoders, []byte("groups: []")),
+	}
 	code = cli.Run(f.t.Context(), args, program, &stdout, &stderr)
 	return code, stdout.String(), stderr.String()
 }
@@ -74,7 +79,8 @@ func (f *fake) run(args ...string) (code int, out, errs string) {
 func (f *fake) expect(line string, code int, out string, requests ...string) {
 	f.t.Helper()
 	got, stdout, stderr := f.run(strings.Fields(line)...)
-	if got != code || code == 0 && strings.TrimSpace(stdout) != strings.TrimSpace(out) || code != 0 && !strings.Contains(stderr, out) {
+	if got != code || code == 0 && strings.TrimSpace(stdout) != strings.TrimSpace(out) ||
+		code != 0 && !strings.Contains(stderr, out) {
 		f.t.Errorf("%s: exit code %d, want %d\n%s%s\nwant\n%s", line, got, code, stdout, stderr, out)
 	}
 	if strings.Join(f.requests, "\n") != strings.Join(requests, "\n") {
@@ -89,7 +95,8 @@ const clusterJSON = `{"retention":{"default":"30d","rules":[]},"nodes":[
 
 func TestStatus(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"GET /health": `{"status":"healthy"}`, "GET /cluster": clusterJSON}}
-	f.expect("status -o table", 0, `HEALTHY   2 nodes (1 unreachable), 2 shards with 2 replicas, samples are kept for 30d
+	f.expect("status -o table", 0,
+		`HEALTHY   2 nodes (1 unreachable), 2 shards with 2 replicas, samples are kept for 30d
 
 NODE  ROLE     STATE   VERSION  ADDRESS  COPIES  LEADS  LAG  DISK FREE  CLOCK
 a     control  alive   v1       a:1           2      1    0    1.5 GiB  -3ms
@@ -97,9 +104,11 @@ b     worker   silent           b:1           1      0    7          -  -`, "GET
 	f.expect("node ls -o csv", 0, `node,role,state,version,address,copies,leads,lag,disk_free,clock
 a,control,alive,v1,a:1,2,1,0,1610612736,-3
 b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
-	f.results["GET /health"] = `503 {"status":"degraded","problems":[{"message":"the disk is full","since":"2026-01-02T03:04:05Z"}]}`
+	f.results["GET /health"] = `503 {"status":"degraded","problems":[{"message":"the disk is ` +
+		`full","since":"2026-01-02T03:04:05Z"}]}`
 	f.expect("status", 1, "the cluster is degraded", "GET /health", "GET /cluster")
-	if _, out, _ := f.run("status", "--output", "table"); !strings.Contains(out, "since 2026-01-02 03:04: the disk is full") {
+	if _, out, _ := f.run("status", "--output", "table"); !strings.Contains(out,
+		"since 2026-01-02 03:04: the disk is full") {
 		t.Errorf("no problem in %s", out)
 	}
 }
@@ -114,8 +123,10 @@ func TestQuery(t *testing.T) {
 	f.expect(line+" -o table", 0, "HOST     AVG  P99\na      1.235    -\nb     123457    2", request)
 	f.expect(line+" -o csv", 0, "host,avg,p99\na,1.23456,\nb,123456.7,2", request)
 	f.results["GET /aggregate"] = `{"windows":[{"start":"2026-01-02T03:00:00Z","aggregations":{"avg":1,"min":1,"max":1,"count":1}}]}`
-	f.expect("query cpu --window 1h --from 2026-01-02 -o csv", 0, "start,avg,min,max,count\n2026-01-02T03:00:00Z,1,1,1,1", "GET /aggregate?from=2026-01-02&metric=cpu&window=1h")
-	f.expect("query cpu --since 2026-01-02 -o csv", 0, "start,avg,min,max,count\n2026-01-02T03:00:00Z,1,1,1,1", "GET /aggregate?from=2026-01-02&metric=cpu")
+	f.expect("query cpu --window 1h --from 2026-01-02 -o csv", 0,
+		"start,avg,min,max,count\n2026-01-02T03:00:00Z,1,1,1,1", "GET /aggregate?from=2026-01-02&metric=cpu&window=1h")
+	f.expect("query cpu --since 2026-01-02 -o csv", 0, "start,avg,min,max,count\n2026-01-02T03:00:00Z,1,1,1,1",
+		"GET /aggregate?from=2026-01-02&metric=cpu")
 	f.results["GET /aggregate"] = `400 {"error":{"code":"invalid_argument","message":"agg: is \"mode\""}}`
 	f.expect("query cpu --agg mode", 2, `agg: is "mode"`, "GET /aggregate?agg=mode&metric=cpu")
 	f.expect("query cpu --since 1h --from 2026-01-02", 2, "--since: is given with --from")
@@ -128,7 +139,8 @@ func TestQuery(t *testing.T) {
 
 func TestSQL(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"POST /sql": "host,mean\na,1.23456\n,2\n"}}
-	f.expect("sql TABLE/**/cpu -o table", 0, "HOST   MEAN\na     1.235\n-         2", "POST /sql?format=csv TABLE/**/cpu")
+	f.expect("sql TABLE/**/cpu -o table", 0, "HOST   MEAN\na     1.235\n-         2",
+		"POST /sql?format=csv TABLE/**/cpu")
 	f.expect("sql TABLE/**/cpu -o parquet", 0, f.results["POST /sql"], "POST /sql?format=parquet TABLE/**/cpu")
 	f.expect("sql TABLE/**/cpu -o arrow", 0, f.results["POST /sql"], "POST /sql?format=arrow TABLE/**/cpu")
 	f.results["POST /sql"] = "explain_key,explain_value\nscan,samples\nphysical_plan,\"one\ntwo\x1b\"\n"
@@ -139,14 +151,19 @@ func TestSQL(t *testing.T) {
 }
 
 func TestWriteAndRemove(t *testing.T) {
-	f := &fake{t: t, results: map[string]string{"POST /metrics": `{"stored":1}`, "GET /health": `{"time":"2026-01-02T03:04:05Z"}`}}
-	f.expect("write a=b=7.5 host=web=1", 0, "stored a=b=7.5 host=web=1", `POST /metrics {"metric_name":"a=b","value":7.5,"tags":{"host":"web=1"}}`)
-	f.expect("write a=1 --time 2026-01-02T03:04:05Z", 0, "stored a=1", `POST /metrics {"metric_name":"a","value":1,"timestamp":"2026-01-02T03:04:05Z"}`)
+	f := &fake{t: t, results: map[string]string{
+		"POST /metrics": `{"stored":1}`, "GET /health": `{"time":"2026-01-02T03:04:05Z"}`,
+	}}
+	f.expect("write a=b=7.5 host=web=1", 0, "stored a=b=7.5 host=web=1",
+		`POST /metrics {"metric_name":"a=b","value":7.5,"tags":{"host":"web=1"}}`)
+	f.expect("write a=1 --time 2026-01-02T03:04:05Z", 0, "stored a=1",
+		`POST /metrics {"metric_name":"a","value":1,"timestamp":"2026-01-02T03:04:05Z"}`)
 	f.expect("write a", 2, "NAME=VALUE")
 	f.expect("write a=high", 2, "a number")
 	f.expect("write a=NaN", 2, "a finite number")
 	f.expect("write a=1 host", 2, "NAME=VALUE")
-	f.expect("write a=1 --time -1h", 0, "stored a=1", "GET /health", `POST /metrics {"metric_name":"a","value":1,"timestamp":"2026-01-02T02:04:05Z"}`)
+	f.expect("write a=1 --time -1h", 0, "stored a=1", "GET /health",
+		`POST /metrics {"metric_name":"a","value":1,"timestamp":"2026-01-02T02:04:05Z"}`)
 	f.expect("write a=1 --time 202601", 2, "expected 2026-01 or 1970-01-03T08:16:41Z")
 	f.results["POST /metrics"] = `403 {"error":{"code":"missing_scope","message":"the token may only read"}}`
 	f.expect("write a=1", 1, "the token may only read", `POST /metrics {"metric_name":"a","value":1}`)
@@ -171,16 +188,22 @@ func TestRemovePrintsRangeAndCount(t *testing.T) {
 	const year, span = "from=2025-01-01T00%3A00%3A00Z&to=2025-12-31T23%3A59%3A59.999999Z", "from 2025-01-01T00:00:00Z to 2025-12-31T23:59:59.999999Z"
 	counts := "GET /aggregate?agg=count&" + strings.Replace(year, "&", "&metric=a%2Fb&", 1)
 	f.expect("rm a/b --from 2025 --to 2025", 2, "--yes", counts)
-	f.expect("rm a/b --from 2025 --to 2025 --yes", 0, "deleted 7 samples of a/b "+span, counts, "DELETE /metrics/a%2Fb?"+year)
+	f.expect("rm a/b --from 2025 --to 2025 --yes", 0, "deleted 7 samples of a/b "+span, counts,
+		"DELETE /metrics/a%2Fb?"+year)
 	understood("rm a/b --from 2025 --to 2025 --yes", "a/b has 6 samples "+span+".")
-	understood("rm a/b --yes", "a/b has 6 samples from the oldest at 2023-01-01T00:00:00Z to the newest at 2027-01-01T00:00:00Z.")
+	understood("rm a/b --yes",
+		"a/b has 6 samples from the oldest at 2023-01-01T00:00:00Z to the newest at 2027-01-01T00:00:00Z.")
 	f.header = nil
 	const to = "to=2025-12-03T03%3A04%3A05Z"
-	f.expect("rm a/b --yes --to -30d", 0, "deleted the samples of a/b from the oldest at 2023-01-01T00:00:00Z to 2025-12-03T03:04:05Z", "GET /health",
-		"GET /aggregate?agg=count&metric=a%2Fb&"+to, "GET /samples?limit=1&metric=a%2Fb&"+to, "DELETE /metrics/a%2Fb?"+to)
+	f.expect("rm a/b --yes --to -30d", 0,
+		"deleted the samples of a/b from the oldest at 2023-01-01T00:00:00Z to 2025-12-03T03:04:05Z", "GET /health",
+		"GET /aggregate?agg=count&metric=a%2Fb&"+to, "GET /samples?limit=1&metric=a%2Fb&"+to,
+		"DELETE /metrics/a%2Fb?"+to)
 	f.expect("rm a/b --yes --from 01/02/2025", 2, "expected 2025-02-01 or 2025-01-02, whichever is meant")
 	f.results["GET /aggregate"] = `{"aggregations":{"count":0}}`
-	f.expect("rm a/b --yes --from 2025", 0, "a/b has no samples in that range, from 2025-01-01T00:00:00Z; nothing was deleted", "GET /aggregate?agg=count&from=2025-01-01T00%3A00%3A00Z&metric=a%2Fb")
+	f.expect("rm a/b --yes --from 2025", 0,
+		"a/b has no samples in that range, from 2025-01-01T00:00:00Z; nothing was deleted",
+		"GET /aggregate?agg=count&from=2025-01-01T00%3A00%3A00Z&metric=a%2Fb")
 	f.results["GET /aggregate"] = `404 {"error":{"code":"metric_not_found","message":"no such metric"}}`
 	f.expect("rm a/b --yes", 1, "no such metric", "GET /aggregate?agg=count&metric=a%2Fb")
 }
@@ -213,7 +236,8 @@ func TestLists(t *testing.T) {
 	f.results["GET /series"] = `{"tag_keys":["az","host"],"tag_values":["a","b"]}` // for both requests
 	request := []string{
 		"GET /series?list=tag_keys&metric=cpu",
-		"GET /series?key=az&limit=100000&list=tag_values&metric=cpu", "GET /series?key=host&limit=100000&list=tag_values&metric=cpu",
+		"GET /series?key=az&limit=100000&list=tag_values&metric=cpu",
+		"GET /series?key=host&limit=100000&list=tag_values&metric=cpu",
 	}
 	f.expect("ls tags --top --metric cpu -o csv", 0, "tag,values\naz,2\nhost,2", request...)
 	f.expect("ls tags --top --metric cpu --limit 1", 0, `{"tags":[{"tag":"az","values":2}]}`, request...)
@@ -225,15 +249,22 @@ func TestNodeRemovalPrintsRemainingReplicas(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"DELETE /cluster/nodes/c": "204 "}}
 	says := func(nodes, want string) {
 		t.Helper()
-		f.results["GET /cluster"] = `{"nodes":[{"id":"c","state":"alive"}` + nodes + `],"shards":[{"replicas":[{"node":"a"},{"node":"b"},{"node":"c"}]},{"replicas":[{"node":"c"}]}]}`
+		f.results["GET /cluster"] = `{"nodes":[{"id":"c","state":"alive"}` + nodes +
+			`],"shards":[{"replicas":[{"node":"a"},{"node":"b"},{"node":"c"}]},{"replicas":[{"node":"c"}]}]}`
 		if code, _, errs := f.run("node", "rm", "c", "--yes"); code != 0 || !strings.HasPrefix(errs, want) {
 			t.Errorf("exit code %d and %q, want %q", code, errs, want)
 		}
 	}
 	const a, b, d, unreachable = `,{"id":"a","state":"alive"}`, `,{"id":"b","state":"alive"}`, `,{"id":"d","state":"alive"}`, `,{"id":"d","state":"silent"}`
-	says(a+b+d, "c has 2 replicas. Without it there will be 3 replicas of each sample; writes continue while at most 1 of their nodes fails.")
-	says(a+b+unreachable, "c has 2 replicas. Without it there will be 2 replicas of each sample, not 3, because only 2 other nodes can have any; writes stop when one of their nodes fails.")
-	says(a, "c has 2 replicas. Without it there will be 1 replica of each sample, not 3, because only 1 other node can have any; writes stop when one of their nodes fails.")
+	says(a+b+d,
+		"c has 2 replicas. Without it there will be 3 replicas of each sample; writes continue while at most 1 of "+
+			"their nodes fails.")
+	says(a+b+unreachable,
+		"c has 2 replicas. Without it there will be 2 replicas of each sample, not 3, because only 2 other nodes can "+
+			"have any; writes stop when one of their nodes fails.")
+	says(a,
+		"c has 2 replicas. Without it there will be 1 replica of each sample, not 3, because only 1 other node can "+
+			"have any; writes stop when one of their nodes fails.")
 	says(unreachable, "No node other than c is reachable.")
 }
 
@@ -251,16 +282,19 @@ func TestAdministration(t *testing.T) {
 		"DELETE /queries/r-1":      "204 ",
 		"GET /aggregate?metric=no": "",
 	}}
-	f.expect("retention show -o table", 0, "METRICS     KEPT FOR\ndebug_*     7d\nall others  ever", "GET /cluster/retention")
+	f.expect("retention show -o table", 0, "METRICS     KEPT FOR\ndebug_*     7d\nall others  ever",
+		"GET /cluster/retention")
 	const preview, policy = "POST /cluster/retention/preview", ` {"default":"30d","rules":[{"metric":"debug_*","keep":"7d"}]}`
 	for response, want := range map[string]string{
 		`{"samples":0,"exact":true,"spans":[]}`: "No sample would expire.",
 		`{"samples":7,"exact":true,"spans":[{"metric":"debug_*","keep":"7d","to":"2026-01-02T03:00:00Z","samples":7}]}`: "debug_*: 7 samples from before 2026-01-02T03:00:00Z will be deleted.",
 		`{"samples":7,"exact":false,"spans":[{"metric":"*","keep":"30d","to":"2026-01-02T03:00:00Z","samples":7}]}`:     "*: at least 7 samples from before",
-		`404 {"error":{"code":"route_not_found","message":"no such path"}}`:                                             "The number of samples that would expire is unknown",
+		`404 {"error":{"code":"route_not_found","message":"no ` +
+			`such path"}}`: "The number of samples that would expire is unknown",
 	} {
 		f.results[preview] = response
-		f.expect("retention set 30d debug_*=7d -o table", 0, "METRICS     KEPT FOR\nall others  30d", preview+policy, "PUT /cluster/retention"+policy)
+		f.expect("retention set 30d debug_*=7d -o table", 0, "METRICS     KEPT FOR\nall others  30d", preview+policy,
+			"PUT /cluster/retention"+policy)
 		if _, _, errs := f.run("retention", "set", "30d", "debug_*=7d", "--yes"); !strings.HasPrefix(errs, want) {
 			t.Errorf("%s: says %q, want %q", response, errs, want)
 		}
@@ -269,11 +303,13 @@ func TestAdministration(t *testing.T) {
 	f.expect("retention set 30", 2, "default: is 30", preview+` {"default":"30","rules":[]}`)
 	f.expect("retention set 30d debug", 2, "PATTERN=KEEP")
 	const backlog, span = "/cluster/retention/confirm", `"cluster_time":"2026-03-04T05:06:07Z"`
-	f.results["GET "+backlog] = `{` + span + `,"retention_time":"2026-01-02T03:04:05Z","samples":7,"exact":false,"spans":[
+	f.results["GET "+backlog] = `{` + span +
+		`,"retention_time":"2026-01-02T03:04:05Z","samples":7,"exact":false,"spans":[
 {"metric":"*","keep":"1h","from":"2026-01-02T02:00:00Z","to":"2026-03-04T04:00:00Z","samples":7}]}`
 	f.results["POST "+backlog] = "204 "
 	f.expect("retention confirm", 2, "--yes", "GET "+backlog)
-	f.expect("retention confirm --yes", 0, `The cluster's clocks show 2026-03-04T05:06:07Z. Samples are deleted as if it were 2026-01-02T03:04:05Z.
+	f.expect("retention confirm --yes", 0,
+		`The cluster's clocks show 2026-03-04T05:06:07Z. Samples are deleted as if it were 2026-01-02T03:04:05Z.
 If the clocks are right, these are deleted permanently; they are at least 7 samples:
 METRICS  KEPT FOR  FROM                  BEFORE                SAMPLES
 *        1h        2026-01-02T02:00:00Z  2026-03-04T04:00:00Z        7
@@ -281,31 +317,45 @@ Retention follows the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+
 	f.expect("verify", 1, "the replicas are incomplete", "GET /cluster/verify")
 	f.expect("flush", 0, "all samples are in the files of every node", "POST /cluster/flush")
 	f.expect("rebalance", 0, "1 move began", "POST /cluster/rebalance")
-	f.expect("node add c:1", 0, "c (worker) is a member of the cluster, at c:1", `POST /cluster/nodes {"address":"c:1"}`)
+	f.expect("node add c:1", 0, "c (worker) is a member of the cluster, at c:1",
+		`POST /cluster/nodes {"address":"c:1"}`)
 	f.expect("node rm d", 1, "no node d in the cluster; it has a, b, c", "GET /cluster")
-	f.expect("node rm c", 0, "c is being removed: it still has 3 replicas to move to other nodes; --wait waits for that", "GET /cluster", "DELETE /cluster/nodes/c")
+	f.expect("node rm c", 0,
+		"c is being removed: it still has 3 replicas to move to other nodes; --wait waits for that",
+		"GET /cluster", "DELETE /cluster/nodes/c")
 	f.results["DELETE /cluster/nodes/c"] = "204 "
-	f.expect("node rm c --wait", 0, "c is removed; its process exits on its own, and its data directory can be deleted", "GET /cluster", "DELETE /cluster/nodes/c")
-	f.expect("queries -o table", 0, "ID   NODE  STARTED              TOOK  SAMPLES READ  QUERY\nr-1  a     2026-01-02 03:04:05  1.5s  -             /aggregate?metric=cpu&where=value>90&from=2026-01-01T00:00:00Z", "GET /queries")
-	f.expect("queries --slow -o csv", 0, "id,node,started,took,samples_read,query\nrule-1,a,2026-01-02T03:04:05Z,1500,7,rule at 2026-01-02T03:04:00Z: load + 1 > 5", "GET /queries")
+	f.expect("node rm c --wait", 0, "c is removed; its process exits on its own, and its data directory can be deleted",
+		"GET /cluster", "DELETE /cluster/nodes/c")
+	f.expect("queries -o table", 0,
+		"ID   NODE  STARTED              TOOK  SAMPLES READ  QUERY\nr-1  a     2026-01-02 03:04:05  1.5s  -          "+
+			"   /aggregate?metric=cpu&where=value>90&from=2026-01-01T00:00:00Z", "GET /queries")
+	f.expect("queries --slow -o csv", 0,
+		"id,node,started,took,samples_read,query\nrule-1,a,2026-01-02T03:04:05Z,1500,7,rule at 2026-01-02T03:04:00Z: "+
+			"load + 1 > 5", "GET /queries")
 	f.expect("queries kill r-1", 0, "ended r-1", "DELETE /queries/r-1")
 	f.expect("queries end", 2, "unknown command")
 }
 
 func TestExport(t *testing.T) {
-	f := &fake{t: t, results: map[string]string{"GET /samples": "{}\n", "GET /series": `{"metrics":["a","b"],"series":[{"metric_name":"a"}]}`}}
+	f := &fake{t: t, results: map[string]string{
+		"GET /samples": "{}\n", "GET /series": `{"metrics":["a","b"],"series":[{"metric_name":"a"}]}`,
+	}}
 	const known = "GET /series?limit=1&metric=a"
 	f.expect("export a --since 7d", 0, "{}", known, "GET /samples?from=-7d&metric=a")
 	f.expect("export a --since 2025", 0, "{}", known, "GET /samples?from=2025&metric=a")
 	f.expect("export a -o csv", 0, "{}", known, "GET /samples?format=csv&metric=a")
-	f.expect("export a -o parquet --since 7d --tag host=x", 0, "{}", known, "GET /samples?format=parquet&from=-7d&metric=a&tag.host=x")
-	f.expect("export --all", 0, "{}\n{}", "GET /series?limit=100000&list=metrics", "GET /samples?metric=a", "GET /samples?metric=b")
+	f.expect("export a -o parquet --since 7d --tag host=x", 0, "{}", known,
+		"GET /samples?format=parquet&from=-7d&metric=a&tag.host=x")
+	f.expect("export --all", 0, "{}\n{}", "GET /series?limit=100000&list=metrics", "GET /samples?metric=a",
+		"GET /samples?metric=b")
 	f.expect("export --all -o csv", 2, "ndjson")
 	f.expect("export", 2, "the name of a metric, or --all")
 	f.expect("export a --all", 2, "the name of a metric, or --all")
 	f.expect("export a --spreadsheet", 2, "without -o csv")
 	f.results["GET /samples"] = "timestamp,value,host\n2026-01-02T03:04:05Z,-1,=1+1\n2026-01-02T03:04:05Z,2,\"a,b\"\n"
-	f.expect("export a -o csv --spreadsheet", 0, "timestamp,value,host\n2026-01-02T03:04:05Z,-1,'=1+1\n2026-01-02T03:04:05Z,2,\"a,b\"", known, "GET /samples?format=csv&metric=a")
+	f.expect("export a -o csv --spreadsheet", 0,
+		"timestamp,value,host\n2026-01-02T03:04:05Z,-1,'=1+1\n2026-01-02T03:04:05Z,2,\"a,b\"",
+		known, "GET /samples?format=csv&metric=a")
 	f.results["GET /series"] = `{"series":[]}`
 	f.expect("export nosuch", 1, `no metric is called "nosuch"`, "GET /series?limit=1&metric=nosuch")
 }
@@ -320,7 +370,8 @@ func TestExportPaginates(t *testing.T) {
 		names := []string{"a", "a b", "a.b", "ab", "b", "b1", "ü", "üb"}
 		switch r.URL.Path {
 		case "/series":
-			_ = json.NewEncoder(w).Encode(map[string]any{"metrics": names[:listedMax], "series": []map[string]string{{}}})
+			_ = json.NewEncoder(w).
+				Encode(map[string]any{"metrics": names[:listedMax], "series": []map[string]string{{}}})
 		case "/api/v1/label/__name__/values":
 			selectors, err := parser.NewParser(parser.Options{}).ParseMetricSelector(q.Get("match[]"))
 			if err != nil {
@@ -349,9 +400,14 @@ func TestExportPaginates(t *testing.T) {
 		"export b -o csv": "b0 b2 b4",
 	} {
 		var out, errs bytes.Buffer
-		program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
+		program := cli.Program{
+			Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
+				return client.Server{URL: server.URL}, nil
+			}, decoders, nil),
+		}
 		code := cli.Run(t.Context(), strings.Fields(line), program, &out, &errs)
-		if got := strings.Join(strings.Split(strings.TrimSpace(out.String()), "\n"), " "); code != 0 || strings.ReplaceAll(got, "timestamp ", "") != strings.ReplaceAll(want, "timestamp ", "") ||
+		if got := strings.Join(strings.Split(strings.TrimSpace(out.String()), "\n"), " "); code != 0 ||
+			strings.ReplaceAll(got, "timestamp ", "") != strings.ReplaceAll(want, "timestamp ", "") ||
 			strings.Contains(line, "csv") && strings.Count(got, "timestamp") != 1 {
 			t.Errorf("%s: exit code %d, %s %s, want %s", line, code, got, errs.String(), want)
 		}
@@ -359,7 +415,9 @@ func TestExportPaginates(t *testing.T) {
 }
 
 func TestCompletion(t *testing.T) {
-	f := &fake{t: t, results: map[string]string{"GET /series": `{"metrics":["cpu_user","load","cpu_system"],"tag_keys":["host"]}`, "GET /cluster": clusterJSON}}
+	f := &fake{t: t, results: map[string]string{
+		"GET /series": `{"metrics":["cpu_user","load","cpu_system"],"tag_keys":["host"]}`, "GET /cluster": clusterJSON,
+	}}
 	f.expect("__complete query cpu", 0, "cpu_user\ncpu_system\n:4", "GET /series?limit=100000&list=metrics")
 	f.expect("__complete query cpu --by h", 0, "host\n:4", "GET /series?list=tag_keys&metric=cpu")
 	f.expect("__complete query cpu --by az,h", 0, "az,host\n:4", "GET /series?list=tag_keys&metric=cpu")
@@ -377,8 +435,13 @@ func TestNoServer(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	server.Close()
 	var out, errs bytes.Buffer
-	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
-	if code := cli.Run(t.Context(), []string{"status"}, program, &out, &errs); code != 1 || !strings.Contains(errs.String(), "no server responds at "+server.URL) {
+	program := cli.Program{
+		Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
+			return client.Server{URL: server.URL}, nil
+		}, decoders, nil),
+	}
+	if code := cli.Run(t.Context(), []string{"status"}, program, &out, &errs); code != 1 ||
+		!strings.Contains(errs.String(), "no server responds at "+server.URL) {
 		t.Errorf("%d %s", code, errs.String())
 	}
 }
@@ -401,21 +464,28 @@ func TestMissingNames(t *testing.T) {
 		"GET /metrics/cpu_usage": `{"timestamp":"2025-01-02T03:04:05Z"}`,
 	}}
 	for line, want := range map[string]string{
-		"query cpu_usage --tag host=wbe-1 -o json":           "no series of cpu_usage has the tag host=wbe-1; the nearest is web-1\n",
-		"query cpu_usage --tag hots=a --by zoen -o json":     "no series of cpu_usage has the tag zoen; the nearest is zone\nno series of cpu_usage has the tag hots; the nearest is host\n",
-		"query cpu_usage --tag host=db --tag zone=q -o json": "no series of cpu_usage has the tag zone=q; the nearest is db\n",
-		"query cpu_usage --tag host=db -o json":              "",
-		"query cpu_usage --from 2026 -o json":                "no such samples in this time; the newest of cpu_usage is of 2025-01-02T03:04:05Z\n",
+		"query cpu_usage --tag host=wbe-1 -o json": "no series of cpu_usage has the tag host=wbe-1; " +
+			"the nearest is web-1\n",
+		"query cpu_usage --tag hots=a --by zoen -o json": "no series of cpu_usage has the tag zoen; " +
+			"the nearest is zone\nno series of cpu_usage has the tag hots; the nearest is host\n",
+		"query cpu_usage --tag host=db --tag zone=q -o json": "no series of cpu_usage has the tag zone=q; " +
+			"the nearest is db\n",
+		"query cpu_usage --tag host=db -o json": "",
+		"query cpu_usage --from 2026 -o json": "no such samples in this time; " +
+			"the newest of cpu_usage is of 2025-01-02T03:04:05Z\n",
 	} {
-		if code, out, errs := f.run(strings.Fields(line)...); code != 0 || out != f.results["GET /aggregate"] || errs != want {
+		if code, out, errs := f.run(strings.Fields(line)...); code != 0 || out != f.results["GET /aggregate"] ||
+			errs != want {
 			t.Errorf("%s: exit code %d\n%s%s\nwant\n%s", line, code, out, errs, want)
 		}
 	}
 	f.results["GET /aggregate"] = `404 {"error":{"code":"metric_not_found","message":"no such metric"}}`
-	if code, _, errs := f.run("query", "cpu_usege"); code != 1 || !strings.Contains(errs, `there is no metric "cpu_usege"; the nearest is cpu_usage`) {
+	if code, _, errs := f.run("query", "cpu_usege"); code != 1 ||
+		!strings.Contains(errs, `there is no metric "cpu_usege"; the nearest is cpu_usage`) {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
-	if code, _, errs := f.run("query", "rate(mem[5m])"); code != 1 || !strings.Contains(errs, "`raftmetrics promql` evaluates expressions") {
+	if code, _, errs := f.run("query", "rate(mem[5m])"); code != 1 ||
+		!strings.Contains(errs, "`raftmetrics promql` evaluates expressions") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 	if code, _, errs := f.run("query", "temperature"); code != 1 || !strings.Contains(errs, "no such metric") {

@@ -28,7 +28,8 @@ func (c *factory) demo() *cobra.Command {
 	var o demoOptions
 	cmd := &cobra.Command{
 		Use: "demo", Short: "load real sample data into the running server and suggest queries",
-		Long: "The data is two weeks of metrics from seven cloud servers (from the Numenta Anomaly Benchmark), shifted to end now.\n" +
+		Long: "The data is two weeks of metrics from seven cloud servers (from the Numenta Anomaly Benchmark), " +
+			"shifted to end now.\n" +
 			"The metric names begin with demo_. Running the command again replaces them.",
 	}
 	cmd.Flags().BoolVar(&o.live, "live", false, "then write a sample for each server every second, until Ctrl-C")

@@ -81,7 +81,9 @@ func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 }
 
 // lines returns a line for each group of total, in order, or none if the query has no time range.
-func (s *session) lines(ctx context.Context, query url.Values, total aggregateResponse, name string) (lines []show.Line, from, to time.Time, err error) {
+func (s *session) lines(
+	ctx context.Context, query url.Values, total aggregateResponse, name string,
+) (lines []show.Line, from, to time.Time, err error) {
 	query = maps.Clone(query)
 	if !query.Has("window") {
 		span, known, err := s.span(ctx)

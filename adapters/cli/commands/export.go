@@ -30,7 +30,8 @@ func (c *factory) export() *cobra.Command {
 	cmd.Flags().BoolVar(&o.all, "all", false, "export all metrics, as ndjson")
 	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
-	c.addOutputFlag(cmd, "output `format`: ndjson, csv or parquet; default: ndjson", formatNDJSON, formatCSV, formatParquet)
+	c.addOutputFlag(cmd, "output `format`: ndjson, csv or parquet; default: ndjson",
+		formatNDJSON, formatCSV, formatParquet)
 	c.addFilterFlags(cmd)
 	return c.clientCommand(cmd, o.run)
 }
@@ -48,7 +49,8 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	case o.all == (len(s.args) > 0):
 		return fault.Field("the argument", "is missing, or given with --all", "the name of a metric, or --all")
 	case o.all && given && format != formatNDJSON:
-		return fault.Field("--output", "is "+format+" with --all", "ndjson, because the other formats lack metric names")
+		return fault.Field("--output", "is "+format+" with --all",
+			"ndjson, because the other formats lack metric names")
 	case format == formatParquet && cli.IsTerminal(s.stdout):
 		return fault.Field("--output", "is parquet in a terminal", "a file: raftmetrics export … -o parquet > FILE")
 	}
@@ -90,9 +92,11 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 
 // checkMetric returns an error if the metric does not exist.
 func (s *session) checkMetric(ctx context.Context, name string) error {
-	found, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {name}, "limit": {"1"}}})
+	found, err := fetchJSON[listing](ctx, s,
+		client.Request{Path: "/series", Query: url.Values{"metric": {name}, "limit": {"1"}}})
 	if err == nil && len(found.Series) == 0 {
-		err = fault.Newf(fault.NotFound, "metric_not_found", "no metric is called %q; `%s ls` lists them", name, cli.Name())
+		err = fault.Newf(fault.NotFound, "metric_not_found", "no metric is called %q; `%s ls` lists them",
+			name, cli.Name())
 	}
 	return err
 }
@@ -101,7 +105,9 @@ func (s *session) checkMetric(ctx context.Context, name string) error {
 // paginates.
 func (s *session) copySamples(ctx context.Context, query url.Values, p *cli.Progress, out io.Writer) error {
 	next := ""
-	r := client.Request{Path: "/samples", Query: maps.Clone(query), Header: func(h http.Header) { next = h.Get("X-RaftMetrics-Next") }}
+	r := client.Request{Path: "/samples", Query: maps.Clone(query), Header: func(h http.Header) {
+		next = h.Get("X-RaftMetrics-Next")
+	}}
 	_, err := s.Do(ctx, r, func(from io.Reader) error {
 		_, err := io.Copy(out, p.Reader(from))
 		return err

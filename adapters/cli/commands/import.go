@@ -41,29 +41,41 @@ func (c *factory) importCommand() *cobra.Command {
 	o := importOptions{decoders: c.decoders}
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "import samples from a file, a Prometheus data directory, or standard input (-)",
-		Long: "Reads CSV and other tables with a header, JSON, line protocol, the Prometheus text format, and the exports of InfluxDB,\n" +
+		Long: "Reads CSV and other tables with a header, JSON, line protocol, the Prometheus text format, " +
+			"and the exports of InfluxDB,\n" +
 			"VictoriaMetrics and Grafana, also compressed with gzip or zstd. --dry-run shows how a file is parsed.\n" +
-			"In a table, the time, value and tag columns are detected from their names and cells. Times without an offset are\n" +
+			"In a table, the time, value and tag columns are detected from their names and cells. " +
+			"Times without an offset are\n" +
 			"in UTC unless --time-zone is given.\n" +
 			"A Prometheus data directory is only read, so Prometheus can keep running.",
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the first samples as parsed, and store nothing")
-	flags.StringVar(&o.file.Format, "format", "", "file `format`: csv, ndjson (any JSON), influx or prometheus; default: detected")
-	flags.StringVar(&o.file.Metric, "metric", "", "metric `name` for a table; default: its metric_name column, or the names of the value columns")
+	flags.StringVar(&o.file.Format, "format", "",
+		"file `format`: csv, ndjson (any JSON), influx or prometheus; default: detected")
+	flags.StringVar(&o.file.Metric, "metric", "",
+		"metric `name` for a table; default: its metric_name column, or the names of the value columns")
 	flags.StringArrayVar(&o.file.Times, "time", nil, "time `column` of a table; give it twice for date and time of day")
-	flags.StringArrayVar(&o.file.Values, "value", nil, "value `column` of a table; default: value, or all numeric columns that are not tags")
-	flags.StringArrayVar(&o.file.Tags, "tag", nil, "tag `column` of a table; default: string columns, and numeric ones such as host_id")
-	flags.StringVar(&o.timeZone, "time-zone", "", "`zone` of times without an offset, such as Europe/Rome or +01:00; default: UTC")
-	flags.StringVar(&o.file.TimeFormat, "time-format", "", "`order` of day, month and year, such as dd/mm/yyyy; excel for spreadsheet serial dates")
+	flags.StringArrayVar(&o.file.Values, "value", nil,
+		"value `column` of a table; default: value, or all numeric columns that are not tags")
+	flags.StringArrayVar(&o.file.Tags, "tag", nil,
+		"tag `column` of a table; default: string columns, and numeric ones such as host_id")
+	flags.StringVar(&o.timeZone, "time-zone", "",
+		"`zone` of times without an offset, such as Europe/Rome or +01:00; default: UTC")
+	flags.StringVar(&o.file.TimeFormat, "time-format", "",
+		"`order` of day, month and year, such as dd/mm/yyyy; excel for spreadsheet serial dates")
 	flags.BoolVar(&o.decimalComma, "decimal-comma", false, "numbers in a table are written as 1.234,5")
 	flags.BoolVar(&o.decimalPoint, "decimal-point", false, "numbers in a table are written as 1,234.5")
-	flags.StringVar(&o.precision, "precision", "", "`unit` of line protocol timestamps: ns, us, ms or s; default: by their magnitude")
-	flags.BoolVar(&o.replace, "replace", false, "replace stored values with the same series and time; always on for line protocol")
-	flags.StringVar(&c.flags.from, "from", "", "start `time` for a data directory, such as -90d; default: the oldest sample")
+	flags.StringVar(&o.precision, "precision", "",
+		"`unit` of line protocol timestamps: ns, us, ms or s; default: by their magnitude")
+	flags.BoolVar(&o.replace, "replace", false,
+		"replace stored values with the same series and time; always on for line protocol")
+	flags.StringVar(&c.flags.from, "from", "",
+		"start `time` for a data directory, such as -90d; default: the oldest sample")
 	flags.StringVar(&c.flags.to, "to", "", "end `time` for a data directory; default: the newest sample")
 	flags.BoolVar(&o.again, "again", false, "store everything, including samples that were imported before")
-	cli.CompleteFlag(cmd, "format", cli.CompleteValues(samplefile.FormatTable, samplefile.FormatJSON, samplefile.FormatInflux, samplefile.FormatPrometheus))
+	cli.CompleteFlag(cmd, "format", cli.CompleteValues(samplefile.FormatTable, samplefile.FormatJSON,
+		samplefile.FormatInflux, samplefile.FormatPrometheus))
 	cli.CompleteFlag(cmd, "precision", cli.CompleteValues("ns", "us", "ms", "s"))
 	return c.clientCommand(cmd, o.run)
 }
@@ -163,7 +175,8 @@ func openInput(s *session, o samplefile.Options) (in *input, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if from = file; info.Mode().IsRegular() { // otherwise a pipe, which stays open until the process exits
+		from = file
+		if info.Mode().IsRegular() { // otherwise a pipe, which stays open until the process exits
 			in.stream, size = false, info.Size()
 			if in.modified, err = metric.TimestampOf(info.ModTime()); err != nil {
 				return nil, err

@@ -51,7 +51,8 @@ var decoders = Decoders{
 		decoder := lineprotocol.NewDecoder(cache, nil)
 		return func(text []byte) ([]metric.Observation, int, error) {
 			decoder.Reset()
-			samples, skipped, err := decoder.Decode(bytes.NewReader(text), lineprotocol.Options{Precision: unit, Assumed: precision == ""})
+			samples, skipped, err := decoder.Decode(bytes.NewReader(text),
+				lineprotocol.Options{Precision: unit, Assumed: precision == ""})
 			return samples, skipped.Fields, err
 		}, err
 	},
@@ -92,7 +93,8 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	selected := slices.DeleteFunc(slices.Clone(s.mu.samples), func(one metric.Sample) bool {
-		return q.Has("metric") && one.Series().Name().String() != q.Get("metric") || one.Timestamp() < from || one.Timestamp() > to
+		return q.Has("metric") && one.Series().Name().String() != q.Get("metric") || one.Timestamp() < from ||
+			one.Timestamp() > to
 	})
 	switch r.Method + " " + r.URL.Path {
 	case "GET /series":
@@ -108,7 +110,9 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "GET /aggregate":
 		_ = json.NewEncoder(w).Encode(map[string]any{"aggregations": map[string]int{"count": len(selected)}})
 	case "GET /samples":
-		slices.SortStableFunc(selected, func(a, b metric.Sample) int { return cmp.Compare(a.Timestamp(), b.Timestamp()) })
+		slices.SortStableFunc(selected, func(a, b metric.Sample) int {
+			return cmp.Compare(a.Timestamp(), b.Timestamp())
+		})
 		done, _ := strconv.Atoi(q.Get("cursor")[strings.IndexByte(q.Get("cursor"), '_')+1:])
 		limit, _ := strconv.Atoi(q.Get("limit"))
 		if end := done + limit; end < len(selected) { // the samples do not change meanwhile
@@ -187,8 +191,13 @@ func (s *store) run(t *testing.T, content string, args ...string) (code int, out
 	server := httptest.NewServer(s)
 	defer server.Close()
 	var stdout, stderr bytes.Buffer
-	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
-	code = cli.Run(t.Context(), append([]string{"import", write(t, "file", content)}, args...), program, &stdout, &stderr)
+	program := cli.Program{
+		Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
+			return client.Server{URL: server.URL}, nil
+		}, decoders, nil),
+	}
+	code = cli.Run(t.Context(), append([]string{"import", write(t, "file", content)}, args...), program,
+		&stdout, &stderr)
 	return code, stdout.String() + stderr.String()
 }
 
@@ -198,14 +207,19 @@ func TestImport(t *testing.T) {
 		t.Helper()
 		code, out := s.run(t, content, strings.Fields(args)...)
 		if !strings.Contains(out, want) || (code == 0) != strings.Contains(out, "store") || s.text() != stored {
-			t.Errorf("%q %s: exit code %d\n got %s\nwant %s\n got %s\nwant %s", content, args, code, out, want, s.text(), stored)
+			t.Errorf("%q %s: exit code %d\n got %s\nwant %s\n got %s\nwant %s",
+				content, args, code, out, want, s.text(), stored)
 		}
 	}
 	const two = "timestamp,value,host\n1767323045,1.5,a\n1767323046,2,\n1767323047,,a\n"
-	f(two, "--metric m --dry-run", "would store 2 samples of m in 2 series; tags: host; skipped: 1 row without a value\n", "")
-	f(two, "--metric m", "stored 2 samples of m in 2 series; tags: host; skipped: 1 row without a value\n", `m@1767323046=2 m{host="a"}@1767323045=1.5`)
-	f(two+"1767323048,3,\n", "--metric m", "stored 1 of 3 samples of m in 2 series; 2 were stored already;", `m@1767323046=2 m@1767323048=3 m{host="a"}@1767323045=1.5`)
-	f("timestamp,value\n1767323046,4\n", "--metric m --replace", "other values than those that were stored at their times: 1",
+	f(two, "--metric m --dry-run",
+		"would store 2 samples of m in 2 series; tags: host; skipped: 1 row without a value\n", "")
+	f(two, "--metric m", "stored 2 samples of m in 2 series; tags: host; skipped: 1 row without a value\n",
+		`m@1767323046=2 m{host="a"}@1767323045=1.5`)
+	f(two+"1767323048,3,\n", "--metric m", "stored 1 of 3 samples of m in 2 series; 2 were stored already;",
+		`m@1767323046=2 m@1767323048=3 m{host="a"}@1767323045=1.5`)
+	f("timestamp,value\n1767323046,4\n", "--metric m --replace",
+		"other values than those that were stored at their times: 1",
 		`m@1767323046=4 m@1767323048=3 m{host="a"}@1767323045=1.5`)
 	s = newStore()
 	for _, again := range []string{"", "", "--again"} {
@@ -217,17 +231,23 @@ func TestImport(t *testing.T) {
 	}
 	for i := range 2 * roundsMax {
 		s.mu.samples, s.mu.removed = nil, i%2 == 1 // deleted, but the server remembers the keys
-		f("timestamp,value\n1767323045,1\n1767323045,1\n", "--metric m", "stored 2 samples", "m@1767323045=1 m@1767323045=1")
+		f("timestamp,value\n1767323045,1\n1767323045,1\n",
+			"--metric m", "stored 2 samples", "m@1767323045=1 m@1767323045=1")
 	}
 	s = newStore()
-	f("m value=1 1767323045\nm value=2 1767323045\n", "", "stored 2 samples", "m@1767323045=2") // line protocol replaces
+	// line protocol replaces
+	f("m value=1 1767323045\nm value=2 1767323045\n", "", "stored 2 samples", "m@1767323045=2")
 	s = newStore()
-	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n2026-01-03,3\n", "--metric shorter", "stored 2 of 3 samples of shorter in 1 series; skipped: 1 sample outside the retention;", "shorter@1767312000=2 shorter@1767398400=3")
+	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n2026-01-03,3\n", "--metric shorter",
+		"stored 2 of 3 samples of shorter in 1 series; skipped: 1 sample outside the retention;",
+		"shorter@1767312000=2 shorter@1767398400=3")
 	s = newStore()
 	f("m value=2 1767323045\n", "", "stored", "m@1767323045=2")
 	s.mu.fail = func(int) (bool, bool) { return true, false }
-	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n", "--metric m --again", "raftmetrics: lines 2 to 3: 500 Internal Server Error", "m@1767323045=2")
-	f("ts,a,b\n2026-01-02,1,2\n", "--time ts --value a --value b --metric m", "--metric: is given with several --value", "m@1767323045=2")
+	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n", "--metric m --again",
+		"raftmetrics: lines 2 to 3: 500 Internal Server Error", "m@1767323045=2")
+	f("ts,a,b\n2026-01-02,1,2\n", "--time ts --value a --value b --metric m",
+		"--metric: is given with several --value", "m@1767323045=2")
 	f("timestamp,value\n2026-01-02,1\nnoon,1\n2026-01-03,1\n", "--metric m", "line 3", "m@1767323045=2")
 	f("x", "", "expected a table", "m@1767323045=2")
 	f("{}", "--format xml", "ndjson, csv, influx or prometheus", "m@1767323045=2")
@@ -241,9 +261,11 @@ func TestImportsAddUp(t *testing.T) {
 	was := importLimits
 	defer func() { importLimits = was }()
 	rapid.Check(t, func(r *rapid.T) {
-		importLimits.batch, importLimits.page, importLimits.segment = rapid.IntRange(1, 9).Draw(r, "batch"), rapid.IntRange(1, 9).Draw(r, "page"), rapid.IntRange(1, 20).Draw(r, "held")
+		importLimits.batch, importLimits.page, importLimits.segment = rapid.IntRange(1, 9).Draw(r, "batch"),
+			rapid.IntRange(1, 9).Draw(r, "page"), rapid.IntRange(1, 20).Draw(r, "held")
 		rows := rapid.SliceOfN(rapid.Custom(func(r *rapid.T) string {
-			return fmt.Sprintf("%d,%d,%s\n", 1767323045+rapid.IntRange(0, 9).Draw(r, "at"), rapid.IntRange(0, 2).Draw(r, "value"), rapid.SampledFrom([]string{"a", "b"}).Draw(r, "host"))
+			return fmt.Sprintf("%d,%d,%s\n", 1767323045+rapid.IntRange(0, 9).Draw(r, "at"),
+				rapid.IntRange(0, 2).Draw(r, "value"), rapid.SampledFrom([]string{"a", "b"}).Draw(r, "host"))
 		}), 1, 40).Draw(r, "rows")
 		file := func(rows []string) string { return "timestamp,value,host\n" + strings.Join(rows, "") }
 		want := newStore()
@@ -262,7 +284,8 @@ func TestImportsAddUp(t *testing.T) {
 			times = rapid.IntRange(0, 3).Draw(r, "times")
 		}
 		for range times {
-			size, failing, after := rapid.IntRange(1, len(rows)).Draw(r, "size"), rapid.IntRange(0, 9).Draw(r, "failing"), rapid.Bool().Draw(r, "after")
+			size, failing, after := rapid.IntRange(1, len(rows)).Draw(r, "size"),
+				rapid.IntRange(0, 9).Draw(r, "failing"), rapid.Bool().Draw(r, "after")
 			s.mu.fail = func(post int) (bool, bool) { return post == failing && !after, post == failing && after }
 			s.mu.posts = 0
 			var both sync.WaitGroup

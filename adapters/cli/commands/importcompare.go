@@ -78,13 +78,17 @@ func (s *session) compare(ctx context.Context, in *input, found *survey) (*compa
 	p.samples = make([]storedSample, 0, min(total, importLimits.segment+importLimits.page))
 	for _, name := range slices.Sorted(maps.Keys(c.before)) {
 		of := found.metrics[name]
-		query := url.Values{"metric": {name}, "from": {of.from.String()}, "to": {of.to.String()}, "limit": {strconv.Itoa(importLimits.page)}}
+		query := url.Values{
+			"metric": {name}, "from": {of.from.String()}, "to": {of.to.String()},
+			"limit": {strconv.Itoa(importLimits.page)},
+		}
 		for from, last := of.from, of.from; ; {
 			next, until, err := s.page(ctx, in.json, query, &p)
 			if err != nil {
 				return nil, err
 			}
-			if next != "" && len(p.samples) >= importLimits.segment && until > last { // otherwise p also has samples at this page's final timestamp
+			if next != "" && len(p.samples) >= importLimits.segment && until > last {
+				// otherwise p also has samples at this page's final timestamp
 				p.spans[name] = [2]metric.Timestamp{from, until}
 				if err := c.match(ctx, in, found, &p); err != nil {
 					return nil, err
@@ -128,10 +132,13 @@ func (s *session) countEach(ctx context.Context, found *survey) (map[string]int,
 }
 
 // page adds a page of samples to p. It returns the cursor and the start time of the next page.
-func (s *session) page(ctx context.Context, decode samplefile.Decoder, query url.Values, p *segment) (next string, until metric.Timestamp, err error) {
+func (s *session) page(
+	ctx context.Context, decode samplefile.Decoder, query url.Values, p *segment,
+) (next string, until metric.Timestamp, err error) {
 	p.later, until = p.later[:0], metric.TimestampMax
 	r := client.Request{Path: "/samples", Query: query, Header: func(h http.Header) {
-		if next = h.Get("X-RaftMetrics-Next"); next != "" {
+		next = h.Get("X-RaftMetrics-Next")
+		if next != "" {
 			micros, _, _ := strings.Cut(next, "_")
 			at, _ := strconv.ParseInt(micros, 10, 64) // 0 only delays the comparison
 			until = metric.Timestamp(at)
@@ -184,7 +191,9 @@ func (c *comparison) match(ctx context.Context, in *input, found *survey, p *seg
 			return nil
 		}
 		moment, other := sampleKey(at), false
-		i, _ := slices.BinarySearchFunc(p.samples, moment, func(h storedSample, moment uint64) int { return cmp.Compare(h.key, moment) })
+		i, _ := slices.BinarySearchFunc(p.samples, moment, func(h storedSample, moment uint64) int {
+			return cmp.Compare(h.key, moment)
+		})
 		for ; i < len(p.samples) && p.samples[i].key == moment; i++ {
 			if met[i/64]&(1<<(i%64)) != 0 {
 				continue

@@ -36,7 +36,10 @@ const (
 // importHistory imports a Prometheus data directory, oldest part first, so that the server need not search for samples
 // to replace. Samples replace those with the same series and timestamp, so the import is idempotent.
 func (s *session) importHistory(ctx context.Context, path string, dryRun bool) (err error) {
-	h := &historyImporter{session: s, dryRun: dryRun, cutoffs: s.cutoffs(ctx), from: math.MinInt64, to: math.MaxInt64, series: map[uint64]bool{}, metrics: map[string]bool{}}
+	h := &historyImporter{
+		session: s, dryRun: dryRun, cutoffs: s.cutoffs(ctx), from: math.MinInt64, to: math.MaxInt64,
+		series: map[uint64]bool{}, metrics: map[string]bool{},
+	}
 	for _, bound := range []struct {
 		flag, value string
 		at          *int64
@@ -54,7 +57,9 @@ func (s *session) importHistory(ctx context.Context, path string, dryRun bool) (
 		return err
 	}
 	defer func() { err = errors.Join(err, promtsdb.Close(parts)) }()
-	wanted := slices.DeleteFunc(slices.Clone(parts), func(p promtsdb.Part) bool { return p.End() <= h.from || p.Begin() > h.to })
+	wanted := slices.DeleteFunc(slices.Clone(parts), func(p promtsdb.Part) bool {
+		return p.End() <= h.from || p.Begin() > h.to
+	})
 	total := int64(0)
 	for _, p := range wanted {
 		total += p.Size()
@@ -72,7 +77,8 @@ func (s *session) importHistory(ctx context.Context, path string, dryRun bool) (
 		if err != nil {
 			progress.End()
 			if at := p.Begin(); i > 0 && at != math.MinInt64 && !dryRun {
-				s.notef("older samples are stored; resume the import with --from %s", time.UnixMilli(at).UTC().Format(time.RFC3339Nano))
+				s.notef("older samples are stored; resume the import with --from %s",
+					time.UnixMilli(at).UTC().Format(time.RFC3339Nano))
 			}
 			return err
 		}
@@ -97,11 +103,13 @@ func (h *historyImporter) report() error {
 	if len(h.series) >= seriesCountedMax {
 		series = "over " + series
 	}
-	if err := h.outf("%s %s of %s in %s%s", verb, plural(h.samples-h.mu.rejected, "sample"), plural(len(h.metrics), "metric"), series, left); err != nil {
+	if err := h.outf("%s %s of %s in %s%s", verb, plural(h.samples-h.mu.rejected, "sample"),
+		plural(len(h.metrics), "metric"), series, left); err != nil {
 		return err
 	}
 	if h.mu.rejected > 0 {
-		return fault.Newf(fault.Unprocessable, "samples_refused", "%s can't be stored; first error: %v", plural(h.mu.rejected, "sample"), h.mu.reason)
+		return fault.Newf(fault.Unprocessable, "samples_refused", "%s can't be stored; first error: %v",
+			plural(h.mu.rejected, "sample"), h.mu.reason)
 	}
 	return nil
 }
@@ -138,7 +146,8 @@ func (h *historyImporter) store(ctx context.Context, p promtsdb.Part, progress *
 		h.batch, h.weight = nil, 0
 	}
 	err := p.Each(sending, func(one promtsdb.Series) error {
-		if h.add(one); h.weight >= historyBatch {
+		h.add(one)
+		if h.weight >= historyBatch {
 			flush()
 		}
 		return sending.Err()
@@ -168,7 +177,8 @@ func (h *historyImporter) add(one promtsdb.Series) {
 		h.series[one.Labels.Hash()] = true
 	}
 	h.weight += len(one.Samples) + histogramWeight*len(one.Histograms) + int(one.Labels.ByteSize())/labelBytesPerSample
-	h.batch = append(h.batch, prompb.TimeSeries{Labels: prompb.FromLabels(one.Labels, nil), Samples: one.Samples, Histograms: one.Histograms})
+	h.batch = append(h.batch,
+		prompb.TimeSeries{Labels: prompb.FromLabels(one.Labels, nil), Samples: one.Samples, Histograms: one.Histograms})
 }
 
 // send sends a batch, and counts the samples that the server rejects permanently.
@@ -178,7 +188,8 @@ func (h *historyImporter) send(ctx context.Context, batch []prompb.TimeSeries) e
 		return err
 	}
 	err = h.sendBatch(ctx, client.Request{
-		Method: http.MethodPost, Path: "/api/v1/write", Body: snappy.Encode(nil, body), ContentType: "application/x-protobuf", Encoding: "snappy",
+		Method: http.MethodPost, Path: "/api/v1/write", Body: snappy.Encode(nil, body),
+		ContentType: "application/x-protobuf", Encoding: "snappy",
 	})
 	rejected := client.RejectedIn(err)
 	if rejected == 0 {
@@ -186,7 +197,8 @@ func (h *historyImporter) send(ctx context.Context, batch []prompb.TimeSeries) e
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.mu.rejected += rejected; h.mu.reason == nil {
+	h.mu.rejected += rejected
+	if h.mu.reason == nil {
 		h.mu.reason = err
 	}
 	return nil

@@ -79,7 +79,11 @@ func (r *receiver) run(t *testing.T, args ...string) (code int, out string, stor
 	server := httptest.NewServer(r)
 	defer server.Close()
 	var stdout, stderr bytes.Buffer
-	program := cli.Program{Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) { return client.Server{URL: server.URL}, nil }, decoders, nil)}
+	program := cli.Program{
+		Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
+			return client.Server{URL: server.URL}, nil
+		}, decoders, nil),
+	}
 	code = cli.Run(t.Context(), append([]string{"import"}, args...), program, &stdout, &stderr)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -131,10 +135,12 @@ func TestImportOfPrometheusData(t *testing.T) {
 		}
 	}
 	f("--dry-run", "would store 540 samples of 2 metrics in 2 series; skipped: 420 samples outside the retention\n", 0)
-	f("--from 1970-01-01T02:00 --to 1970-01-01T02:59:59", "stored 60 samples of 1 metric in 1 series; skipped: 60 samples", 60)
+	f("--from 1970-01-01T02:00 --to 1970-01-01T02:59:59",
+		"stored 60 samples of 1 metric in 1 series; skipped: 60 samples", 60)
 	f("", "stored 540 samples", 540)
 	f("", "stored 540 samples", 540)
-	if got := r.mu.stored[fmt.Sprint([]prompb.Label{{Name: "__name__", Value: "long"}, {Name: "host", Value: "a"}}, 0)]; got != value.StaleNaN {
+	if got := r.mu.stored[fmt.Sprint([]prompb.Label{{Name: "__name__", Value: "long"}, {Name: "host", Value: "a"}},
+		0)]; got != value.StaleNaN {
 		t.Errorf("the stale marker is %x", got)
 	}
 	r.mu.respond = func(int) string {
@@ -172,7 +178,8 @@ func TestImportOfManySeries(t *testing.T) {
 	}
 	a := db.Appender(t.Context())
 	for i := range 25_000 {
-		if _, err := a.Append(0, labels.FromStrings("__name__", "long", "pod", fmt.Sprint(i, strings.Repeat("x", 1000))), 0, 1); err != nil {
+		if _, err := a.Append(0,
+			labels.FromStrings("__name__", "long", "pod", fmt.Sprint(i, strings.Repeat("x", 1000))), 0, 1); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -61,7 +61,8 @@ func (s *session) storeFile(ctx context.Context, in *input, o *importOptions) (e
 		if !in.stream || o.again {
 			out.run = rand.Text()
 		}
-		if err == nil && (in.stream || first.same+found.expired < found.samples) { // all of them, because a later line may replace an earlier one
+		if err == nil && (in.stream || first.same+found.expired < found.samples) {
+			// all of them, because a later line may replace an earlier one
 			err = out.send(ctx, in, &comparison{}, found)
 		}
 	default:
@@ -78,7 +79,9 @@ func (s *session) storeFile(ctx context.Context, in *input, o *importOptions) (e
 }
 
 // storeMissing stores the missing samples, and returns the comparison from before the import.
-func (s *session) storeMissing(ctx context.Context, in *input, out *sender, found *survey) (first *comparison, err error) {
+func (s *session) storeMissing(
+	ctx context.Context, in *input, out *sender, found *survey,
+) (first *comparison, err error) {
 	for round := range roundsMax {
 		known, err := s.compare(ctx, in, found)
 		if err != nil {
@@ -90,7 +93,9 @@ func (s *session) storeMissing(ctx context.Context, in *input, out *sender, foun
 		if known.same+found.expired >= found.samples {
 			return first, nil
 		}
-		out.stored, out.probe = 0, &probe{before: known.before, spans: found.metrics, sent: map[string]int{}, always: round > 0}
+		out.stored, out.probe = 0, &probe{
+			before: known.before, spans: found.metrics, sent: map[string]int{}, always: round > 0,
+		}
 		if err := out.send(ctx, in, known, found); err != nil {
 			return nil, err
 		}
@@ -176,7 +181,8 @@ func (s *sender) add(ctx context.Context, one samplefile.Sample, stored bool) er
 	if err != nil {
 		return fault.Newf(fault.Invalid, "invalid_file", "line %d: %v", one.Line, err)
 	}
-	if s.body, s.lines = body, append(s.lines, one.Line); !stored {
+	s.body, s.lines = body, append(s.lines, one.Line)
+	if !stored {
 		s.missing = append(s.missing, body[before:]...)
 		s.absent++
 		if s.probe != nil {
@@ -214,7 +220,8 @@ func (s *sender) flush(ctx context.Context) error {
 			err = s.post(ctx, strconv.Itoa(keys)+" ")
 		}
 		if err != nil {
-			return fault.New(fault.KindOf(err), fault.From(err).Code(), "lines "+strconv.Itoa(s.lines[0])+" to "+strconv.Itoa(s.lines[len(s.lines)-1])+": "+err.Error())
+			return fault.New(fault.KindOf(err), fault.From(err).Code(),
+				"lines "+strconv.Itoa(s.lines[0])+" to "+strconv.Itoa(s.lines[len(s.lines)-1])+": "+err.Error())
 		}
 		s.stored += s.absent
 	}
@@ -261,7 +268,8 @@ func (s *session) sendBatch(ctx context.Context, r client.Request) error {
 	for attempt := 1; ; attempt++ {
 		_, err := s.Fetch(ctx, r)
 		kind := fault.KindOf(err)
-		if err == nil || attempt == attemptsMax || kind != fault.Exhausted && kind != fault.Unavailable && kind != fault.Timeout {
+		if err == nil || attempt == attemptsMax || kind != fault.Exhausted && kind != fault.Unavailable &&
+			kind != fault.Timeout {
 			return err
 		}
 		wait := fault.From(err).RetryAfter()
@@ -278,35 +286,38 @@ func (s *session) sendBatch(ctx context.Context, r client.Request) error {
 func jsonEncoding() encoding {
 	type ends struct{ begin, end []byte }
 	cached := map[metric.Series]ends{}
-	return encoding{client.Request{Method: http.MethodPost, Path: "/metrics", ContentType: "application/x-ndjson"}, func(body []byte, one metric.Observation) ([]byte, error) {
-		series := one.Series()
-		of, known := cached[series]
-		if !known {
-			tags := map[string]string{}
-			for _, tag := range series.Tags().All() {
-				tags[tag.Key] = tag.Value
+	return encoding{
+		client.Request{Method: http.MethodPost, Path: "/metrics", ContentType: "application/x-ndjson"},
+		func(body []byte, one metric.Observation) ([]byte, error) {
+			series := one.Series()
+			of, known := cached[series]
+			if !known {
+				tags := map[string]string{}
+				for _, tag := range series.Tags().All() {
+					tags[tag.Key] = tag.Value
+				}
+				name, _ := json.Marshal(series.Name().String()) // strings always marshal
+				text, _ := json.Marshal(tags)
+				of = ends{append([]byte(`{"metric_name":`), name...), []byte("}\n")}
+				if len(tags) > 0 {
+					of.end = append(append([]byte(`,"tags":`), text...), "}\n"...)
+				}
+				if len(cached) >= seriesCountedMax/10 {
+					clear(cached)
+				}
+				cached[series] = of
 			}
-			name, _ := json.Marshal(series.Name().String()) // strings always marshal
-			text, _ := json.Marshal(tags)
-			of = ends{append([]byte(`{"metric_name":`), name...), []byte("}\n")}
-			if len(tags) > 0 {
-				of.end = append(append([]byte(`,"tags":`), text...), "}\n"...)
+			at := one.At(0)
+			body = append(append(body, of.begin...), `,"value":`...)
+			body = strconv.AppendFloat(body, at.Value(), 'g', -1, 64)
+			if one.Timed() {
+				body = append(body, `,"timestamp":"`...)
+				body, _ = at.Timestamp().AppendText(body) // never fails
+				body = append(body, '"')
 			}
-			if len(cached) >= seriesCountedMax/10 {
-				clear(cached)
-			}
-			cached[series] = of
-		}
-		at := one.At(0)
-		body = append(append(body, of.begin...), `,"value":`...)
-		body = strconv.AppendFloat(body, at.Value(), 'g', -1, 64)
-		if one.Timed() {
-			body = append(body, `,"timestamp":"`...)
-			body, _ = at.Timestamp().AppendText(body) // never fails
-			body = append(body, '"')
-		}
-		return append(body, of.end...), nil
-	}}
+			return append(body, of.end...), nil
+		},
+	}
 }
 
 // replacingEncoding encodes samples for POST /write, where a sample replaces one with the same series and timestamp.
@@ -324,8 +335,10 @@ func replacingEncoding(decode samplefile.Decoder) encoding {
 				begin = append(begin, ","+escape.Replace(tag.Key)+"="+escape.Replace(tag.Value)...)
 			}
 			begin = append(begin, " value="...)
-			if read, _, err := decode(append(slices.Clip(begin), "0 0"...)); err != nil || len(read) != 1 || read[0].Series().Key() != series.Key() {
-				return nil, fault.Newf(fault.Invalid, "invalid_file", "%q has characters that keep samples from being replaced; delete them first", series.Key())
+			if read, _, err := decode(append(slices.Clip(begin), "0 0"...)); err != nil || len(read) != 1 ||
+				read[0].Series().Key() != series.Key() {
+				return nil, fault.Newf(fault.Invalid, "invalid_file",
+					"%q has characters that keep samples from being replaced; delete them first", series.Key())
 			}
 			if len(cached) >= seriesCountedMax/10 {
 				clear(cached)

@@ -37,7 +37,8 @@ type span struct{ from, to metric.Timestamp }
 
 // isExpired reports whether a sample is outside the retention.
 func (s *survey) isExpired(one metric.Sample) bool {
-	return (len(s.cutoffs.Rules) > 0 || one.Timestamp() < s.cutoffs.Default) && one.Timestamp() < s.cutoffs.Of(one.Series().Name())
+	return (len(s.cutoffs.Rules) > 0 || one.Timestamp() < s.cutoffs.Default) &&
+		one.Timestamp() < s.cutoffs.Of(one.Series().Name())
 }
 
 // cutoffs returns the retention cut-offs. If they cannot be fetched, no sample counts as expired.
@@ -58,7 +59,10 @@ func (s *session) cutoffs(ctx context.Context) metric.Cutoffs {
 }
 
 func newSurvey(cutoffs metric.Cutoffs) *survey {
-	return &survey{cutoffs: cutoffs, metrics: map[string]*span{}, series: map[uint64]bool{}, tags: map[string]bool{}, known: map[metric.Series]*span{}}
+	return &survey{
+		cutoffs: cutoffs, metrics: map[string]*span{}, series: map[uint64]bool{}, tags: map[string]bool{},
+		known: map[metric.Series]*span{},
+	}
 }
 
 func (s *survey) add(one metric.Sample) {
@@ -66,7 +70,8 @@ func (s *survey) add(one metric.Sample) {
 	if at == nil {
 		at = s.addSeries(one)
 	}
-	if s.samples++; s.isExpired(one) {
+	s.samples++
+	if s.isExpired(one) {
 		s.expired++
 	}
 	at.from, at.to = min(at.from, one.Timestamp()), max(at.to, one.Timestamp())
@@ -169,7 +174,8 @@ func (s *session) showFile(ctx context.Context, in *input) error {
 			if !one.Timed() && in.stream {
 				time = "when it is stored"
 			}
-			t.Add(one.Line, time, at.Series().Name().String(), strconv.FormatFloat(at.Value(), 'g', -1, 64), strings.Join(tags, ","))
+			t.Add(one.Line, time, at.Series().Name().String(), strconv.FormatFloat(at.Value(), 'g', -1, 64),
+				strings.Join(tags, ","))
 		}
 		return nil
 	})

@@ -32,7 +32,8 @@ type listing struct {
 
 // metricNames returns the names of the first listedMax metrics.
 func (s *session) metricNames(ctx context.Context) ([]string, error) {
-	found, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"list": {"metrics"}, "limit": {strconv.Itoa(listedMax)}}})
+	found, err := fetchJSON[listing](ctx, s,
+		client.Request{Path: "/series", Query: url.Values{"list": {"metrics"}, "limit": {strconv.Itoa(listedMax)}}})
 	return found.Metrics, err
 }
 
@@ -43,15 +44,18 @@ func (s *session) allMetricNames(ctx context.Context) ([]string, error) {
 		last := names[len(names)-1]
 		selector := "{__name__=~" + strconv.Quote(patternAfter(last)) + "}"
 		var found struct{ Data, Warnings []string }
-		found, err = fetchJSON[struct{ Data, Warnings []string }](ctx, s, client.Request{Path: "/api/v1/label/__name__/values", Query: url.Values{"match[]": {selector}}})
+		found, err = fetchJSON[struct{ Data, Warnings []string }](ctx, s,
+			client.Request{Path: "/api/v1/label/__name__/values", Query: url.Values{"match[]": {selector}}})
 		known := len(names)
 		for _, name := range found.Data {
 			if name > last {
 				names = append(names, name)
 			}
 		}
-		if more = len(found.Data) >= listedMax || len(found.Warnings) > 0; more && len(names) == known && err == nil {
-			err = fault.Newf(fault.Unprocessable, "too_many_metrics", "more than %d metrics have names that begin like %q; export them one by one", listedMax, last)
+		more = len(found.Data) >= listedMax || len(found.Warnings) > 0
+		if more && len(names) == known && err == nil {
+			err = fault.Newf(fault.Unprocessable, "too_many_metrics",
+				"more than %d metrics have names that begin like %q; export them one by one", listedMax, last)
 		}
 	}
 	return names, err
@@ -78,11 +82,13 @@ func patternAfter(name string) string {
 
 // tagsOf returns a metric's tag keys, if the metric exists.
 func (s *session) tagsOf(ctx context.Context, name string) (keys []string, stored bool) {
-	series, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {name}, "limit": {"1"}}})
+	series, err := fetchJSON[listing](ctx, s,
+		client.Request{Path: "/series", Query: url.Values{"metric": {name}, "limit": {"1"}}})
 	if err != nil || len(series.Series) == 0 {
 		return nil, false // a command that needs the server reports its absence later
 	}
-	found, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"list": {"tag_keys"}, "metric": {name}}})
+	found, err := fetchJSON[listing](ctx, s,
+		client.Request{Path: "/series", Query: url.Values{"list": {"tag_keys"}, "metric": {name}}})
 	return found.TagKeys, err == nil
 }
 

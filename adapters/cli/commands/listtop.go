@@ -76,7 +76,8 @@ func (o *listOptions) listTopOf(ctx context.Context, s *session) error {
 	if _, err := s.outputFormat(); err != nil {
 		return err
 	}
-	keys, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: url.Values{"metric": {o.metric}, "list": {"tag_keys"}}})
+	keys, err := fetchJSON[listing](ctx, s,
+		client.Request{Path: "/series", Query: url.Values{"metric": {o.metric}, "list": {"tag_keys"}}})
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,8 @@ func (c *factory) monitor() *cobra.Command {
 	var off, replace bool
 	cmd := &cobra.Command{
 		Use: "monitor", Short: "make the cluster scrape its own nodes and alert on them and on targets that are down",
-		Long: "Nodes that join later are scraped too. The alerts are in the cluster's rule file " + OwnRules + ", which\n" +
+		Long: "Nodes that join later are scraped too. The alerts are in the cluster's rule file " + OwnRules +
+			", which\n" +
 			"`raftmetrics rules` shows and changes. An existing file is left unchanged.",
 	}
 	cmd.Flags().BoolVar(&off, "off", false, "stop self-monitoring; stored samples are kept")
@@ -47,9 +48,12 @@ func startMonitoring(ctx context.Context, s *session, alerts []byte, replace boo
 		return err
 	}
 	var f ruleFile
-	if at := slices.IndexFunc(existing.Files, func(f ruleFile) bool { return f.Name == OwnRules }); at >= 0 && !replace {
+	if at := slices.IndexFunc(existing.Files, func(f ruleFile) bool {
+		return f.Name == OwnRules
+	}); at >= 0 && !replace {
 		f = existing.Files[at]
-		s.notef("the rule file %s already exists and is unchanged; --replace installs the alerts of this version", OwnRules)
+		s.notef("the rule file %s already exists and is unchanged; --replace installs the alerts of this version",
+			OwnRules)
 	} else if f, err = fetchJSON[ruleFile](ctx, s, client.Request{
 		Method: http.MethodPut, Path: rulesPath(OwnRules), Body: alerts, ContentType: "application/yaml",
 	}); err != nil {
@@ -59,5 +63,6 @@ func startMonitoring(ctx context.Context, s *session, alerts []byte, replace boo
 	for _, g := range f.Groups {
 		rules += g.Rules
 	}
-	return s.outf("the cluster scrapes its nodes, and follows %s; `raftmetrics alerts test` shows who gets the alerts", plural(rules, "rule"))
+	return s.outf("the cluster scrapes its nodes, and follows %s; `raftmetrics alerts test` shows who gets the alerts",
+		plural(rules, "rule"))
 }

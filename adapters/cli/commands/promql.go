@@ -135,10 +135,12 @@ func (c *factory) promql() *cobra.Command {
 	var o promQLOptions
 	cmd := &cobra.Command{
 		Use: "promql EXPRESSION", Short: "run a PromQL query",
-		Long: "It runs an instant query, now or at --time. With a time range it runs a range query, and draws a chart in a terminal.",
+		Long: "It runs an instant query, now or at --time. With a time range it runs a range query, " +
+			"and draws a chart in a terminal.",
 	}
 	cmd.Flags().StringVar(&o.time, "time", "", "evaluation `time` of an instant query; default: now")
-	cmd.Flags().StringVar(&o.step, "step", "", "`duration` between the points of a range query, such as 5m; default: chosen to fit the range")
+	cmd.Flags().StringVar(&o.step, "step", "",
+		"`duration` between the points of a range query, such as 5m; default: chosen to fit the range")
 	c.addSinceFlags(cmd)
 	return c.tableCommand(cmd, o.run)
 }
@@ -158,7 +160,8 @@ func (o *promQLOptions) run(ctx context.Context, s *session) error {
 		path = "/api/v1/query_range"
 	}
 	text, err := s.Fetch(ctx, client.Request{
-		Method: http.MethodPost, Path: path, Body: []byte(query.Encode()), ContentType: "application/x-www-form-urlencoded",
+		Method: http.MethodPost, Path: path, Body: []byte(query.Encode()),
+		ContentType: "application/x-www-form-urlencoded",
 	})
 	if err != nil {
 		return err
@@ -227,7 +230,8 @@ func (o *promQLOptions) promRange(ctx context.Context, s *session) (query url.Va
 	} else if to, err = s.now(ctx); err != nil {
 		return nil, 0, err
 	}
-	if span = to.Sub(from.Time()); span <= 0 {
+	span = to.Sub(from.Time())
+	if span <= 0 {
 		return nil, 0, fault.Field("--to", "is not after the start time", "a later time")
 	}
 	step := windowFor(span)
@@ -263,7 +267,8 @@ func (s *session) drawPromQL(a promResponse, query url.Values) (drawn bool, err 
 			if !is {
 				return false, nil
 			}
-			if place := int(math.Round((float64(p.at.UnixMilli())/1000 - start) / step)); place < len(values) && !math.IsInf(number, 0) {
+			if place := int(math.Round((float64(p.at.UnixMilli())/1000 - start) / step)); place < len(values) &&
+				!math.IsInf(number, 0) {
 				values[place] = number
 			}
 		}

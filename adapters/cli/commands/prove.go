@@ -38,8 +38,10 @@ func (c *factory) prove() *cobra.Command {
 	var o proveOptions
 	cmd := &cobra.Command{
 		Use: "prove [URL...]", Short: "write numbered samples while you kill nodes, then check that none is lost",
-		Long: "It works with any store that accepts Prometheus remote write and serves PromQL. Give the URLs of several nodes, so\n" +
-			"that it can fail over. Meanwhile kill, partition or restart whatever you like; Ctrl-C stops writing and counts.\n" +
+		Long: "It works with any store that accepts Prometheus remote write and serves PromQL. " +
+			"Give the URLs of several nodes, so\n" +
+			"that it can fail over. Meanwhile kill, partition or restart whatever you like; " +
+			"Ctrl-C stops writing and counts.\n" +
 			"The exit code is 1 if an acknowledged sample is missing or duplicated.",
 		RunE: func(cmd *cobra.Command, args []string) error { return c.runProve(cmd, args, o) },
 	}
@@ -88,7 +90,10 @@ func (c *factory) runProve(cmd *cobra.Command, args []string, o proveOptions) (e
 	if err != nil {
 		return err
 	}
-	p := prove.New(prove.Config{Stores: stores, Metric: "raftmetrics_prove_" + strings.ToLower(rand.Text()[:8]), Interval: proveInterval, Own: own})
+	p := prove.New(prove.Config{
+		Stores: stores, Metric: "raftmetrics_prove_" + strings.ToLower(rand.Text()[:8]),
+		Interval: proveInterval, Own: own,
+	})
 	s.notef("Writing for %s. Kill, partition or restart whatever you like; Ctrl-C stops writing and counts.", length)
 	writing, stop := context.WithTimeout(ctx, length)
 	defer stop()
@@ -105,7 +110,8 @@ func (c *factory) runProve(cmd *cobra.Command, args []string, o proveOptions) (e
 			ended = true
 		case <-report.C:
 			r := p.Result()
-			s.notef("%s acknowledged, %s failed and repeated", plural(r.Acknowledged, "sample"), plural(r.Failures, "request"))
+			s.notef("%s acknowledged, %s failed and repeated",
+				plural(r.Acknowledged, "sample"), plural(r.Failures, "request"))
 		}
 	}
 	after := context.WithoutCancel(ctx) // Ctrl-C ended the writing only
@@ -135,7 +141,8 @@ func (s *session) isOwn(ctx context.Context) (own bool, err error) {
 }
 
 func (s *session) printProof(r prove.Result) error {
-	lines := fmt.Sprintf("acknowledged    %d samples\nmissing         %d\ncounted twice   %d\n", r.Acknowledged, r.Missing, r.Twice)
+	lines := fmt.Sprintf("acknowledged    %d samples\nmissing         %d\ncounted twice   %d\n",
+		r.Acknowledged, r.Missing, r.Twice)
 	lines += fmt.Sprintf("contradictions  %d in %d queries\n", r.Contradictions, r.Queries)
 	if n := len(r.Seen); n > 0 {
 		late, _ := slices.BinarySearch(r.Seen, 1)
@@ -145,7 +152,8 @@ func (s *session) printProof(r prove.Result) error {
 		}
 		lines += "\n"
 	}
-	lines += fmt.Sprintf("longest pause   %s without an acknowledgement; %d requests failed and were repeated", short(r.LongestPause), r.Failures)
+	lines += fmt.Sprintf("longest pause   %s without an acknowledgement; %d requests failed and were repeated",
+		short(r.LongestPause), r.Failures)
 	return s.outf("%s", lines)
 }
 

@@ -54,7 +54,8 @@ func (c *factory) queries() *cobra.Command {
 }
 
 func runKillQuery(ctx context.Context, s *session) error {
-	if _, err := s.Fetch(ctx, client.Request{Method: http.MethodDelete, Path: "/queries/" + url.PathEscape(s.args[0])}); err != nil {
+	if _, err := s.Fetch(ctx,
+		client.Request{Method: http.MethodDelete, Path: "/queries/" + url.PathEscape(s.args[0])}); err != nil {
 		return err
 	}
 	return s.outf("ended %s", s.args[0])

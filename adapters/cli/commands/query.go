@@ -53,13 +53,15 @@ func (c *factory) addRangeFlags(cmd *cobra.Command) {
 // addSinceFlags adds --from, --to and --since.
 func (c *factory) addSinceFlags(cmd *cobra.Command) {
 	c.addRangeFlags(cmd)
-	cmd.Flags().StringVar(&c.flags.since, "since", "", "only samples of the last `duration`, such as 1h or 7d, or since a time")
+	cmd.Flags().StringVar(&c.flags.since, "since", "",
+		"only samples of the last `duration`, such as 1h or 7d, or since a time")
 }
 
 // addFilterFlags adds --from, --to, --since and --tag.
 func (c *factory) addFilterFlags(cmd *cobra.Command) {
 	c.addSinceFlags(cmd)
-	cmd.Flags().StringArrayVar(&c.flags.tags, "tag", nil, "only series with this `key=value` tag; repeat a key to match any of its values")
+	cmd.Flags().StringArrayVar(&c.flags.tags, "tag", nil,
+		"only series with this `key=value` tag; repeat a key to match any of its values")
 	cli.CompleteFlag(cmd, "tag", c.completeTags())
 }
 
@@ -74,7 +76,8 @@ func (s *session) filter() (url.Values, error) {
 		if span := strings.TrimPrefix(since, "-"); isSpan(span) {
 			since = "-" + span
 		} else if _, err := aggregate.ParseTime("--since", since, time.Time{}, false); err != nil {
-			return nil, fault.Field("--since", "is "+since, "a span such as 30m, 1h or 7d, or a time such as 2025-11-27")
+			return nil, fault.Field("--since", "is "+since,
+				"a span such as 30m, 1h or 7d, or a time such as 2025-11-27")
 		}
 		query.Set("from", since)
 		if err := s.cmd.Flags().Set("from", since); err != nil {
@@ -105,7 +108,8 @@ func (c *factory) query() *cobra.Command {
 	var o queryOptions
 	cmd := &cobra.Command{
 		Use: "query METRIC", Short: "query averages, quantiles and other aggregations of a metric, with a chart",
-		Long: "With a time range it draws a chart in a terminal, with windows that fit the range unless --window is given.\n" +
+		Long: "With a time range it draws a chart in a terminal, with windows that fit the range unless " +
+			"--window is given.\n" +
 			"With -o table each window has a row.",
 		ValidArgsFunction: c.completeMetrics(),
 	}
@@ -113,7 +117,8 @@ func (c *factory) query() *cobra.Command {
 	flags.String("agg", "", "comma-separated `list` of "+strings.Join(aggregate.AggregationNames(), ", ")+
 		", p50 to p99.99; default: avg,min,max,count")
 	flags.String("window", "", "one result per window of this `duration`, such as 5m, 1h, 1d, 1w, 1mo or 1y")
-	flags.String("timezone", "", "time `zone` of calendar windows and of times without an offset, such as Europe/Rome; default: UTC")
+	flags.String("timezone", "",
+		"time `zone` of calendar windows and of times without an offset, such as Europe/Rome; default: UTC")
 	flags.StringVar(&o.by, "by", "", "group by these comma-separated `tags`")
 	flags.String("top", "", "with --by: only this `number` of groups, those with the greatest values")
 	flags.StringVar(&o.where, "where", "", "only samples whose value meets a `condition` such as '>90'")
@@ -170,11 +175,12 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 
 // printQuery prints a row for each group and window.
 func (s *session) printQuery(ctx context.Context, query url.Values) error {
-	response, err := fetchAndPrint(ctx, s, client.Request{Path: "/aggregate", Query: query}, func(a aggregateResponse) *show.Table {
-		t := windowTable(a, groupKeys(query), aggregations(query))
-		t.Zone = queryZone(query)
-		return t
-	})
+	response, err := fetchAndPrint(ctx, s, client.Request{Path: "/aggregate", Query: query},
+		func(a aggregateResponse) *show.Table {
+			t := windowTable(a, groupKeys(query), aggregations(query))
+			t.Zone = queryZone(query)
+			return t
+		})
 	if err != nil {
 		return s.withNearest(ctx, query.Get("metric"), err)
 	}

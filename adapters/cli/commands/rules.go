@@ -40,12 +40,16 @@ func (c *factory) rules() *cobra.Command {
 		}
 		return names, err
 	})
-	check := &cobra.Command{Use: "check FILE [FILE...]", Short: "validate rule files, without a server", RunE: c.checkRules}
+	check := &cobra.Command{
+		Use: "check FILE [FILE...]", Short: "validate rule files, without a server", RunE: c.checkRules,
+	}
 
 	var history string
 	set := c.clientCommand(&cobra.Command{
-		Use: "set NAME FILE", Short: "upload a rule file, or standard input (-), to the cluster", ValidArgsFunction: names,
-		Long: "All nodes apply it within a second. It replaces a file with the same name. An invalid file changes nothing.",
+		Use: "set NAME FILE", Short: "upload a rule file, or standard input (-), to the cluster",
+		ValidArgsFunction: names,
+		Long: "All nodes apply it within a second. It replaces a file with the same name. " +
+			"An invalid file changes nothing.",
 	}, func(ctx context.Context, s *session) error { return c.setRules(ctx, s, history) })
 	set.Flags().StringVar(&history, "history", "", "also backfill its recording rules for this `duration`, such as 30d")
 	c.addYesFlag(set)
@@ -54,7 +58,8 @@ func (c *factory) rules() *cobra.Command {
 		Use: "show [NAME]", Short: "list the rule files of the cluster, or print one", ValidArgsFunction: names,
 	}, runShowRules)
 	rm := c.clientCommand(&cobra.Command{
-		Use: "rm NAME", Short: "remove a rule file from the cluster; its recorded samples are kept", ValidArgsFunction: names,
+		Use: "rm NAME", Short: "remove a rule file from the cluster; its recorded samples are kept",
+		ValidArgsFunction: names,
 	}, runRemoveRules)
 	c.addYesFlag(rm)
 
@@ -75,7 +80,8 @@ func (c *factory) checkRules(cmd *cobra.Command, paths []string) error {
 			errs = append(errs, err)
 			continue
 		}
-		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: %s in %s\n", path, plural(rules, "rule"), plural(groups, "group")); err != nil {
+		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: %s in %s\n", path, plural(rules, "rule"),
+			plural(groups, "group")); err != nil {
 			return err
 		}
 	}
@@ -101,11 +107,13 @@ func (c *factory) setRules(ctx context.Context, s *session, history string) (err
 	if _, _, err := c.decoders.Rules(path, text); err != nil {
 		return fault.New(fault.Unprocessable, "invalid_rules", err.Error())
 	}
-	f, err := fetchJSON[ruleFile](ctx, s, client.Request{Method: http.MethodPut, Path: rulesPath(name), Body: text, ContentType: "application/yaml"})
+	f, err := fetchJSON[ruleFile](ctx, s,
+		client.Request{Method: http.MethodPut, Path: rulesPath(name), Body: text, ContentType: "application/yaml"})
 	if err != nil {
 		return err
 	}
-	if err := s.outf("the cluster follows %s: %s", f.Name, plural(len(f.Groups), "group")); err != nil || history == "" {
+	if err := s.outf("the cluster follows %s: %s", f.Name, plural(len(f.Groups), "group")); err != nil ||
+		history == "" {
 		return err
 	}
 	return s.backfill(ctx, name, history)
@@ -138,7 +146,8 @@ func (s *session) backfill(ctx context.Context, name, history string) error {
 	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
 	for samples := 0; ; {
-		response, err := fetchJSON[backfillResponse](ctx, s, client.Request{Method: http.MethodPost, Path: rulesPath(name) + "/evaluate", Query: query})
+		response, err := fetchJSON[backfillResponse](ctx, s,
+			client.Request{Method: http.MethodPost, Path: rulesPath(name) + "/evaluate", Query: query})
 		switch f := fault.From(err); {
 		case err != nil && f.Code() == "samples_of_others" && query.Get("overwrite") == "":
 			others := samplesIn(f)

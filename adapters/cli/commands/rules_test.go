@@ -15,7 +15,8 @@ func TestRules(t *testing.T) {
 	}
 	const one = `{"name":"a/b","groups":[{"name":"g","interval":15,"rules":2}]}`
 	f := &fake{t: t, results: map[string]string{
-		"GET /rules": `{"files":[` + one + `]}`, "PUT /rules/a%2Fb": one, "GET /rules/a%2Fb": "groups: []", "DELETE /rules/a%2Fb": "204 ",
+		"GET /rules": `{"files":[` + one + `]}`, "PUT /rules/a%2Fb": one, "GET /rules/a%2Fb": "groups: []",
+		"DELETE /rules/a%2Fb": "204 ",
 	}}
 	f.expect("rules check "+good, 0, good+": 3 rules in 1 group")
 	f.expect("rules check "+good+" "+bad, 1, bad+": line 1 is wrong")
@@ -27,6 +28,7 @@ func TestRules(t *testing.T) {
 	f.expect("rules set a/b "+good+" --history 30d", 0, "the cluster follows a/b: 1 group\nbackfilled 5 samples",
 		"PUT /rules/a%2Fb groups: []", "POST /rules/a%2Fb/evaluate?from=-30d&timeout=5s")
 	f.results["POST /rules/a%2Fb/evaluate"] = `409 {"error":{"code":"samples_of_others","message":"others","samples":7}}`
-	f.expect("rules set a/b "+good+" --history 30d", 2, "--yes: is missing", "PUT /rules/a%2Fb groups: []", "POST /rules/a%2Fb/evaluate?from=-30d&timeout=5s")
+	f.expect("rules set a/b "+good+" --history 30d", 2, "--yes: is missing", "PUT /rules/a%2Fb groups: []",
+		"POST /rules/a%2Fb/evaluate?from=-30d&timeout=5s")
 	f.expect("rules rm a/b", 0, "removed a/b; its recorded samples are kept", "DELETE /rules/a%2Fb")
 }

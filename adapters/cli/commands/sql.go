@@ -22,9 +22,11 @@ import (
 func (c *factory) sql() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "sql STATEMENT", Short: "run a SELECT statement, in which every metric is a table",
-		Long: "Tables have the columns time and value, and one for each tag. - reads the statement from standard input.",
+		Long: "Tables have the columns time and value, and one for each tag. - reads the statement from " +
+			"standard input.",
 	}
-	c.addOutputFlag(cmd, "output `format`: table, json, csv, parquet or arrow; default: table in a terminal, json elsewhere",
+	c.addOutputFlag(cmd,
+		"output `format`: table, json, csv, parquet or arrow; default: table in a terminal, json elsewhere",
 		formatTable, formatJSON, formatCSV, formatParquet, formatArrow)
 	return c.clientCommand(cmd, runSQL)
 }
@@ -54,7 +56,9 @@ func runSQL(ctx context.Context, s *session) error {
 		query.Set("format", formatCSV)
 		use = s.printCSVAsTable
 	}
-	_, err := s.Do(ctx, client.Request{Method: http.MethodPost, Path: "/sql", Query: query, Body: text, ContentType: "application/sql"}, use)
+	_, err := s.Do(ctx, client.Request{
+		Method: http.MethodPost, Path: "/sql", Query: query, Body: text, ContentType: "application/sql",
+	}, use)
 	return err
 }
 

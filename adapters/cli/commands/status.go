@@ -112,7 +112,8 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 		return err
 	}
 	for _, p := range h.Problems {
-		if err := s.outf("\nsince %s: %s", p.Since.UTC().Format("2006-01-02 15:04"), show.Escape(p.Message)); err != nil {
+		if err := s.outf("\nsince %s: %s", p.Since.UTC().Format("2006-01-02 15:04"),
+			show.Escape(p.Message)); err != nil {
 			return err
 		}
 	}
@@ -131,7 +132,9 @@ func nodeTable(c clusterResponse) *show.Table {
 			}
 		}
 	}
-	t := &show.Table{Columns: []string{"node", "role", "state", "version", "address", "copies", "leads", "lag", "disk_free", "clock"}}
+	t := &show.Table{Columns: []string{
+		"node", "role", "state", "version", "address", "copies", "leads", "lag", "disk_free", "clock",
+	}}
 	for _, n := range c.Nodes {
 		var free, clock any
 		if n.DiskFree != nil {

@@ -21,7 +21,8 @@ func (s *session) withNearest(ctx context.Context, name string, err error) error
 	}
 	if strings.ContainsAny(name, "({[") {
 		if _, parseErr := parser.NewParser(parser.Options{}).ParseExpr(name); parseErr == nil {
-			return fault.New(fault.NotFound, "metric_not_found", "there is no metric "+strconv.Quote(name)+"; `raftmetrics promql` evaluates expressions")
+			return fault.New(fault.NotFound, "metric_not_found",
+				"there is no metric "+strconv.Quote(name)+"; `raftmetrics promql` evaluates expressions")
 		}
 	}
 	names, failed := s.metricNames(ctx)
@@ -70,7 +71,8 @@ func (s *session) staleMetric(ctx context.Context, expression string) (reason st
 	}
 	parser.Inspect(parsed, func(node parser.Node, path []parser.Node) error {
 		selector, is := node.(*parser.VectorSelector)
-		if !is || reason != "" || selector.Name == "" || selector.OriginalOffset != 0 || selector.Timestamp != nil || selector.StartOrEnd != 0 {
+		if !is || reason != "" || selector.Name == "" || selector.OriginalOffset != 0 || selector.Timestamp != nil ||
+			selector.StartOrEnd != 0 {
 			return nil
 		}
 		if len(path) > 0 {
@@ -79,8 +81,10 @@ func (s *session) staleMetric(ctx context.Context, expression string) (reason st
 			}
 		}
 		last, err := fetchJSON[sample](ctx, s, client.Request{Path: "/metrics/" + url.PathEscape(selector.Name)})
-		if at, parseErr := time.Parse(time.RFC3339, last.Timestamp); err == nil && parseErr == nil && now.Sub(at) > lookback {
-			reason = ": the newest sample of " + selector.Name + " is of " + last.Timestamp + ", and PromQL looks back 5 minutes; use --since or --time to query earlier samples"
+		if at, parseErr := time.Parse(time.RFC3339, last.Timestamp); err == nil && parseErr == nil &&
+			now.Sub(at) > lookback {
+			reason = ": the newest sample of " + selector.Name + " is of " + last.Timestamp +
+				", and PromQL looks back 5 minutes; use --since or --time to query earlier samples"
 		}
 		return nil
 	})
@@ -133,7 +137,8 @@ func (s *session) explain(ctx context.Context, query url.Values, a aggregateResp
 		}
 	}
 	if metric := query.Get("metric"); !noted && a.isEmpty() && (query.Has("from") || query.Has("to")) {
-		if last, err := fetchJSON[sample](ctx, s, client.Request{Path: "/metrics/" + url.PathEscape(metric)}); err == nil {
+		if last, err := fetchJSON[sample](ctx, s,
+			client.Request{Path: "/metrics/" + url.PathEscape(metric)}); err == nil {
 			s.notef("no such samples in this time; the newest of %s is of %s", metric, last.Timestamp)
 		}
 	}

@@ -53,7 +53,8 @@ func runTargets(ctx context.Context, s *session) error {
 	case down > 0:
 		return cli.FoundError(pluralOf(down, "target is down", "targets are down"))
 	case len(response.Warnings) > 0:
-		return fault.New(fault.Unavailable, "targets_unseen", "no target is known to be down, but some nodes did not respond")
+		return fault.New(fault.Unavailable, "targets_unseen",
+			"no target is known to be down, but some nodes did not respond")
 	}
 	return nil
 }
@@ -71,7 +72,8 @@ func targetTable(response targetsResponse) *show.Table {
 		if !one.LastScrape.IsZero() {
 			last, took = one.LastScrape, time.Duration(one.LastScrapeDuration*float64(time.Second))
 		}
-		t.Add(one.Health, one.ScrapePool, cmp.Or(one.Labels["instance"], one.ScrapeURL), since, last, took, one.Node, one.LastError)
+		t.Add(one.Health, one.ScrapePool, cmp.Or(one.Labels["instance"], one.ScrapeURL), since, last, took, one.Node,
+			one.LastError)
 	}
 	return t
 }

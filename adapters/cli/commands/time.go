@@ -11,7 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// now returns the cluster's time, because this machine's clock may differ. Servers of earlier versions do not report it.
+// now returns the cluster's time, because this machine's clock may differ. Servers of earlier versions do not report
+// it.
 func (s *session) now(ctx context.Context) (time.Time, error) {
 	type response struct{ Time time.Time }
 	health, err := fetchJSON[response](ctx, s, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})

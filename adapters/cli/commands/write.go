@@ -28,7 +28,8 @@ type sample struct {
 func (c *factory) write() *cobra.Command {
 	var timestamp string
 	cmd := &cobra.Command{Use: "write METRIC=VALUE [TAG=VALUE...]", Short: "store one sample"}
-	cmd.Flags().StringVar(&timestamp, "time", "", "`time` of the sample, such as 2025-11-27T10:30:00Z or -1h; default: now")
+	cmd.Flags().StringVar(&timestamp, "time", "",
+		"`time` of the sample, such as 2025-11-27T10:30:00Z or -1h; default: now")
 	return c.clientCommand(cmd, func(ctx context.Context, s *session) error { return runWrite(ctx, s, timestamp) })
 }
 
@@ -78,7 +79,9 @@ func assignment(text string, index func(string, byte) int) (name, value string, 
 }
 
 func (c *factory) remove() *cobra.Command {
-	cmd := &cobra.Command{Use: "rm METRIC", Short: "delete a metric, or a range of its samples", ValidArgsFunction: c.completeMetrics()}
+	cmd := &cobra.Command{
+		Use: "rm METRIC", Short: "delete a metric, or a range of its samples", ValidArgsFunction: c.completeMetrics(),
+	}
 	c.addRangeFlags(cmd)
 	c.addYesFlag(cmd)
 	return c.clientCommand(cmd, runRemove)

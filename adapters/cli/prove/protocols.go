@@ -59,7 +59,8 @@ func (w remoteWrite) send(ctx context.Context, c *client.Client, series int, bat
 		return err
 	}
 	_, err = c.Do(ctx, client.Request{
-		Method: http.MethodPost, Path: "/api/v1/write", Body: snappy.Encode(nil, body), ContentType: "application/x-protobuf", Encoding: "snappy",
+		Method: http.MethodPost, Path: "/api/v1/write", Body: snappy.Encode(nil, body),
+		ContentType: "application/x-protobuf", Encoding: "snappy",
 	}, discard)
 	return err
 }
@@ -70,7 +71,9 @@ func discard(body io.Reader) error {
 }
 
 // values returns the numbers of an expression's only series.
-func (w remoteWrite) values(ctx context.Context, c *client.Client, expression string, at time.Time) (numbers []int, err error) {
+func (w remoteWrite) values(
+	ctx context.Context, c *client.Client, expression string, at time.Time,
+) (numbers []int, err error) {
 	query := url.Values{"query": {expression}}
 	if !at.IsZero() {
 		query.Set("time", strconv.FormatFloat(float64(at.UnixMilli())/1000, 'f', 3, 64))
@@ -118,8 +121,11 @@ func (w remoteWrite) newest(ctx context.Context, c *client.Client, series int) (
 // span is the range of one query, small enough for any store's sample limit.
 const span = time.Minute
 
-func (w remoteWrite) stored(ctx context.Context, c *client.Client, series int, from, to time.Time) (all []int, err error) {
-	for end := to; !end.Before(from); end = end.Add(-span) { // ranges exclude their start in VictoriaMetrics and Prometheus 3
+func (w remoteWrite) stored(
+	ctx context.Context, c *client.Client, series int, from, to time.Time,
+) (all []int, err error) {
+	for end := to; !end.Before(from); end = end.Add(-span) {
+		// ranges exclude their start in VictoriaMetrics and Prometheus 3
 		found, err := w.values(ctx, c, fmt.Sprintf("%s[%dms]", w.selector(series), span.Milliseconds()), end)
 		if err != nil {
 			return nil, err
@@ -159,7 +165,8 @@ func (w keyedWrite) send(ctx context.Context, c *client.Client, series int, batc
 			w.metric, s.number, s.at.UTC().Format(time.RFC3339Nano), tagSeries, series)
 	}
 	_, err := c.Do(ctx, client.Request{
-		Method: http.MethodPost, Path: "/metrics", Body: body, ContentType: "application/x-ndjson", Key: fmt.Sprintf("%s-%d-%d", w.metric, series, batch[0].number),
+		Method: http.MethodPost, Path: "/metrics", Body: body, ContentType: "application/x-ndjson",
+		Key: fmt.Sprintf("%s-%d-%d", w.metric, series, batch[0].number),
 	}, discard)
 	return err
 }
@@ -189,7 +196,9 @@ func (w keyedWrite) stored(ctx context.Context, c *client.Client, series int, _,
 			query.Set("cursor", next)
 		}
 		next = ""
-		_, err := c.Do(ctx, client.Request{Path: "/samples", Query: query, Header: func(h http.Header) { next = h.Get("X-RaftMetrics-Next") }}, func(body io.Reader) error {
+		_, err := c.Do(ctx, client.Request{Path: "/samples", Query: query, Header: func(h http.Header) {
+			next = h.Get("X-RaftMetrics-Next")
+		}}, func(body io.Reader) error {
 			lines := bufio.NewScanner(body)
 			for lines.Scan() {
 				var one struct{ Value float64 }

@@ -141,7 +141,9 @@ func (p *Proof) write(ctx context.Context, w *writer) error {
 func (p *Proof) store(ctx context.Context, w *writer, batch []sample) (stored bool, err error) {
 	rejections := []fault.Kind{fault.Invalid, fault.Unauthenticated, fault.Forbidden, fault.NotFound}
 	for ctx.Err() == nil {
-		err := p.request(ctx, w.node, func(ctx context.Context, c *client.Client) error { return w.send(ctx, c, w.number, batch) })
+		err := p.request(ctx, w.node, func(ctx context.Context, c *client.Client) error {
+			return w.send(ctx, c, w.number, batch)
+		})
 		switch {
 		case err == nil:
 			return true, nil
@@ -174,7 +176,8 @@ func (p *Proof) poll(ctx context.Context, w *writer) {
 				_ = sleep(ctx, retryPause)
 				continue
 			}
-			if tries++; tries == 1 {
+			tries++
+			if tries == 1 {
 				at = queried
 			}
 			p.count(func(r *Result) {
@@ -186,7 +189,8 @@ func (p *Proof) poll(ctx context.Context, w *writer) {
 					r.Seen = append(r.Seen, queried.Sub(at))
 				}
 			})
-			if seen = max(seen, found); seen < last {
+			seen = max(seen, found)
+			if seen < last {
 				_ = sleep(ctx, queryPause)
 			}
 		}
@@ -283,7 +287,9 @@ func compare(numbers []int, last int) (missing, twice int) {
 func (p *Proof) Remove(ctx context.Context) (err error) {
 	for _, w := range p.writers {
 		for node := range p.c.Stores {
-			if err = p.request(ctx, node, func(ctx context.Context, c *client.Client) error { return w.remove(ctx, c, p.c.Own) }); err == nil {
+			if err = p.request(ctx, node, func(ctx context.Context, c *client.Client) error {
+				return w.remove(ctx, c, p.c.Own)
+			}); err == nil {
 				break
 			}
 		}

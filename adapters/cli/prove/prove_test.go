@@ -134,7 +134,11 @@ func (s *store) run(own bool) (Result, error) {
 	ctx, stop := context.WithTimeout(s.t.Context(), time.Minute)
 	defer stop()
 	go func() {
-		for ctx.Err() == nil && slices.ContainsFunc(p.writers, func(w *writer) bool { w.mu.Lock(); defer w.mu.Unlock(); return w.mu.last < 3*batchSamples }) {
+		for ctx.Err() == nil && slices.ContainsFunc(p.writers, func(w *writer) bool {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			return w.mu.last < 3*batchSamples
+		}) {
 			_ = sleep(ctx, time.Millisecond)
 		}
 		stop()
@@ -154,13 +158,16 @@ func (s *store) run(own bool) (Result, error) {
 func TestProof(t *testing.T) {
 	for _, own := range []bool{false, true} {
 		r, err := (&store{t: t}).run(own)
-		if err != nil || r.Unknown != nil || r.Missing != 0 || r.Twice != 0 || r.Contradictions != 0 || r.Failures == 0 || r.Acknowledged < 3*batchSamples {
+		if err != nil || r.Unknown != nil || r.Missing != 0 || r.Twice != 0 || r.Contradictions != 0 ||
+			r.Failures == 0 || r.Acknowledged < 3*batchSamples {
 			t.Errorf("a good store, own %v: %+v, %v", own, r, err)
 		}
-		if r, err = (&store{t: t, lose: 7}).run(own); err != nil || r.Missing != writersPerProtocol*(1+map[bool]int{true: 1}[own]) || r.Twice != 0 {
+		if r, err = (&store{t: t, lose: 7}).run(own); err != nil ||
+			r.Missing != writersPerProtocol*(1+map[bool]int{true: 1}[own]) || r.Twice != 0 {
 			t.Errorf("a store that loses, own %v: %+v, %v", own, r, err)
 		}
-		if r, err = (&store{t: t, double: 7}).run(own); err != nil || r.Missing != 0 || r.Twice != writersPerProtocol*(1+map[bool]int{true: 1}[own]) {
+		if r, err = (&store{t: t, double: 7}).run(own); err != nil || r.Missing != 0 ||
+			r.Twice != writersPerProtocol*(1+map[bool]int{true: 1}[own]) {
 			t.Errorf("a store that doubles, own %v: %+v, %v", own, r, err)
 		}
 	}

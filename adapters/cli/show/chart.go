@@ -26,7 +26,8 @@ type Line struct {
 }
 
 var colors = [LinesMax]asciigraph.AnsiColor{
-	asciigraph.DodgerBlue, asciigraph.Orange, asciigraph.MediumSeaGreen, asciigraph.Orchid, asciigraph.Gold, asciigraph.Tomato,
+	asciigraph.DodgerBlue, asciigraph.Orange, asciigraph.MediumSeaGreen, asciigraph.Orchid, asciigraph.Gold,
+	asciigraph.Tomato,
 }
 
 // Chart draws at most LinesMax lines over a time range, columns wide. Times are shown in zone; nil means UTC.
@@ -60,7 +61,9 @@ func Chart(lines []Line, from, to time.Time, zone *time.Location, columns int) s
 		asciigraph.YAxisValueFormatter(axisFormat(lowest, highest)),
 		asciigraph.Caption("times in "+zone.String()),
 		asciigraph.XAxisRange(float64(from.Unix()), float64(to.Unix())), asciigraph.XAxisTickCount(ticks),
-		asciigraph.XAxisValueFormatter(func(at float64) string { return time.Unix(int64(at), 0).In(zone).Format(layout) }))
+		asciigraph.XAxisValueFormatter(func(at float64) string {
+			return time.Unix(int64(at), 0).In(zone).Format(layout)
+		}))
 }
 
 // axisFormat returns the formatter for the y-axis labels: 5.13M, 909.7T, or with enough digits to distinguish them.

@@ -11,13 +11,16 @@ import (
 
 func TestNumber(t *testing.T) {
 	for v, want := range map[float64]string{
-		0: "0", 1: "1", 75.5: "75.5", 1.23456: "1.235", 0.0123456: "0.012", 1234567: "1234567", 12345.678: "12346", -2.5: "-2.5", 1e-9: "1e-09", 1e20: "1e+20", 100: "100",
+		0: "0", 1: "1", 75.5: "75.5", 1.23456: "1.235", 0.0123456: "0.012", 1234567: "1234567", 12345.678: "12346",
+		-2.5: "-2.5", 1e-9: "1e-09", 1e20: "1e+20", 100: "100",
 	} {
 		if got := Number(v); got != want {
 			t.Errorf("Number(%v)=%s, want %s", v, got, want)
 		}
 	}
-	for v, want := range map[Bytes]string{0: "0 B", 1023: "1023 B", 1536: "1.5 KiB", 68 << 30: "68 GiB", 1 << 62: "4096 PiB"} {
+	for v, want := range map[Bytes]string{
+		0: "0 B", 1023: "1023 B", 1536: "1.5 KiB", 68 << 30: "68 GiB", 1 << 62: "4096 PiB",
+	} {
 		if got := v.String(); got != want {
 			t.Errorf("%d bytes: %s, want %s", int64(v), got, want)
 		}
@@ -55,7 +58,8 @@ func TestInterpolate(t *testing.T) {
 
 func TestChart(t *testing.T) {
 	from := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
-	chart := Chart([]Line{{"web-1", []float64{1, 2, math.NaN(), 4}}, {"web\x1b2", []float64{4, 3, 2, 1}}}, from, from.Add(time.Hour), nil, 60)
+	chart := Chart([]Line{{"web-1", []float64{1, 2, math.NaN(), 4}}, {"web\x1b2", []float64{4, 3, 2, 1}}}, from,
+		from.Add(time.Hour), nil, 60)
 	plain := regexp.MustCompile("\x1b\\[[0-9;]*m").ReplaceAllString(chart, "")
 	for _, want := range []string{"4 ┤", "1 ┼", "00:00", "00:30", "01:00", "■ web-1   ■ web\ufffd2"} {
 		if !strings.Contains(plain, want) {
@@ -63,7 +67,8 @@ func TestChart(t *testing.T) {
 		}
 	}
 	for days, want := range map[int]string{2: "Jan 3 00:00", 8: "   Jan 10"} {
-		if chart := Chart([]Line{{"a", []float64{1, 2}}}, from, from.AddDate(0, 0, days), nil, 100); !strings.Contains(chart, want) {
+		if chart := Chart([]Line{{"a", []float64{1, 2}}}, from, from.AddDate(0, 0, days), nil,
+			100); !strings.Contains(chart, want) {
 			t.Errorf("%d days: no %q in\n%s", days, want, chart)
 		}
 	}
@@ -79,11 +84,13 @@ func TestChart(t *testing.T) {
 		{[]float64{0, 0}, "0┼"},
 		{[]float64{0, 1e9}, "1G ┤"},
 	} {
-		if chart := Chart([]Line{{"a", c.values}}, from, from.Add(time.Hour), nil, 60); !strings.Contains(chart, c.want) {
+		if chart := Chart([]Line{{"a", c.values}}, from, from.Add(time.Hour), nil,
+			60); !strings.Contains(chart, c.want) {
 			t.Errorf("no %q in\n%s", c.want, chart)
 		}
 	}
-	if chart := Chart([]Line{{"a", []float64{1, 2}}}, from, from.Add(time.Hour), time.FixedZone("Rome", 3600), 60); !strings.Contains(chart, "times in Rome") || !strings.Contains(chart, "02:00") {
+	if chart := Chart([]Line{{"a", []float64{1, 2}}}, from, from.Add(time.Hour), time.FixedZone("Rome", 3600),
+		60); !strings.Contains(chart, "times in Rome") || !strings.Contains(chart, "02:00") {
 		t.Errorf("in Rome:\n%s", chart)
 	}
 	if empty := Chart([]Line{{"a", []float64{math.NaN()}}}, from, from.Add(time.Hour), nil, 60); empty != "" {

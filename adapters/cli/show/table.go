@@ -27,7 +27,9 @@ func (t *Table) Add(cells ...any) { t.Rows = append(t.Rows, cells) }
 func (t *Table) Text(out io.Writer) error {
 	w := table.NewWriter()
 	w.SetStyle(table.Style{Box: table.BoxStyle{PaddingRight: "  "}})
-	w.AppendHeader(cells(t.Columns, func(c string) any { return Plain(strings.ToUpper(strings.ReplaceAll(c, "_", " "))) }))
+	w.AppendHeader(cells(t.Columns, func(c string) any {
+		return Plain(strings.ToUpper(strings.ReplaceAll(c, "_", " ")))
+	}))
 	configs := make([]table.ColumnConfig, len(t.Columns))
 	for i := range t.Columns {
 		configs[i].Number = i + 1

@@ -118,7 +118,9 @@ func (r *refs) evictInactive(now int64) {
 	if !full && (count < refsKeptMin || count&(count-1) != 0) {
 		return
 	}
-	live := slices.DeleteFunc(slices.Clone(r.entries), func(e *entry) bool { return e.newest.Load() < now-inactiveAfter.Milliseconds() })
+	live := slices.DeleteFunc(slices.Clone(r.entries), func(e *entry) bool {
+		return e.newest.Load() < now-inactiveAfter.Milliseconds()
+	})
 	if 2*len(live) >= count {
 		if !full {
 			return
@@ -226,7 +228,10 @@ func (a *appender) find(ref storage.SeriesRef, ls labels.Labels, at int64) (stor
 // Append implements storage.AppenderV2. Samples may be out of order. With RejectOutOfOrder, however, a stale marker is
 // rejected if this node has appended a sample to the series at the same time or later, because the marker would hide
 // that sample for a while.
-func (a *appender) Append(ref storage.SeriesRef, ls labels.Labels, st, t int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, opts storage.AOptions) (storage.SeriesRef, error) {
+func (a *appender) Append(
+	ref storage.SeriesRef, ls labels.Labels, st, t int64, v float64, h *histogram.Histogram,
+	fh *histogram.FloatHistogram, opts storage.AOptions,
+) (storage.SeriesRef, error) {
 	ref, e, err := a.find(ref, ls, t)
 	if err != nil {
 		return 0, err
@@ -264,7 +269,9 @@ func (a *appender) Append(ref storage.SeriesRef, ls labels.Labels, st, t int64, 
 func (a *appender) appendExtras(series metric.Series, opts storage.AOptions) error {
 	for _, x := range opts.Exemplars {
 		one := prompb.Exemplar{Value: x.Value, Timestamp: x.Ts}
-		x.Labels.Range(func(l labels.Label) { one.Labels = append(one.Labels, prompb.Label{Name: l.Name, Value: l.Value}) })
+		x.Labels.Range(func(l labels.Label) {
+			one.Labels = append(one.Labels, prompb.Label{Name: l.Name, Value: l.Value})
+		})
 		if a.batch.Available() < microsPerMilli {
 			a.nextBatch()
 		}
@@ -276,7 +283,9 @@ func (a *appender) appendExtras(series metric.Series, opts storage.AOptions) err
 	if opts.MetricFamilyName == "" || m.Type == model.MetricTypeUnknown || m.Type == "" {
 		return nil
 	}
-	return a.batch.Metadata(prompb.MetricMetadata{Type: prompb.FromMetadataType(m.Type), MetricFamilyName: opts.MetricFamilyName, Help: m.Help, Unit: m.Unit})
+	return a.batch.Metadata(prompb.MetricMetadata{
+		Type: prompb.FromMetadataType(m.Type), MetricFamilyName: opts.MetricFamilyName, Help: m.Help, Unit: m.Unit,
+	})
 }
 
 // Commit implements storage.AppenderV2. The samples are durable and visible when it returns. If samples that Append

@@ -70,7 +70,9 @@ func rejected(err error) int {
 	return 0
 }
 
-func add(t *testing.T, to storage.AppenderV2, ref storage.SeriesRef, name string, at int64, v float64) storage.SeriesRef {
+func add(
+	t *testing.T, to storage.AppenderV2, ref storage.SeriesRef, name string, at int64, v float64,
+) storage.SeriesRef {
 	t.Helper()
 	ref, err := to.Append(ref, labels.FromStrings("__name__", name), 0, at, v, nil, nil, storage.AOptions{})
 	if err != nil {
@@ -157,7 +159,8 @@ func TestRejectedSamplesAreReported(t *testing.T) {
 	p := a.Appender(t.Context(), target.Slot{})
 	add(t, p, 0, "full", 1, 1)
 	add(t, p, 0, "a", 1, 1)
-	if _, err := p.Append(0, labels.FromStrings("__name__", "a", "far", "ahead"), 0, math.MaxInt64, 1, nil, nil, storage.AOptions{}); err == nil {
+	if _, err := p.Append(0, labels.FromStrings("__name__", "a", "far", "ahead"), 0, math.MaxInt64, 1, nil, nil,
+		storage.AOptions{}); err == nil {
 		t.Error("a sample with an out-of-range timestamp was accepted")
 	}
 	if err := p.Commit(); to.samples != 1 || rejected(err) != 1 {
@@ -172,7 +175,8 @@ func TestStaleMarkersHideNothingNewer(t *testing.T) {
 	p := a.Appender(t.Context(), target.Slot{})
 	ref := add(t, p, 0, "a", 1000, 1)
 	for _, at := range []int64{999, 1000, 1001} {
-		_, err := p.Append(ref, labels.FromStrings("__name__", "a"), 0, at, math.Float64frombits(value.StaleNaN), nil, nil, storage.AOptions{RejectOutOfOrder: true})
+		_, err := p.Append(ref, labels.FromStrings("__name__", "a"), 0, at, math.Float64frombits(value.StaleNaN), nil,
+			nil, storage.AOptions{RejectOutOfOrder: true})
 		if rejected := errors.Is(err, storage.ErrOutOfOrderSample); rejected != (at <= 1000) {
 			t.Error(fmt.Sprint("the marker at ", at, ": ", err))
 		}
@@ -193,7 +197,8 @@ func TestInactiveSeriesAreEvicted(t *testing.T) {
 		for i := range int64(others) {
 			add(t, to, 0, fmt.Sprint("other", i), i*step, 1)
 		}
-		if next := add(t, a.Appender(t.Context(), target.Slot{}), first, "stays", others*step, 1); (next != first) != forgotten {
+		if next := add(t, a.Appender(t.Context(), target.Slot{}), first, "stays", others*step,
+			1); (next != first) != forgotten {
 			t.Errorf("a new series every %d ms: the reference was %d and is %d", step, first, next)
 		}
 	}

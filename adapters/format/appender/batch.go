@@ -88,7 +88,9 @@ func NewBatch(known *Cache) *Batch {
 
 // Begin prepares the batch for a request received at now, from a caller that may write to part. record stores the
 // items.
-func (b *Batch) Begin(now time.Time, part metric.Part, record func(inbound.RecordRequest) (inbound.RecordReply, error)) {
+func (b *Batch) Begin(
+	now time.Time, part metric.Part, record func(inbound.RecordRequest) (inbound.RecordReply, error),
+) {
 	b.now, b.part, b.record = now, part, record
 }
 
@@ -186,7 +188,8 @@ func (b *Batch) Exemplar(series metric.Series, e prompb.Exemplar) error {
 }
 
 // errTooManyExemplars rejects an item that does not fit into its millisecond.
-var errTooManyExemplars = fault.New(fault.Invalid, "too_many_exemplars", "a series has too many exemplars at the same time")
+var errTooManyExemplars = fault.New(fault.Invalid, "too_many_exemplars",
+	"a series has too many exemplars at the same time")
 
 // add adds the item in b.values, starting offset microseconds into the millisecond at.
 func (b *Batch) add(kind Kind, series metric.Series, at int64, offset int) error {
@@ -227,7 +230,9 @@ func (b *Batch) Flush() error {
 		return nil
 	}
 	var rejections inbound.Rejections
-	_, err := b.record(inbound.RecordRequest{Observations: b.observations, Replace: true, Special: b.special, Rejections: &rejections})
+	_, err := b.record(inbound.RecordRequest{
+		Observations: b.observations, Replace: true, Special: b.special, Rejections: &rejections,
+	})
 	if err != nil {
 		return err
 	}

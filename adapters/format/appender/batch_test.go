@@ -48,7 +48,9 @@ func (fx *fixture) begin(now time.Time) {
 func TestMetadataIsStoredOnceAnHour(t *testing.T) {
 	fx := newFixture(t)
 	hour := time.Unix(0, 0).Add(24 * time.Hour)
-	about := prompb.MetricMetadata{MetricFamilyName: "latency_bucket", Type: prompb.MetricMetadata_HISTOGRAM, Help: "How long."}
+	about := prompb.MetricMetadata{
+		MetricFamilyName: "latency_bucket", Type: prompb.MetricMetadata_HISTOGRAM, Help: "How long.",
+	}
 	other := about
 	other.Help = "How long it took."
 	for i, c := range []struct {
@@ -78,7 +80,8 @@ func TestMetadataIsStoredOnceAnHour(t *testing.T) {
 		}
 		if c.stored > 0 {
 			first := fx.observations[0].At(0)
-			if first.Series().Key() != `__metadata__{__metric__="latency"}` || !first.Timestamp().Time().Equal(hour.Add(c.at).Truncate(time.Hour)) {
+			if first.Series().Key() != `__metadata__{__metric__="latency"}` ||
+				!first.Timestamp().Time().Equal(hour.Add(c.at).Truncate(time.Hour)) {
 				t.Errorf("%d: stored as %s at %s", i, first.Series().Key(), first.Timestamp())
 			}
 		}
@@ -108,16 +111,19 @@ func TestExemplarsOfOneMillisecondAreKept(t *testing.T) {
 		times, values = append(times, int64(o.At(0).Timestamp())), append(values, o.At(0).Value())
 	}
 	var found int
-	payload.EachExemplar(rawdata.Series{Columns: []rawdata.Column{rawdata.NewColumn(times, values)}}, func(e *prompb.Exemplar) bool {
-		if e.Value != float64(found) || e.Timestamp != 5000 {
-			t.Errorf("exemplar %d is %v", found, e)
-		}
-		found++
-		return true
-	})
+	payload.EachExemplar(rawdata.Series{Columns: []rawdata.Column{rawdata.NewColumn(times, values)}},
+		func(e *prompb.Exemplar) bool {
+			if e.Value != float64(found) || e.Timestamp != 5000 {
+				t.Errorf("exemplar %d is %v", found, e)
+			}
+			found++
+			return true
+		})
 	rejected, reason := fx.Rejected()
-	if found < 100 || found != fx.Stored()[appender.Exemplar] || found+rejected[appender.Exemplar] != many || reason == nil {
-		t.Errorf("%d exemplars are found, %d were stored, %d rejected: %v", found, fx.Stored()[appender.Exemplar], rejected[appender.Exemplar], reason)
+	if found < 100 || found != fx.Stored()[appender.Exemplar] || found+rejected[appender.Exemplar] != many ||
+		reason == nil {
+		t.Errorf("%d exemplars are found, %d were stored, %d rejected: %v", found, fx.Stored()[appender.Exemplar],
+			rejected[appender.Exemplar], reason)
 	}
 }
 

@@ -65,7 +65,8 @@ func (k *Cache) markStored(keys map[string]struct{}, now time.Time) {
 
 // familyOf returns the metric family name, which the series of a histogram or summary share.
 func familyOf(name string, kind prompb.MetricMetadata_MetricType) string {
-	if kind == prompb.MetricMetadata_HISTOGRAM || kind == prompb.MetricMetadata_GAUGEHISTOGRAM || kind == prompb.MetricMetadata_SUMMARY {
+	if kind == prompb.MetricMetadata_HISTOGRAM || kind == prompb.MetricMetadata_GAUGEHISTOGRAM ||
+		kind == prompb.MetricMetadata_SUMMARY {
 		for _, end := range []string{"_bucket", "_count", "_sum"} {
 			if family, cut := strings.CutSuffix(name, end); cut && family != "" {
 				return family

@@ -33,7 +33,9 @@ func NewCache(index *seriescache.Index) (*Cache, error) {
 	if err != nil {
 		return nil, err
 	}
-	metadata, err := seriescache.NewOf(seriescache.Config{EntriesMax: metadataKnownMax, BytesMax: metadataKnownBytesMax}, func(int64) int { return 0 })
+	metadata, err := seriescache.NewOf(seriescache.Config{
+		EntriesMax: metadataKnownMax, BytesMax: metadataKnownBytesMax,
+	}, func(int64) int { return 0 })
 	return &Cache{index: index, series: series, tags: tags, metadata: metadata}, err
 }
 

@@ -72,7 +72,8 @@ func Scan(data []byte, from int) (value float64, end int, outcome Outcome) {
 		}
 		i, exponent = end, exponent+e
 	}
-	if digits > mantissaDigitsMax || mantissa > mantissaExactMax || exponent > exponentExactMax || exponent < -exponentExactMax {
+	if digits > mantissaDigitsMax || mantissa > mantissaExactMax || exponent > exponentExactMax ||
+		exponent < -exponentExactMax {
 		value, err := strconv.ParseFloat(string(data[from:i]), 64)
 		if err != nil {
 			return value, i, OutOfRange

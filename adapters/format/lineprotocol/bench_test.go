@@ -27,7 +27,8 @@ func benchBody(fields int) []byte {
 			if f == 0 {
 				separator = ' '
 			}
-			fmt.Fprintf(&b, "%c%s=%d.%02d", separator, benchFields[(line/100+f)%len(benchFields)], line%100, (line+f)%97)
+			fmt.Fprintf(&b, "%c%s=%d.%02d", separator, benchFields[(line/100+f)%len(benchFields)], line%100,
+				(line+f)%97)
 		}
 		fmt.Fprintf(&b, " 17225136%02d000000000\n", line%60)
 	}

@@ -197,6 +197,7 @@ func (d *Decoder) batchFault() error {
 		return nil
 	}
 	first := d.reported[0]
-	return ErrBadLines.WithKindAndMessage(fault.Invalid, fmt.Sprintf("line %d: %s (%d of %d lines are bad)", first.Line, first.Reason, d.skipped.Lines, d.lineCount)).
+	return ErrBadLines.WithKindAndMessage(fault.Invalid,
+		fmt.Sprintf("line %d: %s (%d of %d lines are bad)", first.Line, first.Reason, d.skipped.Lines, d.lineCount)).
 		WithDetail("line", first.Line).WithDetail("bad", d.skipped.Lines).WithDetail("errors", d.reported)
 }

@@ -42,7 +42,8 @@ func TestLinesBecomeSamples(t *testing.T) {
 			t.Errorf("%q: got %q, want %q", body, got, want)
 		}
 	}
-	f("cpu,host=h1,az=b usage_user=12.34,value=3i 1722513600000001999", `cpu_usage_user{az="b",host="h1"} 12.34 1`, `cpu{az="b",host="h1"} 3 1`)
+	f("cpu,host=h1,az=b usage_user=12.34,value=3i 1722513600000001999",
+		`cpu_usage_user{az="b",host="h1"} 12.34 1`, `cpu{az="b",host="h1"} 3 1`)
 	f("cpu a=1\n\n# a comment\r\ncpu a=2\r\n", `cpu_a 1 0`, `cpu_a 2 0`)
 	f("\ufeffcpu a=1\ncpu a=2", `cpu_a 1 0`, `cpu_a 2 0`)
 	f("up ok=t,bad=F,n=18446744073709551615u", `up_ok 1 0`, `up_bad 0 0`, `up_n 1.8446744073709552e+19 0`)
@@ -56,14 +57,16 @@ func TestLinesBecomeSamples(t *testing.T) {
 func TestPrecisions(t *testing.T) {
 	d := newDecoder(t)
 	for text, units := range map[string]string{
-		"": "1722513600000000000", "n": "1722513600000000999", "ns": "1722513600000000000", "u": "1722513600000000", "us": "1722513600000000",
+		"": "1722513600000000000", "n": "1722513600000000999", "ns": "1722513600000000000", "u": "1722513600000000",
+		"us": "1722513600000000",
 		"ms": "1722513600000", "s": "1722513600", "m": "28708560", "h": "478476",
 	} {
 		p, err := ParsePrecision(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, want := formatSamples(t, d, "m value=1 "+units, Options{Precision: p}), []string{"m 1 0"}; !reflect.DeepEqual(got, want) {
+		if got, want := formatSamples(t, d, "m value=1 "+units,
+			Options{Precision: p}), []string{"m 1 0"}; !reflect.DeepEqual(got, want) {
 			t.Errorf("precision %q: %q", text, got)
 		}
 		if again, err := ParsePrecision(p.String()); err != nil || again != p {
@@ -80,14 +83,19 @@ func TestPrecisions(t *testing.T) {
 func TestInferredUnits(t *testing.T) {
 	d := newDecoder(t)
 	for units, micros := range map[string]metric.Timestamp{
-		"1722513600": received, "1722513600123": received + 123_000, "1722513600123456": received + 123_456, "1722513600123456789": received + 123_456,
-		"481077000000000000": 481_077_000_000_000, "0": 0, "1000": 1, "-1722513600000": -1_722_513_600,
+		"1722513600": received, "1722513600123": received + 123_000, "1722513600123456": received + 123_456,
+		"1722513600123456789": received + 123_456,
+		"481077000000000000":  481_077_000_000_000, "0": 0, "1000": 1, "-1722513600000": -1_722_513_600,
 	} {
-		if got, want := formatSamples(t, d, "m value=1 "+units, Options{Assumed: true}), []string{fmt.Sprint("m 1 ", int64(micros-received))}; !reflect.DeepEqual(got, want) {
+		if got, want := formatSamples(t, d, "m value=1 "+units, Options{Assumed: true}), []string{
+			fmt.Sprint("m 1 ", int64(micros-received)),
+		}; !reflect.DeepEqual(got, want) {
 			t.Errorf("%s without a precision: %q, want %q", units, got, want)
 		}
 	}
-	if got, want := formatSamples(t, d, "m value=1 1722513600", Options{}), []string{fmt.Sprint("m 1 ", 1_722_513-int64(received))}; !reflect.DeepEqual(got, want) {
+	if got, want := formatSamples(t, d, "m value=1 1722513600", Options{}), []string{
+		fmt.Sprint("m 1 ", 1_722_513-int64(received)),
+	}; !reflect.DeepEqual(got, want) {
 		t.Errorf("seconds with precision=ns: %q, want %q", got, want)
 	}
 }
@@ -95,7 +103,10 @@ func TestInferredUnits(t *testing.T) {
 // TestWrongPrecisionIsReported covers a client that specifies one unit while its samples are current in another.
 func TestWrongPrecisionIsReported(t *testing.T) {
 	d := newDecoder(t)
-	now := map[Precision]string{Nanoseconds: "1722513600000000000", Microseconds: "1722513600000000", Milliseconds: "1722513600000", Seconds: "1722513600"}
+	now := map[Precision]string{
+		Nanoseconds: "1722513600000000000", Microseconds: "1722513600000000", Milliseconds: "1722513600000",
+		Seconds: "1722513600",
+	}
 	check := func(body string, p Precision) error {
 		d.Reset()
 		batch, _, err := d.Decode(strings.NewReader(body), Options{Precision: p})
@@ -110,13 +121,15 @@ func TestWrongPrecisionIsReported(t *testing.T) {
 			switch f := fault.From(err); {
 			case given == unit && err != nil:
 				t.Errorf("%s with precision=%s: %v", units, given, err)
-			case given != unit && (f.Kind() != fault.Invalid || !strings.Contains(f.Message(), "precision="+unit.String())):
+			case given != unit &&
+				(f.Kind() != fault.Invalid || !strings.Contains(f.Message(), "precision="+unit.String())):
 				t.Errorf("%s with precision=%s: %v, want an error that names precision=%s", units, given, err, unit)
 			}
 		}
 	}
 	for _, body := range []string{
-		"", "m value=1", "m value=1 0", "m value=1 1722513600\nm value=1 1722427000", // 41 days in seconds, read as milliseconds, span an hour of January 1970
+		// 41 days in seconds, read as milliseconds, span an hour of January 1970
+		"", "m value=1", "m value=1 0", "m value=1 1722513600\nm value=1 1722427000",
 		"m value=1 1728000000", "m value=1 -1722513600",
 	} {
 		if err := check(body, Milliseconds); err != nil {
@@ -196,7 +209,8 @@ func TestStringsAreSkippedOrRejected(t *testing.T) {
 		t.Errorf("the first skipped metrics are %q, want m_s0 and m", first)
 	}
 	d.Reset()
-	if _, _, err := d.Decode(strings.NewReader("m a=1\n"+b.String()), Options{RejectStrings: true}); err == nil || !strings.Contains(err.Error(), `line 2: field "s0": is a string`) {
+	if _, _, err := d.Decode(strings.NewReader("m a=1\n"+b.String()), Options{RejectStrings: true}); err == nil ||
+		!strings.Contains(err.Error(), `line 2: field "s0": is a string`) {
 		t.Errorf("strings=error: %v", err)
 	}
 }
@@ -204,12 +218,14 @@ func TestStringsAreSkippedOrRejected(t *testing.T) {
 func TestBatchesAreBounded(t *testing.T) {
 	d := newDecoder(t)
 	line := "m a=1,b=2\n"
-	if observations, _, err := d.Decode(strings.NewReader(strings.Repeat(line, metric.BatchSamplesMax/2)), Options{}); err != nil || len(observations) != metric.BatchSamplesMax {
+	if observations, _, err := d.Decode(strings.NewReader(strings.Repeat(line, metric.BatchSamplesMax/2)),
+		Options{}); err != nil || len(observations) != metric.BatchSamplesMax {
 		t.Errorf("at the limit: %d, %v", len(observations), err)
 	}
 	d.Reset()
 	_, _, err := d.Decode(strings.NewReader(strings.Repeat(line, metric.BatchSamplesMax/2)+"m a=1"), Options{})
-	if e := fault.From(err); err == nil || e.Kind() != fault.TooLarge || e.Code() != "too_many_samples" || e.Details()[0].Value != metric.BatchSamplesMax {
+	if e := fault.From(err); err == nil || e.Kind() != fault.TooLarge || e.Code() != "too_many_samples" ||
+		e.Details()[0].Value != metric.BatchSamplesMax {
 		t.Errorf("one more: %v", err)
 	}
 	d.Reset()
@@ -265,7 +281,8 @@ func TestDecodersShareSeries(t *testing.T) {
 		t.Fatalf("the group holds %d fields, %d in its index", len(g.fields), len(g.index))
 	}
 	for at, f := range g.fields {
-		if got, ok := g.find([]byte(f.key), 0); !ok || got != at || f.series.Key() != "m_"+strings.TrimSuffix(f.key, "=")+`{host="a"}` {
+		if got, ok := g.find([]byte(f.key), 0); !ok || got != at ||
+			f.series.Key() != "m_"+strings.TrimSuffix(f.key, "=")+`{host="a"}` {
 			t.Errorf("field %d is %+v, found at %d", at, f, got)
 		}
 	}

@@ -16,7 +16,8 @@ func ExampleDecoder() {
 	}
 	d := lineprotocol.NewDecoder(cache, nil)
 	body := "cpu,host=web-1 user=12.5,system=3i,state=\"ok\" 1722513600\n"
-	observations, skipped, err := d.Decode(strings.NewReader(body), lineprotocol.Options{Precision: lineprotocol.Seconds})
+	observations, skipped, err := d.Decode(strings.NewReader(body),
+		lineprotocol.Options{Precision: lineprotocol.Seconds})
 	if err != nil {
 		panic(err)
 	}

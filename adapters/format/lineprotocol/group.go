@@ -56,7 +56,8 @@ func newGroup(prefix []byte) (*group, error) {
 	end := delimiter(prefix, ',')
 	g := &group{prefix: string(prefix), measurement: measurementOf(prefix)}
 	if g.measurement == "" {
-		return nil, fault.Field("measurement", "is empty", "measurement[,tag=value…] field=value[,field=value…] [timestamp]")
+		return nil, fault.Field("measurement", "is empty",
+			"measurement[,tag=value…] field=value[,field=value…] [timestamp]")
 	}
 	var tags []metric.Tag
 	for end < len(prefix) {
@@ -64,7 +65,8 @@ func newGroup(prefix []byte) (*group, error) {
 		length := delimiter(rest, ',')
 		equals := delimiter(rest[:length], '=')
 		if equals == length {
-			return nil, fault.Field("tag "+quote(rest[:length]), "is missing its value", "key=value, with commas, spaces and = in either written \\, \\  and \\=")
+			return nil, fault.Field("tag "+quote(rest[:length]), "is missing its value",
+				"key=value, with commas, spaces and = in either written \\, \\  and \\=")
 		}
 		key, value := unescaped(rest[:equals], tagEscaped), rest[equals+1:length]
 		if delimiter(value, '=') < len(value) {
@@ -84,14 +86,16 @@ func newGroup(prefix []byte) (*group, error) {
 // find returns the position of the field with key, which includes its =. The search starts at guess.
 func (l *fieldList) find(key []byte, guess int) (at int, found bool) {
 	if l.index != nil {
-		if at, found = l.index[string(key)]; found {
+		at, found = l.index[string(key)]
+		if found {
 			return at, true
 		}
 	}
 	first := len(l.index)
 	guess = max(guess, first)
 	for n := range len(l.fields) - first {
-		if at = guess + n; at >= len(l.fields) {
+		at = guess + n
+		if at >= len(l.fields) {
 			at -= len(l.fields) - first
 		}
 		if l.fields[at].key == string(key) {

@@ -26,7 +26,8 @@ func (seriesParser) ParseSeries(prefix, key []byte) (metric.Series, error) {
 func (p *point) indexedFields(text []byte, i int, options Options) (end int, ok bool) {
 	prefix, ok := p.resolver.Copy(p.prefix)
 	for ok {
-		if i, ok = p.indexedField(prefix, text, i, options); ok && (i == len(text) || text[i] != ',') {
+		i, ok = p.indexedField(prefix, text, i, options)
+		if ok && (i == len(text) || text[i] != ',') {
 			return i, len(p.values) > 0
 		}
 		i++

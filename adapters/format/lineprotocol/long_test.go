@@ -36,7 +36,8 @@ func TestOneLineMayHoldAllSamplesOfABatch(t *testing.T) {
 			}
 		}
 	}
-	if d.Reset(); cap(d.point.values) > lineFieldsKeptMax || cap(d.point.created.fields) > lineFieldsKeptMax {
+	d.Reset()
+	if cap(d.point.values) > lineFieldsKeptMax || cap(d.point.created.fields) > lineFieldsKeptMax {
 		t.Errorf("capacity for %d fields of a line is kept", cap(d.point.values))
 	}
 }

@@ -95,7 +95,8 @@ func (p *point) read(cache *Cache, text []byte, from int, options Options) (end 
 		}
 		return len(text), nil
 	}
-	if p.prefix, problem = prefixOf(text[i:]); problem != nil {
+	p.prefix, problem = prefixOf(text[i:])
+	if problem != nil {
 		return i, problem
 	}
 	fieldsFrom := skipSpaces(text, i+len(p.prefix))
@@ -105,12 +106,14 @@ func (p *point) read(cache *Cache, text []byte, from int, options Options) (end 
 	}
 	if g == nil && !indexed {
 		p.begin()
-		if g, problem = p.newGroup(cache); problem != nil {
+		g, problem = p.newGroup(cache)
+		if problem != nil {
 			return i, problem
 		}
 	}
 	if !indexed {
-		if end, problem = p.fields(cache, g, text, fieldsFrom, options); problem != nil {
+		end, problem = p.fields(cache, g, text, fieldsFrom, options)
+		if problem != nil {
 			return end, problem
 		}
 	}
@@ -118,8 +121,10 @@ func (p *point) read(cache *Cache, text []byte, from int, options Options) (end 
 		p.cacheLocally(cache.Hash(p.prefix), p.last.with(p.created.fields))
 		cache.Replace(p.prefix, p.last)
 	}
-	if i = skipSpaces(text, end); i < len(text) && text[i] != '\n' && text[i] != '\r' {
-		if i, problem = p.timestamp(text, i, options); problem != nil {
+	i = skipSpaces(text, end)
+	if i < len(text) && text[i] != '\n' && text[i] != '\r' {
+		i, problem = p.timestamp(text, i, options)
+		if problem != nil {
 			return i, problem
 		}
 		i = skipSpaces(text, i)
@@ -142,7 +147,8 @@ func prefixOf(text []byte) ([]byte, error) {
 				break
 			}
 			// A backslash cannot be escaped, so one before a space always escapes the space.
-			if end += 1 + length; end == 0 || text[end-1] != '\\' {
+			end += 1 + length
+			if end == 0 || text[end-1] != '\\' {
 				return text[:end], nil
 			}
 		}
@@ -211,7 +217,8 @@ func (p *point) fields(cache *Cache, g *group, text []byte, i int, options Optio
 			i += len(g.fields[guess].key)
 			guess++
 		} else {
-			if i, problem = fieldKey(text, i); problem != nil {
+			i, problem = fieldKey(text, i)
+			if problem != nil {
 				return i, problem
 			}
 			at, known := g.find(text[keyFrom:i], guess)
@@ -224,16 +231,19 @@ func (p *point) fields(cache *Cache, g *group, text []byte, i int, options Optio
 		}
 		key := text[keyFrom : i-1]
 		if i < len(text) && text[i] == '"' {
-			if i, problem = p.skipString(key, text, i, options); problem != nil {
+			i, problem = p.skipString(key, text, i, options)
+			if problem != nil {
 				return i, problem
 			}
 		} else {
 			var value float64
-			if value, i, problem = parseNumber(text, i); problem != nil {
+			value, i, problem = parseNumber(text, i)
+			if problem != nil {
 				return i, problem
 			}
 			if series.IsZero() {
-				if series, problem = p.create(cache, text[keyFrom:keyFrom+len(key)+1]); problem != nil {
+				series, problem = p.create(cache, text[keyFrom:keyFrom+len(key)+1])
+				if problem != nil {
 					return i, problem
 				}
 				g = p.last
@@ -277,7 +287,8 @@ func fieldKey(text []byte, i int) (end int, problem error) {
 }
 
 func errNoValue(key []byte) error {
-	return fault.Field("field "+quote(key), "has no value", "key=value, with commas, spaces and = in the key written \\, \\  and \\=")
+	return fault.Field("field "+quote(key), "has no value",
+		"key=value, with commas, spaces and = in the key written \\, \\  and \\=")
 }
 
 // create returns the series of a field that is missing in the decoder's copy of the group. key includes its =. Another
@@ -326,17 +337,22 @@ func (p *point) skipString(key, text []byte, i int, options Options) (end int, p
 		case '\n':
 			p.innerLines++
 		case '"':
-			if end++; end < len(text) && !isValueEnd(text[end]) {
-				return end, fault.Field("field "+quote(key), "has text after its string", "a comma, a space or the end of the line there")
+			end++
+			if end < len(text) && !isValueEnd(text[end]) {
+				return end, fault.Field("field "+quote(key), "has text after its string",
+					"a comma, a space or the end of the line there")
 			}
 			p.stringCount++
-			if len(p.stringKeys) < SkippedNamesMax && !slices.ContainsFunc(p.stringKeys, func(k []byte) bool { return bytes.Equal(k, key) }) {
+			if len(p.stringKeys) < SkippedNamesMax && !slices.ContainsFunc(p.stringKeys, func(k []byte) bool {
+				return bytes.Equal(k, key)
+			}) {
 				p.stringKeys = append(p.stringKeys, key)
 			}
 			return end, nil
 		}
 	}
-	return len(text), fault.Field("field "+quote(key), "is an unterminated string", `a " after it, and " and \ in it written \" and \\`)
+	return len(text), fault.Field("field "+quote(key), "is an unterminated string",
+		`a " after it, and " and \ in it written \" and \\`)
 }
 
 // skipSpaces returns the index of the first byte at or after i that is neither a space nor a tab.

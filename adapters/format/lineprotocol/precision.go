@@ -89,10 +89,12 @@ func (p Precision) Check(batch []metric.Observation, now metric.Timestamp) error
 	for _, unit := range plausibleUnits {
 		ratio := unit.nanos() / p.nanos()
 		elsewhere := func(o metric.Observation) bool {
-			return !o.Timed() || math.Abs(float64(o.At(0).Timestamp())*ratio-float64(now)) > float64(nowSpan.Microseconds())
+			return !o.Timed() ||
+				math.Abs(float64(o.At(0).Timestamp())*ratio-float64(now)) > float64(nowSpan.Microseconds())
 		}
 		if unit != p && len(batch) > 0 && !slices.ContainsFunc(batch, elsewhere) {
-			return fault.Field("precision", "is "+p.String()+", and the timestamps are clearly in "+unit.String(), "the parameter precision="+unit.String())
+			return fault.Field("precision", "is "+p.String()+", and the timestamps are clearly in "+unit.String(),
+				"the parameter precision="+unit.String())
 		}
 	}
 	return nil

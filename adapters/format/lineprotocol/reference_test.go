@@ -114,7 +114,8 @@ func (r *reference) field(measurement string, tags metric.Tags, s string, o Opti
 		}
 		r.inner += strings.Count(text, "\n")
 		r.skipped++
-		if s = s[len(text):]; s != "" && !strings.Contains(", \t\r\n", s[:1]) {
+		s = s[len(text):]
+		if s != "" && !strings.Contains(", \t\r\n", s[:1]) {
 			return "", errReference
 		}
 		return s, nil

@@ -28,7 +28,8 @@ func isInteger(text []byte, from, end int) bool {
 		return false
 	}
 	if text[from] == '-' {
-		if from++; text[end] == 'u' {
+		from++
+		if text[end] == 'u' {
 			return false
 		}
 	}
@@ -101,7 +102,8 @@ func (p *point) timestamp(text []byte, i int, options Options) (end int, problem
 	from := end
 	magnitude, end := decimal.ScanUint(text, from)
 	if end == from || end < len(text) && (!isValueEnd(text[end]) || text[end] == ',') {
-		return i, fault.Field("timestamp", "is not a whole number", "the time since 1970 in units of precision= ("+precision.String()+")")
+		return i, fault.Field("timestamp", "is not a whole number",
+			"the time since 1970 in units of precision= ("+precision.String()+")")
 	}
 	units := int64(min(magnitude, math.MaxInt64))
 	if negative {
@@ -116,10 +118,12 @@ func (p *point) timestamp(text []byte, i int, options Options) (end int, problem
 	at, err := metric.NewTimestamp(micros)
 	if err != nil || !fits || magnitude > math.MaxInt64 || end-from > decimal.UintDigitsMax {
 		if unit, plain := inferUnit(units); plain {
-			return i, fault.Field("timestamp", "is "+string(text[i:end])+", which is clearly in "+unit.String()+" and not in "+precision.String(),
+			return i, fault.Field("timestamp",
+				"is "+string(text[i:end])+", which is clearly in "+unit.String()+" and not in "+precision.String(),
 				"the parameter precision="+unit.String())
 		}
-		return i, fault.Field("timestamp", "is outside the years 1 to 9999", "a time in them, in units of precision= ("+precision.String()+")")
+		return i, fault.Field("timestamp", "is outside the years 1 to 9999",
+			"a time in them, in units of precision= ("+precision.String()+")")
 	}
 	p.at, p.timed = at, true
 	return end, nil

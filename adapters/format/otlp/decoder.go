@@ -34,8 +34,10 @@ const (
 )
 
 var (
-	errDelta = fault.New(fault.Invalid, "delta_temporality", "counters and histograms are stored only with cumulative temporality: "+
-		"set OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=cumulative where they come from, or add the processor deltatocumulative to the collector")
+	errDelta = fault.New(fault.Invalid, "delta_temporality",
+		"counters and histograms are stored only with cumulative temporality: "+
+			"set OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=cumulative where they come from, "+
+			"or add the processor deltatocumulative to the collector")
 	errUnknownType = fault.New(fault.Invalid, "unknown_metric_type", "a metric has an unknown type")
 )
 
@@ -59,7 +61,9 @@ func NewDecoder(batch *appender.Batch) *Decoder {
 		batch:   batch,
 		metrics: otlptranslator.NewMetricNamer("", otlptranslator.UnderscoreEscapingWithSuffixes),
 		// As Prometheus does by default.
-		names: otlptranslator.LabelNamer{UnderscoreLabelSanitization: true, PreserveMultipleUnderscores: true}, //nolint:staticcheck // SA1019: see above
+		names: otlptranslator.LabelNamer{
+			UnderscoreLabelSanitization: true, PreserveMultipleUnderscores: true,
+		}, //nolint:staticcheck // SA1019: see above
 	}
 }
 
@@ -137,7 +141,9 @@ func (d *Decoder) addTargetInfo(attributes []*common.KeyValue) error {
 	if err := d.batch.Number(series, d.end, 1, 0); err != nil {
 		return err
 	}
-	return d.batch.Metadata(prompb.MetricMetadata{MetricFamilyName: targetInfo, Type: prompb.MetricMetadata_GAUGE, Help: "Target metadata"})
+	return d.batch.Metadata(prompb.MetricMetadata{
+		MetricFamilyName: targetInfo, Type: prompb.MetricMetadata_GAUGE, Help: "Target metadata",
+	})
 }
 
 // addMetric adds the data points of a metric, and its metadata.
@@ -150,7 +156,8 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 	case *metrics.Metric_Gauge:
 		about.Type, count = otlptranslator.MetricTypeGauge, trackTimes(d, data.Gauge.GetDataPoints())
 	case *metrics.Metric_Sum:
-		about.Type, count, temporality = otlptranslator.MetricTypeNonMonotonicCounter, trackTimes(d, data.Sum.GetDataPoints()), data.Sum.GetAggregationTemporality()
+		about.Type, count, temporality = otlptranslator.MetricTypeNonMonotonicCounter,
+			trackTimes(d, data.Sum.GetDataPoints()), data.Sum.GetAggregationTemporality()
 		if data.Sum.GetIsMonotonic() {
 			about.Type, kind = otlptranslator.MetricTypeMonotonicCounter, prompb.MetricMetadata_COUNTER
 		}
@@ -159,9 +166,11 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 		count, temporality = trackTimes(d, data.Histogram.GetDataPoints()), data.Histogram.GetAggregationTemporality()
 	case *metrics.Metric_ExponentialHistogram:
 		about.Type, kind = otlptranslator.MetricTypeExponentialHistogram, prompb.MetricMetadata_HISTOGRAM
-		count, temporality = trackTimes(d, data.ExponentialHistogram.GetDataPoints()), data.ExponentialHistogram.GetAggregationTemporality()
+		count, temporality = trackTimes(d,
+			data.ExponentialHistogram.GetDataPoints()), data.ExponentialHistogram.GetAggregationTemporality()
 	case *metrics.Metric_Summary:
-		about.Type, kind, count = otlptranslator.MetricTypeSummary, prompb.MetricMetadata_SUMMARY, trackTimes(d, data.Summary.GetDataPoints())
+		about.Type, kind, count = otlptranslator.MetricTypeSummary, prompb.MetricMetadata_SUMMARY, trackTimes(d,
+			data.Summary.GetDataPoints())
 	default:
 		d.batch.Reject(appender.Metadata, errUnknownType)
 		return nil
@@ -188,5 +197,7 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 	if err := d.addPoints(name, m); err != nil {
 		return err
 	}
-	return d.batch.Metadata(prompb.MetricMetadata{MetricFamilyName: name, Type: kind, Help: m.GetDescription(), Unit: d.units.Build(m.GetUnit())})
+	return d.batch.Metadata(prompb.MetricMetadata{
+		MetricFamilyName: name, Type: kind, Help: m.GetDescription(), Unit: d.units.Build(m.GetUnit()),
+	})
 }

@@ -86,7 +86,8 @@ func TestMetricsAreTranslated(t *testing.T) {
 	fx := newFixture(t)
 	err := fx.decode([]byte(exported), true)
 	rejected, reason := fx.batch.Rejected()
-	if err != nil || fx.batch.RejectedUnits() != 1 || rejected != (appender.Counts{1}) || !strings.Contains(fmt.Sprint(reason), "cumulative") {
+	if err != nil || fx.batch.RejectedUnits() != 1 || rejected != (appender.Counts{1}) ||
+		!strings.Contains(fmt.Sprint(reason), "cumulative") {
 		t.Fatalf("%v; lost %d, rejected %v: %v", err, fx.batch.RejectedUnits(), rejected, reason)
 	}
 	const of = `instance="i-1",job="eu/shop"`
@@ -117,15 +118,22 @@ func TestMetricsAreTranslated(t *testing.T) {
 		t.Fatal(err)
 	}
 	found := 0
-	payload.EachExemplar(rawdata.Series{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, 1, fx.others[orders.Key()])}}, func(e *prompb.Exemplar) bool {
+	payload.EachExemplar(rawdata.Series{Columns: []rawdata.Column{
+		rawdata.NewRegularColumn(0, 1, fx.others[orders.Key()]),
+	}}, func(e *prompb.Exemplar) bool {
 		found++
-		want := []prompb.Label{{Name: "span_id", Value: "eee19b7ec3c1b174"}, {Name: "trace_id", Value: "5b8efff798038103d269b633813fc60c"}, {Name: "user", Value: "x"}}
-		if e.Value != 3 || !slices.EqualFunc(e.Labels, want, func(a, b prompb.Label) bool { return a.Name == b.Name && a.Value == b.Value }) {
+		want := []prompb.Label{{Name: "span_id", Value: "eee19b7ec3c1b174"}, {
+			Name: "trace_id", Value: "5b8efff798038103d269b633813fc60c",
+		}, {Name: "user", Value: "x"}}
+		if e.Value != 3 || !slices.EqualFunc(e.Labels, want, func(a, b prompb.Label) bool {
+			return a.Name == b.Name && a.Value == b.Value
+		}) {
 			t.Errorf("exemplar %v", e)
 		}
 		return true
 	})
-	if found != 1 || len(fx.others[`size_bytes{`+of+`}`]) == 0 || len(fx.others[`__metadata__{__metric__="orders_total"}`]) == 0 {
+	if found != 1 || len(fx.others[`size_bytes{`+of+`}`]) == 0 ||
+		len(fx.others[`__metadata__{__metric__="orders_total"}`]) == 0 {
 		t.Errorf("%d exemplars; payloads of %v", found, slices.Sorted(maps.Keys(fx.others)))
 	}
 }
@@ -159,8 +167,10 @@ func TestPointsAreCounted(t *testing.T) {
 	const point = `{"count":"6","sum":1,"bucketCounts":["1","5"],"explicitBounds":[1],"exemplars":[{"asInt":"1","spanId":"0000000000000000"}]%s}`
 	body := `{"resourceMetrics":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}},
 	 {"key":"process.command_line","value":{"stringValue":"java ` + strings.Repeat("é", 5000) + `"}}]},
-	 "scopeMetrics":[{"metrics":[{"name":"latency","histogram":{"aggregationTemporality":2,"dataPoints":[` + fmt.Sprintf(point, "") + "," +
-		fmt.Sprintf(point, `,"attributes":[{"key":"path","value":{"stringValue":"`+strings.Repeat("x", 200_000)+`"}}]`) +
+	 "scopeMetrics":[{"metrics":[{"name":"latency","histogram":{"aggregationTemporality":2,"dataPoints":[` +
+		fmt.Sprintf(point, "") + "," +
+		fmt.Sprintf(point,
+			`,"attributes":[{"key":"path","value":{"stringValue":"`+strings.Repeat("x", 200_000)+`"}}]`) +
 		`]}}]}]}]}`
 	if err := fx.decode([]byte(body), true); err != nil || fx.batch.RejectedUnits() != 1 {
 		t.Errorf("%v: %d of 2 data points are lost, want 1", err, fx.batch.RejectedUnits())
@@ -168,11 +178,15 @@ func TestPointsAreCounted(t *testing.T) {
 	if fx.numbers[`latency_count{job="shop"} 7200`] != 6 {
 		t.Errorf("%v, want the count at the time of the request", fx.numbers)
 	}
-	about := slices.DeleteFunc(slices.Collect(maps.Keys(fx.numbers)), func(key string) bool { return !strings.HasPrefix(key, "target_info{") })
+	about := slices.DeleteFunc(slices.Collect(maps.Keys(fx.numbers)), func(key string) bool {
+		return !strings.HasPrefix(key, "target_info{")
+	})
 	if len(about) != 1 || !strings.Contains(about[0], `"java éé`) || !strings.Contains(about[0], `é…"`) {
 		t.Errorf("%.100q, want the start of the long attribute", about)
 	}
-	exemplars := rawdata.Series{Columns: []rawdata.Column{rawdata.NewRegularColumn(0, 1, fx.others[`__exemplars__{__metric__="latency_bucket",job="shop",le="1"}`])}}
+	exemplars := rawdata.Series{Columns: []rawdata.Column{
+		rawdata.NewRegularColumn(0, 1, fx.others[`__exemplars__{__metric__="latency_bucket",job="shop",le="1"}`]),
+	}}
 	payload.EachExemplar(exemplars, func(e *prompb.Exemplar) bool {
 		if len(e.Labels) != 0 {
 			t.Errorf("an exemplar has the labels %v, want none", e.Labels)
@@ -185,11 +199,15 @@ func TestBadBodies(t *testing.T) {
 	fx := newFixture(t)
 	deep := &common.AnyValue{}
 	for range 200 {
-		deep = &common.AnyValue{Value: &common.AnyValue_ArrayValue{ArrayValue: &common.ArrayValue{Values: []*common.AnyValue{deep}}}}
+		deep = &common.AnyValue{
+			Value: &common.AnyValue_ArrayValue{ArrayValue: &common.ArrayValue{Values: []*common.AnyValue{deep}}},
+		}
 	}
-	nested, err := proto.Marshal(&metrics.MetricsData{ResourceMetrics: []*metrics.ResourceMetrics{{ScopeMetrics: []*metrics.ScopeMetrics{{
-		Metrics: []*metrics.Metric{{Metadata: []*common.KeyValue{{Value: deep}}}},
-	}}}}})
+	nested, err := proto.Marshal(
+		&metrics.MetricsData{ResourceMetrics: []*metrics.ResourceMetrics{{ScopeMetrics: []*metrics.ScopeMetrics{{
+			Metrics: []*metrics.Metric{{Metadata: []*common.KeyValue{{Value: deep}}}},
+		}}}}},
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,8 +220,10 @@ func TestBadBodies(t *testing.T) {
 		"other JSON":    {`{"resourceMetrics":7}`, true, fault.Invalid},
 		"nested":        {string(nested), false, fault.Invalid},
 		"many messages": {strings.Repeat("\n\x00", 1_000_001), false, fault.TooLarge},
-		"many scopes":   {`{"resourceMetrics":[{"scopeMetrics":[{}` + strings.Repeat(",{}", 1_000_000) + "]}]}", true, fault.TooLarge},
-		"many objects":  {`{"resourceMetrics":[{}` + strings.Repeat(",{}", 1_000_000) + "]}", true, fault.TooLarge},
+		"many scopes": {
+			`{"resourceMetrics":[{"scopeMetrics":[{}` + strings.Repeat(",{}", 1_000_000) + "]}]}", true, fault.TooLarge,
+		},
+		"many objects": {`{"resourceMetrics":[{}` + strings.Repeat(",{}", 1_000_000) + "]}", true, fault.TooLarge},
 	} {
 		if err := fx.decode([]byte(c.body), c.asJSON); fault.KindOf(err) != c.want || err == nil {
 			t.Errorf("%s: %v", name, err)
@@ -218,7 +238,8 @@ func TestResponse(t *testing.T) {
 	var result struct {
 		PartialSuccess struct{ RejectedDataPoints, ErrorMessage string }
 	}
-	if err := json.Unmarshal(otlp.Response(3, `a "b"`, true), &result); err != nil || result.PartialSuccess.RejectedDataPoints != "3" || result.PartialSuccess.ErrorMessage != `a "b"` {
+	if err := json.Unmarshal(otlp.Response(3, `a "b"`, true), &result); err != nil ||
+		result.PartialSuccess.RejectedDataPoints != "3" || result.PartialSuccess.ErrorMessage != `a "b"` {
 		t.Errorf("%v, %v", result, err)
 	}
 	if got := otlp.Response(3, "ab", false); string(got) != "\n\x06\x08\x03\x12\x02ab" {

@@ -14,9 +14,11 @@ func (g *generator) metric() *metrics.Metric {
 		cumulative = metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_CUMULATIVE
 	)
 	m := &metrics.Metric{
-		Name: pick(g, "http.server.duration", "9lives", "a b", "é", "_x", "total", "x_total", "request.count.", "ratio", "a__b", "memory.bytes",
+		Name: pick(g, "http.server.duration", "9lives", "a b", "é", "_x", "total", "x_total", "request.count.", "ratio",
+			"a__b", "memory.bytes",
 			"", "...", "queue:size", "latency_seconds", "temperature.celsius", "x.bucket"),
-		Unit:        pick(g, "", "1", "ms", "By", "By/s", "{packets}", "%", "m/s", "{a}/s", "s/{b}", "odd unit", "KiBy/m", "1/s", "°C", "/", "s"),
+		Unit: pick(g, "", "1", "ms", "By", "By/s", "{packets}", "%", "m/s", "{a}/s", "s/{b}", "odd unit",
+			"KiBy/m", "1/s", "°C", "/", "s"),
 		Description: g.text(),
 	}
 	temporality := pick(g, cumulative, cumulative, cumulative, cumulative, cumulative, delta, 0)
@@ -28,7 +30,9 @@ func (g *generator) metric() *metrics.Metric {
 			DataPoints: several(g, 4, g.numberPoint), IsMonotonic: g.chance(50), AggregationTemporality: temporality,
 		}}
 	case 2:
-		m.Data = &metrics.Metric_Histogram{Histogram: &metrics.Histogram{DataPoints: several(g, 3, g.histogram), AggregationTemporality: temporality}}
+		m.Data = &metrics.Metric_Histogram{
+			Histogram: &metrics.Histogram{DataPoints: several(g, 3, g.histogram), AggregationTemporality: temporality},
+		}
 	case 3:
 		m.Data = &metrics.Metric_ExponentialHistogram{ExponentialHistogram: &metrics.ExponentialHistogram{
 			DataPoints: several(g, 3, g.exponential), AggregationTemporality: temporality,
@@ -41,7 +45,8 @@ func (g *generator) metric() *metrics.Metric {
 
 func (g *generator) numberPoint() *metrics.NumberDataPoint {
 	p := &metrics.NumberDataPoint{
-		Attributes: g.pointAttributes(), TimeUnixNano: g.at(), StartTimeUnixNano: g.at(), Flags: g.flags(), Exemplars: several(g, 2, g.exemplar),
+		Attributes: g.pointAttributes(), TimeUnixNano: g.at(), StartTimeUnixNano: g.at(), Flags: g.flags(),
+		Exemplars: several(g, 2, g.exemplar),
 	}
 	switch g.IntN(5) {
 	case 0: // no value
@@ -56,7 +61,8 @@ func (g *generator) numberPoint() *metrics.NumberDataPoint {
 // histogram returns a data point with its exemplars in bucket order, as SDKs send them.
 func (g *generator) histogram() *metrics.HistogramDataPoint {
 	p := &metrics.HistogramDataPoint{
-		Attributes: g.pointAttributes(), TimeUnixNano: g.at(), StartTimeUnixNano: g.at(), Flags: g.flags(), Exemplars: several(g, 4, g.exemplar),
+		Attributes: g.pointAttributes(), TimeUnixNano: g.at(), StartTimeUnixNano: g.at(), Flags: g.flags(),
+		Exemplars: several(g, 4, g.exemplar),
 	}
 	bounds := several(g, 5, func() float64 { return pick(g, g.NormFloat64(), float64(g.IntN(100)), 1e9, 1e-9) })
 	slices.Sort(bounds)
@@ -65,7 +71,9 @@ func (g *generator) histogram() *metrics.HistogramDataPoint {
 		bounds = append(bounds, math.Inf(1))
 	}
 	p.ExplicitBounds = bounds
-	slices.SortFunc(p.GetExemplars(), func(a, b *metrics.Exemplar) int { return cmp.Compare(exemplarNumber(a), exemplarNumber(b)) })
+	slices.SortFunc(p.GetExemplars(), func(a, b *metrics.Exemplar) int {
+		return cmp.Compare(exemplarNumber(a), exemplarNumber(b))
+	})
 	if g.chance(70) {
 		sum := g.number()
 		p.Sum = &sum
@@ -89,14 +97,18 @@ func exemplarNumber(e *metrics.Exemplar) float64 {
 
 func (g *generator) exponential() *metrics.ExponentialHistogramDataPoint {
 	p := &metrics.ExponentialHistogramDataPoint{
-		Attributes: g.pointAttributes(), TimeUnixNano: g.at(), StartTimeUnixNano: g.at(), Flags: g.flags(), Exemplars: several(g, 2, g.exemplar),
-		Scale: int32(g.IntN(25)) - 4, ZeroCount: g.Uint64N(3),
+		Attributes: g.pointAttributes(), TimeUnixNano: g.at(), StartTimeUnixNano: g.at(), Flags: g.flags(),
+		Exemplars: several(g, 2, g.exemplar),
+		Scale:     int32(g.IntN(25)) - 4, ZeroCount: g.Uint64N(3),
 	}
 	p.Count = p.GetZeroCount()
 	buckets := func() *metrics.ExponentialHistogramDataPoint_Buckets {
-		b := &metrics.ExponentialHistogramDataPoint_Buckets{Offset: int32(g.IntN(200)) - 100, BucketCounts: several(g, 30, func() uint64 {
-			return g.Uint64N(5) * g.Uint64N(2)
-		})}
+		b := &metrics.ExponentialHistogramDataPoint_Buckets{
+			Offset: int32(g.IntN(200)) - 100,
+			BucketCounts: several(g, 30, func() uint64 {
+				return g.Uint64N(5) * g.Uint64N(2)
+			}),
+		}
 		for _, count := range b.GetBucketCounts() {
 			p.Count += count
 		}
@@ -115,7 +127,8 @@ func (g *generator) exponential() *metrics.ExponentialHistogramDataPoint {
 
 func (g *generator) summary() *metrics.SummaryDataPoint {
 	return &metrics.SummaryDataPoint{
-		Attributes: g.pointAttributes(), TimeUnixNano: g.at(), StartTimeUnixNano: g.at(), Flags: g.flags(), Count: g.Uint64N(100), Sum: g.number(),
+		Attributes: g.pointAttributes(), TimeUnixNano: g.at(), StartTimeUnixNano: g.at(), Flags: g.flags(),
+		Count: g.Uint64N(100), Sum: g.number(),
 		QuantileValues: several(g, 3, func() *metrics.SummaryDataPoint_ValueAtQuantile {
 			return &metrics.SummaryDataPoint_ValueAtQuantile{Quantile: pick(g, 0, 0.5, 0.99, 1), Value: g.number()}
 		}),

@@ -37,7 +37,8 @@ func several[T any](g *generator, most int, next func() T) []T {
 }
 
 func (g *generator) number() float64 {
-	return pick(g, 0, 1, -1.5, 1e21, 1e-9, math.MaxFloat64, math.Inf(1), math.NaN(), g.NormFloat64(), float64(g.IntN(1000)))
+	return pick(g, 0, 1, -1.5, 1e21, 1e-9, math.MaxFloat64, math.Inf(1), math.NaN(), g.NormFloat64(),
+		float64(g.IntN(1000)))
 }
 
 func (g *generator) text() string {
@@ -55,7 +56,9 @@ func (g *generator) value(depth int) *common.AnyValue {
 	case 1:
 		return &common.AnyValue{Value: &common.AnyValue_IntValue{IntValue: g.Int64() - math.MaxInt64/2}}
 	case 2:
-		return &common.AnyValue{Value: &common.AnyValue_DoubleValue{DoubleValue: pick(g, 0, 0.5, 1e21, 1e-7, -3, 123456789)}}
+		return &common.AnyValue{
+			Value: &common.AnyValue_DoubleValue{DoubleValue: pick(g, 0, 0.5, 1e21, 1e-7, -3, 123456789)},
+		}
 	case 3:
 		return &common.AnyValue{Value: &common.AnyValue_BytesValue{BytesValue: []byte(g.text() + "b")}}
 	case 4:
@@ -64,7 +67,9 @@ func (g *generator) value(depth int) *common.AnyValue {
 		list := several(g, 3, func() *common.AnyValue { return g.value(depth - 1) })
 		return &common.AnyValue{Value: &common.AnyValue_ArrayValue{ArrayValue: &common.ArrayValue{Values: list}}}
 	case 7:
-		return &common.AnyValue{Value: &common.AnyValue_KvlistValue{KvlistValue: &common.KeyValueList{Values: g.attributes(3, depth-1, "b", "a", "é")}}}
+		return &common.AnyValue{Value: &common.AnyValue_KvlistValue{
+			KvlistValue: &common.KeyValueList{Values: g.attributes(3, depth-1, "b", "a", "é")},
+		}}
 	}
 	return &common.AnyValue{Value: &common.AnyValue_StringValue{StringValue: g.text()}}
 }
@@ -81,7 +86,8 @@ func (g *generator) attributes(most, depth int, keys ...string) []*common.KeyVal
 }
 
 func (g *generator) pointAttributes() []*common.KeyValue {
-	return g.attributes(5, 2, "http.method", "http_method", "http-method", "job", "instance", "le", "quantile", "__name__", "..name..", "__x",
+	return g.attributes(5, 2, "http.method", "http_method", "http-method", "job", "instance", "le", "quantile",
+		"__name__", "..name..", "__x",
 		"_y", "9a", "é", "a b", "service.name", "a..b", "CamelCase")
 }
 
@@ -97,8 +103,9 @@ func (g *generator) flags() uint32 {
 func (g *generator) exemplar() *metrics.Exemplar {
 	g.exemplars++
 	e := &metrics.Exemplar{
-		TimeUnixNano: generatedStart + g.exemplars*1_000_000_000, FilteredAttributes: g.attributes(3, 1, "user", "trace_id", "span_id", "a.b", "é"),
-		Value: &metrics.Exemplar_AsDouble{AsDouble: g.NormFloat64()},
+		TimeUnixNano:       generatedStart + g.exemplars*1_000_000_000,
+		FilteredAttributes: g.attributes(3, 1, "user", "trace_id", "span_id", "a.b", "é"),
+		Value:              &metrics.Exemplar_AsDouble{AsDouble: g.NormFloat64()},
 	}
 	if g.chance(30) {
 		e.Value = &metrics.Exemplar_AsInt{AsInt: g.Int64N(20)}
@@ -116,11 +123,14 @@ func (g *generator) exemplar() *metrics.Exemplar {
 func (g *generator) message() *metrics.MetricsData {
 	return &metrics.MetricsData{ResourceMetrics: several(g, 3, func() *metrics.ResourceMetrics {
 		return &metrics.ResourceMetrics{
-			Resource: &resource.Resource{Attributes: g.attributes(5, 2, "service.name", "service.namespace", "service.instance.id",
+			Resource: &resource.Resource{Attributes: g.attributes(5, 2, "service.name", "service.namespace",
+				"service.instance.id",
 				"host.name", "host_name", "job", "__name__", "", "é")},
 			ScopeMetrics: several(g, 2, func() *metrics.ScopeMetrics {
 				return &metrics.ScopeMetrics{
-					Scope:     &common.InstrumentationScope{Name: g.text(), Version: "1", Attributes: g.attributes(2, 1, "a", "b")},
+					Scope: &common.InstrumentationScope{
+						Name: g.text(), Version: "1", Attributes: g.attributes(2, 1, "a", "b"),
+					},
 					SchemaUrl: g.text(), Metrics: several(g, 5, g.metric),
 				}
 			}),

@@ -29,10 +29,12 @@ const (
 )
 
 // ErrTooManyParts is returned for a resource with more than PartsMax messages.
-var ErrTooManyParts = fault.Newf(fault.TooLarge, "too_many_parts", "a resource in the body has more than %d data points and attributes; send them in parts", PartsMax).
+var ErrTooManyParts = fault.Newf(fault.TooLarge, "too_many_parts",
+	"a resource in the body has more than %d data points and attributes; send them in parts", PartsMax).
 	WithDetail("limit", PartsMax)
 
-var errMalformed = fault.New(fault.Invalid, "invalid_metrics", "the body is not a valid ExportMetricsServiceRequest of its Content-Type")
+var errMalformed = fault.New(fault.Invalid, "invalid_metrics",
+	"the body is not a valid ExportMetricsServiceRequest of its Content-Type")
 
 // split returns each resource of a body as an encoded ResourceMetrics, and checks how much memory decoding it will
 // take.

@@ -145,7 +145,9 @@ func (d *Decoder) addHistogram(name string, p *metrics.HistogramDataPoint) error
 		return err
 	}
 	exemplars := slices.Clone(p.GetExemplars())
-	slices.SortStableFunc(exemplars, func(a, b *metrics.Exemplar) int { return cmp.Compare(exemplarValue(a), exemplarValue(b)) })
+	slices.SortStableFunc(exemplars, func(a, b *metrics.Exemplar) int {
+		return cmp.Compare(exemplarValue(a), exemplarValue(b))
+	})
 	var below uint64
 	for i, bound := range p.GetExplicitBounds()[:min(len(p.GetExplicitBounds()), len(p.GetBucketCounts()))] {
 		below += p.GetBucketCounts()[i]
@@ -186,7 +188,8 @@ func (d *Decoder) addSummary(name string, p *metrics.SummaryDataPoint) error {
 }
 
 // errScale rejects histograms that are coarser than native histograms allow.
-var errScale = fault.Newf(fault.Invalid, "histogram_scale", "an exponential histogram has a scale below %d", histogram.ExponentialSchemaMin)
+var errScale = fault.Newf(fault.Invalid, "histogram_scale", "an exponential histogram has a scale below %d",
+	histogram.ExponentialSchemaMin)
 
 // addExponential adds an exponential histogram as a native one.
 func (d *Decoder) addExponential(name string, p *metrics.ExponentialHistogramDataPoint) error {
@@ -203,7 +206,8 @@ func (d *Decoder) addExponential(name string, p *metrics.ExponentialHistogramDat
 		return nil
 	}
 	h := &histogram.Histogram{
-		Schema: p.GetScale(), Count: p.GetCount(), Sum: p.GetSum(), ZeroCount: p.GetZeroCount(), ZeroThreshold: zeroThreshold,
+		Schema: p.GetScale(), Count: p.GetCount(), Sum: p.GetSum(), ZeroCount: p.GetZeroCount(),
+		ZeroThreshold: zeroThreshold,
 	}
 	h.PositiveSpans, h.PositiveBuckets = buckets(p.GetPositive())
 	h.NegativeSpans, h.NegativeBuckets = buckets(p.GetNegative())

@@ -41,7 +41,8 @@ func record(t *testing.T, use func(*appender.Batch) error) recorded {
 	batch.Begin(time.Unix(7200, 0), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 		for _, o := range req.Observations {
 			s := o.At(0)
-			got[fmt.Sprintf("%s %d", s.Series().Key(), s.Timestamp())] = fmt.Sprintf("%v %x", s.Value(), math.Float64bits(s.Value()))
+			got[fmt.Sprintf("%s %d", s.Series().Key(), s.Timestamp())] = fmt.Sprintf("%v %x", s.Value(),
+				math.Float64bits(s.Value()))
 		}
 		return inbound.RecordReply{}, nil
 	})
@@ -59,8 +60,14 @@ func (translated) Commit() error { return nil }
 func (translated) Rollback() error { return nil }
 
 // Append implements storage.AppenderV2. Like Prometheus without feature flags, it drops the start timestamp of a float.
-func (a translated) Append(_ storage.SeriesRef, ls labels.Labels, start, at int64, number float64, h *histogram.Histogram,
-	_ *histogram.FloatHistogram, more storage.AOptions,
+func (a translated) Append(
+	_ storage.SeriesRef,
+	ls labels.Labels,
+	start, at int64,
+	number float64,
+	h *histogram.Histogram,
+	_ *histogram.FloatHistogram,
+	more storage.AOptions,
 ) (storage.SeriesRef, error) {
 	var text []byte
 	ls.Range(func(l labels.Label) { text = appender.AppendLabel(text, l.Name, l.Value) })
@@ -80,14 +87,16 @@ func (a translated) Append(_ storage.SeriesRef, ls labels.Labels, start, at int6
 	}
 	for _, e := range more.Exemplars {
 		if err == nil {
-			err = a.batch.Exemplar(series, prompb.Exemplar{Labels: prompb.FromLabels(e.Labels, nil), Value: e.Value, Timestamp: e.Ts})
+			err = a.batch.Exemplar(series,
+				prompb.Exemplar{Labels: prompb.FromLabels(e.Labels, nil), Value: e.Value, Timestamp: e.Ts})
 		}
 	}
 	if err != nil {
 		return 0, err
 	}
 	return 0, a.batch.Metadata(prompb.MetricMetadata{
-		MetricFamilyName: more.MetricFamilyName, Type: prompb.FromMetadataType(more.Metadata.Type), Help: more.Metadata.Help, Unit: more.Metadata.Unit,
+		MetricFamilyName: more.MetricFamilyName, Type: prompb.FromMetadataType(more.Metadata.Type),
+		Help: more.Metadata.Help, Unit: more.Metadata.Unit,
 	})
 }
 
@@ -99,12 +108,14 @@ func translate(t *testing.T, batch *appender.Batch, body []byte) error {
 		t.Fatal(err)
 	}
 	given := config.DefaultOTLPConfig
-	_, _ = prometheusremotewrite.NewPrometheusConverter(translated{batch}).FromMetrics(t.Context(), data, prometheusremotewrite.Settings{
-		AddMetricSuffixes: given.TranslationStrategy.ShouldAddSuffixes(), AllowUTF8: !given.TranslationStrategy.ShouldEscape(),
-		PromoteResourceAttributes:            prometheusremotewrite.NewPromoteResourceAttributes(given),
-		LabelNameUnderscoreSanitization:      given.LabelNameUnderscoreSanitization,
-		LabelNamePreserveMultipleUnderscores: given.LabelNamePreserveMultipleUnderscores,
-	})
+	_, _ = prometheusremotewrite.NewPrometheusConverter(translated{batch}).
+		FromMetrics(t.Context(), data, prometheusremotewrite.Settings{
+			AddMetricSuffixes:                    given.TranslationStrategy.ShouldAddSuffixes(),
+			AllowUTF8:                            !given.TranslationStrategy.ShouldEscape(),
+			PromoteResourceAttributes:            prometheusremotewrite.NewPromoteResourceAttributes(given),
+			LabelNameUnderscoreSanitization:      given.LabelNameUnderscoreSanitization,
+			LabelNamePreserveMultipleUnderscores: given.LabelNamePreserveMultipleUnderscores,
+		})
 	return batch.Flush()
 }
 
@@ -120,7 +131,8 @@ func TestMapsAsPrometheusDoes(t *testing.T) {
 		}
 		want := record(t, func(b *appender.Batch) error { return translate(t, b, body) })
 		got := record(t, func(b *appender.Batch) error {
-			return otlp.NewDecoder(b).Decode(body, false, time.Unix(0, 0)) // Prometheus' default for a missing timestamp
+			// Prometheus' default for a missing timestamp
+			return otlp.NewDecoder(b).Decode(body, false, time.Unix(0, 0))
 		})
 		compared += len(want)
 		if diff := cmp.Diff(want, got); diff != "" {

@@ -111,11 +111,13 @@ type marshaler interface{ Marshal() ([]byte, error) }
 func appendMessage(values []float64, kind byte, message marshaler) ([]float64, error) {
 	data, err := message.Marshal()
 	if err != nil {
-		return values, fault.Wrap(err, fault.Invalid, "invalid_message", "a histogram, exemplar or metadata cannot be encoded")
+		return values, fault.Wrap(err, fault.Invalid, "invalid_message",
+			"a histogram, exemplar or metadata cannot be encoded")
 	}
 	if len(data) > BytesMax {
 		return values, fault.Newf(fault.Invalid, ErrTooLarge.Code(),
-			"a histogram, exemplar or metadata takes %d bytes; use at most %d, with fewer buckets or shorter strings", len(data), BytesMax)
+			"a histogram, exemplar or metadata takes %d bytes; use at most %d, with fewer buckets or shorter strings",
+			len(data), BytesMax)
 	}
 	return metric.AppendPayload(values, append([]byte{kind}, data...)), nil
 }

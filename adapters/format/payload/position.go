@@ -42,7 +42,8 @@ func (p *Position) Read(data []byte, first float64, in int64) (_ []byte, whole b
 func (p *Position) SkipTo(at int64) {
 	for len(p.Columns) > 0 {
 		c := &p.Columns[0]
-		if p.Index = c.From(p.Index, at); p.Index < c.Len() {
+		p.Index = c.From(p.Index, at)
+		if p.Index < c.Len() {
 			return
 		}
 		p.Columns, p.Index = p.Columns[1:], 0

@@ -137,7 +137,8 @@ func (b *block) each(ctx context.Context, use func(Series) error, read func(int6
 				return err
 			}
 			if s.Samples == nil && chunk.Encoding() == chunkenc.EncXOR {
-				s.Samples = make([]prompb.Sample, 0, min(chunk.NumSamples()*(len(metas)-i), bufferedMax+chunk.NumSamples()))
+				s.Samples = make([]prompb.Sample, 0,
+					min(chunk.NumSamples()*(len(metas)-i), bufferedMax+chunk.NumSamples()))
 			}
 			values = chunk.Iterator(values)
 			if err := s.add(values, deleted); err != nil {

@@ -37,7 +37,8 @@ type gatherer struct {
 
 func newGatherer(use func(Series) error) *gatherer {
 	return &gatherer{
-		use: use, decode: record.NewDecoder(nil, slog.New(slog.DiscardHandler)), series: map[chunks.HeadSeriesRef]labels.Labels{},
+		use: use, decode: record.NewDecoder(nil, slog.New(slog.DiscardHandler)),
+		series:  map[chunks.HeadSeriesRef]labels.Labels{},
 		deleted: map[chunks.HeadSeriesRef]tombstones.Intervals{}, buffered: map[chunks.HeadSeriesRef]*Series{},
 	}
 }

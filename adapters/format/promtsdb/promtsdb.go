@@ -43,8 +43,12 @@ type Series struct {
 
 // Cut keeps the samples between from and to, inclusive, and returns their number.
 func (s *Series) Cut(from, to int64) int {
-	s.Samples = slices.DeleteFunc(s.Samples, func(one prompb.Sample) bool { return one.Timestamp < from || one.Timestamp > to })
-	s.Histograms = slices.DeleteFunc(s.Histograms, func(one prompb.Histogram) bool { return one.Timestamp < from || one.Timestamp > to })
+	s.Samples = slices.DeleteFunc(s.Samples, func(one prompb.Sample) bool {
+		return one.Timestamp < from || one.Timestamp > to
+	})
+	s.Histograms = slices.DeleteFunc(s.Histograms, func(one prompb.Histogram) bool {
+		return one.Timestamp < from || one.Timestamp > to
+	})
 	return len(s.Samples) + len(s.Histograms)
 }
 
@@ -77,7 +81,8 @@ func Open(path string) (parts []Part, err error) {
 		return nil, err
 	case len(parts) == 0:
 		return nil, fault.Newf(fault.Invalid, "invalid_file",
-			"%s has neither blocks nor the directory wal; expected the data directory of Prometheus, which its flag --storage.tsdb.path names", path)
+			"%s has neither blocks nor the directory wal; expected the data directory of Prometheus, "+
+				"which its flag --storage.tsdb.path names", path)
 	}
 	return parts, nil
 }
@@ -120,7 +125,8 @@ func open(path string, last bool) (parts []Part, err error) {
 		if err == nil {
 			err = json.Unmarshal(text, &b.meta)
 		}
-		if blocks = append(blocks, b); err != nil {
+		blocks = append(blocks, b)
+		if err != nil {
 			b.failure = fmt.Errorf("%s: %w", metaFile, err)
 			b.meta.MinTime, b.meta.MaxTime = math.MinInt64, math.MaxInt64 // unknown
 			continue

@@ -53,7 +53,8 @@ func serve(t *testing.T, change func(*tsdb.Options)) *tsdb.DB {
 		t.Fatal(err)
 	}
 	for _, span := range [][2]int64{{hour, hour + 5*60_000}, {7 * hour, 7*hour + 5*60_000}} {
-		if err := db.Delete(t.Context(), span[0], span[1], labels.MustNewMatcher(labels.MatchEqual, "i", "3")); err != nil {
+		if err := db.Delete(t.Context(), span[0], span[1],
+			labels.MustNewMatcher(labels.MatchEqual, "i", "3")); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -77,7 +78,8 @@ func write(t *testing.T, db *tsdb.DB, at int64) {
 		}
 	}
 	for i := range 30 {
-		add("requests_total", float64(at/1000*int64(i)), nil, nil, "i", strconv.Itoa(i), "path", "/"+strings.Repeat("x", 30))
+		add("requests_total", float64(at/1000*int64(i)), nil, nil, "i", strconv.Itoa(i), "path",
+			"/"+strings.Repeat("x", 30))
 	}
 	if at%hour == 0 {
 		add("ends", math.Float64frombits(value.StaleNaN), nil, nil)
@@ -86,10 +88,16 @@ func write(t *testing.T, db *tsdb.DB, at int64) {
 	}
 	count := uint64(at/60_000 + 1)
 	spans := []histogram.Span{{Offset: 1, Length: 2}}
-	add("sizes", 0, &histogram.Histogram{Schema: 1, Count: 3 * count, Sum: 5, PositiveSpans: spans, PositiveBuckets: []int64{int64(count), int64(count)}}, nil)
-	add("weights", 0, nil, &histogram.FloatHistogram{Schema: 1, Count: 3 * float64(count), Sum: 5, PositiveSpans: spans, PositiveBuckets: []float64{float64(count), 2 * float64(count)}})
+	add("sizes", 0, &histogram.Histogram{
+		Schema: 1, Count: 3 * count, Sum: 5, PositiveSpans: spans, PositiveBuckets: []int64{int64(count), int64(count)},
+	}, nil)
+	add("weights", 0, nil, &histogram.FloatHistogram{
+		Schema: 1, Count: 3 * float64(count), Sum: 5, PositiveSpans: spans,
+		PositiveBuckets: []float64{float64(count), 2 * float64(count)},
+	})
 	add("classic", 0, &histogram.Histogram{
-		Schema: histogram.CustomBucketsSchema, Count: 3 * count, Sum: 5, PositiveSpans: []histogram.Span{{Length: 2}}, PositiveBuckets: []int64{int64(count), int64(count)}, CustomValues: []float64{1, 2},
+		Schema: histogram.CustomBucketsSchema, Count: 3 * count, Sum: 5, PositiveSpans: []histogram.Span{{Length: 2}},
+		PositiveBuckets: []int64{int64(count), int64(count)}, CustomValues: []float64{1, 2},
 	}, nil)
 	if err := a.Commit(); err != nil {
 		t.Fatal(err)
@@ -279,10 +287,12 @@ func checkDamage(t *testing.T, path, file string, count int) {
 	if err != nil || len(parts) != count {
 		t.Fatalf("%s is damaged, and %d of %d parts are found: %v", file, len(parts), count, err)
 	}
-	mustFail := strings.HasSuffix(t.Name(), "changed") || strings.HasSuffix(t.Name(), "gone") || filepath.Base(file) == metaFile
+	mustFail := strings.HasSuffix(t.Name(), "changed") || strings.HasSuffix(t.Name(), "gone") ||
+		filepath.Base(file) == metaFile
 	for _, p := range parts {
 		err := p.Each(t.Context(), func(Series) error { return nil }, func(int64) {})
-		isIn := strings.Contains(file, p.Name()) || p.Name() == wblDir && strings.Contains(file, walDir) // which has its series
+		// which has its series
+		isIn := strings.Contains(file, p.Name()) || p.Name() == wblDir && strings.Contains(file, walDir)
 		if err != nil && (!isIn || fault.From(err).Code() != Damaged) {
 			t.Errorf("%s is damaged, and reading %s fails with %v", file, p.Name(), err)
 		}
@@ -321,7 +331,8 @@ func TestWALCoversDamagedBlock(t *testing.T) {
 
 func TestNoDataDirectory(t *testing.T) {
 	t.Parallel()
-	if _, err := Open(t.TempDir()); err == nil || !strings.Contains(err.Error(), "expected the data directory of Prometheus") {
+	if _, err := Open(t.TempDir()); err == nil ||
+		!strings.Contains(err.Error(), "expected the data directory of Prometheus") {
 		t.Errorf("an empty directory: %v", err)
 	}
 	if _, err := Open(filepath.Join(t.TempDir(), "gone")); err == nil {

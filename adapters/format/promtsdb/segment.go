@@ -82,7 +82,8 @@ func (r *recordReader) readFragment() (kind, flags byte, err error) {
 		if err != nil {
 			return 0, 0, err
 		}
-		if kind, flags = first&kindMask, first&^kindMask; kind != kindEmpty {
+		kind, flags = first&kindMask, first&^kindMask
+		if kind != kindEmpty {
 			break
 		}
 		if _, err := r.in.Discard(r.left - 1); err != nil {
@@ -95,7 +96,8 @@ func (r *recordReader) readFragment() (kind, flags byte, err error) {
 		return 0, 0, unexpectedEOF(err)
 	}
 	length := int(binary.BigEndian.Uint16(header[:]))
-	if r.left -= headerBytes + length; r.left < 0 || kind > kindLast {
+	r.left -= headerBytes + length
+	if r.left < 0 || kind > kindLast {
 		return 0, 0, errRecord
 	}
 	before := len(r.compressed)

@@ -160,7 +160,9 @@ func (r *writeAheadLog) Each(ctx context.Context, use func(Series) error, read f
 }
 
 // eachRecord calls use for each record in files.
-func (r *writeAheadLog) eachRecord(ctx context.Context, files []segment, use func(text []byte) error, read func(int64)) error {
+func (r *writeAheadLog) eachRecord(
+	ctx context.Context, files []segment, use func(text []byte) error, read func(int64),
+) error {
 	for _, f := range files {
 		if _, err := f.Seek(0, io.SeekStart); err != nil {
 			return err

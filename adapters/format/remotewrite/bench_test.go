@@ -22,8 +22,10 @@ func BenchmarkRepeatedSeries(b *testing.B) {
 		var w prompb.WriteRequest
 		for i := range series {
 			w.Timeseries = append(w.Timeseries, prompb.TimeSeries{
-				Labels: labels("__name__", fmt.Sprintf("container_network_receive_bytes_total_%d", i/10), "container", "app", "instance", "10.0.12.7:9100",
-					"job", "kubernetes-pods", "namespace", fmt.Sprint("team-", r), "pod", fmt.Sprintf("app%d-7d4b9c6f5-%d", r, i)),
+				Labels: labels("__name__", fmt.Sprintf("container_network_receive_bytes_total_%d", i/10), "container",
+					"app", "instance", "10.0.12.7:9100",
+					"job", "kubernetes-pods", "namespace", fmt.Sprint("team-", r), "pod",
+					fmt.Sprintf("app%d-7d4b9c6f5-%d", r, i)),
 				Samples: []prompb.Sample{{Value: 1, Timestamp: 1000}},
 			})
 		}
@@ -33,9 +35,10 @@ func BenchmarkRepeatedSeries(b *testing.B) {
 		for _, body := range bodies {
 			fx.batch.Reset()
 			fx.decoder.Reset()
-			fx.batch.Begin(time.Unix(7200, 0), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
-				return inbound.RecordReply{Stored: len(req.Observations)}, nil
-			})
+			fx.batch.Begin(time.Unix(7200, 0), metric.Part{},
+				func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+					return inbound.RecordReply{Stored: len(req.Observations)}, nil
+				})
 			if err := fx.decoder.Decode(remotewrite.Version1, body); err != nil {
 				b.Fatal(err)
 			}

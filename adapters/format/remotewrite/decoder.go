@@ -39,7 +39,8 @@ func VersionOf(contentType string) (Version, error) {
 		}
 	}
 	return 0, fault.Newf(fault.Unsupported, "unsupported_media_type",
-		"cannot read Content-Type %.100q; send application/x-protobuf, with proto=io.prometheus.write.v2.Request for version 2.0", contentType)
+		"cannot read Content-Type %.100q; send application/x-protobuf, with proto=io.prometheus.write.v2.Request "+
+			"for version 2.0", contentType)
 }
 
 // Decoder decodes requests. It is reusable, but not safe for concurrent use.
@@ -75,7 +76,8 @@ func (d *Decoder) Decode(version Version, body []byte) error {
 func (d *Decoder) Reset() {
 	d.resolver.Reset()
 	clear(d.symbols)
-	if d.symbols = d.symbols[:0]; cap(d.symbols) > symbolsKeptMax {
+	d.symbols = d.symbols[:0]
+	if cap(d.symbols) > symbolsKeptMax {
 		d.symbols = nil
 	}
 }

@@ -65,7 +65,10 @@ func labels(pairs ...string) (list []prompb.Label) {
 	return list
 }
 
-var latency = histogram.Histogram{Count: 3, Sum: 4.5, ZeroThreshold: 0.001, PositiveSpans: []histogram.Span{{Length: 2}}, PositiveBuckets: []int64{1, 1}}
+var latency = histogram.Histogram{
+	Count: 3, Sum: 4.5, ZeroThreshold: 0.001, PositiveSpans: []histogram.Span{{Length: 2}},
+	PositiveBuckets: []int64{1, 1},
+}
 
 // TestVersionsAreEquivalent sends the same samples in both versions.
 func TestVersionsAreEquivalent(t *testing.T) {
@@ -73,13 +76,19 @@ func TestVersionsAreEquivalent(t *testing.T) {
 	h1 := prompb.FromIntHistogram(3000, &latency)
 	one := prompb.WriteRequest{
 		Timeseries: []prompb.TimeSeries{
-			{Labels: labels("__name__", "up", "job", "a\nb", "empty", ""), Samples: []prompb.Sample{{Value: 1, Timestamp: 1000}, {Value: metric.StaleMarker, Timestamp: 2000}}},
+			{Labels: labels("__name__", "up", "job", "a\nb", "empty", ""), Samples: []prompb.Sample{
+				{Value: 1, Timestamp: 1000}, {Value: metric.StaleMarker, Timestamp: 2000},
+			}},
 			{
 				Labels: labels("__name__", "latency"), Histograms: []prompb.Histogram{h1},
-				Exemplars: []prompb.Exemplar{{Labels: labels("trace_id", "x"), Value: 2, Timestamp: 2500}, {Value: 3, Timestamp: 2500}},
+				Exemplars: []prompb.Exemplar{
+					{Labels: labels("trace_id", "x"), Value: 2, Timestamp: 2500}, {Value: 3, Timestamp: 2500},
+				},
 			},
 		},
-		Metadata: []prompb.MetricMetadata{{Type: prompb.MetricMetadata_HISTOGRAM, MetricFamilyName: "latency", Help: "How long.", Unit: "seconds"}},
+		Metadata: []prompb.MetricMetadata{
+			{Type: prompb.MetricMetadata_HISTOGRAM, MetricFamilyName: "latency", Help: "How long.", Unit: "seconds"},
+		},
 	}
 	symbols := writev2.NewSymbolTable()
 	refs := func(list []prompb.Label) (refs []uint32) {
@@ -89,11 +98,19 @@ func TestVersionsAreEquivalent(t *testing.T) {
 		return refs
 	}
 	two := writev2.Request{Timeseries: []writev2.TimeSeries{
-		{LabelsRefs: refs(one.Timeseries[0].Labels), Samples: []writev2.Sample{{Value: 1, Timestamp: 1000}, {Value: metric.StaleMarker, Timestamp: 2000}}},
+		{LabelsRefs: refs(one.Timeseries[0].Labels), Samples: []writev2.Sample{
+			{Value: 1, Timestamp: 1000}, {Value: metric.StaleMarker, Timestamp: 2000},
+		}},
 		{
-			LabelsRefs: refs(one.Timeseries[1].Labels), Histograms: []writev2.Histogram{writev2.FromIntHistogram(0, 3000, &latency)},
-			Exemplars: []writev2.Exemplar{{LabelsRefs: refs(labels("trace_id", "x")), Value: 2, Timestamp: 2500}, {Value: 3, Timestamp: 2500}},
-			Metadata:  writev2.Metadata{Type: writev2.Metadata_METRIC_TYPE_HISTOGRAM, HelpRef: symbols.Symbolize("How long."), UnitRef: symbols.Symbolize("seconds")},
+			LabelsRefs: refs(one.Timeseries[1].Labels),
+			Histograms: []writev2.Histogram{writev2.FromIntHistogram(0, 3000, &latency)},
+			Exemplars: []writev2.Exemplar{
+				{LabelsRefs: refs(labels("trace_id", "x")), Value: 2, Timestamp: 2500}, {Value: 3, Timestamp: 2500},
+			},
+			Metadata: writev2.Metadata{
+				Type: writev2.Metadata_METRIC_TYPE_HISTOGRAM, HelpRef: symbols.Symbolize("How long."),
+				UnitRef: symbols.Symbolize("seconds"),
+			},
 		},
 	}}
 	two.Symbols = symbols.Symbols()
@@ -108,7 +125,9 @@ func TestVersionsAreEquivalent(t *testing.T) {
 		t.Fatalf("series %v and %v, want 4", by1, by2)
 	}
 	for key, values := range by1 {
-		if !slices.EqualFunc(values, by2[key], func(a, b float64) bool { return math.Float64bits(a) == math.Float64bits(b) }) {
+		if !slices.EqualFunc(values, by2[key], func(a, b float64) bool {
+			return math.Float64bits(a) == math.Float64bits(b)
+		}) {
 			t.Errorf("%s: %v in version 1, %v in version 2", key, values, by2[key])
 		}
 	}
@@ -128,7 +147,9 @@ func TestBadSampleIsRejectedAlone(t *testing.T) {
 		{Labels: labels("__name__", "a", "x", "1", "x", "2"), Samples: good},
 		{Labels: labels("__name__", "a", "__name__", "b"), Samples: good},
 		{Labels: labels("__name__", "a", "x\x00", "y"), Samples: good},
-		{Labels: labels("__name__", "a"), Samples: []prompb.Sample{{Timestamp: math.MaxInt64}, {Timestamp: math.MinInt64}, {Value: 2, Timestamp: 1000}}},
+		{Labels: labels("__name__", "a"), Samples: []prompb.Sample{
+			{Timestamp: math.MaxInt64}, {Timestamp: math.MinInt64}, {Value: 2, Timestamp: 1000},
+		}},
 		{Labels: labels("__name__", "h"), Histograms: []prompb.Histogram{prompb.FromIntHistogram(1000, &bad)}},
 	}}))
 	rejected, reason := fx.batch.Rejected()
@@ -144,7 +165,8 @@ func TestSymbolsAreChecked(t *testing.T) {
 	fx := newFixture(t)
 	series := []writev2.TimeSeries{{LabelsRefs: []uint32{1, 2}, Samples: []writev2.Sample{{Value: 1, Timestamp: 1000}}}}
 	for _, symbols := range [][]string{nil, {"__name__", "", "a"}} {
-		if _, err := fx.decode(remotewrite.Version2, marshaled(t, &writev2.Request{Symbols: symbols, Timeseries: series})); fault.KindOf(err) != fault.Invalid {
+		if _, err := fx.decode(remotewrite.Version2,
+			marshaled(t, &writev2.Request{Symbols: symbols, Timeseries: series})); fault.KindOf(err) != fault.Invalid {
 			t.Errorf("symbols %q: %v, want an invalid request", symbols, err)
 		}
 	}
@@ -153,10 +175,12 @@ func TestSymbolsAreChecked(t *testing.T) {
 		writev2.TimeSeries{LabelsRefs: []uint32{1}, Samples: series[0].Samples},
 		writev2.TimeSeries{LabelsRefs: []uint32{1, 3, 3, 3, 3, 3}, Samples: series[0].Samples},
 		writev2.TimeSeries{
-			LabelsRefs: []uint32{1, 2}, Exemplars: []writev2.Exemplar{{LabelsRefs: []uint32{7, 8}}, {LabelsRefs: []uint32{3, 3, 3, 3}}},
-			Metadata: writev2.Metadata{HelpRef: 9},
+			LabelsRefs: []uint32{1, 2},
+			Exemplars:  []writev2.Exemplar{{LabelsRefs: []uint32{7, 8}}, {LabelsRefs: []uint32{3, 3, 3, 3}}},
+			Metadata:   writev2.Metadata{HelpRef: 9},
 		})
-	found, err := fx.decode(remotewrite.Version2, marshaled(t, &writev2.Request{Symbols: []string{"", "__name__", "a", long}, Timeseries: series}))
+	found, err := fx.decode(remotewrite.Version2,
+		marshaled(t, &writev2.Request{Symbols: []string{"", "__name__", "a", long}, Timeseries: series}))
 	if rejected, _ := fx.batch.Rejected(); err != nil || len(found) != 1 || rejected != (appender.Counts{3, 0, 2, 1}) {
 		t.Errorf("stored %v, rejected %v, %v", found, rejected, err)
 	}
@@ -181,9 +205,13 @@ func TestVersionOf(t *testing.T) {
 
 // FuzzDecode looks for bodies that crash the decoder, or that it decodes differently from the generated code.
 func FuzzDecode(f *testing.F) {
-	f.Add(false, marshaled(f, &prompb.WriteRequest{Timeseries: []prompb.TimeSeries{{Labels: labels("__name__", "a"), Samples: []prompb.Sample{{Value: 1, Timestamp: 1}}}}}))
+	f.Add(false, marshaled(f, &prompb.WriteRequest{Timeseries: []prompb.TimeSeries{
+		{Labels: labels("__name__", "a"), Samples: []prompb.Sample{{Value: 1, Timestamp: 1}}},
+	}}))
 	f.Add(true, marshaled(f, &writev2.Request{Symbols: []string{"", "__name__", "a"}, Timeseries: []writev2.TimeSeries{
-		{LabelsRefs: []uint32{1, 2}, Samples: []writev2.Sample{{Value: 1, Timestamp: 1}}, Metadata: writev2.Metadata{Type: 1}},
+		{LabelsRefs: []uint32{1, 2}, Samples: []writev2.Sample{{Value: 1, Timestamp: 1}}, Metadata: writev2.Metadata{
+			Type: 1,
+		}},
 	}}))
 	f.Fuzz(func(t *testing.T, second bool, body []byte) {
 		fx := newFixture(t)
@@ -202,7 +230,8 @@ func FuzzDecode(f *testing.F) {
 		}
 		_, err := fx.decode(version, body)
 		rejected, _ := fx.batch.Rejected()
-		if got := fx.batch.Stored()[appender.Number] + rejected[appender.Number]; err == nil && rejection == nil && got != want {
+		if got := fx.batch.Stored()[appender.Number] + rejected[appender.Number]; err == nil && rejection == nil &&
+			got != want {
 			t.Errorf("%q: %d samples, want %d", body, got, want)
 		}
 	})

@@ -28,7 +28,8 @@ func (m *message) next() bool {
 	}
 	number, kind, n := protowire.Number(m.rest[0]>>3), protowire.Type(m.rest[0]&7), 1
 	if number == 0 || m.rest[0] >= 1<<7 { // nearly all tags take one byte
-		if number, kind, n = protowire.ConsumeTag(m.rest); n < 0 {
+		number, kind, n = protowire.ConsumeTag(m.rest)
+		if n < 0 {
 			m.failed = true
 			return false
 		}

@@ -70,7 +70,8 @@ func splitLabels(data []byte) (labels, values []byte) {
 	n := 0
 	for n+1 < len(data) && data[n] == labelTag {
 		length := int(data[n+1])
-		if n += 2; length >= 1<<7 { // common with container IDs
+		n += 2
+		if length >= 1<<7 { // common with container IDs
 			if n == len(data) || data[n] >= 1<<7 {
 				return nil, data
 			}
@@ -82,7 +83,8 @@ func splitLabels(data []byte) (labels, values []byte) {
 	if n > len(data) {
 		return nil, data
 	}
-	if values = data[n:]; len(values) > 1 && values[1] < 1<<7 && values[0] == sampleTag && int(values[1]) == len(values)-2 {
+	values = data[n:]
+	if len(values) > 1 && values[1] < 1<<7 && values[0] == sampleTag && int(values[1]) == len(values)-2 {
 		return data[:n], values // the usual case: one sample
 	}
 	for m := (message{rest: data[n:]}); m.next(); {

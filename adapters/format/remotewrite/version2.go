@@ -22,13 +22,17 @@ const (
 )
 
 // ErrTooManySymbols is returned for a request with more than SymbolsMax symbols.
-var ErrTooManySymbols = fault.Newf(fault.TooLarge, "too_many_symbols", "the request has more than %d symbols; send it in parts", SymbolsMax).
+var ErrTooManySymbols = fault.Newf(fault.TooLarge, "too_many_symbols",
+	"the request has more than %d symbols; send it in parts", SymbolsMax).
 	WithDetail("limit", SymbolsMax)
 
 var (
-	errSymbols   = fault.New(fault.Invalid, "invalid_symbols", "the symbols of the request are missing or do not begin with an empty string")
-	errLabels    = fault.Field("labels", "are longer than "+strconv.Itoa(labelsBytesMax)+" bytes", "shorter names and values")
-	errReference = fault.New(fault.Invalid, "invalid_reference", "a series refers to symbols that the request does not have")
+	errSymbols = fault.New(fault.Invalid, "invalid_symbols",
+		"the symbols of the request are missing or do not begin with an empty string")
+	errLabels = fault.Field("labels", "are longer than "+strconv.Itoa(labelsBytesMax)+" bytes",
+		"shorter names and values")
+	errReference = fault.New(fault.Invalid, "invalid_reference",
+		"a series refers to symbols that the request does not have")
 )
 
 // decode2 reads an io.prometheus.write.v2.Request.
@@ -126,7 +130,8 @@ func (d *Decoder) eachLabel(refs []uint32, use func(name, value []byte)) error {
 			return errReference
 		}
 		name, value := d.symbols[refs[0]], d.symbols[refs[1]]
-		if size += len(name) + len(value) + 1; size > labelsBytesMax {
+		size += len(name) + len(value) + 1
+		if size > labelsBytesMax {
 			return errLabels
 		}
 		use(name, value)
@@ -180,6 +185,7 @@ func (d *Decoder) metadata2(name string, data []byte) error {
 	help, unit := d.symbols[meta.HelpRef], d.symbols[meta.UnitRef]
 	return d.metadata(prompb.MetricMetadata{
 		MetricFamilyName: name, Type: prompb.MetricMetadata_MetricType(meta.Type), // same values in both versions
-		Help: string(help[:min(len(help), appender.TextBytesMax)]), Unit: string(unit[:min(len(unit), appender.TextBytesMax)]),
+		Help: string(help[:min(len(help), appender.TextBytesMax)]),
+		Unit: string(unit[:min(len(unit), appender.TextBytesMax)]),
 	})
 }

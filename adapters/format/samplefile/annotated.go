@@ -20,7 +20,8 @@ func (c *columns) findAnnotated(l layout, o Options) error {
 	}
 	is := func(cells []string, i int, text string) bool { return i < len(cells) && cells[i] == text }
 	isText := func(i int) bool {
-		return is(l.types, i, "string") || is(l.types, i, "base64Binary") || is(l.types, i, "duration") || i < len(l.types) && strings.HasPrefix(l.types[i], "dateTime")
+		return is(l.types, i, "string") || is(l.types, i, "base64Binary") || is(l.types, i, "duration") ||
+			i < len(l.types) && strings.HasPrefix(l.types[i], "dateTime")
 	}
 	add := func(i int, v valueColumn) {
 		if isText(i) {

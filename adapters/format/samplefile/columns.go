@@ -40,9 +40,12 @@ type valueColumn struct {
 
 // timeNames are names of time columns, the most likely first.
 var timeNames = []string{
-	"timestamp", "_time", "time", "datetime", "date_time", "date time", "date/time", "date", "ts", "last_changed", "last_updated", "zeitstempel", "zeitpunkt",
-	"zeit", "datum", "datum/zeit", "datum uhrzeit", "horodate", "horodatage", "date et heure", "data", "data/ora", "fecha", "fecha/hora",
-	"period_start", "start", "start time", "interval start", "from", "von", "when", "created_at", "epoch", "unixtime", "unix_time",
+	"timestamp", "_time", "time", "datetime", "date_time", "date time", "date/time", "date", "ts", "last_changed",
+	"last_updated", "zeitstempel", "zeitpunkt",
+	"zeit", "datum", "datum/zeit", "datum uhrzeit", "horodate", "horodatage", "date et heure", "data", "data/ora",
+	"fecha", "fecha/hora",
+	"period_start", "start", "start time", "interval start", "from", "von", "when", "created_at", "epoch", "unixtime",
+	"unix_time",
 }
 
 // unnamed matches the name that pandas gives to an unnamed column.
@@ -118,12 +121,15 @@ func statsOf(rows [][]string, at int) columnStats {
 func statsOfColumns(names []string, rows [][]string) []columnStats {
 	stats, at := make([]columnStats, len(names)), -1
 	for i := range stats {
-		if stats[i] = statsOf(rows, i); stats[i].isTimed() && (at < 0 || stats[i].timed > stats[at].timed) {
+		stats[i] = statsOf(rows, i)
+		if stats[i].isTimed() && (at < 0 || stats[i].timed > stats[at].timed) {
 			at = i
 		}
 	}
 	if at >= 0 && stats[at].timed < len(rows) && 2*stats[at].timed >= len(rows) {
-		timed := slices.DeleteFunc(slices.Clone(rows), func(cells []string) bool { return at >= len(cells) || !isTime(strings.TrimSpace(cells[at])) })
+		timed := slices.DeleteFunc(slices.Clone(rows), func(cells []string) bool {
+			return at >= len(cells) || !isTime(strings.TrimSpace(cells[at]))
+		})
 		for i := range stats {
 			stats[i] = statsOf(timed, i)
 		}
@@ -153,12 +159,16 @@ func (k columnStats) isClock() bool { return k.filled > 0 && k.clocks == k.fille
 func columnsOf(l layout, o Options, findRoles func(*columns, []columnStats) error) (columns, error) {
 	c := columns{names: l.header, metric: -1, field: -1, roles: make([]role, len(l.header))}
 	stats := statsOfColumns(c.names, l.rows)
-	steps := []func([]columnStats, Options) error{c.findTimes, func(stats []columnStats, _ Options) error { return findRoles(&c, stats) }, c.findValues, func(stats []columnStats, o Options) error {
+	steps := []func([]columnStats, Options) error{c.findTimes, func(stats []columnStats, _ Options) error {
+		return findRoles(&c, stats)
+	}, c.findValues, func(stats []columnStats, o Options) error {
 		return c.findTags(stats, o, l.rows)
 	}}
 	switch {
 	case l.annotated && o.infersColumns():
-		steps = []func([]columnStats, Options) error{func([]columnStats, Options) error { return c.findAnnotated(l, o) }}
+		steps = []func([]columnStats, Options) error{func([]columnStats, Options) error {
+			return c.findAnnotated(l, o)
+		}}
 	case o.infersColumns() && isExport(l, stats):
 		c.names = l.written
 		steps = []func([]columnStats, Options) error{c.findExported}
@@ -199,21 +209,24 @@ func (c *columns) findTimes(stats []columnStats, o Options) (err error) {
 		at = c.likeliestTimeColumn(stats)
 	}
 	if at < 0 {
-		if at = columnOf(c.names, "time"); at < 0 {
+		at = columnOf(c.names, "time")
+		if at < 0 {
 			return fault.Field("--time", "is missing", "the column with the time: one of "+quoteNames(c.names))
 		}
 	}
 	c.times = []int{at}
 	if stats[at].isClock() {
 		if date := slices.IndexFunc(stats, columnStats.isTimed); date >= 0 {
-			if c.times = []int{date, at}; hasClock(stats[date]) {
+			c.times = []int{date, at}
+			if hasClock(stats[date]) {
 				c.times = []int{date} // the other column holds durations
 			}
 		}
 	} else if isDateOnly(stats[at]) {
 		if clock := c.clockOf(stats, at); clock >= 0 {
 			c.times = append(c.times, clock)
-		} else if hour := slices.IndexFunc(c.names, isHourName); hour >= 0 && hour != at && stats[hour].isHours(c.names[hour]) {
+		} else if hour := slices.IndexFunc(c.names, isHourName); hour >= 0 && hour != at &&
+			stats[hour].isHours(c.names[hour]) {
 			c.times, c.hourly = append(c.times, hour), true
 		}
 	}
@@ -223,7 +236,8 @@ func (c *columns) findTimes(stats []columnStats, o Options) (err error) {
 // likeliestTimeColumn returns the index of the most likely time column, or -1.
 func (c *columns) likeliestTimeColumn(stats []columnStats) int {
 	for _, name := range timeNames {
-		if i := columnOf(c.names, name); i >= 0 && (name == "timestamp" || stats[i].isTimed() || stats[i].isClock() || isYears(stats[i])) {
+		if i := columnOf(c.names, name); i >= 0 &&
+			(name == "timestamp" || stats[i].isTimed() || stats[i].isClock() || isYears(stats[i])) {
 			return i
 		}
 	}
@@ -231,10 +245,15 @@ func (c *columns) likeliestTimeColumn(stats []columnStats) int {
 }
 
 // clockNames matches names of time-of-day columns. Other columns may hold durations, or the time of sunrise.
-var clockNames = regexp.MustCompile(`(?i)^(((start|begin|from|reading|measurement|local)[ _-]?)?time|zeit|von|from|start|ora|hora|heure|tijd|aika|tid|godzina|čas|время|zeitraum|zeitspanne|intervall?|time[ _-](interval|period|slot|span|range))( ?[(\[].*[)\]])?$|uhrzeit|tijdstip`)
+var clockNames = regexp.MustCompile(
+	`(?i)^(((start|begin|from|reading|measurement|local)[ ` +
+		`_-]?)?time|zeit|von|from|start|ora|hora|heure|tijd|aika|tid|godzina|čas|время|zeitraum|zeitspanne|intervall?|time[ _-](interval|period|slot|span|range))( ?[(\[].*[)\]])?$|uhrzeit|tijdstip`,
+)
 
 // otherClocks matches names of columns whose times of day or durations are not timestamps.
-var otherClocks = regexp.MustCompile(`(?i)sun(rise|set)|moon(rise|set)|(sonnen|mond)(auf|unter)gang|^dur$|duration|dauer|elapsed|^sleep$|^pace$|length|^lap|^total|uptime|laufzeit`)
+var otherClocks = regexp.MustCompile(
+	`(?i)sun(rise|set)|moon(rise|set)|(sonnen|mond)(auf|unter)gang|^dur$|duration|dauer|elapsed|^sleep$|^pace$|length|^lap|^total|uptime|laufzeit`,
+)
 
 // clockOf returns the first time-of-day column that goes with a date column, or -1. If the dates end in midnight, a
 // column qualifies only by its name.
@@ -263,7 +282,8 @@ func isDateOnly(k columnStats) bool {
 
 // dayOf returns a date without the midnight that databases append to it.
 func dayOf(text string) string {
-	if day, clock, is := strings.Cut(strings.Replace(text, "T", " ", 1), " "); is && len(clock) >= len("0:00") && strings.Trim(clock, "0:.Z") == "" {
+	if day, clock, is := strings.Cut(strings.Replace(text, "T", " ", 1), " "); is && len(clock) >= len("0:00") &&
+		strings.Trim(clock, "0:.Z") == "" {
 		return day
 	}
 	return text
@@ -292,7 +312,8 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 	names := o.Values
 	if at := valueColumnOf(c.names); len(names) == 0 && at >= 0 {
 		names = []string{c.names[at]}
-	} else if len(names) == 0 && len(o.Tags) == 0 && columnOf(c.names, "entity_id") >= 0 && columnOf(c.names, "state") >= 0 {
+	} else if len(names) == 0 && len(o.Tags) == 0 && columnOf(c.names, "entity_id") >= 0 &&
+		columnOf(c.names, "state") >= 0 {
 		names = []string{"state"} // Home Assistant, where many states are strings
 	}
 	at, err := c.find("--value", names...)
@@ -309,7 +330,8 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 	}
 	if len(at) == 0 {
 		for i, k := range stats {
-			if !unnamed.MatchString(c.names[i]) && !slices.Contains(c.times, i) && !slices.Contains(tags, i) && i != c.metric && k.isNumeric() && c.roles[i] == asValue {
+			if !unnamed.MatchString(c.names[i]) && !slices.Contains(c.times, i) && !slices.Contains(tags, i) &&
+				i != c.metric && k.isNumeric() && c.roles[i] == asValue {
 				at = append(at, i)
 			}
 		}
@@ -322,21 +344,25 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 		clocks = slices.DeleteFunc(slices.Clone(at), func(i int) bool { return !isClock(clockStart(c.names[i])) })
 	}
 	if len(clocks) > 1 {
-		if at = clocks; o.Metric == "" && c.metric < 0 {
-			return fault.Field("--metric", "is missing", "the name of the metric, because the columns are named after times of day")
+		at = clocks
+		if o.Metric == "" && c.metric < 0 {
+			return fault.Field("--metric", "is missing",
+				"the name of the metric, because the columns are named after times of day")
 		}
 	}
 	if o.Metric == "" && c.metric < 0 && len(at) == 1 && strings.EqualFold(c.names[at[0]], "value") {
 		return errNoMetric
 	}
 	if o.Metric != "" && len(o.Values) > 1 {
-		return fault.Field("--metric", "is given with several --value", "neither, because each column becomes a metric with its own name")
+		return fault.Field("--metric", "is given with several --value",
+			"neither, because each column becomes a metric with its own name")
 	}
 	several := len(at) > 1
 	if o.Metric != "" && len(clocks) < 2 && len(names) == 0 && o.TagsOf != nil {
 		keys, stored := o.TagsOf(o.Metric)
 		if stored && several && !slices.Contains(keys, columnTag) {
-			return fault.Field("--value", "is missing", "one of the columns with values, because "+o.Metric+" has no tag "+quote(columnTag)+" so far; or another --metric")
+			return fault.Field("--value", "is missing", "one of the columns with values, because "+o.Metric+
+				" has no tag "+quote(columnTag)+" so far; or another --metric")
 		}
 		several = several || slices.Contains(keys, columnTag)
 	}
@@ -360,7 +386,8 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 // clockStart returns the start of the time span that a column is named after, such as 10:00-10:15.
 func clockStart(name string) string {
 	from, to, is := strings.Cut(strings.ReplaceAll(name, "–", "-"), "-")
-	if from, to = strings.TrimSpace(from), strings.TrimSpace(to); is && isClock(from) && isClock(to) {
+	from, to = strings.TrimSpace(from), strings.TrimSpace(to)
+	if is && isClock(from) && isClock(to) {
 		return from
 	}
 	return name
@@ -416,15 +443,19 @@ func (c *columns) findTags(stats []columnStats, o Options, rows [][]string) (err
 		return err
 	}
 	sure := func(i int) bool { // existing tags of the metric stay tags
-		return o.TagsOf != nil && slices.ContainsFunc(c.values[:min(len(c.values), storedMax)], func(v valueColumn) bool {
-			keys, _ := o.TagsOf(v.metric)
-			return slices.Contains(keys, c.names[i])
-		})
+		return o.TagsOf != nil && slices.ContainsFunc(c.values[:min(len(c.values), storedMax)],
+			func(v valueColumn) bool {
+				keys, _ := o.TagsOf(v.metric)
+				return slices.Contains(keys, c.names[i])
+			})
 	}
 	apart := c.hasUniqueTimes(rows)
 	for i, k := range stats {
 		switch {
-		case unnamed.MatchString(c.names[i]) || k.filled == 0 && !k.lettered && len(rows) > 0 || slices.Contains(c.times, i) || i == c.metric || slices.ContainsFunc(c.values, func(v valueColumn) bool { return v.at == i }):
+		case unnamed.MatchString(c.names[i]) || k.filled == 0 && !k.lettered && len(rows) > 0 ||
+			slices.Contains(c.times, i) || i == c.metric || slices.ContainsFunc(c.values, func(v valueColumn) bool {
+			return v.at == i
+		}):
 		case k.isTimed() && !k.isNumeric() || k.isClock() || k.isNumeric() && c.roles[i] != asTag,
 			apart && (remarks.MatchString(c.names[i]) && k.isRemark(len(rows)) || k.isRowID(c.names[i])) && !sure(i):
 			c.ignored = append(c.ignored, c.names[i])
@@ -469,7 +500,8 @@ func (c *columns) findExported(_ []columnStats, o Options) error {
 	c.export, c.times = true, []int{0}
 	c.values = []valueColumn{{at: 1, metric: o.Metric, numberParser: &numberParser{name: "value"}}}
 	if o.Metric == "" {
-		if c.metric = columnOf(c.names, "metric_name"); c.metric < 0 {
+		c.metric = columnOf(c.names, "metric_name")
+		if c.metric < 0 {
 			return errNoMetric
 		}
 	}
@@ -481,7 +513,8 @@ func (c *columns) findExported(_ []columnStats, o Options) error {
 	return nil
 }
 
-var errNoMetric = fault.Field("--metric", "is missing", "the name of the metric, because the file has no column metric_name")
+var errNoMetric = fault.Field("--metric", "is missing",
+	"the name of the metric, because the file has no column metric_name")
 
 // checkNames rejects two columns with the same name if it matters which is meant.
 func (c *columns) checkNames() error {
@@ -491,10 +524,12 @@ func (c *columns) checkNames() error {
 				continue
 			}
 			used := func(i int) bool {
-				return slices.Contains(c.times, i) || i == c.metric || slices.ContainsFunc(c.values, func(v valueColumn) bool { return v.at == i })
+				return slices.Contains(c.times, i) || i == c.metric ||
+					slices.ContainsFunc(c.values, func(v valueColumn) bool { return v.at == i })
 			}
 			if used(i) || used(j) || name == c.names[j] && (slices.Contains(c.tags, i) || slices.Contains(c.tags, j)) {
-				return invalid("the columns %d and %d are both called %s; expected a name for each", j+1, i+1, quote(name))
+				return invalid("the columns %d and %d are both called %s; expected a name for each",
+					j+1, i+1, quote(name))
 			}
 		}
 	}

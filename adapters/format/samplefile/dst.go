@@ -39,7 +39,8 @@ func (w *dstResolver) selectSeries(key []byte) {
 	if len(w.bySeries) >= seriesCachedMax {
 		key = nil
 	}
-	if w.current = w.bySeries[string(key)]; w.current == nil {
+	w.current = w.bySeries[string(key)]
+	if w.current == nil {
 		w.current = &wallClock{}
 		w.bySeries[string(key)] = w.current
 	}
@@ -57,7 +58,8 @@ func (w *wallClock) advance(wallTime time.Time) {
 	const half = 30 * time.Minute
 	step := wallTime.Sub(w.wallTime)
 	isFirst := w.wallTime.IsZero()
-	if w.same++; isFirst || step != 0 && (step.Abs() >= half || !w.isHourly()) {
+	w.same++
+	if isFirst || step != 0 && (step.Abs() >= half || !w.isHourly()) {
 		w.same = 1
 	}
 	w.wallTime = wallTime
@@ -69,7 +71,8 @@ func (w *wallClock) advance(wallTime time.Time) {
 		return
 	}
 	w.steps++
-	if w.ahead++; step < 0 {
+	w.ahead++
+	if step < 0 {
 		w.ahead -= 2
 	}
 	if step.Abs() <= half {
@@ -115,9 +118,17 @@ func (t *timeParser) local(wallTime time.Time, zone string) (time.Time, error) {
 	}
 	switch {
 	case len(candidates) == 0 && zone != "":
-		return wallTime, fmt.Errorf("an offset such as +01:00, or --time-zone with a place whose clocks show %s then, such as Europe/Rome", zone)
+		return wallTime,
+			fmt.Errorf(
+				"an offset such as +01:00, or --time-zone with a place whose clocks show %s then, such as Europe/Rome",
+				zone,
+			)
 	case len(candidates) == 0:
-		return wallTime, fmt.Errorf("a time that clocks in %s have shown; if the file's did not change for summer, use --time-zone with their offset, such as +01:00", t.zone)
+		return wallTime,
+			fmt.Errorf(
+				"a time that clocks in %s have shown; if the file's did not change for summer, "+
+					"use --time-zone with their offset, such as +01:00", t.zone,
+			)
 	}
 	t.current.advance(wallTime)
 	at := candidates[0]

@@ -51,7 +51,8 @@ func decompress(from io.Reader) (*bufio.Reader, error) {
 		plain, err = gzip.NewReader(in)
 	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
 		var d *zstd.Decoder
-		if d, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindowMax)); err == nil {
+		if d, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1),
+			zstd.WithDecoderMaxWindow(zstdWindowMax)); err == nil {
 			plain = d // without concurrency it has nothing to close
 		}
 	case bytes.HasPrefix(head, []byte("BZh")):
@@ -111,7 +112,8 @@ func detectEncoding(in *bufio.Reader) (s textEncoding, err error) {
 			case c < utf8.RuneSelf:
 			default:
 				var r rune
-				if r, size = utf8.DecodeRune(text); r == utf8.RuneError && size == 1 {
+				r, size = utf8.DecodeRune(text)
+				if r == utf8.RuneError && size == 1 {
 					wrong = cmp.Or(wrong, line)
 				} else {
 					wide = cmp.Or(wide, line)

@@ -28,7 +28,9 @@ var (
 	// influxLine matches the beginning of line protocol: a measurement with tags, and a field.
 	influxLine = regexp.MustCompile(`^(\\.|[^\\ ="])(\\.|[^\\ "])* +(\\.|[^\\ ="])+=["\-+.0-9tTfF]`)
 	// prometheusLine matches a sample of Prometheus' text format.
-	prometheusLine = regexp.MustCompile(`^([a-zA-Z_:][\w:]*)?({.*})? +([-+]?[0-9.]\S*|[-+]?Inf|NaN)( +-?[0-9.]+)?( +#.*)?$`)
+	prometheusLine = regexp.MustCompile(
+		`^([a-zA-Z_:][\w:]*)?({.*})? +([-+]?[0-9.]\S*|[-+]?Inf|NaN)( +-?[0-9.]+)?( +#.*)?$`,
+	)
 )
 
 // detectFormat returns the format of a file, based on its name and its first lines.
@@ -82,7 +84,8 @@ func (l *lineFormat) Next() (Sample, error) {
 			return Sample{}, err
 		}
 		l.line = l.in.number
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		if l.pending, err = l.decode(line); err != nil {
@@ -101,7 +104,8 @@ var wrongLine = regexp.MustCompile(`^line 1: (.*?)(; nothing was stored)? \(1 of
 func atLine(line int, err error) error {
 	text := err.Error()
 	if fault.KindOf(err) == fault.Invalid {
-		text = strings.Replace(wrongLine.ReplaceAllString(fault.From(err).Message(), "$1"), " at line 1, byte", " at byte", 1)
+		text = strings.Replace(wrongLine.ReplaceAllString(fault.From(err).Message(), "$1"), " at line 1, byte",
+			" at byte", 1)
 	}
 	return invalid("line %d: %s", line, text)
 }

@@ -11,7 +11,9 @@ import (
 )
 
 // hourNames matches names of hour-of-day columns.
-var hourNames = regexp.MustCompile(`(?i)^(hour|hora|heure|stunde|ora|uur|hr|he|hour[ _-]?ending|hour[ _-]?of[ _-]?day|periodo)$`)
+var hourNames = regexp.MustCompile(
+	`(?i)^(hour|hora|heure|stunde|ora|uur|hr|he|hour[ _-]?ending|hour[ _-]?of[ _-]?day|periodo)$`,
+)
 
 // halfHourNames matches names of columns that number the half hours of a day, as the British electricity market does.
 var halfHourNames = regexp.MustCompile(`(?i)^settlement[ _-]?period$`)
@@ -79,7 +81,9 @@ func (h *hourParser) decide(format string) error {
 	case h.most > 23 || strings.Contains(format, "k"):
 		h.numbered = true
 	default:
-		return cellError(h.name, h.text, h.line, "an hour 0 or 24 in the column, which shows how hours are counted; or --time-format \"yyyy-mm-dd hh\" for 0 to 23, \"yyyy-mm-dd kk\" for 1 to 24, with the date in the file's order")
+		return cellError(h.name, h.text, h.line,
+			"an hour 0 or 24 in the column, which shows how hours are counted; or --time-format \"yyyy-mm-dd hh\" "+
+				"for 0 to 23, \"yyyy-mm-dd kk\" for 1 to 24, with the date in the file's order")
 	}
 	return nil
 }
@@ -93,7 +97,9 @@ func (h *hourParser) clock(text string) string {
 }
 
 // add returns the start of the given hour on the day that starts at midnight.
-func (h *hourParser) add(midnight metric.Timestamp, text string, line int, zone *time.Location) (metric.Timestamp, error) {
+func (h *hourParser) add(
+	midnight metric.Timestamp, text string, line int, zone *time.Location,
+) (metric.Timestamp, error) {
 	hour, err := h.parse(text, line)
 	if err != nil || !h.numbered {
 		return midnight, err
@@ -102,7 +108,11 @@ func (h *hourParser) add(midnight metric.Timestamp, text string, line int, zone 
 	long, _ := periodOf(h.name)
 	at := from.Add(time.Duration(hour-1) * long)
 	if at.Day() != from.Day() {
-		return 0, cellError(h.name, text, line, fmt.Sprintf("an hour of that day in %s; --time-zone with a place such as Europe/Madrid knows the days on which clocks change", zone))
+		return 0, cellError(h.name, text, line,
+			fmt.Sprintf(
+				"an hour of that day in %s; --time-zone with a place such as Europe/Madrid knows the days on which "+
+					"clocks change", zone,
+			))
 	}
 	return metric.TimestampOf(at)
 }

@@ -49,7 +49,9 @@ func (k *keyRows) add(time string, cells []string) {
 	k.rows = append(k.rows, r)
 	for len(k.rows)*len(k.at) > keyCellsMax && !k.full {
 		k.skip = k.skip<<1 | 1
-		if left := func(r keyRow) bool { return r.time&k.skip != 0 }; slices.ContainsFunc(k.rows, func(r keyRow) bool { return !left(r) }) {
+		if left := func(r keyRow) bool {
+			return r.time&k.skip != 0
+		}; slices.ContainsFunc(k.rows, func(r keyRow) bool { return !left(r) }) {
 			k.rows = slices.DeleteFunc(k.rows, left)
 		} else {
 			k.full = true
@@ -71,7 +73,8 @@ func (k *keyRows) shared() (rows []keyRow, most int) {
 		}
 	}
 	all := len(rows)
-	if rows = slices.DeleteFunc(rows, func(r keyRow) bool { return groups[r.group] == 1 }); 2*len(rows) < all {
+	rows = slices.DeleteFunc(rows, func(r keyRow) bool { return groups[r.group] == 1 })
+	if 2*len(rows) < all {
 		return nil, 0
 	}
 	return rows, most
@@ -102,11 +105,13 @@ func (k *keyRows) find(named func(at int) bool) (keys []int, ambiguous bool) {
 	for i, at := range k.at {
 		values, gaps := map[uint64]bool{}, 0
 		for _, r := range rows {
-			if values[r.cells[i]] = true; r.cells[i] == 0 {
+			values[r.cells[i]] = true
+			if r.cells[i] == 0 {
 				gaps++
 			}
 		}
-		if gaps*10 <= len(rows) && len(values) > 1 && len(values) <= 2*most && (len(values) < len(rows) || len(times) == 1 || named(at)) {
+		if gaps*10 <= len(rows) && len(values) > 1 && len(values) <= 2*most &&
+			(len(values) < len(rows) || len(times) == 1 || named(at)) {
 			c := candidate{i, len(values), 1}
 			if named(at) {
 				c.rank = 0
@@ -129,7 +134,9 @@ func (k *keyRows) find(named func(at int) bool) (keys []int, ambiguous bool) {
 		return nil, false
 	}
 	for _, i := range slices.Clone(found) {
-		if rest := slices.DeleteFunc(slices.Clone(found), func(other int) bool { return other == i }); apart(rest...) == distinguished {
+		if rest := slices.DeleteFunc(slices.Clone(found), func(other int) bool {
+			return other == i
+		}); apart(rest...) == distinguished {
 			found = rest
 		}
 	}

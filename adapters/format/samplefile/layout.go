@@ -48,7 +48,8 @@ func (l *layout) annotate(cells []string) {
 func layoutOf(head string, wanted []string) (best layout, err error) {
 	declared := byte(0)
 	for line := range strings.Lines(head) {
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			if sep, is := strings.CutPrefix(strings.ToLower(line), "sep="); is && len(sep) <= 1 {
 				declared = (sep + "\t")[0]
 			}
@@ -62,7 +63,8 @@ func layoutOf(head string, wanted []string) (best layout, err error) {
 			continue
 		}
 		found := headRows(head, separator)
-		if count, width := usualWidth(found); width > 1 && (count > most || count == most && width > widest) || read == nil {
+		if count, width := usualWidth(found); width > 1 && (count > most || count == most && width > widest) ||
+			read == nil {
 			most, widest, read, best.separator = count, width, found, separator
 			if width == 1 {
 				most = 0
@@ -73,16 +75,20 @@ func layoutOf(head string, wanted []string) (best layout, err error) {
 		return best, invalid("the file has no rows")
 	}
 	if widest == 1 {
-		return best, invalid("line %d is %s; expected a table with commas, semicolons, tabs or | between its columns, or ndjson, influx or prometheus",
-			read[0].line, quote(read[0].cells[0]))
+		return best,
+			invalid("line %d is %s; expected a table with commas, semicolons, tabs or | between its columns, "+
+				"or ndjson, influx or prometheus",
+				read[0].line, quote(read[0].cells[0]))
 	}
 	at := headerOf(read, widest, wanted)
 	if at < 0 {
-		return best, invalid("line %d is %s; expected a line with the names of the columns first", read[0].line, quote(strings.Join(read[0].cells, string(best.separator))))
+		return best, invalid("line %d is %s; expected a line with the names of the columns first",
+			read[0].line, quote(strings.Join(read[0].cells, string(best.separator))))
 	}
 	best.line, best.written = read[at].line, read[at].cells
 	for i, name := range read[at].cells {
-		if name = strings.TrimSpace(name); i == 0 {
+		name = strings.TrimSpace(name)
+		if i == 0 {
 			name = strings.TrimSpace(strings.TrimLeft(name, "#"))
 		}
 		best.header = append(best.header, name)
@@ -90,7 +96,8 @@ func layoutOf(head string, wanted []string) (best layout, err error) {
 	for _, r := range read[:at] {
 		best.annotate(r.cells)
 	}
-	best.annotated = best.annotated || !slices.ContainsFunc([]string{"_time", "_value", "_field", "_measurement"}, func(name string) bool { return !slices.Contains(best.header, name) })
+	best.annotated = best.annotated || !slices.ContainsFunc([]string{"_time", "_value", "_field", "_measurement"},
+		func(name string) bool { return !slices.Contains(best.header, name) })
 	for _, r := range read[at+1:] {
 		if !r.isComment() {
 			best.rows = append(best.rows, r.cells)
@@ -151,13 +158,16 @@ func headerOf(read []row, width int, wanted []string) int {
 		}
 	}
 	isTime := isTime
-	if !slices.ContainsFunc(read, func(r row) bool { return len(r.cells) >= width && !r.isComment() && isData(r.cells, isTime) }) {
+	if !slices.ContainsFunc(read, func(r row) bool {
+		return len(r.cells) >= width && !r.isComment() && isData(r.cells, isTime)
+	}) {
 		isTime = isLooseTime
 	}
 	for i := range 3 * len(read) {
 		pass := i / len(read)
 		i %= len(read)
-		if r := read[i]; len(r.cells) < width || pass < 2 && len(r.cells) > width || r.isComment() || !isData(r.cells, isTime) ||
+		if r := read[i]; len(r.cells) < width || pass < 2 && len(r.cells) > width || r.isComment() ||
+			!isData(r.cells, isTime) ||
 			pass == 0 && hasSerials(read[i:]) {
 			continue
 		}
@@ -177,7 +187,8 @@ func headerOf(read []row, width int, wanted []string) int {
 		if at >= 0 && len(read[at].cells) < 2 { // a title
 			return -1
 		}
-		return nameRow(read, at, slices.IndexFunc(read[i].cells, func(cell string) bool { return isTime(strings.TrimSpace(cell)) }))
+		return nameRow(read, at,
+			slices.IndexFunc(read[i].cells, func(cell string) bool { return isTime(strings.TrimSpace(cell)) }))
 	}
 	return slices.IndexFunc(read, func(r row) bool { return len(r.cells) >= width && !r.isComment() })
 }
@@ -202,9 +213,10 @@ func loggerHeader(read []row) int {
 	if len(read) == 4 && read[0].cells[0] == "TOA5" {
 		return 1
 	}
-	if at := len(read) - 3; at >= 0 && timePattern.MatchString(strings.ToLower(read[at+2].cells[0])) && !slices.ContainsFunc(read[at+1].cells, func(cell string) bool {
-		return cell != "" && cell != "Counter" && cell != "Analog" && cell != "Digital"
-	}) {
+	if at := len(read) - 3; at >= 0 && timePattern.MatchString(strings.ToLower(read[at+2].cells[0])) &&
+		!slices.ContainsFunc(read[at+1].cells, func(cell string) bool {
+			return cell != "" && cell != "Counter" && cell != "Analog" && cell != "Digital"
+		}) {
 		return at
 	}
 	return -1
@@ -235,11 +247,13 @@ func nameRow(read []row, at, timeAt int) int {
 		if len(r.cells) != len(next.cells) || r.line+1 != next.line || r.isComment() {
 			break
 		}
-		if slices.ContainsFunc(r.cells, func(cell string) bool { return isLooseTime(strings.TrimSpace(cell)) }) { // part of the preamble
+		if slices.ContainsFunc(r.cells, func(cell string) bool { return isLooseTime(strings.TrimSpace(cell)) }) {
+			// part of the preamble
 			continue
 		}
 		name, of := strings.TrimSpace(r.cells[timeAt]), strings.ToLower(strings.TrimSpace(read[found].cells[timeAt]))
-		if filled(r.cells) >= filled(read[found].cells) && (of == "" || timePattern.MatchString(of)) && timeName.MatchString(name) {
+		if filled(r.cells) >= filled(read[found].cells) && (of == "" || timePattern.MatchString(of)) &&
+			timeName.MatchString(name) {
 			found = above
 		}
 	}
@@ -309,7 +323,8 @@ func isNumber(text string) bool {
 	number, unit := splitUnit(text)
 	_, point := parseNumber(number, '.')
 	_, comma := parseNumber(number, ',')
-	return (point || comma) && (unit == "" || strings.Contains(units, " "+strings.ToLower(unit)+" ") || strings.IndexFunc(unit, unicode.IsLetter) < 0)
+	return (point || comma) && (unit == "" || strings.Contains(units, " "+strings.ToLower(unit)+" ") ||
+		strings.IndexFunc(unit, unicode.IsLetter) < 0)
 }
 
 // timePattern matches a lower-cased time format, such as dd.MM.yyyy HH:mm.

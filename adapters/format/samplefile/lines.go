@@ -29,7 +29,8 @@ func (l *lineReader) next() (string, error) {
 		l.long = append(l.long[:0], line...)
 		for errors.Is(err, bufio.ErrBufferFull) {
 			if len(l.long) > lineBytesMax {
-				return "", invalid("line %d has more than %d MiB; expected one sample or row a line", l.number, lineBytesMax>>20)
+				return "", invalid("line %d has more than %d MiB; expected one sample or row a line",
+					l.number, lineBytesMax>>20)
 			}
 			line, err = l.in.ReadSlice('\n')
 			l.long = append(l.long, line...)
@@ -117,7 +118,8 @@ func (r *rowReader) quotedCell(text string) (cell, after string, err error) {
 			text = after[1:]
 			continue
 		}
-		if after = strings.TrimLeft(strings.TrimSuffix(after, "\r"), " "); after != "" && after[0] != r.separator {
+		after = strings.TrimLeft(strings.TrimSuffix(after, "\r"), " ")
+		if after != "" && after[0] != r.separator {
 			return "", "", invalid("line %d has text after a closing quote", r.number)
 		}
 		if parts.Len() == 0 {

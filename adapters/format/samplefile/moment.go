@@ -26,13 +26,16 @@ type moment struct {
 // months maps the first letters of month names to their numbers, in English, German, French, Italian, Spanish and
 // Portuguese.
 var months = map[string]int{
-	"jan": 1, "gen": 1, "ene": 1, "feb": 2, "fév": 2, "fev": 2, "mar": 3, "mär": 3, "mrz": 3, "apr": 4, "avr": 4, "abr": 4, "may": 5, "mai": 5,
-	"mag": 5, "jun": 6, "jui": 6, "giu": 6, "jul": 7, "lug": 7, "aug": 8, "aoû": 8, "ago": 8, "sep": 9, "set": 9, "oct": 10, "okt": 10,
+	"jan": 1, "gen": 1, "ene": 1, "feb": 2, "fév": 2, "fev": 2, "mar": 3, "mär": 3, "mrz": 3, "apr": 4, "avr": 4,
+	"abr": 4, "may": 5, "mai": 5,
+	"mag": 5, "jun": 6, "jui": 6, "giu": 6, "jul": 7, "lug": 7, "aug": 8, "aoû": 8, "ago": 8, "sep": 9, "set": 9,
+	"oct": 10, "okt": 10,
 	"ott": 10, "out": 10, "nov": 11, "dec": 12, "dez": 12, "déc": 12, "dic": 12,
 }
 
 // weekdays lists abbreviated weekdays and filler words, which are ignored.
-const weekdays = " mon tue wed thu fri sat sun mo di mi do fr sa so lun mer jeu ven sam dim gio sab dom mié jue vie at um à "
+const weekdays = " mon tue wed thu fri sat sun mo di mi do fr sa so lun mer jeu ven sam dim gio sab dom mié jue " +
+	"vie at um à "
 
 // parseMoment parses a date, a time of day or both, with their parts in any order. For a span such as 10:00 - 11:00 it
 // returns the start. It returns false for anything else.
@@ -44,20 +47,23 @@ func parseMoment(text string) (m moment, ok bool) {
 			return m, false
 		}
 		m, ok = parseMoment(from)
-		if ok && m.timed != end.timed && (m.parts+m.month == 0 || end.parts+end.month == 0) { // a date and its time of day
+		if ok && m.timed != end.timed && (m.parts+m.month == 0 || end.parts+end.month == 0) {
+			// a date and its time of day
 			m, ok = parseMoment(from + " " + to)
 		}
 		m.loose = true
 		return m, ok
 	}
-	m.loose = len(text) > len("20060102") && leadingDigits(text) == len("20060102") && strings.IndexByte("_-", text[len("20060102")]) >= 0
+	m.loose = len(text) > len("20060102") && leadingDigits(text) == len("20060102") &&
+		strings.IndexByte("_-", text[len("20060102")]) >= 0
 	for rest := expandISO(text); rest != ""; {
 		c := rest[0]
 		switch {
 		case isDigit(c):
 			end := leadingDigits(rest)
 			if end < len(rest) && rest[end] == ':' && !m.timed {
-				if rest, ok = m.readClock(rest); !ok {
+				rest, ok = m.readClock(rest)
+				if !ok {
 					return m, false
 				}
 				continue
@@ -69,13 +75,15 @@ func parseMoment(text string) (m moment, ok bool) {
 			m.parts++
 			rest = rest[end:]
 			if rest != "" && strings.IndexByte("-./", rest[0]) >= 0 && m.parts < len(m.date) {
-				if m.mark = rest[0]; len(rest) == 1 && m.mark != '.' {
+				m.mark = rest[0]
+				if len(rest) == 1 && m.mark != '.' {
 					return m, false
 				}
 				rest = rest[1:]
 			}
 		case (c == '+' || c == '-') && m.timed && !m.zoned:
-			if rest, ok = m.readOffset(rest); !ok {
+			rest, ok = m.readOffset(rest)
+			if !ok {
 				return m, false
 			}
 		case c == '[' && m.zoned && rest[len(rest)-1] == ']': // Java appends the zone name to the offset
@@ -187,11 +195,13 @@ func (m *moment) readOffset(text string) (rest string, ok bool) {
 		return rest, false
 	}
 	hours, minutes := atoi(rest[:2]), atoi(rest[2:n])
-	if rest = rest[n:]; n == 2 && len(rest) > 2 && rest[0] == ':' && leadingDigits(rest[1:]) == 2 {
+	rest = rest[n:]
+	if n == 2 && len(rest) > 2 && rest[0] == ':' && leadingDigits(rest[1:]) == 2 {
 		minutes, rest = atoi(rest[1:3]), rest[3:]
 	}
 	m.offset = time.Duration(hours)*time.Hour + time.Duration(minutes)*time.Minute
-	if m.minus = text[0] == '-'; m.minus {
+	m.minus = text[0] == '-'
+	if m.minus {
 		m.offset = -m.offset
 	}
 	m.loose = m.loose || hours == 24 && m.parts == 0
@@ -223,7 +233,8 @@ func (m *moment) readWord(word string) bool {
 	case m.month == 0 && m.parts < 3 && monthOf(lower) > 0:
 		m.month = monthOf(lower)
 		return true
-	case strings.Contains(weekdays, " "+lower+" ") || strings.HasSuffix(lower, "day") || strings.HasSuffix(lower, "tag"):
+	case strings.Contains(weekdays, " "+lower+" ") || strings.HasSuffix(lower, "day") ||
+		strings.HasSuffix(lower, "tag"):
 		return m.parts == 0
 	case m.timed && m.zone == "" && len(word) >= 3 && len(word) <= 5 && word == strings.ToUpper(word):
 		m.zone = word
@@ -272,14 +283,16 @@ func (m *moment) day(o order) (year, month, day int, ok bool) {
 	}
 	switch digits {
 	case 2:
-		if year += 2000; year >= 2070 {
+		year += 2000
+		if year >= 2070 {
 			year -= 100
 		}
 	case 4:
 	default:
 		return 0, 0, 0, false
 	}
-	ok = month >= 1 && month <= 12 && day >= 1 && (day <= 28 || time.Date(year, time.Month(month), day, 0, 0, 0, 0, time.UTC).Day() == day)
+	ok = month >= 1 && month <= 12 && day >= 1 &&
+		(day <= 28 || time.Date(year, time.Month(month), day, 0, 0, 0, 0, time.UTC).Day() == day)
 	return year, month, day, ok && year > 0
 }
 
@@ -287,7 +300,8 @@ func (m *moment) day(o order) (year, month, day int, ok bool) {
 // four-digit year.
 func (m *moment) orders() (candidates order) {
 	for o := yearFirst; o <= monthFirst; o <<= 1 {
-		if _, _, _, ok := m.day(o); ok && (o != monthFirst || m.mark != '.') && (o != yearFirst || m.digits[0] == 4 || m.mark != '.') {
+		if _, _, _, ok := m.day(o); ok && (o != monthFirst || m.mark != '.') &&
+			(o != yearFirst || m.digits[0] == 4 || m.mark != '.') {
 			candidates |= o
 		}
 	}

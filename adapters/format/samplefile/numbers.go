@@ -11,10 +11,14 @@ import (
 
 // gaps are the lower-cased placeholders for a missing value.
 var gaps = map[string]bool{
-	"": true, ".": true, "..": true, "...": true, "…": true, "-": true, "--": true, "---": true, "–": true, "—": true, "?": true, "*": true,
-	"nan": true, "-nan": true, "na": true, "n/a": true, "#n/a": true, "n.a.": true, "<na>": true, "k.a.": true, "nd": true, "n/d": true, "null": true,
-	"(null)": true, "<null>": true, "none": true, "nil": true, `\n`: true, "undefined": true, "unavailable": true, "unknown": true, "missing": true,
-	"no data": true, "inf": true, "+inf": true, "-inf": true, "infinity": true, "+infinity": true, "-infinity": true, "∞": true, "#value!": true,
+	"": true, ".": true, "..": true, "...": true, "…": true, "-": true, "--": true, "---": true, "–": true, "—": true,
+	"?": true, "*": true,
+	"nan": true, "-nan": true, "na": true, "n/a": true, "#n/a": true, "n.a.": true, "<na>": true, "k.a.": true,
+	"nd": true, "n/d": true, "null": true,
+	"(null)": true, "<null>": true, "none": true, "nil": true, `\n`: true, "undefined": true, "unavailable": true,
+	"unknown": true, "missing": true,
+	"no data": true, "inf": true, "+inf": true, "-inf": true, "infinity": true, "+infinity": true, "-infinity": true,
+	"∞": true, "#value!": true,
 	"#div/0!": true, "#num!": true, "#ref!": true, "#name?": true, "nat": true,
 }
 
@@ -35,8 +39,10 @@ func isGap(text string) bool {
 func hasNoValue(text string) bool { return isGap(text) || failures[strings.ToLower(text)] }
 
 // units are the units by which a column is recognized as numeric. A column named by --value may have others.
-const units = " % ‰ ° °c °f k c f w kw mw gw wh kwh mwh gwh va kva v mv kv a ma ah hz khz mhz ghz b kb mb gb tb kib mib gib tib bytes bit bps kbps mbps gbps " +
-	"ns us µs μs ms s sec min h hours d days mm cm m km m² m³ m2 m3 l ml g kg t pa hpa kpa bar mbar ppm ppb db dbm lx lux rpm m/s km/h mph knots j kj mj " +
+const units = " % ‰ ° °c °f k c f w kw mw gw wh kwh mwh gwh va kva v mv kv a ma ah hz khz mhz ghz b kb mb gb tb " +
+	"kib mib gib tib bytes bit bps kbps mbps gbps " +
+	"ns us µs μs ms s sec min h hours d days mm cm m km m² m³ m2 m3 l ml g kg t pa hpa kpa bar mbar ppm ppb db " +
+	"dbm lx lux rpm m/s km/h mph knots j kj mj " +
 	"req/s ops/s iops rps kb/s mb/s gb/s kib/s mib/s "
 
 // scales are units that could also be multipliers: 1.2 K is 1200 or a temperature.
@@ -83,7 +89,8 @@ func parseNumber(text string, mark byte) (value float64, ok bool) {
 	}
 	sign := ""
 	if r, size := utf8.DecodeRuneInString(text); r == '-' || r == '+' || r == '−' {
-		if text = strings.TrimSpace(text[size:]); r != '+' {
+		text = strings.TrimSpace(text[size:])
+		if r != '+' {
 			sign = "-"
 		}
 	}
@@ -103,7 +110,8 @@ func parseNumber(text string, mark byte) (value float64, ok bool) {
 			continue
 		}
 		other := r == ',' && mark == '.' || r == '.' && mark == ','
-		if !other && r != '\'' && r != '’' && !unicode.IsSpace(r) || between != 0 && r != between || group == 0 || group > 3 || groups > 0 && group == 1 {
+		if !other && r != '\'' && r != '’' && !unicode.IsSpace(r) || between != 0 && r != between || group == 0 ||
+			group > 3 || groups > 0 && group == 1 {
 			return 0, false
 		}
 		between, group, groups = r, 0, groups+1
@@ -148,7 +156,8 @@ func (n *numberParser) observe(text string, line int) error {
 	case n.unitText == "":
 		n.unit, n.unitText, n.unitLine = unit, text, line
 	case unit != n.unit:
-		return n.reject(text, line, "the unit of "+quote(n.unitText)+" on line "+strconv.Itoa(n.unitLine)+"; save the numbers in one unit, or without any")
+		return n.reject(text, line, "the unit of "+quote(n.unitText)+" on line "+strconv.Itoa(n.unitLine)+
+			"; save the numbers in one unit, or without any")
 	}
 	switch {
 	case isPoint && isComma:
@@ -200,7 +209,8 @@ func checkUnits(columns []valueColumn) error {
 		if !known {
 			firsts[v.metric] = v.numberParser
 		} else if first.unit != v.unit {
-			return v.reject(v.unitText, v.unitLine, "the unit of "+quote(first.unitText)+" in the column "+quote(first.name)+", because both are samples of one metric")
+			return v.reject(v.unitText, v.unitLine, "the unit of "+quote(first.unitText)+" in the column "+
+				quote(first.name)+", because both are samples of one metric")
 		}
 	}
 	return nil
@@ -230,7 +240,8 @@ func decideNumbers(columns []*numberParser, separator, given byte) error {
 			number, _ := splitUnit(n.ambiguous)
 			point, _ := parseNumber(number, '.')
 			comma, _ := parseNumber(number, ',')
-			return n.reject(n.ambiguous, n.ambiguousLine, fmt.Sprintf("%v (--decimal-point) or %v (--decimal-comma), whichever is meant", point, comma))
+			return n.reject(n.ambiguous, n.ambiguousLine,
+				fmt.Sprintf("%v (--decimal-point) or %v (--decimal-comma), whichever is meant", point, comma))
 		}
 	}
 	return nil

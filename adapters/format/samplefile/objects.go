@@ -56,7 +56,8 @@ func (o *objectFormat) Next() (Sample, error) {
 			o.pending = samples
 		} else if one, ok := o.decodeLenient(); ok {
 			o.pending = []metric.Observation{one}
-		} else if json.Unmarshal(o.object, &exported) != nil || len(exported.Values) == 0 || len(exported.Values) != len(exported.Timestamps) {
+		} else if json.Unmarshal(o.object, &exported) != nil || len(exported.Values) == 0 ||
+			len(exported.Values) != len(exported.Timestamps) {
 			if is, err := o.addResponse(); err != nil {
 				return Sample{}, atLine(o.began, err)
 			} else if !is {
@@ -140,10 +141,14 @@ func (o *objectFormat) next() error {
 			case ' ', '\t', '\r', '\n', ',', '[', ']':
 				continue
 			default:
-				return invalid("line %d: %s is not an object; expected a sample such as {\"metric_name\":\"cpu\",\"value\":1}", o.line, quote(string(c)))
+				return invalid(
+					"line %d: %s is not an object; expected a sample such as {\"metric_name\":\"cpu\",\"value\":1}",
+					o.line, quote(string(c)),
+				)
 			}
 		}
-		if o.object = append(o.object, c); len(o.object) > objectBytesMax {
+		o.object = append(o.object, c)
+		if len(o.object) > objectBytesMax {
 			return invalid("line %d: an object has more than %d MiB", o.began, objectBytesMax>>20)
 		}
 		switch {
@@ -157,7 +162,8 @@ func (o *objectFormat) next() error {
 		case c == '{':
 			depth++
 		case c == '}':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return nil
 			}
 		}

@@ -16,9 +16,12 @@ func TestTimesRoundTrip(t *testing.T) {
 	o := options(t)
 	rapid.Check(t, func(r *rapid.T) {
 		date := rapid.SampledFrom([]string{
-			"2006-01-02", "2006/01/02", "20060102T", "02.01.2006", "2.1.2006", "02.01.06", "02/01/2006", "1/2/2006", "01-02-2006", "02-01-06", "2 Jan 2006", "January 2, 2006", "02-Jan-06", "Mon, 02 Jan 2006",
+			"2006-01-02", "2006/01/02", "20060102T", "02.01.2006", "2.1.2006", "02.01.06", "02/01/2006", "1/2/2006",
+			"01-02-2006", "02-01-06", "2 Jan 2006", "January 2, 2006", "02-Jan-06", "Mon, 02 Jan 2006",
 		}).Draw(r, "date")
-		clock := rapid.SampledFrom([]string{"15:04", "15:04:05", "15:04:05.000", "03:04 PM", "3:04:05 pm", "15:04:05 -0700", "15:04 Z07:00"}).Draw(r, "clock")
+		clock := rapid.SampledFrom([]string{
+			"15:04", "15:04:05", "15:04:05.000", "03:04 PM", "3:04:05 pm", "15:04:05 -0700", "15:04 Z07:00",
+		}).Draw(r, "clock")
 		layout, zone := date+" "+clock, time.FixedZone("", 3600*rapid.IntRange(-11, 12).Draw(r, "offset"))
 		if date == "20060102T" {
 			layout = "20060102T150405"
@@ -26,7 +29,8 @@ func TestTimesRoundTrip(t *testing.T) {
 		if !strings.Contains(layout, "07") {
 			zone = time.UTC
 		}
-		file, want, alike := "time;value\n", []string{}, true // whether the first two numbers of all dates could be swapped, and it matters
+		// whether the first two numbers of all dates could be swapped, and it matters
+		file, want, alike := "time;value\n", []string{}, true
 		swapped := false
 		for i, at := range rapid.SliceOfN(rapid.Int64Range(946684800, 2e9), 1, 9).Draw(r, "times") {
 			moment := time.Unix(at, 0).In(zone)
@@ -36,13 +40,15 @@ func TestTimesRoundTrip(t *testing.T) {
 			if err != nil {
 				r.Fatal(err)
 			}
-			want = append(want, strings.TrimSuffix(strings.TrimSuffix(read.UTC().Format(time.RFC3339), "Z"), ":00")+" m "+strconv.Itoa(i))
+			want = append(want, strings.TrimSuffix(strings.TrimSuffix(read.UTC().Format(time.RFC3339), "Z"),
+				":00")+" m "+strconv.Itoa(i))
 			alike = alike && moment.Day() <= 12
 			swapped = swapped || moment.Day() != int(moment.Month())
 		}
 		got, _ := read(file, o)
 		doubt := strings.ContainsAny(date, "/-") && !strings.Contains(date, "Jan") && !strings.HasPrefix(date, "2006")
-		if doubt && strings.Contains(got, "whichever is meant") && (alike && swapped || strings.HasSuffix(date, "-06")) {
+		if doubt && strings.Contains(got, "whichever is meant") &&
+			(alike && swapped || strings.HasSuffix(date, "-06")) {
 			return
 		}
 		if got != strings.Join(want, "\n") {
@@ -57,7 +63,8 @@ func TestNumbersRoundTrip(t *testing.T) {
 	o := options(t)
 	rapid.Check(t, func(r *rapid.T) {
 		marks := rapid.SampledFrom([]string{".,", ",.", ". ", ", ", ",\u00a0", ",\u202f", ".'", "."}).Draw(r, "marks")
-		digits, unit := rapid.IntRange(0, 4).Draw(r, "digits"), rapid.SampledFrom([]string{"", "%", " kWh", " °C"}).Draw(r, "unit")
+		digits, unit := rapid.IntRange(0, 4).Draw(r, "digits"), rapid.SampledFrom([]string{"", "%", " kWh", " °C"}).
+			Draw(r, "unit")
 		file, want, doubt := "time;value\n", []string{}, true
 		for i, value := range rapid.SliceOfN(rapid.Float64Range(-1e7, 1e7), 1, 9).Draw(r, "values") {
 			value /= []float64{1, 1e3, 1e6}[rapid.IntRange(0, 2).Draw(r, "size")]
@@ -96,7 +103,9 @@ func TestGrowingTables(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		o := plain
 		o.Metric = rapid.SampledFrom([]string{"", "m"}).Draw(r, "metric")
-		names := rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"cpu", "mem", "place", "meter", "cpu_id", "entry_id", "No", "Index", "host", "value", "UV Index"}), 1, 5, rapid.ID).Draw(r, "names")
+		names := rapid.SliceOfNDistinct(rapid.SampledFrom([]string{
+			"cpu", "mem", "place", "meter", "cpu_id", "entry_id", "No", "Index", "host", "value", "UV Index",
+		}), 1, 5, rapid.ID).Draw(r, "names")
 		if rapid.Bool().Draw(r, "said") {
 			o.Values = names[len(names)-1:]
 		}
@@ -147,7 +156,8 @@ func TestGrowingTables(t *testing.T) {
 			have[line]++
 		}
 		for line := range strings.SplitSeq(part, "\n") {
-			if have[line]--; have[line] < 0 {
+			have[line]--
+			if have[line] < 0 {
 				r.Fatalf("%s\nstored %s\nbut all has\n%s", strings.Join(lines, "\n"), line, whole)
 			}
 		}
@@ -158,10 +168,14 @@ func TestGrowingTables(t *testing.T) {
 func TestDamagedFilesAreRead(t *testing.T) {
 	o := options(t)
 	files := []string{
-		"TOA5,CR1000,1\nTIMESTAMP,RECORD,BattV,Temp\nTS,RN,Volts,Deg C\n,,Min,Avg\n2025-11-27 10:30:00,7,12.5,20.5\n2025-11-27 10:31:00,8,12.5,20.6\n",
-		"Datum;Uhrzeit;kWh;EAN\r\n27.11.2025;10:30-10:45;1.075,5;=\"0541\"\r\n27.11.2025;10:45-11:00;-;\"a\n\"\"b\"\r\nSumme;;76,5;\r\n",
-		"#group,false,false,true\n#datatype,string,long,dateTime:RFC3339,double,string\n,result,table,_time,_value,_field\n,,0,2025-11-27T10:30:00Z,75.5,a\n\n",
-		`[{"time":"2025-11-27T10:30:00Z","a":{"b":[1,{}],"c":1.5}},` + "\n" + `{"metric":{"__name__":"up"},"values":[[1764239400,"1"]],"timestamps":[1764239400000]}]`,
+		"TOA5,CR1000,1\nTIMESTAMP,RECORD,BattV,Temp\nTS,RN,Volts,Deg C\n,,Min,Avg\n2025-11-27 10:30:00,7,12.5,20.5\n" +
+			"2025-11-27 10:31:00,8,12.5,20.6\n",
+		"Datum;Uhrzeit;kWh;EAN\r\n27.11.2025;10:30-10:45;1.075,5;=\"0541\"\r\n27.11.2025;10:45-11:00;-;\"a\n" +
+			"\"\"b\"\r\nSumme;;76,5;\r\n",
+		"#group,false,false,true\n#datatype,string,long,dateTime:RFC3339,double,string\n" +
+			",result,table,_time,_value,_field\n,,0,2025-11-27T10:30:00Z,75.5,a\n\n",
+		`[{"time":"2025-11-27T10:30:00Z","a":{"b":[1,{}],"c":1.5}},` + "\n" +
+			`{"metric":{"__name__":"up"},"values":[[1764239400,"1"]],"timestamps":[1764239400000]}]`,
 		"up{a=\"b\"} 1 1764239400000 # {x=\"y\"} 1\nweather,city=Bern temp=3.5,sky=\"cloudy\" 1764239400000000000\n",
 	}
 	rapid.Check(t, func(r *rapid.T) {
@@ -169,7 +183,9 @@ func TestDamagedFilesAreRead(t *testing.T) {
 		for range rapid.IntRange(1, 8).Draw(r, "damages") {
 			from := rapid.IntRange(0, len(file)).Draw(r, "from")
 			to := rapid.IntRange(from, min(len(file), from+30)).Draw(r, "to")
-			file = file[:from] + rapid.SampledFrom([]string{"", "", "\n", ",", ";", "\"", "1", file[from:to] + file[from:to]}).Draw(r, "instead") + file[to:]
+			file = file[:from] + rapid.SampledFrom([]string{
+				"", "", "\n", ",", ";", "\"", "1", file[from:to] + file[from:to],
+			}).Draw(r, "instead") + file[to:]
 		}
 		read(file, o)
 	})

@@ -98,7 +98,8 @@ func (r *records) next(addColumns bool) ([]string, error) {
 		return nil, atLine(r.objects.began, err)
 	}
 	if unknown != "" {
-		return nil, invalid("line %d: the member %s does not appear in the lines that were analyzed first", r.objects.began, quote(unknown))
+		return nil, invalid("line %d: the member %s does not appear in the lines that were analyzed first",
+			r.objects.began, quote(unknown))
 	}
 	return cells, nil
 }

@@ -91,5 +91,6 @@ func (o *objectFormat) addResponse() (bool, error) {
 // isResponse reports whether the members of an object are those of a query response, or of one of its series.
 func isResponse(members map[string]json.RawMessage) bool {
 	_, err := strconv.Unquote(string(members["status"]))
-	return err == nil && members["data"] != nil || len(members["metric"]) > 0 && members["metric"][0] == '{' && (members["value"] != nil || members["values"] != nil)
+	return err == nil && members["data"] != nil || len(members["metric"]) > 0 && members["metric"][0] == '{' &&
+		(members["value"] != nil || members["values"] != nil)
 }

@@ -22,21 +22,34 @@ var (
 	// ids matches names of columns whose numbers are never values.
 	ids = regexp.MustCompile(`(?i)(^|[_ .-])id$|[a-z]id$`)
 	// idFalsePositives matches names that end in "id" but hold values.
-	idFalsePositives = regexp.MustCompile(`(?i)(grid|humid|solid|liquid|fluid|hybrid|covid|valid|rapid|thyroid)$|(^|[_ .-])(bid|paid|unpaid|acid|aid|mid|void|raid)$`)
+	idFalsePositives = regexp.MustCompile(
+		`(?i)(grid|humid|solid|liquid|fluid|hybrid|covid|valid|rapid|thyroid)$|(^|[_ ` +
+			`.-])(bid|paid|unpaid|acid|aid|mid|void|raid)$`,
+	)
 	// serials matches names of columns whose long numbers are not values if they repeat.
-	serials = regexp.MustCompile(`(?i)(^|[_ .-])(serial([_ .-]?(no|nr|num|number))?|meter[_ .-]?(no|nr|num|number)|(serien|zähler|zaehler|kunden|vertrags)nummer|matricola|mpan|mprn|nmi|prm|pdl|ean|imei)$`)
+	serials = regexp.MustCompile(
+		`(?i)(^|[_ .-])(serial([_ .-]?(no|nr|num|number))?|meter[_ ` +
+			`.-]?(no|nr|num|number)|(serien|zähler|zaehler|kunden|vertrags)nummer|matricola|mpan|mprn|nmi|prm|pdl|ean|imei)$`,
+	)
 	// identifierNames matches names of columns whose numbers are usually identifiers.
-	identifierNames = regexp.MustCompile(`(?i)(^|[_ .-])((port|slot|rack|shard|node|device|sensor|channel|code|meter|station|zaehler|zähler)([_ .-]?(no|nr|num|number|index))?|` +
-		`(cpu|core|unit|zone|floor|room|line|version)[_ .-]?(no|nr|num|number|index))$`)
+	identifierNames = regexp.MustCompile(
+		`(?i)(^|[_ .-])((port|slot|rack|shard|node|device|sensor|channel|code|meter|station|zaehler|zähler)([_ .-]?(no|nr|num|number|index))?|` +
+			`(cpu|core|unit|zone|floor|room|line|version)[_ .-]?(no|nr|num|number|index))$`,
+	)
 	// locationNames matches names of columns whose numbers are identifiers if another column has the values, and
 	// otherwise may be values.
 	locationNames = regexp.MustCompile(`(?i)(^|[_ .-])(cpu|core|unit|zone|floor|room|line|version)$`)
 	// remarks matches names of string columns that comment on a row rather than identify its series.
-	remarks = regexp.MustCompile(`(?i)^(notes?|comments?|remarks?|notiz(en)?|bemerkung(en)?|anmerkung(en)?|kommentar(e)?|commentaires?|remarques?|not[ae]|comentarios?|observa(ciones|ções|tions)|opmerking(en)?)$`)
+	remarks = regexp.MustCompile(
+		`(?i)^(notes?|comments?|remarks?|notiz(en)?|bemerkung(en)?|anmerkung(en)?|kommentar(e)?|commentaires?|remarques?|not[ae]|comentarios?|observa(ciones|ções|tions)|opmerking(en)?)$`,
+	)
 	// rowIDs matches names of string columns that identify rows. A plain id may be that of a device.
 	rowIDs = regexp.MustCompile(`(?i)^((row|record|entry|reading|event|log|message)[_ .-]*(id|uuid|guid)|_id\.\$oid)$`)
 	// rowNumbers matches names of columns that number the rows.
-	rowNumbers = regexp.MustCompile(`(?i)^((lfd|row|line|record|entry|reading|sample|event|log|message|seq)?[_ .-]*(id|no|nr|num|number|index)|row|line|record|entry|seq|sequence)\.?$`)
+	rowNumbers = regexp.MustCompile(
+		`(?i)^((lfd|row|line|record|entry|reading|sample|event|log|message|seq)?[_ ` +
+			`.-]*(id|no|nr|num|number|index)|row|line|record|entry|seq|sequence)\.?$`,
+	)
 )
 
 // firstCellsMax is how many cells are inspected in a column that is empty in the head of the table.
@@ -49,8 +62,11 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 	c.roles = make([]role, len(stats))
 	var free []int // the candidate columns
 	for i, name := range c.names {
-		given := i == valueColumnOf(c.names) && len(o.Values) == 0 || i == columnOf(c.names, "metric_name") || slices.Contains(c.times, i) ||
-			slices.ContainsFunc(slices.Concat(o.Values, o.Tags), func(other string) bool { return columnOf(c.names, other) == i })
+		given := i == valueColumnOf(c.names) && len(o.Values) == 0 || i == columnOf(c.names, "metric_name") ||
+			slices.Contains(c.times, i) ||
+			slices.ContainsFunc(slices.Concat(o.Values, o.Tags), func(other string) bool {
+				return columnOf(c.names, other) == i
+			})
 		if !given && !unnamed.MatchString(name) {
 			free = append(free, i)
 		}
@@ -88,7 +104,8 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 		case has:
 			c.roles[i] = asTag
 		case isKey[i] && len(o.Values) == 0 && (known || ambiguous):
-			return fault.Field("--tag", "is missing", "the columns that distinguish series, such as "+quote(name)+", whose numbers differ at equal times; or --value with those that have values")
+			return fault.Field("--tag", "is missing", "the columns that distinguish series, such as "+quote(name)+
+				", whose numbers differ at equal times; or --value with those that have values")
 		case k.integers < k.filled && k.isRowID(name):
 			c.roles[i] = asIgnored
 		case k.integers < k.filled:
@@ -99,13 +116,16 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 			c.roles[i] = asTag
 		case k.isRowNumber(name) && !only && !own:
 			c.roles[i] = asIgnored
-		case k.isID(name), looksExported(c.names), !wide && identifierNames.MatchString(name), !wide && len(o.Values) == 0 && locationNames.MatchString(name),
+		case k.isID(name), looksExported(c.names), !wide && identifierNames.MatchString(name),
+			!wide && len(o.Values) == 0 && locationNames.MatchString(name),
 			identifierNames.MatchString(name) && len(k.distinct) == 1:
-			if c.roles[i] = asTag; settled {
+			c.roles[i] = asTag
+			if settled {
 				c.roles[i] = asIgnored
 			}
 		case identifierNames.MatchString(name):
-			return fault.Field("--tag", "is missing", quote(name)+" if its numbers distinguish series; or --value with the columns that have values")
+			return fault.Field("--tag", "is missing",
+				quote(name)+" if its numbers distinguish series; or --value with the columns that have values")
 		}
 	}
 	return nil
@@ -113,7 +133,8 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 
 // isID reports whether the numbers in a column are identifiers.
 func (k columnStats) isID(name string) bool {
-	return ids.MatchString(name) && !idFalsePositives.MatchString(name) || serials.MatchString(name) && k.long == k.filled && 2*len(k.distinct) <= k.filled
+	return ids.MatchString(name) && !idFalsePositives.MatchString(name) ||
+		serials.MatchString(name) && k.long == k.filled && 2*len(k.distinct) <= k.filled
 }
 
 // isRowNumber reports whether an integer column numbers the rows.

@@ -92,7 +92,8 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 	if o.Format == "" {
 		o.Format = detectFormat(o.Name, head)
 	}
-	switch f.Format = o.Format; o.Format {
+	f.Format = o.Format
+	switch o.Format {
 	case FormatTable:
 		f.reader, err = newTable(head, f.text, o)
 	case FormatJSON:
@@ -127,7 +128,8 @@ func Stream(in io.Reader, o Options) (*File, error) {
 	for lines := 0; lines < headRowsMax && len(head) < headBytes && err == nil; {
 		var part []byte
 		part, err = text.ReadSlice('\n')
-		if head = append(head, part...); err == nil {
+		head = append(head, part...)
+		if err == nil {
 			lines++
 		} else if errors.Is(err, bufio.ErrBufferFull) {
 			err = nil

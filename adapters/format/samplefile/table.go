@@ -44,7 +44,9 @@ func newTable(head string, text func() (io.Reader, error), o Options) (*table, e
 // tableOf analyzes a table whose layout is known.
 func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err error) {
 	t := &table{layout: l, options: o, times: &timeParser{}, stringSeries: map[string]bool{}}
-	if t.columns, err = columnsOf(l, o, func(c *columns, stats []columnStats) error { return t.findRoles(c, stats, text) }); err != nil {
+	if t.columns, err = columnsOf(l, o, func(c *columns, stats []columnStats) error {
+		return t.findRoles(c, stats, text)
+	}); err != nil {
 		return nil, err
 	}
 	t.first = t.columns
@@ -129,7 +131,8 @@ func (t *table) observe(text func() (io.Reader, error)) error {
 	if err := t.hours.decide(t.options.TimeFormat); err != nil {
 		return err
 	}
-	if err := t.checkTexts(text); err != nil || t.annotated && t.options.infersColumns() { // InfluxDB has a single number format
+	if err := t.checkTexts(text); err != nil || t.annotated && t.options.infersColumns() {
+		// InfluxDB has a single number format
 		return err
 	}
 	if err := checkUnits(t.values); err != nil {
@@ -166,7 +169,8 @@ func (t *table) checkTexts(text func() (io.Reader, error)) error {
 		return nil
 	}
 	return t.eachRow(text, func(cells []string) error {
-		if t.findKey(cells); t.stringSeries[string(t.key)] && slices.ContainsFunc(t.values, func(v valueColumn) bool {
+		t.findKey(cells)
+		if t.stringSeries[string(t.key)] && slices.ContainsFunc(t.values, func(v valueColumn) bool {
 			cell := strings.TrimSpace(cells[v.at])
 			return !hasNoValue(cell) && !isWord(cell)
 		}) {
@@ -208,7 +212,8 @@ func (t *table) next() ([]string, error) {
 		}
 		if len(cells) > len(t.names) {
 			if !isEmptyRow(cells[len(t.names):]) {
-				return nil, invalid("line %d has %d cells; expected %d, as the columns have names", t.rows.first, len(cells), len(t.names))
+				return nil, invalid("line %d has %d cells; expected %d, as the columns have names",
+					t.rows.first, len(cells), len(t.names))
 			}
 			cells = cells[:len(t.names)]
 		}
@@ -285,7 +290,8 @@ func (t *table) Next() (Sample, error) {
 // read adds the samples of a row to pending.
 func (t *table) read(cells []string) error {
 	line, text := t.rows.first, t.timeOf(cells)
-	if !strings.ContainsAny(text, "0123456789") && (t.begun || !t.hasValue(cells)) { // a row with units, or one with a total
+	if !strings.ContainsAny(text, "0123456789") && (t.begun || !t.hasValue(cells)) {
+		// a row with units, or one with a total
 		t.found.Untimed++
 		if t.untimed == 0 && t.begun {
 			t.untimed = line
@@ -298,7 +304,9 @@ func (t *table) read(cells []string) error {
 	if err == nil && t.hourly {
 		at, err = t.hours.add(at, t.hourOf(cells), line, t.times.zone)
 	}
-	if err != nil && !slices.ContainsFunc(t.values, func(v valueColumn) bool { return !hasNoValue(strings.TrimSpace(cells[v.at])) }) {
+	if err != nil && !slices.ContainsFunc(t.values, func(v valueColumn) bool {
+		return !hasNoValue(strings.TrimSpace(cells[v.at]))
+	}) {
 		t.found.Gaps += len(t.values) // such as the hour skipped at the start of DST
 		return nil
 	}

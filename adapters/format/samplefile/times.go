@@ -68,7 +68,10 @@ func newTimeParser(name, format string, zone *time.Location) (*timeParser, error
 	if zone == nil {
 		zone = zoneIn(name)
 	}
-	t := &timeParser{name: name, zone: zone, format: format, order: anyOrder, serial: format == serialFormat, dstResolver: newDSTResolver(zone)}
+	t := &timeParser{
+		name: name, zone: zone, format: format, order: anyOrder, serial: format == serialFormat,
+		dstResolver: newDSTResolver(zone),
+	}
 	if format == "" || t.serial {
 		return t, nil
 	}
@@ -81,7 +84,9 @@ func newTimeParser(name, format string, zone *time.Location) (*timeParser, error
 	t.order = map[string]order{"dmy": dayFirst, "mdy": monthFirst, "ymd": yearFirst}[letters]
 	t.hours = slices.Contains([]string{"yyyymmddhh", "%y%m%d%h"}, strings.ToLower(format))
 	if t.order == 0 {
-		return nil, fmt.Errorf("--time-format: is %q; expected the order of day, month and year, such as dd/mm/yyyy, or excel", format)
+		return nil, fmt.Errorf(
+			"--time-format: is %q; expected the order of day, month and year, such as dd/mm/yyyy, or excel", format,
+		)
 	}
 	return t, nil
 }
@@ -99,7 +104,8 @@ func zoneIn(name string) *time.Location {
 	minutes := 0
 	if m := offsetIn.FindStringSubmatch(name); m != nil {
 		hours, _ := strconv.Atoi(m[1])
-		if minutes, _ = strconv.Atoi(m[2]); m[1][0] == '-' {
+		minutes, _ = strconv.Atoi(m[2])
+		if m[1][0] == '-' {
 			minutes = -minutes
 		}
 		minutes += 60 * hours
@@ -160,7 +166,8 @@ func (t *timeParser) observe(text string, line int) error {
 		}
 		return t.reject(text, line, expected)
 	}
-	if t.order &= candidates; candidates&(candidates-1) != 0 && t.ambiguous == "" && m.isAmbiguous() {
+	t.order &= candidates
+	if candidates&(candidates-1) != 0 && t.ambiguous == "" && m.isAmbiguous() {
 		t.ambiguous, t.line = text, line
 	}
 	return nil
@@ -202,7 +209,8 @@ func (t *timeParser) reject(text string, line int, expected string) error {
 // isISO reports whether text is a date and a time with seconds as metric.ParseTimestamp accepts them, apart from the T
 // and the offset.
 func isISO(text string) bool {
-	return len(text) >= len("2006-01-02 15:04:05") && text[4] == '-' && text[7] == '-' && (text[10] == ' ' || text[10] == 'T') && text[13] == ':' && text[16] == ':'
+	return len(text) >= len("2006-01-02 15:04:05") && text[4] == '-' && text[7] == '-' &&
+		(text[10] == ' ' || text[10] == 'T') && text[13] == ':' && text[16] == ':'
 }
 
 const hourLayout = "2006010215"
@@ -271,7 +279,8 @@ func (t *timeParser) readNumber(text string) (metric.Timestamp, bool) {
 		if err != nil || days < serialMin || days > serialMax {
 			return 0, false
 		}
-		clock := time.Date(1899, time.December, 30, 0, 0, 0, 0, time.UTC).Add(time.Duration(days * float64(24*time.Hour))).Round(time.Millisecond)
+		clock := time.Date(1899, time.December, 30, 0, 0, 0, 0, time.UTC).
+			Add(time.Duration(days * float64(24*time.Hour))).Round(time.Millisecond)
 		local, err := t.local(clock, "")
 		at, errAt := metric.TimestampOf(local)
 		return at, err == nil && errAt == nil
@@ -300,8 +309,10 @@ func (t *timeParser) readLoose(text string, line int) (metric.Timestamp, error) 
 		t.unzoned = t.unzoned || len(text) <= len("20060102") && text != "0"
 		return at, nil
 	}
-	if days, wrong := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64); wrong == nil && days >= serialMin && days < serialMax {
-		return 0, t.reject(text, line, "a time; if it is a spreadsheet's day, save the cells in a format for dates, or use --time-format excel")
+	if days, wrong := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64); wrong == nil && days >= serialMin &&
+		days < serialMax {
+		return 0, t.reject(text, line,
+			"a time; if it is a spreadsheet's day, save the cells in a format for dates, or use --time-format excel")
 	}
 	_, expected, _ := strings.Cut(err.Error(), "; expected ")
 	if strings.Contains(expected, "now") {

@@ -21,8 +21,16 @@ func benchBody(lines bool) []byte {
 		case !lines:
 			b.WriteByte('[')
 		}
-		fmt.Fprintf(&b, `{"metric_name":"cpu_usage_%d","value":%d.%02d,"timestamp":"2024-08-01T12:%02d:%02dZ","tags":{"host":"host-%d","region":"eu-west-1"}}`,
-			i%10, i%100, i%97, i/60%60, i%60, i/10%100)
+		fmt.Fprintf(
+			&b,
+			`{"metric_name":"cpu_usage_%d","value":%d.%02d,"timestamp":"2024-08-01T12:%02d:%02dZ","tags":{"host":"host-%d","region":"eu-west-1"}}`,
+			i%10,
+			i%100,
+			i%97,
+			i/60%60,
+			i%60,
+			i/10%100,
+		)
 	}
 	if !lines {
 		b.WriteByte(']')

@@ -88,13 +88,17 @@ func (d *Decoder) Decode(body []byte) (observations []metric.Observation, many b
 	case '[':
 		many, err = true, d.array()
 	default:
-		return nil, false, d.scan.syntax("expected a sample such as {\"metric_name\":\"cpu_usage\",\"value\":75.5} or an array of samples")
+		return nil, false, d.scan.syntax(
+			"expected a sample such as {\"metric_name\":\"cpu_usage\",\"value\":75.5} or an array of samples",
+		)
 	}
 	if err != nil {
 		return nil, many, err
 	}
 	if !d.scan.atEnd() {
-		return nil, many, d.scan.syntax("there is text after the end; send several samples as an array, or one per line as application/x-ndjson")
+		return nil, many, d.scan.syntax(
+			"there is text after the end; send several samples as an array, or one per line as application/x-ndjson",
+		)
 	}
 	if many {
 		err = d.batchFault()
@@ -261,7 +265,8 @@ func (d *Decoder) batchFault() error {
 	total := len(d.observations) + d.badCount
 	switch {
 	case total == 0:
-		return fault.Newf(fault.Invalid, "empty_batch", "the batch holds no samples; send 1 to %d", metric.BatchSamplesMax)
+		return fault.Newf(fault.Invalid, "empty_batch", "the batch holds no samples; send 1 to %d",
+			metric.BatchSamplesMax)
 	case d.badCount == 0:
 		return nil
 	}

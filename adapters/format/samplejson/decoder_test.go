@@ -38,7 +38,8 @@ func TestDecodeAccepts(t *testing.T) {
 			d.Reset()
 			got, gotMany, err := d.Decode([]byte(body))
 			if err != nil || gotMany != many || len(got) != len(want) {
-				t.Fatalf("Decode(%s) = %d samples, many %v, %v; want %d, %v", body, len(got), gotMany, err, len(want), many)
+				t.Fatalf("Decode(%s) = %d samples, many %v, %v; want %d, %v",
+					body, len(got), gotMany, err, len(want), many)
 			}
 			for i := range got {
 				if text(got[i]) != want[i] {
@@ -49,7 +50,8 @@ func TestDecodeAccepts(t *testing.T) {
 	}
 	const at = " 2024-08-01T12:00:00Z "
 	// The example from the documentation, with its trailing comma.
-	f("{\n  \"metric_name\": \"cpu_usage\",\n  \"value\": 75.5,\n  \"timestamp\": \"2024-08-01T12:00:00Z\",\n}\n", false, "cpu_usage"+at+"75.5")
+	f("{\n  \"metric_name\": \"cpu_usage\",\n  \"value\": 75.5,\n  \"timestamp\": \"2024-08-01T12:00:00Z\",\n}\n",
+		false, "cpu_usage"+at+"75.5")
 	f(`{"metric_name":"a","value":1}`, false, "a"+at+"1")
 	f("\ufeff"+`{"metric_name":"a","value":1}`, false, "a"+at+"1")
 	f(`{"value":-0.0,"metric_name":"a"}`, false, "a"+at+"-0")
@@ -58,8 +60,10 @@ func TestDecodeAccepts(t *testing.T) {
 	f(`{"metric_name":"a","value":1,"tags":{"b":"x","a":"}{\"\\"}}`, false, `a{a="}{\"\\",b="x"}`+at+"1")
 	f(`{"metric\u005fname":"\u00e9\ud83d\ude00\/","value":1e3}`, false, "é😀/"+at+"1000")
 	f(`{"metric_name":"a","value":1,"timestamp":"2024-08-01T14:00:00.25+02:00"}`, false, "a 2024-08-01T12:00:00.25Z 1")
-	f(`{"metric_name":"a","value":1,"timestamp":"2024-08-01T12:00:00.000001\u005a"}`, false, "a 2024-08-01T12:00:00.000001Z 1")
-	f(`{"metric_name":"a","value":1,"timestamp":"2024-08-01T12:00:00.000001999Z"}`, false, "a 2024-08-01T12:00:00.000001Z 1")
+	f(`{"metric_name":"a","value":1,"timestamp":"2024-08-01T12:00:00.000001\u005a"}`,
+		false, "a 2024-08-01T12:00:00.000001Z 1")
+	f(`{"metric_name":"a","value":1,"timestamp":"2024-08-01T12:00:00.000001999Z"}`,
+		false, "a 2024-08-01T12:00:00.000001Z 1")
 	f(` [ {"metric_name":"a","value":1} , {"metric_name":"b","value":2,} ] `, true, "a"+at+"1", "b"+at+"2")
 }
 
@@ -166,7 +170,8 @@ func TestDecodeLimitsSamples(t *testing.T) {
 func TestDecodeLines(t *testing.T) {
 	d := newDecoder(t)
 	long := strings.Repeat(" ", 3*chunkBytes)
-	body := "\ufeff{\"metric_name\":\"a\",\"value\":1}\n\n  \r\n" + long + "{\"metric_name\":\"b\",\"value\":2,}\r\n{\"metric_name\":\"c\",\"value\":3}"
+	body := "\ufeff{\"metric_name\":\"a\",\"value\":1}\n\n  \r\n" + long +
+		"{\"metric_name\":\"b\",\"value\":2,}\r\n{\"metric_name\":\"c\",\"value\":3}"
 	for name, r := range map[string]io.Reader{
 		"whole": strings.NewReader(body), "halves": iotest.HalfReader(strings.NewReader(body)),
 		"data with EOF": iotest.DataErrReader(strings.NewReader(body)),
@@ -178,13 +183,17 @@ func TestDecodeLines(t *testing.T) {
 		}
 	}
 	d.Reset()
-	_, err := d.DecodeLines(strings.NewReader("{\"metric_name\":\"a\",\"value\":1}\n\n{\"metric_name\":\n\"b\",\"value\":2}\n"))
-	if e := fault.From(err); e == nil || e.Code() != "invalid_batch" || !strings.Contains(e.Message(), "2 of 3") || !strings.Contains(e.Message(), "line 3") {
+	_, err := d.DecodeLines(
+		strings.NewReader("{\"metric_name\":\"a\",\"value\":1}\n\n{\"metric_name\":\n\"b\",\"value\":2}\n"),
+	)
+	if e := fault.From(err); e == nil || e.Code() != "invalid_batch" || !strings.Contains(e.Message(), "2 of 3") ||
+		!strings.Contains(e.Message(), "line 3") {
 		t.Fatalf("a sample over two lines: %v; want 2 of 3 bad, from line 3", err)
 	}
 	d.Reset()
 	broken := errors.New("broken")
-	if _, err := d.DecodeLines(io.MultiReader(strings.NewReader("{"), iotest.ErrReader(broken))); !errors.Is(err, broken) {
+	if _, err := d.DecodeLines(io.MultiReader(strings.NewReader("{"),
+		iotest.ErrReader(broken))); !errors.Is(err, broken) {
 		t.Fatalf("a failing reader: %v, want %v", err, broken)
 	}
 	d.Reset()

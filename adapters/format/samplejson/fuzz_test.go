@@ -76,7 +76,8 @@ func isLenient(body []byte) bool {
 	if json.Unmarshal(body, &loose) != nil {
 		return true
 	}
-	if strings.Contains(string(body), "\ufffd") || !json.Valid(body) || bytes.Contains(bytes.ToLower(body), []byte(`\ud`)) ||
+	if strings.Contains(string(body), "\ufffd") || !json.Valid(body) ||
+		bytes.Contains(bytes.ToLower(body), []byte(`\ud`)) ||
 		!bytes.Equal(bytes.ToValidUTF8(body, nil), body) {
 		return true
 	}
@@ -126,7 +127,8 @@ func FuzzDecodeAgainstEncodingJSON(f *testing.F) {
 		`{"metric_name":"cpu","value":1.5,"timestamp":"2024-08-01T12:00:00Z","tags":{"host":"a"}}`,
 		`{"metric_name":"\u00e9\ud83d\ude00","value":-1e-7}`, `{"metric_name":"a","value":1,}`,
 		`{"metric_name":"a","value":1,"value":2}`, `{"Value":1}`, `{"metric_name":"a","value":1,"tags":{"a":null}}`,
-		`{"tags":{"a":"\"}{"},"metric_name":"a","value":123456789012345678901234567890}`, ` [{"metric_name":"a","value":0}]`,
+		`{"tags":{"a":"\"}{"},"metric_name":"a","value":123456789012345678901234567890}`,
+		` [{"metric_name":"a","value":0}]`,
 	} {
 		f.Add([]byte(seed))
 	}
@@ -150,7 +152,8 @@ func FuzzDecodeAgainstEncodingJSON(f *testing.F) {
 				t.Fatalf("Decode(%q) accepts what encoding/json rejects", body)
 			}
 			plain := append(bytes.Clone(body[:i]), body[i+1:]...)
-			if want, accepted = reference(plain); !accepted || text(got[0]) != text(want) {
+			want, accepted = reference(plain)
+			if !accepted || text(got[0]) != text(want) {
 				t.Fatalf("Decode(%q) accepts what encoding/json rejects", body)
 			}
 		case accepted && !isLenient(body):
@@ -160,7 +163,10 @@ func FuzzDecodeAgainstEncodingJSON(f *testing.F) {
 }
 
 func FuzzNumberAgainstStrconv(f *testing.F) {
-	for _, seed := range []string{"0", "-0", "1.5", "9007199254740993", "1e22", "1e23", "123456.789e-5", "0.1e-22", "1e-400", "1e400", "184467440737095516150", "1e0000000000001", "-"} {
+	for _, seed := range []string{
+		"0", "-0", "1.5", "9007199254740993", "1e22", "1e23", "123456.789e-5", "0.1e-22", "1e-400", "1e400",
+		"184467440737095516150", "1e0000000000001", "-",
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, body string) {
@@ -173,7 +179,8 @@ func FuzzNumberAgainstStrconv(f *testing.F) {
 			return
 		}
 		want, wantErr := strconv.ParseFloat(body[:s.pos], 64)
-		if !json.Valid([]byte(body[:s.pos])) || finite != (wantErr == nil) || math.Float64bits(got) != math.Float64bits(want) {
+		if !json.Valid([]byte(body[:s.pos])) || finite != (wantErr == nil) ||
+			math.Float64bits(got) != math.Float64bits(want) {
 			t.Fatalf("number(%q) = %v, %v; want %v, %v", body, got, finite, want, wantErr)
 		}
 	})

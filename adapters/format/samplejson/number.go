@@ -2,7 +2,8 @@ package samplejson
 
 import "github.com/raftmetrics/raftmetrics/adapters/format/decimal"
 
-// number reads a number in JSON's grammar and returns the nearest float64. finite is false if the number is out of range.
+// number reads a number in JSON's grammar and returns the nearest float64. finite is false if the number is out of
+// range.
 func (s *scanner) number() (value float64, finite bool, err error) {
 	value, end, outcome := decimal.Scan(s.data, s.pos)
 	s.pos = end

@@ -109,7 +109,8 @@ func (d *Decoder) memberName() (member, string, error) {
 	}
 	if escaped {
 		var ok bool
-		if d.unescaped, ok = unescape(d.unescaped[:0], raw); !ok {
+		d.unescaped, ok = unescape(d.unescaped[:0], raw)
+		if !ok {
 			return 0, fault.Excerpt(raw), nil
 		}
 		raw = d.unescaped
@@ -165,7 +166,8 @@ func (d *Decoder) readTimestamp(f *fields) error {
 	}
 	if escaped {
 		var ok bool
-		if d.unescaped, ok = unescape(d.unescaped[:0], raw); !ok {
+		d.unescaped, ok = unescape(d.unescaped[:0], raw)
+		if !ok {
 			f.bad("timestamp", "holds a bad escape", "a valid JSON string")
 			return nil
 		}
@@ -204,7 +206,8 @@ func (s *scanner) readTags(f *fields) error {
 func (d *Decoder) finish(f *fields) (problem, err error) {
 	switch {
 	case f.seen&memberName == 0:
-		return fault.Field("metric_name", "is missing", "a string of 1 to "+strconv.Itoa(metric.NameBytesMax)+" bytes"), nil
+		return fault.Field("metric_name", "is missing",
+			"a string of 1 to "+strconv.Itoa(metric.NameBytesMax)+" bytes"), nil
 	case f.seen&memberValue == 0:
 		return fault.Field("value", "is missing", "a finite number"), nil
 	}
@@ -238,7 +241,8 @@ func (d *Decoder) series(f *fields) (series metric.Series, problem, err error) {
 	text := string(f.name)
 	if f.escaped {
 		var ok bool
-		if d.unescaped, ok = unescape(d.unescaped[:0], f.name); !ok {
+		d.unescaped, ok = unescape(d.unescaped[:0], f.name)
+		if !ok {
 			return series, fault.Field("metric_name", "holds a bad escape", "a valid JSON string"), nil
 		}
 		text = string(d.unescaped)
@@ -255,7 +259,8 @@ func (d *Decoder) series(f *fields) (series metric.Series, problem, err error) {
 	if problem != nil {
 		return series, problem, nil
 	}
-	if series, problem = metric.NewSeries(name, tags); problem != nil {
+	series, problem = metric.NewSeries(name, tags)
+	if problem != nil {
 		return series, problem, nil
 	}
 	return series.Attach(&inbound.SeriesMemo{}), nil, nil
@@ -311,7 +316,8 @@ func (d *Decoder) tagString(s *scanner, field string) (text string, problem, err
 		return string(raw), nil, err
 	}
 	var ok bool
-	if d.unescaped, ok = unescape(d.unescaped[:0], raw); !ok {
+	d.unescaped, ok = unescape(d.unescaped[:0], raw)
+	if !ok {
 		return "", fault.Field(field, "holds a bad escape", "a valid JSON string"), nil
 	}
 	return string(d.unescaped), nil, nil

@@ -44,8 +44,8 @@ func unescape(b, raw []byte) ([]byte, bool) {
 	return b, true
 }
 
-// unicodeEscape reads the four digits after \u, and for a surrogate pair the second \u too. It returns how many bytes it
-// read, or 0 if they are not a character.
+// unicodeEscape reads the four digits after \u, and for a surrogate pair the second \u too. It returns how many bytes
+// it read, or 0 if they are not a character.
 func unicodeEscape(raw []byte) (rune, int) {
 	const digits = 4
 	first, ok := hexRune(raw)

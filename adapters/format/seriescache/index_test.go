@@ -52,7 +52,8 @@ func send(t *testing.T, x *Index, from, to int) (found int) {
 		}
 		found++
 		memo, _ := s.Attached().(*inbound.SeriesMemo)
-		if memo.Number.Load() != uint64(i) || memo.Place.Load() != uint64(i)<<32|3 || s.KeyBytesMax() < len(key) || s.Key() != key {
+		if memo.Number.Load() != uint64(i) || memo.Place.Load() != uint64(i)<<32|3 || s.KeyBytesMax() < len(key) ||
+			s.Key() != key {
 			t.Errorf("%s was found as %s with the number %d", key, s.Key(), memo.Number.Load())
 		}
 	}
@@ -132,7 +133,9 @@ func TestEachHalfOfADigestSeesEachBit(t *testing.T) {
 		for bit := range 8 * length {
 			bytes := make([]byte, length)
 			bytes[bit/8] = 1 << (bit % 8)
-			for _, d := range []digest{keyFormat.digest(bytes, nil), keyFormat.digest(bytes, other), keyFormat.digest(other, bytes)} {
+			for _, d := range []digest{
+				keyFormat.digest(bytes, nil), keyFormat.digest(bytes, other), keyFormat.digest(other, bytes),
+			} {
 				for _, half := range d {
 					if seen[half] {
 						t.Fatalf("bit %d of %d bytes has the digest %x, of which a half is known", bit, length, d)

@@ -91,7 +91,8 @@ func (c Caller) part(s Scope) metric.Part {
 // none. Once some samples of a request are admitted, the rest are too, because a client whose request fails halfway
 // resends all of it.
 func (c Caller) Permission() (p inbound.Permission, limited bool) {
-	if p = c.permission; c.samplesMax > 0 {
+	p = c.permission
+	if c.samplesMax > 0 {
 		begun := false // guarded by the usage's lock
 		p.Admit = func(samples int) error { return c.admit(samples, &begun) }
 	}
@@ -119,10 +120,13 @@ func (c Caller) Require(s Scope) error {
 		return nil
 	}
 	if s == ReadAll && c.May(Read) {
-		return fault.Newf(fault.Forbidden, "missing_scope", "this request is about all series, and the token %s is restricted to some of them; use one without a pattern", c.name).
+		return fault.Newf(fault.Forbidden, "missing_scope",
+			"this request is about all series, and the token %s is restricted to some of them; "+
+				"use one without a pattern", c.name).
 			WithDetail("scope", s.String())
 	}
-	return fault.Newf(fault.Forbidden, "missing_scope", "this request needs a token with the scope %s; the token %s has only %s", s, c.name, c.Scopes()).
+	return fault.Newf(fault.Forbidden, "missing_scope",
+		"this request needs a token with the scope %s; the token %s has only %s", s, c.name, c.Scopes()).
 		WithDetail("scope", s.String())
 }
 
@@ -158,7 +162,9 @@ func (t *Tokens) AddAdmin(name, token string) {
 		same = developmentTokens
 	}
 	for _, s := range same {
-		t.mu.fixed[sha256.Sum256([]byte(s))] = Caller{name: name, scopes: [Admin + 1]bool{Admin: true}, public: IsPublic(s)}
+		t.mu.fixed[sha256.Sum256([]byte(s))] = Caller{
+			name: name, scopes: [Admin + 1]bool{Admin: true}, public: IsPublic(s),
+		}
 	}
 }
 
@@ -184,7 +190,8 @@ func (t *Tokens) Replace(text []byte) error {
 		if c.requestsMax == 0 && c.samplesMax == 0 {
 			continue
 		}
-		if c.usage = t.mu.listed[d].usage; c.usage == nil {
+		c.usage = t.mu.listed[d].usage
+		if c.usage == nil {
 			c.usage = &usage{}
 		}
 		list[d] = c

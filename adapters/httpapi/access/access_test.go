@@ -47,7 +47,8 @@ func TestScopes(t *testing.T) {
 		}
 		for _, s := range []Scope{Read, Write, Admin} {
 			allowed := strings.Contains(strings.Join(names(want.may), ","), s.String())
-			if err := c.Require(s); (err == nil) != allowed || err != nil && (fault.KindOf(err) != fault.Forbidden || !strings.Contains(err.Error(), "scope "+s.String())) {
+			if err := c.Require(s); (err == nil) != allowed || err != nil &&
+				(fault.KindOf(err) != fault.Forbidden || !strings.Contains(err.Error(), "scope "+s.String())) {
 				t.Errorf("%s needs %s: %v, want allowed=%v", c.Name(), s, err, allowed)
 			}
 		}
@@ -85,7 +86,8 @@ func TestReplace(t *testing.T) {
 		strings.Repeat("a", 65) + " read secret-token": "at most 64",
 	} {
 		err := tokens.Replace([]byte(text))
-		if fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "s3cret") {
+		if fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), want) ||
+			strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%q: %v, want an Invalid error with %q and without the token", text, err, want)
 		}
 	}

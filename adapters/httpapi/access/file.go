@@ -30,7 +30,8 @@ const (
 
 // lineFormat and limitFormat follow "expected" in parse errors.
 const (
-	lineFormat  = `name scope[,scope] token, with the scopes read, write and admin; read and write may have a pattern, such as read{team="a"}`
+	lineFormat = `name scope[,scope] token, with the scopes read, write and admin; read and write may have a ` +
+		`pattern, such as read{team="a"}`
 	limitFormat = "until=2027-01-31, requests-at-once=20 or samples-per-second=10000, each once"
 )
 
@@ -108,7 +109,8 @@ func parseLine(line string) (c Caller, token string, d digest, err error) {
 	if len(words) == 0 {
 		return c, "", d, fmt.Errorf("has %d words; expected %s", len(strings.Fields(name+" "+scopes)), lineFormat)
 	}
-	if c.name = name; len(c.name) > nameBytesMax {
+	c.name = name
+	if len(c.name) > nameBytesMax {
 		return c, "", d, fmt.Errorf("has a name of %d bytes; expected at most %d", len(c.name), nameBytesMax)
 	}
 	if err := parseScopes(&c, scopes); err != nil {
@@ -125,7 +127,8 @@ func parseLine(line string) (c Caller, token string, d digest, err error) {
 		return c, "", digest(sum), nil
 	}
 	if !IsToken(words[0]) {
-		return c, "", d, fmt.Errorf("has a token that cannot be used; expected %d to %d printable ASCII characters", TokenBytesMin, TokenBytesMax)
+		return c, "", d, fmt.Errorf("has a token that cannot be used; expected %d to %d printable ASCII characters",
+			TokenBytesMin, TokenBytesMax)
 	}
 	c.public = IsPublic(words[0])
 	return c, words[0], sha256.Sum256([]byte(words[0])), nil
@@ -165,7 +168,8 @@ func parseScopes(c *Caller, text string) error {
 	for more := true; more; {
 		end := endOf(text, true, func(c rune) bool { return c == ',' })
 		one := text[:end]
-		if more = end < len(text); more {
+		more = end < len(text)
+		if more {
 			text = text[end+1:]
 		}
 		name, pattern, limited := strings.Cut(one, "{")
@@ -177,12 +181,14 @@ func parseScopes(c *Caller, text string) error {
 			return fmt.Errorf(`has the scope %s twice; expected one pattern for it, such as %s{team=~"a|b"}`, s, s)
 		}
 		c.scopes[s] = true
-		if open = append(open, s); !limited {
+		open = append(open, s)
+		if !limited {
 			continue
 		}
 		part, err := promql.PartOf("{" + pattern)
 		if err != nil {
-			return fmt.Errorf(`has a wrong pattern: %w; expected one such as %s{team="a"} or %s{__name__=~"app_.*"}`, err, s, s)
+			return fmt.Errorf(`has a wrong pattern: %w; expected one such as %s{team="a"} or %s{__name__=~"app_.*"}`,
+				err, s, s)
 		}
 		for _, s := range open {
 			switch s {
@@ -218,7 +224,8 @@ func parseLimits(c *Caller, words []string) error {
 		case name == "samples-per-second" && counts && c.samplesMax == 0:
 			c.samplesMax = number
 		default: // do not quote the word: it may be a token
-			return errors.New("has a word after the token that is unknown or has an invalid value; expected " + limitFormat)
+			return errors.New("has a word after the token that is unknown or has an invalid value; expected " +
+				limitFormat)
 		}
 	}
 	return nil
@@ -232,7 +239,8 @@ func parseUntil(text string) (time.Time, error) {
 		return time.Time{}, err
 	}
 	if later, err := aggregate.ParseTime("until", text, now.Add(time.Hour), true); err != nil || later != at {
-		return time.Time{}, fault.Field("until", "is "+strconv.Quote(text)+", which depends on when the file is read", "a day such as 2027-01-31")
+		return time.Time{}, fault.Field("until", "is "+strconv.Quote(text)+", which depends on when the file is read",
+			"a day such as 2027-01-31")
 	}
 	return at.Time(), nil
 }
@@ -246,7 +254,8 @@ func PlaintextToken(text []byte, scope string) (found string) {
 	}
 	now := time.Now()
 	_ = eachLine(text, func(c Caller, token string, _ digest) error { // an invalid line ends the search
-		if allowed := c.weight(); token != "" && c.May(s) && c.IsUnrestricted() && !c.isExpired(now) && (found == "" || allowed < least) {
+		if allowed := c.weight(); token != "" && c.May(s) && c.IsUnrestricted() && !c.isExpired(now) &&
+			(found == "" || allowed < least) {
 			found, least = token, allowed
 		}
 		return nil

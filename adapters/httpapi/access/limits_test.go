@@ -29,11 +29,13 @@ func TestPatterns(t *testing.T) {
 		c, ok := tokens.Find("a-token-of-the-team", time.Now)
 		p, _ := c.Permission()
 		got := []bool{
-			c.May(Read) && p.Reads.Has(ours), c.May(Read) && p.Reads.Has(theirs), c.May(Write) && p.Writes.Has(ours), c.May(Write) && p.Writes.Has(theirs),
+			c.May(Read) && p.Reads.Has(ours), c.May(Read) && p.Reads.Has(theirs), c.May(Write) && p.Writes.Has(ours),
+			c.May(Write) && p.Writes.Has(theirs),
 		}
 		for i, want := range []bool{readsOurs, readsTheirs, writesOurs, writesTheirs} {
 			if !ok || got[i] != want {
-				t.Errorf("%s: reads ours and theirs, writes ours and theirs: %v, want %v, %v, %v, %v", scopes, got, readsOurs, readsTheirs, writesOurs, writesTheirs)
+				t.Errorf("%s: reads ours and theirs, writes ours and theirs: %v, want %v, %v, %v, %v",
+					scopes, got, readsOurs, readsTheirs, writesOurs, writesTheirs)
 				break
 			}
 		}
@@ -65,7 +67,8 @@ func TestInvalidLines(t *testing.T) {
 		`a read until=2027-01-31 secret-token`:                      "a word after the token",
 	} {
 		err := NewTokens().Replace([]byte(line))
-		if fault.KindOf(err) != fault.Invalid || !strings.HasPrefix(err.Error(), "line 1 ") || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+		if fault.KindOf(err) != fault.Invalid || !strings.HasPrefix(err.Error(), "line 1 ") ||
+			!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v, want %q, without the token", line, err, want)
 		}
 	}
@@ -74,7 +77,12 @@ func TestInvalidLines(t *testing.T) {
 // TestTokensExpire checks just before and after the end of the last day, in UTC.
 func TestTokensExpire(t *testing.T) {
 	tokens := NewTokens()
-	if err := tokens.Replace([]byte("# comment\na read first-token until=2027-01-31\nb read second-token until=2027-01-31T12:00Z\nc read third-token")); err != nil {
+	if err := tokens.Replace(
+		[]byte(
+			"# comment\na read first-token until=2027-01-31\nb read second-token until=2027-01-31T12:00Z\nc " +
+				"read third-token",
+		),
+	); err != nil {
 		t.Fatal(err)
 	}
 	last := time.Date(2027, 2, 1, 0, 0, 0, 0, time.UTC).Add(-time.Microsecond)

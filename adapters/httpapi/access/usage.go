@@ -30,7 +30,8 @@ func (c Caller) Enter() (leave func(), err error) {
 	defer u.Unlock()
 	if u.requests >= c.requestsMax {
 		return nil, fault.Newf(fault.Exhausted, "token_requests",
-			"the token %s may have %d requests at once; wait for a response before sending the next", c.name, c.requestsMax).
+			"the token %s may have %d requests at once; wait for a response before sending the next",
+			c.name, c.requestsMax).
 			WithDetail("limit", c.requestsMax).WithRetryAfter(requestsRetryAfter)
 	}
 	u.requests++
@@ -54,7 +55,8 @@ func (c Caller) admit(samples int, begun *bool) error {
 	} else {
 		u.samples = min(rate, u.samples+rate*now.Sub(u.at).Seconds())
 	}
-	if u.at = now; u.samples <= 0 && !*begun {
+	u.at = now
+	if u.samples <= 0 && !*begun {
 		wait := time.Duration((1 - u.samples) / rate * float64(time.Second))
 		return fault.Newf(fault.Exhausted, "token_samples",
 			"the token %s may store %d samples a second; send the write again later", c.name, c.samplesMax).

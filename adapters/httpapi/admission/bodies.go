@@ -129,7 +129,9 @@ func (budget *Bodies) stalled() (stalled []*Reservation) {
 			stalled = append(stalled, s)
 		}
 	}
-	slices.SortFunc(stalled, func(a, b *Reservation) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.held, a.held)) })
+	slices.SortFunc(stalled, func(a, b *Reservation) int {
+		return cmp.Or(a.since.Compare(b.since), cmp.Compare(b.held, a.held))
+	})
 	return stalled
 }
 

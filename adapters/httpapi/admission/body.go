@@ -45,7 +45,8 @@ var (
 )
 
 func tooLarge(limit int64) *fault.Error {
-	return fault.Newf(fault.TooLarge, "body_too_large", "the body exceeds %d bytes, as sent or decompressed; send it in parts", limit).
+	return fault.Newf(fault.TooLarge, "body_too_large",
+		"the body exceeds %d bytes, as sent or decompressed; send it in parts", limit).
 		WithDetail("limit", limit)
 }
 
@@ -58,7 +59,8 @@ func bodyBytesMax(d *response.Dialect) (limit int64, errTooLarge error) {
 }
 
 // ErrReadTimeout is returned for a body that takes longer than ReadTimeoutMax to arrive.
-var ErrReadTimeout = fault.Newf(fault.Invalid, response.CodeRequestTimeout, "the body did not arrive within %s; send it faster or in parts", ReadTimeoutMax)
+var ErrReadTimeout = fault.Newf(fault.Invalid, response.CodeRequestTimeout,
+	"the body did not arrive within %s; send it faster or in parts", ReadTimeoutMax)
 
 var decompressors sync.Pool // of *gzip.Reader
 
@@ -137,7 +139,8 @@ func (budget *Bodies) OpenBody(x *response.Exchange, r *http.Request, hashed boo
 	if hashed {
 		b.hash = sha256.New()
 		// A header cannot contain the separator, so different requests hash different input.
-		io.WriteString(b.hash, hashPrefix+r.Header.Get("Content-Type")+"\x00") //nolint:errcheck // a hash takes everything
+		io.WriteString(b.hash,
+			hashPrefix+r.Header.Get("Content-Type")+"\x00") //nolint:errcheck // a hash takes everything
 		b.Reader = io.TeeReader(b.Reader, b.hash)
 	}
 	if !compressed {
@@ -183,7 +186,10 @@ func (budget *Bodies) openRaw(x *response.Exchange, r *http.Request) (b *Body, p
 func (budget *Bodies) SmallBody(x *response.Exchange, r *http.Request, bytesMax int64) (body io.Reader, done func()) {
 	reservation, _ := budget.Admit(0, x.AbortRead)
 	x.Upload.Reader = r.Body
-	return &limitedReader{r: &x.Upload, left: bytesMax, errTooLarge: ErrBodyTooLarge, reservation: reservation, reserved: min(bytesMax, ReserveStepBytes)}, reservation.Close
+	return &limitedReader{
+		r: &x.Upload, left: bytesMax, errTooLarge: ErrBodyTooLarge, reservation: reservation,
+		reserved: min(bytesMax, ReserveStepBytes),
+	}, reservation.Close
 }
 
 // ReadForm parses the query string, and a form body of at most bytesMax bytes, into r.Form.
@@ -197,12 +203,14 @@ func (budget *Bodies) ReadForm(x *response.Exchange, r *http.Request, bytesMax i
 	case err == nil:
 		return nil
 	case errors.Is(err, ErrBodyTooLarge):
-		return fault.Newf(fault.TooLarge, "body_too_large", "the form exceeds %d bytes; send shorter parameters", bytesMax).
+		return fault.Newf(fault.TooLarge, "body_too_large",
+			"the form exceeds %d bytes; send shorter parameters", bytesMax).
 			WithDetail("limit", bytesMax).WithCause(err)
 	case errors.As(err, &known), errors.Is(err, os.ErrDeadlineExceeded):
 		return ReadFault(err)
 	}
-	return fault.Wrap(err, fault.Invalid, "invalid_form", "the parameters are malformed; send them as application/x-www-form-urlencoded")
+	return fault.Wrap(err, fault.Invalid, "invalid_form",
+		"the parameters are malformed; send them as application/x-www-form-urlencoded")
 }
 
 // decompress wraps the body in a decompressor that returns errTooLarge after limit bytes.
@@ -239,7 +247,8 @@ func ReadFault(err error) error {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return ErrReadTimeout.WithCause(err)
 	case errors.Is(err, gzip.ErrHeader), errors.Is(err, gzip.ErrChecksum), isFlateError(err):
-		return fault.Wrap(err, fault.Invalid, "invalid_gzip", "the body is not valid gzip although Content-Encoding says so")
+		return fault.Wrap(err, fault.Invalid, "invalid_gzip",
+			"the body is not valid gzip although Content-Encoding says so")
 	}
 	return fault.Wrap(err, fault.Invalid, "incomplete_body", "the body is incomplete; send all of it")
 }

@@ -14,9 +14,11 @@ var (
 	ErrTooManyConnections = fault.New(fault.Unavailable, "too_many_connections",
 		"too many open connections; try again shortly or use another node").WithRetryAfter(response.RetryAfterOverload)
 	ErrTooManyRequests = fault.New(fault.Exhausted, "too_many_requests",
-		"too many requests in flight; try again shortly or use another node").WithRetryAfter(response.RetryAfterOverload)
+		"too many requests in flight; try again shortly or use another node").
+		WithRetryAfter(response.RetryAfterOverload)
 	ErrTooManyBytes = fault.New(fault.Exhausted, "too_many_bytes",
-		"the memory budget for request bodies is exhausted; try again shortly or use another node").WithRetryAfter(response.RetryAfterOverload)
+		"the memory budget for request bodies is exhausted; try again shortly or use another node").
+		WithRetryAfter(response.RetryAfterOverload)
 )
 
 // InFlight counts the requests in flight.

@@ -36,7 +36,8 @@ func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 		"/api/v2/receivers":     {Methods: routes.Get(access.Read, ready(a.listReceivers)), Dialect: dialect},
 		"/api/v2/alerts/groups": {Methods: routes.Get(access.Read, ready(a.listGroups)), Dialect: dialect},
 		"/api/v2/alerts": {
-			Methods: routes.Get(access.Read, ready(a.listAlerts)).Post(access.Admin, ready(a.postAlerts)), Dialect: dialect,
+			Methods: routes.Get(access.Read, ready(a.listAlerts)).Post(access.Admin, ready(a.postAlerts)),
+			Dialect: dialect,
 		},
 		"/api/v2/silences": {
 			Methods: routes.Get(access.ReadAll, ready(a.listSilences)).Post(access.Admin, ready(a.setSilence)),

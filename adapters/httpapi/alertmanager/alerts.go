@@ -113,7 +113,9 @@ func (a *API) selectGroups(x *response.Exchange, r *http.Request) (selected []ro
 
 // receiverFilter returns the test of a receiver's name by the parameters receiver and receiver_matchers.
 func (a *API) receiverFilter(r *http.Request, query url.Values) (func(name string) bool, error) {
-	matchesName, err := silence.Matcher{Name: "receiver", Value: cmp.Or(query.Get("receiver"), "(?s).*"), IsRegex: true}.Compile()
+	matchesName, err := silence.Matcher{
+		Name: "receiver", Value: cmp.Or(query.Get("receiver"), "(?s).*"), IsRegex: true,
+	}.Compile()
 	if err != nil {
 		return nil, fault.Field("receiver", "is invalid", "a regular expression")
 	}
@@ -155,7 +157,9 @@ func (a *API) listGroups(x *response.Exchange, r *http.Request, _ map[string]str
 		if len(g.MutedBy) > 0 && !muted {
 			continue
 		}
-		j := groupJSON{Labels: nonNil(g.Labels), RouteLabels: nonNil(g.RouteLabels), Receiver: receiverJSON{Name: g.Receiver}}
+		j := groupJSON{
+			Labels: nonNil(g.Labels), RouteLabels: nonNil(g.RouteLabels), Receiver: receiverJSON{Name: g.Receiver},
+		}
 		for _, s := range g.Alerts {
 			j.Alerts = append(j.Alerts, encodeAlert(s, g.MutedBy))
 		}

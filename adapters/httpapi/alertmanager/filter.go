@@ -26,7 +26,8 @@ type condition struct {
 func parseFilter(query url.Values, parameter string) (filter, error) {
 	var f filter
 	for _, text := range query[parameter] {
-		parts := matcherSyntax.FindStringSubmatch(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(text), "{"), "}"))
+		parts := matcherSyntax.FindStringSubmatch(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(text), "{"),
+			"}"))
 		if parts == nil {
 			return nil, fault.Field(parameter, "is "+strconv.Quote(text), `a matcher such as alertname="DiskFull"`)
 		}
@@ -64,8 +65,8 @@ func (f filter) matches(labels map[string]string) bool {
 	return !slices.ContainsFunc(f, func(c condition) bool { return !c.holds(labels) })
 }
 
-// selectsSilence reports whether each condition is one of the silence's matchers, as in current versions of Alertmanager,
-// or holds for their values, as in earlier ones.
+// selectsSilence reports whether each condition is one of the silence's matchers, as in current versions of
+// Alertmanager, or holds for their values, as in earlier ones.
 func (f filter) selectsSilence(s silence.Silence) bool {
 	values := map[string]string{}
 	for _, m := range s.Matchers {

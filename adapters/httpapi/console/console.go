@@ -16,7 +16,8 @@ import (
 )
 
 // ContentSecurityPolicy restricts the console to the node that served it.
-const ContentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+const ContentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; " +
+	"img-src 'self'; connect-src 'self'; " +
 	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
 // contentTypes maps the console's file extensions to content types. Package mime would depend on the machine and load

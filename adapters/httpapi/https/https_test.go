@@ -100,7 +100,8 @@ func TestOnePortForBoth(t *testing.T) {
 }
 
 func TestClientCertificates(t *testing.T) {
-	server, authority, other := certs.New(t, "server", expiry(), nil), certs.New(t, "authority", expiry(), nil), certs.New(t, "other", expiry(), nil)
+	server, authority, other := certs.New(t, "server", expiry(), nil), certs.New(t, "authority", expiry(),
+		nil), certs.New(t, "other", expiry(), nil)
 	c := &Certificate{}
 	if err := c.Replace(files(server, authority)); err != nil {
 		t.Fatal(err)

@@ -83,7 +83,8 @@ func (c *Conn) NetConn() net.Conn { return c.Conn }
 
 // detect reads the first byte and runs the handshake if it starts a TLS record. The connection's read deadline applies.
 func (c *Conn) detect() {
-	if _, c.err = io.ReadFull(c.Conn, c.begin[:]); c.err != nil {
+	_, c.err = io.ReadFull(c.Conn, c.begin[:])
+	if c.err != nil {
 		return
 	}
 	stream := &prefixedConn{Conn: c.Conn, begin: c.begin[:]}

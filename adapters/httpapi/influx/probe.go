@@ -37,8 +37,9 @@ func (a *API) query(x *response.Exchange, r *http.Request, _ map[string]string) 
 		result = `{"results":[{"statement_id":0,"series":[{"name":"databases","columns":["name"],"values":[["raftmetrics"]]}]}]}`
 	case len(words) >= 3 && words[0] == "CREATE" && words[1] == "DATABASE":
 	default:
-		return fault.New(fault.Invalid, "unsupported_statement", "InfluxQL is not supported, except SHOW DATABASES and CREATE DATABASE, "+
-			"for there is one database, which takes any name; read with GET /aggregate and GET /metrics/{name}")
+		return fault.New(fault.Invalid, "unsupported_statement",
+			"InfluxQL is not supported, except SHOW DATABASES and CREATE DATABASE, "+
+				"for there is one database, which takes any name; read with GET /aggregate and GET /metrics/{name}")
 	}
 	if err := x.Caller.Require(access.Write); err != nil {
 		return err

@@ -102,7 +102,9 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 // mustBeAtomic reports whether a write must be stored completely or not at all. A sample without a timestamp would be
 // duplicated by a retry, and an idempotency key covers the whole write.
 func mustBeAtomic(req inbound.RecordRequest) bool {
-	return req.Idempotency != nil || slices.ContainsFunc(req.Observations, func(o metric.Observation) bool { return !o.Timed() })
+	return req.Idempotency != nil || slices.ContainsFunc(req.Observations, func(o metric.Observation) bool {
+		return !o.Timed()
+	})
 }
 
 // partialWrite returns the error for a write with lines or samples that can never be stored. It uses InfluxDB's
@@ -112,7 +114,8 @@ func partialWrite(first *fault.Error, dropped, stored int) error {
 	if stored == 0 {
 		kind = first.Kind()
 	}
-	return first.WithKindAndMessage(kind, fmt.Sprintf("partial write: %s dropped=%d; %s", first.Code(), dropped, first.Message())).
+	return first.WithKindAndMessage(kind,
+		fmt.Sprintf("partial write: %s dropped=%d; %s", first.Code(), dropped, first.Message())).
 		WithDetail("stored", stored).WithDetail("not_stored", dropped)
 }
 
@@ -134,13 +137,16 @@ func lineOptions(p params.Params) (options lineprotocol.Options, err error) {
 
 // readLines reads and decodes a write's body. The observations are valid until decoder is reset. They are also returned
 // with lineprotocol.ErrBadLines.
-func (a *API) readLines(x *response.Exchange, r *http.Request, decoder *lineprotocol.Decoder, options lineprotocol.Options) (
+func (a *API) readLines(
+	x *response.Exchange, r *http.Request, decoder *lineprotocol.Decoder, options lineprotocol.Options,
+) (
 	req inbound.RecordRequest, skipped lineprotocol.Skipped, err error,
 ) {
 	if req.Idempotency, err = admission.Idempotency(x, r.Header); err != nil {
 		return req, skipped, err
 	}
-	hashPrefix := "line protocol\x00" + options.Precision.String() + "\x00" + strconv.FormatBool(options.RejectStrings) + "\x00"
+	hashPrefix := "line protocol\x00" + options.Precision.String() + "\x00" +
+		strconv.FormatBool(options.RejectStrings) + "\x00"
 	b, err := a.config.Bodies.OpenBody(x, r, req.Idempotency != nil, hashPrefix)
 	if err != nil {
 		return req, skipped, err
@@ -148,7 +154,8 @@ func (a *API) readLines(x *response.Exchange, r *http.Request, decoder *lineprot
 	defer b.Close()
 	req.Replace = true
 	var bad error
-	if req.Observations, skipped, bad = decoder.Decode(b, options); bad != nil && !errors.Is(bad, lineprotocol.ErrBadLines) {
+	req.Observations, skipped, bad = decoder.Decode(b, options)
+	if bad != nil && !errors.Is(bad, lineprotocol.ErrBadLines) {
 		return req, skipped, admission.ReadFault(bad)
 	}
 	if !options.Assumed {

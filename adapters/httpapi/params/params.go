@@ -164,7 +164,8 @@ func matcherOf(name string) (op metric.MatcherOp, key string) {
 	return 0, ""
 }
 
-// addTag adds the value of parameter name to the matcher of op and key. It stops one matcher above the limit, which is enough for an error.
+// addTag adds the value of parameter name to the matcher of op and key. It stops one matcher above the limit, which is
+// enough for an error.
 func addTag(tags []metric.Matcher, op metric.MatcherOp, key, name, value string) []metric.Matcher {
 	for i := range tags {
 		if m := &tags[i]; m.Op == op && m.Key == key {
@@ -209,11 +210,13 @@ func (p Params) Requirement() (consistency.Requirement, error) {
 	case leveled && level != consistency.Linearizable.String() && level != consistency.None.String():
 		return consistency.Requirement{}, fault.Field("level", "is "+strconv.Quote(level), "linearizable or none")
 	case bounded && level == consistency.Linearizable.String():
-		return consistency.Requirement{}, fault.Field("freshness", "is given with level=linearizable, which is always up to date", "it without level, or with level=none")
+		return consistency.Requirement{}, fault.Field("freshness",
+			"is given with level=linearizable, which is always up to date", "it without level, or with level=none")
 	case bounded:
 		freshnessMax, err := time.ParseDuration(freshness)
 		if err != nil {
-			return consistency.Requirement{}, fault.Field("freshness", "is "+strconv.Quote(freshness), "a positive duration, such as 5s")
+			return consistency.Requirement{}, fault.Field("freshness", "is "+strconv.Quote(freshness),
+				"a positive duration, such as 5s")
 		}
 		return consistency.FreshWithin(freshnessMax)
 	case level == consistency.None.String():
@@ -262,7 +265,8 @@ func (p Params) timestamp(name string) (*metric.Timestamp, error) {
 		return nil, nil //nolint:nilnil // a range may be open
 	}
 	// An unescaped + arrives as a space. If a time of day precedes it, it is the sign of a UTC offset.
-	if i := strings.LastIndexByte(text, ' '); i > 0 && i+1 < len(text) && text[i+1]-'0' <= 9 && strings.ContainsAny(text[:i], ":T") {
+	if i := strings.LastIndexByte(text, ' '); i > 0 && i+1 < len(text) && text[i+1]-'0' <= 9 &&
+		strings.ContainsAny(text[:i], ":T") {
 		text = text[:i] + "+" + text[i+1:]
 	}
 	at, err := aggregate.ParseTimeIn(name, text, p.Now, name == "to", p.Zone)

@@ -10,7 +10,8 @@ import (
 // FuzzParams compares the parsing of query strings with that of net/url.
 func FuzzParams(f *testing.F) {
 	for _, seed := range []string{
-		"", "metric=a", "metric=a&metric=b", "a%3Db=c%26&x+y=1+2", "%zz", "a;b", "&&metric=&=x", "tag.a=1&tag.a=2&not.b=%20", "agg==",
+		"", "metric=a", "metric=a&metric=b", "a%3Db=c%26&x+y=1+2", "%zz", "a;b", "&&metric=&=x",
+		"tag.a=1&tag.a=2&not.b=%20", "agg==",
 	} {
 		f.Add(seed)
 	}

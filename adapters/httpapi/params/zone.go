@@ -21,8 +21,10 @@ func Zone(field, name string) (aggregate.Zone, error) {
 		return known.(aggregate.Zone), nil //nolint:forcetypeassert,errcheck // nothing else is stored
 	}
 	location, err := time.LoadLocation(name)
-	if err != nil || name != path.Clean(name) || name == "Local" { // the local zone would make results depend on the node
-		return aggregate.Zone{}, fault.Field(field, "is "+strconv.Quote(name), "a time zone by its name, such as Europe/Rome, America/New_York or UTC")
+	if err != nil || name != path.Clean(name) || name == "Local" {
+		// the local zone would make results depend on the node
+		return aggregate.Zone{}, fault.Field(field, "is "+strconv.Quote(name),
+			"a time zone by its name, such as Europe/Rome, America/New_York or UTC")
 	}
 	zone := aggregate.NewZone(location)
 	zones.Store(name, zone)

@@ -18,7 +18,9 @@ import (
 
 // annotations serves exemplars or metadata: it gets them from fetch and encodes them with write.
 func (a *API) annotations(x *response.Exchange, r *http.Request, p params.Params,
-	fetch func(context.Context, consistency.Requirement) (*promql.Annotations, error), write func(*response.Encoder, []rawdata.Series),
+	fetch func(context.Context, consistency.Requirement) (*promql.Annotations, error), write func(
+		*response.Encoder, []rawdata.Series,
+	),
 ) (err error) {
 	need, err := p.Requirement()
 	if err != nil {
@@ -80,7 +82,8 @@ func writeExemplars(t *response.Encoder, found []rawdata.Series) {
 			t.Buf = appendExemplar(t.Buf, e)
 			return t.FlushIfFull()
 		})
-		if t.Buf = append(t.Buf, "]}"...); !t.FlushIfFull() {
+		t.Buf = append(t.Buf, "]}"...)
+		if !t.FlushIfFull() {
 			return
 		}
 	}
@@ -136,7 +139,8 @@ func writeMetadata(t *response.Encoder, found []rawdata.Series, limit int) {
 		if !ok {
 			continue
 		}
-		if count++; limit > 0 && count > limit {
+		count++
+		if limit > 0 && count > limit {
 			break
 		}
 		if count > 1 {
@@ -146,7 +150,8 @@ func writeMetadata(t *response.Encoder, found []rawdata.Series, limit int) {
 		t.Buf = append(response.AppendText(t.Buf, name), `:[{"type":`...)
 		t.Buf = append(response.AppendText(t.Buf, strings.ToLower(about.Type.String())), `,"help":`...)
 		t.Buf = append(response.AppendText(t.Buf, about.Help), `,"unit":`...)
-		if t.Buf = append(response.AppendText(t.Buf, about.Unit), "}]"...); !t.FlushIfFull() {
+		t.Buf = append(response.AppendText(t.Buf, about.Unit), "}]"...)
+		if !t.FlushIfFull() {
 			return
 		}
 	}

@@ -37,7 +37,8 @@ func writeStrings(t *response.Encoder, items []string) {
 		if i > 0 {
 			t.Buf = append(t.Buf, ',')
 		}
-		if t.Buf = response.AppendText(t.Buf, item); !t.FlushIfFull() {
+		t.Buf = response.AppendText(t.Buf, item)
+		if !t.FlushIfFull() {
 			return
 		}
 	}
@@ -64,7 +65,8 @@ func writeLabelSets(t *response.Encoder, keys []string) {
 			t.Buf = append(t.Buf, ':')
 			t.Buf = response.AppendText(t.Buf, tag.Value)
 		}
-		if t.Buf = append(t.Buf, '}'); !t.FlushIfFull() {
+		t.Buf = append(t.Buf, '}')
+		if !t.FlushIfFull() {
 			return
 		}
 	}
@@ -80,16 +82,19 @@ func estimateBytes(result *promql.Result) int {
 
 // writeResult appends the result of a PromQL query, with at most limit series unless limit is 0.
 func writeResult(t *response.Encoder, result *promql.Result, limit int) {
-	t.Buf = append(append(append(t.Buf, success+`{"resultType":"`...), string(result.Value.Type())...), `","result":`...)
+	t.Buf = append(append(append(t.Buf, success+`{"resultType":"`...), string(result.Value.Type())...),
+		`","result":`...)
 	cut := false
 	switch value := result.Value.(type) {
 	case engine.Matrix:
-		if cut = limit > 0 && len(value) > limit; cut {
+		cut = limit > 0 && len(value) > limit
+		if cut {
 			value = value[:limit]
 		}
 		writeMatrix(t, value)
 	case engine.Vector:
-		if cut = limit > 0 && len(value) > limit; cut {
+		cut = limit > 0 && len(value) > limit
+		if cut {
 			value = value[:limit]
 		}
 		writeVector(t, value)
@@ -132,7 +137,8 @@ func writeMatrix(t *response.Encoder, matrix engine.Matrix) {
 					b = append(b, ',')
 				}
 				b = append(times.append(append(b, '['), p.T), `,"`...)
-				if t.Buf = append(appendNumber(b, p.F), `"]`...); !t.FlushIfFull() {
+				t.Buf = append(appendNumber(b, p.F), `"]`...)
+				if !t.FlushIfFull() {
 					return
 				}
 			}
@@ -144,7 +150,8 @@ func writeMatrix(t *response.Encoder, matrix engine.Matrix) {
 				if k > 0 {
 					t.Buf = append(t.Buf, ',')
 				}
-				if t.Buf = appendHistogram(t.Buf, p.T, p.H); !t.FlushIfFull() {
+				t.Buf = appendHistogram(t.Buf, p.T, p.H)
+				if !t.FlushIfFull() {
 					return
 				}
 			}
@@ -167,7 +174,8 @@ func writeVector(t *response.Encoder, vector engine.Vector) {
 		} else {
 			t.Buf = appendPoint(append(t.Buf, `,"value":`...), sample.T, sample.F)
 		}
-		if t.Buf = append(t.Buf, '}'); !t.FlushIfFull() {
+		t.Buf = append(t.Buf, '}')
+		if !t.FlushIfFull() {
 			return
 		}
 	}
@@ -220,7 +228,8 @@ func (t *timeEncoder) append(b []byte, ms int64) []byte {
 		t.upper, t.text = upper, strconv.AppendInt(t.text[:0], upper, 10)
 	}
 	s := lower / 1000
-	return appendMillis(append(append(b, t.text...), byte('0'+s/1000), byte('0'+s/100%10), byte('0'+s/10%10), byte('0'+s%10)), int64(lower%1000))
+	return appendMillis(append(append(b, t.text...), byte('0'+s/1000), byte('0'+s/100%10), byte('0'+s/10%10),
+		byte('0'+s%10)), int64(lower%1000))
 }
 
 // appendPoint appends [time,"value"].
@@ -254,7 +263,8 @@ func appendHistogram(b []byte, ms int64, h *histogram.FloatHistogram) []byte {
 			b = append(b, `,"buckets":[`...)
 		}
 		some = true
-		b = append(strconv.AppendInt(append(b, '['), boundariesOf(bucket.LowerInclusive, bucket.UpperInclusive), 10), `,"`...)
+		b = append(strconv.AppendInt(append(b, '['), boundariesOf(bucket.LowerInclusive, bucket.UpperInclusive), 10),
+			`,"`...)
 		b = append(appendNumber(b, bucket.Lower), `","`...)
 		b = append(appendNumber(b, bucket.Upper), `","`...)
 		b = append(appendNumber(b, bucket.Count), `"]`...)
@@ -319,5 +329,6 @@ func fail(x *response.Exchange, r *http.Request, e *fault.Error, message string)
 func appendFault(b []byte, e *fault.Error, message string) []byte {
 	b = append(append(append(b, `{"status":"error","errorType":"`...), errorTypes[e.Kind()].name...), `","error":`...)
 	b = append(response.AppendText(b, message), `,"code":`...)
-	return append(response.AppendDetails(response.AppendText(b, e.Code()), e, "status", "errorType", "error", "code"), '}')
+	return append(response.AppendDetails(response.AppendText(b, e.Code()), e, "status", "errorType", "error", "code"),
+		'}')
 }

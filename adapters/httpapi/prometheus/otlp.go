@@ -16,7 +16,8 @@ const contentTypeProtobuf = "application/x-protobuf"
 // otlpType returns the content type of a request, which the response uses too.
 func otlpType(h http.Header) (string, error) {
 	given := h.Get("Content-Type")
-	if media, _, err := mime.ParseMediaType(given); err == nil && (media == response.ContentTypeJSON || media == contentTypeProtobuf) {
+	if media, _, err := mime.ParseMediaType(given); err == nil &&
+		(media == response.ContentTypeJSON || media == contentTypeProtobuf) {
 		return media, nil
 	}
 	return "", fault.Newf(fault.Unsupported, "unsupported_media_type",

@@ -37,7 +37,9 @@ type Ports struct {
 	Now      func() time.Time
 	// BeginRead returns the context of a read, which is tracked until end is called with its error; end returns the
 	// error to respond with.
-	BeginRead func(x *response.Exchange, r *http.Request, p params.Params, need consistency.Requirement) (ctx context.Context, end func(error) error, err error)
+	BeginRead func(
+		x *response.Exchange, r *http.Request, p params.Params, need consistency.Requirement,
+	) (ctx context.Context, end func(error) error, err error)
 }
 
 // API serves the requests of Prometheus clients.
@@ -84,6 +86,8 @@ func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 		"/api/v1/alerts":              {Methods: routes.Get(access.ReadAll, ready(a.alerts)), Dialect: dialect},
 		"/api/v1/targets":             {Methods: routes.Get(access.ReadAll, ready(a.targets)), Dialect: dialect},
 		"/api/v1/alertmanagers":       {Methods: routes.Get(access.ReadAll, ready(a.alertmanagers)), Dialect: dialect},
-		"/api/v1/status/tsdb":         {Methods: routes.Get(access.ReadAll, ready(a.tsdb)).Post(access.ReadAll, ready(a.tsdb)), Dialect: dialect},
+		"/api/v1/status/tsdb": {
+			Methods: routes.Get(access.ReadAll, ready(a.tsdb)).Post(access.ReadAll, ready(a.tsdb)), Dialect: dialect,
+		},
 	}
 }

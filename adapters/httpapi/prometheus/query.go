@@ -60,7 +60,8 @@ func parseTime(p params.Params, name string, missing time.Time) (time.Time, erro
 	}
 	at, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
-		return at, fault.Field(name, "is "+strconv.Quote(text), "seconds since 1970 or a time such as 2025-11-27T10:30:00Z")
+		return at, fault.Field(name, "is "+strconv.Quote(text),
+			"seconds since 1970 or a time such as 2025-11-27T10:30:00Z")
 	}
 	return at, nil
 }
@@ -190,7 +191,9 @@ func (a *API) names(p params.Params) (n promql.Names, err error) {
 }
 
 // list serves a listing. It omits series that ended before start or began after end.
-func (a *API) list(x *response.Exchange, r *http.Request, list func(*listing) error, write func(*response.Encoder, []string)) (err error) {
+func (a *API) list(
+	x *response.Exchange, r *http.Request, list func(*listing) error, write func(*response.Encoder, []string),
+) (err error) {
 	p, err := a.formParams(x, r)
 	if err != nil {
 		return err

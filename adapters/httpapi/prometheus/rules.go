@@ -30,7 +30,8 @@ type ruleFilter struct {
 func (a *API) parseRuleFilter(p params.Params) (filter ruleFilter, err error) {
 	filter.names, filter.groups, filter.files = p.All("rule_name[]"), p.All("rule_group[]"), p.All("file[]")
 	text, _ := p.Get("type")
-	if filter.kind = strings.ToLower(text); filter.kind != "" && filter.kind != "alert" && filter.kind != "record" {
+	filter.kind = strings.ToLower(text)
+	if filter.kind != "" && filter.kind != "alert" && filter.kind != "record" {
 		return filter, fault.Field("type", "is "+strconv.Quote(text), "alert or record")
 	}
 	for _, text := range p.All("match[]") {
@@ -39,7 +40,8 @@ func (a *API) parseRuleFilter(p params.Params) (filter ruleFilter, err error) {
 			return filter, err
 		}
 		if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches("") }) {
-			return filter, fault.Field("match[]", "selects rules without labels, too", "a selector with a value, such as {severity=\"page\"}")
+			return filter, fault.Field("match[]", "selects rules without labels, too",
+				"a selector with a value, such as {severity=\"page\"}")
 		}
 		filter.selectors = append(filter.selectors, matchers)
 	}
@@ -55,7 +57,8 @@ func (a *API) parseRuleFilter(p params.Params) (filter ruleFilter, err error) {
 			return filter, fault.Field("group_limit", "is "+strconv.Quote(limit), "a whole number above 0")
 		}
 	}
-	if filter.token, _ = p.Get("group_next_token"); filter.token != "" && !limited {
+	filter.token, _ = p.Get("group_next_token")
+	if filter.token != "" && !limited {
 		return filter, fault.Field("group_limit", "is missing", "a whole number, as group_next_token is given")
 	}
 	return filter, nil
@@ -89,7 +92,8 @@ func (q *ruleFilter) apply(groups []rule.GroupStatus) (chosen []rule.GroupStatus
 	if q.token != "" {
 		first := slices.IndexFunc(groups, func(g rule.GroupStatus) bool { return pageToken(&g) == q.token })
 		if first < 0 {
-			return nil, "", fault.Field("group_next_token", "refers to a group that no longer exists", "the token from the previous response; start again without it")
+			return nil, "", fault.Field("group_next_token", "refers to a group that no longer exists",
+				"the token from the previous response; start again without it")
 		}
 		groups = groups[first:]
 	}
@@ -168,7 +172,8 @@ func (a *API) alertmanagers(x *response.Exchange, r *http.Request, _ map[string]
 	for _, url := range all.Alertmanagers {
 		active = append(active, server{url})
 	}
-	return sendWithWarnings(x, r, all.Missing, "evaluates", map[string]any{"activeAlertmanagers": active, "droppedAlertmanagers": []server{}})
+	return sendWithWarnings(x, r, all.Missing, "evaluates",
+		map[string]any{"activeAlertmanagers": active, "droppedAlertmanagers": []server{}})
 }
 
 // sendWithWarnings sends data gathered from all nodes, with a warning for each node that did not respond. verb names

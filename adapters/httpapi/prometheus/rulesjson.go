@@ -66,7 +66,8 @@ func (a *API) groupJSONOf(g *rule.GroupStatus, withAlerts bool) groupJSON {
 
 func (a *API) ruleJSONOf(s *rule.Status, withAlerts bool) any {
 	shown := recordingJSON{
-		Name: s.Record, Query: a.promql.Plain(s.Expression), Labels: notNull(s.Labels), Health: "ok", LastError: s.Error,
+		Name: s.Record, Query: a.promql.Plain(s.Expression), Labels: notNull(s.Labels), Health: "ok",
+		LastError:      s.Error,
 		EvaluationTime: s.Took.Seconds(), LastEvaluation: s.LastEvaluation, Type: "recording",
 	}
 	state := string(s.State)
@@ -81,7 +82,8 @@ func (a *API) ruleJSONOf(s *rule.Status, withAlerts bool) any {
 	}
 	shown.Name, shown.Type = s.Alert, "alerting"
 	alerting := alertingJSON{
-		recordingJSON: shown, State: state, Duration: s.For.Seconds(), KeepFiringFor: s.KeepFiringFor.Seconds(), Annotations: notNull(s.Annotations),
+		recordingJSON: shown, State: state, Duration: s.For.Seconds(), KeepFiringFor: s.KeepFiringFor.Seconds(),
+		Annotations: notNull(s.Annotations),
 	}
 	if withAlerts {
 		alerting.Alerts = alertsJSONOf(s.Alerts)
@@ -97,8 +99,9 @@ func alertsJSONOf(alerts []rule.Alert) []alertJSON {
 			continue
 		}
 		shown := alertJSON{
-			Labels: notNull(a.Labels), Annotations: notNull(a.Annotations), State: string(a.State), ActiveAt: a.ActiveAt,
-			Value: strconv.FormatFloat(a.Value, 'e', -1, 64),
+			Labels: notNull(a.Labels), Annotations: notNull(a.Annotations), State: string(a.State),
+			ActiveAt: a.ActiveAt,
+			Value:    strconv.FormatFloat(a.Value, 'e', -1, 64),
 		}
 		if !a.KeepFiringSince.IsZero() {
 			shown.KeepFiringSince = &a.KeepFiringSince

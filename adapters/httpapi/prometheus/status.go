@@ -17,7 +17,8 @@ import (
 // buildInfo serves the version. It lists no "features", because Grafana would then mistake the node for another
 // product.
 func (a *API) buildInfo(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	b := append([]byte(success), `{"version":"`+version+`","revision":"raftmetrics","branch":"","buildUser":"","buildDate":"","goVersion":`...)
+	b := append([]byte(success),
+		`{"version":"`+version+`","revision":"raftmetrics","branch":"","buildUser":"","buildDate":"","goVersion":`...)
 	x.SendJSON(r, http.StatusOK, append(response.AppendText(b, runtime.Version()), "}}"...))
 	return nil
 }
@@ -98,7 +99,9 @@ func isReserved(item metric.Ranked) bool {
 
 // countValues returns the number of distinct values of the metric name and of up to limit labels: those with the most
 // values in a single shard.
-func (a *API) countValues(ctx context.Context, limit int, requirement consistency.Requirement) ([]metric.Ranked, error) {
+func (a *API) countValues(
+	ctx context.Context, limit int, requirement consistency.Requirement,
+) ([]metric.Ranked, error) {
 	names, err := a.countListed(ctx, metric.ListingSpec{Kind: metric.ListMetrics}, requirement)
 	if err != nil {
 		return nil, err
@@ -125,7 +128,9 @@ func (a *API) countValues(ctx context.Context, limit int, requirement consistenc
 }
 
 // countListed returns how many items a listing has, at most metric.ListingMax.
-func (a *API) countListed(ctx context.Context, spec metric.ListingSpec, requirement consistency.Requirement) (int, error) {
+func (a *API) countListed(
+	ctx context.Context, spec metric.ListingSpec, requirement consistency.Requirement,
+) (int, error) {
 	ctx, release := context.WithCancel(ctx) // canceling releases the items' memory
 	defer release()
 	spec.Limit = metric.ListingMax
@@ -133,7 +138,9 @@ func (a *API) countListed(ctx context.Context, spec metric.ListingSpec, requirem
 	return len(listed.Items), err
 }
 
-func (a *API) listed(ctx context.Context, spec metric.ListingSpec, requirement consistency.Requirement) (inbound.Listed, error) {
+func (a *API) listed(
+	ctx context.Context, spec metric.ListingSpec, requirement consistency.Requirement,
+) (inbound.Listed, error) {
 	listing, err := metric.NewListing(spec)
 	if err != nil {
 		return inbound.Listed{}, err

@@ -74,9 +74,11 @@ func (a *API) targets(x *response.Exchange, r *http.Request, _ map[string]string
 
 func targetJSONOf(t target.Status) targetJSON {
 	shown := targetJSON{
-		Discovered: notNull(t.Discovered), Labels: notNull(t.Labels), Pool: t.Job, URL: t.URL, GlobalURL: t.URL, Error: t.Error, LastScrape: t.LastScrape,
-		Took: t.Took.Seconds(), Health: string(t.Health), Interval: model.Duration(t.Interval).String(), Timeout: model.Duration(t.Timeout).String(),
-		Node: t.Node,
+		Discovered: notNull(t.Discovered), Labels: notNull(t.Labels), Pool: t.Job, URL: t.URL, GlobalURL: t.URL,
+		Error: t.Error, LastScrape: t.LastScrape,
+		Took: t.Took.Seconds(), Health: string(t.Health), Interval: model.Duration(t.Interval).String(),
+		Timeout: model.Duration(t.Timeout).String(),
+		Node:    t.Node,
 	}
 	if !t.Since.IsZero() {
 		shown.Since = &t.Since

@@ -48,7 +48,8 @@ func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]stri
 		return err
 	}
 	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "snappy") {
-		return fault.Newf(fault.Unsupported, "unsupported_encoding", "cannot read Content-Encoding %.100q; send snappy", encoding)
+		return fault.Newf(fault.Unsupported, "unsupported_encoding",
+			"cannot read Content-Encoding %.100q; send snappy", encoding)
 	}
 	w := a.takeWrite()
 	defer a.putWrite(w)
@@ -109,7 +110,8 @@ func rejectionOf(b *appender.Batch) *fault.Error {
 		rejected += count
 	}
 	first := fault.From(why)
-	return fault.Newf(fault.Invalid, first.Code(), "%d samples, exemplars or metadata cannot be stored, the others are; the first: %s",
+	return fault.Newf(fault.Invalid, first.Code(),
+		"%d samples, exemplars or metadata cannot be stored, the others are; the first: %s",
 		rejected, first.Message()).WithCause(why).WithDetail("refused", rejected)
 }
 

@@ -9,7 +9,8 @@ func TestLargeBuffersAreBounded(t *testing.T) {
 		text, piece, release := acquireBuffer(bytes)
 		releases = append(releases, release)
 		if len(text) != 0 || cap(text) < min(bytes, piece) || piece != wantedPiece {
-			t.Errorf("text %d: %d of %d bytes, sent from %d on, want %d", len(releases), len(text), cap(text), piece, wantedPiece)
+			t.Errorf("text %d: %d of %d bytes, sent from %d on, want %d", len(releases), len(text), cap(text), piece,
+				wantedPiece)
 		}
 	}
 	for range largeBuffersMax {

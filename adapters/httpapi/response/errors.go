@@ -90,7 +90,8 @@ func (x *Exchange) SendFault(r *http.Request, err error) {
 		seconds := int64(math.Ceil(wait.Seconds()))
 		x.Header().Set("Retry-After", strconv.FormatInt(max(seconds, 1), 10))
 	}
-	if x.RejectedEarly = x.isRejectedEarly(r); x.RejectedEarly {
+	x.RejectedEarly = x.isRejectedEarly(r)
+	if x.RejectedEarly {
 		x.Header().Set("Connection", "close")
 	}
 	message := e.Message() + messageHints[e.Code()]

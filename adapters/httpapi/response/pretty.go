@@ -45,7 +45,8 @@ func (i *Indenter) Append(b, piece []byte) []byte {
 			b = append(b, c)
 			continue
 		case c == '}' || c == ']':
-			if i.depth--; !i.opened {
+			i.depth--
+			if !i.opened {
 				b = i.line(b)
 			}
 			i.opened = false

@@ -31,7 +31,9 @@ func (x *Exchange) StreamJSON(ctx context.Context, r *http.Request, bytes int, p
 // Stream sends the body that produce writes, with a trailing newline unless produce called Finish. A body that fits in
 // one piece is sent at once; a larger one is streamed. An error after the first piece aborts the connection, so that
 // the client cannot mistake a partial body for a complete one.
-func (x *Exchange) Stream(ctx context.Context, r *http.Request, contentType string, bytes int, produce func(*Encoder)) error {
+func (x *Exchange) Stream(
+	ctx context.Context, r *http.Request, contentType string, bytes int, produce func(*Encoder),
+) error {
 	s := &stream{x: x, r: r, contentType: contentType}
 	memory, piece, release := acquireBuffer(bytes)
 	defer release()

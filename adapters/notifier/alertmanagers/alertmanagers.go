@@ -16,7 +16,8 @@ import (
 
 var _ outbound.Alertmanagers = (*Sender)(nil)
 
-// Sender sends notifications to a changing set of Alertmanagers. It is safe for concurrent use. The zero Sender has none.
+// Sender sends notifications to a changing set of Alertmanagers. It is safe for concurrent use. The zero Sender has
+// none.
 type Sender struct {
 	mu struct {
 		sync.Mutex
@@ -37,7 +38,8 @@ type runningLoop struct {
 	done chan struct{}
 }
 
-// Use sends to these Alertmanagers from now on. Those that remain keep their queues. It must not be called concurrently.
+// Use sends to these Alertmanagers from now on. Those that remain keep their queues. It must not be called
+// concurrently.
 func (s *Sender) Use(servers []Server) {
 	s.mu.Lock()
 	left, next := s.mu.loops, make(map[string]*runningLoop, len(servers))
@@ -112,7 +114,9 @@ func (s *Sender) loops() []*runningLoop {
 	for _, l := range s.mu.loops {
 		list = append(list, l)
 	}
-	slices.SortFunc(list, func(a, b *runningLoop) int { return strings.Compare(a.server.URL.String(), b.server.URL.String()) })
+	slices.SortFunc(list, func(a, b *runningLoop) int {
+		return strings.Compare(a.server.URL.String(), b.server.URL.String())
+	})
 	return list
 }
 
@@ -141,7 +145,9 @@ func (s *Sender) Try(ctx context.Context, n notification.Notification) []notific
 	var all sync.WaitGroup
 	for i, l := range loops {
 		all.Go(func() {
-			results[i] = notification.Response{Receiver: l.server.Name(), Err: l.server.post(ctx, []notification.Notification{n})}
+			results[i] = notification.Response{
+				Receiver: l.server.Name(), Err: l.server.post(ctx, []notification.Notification{n}),
+			}
 		})
 	}
 	all.Wait()

@@ -25,7 +25,9 @@ import (
 func one(name string, ends bool) notification.Notification {
 	fired := time.Now().Add(-time.Minute).Truncate(time.Second)
 	labels := map[string]string{"alertname": name}
-	n := notification.Notification{Group: "g", Identity: labels, Labels: labels, Fired: fired, Until: time.Now().Add(time.Hour)}
+	n := notification.Notification{
+		Group: "g", Identity: labels, Labels: labels, Fired: fired, Until: time.Now().Add(time.Hour),
+	}
 	if ends {
 		n.Ended = fired.Add(time.Second)
 	}
@@ -50,7 +52,8 @@ func TestSlowOneDelaysNoOther(t *testing.T) {
 	slow := serve(t, func(http.ResponseWriter, *http.Request) { <-stuck })
 	got := make(chan string, 100)
 	good := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if tries++; tries == 1 {
+		tries++
+		if tries == 1 {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
@@ -88,7 +91,11 @@ func TestOldFailuresAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s alertmanagers.Sender
 		defer s.Stop()
-		s.Use([]alertmanagers.Server{{URL: &url.URL{Scheme: "http", Host: "am"}, Client: &http.Client{Transport: rejecting{}}, Timeout: time.Second}})
+		s.Use([]alertmanagers.Server{
+			{URL: &url.URL{Scheme: "http", Host: "am"}, Client: &http.Client{
+				Transport: rejecting{},
+			}, Timeout: time.Second},
+		})
 		s.Send([]notification.Notification{one("a", false)}) // for an hour
 		time.Sleep(time.Minute)
 		if len(s.Failing()) != 1 {
@@ -158,7 +165,8 @@ alerting:
 		}
 		n := one("a", false)
 		var keep bool
-		if n.Labels, keep = (alertmanagers.Decorator{Source: source}).Labels(n.Identity); !keep {
+		n.Labels, keep = (alertmanagers.Decorator{Source: source}).Labels(n.Identity)
+		if !keep {
 			t.Fatal("the alert is dropped")
 		}
 		for found := false; !found; { // discovery takes a while

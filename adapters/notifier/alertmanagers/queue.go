@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// queueMax bounds the notifications that wait for one Alertmanager, and batchMax those of one request, as in Prometheus.
+	// queueMax bounds the notifications that wait for one Alertmanager, and batchMax those of one request, as in
+	// Prometheus.
 	queueMax = 10_000
 	batchMax = 256
 )

@@ -52,7 +52,9 @@ type alert struct {
 func (s Server) alerts(notifications []notification.Notification) []alert {
 	list := make([]alert, 0, len(notifications))
 	for _, n := range notifications {
-		a := alert{Labels: n.Labels, Annotations: n.Annotations, StartsAt: n.Fired, EndsAt: n.Until, GeneratorURL: n.Source}
+		a := alert{
+			Labels: n.Labels, Annotations: n.Annotations, StartsAt: n.Fired, EndsAt: n.Until, GeneratorURL: n.Source,
+		}
 		if !n.Fires() {
 			a.EndsAt = n.Ended
 		}
@@ -103,9 +105,11 @@ func (s Server) post(ctx context.Context, notifications []notification.Notificat
 	case code/100 == 2:
 		return nil
 	case code >= http.StatusInternalServerError || code == http.StatusTooManyRequests:
-		return fault.Newf(fault.Unavailable, "alertmanager_refused", "%s responded with %d %s", s.Name(), code, http.StatusText(code))
+		return fault.Newf(fault.Unavailable, "alertmanager_refused", "%s responded with %d %s", s.Name(), code,
+			http.StatusText(code))
 	default:
-		return fault.Newf(fault.Unprocessable, "alertmanager_refused", "%s responded with %d %s", s.Name(), code, http.StatusText(code))
+		return fault.Newf(fault.Unprocessable, "alertmanager_refused", "%s responded with %d %s", s.Name(), code,
+			http.StatusText(code))
 	}
 }
 

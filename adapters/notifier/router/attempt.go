@@ -18,7 +18,8 @@ import (
 const (
 	// overdueAfter is when an attempt without a response counts as a failure, although it continues.
 	overdueAfter = 10 * time.Second
-	// abandonedMax is the number of abandoned attempts, each with a connection, at which an integration gets no new one.
+	// abandonedMax is the number of abandoned attempts, each with a connection, at which an integration gets no new
+	// one.
 	abandonedMax = 32
 )
 
@@ -74,7 +75,8 @@ func (a *attempt) run(ctx context.Context, alerts ...*alert.Alert) notify.Notify
 func (a *attempt) send(ctx context.Context, alerts []*alert.Alert) (verdict notify.NotifyVerdict) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			verdict = notify.Unrecoverable(errors.New(redact(fmt.Errorf("the integration panicked: %v", cause))), notify.DefaultReason)
+			verdict = notify.Unrecoverable(errors.New(redact(fmt.Errorf("the integration panicked: %v", cause))),
+				notify.DefaultReason)
 		}
 	}()
 	verdict = a.integration.Notify(ctx, alerts...)
@@ -101,8 +103,8 @@ func deliveryError(integration string, verdict notify.NotifyVerdict) error {
 var (
 	// urlPath matches a URL with its path, which is the secret of most chat services.
 	urlPath = regexp.MustCompile(`(://[^/\s"]*)/[^\s"]+`)
-	// responseBody matches where Alertmanager's errors quote a response. That may echo a secret, and those that come from
-	// files or templates are not known here.
+	// responseBody matches where Alertmanager's errors quote a response. That may echo a secret, and those that come
+	// from files or templates are not known here.
 	responseBody = regexp.MustCompile(`(?s)(?:unexpected status code \d+|response from Slack|JSON response)(:? .*)`)
 	// errorCode matches a body that is only a code, such as Slack's channel_not_found.
 	errorCode = regexp.MustCompile(`^: [a-z]+(_[a-z]+)+\s*$`)

@@ -49,7 +49,8 @@ func whileStuck(t *testing.T, test func(t *testing.T, r *stuckRig, d outbound.Di
 		c.integrations["default"] = []notify.Integration{notify.NewIntegration(r, r, "email", 0, "default")}
 		router := &Router{Source: &Source{}, Silencer: r, Clock: r, Logger: slog.New(slog.DiscardHandler)}
 		router.Source.current.Store(c)
-		d := router.Start(r, []routing.Alert{{Labels: map[string]string{"alertname": "Down"}, StartsAt: time.Unix(1, 0)}})
+		d := router.Start(r,
+			[]routing.Alert{{Labels: map[string]string{"alertname": "Down"}, StartsAt: time.Unix(1, 0)}})
 		for i := 0; i < 60 && r.calls.Load() == 0; i++ {
 			time.Sleep(time.Second)
 		}

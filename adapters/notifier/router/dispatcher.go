@@ -26,7 +26,8 @@ import (
 const (
 	// stopGrace is how long Stop lets deliveries finish. A cancelled one may have arrived, and would be repeated.
 	stopGrace = 2 * time.Second
-	// reloadGrace is how long it waits for attempts while this node stays the router, and no other one is about to start.
+	// reloadGrace is how long it waits for attempts while this node stays the router, and no other one is about to
+	// start.
 	reloadGrace      = 15 * time.Second
 	stopPollInterval = 100 * time.Millisecond
 	// failureExpiry is how long a failure counts if its group is not flushed again.
@@ -103,8 +104,8 @@ func (d *dispatcher) Put(alerts []routing.Alert) {
 	d.engine.put(d.index(d.engine.config, alerts, now))
 }
 
-// index converts alerts and notes their groups. Alertmanager's dispatcher takes alerts one at a time and may flush after
-// the first, so a flush takes its alerts from this index.
+// index converts alerts and notes their groups. Alertmanager's dispatcher takes alerts one at a time and may flush
+// after the first, so a flush takes its alerts from this index.
 func (d *dispatcher) index(c *loadedConfig, alerts []routing.Alert, now time.Time) []*alert.Alert {
 	converted := make([]*alert.Alert, len(alerts))
 	d.mu.Lock()

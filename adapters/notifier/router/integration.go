@@ -56,8 +56,11 @@ func (s *integrationStage) Exec(
 		return ctx, nil, err
 	}
 	log := newEntryLog(last)
-	to := &nflogpb.Receiver{GroupName: s.receiver, Integration: s.integration.Name(), Idx: uint32(s.integration.Index())}
-	ctx, alerts, err = notify.NewDedupStage(s.integration, log, to).Exec(ctx, logger, s.dropRepeatedEnds(alerts, log)...)
+	to := &nflogpb.Receiver{
+		GroupName: s.receiver, Integration: s.integration.Name(), Idx: uint32(s.integration.Index()),
+	}
+	ctx, alerts, err = notify.NewDedupStage(s.integration, log, to).
+		Exec(ctx, logger, s.dropRepeatedEnds(alerts, log)...)
 	if err != nil || len(alerts) == 0 {
 		return ctx, nil, err
 	}

@@ -15,7 +15,8 @@ import (
 func TestEntryKeepsTheDataOfItsIntegration(t *testing.T) {
 	store, log := nflog.NewStore(nil), newEntryLog(routing.LogEntry{})
 	store.SetStr("threadTs", "1.2")
-	if err := log.Log(&nflogpb.Receiver{GroupName: "chat"}, "group", []uint64{1}, nil, nil, store, time.Hour); err != nil {
+	if err := log.Log(&nflogpb.Receiver{GroupName: "chat"}, "group", []uint64{1}, nil, nil, store,
+		time.Hour); err != nil {
 		t.Fatal(err)
 	}
 	state, err := proto.Marshal(log.entry)

@@ -99,7 +99,8 @@ func (r *Router) Group(ctx context.Context, alerts []routing.Alert) ([]routing.G
 	groups := make([]routing.Group, len(found))
 	for i, g := range found {
 		groups[i] = routing.Group{
-			Receiver: g.Receiver, Labels: fromLabelSet(g.Labels), RouteLabels: fromLabelSet(g.RouteLabels), MutedBy: g.MutedBy(),
+			Receiver: g.Receiver, Labels: fromLabelSet(g.Labels), RouteLabels: fromLabelSet(g.RouteLabels),
+			MutedBy: g.MutedBy(),
 		}
 		for _, a := range g.Alerts {
 			id := a.Fingerprint()
@@ -126,7 +127,8 @@ func (r *Router) Try(ctx context.Context, a routing.Alert) []notification.Respon
 		// A group key of its own keeps the test from updating the incident of a real group.
 		ctx := notify.WithGroupKey(ctx, "test:"+groupKey(route, labels))
 		ctx = notify.WithGroupLabels(notify.WithReceiverName(ctx, name), labels)
-		ctx = notify.WithNotificationReason(notify.WithRouteLabels(ctx, route.RouteOpts.Labels), notify.ReasonFirstNotification)
+		ctx = notify.WithNotificationReason(notify.WithRouteLabels(ctx, route.RouteOpts.Labels),
+			notify.ReasonFirstNotification)
 		for _, integration := range c.integrations[name] {
 			response := &notification.Response{Receiver: describe(name, &integration)}
 			responses = append(responses, response)
@@ -144,8 +146,8 @@ func (r *Router) Try(ctx context.Context, a routing.Alert) []notification.Respon
 	return results
 }
 
-// toAlertmanager converts an alert. Alertmanager's packages compare its end with the local clock, so a firing alert gets
-// none, and that of a resolved one is no later than now.
+// toAlertmanager converts an alert. Alertmanager's packages compare its end with the local clock, so a firing alert
+// gets none, and that of a resolved one is no later than now.
 func toAlertmanager(a routing.Alert, now time.Time) *alert.Alert {
 	end := a.ResolvedAt
 	if end.After(now) {

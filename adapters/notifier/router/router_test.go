@@ -221,7 +221,8 @@ func TestFailureIsShownWithoutItsURL(t *testing.T) {
 	})))
 	d := r.start(firing("Down", 1)...)
 	r.await("a failure", func() bool { return len(d.Failures()) == 1 })
-	if text := d.Failures()[0].Err.Error(); !strings.Contains(text, `webhook[0] of the receiver "hook"`) || strings.Contains(text, "s3cret") {
+	if text := d.Failures()[0].Err.Error(); !strings.Contains(text, `webhook[0] of the receiver "hook"`) ||
+		strings.Contains(text, "s3cret") {
 		t.Errorf("the failure is %q, want the integration without its secret", text)
 	}
 	r.respond.Store(nil)
@@ -235,7 +236,8 @@ func TestMailServerThatHangs(t *testing.T) {
 	}
 	defer func() { _ = listener.Close() }()
 	r := newRig(t, fmt.Sprintf(`{route: {receiver: mail},
-  receivers: [{name: mail, email_configs: [{to: a@example.org, from: b@example.org, smarthost: '%s'}]}]}`, listener.Addr()))
+  receivers: [{name: mail, email_configs: [{to: a@example.org, from: b@example.org, smarthost: '%s'}]}]}`,
+		listener.Addr()))
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	if responses := r.Try(ctx, firing("Down", 1)[0]); len(responses) != 1 || responses[0].Err == nil {
@@ -251,14 +253,16 @@ receivers:
 - name: pager
   pagerduty_configs: [{url: 'SERVER/s3cret', routing_key: s3cret, details: {key: s3cret}}]`)
 	before := r.Config()
-	if text := fmt.Sprint(before); strings.Contains(text, "s3cret") || !strings.Contains(text, "pager") || before.ResolveTimeout != 7*time.Minute {
+	if text := fmt.Sprint(before); strings.Contains(text, "s3cret") || !strings.Contains(text, "pager") ||
+		before.ResolveTimeout != 7*time.Minute {
 		t.Errorf("the configuration is shown as %s", text)
 	}
 	for _, invalid := range []string{
 		"", "route: {receiver: nobody}", "{route: {receiver: a}, receivers: [{name: a, slack_configs: [null]}]}",
 		"{route: {receiver: a}, receivers: [{name: a, slack_configs: [{api_url: 'http://127.0.0.1:port/s3cret'}]}]}",
 	} {
-		if err := r.load(invalid); err == nil || strings.Contains(err.Error(), "s3cret") || r.Config().Generation != before.Generation {
+		if err := r.load(invalid); err == nil || strings.Contains(err.Error(), "s3cret") ||
+			r.Config().Generation != before.Generation {
 			t.Errorf("%q: %v, want an error without secrets that changes nothing", invalid, err)
 		}
 	}
@@ -283,7 +287,8 @@ receivers: [{name: a}]`)
 }
 
 func TestFailureBelongsToItsGroup(t *testing.T) {
-	r, down := newRig(t, strings.Replace(hookConfig, "group_interval: 10ms", "group_interval: 200ms", 1)), firing("Down", 1)
+	r, down := newRig(t, strings.Replace(hookConfig, "group_interval: 10ms", "group_interval: 200ms", 1)),
+		firing("Down", 1)
 	r.respond.Store(new(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if request.ContentLength > 10_000 {
 			w.WriteHeader(http.StatusRequestEntityTooLarge)

@@ -36,8 +36,9 @@ func newMessage(n notification.Notification, externalURL string) message {
 	}
 	labels, annotations := nonNil(n.Labels), nonNil(n.Annotations)
 	return message{
-		Version: "4", GroupKey: "{}:" + set.String(), Status: status, Receiver: "raftmetrics", NotificationReason: reason,
-		GroupLabels: labels, CommonLabels: labels, CommonAnnotations: annotations, ExternalURL: externalURL,
+		Version: "4", GroupKey: "{}:" + set.String(), Status: status, Receiver: "raftmetrics",
+		NotificationReason: reason,
+		GroupLabels:        labels, CommonLabels: labels, CommonAnnotations: annotations, ExternalURL: externalURL,
 		Alerts: template.Alerts{{
 			Status: status, Labels: labels, Annotations: annotations, StartsAt: n.Fired, EndsAt: n.Ended,
 			GeneratorURL: n.Source, Fingerprint: set.Fingerprint().String(),

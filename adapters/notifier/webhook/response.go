@@ -61,7 +61,8 @@ func (w *Webhook) statusError(response *http.Response) error {
 	case code >= http.StatusInternalServerError:
 		kind = fault.Unavailable
 	}
-	err := fault.Newf(kind, "webhook_refused", "%s responded with %d %s%s", w.name(), code, http.StatusText(code), excerpt)
+	err := fault.Newf(kind, "webhook_refused", "%s responded with %d %s%s", w.name(), code,
+		http.StatusText(code), excerpt)
 	return err.WithRetryAfter(retryAfter(response.Header))
 }
 

@@ -44,7 +44,9 @@ func parseTemplate(text, externalURL string) (*bodyTemplate, error) {
 // trySample renders a sample alert, firing and resolved. Rendering nothing for the latter is how to omit resolutions.
 func (t *bodyTemplate) trySample(externalURL string) error {
 	sample := notification.Notification{
-		Labels:      map[string]string{"alertname": "Sample", "severity": "critical", "job": "job", "instance": "host:9100"},
+		Labels: map[string]string{
+			"alertname": "Sample", "severity": "critical", "job": "job", "instance": "host:9100",
+		},
 		Annotations: map[string]string{"summary": "summary", "description": "description"},
 		Fired:       time.Now(), Source: externalURL,
 	}

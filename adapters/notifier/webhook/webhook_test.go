@@ -22,7 +22,8 @@ var fired = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 func disk() notification.Notification {
 	labels := map[string]string{"alertname": "DiskFull", "host": `a"b`}
 	return notification.Notification{
-		Group: "g", Identity: labels, Labels: labels, Annotations: map[string]string{"summary": "no room\nat all"}, Fired: fired, Source: "http://console/graph?g0.expr=x",
+		Group: "g", Identity: labels, Labels: labels, Annotations: map[string]string{"summary": "no room\nat all"},
+		Fired: fired, Source: "http://console/graph?g0.expr=x",
 	}
 }
 
@@ -73,8 +74,11 @@ func TestBodyIsAlertmanagers(t *testing.T) {
 		t.Fatal(err)
 	}
 	labels, notes := `{"alertname":"DiskFull","host":"a\"b"}`, `{"summary":"no room\nat all"}`
-	want := `{"alerts":[{"annotations":` + notes + `,"endsAt":"0001-01-01T00:00:00Z","fingerprint":"a6f7239c380ca70b","generatorURL":"http://console/graph?g0.expr=x","labels":` + labels +
-		`,"startsAt":"2026-01-02T03:04:05Z","status":"firing"}],"commonAnnotations":` + notes + `,"commonLabels":` + labels + `,"externalURL":"http://console","groupKey":"{}:{alertname=\"DiskFull\", host=\"a\\\"b\"}","groupLabels":` +
+	want := `{"alerts":[{"annotations":` + notes +
+		`,"endsAt":"0001-01-01T00:00:00Z","fingerprint":"a6f7239c380ca70b","generatorURL":"http://console/graph?g0.expr=x","labels":` + labels +
+		`,"startsAt":"2026-01-02T03:04:05Z","status":"firing"}],"commonAnnotations":` + notes + `,"commonLabels":` +
+		labels +
+		`,"externalURL":"http://console","groupKey":"{}:{alertname=\"DiskFull\", host=\"a\\\"b\"}","groupLabels":` +
 		labels + `,"receiver":"raftmetrics","status":"firing","truncatedAlerts":0,"version":"4"}`
 	if string(text) != want {
 		t.Errorf("the body is\n%s, want\n%s", text, want)
@@ -88,11 +92,16 @@ func TestTemplate(t *testing.T) {
 		body, kind = string(text), r.Header.Get("Content-Type")
 	})
 	for _, c := range []struct{ template, body, kind string }{
-		{`{"text": {{ printf "%s: %s" (.Status | toUpper) .CommonAnnotations.summary | toJson }}}`, `{"text": "FIRING: no room\nat all"}`, "application/json"},
-		{`{{ range .Alerts.Firing }}{{ .Labels.SortedPairs.Values | join "/" }} {{ .Labels.none }} {{ date "15:04" (tz "Europe/Rome" .StartsAt) }}{{ end }}`, `DiskFull/a"b  04:04`, "text/plain; charset=utf-8"},
-		{`{{ reReplaceAll "D(.).*" "$1" .CommonLabels.alertname }}{{ if match "^Disk" .CommonLabels.alertname }}!{{ end }} {{ humanizeDuration 61 }}`, `i! 1m 1s`, "text/plain; charset=utf-8"},
-		{`{{ template "slack.default.title" . }}|{{ title "DISK full" }}`, `[FIRING:1] DiskFull a"b |Disk Full`, "text/plain; charset=utf-8"},
-		{`{{ .CommonLabels }}|{{ .NotificationReason }}|{{ .Version }}`, `alertname=DiskFull, host=a"b|first notification|4`, "text/plain; charset=utf-8"},
+		{`{"text": {{ printf "%s: %s" (.Status | toUpper) .CommonAnnotations.summary ` +
+			`| toJson }}}`, `{"text": "FIRING: no room\nat all"}`, "application/json"},
+		{`{{ range .Alerts.Firing }}{{ .Labels.SortedPairs.Values | join "/" }} {{ .Labels.none }} {{ date "15:04" ` +
+			`(tz "Europe/Rome" .StartsAt) }}{{ end }}`, `DiskFull/a"b  04:04`, "text/plain; charset=utf-8"},
+		{`{{ reReplaceAll "D(.).*" "$1" .CommonLabels.alertname }}{{ if match "^Disk" .CommonLabels.alertname }}!{{ ` +
+			`end }} {{ humanizeDuration 61 }}`, `i! 1m 1s`, "text/plain; charset=utf-8"},
+		{`{{ template "slack.default.title" . ` +
+			`}}|{{ title "DISK full" }}`, `[FIRING:1] DiskFull a"b |Disk Full`, "text/plain; charset=utf-8"},
+		{`{{ .CommonLabels }}|{{ .NotificationReason ` +
+			`}}|{{ .Version }}`, `alertname=DiskFull, host=a"b|first notification|4`, "text/plain; charset=utf-8"},
 	} {
 		if err := post(t, address, c.template, disk()); err != nil || body != c.body || kind != c.kind {
 			t.Errorf("%s\nsends %q as %q, %v; want %q as %q", c.template, body, kind, err, c.body, c.kind)
@@ -182,7 +191,8 @@ func TestResponses(t *testing.T) {
 	} {
 		status, after = c.status, c.after
 		err := post(t, address, "", disk())
-		if fault.KindOf(err) != c.kind || fault.From(err).RetryAfter() != c.wait || strings.Contains(err.Error(), "SECRET") {
+		if fault.KindOf(err) != c.kind || fault.From(err).RetryAfter() != c.wait ||
+			strings.Contains(err.Error(), "SECRET") {
 			t.Errorf("%d: %v (kind %v, again after %v)", c.status, err, fault.KindOf(err), fault.From(err).RetryAfter())
 		}
 	}
@@ -204,11 +214,13 @@ func TestUnreachable(t *testing.T) {
 func TestEchoedSecretsAreHidden(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, password, _ := r.BasicAuth()
-		http.Error(w, r.RequestURI+" "+r.FormValue("k")+" "+r.Header.Get("Authorization")+" "+password, http.StatusForbidden)
+		http.Error(w, r.RequestURI+" "+r.FormValue("k")+" "+r.Header.Get("Authorization")+" "+password,
+			http.StatusForbidden)
 	}))
 	defer server.Close()
 	err := post(t, "http://me:pw1@"+server.Listener.Addr().String()+"/SECRET%2fa?k=SECRET%2fb%3D&SECRET-c", "", disk())
-	if want := `"/(hidden)?k=(hidden)&(hidden) (hidden) Basic (hidden) (hidden)"`; err == nil || !strings.HasSuffix(err.Error(), want) {
+	if want := `"/(hidden)?k=(hidden)&(hidden) (hidden) Basic (hidden) (hidden)"`; err == nil ||
+		!strings.HasSuffix(err.Error(), want) {
 		t.Errorf("%v, want %s", err, want)
 	}
 }

@@ -58,7 +58,8 @@ func TestSetsFollowTheirDiscoveries(t *testing.T) {
 					all = append(all, set+"/"+g.Source)
 				}
 			}
-			if slices.Sort(all); strings.Join(all, " ") != want {
+			slices.Sort(all)
+			if strings.Join(all, " ") != want {
 				t.Fatalf("found %v, want %s", all, want)
 			}
 			select {
@@ -74,7 +75,8 @@ func TestSetsFollowTheirDiscoveries(t *testing.T) {
 			t.Fatal("an update before a discovery has delivered")
 		case <-time.After(time.Hour):
 		}
-		f.Use(t.Context(), map[string]discovery.Configs{"a": {shared, discovery.StaticConfig{group("0")}}, "b": {shared}})
+		f.Use(t.Context(),
+			map[string]discovery.Configs{"a": {shared, discovery.StaticConfig{group("0")}}, "b": {shared}})
 		expect("a/0")
 		shared.groups <- []*targetgroup.Group{group("x"), nil}
 		shared.groups <- []*targetgroup.Group{group("y")}

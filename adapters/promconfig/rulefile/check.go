@@ -74,8 +74,10 @@ func checkTemplateSizes(text []byte) error {
 	_ = yaml.Unmarshal(text, &file) // Prometheus' parser reports the errors, with their lines.
 	for _, g := range file.Groups {
 		for i, r := range g.Rules {
-			if r.Alert != "" && (hasLargeTemplate(g.Labels) || hasLargeTemplate(r.Labels) || hasLargeTemplate(r.Annotations)) {
-				return fmt.Errorf("group %q, rule %d: a template has more than %d actions", g.Name, i+1, rule.TemplateActionsMax)
+			if r.Alert != "" &&
+				(hasLargeTemplate(g.Labels) || hasLargeTemplate(r.Labels) || hasLargeTemplate(r.Annotations)) {
+				return fmt.Errorf("group %q, rule %d: a template has more than %d actions",
+					g.Name, i+1, rule.TemplateActionsMax)
 			}
 		}
 	}

@@ -48,7 +48,9 @@ func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]r
 	}
 	groups := make([]rule.Group, 0, len(file.Groups))
 	for _, g := range file.Groups {
-		group := rule.Group{File: name, Name: g.Name, Interval: time.Duration(g.Interval), QueryOffset: d.QueryOffset, Limit: g.Limit}
+		group := rule.Group{
+			File: name, Name: g.Name, Interval: time.Duration(g.Interval), QueryOffset: d.QueryOffset, Limit: g.Limit,
+		}
 		if group.Interval == 0 {
 			group.Interval = d.Interval
 		}
@@ -81,7 +83,8 @@ func ParseWhole(name string, text []byte, enabled promconfig.Features) ([]rule.G
 	var first, second yaml.Node
 	d := yaml.NewDecoder(bytes.NewReader(text))
 	if d.Decode(&first) == nil && d.Decode(&second) == nil && second.Content[0].Tag != "!!null" {
-		return nil, fmt.Errorf("%s: line %d: only the rules before --- count; have one list of groups", name, second.Content[0].Line)
+		return nil, fmt.Errorf("%s: line %d: only the rules before --- count; have one list of groups",
+			name, second.Content[0].Line)
 	}
 	return groups, nil
 }

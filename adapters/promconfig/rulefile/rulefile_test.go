@@ -26,13 +26,17 @@ groups:
 `
 	groups, err := rulefile.Parse("rules/a.yml", []byte(text), rulefile.Defaults{QueryOffset: time.Second})
 	want := []rule.Group{
-		{File: "rules/a.yml", Name: "web", Interval: 30 * time.Second, QueryOffset: 10 * time.Second, Limit: 5, Rules: []rule.Rule{
-			{Record: "load:max", Expression: "max(load)", Labels: map[string]string{"team": "a", "level": "low"}},
-			{
-				Alert: "High", Expression: "load > 5", For: time.Minute, KeepFiringFor: 2 * time.Minute,
-				Labels: map[string]string{"team": "a", "level": "high"}, Annotations: map[string]string{"summary": "{{ $value }}"},
+		{
+			File: "rules/a.yml", Name: "web", Interval: 30 * time.Second, QueryOffset: 10 * time.Second, Limit: 5,
+			Rules: []rule.Rule{
+				{Record: "load:max", Expression: "max(load)", Labels: map[string]string{"team": "a", "level": "low"}},
+				{
+					Alert: "High", Expression: "load > 5", For: time.Minute, KeepFiringFor: 2 * time.Minute,
+					Labels:      map[string]string{"team": "a", "level": "high"},
+					Annotations: map[string]string{"summary": "{{ $value }}"},
+				},
 			},
-		}},
+		},
 		{File: "rules/a.yml", Name: "db", Interval: time.Minute, QueryOffset: time.Second},
 	}
 	if err != nil || !reflect.DeepEqual(groups, want) {
@@ -60,9 +64,11 @@ func TestErrorsNameTheLine(t *testing.T) {
 func TestSecondDocumentIsRejected(t *testing.T) {
 	const one = "groups:\n- name: a\n"
 	for text, want := range map[string]string{
-		"": "", one: "", "---\n" + one + "---\n": "", one + "---\n# nothing\n": "", one + "---\n" + one: "a.yml: line 4: only the rules before ---",
+		"": "", one: "", "---\n" + one + "---\n": "", one + "---\n# nothing\n": "",
+		one + "---\n" + one: "a.yml: line 4: only the rules before ---",
 	} {
-		if _, err := rulefile.ParseWhole("a.yml", []byte(text), promconfig.Features{}); (err == nil) != (want == "") || err != nil && !strings.HasPrefix(err.Error(), want) {
+		if _, err := rulefile.ParseWhole("a.yml", []byte(text), promconfig.Features{}); (err == nil) != (want == "") ||
+			err != nil && !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}

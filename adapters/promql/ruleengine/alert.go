@@ -19,7 +19,9 @@ func mayQuery(text string) bool {
 }
 
 // errSlow is returned for a rule that has more alerts than it can expand in time.
-var errSlow = fault.New(fault.Timeout, "rule_slow", "there was no time to expand the templates of all its alerts; make it match fewer series, or run fewer queries in its templates")
+var errSlow = fault.New(fault.Timeout, "rule_slow",
+	"there was no time to expand the templates of all its alerts; make it match fewer series, "+
+		"or run fewer queries in its templates")
 
 // Alert implements outbound.RuleEngine.
 func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (rule.Alerts, error) {
@@ -39,7 +41,8 @@ func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time
 		a := rule.Alert{Labels: f.Metric.Map(), Annotations: make(map[string]string, len(r.Annotations)), Value: f.F}
 		delete(a.Labels, model.MetricNameLabel)
 		for key, text := range r.Labels {
-			if a.Labels[key] = expand(text); a.Labels[key] == "" {
+			a.Labels[key] = expand(text)
+			if a.Labels[key] == "" {
 				delete(a.Labels, key)
 			}
 		}

@@ -19,7 +19,9 @@ func TestAlertEndsInTime(t *testing.T) {
 	queries := 0
 	e := newEngine(func(ctx context.Context, text string, _ time.Time) (promql.Vector, error) {
 		if text == "up" {
-			return promql.Vector{{Metric: labels.FromStrings("job", "a")}, {Metric: labels.FromStrings("job", "b")}}, nil
+			return promql.Vector{
+				{Metric: labels.FromStrings("job", "a")}, {Metric: labels.FromStrings("job", "b")},
+			}, nil
 		}
 		queries++
 		cancel(late)

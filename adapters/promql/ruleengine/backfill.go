@@ -22,7 +22,8 @@ var _ outbound.BackfillEngine = (*Engine)(nil)
 const lookback = 5 * time.Minute
 
 // errAnchored rejects expressions whose results depend on the start or end of the range.
-var errAnchored = fault.New(fault.Unprocessable, "rule_anchored", "its expression has the modifier @, so it cannot be backfilled")
+var errAnchored = fault.New(fault.Unprocessable, "rule_anchored",
+	"its expression has the modifier @, so it cannot be backfilled")
 
 // Lookback implements outbound.BackfillEngine.
 func (e *Engine) Lookback(r *rule.Rule) (time.Duration, error) {
@@ -49,50 +50,55 @@ func (e *Engine) Lookback(r *rule.Rule) (time.Duration, error) {
 	}
 	const at = 1 << 50 // milliseconds
 	when := time.UnixMilli(at)
-	earliest, _ := promql.FindMinMaxTime(&parser.EvalStmt{Expr: expression, Start: when, End: when, LookbackDelta: lookback})
+	earliest, _ := promql.FindMinMaxTime(&parser.EvalStmt{
+		Expr: expression, Start: when, End: when, LookbackDelta: lookback,
+	})
 	return max(0, time.Duration(at-earliest)*time.Millisecond), nil
 }
 
 // RecordRange implements outbound.BackfillEngine.
-func (e *Engine) RecordRange(ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error {
+func (e *Engine) RecordRange(
+	ctx context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error,
+) error {
 	name, err := r.RecordedMetric()
 	if err != nil {
 		return err
 	}
-	return e.config.Querier.Matrix(ctx, r.Expression, from.Add(-g.QueryOffset), to.Add(-g.QueryOffset), g.Interval, func(found promql.Matrix) error {
-		same := map[string][]int{} // indexes of input series, by the output series they map to
-		outputs := make([]metric.Series, len(found))
-		for i, f := range found {
-			series, err := seriesOf(name, f.Metric, r)
-			if err != nil {
-				return err
+	return e.config.Querier.Matrix(ctx, r.Expression, from.Add(-g.QueryOffset), to.Add(-g.QueryOffset), g.Interval,
+		func(found promql.Matrix) error {
+			same := map[string][]int{} // indexes of input series, by the output series they map to
+			outputs := make([]metric.Series, len(found))
+			for i, f := range found {
+				series, err := seriesOf(name, f.Metric, r)
+				if err != nil {
+					return err
+				}
+				outputs[i] = series
+				same[series.Key()] = append(same[series.Key()], i)
 			}
-			outputs[i] = series
-			same[series.Key()] = append(same[series.Key()], i)
-		}
-		for i, series := range outputs {
-			sources := same[series.Key()]
-			if sources[0] != i {
-				continue
-			}
-			c := rule.SeriesResult{Series: series}
-			for _, source := range sources {
-				if c.Points, err = e.appendPoints(c.Points, &found[source]); err != nil {
+			for i, series := range outputs {
+				sources := same[series.Key()]
+				if sources[0] != i {
+					continue
+				}
+				c := rule.SeriesResult{Series: series}
+				for _, source := range sources {
+					if c.Points, err = e.appendPoints(c.Points, &found[source]); err != nil {
+						return err
+					}
+				}
+				slices.SortFunc(c.Points, func(a, b rule.Point) int { return int(a.At - b.At) })
+				for k := 1; k < len(c.Points); k++ {
+					if c.Points[k].At == c.Points[k-1].At {
+						return errDuplicateLabels
+					}
+				}
+				if err := use(c); err != nil {
 					return err
 				}
 			}
-			slices.SortFunc(c.Points, func(a, b rule.Point) int { return int(a.At - b.At) })
-			for k := 1; k < len(c.Points); k++ {
-				if c.Points[k].At == c.Points[k-1].At {
-					return errDuplicateLabels
-				}
-			}
-			if err := use(c); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+			return nil
+		})
 }
 
 // seriesOf returns the series that a rule records for a result with the given labels.

@@ -51,8 +51,9 @@ func (b *budget) funcs() texttemplate.FuncMap {
 	return texttemplate.FuncMap{
 		valueFunc: b.value, emitFunc: b.emit, stepFunc: b.step, depthFunc: b.descend,
 		"printf": b.printf, "args": b.args, "match": b.match, "reReplaceAll": b.replaceAll,
-		"print": b.boundVariadic(fmt.Sprint), "println": b.boundVariadic(fmt.Sprintln), "html": b.boundVariadic(texttemplate.HTMLEscaper),
-		"js": b.boundVariadic(texttemplate.JSEscaper), "urlquery": b.boundVariadic(texttemplate.URLQueryEscaper),
+		"print": b.boundVariadic(fmt.Sprint), "println": b.boundVariadic(fmt.Sprintln),
+		"html": b.boundVariadic(texttemplate.HTMLEscaper),
+		"js":   b.boundVariadic(texttemplate.JSEscaper), "urlquery": b.boundVariadic(texttemplate.URLQueryEscaper),
 	}
 }
 

@@ -56,7 +56,8 @@ func New(c Config) *Engine {
 }
 
 // errDuplicateLabels rejects results that differ only in labels that the rule overrides.
-var errDuplicateLabels = fault.New(fault.Unprocessable, "rule_labels", "vector contains metrics with the same labelset after applying rule labels")
+var errDuplicateLabels = fault.New(fault.Unprocessable, "rule_labels",
+	"vector contains metrics with the same labelset after applying rule labels")
 
 // Record implements outbound.RuleEngine.
 func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) ([]rule.Sample, error) {

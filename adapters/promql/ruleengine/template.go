@@ -60,7 +60,8 @@ func (t *templates) expander(ctx context.Context, f promql.Sample) func(string) 
 		}
 		if err != nil {
 			reason := err.Error()
-			return "<error expanding template: " + strings.ToValidUTF8(reason[:min(len(reason), errorBytesMax)], "") + ">"
+			return "<error expanding template: " + strings.ToValidUTF8(reason[:min(len(reason), errorBytesMax)],
+				"") + ">"
 		}
 		free = max(0, free-len(expanded))
 		return expanded

@@ -50,9 +50,11 @@ func expand(t rapid.TB, text string) string {
 func TestTemplatesExpandAsInPrometheus(t *testing.T) {
 	leaves := []string{
 		"text", `"\`, "{ {{- $value}}", "{{/* c */}}", "{{$labels}}", "{{$labels.none}}", "{{$value | humanize}}",
-		`{{printf "%5.2f %q %*d" $value $labels.job 3 7}}`, `{{print 1 "a" nil | js | html | urlquery}}`, `{{toTime 1}}`,
+		`{{printf "%5.2f %q %*d" $value $labels.job 3 7}}`,
+		`{{print 1 "a" nil | js | html | urlquery}}`, `{{toTime 1}}`,
 		`{{(query "q" | sortByLabel "job" | first).Labels.job}}`, `{{query "q" | first | value}}`, `{{(args 1).arg5}}`,
-		`{{reReplaceAll "(.)" "$1$1" "ab"}}`, `{{match "a+" "caat"}}`, `{{match "(" ""}}`, `{{$x := 1.5}}{{$x = 'a'}}{{$x}}`,
+		`{{reReplaceAll "(.)" "$1$1" "ab"}}`, `{{match "a+" "caat"}}`, `{{match "(" ""}}`,
+		`{{$x := 1.5}}{{$x = 'a'}}{{$x}}`,
 		`{{and 0 (humanize "x")}}`, `{{(toTime 1).Format "2006"}}`, `{{toDuration 90}}`, `{{template "t" (args 2)}}`,
 		`{{template "u"}}`, `{{range 5}}{{if eq . 1}}{{continue}}{{else if gt . 2}}{{break}}{{end}}{{.}}{{end}}`,
 	}
@@ -68,7 +70,8 @@ func TestTemplatesExpandAsInPrometheus(t *testing.T) {
 		return fmt.Sprintf(rapid.SampledFrom(blocks).Draw(r, "block"), draw(r, depth-1), draw(r, depth-1))
 	}
 	rapid.Check(t, func(r *rapid.T) {
-		text := `{{define "t"}}<{{.arg0}}>{{end}}{{define "u"}}{{.}}{{end}}` + draw(r, rapid.IntRange(0, 3).Draw(r, "depth"))
+		text := `{{define "t"}}<{{.arg0}}>{{end}}{{define "u"}}{{.}}{{end}}` + draw(r,
+			rapid.IntRange(0, 3).Draw(r, "depth"))
 		const variables = "{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}" +
 			"{{$externalURL := .ExternalURL}}{{$value := .Value}}"
 		data := template.AlertTemplateData(map[string]string{"job": "b"}, nil, "", promql.Sample{F: 1234.5})

@@ -68,7 +68,9 @@ type snapshotOfMember struct {
 
 func newCluster(t *testing.T, limits Limits, ids ...uint64) *testCluster {
 	t.Helper()
-	c := &testCluster{t: t, limits: limits, members: map[uint64]*member{}, now: time.Second, snapshots: map[string]snapshotOfMember{}}
+	c := &testCluster{
+		t: t, limits: limits, members: map[uint64]*member{}, now: time.Second, snapshots: map[string]snapshotOfMember{},
+	}
 	founding, err := Membership(ids...)
 	if err != nil {
 		t.Fatal(err)

@@ -111,7 +111,8 @@ func changesOf(step cluster.Step) (changes []*raftpb.ConfChangeSingle) {
 	return changes
 }
 
-var errNotTransferred = fault.New(fault.Unavailable, "leadership_kept", "the other replica did not become leader; try again")
+var errNotTransferred = fault.New(fault.Unavailable, "leadership_kept",
+	"the other replica did not become leader; try again")
 
 // transfer requests a leadership transfer and waits until this replica is no longer the leader. If ctx ends first it
 // cancels the transfer, because the message that starts the other replica's election may have been lost.

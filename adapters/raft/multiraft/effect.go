@@ -28,8 +28,8 @@ type Effects struct {
 	// WantSnapshot requests a snapshot from the state machine, because a follower needs one that is newer than the last
 	// SnapshotMade. The request is repeated until there is one.
 	WantSnapshot bool
-	// Offered, when not nil, is a snapshot that was offered to a follower, as it is every few seconds until the follower
-	// has it. Keep its data, or report SnapshotGone.
+	// Offered, when not nil, is a snapshot that was offered to a follower, as it is every few seconds until the
+	// follower has it. Keep its data, or report SnapshotGone.
 	Offered *Snapshot
 	// LogLost is true when the log has lost entries that this replica acknowledged. It is the replica's last effect,
 	// and pending requests get no result. Remove the replica and replace it under a new id.

@@ -57,7 +57,8 @@ func parseEnvelope(data []byte) (logTime time.Duration, commands [][]byte, err e
 	commands = make([][]byte, count)
 	lengths := rest
 	for range count {
-		if _, rest, ok = takeUvarint(rest); !ok {
+		_, rest, ok = takeUvarint(rest)
+		if !ok {
 			return 0, nil, errEnvelope
 		}
 	}

@@ -52,7 +52,9 @@ func (n *Node) shardSpec(c ShardConfig) replicaSpec {
 }
 
 func metaSpec(c MetaConfig) replicaSpec {
-	return replicaSpec{group: MetaGroup, id: c.ReplicaID, founders: c.Founders, applied: c.Applied, apply: c.Applier.ApplyMeta}
+	return replicaSpec{
+		group: MetaGroup, id: c.ReplicaID, founders: c.Founders, applied: c.Applied, apply: c.Applier.ApplyMeta,
+	}
 }
 
 // Add starts the replica of one more shard. Errors are those of New, and Conflict when the shard has a replica here.
@@ -71,7 +73,9 @@ func (n *Node) Remove(id GroupID) {
 	if g == nil {
 		return
 	}
-	n.groups.Store(newGroupSet(slices.DeleteFunc(slices.Clone(n.groups.Load().list), func(have *group) bool { return have == g })))
+	n.groups.Store(newGroupSet(slices.DeleteFunc(slices.Clone(n.groups.Load().list), func(have *group) bool {
+		return have == g
+	})))
 	g.close()
 	// Wait for the step, the log write and the apply that started before close.
 	for _, busy := range []interface {
@@ -179,7 +183,9 @@ func (n *Node) recover(replicas []replicaSpec) ([]*group, error) {
 			Group: r.group, Log: n.cfg.Log, Recovery: recoveries[i], ReadNonce: n.cfg.Entropy.Uint64(),
 			RetentionBudget: func() uint64 { return n.retentionBudget(r.group) },
 			DiskShort:       n.cfg.DiskShort,
-			Limits:          n.cfg.Limits, Logger: raftLogger{n.cfg.Logger.With().Stringer("raft_group", r.group).Logger()},
+			Limits:          n.cfg.Limits, Logger: raftLogger{
+				n.cfg.Logger.With().Stringer("raft_group", r.group).Logger(),
+			},
 		})
 		if err != nil {
 			return nil, err

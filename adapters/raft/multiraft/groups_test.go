@@ -111,7 +111,8 @@ func TestMetaGroupRunsWithShards(t *testing.T) {
 		if err != nil || string(outcome) != "did c" {
 			t.Fatalf("outcome %q, %v", outcome, err)
 		}
-		if c, leads := rig.node.Configuration(cluster.MetaGroup()); !leads || len(c.Members) != 1 || !c.Members[0].CaughtUp {
+		if c, leads := rig.node.Configuration(cluster.MetaGroup()); !leads || len(c.Members) != 1 ||
+			!c.Members[0].CaughtUp {
 			t.Fatalf("configuration %+v, %v", c, leads)
 		}
 		rig.node.DurableMeta(machine.state[999].Index)
@@ -120,7 +121,8 @@ func TestMetaGroupRunsWithShards(t *testing.T) {
 			t.Fatalf("truncated to %d, want %d", got, machine.state[999].Index)
 		}
 		rig.node.Remove(MetaGroup)
-		if _, err := rig.node.ProposeMeta(t.Context(), nil); rig.node.LeadsMeta() || !errors.Is(err, outbound.ErrNotProposed) {
+		if _, err := rig.node.ProposeMeta(t.Context(), nil); rig.node.LeadsMeta() ||
+			!errors.Is(err, outbound.ErrNotProposed) {
 			t.Fatalf("meta group after its removal: %v", err)
 		}
 		if err := rig.node.AddMeta(*cfg.Meta); fault.KindOf(err) != fault.Corrupt {

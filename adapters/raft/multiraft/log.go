@@ -72,5 +72,6 @@ type LogWrite struct {
 
 // IsEmpty reports whether the write changes nothing.
 func (w *LogWrite) IsEmpty() bool {
-	return !w.Destroy && w.Create == nil && w.Reset == nil && w.HardState == nil && len(w.Entries) == 0 && w.Truncate == nil
+	return !w.Destroy && w.Create == nil && w.Reset == nil && w.HardState == nil && len(w.Entries) == 0 &&
+		w.Truncate == nil
 }

@@ -53,7 +53,9 @@ func BenchmarkProposeDurable(b *testing.B) {
 func withDisk(b *testing.B, observer multiraft.Observer, do func(*multiraft.Node)) {
 	b.Helper()
 	log, err := raftlog.Open(raftlog.Options{
-		Dir: filepath.Join(b.TempDir(), "log"), FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(err error) { panic(err) },
+		Dir: filepath.Join(b.TempDir(), "log"), FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(err error) {
+			panic(err)
+		},
 	})
 	if err != nil {
 		b.Fatal(err)

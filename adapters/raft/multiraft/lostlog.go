@@ -83,7 +83,8 @@ func (r *Replica) conflictsWithApplied(m *raftpb.Message) bool {
 // acksBeyondLog reports whether a follower acknowledges entries that this leader does not have. Such a follower has
 // committed entries that the quorum has lost, and raft would count them as this leader's.
 func (r *Replica) acksBeyondLog(m *raftpb.Message) bool {
-	return m.GetType() == raftpb.MsgAppResp && r.role == raft.StateLeader && m.GetTerm() == r.term && !m.GetReject() && m.GetIndex() > r.view.last
+	return m.GetType() == raftpb.MsgAppResp && r.role == raft.StateLeader && m.GetTerm() == r.term && !m.GetReject() &&
+		m.GetIndex() > r.view.last
 }
 
 // markDiverged stops a replica that has committed entries which the quorum has lost. The entries are kept.
@@ -98,7 +99,9 @@ func (r *Replica) markDiverged() {
 func (r *Replica) retire(committed uint64, out *Effects) {
 	at := LogPoint{Index: committed, Term: r.hardState.term}
 	r.retired = &Append{Write: LogWrite{
-		Group: r.group, Reset: &at, HardState: &raftpb.HardState{Term: new(at.Term), Vote: new(uint64(0)), Commit: new(at.Index)},
+		Group: r.group, Reset: &at, HardState: &raftpb.HardState{
+			Term: new(at.Term), Vote: new(uint64(0)), Commit: new(at.Index),
+		},
 	}}
 	out.Appends = append(out.Appends, r.retired)
 	r.role, r.leader, r.settled = raft.StateFollower, raft.None, false

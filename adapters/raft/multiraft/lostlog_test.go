@@ -42,9 +42,13 @@ func TestLostLogTailRetiresReplica(t *testing.T) {
 		t.Errorf("status %+v, want neither a vote nor a leader", s)
 	}
 	// It no longer responds to a candidate.
-	vote := &raftpb.Message{Type: raftpb.MsgVote.Enum(), From: new(l.id), To: new(lost.id), Term: new(uint64(99)), LogTerm: new(uint64(99)), Index: new(uint64(99))}
+	vote := &raftpb.Message{
+		Type: raftpb.MsgVote.Enum(), From: new(l.id), To: new(lost.id), Term: new(uint64(99)), LogTerm: new(uint64(99)),
+		Index: new(uint64(99)),
+	}
 	var out Effects
-	if err := lost.core.Step(c.now, []Event{Receive{Message: vote}, Tick{Count: 4 * electionTicks}}, &out); err != nil || len(out.Send)+len(out.Appends) > 0 {
+	if err := lost.core.Step(c.now, []Event{Receive{Message: vote}, Tick{Count: 4 * electionTicks}},
+		&out); err != nil || len(out.Send)+len(out.Appends) > 0 {
 		t.Errorf("a retired replica sends %v and writes %v (%v), want nothing", out.Send, out.Appends, err)
 	}
 	// Nor does it run after a restart.
@@ -96,7 +100,8 @@ func TestLostLogTailIsResentWhenQuorumNeedsReplica(t *testing.T) {
 				write()
 				c.wantDone(l, Ticket(len(want)-1), nil, "did "+want[len(want)-1])
 			}
-			if c.pass(heartbeatTicks); test.stored {
+			c.pass(heartbeatTicks)
+			if test.stored {
 				lost.checkpoint()
 				write()
 			}
@@ -105,20 +110,23 @@ func TestLostLogTailIsResentWhenQuorumNeedsReplica(t *testing.T) {
 			lost.cutLog(begin + 2)
 			c.start(lost)
 			for ticket := Ticket(100); l.core.Status().Leads; ticket++ {
-				if c.step(l, Propose{Ticket: ticket, Command: []byte("no majority")}); ticket > 200 {
+				c.step(l, Propose{Ticket: ticket, Command: []byte("no majority")})
+				if ticket > 200 {
 					t.Fatal("the leader stays without a majority")
 				}
 				c.pass(1)
 			}
 			next := c.leader()
 			if next != l || lost.retired {
-				t.Fatalf("member %d leads, retired %v; want the one that has all entries, and no other replica", next.id, lost.retired)
+				t.Fatalf("member %d leads, retired %v; want the one that has all entries, and no other replica",
+					next.id, lost.retired)
 			}
 			c.step(l, Propose{Ticket: 300, Command: []byte("after")})
 			c.pass(ignoredHeartbeatsMax * heartbeatTicks)
 			c.wantDone(l, 300, nil, "did after")
 			if !slices.Equal(lost.applied, l.applied) || !slices.Equal(lost.applied[:acknowledged], want) {
-				t.Errorf("the replica has %q, the leader %q, want what was acknowledged: %q", lost.applied, l.applied, want)
+				t.Errorf("the replica has %q, the leader %q, want what was acknowledged: %q",
+					lost.applied, l.applied, want)
 			}
 		})
 	}
@@ -143,7 +151,8 @@ func TestReplicaWithLostEntriesVotesOnlyForItsLeader(t *testing.T) {
 	c.pass(heartbeatTicks)
 	l.down, lags.cut = true, false
 	for range 20 * electionTicks {
-		if c.pass(1); lags.core.Status().Leads || lost.core.Status().Leads {
+		c.pass(1)
+		if lags.core.Status().Leads || lost.core.Status().Leads {
 			t.Fatal("replicas that lack acknowledged entries have elected a leader")
 		}
 	}
@@ -190,7 +199,10 @@ func TestReplicaDivergesWhenQuorumLosesEntries(t *testing.T) {
 			c.step(l, Read{Ticket: 60})
 			c.pass(2 * electionTicks)
 			if _, completed := l.reads[60]; completed || !l.diverged || next.down || lags.down || lost.down {
-				t.Fatalf("read completed %v, diverged %v, want a replica that stops before it serves the read, and others that keep running", completed, l.diverged)
+				t.Fatalf(
+					"read completed %v, diverged %v, want a replica that stops before it serves the read, "+
+						"and others that keep running", completed, l.diverged,
+				)
 			}
 			c.wantApplied(l, slices.Repeat([]string{"acknowledged"}, 9)...)
 			c.step(next, Propose{Ticket: 51, Command: []byte("newer")})

@@ -59,8 +59,9 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg:   cfg,
 		ready: make(chan *group, groupsMax), toApply: make(chan *group, groupsMax),
-		makes: make(chan *group, groupsMax), renewals: make(chan *group, groupsMax), fetches: make(chan *group, groupsMax),
-		idle: make(chan struct{}, 1),
+		makes: make(chan *group, groupsMax), renewals: make(chan *group, groupsMax),
+		fetches: make(chan *group, groupsMax),
+		idle:    make(chan struct{}, 1),
 	}
 	n.log.init(n)
 	n.groups.Store(newGroupSet(nil))

@@ -52,7 +52,8 @@ func (n *Node) finishStep() {
 	more := o.steps.Add(-1) > 0
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.mu.waited++; more && o.mu.waited < stepsWaitedMax {
+	o.mu.waited++
+	if more && o.mu.waited < stepsWaitedMax {
 		return
 	}
 	for _, m := range o.mu.messages {

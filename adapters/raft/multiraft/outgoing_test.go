@@ -23,7 +23,8 @@ func proposeEach(ctx context.Context, t *testing.T, n *Node, shards ...shard.ID)
 	completed := make([]int, len(shards))
 	n.ProposeEach(ctx, commands, func(i int, outcome []byte, err error) {
 		completed[i]++
-		if errs[i] = err; (err == nil) != (string(outcome) == "did x") {
+		errs[i] = err
+		if (err == nil) != (string(outcome) == "did x") {
 			t.Errorf("shard %d: %q, %v", shards[i], outcome, err)
 		}
 	})
@@ -69,7 +70,8 @@ func TestWritesWaitForOtherSteps(t *testing.T) {
 	l := &n.log
 	l.init(&n)
 	stepped := func(more bool) {
-		if n.out.steps.Store(1); more {
+		n.out.steps.Store(1)
+		if more {
 			n.out.steps.Add(1)
 		}
 		n.finishStep()
@@ -82,22 +84,27 @@ func TestWritesWaitForOtherSteps(t *testing.T) {
 			return false
 		}
 	}
-	if stepped(false); woken() {
+	stepped(false)
+	if woken() {
 		t.Error("woken without a write")
 	}
 	l.add(nil, []*Append{{}})
-	if stepped(true); woken() {
+	stepped(true)
+	if woken() {
 		t.Error("woken while others are stepped")
 	}
-	if stepped(false); !woken() {
+	stepped(false)
+	if !woken() {
 		t.Error("not woken after the last step")
 	}
 	for range stepsWaitedMax - 1 {
-		if stepped(true); woken() {
+		stepped(true)
+		if woken() {
 			t.Fatal("woken too soon")
 		}
 	}
-	if stepped(true); !woken() {
+	stepped(true)
+	if !woken() {
 		t.Errorf("not woken after %d steps", stepsWaitedMax)
 	}
 }

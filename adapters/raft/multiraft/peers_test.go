@@ -103,7 +103,10 @@ func (s *copyingSnapshots) Make(_ context.Context, g GroupID) (Snapshot, error) 
 		}
 		state.Membership = founding
 	}
-	return Snapshot{Index: state.Index, Term: state.Term, Membership: state.Membership, Manifest: fmt.Append(nil, len(a.commands[id]))}, nil
+	return Snapshot{
+		Index: state.Index, Term: state.Term, Membership: state.Membership,
+		Manifest: fmt.Append(nil, len(a.commands[id])),
+	}, nil
 }
 
 func (*copyingSnapshots) Renew(context.Context, GroupID, Snapshot) bool { return true }
@@ -124,7 +127,8 @@ func (s *copyingSnapshots) Fetch(_ context.Context, g GroupID, from uint64, snap
 	s.fetched[g] = fetchedSnapshot{
 		commands: slices.Clone(source.commands[id][:n]),
 		state: outbound.AppliedState{
-			Index: snapshot.Index, Term: snapshot.Term, LogTime: source.state[id].LogTime, Membership: snapshot.Membership,
+			Index: snapshot.Index, Term: snapshot.Term, LogTime: source.state[id].LogTime,
+			Membership: snapshot.Membership,
 		},
 	}
 	return nil
@@ -155,7 +159,9 @@ func newNetworkWithFounders(t *testing.T, shards int, limits Limits, founders ..
 }
 
 // newAdjustedNetwork calls adjust before each node starts.
-func newAdjustedNetwork(t *testing.T, shards int, limits Limits, founders []uint64, adjust func(*network, uint64, *Config)) *network {
+func newAdjustedNetwork(
+	t *testing.T, shards int, limits Limits, founders []uint64, adjust func(*network, uint64, *Config),
+) *network {
 	t.Helper()
 	net := &network{t: t, cut: map[uint64]bool{}}
 	var configs []Config
@@ -395,7 +401,8 @@ func TestLeadershipTransferIsReported(t *testing.T) {
 		if err := net.rigs[from].node.Change(ctx, cluster.ShardGroup(0), transfer); err != nil {
 			t.Fatal(err)
 		}
-		if err := net.rigs[from].node.Change(ctx, cluster.ShardGroup(0), transfer); !errors.Is(err, outbound.ErrNotProposed) {
+		if err := net.rigs[from].node.Change(ctx, cluster.ShardGroup(0), transfer); !errors.Is(err,
+			outbound.ErrNotProposed) {
 			t.Fatalf("handing over twice: %v", err)
 		}
 		time.Sleep(time.Second) // fake time
@@ -435,15 +442,16 @@ func TestPacedShardsOccupyNoApplyWorker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const shards = 5 // more than workers
 		waiting, room := make(chan struct{}, 1000), make(chan struct{})
-		net := newAdjustedNetwork(t, shards, Limits{}, []uint64{1, 2, 3}, func(net *network, replica uint64, c *Config) {
-			if replica == 3 {
-				net.setCut(replica, true)
-				c.Pace = func(context.Context) {
-					waiting <- struct{}{}
-					<-room
+		net := newAdjustedNetwork(t, shards, Limits{}, []uint64{1, 2, 3},
+			func(net *network, replica uint64, c *Config) {
+				if replica == 3 {
+					net.setCut(replica, true)
+					c.Pace = func(context.Context) {
+						waiting <- struct{}{}
+						<-room
+					}
 				}
-			}
-		})
+			})
 		for id := range shard.ID(shards) {
 			net.propose(id, "missed")
 		}

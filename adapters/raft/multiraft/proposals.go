@@ -64,7 +64,8 @@ func (r *Replica) propose(e Propose, out *Effects) {
 		rejected = outbound.ErrNotProposed
 	case len(e.Command) > r.limits.CommandBytesMax:
 		rejected = errCommandTooLarge.WithDetail("limit", r.limits.CommandBytesMax)
-	case len(p.waiting) >= r.limits.ProposalsWaitingMax, p.waitingBytes+len(e.Command) > r.limits.ProposalsWaitingBytesMax:
+	case len(p.waiting) >= r.limits.ProposalsWaitingMax,
+		p.waitingBytes+len(e.Command) > r.limits.ProposalsWaitingBytesMax:
 		rejected = errQueueFull
 	}
 	if rejected != nil {

@@ -73,7 +73,8 @@ type requestOf[T any] struct {
 func newStorm(t *testing.T, seed uint64) *faultRun {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 1))
-	limits := Limits{TrailingEntriesMax: uint64(1 + rng.IntN(20)), CacheBytesMax: 1 + rng.IntN(2000), EntriesInFlightMax: 1 + rng.IntN(4), ApplyBytesMax: 1 + rng.IntN(100)}
+	limits := Limits{TrailingEntriesMax: uint64(1 + rng.IntN(20)), CacheBytesMax: 1 +
+		rng.IntN(2000), EntriesInFlightMax: 1 + rng.IntN(4), ApplyBytesMax: 1 + rng.IntN(100)}
 	s := &faultRun{rng: rng, loss: rng.Float64() * 0.3}
 	s.testCluster = newCluster(t, limits, 1, 2, 3)
 	s.ids = []uint64{1, 2, 3}
@@ -143,7 +144,8 @@ func (s *faultRun) propose(m *member) {
 
 func (s *faultRun) read(m *member) {
 	s.ticket++
-	s.reads = append(s.reads, requestOf[[]string]{reads: m.reads, readAt: m.readAt, ticket: s.ticket, what: s.acknowledged()})
+	s.reads = append(s.reads,
+		requestOf[[]string]{reads: m.reads, readAt: m.readAt, ticket: s.ticket, what: s.acknowledged()})
 	s.step(m, Read{Ticket: s.ticket})
 }
 
@@ -220,7 +222,8 @@ func (s *faultRun) check() {
 			s.t.Fatalf("%s is there %d times", a.what, seen[a.what])
 		case ok && d.Err == nil && seen[a.what] != 1:
 			s.t.Fatalf("%s was acknowledged and is lost", a.what)
-		case ok && d.Err == outbound.ErrNotProposed && seen[a.what] != 0: //nolint:errorlint // the core returns the sentinel itself
+		case ok && d.Err == outbound.ErrNotProposed &&
+			seen[a.what] != 0: //nolint:errorlint // the core returns the sentinel itself
 			s.t.Fatalf("%s was rejected but applied", a.what)
 		}
 	}

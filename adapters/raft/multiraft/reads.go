@@ -95,7 +95,8 @@ func (r *Replica) readConfirmed(s raft.ReadState, out *Effects) {
 			continue
 		}
 		q.requested = append(q.requested[:i], q.requested[i+1:]...)
-		if a.index = s.Index; a.index < a.known {
+		a.index = s.Index
+		if a.index < a.known {
 			r.markDiverged() // the leader does not know what was committed before the request
 			return
 		}

@@ -117,10 +117,12 @@ func (r *Recovery) alignLog(termAtApplied uint64) error {
 		return err
 	}
 	voters := members.GetVoters()
-	needed := len(voters) <= 2 && slices.Contains(voters, r.Stored.Identity.ReplicaID) && len(members.GetVotersOutgoing()) == 0
+	needed := len(voters) <= 2 && slices.Contains(voters, r.Stored.Identity.ReplicaID) &&
+		len(members.GetVotersOutgoing()) == 0
 	if contradicts || !needed {
 		return fault.Newf(fault.Corrupt, "log_lost",
-			"the log of %s has lost its end: it ends at entry %d, but entry %d was applied", r.Write.Group, r.Stored.Last, at.Index)
+			"the log of %s has lost its end: it ends at entry %d, but entry %d was applied",
+			r.Write.Group, r.Stored.Last, at.Index)
 	}
 	isNew := r.Stored.Last <= foundingPoint.Index && r.Stored.HardState.GetTerm() <= foundingPoint.Term
 	r.TailLost = len(voters) == 1 && !isNew // a new log continues the data after a restore

@@ -39,7 +39,8 @@ func TestRecoverState(t *testing.T) {
 			return
 		}
 		if r.NeedsSnapshot != want.snapshot || r.Applied.Index != want.applied {
-			t.Fatalf("%s: snapshot=%v applied=%d, want %v %d", name, r.NeedsSnapshot, r.Applied.Index, want.snapshot, want.applied)
+			t.Fatalf("%s: snapshot=%v applied=%d, want %v %d", name, r.NeedsSnapshot, r.Applied.Index, want.snapshot,
+				want.applied)
 		}
 		if r.TailLost != want.shortened {
 			t.Errorf("%s: shortened %v, want %v", name, r.TailLost, want.shortened)
@@ -79,11 +80,13 @@ func TestRecoverState(t *testing.T) {
 		want{applied: 5, commit: 8, term: 2, vote: 1})
 	f("state lost, log whole", LogState{Truncated: founded, Last: 9, HardState: hard(2, 8)}, at(0, 0), 1,
 		want{applied: 1, commit: 8, term: 2, vote: 1})
-	f("log of the only voter ends before the state", LogState{Truncated: founded, Last: 5, HardState: hard(2, 5)}, at(8, 3), 0,
+	f("log of the only voter ends before the state", LogState{Truncated: founded, Last: 5, HardState: hard(2, 5)},
+		at(8, 3), 0,
 		want{applied: 8, commit: 8, term: 3, vote: 0, reset: LogPoint{Index: 8, Term: 3}, shortened: true})
 	f("log has another entry there", LogState{Truncated: founded, Last: 9, HardState: hard(4, 5)}, at(8, 3), 2,
 		want{kind: fault.Corrupt})
-	f("new log for the state of a single replica", LogState{Truncated: founded, Last: 1, HardState: hard(1, 1)}, at(8, 3), 0,
+	f("new log for the state of a single replica", LogState{Truncated: founded, Last: 1, HardState: hard(1, 1)},
+		at(8, 3), 0,
 		want{applied: 8, commit: 8, term: 3, vote: 0, reset: LogPoint{Index: 8, Term: 3}})
 	of := func(voters ...uint64) AppliedPoint {
 		p := at(8, 3)
@@ -92,9 +95,11 @@ func TestRecoverState(t *testing.T) {
 		}
 		return p
 	}
-	f("log of one voter of two ends before the state", LogState{Truncated: founded, Last: 5, HardState: hard(3, 5)}, of(1, 2), 0,
+	f("log of one voter of two ends before the state", LogState{Truncated: founded, Last: 5, HardState: hard(3, 5)},
+		of(1, 2), 0,
 		want{applied: 8, commit: 8, term: 3, vote: 1, reset: LogPoint{Index: 8, Term: 3}})
-	f("log of one voter of three ends before the state", LogState{Truncated: founded, Last: 5, HardState: hard(3, 5)}, of(1, 2, 3), 0,
+	f("log of one voter of three ends before the state", LogState{Truncated: founded, Last: 5, HardState: hard(3, 5)},
+		of(1, 2, 3), 0,
 		want{kind: fault.Corrupt})
 	f("log of a learner ends before the state", LogState{Truncated: founded, Last: 5, HardState: hard(3, 5)}, of(2), 0,
 		want{kind: fault.Corrupt})
@@ -108,6 +113,7 @@ func TestRecoverState(t *testing.T) {
 		want{kind: fault.Corrupt})
 	joined := LogIdentity{ReplicaID: 4}
 	f("just joined", LogState{Identity: joined}, at(0, 0), 0, want{})
-	f("joined, membership lost", LogState{Identity: joined, Truncated: LogPoint{8, 3}, Last: 8, HardState: hard(3, 8)}, at(8, 3), 3,
+	f("joined, membership lost", LogState{Identity: joined, Truncated: LogPoint{8, 3}, Last: 8, HardState: hard(3, 8)},
+		at(8, 3), 3,
 		want{kind: fault.Corrupt})
 }

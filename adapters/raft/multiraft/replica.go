@@ -115,7 +115,8 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	rec := c.Recovery
 	if rec.NeedsSnapshot {
 		return nil, fault.Newf(fault.Corrupt, "snapshot_needed",
-			"the log of %s starts at %d but its state ends at %d; it needs a snapshot", c.Group, rec.Stored.First(), rec.Applied.Index)
+			"the log of %s starts at %d but its state ends at %d; it needs a snapshot",
+			c.Group, rec.Stored.First(), rec.Applied.Index)
 	}
 	if err := c.Limits.validate(); err != nil {
 		return nil, err
@@ -145,7 +146,8 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r.retention = retention{budget: c.RetentionBudget, diskShort: c.DiskShort, durable: rec.Applied.Index}
 	r.view = &view{
 		log: c.Log, group: c.Group, hardState: rec.Stored.HardState, confState: confState,
-		truncated: rec.Stored.Truncated, last: rec.Stored.Last, bytesMax: c.Limits.CacheBytesMax, snapshot: r.offerSnapshot,
+		truncated: rec.Stored.Truncated, last: rec.Stored.Last, bytesMax: c.Limits.CacheBytesMax,
+		snapshot: r.offerSnapshot,
 	}
 	r.node, err = raft.NewRawNode(r.raftConfig(c.Logger))
 	if err != nil {
@@ -216,7 +218,8 @@ func (r *Replica) Step(now time.Duration, events []Event, out *Effects) (err err
 		}
 	}
 	for {
-		if out.Diverged = r.diverged; r.diverged {
+		out.Diverged = r.diverged
+		if r.diverged {
 			return nil
 		}
 		r.proposeWaiting(out)
@@ -335,5 +338,6 @@ func (r *Replica) step(m *raftpb.Message) {
 
 // isSoleVoter reports whether this replica is the only voter of its Raft group.
 func (r *Replica) isSoleVoter() bool {
-	return len(r.confState.GetVoters()) == 1 && r.confState.GetVoters()[0] == r.id && len(r.confState.GetVotersOutgoing()) == 0
+	return len(r.confState.GetVoters()) == 1 && r.confState.GetVoters()[0] == r.id &&
+		len(r.confState.GetVotersOutgoing()) == 0
 }

@@ -309,7 +309,8 @@ func TestMembersChangeOneByOne(t *testing.T) {
 
 func (c *testCluster) change(l *member, ticket Ticket, kind raftpb.ConfChangeType, id uint64) {
 	c.t.Helper()
-	c.step(l, ChangeMembership{Ticket: ticket, Changes: []*raftpb.ConfChangeSingle{{Type: kind.Enum(), NodeId: new(id)}}})
+	c.step(l,
+		ChangeMembership{Ticket: ticket, Changes: []*raftpb.ConfChangeSingle{{Type: kind.Enum(), NodeId: new(id)}}})
 	c.pass(3)
 	c.wantDone(l, ticket, nil, "")
 }
@@ -375,7 +376,8 @@ func TestVoteIsPersistedBeforeResponse(t *testing.T) {
 	m := c.members[1]
 	m.holdAppends = true
 	c.step(m, Receive{&raftpb.Message{
-		Type: raftpb.MsgVote.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(5)), Index: new(uint64(9)), LogTerm: new(uint64(4)),
+		Type: raftpb.MsgVote.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(5)),
+		Index: new(uint64(9)), LogTerm: new(uint64(4)),
 	}})
 	if len(c.wire) != 0 || len(m.heldAppends) != 1 {
 		t.Fatalf("%d messages and %d writes, want only the write", len(c.wire), len(m.heldAppends))

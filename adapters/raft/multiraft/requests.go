@@ -31,7 +31,9 @@ func (n *Node) propose(ctx context.Context, id GroupID, command []byte) ([]byte,
 	}
 	since := n.cfg.Clock.Monotonic()
 	deadline := n.deadline(ctx, since)
-	outcome, err := n.request(ctx, g, func(t Ticket) Event { return Propose{Ticket: t, Command: command, Deadline: deadline} })
+	outcome, err := n.request(ctx, g, func(t Ticket) Event {
+		return Propose{Ticket: t, Command: command, Deadline: deadline}
+	})
 	n.cfg.Observer.ProposalFinished(n.cfg.Clock.Monotonic()-since, err)
 	return outcome, err
 }
@@ -69,7 +71,9 @@ func (n *Node) offer(g *group, e Event, ticket Ticket, w *waiter) error {
 }
 
 // ProposeEach implements outbound.Replication.
-func (n *Node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, done func(i int, outcome []byte, err error)) {
+func (n *Node) ProposeEach(
+	ctx context.Context, commands []outbound.ShardCommand, done func(i int, outcome []byte, err error),
+) {
 	since := n.cfg.Clock.Monotonic()
 	deadline := n.deadline(ctx, since)
 	w := &waiter{results: make(chan result, len(commands))}
@@ -198,7 +202,8 @@ func (n *Node) fence(ctx context.Context, pending []*group) error {
 					failed = append(failed, shardOf(g))
 				}
 			}
-			return fmt.Errorf("wait for a leader to confirm a read: %w", outbound.WaitError(ctx, noReadLeader(failed, context.Cause(ctx))))
+			return fmt.Errorf("wait for a leader to confirm a read: %w",
+				outbound.WaitError(ctx, noReadLeader(failed, context.Cause(ctx))))
 		}
 	}
 	switch {

@@ -96,8 +96,10 @@ func TestRetentionIsBounded(t *testing.T) {
 		for range 20 {
 			c.writeAndFlush(1)
 			for _, m := range c.others(absent) {
-				if v := m.core.view; v.last > v.truncated.Index && m.log.Bytes(testGroup, v.truncated.Index+1, v.last+1) >= budget {
-					t.Fatalf("replica %d (leader: %v) keeps entries (%d, %d], more than the budget", m.id, m == leader, v.truncated.Index, v.last)
+				if v := m.core.view; v.last > v.truncated.Index &&
+					m.log.Bytes(testGroup, v.truncated.Index+1, v.last+1) >= budget {
+					t.Fatalf("replica %d (leader: %v) keeps entries (%d, %d], more than the budget",
+						m.id, m == leader, v.truncated.Index, v.last)
 				}
 			}
 		}
@@ -164,7 +166,8 @@ func TestSlowSnapshotIsFetchedOnce(t *testing.T) {
 		c.writeAndFlush(5)
 		c.finishFetch(late)
 		if c.leader() == leader || late.installed != 1 {
-			t.Fatalf("leader %d after %d, %d snapshots installed, want a new leader and 1", c.leader().id, leader.id, late.installed)
+			t.Fatalf("leader %d after %d, %d snapshots installed, want a new leader and 1",
+				c.leader().id, leader.id, late.installed)
 		}
 		c.wantCaughtUp(late, 1)
 	})
@@ -194,7 +197,8 @@ func TestLaggingReplicaIsNotCaughtUp(t *testing.T) {
 			c.step(slow, c.write(slow, a))
 		}
 		if slow.core.Status().CaughtUp {
-			t.Fatalf("round %d: caught up at %d, after %d, while the leader is at %d", round, slow.state.Index, before, leader.state.Index)
+			t.Fatalf("round %d: caught up at %d, after %d, while the leader is at %d",
+				round, slow.state.Index, before, leader.state.Index)
 		}
 	}
 	c.release(slow)

@@ -176,7 +176,8 @@ func (g *group) publish(members bool) {
 	status := g.core.Status()
 	g.solo.Store(status.Solo)
 	var configuration cluster.Configuration
-	if members = members || status.Settled != g.settled; members {
+	members = members || status.Settled != g.settled
+	if members {
 		configuration, _ = g.core.Configuration()
 	}
 	g.settled = status.Settled

@@ -54,7 +54,8 @@ func (t *sendDelay) observe(r *Replica, events []Event, out *Effects, nodeOf fun
 			changed = true
 		}
 	}
-	if t.ticks += ticks; changed {
+	t.ticks += ticks
+	if changed {
 		*t = sendDelay{leader: r.leader}
 	} else if ticks > 0 && t.ticks >= changeTicks && r.settled {
 		t.choose(r, nodeOf)
@@ -66,7 +67,8 @@ func (t *sendDelay) observe(r *Replica, events []Event, out *Effects, nodeOf fun
 func (t *sendDelay) choose(r *Replica, nodeOf func(uint64) string) {
 	var upToDate []uint64
 	r.node.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
-		if id != r.id && kind == raft.ProgressTypePeer && p.State == tracker.StateReplicate && r.now-r.lastContact[id] <= inactiveAfter {
+		if id != r.id && kind == raft.ProgressTypePeer && p.State == tracker.StateReplicate &&
+			r.now-r.lastContact[id] <= inactiveAfter {
 			upToDate = append(upToDate, id)
 		}
 	})

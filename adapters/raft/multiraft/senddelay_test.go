@@ -38,7 +38,8 @@ func TestOnlyEntriesOutsideQuorumAreDelayed(t *testing.T) {
 			}
 			net.Lock()
 			if took := time.Since(began); waits[quorum] != 0 || waits[deferred] != wantWait || took != wantTook {
-				t.Errorf("%s: entries wait %v and %v, and take %v; want 0 and %v, and %v", when, waits[quorum], waits[deferred], took, wantWait, wantTook)
+				t.Errorf("%s: entries wait %v and %v, and take %v; want 0 and %v, and %v",
+					when, waits[quorum], waits[deferred], took, wantWait, wantTook)
 			}
 			net.Unlock()
 			time.Sleep(3 * deferredWait) // fake time

@@ -43,7 +43,8 @@ func (n *Node) makeSnapshots(ctx context.Context) {
 			s, err := n.cfg.Snapshots.Make(ctx, g.id)
 			g.snapshots.making.Store(false)
 			if err != nil {
-				n.cfg.Logger.Warn().Err(err).Stringer("raft_group", g.id).Msg("cannot make a snapshot for a follower; it will be retried when needed")
+				n.cfg.Logger.Warn().Err(err).Stringer("raft_group", g.id).
+					Msg("cannot make a snapshot for a follower; it will be retried when needed")
 				continue
 			}
 			g.post(SnapshotMade{Snapshot: s})

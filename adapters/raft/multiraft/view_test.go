@@ -21,7 +21,8 @@ func TestAppliedEntriesAreCachedForFollowers(t *testing.T) {
 		}
 		v.markApplied(c.applied, c.alone)
 		if v.recentBytes < c.least || v.recentBytes > c.most {
-			t.Errorf("applied up to %d, alone=%v: %d bytes in memory, want %d to %d", c.applied, c.alone, v.recentBytes, c.least, c.most)
+			t.Errorf("applied up to %d, alone=%v: %d bytes in memory, want %d to %d",
+				c.applied, c.alone, v.recentBytes, c.least, c.most)
 		}
 	}
 }

@@ -14,8 +14,8 @@ import (
 // blobPolicy makes a flush write the data of entries to a blob file, so that compactions rewrite only keys and
 // references. Pebble ignores it in a store below FormatValueSeparation.
 func (s *Store) blobPolicy() pebble.ValueSeparationPolicy {
-	// A blob file holds entries of all Raft groups, which are truncated at different times, so about half of the data is
-	// garbage anyway. Rewrites are for files that a quiet shard or an absent replica pins.
+	// A blob file holds entries of all Raft groups, which are truncated at different times, so about half of the data
+	// is garbage anyway. Rewrites are for files that a quiet shard or an absent replica pins.
 	garbageRatio := 0.75
 	if !s.written.Load() {
 		// Pebble panics when a rewrite meets corruption. After the restart, Load must get to report it first.

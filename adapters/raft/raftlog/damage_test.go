@@ -38,7 +38,8 @@ func damageImage(t *testing.T, rng *rand.Rand) (image *vfs.MemFS, history []mode
 					data[j] = byte(rng.Uint32())
 				}
 				w.Entries = append(w.Entries, &raftpb.Entry{
-					Index: new(batch*2 + i + 1), Term: new(batch/10 + 1), Type: raftpb.EntryNormal.Enum(), Data: append(data, 'x'),
+					Index: new(batch*2 + i + 1), Term: new(batch/10 + 1), Type: raftpb.EntryNormal.Enum(),
+					Data: append(data, 'x'),
 				})
 			}
 			w.HardState = &raftpb.HardState{Term: new(batch/10 + 1), Vote: new(uint64(1)), Commit: new(batch * 2)}
@@ -268,7 +269,9 @@ func TestMissingNewestWALIsDetected(t *testing.T) {
 	}
 	w := multiraft.LogWrite{Group: 1, Create: &multiraft.LogIdentity{ReplicaID: 7, Founding: []byte("founding")}}
 	for index := uint64(1); len(logs(fs)) < 2; index++ {
-		w.Entries = []*raftpb.Entry{{Index: new(index), Term: new(uint64(1)), Type: raftpb.EntryNormal.Enum(), Data: make([]byte, 1000)}}
+		w.Entries = []*raftpb.Entry{
+			{Index: new(index), Term: new(uint64(1)), Type: raftpb.EntryNormal.Enum(), Data: make([]byte, 1000)},
+		}
 		if err := store.Write([]multiraft.LogWrite{w}); err != nil {
 			t.Fatal(err)
 		}

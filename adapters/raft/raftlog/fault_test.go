@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// powerCut is a file system that simulates a power cut at its n-th write or sync: image is what is on disk then. The file
-// system itself goes on working, because the test cannot stop the store in the middle of a call.
+// powerCut is a file system that simulates a power cut at its n-th write or sync: image is what is on disk then. The
+// file system itself goes on working, because the test cannot stop the store in the middle of a call.
 type powerCut struct {
 	vfs.FS
 	mem *vfs.MemFS

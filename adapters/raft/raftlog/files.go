@@ -72,7 +72,9 @@ func (p privateFS) ReuseForWrite(from, name string, category vfs.DiskWriteCatego
 }
 
 // OpenReadWrite implements vfs.FS.
-func (p privateFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
+func (p privateFS) OpenReadWrite(
+	name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption,
+) (vfs.File, error) {
 	f, err := p.FS.OpenReadWrite(name, category, opts...)
 	return private(name, f, err)
 }
@@ -113,8 +115,8 @@ func private(name string, f vfs.File, err error) (vfs.File, error) {
 // markerPrefix starts the names of the files that mark Pebble's current manifest.
 const markerPrefix = "marker."
 
-// newestLogMarker is the name of the marker with the number of the newest write-ahead log. Stores of release 301cb36 have
-// none until they are opened.
+// newestLogMarker is the name of the marker with the number of the newest write-ahead log. Stores of release 301cb36
+// have none until they are opened.
 const newestLogMarker = "newest-log"
 
 // logSuffix ends the names of Pebble's write-ahead logs.

@@ -19,7 +19,9 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 // TestGolden pins the encoding of every record.
 func TestGolden(t *testing.T) {
 	t.Parallel()
-	entry := &raftpb.Entry{Index: new(uint64(258)), Term: new(uint64(7)), Type: raftpb.EntryConfChangeV2.Enum(), Data: []byte("data")}
+	entry := &raftpb.Entry{
+		Index: new(uint64(258)), Term: new(uint64(7)), Type: raftpb.EntryConfChangeV2.Enum(), Data: []byte("data"),
+	}
 	value := make([]byte, entryHeaderBytes, entryHeaderBytes+len(entry.GetData()))
 	putEntryHeader(value, entry)
 	var got bytes.Buffer
@@ -28,12 +30,17 @@ func TestGolden(t *testing.T) {
 		key, value []byte
 	}{
 		{"entry", appendEntryKey(nil, 5, 258), append(value, entry.GetData()...)},
-		{"hard state", appendKey(nil, 5, kindHardState), encodeHardState(&raftpb.HardState{Term: new(uint64(7)), Vote: new(uint64(2)), Commit: new(uint64(257))})},
-		{"identity", appendKey(nil, 5, kindIdentity), encodeIdentity(multiraft.LogIdentity{ReplicaID: 2, Founding: []byte("founding")})},
+		{"hard state", appendKey(nil, 5, kindHardState), encodeHardState(&raftpb.HardState{
+			Term: new(uint64(7)), Vote: new(uint64(2)), Commit: new(uint64(257)),
+		})},
+		{"identity", appendKey(nil, 5, kindIdentity), encodeIdentity(multiraft.LogIdentity{
+			ReplicaID: 2, Founding: []byte("founding"),
+		})},
 		{"truncation", appendKey(nil, 5, kindTruncation), encodePoint(multiraft.LogPoint{Index: 200, Term: 6})},
 		{"layout", appendKey(nil, storeGroup, kindLayout), encodeLayout(layoutVersion)},
 	} {
-		fmt.Fprintf(&got, "%s\n\tkey   %s\n\tvalue %s\n", record.name, hex.EncodeToString(record.key), hex.EncodeToString(record.value))
+		fmt.Fprintf(&got, "%s\n\tkey   %s\n\tvalue %s\n", record.name, hex.EncodeToString(record.key),
+			hex.EncodeToString(record.value))
 	}
 	const golden = "testdata/records.golden"
 	if *rewrite {

@@ -49,7 +49,8 @@ func (m model) write(w multiraft.LogWrite) {
 		g.state.HardState = w.HardState
 	}
 	if len(w.Entries) > 0 {
-		g.entries = append(append([]*raftpb.Entry(nil), g.entries[:w.Entries[0].GetIndex()-g.state.First()]...), w.Entries...)
+		g.entries = append(append([]*raftpb.Entry(nil), g.entries[:w.Entries[0].GetIndex()-g.state.First()]...),
+			w.Entries...)
 	}
 	if w.Truncate != nil {
 		g.entries = append([]*raftpb.Entry(nil), g.entries[w.Truncate.Index-g.state.Truncated.Index:]...)
@@ -85,12 +86,16 @@ func drawWrite(t *rapid.T, m model, id multiraft.GroupID) multiraft.LogWrite {
 	w := multiraft.LogWrite{Group: id}
 	after := m.clone() // as far as w is drawn
 	if after[id].state.Identity.ReplicaID == 0 {
-		w.Create = &multiraft.LogIdentity{ReplicaID: rapid.Uint64Min(1).Draw(t, "replica"), Founding: []byte("founding")}
+		w.Create = &multiraft.LogIdentity{
+			ReplicaID: rapid.Uint64Min(1).Draw(t, "replica"), Founding: []byte("founding"),
+		}
 		after.write(multiraft.LogWrite{Group: id, Create: w.Create})
 	}
 	term := rapid.Uint64Range(1, 9).Draw(t, "term")
 	if rapid.IntRange(0, 19).Draw(t, "reset") == 0 {
-		w.Reset = &multiraft.LogPoint{Index: after[id].state.Last + rapid.Uint64Range(0, 5).Draw(t, "ahead"), Term: term}
+		w.Reset = &multiraft.LogPoint{
+			Index: after[id].state.Last + rapid.Uint64Range(0, 5).Draw(t, "ahead"), Term: term,
+		}
 		after.write(multiraft.LogWrite{Group: id, Reset: w.Reset})
 	}
 	state := after[id].state
@@ -250,7 +255,8 @@ func TestCrashWhileWriting(t *testing.T) {
 			UnsyncedDataPercent: rapid.IntRange(0, 100).Draw(rt, "unsynced"),
 			RNG:                 rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 1)),
 		}
-		store := openAt(rt, cut, cluster.LogBlobs.Level()-cluster.FormatLevel(rapid.IntRange(0, 1).Draw(rt, "levels below")))
+		store := openAt(rt, cut,
+			cluster.LogBlobs.Level()-cluster.FormatLevel(rapid.IntRange(0, 1).Draw(rt, "levels below")))
 		before, after := model{}, model{}
 		for cut.image() == nil {
 			before = after.clone()

@@ -120,7 +120,8 @@ func checkState(state *multiraft.LogState, first, last uint64) error {
 		}
 		state.Last = last
 	}
-	if state.Identity.ReplicaID == 0 && (last != 0 || state.HardState != nil || state.Truncated != multiraft.LogPoint{}) {
+	if state.Identity.ReplicaID == 0 &&
+		(last != 0 || state.HardState != nil || state.Truncated != multiraft.LogPoint{}) {
 		return corruptf("the identity record is missing")
 	}
 	if commit := state.HardState.GetCommit(); commit > state.Last {
@@ -136,7 +137,8 @@ func (s *Store) Entries(group multiraft.GroupID, lo, hi, bytesMax uint64) (entri
 		return nil, err
 	}
 	if lo < state.First() || hi <= lo || hi > state.Last+1 {
-		return nil, fmt.Errorf("read entries [%d, %d) of %s: the log holds [%d, %d]", lo, hi, group, state.First(), state.Last)
+		return nil, fmt.Errorf("read entries [%d, %d) of %s: the log holds [%d, %d]",
+			lo, hi, group, state.First(), state.Last)
 	}
 	defer recoverBlobCorruption(&err)
 	it, err := s.db.NewIter(&pebble.IterOptions{

@@ -29,7 +29,9 @@ func TestSmallNodeKeepsLogSmall(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "log")
 	files := removals{FS: PrivateFS(), seen: make(chan struct{}, 1)}
 	s, err := Open(Options{
-		Dir: dir, FS: files, Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }, Features: cluster.LogBlobs.Level(),
+		Dir: dir, FS: files, Log: zerolog.Nop(), Fatal: func(err error) {
+			t.Error(err)
+		}, Features: cluster.LogBlobs.Level(),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +61,8 @@ func TestSmallNodeKeepsLogSmall(t *testing.T) {
 		}
 		var truncations []multiraft.LogWrite
 		for id := range multiraft.GroupID(groups) {
-			truncations = append(truncations, multiraft.LogWrite{Group: id, Truncate: &multiraft.LogPoint{Index: last, Term: 1}})
+			truncations = append(truncations,
+				multiraft.LogWrite{Group: id, Truncate: &multiraft.LogPoint{Index: last, Term: 1}})
 		}
 		write(truncations...)
 		if err := s.db.Flush(); err != nil {
@@ -140,7 +143,8 @@ func TestIdleStoreDoesNotPoll(t *testing.T) {
 	}
 	defer func() { _ = s.Close() }()
 	stacks := make([]byte, 1<<20)
-	if stacks = stacks[:runtime.Stack(stacks, true)]; bytes.Contains(stacks, []byte("periodicGranter")) {
+	stacks = stacks[:runtime.Stack(stacks, true)]
+	if bytes.Contains(stacks, []byte("periodicGranter")) {
 		t.Error("Pebble looks for compactions all the time")
 	}
 }

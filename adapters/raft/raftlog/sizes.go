@@ -29,7 +29,9 @@ func (s *Store) Bytes(group multiraft.GroupID, lo, hi uint64) uint64 {
 
 // search returns the position of the first mark at or after index.
 func (x *sizeIndex) search(index uint64) int {
-	i, _ := slices.BinarySearchFunc(x.marks, index, func(m mark, index uint64) int { return cmp.Compare(m.index, index) })
+	i, _ := slices.BinarySearchFunc(x.marks, index, func(m mark, index uint64) int {
+		return cmp.Compare(m.index, index)
+	})
 	return i
 }
 

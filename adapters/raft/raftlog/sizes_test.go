@@ -33,5 +33,6 @@ func TestBytes(t *testing.T) {
 	f(multiraft.LogWrite{Entries: entriesOf(1, 100, 10_000)}, 21, 61, 400)
 	f(multiraft.LogWrite{Entries: entriesOf(51, 50, 2000)}, 1, 101, 600) // replaces the tail
 	f(multiraft.LogWrite{Truncate: &multiraft.LogPoint{Index: 30, Term: 1}}, 31, 101, 300)
-	f(multiraft.LogWrite{Reset: &multiraft.LogPoint{Index: 40, Term: 1}, Entries: entriesOf(41, 20, 10_000)}, 41, 61, 200)
+	f(multiraft.LogWrite{Reset: &multiraft.LogPoint{Index: 40, Term: 1}, Entries: entriesOf(41, 20, 10_000)},
+		41, 61, 200)
 }

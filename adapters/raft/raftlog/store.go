@@ -99,7 +99,8 @@ func Open(opts Options) (*Store, error) {
 	}
 	lock, err := pebble.LockDirectory(opts.Dir, opts.FS)
 	if err != nil {
-		return nil, fault.Wrap(err, fault.Conflict, "log_in_use", "the log in "+opts.Dir+" is in use by another process")
+		return nil, fault.Wrap(err, fault.Conflict, "log_in_use",
+			"the log in "+opts.Dir+" is in use by another process")
 	}
 	s := &Store{fatal: opts.Fatal, features: opts.Features, lock: lock}
 	s.mu.groups = make(map[multiraft.GroupID]multiraft.LogState)

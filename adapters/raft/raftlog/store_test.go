@@ -25,7 +25,8 @@ func entriesOf(first, count uint64, size int) []*raftpb.Entry {
 	entries := make([]*raftpb.Entry, count)
 	for i := range entries {
 		entries[i] = &raftpb.Entry{
-			Index: new(first + uint64(i)), Term: new(uint64(1)), Type: raftpb.EntryNormal.Enum(), Data: make([]byte, size),
+			Index: new(first + uint64(i)), Term: new(uint64(1)), Type: raftpb.EntryNormal.Enum(),
+			Data: make([]byte, size),
 		}
 	}
 	return entries
@@ -53,8 +54,10 @@ func TestDiskFailureStopsStore(t *testing.T) {
 				var armed, told atomic.Bool
 				o := options(t, errorfs.Wrap(newFS(t), errorfs.InjectorFunc(func(o errorfs.Op) error {
 					syncing := op == errorfs.OpFileSyncData &&
-						(o.Kind == errorfs.OpFileSync || o.Kind == errorfs.OpFileSyncTo || o.Kind == errorfs.OpFileSyncData)
-					if strings.HasSuffix(o.Path, ".log") && (o.Kind == op || syncing) && armed.CompareAndSwap(true, false) {
+						(o.Kind == errorfs.OpFileSync || o.Kind == errorfs.OpFileSyncTo ||
+							o.Kind == errorfs.OpFileSyncData)
+					if strings.HasSuffix(o.Path, ".log") && (o.Kind == op || syncing) &&
+						armed.CompareAndSwap(true, false) {
 						return cause
 					}
 					return nil
@@ -87,7 +90,8 @@ func TestDiskFullCallback(t *testing.T) {
 	t.Parallel()
 	var full, tableFull, told atomic.Bool
 	o := options(t, errorfs.Wrap(newFS(t), errorfs.InjectorFunc(func(o errorfs.Op) error {
-		if o.Kind == errorfs.OpFileWrite && (full.Load() || strings.HasSuffix(o.Path, ".sst") && tableFull.Swap(false)) {
+		if o.Kind == errorfs.OpFileWrite &&
+			(full.Load() || strings.HasSuffix(o.Path, ".sst") && tableFull.Swap(false)) {
 			return syscall.ENOSPC
 		}
 		return nil
@@ -208,7 +212,8 @@ func TestTruncationReturnsSpace(t *testing.T) {
 	// Tables are deleted in the background: small writes give it time.
 	var used int64
 	for range 20_000 {
-		if used = diskBytes(t, fs, o.Dir); used <= wantMax {
+		used = diskBytes(t, fs, o.Dir)
+		if used <= wantMax {
 			return
 		}
 		if err := store.Write([]multiraft.LogWrite{{HardState: &raftpb.HardState{Term: new(uint64(1))}}}); err != nil {
@@ -256,7 +261,8 @@ func BenchmarkWrite(b *testing.B) {
 				var writes []multiraft.LogWrite
 				for g := range min(groups, writers) {
 					count := uint64(writers / min(groups, writers))
-					writes = append(writes, multiraft.LogWrite{Group: multiraft.GroupID(g), Entries: entriesOf(next[g]+1, count, 1<<10)})
+					writes = append(writes,
+						multiraft.LogWrite{Group: multiraft.GroupID(g), Entries: entriesOf(next[g]+1, count, 1<<10)})
 					next[g] += count
 				}
 				if err := store.Write(writes); err != nil {

@@ -16,7 +16,8 @@ const (
 	tableWriteBytes = 128 << 10
 )
 
-// tableFile buffers the writes to a table or blob file. It must wrap vfs.OnDiskFull, which retries writes but not syncs.
+// tableFile buffers the writes to a table or blob file. It must wrap vfs.OnDiskFull, which retries writes but not
+// syncs.
 type tableFile struct {
 	vfs.File
 	buffer *bufio.Writer

@@ -83,7 +83,9 @@ func stage(batch *pebble.Batch, state multiraft.LogState, w *multiraft.LogWrite)
 		if state.Identity.ReplicaID != 0 {
 			return state, fmt.Errorf("replica %d exists already", state.Identity.ReplicaID)
 		}
-		state.Identity = multiraft.LogIdentity{ReplicaID: w.Create.ReplicaID, Founding: append([]byte(nil), w.Create.Founding...)}
+		state.Identity = multiraft.LogIdentity{
+			ReplicaID: w.Create.ReplicaID, Founding: append([]byte(nil), w.Create.Founding...),
+		}
 		if err := batch.Set(appendKey(nil, w.Group, kindIdentity), encodeIdentity(state.Identity), nil); err != nil {
 			return state, err
 		}

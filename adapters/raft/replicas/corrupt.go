@@ -63,7 +63,8 @@ func (m *Manager) MarkCorrupt(id shard.ID) { m.corrupt.add(cluster.ShardGroup(id
 func (m *Manager) logLost(id multiraft.GroupID) {
 	group := raftGroup(id)
 	m.c.Logger.Error().Stringer("raft_group", group).
-		Msg("the Raft log has lost its newest entries, as after a power cut or when an older copy of the disk was restored; the cluster replaces the replica")
+		Msg("the Raft log has lost its newest entries, as after a power cut or when an older copy of the disk was " +
+			"restored; the cluster replaces the replica")
 	m.corrupt.add(group, 0)
 }
 
@@ -76,7 +77,8 @@ func (m *Manager) markDiverged(id multiraft.GroupID) {
 func (m *Manager) logTailLost(id multiraft.GroupID) {
 	group := raftGroup(id)
 	m.c.Logger.Error().Stringer("raft_group", group).
-		Msg("the Raft log has lost its newest entries, as after a power loss on a disk that ignores fsync; the only replica continues with its data, and the newest samples may be lost")
+		Msg("the Raft log has lost its newest entries, as after a power loss on a disk that ignores fsync; " +
+			"the only replica continues with its data, and the newest samples may be lost")
 	m.tailLost.add(group, 0)
 }
 

@@ -86,13 +86,15 @@ func TestCorruptReplicaIsReplaced(t *testing.T) {
 	if err := start(t, m, 0, 1); err != nil {
 		t.Fatalf("the second start=%v, want nil: the replica waits to be replaced", err)
 	}
-	if _, running := m.Raft().Shard(0); running || !slices.Equal(m.Corrupt(), []cluster.RaftGroup{cluster.ShardGroup(0)}) {
+	if _, running := m.Raft().Shard(0); running ||
+		!slices.Equal(m.Corrupt(), []cluster.RaftGroup{cluster.ShardGroup(0)}) {
 		t.Fatalf("running=%v, Corrupt=%v, want false and shard 0", running, m.Corrupt())
 	}
 	if err := m.Start(t.Context(), cluster.ShardGroup(0), 2, nil); err != nil {
 		t.Fatal(err)
 	}
-	if got := m.Replicas(); !maps.Equal(got, map[cluster.RaftGroup]cluster.ReplicaID{cluster.ShardGroup(0): 2}) || len(m.Corrupt()) > 0 {
+	if got := m.Replicas(); !maps.Equal(got, map[cluster.RaftGroup]cluster.ReplicaID{cluster.ShardGroup(0): 2}) ||
+		len(m.Corrupt()) > 0 {
 		t.Errorf("Replicas=%v, Corrupt=%v, want replica 2 and none", got, m.Corrupt())
 	}
 }
@@ -111,7 +113,8 @@ func TestLogEndsBeforeData(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if r.machine.restored[0].Index != 7 || m.Replayed() != 4 || !slices.Equal(m.TailLost(), []cluster.RaftGroup{cluster.ShardGroup(0)}) {
+	if r.machine.restored[0].Index != 7 || m.Replayed() != 4 ||
+		!slices.Equal(m.TailLost(), []cluster.RaftGroup{cluster.ShardGroup(0)}) {
 		t.Errorf("shard 0 continues from %d, Replayed=%d, Shortened=%v; want 7, the 4 entries of shard 1, and shard 0",
 			r.machine.restored[0].Index, m.Replayed(), m.TailLost())
 	}
@@ -119,8 +122,10 @@ func TestLogEndsBeforeData(t *testing.T) {
 	r.logged(t, 0, 3, 5)
 	r.store(t, 0, 7, 1, 2, 3)
 	m = r.restart(t)
-	if err := start(t, m, 0, 1); !errors.Is(err, ErrLogLost) || !slices.Equal(m.Corrupt(), []cluster.RaftGroup{cluster.ShardGroup(0)}) {
-		t.Errorf("one of three: start=%v, Corrupt=%v; want log_lost, and that the cluster replaces the replica", err, m.Corrupt())
+	if err := start(t, m, 0, 1); !errors.Is(err, ErrLogLost) ||
+		!slices.Equal(m.Corrupt(), []cluster.RaftGroup{cluster.ShardGroup(0)}) {
+		t.Errorf("one of three: start=%v, Corrupt=%v; want log_lost, and that the cluster replaces the replica",
+			err, m.Corrupt())
 	}
 }
 
@@ -136,7 +141,8 @@ func TestOnlyRecoverableReplicaIsReplaced(t *testing.T) {
 	}
 	m.logLost(multiraft.GroupOf(0))
 	m.markDiverged(multiraft.GroupOf(1))
-	if !slices.Equal(m.Corrupt(), []cluster.RaftGroup{cluster.ShardGroup(0)}) || !slices.Equal(m.Diverged(), []cluster.RaftGroup{cluster.ShardGroup(1)}) {
+	if !slices.Equal(m.Corrupt(), []cluster.RaftGroup{cluster.ShardGroup(0)}) ||
+		!slices.Equal(m.Diverged(), []cluster.RaftGroup{cluster.ShardGroup(1)}) {
 		t.Errorf("Corrupt=%v, Apart=%v, want shard 0 and shard 1", m.Corrupt(), m.Diverged())
 	}
 	for id := range shard.ID(2) {
@@ -153,7 +159,8 @@ func TestSingleNodeWithLostDataNeedsBackup(t *testing.T) {
 	r := newRig(t)
 	r.logged(t, 0, 5, 9)
 	m := r.restart(t, func(c *Config) { c.SingleNode = true })
-	if err := start(t, m, 0, 1); fault.KindOf(err) != fault.Corrupt || !strings.Contains(err.Error(), "restore DATA_DIR from a backup") {
+	if err := start(t, m, 0, 1); fault.KindOf(err) != fault.Corrupt ||
+		!strings.Contains(err.Error(), "restore DATA_DIR from a backup") {
 		t.Errorf("start=%v, want Corrupt and the advice to restore a backup", err)
 	}
 	if len(m.Corrupt()) > 0 {
@@ -215,7 +222,9 @@ func TestLostLog(t *testing.T) {
 }
 
 func TestOpenLogDetectsLostLog(t *testing.T) {
-	options := raftlog.Options{Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }}
+	options := raftlog.Options{Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Fatal: func(err error) {
+		t.Error(err)
+	}}
 	if _, err := OpenLog(options, true); !errors.Is(err, ErrLogLost) {
 		t.Errorf("an empty log of a node that had replicas: %v, want ErrLogLost", err)
 	}

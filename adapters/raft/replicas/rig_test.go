@@ -35,7 +35,9 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	log, err := OpenLog(raftlog.Options{Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }}, false)
+	log, err := OpenLog(raftlog.Options{Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Fatal: func(err error) {
+		t.Error(err)
+	}}, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,8 +58,10 @@ func (r *rig) restart(t *testing.T, changes ...func(*Config)) *Manager {
 	c := Config{
 		Raft: multiraft.Config{Clock: clock, Timer: clock, Entropy: system.Entropy{}},
 		Log:  r.log, Storage: r.storage, Machine: r.machine, Meta: &r.meta, Founding: []byte(`"founding"`),
-		NewMetaMachine: func(state outbound.AppliedState) (MetaMachine, error) { return &metaMachine{applied: state}, nil },
-		Logger:         zerolog.Nop(),
+		NewMetaMachine: func(state outbound.AppliedState) (MetaMachine, error) {
+			return &metaMachine{applied: state}, nil
+		},
+		Logger: zerolog.Nop(),
 	}
 	for _, change := range changes {
 		change(&c)
@@ -103,7 +107,8 @@ func (r *rig) logged(t *testing.T, id shard.ID, truncated, last uint64) {
 		writes = append(writes, multiraft.LogWrite{Group: group, Entries: []*raftpb.Entry{entry}})
 	}
 	if truncated > 1 {
-		writes = append(writes, multiraft.LogWrite{Group: group, Truncate: &multiraft.LogPoint{Index: truncated, Term: 1}})
+		writes = append(writes,
+			multiraft.LogWrite{Group: group, Truncate: &multiraft.LogPoint{Index: truncated, Term: 1}})
 	}
 	if err := r.log.Write(writes); err != nil {
 		t.Fatal(err)
@@ -187,7 +192,9 @@ func (m *metaMachine) Install(_ context.Context, state outbound.AppliedState) er
 }
 
 // copySnapshot writes a snapshot's data to w.
-func copySnapshot(ctx context.Context, from outbound.Snapshots, id shard.ID, manifest []byte, w outbound.SnapshotWriter) error {
+func copySnapshot(
+	ctx context.Context, from outbound.Snapshots, id shard.ID, manifest []byte, w outbound.SnapshotWriter,
+) error {
 	data, err := from.OpenSnapshot(ctx, id, manifest)
 	if err != nil {
 		return err

@@ -77,7 +77,9 @@ func (s snapshots) makeMeta() (multiraft.Snapshot, error) {
 		return multiraft.Snapshot{}, errNoReplica
 	}
 	state := (*machine).Applied()
-	manifest, err := json.Marshal(metaManifest{Format: metaManifestFormat, LogTime: state.LogTime, State: state.Machine})
+	manifest, err := json.Marshal(metaManifest{
+		Format: metaManifestFormat, LogTime: state.LogTime, State: state.Machine,
+	})
 	if err != nil {
 		return multiraft.Snapshot{}, fmt.Errorf("encode meta snapshot: %w", err)
 	}
@@ -85,7 +87,9 @@ func (s snapshots) makeMeta() (multiraft.Snapshot, error) {
 }
 
 // describe returns the snapshot with its Raft configuration: the founding one when none was applied since.
-func (s snapshots) describe(group multiraft.GroupID, state outbound.AppliedState, manifest []byte) (multiraft.Snapshot, error) {
+func (s snapshots) describe(
+	group multiraft.GroupID, state outbound.AppliedState, manifest []byte,
+) (multiraft.Snapshot, error) {
 	if state.Membership == nil {
 		stored, err := s.m.c.Log.Load(group)
 		if err != nil {
@@ -93,7 +97,9 @@ func (s snapshots) describe(group multiraft.GroupID, state outbound.AppliedState
 		}
 		state.Membership = stored.Identity.Founding
 	}
-	return multiraft.Snapshot{Index: state.Index, Term: state.Term, Membership: state.Membership, Manifest: manifest}, nil
+	return multiraft.Snapshot{
+		Index: state.Index, Term: state.Term, Membership: state.Membership, Manifest: manifest,
+	}, nil
 }
 
 // Fetch implements multiraft.SnapshotStore.
@@ -104,7 +110,8 @@ func (s snapshots) Fetch(ctx context.Context, group multiraft.GroupID, from uint
 	}
 	node, known := s.m.c.Locate(group, from)
 	if !known {
-		return fault.Newf(fault.Unavailable, "node_unknown", "the node of replica %d of shard %s is unknown here", from, id)
+		return fault.Newf(fault.Unavailable, "node_unknown",
+			"the node of replica %d of shard %s is unknown here", from, id)
 	}
 	w, err := s.m.c.Storage.ReceiveSnapshot(ctx, id, offered.Manifest)
 	if err != nil {
@@ -114,7 +121,9 @@ func (s snapshots) Fetch(ctx context.Context, group multiraft.GroupID, from uint
 }
 
 // Install implements multiraft.SnapshotStore.
-func (s snapshots) Install(ctx context.Context, group multiraft.GroupID, offered multiraft.Snapshot) (outbound.AppliedState, error) {
+func (s snapshots) Install(
+	ctx context.Context, group multiraft.GroupID, offered multiraft.Snapshot,
+) (outbound.AppliedState, error) {
 	id, isShard := group.Shard()
 	if !isShard {
 		return s.installMeta(ctx, offered)
@@ -130,14 +139,16 @@ func (s snapshots) installMeta(ctx context.Context, offered multiraft.Snapshot) 
 	var manifest metaManifest
 	if err := json.Unmarshal(offered.Manifest, &manifest); err != nil || manifest.Format != metaManifestFormat {
 		return outbound.AppliedState{}, fault.Newf(fault.Corrupt, "invalid_snapshot",
-			"the meta snapshot has format %d; this program reads %d", manifest.Format, metaManifestFormat).WithCause(err)
+			"the meta snapshot has format %d; this program reads %d", manifest.Format, metaManifestFormat).
+			WithCause(err)
 	}
 	machine := s.m.meta.Load()
 	if machine == nil {
 		return outbound.AppliedState{}, errNoReplica
 	}
 	state := outbound.AppliedState{
-		Index: offered.Index, Term: offered.Term, LogTime: manifest.LogTime, Membership: offered.Membership, Machine: manifest.State,
+		Index: offered.Index, Term: offered.Term, LogTime: manifest.LogTime, Membership: offered.Membership,
+		Machine: manifest.State,
 	}
 	return state, (*machine).Install(ctx, state)
 }

@@ -41,8 +41,12 @@ func TestSnapshotOfAShard(t *testing.T) {
 			}
 			r := newRig(t)
 			m := r.restart(t, func(c *Config) {
-				c.Locate = func(_ multiraft.GroupID, replica uint64) (cluster.NodeID, bool) { return node, replica == 1 }
-				c.Fetch = func(ctx context.Context, from cluster.NodeID, id shard.ID, manifest []byte, w outbound.SnapshotWriter) error {
+				c.Locate = func(_ multiraft.GroupID, replica uint64) (cluster.NodeID, bool) {
+					return node, replica == 1
+				}
+				c.Fetch = func(
+					ctx context.Context, from cluster.NodeID, id shard.ID, manifest []byte, w outbound.SnapshotWriter,
+				) error {
 					if from != node {
 						t.Errorf("fetched from %s", from)
 					}
@@ -63,7 +67,9 @@ func TestSnapshotOfAShard(t *testing.T) {
 					t.Fatalf("Install=%+v, %v, want index 7", state, err)
 				}
 			} else {
-				reset := multiraft.LogWrite{Group: group, Reset: &multiraft.LogPoint{Index: made.Index, Term: made.Term}}
+				reset := multiraft.LogWrite{
+					Group: group, Reset: &multiraft.LogPoint{Index: made.Index, Term: made.Term},
+				}
 				if err := r.log.Write([]multiraft.LogWrite{reset}); err != nil {
 					t.Fatal(err)
 				}
@@ -95,7 +101,8 @@ func TestSnapshotOfTheMetaGroup(t *testing.T) {
 	if err := m.Start(t.Context(), cluster.MetaGroup(), 2, nil); err != nil {
 		t.Fatal(err)
 	}
-	if state, err := (snapshots{m}).Install(t.Context(), multiraft.MetaGroup, made); err != nil || state.Index != 7 || string(state.Machine) != `"founding"` {
+	if state, err := (snapshots{m}).Install(t.Context(), multiraft.MetaGroup, made); err != nil || state.Index != 7 ||
+		string(state.Machine) != `"founding"` {
 		t.Errorf("Install=%+v, %v, want the founding state at 7", state, err)
 	}
 	made.Manifest = []byte(`{"format":2}`)

@@ -12,7 +12,9 @@ import (
 )
 
 // Start implements outbound.ReplicaManager.
-func (m *Manager) Start(ctx context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID) error {
+func (m *Manager) Start(
+	ctx context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID,
+) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.running[group] == id {
@@ -64,7 +66,9 @@ func (m *Manager) Start(ctx context.Context, group cluster.RaftGroup, id cluster
 	return nil
 }
 
-func (m *Manager) startShard(ctx context.Context, id shard.ID, replica uint64, founders []uint64, stored multiraft.LogState) error {
+func (m *Manager) startShard(
+	ctx context.Context, id shard.ID, replica uint64, founders []uint64, stored multiraft.LogState,
+) error {
 	state, err := m.openShard(ctx, id)
 	if err != nil {
 		return fmt.Errorf("open storage: %w", err)
@@ -75,7 +79,8 @@ func (m *Manager) startShard(ctx context.Context, id shard.ID, replica uint64, f
 	if stored.Identity.ReplicaID != 0 && isBehind(state, stored) {
 		if m.c.SingleNode {
 			return fault.Newf(fault.Corrupt, "shard_behind_log",
-				"shard %v has its data up to entry %d, but its log starts after entry %d; restore DATA_DIR from a backup",
+				"shard %v has its data up to entry %d, but its log starts after entry %d; "+
+					"restore DATA_DIR from a backup",
 				id, state.Index, stored.Truncated.Index)
 		}
 		return fault.New(fault.Corrupt, "shard_behind_log",
@@ -136,5 +141,7 @@ func (m *Manager) startMeta(ctx context.Context, replica uint64, founders []uint
 		return err
 	}
 	m.meta.Store(&machine)
-	return m.raft.AddMeta(multiraft.MetaConfig{ReplicaID: replica, Founders: founders, Applied: state, Applier: machine})
+	return m.raft.AddMeta(multiraft.MetaConfig{
+		ReplicaID: replica, Founders: founders, Applied: state, Applier: machine,
+	})
 }

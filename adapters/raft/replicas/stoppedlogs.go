@@ -18,8 +18,8 @@ import (
 // StoppedLogs is a copy of the Raft logs of a stopped node.
 type StoppedLogs struct{ store *raftlog.Store }
 
-// OpenStoppedLogs copies the logs in folder to scratch, which must not exist, and opens the copy: opening logs writes to them. It
-// returns Corrupt if there are none. Close the result.
+// OpenStoppedLogs copies the logs in folder to scratch, which must not exist, and opens the copy: opening logs writes
+// to them. It returns Corrupt if there are none. Close the result.
 func OpenStoppedLogs(folder, scratch string) (*StoppedLogs, error) {
 	if _, err := os.Stat(folder); err != nil {
 		return nil, fault.Wrap(err, fault.Corrupt, "log_lost", "it has no Raft log")
@@ -27,7 +27,9 @@ func OpenStoppedLogs(folder, scratch string) (*StoppedLogs, error) {
 	if err := os.CopyFS(scratch, os.DirFS(folder)); err != nil {
 		return nil, fmt.Errorf("copy the Raft log: %w", err)
 	}
-	store, err := raftlog.Open(raftlog.Options{Dir: scratch, FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(error) {}})
+	store, err := raftlog.Open(raftlog.Options{
+		Dir: scratch, FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(error) {},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -49,6 +51,8 @@ func (l *StoppedLogs) Extent(id shard.ID) (extent outbound.LogExtent, has bool, 
 }
 
 // Replay passes the entries of a shard's log to apply, see multiraft.Replay.
-func (l *StoppedLogs) Replay(id shard.ID, after uint64, logTime time.Duration, apply func([]inbound.Entry) error) error {
+func (l *StoppedLogs) Replay(
+	id shard.ID, after uint64, logTime time.Duration, apply func([]inbound.Entry) error,
+) error {
 	return multiraft.Replay(l.store, multiraft.GroupOf(id), after, logTime, apply)
 }

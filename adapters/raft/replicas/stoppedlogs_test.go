@@ -17,7 +17,9 @@ import (
 // TestStoppedLogs reads the log of a founding replica that wrote nothing.
 func TestStoppedLogs(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "log")
-	store, err := raftlog.Open(raftlog.Options{Dir: folder, FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }})
+	store, err := raftlog.Open(raftlog.Options{
+		Dir: folder, FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +27,9 @@ func TestStoppedLogs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := store.Write([]multiraft.LogWrite{multiraft.CreateFounder(multiraft.GroupOf(1), 7, membership)}); err != nil {
+	if err := store.Write([]multiraft.LogWrite{
+		multiraft.CreateFounder(multiraft.GroupOf(1), 7, membership),
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if err := store.Close(); err != nil {
@@ -46,13 +50,17 @@ func TestStoppedLogs(t *testing.T) {
 	if got, has, err := logs.Extent(0); err != nil || has {
 		t.Errorf("Extent=%+v, %v, %v of a shard without a replica", got, has, err)
 	}
-	if err := logs.Replay(1, 1, 0, func(e []inbound.Entry) error { t.Errorf("entries %v", e); return nil }); err != nil {
+	if err := logs.Replay(1, 1, 0, func(e []inbound.Entry) error {
+		t.Errorf("entries %v", e)
+		return nil
+	}); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestStoppedLogsMissing(t *testing.T) {
-	if _, err := replicas.OpenStoppedLogs(filepath.Join(t.TempDir(), "none"), t.TempDir()); fault.From(err).Code() != "log_lost" {
+	if _, err := replicas.OpenStoppedLogs(filepath.Join(t.TempDir(), "none"),
+		t.TempDir()); fault.From(err).Code() != "log_lost" {
 		t.Errorf("Open=%v, want log_lost", err)
 	}
 }

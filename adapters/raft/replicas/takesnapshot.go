@@ -15,7 +15,9 @@ import (
 const fenceTimeout = 10 * time.Second
 
 // TakeSnapshot implements the method of outbound.Node with the same name.
-func (m *Manager) TakeSnapshot(ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) (err error) {
+func (m *Manager) TakeSnapshot(
+	ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
+) (err error) {
 	if err := m.fence(ctx, id); err != nil {
 		return err
 	}

@@ -29,7 +29,8 @@ func TestRoundTrip(t *testing.T) {
 	for i, want := range sent {
 		kind, payload, err := r.Next()
 		if err != nil || kind != want.kind || !bytes.Equal(payload, want.payload) {
-			t.Fatalf("frame %d: kind=%d of %d bytes, %v; want kind %d of %d", i, kind, len(payload), err, want.kind, len(want.payload))
+			t.Fatalf("frame %d: kind=%d of %d bytes, %v; want kind %d of %d", i, kind, len(payload), err, want.kind,
+				len(want.payload))
 		}
 	}
 	if _, _, err := r.Next(); err == nil {

@@ -113,13 +113,16 @@ func (d *Dialer) Reject(ctx context.Context, address string, key []byte, reason 
 	return nil
 }
 
-func (d *Dialer) requestAdoption(ctx context.Context, address string, key []byte, request adoptionRequest) (Status, error) {
+func (d *Dialer) requestAdoption(
+	ctx context.Context, address string, key []byte, request adoptionRequest,
+) (Status, error) {
 	if len(key) == 0 {
 		return Status{}, Reject(NoAdoption, "this node has no secret to adopt with; set CLUSTER_SECRET on it")
 	}
 	var status Status
 	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) {
-		_, err := x.sendHello(hello{Purpose: adoption, identity: identityOf(d.Keyring.Self(), d.Keyring.ClusterID())}, key)
+		_, err := x.sendHello(hello{Purpose: adoption, identity: identityOf(d.Keyring.Self(), d.Keyring.ClusterID())},
+			key)
 		if err != nil {
 			return Peer{}, err
 		}
@@ -160,7 +163,10 @@ func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 	}
 	peer := Peer{ClusterID: h.ClusterID, Node: from, Purpose: adoption}
 	if x.keyOf(h, options.Key) == nil {
-		return peer, Reject(WrongKey, "AUTH_TOKEN or CLUSTER_SECRET differs between node %s (%s) and the node that it called; set the same on both. If they are equal, the connection is being intercepted", from.ID(), from.Address())
+		return peer, Reject(WrongKey,
+			"AUTH_TOKEN or CLUSTER_SECRET differs between node %s (%s) and the node that it called; "+
+				"set the same on both. If they are equal, "+
+				"the connection is being intercepted", from.ID(), from.Address())
 	}
 	if err := writeMessage(x, greeting, verdict{Proof: x.proof(options.Key, endServer)}); err != nil {
 		return peer, err
@@ -181,7 +187,8 @@ func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 		rejection = Reject(Busy, "node %s begins another incarnation; try again", self.ID())
 	}
 	reply := verdict{Settings: wireSettings(options.Settings)}
-	if reply.identity = identityOf(self, s.options.Keyring.ClusterID()); rejection != nil {
+	reply.identity = identityOf(self, s.options.Keyring.ClusterID())
+	if rejection != nil {
 		reply.Rejection = wireRejectionOf(rejectionOf(rejection))
 		s.log.Warn().Err(rejection).Stringer("peer", from.ID()).Str("address", from.Address()).
 			Str("cluster", h.ClusterID).Msg("rejected an adoption")
@@ -194,7 +201,8 @@ func (s *Server) accept(offer Offer) error {
 	defer s.adopting.Unlock()
 	self := s.options.Keyring.Self()
 	if offer.Node != self.ID().String() || offer.Incarnation != uint64(self.Incarnation()) {
-		return Reject(WrongNode, "node %s, or another incarnation of it, responded where %s was expected", self.ID(), offer.Node)
+		return Reject(WrongNode, "node %s, or another incarnation of it, responded where %s was expected",
+			self.ID(), offer.Node)
 	}
 	if len(offer.ClusterKey) != ClusterKeyBytes || offer.ClusterID == "" || len(offer.ClusterID) > clusterIDBytesMax {
 		return Reject(Malformed, "the offer's cluster id or key is not valid")

@@ -46,7 +46,8 @@ func fuzzRing(tb testing.TB, id string) *Keyring {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: shards, ReplicationFactor: 1}, []cluster.Node{n}, 1)
+	state, err := cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: shards, ReplicationFactor: 1},
+		[]cluster.Node{n}, 1)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -74,15 +75,20 @@ func FuzzServerHandshake(f *testing.F) {
 	ring := fuzzRing(f, "server")
 	self := fuzzRing(f, "client").Self()
 	for _, purpose := range []Purpose{Raft, adoption, "?"} {
-		f.Add(framed(f, hello{Version: Version, Purpose: purpose, Proofs: [][]byte{make([]byte, 32)}, identity: identityOf(self, "c")}))
+		f.Add(framed(f, hello{
+			Version: Version, Purpose: purpose, Proofs: [][]byte{make([]byte, 32)}, identity: identityOf(self, "c"),
+		}))
 	}
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff})
 	s := NewServer(ServerOptions{
-		Keyring: ring, Log: zerolog.Nop(), Acceptors: map[Purpose]func(context.Context, *Conn){Raft: func(context.Context, *Conn) {}},
-		Adoption: &AdoptionOptions{Key: []byte("secret")},
+		Keyring: ring, Log: zerolog.Nop(),
+		Acceptors: map[Purpose]func(context.Context, *Conn){Raft: func(context.Context, *Conn) {}},
+		Adoption:  &AdoptionOptions{Key: []byte("secret")},
 	})
 	f.Fuzz(func(t *testing.T, input []byte) {
-		if peer, err := s.handshake(&exchange{Conn: scripted{Reader: bytes.NewReader(input)}, binding: []byte("binding")}); err == nil {
+		if peer, err := s.handshake(&exchange{
+			Conn: scripted{Reader: bytes.NewReader(input)}, binding: []byte("binding"),
+		}); err == nil {
 			t.Fatalf("accepted %+v", peer)
 		}
 	})

@@ -67,7 +67,9 @@ func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpos
 	if member == nil {
 		return Peer{}, Reject(NotAdopted, "node %s belongs to no cluster yet", self.ID())
 	}
-	i, err := x.sendHello(hello{Purpose: purpose, identity: identityOf(self, member.clusterID), Expects: expects.String()}, member.keys()...)
+	i, err := x.sendHello(hello{
+		Purpose: purpose, identity: identityOf(self, member.clusterID), Expects: expects.String(),
+	}, member.keys()...)
 	if err != nil {
 		return Peer{}, ring.verifyRejection(err, expects, x.key)
 	}
@@ -76,7 +78,8 @@ func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpos
 		return Peer{}, err
 	}
 	if i.ClusterID != member.clusterID {
-		return Peer{}, Reject(WrongCluster, "node %s belongs to cluster %s, this node to %s", node.ID(), i.ClusterID, member.clusterID)
+		return Peer{}, Reject(WrongCluster, "node %s belongs to cluster %s, this node to %s",
+			node.ID(), i.ClusterID, member.clusterID)
 	}
 	if !expects.IsZero() && node.ID() != expects {
 		return Peer{}, Reject(WrongNode, "node %s responded where %s was expected", node.ID(), expects)
@@ -94,7 +97,9 @@ func (x *exchange) accept(h hello, self cluster.Node, member *membership, admit 
 	peer := Peer{ClusterID: member.clusterID, Node: node, Purpose: h.Purpose}
 	key := x.keyOf(h, member.keys()...)
 	if key == nil {
-		return peer, Reject(WrongKey, "node %s (%s) holds another key than this node %s for cluster %s: it was removed, or its DATA_DIR is an old copy",
+		return peer, Reject(WrongKey,
+			"node %s (%s) holds another key than this node %s for cluster %s: it was removed, "+
+				"or its DATA_DIR is an old copy",
 			node.ID(), node.Address(), self.ID(), member.clusterID)
 	}
 	if h.Expects != "" && h.Expects != self.ID().String() {
@@ -103,5 +108,6 @@ func (x *exchange) accept(h hello, self cluster.Node, member *membership, admit 
 	if err := admit(peer); err != nil {
 		return peer, rejectionOf(err)
 	}
-	return peer, writeMessage(x, greeting, verdict{Proof: x.proof(key, endServer), identity: identityOf(self, member.clusterID)})
+	return peer, writeMessage(x, greeting,
+		verdict{Proof: x.proof(key, endServer), identity: identityOf(self, member.clusterID)})
 }

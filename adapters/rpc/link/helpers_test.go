@@ -90,7 +90,9 @@ func serve(tb testing.TB, options link.ServerOptions) *testServer {
 
 func serveOn(tb testing.TB, l net.Listener, options link.ServerOptions) *testServer {
 	tb.Helper()
-	s := &testServer{ring: options.Keyring, address: l.Addr().String(), conns: make(chan *link.Conn, 2*link.ConnsPerNodeMax)}
+	s := &testServer{
+		ring: options.Keyring, address: l.Addr().String(), conns: make(chan *link.Conn, 2*link.ConnsPerNodeMax),
+	}
 	options.Log = zerolog.New(zerolog.NewTestWriter(tb))
 	if options.Acceptors == nil {
 		options.Acceptors = map[link.Purpose]func(context.Context, *link.Conn){
@@ -137,7 +139,8 @@ func follow(tb testing.TB, nodes []cluster.Node, rings ...*link.Keyring) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	state, err := cluster.NewState(cluster.Blueprint{ClusterID: clusterID, Shards: shards, ReplicationFactor: 1}, nodes, 1)
+	state, err := cluster.NewState(cluster.Blueprint{ClusterID: clusterID, Shards: shards, ReplicationFactor: 1}, nodes,
+		1)
 	if err != nil {
 		tb.Fatal(err)
 	}

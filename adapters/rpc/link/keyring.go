@@ -54,7 +54,8 @@ func NewKeyring(self cluster.Node, seed []byte) (*Keyring, error) {
 // gets an AlreadyAdopted rejection.
 func (k *Keyring) Join(clusterID string, key []byte) error {
 	if len(key) != ClusterKeyBytes || clusterID == "" || len(clusterID) > clusterIDBytesMax {
-		return fmt.Errorf("join cluster: expected an id of 1 to %d bytes and a key of %d", clusterIDBytesMax, ClusterKeyBytes)
+		return fmt.Errorf("join cluster: expected an id of 1 to %d bytes and a key of %d",
+			clusterIDBytesMax, ClusterKeyBytes)
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -66,7 +67,8 @@ func (k *Keyring) Join(clusterID string, key []byte) error {
 }
 
 func errAdopted(self cluster.Node, clusterID string) *RejectionError {
-	return Reject(AlreadyAdopted, "node %s belongs to cluster %s; empty its DATA_DIR to let another cluster adopt it", self.ID(), clusterID)
+	return Reject(AlreadyAdopted, "node %s belongs to cluster %s; empty its DATA_DIR to let another cluster adopt it",
+		self.ID(), clusterID)
 }
 
 // Leave ends the node's membership and closes all links, so that the node can be adopted again. Call SetSelf with the

@@ -12,14 +12,18 @@ import (
 // presented its old key.
 func TestNewIncarnationIsNotIntroducedWithTheOldKey(t *testing.T) {
 	leaving := loneRing(t, "worker-1", 3)
-	s := serve(t, link.ServerOptions{Keyring: leaving, Adoption: &link.AdoptionOptions{Key: secret, Rejected: func(link.Rejection) {
-		if err := leaving.SetSelf(node(t, "worker-1", 4), seed("worker-1", 4)); err != nil {
-			t.Error(err)
-		}
-	}}})
+	s := serve(t, link.ServerOptions{
+		Keyring: leaving,
+		Adoption: &link.AdoptionOptions{Key: secret, Rejected: func(link.Rejection) {
+			if err := leaving.SetSelf(node(t, "worker-1", 4), seed("worker-1", 4)); err != nil {
+				t.Error(err)
+			}
+		}},
+	})
 	control := &link.Dialer{Keyring: ring(t, "control", 1, key(5))}
 	wantReason(t, control.Reject(t.Context(), s.address, secret, "its log is lost"), link.Busy)
-	if status, err := control.Probe(t.Context(), s.address, secret); err != nil || status.Node != node(t, "worker-1", 4) {
+	if status, err := control.Probe(t.Context(), s.address, secret); err != nil ||
+		status.Node != node(t, "worker-1", 4) {
 		t.Errorf("probe=%+v, %v; want the new incarnation", status, err)
 	}
 }

@@ -30,7 +30,8 @@ func TestLinkCarriesBytesAndIdentity(t *testing.T) {
 	if got := c.Peer(); got.Node != node(t, "server", 7) || got.ClusterID != clusterID || got.Purpose != link.Raft {
 		t.Errorf("client's peer=%+v", got)
 	}
-	if got := served.Peer(); got.Node != node(t, "client", 9) || got.ClusterID != clusterID || got.Purpose != link.Raft {
+	if got := served.Peer(); got.Node != node(t, "client", 9) || got.ClusterID != clusterID ||
+		got.Purpose != link.Raft {
 		t.Errorf("server's peer=%+v", got)
 	}
 	for _, way := range [][2]net.Conn{{c, served}, {served, c}} {
@@ -57,7 +58,8 @@ func TestRejections(t *testing.T) {
 	}{
 		{"other key", ring(t, "server", 7, key(1)), ring(t, "client", 9, key(2)), "server", link.WrongKey},
 		{"other cluster", ring(t, "server", 7, key(1)), other, "server", link.WrongCluster},
-		{"another node responds", ring(t, "server", 7, key(1)), ring(t, "client", 9, key(1)), "expected", link.WrongNode},
+		{"another node responds", ring(t, "server", 7, key(1)), ring(t, "client", 9,
+			key(1)), "expected", link.WrongNode},
 		{"server without cluster", loneRing(t, "server", 7), ring(t, "client", 9, key(1)), "server", link.NotAdopted},
 		{"client without cluster", ring(t, "server", 7, key(1)), loneRing(t, "client", 9), "server", link.NotAdopted},
 		{"server's own id", ring(t, "server", 7, key(1)), ring(t, "server", 9, key(1)), "server", link.NotAMember},
@@ -106,14 +108,18 @@ func TestAnotherReleaseIsNamed(t *testing.T) {
 	h := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Upgrade", "raftmetrics-link/1")
 		w.WriteHeader(http.StatusUpgradeRequired)
-		_, _ = io.WriteString(w, `{"error":{"code":"malformed","message":"this path is for other nodes of the cluster"}}`)
+		_, _ = io.WriteString(w,
+			`{"error":{"code":"malformed","message":"this path is for other nodes of the cluster"}}`)
 	}))
 	defer h.Close()
 	d := &link.Dialer{Keyring: ring(t, "client", 1, key(1))}
 	address := h.Listener.Addr().String()
 	_, err := d.Dial(t.Context(), address, node(t, "server", 1).ID(), link.Raft)
 	wantReason(t, err, link.WrongVersion)
-	if want := address + " runs the earlier release 301cb36: stop all nodes, then start all with this one"; !strings.Contains(err.Error(), want) {
+	if want := address +
+		" runs the earlier release 301cb36: stop all nodes, then start all with this one"; !strings.Contains(
+		err.Error(), want,
+	) {
 		t.Errorf("err=%v, want that %s", err, want)
 	}
 }
@@ -262,7 +268,8 @@ func (d remoteConn) RemoteAddr() net.Addr { return d.address }
 func (l *pipeListener) stallFrom(t *testing.T, address string) net.Conn {
 	t.Helper()
 	conn := l.dialFrom(address)
-	mustWrite(t, conn, []byte("GET "+link.Path+" HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: "+link.Protocol+"\r\n\r\n"))
+	mustWrite(t, conn,
+		[]byte("GET "+link.Path+" HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: "+link.Protocol+"\r\n\r\n"))
 	awaitEnd(t, conn, "\r\n\r\n")
 	synctest.Wait()
 	return conn
@@ -303,12 +310,15 @@ func TestStalledHandshakesDoNotLockOutNodes(t *testing.T) {
 func TestUnresponsiveServerTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var far net.Conn
-		d := &link.Dialer{Keyring: ring(t, "client", 1, key(1)), DialContext: func(context.Context, string, string) (net.Conn, error) {
-			var near net.Conn
-			near, far = net.Pipe()
-			go func() { _, _ = io.Copy(io.Discard, far) }()
-			return near, nil
-		}}
+		d := &link.Dialer{
+			Keyring: ring(t, "client", 1, key(1)),
+			DialContext: func(context.Context, string, string) (net.Conn, error) {
+				var near net.Conn
+				near, far = net.Pipe()
+				go func() { _, _ = io.Copy(io.Discard, far) }()
+				return near, nil
+			},
+		}
 		begin := time.Now()
 		_, err := d.Dial(t.Context(), "server:1", node(t, "server", 1).ID(), link.Raft)
 		if err == nil || time.Since(begin) > link.DialMax+link.HandshakeMax {

@@ -19,7 +19,9 @@ import (
 func TestRelayedHandshakeIsRejected(t *testing.T) {
 	s := NewServer(ServerOptions{
 		Keyring: fuzzRing(t, "server"), Log: zerolog.New(zerolog.NewTestWriter(t)),
-		Acceptors: map[Purpose]func(context.Context, *Conn){Raft: func(context.Context, *Conn) { t.Error("the server accepted the relayed link") }},
+		Acceptors: map[Purpose]func(context.Context, *Conn){Raft: func(context.Context, *Conn) {
+			t.Error("the server accepted the relayed link")
+		}},
 	})
 	h := httptest.NewServer(s)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -57,7 +59,8 @@ func relayOnce(l net.Listener, target string, channel *tls.Config) error {
 	if err := upgrade(far, target); err != nil {
 		return err
 	}
-	if _, err := io.WriteString(near, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+Protocol+"\r\n\r\n"); err != nil {
+	if _, err := io.WriteString(near,
+		"HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+Protocol+"\r\n\r\n"); err != nil {
 		return err
 	}
 	nearTLS, farTLS := tls.Server(near, channel), tls.Client(far, channel)

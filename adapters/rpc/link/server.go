@@ -78,7 +78,8 @@ func (s *Server) Close() error {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet || !strings.EqualFold(r.Header.Get("Upgrade"), Protocol) {
 		w.Header().Set("Upgrade", Protocol)
-		rejectHTTP(w, http.StatusUpgradeRequired, Reject(Malformed, "this path is for other nodes of the cluster, which must run the same release"))
+		rejectHTTP(w, http.StatusUpgradeRequired,
+			Reject(Malformed, "this path is for other nodes of the cluster, which must run the same release"))
 		return
 	}
 	raw, err := s.hijack(w)
@@ -96,7 +97,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Server) hijack(w http.ResponseWriter) (net.Conn, error) {
 	raw, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		rejectHTTP(w, http.StatusInternalServerError, Reject(Malformed, "this connection cannot be upgraded; use HTTP/1.1"))
+		rejectHTTP(w, http.StatusInternalServerError,
+			Reject(Malformed, "this connection cannot be upgraded; use HTTP/1.1"))
 		return nil, fmt.Errorf("hijack: %w", err)
 	}
 	if err := errors.Join(raw.SetDeadline(time.Now().Add(HandshakeMax)), s.track(raw)); err != nil {
@@ -155,7 +157,8 @@ func (s *Server) handshake(x *exchange) (Peer, error) {
 	}
 	switch {
 	case h.Version != Version:
-		return Peer{}, Reject(WrongVersion, "this node uses version %d of the link, the other %d; run the same release on both", Version, h.Version)
+		return Peer{}, Reject(WrongVersion,
+			"this node uses version %d of the link, the other %d; run the same release on both", Version, h.Version)
 	case h.Purpose == adoption:
 		return s.adopt(x, h)
 	case s.options.Acceptors[h.Purpose] == nil:
@@ -163,7 +166,8 @@ func (s *Server) handshake(x *exchange) (Peer, error) {
 	case member == nil:
 		return Peer{}, Reject(NotAdopted, "this node belongs to no cluster yet")
 	case h.ClusterID != member.clusterID:
-		return Peer{}, Reject(WrongCluster, "this node belongs to another cluster than %.*q", clusterIDBytesMax, h.ClusterID)
+		return Peer{}, Reject(WrongCluster, "this node belongs to another cluster than %.*q",
+			clusterIDBytesMax, h.ClusterID)
 	}
 	counted := false
 	peer, err := x.accept(h, self, member, func(p Peer) error {
@@ -211,7 +215,8 @@ func (s *Server) addPeerConn(p Peer) error {
 func (s *Server) removePeerConn(p Peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.peers[p.Node.ID()]--; s.mu.peers[p.Node.ID()] == 0 {
+	s.mu.peers[p.Node.ID()]--
+	if s.mu.peers[p.Node.ID()] == 0 {
 		delete(s.mu.peers, p.Node.ID())
 	}
 }

@@ -65,7 +65,8 @@ func (k *Keyring) verifyRejection(err error, from cluster.NodeID, key cluster.No
 	if known, ok := k.member(from); ReasonOf(err) != Removed || ok && known.Key() == key {
 		return err
 	}
-	return Reject(NotAMember, "an unknown node responds at the address of node %s and claims that this node was removed", from)
+	return Reject(NotAMember,
+		"an unknown node responds at the address of node %s and claims that this node was removed", from)
 }
 
 // keys returns the keys that the members share. There are two during a key rotation.
@@ -96,10 +97,16 @@ func (k *Keyring) admit(node cluster.Node) error {
 	known, ok := member.state().Node(node.ID())
 	switch {
 	case !ok:
-		return Reject(NotAMember, "the cluster, as node %s knows it, has no node %s; if it was removed, empty its DATA_DIR to let it join again. "+
-			"If all other members have changed while node %s did not run, empty the DATA_DIR of that one", self.ID(), node.ID(), self.ID())
+		return Reject(NotAMember,
+			"the cluster, as node %s knows it, has no node %s; if it was removed, empty its DATA_DIR to let it "+
+				"join again. "+
+				"If all other members have changed while node %s did not run, empty the DATA_DIR of that one",
+			self.ID(),
+			node.ID(), self.ID())
 	case known.Incarnation() != node.Incarnation(), !known.Key().IsZero() && known.Key() != node.Key():
-		return Reject(NotAMember, "node %s does not present the key that the cluster knows: its NODE_ID is used twice, or its DATA_DIR is an old copy", node.ID())
+		return Reject(NotAMember,
+			"node %s does not present the key that the cluster knows: its NODE_ID is used twice, "+
+				"or its DATA_DIR is an old copy", node.ID())
 	}
 	return nil // the state of release 301cb36 has no node keys, so the cluster key must suffice
 }

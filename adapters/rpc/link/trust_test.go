@@ -20,13 +20,27 @@ func TestOnlyMembersAreLinked(t *testing.T) {
 		knownThere, knownHere []cluster.Node
 		want                  link.Reason
 	}{
-		{name: "both know each other", knownThere: []cluster.Node{server, client}, knownHere: []cluster.Node{server, client}},
-		{name: "the keys are not known yet", knownThere: []cluster.Node{server, client.WithKey(cluster.NodeKey{})}, knownHere: []cluster.Node{server.WithKey(cluster.NodeKey{}), client}},
-		{name: "the client was removed", knownThere: []cluster.Node{server}, knownHere: []cluster.Node{server, client}, want: link.NotAMember},
-		{name: "the client has another key", knownThere: []cluster.Node{server, withOtherKey}, knownHere: []cluster.Node{server, client}, want: link.NotAMember},
-		{name: "the client is an old incarnation", knownThere: []cluster.Node{server, other}, knownHere: []cluster.Node{server, client}, want: link.NotAMember},
-		{name: "the server was removed", knownThere: []cluster.Node{server, client}, knownHere: []cluster.Node{client}, want: link.NotAMember},
-		{name: "the server has another key", knownThere: []cluster.Node{server, client}, knownHere: []cluster.Node{server.WithKey(other.Key()), client}, want: link.NotAMember},
+		{name: "both know each other", knownThere: []cluster.Node{server, client}, knownHere: []cluster.Node{
+			server, client,
+		}},
+		{name: "the keys are not known yet", knownThere: []cluster.Node{
+			server, client.WithKey(cluster.NodeKey{}),
+		}, knownHere: []cluster.Node{server.WithKey(cluster.NodeKey{}), client}},
+		{name: "the client was removed", knownThere: []cluster.Node{server}, knownHere: []cluster.Node{
+			server, client,
+		}, want: link.NotAMember},
+		{name: "the client has another key", knownThere: []cluster.Node{
+			server, withOtherKey,
+		}, knownHere: []cluster.Node{server, client}, want: link.NotAMember},
+		{name: "the client is an old incarnation", knownThere: []cluster.Node{server, other}, knownHere: []cluster.Node{
+			server, client,
+		}, want: link.NotAMember},
+		{name: "the server was removed", knownThere: []cluster.Node{server, client}, knownHere: []cluster.Node{
+			client,
+		}, want: link.NotAMember},
+		{name: "the server has another key", knownThere: []cluster.Node{server, client}, knownHere: []cluster.Node{
+			server.WithKey(other.Key()), client,
+		}, want: link.NotAMember},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			there, here := ring(t, "server", 7, key(1)), ring(t, "client", 9, key(1))

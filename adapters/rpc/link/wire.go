@@ -37,13 +37,18 @@ func rejectionOfResponse(resp *http.Response, address string) *RejectionError {
 		if protocol == firstProtocol {
 			release = "the earlier release 301cb36"
 		}
-		return Reject(WrongVersion, "the node at %s runs %s: stop all nodes, then start all with this one", address, release)
+		return Reject(WrongVersion, "the node at %s runs %s: stop all nodes, then start all with this one",
+			address, release)
 	}
 	var body rejectionBody
-	if err := json.NewDecoder(http.MaxBytesReader(nil, resp.Body, messageBytesMax)).Decode(&body); err == nil && body.Error.Code != "" {
+	if err := json.NewDecoder(http.MaxBytesReader(nil, resp.Body, messageBytesMax)).Decode(&body); err == nil &&
+		body.Error.Code != "" {
 		return &RejectionError{Reason: body.Error.Code, Message: body.Error.Message, Remote: true}
 	}
-	return &RejectionError{Reason: NotANode, Message: fmt.Sprintf("the address returns HTTP status %d and does not accept links", resp.StatusCode), Remote: true}
+	return &RejectionError{
+		Reason: NotANode, Message: fmt.Sprintf("the address returns HTTP status %d and does not accept links",
+			resp.StatusCode), Remote: true,
+	}
 }
 
 // setKeepAlive applies keepAlive to a connection that the HTTP server's listener accepted, and may have wrapped.

@@ -51,7 +51,8 @@ func TestLocalMessagesAreSkipped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n, err := decodeBatch(b, func(uint64, *raftpb.Message) { t.Errorf("%v was passed on", m) }); n != 0 || err != nil {
+		if n, err := decodeBatch(b, func(uint64, *raftpb.Message) { t.Errorf("%v was passed on", m) }); n != 0 ||
+			err != nil {
 			t.Errorf("n=%d, %v", n, err)
 		}
 	}
@@ -79,13 +80,15 @@ func FuzzBatch(f *testing.F) {
 func TestSizeAtMostBoundsTheLargestNumbers(t *testing.T) {
 	most, data := proto.Uint64(1<<64-1), make([]byte, 1<<20)
 	m := &raftpb.Message{
-		Type: raftpb.MsgForgetLeader.Enum(), To: most, From: most, Term: most, LogTerm: most, Index: most, Commit: most, Vote: most,
+		Type: raftpb.MsgForgetLeader.Enum(), To: most, From: most, Term: most, LogTerm: most, Index: most,
+		Commit: most, Vote: most,
 		Reject: new(true), RejectHint: most, Context: data,
 	}
 	for range 100 {
 		if b, err := appendMessage(nil, *most, m); err != nil || len(b) > sizeAtMost(m) {
 			t.Fatalf("%d entries take %d bytes, not %d at most: %v", len(m.GetEntries()), len(b), sizeAtMost(m), err)
 		}
-		m.Entries = append(m.Entries, &raftpb.Entry{Type: raftpb.EntryConfChangeV2.Enum(), Term: most, Index: most, Data: data[:1<<15]})
+		m.Entries = append(m.Entries,
+			&raftpb.Entry{Type: raftpb.EntryConfChangeV2.Enum(), Term: most, Index: most, Data: data[:1<<15]})
 	}
 }

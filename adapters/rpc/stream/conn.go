@@ -38,7 +38,8 @@ func (c timedConn) Write(b []byte) (int, error) {
 			return sent, fmt.Errorf("send: %w", err)
 		}
 		n, err := c.Conn.Write(b[sent:min(len(b), sent+pieceBytes)])
-		if sent += n; err != nil {
+		sent += n
+		if err != nil {
 			return sent, fmt.Errorf("send: %w", err)
 		}
 	}

@@ -34,7 +34,8 @@ func TestSmallProposalsToABusyNodeTravelTogether(t *testing.T) {
 		submit := func(bytes int) {
 			calls.Go(func() {
 				commands := []outbound.ShardCommand{{Command: make([]byte, bytes)}}
-				if err := p.Submit(context.Background(), frame.Propose, commands, func(int, []byte, error) {}); err != nil {
+				if err := p.Submit(context.Background(), frame.Propose, commands,
+					func(int, []byte, error) {}); err != nil {
 					t.Error(err)
 				}
 			})

@@ -47,8 +47,12 @@ const (
 )
 
 var (
-	requestLimits  = frame.Limits{frame.Propose: proposalBytesMax, frame.Claim: claimBytesMax, frame.CancelProposal: binary.MaxVarintLen64}
-	responseLimits = frame.Limits{frame.ProposalOutcome: proposalBytesMax, frame.ProposalFailure: proposalBytesMax, frame.Alive: 0}
+	requestLimits = frame.Limits{
+		frame.Propose: proposalBytesMax, frame.Claim: claimBytesMax, frame.CancelProposal: binary.MaxVarintLen64,
+	}
+	responseLimits = frame.Limits{
+		frame.ProposalOutcome: proposalBytesMax, frame.ProposalFailure: proposalBytesMax, frame.Alive: 0,
+	}
 )
 
 // outbox queues the frames of many callers. One goroutine flushes it, with a single write for all queued frames.
@@ -114,7 +118,8 @@ func (o *outbox) flush() error {
 	out := o.mu.frames
 	o.mu.frames = o.spare[:0]
 	o.mu.Unlock()
-	if o.spare = out; cap(out) > retainedBytesMax {
+	o.spare = out
+	if cap(out) > retainedBytesMax {
 		o.spare = nil
 	}
 	_, err := o.conn.Write(out)

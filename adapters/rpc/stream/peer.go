@@ -73,7 +73,8 @@ func (p *peer) addLocked(q queued) {
 	if q.message.GetType() == raftpb.MsgApp {
 		if i, known := p.mu.appends[q.group]; known {
 			if last := &p.mu.queue[i]; last.size+q.size <= waitingBytesMax && isContinuation(q.message, last.message) {
-				last.message.Entries, last.message.Commit = append(last.message.Entries, q.message.GetEntries()...), q.message.Commit
+				last.message.Entries, last.message.Commit = append(last.message.Entries,
+					q.message.GetEntries()...), q.message.Commit
 				p.mu.bytes, last.size = p.mu.bytes+q.size, last.size+q.size
 				return
 			}

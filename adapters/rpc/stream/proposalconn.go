@@ -76,7 +76,9 @@ func (p *proposalConn) read(conn net.Conn) error {
 // add parses the part of a frame after its number and adds it to the request.
 func (r *request) add(kind frame.Kind, number uint64, payload []byte) error {
 	id, n := binary.Uvarint(payload)
-	if n <= 0 || id >= shard.CountMax || slices.ContainsFunc(r.commands, func(c outbound.ShardCommand) bool { return c.Shard == shard.ID(id) }) {
+	if n <= 0 || id >= shard.CountMax || slices.ContainsFunc(r.commands, func(c outbound.ShardCommand) bool {
+		return c.Shard == shard.ID(id)
+	}) {
 		return fmt.Errorf("shard: %w", frame.ErrInvalid)
 	}
 	millis, m := binary.Uvarint(payload[n:])
@@ -88,7 +90,8 @@ func (r *request) add(kind frame.Kind, number uint64, payload []byte) error {
 		return fmt.Errorf("a claim among commands: %w", frame.ErrInvalid)
 	}
 	r.kind, r.timeout = kind, time.Duration(min(millis, uint64(proposalMax.Milliseconds())))*time.Millisecond
-	r.numbers, r.commands = append(r.numbers, number), append(r.commands, outbound.ShardCommand{Shard: shard.ID(id), Command: data})
+	r.numbers, r.commands = append(r.numbers, number), append(r.commands,
+		outbound.ShardCommand{Shard: shard.ID(id), Command: data})
 	return nil
 }
 
@@ -130,7 +133,8 @@ func (p *proposalConn) serve(ctx context.Context, r request) {
 	first := r.commands[0]
 	defer func() {
 		if what := recover(); what != nil {
-			p.server.log.Error().Stringer("shard", first.Shard).Any("panic", what).Stack().Msg("a proposal from another node panicked; this is a bug")
+			p.server.log.Error().Stringer("shard", first.Shard).Any("panic", what).Stack().
+				Msg("a proposal from another node panicked; this is a bug")
 			for i := range r.numbers {
 				onResult(i, nil, errPanic)
 			}
@@ -155,7 +159,9 @@ func (p *proposalConn) serve(ctx context.Context, r request) {
 // caller has to retry.
 func (p *proposalConn) respond(number uint64, outcome []byte, err error) {
 	if err == nil {
-		p.outbox.put(len(outcome), func(b []byte) []byte { return appendFrame(b, frame.ProposalOutcome, outcome, number) })
+		p.outbox.put(len(outcome), func(b []byte) []byte {
+			return appendFrame(b, frame.ProposalOutcome, outcome, number)
+		})
 		return
 	}
 	message, err := proto.Marshal(workerpb.NewFault(err))

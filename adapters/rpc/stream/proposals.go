@@ -96,7 +96,9 @@ func (p *Proposals) fail(err error) {
 // Submit sends commands for different shards (frame.Propose) or a claim (frame.Claim), and calls onResult with the
 // index and outcome of each. A *fault.Error passed to onResult comes from the other node. If Submit returns an error,
 // nothing was sent and onResult was not called.
-func (p *Proposals) Submit(ctx context.Context, kind frame.Kind, commands []outbound.ShardCommand, onResult func(int, []byte, error)) error {
+func (p *Proposals) Submit(
+	ctx context.Context, kind frame.Kind, commands []outbound.ShardCommand, onResult func(int, []byte, error),
+) error {
 	left := proposalMax
 	if deadline, ok := ctx.Deadline(); ok {
 		left = time.Until(deadline)
@@ -152,7 +154,8 @@ func (p *Proposals) register(count int) ([]uint64, <-chan response, error) {
 	}
 	for i := range numbers {
 		p.mu.last++
-		if numbers[i] = p.mu.last; i < count-1 {
+		numbers[i] = p.mu.last
+		if i < count-1 {
 			numbers[i] |= moreFollows
 		}
 		p.mu.pending[numbers[i]] = waiting

@@ -68,7 +68,8 @@ func (s *ProposalServer) enter() bool {
 func (s *ProposalServer) leave() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.conns--; s.mu.conns == 0 && s.mu.stopped {
+	s.mu.conns--
+	if s.mu.conns == 0 && s.mu.stopped {
 		close(s.idle)
 	}
 }
@@ -85,7 +86,10 @@ func (s *ProposalServer) Serve(ctx context.Context, from cluster.NodeID, conn ne
 	defer cancel()
 	stopClose := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stopClose()
-	p := &proposalConn{server: s, outbox: newOutbox(timedConn{conn, ProposerSilenceMax}), slots: make(chan struct{}, proposalsMax), ctx: ctx}
+	p := &proposalConn{
+		server: s, outbox: newOutbox(timedConn{conn, ProposerSilenceMax}),
+		slots: make(chan struct{}, proposalsMax), ctx: ctx,
+	}
 	p.mu.cancels = map[uint64]context.CancelFunc{}
 	read := make(chan error, 1)
 	go func() { read <- p.read(conn) }() //nolint:contextcheck // proposals have the connection's context

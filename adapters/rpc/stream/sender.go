@@ -28,7 +28,10 @@ type sender struct {
 }
 
 func newSender(p *peer, conn net.Conn) *sender {
-	s := &sender{p: p, conn: timedConn{conn, pongMax}, begin: time.Now(), pong: make(chan struct{}, 1), ended: make(chan struct{})}
+	s := &sender{
+		p: p, conn: timedConn{conn, pongMax}, begin: time.Now(), pong: make(chan struct{}, 1),
+		ended: make(chan struct{}),
+	}
 	s.pongs.Go(s.readPongs)
 	return s
 }

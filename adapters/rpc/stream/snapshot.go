@@ -86,7 +86,8 @@ func NewSnapshotSender(source SnapshotSource, local outbound.Node, bytesPerSecon
 	}
 }
 
-var errSending = fault.New(fault.Exhausted, "snapshots_sent", "the node sends too many snapshots at this time; try again")
+var errSending = fault.New(fault.Exhausted, "snapshots_sent",
+	"the node sends too many snapshots at this time; try again")
 
 // Serve handles the single request on conn and then closes conn. It fails if the peer makes no progress for
 // SnapshotStallMax, or when ctx is done.

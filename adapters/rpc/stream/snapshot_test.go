@@ -82,7 +82,8 @@ func TestSnapshotArrives(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !bytes.Equal(to.Bytes(), want) || to.commits != 1 || to.aborts != 0 {
-				t.Errorf("%d bytes, commits=%d aborts=%d; want %d bytes, committed", to.Len(), to.commits, to.aborts, size)
+				t.Errorf("%d bytes, commits=%d aborts=%d; want %d bytes, committed",
+					to.Len(), to.commits, to.aborts, size)
 			}
 		}
 	}
@@ -172,7 +173,8 @@ func TestSnapshotKeepsItsRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, _ := newFakeSource(10 << 20)
 		begin := time.Now()
-		if err := pipeFetcher(t, source, 1<<20).Fetch(t.Context(), nodeID(t, "b"), 3, []byte("m"), &discard{}); err != nil {
+		if err := pipeFetcher(t, source, 1<<20).Fetch(t.Context(), nodeID(t, "b"), 3, []byte("m"),
+			&discard{}); err != nil {
 			t.Fatal(err)
 		}
 		if took := time.Since(begin); took < 9*time.Second || took > 10*time.Second {

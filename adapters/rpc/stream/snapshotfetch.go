@@ -31,7 +31,9 @@ func NewSnapshotFetcher(dial func(ctx context.Context, node cluster.NodeID) (net
 // Fetch copies the data of the shard's snapshot that manifest describes from node to w. It commits w and returns nil
 // once the data is durable; on an error it aborts w. It fails when ctx is done or nothing arrives for SnapshotStallMax.
 // Its memory use is independent of the snapshot's size.
-func (f *SnapshotFetcher) Fetch(ctx context.Context, node cluster.NodeID, id shard.ID, manifest []byte, w outbound.SnapshotWriter) error {
+func (f *SnapshotFetcher) Fetch(
+	ctx context.Context, node cluster.NodeID, id shard.ID, manifest []byte, w outbound.SnapshotWriter,
+) error {
 	err := f.fetch(ctx, node, id, manifest, w)
 	if err == nil {
 		err = w.Commit(ctx)
@@ -44,7 +46,9 @@ func (f *SnapshotFetcher) Fetch(ctx context.Context, node cluster.NodeID, id sha
 	return nil
 }
 
-func (f *SnapshotFetcher) fetch(ctx context.Context, node cluster.NodeID, id shard.ID, manifest []byte, to io.Writer) error {
+func (f *SnapshotFetcher) fetch(
+	ctx context.Context, node cluster.NodeID, id shard.ID, manifest []byte, to io.Writer,
+) error {
 	select {
 	case f.turn <- struct{}{}:
 		defer func() { <-f.turn }()
@@ -68,7 +72,9 @@ func (f *SnapshotFetcher) fetch(ctx context.Context, node cluster.NodeID, id sha
 
 // connect opens a connection to a SnapshotSender. Canceling ctx closes it. The caller must call done, which also closes
 // it.
-func connect(ctx context.Context, dial func(context.Context) (net.Conn, error)) (conn timedConn, done func(), err error) {
+func connect(
+	ctx context.Context, dial func(context.Context) (net.Conn, error),
+) (conn timedConn, done func(), err error) {
 	dialing, cancel := context.WithTimeout(ctx, dialMax)
 	defer cancel()
 	opened, err := dial(dialing)

@@ -34,7 +34,8 @@ func (s *SnapshotSender) sendNew(ctx context.Context, w *snapshotWriter, id shar
 	return s.local.TakeSnapshot(ctx, id, func(snapshot outbound.ShardSnapshot, data io.Reader) error {
 		stopHeartbeats()
 		offer, err := json.Marshal(snapshotOffer{
-			Index: snapshot.State.Index, Term: snapshot.State.Term, Bytes: snapshot.Bytes, SHA256: snapshot.SHA256[:], Samples: snapshot.Samples,
+			Index: snapshot.State.Index, Term: snapshot.State.Term, Bytes: snapshot.Bytes, SHA256: snapshot.SHA256[:],
+			Samples: snapshot.Samples,
 		})
 		if err != nil {
 			return fmt.Errorf("encode offer: %w", err)
@@ -81,7 +82,8 @@ func (w *snapshotWriter) startHeartbeats() (stop func()) {
 // TakeSnapshot calls use with a new snapshot of a shard, like outbound.Node. dial opens an authenticated connection to
 // the SnapshotSender of the node that creates it.
 func TakeSnapshot(
-	ctx context.Context, dial func(context.Context) (net.Conn, error), id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
+	ctx context.Context, dial func(context.Context) (net.Conn, error), id shard.ID,
+	use func(outbound.ShardSnapshot, io.Reader) error,
 ) error {
 	conn, done, err := connect(ctx, dial)
 	if err != nil {

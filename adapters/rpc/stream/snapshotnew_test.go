@@ -27,13 +27,16 @@ type fakeSnapshotter struct {
 	ending  error // returned instead of the last byte
 }
 
-func (c fakeSnapshotter) TakeSnapshot(_ context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error {
+func (c fakeSnapshotter) TakeSnapshot(
+	_ context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
+) error {
 	time.Sleep(c.takes)
 	if id != 3 {
 		return fault.New(fault.Unavailable, "no_replica", "no such replica")
 	}
 	snapshot := outbound.ShardSnapshot{
-		State: outbound.AppliedState{Index: 7, Term: 2}, Samples: 5, Bytes: int64(len(c.content)), SHA256: sha256.Sum256(c.content),
+		State: outbound.AppliedState{Index: 7, Term: 2}, Samples: 5, Bytes: int64(len(c.content)),
+		SHA256: sha256.Sum256(c.content),
 	}
 	data := io.Reader(bytes.NewReader(c.content))
 	if c.ending != nil {
@@ -77,7 +80,8 @@ func TestNewSnapshotArrives(t *testing.T) {
 		t.Errorf("%d bytes came, want the %d that were sent", len(data), len(content))
 	}
 	if snapshot.Bytes != int64(len(content)) || snapshot.SHA256 != sha256.Sum256(content) {
-		t.Errorf("the manifest has %d bytes with the digest %x, want those of the content", snapshot.Bytes, snapshot.SHA256)
+		t.Errorf("the manifest has %d bytes with the digest %x, want those of the content",
+			snapshot.Bytes, snapshot.SHA256)
 	}
 	if snapshot.State.Index != 7 || snapshot.State.Term != 2 || snapshot.Samples != 5 {
 		t.Errorf("the manifest is %+v, want index 7, term 2 and 5 samples", snapshot)
@@ -88,7 +92,8 @@ func TestNewSnapshotFails(t *testing.T) {
 	if _, _, err := take(t, fakeSnapshotter{}, 4); err == nil || fault.From(err).Code() != "no_replica" {
 		t.Errorf("err=%v, want the sender's", err)
 	}
-	if _, data, err := take(t, fakeSnapshotter{content: []byte("data"), ending: errors.New("the disk fails")}, 3); err == nil {
+	if _, data, err := take(t, fakeSnapshotter{content: []byte("data"), ending: errors.New("the disk fails")},
+		3); err == nil {
 		t.Errorf("%q was taken for the whole", data)
 	}
 }
@@ -101,7 +106,9 @@ func TestSlowBackupsDoNotBlockReplicas(t *testing.T) {
 		var work sync.WaitGroup
 		dial := func(context.Context) (net.Conn, error) {
 			near, far := net.Pipe()
-			work.Go(func() { _ = sender.Serve(t.Context(), far) }) //nolint:contextcheck // the stream outlives the dialing
+			work.Go(func() {
+				_ = sender.Serve(t.Context(), far)
+			}) //nolint:contextcheck // the stream outlives the dialing
 			return near, nil
 		}
 		resume := make(chan struct{})
@@ -121,7 +128,9 @@ func TestSlowBackupsDoNotBlockReplicas(t *testing.T) {
 		if err := stream.TakeSnapshot(t.Context(), dial, 3, read); fault.KindOf(err) != fault.Exhausted {
 			t.Errorf("one backup more: %v, want exhausted", err)
 		}
-		if err := stream.NewSnapshotFetcher(func(ctx context.Context, _ cluster.NodeID) (net.Conn, error) { return dial(ctx) }).Fetch(t.Context(), nodeID(t, "b"), 3, []byte("m"), &discard{}); err != nil {
+		if err := stream.NewSnapshotFetcher(func(ctx context.Context, _ cluster.NodeID) (net.Conn, error) {
+			return dial(ctx)
+		}).Fetch(t.Context(), nodeID(t, "b"), 3, []byte("m"), &discard{}); err != nil {
 			t.Errorf("a replica next to slow backups: %v", err)
 		}
 		close(resume)

@@ -247,7 +247,8 @@ func TestDeadPeerDoesNotAffectOthers(t *testing.T) {
 		t.Errorf("lost %d messages to the dead peer, want all beyond the queue's 10", got)
 	}
 	// Messages to an unknown replica are lost, too; only those that raft waits for are reported.
-	send(a, appendTo(9, 1, nil), message{Message: &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), To: proto.Uint64(9)}})
+	send(a, appendTo(9, 1, nil),
+		message{Message: &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), To: proto.Uint64(9)}})
 	if got, dropped := lost.Load(), seen.dropped.Load(); got != 91 || dropped != 92 {
 		t.Errorf("lost=%d dropped=%d, want 91 and 92", got, dropped)
 	}
@@ -334,7 +335,8 @@ func TestIdleStreamStaysOpen(t *testing.T) {
 		synctest.Wait()
 		send(a, appendTo(2, 2, nil))
 		if got := <-s.got; got.Message.GetIndex() != 2 || seen.disconnected.Load() != 0 || seen.pongs.Load() < 59 {
-			t.Errorf("index=%d disconnected=%d pongs=%d", got.Message.GetIndex(), seen.disconnected.Load(), seen.pongs.Load())
+			t.Errorf("index=%d disconnected=%d pongs=%d", got.Message.GetIndex(), seen.disconnected.Load(),
+				seen.pongs.Load())
 		}
 	})
 }
@@ -357,7 +359,8 @@ func TestMessagesAreBatched(t *testing.T) {
 			}
 			for i := range waits {
 				if got := <-s.got; got.Message.GetIndex() != uint64(i) || time.Since(began) != want {
-					t.Errorf("waits %v: message %d after %v, want %d after %v", waits, got.Message.GetIndex(), time.Since(began), i, want)
+					t.Errorf("waits %v: message %d after %v, want %d after %v",
+						waits, got.Message.GetIndex(), time.Since(began), i, want)
 				}
 			}
 		}
@@ -375,11 +378,18 @@ func TestQueuedEntriesAreCoalesced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far := make(chan net.Conn, 4)
 		a, s := start(t, stream.Config{Dial: pipes(far)}), newSink(t)
-		log := []*raftpb.Entry{{Index: new(uint64(1))}, {Index: new(uint64(2))}, {Index: new(uint64(3))}, {Index: new(uint64(4))}}
-		entries := func(term, after, last, commit uint64) *raftpb.Message {
-			return &raftpb.Message{Type: raftpb.MsgApp.Enum(), To: new(uint64(2)), Term: &term, Index: &after, Commit: &commit, Entries: log[after:last]}
+		log := []*raftpb.Entry{
+			{Index: new(uint64(1))}, {Index: new(uint64(2))}, {Index: new(uint64(3))}, {Index: new(uint64(4))},
 		}
-		for _, m := range []*raftpb.Message{entries(1, 0, 1, 0), entries(1, 1, 2, 1), entries(1, 2, 2, 2), entries(2, 2, 3, 2), entries(2, 2, 4, 2)} {
+		entries := func(term, after, last, commit uint64) *raftpb.Message {
+			return &raftpb.Message{
+				Type: raftpb.MsgApp.Enum(), To: new(uint64(2)), Term: &term, Index: &after, Commit: &commit,
+				Entries: log[after:last],
+			}
+		}
+		for _, m := range []*raftpb.Message{
+			entries(1, 0, 1, 0), entries(1, 1, 2, 1), entries(1, 2, 2, 2), entries(2, 2, 3, 2), entries(2, 2, 4, 2),
+		} {
 			a.Send(5, m, time.Millisecond)
 		}
 		s.serve(t, <-far)
@@ -398,13 +408,16 @@ func TestReconnectsWithBackoff(t *testing.T) {
 		var attempts []time.Time
 		begin := time.Now()
 		seen := &counter{}
-		a := start(t, stream.Config{Observer: seen, Dial: func(ctx context.Context, n cluster.NodeID) (net.Conn, error) {
-			attempts = append(attempts, time.Now())
-			if time.Since(begin) < 10*time.Second {
-				return nil, errors.New("connection refused")
-			}
-			return dial(ctx, n)
-		}})
+		a := start(t, stream.Config{
+			Observer: seen,
+			Dial: func(ctx context.Context, n cluster.NodeID) (net.Conn, error) {
+				attempts = append(attempts, time.Now())
+				if time.Since(begin) < 10*time.Second {
+					return nil, errors.New("connection refused")
+				}
+				return dial(ctx, n)
+			},
+		})
 		ctx, cancel := context.WithCancel(t.Context())
 		var raft sync.WaitGroup
 		defer raft.Wait()

@@ -81,11 +81,13 @@ func (i *instance) rejectCalls(parsed node) error {
 			reason = "it is new in DuckDB and has not been reviewed yet"
 		}
 		if reason != "" {
-			return at(fault.Newf(fault.Invalid, CodeInvalid, "statements may not use the function %s: %s", c.name, reason), c.position)
+			return at(fault.Newf(fault.Invalid, CodeInvalid, "statements may not use the function %s: %s",
+				c.name, reason), c.position)
 		}
 	}
 	if without := nameTables(parsed); len(without) > 0 {
-		return at(fault.Newf(fault.Invalid, CodeInvalid, "%s needs the name of a table first, of letters, digits and _; use WITH to give other tables such a name",
+		return at(fault.Newf(fault.Invalid, CodeInvalid,
+			"%s needs the name of a table first, of letters, digits and _; use WITH to give other tables such a name",
 			without[0].text("function_name")), without[0].text(position))
 	}
 	return nil
@@ -97,7 +99,8 @@ func (i *instance) hasFunction(f listEntry) bool {
 	if f.kind == kindTable {
 		types = "IN"
 	}
-	_, some, err := i.query("SELECT function_name FROM duckdb_functions() WHERE lower(function_name) = lower(" + quoteString(f.name) +
+	_, some, err := i.query("SELECT function_name FROM duckdb_functions() WHERE lower(function_name) = lower(" +
+		quoteString(f.name) +
 		") AND function_type " + types + " ('table', 'table_macro')")
 	return some || err != nil
 }
@@ -105,7 +108,8 @@ func (i *instance) hasFunction(f listEntry) bool {
 // nameTables adds a table node to calls of histogram and histogram_values, which read a table by name, so that it
 // counts as one of the statement's tables. It returns the calls that have no plain table name.
 func nameTables(n node) (without []node) {
-	if function := n.child("function"); n.text("type") == typeTableFunction && isHistogram(function.text("function_name")) {
+	if function := n.child("function"); n.text("type") == typeTableFunction &&
+		isHistogram(function.text("function_name")) {
 		var table node
 		for place, argument := range nodes(function.list("children")) {
 			if strings.EqualFold(argument.text("alias"), "source") || place == 0 && argument.text("alias") == "" {

@@ -39,14 +39,18 @@ func TestEveryFunctionIsReviewed(t *testing.T) {
 	known := map[listEntry]bool{}
 	for kind, names := range map[string][]string{
 		kindTable: i.lines(t, "function_name", "duckdb_functions() WHERE "+isTable),
-		kindValue: append(i.lines(t, "function_name", "duckdb_functions() WHERE function_type <> 'pragma' AND NOT "+isTable), outside...),
-		kindView:  i.lines(t, "view_name", "duckdb_views() WHERE internal"),
+		kindValue: append(i.lines(t, "function_name",
+			"duckdb_functions() WHERE function_type <> 'pragma' AND NOT "+isTable), outside...),
+		kindView: i.lines(t, "view_name", "duckdb_views() WHERE internal"),
 	} {
 		for _, name := range names {
 			name = strings.ToLower(name)
 			known[listEntry{kind, name}] = true
 			if _, is := policy()[listEntry{kind, name}]; !is {
-				t.Errorf("DuckDB has %s, which functions.txt does not have among its %s: find out what it does, and add it to a group", name, kind)
+				t.Errorf(
+					"DuckDB has %s, which functions.txt does not have among its %s: find out what it does, "+
+						"and add it to a group", name, kind,
+				)
 			}
 		}
 	}
@@ -64,13 +68,17 @@ func TestAllowedMacrosCallAllowedFunctions(t *testing.T) {
 		return name + " || ' ' || replace(" + definition + ", chr(10), ' ')"
 	}
 	for kind, macros := range map[string][]string{
-		kindValue: i.lines(t, line("function_name", "'SELECT ' || macro_definition"), "duckdb_functions() WHERE function_type = 'macro'"),
-		kindTable: i.lines(t, line("function_name", "macro_definition"), "duckdb_functions() WHERE function_type = 'table_macro'"),
-		kindView:  i.lines(t, line("view_name", "substr(sql, position(' AS ' IN sql) + 4)"), "duckdb_views() WHERE internal"),
+		kindValue: i.lines(t, line("function_name", "'SELECT ' || macro_definition"),
+			"duckdb_functions() WHERE function_type = 'macro'"),
+		kindTable: i.lines(t, line("function_name", "macro_definition"),
+			"duckdb_functions() WHERE function_type = 'table_macro'"),
+		kindView: i.lines(t, line("view_name", "substr(sql, position(' AS ' IN sql) + 4)"),
+			"duckdb_views() WHERE internal"),
 	} {
 		for _, macro := range macros {
 			name, definition, _ := strings.Cut(macro, " ")
-			if policy()[listEntry{kind, name}] != "" || isHistogram(name) { // nameTables checks the table that histogram reads
+			if policy()[listEntry{kind, name}] != "" || isHistogram(name) {
+				// nameTables checks the table that histogram reads
 				continue
 			}
 			parsed, err := i.parse(definition)

@@ -91,7 +91,8 @@ func arrowSchema(options unsafe.Pointer, result *mapping.Result) (*arrow.Schema,
 		defer C.free(unsafe.Pointer(names[c]))
 	}
 	var schema cdata.CArrowSchema
-	if err := arrowError(C.duckdb_to_arrow_schema(options, &types[0], &names[0], C.uint64_t(count), unsafe.Pointer(&schema))); err != nil {
+	if err := arrowError(C.duckdb_to_arrow_schema(options, &types[0], &names[0], C.uint64_t(count),
+		unsafe.Pointer(&schema))); err != nil {
 		return nil, err
 	}
 	return cdata.ImportCArrowSchema(&schema)
@@ -117,5 +118,6 @@ func arrowError(report unsafe.Pointer) error {
 	if report == nil || !mapping.ErrorDataHasError(data) {
 		return nil
 	}
-	return fault.New(fault.Invalid, CodeInvalid, "the result cannot be represented in Arrow: "+mapping.ErrorDataMessage(data))
+	return fault.New(fault.Invalid, CodeInvalid,
+		"the result cannot be represented in Arrow: "+mapping.ErrorDataMessage(data))
 }

@@ -74,16 +74,18 @@ func TestArrowHasEveryType(t *testing.T) {
 		with, without = append(with, c.value), append(without, "NULL")
 	}
 	rows := 0
-	schema := arrowRead(t, "SELECT "+strings.Join(with, ", ")+" UNION ALL SELECT "+strings.Join(without, ", "), 128<<20, func(b arrow.RecordBatch) {
-		for i, c := range columns {
-			for row := range int(b.NumRows()) {
-				if got, null := b.Column(i).ValueStr(row), rows+row == 1; b.Column(i).IsNull(row) != null || !null && got != c.want {
-					t.Errorf("%s is %s, want %s", c.value, got, c.want)
+	schema := arrowRead(t, "SELECT "+strings.Join(with, ", ")+" UNION ALL SELECT "+strings.Join(without, ", "), 128<<20,
+		func(b arrow.RecordBatch) {
+			for i, c := range columns {
+				for row := range int(b.NumRows()) {
+					if got, null := b.Column(i).ValueStr(row), rows+row == 1; b.Column(i).IsNull(row) != null ||
+						!null && got != c.want {
+						t.Errorf("%s is %s, want %s", c.value, got, c.want)
+					}
 				}
 			}
-		}
-		rows += int(b.NumRows())
-	})
+			rows += int(b.NumRows())
+		})
 	for i, c := range columns {
 		if got := schema.Field(i).Type.String(); got != c.kind {
 			t.Errorf("%s has type %s, want %s", c.value, got, c.kind)
@@ -98,11 +100,14 @@ func TestArrowHasEveryType(t *testing.T) {
 func TestArrowStreams(t *testing.T) {
 	const rows, memoryBytesMax = 4_000_000, 32 << 20
 	found := int64(0)
-	schema := arrowRead(t, "SELECT range AS n, -range AS m FROM range(4000000); -- 64 MB", memoryBytesMax, func(b arrow.RecordBatch) { found += b.NumRows() })
+	schema := arrowRead(t, "SELECT range AS n, -range AS m FROM range(4000000); -- 64 MB",
+		memoryBytesMax, func(b arrow.RecordBatch) { found += b.NumRows() })
 	if found != rows || schema.Field(1).Name != "m" {
 		t.Errorf("%d rows of %v, want %d", found, schema, rows)
 	}
-	schema = arrowRead(t, "SELECT * FROM cpu WHERE host = 'c'", memoryBytesMax, func(b arrow.RecordBatch) { t.Errorf("an empty row: %v", b) })
+	schema = arrowRead(t, "SELECT * FROM cpu WHERE host = 'c'", memoryBytesMax, func(b arrow.RecordBatch) {
+		t.Errorf("an empty row: %v", b)
+	})
 	if schema.NumFields() != 4 {
 		t.Errorf("an empty result has the columns %v", schema)
 	}
@@ -112,7 +117,8 @@ func TestArrowErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"SELECT 1 AS a, 2 AS a": "two columns of the result have one name",
 		"SELECT hst FROM cpu":   `Referenced column "hst" not found`,
-		"SELECT (CASE range WHEN 90000 THEN 'x' ELSE '1' END)::INT AS n FROM range(100000)": "Could not convert string 'x'",
+		"SELECT (CASE range WHEN 90000 THEN 'x' ELSE '1' END)::INT AS n FROM " +
+			"range(100000)": "Could not convert string 'x'",
 	} {
 		if _, err := run(t, newSource(), text, statement.Arrow); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\n%v, want %s", text, err, want)

@@ -8,9 +8,11 @@ import (
 )
 
 // stableFunctions are the functions used to build times that return the same value on every call within a statement.
-var stableFunctions = setOf(`now get_current_timestamp current_timestamp transaction_timestamp current_date today + - * / trunc
+var stableFunctions = setOf(
+	`now get_current_timestamp current_timestamp transaction_timestamp current_date today + - * / trunc
 	date_trunc make_timestamp make_date to_timestamp epoch_ms ago to_years to_months to_weeks to_days to_hours
-	to_minutes to_seconds to_milliseconds to_microseconds time_bucket timezone local_time greatest least`)
+	to_minutes to_seconds to_milliseconds to_microseconds time_bucket timezone local_time greatest least`,
+)
 
 // constants evaluates the expressions of a statement that have the same value for all rows.
 type constants struct {

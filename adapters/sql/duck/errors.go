@@ -38,26 +38,30 @@ func engineError(sql, text string) *fault.Error {
 	case r.Subtype == "MISSING_ENTRY" && r.Entry == "Table":
 		return noMetric(r.Name, r.Position)
 	case r.Type == "Permission":
-		return at(fault.New(fault.Invalid, CodeInvalid, "the statement tries to access files, the network or settings; it can read metrics only"), r.Position)
+		return at(fault.New(fault.Invalid, CodeInvalid,
+			"the statement tries to access files, the network or settings; it can read metrics only"), r.Position)
 	}
 	if strings.HasPrefix(r.Message, "Duplicate struct entry name") {
 		return errDuplicateColumns
 	}
 	message, _, _ := strings.Cut(r.Message, "\nCandidate")
 	message, _, _ = strings.Cut(message, "\n\nLINE")
-	return at(fault.New(fault.Invalid, CodeInvalid, strings.TrimSpace(strings.ReplaceAll(message, "\n", " "))), r.Position)
+	return at(fault.New(fault.Invalid, CodeInvalid, strings.TrimSpace(strings.ReplaceAll(message, "\n", " "))),
+		r.Position)
 }
 
 // noMetric returns the error for a table that does not exist.
 func noMetric(name, position string) *fault.Error {
 	return at(fault.Newf(fault.NotFound, "metric_not_found",
-		"no metric is called %q; names are case-sensitive, and those with other characters than letters, digits and _ need double quotes", name), position)
+		"no metric is called %q; names are case-sensitive, and those with other characters than letters, "+
+			"digits and _ need double quotes", name), position)
 }
 
 // DetailPosition is the error detail with the 1-based character position in the statement.
 const DetailPosition = "position"
 
-var errDuplicateColumns = fault.New(fault.Invalid, CodeInvalid, "two columns of the result have one name; give them different names with AS")
+var errDuplicateColumns = fault.New(fault.Invalid, CodeInvalid,
+	"two columns of the result have one name; give them different names with AS")
 
 // at adds the position in the statement to an error. DuckDB counts from 0.
 func at(e *fault.Error, position string) *fault.Error {

@@ -36,8 +36,9 @@ func HeldBytesMax(memoryBytesMax int64) int64 { return memoryBytesMax / 2 }
 
 // clocks maps DuckDB's functions for the current time to their types.
 var clocks = map[string]string{
-	"now": "TIMESTAMPTZ", "get_current_timestamp": "TIMESTAMPTZ", "current_timestamp": "TIMESTAMPTZ", "transaction_timestamp": "TIMESTAMPTZ",
-	"today": "DATE", "current_date": "DATE",
+	"now": "TIMESTAMPTZ", "get_current_timestamp": "TIMESTAMPTZ", "current_timestamp": "TIMESTAMPTZ",
+	"transaction_timestamp": "TIMESTAMPTZ",
+	"today":                 "DATE", "current_date": "DATE",
 }
 
 // setClock makes all clock functions return the same time, both when samples are selected and when the statement runs.
@@ -45,7 +46,8 @@ var clocks = map[string]string{
 func (i *instance) setClock(now time.Time) error {
 	text := quoteString(now.UTC().Format("2006-01-02 15:04:05.999999+00"))
 	for name, of := range clocks {
-		if err := i.exec("CREATE MACRO " + quoteName(name) + "() AS CAST(CAST(" + text + " AS TIMESTAMPTZ) AS " + of + ")"); err != nil {
+		if err := i.exec("CREATE MACRO " + quoteName(name) + "() AS CAST(CAST(" + text + " AS TIMESTAMPTZ) AS " + of +
+			")"); err != nil {
 			return err
 		}
 	}
@@ -53,10 +55,11 @@ func (i *instance) setClock(now time.Time) error {
 }
 
 // localTime defines a macro that converts a UTC time to the local time of a zone.
-const localTime = "CREATE MACRO local_time(moment, zone) AS CAST(moment AS TIMESTAMP) AT TIME ZONE 'UTC' AT TIME ZONE zone"
+const localTime = "CREATE MACRO local_time(moment, zone) AS CAST(moment AS TIMESTAMP) AT TIME ZONE 'UTC' AT " +
+	"TIME ZONE zone"
 
-// settings returns the statements that restrict an instance. Nothing is written to disk: without a temporary directory a
-// statement that needs more memory fails.
+// settings returns the statements that restrict an instance. Nothing is written to disk: without a temporary directory
+// a statement that needs more memory fails.
 func (o Options) settings() []string {
 	return []string{
 		"SET threads = " + strconv.Itoa(o.Threads),

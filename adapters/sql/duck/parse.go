@@ -172,7 +172,8 @@ func charactersOf(text string) []int {
 
 const typeTable = "BASE_TABLE"
 
-var errTooManyTables = fault.Newf(fault.Invalid, CodeInvalid, "the statement names more than %d tables", statement.TablesMax)
+var errTooManyTables = fault.Newf(fault.Invalid, CodeInvalid, "the statement names more than %d tables",
+	statement.TablesMax)
 
 // tableNames returns the sorted names of all tables in a statement. Some may come from its own WITH clauses.
 func tableNames(parsed node) (names []string, err error) {
@@ -193,7 +194,8 @@ func tableNames(parsed node) (names []string, err error) {
 		for _, other := range names[:i] {
 			if strings.EqualFold(name, other) {
 				return nil, fault.Newf(fault.Invalid, CodeInvalid,
-					"%q and %q differ only in case, which SQL does not distinguish; use one of them in a statement", other, name)
+					"%q and %q differ only in case, which SQL does not distinguish; use one of them in a statement",
+					other, name)
 			}
 		}
 	}

@@ -98,7 +98,8 @@ func (r *renderer) castDoubles(n node) (err error) {
 			return
 		}
 		var cast node
-		if cast, err = r.parseExpression("CAST(" + quoteString(fmt.Sprint(value["value"])) + " AS DOUBLE)"); err == nil {
+		if cast, err = r.parseExpression("CAST(" + quoteString(fmt.Sprint(value["value"])) +
+			" AS DOUBLE)"); err == nil {
 			part.replaceWith(cast)
 		}
 	})

@@ -18,18 +18,27 @@ import (
 
 func TestMetricsAreTables(t *testing.T) {
 	for text, want := range map[string]string{
-		"SELECT host, avg(value) AS mean, count(*) AS n FROM cpu GROUP BY host ORDER BY host;": "host,mean,n\na,2.0,3\nb,5.0,2\n",
-		"SELECT * FROM cpu WHERE host = 'b' ORDER BY time -- newest last":                      "time,value,host,zone\n1970-01-01T00:00:00.000000Z,4.0,b,\n1970-01-01T00:00:02.000000Z,6.0,b,\n",
+		"SELECT host, avg(value) AS mean, count(*) AS n FROM cpu GROUP BY host " +
+			"ORDER BY host;": "host,mean,n\na,2.0,3\nb,5.0,2\n",
+		"SELECT * FROM cpu WHERE host = 'b' ORDER BY time " +
+			"-- newest last": "time,value,host,zone\n1970-01-01T00:00:00.000000Z,4.0,b,\n" +
+			"1970-01-01T00:00:02.000000Z,6.0,b,\n",
 		`SELECT * FROM "http.time"`: "time,value,tag_Time,tag_value\n1970-01-01T00:00:00.000000Z,7.0,x,y\n",
-		"SELECT cpu.value + mem.value AS sum FROM cpu JOIN mem USING (time, host) ORDER BY 1": "sum\n11.0\n22.0\n33.0\n",
-		"SELECT formatReadableSize(2048) AS text":                                             "text\n2.0 KiB\n",
-		"SELECT 'é;' AS text; -- the end; really":                                             "text\né;\n",
-		"SELECT sum(count) AS n FROM histogram(cpu, value, bin_count := 2)":                   "n\n5\n",
-		"SELECT local_time(max(time) + INTERVAL 200 DAY, 'Europe/Rome') AS t, local_time(TIMESTAMPTZ '1970-01-01 00:00:00+00', 'Asia/Kolkata') AS z FROM cpu": "t,z\n1970-07-20T02:00:02.000000Z,1970-01-01T05:30:00.000000Z\n",
-		"SELECT count(*) AS n FROM cpu WHERE time >= '1970-01-01T02:00:01+02:00'":                                                                             "n\n3\n",
-		"SELECT count(*) AS n FROM cpu c WHERE c.time BETWEEN '1969-12-31 23:30:00-0030' AND '1970-01-01 01:00+01'":                                           "n\n2\n",
-		"SELECT count(*) AS n FROM cpu WHERE time < TIMESTAMP '1970-01-01T05:30:02+05:30' AND host <> 'é'":                                                    "n\n3\n",
-		"SELECT count(*) AS n FROM cpu WHERE time IN ('1970-01-01 01:00:00+01:00') AND host <> '1970-01-01 01:00:00+01:00'":                                   "n\n2\n",
+		"SELECT cpu.value + mem.value AS sum FROM cpu JOIN mem USING (time, " +
+			"host) ORDER BY 1": "sum\n11.0\n22.0\n33.0\n",
+		"SELECT formatReadableSize(2048) AS text":                           "text\n2.0 KiB\n",
+		"SELECT 'é;' AS text; -- the end; really":                           "text\né;\n",
+		"SELECT sum(count) AS n FROM histogram(cpu, value, bin_count := 2)": "n\n5\n",
+		"SELECT local_time(max(time) + INTERVAL 200 DAY, 'Europe/Rome') AS t, local_time(TIMESTAMPTZ '1970-01-01 " +
+			"00:00:00+00', 'Asia/Kolkata') AS z FROM cpu": "t,z\n1970-07-20T02:00:02.000000Z,1970-01-01T05:30:00.000000Z\n",
+		"SELECT count(*) AS n FROM cpu WHERE time >= " +
+			"'1970-01-01T02:00:01+02:00'": "n\n3\n",
+		"SELECT count(*) AS n FROM cpu c WHERE c.time BETWEEN '1969-12-31 23:30:00-0030' AND " +
+			"'1970-01-01 01:00+01'": "n\n2\n",
+		"SELECT count(*) AS n FROM cpu WHERE time < TIMESTAMP '1970-01-01T05:30:02+05:30' AND " +
+			"host <> 'é'": "n\n3\n",
+		"SELECT count(*) AS n FROM cpu WHERE time IN ('1970-01-01 01:00:00+01:00') AND host <> '1970-01-01 " +
+			"01:00:00+01:00'": "n\n2\n",
 		"SELECT 1 AS one /* ; */;;": "one\n1\n",
 		"WITH cpu AS (SELECT max(value) AS most FROM cpu) SELECT most FROM cpu": "most\n6.0\n",
 	} {
@@ -75,32 +84,53 @@ func TestInvalidStatements(t *testing.T) {
 		code, message string
 		position      int
 	}{
-		"SELECT FORM x y":                                         {duck.CodeInvalid, `syntax error at or near "y"`, 15},
-		"SELECT 'é', hst FROM cpu":                                {duck.CodeInvalid, `Referenced column "hst" not found`, 13},
-		"SELECT hst FROM cpu":                                     {duck.CodeInvalid, `Referenced column "hst" not found in FROM clause!`, 8},
-		"SELECT * FROM nope":                                      {"metric_not_found", `no metric is called "nope"`, 15},
-		"SELECT 1; SELECT 2":                                      {duck.CodeInvalid, "there are several statements", 0},
-		"-- nothing":                                              {duck.CodeInvalid, "there is no statement", 0},
-		"SELECT a.value, b.value FROM cpu a, mem b":               {duck.CodeInvalid, "two columns of the result", 0},
-		"SELECT * FROM CPU JOIN cpu USING (time)":                 {duck.CodeInvalid, "differ only in case", 0},
-		"SELECT value FROM cpu WHERE host::INT = 12":              {duck.CodeInvalid, "Could not convert string", 0},
-		"SELECT * FROM cpu WHERE time > 'yesterday'":              {duck.CodeInvalid, `invalid timestamp field format: "yesterday"`, 32},
-		"SELECT * FROM cpu WHERE time > 5":                        {duck.CodeInvalid, "Cannot compare values", 30},
-		"SELECT 'é', read_text('x') FROM cpu":                     {duck.CodeInvalid, "x", 13},
-		"SELECT 'é' FROM Read_Text('x')":                          {duck.CodeInvalid, "statements may not use the function read_text: it reaches files or the network", 17},
-		"SELECT averge(value) FROM cpu":                           {duck.CodeInvalid, "Scalar Function with name averge does not exist! Did you mean", 8},
-		"/* é */ EXPLAIN SELECT hst FROM cpu":                     {duck.CodeInvalid, `Referenced column "hst" not found`, 24},
+		"SELECT FORM x y": {
+			duck.CodeInvalid, `syntax error at or near "y"`, 15,
+		},
+		"SELECT 'é', hst FROM cpu": {
+			duck.CodeInvalid, `Referenced column "hst" not found`, 13,
+		},
+		"SELECT hst FROM cpu": {
+			duck.CodeInvalid, `Referenced column "hst" not found in FROM clause!`, 8,
+		},
+		"SELECT * FROM nope": {
+			"metric_not_found", `no metric is called "nope"`, 15,
+		},
+		"SELECT 1; SELECT 2": {
+			duck.CodeInvalid, "there are several statements", 0,
+		},
+		"-- nothing": {duck.CodeInvalid, "there is no statement", 0},
+		"SELECT a.value, b.value FROM cpu a, mem b":  {duck.CodeInvalid, "two columns of the result", 0},
+		"SELECT * FROM CPU JOIN cpu USING (time)":    {duck.CodeInvalid, "differ only in case", 0},
+		"SELECT value FROM cpu WHERE host::INT = 12": {duck.CodeInvalid, "Could not convert string", 0},
+		"SELECT * FROM cpu WHERE time > 'yesterday'": {
+			duck.CodeInvalid, `invalid timestamp field format: "yesterday"`, 32,
+		},
+		"SELECT * FROM cpu WHERE time > 5":    {duck.CodeInvalid, "Cannot compare values", 30},
+		"SELECT 'é', read_text('x') FROM cpu": {duck.CodeInvalid, "x", 13},
+		"SELECT 'é' FROM Read_Text('x')": {
+			duck.CodeInvalid, "statements may not use the function read_text: it reaches files or the network", 17,
+		},
+		"SELECT averge(value) FROM cpu": {
+			duck.CodeInvalid, "Scalar Function with name averge does not exist! Did you mean", 8,
+		},
+		"/* é */ EXPLAIN SELECT hst FROM cpu": {
+			duck.CodeInvalid, `Referenced column "hst" not found`, 24,
+		},
 		"SELECT 1e3, avg(value), host::INT FROM cpu GROUP BY ALL": {duck.CodeInvalid, "Could not convert string", 29},
 		"SELECT '2025-10-26T00:00:00+02:00'::DATE":                {duck.CodeInvalid, "write TIMESTAMPTZ", 35},
 		"FROM promql('up', now(), now(), INTERVAL 1 MONTH)":       {duck.CodeInvalid, "step must be", 0},
 		"FROM promql('up', '1971-01-01', '1970-01-01', 60)":       {duck.CodeInvalid, "from is after to", 0},
-		"FROM promql(NULL)":                                       {duck.CodeInvalid, "an argument is NULL", 0},
-		"SELECT hst FROM promql('mem')":                           {duck.CodeInvalid, `Referenced column "hst" not found`, 8},
-		"; SELECT 1":                                              {duck.CodeInvalid, `syntax error at or near ";"`, 1},
+		"FROM promql(NULL)": {duck.CodeInvalid, "an argument is NULL", 0},
+		"SELECT hst FROM promql('mem')": {
+			duck.CodeInvalid, `Referenced column "hst" not found`, 8,
+		},
+		"; SELECT 1": {duck.CodeInvalid, `syntax error at or near ";"`, 1},
 	} {
 		_, err := run(t, newSource(), text, statement.JSON)
 		e := (*fault.Error)(nil)
-		if !errors.As(err, &e) || e.Code() != want.code || !strings.Contains(e.Message(), want.message) || want.position > 0 && duck.PositionOf(e) != want.position {
+		if !errors.As(err, &e) || e.Code() != want.code || !strings.Contains(e.Message(), want.message) ||
+			want.position > 0 && duck.PositionOf(e) != want.position {
 			t.Errorf("%s\n%v at %d, want %+v", text, err, duck.PositionOf(fault.From(err)), want)
 		}
 	}
@@ -109,12 +139,16 @@ func TestInvalidStatements(t *testing.T) {
 // TestOnlyMetricsAreAccessible covers statements that try to access more than the tables.
 func TestOnlyMetricsAreAccessible(t *testing.T) {
 	for _, text := range []string{
-		"SELECT * FROM read_csv('/etc/passwd')", "SELECT * FROM '/etc/passwd'", "SELECT * FROM read_text('/proc/self/environ')",
+		"SELECT * FROM read_csv('/etc/passwd')", "SELECT * FROM '/etc/passwd'",
+		"SELECT * FROM read_text('/proc/self/environ')",
 		"SELECT * FROM read_parquet('https://127.0.0.1/x')", "SELECT * FROM glob('/*')",
-		"COPY cpu TO '/dev/null'", "ATTACH 'x.db'", "INSTALL httpfs", "LOAD httpfs", "PRAGMA database_list", "SET threads = 64",
-		"SET enable_external_access = true", "EXPORT DATABASE 'x'", "CREATE TABLE x (a INT)", "DROP VIEW cpu", "CHECKPOINT", "CALL pragma_version()",
+		"COPY cpu TO '/dev/null'", "ATTACH 'x.db'", "INSTALL httpfs", "LOAD httpfs", "PRAGMA database_list",
+		"SET threads = 64",
+		"SET enable_external_access = true", "EXPORT DATABASE 'x'", "CREATE TABLE x (a INT)", "DROP VIEW cpu",
+		"CHECKPOINT", "CALL pragma_version()",
 		"SELECT 1) TO '/dev/null'; COPY (SELECT 1", "SELECT 1 /*", "EXPLAIN ANALYZE COPY (SELECT 1) TO '/dev/null'",
-		"EXPLAIN ANALYZE FROM read_text('/etc/passwd')", "DESCRIBE FROM read_text('/etc/passwd')", "SUMMARIZE '/etc/passwd'",
+		"EXPLAIN ANALYZE FROM read_text('/etc/passwd')", "DESCRIBE FROM read_text('/etc/passwd')",
+		"SUMMARIZE '/etc/passwd'",
 		"SELECT * FROM query('COPY (SELECT 1) TO ''/dev/null''')",
 	} {
 		if got, err := run(t, newSource(), text, statement.JSON); err == nil || fault.KindOf(err) == fault.Internal {
@@ -130,24 +164,47 @@ func TestReadsOnlyNeededSamples(t *testing.T) {
 	a := []wire.Match{{Key: "host", Values: []string{"a"}}}
 	for text, want := range map[string][]wire.Select{
 		"SELECT * FROM cpu": all,
-		"SELECT * FROM cpu WHERE time >= '1970-01-01 00:00:10' AND host = 'a'":                                                  {{Metric: "cpu", From: 10 * second, To: to, Tags: a}},
-		"SELECT * FROM cpu c WHERE c.time BETWEEN TIMESTAMP '1970-01-01 00:00:10' AND make_timestamp(20000000)":                 {{Metric: "cpu", From: 10 * second, To: 20 * second}},
-		"SELECT * FROM cpu WHERE '1970-01-01 00:00:10'::TIMESTAMP + INTERVAL 5 SECOND > time AND 'a' = host":                    {{Metric: "cpu", From: from, To: 15*second - 1, Tags: a}},
-		"SELECT * FROM cpu WHERE host IN ('a', 'b') AND value > 3":                                                              {{Metric: "cpu", From: from, To: to, Tags: []wire.Match{{Key: "host", Values: []string{"a", "b"}}}}},
-		"SELECT * FROM cpu WHERE time > '1970-01-01' OR host = 'a'":                                                             all,
-		"SELECT * FROM cpu WHERE NOT host = 'a'":                                                                                all,
-		"SELECT * FROM cpu WHERE time > '1970-01-01'::TIMESTAMP + INTERVAL (random() * 10) SECOND":                              all,
-		"SELECT * FROM cpu AS c(value, time) WHERE host = 'a'":                                                                  all,
-		"SELECT * FROM (SELECT zone AS host FROM cpu) WHERE host = 'a'":                                                         all,
-		"SELECT cpu.value FROM cpu JOIN mem USING (time, host) WHERE time > '1970-01-01 00:00:10' AND host = 'a'":               {{Metric: "cpu", From: 10*second + 1, To: to, Tags: a}, {Metric: "mem", From: 10*second + 1, To: to, Tags: a}},
-		"SELECT cpu.value FROM cpu ASOF JOIN mem ON cpu.time >= mem.time WHERE mem.time < '1970-01-01 00:00:10' AND zone = 'x'": {{Metric: "cpu", From: from, To: to, Tags: []wire.Match{{Key: "zone", Values: []string{"x"}}}}, {Metric: "mem", From: from, To: to}},
-		"SELECT x.value FROM cpu x JOIN cpu y USING (time) WHERE x.host = 'a' AND y.host = 'b'":                                 all,
-		"SELECT value FROM cpu WHERE host = 'a' AND time < (SELECT max(time) FROM cpu WHERE host = 'a')":                        {{Metric: "cpu", From: from, To: to, Tags: a}},
-		"SELECT value FROM cpu WHERE host = 'a' UNION ALL SELECT value FROM cpu":                                                all,
-		"SELECT value FROM cpu TABLESAMPLE reservoir(1) WHERE host = 'a'":                                                       all,
-		"SELECT value FROM cpu POSITIONAL JOIN (SELECT 1 AS one) WHERE host = 'b'":                                              all,
-		"SELECT value FROM mem SEMI JOIN cpu USING (host) WHERE time > '1970-01-01 00:00:10' AND host = 'a'":                    {{Metric: "cpu", From: from, To: to}, {Metric: "mem", From: 10*second + 1, To: to, Tags: a}},
-		"SELECT (SELECT max(m.value) FROM mem m WHERE m.host = c.host AND c.host = 'a') AS most FROM cpu c":                     {{Metric: "cpu", From: from, To: to}, {Metric: "mem", From: from, To: to}},
+		"SELECT * FROM cpu WHERE time >= '1970-01-01 00:00:10' " +
+			"AND host = 'a'": {{Metric: "cpu", From: 10 * second, To: to, Tags: a}},
+		"SELECT * FROM cpu c WHERE c.time BETWEEN TIMESTAMP '1970-01-01 00:00:10' AND " +
+			"make_timestamp(20000000)": {{Metric: "cpu", From: 10 * second, To: 20 * second}},
+		"SELECT * FROM cpu WHERE '1970-01-01 00:00:10'::TIMESTAMP + INTERVAL 5 SECOND > time " +
+			"AND 'a' = host": {{Metric: "cpu", From: from, To: 15*second - 1, Tags: a}},
+		"SELECT * FROM cpu WHERE host IN ('a', 'b') AND value > 3": {
+			{Metric: "cpu", From: from, To: to, Tags: []wire.Match{{Key: "host", Values: []string{"a", "b"}}}},
+		},
+		"SELECT * FROM cpu WHERE time > '1970-01-01' OR host = 'a'": all,
+		"SELECT * FROM cpu WHERE NOT host = 'a'":                    all,
+		"SELECT * FROM cpu WHERE time > '1970-01-01'::TIMESTAMP + INTERVAL (random() " +
+			"* 10) SECOND": all,
+		"SELECT * FROM cpu AS c(value, time) WHERE host = 'a'": all,
+		"SELECT * FROM (SELECT zone AS host FROM cpu) " +
+			"WHERE host = 'a'": all,
+		"SELECT cpu.value FROM cpu JOIN mem USING (time, host) WHERE time > '1970-01-01 00:00:10' " +
+			"AND host = 'a'": {{Metric: "cpu", From: 10*second + 1, To: to, Tags: a}, {
+			Metric: "mem", From: 10*second + 1, To: to, Tags: a,
+		}},
+		"SELECT cpu.value FROM cpu ASOF JOIN mem ON cpu.time >= mem.time WHERE mem.time < '1970-01-01 00:00:10' " +
+			"AND zone = 'x'": {
+			{Metric: "cpu", From: from, To: to, Tags: []wire.Match{{Key: "zone", Values: []string{"x"}}}},
+			{Metric: "mem", From: from, To: to},
+		},
+		"SELECT x.value FROM cpu x JOIN cpu y USING (time) WHERE x.host = 'a' AND " +
+			"y.host = 'b'": all,
+		"SELECT value FROM cpu WHERE host = 'a' AND time < (SELECT max(time) FROM cpu " +
+			"WHERE host = 'a')": {{Metric: "cpu", From: from, To: to, Tags: a}},
+		"SELECT value FROM cpu WHERE host = 'a' UNION ALL SELECT " +
+			"value FROM cpu": all,
+		"SELECT value FROM cpu TABLESAMPLE reservoir(1) " +
+			"WHERE host = 'a'": all,
+		"SELECT value FROM cpu POSITIONAL JOIN (SELECT 1 AS one) " +
+			"WHERE host = 'b'": all,
+		"SELECT value FROM mem SEMI JOIN cpu USING (host) WHERE time > '1970-01-01 00:00:10' " +
+			"AND host = 'a'": {
+			{Metric: "cpu", From: from, To: to}, {Metric: "mem", From: 10*second + 1, To: to, Tags: a},
+		},
+		"SELECT (SELECT max(m.value) FROM mem m WHERE m.host = c.host AND c.host = 'a') AS " +
+			"most FROM cpu c": {{Metric: "cpu", From: from, To: to}, {Metric: "mem", From: from, To: to}},
 	} {
 		s := newSource()
 		if _, err := run(t, s, text, statement.CSV); err != nil {

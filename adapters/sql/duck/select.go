@@ -61,7 +61,9 @@ func (s *selection) add(read wire.Select) {
 		return
 	}
 	known.From, known.To = min(known.From, read.From), max(known.To, read.To)
-	if !slices.EqualFunc(known.Tags, read.Tags, func(a, b wire.Match) bool { return a.Key == b.Key && slices.Equal(a.Values, b.Values) }) {
+	if !slices.EqualFunc(known.Tags, read.Tags, func(a, b wire.Match) bool {
+		return a.Key == b.Key && slices.Equal(a.Values, b.Values)
+	}) {
 		known.Tags = nil
 	}
 }

@@ -35,7 +35,8 @@ func allowedCalls() []allowed {
 	self := uint32(os.Getpid())
 	calls := []allowed{
 		{call: unix.SYS_CLONE, argument: 0, mask: unix.CLONE_THREAD, want: unix.CLONE_THREAD},
-		{call: unix.SYS_OPENAT, argument: 2, mask: unix.O_ACCMODE, want: unix.O_WRONLY},              // the output, by the name /dev/stdout
+		// the output, by the name /dev/stdout
+		{call: unix.SYS_OPENAT, argument: 2, mask: unix.O_ACCMODE, want: unix.O_WRONLY},
 		{call: unix.SYS_NEWFSTATAT, argument: 3, mask: unix.AT_EMPTY_PATH, want: unix.AT_EMPTY_PATH}, // of open files
 		{call: unix.SYS_MMAP, argument: 2, mask: unix.PROT_EXEC},
 		{call: unix.SYS_MPROTECT, argument: 2, mask: unix.PROT_EXEC},
@@ -43,14 +44,19 @@ func allowedCalls() []allowed {
 		{call: unix.SYS_KILL, argument: 0, mask: ^uint32(0), want: self},
 	}
 	for _, call := range []uint32{
-		unix.SYS_FUTEX, unix.SYS_NANOSLEEP, unix.SYS_CLOCK_NANOSLEEP, unix.SYS_SCHED_YIELD, unix.SYS_MADVISE, unix.SYS_MUNMAP,
-		unix.SYS_MREMAP, unix.SYS_BRK, unix.SYS_RT_SIGACTION, unix.SYS_RT_SIGPROCMASK, unix.SYS_RT_SIGRETURN, unix.SYS_SIGALTSTACK,
-		unix.SYS_RESTART_SYSCALL, unix.SYS_GETPID, unix.SYS_GETTID, unix.SYS_RSEQ, unix.SYS_SET_ROBUST_LIST, unix.SYS_MEMBARRIER,
+		unix.SYS_FUTEX, unix.SYS_NANOSLEEP, unix.SYS_CLOCK_NANOSLEEP, unix.SYS_SCHED_YIELD, unix.SYS_MADVISE,
+		unix.SYS_MUNMAP,
+		unix.SYS_MREMAP, unix.SYS_BRK, unix.SYS_RT_SIGACTION, unix.SYS_RT_SIGPROCMASK, unix.SYS_RT_SIGRETURN,
+		unix.SYS_SIGALTSTACK,
+		unix.SYS_RESTART_SYSCALL, unix.SYS_GETPID, unix.SYS_GETTID, unix.SYS_RSEQ, unix.SYS_SET_ROBUST_LIST,
+		unix.SYS_MEMBARRIER,
 		unix.SYS_EXIT, unix.SYS_EXIT_GROUP,
-		unix.SYS_READ, unix.SYS_WRITE, unix.SYS_WRITEV, unix.SYS_PREAD64, unix.SYS_PWRITE64, unix.SYS_LSEEK, unix.SYS_CLOSE,
+		unix.SYS_READ, unix.SYS_WRITE, unix.SYS_WRITEV, unix.SYS_PREAD64, unix.SYS_PWRITE64, unix.SYS_LSEEK,
+		unix.SYS_CLOSE,
 		unix.SYS_FCNTL, unix.SYS_FSTAT, unix.SYS_PPOLL,
 		unix.SYS_EPOLL_CREATE1, unix.SYS_EPOLL_CTL, unix.SYS_EPOLL_PWAIT, unix.SYS_EVENTFD2,
-		unix.SYS_CLOCK_GETTIME, unix.SYS_GETTIMEOFDAY, unix.SYS_GETRANDOM, unix.SYS_GETRUSAGE, unix.SYS_SYSINFO, unix.SYS_UNAME,
+		unix.SYS_CLOCK_GETTIME, unix.SYS_GETTIMEOFDAY, unix.SYS_GETRANDOM, unix.SYS_GETRUSAGE, unix.SYS_SYSINFO,
+		unix.SYS_UNAME,
 		unix.SYS_GETCPU, unix.SYS_SCHED_GETAFFINITY, unix.SYS_SCHED_SETAFFINITY,
 	} {
 		calls = append(calls, allowed{call: call})
@@ -86,7 +92,8 @@ func filter(calls []allowed) []unix.SockFilter {
 			continue
 		}
 		mask := unix.SockFilter{Code: unix.BPF_ALU | unix.BPF_AND | unix.BPF_K, K: c.mask}
-		program = append(program, unless(c.call, 5), load(dataArguments+8*c.argument), mask, unless(c.want, 1), allow, reject)
+		program = append(program, unless(c.call, 5), load(dataArguments+8*c.argument), mask, unless(c.want, 1),
+			allow, reject)
 	}
 	return append(program, reject)
 }
@@ -108,7 +115,8 @@ func confine() (missing []string) {
 // install installs a seccomp filter for all threads.
 func install(program []unix.SockFilter) error {
 	p := unix.SockFprog{Len: uint16(len(program)), Filter: &program[0]}
-	other, _, err := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&p)))
+	other, _, err := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC,
+		uintptr(unsafe.Pointer(&p)))
 	switch {
 	case err != 0:
 		return err

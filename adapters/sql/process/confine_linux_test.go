@@ -46,7 +46,9 @@ func tryAccess(probe string) int {
 			{"read", func() error { _, err := os.ReadFile(filepath.Join(folder, "file")); return err }},
 			{"list", func() error { _, err := os.ReadDir(folder); return err }},
 			{"write", func() error { return os.WriteFile(filepath.Join(folder, "file"), []byte("x"), 0) }},
-			{"create", func() error { return os.WriteFile(filepath.Join(folder, fmt.Sprint(step, os.Getpid())), nil, 0o600) }},
+			{"create", func() error {
+				return os.WriteFile(filepath.Join(folder, fmt.Sprint(step, os.Getpid())), nil, 0o600)
+			}},
 			{"connect", func() error {
 				conn, err := net.DialTimeout("tcp", address, 10*time.Second)
 				if err == nil {
@@ -70,7 +72,8 @@ func tryAccess(probe string) int {
 func TestSandboxDeniesAccess(t *testing.T) {
 	folder := t.TempDir()
 	if err := errors.Join(os.Chmod(filepath.Dir(folder), 0o755), os.Chmod(folder, 0o777),
-		os.WriteFile(filepath.Join(folder, "file"), []byte("secret"), 0o666), os.Chmod(filepath.Join(folder, "file"), 0o666)); err != nil {
+		os.WriteFile(filepath.Join(folder, "file"), []byte("secret"), 0o666),
+		os.Chmod(filepath.Join(folder, "file"), 0o666)); err != nil {
 		t.Fatal(err)
 	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -88,7 +91,9 @@ func TestSandboxDeniesAccess(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				cmd := exec.CommandContext(ctx, "/proc/self/exe", command)
-				cmd.Env, cmd.Dir = []string{probeVariable + "=" + folder + "|" + listener.Addr().String(), "PATH=/usr/bin:/bin"}, "/"
+				cmd.Env, cmd.Dir = []string{
+					probeVariable + "=" + folder + "|" + listener.Addr().String(), "PATH=/usr/bin:/bin",
+				}, "/"
 				cmd.SysProcAttr = &syscall.SysProcAttr{Credential: user}
 				out, err := cmd.CombinedOutput()
 				if err != nil {
@@ -96,7 +101,8 @@ func TestSandboxDeniesAccess(t *testing.T) {
 				}
 				return string(out)
 			}
-			if got := strings.ReplaceAll(try("another-command"), "first signal", ""); strings.Contains(got, "first") { // signals to other users are denied
+			if got := strings.ReplaceAll(try("another-command"), "first signal", ""); strings.Contains(got, "first") {
+				// signals to other users are denied
 				t.Errorf("without the sandbox\n%s, want nothing denied at first", got)
 			}
 			got := try(process.Command)
@@ -105,7 +111,8 @@ func TestSandboxDeniesAccess(t *testing.T) {
 			}
 			for _, want := range []string{
 				"first read", "first list", "first write", "first create", "first execute",
-				"second read", "second list", "second write", "second create", "second connect", "second execute", "second signal",
+				"second read", "second list", "second write", "second create", "second connect", "second execute",
+				"second signal",
 			} {
 				if !strings.Contains(got, want+" denied: ") {
 					t.Errorf("%s is not denied:\n%s", want, got)

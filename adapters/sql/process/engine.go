@@ -196,13 +196,15 @@ func (e *Engine) RunStatement(
 }
 
 // errDied is returned for a statement whose process exited without reporting an outcome.
-var errDied = fault.New(fault.Unprocessable, "statement_failed", "the statement made DuckDB fail; write it in another way")
+var errDied = fault.New(fault.Unprocessable, "statement_failed",
+	"the statement made DuckDB fail; write it in another way")
 
 // died returns the error for a process that exited without reporting an outcome.
 func (e *Engine) died(ended error, stderr *prefixBuffer) error {
 	cause := fmt.Errorf("a statement's process ended: %w: %s", ended, stderr.text)
 	e.options.Failed(cause)
-	if killed := (*exec.ExitError)(nil); errors.As(ended, &killed) && wasKilled(killed.ProcessState) || stderr.isOutOfMemory() {
+	if killed := (*exec.ExitError)(nil); errors.As(ended, &killed) && wasKilled(killed.ProcessState) ||
+		stderr.isOutOfMemory() {
 		return statement.ErrTooLarge.WithCause(cause)
 	}
 	return errDied.WithCause(cause)

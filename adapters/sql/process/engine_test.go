@@ -60,7 +60,9 @@ func runOn(
 }
 
 func TestStatementsRunInAProcess(t *testing.T) {
-	got, err := run(t.Context(), t, source{}, "SELECT host, sum(value) AS sum, max(time) AS last, 'nan'::DOUBLE AS \"NaN\" FROM cpu GROUP BY host ORDER BY host", statement.JSON)
+	got, err := run(t.Context(), t, source{},
+		"SELECT host, sum(value) AS sum, max(time) AS last, 'nan'::DOUBLE AS \"NaN\" FROM cpu GROUP BY host "+
+			"ORDER BY host", statement.JSON)
 	want := `[
 	{"host":"a","sum":21.0,"last":"1970-01-01T00:00:08.000000Z","NaN":null},
 	{"host":"b","sum":21.0,"last":"1970-01-01T00:00:08.000000Z","NaN":null}
@@ -74,10 +76,12 @@ func TestStatementsRunInAProcess(t *testing.T) {
 		t.Errorf("%.20q…, %v, want a Parquet file", got, err)
 	}
 	got, err = run(t.Context(), t, source{}, "SELECT * FROM cpu", statement.Arrow)
-	if stream, failed := ipc.NewReader(strings.NewReader(got)); err != nil || failed != nil || !stream.Next() || stream.RecordBatch().NumCols() != 3 {
+	if stream, failed := ipc.NewReader(strings.NewReader(got)); err != nil || failed != nil || !stream.Next() ||
+		stream.RecordBatch().NumCols() != 3 {
 		t.Errorf("%.20q…, %v, %v, want a stream of Arrow", got, err, failed)
 	}
-	if _, err = run(t.Context(), t, source{}, "SELECT * FROM mem", statement.JSON); fault.KindOf(err) != fault.NotFound {
+	if _, err = run(t.Context(), t, source{}, "SELECT * FROM mem",
+		statement.JSON); fault.KindOf(err) != fault.NotFound {
 		t.Errorf("%v, want NotFound", err)
 	}
 	_, err = run(t.Context(), t, source{scanFailure: errNoQuorum}, "SELECT * FROM cpu", statement.JSON)
@@ -134,11 +138,13 @@ func TestRunawayStatementsEnd(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		"WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT 1 - n FROM r) SELECT count(*) FROM r", // keeps its rows, so memory may run out first
+		// keeps its rows, so memory may run out first
+		"WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT 1 - n FROM r) SELECT count(*) FROM r",
 		endless,
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-		if _, err := run(ctx, t, source{}, text, statement.JSON); !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, statement.ErrTooLarge) {
+		if _, err := run(ctx, t, source{}, text, statement.JSON); !errors.Is(err, context.DeadlineExceeded) &&
+			!errors.Is(err, statement.ErrTooLarge) {
 			t.Errorf("%s\n%v, want it ended by its deadline or its memory", text, err)
 		}
 		cancel()
@@ -185,7 +191,9 @@ func BenchmarkSmallStatement(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	e := process.New(process.Options{MemoryBytesMax: 128 << 20, Threads: 2, Failed: func(err error) { b.Error(err) }, SandboxIncomplete: func(missing []string) { b.Log(missing) }})
+	e := process.New(process.Options{MemoryBytesMax: 128 << 20, Threads: 2, Failed: func(err error) {
+		b.Error(err)
+	}, SandboxIncomplete: func(missing []string) { b.Log(missing) }})
 	for b.Loop() {
 		if err := e.RunStatement(b.Context(), s, source{}, io.Discard); err != nil {
 			b.Fatal(err)

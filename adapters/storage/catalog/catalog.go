@@ -45,8 +45,8 @@ const (
 )
 
 // Catalog is the list of a shard's series. A series with samples is called live; the others are empty, and stay until
-// WithoutEmpty and Replace. The owner provides the lock. Results of Series and Metric stay valid and unchanged while the
-// catalog changes.
+// WithoutEmpty and Replace. The owner provides the lock. Results of Series and Metric stay valid and unchanged while
+// the catalog changes.
 type Catalog struct {
 	seriesMax int
 	content   content // all series
@@ -125,7 +125,8 @@ func New(seriesMax int) *Catalog {
 		seriesMax = metric.SeriesPerShardMax
 	}
 	return &Catalog{
-		seriesMax: seriesMax, seed: maphash.MakeSeed(), tagKeys: map[string]*tagKey{}, ended: endedSet{activeFrom: math.MaxInt64},
+		seriesMax: seriesMax, seed: maphash.MakeSeed(), tagKeys: map[string]*tagKey{},
+		ended: endedSet{activeFrom: math.MaxInt64},
 	}
 }
 
@@ -146,14 +147,13 @@ var (
 	errRemoved = fault.New(fault.Conflict, "series_removed", "a series was removed; name it by its key")
 )
 
-// Prepare finds or assigns the numbers of keys, without changing the catalog. Evicted series must be loaded first.
-// keys has no duplicates; numbers, which
-// may be nil, are those of outbound.Columns. The catalog never refers to the memory of keys. scratch is a plan to
-// reuse, or nil.
+// Prepare finds or assigns the numbers of keys, without changing the catalog. Evicted series must be loaded first. keys
+// has no duplicates; numbers, which may be nil, are those of outbound.Columns. The catalog never refers to the memory
+// of keys. scratch is a plan to reuse, or nil.
 //
-// Errors are those of outbound.ShardWriter: Unprocessable (series_limit) with an outbound.RejectedSeriesError if some new
-// series exceed a limit, Conflict (series_removed) for the number of a removed or ended series, Corrupt for a number that no
-// series ever had. A key that is not canonical is Invalid.
+// Errors are those of outbound.ShardWriter: Unprocessable (series_limit) with an outbound.RejectedSeriesError if some
+// new series exceed a limit, Conflict (series_removed) for the number of a removed or ended series, Corrupt for a
+// number that no series ever had. A key that is not canonical is Invalid.
 func (c *Catalog) Prepare(keys []string, numbers []uint32, limits outbound.SeriesLimits, scratch *Plan) (*Plan, error) {
 	p := scratch
 	if p == nil {
@@ -454,8 +454,8 @@ func (c *Catalog) Live(id MetricID) int { return c.metric(id).live + c.metric(id
 // LiveSeries returns the number of the catalog's series with samples.
 func (c *Catalog) LiveSeries() int { return c.live }
 
-// Newest returns the newest sample of id, and whether there is one. The series may have been removed. Of several with one timestamp it is the last in the
-// log.
+// Newest returns the newest sample of id, and whether there is one. The series may have been removed. Of several with
+// one timestamp it is the last in the log.
 func (c *Catalog) Newest(id SeriesID) (at int64, value float64, ok bool) {
 	if !c.newest.Has(uint32(id)) {
 		return 0, 0, false

@@ -105,7 +105,8 @@ func TestIDsReplaceKeys(t *testing.T) {
 	if _, err := c.Prepare([]string{""}, []uint32{5}, outbound.SeriesLimits{}, p); fault.KindOf(err) != fault.Corrupt {
 		t.Errorf("Prepare of a number that was never given: %v", err)
 	}
-	if _, err := c.Prepare([]string{"", "e"}, []uint32{1, 0}, outbound.SeriesLimits{}, p); fault.KindOf(err) != fault.Unprocessable {
+	if _, err := c.Prepare([]string{"", "e"}, []uint32{1, 0}, outbound.SeriesLimits{},
+		p); fault.KindOf(err) != fault.Unprocessable {
 		t.Errorf("Prepare over the limit: %v", err)
 	}
 }
@@ -124,7 +125,8 @@ func TestNewest(t *testing.T) {
 	}{{-5, 1, -5, 1}, {-6, 2, -5, 1}, {-5, 3, -5, 3}, {0, 0, 0, 0}, {-1, 4, 0, 0}} {
 		c.Observe(0, step.at, step.value)
 		if at, v, ok := c.Newest(0); at != step.wantAt || v != step.wantValue || !ok {
-			t.Errorf("after %d %v newest is %d %v %v, want %d %v", step.at, step.value, at, v, ok, step.wantAt, step.wantValue)
+			t.Errorf("after %d %v newest is %d %v %v, want %d %v", step.at, step.value, at, v, ok, step.wantAt,
+				step.wantValue)
 		}
 	}
 }

@@ -13,7 +13,8 @@ type content struct {
 	stored int                           // number of series
 	names  StableList[metric.Metric]     // by metric
 	tags   StableList[metric.CheckedTag] // by number
-	sets   StableList[uint32]            // for each set one slice: the number of its tags, then the tags' numbers in the order of keys
+	// for each set one slice: the number of its tags, then the tags' numbers in the order of keys
+	sets StableList[uint32]
 }
 
 // entry is a series.
@@ -103,7 +104,8 @@ func (c *content) compareSets(a, b uint32) int {
 		}
 	}
 	var bufA, bufB [stackTags]metric.CheckedTag
-	return metric.CompareTags(metric.UncheckedTags(c.appendTags(bufA[:0], a)), metric.UncheckedTags(c.appendTags(bufB[:0], b)))
+	return metric.CompareTags(metric.UncheckedTags(c.appendTags(bufA[:0], a)),
+		metric.UncheckedTags(c.appendTags(bufB[:0], b)))
 }
 
 // singleTag returns a set that contains only the given tag.

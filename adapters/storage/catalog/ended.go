@@ -174,7 +174,8 @@ func (c *Catalog) DeleteEvicted(id MetricID, from, to int64, count int) {
 	}
 }
 
-// Load adds evicted series to the catalog again, still ended. It sorts rows. After an error the catalog must not be used.
+// Load adds evicted series to the catalog again, still ended. It sorts rows. After an error the catalog must not be
+// used.
 func (c *Catalog) Load(rows []Row) error {
 	if err := c.Insert(rows); err != nil {
 		return err
@@ -202,7 +203,8 @@ func (c *Catalog) Insert(rows []Row) error {
 	added := map[MetricID][]SeriesID{}
 	for i, row := range rows {
 		_, known := c.find(row.Key)
-		if known || int64(row.ID) >= int64(c.Len()) || c.content.series.Has(uint32(row.ID)) || i > 0 && rows[i-1].ID == row.ID {
+		if known || int64(row.ID) >= int64(c.Len()) || c.content.series.Has(uint32(row.ID)) ||
+			i > 0 && rows[i-1].ID == row.ID {
 			return fmt.Errorf("series %d is defined twice", row.ID)
 		}
 		e, err := c.internKey(row.Key)

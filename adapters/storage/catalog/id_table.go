@@ -35,7 +35,8 @@ func (t *idTable) find(hash uint64, is func(n uint32) bool) (uint32, bool) {
 
 // add adds the number of a new item.
 func (t *idTable) add(hash uint64, n uint32) {
-	if t.taken++; t.taken > len(t.slots)/4*3 {
+	t.taken++
+	if t.taken > len(t.slots)/4*3 {
 		slots := t.slots
 		t.slots = make([]uint64, max(slotsMin, 2*len(slots)))
 		for _, slot := range slots {

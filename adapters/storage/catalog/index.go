@@ -60,7 +60,9 @@ type keyIndex struct {
 
 // Select returns the ids that match, in ascending order. ids must be all series of the metric in list; series removed
 // since may be missing. If ctx is canceled, Select returns its cause.
-func (x *Index) Select(ctx context.Context, list List, ids []SeriesID, matchers metric.Matchers) (matched []SeriesID, err error) {
+func (x *Index) Select(
+	ctx context.Context, list List, ids []SeriesID, matchers metric.Matchers,
+) (matched []SeriesID, err error) {
 	rest := ids
 	if len(ids) >= indexedMin {
 		b := x.builtIndex.Load()
@@ -148,7 +150,8 @@ func build(list List, ids []SeriesID) *builtIndex {
 			k, seen := byTag[tag]
 			if !seen {
 				key := content.tags.At(tag).Tag().Key
-				if k.builder = builders[key]; k.builder == nil {
+				k.builder = builders[key]
+				if k.builder == nil {
 					k.builder = &keyBuilder{}
 					builders[key] = k.builder
 				}
@@ -176,9 +179,12 @@ func (k *keyBuilder) finish(key string, tags StableList[metric.CheckedTag]) keyI
 	}
 	x := keyIndex{
 		key: key, tags: tags,
-		values: make([]uint32, len(order)), starts: make([]uint32, len(order)+1), postings: make([]uint32, len(k.postings)),
+		values: make([]uint32, len(order)), starts: make([]uint32, len(order)+1),
+		postings: make([]uint32, len(k.postings)),
 	}
-	slices.SortFunc(order, func(a, b uint32) int { return cmp.Compare(x.tagValue(k.values[a]), x.tagValue(k.values[b])) })
+	slices.SortFunc(order, func(a, b uint32) int {
+		return cmp.Compare(x.tagValue(k.values[a]), x.tagValue(k.values[b]))
+	})
 	next := make([]uint32, len(order)) // by value number: next index in postings
 	at := uint32(0)
 	for i, n := range order {
@@ -198,7 +204,9 @@ func (x *keyIndex) tagValue(tag uint32) string { return x.tags.At(tag).Tag().Val
 
 // of returns the positions of the series with a value.
 func (x *keyIndex) of(value string) []uint32 {
-	i, ok := slices.BinarySearchFunc(x.values, value, func(tag uint32, value string) int { return cmp.Compare(x.tagValue(tag), value) })
+	i, ok := slices.BinarySearchFunc(x.values, value, func(tag uint32, value string) int {
+		return cmp.Compare(x.tagValue(tag), value)
+	})
 	if !ok {
 		return nil
 	}
@@ -230,7 +238,8 @@ func (b *builtIndex) selectFrom(ctx context.Context, list List, matchers metric.
 				candidates = append(candidates, b.ids[place])
 			}
 		}
-		return list.AppendMatching(ctx, candidates[:0], candidates, matchers) // candidates is read ahead of what is written
+		// candidates is read ahead of what is written
+		return list.AppendMatching(ctx, candidates[:0], candidates, matchers)
 	}
 	chosen := newSet(len(b.ids), true)
 	for i, c := range conditions {
@@ -305,7 +314,9 @@ func (x *keyIndex) matching(ctx context.Context, covers int, matchers metric.Mat
 // AppendValues appends the first most indexed values of a tag key that occur in live series, in ascending order, and
 // returns the series that the index does not cover. ids must be all series of the metric. live is called for some of
 // the series of each value.
-func (x *Index) AppendValues(values []string, key string, ids []SeriesID, most int, live func(SeriesID) bool) (found []string, rest []SeriesID) {
+func (x *Index) AppendValues(
+	values []string, key string, ids []SeriesID, most int, live func(SeriesID) bool,
+) (found []string, rest []SeriesID) {
 	b := x.builtIndex.Load()
 	if x.isStale(b, ids) {
 		x.wanted.Store(true)

@@ -46,8 +46,8 @@ func anySelection(r *rapid.T) metric.Matchers {
 	return m
 }
 
-// TestIndexEqualsMatching selects series while the metric changes: with too few series for an index, without an index or
-// with one that lacks newer series or has removed ones, and for a list that is older than the index.
+// TestIndexEqualsMatching selects series while the metric changes: with too few series for an index, without an index
+// or with one that lacks newer series or has removed ones, and for a list that is older than the index.
 func TestIndexEqualsMatching(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		c := catalog.New(0)
@@ -69,7 +69,8 @@ func TestIndexEqualsMatching(t *testing.T) {
 				case 1:
 					keys = append(keys, fmt.Sprintf(`m{n="%d",rack="v%d"}`, unique, unique%modulus))
 				default:
-					keys = append(keys, fmt.Sprintf(`m{host="v%d",n="%d",zone="v%d"}`, unique%modulus, unique, unique%7))
+					keys = append(keys,
+						fmt.Sprintf(`m{host="v%d",n="%d",zone="v%d"}`, unique%modulus, unique, unique%7))
 				}
 			}
 			p, err := c.Prepare(keys, nil, outbound.SeriesLimits{}, nil)
@@ -83,7 +84,8 @@ func TestIndexEqualsMatching(t *testing.T) {
 			}
 			if of := rapid.SampledFrom([]int{0, 2, 40}).Draw(r, "remove"); of > 0 {
 				for _, s := range series {
-					if c.Forget(s); int(s)%of > 0 {
+					c.Forget(s)
+					if int(s)%of > 0 {
 						c.Observe(s, 1, 1)
 					}
 				}
@@ -122,7 +124,8 @@ type countdownContext struct {
 }
 
 func (f *countdownContext) Err() error {
-	if f.left--; f.left < 0 {
+	f.left--
+	if f.left < 0 {
 		return context.Canceled
 	}
 	return nil
@@ -137,15 +140,18 @@ func TestMatchingStopsBetweenValues(t *testing.T) {
 		for i := range series {
 			define(t, c, fmt.Sprintf(`m{host="%03d",rack="%d"}`, i, i/20))
 		}
-		m, err := metric.NewSelection(append(list, metric.Matcher{Key: "host", Op: metric.MatchPattern, Values: []string{".*[0-9]"}}))
+		m, err := metric.NewSelection(append(list,
+			metric.Matcher{Key: "host", Op: metric.MatchPattern, Values: []string{".*[0-9]"}}))
 		if err != nil {
 			t.Fatal(err)
 		}
 		id, ids, _ := c.Metric(name(t, "m"))
 		c.Index(id).Build(c.Series(), ids)
 		burning := &countdownContext{Context: context.Background(), left: 10}
-		if got, err := c.Index(id).Select(burning, c.Series(), ids, m); !errors.Is(err, context.Canceled) || burning.left < -3 {
-			t.Errorf("of %d series selected %v, %v, and looked %d times at a context that had ended", series, got, err, -burning.left)
+		if got, err := c.Index(id).Select(burning, c.Series(), ids, m); !errors.Is(err, context.Canceled) ||
+			burning.left < -3 {
+			t.Errorf("of %d series selected %v, %v, and looked %d times at a context that had ended",
+				series, got, err, -burning.left)
 		}
 	}
 	f(1000)

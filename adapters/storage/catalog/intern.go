@@ -16,7 +16,8 @@ func (c *Catalog) find(key string) (SeriesID, bool) {
 
 // add adds a new series. It copies its strings.
 func (c *Catalog) add(series metric.Series) {
-	c.addEntry(entry{metric: c.internMetric(series.Name()), set: c.internSet(series.Tags())}, maphash.String(c.seed, series.Key()))
+	c.addEntry(entry{metric: c.internMetric(series.Name()), set: c.internSet(series.Tags())},
+		maphash.String(c.seed, series.Key()))
 }
 
 // addEntry adds a new series whose key has the given hash.
@@ -34,7 +35,9 @@ func (c *Catalog) addEntry(e entry, hash uint64) {
 
 // findMetric returns the ID of the metric with a name.
 func (c *Catalog) findMetric(name string) (MetricID, bool) {
-	n, ok := c.metrics.find(maphash.String(c.seed, name), func(n uint32) bool { return c.content.names.At(n).String() == name })
+	n, ok := c.metrics.find(maphash.String(c.seed, name), func(n uint32) bool {
+		return c.content.names.At(n).String() == name
+	})
 	return MetricID(n), ok
 }
 

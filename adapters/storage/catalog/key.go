@@ -10,8 +10,8 @@ import (
 // errKey is the error for a stored key that is not canonical.
 var errKey = errors.New("the key is not canonical")
 
-// SplitKey returns the metric name of a stored series key, and appends its tags to tags. Unlike metric.ParseSeriesKey it
-// neither allocates nor validates them, unless the key has escapes. They share the memory of key.
+// SplitKey returns the metric name of a stored series key, and appends its tags to tags. Unlike metric.ParseSeriesKey
+// it neither allocates nor validates them, unless the key has escapes. They share the memory of key.
 func SplitKey(key string, tags []metric.Tag) (name string, _ []metric.Tag, err error) {
 	if strings.IndexByte(key, '\\') >= 0 {
 		series, err := metric.ParseSeriesKey(key)
@@ -54,7 +54,8 @@ type keyMemo struct {
 	numbers []uint32     // of the last key's tags
 }
 
-// internKey returns the metric and the tag set of a stored key, and adds those that are new. Only new parts are validated.
+// internKey returns the metric and the tag set of a stored key, and adds those that are new. Only new parts are
+// validated.
 func (c *Catalog) internKey(key string) (entry, error) {
 	memo := &c.scratch.key
 	text, tags, err := SplitKey(key, memo.tags[:0])

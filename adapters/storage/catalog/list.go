@@ -89,14 +89,17 @@ func (l List) Tags(id SeriesID, parts *Parts) metric.Tags {
 }
 
 // AppendMatching appends the ids that match to matched. If ctx is canceled, it returns the cause.
-func (l List) AppendMatching(ctx context.Context, matched, ids []SeriesID, matchers metric.Matchers) ([]SeriesID, error) {
+func (l List) AppendMatching(
+	ctx context.Context, matched, ids []SeriesID, matchers metric.Matchers,
+) ([]SeriesID, error) {
 	var set uint32
 	valueOf := func(key string) (string, bool) { return l.content.value(set, key) }
 	for _, id := range ids {
 		if ctx.Err() != nil { // a pattern may take a millisecond
 			return nil, context.Cause(ctx)
 		}
-		if set = l.content.series.At(uint32(id)).set; matchers.MatchFunc(valueOf) {
+		set = l.content.series.At(uint32(id)).set
+		if matchers.MatchFunc(valueOf) {
 			matched = append(matched, id)
 		}
 	}
@@ -156,7 +159,8 @@ func (m *MatchingTags) Append(ctx context.Context, matched []SeriesID, list List
 		at := list.content.series.At(uint32(id)).set
 		if int(at/64) >= len(m.known) {
 			size := max(list.content.sets.Len(), int(at)+1)
-			m.known, m.passed = append(m.known, newSet(size, false)[len(m.known):]...), append(m.passed, newSet(size, false)[len(m.passed):]...)
+			m.known, m.passed = append(m.known, newSet(size, false)[len(m.known):]...), append(m.passed,
+				newSet(size, false)[len(m.passed):]...)
 		}
 		if !m.known.has(at) {
 			if ctx.Err() != nil { // a pattern may take a millisecond

@@ -27,7 +27,8 @@ var anySeries = rapid.Custom(func(r *rapid.T) metric.Series {
 	if err != nil {
 		r.Fatalf("NewTags: %v", err)
 	}
-	series, err := metric.NewSeries(metricName(r, rapid.SampledFrom([]string{"a", "a!", `a{`, "b"}).Draw(r, "name")), tags)
+	series, err := metric.NewSeries(metricName(r, rapid.SampledFrom([]string{"a", "a!", `a{`, "b"}).Draw(r, "name")),
+		tags)
 	if err != nil {
 		r.Fatalf("NewSeries: %v", err)
 	}
@@ -170,7 +171,8 @@ func BenchmarkVisit(b *testing.B) {
 // shapes are keys of the i-th series.
 var shapes = map[string]func(i int) string{
 	"hosts": func(i int) string { // 10 metrics per host, as in server monitoring
-		return fmt.Sprintf(`cpu_usage_%d{host="host-%07d",rack="rack-%03d",region="eu-west-%d"}`, i%10, i/10, i/10%500, i/10%3)
+		return fmt.Sprintf(`cpu_usage_%d{host="host-%07d",rack="rack-%03d",region="eu-west-%d"}`,
+			i%10, i/10, i/10%500, i/10%3)
 	},
 	"unique": func(i int) string { // no two series share a tag set
 		return fmt.Sprintf(`http_requests_total{host="host-%07d",method="GET",region="eu-west-1"}`, i)

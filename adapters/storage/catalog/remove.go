@@ -123,7 +123,9 @@ func (c *Catalog) removeMetrics(r *Removal) {
 		r.bytes -= int64(metricBytes + len(c.content.name(MetricID(id)).String()))
 		return false
 	}, func(*metricEntry) {})
-	r.names = c.content.names.without(func(id uint32, _ *metric.Metric) bool { return r.byMetric.Has(id) }, func(*metric.Metric) {})
+	r.names = c.content.names.without(func(id uint32, _ *metric.Metric) bool {
+		return r.byMetric.Has(id)
+	}, func(*metric.Metric) {})
 	r.metrics = c.metrics.without(count, r.byMetric.Has)
 	r.byMetric.Each(func(id uint32, m *metricEntry) {
 		if lost[id] == 0 {
@@ -172,7 +174,8 @@ func (c *Catalog) collectTags(r *Removal) *liveTags {
 	})
 	r.names.All(func(name *metric.Metric) { r.bytes += int64(metricBytes + len(name.String())) })
 	s := &liveTags{
-		keys: map[string]*tagKey{}, setNumbers: c.sets.without(sets, usedSets.has), tagNumbers: c.tags.without(tags, usedTags.has),
+		keys: map[string]*tagKey{}, setNumbers: c.sets.without(sets, usedSets.has),
+		tagNumbers: c.tags.without(tags, usedTags.has),
 	}
 	end := uint32(0) // end of the last used set
 	s.sets = c.content.sets.without(func(at uint32, count *uint32) bool {

@@ -64,7 +64,8 @@ func TestRemovedSeries(t *testing.T) {
 			}
 			states = append(states, state{c.Series(), maps.Clone(stored)})
 			if c.Len() != next || c.Stored() != len(stored) || c.LiveSeries() != len(stored) {
-				r.Fatalf("%d series, %d with samples, next %d, want %d, next %d", c.Stored(), c.LiveSeries(), c.Len(), len(stored), next)
+				r.Fatalf("%d series, %d with samples, next %d, want %d, next %d", c.Stored(), c.LiveSeries(), c.Len(),
+					len(stored), next)
 			}
 			checkNumbers(r, c, stored)
 		}
@@ -103,7 +104,8 @@ func checkNumbers(r *rapid.T, c *catalog.Catalog, stored map[catalog.SeriesID]st
 	for id, key := range stored {
 		keys, want = append(keys, key), append(want, uint32(id)+1)
 	}
-	if c.Number(keys, numbers); !slices.Equal(numbers, want) {
+	c.Number(keys, numbers)
+	if !slices.Equal(numbers, want) {
 		r.Fatalf("numbers %d, want %d", numbers, want)
 	}
 	byMetric := 0
@@ -157,7 +159,8 @@ func TestSeriesLimits(t *testing.T) {
 	} {
 		_, err := c.Prepare(f.keys, nil, limits, nil)
 		var rejected *outbound.RejectedSeriesError
-		if errors.As(err, &rejected); (err == nil) != (f.rejected == nil) || err != nil && !slices.Equal(rejected.Keys, f.rejected) {
+		errors.As(err, &rejected)
+		if (err == nil) != (f.rejected == nil) || err != nil && !slices.Equal(rejected.Keys, f.rejected) {
 			t.Errorf("of %q are rejected %v, want %v", f.keys, err, f.rejected)
 		}
 	}

@@ -35,8 +35,8 @@ func (c *Catalog) RestoreSeries(id SeriesID, key string) error {
 	return nil
 }
 
-// RestoreRows is RestoreSeries for the rows of a file, of restored metrics. It returns those with a number below that of
-// an earlier one, appended to late: pass them to Insert at the end.
+// RestoreRows is RestoreSeries for the rows of a file, of restored metrics. It returns those with a number below that
+// of an earlier one, appended to late: pass them to Insert at the end.
 func (c *Catalog) RestoreRows(rows, late []Row) ([]Row, error) {
 	for _, row := range rows {
 		if int64(row.ID) < int64(c.Len()) {

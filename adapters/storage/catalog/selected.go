@@ -61,7 +61,9 @@ func (s *Selected) find(id SeriesID) *selectedSeries {
 	if s == nil {
 		return nil
 	}
-	i, ok := slices.BinarySearchFunc(s.series, id, func(x selectedSeries, id SeriesID) int { return cmp.Compare(x.id, id) })
+	i, ok := slices.BinarySearchFunc(s.series, id, func(x selectedSeries, id SeriesID) int {
+		return cmp.Compare(x.id, id)
+	})
 	if !ok {
 		return nil
 	}

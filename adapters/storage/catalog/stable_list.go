@@ -231,7 +231,8 @@ func (l *StableList[T]) skip(next int) {
 			}
 		}
 		p.sparse.left[i/64] &^= 1 << (i % 64)
-		if l.len++; l.len%pageLen == 0 {
+		l.len++
+		if l.len%pageLen == 0 {
 			*p = p.sparse.compact(p)
 		}
 	}

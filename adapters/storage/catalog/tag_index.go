@@ -16,12 +16,14 @@ import (
 // It consists of linked lists stored in arrays: the series with the same tag set, and the tag sets that contain a tag.
 // It therefore takes 8 bytes per series and 4 per tag of a set.
 type TagIndex struct {
-	mu     sync.RWMutex
-	of     *content            // the newest content seen by a query
-	next   uint32              // the first series that is not in the index
-	keys   map[string][]uint32 // the tags with each key
-	tags   sparseArray[linkedTag]
-	links  sparseArray[uint32] // by offset in content.sets: at a set's start, its last place in series plus 1; at a tag, the previous set with it plus 1
+	mu   sync.RWMutex
+	of   *content            // the newest content seen by a query
+	next uint32              // the first series that is not in the index
+	keys map[string][]uint32 // the tags with each key
+	tags sparseArray[linkedTag]
+	// by offset in content.sets: at a set's start, its last place in series plus 1; at a tag, the previous set with it
+	// plus 1
+	links  sparseArray[uint32]
 	series []linkedSeries
 }
 

@@ -21,7 +21,8 @@ func TestTagIndex(t *testing.T) {
 	for round := range 30 {
 		var keys []string
 		for i := range 1 + random.IntN(400) {
-			keys = append(keys, fmt.Sprintf(`m%d{a="%d",b="%d",c="%d"}`, random.IntN(50), random.IntN(6), random.IntN(3), round*1000+i%7))
+			keys = append(keys, fmt.Sprintf(`m%d{a="%d",b="%d",c="%d"}`, random.IntN(50), random.IntN(6),
+				random.IntN(3), round*1000+i%7))
 		}
 		slices.Sort(keys)
 		p, err := c.Prepare(slices.Compact(keys), nil, outbound.SeriesLimits{}, nil)
@@ -42,9 +43,12 @@ func TestTagIndex(t *testing.T) {
 		}
 		lists = append(lists, c.Series())
 		for range 10 {
-			matchers := []metric.Matcher{{Key: "a", Op: metric.MatchAnyOf, Values: []string{strconv.Itoa(random.IntN(7))}}}
+			matchers := []metric.Matcher{
+				{Key: "a", Op: metric.MatchAnyOf, Values: []string{strconv.Itoa(random.IntN(7))}},
+			}
 			if random.IntN(2) == 0 {
-				matchers = append(matchers, metric.Matcher{Key: "b", Op: metric.MatchAnyOf, Values: []string{strconv.Itoa(random.IntN(3))}})
+				matchers = append(matchers,
+					metric.Matcher{Key: "b", Op: metric.MatchAnyOf, Values: []string{strconv.Itoa(random.IntN(3))}})
 			}
 			selection, err := metric.NewSelection(matchers)
 			if err != nil {

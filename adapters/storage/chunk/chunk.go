@@ -102,7 +102,8 @@ func (e *Encoder) fill(from int, values []float64) (to int) {
 func (e *Encoder) appendHead(b []byte, h Head, number int64) []byte {
 	b = appendDuration(binary.AppendUvarint(b, uint64(h.Count)), h.First)
 	if h.Count > 1 {
-		if b = appendDuration(appendDuration(b, e.times.step), e.times.factor); e.times.factor != 0 {
+		b = appendDuration(appendDuration(b, e.times.step), e.times.factor)
+		if e.times.factor != 0 {
 			b = appendDuration(b, h.Last-h.First)
 		}
 	}
@@ -141,7 +142,8 @@ func (r *reader) head() (h Head, times sequence) {
 	if h.Count > 1 {
 		times = sequence{step: r.duration(), factor: r.duration()}
 	}
-	if h.Last = h.First + int64(h.Count-1)*times.step; times.factor != 0 {
+	h.Last = h.First + int64(h.Count-1)*times.step
+	if times.factor != 0 {
 		h.Last = h.First + r.duration()
 	}
 	return h, times

@@ -49,11 +49,15 @@ var kinds = []struct {
 		return (math.Round(100*last) + float64(r.IntN(101)-50)) / 100
 	}},
 	{"pages", 0.65, func(r *rand.Rand, last float64) float64 { return last + float64(4096*r.IntN(16)) }},
-	{"float32", 3.6, func(r *rand.Rand, _ float64) float64 { return float64(float32(r.IntN(1<<20)+1<<20) / (1 << 20)) }},
+	{"float32", 3.6, func(r *rand.Rand, _ float64) float64 {
+		return float64(float32(r.IntN(1<<20)+1<<20) / (1 << 20))
+	}},
 	{"precise", 7.8, func(r *rand.Rand, _ float64) float64 { return float64(r.Int64N(1<<52)+1<<52) / (1 << 46) }},
 	{"gaps", 1.3, func(r *rand.Rand, _ float64) float64 { return []float64{1, 2, 3, math.NaN()}[r.IntN(4)] }},
 	{"edges", 9.8, func(r *rand.Rand, _ float64) float64 {
-		return []float64{0, math.Copysign(0, -1), math.Inf(1), 1 << 53, -1 << 53, 1<<53 + 2, 1 << 63, 5e-324, math.MaxFloat64}[r.IntN(9)]
+		return []float64{
+			0, math.Copysign(0, -1), math.Inf(1), 1 << 53, -1 << 53, 1<<53 + 2, 1 << 63, 5e-324, math.MaxFloat64,
+		}[r.IntN(9)]
 	}},
 	{"zeros", 1.2, func(r *rand.Rand, _ float64) float64 { return math.Float64frombits(r.Uint64N(2) << 63) }},
 	{"bits", 9.8, func(r *rand.Rand, _ float64) float64 { return math.Float64frombits(r.Uint64()) }},
@@ -82,7 +86,8 @@ func check(t *testing.T, chunks [][]byte, want chunk.Samples) {
 		if err := part.Decode(data); err != nil {
 			t.Fatalf("%x: %v", data, err)
 		}
-		if h, err := chunk.HeadOf(data); err != nil || h != (chunk.Head{Count: part.Len(), First: part.Times[0], Last: part.Times[part.Len()-1]}) {
+		if h, err := chunk.HeadOf(data); err != nil ||
+			h != (chunk.Head{Count: part.Len(), First: part.Times[0], Last: part.Times[part.Len()-1]}) {
 			t.Fatalf("head=%+v, %v, of %v", h, err, part.Times)
 		}
 		got.Append(part)
@@ -173,7 +178,8 @@ func TestWindowsKeepTheirSamples(t *testing.T) {
 		}
 		next := 0
 		for i, at := range s.Times {
-			if next < got.Len() && got.Times[next] == at && math.Float64bits(got.Values[next]) == math.Float64bits(s.Values[i]) {
+			if next < got.Len() && got.Times[next] == at &&
+				math.Float64bits(got.Values[next]) == math.Float64bits(s.Values[i]) {
 				next++
 			} else if windows.Overlap(at, at) {
 				t.Fatalf("sample %d at %d is missing in %+v", i, at, windows)

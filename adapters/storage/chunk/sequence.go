@@ -40,11 +40,13 @@ func sequenceOf(numbers, residuals []int64) (sequence, []int64) {
 	factor := uint64(0)
 	for i := range residuals {
 		rest := numbers[i+1] - numbers[i] - s.step
-		if residuals[i] = rest; factor != 1 && rest != 0 {
+		residuals[i] = rest
+		if factor != 1 && rest != 0 {
 			factor = gcd(uint64(max(rest, -rest)), factor)
 		}
 	}
-	if s.factor = int64(factor); factor > 1 {
+	s.factor = int64(factor)
+	if factor > 1 {
 		for i := range residuals {
 			residuals[i] /= s.factor
 		}

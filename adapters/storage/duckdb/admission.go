@@ -186,7 +186,8 @@ func (s *Store) admit(ctx context.Context, bytes int, freeBytesMin int64) error 
 			return errClosed
 		case <-ctx.Done():
 			return fault.Newf(fault.Exhausted, "memtable_full",
-				"the samples in memory would exceed %d bytes before they are flushed; try again", s.options.MemtableBytesMax).
+				"the samples in memory would exceed %d bytes before they are flushed; try again",
+				s.options.MemtableBytesMax).
 				WithRetryAfter(retryAfter)
 		}
 	}

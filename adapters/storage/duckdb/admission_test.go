@@ -198,7 +198,8 @@ func TestMemtableTargetGrowsWithTheSeries(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := s.NeedsCut(0); got != want {
-			t.Errorf("%d series in %d of at most %d bytes: NeedsCut = %v, want %v", series, s.MemtableBytes(), limit, got, want)
+			t.Errorf("%d series in %d of at most %d bytes: NeedsCut = %v, want %v",
+				series, s.MemtableBytes(), limit, got, want)
 		}
 	}
 	f(10, 1<<30, true)

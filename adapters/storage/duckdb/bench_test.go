@@ -44,7 +44,10 @@ func newLoader(b *testing.B) *loader {
 	if err != nil {
 		b.Fatal(err)
 	}
-	l := &loader{step: benchStep, random: rand.New(rand.NewPCG(1, 2)), series: map[shard.ID][]string{}, cents: map[shard.ID][]float64{}}
+	l := &loader{
+		step: benchStep, random: rand.New(rand.NewPCG(1, 2)), series: map[shard.ID][]string{},
+		cents: map[shard.ID][]float64{},
+	}
 	for m := range benchMetrics {
 		for h := range benchHosts {
 			series, err := metric.ParseSeriesKey(fmt.Sprintf(`cpu%d{host="host_%d"}`, m, h))

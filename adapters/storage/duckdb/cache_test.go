@@ -25,7 +25,8 @@ func TestCachedResultsMatchUncached(t *testing.T) {
 			p := newTwins(t, uint64(seed), kibibytes<<10)
 			p.dense = dense
 			for range 400 {
-				if p.step(t); seed%3 == 2 { // so that decoded samples serve the queries
+				p.step(t)
+				if seed%3 == 2 { // so that decoded samples serve the queries
 					p.stores[0].ForgetRecent()
 				}
 			}
@@ -56,7 +57,8 @@ func refills(t *testing.T, now int64, others ...int64) {
 	c := outbound.Columns{Keys: []string{`a{host="1"}`, `a{host="2"}`, `b{host="1"}`}}
 	for at := int64(0); at <= last; at += 600_000_000 {
 		for series := range uint32(3) {
-			c.Series, c.Timestamps, c.Values = append(c.Series, series), append(c.Timestamps, at), append(c.Values, float64(series))
+			c.Series, c.Timestamps, c.Values = append(c.Series, series), append(c.Timestamps, at),
+				append(c.Values, float64(series))
 		}
 	}
 	for _, at := range others {
@@ -359,7 +361,8 @@ func equalPartials(a, b aggregate.Partial) bool {
 		return false
 	}
 	d, e := a.Details(), b.Details()
-	if (d.Ends == nil) != (e.Ends == nil) || d.Ends != nil && *d.Ends != *e.Ends || (d.Steps == nil) != (e.Steps == nil) {
+	if (d.Ends == nil) != (e.Ends == nil) || d.Ends != nil && *d.Ends != *e.Ends ||
+		(d.Steps == nil) != (e.Steps == nil) {
 		return false
 	}
 	if d.Steps == nil {

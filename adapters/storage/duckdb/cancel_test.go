@@ -82,7 +82,9 @@ func TestTooManyCells(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, groups := range [][]string{nil, {"host"}} {
-		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: everything(t).Metric(), Window: window, GroupBy: groups})
+		q, err := aggregate.NewQuery(aggregate.QuerySpec{
+			Metric: everything(t).Metric(), Window: window, GroupBy: groups,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

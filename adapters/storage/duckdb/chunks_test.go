@@ -59,14 +59,21 @@ func TestSeriesLargerThanAPart(t *testing.T) {
 	const half = 1_100_000
 	p := newPair(t)
 	for first := range int64(2) {
-		c := outbound.Columns{Keys: []string{`m0{a="1"}`, `m0{a="2"}`, "m1"}, Series: []uint32{0, 2}, Timestamps: []int64{5, 5}, Values: []float64{1, 2}}
+		c := outbound.Columns{
+			Keys: []string{`m0{a="1"}`, `m0{a="2"}`, "m1"}, Series: []uint32{0, 2}, Timestamps: []int64{5, 5},
+			Values: []float64{1, 2},
+		}
 		for i := range int64(half) {
-			c.Series, c.Timestamps, c.Values = append(c.Series, 1), append(c.Timestamps, (2*i+first)*40_000), append(c.Values, float64(i%1000))
+			c.Series, c.Timestamps, c.Values = append(c.Series, 1), append(c.Timestamps,
+				(2*i+first)*40_000), append(c.Values, float64(i%1000))
 		}
 		p.append(c)
 		p.flush()
 	}
-	p.append(outbound.Columns{Replace: true, Keys: []string{`m0{a="2"}`}, Series: []uint32{0, 0}, Timestamps: []int64{40_000, day}, Values: []float64{-1, -2}})
+	p.append(outbound.Columns{
+		Replace: true, Keys: []string{`m0{a="2"}`}, Series: []uint32{0, 0}, Timestamps: []int64{40_000, day},
+		Values: []float64{-1, -2},
+	})
 	p.flush()
 	compactFully(t, p.duck, true)
 	p.compare(day - 1_000_000)

@@ -96,14 +96,15 @@ func (c *churner) report(what string) {
 	c.Helper()
 	debug.FreeOSMemory()
 	bytes := int64(0)
-	c.must(filepath.WalkDir(filepath.Join(c.node.options.Directory, "shards"), func(_ string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
+	c.must(filepath.WalkDir(filepath.Join(c.node.options.Directory, "shards"),
+		func(_ string, e fs.DirEntry, err error) error {
+			if err != nil || e.IsDir() {
+				return err
+			}
+			info, err := e.Info()
+			bytes += info.Size()
 			return err
-		}
-		info, err := e.Info()
-		bytes += info.Size()
-		return err
-	}))
+		}))
 	c.Logf("%s: %d series ever, %d stored, resident %d MiB, files %d MiB",
 		what, c.next, c.store.CountSeries(shard.ID(0)).Stored, residentNow(c.T), bytes>>20)
 }
@@ -145,7 +146,8 @@ func TestChurn(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for day := range 30 {
 		now := start.AddDate(0, 0, day)
-		c.must(c.store.Retain(t.Context(), 0, metric.Cutoffs{Epoch: 1, Default: metric.Timestamp(now.AddDate(0, 0, -3).UnixMicro())}))
+		c.must(c.store.Retain(t.Context(), 0,
+			metric.Cutoffs{Epoch: 1, Default: metric.Timestamp(now.AddDate(0, 0, -3).UnixMicro())}))
 		c.write(100_000, 10, now)
 		c.settle()
 		if day%3 == 2 {

@@ -19,8 +19,8 @@ func (s *Store) NeedsCompaction(id shard.ID) bool {
 	return err == nil && (r.table.WantsIndex() || !r.isPinned() && !s.planCompaction(r, false).isEmpty())
 }
 
-// Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale. Unless all is set,
-// it does nothing else while a digest may need the rows.
+// Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale. Unless all is
+// set, it does nothing else while a digest may need the rows.
 func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, err error) {
 	running, end, err := s.begin(ctx)
 	if err != nil {
@@ -82,7 +82,8 @@ func (c compactionPlan) isEmpty() bool {
 func (s *Store) planCompaction(r *replica, all bool) compactionPlan {
 	runs, durable := r.runList(), int64(r.table.Durable())
 	if slices.ContainsFunc(runs, func(x shardfile.Run) bool { return x.Gen > durable }) {
-		return compactionPlan{} // A flush failed after its commit. Readers ignore its runs, and would ignore any run compacted with them.
+		// A flush failed after its commit. Readers ignore its runs, and would ignore any run compacted with them.
+		return compactionPlan{}
 	}
 	if expired, cutoffs := r.expiries(runs); len(expired) > 0 {
 		return compactionPlan{expired: expired, cutoffs: cutoffs}

@@ -34,7 +34,8 @@ func benchmarkCompaction(b *testing.B, o duckdb.Options) {
 		l := newLoader(b)
 		var flushing, compacting time.Duration
 		for flush := range uint64(flushes) {
-			for tick := int(flush) * benchTicks / flushes; tick < int(flush+1)*benchTicks/flushes; tick += ticksPerBatch {
+			for tick := int(flush) * benchTicks / flushes; tick < int(flush+
+				1)*benchTicks/flushes; tick += ticksPerBatch {
 				for id := range shard.ID(benchShards) {
 					if err := s.Append(b.Context(), 0, l.batch(id, tick)); err != nil {
 						b.Fatal(err)
@@ -85,8 +86,12 @@ func BenchmarkCompactionMetrics(b *testing.B) {
 		if _, err := s.Open(b.Context(), 0); err != nil {
 			b.Fatal(err)
 		}
-		l := &loader{step: benchStep, phase: 1_234_000, random: rand.New(rand.NewPCG(1, 2)), series: map[shard.ID][]string{}, cents: map[shard.ID][]float64{}}
-		for of := range seriesOfMetric { // one after the other, as targets are scraped: a metric's series get numbers far apart
+		l := &loader{
+			step: benchStep, phase: 1_234_000, random: rand.New(rand.NewPCG(1, 2)), series: map[shard.ID][]string{},
+			cents: map[shard.ID][]float64{},
+		}
+		for of := range seriesOfMetric {
+			// one after the other, as targets are scraped: a metric's series get numbers far apart
 			for m := range metrics {
 				l.series[0] = append(l.series[0], fmt.Sprintf(`metric_%d{pod="%d"}`, m, of))
 				l.cents[0] = append(l.cents[0], 5000)

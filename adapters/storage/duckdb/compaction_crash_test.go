@@ -91,7 +91,8 @@ func TestKilledCompacting(t *testing.T) {
 	n := newNode(t, duckdb.Options{})
 	const rounds, roundsMax = 12, 60 // On a busy machine a process may be killed before its first compaction ends.
 	for round := 0; round < rounds || !rewritten && round < roundsMax; round++ {
-		reported := killed(t, []string{compactorDirectory, inPlaceDirectory}[random.IntN(2)], n.options.Directory, 1+random.IntN(5), time.Duration(random.IntN(150_000))*time.Microsecond)
+		reported := killed(t, []string{compactorDirectory, inPlaceDirectory}[random.IntN(2)], n.options.Directory,
+			1+random.IntN(5), time.Duration(random.IntN(150_000))*time.Microsecond)
 		s := start(t, n)
 		state := open(t, s, 0)
 		if state.Index < reported || string(state.Machine) != machineOf(state.Index) {
@@ -102,7 +103,8 @@ func TestKilledCompacting(t *testing.T) {
 		if err != nil || count != i*compactedPerFlush || sum != float64(i*(i+1)/2*compactedPerFlush) {
 			t.Fatalf("at %d: count=%d sum=%v, %v", i, count, sum, err)
 		}
-		if _, found, err := s.Latest(t.Context(), []shard.ID{0}, named(t, "brief").Metric(), metric.Matchers{}); err != nil || found != (i > 0) {
+		if _, found, err := s.Latest(t.Context(), []shard.ID{0}, named(t, "brief").Metric(),
+			metric.Matchers{}); err != nil || found != (i > 0) {
 			t.Fatalf("at %d: latest of what is deleted again and again: %v, %v", i, found, err)
 		}
 		checkRollups(t, s, 0)

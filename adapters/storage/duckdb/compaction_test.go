@@ -38,10 +38,11 @@ func compactFully(t *testing.T, s *duckdb.Store, all bool) (steps int) {
 // runsOf returns the numbers of runs and samples in the file of shard 0.
 func runsOf(t *testing.T, s *duckdb.Store) (runs, rows int64) {
 	t.Helper()
-	err := s.QueryFile(t.Context(), 0, "SELECT count(*), coalesce(sum(rows), 0)::BIGINT FROM file.runs", func(c engine.DataChunk) error {
-		runs, rows = c.Int64s(0)[0], c.Int64s(1)[0]
-		return nil
-	})
+	err := s.QueryFile(t.Context(), 0, "SELECT count(*), coalesce(sum(rows), 0)::BIGINT FROM file.runs",
+		func(c engine.DataChunk) error {
+			runs, rows = c.Int64s(0)[0], c.Int64s(1)[0]
+			return nil
+		})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,7 +166,8 @@ func TestCompactionIntoNewFiles(t *testing.T) {
 	stop(t, n)
 	s = start(t, n)
 	open(t, s, 0)
-	if count, sum, err := totals(t, s, 0); err != nil || count != flushes*samples || sum != samples*flushes*(flushes+1)/2 {
+	if count, sum, err := totals(t, s, 0); err != nil || count != flushes*samples ||
+		sum != samples*flushes*(flushes+1)/2 {
 		t.Errorf("after a restart: count=%d sum=%v, %v", count, sum, err)
 	}
 }
@@ -216,7 +218,8 @@ func TestLoweredCutoffAfterExpiry(t *testing.T) {
 	}
 	write := func(key string, at int64) {
 		t.Helper()
-		err := s.Append(t.Context(), 0, outbound.Columns{Keys: []string{key}, Series: []uint32{0}, Timestamps: []int64{at}, Values: []float64{1}})
+		err := s.Append(t.Context(), 0,
+			outbound.Columns{Keys: []string{key}, Series: []uint32{0}, Timestamps: []int64{at}, Values: []float64{1}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -226,7 +229,8 @@ func TestLoweredCutoffAfterExpiry(t *testing.T) {
 		t.Helper()
 		epoch++
 		rules := []metric.CutoffRule{{Pattern: "kept", Before: metric.TimestampMin}}
-		if err := s.Retain(t.Context(), 0, metric.Cutoffs{Epoch: epoch, Default: metric.Timestamp(before), Rules: rules}); err != nil {
+		if err := s.Retain(t.Context(), 0,
+			metric.Cutoffs{Epoch: epoch, Default: metric.Timestamp(before), Rules: rules}); err != nil {
 			t.Fatal(err)
 		}
 		flush()
@@ -265,7 +269,8 @@ func TestRetentionDropsWindows(t *testing.T) {
 	c.Keys = []string{"kept", "dropped"}
 	for i := range 10 * 24 {
 		for series := range uint32(2) {
-			c.Series, c.Timestamps, c.Values = append(c.Series, series), append(c.Timestamps, int64(i)*hour), append(c.Values, 1)
+			c.Series, c.Timestamps, c.Values = append(c.Series, series), append(c.Timestamps, int64(i)*hour),
+				append(c.Values, 1)
 		}
 	}
 	if err := s.Append(t.Context(), 0, c); err != nil {
@@ -282,7 +287,8 @@ func TestRetentionDropsWindows(t *testing.T) {
 		}}); err != nil {
 			t.Fatal(err)
 		}
-		if compactFully(t, s, false); step.days == 4 {
+		compactFully(t, s, false)
+		if step.days == 4 {
 			if _, rows := runsOf(t, s); rows != 480 {
 				t.Errorf("%d rows are left, though the cut-off is not durable", rows)
 			}
@@ -371,14 +377,16 @@ func TestSpaceIsReclaimed(t *testing.T) {
 	compactFully(t, s, false)
 	close(ended)
 	<-queried
-	if after := sizeOfFiles(t, n); after > before/4 || s.CompactionTotals().Rewrites != 1 || s.CompactionTotals().BytesFreed == 0 {
+	if after := sizeOfFiles(t, n); after > before/4 || s.CompactionTotals().Rewrites != 1 ||
+		s.CompactionTotals().BytesFreed == 0 {
 		t.Errorf("%d bytes before, %d after, %+v", before, after, s.CompactionTotals())
 	}
 	checkRollups(t, s, 0)
 	checkNoneHeld(t, n)
 	fill(t, s, 0, 3, 1000, 9)
 	for range 2 {
-		if count, sum, err := totals(t, s, 0); err != nil || count != wantCount+1000 || math.Abs(sum-wantSum-9000) > 1e-6 {
+		if count, sum, err := totals(t, s, 0); err != nil || count != wantCount+1000 ||
+			math.Abs(sum-wantSum-9000) > 1e-6 {
 			t.Fatalf("count=%d sum=%v, %v", count, sum, err)
 		}
 		stop(t, n)
@@ -428,10 +436,12 @@ func TestNewFilesKeepTheOrder(t *testing.T) {
 	for index := uint64(2); index < 2+flushes; index++ {
 		write(index, day+int64(index)*hour, small)
 	}
-	if compactFully(t, s, true); s.CompactionTotals().Rewrites == 0 {
+	compactFully(t, s, true)
+	if s.CompactionTotals().Rewrites == 0 {
 		t.Fatal("nothing was compacted into a new file")
 	}
-	text := "SELECT count(*) FROM (SELECT value, lag(value) OVER (PARTITION BY series_id, since, gen ORDER BY place) AS before FROM file.samples()) WHERE value < before"
+	text := "SELECT count(*) FROM (SELECT value, lag(value) OVER (PARTITION BY series_id, since, " +
+		"gen ORDER BY place) AS before FROM file.samples()) WHERE value < before"
 	err := s.QueryFile(t.Context(), 0, text, func(c engine.DataChunk) error {
 		if wrong := c.Int64s(0)[0]; wrong != 0 {
 			t.Errorf("%d samples come before one that was written before them", wrong)

@@ -14,8 +14,9 @@ type CompactionTotals struct {
 // CompactionTotals returns the counts. It does not block.
 func (s *Store) CompactionTotals() CompactionTotals {
 	return CompactionTotals{
-		Compactions: s.totals.compactions.Load(), RowsCompacted: s.totals.rows.Load(), RowsExpired: s.totals.expired.Load(),
-		Rewrites: s.totals.rewrites.Load(), BytesFreed: s.totals.freed.Load(),
+		Compactions: s.totals.compactions.Load(), RowsCompacted: s.totals.rows.Load(),
+		RowsExpired: s.totals.expired.Load(),
+		Rewrites:    s.totals.rewrites.Load(), BytesFreed: s.totals.freed.Load(),
 	}
 }
 

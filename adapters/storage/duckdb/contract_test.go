@@ -51,11 +51,12 @@ func (n *node) Crash() error {
 	return errors.Join(copied, n.store.Close())
 }
 
-// TestContract runs the suite with a cache that must evict blocks and, without -short, with a large one, with none, and with
-// files of the format that the last release writes.
+// TestContract runs the suite with a cache that must evict blocks and, without -short, with a large one, with none, and
+// with files of the format that the last release writes.
 func TestContract(t *testing.T) {
 	for name, options := range map[string]duckdb.Options{
-		"cache": {}, "tiny cache": {CacheBytesMax: 16 << 10}, "no cache": {CacheBytesMax: -1}, "plain": {CacheBytesMax: -1, Features: cluster.Chunks.Level() - 1},
+		"cache": {}, "tiny cache": {CacheBytesMax: 16 << 10}, "no cache": {CacheBytesMax: -1},
+		"plain": {CacheBytesMax: -1, Features: cluster.Chunks.Level() - 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if testing.Short() && options.CacheBytesMax != 0 {

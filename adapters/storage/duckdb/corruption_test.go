@@ -121,7 +121,8 @@ func TestDamagedPointer(t *testing.T) {
 		fill(t, s, id, 3, 10, 5)
 	}
 	stop(t, n)
-	if err := os.WriteFile(shardFile(n, 0, "CURRENT"), []byte("raftmetrics shard pointer v1 generation 2 0000000000000000\n"), 0o600); err != nil {
+	if err := os.WriteFile(shardFile(n, 0, "CURRENT"),
+		[]byte("raftmetrics shard pointer v1 generation 2 0000000000000000\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s = start(t, n)
@@ -212,7 +213,8 @@ func TestCrashLoopWhileOpening(t *testing.T) {
 		if err := os.WriteFile(shardFile(n, 0, "opening"), []byte(c.openings), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := start(t, n).Open(t.Context(), 0); (err != nil) != c.corrupt || c.corrupt && fault.KindOf(err) != fault.Corrupt {
+		if _, err := start(t, n).Open(t.Context(), 0); (err != nil) != c.corrupt ||
+			c.corrupt && fault.KindOf(err) != fault.Corrupt {
 			t.Errorf("Open after %s openings, only copy: %v: %v", c.openings, c.onlyCopy, err)
 		}
 	}

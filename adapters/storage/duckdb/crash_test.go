@@ -26,7 +26,10 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	for variable, run := range map[string]func(string) error{writerDirectory: write, installerDirectory: installs, compactorDirectory: writeAndCompact, inPlaceDirectory: writeAndCompactInPlace} {
+	for variable, run := range map[string]func(string) error{
+		writerDirectory: write, installerDirectory: installs, compactorDirectory: writeAndCompact,
+		inPlaceDirectory: writeAndCompactInPlace,
+	} {
 		if directory := os.Getenv(variable); directory != "" {
 			fmt.Fprintln(os.Stderr, run(directory))
 			os.Exit(1)
@@ -72,7 +75,8 @@ func TestKilled(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
 	for range 12 {
-		reported := killed(t, writerDirectory, n.options.Directory, 1+random.IntN(4), time.Duration(random.IntN(60_000))*time.Microsecond)
+		reported := killed(t, writerDirectory, n.options.Directory, 1+random.IntN(4),
+			time.Duration(random.IntN(60_000))*time.Microsecond)
 		s := start(t, n)
 		state := open(t, s, 0)
 		if state.Index < reported || string(state.Machine) != machineOf(state.Index) {
@@ -113,7 +117,8 @@ func killed(t *testing.T, variable, directory string, lines int, later time.Dura
 		if reported, err = strconv.ParseUint(scanner.Text(), 10, 64); err != nil {
 			t.Fatal(err)
 		}
-		if seen++; seen == lines {
+		seen++
+		if seen == lines {
 			time.AfterFunc(later, func() { _ = child.Process.Kill() })
 		}
 	}

@@ -56,7 +56,8 @@ func (s *Store) lookUpRemaining(ctx context.Context, r *replica, plan *memtable.
 	from, to := plan.Span()
 	spans := []shardfile.Span{{From: from, To: to}}
 	left := s.source(r, spans[0], plan.Durable())
-	left.Where, left.Args = "metric_id = $1 AND series_id IN (SELECT unnest($2::BIGINT[]))", []any{int64(plan.Metric()), ids}
+	left.Where, left.Args = "metric_id = $1 AND series_id IN (SELECT unnest($2::BIGINT[]))",
+		[]any{int64(plan.Metric()), ids}
 	for _, t := range plan.Tombstones() {
 		spans = shardfile.Without(spans, shardfile.Span{From: t.From, To: t.To})
 	}

@@ -29,7 +29,9 @@ func (s *Store) retire(r *replica) {
 
 // detachFile detaches the file. Prepared statements do not keep it open.
 func (s *Store) detachFile(r *replica) error {
-	err := s.with(s.closing, forFlushes, func(ctx context.Context, c *engine.Conn) error { return shardfile.Detach(ctx, c, r.catalog) })
+	err := s.with(s.closing, forFlushes, func(ctx context.Context, c *engine.Conn) error {
+		return shardfile.Detach(ctx, c, r.catalog)
+	})
 	if errors.Is(err, errReplaced) {
 		return nil // DuckDB was restarted without that file.
 	}

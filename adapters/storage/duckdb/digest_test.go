@@ -157,7 +157,10 @@ func TestDigestOfALongSeriesIsReadInParts(t *testing.T) {
 		p.append(c)
 	}
 	p.flush()
-	p.append(outbound.Columns{Keys: []string{"long", "short"}, Series: []uint32{0, 1, 0}, Timestamps: []int64{0, 5, 9e15}, Values: []float64{1, 2, 3}})
+	p.append(outbound.Columns{
+		Keys: []string{"long", "short"}, Series: []uint32{0, 1, 0}, Timestamps: []int64{0, 5, 9e15},
+		Values: []float64{1, 2, 3},
+	})
 	if a, b := p.pin(p.duck)(), p.pin(p.memory)(); !bytes.Equal(a, b) {
 		t.Fatalf("digest %x, in memory %x", a, b)
 	}

@@ -19,18 +19,29 @@ var benchScale = flag.Int("divisor", 1, "divides the numbers of series in Benchm
 // podSeries is the number of series of a pod: 20 metrics, each with 5 values of a tag.
 const podSeries = 100
 
-// podColumns returns one sample for each of the series that a shard has of some pods, with typical labels of Kubernetes.
-// As in a real placement, a shard's series hardly share their sets of tags.
+// podColumns returns one sample for each of the series that a shard has of some pods, with typical labels of
+// Kubernetes. As in a real placement, a shard's series hardly share their sets of tags.
 func podColumns(id shard.ID, firstPod, pods int, at int64) (c outbound.Columns) {
 	for pod := firstPod; pod < firstPod+pods; pod++ {
-		tags := fmt.Sprintf(`container="app-%d",instance="10.%d.%d.%d:8080",job="service-%d",namespace="team-%d",node="node-%d",pod="app-%d-%08x"`,
-			pod%500, pod>>16, pod>>8&255, pod&255, pod%500, pod%50, pod%200, pod%500, uint32(pod)*2654435761)
+		tags := fmt.Sprintf(
+			`container="app-%d",instance="10.%d.%d.%d:8080",job="service-%d",namespace="team-%d",node="node-%d",pod="app-%d-%08x"`,
+			pod%500,
+			pod>>16,
+			pod>>8&255,
+			pod&255,
+			pod%500,
+			pod%50,
+			pod%200,
+			pod%500,
+			uint32(pod)*2654435761,
+		)
 		for i := range podSeries {
 			if shard.ID(uint32(pod*podSeries+i)*2654435761>>16%benchShards) != id {
 				continue
 			}
 			c.Keys = append(c.Keys, fmt.Sprintf(`http_requests_%d_total{code="%d",%s}`, i/5, 200+i%5*100, tags))
-			c.Series, c.Timestamps, c.Values = append(c.Series, uint32(len(c.Series))), append(c.Timestamps, at), append(c.Values, float64(i))
+			c.Series, c.Timestamps, c.Values = append(c.Series,
+				uint32(len(c.Series))), append(c.Timestamps, at), append(c.Values, float64(i))
 		}
 	}
 	return c
@@ -69,9 +80,11 @@ func (f *podFleet) add(pods int, day int64) {
 	s := f.node.store
 	f.index++
 	for id := range shard.ID(benchShards) {
-		_, err := s.EndSeries(f.Context(), id, outbound.Ending{Before: metric.Timestamp(day * benchDay), Limit: metric.EndedSeriesPerShardMax})
+		_, err := s.EndSeries(f.Context(), id,
+			outbound.Ending{Before: metric.Timestamp(day * benchDay), Limit: metric.EndedSeriesPerShardMax})
 		f.must(err)
-		f.must(s.Append(f.Context(), id, podColumns(id, f.pods, pods, day*benchDay))) // With the default limit, none is rejected.
+		// With the default limit, none is rejected.
+		f.must(s.Append(f.Context(), id, podColumns(id, f.pods, pods, day*benchDay)))
 		s.Cut(id, outbound.AppliedState{Index: f.index})
 		_, err = s.Flush(f.Context(), id)
 		f.must(err)

@@ -48,8 +48,8 @@ func pin(t *testing.T, s outbound.Storage) func() []byte {
 	}
 }
 
-// TestEndedSeriesLeaveMemory ends the series of a file of the last release's format, on a node that has not heard of the
-// format level yet. A digest that was pinned while they were evicted is the same after they have returned.
+// TestEndedSeriesLeaveMemory ends the series of a file of the last release's format, on a node that has not heard of
+// the format level yet. A digest that was pinned while they were evicted is the same after they have returned.
 func TestEndedSeriesLeaveMemory(t *testing.T) {
 	n := newNode(t, duckdb.Options{Features: cluster.Chunks.Level() - 1})
 	s := start(t, n)
@@ -96,7 +96,8 @@ func TestEndedKeysWithOneHash(t *testing.T) {
 			t.Fatal(err)
 		}
 		numbers := make([]uint32, 2)
-		if s.NumberSeries(0, keys, numbers); numbers[round%2] != uint32(1+round%2) || numbers[1-round%2] != 0 {
+		s.NumberSeries(0, keys, numbers)
+		if numbers[round%2] != uint32(1+round%2) || numbers[1-round%2] != 0 {
 			t.Fatalf("round %d: the numbers are %d", round, numbers)
 		}
 		endAll(t, s)
@@ -104,8 +105,8 @@ func TestEndedKeysWithOneHash(t *testing.T) {
 	}
 }
 
-// TestEndedSeriesInFailedFlushes makes flushes fail before and after their commit while series end and return. The store
-// must stay equal to one that never flushes.
+// TestEndedSeriesInFailedFlushes makes flushes fail before and after their commit while series end and return. The
+// store must stay equal to one that never flushes.
 func TestEndedSeriesInFailedFlushes(t *testing.T) {
 	var failing atomic.Pointer[string]
 	n := newNode(t, duckdb.Options{}.WithFault(func(statement string) string {
@@ -121,7 +122,8 @@ func TestEndedSeriesInFailedFlushes(t *testing.T) {
 	}
 	check := func(when string) {
 		t.Helper()
-		if got, want := s.CountSeries(0), reference.CountSeries(0); got != want || !bytes.Equal(pin(t, s)(), pin(t, reference)()) {
+		if got, want := s.CountSeries(0), reference.CountSeries(0); got != want ||
+			!bytes.Equal(pin(t, s)(), pin(t, reference)()) {
 			t.Fatalf("%s: series %+v, want %+v, or the digests differ", when, got, want)
 		}
 	}
@@ -177,7 +179,8 @@ func TestGoldenEndedFile(t *testing.T) {
 	open(t, s, 0)
 	fill(t, s, 0, 3, 10, 7)
 	count, sum, err := totals(t, s, 0)
-	if series := s.CountSeries(0); count != 20 || sum != 120 || err != nil || series != (outbound.SeriesCount{Stored: 3, Ended: 1}) {
+	if series := s.CountSeries(0); count != 20 || sum != 120 || err != nil ||
+		series != (outbound.SeriesCount{Stored: 3, Ended: 1}) {
 		t.Fatalf("count=%d sum=%v, %v, series %+v", count, sum, err, series)
 	}
 }

@@ -101,8 +101,9 @@ func (s *Store) ForgetRecent() {
 
 // decodeAll fills the table temp.samples with all samples in the file, regardless of its runs.
 func (r *replica) decodeAll(ctx context.Context, c *engine.Conn) error {
-	err := c.Exec(ctx, "CREATE OR REPLACE TEMP TABLE samples AS SELECT metric_id, series_id, gen, since, rowid AS place, "+
-		shardfile.TimeSQL+" AS ts, value FROM "+r.catalog+".points")
+	err := c.Exec(ctx,
+		"CREATE OR REPLACE TEMP TABLE samples AS SELECT metric_id, series_id, gen, since, rowid AS place, "+
+			shardfile.TimeSQL+" AS ts, value FROM "+r.catalog+".points")
 	if err != nil || r.fileFormat() < shardfile.FormatChunks {
 		return err
 	}

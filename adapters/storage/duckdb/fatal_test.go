@@ -219,11 +219,13 @@ func TestFatalErrorDuringQueries(t *testing.T) {
 // identifies the corrupt one.
 func TestFatalQueryNamesItsShard(t *testing.T) {
 	var reported corruptions
-	n := newNode(t, duckdb.Options{OnCorrupt: reported.record, CacheBytesMax: -1}) // without a cache every query reaches DuckDB
+	// without a cache every query reaches DuckDB
+	n := newNode(t, duckdb.Options{OnCorrupt: reported.record, CacheBytesMax: -1})
 	var armed atomic.Bool
 	n.options = n.options.WithFault(func(statement string) string {
 		if armed.Load() && strings.HasPrefix(statement, "SELECT") && strings.Contains(statement, " s1_1.hours") {
-			return "INTERNAL Error: database has been invalidated because of a previous fatal error. The database must be restarted prior to being used again."
+			return "INTERNAL Error: database has been invalidated because of a previous fatal error. " +
+				"The database must be restarted prior to being used again."
 		}
 		return ""
 	})
@@ -253,8 +255,9 @@ func TestLostWriteIsCorruption(t *testing.T) {
 	var reported corruptions
 	n := newNode(t, duckdb.Options{OnCorrupt: reported.record})
 	f := &failing{
-		prefix:  "FORCE CHECKPOINT s0_",
-		message: `IO Error: Checkpoint failed for database "s0_1". The database has been invalidated. Original error: fsync failed!`,
+		prefix: "FORCE CHECKPOINT s0_",
+		message: `IO Error: Checkpoint failed for database "s0_1". The database has been invalidated. ` +
+			`Original error: fsync failed!`,
 	}
 	n.options = n.options.WithFault(f.fault)
 	s := start(t, n)
@@ -289,7 +292,8 @@ func TestFatalErrorDuringWaitingCommit(t *testing.T) {
 		fill(t, s, id, 3, 1000, 1)
 	}
 	fail.Store(true)
-	if _, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: everything(t).Metric(), Range: aggregate.AllTime()}); err != nil {
+	if _, err := s.Delete(t.Context(), 0,
+		outbound.Deletion{Metric: everything(t).Metric(), Range: aggregate.AllTime()}); err != nil {
 		t.Fatal(err)
 	}
 	s.Cut(0, outbound.AppliedState{Index: 9, Term: 1})
@@ -322,8 +326,8 @@ func TestFatalErrorDuringWaitingCommit(t *testing.T) {
 	}
 }
 
-// TestFatalErrorNoticedLate has one user of a failed DuckDB learn of the error after another one has restarted it, while
-// a flush on the new one waits for a reader. The late one may be that reader, so it must not wait for the flush.
+// TestFatalErrorNoticedLate has one user of a failed DuckDB learn of the error after another one has restarted it,
+// while a flush on the new one waits for a reader. The late one may be that reader, so it must not wait for the flush.
 func TestFatalErrorNoticedLate(t *testing.T) {
 	n := newNode(t, duckdb.Options{})
 	started, armed := make(chan struct{}), atomic.Bool{}
@@ -340,7 +344,8 @@ func TestFatalErrorNoticedLate(t *testing.T) {
 	if err := restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: everything(t).Metric(), Range: aggregate.AllTime()}); err != nil {
+	if _, err := s.Delete(t.Context(), 0,
+		outbound.Deletion{Metric: everything(t).Metric(), Range: aggregate.AllTime()}); err != nil {
 		t.Fatal(err)
 	}
 	s.Cut(0, outbound.AppliedState{Index: 9, Term: 1})

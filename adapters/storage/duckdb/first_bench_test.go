@@ -16,8 +16,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// scraped is data as a Prometheus sends it: metrics with a series for each pod, a sample each 15 seconds, flushed several
-// times in its window.
+// scraped is data as a Prometheus sends it: metrics with a series for each pod, a sample each 15 seconds, flushed
+// several times in its window.
 type scraped struct{ metrics, pods, scrapes, flushes int }
 
 const scrapeStep = 15_000_000
@@ -76,7 +76,9 @@ func (d scraped) samplesOf(b *testing.B, s *duckdb.Store, first, metrics int, la
 	}
 	var matchers metric.Matchers
 	if len(pods) > 0 {
-		if matchers, err = metric.NewSelection([]metric.Matcher{{Key: "pod", Op: metric.MatchAnyOf, Values: pods}}); err != nil {
+		if matchers, err = metric.NewSelection([]metric.Matcher{
+			{Key: "pod", Op: metric.MatchAnyOf, Values: pods},
+		}); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -132,8 +134,12 @@ func BenchmarkFirst(b *testing.B) {
 				name     string
 				runQuery func(b *testing.B, i int) int
 			}{
-				{"one metric, 5m", func(b *testing.B, i int) int { return d.samplesOf(b, n.store, i, 1, 5*time.Minute) }}, //nolint:thelper // a query, no helper
-				{"one metric, 1h", func(b *testing.B, i int) int { return d.samplesOf(b, n.store, i, 1, time.Hour) }},     //nolint:thelper // a query, no helper
+				{"one metric, 5m", func(b *testing.B, i int) int {
+					return d.samplesOf(b, n.store, i, 1, 5*time.Minute)
+				}}, //nolint:thelper // a query, no helper
+				{"one metric, 1h", func(b *testing.B, i int) int {
+					return d.samplesOf(b, n.store, i, 1, time.Hour)
+				}}, //nolint:thelper // a query, no helper
 				{"all metrics of a pod, 5m", func(b *testing.B, i int) int { //nolint:thelper // a query, no helper
 					return d.samplesOf(b, n.store, 0, d.metrics, 5*time.Minute, fmt.Sprint("pod-", i%d.pods))
 				}},
@@ -148,7 +154,9 @@ func BenchmarkFirst(b *testing.B) {
 					if err != nil {
 						b.Fatal(err)
 					}
-					_, count := partials(b, n.store, aggregate.QuerySpec{Metric: name, Range: span, Window: benchWindow(b, "1m"), GroupBy: []string{"pod"}})
+					_, count := partials(b, n.store, aggregate.QuerySpec{
+						Metric: name, Range: span, Window: benchWindow(b, "1m"), GroupBy: []string{"pod"},
+					})
 					return int(count)
 				}},
 			} {

@@ -113,7 +113,9 @@ func (r *replica) markDurable(state *outbound.AppliedState) {
 
 // write makes cut and frozen durable. An earlier flush may have failed after its commit: what the file already has
 // is not written again.
-func (r *replica) write(ctx context.Context, c *engine.Conn, cut outbound.AppliedState, frozen []*memtable.Generation) error {
+func (r *replica) write(
+	ctx context.Context, c *engine.Conn, cut outbound.AppliedState, frozen []*memtable.Generation,
+) error {
 	var done shardfile.Flushed
 	err := r.transact(ctx, c, func() (err error) {
 		if done, err = shardfile.WriteFlush(ctx, c, r.catalog, cut, frozen); err != nil {

@@ -36,8 +36,8 @@ const unlimited = ^uint64(0)
 // limited is the environment variable that makes the test binary run as the process whose files cannot grow.
 const limited = "RAFTMETRICS_TEST_LIMITED"
 
-// isLimited reports whether the test runs in a process of its own, in which files can be limited: the test tool writes growing
-// files, too. Otherwise it runs the test in one, which must log done.
+// isLimited reports whether the test runs in a process of its own, in which files can be limited: the test tool writes
+// growing files, too. Otherwise it runs the test in one, which must log done.
 func isLimited(t *testing.T, done string) bool {
 	t.Helper()
 	if os.Getenv(limited) == "" {
@@ -107,7 +107,8 @@ func TestDiskFullDuringFlush(t *testing.T) {
 		if got := fileSize(t, n, 0); got != size {
 			t.Fatalf("a flush that failed with files of %d bytes has left one of %d, want %d", limit, got, size)
 		}
-		if failures++; limit > uint64(size)+8<<20 {
+		failures++
+		if limit > uint64(size)+8<<20 {
 			t.Fatalf("Flush with files of %d bytes: %v", limit, err)
 		}
 	}

@@ -50,7 +50,8 @@ func readGoldenFile(t *testing.T, format int) {
 	extractGoldenFile(t, format, shardFile(n, 0, "1.duckdb"))
 	s = start(t, n)
 	state := open(t, s, 0)
-	if state.Index != 7 || state.Term != 1 || state.LogTime != time.Second || !bytes.Equal(state.Machine, []byte("machine")) {
+	if state.Index != 7 || state.Term != 1 || state.LogTime != time.Second ||
+		!bytes.Equal(state.Machine, []byte("machine")) {
 		t.Fatalf("state %+v, want index 7", state)
 	}
 	if count, sum, err := totals(t, s, 0); count != 20 || sum != 10*5+10*7 || err != nil {
@@ -67,7 +68,8 @@ func readGoldenFile(t *testing.T, format int) {
 	open(t, s, 0)
 	checkRollups(t, s, 0)
 	compactFully(t, s, true)
-	if rows, now := numberOf(t, s, "SELECT count(*) FROM file.points"), formatOf(t, s); rows != 0 || now != goldenFormat {
+	if rows, now := numberOf(t, s, "SELECT count(*) FROM file.points"), formatOf(t, s); rows != 0 ||
+		now != goldenFormat {
 		t.Errorf("compaction has left %d rows of the old form, in format %d", rows, now)
 	}
 	if count, sum, err := totals(t, s, 0); count != 30 || sum != 10*5+10*7+10*9 || err != nil {
@@ -83,7 +85,8 @@ func rewriteGoldenFile(t *testing.T) {
 	fill(t, s, 0, 3, 10, 5)
 	fill(t, s, 0, 4, 10, 7)
 	s.Cut(0, outbound.AppliedState{
-		Index: 7, Term: 1, LogTime: time.Second, Machine: []byte("machine"), Pages: []outbound.Page{{Number: 3, Data: []byte("page")}},
+		Index: 7, Term: 1, LogTime: time.Second, Machine: []byte("machine"),
+		Pages: []outbound.Page{{Number: 3, Data: []byte("page")}},
 	})
 	if _, err := s.Flush(t.Context(), 0); err != nil {
 		t.Fatal(err)

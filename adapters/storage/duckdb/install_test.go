@@ -116,11 +116,13 @@ func TestCrashImagesOfInstall(t *testing.T) {
 		index   uint64
 		waiting bool
 	}{
-		"nothing":                 {before, 2, false},
-		"half received":           {with(before, "receiving", data[:len(data)/2]), 2, false},
-		"all received":            {with(before, "receiving", data), 2, false},
-		"named":                   {with(before, "2.duckdb", data), 2, false},
-		"half a note":             {with(with(before, "2.duckdb", data), "RECEIVED.new", received["RECEIVED"][:20]), 2, false},
+		"nothing":       {before, 2, false},
+		"half received": {with(before, "receiving", data[:len(data)/2]), 2, false},
+		"all received":  {with(before, "receiving", data), 2, false},
+		"named":         {with(before, "2.duckdb", data), 2, false},
+		"half a note": {
+			with(with(before, "2.duckdb", data), "RECEIVED.new", received["RECEIVED"][:20]), 2, false,
+		},
 		"a damaged note":          {with(received, "RECEIVED", received["RECEIVED"][:20]), 2, false},
 		"a note without its file": {with(before, "RECEIVED", received["RECEIVED"]), 2, false},
 		"noted":                   {received, 2, true},
@@ -313,7 +315,8 @@ func checkNoneHeld(t *testing.T, n *node) {
 		t.Skip("this system does not list the files that a process has open")
 	}
 	for _, fd := range held {
-		if path, err := os.Readlink(fd); err == nil && strings.HasPrefix(path, n.root) && strings.HasSuffix(path, " (deleted)") {
+		if path, err := os.Readlink(fd); err == nil && strings.HasPrefix(path, n.root) &&
+			strings.HasSuffix(path, " (deleted)") {
 			t.Errorf("%s is still open", path)
 		}
 	}
@@ -340,7 +343,8 @@ func damageSamples(t *testing.T, path string) {
 func timeBlocks(t *testing.T, path string) (blocks []int64) {
 	t.Helper()
 	instance, err := engine.Open(engine.Options{
-		Directory: filepath.Dir(path), TempDirectory: t.TempDir(), TempBytesMax: 1 << 20, MemoryBytesMax: 64 << 20, Threads: 1,
+		Directory: filepath.Dir(path), TempDirectory: t.TempDir(), TempBytesMax: 1 << 20,
+		MemoryBytesMax: 64 << 20, Threads: 1,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -356,9 +360,11 @@ func timeBlocks(t *testing.T, path string) (blocks []int64) {
 	}
 	var others strings.Builder
 	for _, table := range []string{"series", "metrics", "newest", "hours", "runs", "state", "meta"} {
-		others.WriteString(" AND block_id NOT IN (SELECT block_id FROM pragma_storage_info('looked." + table + "') WHERE block_id >= 0)")
+		others.WriteString(" AND block_id NOT IN (SELECT block_id FROM pragma_storage_info('looked." + table +
+			"') WHERE block_id >= 0)")
 	}
-	text := "SELECT DISTINCT block_id::BIGINT FROM pragma_storage_info('looked.packs') WHERE column_name = 'data' AND block_id >= 0" + others.String()
+	text := "SELECT DISTINCT block_id::BIGINT FROM pragma_storage_info('looked.packs') WHERE column_name = 'data' " +
+		"AND block_id >= 0" + others.String()
 	err = c.Query(t.Context(), text, nil, func(chunk engine.DataChunk) error {
 		blocks = append(blocks, chunk.Int64s(0)...)
 		return nil
@@ -418,7 +424,8 @@ func TestKilledInstalling(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
 	for range 10 {
-		reported := killed(t, installerDirectory, n.root, 1+random.IntN(4), time.Duration(random.IntN(90_000))*time.Microsecond)
+		reported := killed(t, installerDirectory, n.root, 1+random.IntN(4),
+			time.Duration(random.IntN(90_000))*time.Microsecond)
 		s := start(t, n)
 		state := open(t, s, 0)
 		i := state.Index

@@ -26,7 +26,8 @@ func TestFlushDuringMeasuring(t *testing.T) {
 					return
 				default:
 				}
-				err := s.QueryFile(t.Context(), 1, "SELECT count(*) FROM pragma_database_size()", func(engine.DataChunk) error { return nil })
+				err := s.QueryFile(t.Context(), 1, "SELECT count(*) FROM pragma_database_size()",
+					func(engine.DataChunk) error { return nil })
 				if err != nil {
 					t.Error(err)
 					return

@@ -20,7 +20,9 @@ func TestNewestOfManyFlushes(t *testing.T) {
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)
-	c := outbound.Columns{Series: make([]uint32, series), Timestamps: make([]int64, series), Values: make([]float64, series)}
+	c := outbound.Columns{
+		Series: make([]uint32, series), Timestamps: make([]int64, series), Values: make([]float64, series),
+	}
 	for i := range series {
 		c.Keys = append(c.Keys, fmt.Sprintf(`cpu{host="h%d"}`, i))
 		c.Series[i] = uint32(i)
@@ -53,7 +55,8 @@ func TestNewestOfManyFlushes(t *testing.T) {
 	}
 }
 
-// TestNewestZerosKeepTheirSign restarts with newest samples of 0 and -0: those of a flush, and those that a deletion left.
+// TestNewestZerosKeepTheirSign restarts with newest samples of 0 and -0: those of a flush, and those that a deletion
+// left.
 func TestNewestZerosKeepTheirSign(t *testing.T) {
 	const series = 3000
 	n := newNode(t, duckdb.Options{})
@@ -67,7 +70,8 @@ func TestNewestZerosKeepTheirSign(t *testing.T) {
 		if negative(i) {
 			zero = math.Copysign(0, -1)
 		}
-		c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i), uint32(i)), append(c.Timestamps, 10, 20), append(c.Values, zero, zero)
+		c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i), uint32(i)), append(c.Timestamps, 10,
+			20), append(c.Values, zero, zero)
 	}
 	if err := s.Append(t.Context(), 0, c); err != nil {
 		t.Fatal(err)
@@ -171,13 +175,15 @@ func checkName(t *testing.T, s *duckdb.Store, text string, want float64) {
 	}
 }
 
-// TestNewestNaNsKeepTheirBits restarts with newest samples that DuckDB takes for equal: replicas decide by them what a scrape stores.
+// TestNewestNaNsKeepTheirBits restarts with newest samples that DuckDB takes for equal: replicas decide by them what a
+// scrape stores.
 func TestNewestNaNsKeepTheirBits(t *testing.T) {
 	part := metric.AppendPayload(nil, []byte{1})[1]
 	for name, values := range map[string][]float64{
-		"markers":        {metric.StaleMarker},
-		"only NaNs":      {metric.StaleMarker, metric.NaN, part},
-		"NaNs in runs":   append(slices.Repeat([]float64{1}, 700), append(slices.Repeat([]float64{metric.StaleMarker}, 700), part, metric.NaN)...),
+		"markers":   {metric.StaleMarker},
+		"only NaNs": {metric.StaleMarker, metric.NaN, part},
+		"NaNs in runs": append(slices.Repeat([]float64{1}, 700),
+			append(slices.Repeat([]float64{metric.StaleMarker}, 700), part, metric.NaN)...),
 		"NaNs and zeros": {math.Copysign(0, -1), metric.StaleMarker},
 	} {
 		for _, series := range []int{3, 3000} {
@@ -188,7 +194,8 @@ func TestNewestNaNsKeepTheirBits(t *testing.T) {
 				var c outbound.Columns
 				for i := range series {
 					c.Keys = append(c.Keys, fmt.Sprintf(`cpu{host="h%d"}`, i))
-					c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i)), append(c.Timestamps, 10), append(c.Values, values[i%len(values)])
+					c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i)), append(c.Timestamps, 10),
+						append(c.Values, values[i%len(values)])
 				}
 				if err := s.Append(t.Context(), 0, c); err != nil {
 					t.Fatal(err)
@@ -206,7 +213,8 @@ func TestNewestNaNsKeepTheirBits(t *testing.T) {
 				}
 				for i, got := range newest {
 					if math.Float64bits(got.Value) != math.Float64bits(c.Values[i]) {
-						t.Fatalf("series %d: newest value %#x, want %#x", i, math.Float64bits(got.Value), math.Float64bits(c.Values[i]))
+						t.Fatalf("series %d: newest value %#x, want %#x", i, math.Float64bits(got.Value),
+							math.Float64bits(c.Values[i]))
 					}
 				}
 			})

@@ -125,7 +125,9 @@ func (s *Store) create(ctx context.Context, c *engine.Conn, id shard.ID) (uint64
 
 // newFile creates the file of a generation. fill writes its tables, in the database that is attached as catalog. The
 // file gets its final name when it is complete.
-func (s *Store) newFile(ctx context.Context, c *engine.Conn, id shard.ID, generation uint64, fill func(catalog string) error) error {
+func (s *Store) newFile(
+	ctx context.Context, c *engine.Conn, id shard.ID, generation uint64, fill func(catalog string) error,
+) error {
 	f := s.folder(id)
 	catalog, file := catalogName(id, generation)+"_new", f.File(generation)
 	if err := os.RemoveAll(file + folder.NewSuffix); err != nil {

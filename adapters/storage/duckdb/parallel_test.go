@@ -13,7 +13,12 @@ import (
 func TestParallelReadsMatchSerial(t *testing.T) {
 	ids := []shard.ID{0, 1, 2, 3}
 	specs := []aggregate.QuerySpec{
-		{}, {Window: window(t, "10s")}, {Window: window(t, "1m")}, {Window: window(t, "1h")}, {GroupBy: []string{"host"}}, {Detail: aggregate.DetailEnds},
+		{},
+		{Window: window(t, "10s")},
+		{Window: window(t, "1m")},
+		{Window: window(t, "1h")},
+		{GroupBy: []string{"host"}},
+		{Detail: aggregate.DetailEnds},
 	}
 	runQuery := func(options duckdb.Options) (results []aggregate.Table) {
 		n := newNode(t, options)

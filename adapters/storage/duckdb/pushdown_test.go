@@ -53,7 +53,8 @@ func minutely(fromHour, toHour int64, value func() float64) outbound.Columns {
 	c := outbound.Columns{Keys: []string{`m0{a="0"}`, `m0{a="1"}`, `m0{a="2"}`}}
 	for series := range uint32(len(c.Keys)) {
 		for at := fromHour * hour; at < toHour*hour; at += hour / 60 {
-			c.Series, c.Timestamps, c.Values = append(c.Series, series), append(c.Timestamps, at), append(c.Values, value())
+			c.Series, c.Timestamps, c.Values = append(c.Series, series), append(c.Timestamps, at),
+				append(c.Values, value())
 		}
 	}
 	return c
@@ -66,7 +67,9 @@ func TestRollupsMatchSamplesExactly(t *testing.T) {
 	r := rand.New(rand.NewPCG(*digestSeed, 3))
 	p := newUncachedPair(t)
 	p.append(minutely(-30, 30, func() float64 { return float64(r.IntN(1000)) }))
-	functions := []rangefunc.Function{rangefunc.CountOverTime, rangefunc.MinOverTime, rangefunc.MaxOverTime, rangefunc.PresentOverTime}
+	functions := []rangefunc.Function{
+		rangefunc.CountOverTime, rangefunc.MinOverTime, rangefunc.MaxOverTime, rangefunc.PresentOverTime,
+	}
 	for round := range 24 {
 		first := r.Int64N(60) - 30
 		late := minutely(first, first+1, func() float64 { return float64(r.IntN(3000) - 1000) })
@@ -106,7 +109,9 @@ func TestRollupsReplaceSamples(t *testing.T) {
 	p := newUncachedPair(t)
 	p.append(minutely(0, 48, func() float64 { return 1 }))
 	p.flush()
-	if err := p.duck.QueryFile(t.Context(), 0, "DELETE FROM file.packs", func(engine.DataChunk) error { return nil }); err != nil {
+	if err := p.duck.QueryFile(t.Context(), 0, "DELETE FROM file.packs", func(engine.DataChunk) error {
+		return nil
+	}); err != nil {
 		t.Fatal(err)
 	}
 	part := rangefunc.Part{Function: rangefunc.CountOverTime, Range: 24 * time.Hour, First: day/1000 - 1}
@@ -132,7 +137,8 @@ func TestScanOfSeveralBatches(t *testing.T) {
 	p.append(c)
 	p.flush()
 	part := rangefunc.Part{Function: rangefunc.Increase, Range: time.Hour, First: hour / 1000}
-	if got, want := pushdownOf(t, p.duck, part, hour/1000, 20), pushdownOf(t, p.memory, part, hour/1000, 20); !reflect.DeepEqual(got, want) {
+	if got, want := pushdownOf(t, p.duck, part, hour/1000, 20), pushdownOf(t, p.memory, part, hour/1000,
+		20); !reflect.DeepEqual(got, want) {
 		t.Errorf("increases %x, want %x", got, want)
 	}
 
@@ -150,8 +156,8 @@ func TestScanOfSeveralBatches(t *testing.T) {
 	}
 }
 
-// TestShortPiecesOfChunksAreNotDeferred reads a few samples of a long chunk. If it were deferred, the gateway would divide
-// its page repeatedly.
+// TestShortPiecesOfChunksAreNotDeferred reads a few samples of a long chunk. If it were deferred, the gateway would
+// divide its page repeatedly.
 func TestShortPiecesOfChunksAreNotDeferred(t *testing.T) {
 	p := newUncachedPair(t)
 	p.append(minutely(0, 10, func() float64 { return 1 }))
@@ -162,7 +168,8 @@ func TestShortPiecesOfChunksAreNotDeferred(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if result, err := p.duck.ReadSamples(t.Context(), []shard.ID{0}, q.Deferring(100)); err != nil || result.Len() != 3*30 {
+	if result, err := p.duck.ReadSamples(t.Context(), []shard.ID{0}, q.Deferring(100)); err != nil ||
+		result.Len() != 3*30 {
 		t.Errorf("%d samples, %v, want half an hour of three series", result.Len(), err)
 	}
 }

@@ -108,11 +108,14 @@ func queries(b *testing.B) []request {
 		}},
 		{"Q2 one series over everything", plain(aggregate.QuerySpec{Metric: benchName(b, 3), Matchers: one})},
 		{"Q3 one metric by 1h", plain(aggregate.QuerySpec{Metric: benchName(b, 3), Window: hour})},
-		{"Q4 one metric by host and 1h", plain(aggregate.QuerySpec{Metric: benchName(b, 3), Window: hour, GroupBy: []string{"host"}})},
+		{"Q4 one metric by host and 1h", plain(aggregate.QuerySpec{
+			Metric: benchName(b, 3), Window: hour, GroupBy: []string{"host"},
+		})},
 		{"Q5 5 metrics, 8 hosts by 1m in 1h", func(b *testing.B, s *duckdb.Store) (samples uint64) {
 			b.Helper()
 			for m := range 5 {
-				_, count := partials(b, s, aggregate.QuerySpec{Metric: benchName(b, m), Matchers: few, Window: minute, Range: during})
+				_, count := partials(b, s,
+					aggregate.QuerySpec{Metric: benchName(b, m), Matchers: few, Window: minute, Range: during})
 				samples += count
 			}
 			return samples
@@ -225,7 +228,9 @@ func BenchmarkMinutes(b *testing.B) {
 				aggregate.QuerySpec
 			}{
 				{"one metric by 5m", aggregate.QuerySpec{Metric: benchName(b, 3), Window: five}},
-				{"one metric by host and 5m", aggregate.QuerySpec{Metric: benchName(b, 4), Window: five, GroupBy: []string{"host"}}},
+				{"one metric by host and 5m", aggregate.QuerySpec{
+					Metric: benchName(b, 4), Window: five, GroupBy: []string{"host"},
+				}},
 				{"8 hosts by 1m", aggregate.QuerySpec{Metric: benchName(b, 5), Window: minute, Matchers: few}},
 			} {
 				q := request{name: spec.name, runQuery: func(b *testing.B, s *duckdb.Store) uint64 {

@@ -21,28 +21,35 @@ const attemptsMax = 3
 
 // Partials implements outbound.ShardReader.
 func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Query) (table aggregate.Table, err error) {
-	err = s.withRetries(ctx, shards, q.MemoryBudget(), func(running context.Context, open []read.Shard, memory aggregate.MemoryBudget, how read.Attempt) (err error) {
-		table, err = s.reader.Partials(running, open, q.WithMemoryBudget(memory), how)
-		return err
-	})
+	err = s.withRetries(ctx, shards, q.MemoryBudget(),
+		func(running context.Context, open []read.Shard, memory aggregate.MemoryBudget, how read.Attempt) (err error) {
+			table, err = s.reader.Partials(running, open, q.WithMemoryBudget(memory), how)
+			return err
+		})
 	return table, err
 }
 
 // ReadSamples implements outbound.ShardReader.
-func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (result rawdata.Result, err error) {
-	err = s.withRetries(ctx, shards, q.MemoryBudget(), func(running context.Context, open []read.Shard, memory aggregate.MemoryBudget, how read.Attempt) (err error) {
-		result, err = s.reader.Samples(running, open, q.WithMemoryBudget(memory), how.Hold)
-		return err
-	})
+func (s *Store) ReadSamples(
+	ctx context.Context, shards []shard.ID, q rawdata.Query,
+) (result rawdata.Result, err error) {
+	err = s.withRetries(ctx, shards, q.MemoryBudget(),
+		func(running context.Context, open []read.Shard, memory aggregate.MemoryBudget, how read.Attempt) (err error) {
+			result, err = s.reader.Samples(running, open, q.WithMemoryBudget(memory), how.Hold)
+			return err
+		})
 	return result, err
 }
 
 // Pushdown implements outbound.ShardReader.
-func (s *Store) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (result rangefunc.Result, err error) {
-	err = s.withRetries(ctx, shards, q.MemoryBudget(), func(running context.Context, open []read.Shard, memory aggregate.MemoryBudget, how read.Attempt) (err error) {
-		result, err = s.reader.Pushdown(running, open, q.WithMemoryBudget(memory), how.Hold)
-		return err
-	})
+func (s *Store) Pushdown(
+	ctx context.Context, shards []shard.ID, q rangefunc.Query,
+) (result rangefunc.Result, err error) {
+	err = s.withRetries(ctx, shards, q.MemoryBudget(),
+		func(running context.Context, open []read.Shard, memory aggregate.MemoryBudget, how read.Attempt) (err error) {
+			result, err = s.reader.Pushdown(running, open, q.WithMemoryBudget(memory), how.Hold)
+			return err
+		})
 	return result, err
 }
 

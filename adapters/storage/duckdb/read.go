@@ -73,7 +73,8 @@ func (b *readBatch) add(id catalog.SeriesID, points []memtable.Point) error {
 // setKey sets key and last.
 func (b *readBatch) setKey(id catalog.SeriesID) error {
 	key, evicted := b.digester.evicted[id]
-	switch b.last = id; {
+	b.last = id
+	switch {
 	case b.series.Has(id):
 		b.key = b.series.AppendKey(b.key[:0], id)
 	case evicted:

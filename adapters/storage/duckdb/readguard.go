@@ -46,8 +46,8 @@ func (w *readGuard) remove(ctx context.Context, commit func() error) error {
 }
 
 // rearrange runs commit, which removes rows and updates what readers must see changed at the same moment. It waits for
-// readers that called hold, but only until ctx is canceled: the caller has a connection, and after a fatal error of DuckDB
-// such a reader waits until all connections are released.
+// readers that called hold, but only until ctx is canceled: the caller has a connection, and after a fatal error of
+// DuckDB such a reader waits until all connections are released.
 func (w *readGuard) rearrange(ctx context.Context, commit func() error) error {
 	if !tryUntil(ctx, w.commits.TryLock) {
 		return context.Cause(ctx)

@@ -32,7 +32,9 @@ func (s *Store) reattach(ctx context.Context, c *engine.Conn, r *replica) error 
 
 // transact is Conn.TransactAround for a write to the file of r. DuckDB writes full row groups before the commit and
 // leaks their blocks if the commit fails; see reclaimBlocks.
-func (r *replica) transact(ctx context.Context, c *engine.Conn, body func() error, around func(commit func() error) error) error {
+func (r *replica) transact(
+	ctx context.Context, c *engine.Conn, body func() error, around func(commit func() error) error,
+) error {
 	err := c.TransactAround(ctx, body, around)
 	r.hasLeakedBlocks = err != nil
 	return err
@@ -110,7 +112,8 @@ func (s *Store) attachCopy(ctx context.Context, c *engine.Conn, r *replica) erro
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if state.Index < r.mu.durable {
-		return corrupt(r.id, fmt.Errorf("the file is at %d, and %d was durable: %w", state.Index, r.mu.durable, shardfile.ErrContent))
+		return corrupt(r.id,
+			fmt.Errorf("the file is at %d, and %d was durable: %w", state.Index, r.mu.durable, shardfile.ErrContent))
 	}
 	return nil
 }

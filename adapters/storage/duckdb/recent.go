@@ -74,7 +74,8 @@ func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, gene
 		from := min(r.Extent().NewestBy(s.options.now())-recentSpan, older)
 		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: from})
 	}
-	for divisor := int64(2); kept == nil && budget > 0 && divisor <= 8; divisor *= 4 { // Short chunks take more than estimated.
+	for divisor := int64(2); kept == nil && budget > 0 && divisor <= 8; divisor *= 4 {
+		// Short chunks take more than estimated.
 		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: r.startOfLast(budget / divisor)})
 	}
 	r.recent.Store(kept)

@@ -16,7 +16,8 @@ import (
 func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 	read := ""
 	options := duckdb.Options{CacheBytesMax: 1 << 20}.WithFault(func(statement string) string {
-		if strings.HasPrefix(statement, "SELECT") && (strings.Contains(statement, ".packs") || strings.Contains(statement, ".hours")) {
+		if strings.HasPrefix(statement, "SELECT") &&
+			(strings.Contains(statement, ".packs") || strings.Contains(statement, ".hours")) {
 			read = statement
 		}
 		return ""
@@ -55,7 +56,8 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 		}
 	}
 	for n := range flushes {
-		// As line protocol writes: a sample may replace an earlier one. The samples of one series come between earlier ones.
+		// As line protocol writes: a sample may replace an earlier one. The samples of one series come between earlier
+		// ones.
 		c := outbound.Columns{Replace: true, Keys: []string{`m{host="a"}`, `m{host="b"}`, `m{host="c"}`}}
 		for i := range hosts {
 			for k := range ticks {
@@ -63,7 +65,8 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 				if i == 2 {
 					at = int64(k*flushes + n)
 				}
-				c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i)), append(c.Timestamps, at*10*second), append(c.Values, 1)
+				c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i)), append(c.Timestamps, at*10*second),
+					append(c.Values, 1)
 			}
 		}
 		if err := s.Append(t.Context(), 0, c); err != nil {

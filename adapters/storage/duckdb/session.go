@@ -31,7 +31,8 @@ type session struct {
 }
 
 // errReplaced cancels statements whose file or DuckDB instance is being replaced. The store retries them where it can.
-var errReplaced = fault.New(fault.Unavailable, "shard_replaced", "the shard's storage was replaced meanwhile; try again").
+var errReplaced = fault.New(fault.Unavailable, "shard_replaced",
+	"the shard's storage was replaced meanwhile; try again").
 	WithRetryAfter(retryAfter)
 
 // statementThreads is 1, so a statement runs on its caller's thread. With more, the caller of an insert spins while
@@ -48,7 +49,10 @@ func newSession(o Options) (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start duckdb: %w", err)
 	}
-	e := &session{instance: instance, queries: newPool(instance, o.QueriesMax), flushes: newPool(instance, flushesMax), compactions: newPool(instance, 1), writes: newPool(instance, 1)}
+	e := &session{
+		instance: instance, queries: newPool(instance, o.QueriesMax), flushes: newPool(instance, flushesMax),
+		compactions: newPool(instance, 1), writes: newPool(instance, 1),
+	}
 	e.ended, e.end = context.WithCancelCause(context.Background())
 	return e, nil
 }
@@ -129,8 +133,8 @@ func (s *Store) current() (*session, error) {
 }
 
 // reopen replaces the failed session e by a new one and attaches every file as of its last checkpoint, except that of
-// damaged, which may be nil. It does nothing if e was replaced already: a flush on the new session may wait for a reader
-// that waits for this call, so it must not wait for the users of the new session.
+// damaged, which may be nil. It does nothing if e was replaced already: a flush on the new session may wait for a
+// reader that waits for this call, so it must not wait for the users of the new session.
 func (s *Store) reopen(ctx context.Context, e *session, damaged *replica, err error) error {
 	e.end(errReplaced)
 	if damaged != nil {
@@ -156,13 +160,16 @@ func (s *Store) reopen(ctx context.Context, e *session, damaged *replica, err er
 	}
 	next, err := newSession(s.options) //nolint:contextcheck // the session outlives the call that needs it first
 	if err != nil {
-		s.engine.failed = fault.Wrap(err, fault.Internal, "storage_failed", "the storage of this node failed; restart the node")
+		s.engine.failed = fault.Wrap(err, fault.Internal, "storage_failed",
+			"the storage of this node failed; restart the node")
 		return s.engine.failed
 	}
 	s.engine.session = next
 	for _, r := range s.open() {
 		// A file that fails for another reason than corruption is attached when it is needed.
-		raw := next.flushes.with(context.WithoutCancel(ctx), func(c *engine.Conn) error { return s.attachAgain(ctx, c, r) })
+		raw := next.flushes.with(context.WithoutCancel(ctx), func(c *engine.Conn) error {
+			return s.attachAgain(ctx, c, r)
+		})
 		if raw != nil && (isCorruption(raw) || fault.KindOf(raw) == fault.Corrupt) {
 			s.markCorrupt(r, corrupt(r.id, raw))
 		}

@@ -101,7 +101,8 @@ func benchmarkBytes(b *testing.B, of shape) {
 			for i := range keys {
 				last[i] = of.value(random, i, last[i])
 				phase := int64(i/of.metrics) * 1_234_567_000 % of.step / 1000 * 1000
-				c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i)), append(c.Timestamps, begin+int64(tick)*of.step+phase), append(c.Values, last[i])
+				c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i)), append(c.Timestamps,
+					begin+int64(tick)*of.step+phase), append(c.Values, last[i])
 			}
 		}
 		if err := s.Append(b.Context(), 0, c); err != nil {
@@ -131,7 +132,8 @@ func benchmarkBytes(b *testing.B, of shape) {
 // fileBytes returns the size of a shard's file, without free blocks and with them.
 func fileBytes(b *testing.B, s *duckdb.Store, id shard.ID) (used, all int64) {
 	b.Helper()
-	text := "SELECT (used_blocks * block_size)::BIGINT, (total_blocks * block_size)::BIGINT FROM pragma_database_size() WHERE used_blocks > 0"
+	text := "SELECT (used_blocks * block_size)::BIGINT, (total_blocks * block_size)::BIGINT FROM " +
+		"pragma_database_size() WHERE used_blocks > 0"
 	if err := s.QueryFile(b.Context(), id, text, func(c engine.DataChunk) error {
 		used, all = c.Int64s(0)[0], c.Int64s(1)[0]
 		return nil
@@ -146,14 +148,16 @@ func logColumns(b *testing.B, s *duckdb.Store, samples float64) {
 	b.Helper()
 	var parts []string
 	for _, t := range []string{"metrics", "series", "newest", "packs", "hours", "minutes", "runs", "state"} {
-		parts = append(parts, "SELECT '"+t+"' AS tab, column_name, compression, block_id, block_offset FROM pragma_storage_info('file."+t+"')")
+		parts = append(parts, "SELECT '"+t+
+			"' AS tab, column_name, compression, block_id, block_offset FROM pragma_storage_info('file."+t+"')")
 	}
 	text := `SELECT tab || '.' || column_name, string_agg(DISTINCT compression, ','), sum(size)::BIGINT FROM (
 		SELECT *, coalesce(lead(block_offset) OVER (PARTITION BY block_id ORDER BY block_offset), (SELECT max(block_size) FROM pragma_database_size())) - block_offset AS size
 		FROM (` + strings.Join(parts, " UNION ALL ") + `) WHERE block_id >= 0) GROUP BY ALL ORDER BY 3 DESC LIMIT 14`
 	if err := s.QueryFile(b.Context(), 0, text, func(c engine.DataChunk) error {
 		for row := range c.Rows() {
-			b.Logf("%-20s %-30s %8d B %6.3f B/sample", c.StringAt(0, row), c.StringAt(1, row), c.Int64s(2)[row], float64(c.Int64s(2)[row])/samples)
+			b.Logf("%-20s %-30s %8d B %6.3f B/sample", c.StringAt(0, row), c.StringAt(1, row), c.Int64s(2)[row],
+				float64(c.Int64s(2)[row])/samples)
 		}
 		return nil
 	}); err != nil {

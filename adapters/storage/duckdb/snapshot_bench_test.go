@@ -75,7 +75,9 @@ func BenchmarkSnapshot(b *testing.B) {
 		bytes = data.Bytes
 	}
 	b.SetBytes(bytes)
-	for unit, d := range map[string]time.Duration{"ms-make": making, "ms-receive": receiving, "ms-install": installing} {
+	for unit, d := range map[string]time.Duration{
+		"ms-make": making, "ms-receive": receiving, "ms-install": installing,
+	} {
 		b.ReportMetric(float64(d.Microseconds())/1e3/float64(b.N), unit)
 	}
 }

@@ -29,7 +29,8 @@ func (s *Store) ReceiveSnapshot(_ context.Context, id shard.ID, manifest []byte)
 		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, err)
 	}
 	if !r.receiving.CompareAndSwap(false, true) {
-		return nil, fault.Newf(fault.Conflict, "snapshot_receiving", "a snapshot of shard %d is being received already", id)
+		return nil, fault.Newf(fault.Conflict, "snapshot_receiving",
+			"a snapshot of shard %d is being received already", id)
 	}
 	file, err := os.OpenFile(s.folder(id).Receiving(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, folder.FileMode)
 	if err != nil {
@@ -176,7 +177,9 @@ func (s *Store) install(ctx context.Context, old *replica, manifest []byte) (out
 }
 
 // prepare attaches the file of a received snapshot in addition to the shard's own.
-func (s *Store) prepare(ctx context.Context, id shard.ID, w folder.Received) (r *replica, state outbound.AppliedState, err error) {
+func (s *Store) prepare(
+	ctx context.Context, id shard.ID, w folder.Received,
+) (r *replica, state outbound.AppliedState, err error) {
 	for attempt := 1; ; attempt++ {
 		r = s.newReplica(id)
 		r.setGeneration(w.Generation)

@@ -53,7 +53,9 @@ func (s *Store) makeSnapshot(ctx context.Context, r *replica) (outbound.ShardSna
 		return made, err
 	}
 	state, samples, err := s.inspect(ctx, r, path)
-	m := snapshot.Manifest{Format: snapshot.FormatDuckDB, Shard: r.id, Index: state.Index, Term: state.Term, Bytes: bytes}
+	m := snapshot.Manifest{
+		Format: snapshot.FormatDuckDB, Shard: r.id, Index: state.Index, Term: state.Term, Bytes: bytes,
+	}
 	if err == nil {
 		m.SHA256, err = sumFile(ctx, path)
 	}
@@ -67,7 +69,9 @@ func (s *Store) makeSnapshot(ctx context.Context, r *replica) (outbound.ShardSna
 }
 
 // copyFile copies the file of r to path. If a snapshot of the same state already exists, it returns that instead.
-func (s *Store) copyFile(ctx context.Context, r *replica, path string) (bytes int64, kept outbound.ShardSnapshot, err error) {
+func (s *Store) copyFile(
+	ctx context.Context, r *replica, path string,
+) (bytes int64, kept outbound.ShardSnapshot, err error) {
 	r.flush.Lock()
 	defer r.flush.Unlock()
 	if r.retired {

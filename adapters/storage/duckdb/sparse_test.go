@@ -17,14 +17,15 @@ import (
 // metrics must not change that, and must make all of theirs visible.
 func TestSparseSamplesOfOthers(t *testing.T) {
 	var read []string
-	n := newNode(t, duckdb.Options{CacheBytesMax: 1 << 20, Features: cluster.Chunks.Level()}.WithRewriteFrom(1<<60).WithFault(func(statement string) string {
-		for _, table := range []string{"packs", "hours"} {
-			if strings.HasPrefix(statement, "SELECT") && strings.Contains(statement, "."+table) {
-				read = append(read, table)
+	n := newNode(t, duckdb.Options{CacheBytesMax: 1 << 20, Features: cluster.Chunks.Level()}.WithRewriteFrom(1<<60).
+		WithFault(func(statement string) string {
+			for _, table := range []string{"packs", "hours"} {
+				if strings.HasPrefix(statement, "SELECT") && strings.Contains(statement, "."+table) {
+					read = append(read, table)
+				}
 			}
-		}
-		return ""
-	}))
+			return ""
+		}))
 	s := start(t, n)
 	open(t, s, 0)
 	const minute, begin = hour / 60, 20_000 * day
@@ -34,7 +35,8 @@ func TestSparseSamplesOfOthers(t *testing.T) {
 		c := outbound.Columns{Keys: names}
 		for i := range names {
 			for at := from; at < to; at += step {
-				c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i)), append(c.Timestamps, begin+at), append(c.Values, 1)
+				c.Series, c.Timestamps, c.Values = append(c.Series, uint32(i)), append(c.Timestamps, begin+at),
+					append(c.Values, 1)
 			}
 		}
 		if err := s.Append(t.Context(), 0, c); err != nil {

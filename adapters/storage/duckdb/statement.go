@@ -10,17 +10,23 @@ import (
 )
 
 // Query implements read.Files.
-func (s *Store) Query(ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.DataChunk) error) error {
-	return s.run(ctx, forQueries, shards, text, func(ctx context.Context, c *engine.Conn, text string, args []any) error {
-		return c.Query(ctx, text, args, add)
-	})
+func (s *Store) Query(
+	ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.DataChunk) error,
+) error {
+	return s.run(ctx, forQueries, shards, text,
+		func(ctx context.Context, c *engine.Conn, text string, args []any) error {
+			return c.Query(ctx, text, args, add)
+		})
 }
 
 // Stream implements read.Files.
-func (s *Store) Stream(ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.DataChunk) error) error {
-	return s.run(ctx, forQueries, shards, text, func(ctx context.Context, c *engine.Conn, text string, args []any) error {
-		return c.Stream(ctx, text, args, add)
-	})
+func (s *Store) Stream(
+	ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.DataChunk) error,
+) error {
+	return s.run(ctx, forQueries, shards, text,
+		func(ctx context.Context, c *engine.Conn, text string, args []any) error {
+			return c.Stream(ctx, text, args, add)
+		})
 }
 
 // run uses call to run a statement on the files of shards. If a file has to be reattached, it returns errReplaced,
@@ -115,7 +121,9 @@ func (s *Store) source(r *replica, in shardfile.Span, generation uint64) shardfi
 }
 
 // readFile runs one statement on the file of r. It returns errReplaced if r is closed or replaced meanwhile.
-func (s *Store) readFile(ctx context.Context, of func(*session) *pool, r *replica, text string, args []any, use func(engine.DataChunk) error) error {
+func (s *Store) readFile(
+	ctx context.Context, of func(*session) *pool, r *replica, text string, args []any, use func(engine.DataChunk) error,
+) error {
 	ctx, stop := untilEnded(ctx, []*replica{r})
 	defer stop()
 	return s.with(ctx, of, func(ctx context.Context, c *engine.Conn) error {

@@ -86,17 +86,18 @@ type Options struct {
 	Disk outbound.DiskGauge
 	// DiskFreeBytesMin is the low-water mark below which writes are rejected.
 	DiskFreeBytesMin int64
-	// OnlyReplica means that no other node has a replica of these shards. A file is then opened however often the process
-	// has died while opening it, since the file may be intact and the process may have run out of memory.
+	// OnlyReplica means that no other node has a replica of these shards. A file is then opened however often the
+	// process has died while opening it, since the file may be intact and the process may have run out of memory.
 	OnlyReplica bool
-	// Features decides the format: with cluster.Chunks, flushes and compactions convert files to shardfile.FormatChunks. nil: none.
+	// Features decides the format: with cluster.Chunks, flushes and compactions convert files to
+	// shardfile.FormatChunks. nil: none.
 	Features outbound.Features
 	// Shrunk is called after DuckDB has freed a lot of memory, which its allocator would otherwise retain. It may be
 	// nil.
 	Shrunk func()
 	// OnCorrupt is called once for each open shard whose file is corrupt. From then on the shard rejects everything
-	// except Cut and most Appends as Corrupt, until it is quarantined and reopened. OnCorrupt is called with locks held, so
-	// it must return immediately and must not call the store. It may be nil.
+	// except Cut and most Appends as Corrupt, until it is quarantined and reopened. OnCorrupt is called with locks
+	// held, so it must return immediately and must not call the store. It may be nil.
 	OnCorrupt func(id shard.ID, err error)
 
 	fault       func(statement string) string // engine.Options.Fault

@@ -40,7 +40,8 @@ func flushBetween(t *testing.T, flushed func(*duckdb.Store)) {
 		for k := range uint32(series) {
 			c.Keys = append(c.Keys, fmt.Sprintf(`m{host="%d"}`, k))
 			for i := range samples {
-				c.Series, c.Timestamps, c.Values = append(c.Series, k), append(c.Timestamps, first+int64(i)*step), append(c.Values, 1)
+				c.Series, c.Timestamps, c.Values = append(c.Series, k), append(c.Timestamps,
+					first+int64(i)*step), append(c.Values, 1)
 			}
 		}
 		if err := s.Append(t.Context(), 0, c); err != nil {

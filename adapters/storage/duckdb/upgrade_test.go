@@ -17,8 +17,12 @@ import (
 // TestUpgradeDuringQueries upgrades a file to the format of a new format level while queries run. Their results must
 // not change.
 func TestUpgradeDuringQueries(t *testing.T) {
-	t.Run("in place", func(t *testing.T) { upgradeDuringQueries(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1<<60)) })
-	t.Run("rewrite", func(t *testing.T) { upgradeDuringQueries(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1)) })
+	t.Run("in place", func(t *testing.T) {
+		upgradeDuringQueries(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1<<60))
+	})
+	t.Run("rewrite", func(t *testing.T) {
+		upgradeDuringQueries(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1))
+	})
 }
 
 func upgradeDuringQueries(t *testing.T, o duckdb.Options) {
@@ -32,7 +36,8 @@ func upgradeDuringQueries(t *testing.T, o duckdb.Options) {
 	right := func() (count uint64, ok bool) {
 		count, sum, err := totals(t, s, 0)
 		fills := float64(count / 1000)
-		if ok = err == nil && count%1000 == 0 && sum == 1000*fills*(fills+1)/2; !ok {
+		ok = err == nil && count%1000 == 0 && sum == 1000*fills*(fills+1)/2
+		if !ok {
 			t.Errorf("count=%d sum=%v, %v", count, sum, err)
 		}
 		return count, ok
@@ -94,7 +99,8 @@ func TestCompactionEncodesOldRuns(t *testing.T) {
 		c := columns(3, 400, 1)
 		for i := range c.Values {
 			c.Timestamps[i] += from
-			if c.Values[i] = 0; i%7 == 3 { // Format 4 loses the sign.
+			c.Values[i] = 0
+			if i%7 == 3 { // Format 4 loses the sign.
 				c.Values[i] = math.Copysign(0, -1)
 			}
 		}
@@ -104,7 +110,9 @@ func TestCompactionEncodesOldRuns(t *testing.T) {
 	flush(0)
 	flush(hour)
 	var others []*duckdb.Store
-	for want, o := range map[int64]duckdb.Options{goldenFormatPlain: {Features: cluster.Chunks.Level() - 1}, goldenFormat: {Features: cluster.Chunks.Level()}} {
+	for want, o := range map[int64]duckdb.Options{
+		goldenFormatPlain: {Features: cluster.Chunks.Level() - 1}, goldenFormat: {Features: cluster.Chunks.Level()},
+	} {
 		s := start(t, newNode(t, o))
 		open(t, s, 0)
 		manifest, _, err := move(t.Context(), p.duck, s, 0)

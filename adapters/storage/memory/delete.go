@@ -31,8 +31,8 @@ func (s *Store) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs)
 	return table.Retain(ctx, cutoffs)
 }
 
-// NeedsCompaction implements outbound.ShardKeeper. Flushes already compact, so only the indexes that queries found stale
-// remain to be built.
+// NeedsCompaction implements outbound.ShardKeeper. Flushes already compact, so only the indexes that queries found
+// stale remain to be built.
 func (s *Store) NeedsCompaction(id shard.ID) bool {
 	table, err := s.table(id)
 	return err == nil && table.WantsIndex()

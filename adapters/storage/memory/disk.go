@@ -137,7 +137,9 @@ func (d *Disk) newestPage(id shard.ID) uint64 {
 
 // pageOf returns the data of the page with that number, or nil.
 func pageOf(pages []outbound.Page, number uint64) []byte {
-	at, found := slices.BinarySearchFunc(pages, number, func(p outbound.Page, n uint64) int { return cmp.Compare(p.Number, n) })
+	at, found := slices.BinarySearchFunc(pages, number, func(p outbound.Page, n uint64) int {
+		return cmp.Compare(p.Number, n)
+	})
 	if !found {
 		return nil
 	}

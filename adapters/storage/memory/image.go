@@ -14,8 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// The versions of an encoded image, which is the data of a snapshot. The first one is written while no series was ever removed, as
-// release 03c388b does.
+// The versions of an encoded image, which is the data of a snapshot. The first one is written while no series was ever
+// removed, as release 03c388b does.
 //
 //	version  1 byte
 //	index, term, log time in ns  8 bytes each
@@ -28,8 +28,8 @@ import (
 //	then every series that has samples: id  4 bytes, samples  4 bytes, then by time, ties in the
 //	  order of the log, each: timestamp, value  8 bytes each
 //
-// All numbers are big-endian; memtable.Retention encodes the cut-offs. The manifest has the length of the data and
-// its checksum.
+// All numbers are big-endian; memtable.Retention encodes the cut-offs. The manifest has the length of the data and its
+// checksum.
 const (
 	imageVersionDense  = 3
 	imageVersionSparse = 4
@@ -224,7 +224,8 @@ func (d *decoder) catalog(version byte, table *memtable.Table) error {
 			if err != nil || id >= nextMetric {
 				return errImage.WithCause(err)
 			}
-			if err := table.RestoreMetrics([]catalog.MetricID{catalog.MetricID(id)}, []metric.Metric{name}); err != nil {
+			if err := table.RestoreMetrics([]catalog.MetricID{catalog.MetricID(id)},
+				[]metric.Metric{name}); err != nil {
 				return errImage.WithCause(err)
 			}
 		}
@@ -233,11 +234,13 @@ func (d *decoder) catalog(version byte, table *memtable.Table) error {
 	for id := uint32(0); id < count && !d.short; id++ {
 		number := id
 		if version > imageVersionDense {
-			if number = d.uint32(); number >= nextSeries {
+			number = d.uint32()
+			if number >= nextSeries {
 				return errImage
 			}
 		}
-		if err := table.RestoreSeries([]catalog.SeriesID{catalog.SeriesID(number)}, []string{string(d.blob())}); err != nil {
+		if err := table.RestoreSeries([]catalog.SeriesID{catalog.SeriesID(number)},
+			[]string{string(d.blob())}); err != nil {
 			return errImage.WithCause(err)
 		}
 	}

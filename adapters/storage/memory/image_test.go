@@ -21,7 +21,8 @@ const (
 
 	goldenState = "0000000000000007" + "0000000000000002" + "0000000000000009" +
 		"00000002" + "0a0b" + "00000001" + "0c"
-	goldenCutoffs = "0000001c" + "01" + "00000001" + "ff23400100d44000" + "00000001" + "fffffffffffffff9" + "0001" + "62"
+	goldenCutoffs = "0000001c" + "01" + "00000001" + "ff23400100d44000" + "00000001" + "fffffffffffffff9" +
+		"0001" + "62"
 	goldenPages   = "00000001" + "0000000000000004" + "00000001" + "0d"
 	goldenContent = "00000003" + "00000001" + "61" + "00000001" + "62" + "00000001" + "63" +
 		"00000000" + "00000002" + "fffffffffffffffb" + "3ff0000000000000" + "0000000000000005" + "4000000000000000" +
@@ -35,7 +36,9 @@ func smallImage(t *testing.T) image {
 		t.Fatal(err)
 	}
 	table.Restored(0, 0)
-	if err := table.Retain(t.Context(), metric.Cutoffs{Default: metric.TimestampMin, Rules: []metric.CutoffRule{{Pattern: "b", Before: -7}}}); err != nil {
+	if err := table.Retain(t.Context(), metric.Cutoffs{
+		Default: metric.TimestampMin, Rules: []metric.CutoffRule{{Pattern: "b", Before: -7}},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if err := table.Append(outbound.Columns{
@@ -45,7 +48,10 @@ func smallImage(t *testing.T) image {
 	}
 	table.Freeze()
 	return image{
-		state:       outbound.AppliedState{Index: 7, Term: 2, LogTime: 9, Membership: []byte{10, 11}, Machine: []byte{12}, Pages: []outbound.Page{{Number: 4, Data: []byte{13}}}},
+		state: outbound.AppliedState{
+			Index: 7, Term: 2, LogTime: 9, Membership: []byte{10, 11}, Machine: []byte{12},
+			Pages: []outbound.Page{{Number: 4, Data: []byte{13}}},
+		},
 		series:      table.Series(),
 		retention:   table.Retention(),
 		generations: table.Frozen(),
@@ -106,7 +112,9 @@ func TestImageRejected(t *testing.T) {
 			t.Errorf("%d bytes: %v", n, err)
 		}
 	}
-	for name, at := range map[string]int{"version": 0, "cut-offs": 44, "pages": 71, "series": 88, "id": head, "samples": head + 4} {
+	for name, at := range map[string]int{
+		"version": 0, "cut-offs": 44, "pages": 71, "series": 88, "id": head, "samples": head + 4,
+	} {
 		damaged := bytes.Clone(whole)
 		damaged[at] = 0x7f
 		if _, err := decodeImage(damaged, 0); err == nil || fault.KindOf(err) != fault.Corrupt {

@@ -105,7 +105,8 @@ func TestClosedShard(t *testing.T) {
 	_, _, latest := s.Latest(ctx, []shard.ID{1}, name, metric.Matchers{})
 	_, digest := s.Digest(1)
 	for what, err := range map[string]error{
-		"Append": s.Append(ctx, 1, outbound.Columns{}), "Flush": flush, "Partials": partials, "Latest": latest, "Digest": digest,
+		"Append": s.Append(ctx, 1, outbound.Columns{}), "Flush": flush, "Partials": partials, "Latest": latest,
+		"Digest": digest,
 	} {
 		if f := fault.From(err); f == nil || f.Code() != "shard_closed" {
 			t.Errorf("%s of a closed shard: %v, want shard_closed", what, err)

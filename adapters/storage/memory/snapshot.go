@@ -70,10 +70,12 @@ func (s *Store) ReceiveSnapshot(_ context.Context, id shard.ID, manifest []byte)
 		return nil, err
 	}
 	if m.Bytes > s.options.BytesMax {
-		return nil, fault.Newf(fault.DiskFull, "disk_full", "the snapshot has %d bytes, but the memory limit is %d", m.Bytes, s.options.BytesMax)
+		return nil, fault.Newf(fault.DiskFull, "disk_full", "the snapshot has %d bytes, but the memory limit is %d",
+			m.Bytes, s.options.BytesMax)
 	}
 	if !r.receiving.CompareAndSwap(false, true) {
-		return nil, fault.Newf(fault.Conflict, "snapshot_receiving", "a snapshot of shard %d is being received already", id)
+		return nil, fault.Newf(fault.Conflict, "snapshot_receiving",
+			"a snapshot of shard %d is being received already", id)
 	}
 	w := &receiver{store: s, replica: r, manifest: m}
 	w.checker = snapshot.NewChecker(&w.data, m)
@@ -148,7 +150,8 @@ func (s *Store) InstallSnapshot(ctx context.Context, id shard.ID, manifest []byt
 	}
 	got, ok := s.options.Disk.received(id)
 	if !ok || got.manifest != m {
-		return outbound.AppliedState{}, fault.Newf(fault.NotFound, "snapshot_gone", "no such snapshot of shard %d was received", id)
+		return outbound.AppliedState{}, fault.Newf(fault.NotFound, "snapshot_gone",
+			"no such snapshot of shard %d was received", id)
 	}
 	r, err := newReplica(got.image, s.options.SeriesMax)
 	if err != nil {

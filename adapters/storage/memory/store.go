@@ -230,11 +230,15 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 		if p.Data != nil {
 			continue
 		}
-		if state.Pages[i].Data = pageOf(before.state.Pages, p.Number); state.Pages[i].Data == nil {
+		state.Pages[i].Data = pageOf(before.state.Pages, p.Number)
+		if state.Pages[i].Data == nil {
 			return durable, fmt.Errorf("flush shard %d: %w", id, errPage(p.Number))
 		}
 	}
-	image := image{state: *state, generations: r.flush.kept, series: before.series, ended: before.ended, retention: before.retention}
+	image := image{
+		state: *state, generations: r.flush.kept, series: before.series, ended: before.ended,
+		retention: before.retention,
+	}
 	if len(frozen) > 0 {
 		newest := frozen[len(frozen)-1]
 		image.series, image.ended, image.retention = newest.Series(), endedOf(newest), newest.Retention()
@@ -376,7 +380,9 @@ func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Qu
 }
 
 // Latest implements outbound.ShardReader.
-func (s *Store) Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {
+func (s *Store) Latest(
+	ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers,
+) (metric.Sample, bool, error) {
 	return memtable.LatestOf(ctx, shards, s.table, s, name, matchers)
 }
 
@@ -394,15 +400,16 @@ func (s *Store) table(id shard.ID) (*memtable.Table, error) {
 	return r.table, nil
 }
 
-// Admit implements outbound.ShardWriter. It never waits, since flushes release no memory here: over the limit it returns
-// memtable_full at once.
+// Admit implements outbound.ShardWriter. It never waits, since flushes release no memory here: over the limit it
+// returns memtable_full at once.
 func (s *Store) Admit(ctx context.Context, bytes int) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("admit a write: %w", context.Cause(ctx))
 	}
 	if s.MemtableBytes()+int64(bytes) > s.options.BytesMax {
 		return fault.Newf(fault.Exhausted, "memtable_full",
-			"the samples in memory would exceed %d bytes; raise the limit or use the storage on disk", s.options.BytesMax).
+			"the samples in memory would exceed %d bytes; raise the limit or use the storage on disk",
+			s.options.BytesMax).
 			WithRetryAfter(retryAfter)
 	}
 	return nil

@@ -40,7 +40,9 @@ func (a *adder) series(parts []part) error {
 	}
 	for _, p := range parts {
 		a.unchecked++ // Many empty columns take time, too.
-		if err := p.column.each(a.view.from, a.view.to, func(points []Point) error { return a.points(fold, points) }); err != nil {
+		if err := p.column.each(a.view.from, a.view.to, func(points []Point) error {
+			return a.points(fold, points)
+		}); err != nil {
 			return err
 		}
 	}
@@ -54,7 +56,8 @@ func (a *adder) points(fold *aggregate.Fold, points []Point) error {
 		piece := points[:min(len(points), adderPoints)]
 		points = points[len(piece):]
 		n := 0
-		times, values := slices.Grow(a.times[:0], len(piece))[:len(piece)], slices.Grow(a.values[:0], len(piece))[:len(piece)]
+		times, values := slices.Grow(a.times[:0], len(piece))[:len(piece)],
+			slices.Grow(a.values[:0], len(piece))[:len(piece)]
 		a.times, a.values = times, values
 		for _, p := range piece {
 			times[n], values[n] = p.At, p.Value
@@ -65,7 +68,8 @@ func (a *adder) points(fold *aggregate.Fold, points []Point) error {
 		if err := fold.AddAll(times[:n], values[:n]); err != nil {
 			return err
 		}
-		if a.unchecked += len(piece); a.unchecked >= pointsPerCheck {
+		a.unchecked += len(piece)
+		if a.unchecked >= pointsPerCheck {
 			a.unchecked = 0
 			if a.ctx.Err() != nil {
 				return fmt.Errorf("add samples in memory: %w", context.Cause(a.ctx))

@@ -12,9 +12,9 @@ import (
 // errExpired is the error of outbound.ShardWriter for samples before a cut-off.
 var errExpired = fault.New(fault.Unprocessable, "timestamp_expired", "some samples are older than what the shard keeps")
 
-// withoutExpired returns an error if a sample lies before its metric's cut-off; with DropExpired it removes such samples
-// instead. plan is that of the columns, and not yet defined. Columns without a sample before the newest of all cut-offs,
-// which are most, need no further checks.
+// withoutExpired returns an error if a sample lies before its metric's cut-off; with DropExpired it removes such
+// samples instead. plan is that of the columns, and not yet defined. Columns without a sample before the newest of all
+// cut-offs, which are most, need no further checks.
 func (t *Table) withoutExpired(plan *catalog.Plan, columns outbound.Columns) (outbound.Columns, error) {
 	var kept outbound.Columns // set once a sample is removed
 	last, cutoff := uint32(math.MaxUint32), int64(0)
@@ -31,7 +31,8 @@ func (t *Table) withoutExpired(plan *catalog.Plan, columns outbound.Columns) (ou
 			return columns, errExpired
 		case expired && kept.Series == nil:
 			kept = columns
-			kept.Series, kept.Timestamps, kept.Values = append(make([]uint32, 0, len(columns.Series)), columns.Series[:i]...),
+			kept.Series, kept.Timestamps, kept.Values = append(make([]uint32, 0, len(columns.Series)),
+				columns.Series[:i]...),
 				slices.Clone(columns.Timestamps[:i]), slices.Clone(columns.Values[:i])
 		case !expired && kept.Series != nil:
 			kept.Series = append(kept.Series, columns.Series[i])

@@ -34,7 +34,8 @@ func SetSamples(s *chunk.Samples, points []Point) {
 // AppendSamples adds points to s.
 func AppendSamples(s *chunk.Samples, points []Point) {
 	n := s.Len()
-	s.Times, s.Values = slices.Grow(s.Times, len(points))[:n+len(points)], slices.Grow(s.Values, len(points))[:n+len(points)]
+	s.Times, s.Values = slices.Grow(s.Times, len(points))[:n+len(points)],
+		slices.Grow(s.Values, len(points))[:n+len(points)]
 	times, values := s.Times[n:], s.Values[n:]
 	for i, p := range points {
 		times[i], values[i] = p.At, p.Value
@@ -82,7 +83,8 @@ func (c *column) decode(from, to int64, yield func([]Point) bool) bool {
 		for i, at := range p.samples.Times {
 			points[i] = Point{At: at, Value: p.samples.Values[i]}
 		}
-		if p.points = points; !yield(points) {
+		p.points = points
+		if !yield(points) {
 			return false
 		}
 	}

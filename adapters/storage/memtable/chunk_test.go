@@ -21,7 +21,9 @@ func TestEncodedTableMatchesRaw(t *testing.T) {
 		plain, encoded := memtable.New(0, 0), memtable.New(0, 0)
 		at := int64(0)
 		for range rapid.IntRange(1, 12).Draw(r, "batches") {
-			c := outbound.Columns{Keys: []string{"cpu", `cpu{host="a"}`}, Replace: rapid.IntRange(0, 3).Draw(r, "replace") == 0}
+			c := outbound.Columns{
+				Keys: []string{"cpu", `cpu{host="a"}`}, Replace: rapid.IntRange(0, 3).Draw(r, "replace") == 0,
+			}
 			step := rapid.Int64Range(1, 3).Draw(r, "step")
 			for range rapid.IntRange(0, 700).Draw(r, "samples") {
 				c.Series = append(c.Series, uint32(rapid.IntRange(0, 5).Draw(r, "series")/5))
@@ -46,7 +48,8 @@ func TestEncodedTableMatchesRaw(t *testing.T) {
 		}
 		from := rapid.Int64Range(-1, max(0, at)).Draw(r, "from")
 		spec := aggregate.QuerySpec{
-			Metric: mustName(t, "cpu"), Range: mustRange(t, metric.Timestamp(from), metric.Timestamp(from+rapid.Int64Range(0, 900).Draw(r, "length"))),
+			Metric: mustName(t, "cpu"), Range: mustRange(t, metric.Timestamp(from),
+				metric.Timestamp(from+rapid.Int64Range(0, 900).Draw(r, "length"))),
 		}
 		q := mustQuery(t, spec)
 		count, sum := counts(t, viewOf(t, plain, q), q)

@@ -180,7 +180,9 @@ func (r *Removal) Tombstones() []Tombstone { return r.tombstones }
 // Observe sets the newest remaining row of one of Unsettled. Of several with one timestamp it must be the last in the
 // log.
 func (r *Removal) Observe(id catalog.SeriesID, stored Point) {
-	i, ok := slices.BinarySearchFunc(r.affected, id, func(l affectedSeries, id catalog.SeriesID) int { return cmp.Compare(l.series, id) })
+	i, ok := slices.BinarySearchFunc(r.affected, id, func(l affectedSeries, id catalog.SeriesID) int {
+		return cmp.Compare(l.series, id)
+	})
 	if !ok {
 		return
 	}
@@ -269,7 +271,8 @@ func Erasures(generations []*Generation) (all []Erasure) {
 }
 
 // Retain sets cut-offs as outbound.ShardWriter describes. Samples before them are no longer read. If a cut-off is
-// lowered, a deletion keeps the samples before the old one hidden. Only an EndedIndex can fail; then nothing has changed.
+// lowered, a deletion keeps the samples before the old one hidden. Only an EndedIndex can fail; then nothing has
+// changed.
 func (t *Table) Retain(ctx context.Context, cutoffs metric.Cutoffs) error {
 	next := t.mu.retention.With(cutoffs) // without the lock, as in Append
 	if next.Equal(t.mu.retention) {

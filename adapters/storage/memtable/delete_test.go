@@ -22,10 +22,11 @@ func replacing(c outbound.Columns) outbound.Columns {
 // resolvedOf returns what a flush of generations would write, as text.
 func resolvedOf(t *testing.T, generations []*memtable.Generation) (lines []string) {
 	t.Helper()
-	err := memtable.EachResolved(generations, func(id catalog.SeriesID, points []memtable.Point, effects []memtable.Effect) error {
-		lines = append(lines, fmt.Sprintf("%d %v %d", id, points, effects))
-		return nil
-	})
+	err := memtable.EachResolved(generations,
+		func(id catalog.SeriesID, points []memtable.Point, effects []memtable.Effect) error {
+			lines = append(lines, fmt.Sprintf("%d %v %d", id, points, effects))
+			return nil
+		})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +50,8 @@ func TestReplacingIsLeftForTheFile(t *testing.T) {
 	if got := viewOf(t, table, q).Replacing(); got != nil {
 		t.Errorf("samples in order, or equal to the newest, replace in %v", got)
 	}
-	mustAppend(t, table, replacing(one("m", memtable.Point{At: 20, Value: 1}))) // The file may have others of that time.
+	// The file may have others of that time.
+	mustAppend(t, table, replacing(one("m", memtable.Point{At: 20, Value: 1})))
 	mustAppend(t, table, replacing(one("m", memtable.Point{At: 10, Value: 5})))
 	mustAppend(t, table, one("m", memtable.Point{At: 15, Value: 5}))
 	mustAppend(t, table, replacing(one("m", memtable.Point{At: 15, Value: 6}, memtable.Point{At: 20, Value: 2})))
@@ -284,11 +286,13 @@ func TestKeepForgets(t *testing.T) {
 	}
 	table.Remove(planRemoval(t, table, outbound.Deletion{Metric: name, Range: mustRange(t, 1, 1)}))
 	table.Freeze()
-	if count, sum := counts(t, viewOf(t, table, q), q); count != 1 || sum != 3 || len(viewOf(t, table, q).Tombstones()) != 1 {
+	if count, sum := counts(t, viewOf(t, table, q), q); count != 1 || sum != 3 ||
+		len(viewOf(t, table, q).Tombstones()) != 1 {
 		t.Errorf("after a deletion count=%d sum=%v, want 1 and 3", count, sum)
 	}
 	table.Keep(memtable.Merge(append([]*memtable.Generation{first, second}, table.Frozen()...)))
-	if count, sum := counts(t, viewOf(t, table, q), q); count != 1 || sum != 3 || len(viewOf(t, table, q).Tombstones()) != 0 {
+	if count, sum := counts(t, viewOf(t, table, q), q); count != 1 || sum != 3 ||
+		len(viewOf(t, table, q).Tombstones()) != 0 {
 		t.Errorf("all in one count=%d sum=%v, want 1 and 3, and no deletion", count, sum)
 	}
 }

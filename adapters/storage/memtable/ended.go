@@ -48,8 +48,8 @@ func (t *Table) NewestEvicted() int64 {
 // loadedMax bounds the series that rejected writes load before they are evicted again.
 const loadedMax = 1 << 16
 
-// evict drops the ended series that the index has as they are. Only the appending goroutine may change the catalog, so a
-// flush leaves that to the next write.
+// evict drops the ended series that the index has as they are. Only the appending goroutine may change the catalog, so
+// a flush leaves that to the next write.
 func (t *Table) evict() {
 	if t.ended == nil || !t.evictionDue.Load() && t.loaded < loadedMax {
 		return

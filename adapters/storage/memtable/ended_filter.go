@@ -11,8 +11,8 @@ import (
 // KeyHash returns the hash by which an EndedIndex finds a key. Files store it, so it must never change.
 func KeyHash(key string) uint32 { return uint32(xxhash.Sum64String(key)) }
 
-// keyFilter is a Bloom filter of the keys of evicted series, at about one byte per key. It spares all but 3 % of the new
-// series a scan of the index. The four bits of a key are in one word.
+// keyFilter is a Bloom filter of the keys of evicted series, at about one byte per key. It spares all but 3 % of the
+// new series a scan of the index. The four bits of a key are in one word.
 type keyFilter struct {
 	words []uint64
 	room  int // keys that may still be added before the filter is rebuilt
@@ -53,7 +53,8 @@ func (t *Table) filterKeys(ctx context.Context, keys []string) ([]string, error)
 		if err := t.ended.Hashes(ctx, filter.add); err != nil {
 			return nil, fmt.Errorf("read ended series: %w", err)
 		}
-		// The index may have many more rows, of series whose deletion is not flushed yet. A rebuild would not help then.
+		// The index may have many more rows, of series whose deletion is not flushed yet. A rebuild would not help
+		// then.
 		filter.room = max(filter.room, len(filter.words))
 		t.keys = filter
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// EndedIndex holds the ended series of a shard as of a flush, see Generation.Ended. It has all that was flushed before a
-// call. The table ignores the rows of series that are in its catalog or have lost their samples since.
+// EndedIndex holds the ended series of a shard as of a flush, see Generation.Ended. It has all that was flushed before
+// a call. The table ignores the rows of series that are in its catalog or have lost their samples since.
 type EndedIndex interface {
 	// Scan calls use once for each row that filter selects. use must not use the index.
 	Scan(ctx context.Context, filter EndedFilter, use func(catalog.Row) error) error
@@ -70,8 +70,8 @@ func (t *Table) evictedStateLocked() *evictedState {
 	return &evictedState{list: t.mu.catalog.Series(), deletions: t.mu.deletions, retention: t.mu.retention}
 }
 
-// evictedStateOfLocked returns the state for the metric of a selection that was made under the same lock, or nil if it has no
-// evicted series.
+// evictedStateOfLocked returns the state for the metric of a selection that was made under the same lock, or nil if it
+// has no evicted series.
 func (t *Table) evictedStateOfLocked(s *selection) *evictedState {
 	if s.evicted.Count == 0 {
 		return nil
@@ -157,8 +157,8 @@ func (t *Table) scanMatching(ctx context.Context, state *evictedState, filter En
 }
 
 // selectAll is selectSeries for a query, with the evicted series that may have samples in its range. Unless keys is
-// empty, it selects only series with one of them. The index is read before the catalog, so that a series that returns in
-// between is found.
+// empty, it selects only series with one of them. The index is read before the catalog, so that a series that returns
+// in between is found.
 func (t *Table) selectAll(ctx context.Context, q aggregate.Query, keys []string) (selection, error) {
 	var read *evictedState // from which selected was found
 	var selected *catalog.Selected
@@ -195,7 +195,9 @@ func (t *Table) selectAll(ctx context.Context, q aggregate.Query, keys []string)
 const chargeBytes = 64 << 10
 
 // selectEvicted returns the evicted part of selectAll. Its memory is charged to the query.
-func (t *Table) selectEvicted(ctx context.Context, state *evictedState, q aggregate.Query, keys []string) (*catalog.Selected, error) {
+func (t *Table) selectEvicted(
+	ctx context.Context, state *evictedState, q aggregate.Query, keys []string,
+) (*catalog.Selected, error) {
 	filter := state.filter()
 	filter.LastFrom, filter.FirstTo, filter.Keys = int64(q.Range().From()), int64(q.Range().To()), keys
 	selected, charged := catalog.NewSelected(), int64(0)

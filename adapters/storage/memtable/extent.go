@@ -9,8 +9,8 @@ type Extent struct {
 	Oldest, Newest int64 // times of samples; meaningless without samples
 	// Days is the number of days that have samples.
 	Days int
-	// SeriesMinutes estimates the minutes that series have samples for, summed over all series. Of a longer gap between two
-	// samples only gapMax counts, so that a stray sample makes little difference.
+	// SeriesMinutes estimates the minutes that series have samples for, summed over all series. Of a longer gap between
+	// two samples only gapMax counts, so that a stray sample makes little difference.
 	SeriesMinutes int64
 	// Replacing is set if samples may replace others, so that EachResolved may report effects.
 	Replacing bool

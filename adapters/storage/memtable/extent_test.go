@@ -29,7 +29,8 @@ func TestExtentOfStraySamples(t *testing.T) {
 		}
 		e := ExtentOf([]*Generation{g})
 		if e.Days != c.days || e.SeriesMinutes < c.minutes || e.SeriesMinutes > c.minutes+c.greater {
-			t.Errorf("%s: %d days and %d minutes, want %d and %d, at most %d more", c.name, e.Days, e.SeriesMinutes, c.days, c.minutes, c.greater)
+			t.Errorf("%s: %d days and %d minutes, want %d and %d, at most %d more",
+				c.name, e.Days, e.SeriesMinutes, c.days, c.minutes, c.greater)
 		}
 	}
 }

@@ -40,16 +40,16 @@ func (g *Generation) Last() uint64 { return g.last }
 // Samples returns the number of samples.
 func (g *Generation) Samples() int { return g.samples }
 
-// Series returns all series of the shard as of the freeze, including those without samples here. It may lack series that
-// have samples here, if they were removed since.
+// Series returns all series of the shard as of the freeze, including those without samples here. It may lack series
+// that have samples here, if they were removed since.
 func (g *Generation) Series() catalog.List { return g.series }
 
 // Ended returns the ended series among Series, in no particular order, of the last generation that a Freeze has frozen.
 // Callers must not change them.
 func (g *Generation) Ended() []catalog.Ended { return g.ended }
 
-// Reopened returns the series that had ended, and then returned or lost their newest sample during generations. The rows
-// that an EndedIndex has of them are outdated. They are ascending.
+// Reopened returns the series that had ended, and then returned or lost their newest sample during generations. The
+// rows that an EndedIndex has of them are outdated. They are ascending.
 func Reopened(generations []*Generation) (ids []catalog.SeriesID) {
 	for _, g := range generations {
 		ids = append(ids, g.reopened...)
@@ -90,7 +90,9 @@ func Merge(generations []*Generation) *Generation {
 		panic(fmt.Sprintf("memtable: a merge from generation %d on would lose deletions", generations[0].first))
 	}
 	newest := generations[len(generations)-1]
-	merged := &Generation{first: generations[0].first, last: newest.last, series: newest.series, retention: newest.retention}
+	merged := &Generation{
+		first: generations[0].first, last: newest.last, series: newest.series, retention: newest.retention,
+	}
 	_ = EachResolved(generations, func(id catalog.SeriesID, points []Point, effects []Effect) error {
 		c := merged.columns.At(merged.slot(id))
 		c.tail = make([]Point, 0, len(points))
@@ -109,7 +111,9 @@ func Merge(generations []*Generation) *Generation {
 
 // EachSeries is EachResolved without effects.
 func EachSeries(generations []*Generation, use func(id catalog.SeriesID, points []Point) error) error {
-	return EachResolved(generations, func(id catalog.SeriesID, points []Point, _ []Effect) error { return use(id, points) })
+	return EachResolved(generations, func(id catalog.SeriesID, points []Point, _ []Effect) error {
+		return use(id, points)
+	})
 }
 
 // EachResolved calls use for every series with samples in generations, which are frozen, adjacent and ascending.
@@ -118,7 +122,9 @@ func EachSeries(generations []*Generation, use func(id catalog.SeriesID, points 
 //
 // effects is nil, or says which points replace samples stored before generations: the first of a timestamp may be
 // Replaces. points and effects are valid until use returns. An error from use stops the iteration.
-func EachResolved(generations []*Generation, use func(id catalog.SeriesID, points []Point, effects []Effect) error) error {
+func EachResolved(
+	generations []*Generation, use func(id catalog.SeriesID, points []Point, effects []Effect) error,
+) error {
 	if len(generations) == 0 {
 		return nil
 	}
@@ -151,8 +157,8 @@ func EachResolved(generations []*Generation, use func(id catalog.SeriesID, point
 	return nil
 }
 
-// seriesOf returns the series that have samples in generations, by metric id, then series id. Series that were removed by
-// the end of the last generation have none: all were deleted or have expired.
+// seriesOf returns the series that have samples in generations, by metric id, then series id. Series that were removed
+// by the end of the last generation have none: all were deleted or have expired.
 func seriesOf(generations []*Generation) []catalog.SeriesID {
 	if len(generations) == 0 {
 		return nil

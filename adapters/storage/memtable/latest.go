@@ -74,7 +74,9 @@ func (n *newestFound) add(other newestFound) {
 }
 
 // newestEvicted is newest for the evicted series whose newest sample is at or after a time.
-func (t *Table) newestEvicted(ctx context.Context, state *evictedState, matchers metric.Matchers, from int64) (newestFound, error) {
+func (t *Table) newestEvicted(
+	ctx context.Context, state *evictedState, matchers metric.Matchers, from int64,
+) (newestFound, error) {
 	n := newestFound{ended: beforeAll}
 	var best catalog.Row
 	filter := state.filter()
@@ -103,7 +105,8 @@ func (t *Table) newestEvicted(ctx context.Context, state *evictedState, matchers
 func (t *Table) newestSelected(s selection) (n newestFound, err error) {
 	at, ties, ended := t.newestLocked(s.ids)
 	t.mu.RUnlock()
-	if n.ended = ended; len(ties) == 0 {
+	n.ended = ended
+	if len(ties) == 0 {
 		return n, nil
 	}
 	// Thousands of series may have the same newest time, and comparing keys is slow, so it is done without the lock.
@@ -134,8 +137,8 @@ func (t *Table) newestLocked(ids []catalog.SeriesID) (at int64, ties []tied, end
 	return at, ties, ended
 }
 
-// LatestOf implements outbound.ShardReader for adapters. open returns a shard's table, or an error if it cannot be read.
-// samples reads what tables do not have in memory.
+// LatestOf implements outbound.ShardReader for adapters. open returns a shard's table, or an error if it cannot be
+// read. samples reads what tables do not have in memory.
 func LatestOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Table, error), samples outbound.ShardReader,
 	name metric.Metric, matchers metric.Matchers,
 ) (metric.Sample, bool, error) {
@@ -164,7 +167,9 @@ func LatestOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Tabl
 const endedSpan = metric.Timestamp(time.Hour / time.Microsecond)
 
 // searchBack returns the newest finite sample when some series end with a non-finite value.
-func (n *newestFound) searchBack(ctx context.Context, shards []shard.ID, samples outbound.ShardReader, spec aggregate.QuerySpec) (metric.Sample, bool, error) {
+func (n *newestFound) searchBack(
+	ctx context.Context, shards []shard.ID, samples outbound.ShardReader, spec aggregate.QuerySpec,
+) (metric.Sample, bool, error) {
 	first := metric.TimestampMin
 	if n.found {
 		first = n.sample.Timestamp()

@@ -42,7 +42,8 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 		inside := *v
 		past = &inside
 	case v.query.NeedsLead():
-		if missing = t.notBefore(v, int64(v.query.Range().From())); len(missing) == 0 {
+		missing = t.notBefore(v, int64(v.query.Range().From()))
+		if len(missing) == 0 {
 			return nil
 		}
 		v.leads = make(map[catalog.SeriesID]Point, len(missing))
@@ -153,7 +154,8 @@ func (t *Table) notBefore(v *View, at int64) (newer []catalog.SeriesID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, id := range v.ids {
-		if newest, _, ok := t.newestOfLocked(&v.selection, id); ok && newest >= at || !ok && !t.mu.catalog.Series().Has(id) {
+		if newest, _, ok := t.newestOfLocked(&v.selection, id); ok && newest >= at ||
+			!ok && !t.mu.catalog.Series().Has(id) {
 			newer = append(newer, id)
 		}
 	}

@@ -12,7 +12,9 @@ import (
 
 // ListOf implements outbound.ShardReader for adapters. open returns a shard's table, or an error if it cannot be read.
 // history is nil if the tables keep all samples.
-func ListOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Table, error), history History, l metric.Listing,
+func ListOf(ctx context.Context, shards []shard.ID, open func(
+	shard.ID,
+) (*Table, error), history History, l metric.Listing,
 ) ([]string, error) {
 	if l.IsRanking() {
 		return rankOf(shards, open, l)
@@ -23,7 +25,8 @@ func ListOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Table,
 		if err != nil {
 			return nil, err
 		}
-		if err := table.list(ctx, lister{table: table, shard: id, history: history, listing: l, items: items}); err != nil {
+		if err := table.list(ctx,
+			lister{table: table, shard: id, history: history, listing: l, items: items}); err != nil {
 			return nil, fmt.Errorf("list shard %d: %w", id, err)
 		}
 	}
@@ -176,7 +179,8 @@ func (r *lister) liveIn(metrics []liveMetric) []liveMetric {
 				r.undecided = r.undecided[:undecided] // One series is enough to list its metric.
 				return false
 			}
-			if checked++; checked%seriesPerLock == 0 {
+			checked++
+			if checked%seriesPerLock == 0 {
 				t.mu.RUnlock()
 				t.mu.RLock()
 			}
@@ -245,7 +249,8 @@ func (r *lister) addTags(ctx context.Context) error {
 		defer t.mu.RUnlock()
 		return r.isListedLocked(id)
 	}
-	return index.List(ctx, list, catalog.TagListing{Key: r.listing.Key(), Wanted: r.items.needs, Counts: counts, Add: r.items.addDeduplicated})
+	return index.List(ctx, list,
+		catalog.TagListing{Key: r.listing.Key(), Wanted: r.items.needs, Counts: counts, Add: r.items.addDeduplicated})
 }
 
 // tagIndexLocked returns the tag index for the present list of series.
@@ -309,7 +314,8 @@ func (t *Table) indexOfLocked(s selection) *catalog.Index {
 	return t.mu.catalog.Index(s.metric)
 }
 
-// listValues adds the values of a tag that the index has, which are sorted, and returns the series that it does not know.
+// listValues adds the values of a tag that the index has, which are sorted, and returns the series that it does not
+// know.
 func (r *lister) listValues(index *catalog.Index, ids []catalog.SeriesID) (rest []catalog.SeriesID) {
 	t, l := r.table, r.listing
 	values, rest := index.AppendValues(nil, l.Key(), ids, l.Limit()+1, func(id catalog.SeriesID) bool {
@@ -345,7 +351,9 @@ func (t *Table) liveMetrics(only metric.Metric) (list catalog.List, all []liveMe
 	}
 	_, next := list.Next()
 	all = make([]liveMetric, 0, next)
-	t.mu.catalog.EachLive(func(id catalog.MetricID, series []catalog.SeriesID) { all = append(all, liveMetric{id, series}) })
+	t.mu.catalog.EachLive(func(id catalog.MetricID, series []catalog.SeriesID) {
+		all = append(all, liveMetric{id, series})
+	})
 	return list, all
 }
 
@@ -420,7 +428,8 @@ func (i *items) add(text string) {
 	if i.full && text >= i.bound {
 		return
 	}
-	if i.least = append(i.least, text); len(i.least) >= 4*i.max+1024 {
+	i.least = append(i.least, text)
+	if len(i.least) >= 4*i.max+1024 {
 		i.prune()
 	}
 }

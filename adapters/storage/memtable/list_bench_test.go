@@ -17,7 +17,8 @@ func BenchmarkList(b *testing.B) {
 	for m := range 2000 {
 		for p := range 10 {
 			c.Keys = append(c.Keys, fmt.Sprintf(`m%d{pod="%d-%d",zone="z"}`, m, m/100, p))
-			c.Series, c.Timestamps, c.Values = append(c.Series, uint32(len(c.Keys)-1)), append(c.Timestamps, 1), append(c.Values, 1)
+			c.Series, c.Timestamps, c.Values = append(c.Series,
+				uint32(len(c.Keys)-1)), append(c.Timestamps, 1), append(c.Values, 1)
 		}
 	}
 	if err := table.Append(c); err != nil {
@@ -42,7 +43,9 @@ func BenchmarkList(b *testing.B) {
 		}
 		b.Run(tc.name, func(b *testing.B) {
 			for b.Loop() {
-				found, err := memtable.ListOf(b.Context(), []shard.ID{0}, func(shard.ID) (*memtable.Table, error) { return table, nil }, nil, l)
+				found, err := memtable.ListOf(b.Context(), []shard.ID{0}, func(shard.ID) (*memtable.Table, error) {
+					return table, nil
+				}, nil, l)
 				if err != nil || len(found) != tc.want {
 					b.Fatalf("%d items, want %d: %v", len(found), tc.want, err)
 				}

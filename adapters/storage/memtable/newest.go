@@ -10,10 +10,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// NewestIn returns the newest samples in q's range of the series that q selects, as far as the catalog has them: a series
-// whose newest sample is before the range has none. rest are the others, ascending: those with later samples, and those that
-// end with a payload, which is several samples.
-func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdata.Series, rest []catalog.SeriesID, err error) {
+// NewestIn returns the newest samples in q's range of the series that q selects, as far as the catalog has them: a
+// series whose newest sample is before the range has none. rest are the others, ascending: those with later samples,
+// and those that end with a payload, which is several samples.
+func (t *Table) NewestIn(
+	ctx context.Context, q aggregate.Query,
+) (found []rawdata.Series, rest []catalog.SeriesID, err error) {
 	s, err := t.selectAll(ctx, q, nil)
 	if err != nil {
 		return nil, nil, err
@@ -22,7 +24,8 @@ func (t *Table) NewestIn(ctx context.Context, q aggregate.Query) (found []rawdat
 	if s.known {
 		from = max(from, t.mu.catalog.Cutoff(s.metric))
 	}
-	ids, times, values := make([]catalog.SeriesID, 0, len(s.ids)), make([]int64, 0, len(s.ids)), make([]float64, 0, len(s.ids))
+	ids, times, values := make([]catalog.SeriesID, 0, len(s.ids)), make([]int64, 0, len(s.ids)), make([]float64,
+		0, len(s.ids))
 	for _, id := range s.ids {
 		at, value, ok := t.newestOfLocked(&s, id)
 		part, _ := metric.IsPayload(value)
@@ -61,7 +64,9 @@ func (t *Table) NewestSince(ctx context.Context, columns outbound.Columns, from 
 			id, known = c.Find(key)
 		}
 		if at, value, ok := c.Newest(id); known && ok && at >= int64(from) {
-			found = append(found, outbound.SeriesSample{Key: uint32(i), Series: c.Series().Series(id), At: metric.Timestamp(at), Value: value})
+			found = append(found, outbound.SeriesSample{
+				Key: uint32(i), Series: c.Series().Series(id), At: metric.Timestamp(at), Value: value,
+			})
 		}
 	}
 	return found, nil

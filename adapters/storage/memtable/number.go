@@ -14,8 +14,8 @@ var epochs atomic.Uint32
 // Epoch returns the epoch of the series' numbers, unique in this process, for outbound.ShardWriter.
 func (t *Table) Epoch() uint32 { return t.epoch.Load() }
 
-// Number sets numbers[i] to one more than the number of the active series with keys[i], or to 0 if there is none. It returns
-// the epoch in which they are valid.
+// Number sets numbers[i] to one more than the number of the active series with keys[i], or to 0 if there is none. It
+// returns the epoch in which they are valid.
 func (t *Table) Number(keys []string, numbers []uint32) (epoch uint32) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

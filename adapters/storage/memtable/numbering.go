@@ -8,8 +8,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Numbering implements the part of outbound.ShardWriter for the series of shards, which all storages keep in memtables. It returns the table of
-// an open shard.
+// Numbering implements the part of outbound.ShardWriter for the series of shards, which all storages keep in memtables.
+// It returns the table of an open shard.
 type Numbering func(id shard.ID) (*Table, error)
 
 // SeriesEpoch implements outbound.ShardWriter.

@@ -98,7 +98,8 @@ func (g *seriesBuffer) add(c *column, from, to int64, dead []Tombstone) {
 			g.points = append(g.points, piece...)
 			return nil
 		})
-		g.ordered = g.ordered && c.ordered && (before == 0 || before == len(g.points) || g.points[before-1].At <= g.points[before].At)
+		g.ordered = g.ordered && c.ordered &&
+			(before == 0 || before == len(g.points) || g.points[before-1].At <= g.points[before].At)
 		g.pad()
 		return
 	}

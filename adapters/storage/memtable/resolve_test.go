@@ -34,7 +34,9 @@ func byTime(points []memtable.Point) {
 
 var anyEvents = rapid.SliceOfN(rapid.Custom(func(r *rapid.T) event {
 	return event{
-		Point:   memtable.Point{At: int64(rapid.IntRange(0, 3).Draw(r, "at")), Value: float64(rapid.IntRange(0, 2).Draw(r, "value"))},
+		Point: memtable.Point{
+			At: int64(rapid.IntRange(0, 3).Draw(r, "at")), Value: float64(rapid.IntRange(0, 2).Draw(r, "value")),
+		},
 		replace: rapid.Bool().Draw(r, "replace"),
 	}
 }), 0, 12)

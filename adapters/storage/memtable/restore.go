@@ -5,8 +5,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// RestoreMetrics adds stored metrics when a shard is opened, before their series. Numbers must ascend, also over several
-// calls.
+// RestoreMetrics adds stored metrics when a shard is opened, before their series. Numbers must ascend, also over
+// several calls.
 func (t *Table) RestoreMetrics(ids []catalog.MetricID, names []metric.Metric) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -64,8 +64,8 @@ func (t *Table) RestoreEnded(ids []catalog.SeriesID) bool {
 	return true
 }
 
-// Restored returns what was restored, and makes it visible. New series and metrics get numbers from the given ones on. It
-// must be called before the first Append.
+// Restored returns what was restored, and makes it visible. New series and metrics get numbers from the given ones on.
+// It must be called before the first Append.
 func (t *Table) Restored(series catalog.SeriesID, metrics catalog.MetricID) catalog.List {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -137,7 +137,8 @@ func (r Retention) Encode() []byte {
 	return b
 }
 
-var errRetention = fault.New(fault.Corrupt, "retention_damaged", "the stored cut-offs are corrupt or of an unknown version")
+var errRetention = fault.New(fault.Corrupt, "retention_damaged",
+	"the stored cut-offs are corrupt or of an unknown version")
 
 // DecodeRetention reverses Encode.
 func DecodeRetention(b []byte) (Retention, error) {

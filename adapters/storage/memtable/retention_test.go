@@ -19,13 +19,16 @@ import (
 func TestRetention(t *testing.T) {
 	names := []metric.Metric{mustName(t, "cpu"), mustName(t, "cpu_idle"), mustName(t, "mem")}
 	rapid.Check(t, func(r *rapid.T) {
-		anyTime := rapid.OneOf(rapid.Map(rapid.IntRange(-5, 5), func(i int) metric.Timestamp { return metric.Timestamp(i) }),
+		anyTime := rapid.OneOf(rapid.Map(rapid.IntRange(-5, 5), func(i int) metric.Timestamp {
+			return metric.Timestamp(i)
+		}),
 			rapid.Just(metric.TimestampMin))
 		var kept memtable.Retention
 		var told []metric.Cutoffs
 		for range rapid.IntRange(1, 10).Draw(r, "steps") {
 			c := metric.Cutoffs{Epoch: rapid.Uint64Range(0, 2).Draw(r, "epoch"), Default: anyTime.Draw(r, "default")}
-			for _, pattern := range rapid.SampledFrom([][]string{nil, {"cpu"}, {"cpu*"}, {"mem", "c*"}}).Draw(r, "patterns") {
+			for _, pattern := range rapid.SampledFrom([][]string{nil, {"cpu"}, {"cpu*"}, {"mem", "c*"}}).
+				Draw(r, "patterns") {
 				c.Rules = append(c.Rules, metric.CutoffRule{Pattern: pattern, Before: anyTime.Draw(r, pattern)})
 			}
 			if newest := slices.MaxFunc(append(told, c), byEpoch); newest.Epoch == c.Epoch {
@@ -57,10 +60,13 @@ func byEpoch(a, b metric.Cutoffs) int { return cmp.Compare(a.Epoch, b.Epoch) }
 func TestRetentionIsBounded(t *testing.T) {
 	var kept memtable.Retention
 	for i := range 200 {
-		c := metric.Cutoffs{Default: metric.TimestampMin, Rules: []metric.CutoffRule{{Pattern: fmt.Sprint("m", i), Before: 10}}}
+		c := metric.Cutoffs{
+			Default: metric.TimestampMin, Rules: []metric.CutoffRule{{Pattern: fmt.Sprint("m", i), Before: 10}},
+		}
 		kept = kept.With(c)
 	}
-	if early, late := kept.Of(mustName(t, "m99")), kept.Of(mustName(t, "m100")); early != 10 || late != metric.TimestampMin {
+	if early, late := kept.Of(mustName(t, "m99")), kept.Of(mustName(t, "m100")); early != 10 ||
+		late != metric.TimestampMin {
 		t.Errorf("the 100th policy gives %d, the 101st %d, want 10 and none", early, late)
 	}
 	if n := len(kept.Encode()); n > 3000 {
@@ -74,7 +80,9 @@ func TestRetentionIsBounded(t *testing.T) {
 
 func TestRetentionGolden(t *testing.T) {
 	const golden = "01" + "00000001" + "0000000000000005" + "00000001" + "fffffffffffffff9" + "0002" + "632a"
-	kept := memtable.Retention{}.With(metric.Cutoffs{Default: 5, Rules: []metric.CutoffRule{{Pattern: "c*", Before: -7}}})
+	kept := memtable.Retention{}.With(metric.Cutoffs{
+		Default: 5, Rules: []metric.CutoffRule{{Pattern: "c*", Before: -7}},
+	})
 	if got := hex.EncodeToString(kept.Encode()); got != golden {
 		t.Errorf("encoded %s, want %s", got, golden)
 	}
@@ -95,7 +103,8 @@ func TestRetentionGolden(t *testing.T) {
 	if got := hex.EncodeToString(kept.Encode()); got != later {
 		t.Errorf("with an epoch encoded %s, want %s", got, later)
 	}
-	for _, bad := range []string{"03" + golden[2:], "02" + golden[2:], "01ffffffff", golden + "00", "01" + "00000001" + "0000000000000005" + "ffffffff"} {
+	for _, bad := range []string{"03" + golden[2:], "02" + golden[2:], "01ffffffff", golden + "00", "01" + "00000001" +
+		"0000000000000005" + "ffffffff"} {
 		b, err := hex.DecodeString(bad)
 		if err != nil {
 			t.Fatal(err)

@@ -30,7 +30,9 @@ func (w watched) Err() error {
 func TestMatchingDoesNotBlockAppends(t *testing.T) {
 	table := memtable.New(7, 0)
 	mustAppend(t, table, one(`cpu{host="0"}`, memtable.Point{At: 1, Value: 1}))
-	matchers, err := metric.NewSelection([]metric.Matcher{{Key: "host", Op: metric.MatchPattern, Values: []string{"[0-9]"}}})
+	matchers, err := metric.NewSelection([]metric.Matcher{
+		{Key: "host", Op: metric.MatchPattern, Values: []string{"[0-9]"}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +70,9 @@ func TestIndexesAreBuiltBetweenQueries(t *testing.T) {
 	for i := range 100 {
 		mustAppend(t, table, one(fmt.Sprintf(`cpu{host="%d"}`, i), memtable.Point{At: 1, Value: 1}))
 	}
-	matchers, err := metric.NewSelection([]metric.Matcher{{Key: "host", Op: metric.MatchPattern, Values: []string{"[0-9]"}}})
+	matchers, err := metric.NewSelection([]metric.Matcher{
+		{Key: "host", Op: metric.MatchPattern, Values: []string{"[0-9]"}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,14 +94,17 @@ func TestValuesFromTheIndex(t *testing.T) {
 		}
 	}
 	add(100, 200)
-	l, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListTagValues, Metric: mustName(t, "cpu"), Key: "host", Limit: 2})
+	l, err := metric.NewListing(metric.ListingSpec{
+		Kind: metric.ListTagValues, Metric: mustName(t, "cpu"), Key: "host", Limit: 2,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := func(values ...string) {
 		t.Helper()
 		open := func(shard.ID) (*memtable.Table, error) { return table, nil }
-		if got, err := memtable.ListOf(t.Context(), []shard.ID{0}, open, nil, l); err != nil || !slices.Equal(got, values) {
+		if got, err := memtable.ListOf(t.Context(), []shard.ID{0}, open, nil, l); err != nil ||
+			!slices.Equal(got, values) {
 			t.Errorf("values %q, %v, want %q", got, err, values)
 		}
 	}
@@ -126,7 +133,8 @@ func TestValuesOfSharedTags(t *testing.T) {
 				if name == expired || host == 1 {
 					at = 1
 				}
-				mustAppend(t, table, one(fmt.Sprintf(`%s{host="%d",name="%d"}`, name, host, host), memtable.Point{At: at, Value: 1}))
+				mustAppend(t, table,
+					one(fmt.Sprintf(`%s{host="%d",name="%d"}`, name, host, host), memtable.Point{At: at, Value: 1}))
 			}
 		}
 		retain(t, table, metric.Cutoffs{Epoch: 1, Default: 5})
@@ -142,7 +150,8 @@ func TestValuesOfSharedTags(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, err := memtable.ListOf(t.Context(), []shard.ID{0}, open, nil, l); err != nil || !slices.Equal(got, c.want) {
+			if got, err := memtable.ListOf(t.Context(), []shard.ID{0}, open, nil, l); err != nil ||
+				!slices.Equal(got, c.want) {
 				t.Errorf("%q has expired: listed %q, %v, want %q", expired, got, err, c.want)
 			}
 		}
@@ -156,7 +165,9 @@ func TestSeriesRemovedWhileMatching(t *testing.T) {
 	for i := range 3 {
 		mustAppend(t, table, one(fmt.Sprintf(`cpu{host="%d"}`, i), memtable.Point{At: 1, Value: 1}))
 	}
-	matchers, err := metric.NewSelection([]metric.Matcher{{Key: "host", Op: metric.MatchPattern, Values: []string{"[0-9]"}}})
+	matchers, err := metric.NewSelection([]metric.Matcher{
+		{Key: "host", Op: metric.MatchPattern, Values: []string{"[0-9]"}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

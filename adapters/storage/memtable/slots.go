@@ -16,7 +16,8 @@ const (
 // a slice would keep growing. Adjacent series usually appear together and share a group, which makes the table as fast
 // as a slice at 5 to 7 bytes per series.
 type slots struct {
-	table  []uint64 // a power of two, at most three quarters taken: the group's number, and its index in groups plus one
+	// a power of two, at most three quarters taken: the group's number, and its index in groups plus one
+	table  []uint64
 	groups [][slotGroupLen]uint32
 }
 

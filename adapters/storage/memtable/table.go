@@ -18,9 +18,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Table is one shard's memtable and catalog. Generations have ascending numbers. Those up to the durable one are
-// stored by the adapter (or kept, see Keep), later ones are frozen, the last one is active. Append, Load, Freeze, End,
-// Retain, RemoveEmpty and deletions are for one goroutine at a time, and so are the methods of restore.go. Everything else may run concurrently with them and with each other.
+// Table is one shard's memtable and catalog. Generations have ascending numbers. Those up to the durable one are stored
+// by the adapter (or kept, see Keep), later ones are frozen, the last one is active. Append, Load, Freeze, End, Retain,
+// RemoveEmpty and deletions are for one goroutine at a time, and so are the methods of restore.go. Everything else may
+// run concurrently with them and with each other.
 type Table struct {
 	scratch struct { // only used by the appending goroutine
 		plan   *catalog.Plan
@@ -62,8 +63,9 @@ type Table struct {
 		layout    uint64 // counts the changes of the catalog other than new series
 		evictions uint64 // counts evictions
 
-		seriesFrozen int  // number of the next series at the last Freeze or Restored
-		changed      bool // cut-offs have changed, or series have ended, returned or were removed, since the last Freeze
+		seriesFrozen int // number of the next series at the last Freeze or Restored
+		// cut-offs have changed, or series have ended, returned or were removed, since the last Freeze
+		changed bool
 	}
 }
 
@@ -112,8 +114,8 @@ func (t *Table) observeLocked(ids []catalog.SeriesID) {
 	}
 }
 
-// Observe sets the newest stored sample of a series when a shard is opened, before the table is shared. Of several calls
-// for one series catalog.Observe picks the newest sample.
+// Observe sets the newest stored sample of a series when a shard is opened, before the table is shared. Of several
+// calls for one series catalog.Observe picks the newest sample.
 func (t *Table) Observe(id catalog.SeriesID, p Point) {
 	t.mu.catalog.Observe(id, p.At, p.Value)
 }
@@ -231,7 +233,10 @@ type Usage struct {
 
 // Usage returns the memory in use. It does not block.
 func (t *Table) Usage() Usage {
-	return Usage{Active: t.activeBytes.Load(), Uncompressed: t.activeSamples.Load() * pointBytes, Sealed: t.sealedBytes.Load(), Catalog: t.catalogBytes.Load()}
+	return Usage{
+		Active: t.activeBytes.Load(), Uncompressed: t.activeSamples.Load() * pointBytes, Sealed: t.sealedBytes.Load(),
+		Catalog: t.catalogBytes.Load(),
+	}
 }
 
 // Durable returns the number of the newest durable generation, see View.Durable.

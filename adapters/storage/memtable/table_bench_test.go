@@ -180,7 +180,8 @@ func heapBytes() uint64 {
 func wideBatch(first, n int) outbound.Columns {
 	c := outbound.Columns{}
 	for i := range n {
-		c.Keys = append(c.Keys, fmt.Sprintf(`http_requests_total{host="host-%07d",method="GET",region="eu-west-1"}`, first+i))
+		c.Keys = append(c.Keys,
+			fmt.Sprintf(`http_requests_total{host="host-%07d",method="GET",region="eu-west-1"}`, first+i))
 		c.Series = append(c.Series, uint32(i))
 		c.Timestamps = append(c.Timestamps, 1722513600_000000)
 		c.Values = append(c.Values, 1)

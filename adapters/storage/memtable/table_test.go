@@ -110,7 +110,8 @@ func TestViewIsOneInstant(t *testing.T) {
 	} {
 		count, sum := counts(t, c.view, q)
 		if count != c.count || sum != c.sum || c.view.Durable() != c.durable {
-			t.Errorf("%s: count=%d sum=%v durable=%d, want %d %v %d", c.name, count, sum, c.view.Durable(), c.count, c.sum, c.durable)
+			t.Errorf("%s: count=%d sum=%v durable=%d, want %d %v %d", c.name, count, sum, c.view.Durable(), c.count,
+				c.sum, c.durable)
 		}
 	}
 }
@@ -162,7 +163,8 @@ func TestSeriesLimitChangesNothing(t *testing.T) {
 	table := memtable.New(0, 2)
 	mustAppend(t, table, one("a", memtable.Point{At: 1, Value: 1}))
 	err := table.Append(outbound.Columns{
-		Keys: []string{"a", "b", "c"}, Series: []uint32{0, 1, 2}, Timestamps: []int64{2, 2, 2}, Values: []float64{1, 1, 1},
+		Keys: []string{"a", "b", "c"}, Series: []uint32{0, 1, 2}, Timestamps: []int64{2, 2, 2},
+		Values: []float64{1, 1, 1},
 	})
 	if f := fault.From(err); f.Kind() != fault.Unprocessable || f.Code() != "series_limit" {
 		t.Fatalf("err=%v, want series_limit", err)
@@ -203,7 +205,8 @@ func TestUsageFollowsGenerations(t *testing.T) {
 	}
 	merged := memtable.Merge(table.Frozen())
 	table.Keep(merged)
-	if got := table.Usage(); got.Sealed < 160_000 || got.Sealed > 160_100 || merged.Samples() != 10_000 || len(table.Frozen()) != 0 {
+	if got := table.Usage(); got.Sealed < 160_000 || got.Sealed > 160_100 || merged.Samples() != 10_000 ||
+		len(table.Frozen()) != 0 {
 		t.Errorf("usage after keep is %+v of %d samples, want 160,000 to 160,100 bytes sealed", got, merged.Samples())
 	}
 	table.Drop(1)
@@ -213,7 +216,9 @@ func TestUsageFollowsGenerations(t *testing.T) {
 }
 
 // latestOf returns the newest sample of a table whose values are all finite.
-func latestOf(tb testing.TB, table *memtable.Table, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {
+func latestOf(
+	tb testing.TB, table *memtable.Table, name metric.Metric, matchers metric.Matchers,
+) (metric.Sample, bool, error) {
 	tb.Helper()
 	open := func(shard.ID) (*memtable.Table, error) { return table, nil }
 	return memtable.LatestOf(tb.Context(), []shard.ID{0}, open, nil, name, matchers)

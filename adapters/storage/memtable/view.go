@@ -123,9 +123,9 @@ func (v *View) partsMax(generations []*Generation) (n int) {
 // needs reports whether c, which may be nil, may have samples in the view's span.
 func (v *View) needs(c *column) bool { return c != nil && c.overlaps(v.from, v.to) }
 
-// selectSeries returns the selected series of the catalog with the read lock held, so that the caller reads the same state of the
-// table. On error the lock is not held. Matching may take long, so it runs without the lock, and is repeated for series
-// that were added meanwhile.
+// selectSeries returns the selected series of the catalog with the read lock held, so that the caller reads the same
+// state of the table. On error the lock is not held. Matching may take long, so it runs without the lock, and is
+// repeated for series that were added meanwhile.
 func (t *Table) selectSeries(ctx context.Context, name metric.Metric, matchers metric.Matchers) (selection, error) {
 	t.mu.RLock()
 	s := t.selectionOf(name)
@@ -151,7 +151,9 @@ func (t *Table) selectSeries(ctx context.Context, name metric.Metric, matchers m
 		if len(added) == 0 {
 			if s.layout != first {
 				slices.Sort(matched)
-				matched = slices.DeleteFunc(slices.Compact(matched), func(id catalog.SeriesID) bool { return !s.list.Has(id) })
+				matched = slices.DeleteFunc(slices.Compact(matched), func(id catalog.SeriesID) bool {
+					return !s.list.Has(id)
+				})
 			}
 			s.ids = matched
 			return s, nil
@@ -200,8 +202,8 @@ func (v *View) Metric() (id catalog.MetricID, known bool) { return v.metric, v.l
 // them.
 func (v *View) Selected() []catalog.SeriesID { return v.ids }
 
-// OfMetric returns the series of the metric, ascending: all of the catalog, and the evicted ones that are selected. Callers
-// must not change them.
+// OfMetric returns the series of the metric, ascending: all of the catalog, and the evicted ones that are selected.
+// Callers must not change them.
 func (v *View) OfMetric() []catalog.SeriesID { return v.all }
 
 // HasAllSince reports whether OfMetric certainly has every series with samples from a time on.
@@ -252,7 +254,9 @@ type Points struct {
 // returns them: effects is nil, or says which samples replace rows of the file. Both are valid until the next use of
 // scratch. One goroutine at a time may use scratch.
 func (v *View) Points(id catalog.SeriesID, scratch *Points) (points []Point, effects []Effect) {
-	first, _ := slices.BinarySearchFunc(v.parts, id, func(p part, id catalog.SeriesID) int { return cmp.Compare(p.series, id) })
+	first, _ := slices.BinarySearchFunc(v.parts, id, func(p part, id catalog.SeriesID) int {
+		return cmp.Compare(p.series, id)
+	})
 	last := first
 	for last < len(v.parts) && v.parts[last].series == id {
 		last++
@@ -290,8 +294,8 @@ func (v *View) resolve(w *seriesBuffer, parts []part) ([]Point, []Effect) {
 }
 
 // AddTo adds the view's samples to b, a builder for the same query, and marks the metric as known. It returns the cause
-// of ctx if it is canceled. If the file has rows for the query, use it only for queries that are not Ordered, and exclude
-// the series in Replacing with AddExcept.
+// of ctx if it is canceled. If the file has rows for the query, use it only for queries that are not Ordered, and
+// exclude the series in Replacing with AddExcept.
 func (v *View) AddTo(ctx context.Context, b *aggregate.Builder) error {
 	return v.AddExcept(ctx, b, nil)
 }

@@ -59,7 +59,9 @@ func (p *Pinned) Resolved(id catalog.SeriesID) ([]Point, []Effect) {
 		slices.SortStableFunc(p.columns, func(a, b pinnedColumn) int { return cmp.Compare(a.series, b.series) })
 		p.sorted = true
 	}
-	at, _ := slices.BinarySearchFunc(p.columns, id, func(c pinnedColumn, id catalog.SeriesID) int { return cmp.Compare(c.series, id) })
+	at, _ := slices.BinarySearchFunc(p.columns, id, func(c pinnedColumn, id catalog.SeriesID) int {
+		return cmp.Compare(c.series, id)
+	})
 	n := at
 	for n < len(p.columns) && p.columns[n].series == id {
 		n++
@@ -84,8 +86,8 @@ func (p *Pinned) resolve(columns []pinnedColumn) ([]Point, []Effect) {
 }
 
 // Walk calls use for every series with samples in memory, in the order of their keys. The samples are sorted by time,
-// ties in log order, and valid until use returns. An error from use stops the iteration. One goroutine at a time may call
-// it.
+// ties in log order, and valid until use returns. An error from use stops the iteration. One goroutine at a time may
+// call it.
 func (p *Pinned) Walk(use func(id catalog.SeriesID, points []Point) error) error {
 	p.sorted = false
 	slices.SortStableFunc(p.columns, func(a, b pinnedColumn) int {

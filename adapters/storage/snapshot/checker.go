@@ -21,7 +21,8 @@ func NewChecker(to io.Writer, m Manifest) *Checker {
 	return &Checker{to: to, manifest: m, hash: sha256.New()}
 }
 
-var errData = fault.New(fault.Corrupt, "snapshot_damaged", "the received data does not match the snapshot's manifest; it is fetched again")
+var errData = fault.New(fault.Corrupt, "snapshot_damaged",
+	"the received data does not match the snapshot's manifest; it is fetched again")
 
 // Write implements io.Writer. Data beyond the manifest's length is Corrupt and is not written.
 func (c *Checker) Write(b []byte) (int, error) {

@@ -63,7 +63,8 @@ func (m Manifest) Encode() []byte {
 var (
 	errManifest = fault.New(fault.Corrupt, "snapshot_damaged", "a snapshot's manifest is corrupt")
 	errVersion  = fault.New(fault.Conflict, "snapshot_format",
-		"the snapshot has a format that this node does not know; run the same version and the same STORAGE on every node")
+		"the snapshot has a format that this node does not know; run the same version and the same STORAGE "+
+			"on every node")
 )
 
 // Decode reverses Encode. It returns Corrupt if the checksum is wrong, and Conflict for another version.
@@ -101,7 +102,8 @@ func DecodeFor(b []byte, format Format, id shard.ID) (Manifest, error) {
 	case m.Format != format:
 		return Manifest{}, errVersion
 	case m.Shard != id:
-		return Manifest{}, fault.Newf(fault.Conflict, "snapshot_foreign", "the snapshot is of shard %d, not of shard %d", m.Shard, id)
+		return Manifest{}, fault.Newf(fault.Conflict, "snapshot_foreign",
+			"the snapshot is of shard %d, not of shard %d", m.Shard, id)
 	}
 	return m, nil
 }
@@ -113,5 +115,7 @@ func (m Manifest) Describe() outbound.ShardSnapshot {
 
 // with returns the snapshot of this manifest.
 func (m Manifest) with(state outbound.AppliedState, samples int64) outbound.ShardSnapshot {
-	return outbound.ShardSnapshot{State: state, Manifest: m.Encode(), Bytes: m.Bytes, SHA256: m.SHA256, Samples: samples}
+	return outbound.ShardSnapshot{
+		State: state, Manifest: m.Encode(), Bytes: m.Bytes, SHA256: m.SHA256, Samples: samples,
+	}
 }

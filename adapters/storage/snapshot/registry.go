@@ -56,7 +56,8 @@ func NewRegistry() *Registry {
 	return k
 }
 
-var errTooMany = fault.New(fault.Exhausted, "snapshots_kept", "the shard's snapshots are all being read; try again").WithRetryAfter(time.Second)
+var errTooMany = fault.New(fault.Exhausted, "snapshots_kept", "the shard's snapshots are all being read; try again").
+	WithRetryAfter(time.Second)
 
 // EnsureCapacity makes sure that one more snapshot of the shard can be added, releasing the oldest one without readers
 // if necessary. It returns Exhausted if all have readers. Snapshots of one shard must be made one at a time.
@@ -107,7 +108,8 @@ func (k *Registry) At(id shard.ID, index uint64) (outbound.ShardSnapshot, bool) 
 	return outbound.ShardSnapshot{}, false
 }
 
-var errGone = fault.New(fault.NotFound, "snapshot_gone", "the snapshot is no longer available; another one will be offered")
+var errGone = fault.New(fault.NotFound, "snapshot_gone",
+	"the snapshot is no longer available; another one will be offered")
 
 // Open returns the data of the snapshot with this manifest, or NotFound if it is not kept.
 func (k *Registry) Open(id shard.ID, manifest []byte) (outbound.SnapshotData, error) {

@@ -68,7 +68,8 @@ func TestChecker(t *testing.T) {
 		if _, err := io.WriteString(c, data); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Check(); (err == nil) != good || (!good && fault.KindOf(err) != fault.Corrupt) || to.String() != data {
+		if err := c.Check(); (err == nil) != good || (!good && fault.KindOf(err) != fault.Corrupt) ||
+			to.String() != data {
 			t.Errorf("%q: %v, passed on %q", data, err, to.String())
 		}
 	}
@@ -122,7 +123,8 @@ func TestRegistryIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := k.EnsureCapacity(3); err != nil || f.removed(2) != 1 || f.removed(1) != 0 {
-		t.Fatalf("EnsureCapacity=%v, removed 1: %d, 2: %d, want only the second, that nobody reads", err, f.removed(1), f.removed(2))
+		t.Fatalf("EnsureCapacity=%v, removed 1: %d, 2: %d, want only the second, that nobody reads",
+			err, f.removed(1), f.removed(2))
 	}
 	if _, err := k.Open(3, second); fault.KindOf(err) != fault.NotFound {
 		t.Fatalf("Open of a removed one: %v, want NotFound", err)

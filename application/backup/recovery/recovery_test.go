@@ -159,7 +159,10 @@ func TestTheLongestLogIsReplayed(t *testing.T) {
 	if err != nil || missing != nil {
 		t.Fatalf("Show=%v, %v, want a replica of the shard", missing, err)
 	}
-	for _, want := range []string{"a at 4, behind", "c damaged (it has no Raft log)", "1 of 1 shards have a replica. All nodes of the cluster are here"} {
+	for _, want := range []string{
+		"a at 4, behind", "c damaged (it has no Raft log)",
+		"1 of 1 shards have a replica. All nodes of the cluster are here",
+	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
 		}
@@ -177,7 +180,8 @@ func TestTheLongestLogIsReplayed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, found, err := again.Latest(t.Context(), []shard.ID{0}, name, metric.Matchers{}); err != nil || !found || s.Value() != 3 {
+	if s, found, err := again.Latest(t.Context(), []shard.ID{0}, name, metric.Matchers{}); err != nil || !found ||
+		s.Value() != 3 {
 		t.Errorf("Latest=%v, %v, %v, want the last sample", s, found, err)
 	}
 }
@@ -187,9 +191,12 @@ func TestLateScrapesAreReplayed(t *testing.T) {
 	log := writes(3)
 	var f command.Frame
 	f.EncodeWrite(command.Identity{}, outbound.Columns{
-		Keys: []string{"cpu"}, Series: []uint32{0}, Timestamps: []int64{0}, Values: []float64{7}, Replace: true, Slot: target.Slot{Until: 2},
+		Keys: []string{"cpu"}, Series: []uint32{0}, Timestamps: []int64{0}, Values: []float64{7}, Replace: true,
+		Slot: target.Slot{Until: 2},
 	})
-	log = append(log, inbound.Entry{Index: 6, Term: 1, Commands: [][]byte{f.Seal(command.Header{Session: 1, Sequence: 4, Lowest: 4})}})
+	log = append(log, inbound.Entry{
+		Index: 6, Term: 1, Commands: [][]byte{f.Seal(command.Header{Session: 1, Sequence: 4, Lowest: 4})},
+	})
 	to := &builder{disk: memory.NewDisk()}
 	if err := surveyed(t, newLeft(t, "a", log)).Fill(t.Context(), to, &progress{}); err != nil {
 		t.Fatal(err)
@@ -207,14 +214,16 @@ func TestAFileThatIsEnoughIsPlaced(t *testing.T) {
 	r := surveyed(t, a)
 	to := &builder{}
 	p := &progress{}
-	if err := r.Fill(t.Context(), to, p); err != nil || !to.finished || len(to.placed) != 1 || to.placed[0] != "file of a" {
+	if err := r.Fill(t.Context(), to, p); err != nil || !to.finished || len(to.placed) != 1 ||
+		to.placed[0] != "file of a" {
 		t.Errorf("Fill=%v, finished %v, placed %q, want the file of a", err, to.finished, to.placed)
 	}
 	if p.total != fileBytes || p.done != fileBytes {
 		t.Errorf("%d of %d bytes are done, want %d", p.done, p.total, fileBytes)
 	}
 	full := &builder{placeErr: errors.New("disk full")}
-	if err := r.Fill(t.Context(), full, &progress{}); !errors.Is(err, full.placeErr) || !strings.Contains(err.Error(), "recover shard 0") || full.finished {
+	if err := r.Fill(t.Context(), full, &progress{}); !errors.Is(err, full.placeErr) ||
+		!strings.Contains(err.Error(), "recover shard 0") || full.finished {
 		t.Errorf("Fill=%v, finished %v, want the shard that failed", err, full.finished)
 	}
 }

@@ -47,7 +47,9 @@ func (s *salvage) add(ctx context.Context, name string, old StoppedNode) error {
 	from := &source{name: name, old: old, node: node, cluster: membership.ClusterID}
 	if len(s.sources) > 0 && from.cluster != s.sources[0].cluster {
 		first := s.sources[0]
-		return fault.Newf(fault.Invalid, "other_cluster", "this is a node of cluster %s, and %s is of %s; expected directories of one cluster", from.cluster, first.name, first.cluster)
+		return fault.Newf(fault.Invalid, "other_cluster",
+			"this is a node of cluster %s, and %s is of %s; expected directories of one cluster",
+			from.cluster, first.name, first.cluster)
 	}
 	state, err := meta.StoredState(membership.Founding, old.State)
 	if err != nil {

@@ -15,24 +15,30 @@ import (
 // showPlan prints the plan and what may be missing, and returns the shards without a replica.
 func showPlan(out io.Writer, from *salvage, plan []recovered) (missing []string, err error) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(table, "shard\tbest replica\tapplied\tterm\tlast sample\tother replicas") // Flush returns its error.
+	// Flush returns its error.
+	_, _ = fmt.Fprintln(table, "shard\tbest replica\tapplied\tterm\tlast sample\tother replicas")
 	for _, r := range plan {
 		if !r.found {
 			missing = append(missing, r.shard.String())
 			_, _ = fmt.Fprintf(table, "%v\tnone\t-\t-\t-\t%s\n", r.shard, r.others())
 			continue
 		}
-		_, _ = fmt.Fprintf(table, "%v\t%s\t%d\t%d\t%s\t%s\n", r.shard, r.name(), r.choice.End.Index, r.choice.End.Term, r.newest(), r.others())
+		_, _ = fmt.Fprintf(table, "%v\t%s\t%d\t%d\t%s\t%s\n", r.shard, r.name(), r.choice.End.Index, r.choice.End.Term,
+			r.newest(), r.others())
 	}
 	if err := table.Flush(); err != nil {
 		return nil, err
 	}
 	text := "All nodes of the cluster are here, so no acknowledged sample is missing in these replicas."
-	unsure := slices.ContainsFunc(plan, func(r recovered) bool { return r.mayMiss(len(from.state.Shard(r.shard).Replicas)) })
+	unsure := slices.ContainsFunc(plan, func(r recovered) bool {
+		return r.mayMiss(len(from.state.Shard(r.shard).Replicas))
+	})
 	if lost := from.missingNodes(); len(lost) > 0 {
-		text = "Not here: " + strings.Join(lost, ", ") + ". What only lost nodes had acknowledged may be missing: at most what was written after the times above."
+		text = "Not here: " + strings.Join(lost, ", ") +
+			". What only lost nodes had acknowledged may be missing: at most what was written after the times above."
 	} else if unsure {
-		text = "All nodes of the cluster are here, but most replicas of some shards are damaged: what only those had may be missing."
+		text = "All nodes of the cluster are here, but most replicas of some shards are damaged: " +
+			"what only those had may be missing."
 	}
 	_, err = fmt.Fprintf(out, "%d of %d shards have a replica. %s\n", len(plan)-len(missing), len(plan), text)
 	return missing, err

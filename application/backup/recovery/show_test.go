@@ -13,8 +13,12 @@ import (
 func TestRecoverSaysWhatMayBeMissing(t *testing.T) {
 	from := &salvage{state: states.New(t, "a", "b", "c"), sources: []*source{{node: "a"}, {node: "b"}, {node: "c"}}}
 	end := backup.Position{Term: 1, Index: 9}
-	replicas := []backup.Replica{{Source: "a", Path: "a", File: end}, {Source: "b", Path: "b", File: end}, {Source: "c", Path: "c", File: end}}
-	for damaged, want := range []string{"so no acknowledged sample is missing", "so no acknowledged sample is missing", "may be missing"} {
+	replicas := []backup.Replica{
+		{Source: "a", Path: "a", File: end}, {Source: "b", Path: "b", File: end}, {Source: "c", Path: "c", File: end},
+	}
+	for damaged, want := range []string{
+		"so no acknowledged sample is missing", "so no acknowledged sample is missing", "may be missing",
+	} {
 		if damaged > 0 {
 			replicas[damaged] = backup.Replica{Source: replicas[damaged].Source, Damage: errors.New("a bit flipped")}
 		}

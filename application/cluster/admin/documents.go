@@ -29,7 +29,8 @@ func NewDocuments(s *Service, heartbeat outbound.Heartbeat) *Documents {
 	return &Documents{service: s, heartbeat: heartbeat}
 }
 
-// Fence implements outbound.Documents. It proposes a command that changes nothing: its outcome says how new the state is.
+// Fence implements outbound.Documents. It proposes a command that changes nothing: its outcome says how new the state
+// is.
 func (d *Documents) Fence(ctx context.Context) error {
 	state, err := d.service.state()
 	if err != nil {
@@ -53,7 +54,8 @@ func (d *Documents) change(ctx context.Context, c meta.Command) error {
 	return d.service.awaitView(ctx, func(state *cluster.State) bool { return state.Epoch() >= epoch }, errStateUnseen)
 }
 
-var errStateUnseen = fault.New(fault.Unavailable, "state_unseen", "this node has not received the newest state of the cluster yet; try again")
+var errStateUnseen = fault.New(fault.Unavailable, "state_unseen",
+	"this node has not received the newest state of the cluster yet; try again")
 
 // Get implements outbound.Documents.
 func (d *Documents) Get(kind, name string) (outbound.Document, error) {
@@ -97,7 +99,8 @@ func (d *Documents) Put(ctx context.Context, document outbound.Document) (outbou
 		return outbound.Document{}, err
 	}
 	if len(document.Content) > documentBytesMax {
-		return outbound.Document{}, fault.Newf(fault.Invalid, "document_too_large", "the %s named %q has %d bytes, and may have %d; split it",
+		return outbound.Document{}, fault.Newf(fault.Invalid, "document_too_large",
+			"the %s named %q has %d bytes, and may have %d; split it",
 			document.Kind, document.Name, len(document.Content), documentBytesMax)
 	}
 	compressed, err := compress(document)
@@ -118,7 +121,8 @@ func (d *Documents) Delete(ctx context.Context, kind, name string, revision uint
 	return d.change(ctx, meta.Command{NoDocument: &cluster.ConfigObject{Kind: kind, Name: name, Revision: revision}})
 }
 
-// check returns an error while the cluster can't keep documents: a leader of an earlier release would take the command for an empty one.
+// check returns an error while the cluster can't keep documents: a leader of an earlier release would take the command
+// for an empty one.
 func (d *Documents) check() error {
 	state, err := d.service.state()
 	if err == nil && !state.Enabled(cluster.Documents) {
@@ -146,7 +150,8 @@ func decompress(d cluster.ConfigObject) (outbound.Document, error) {
 		text, err = io.ReadAll(io.LimitReader(r, documentBytesMax))
 	}
 	if err != nil {
-		return outbound.Document{}, fault.Wrap(err, fault.Corrupt, "document_corrupt", fmt.Sprintf("the %s named %q cannot be read", d.Kind, d.Name))
+		return outbound.Document{}, fault.Wrap(err, fault.Corrupt, "document_corrupt",
+			fmt.Sprintf("the %s named %q cannot be read", d.Kind, d.Name))
 	}
 	return outbound.Document{Kind: d.Kind, Name: d.Name, Revision: d.Revision, Content: text}, nil
 }

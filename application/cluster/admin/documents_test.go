@@ -11,7 +11,8 @@ import (
 func TestDocumentsBeforeTheUpgrade(t *testing.T) {
 	s, _, _ := service(t)
 	documents := admin.NewDocuments(s, nil)
-	if _, err := documents.Put(t.Context(), outbound.Document{Kind: "note", Name: "a"}); codeOf(err) != "upgrade_needed" {
+	if _, err := documents.Put(t.Context(),
+		outbound.Document{Kind: "note", Name: "a"}); codeOf(err) != "upgrade_needed" {
 		t.Errorf("Put=%v, want upgrade_needed", err)
 	}
 	if err := documents.Delete(t.Context(), "note", "a", outbound.AnyRevision); codeOf(err) != "upgrade_needed" {

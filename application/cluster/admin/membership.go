@@ -19,9 +19,12 @@ var errSingleNode = fault.New(fault.Conflict, "single_node",
 	"this node is a cluster by itself and takes no part in another; start nodes with NODE_ROLE for a cluster")
 
 var (
-	errNoSecret = fault.New(fault.Conflict, "cluster_secret_missing", "nodes can be added by request only while the nodes trust each other by a CLUSTER_SECRET "+
-		"of at least 16 characters that is not AUTH_TOKEN; set it on every node, or name the node in WORKER_HOSTS of a control node")
-	errNoNode = fault.New(fault.Unavailable, "no_node", "no node responds at this address; the log of this node says more")
+	errNoSecret = fault.New(fault.Conflict, "cluster_secret_missing",
+		"nodes can be added by request only while the nodes trust each other by a CLUSTER_SECRET "+
+			"of at least 16 characters that is not AUTH_TOKEN; set it on every node, "+
+			"or name the node in WORKER_HOSTS of a control node")
+	errNoNode = fault.New(fault.Unavailable, "no_node",
+		"no node responds at this address; the log of this node says more")
 )
 
 // isSingle reports whether this node is a whole cluster, which no other node can join.
@@ -76,7 +79,8 @@ func (s *Service) relocate(ctx context.Context, node cluster.Node, address strin
 	}
 	if err := s.Prober.Probe(ctx, node.ID(), address); err != nil {
 		return fault.Wrap(err, fault.Unavailable, "node_unproven",
-			"node "+node.ID().String()+" did not prove at "+address+" that it is this member of the cluster; try again when it runs")
+			"node "+node.ID().String()+" did not prove at "+address+
+				" that it is this member of the cluster; try again when it runs")
 	}
 	if err := s.propose(ctx, meta.Command{Join: &moved}); err != nil {
 		return err
@@ -85,7 +89,8 @@ func (s *Service) relocate(ctx context.Context, node cluster.Node, address strin
 		n, _ := state.Node(node.ID())
 		return n.Address() == address
 	}, fault.Newf(fault.Unavailable, "address_unseen",
-		"the address of node %s was changed, but this node has not received the change yet, or it was changed again", node.ID()))
+		"the address of node %s was changed, but this node has not received the change yet, or it was changed again",
+		node.ID()))
 }
 
 // noNodeAfter is the fixed delay of the response that no node is at an address. It exceeds the wait for an unresponsive
@@ -110,7 +115,9 @@ func (s *Service) addNodeError(ctx context.Context, address string, err error, l
 }
 
 // join is a join.Joiner that proposes to the meta group's leader, on any node.
-func (s *Service) join(ctx context.Context, known cluster.Node, who outbound.Introduction, address string, member bool) error {
+func (s *Service) join(
+	ctx context.Context, known cluster.Node, who outbound.Introduction, address string, member bool,
+) error {
 	if member {
 		silentFor, err := s.silentFor(ctx)
 		if err != nil {
@@ -130,7 +137,8 @@ func (s *Service) join(ctx context.Context, known cluster.Node, who outbound.Int
 	return s.awaitView(ctx, func(state *cluster.State) bool {
 		n, member := state.Node(node.ID())
 		return member && n.Incarnation() == node.Incarnation()
-	}, fault.Newf(fault.Unavailable, "join_unseen", "node %s was added, but this node has not received the change yet; try again", node.ID()))
+	}, fault.Newf(fault.Unavailable, "join_unseen",
+		"node %s was added, but this node has not received the change yet; try again", node.ID()))
 }
 
 // silentFor fetches the reports from the meta group's leader. The result reports whether a node has not reported for
@@ -156,7 +164,8 @@ func (s *Service) RemoveNode(ctx context.Context, id cluster.NodeID) (inbound.Re
 	return removal, s.awaitView(ctx, func(state *cluster.State) bool {
 		_, member := state.Node(id)
 		return !member
-	}, fault.Newf(fault.Unavailable, "removal_unseen", "node %s was removed, but this node has not received the change yet; try again", id))
+	}, fault.Newf(fault.Unavailable, "removal_unseen",
+		"node %s was removed, but this node has not received the change yet; try again", id))
 }
 
 // drain starts to drain the node, and removes it if it has no replicas. Otherwise lead.Balancer does when it is empty.
@@ -174,7 +183,8 @@ func (s *Service) drain(ctx context.Context, id cluster.NodeID) (inbound.Removal
 	}
 	stays := func(n cluster.Node) bool { return n.ID() != id && !n.Draining() }
 	if !slices.ContainsFunc(state.Nodes(), stays) {
-		return inbound.Removal{}, fault.Newf(fault.Conflict, "last_node", "node %s is the last one that is not being drained; add another before", id)
+		return inbound.Removal{}, fault.Newf(fault.Conflict, "last_node",
+			"node %s is the last one that is not being drained; add another before", id)
 	}
 	if !node.Draining() {
 		err := s.propose(ctx, meta.Command{Drain: &meta.DrainCommand{Node: id, Draining: true}})
@@ -188,8 +198,8 @@ func (s *Service) drain(ctx context.Context, id cluster.NodeID) (inbound.Removal
 	return removalOf(s.propose(ctx, meta.Command{Remove: id}))
 }
 
-// removalOf converts the outcome of a proposal. This node's view may be old, so the node may be gone already (NotFound),
-// or still have replicas (Conflict).
+// removalOf converts the outcome of a proposal. This node's view may be old, so the node may be gone already
+// (NotFound), or still have replicas (Conflict).
 func removalOf(err error) (inbound.Removal, error) {
 	switch {
 	case err == nil, fault.KindOf(err) == fault.NotFound:

@@ -29,8 +29,9 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 		heard[r.Node] = r
 	}
 	overview := inbound.ClusterOverview{
-		ClusterID: state.Blueprint().ClusterID, Epoch: state.Epoch(), Retention: state.Retention(), FormatLevel: state.FormatLevel(),
-		Meta: inbound.MetaOverview{Leader: leader, Members: state.Meta().Replicas},
+		ClusterID: state.Blueprint().ClusterID, Epoch: state.Epoch(), Retention: state.Retention(),
+		FormatLevel: state.FormatLevel(),
+		Meta:        inbound.MetaOverview{Leader: leader, Members: state.Meta().Replicas},
 	}
 	for _, n := range state.Nodes() {
 		r, known := heard[n.ID()]
@@ -39,7 +40,8 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 			reachable, r.Age, known = s.contact(n.ID())
 		}
 		overview.Nodes = append(overview.Nodes, inbound.NodeOverview{
-			Node: n, State: stateOf(n, reachable, known), LastHeard: r.Age, DiskFree: r.DiskFree, ClockOffset: r.ClockOffset, Version: r.Version,
+			Node: n, State: stateOf(n, reachable, known), LastHeard: r.Age, DiskFree: r.DiskFree,
+			ClockOffset: r.ClockOffset, Version: r.Version,
 		})
 	}
 	own := heard[s.Self]
@@ -71,12 +73,16 @@ func stateOf(n cluster.Node, reachable, known bool) inbound.NodeState {
 	return inbound.NodeAlive
 }
 
-func shardOverview(id shard.ID, p cluster.Placement, heard map[cluster.NodeID]outbound.HeardReport) inbound.ShardOverview {
+func shardOverview(
+	id shard.ID, p cluster.Placement, heard map[cluster.NodeID]outbound.HeardReport,
+) inbound.ShardOverview {
 	overview := inbound.ShardOverview{Shard: id, Epoch: p.Epoch, Settled: p.Settled}
 	var commit, term uint64
 	for _, r := range slices.Concat(p.Replicas, p.Departing) {
 		replica := replicaOverview(id, r, heard[r.Node])
-		if _, wanted := slices.BinarySearchFunc(p.Replicas, r.ID, func(r cluster.Replica, id cluster.ReplicaID) int { return int(r.ID) - int(id) }); !wanted {
+		if _, wanted := slices.BinarySearchFunc(p.Replicas, r.ID, func(r cluster.Replica, id cluster.ReplicaID) int {
+			return int(r.ID) - int(id)
+		}); !wanted {
 			replica.Role = inbound.ReplicaDeparting
 		}
 		if replica.Leader && replica.Term > term && heard[r.Node].Age <= lead.SilentAfter {

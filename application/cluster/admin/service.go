@@ -32,7 +32,8 @@ const (
 	viewWaitMax = 5 * time.Second
 )
 
-var errNoLeader = fault.New(fault.Unavailable, "no_leader", "the cluster's meta group has no leader now: a majority of its members is missing; try again")
+var errNoLeader = fault.New(fault.Unavailable, "no_leader",
+	"the cluster's meta group has no leader now: a majority of its members is missing; try again")
 
 // Config is what a Service needs.
 type Config struct {
@@ -141,7 +142,9 @@ func (s *Service) awaitView(ctx context.Context, shows func(*cluster.State) bool
 }
 
 // awaitViewFor is awaitView with another limit.
-func (s *Service) awaitViewFor(ctx context.Context, limit time.Duration, shows func(*cluster.State) bool, late *fault.Error) error {
+func (s *Service) awaitViewFor(
+	ctx context.Context, limit time.Duration, shows func(*cluster.State) bool, late *fault.Error,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {

@@ -39,7 +39,8 @@ func service(t *testing.T) (*admin.Service, *meta.View, *outboundmock.MockNode) 
 		return id == states.ID(t, "a"), time.Minute, id != states.ID(t, "c")
 	})
 	return admin.New(admin.Config{
-		Self: states.ID(t, "d"), View: view, Peers: &states.Members{Any: node}, Replicas: shards, RepairAfter: time.Minute, Timer: states.Clock{},
+		Self: states.ID(t, "d"), View: view, Peers: &states.Members{Any: node}, Replicas: shards,
+		RepairAfter: time.Minute, Timer: states.Clock{},
 		Locator: locator,
 	}), view, node
 }
@@ -85,15 +86,19 @@ func TestWithoutALeader(t *testing.T) {
 			return nil, errUnreachable
 		}).MinTimes(1)
 		began := time.Now()
-		if _, err := s.RemoveNode(t.Context(), states.ID(t, "b")); codeOf(err) != "no_leader" || time.Since(began) != 5*time.Second {
+		if _, err := s.RemoveNode(t.Context(), states.ID(t, "b")); codeOf(err) != "no_leader" ||
+			time.Since(began) != 5*time.Second {
 			t.Errorf("RemoveNode=%v after %v", err, time.Since(began))
 		}
 		began = time.Now()
 		overview, err := s.Overview(t.Context())
-		if err != nil || len(overview.Nodes) != 4 || !overview.Meta.Leader.IsZero() || time.Since(began) != 2*time.Second {
+		if err != nil || len(overview.Nodes) != 4 || !overview.Meta.Leader.IsZero() ||
+			time.Since(began) != 2*time.Second {
 			t.Errorf("Overview=%+v, %v after %v, want what this node knows", overview, err, time.Since(began))
 		}
-		for i, want := range []inbound.NodeState{inbound.NodeAlive, inbound.NodeSilent, inbound.NodeUnknown, inbound.NodeAlive} {
+		for i, want := range []inbound.NodeState{
+			inbound.NodeAlive, inbound.NodeSilent, inbound.NodeUnknown, inbound.NodeAlive,
+		} {
 			if n := overview.Nodes[i]; n.State != want || want == inbound.NodeSilent && n.LastHeard != time.Minute {
 				t.Errorf("node %v is %s, heard %v ago, want %s", n.Node.ID(), n.State, n.LastHeard, want)
 			}
@@ -117,27 +122,30 @@ func TestReplacePolicyWaitsForTheView(t *testing.T) {
 		if err := s.ReplacePolicy(t.Context(), policy); err != nil || time.Since(began) != time.Second {
 			t.Errorf("ReplacePolicy=%v after %v, want one second", err, time.Since(began))
 		}
-		if err := s.ReplacePolicy(t.Context(), metric.RetentionPolicy{Default: 48 * time.Hour}); codeOf(err) != "retention_unseen" {
+		if err := s.ReplacePolicy(t.Context(),
+			metric.RetentionPolicy{Default: 48 * time.Hour}); codeOf(err) != "retention_unseen" {
 			t.Errorf("ReplacePolicy=%v, want retention_unseen", err)
 		}
 	})
 }
 
-// TestRemoveNodeWaitsForTheView removes a node that others have removed already: this node hears of it late, and then not at
-// all.
+// TestRemoveNodeWaitsForTheView removes a node that others have removed already: this node hears of it late, and then
+// not at all.
 func TestRemoveNodeWaitsForTheView(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, view, node := service(t)
 		gone := fault.New(fault.NotFound, "unknown_node", "gone")
 		node.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return(nil, gone).Times(2)
 		next := states.New(t, "a", "c", "d")
-		if err := next.SetRetention(metric.RetentionPolicy{Default: 24 * time.Hour}); err != nil { // a view takes newer states only
+		if err := next.SetRetention(metric.RetentionPolicy{Default: 24 * time.Hour}); err != nil {
+			// a view takes newer states only
 			t.Fatal(err)
 		}
 		late := time.AfterFunc(time.Second, func() { view.Update(next) })
 		defer late.Stop()
 		began := time.Now()
-		if r, err := s.RemoveNode(t.Context(), states.ID(t, "b")); err != nil || !r.Gone || time.Since(began) != time.Second {
+		if r, err := s.RemoveNode(t.Context(), states.ID(t, "b")); err != nil || !r.Gone ||
+			time.Since(began) != time.Second {
 			t.Errorf("RemoveNode=%+v, %v after %v, want it gone after one second", r, err, time.Since(began))
 		}
 		if _, err := s.RemoveNode(t.Context(), states.ID(t, "c")); codeOf(err) != "removal_unseen" {
@@ -146,18 +154,22 @@ func TestRemoveNodeWaitsForTheView(t *testing.T) {
 	})
 }
 
-// TestNoNodeTakesAsLongEverywhere adds addresses at which a port is closed, or open and silent: to clients they look alike.
+// TestNoNodeTakesAsLongEverywhere adds addresses at which a port is closed, or open and silent: to clients they look
+// alike.
 func TestNoNodeTakesAsLongEverywhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, view, _ := service(t)
 		contact := outboundmock.NewMockRecruiter(gomock.NewController(t))
-		contact.EXPECT().Introduce(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(func(ctx context.Context, address string) (outbound.Introduction, error) {
-			if address == "silent:1" {
-				<-ctx.Done()
-			}
-			return outbound.Introduction{}, outbound.ErrNoNode
+		contact.EXPECT().Introduce(gomock.Any(), gomock.Any()).AnyTimes().
+			DoAndReturn(func(ctx context.Context, address string) (outbound.Introduction, error) {
+				if address == "silent:1" {
+					<-ctx.Done()
+				}
+				return outbound.Introduction{}, outbound.ErrNoNode
+			})
+		s.Recruiter = join.NewRecruiter(join.RecruiterConfig{
+			View: view, Contact: contact, Clock: states.Clock{}, Timer: states.Clock{},
 		})
-		s.Recruiter = join.NewRecruiter(join.RecruiterConfig{View: view, Contact: contact, Clock: states.Clock{}, Timer: states.Clock{}})
 		observer := outboundmock.NewMockObserver(gomock.NewController(t))
 		observer.EXPECT().NodeNotFound("closed:1", gomock.Any())
 		observer.EXPECT().NodeNotFound("silent:1", gomock.Any())

@@ -37,17 +37,19 @@ func (s *Service) Upgrade(ctx context.Context) (cluster.FormatLevel, error) {
 	}
 	if behind := behindOf(reports, level); len(behind) > 0 {
 		return 0, fault.Newf(fault.Conflict, "version_behind",
-			"format level %d cannot be switched on: %s; start the newer version there, or remove the node", level, strings.Join(behind, ", "))
+			"format level %d cannot be switched on: %s; start the newer version there, or remove the node",
+			level, strings.Join(behind, ", "))
 	}
 	if err := s.propose(ctx, meta.Command{FormatLevel: level}); err != nil {
 		return 0, err
 	}
 	return level, s.awaitView(ctx, func(state *cluster.State) bool { return state.FormatLevel() >= level },
-		fault.New(fault.Unavailable, "upgrade_unseen", "the cluster was upgraded, but this node has not received the change yet"))
+		fault.New(fault.Unavailable, "upgrade_unseen",
+			"the cluster was upgraded, but this node has not received the change yet"))
 }
 
-// allReports returns the reports of all nodes. It waits for those that are missing just after a start, but no longer than
-// reportsWaitMax: such nodes may not run. It returns an error if there is no report at all.
+// allReports returns the reports of all nodes. It waits for those that are missing just after a start, but no longer
+// than reportsWaitMax: such nodes may not run. It returns an error if there is no report at all.
 func (s *Service) allReports(ctx context.Context) ([]outbound.HeardReport, error) {
 	late := s.Timer.After(reportsWaitMax)
 	for {
@@ -86,7 +88,8 @@ func behindOf(reports []outbound.HeardReport, level cluster.FormatLevel) []strin
 		case r.FormatLevel == 0:
 			behind = append(behind, fmt.Sprintf("node %s has not said which version it runs", r.Node))
 		case r.FormatLevel < level:
-			behind = append(behind, fmt.Sprintf("node %s runs %s, which reads up to level %d", r.Node, r.Version, r.FormatLevel))
+			behind = append(behind,
+				fmt.Sprintf("node %s runs %s, which reads up to level %d", r.Node, r.Version, r.FormatLevel))
 		}
 	}
 	return behind

@@ -23,10 +23,15 @@ func TestUpgrade(t *testing.T) {
 		want         cluster.FormatLevel
 		code, behind string
 	}{
-		{name: "nothing new", b: outbound.HeardReport{FormatLevel: 1}, d: outbound.HeardReport{FormatLevel: 1}, want: 1},
-		{name: "all read the next level", b: outbound.HeardReport{FormatLevel: 2}, d: outbound.HeardReport{FormatLevel: 2}, want: 2},
+		{name: "nothing new", b: outbound.HeardReport{FormatLevel: 1}, d: outbound.HeardReport{
+			FormatLevel: 1,
+		}, want: 1},
+		{name: "all read the next level", b: outbound.HeardReport{FormatLevel: 2}, d: outbound.HeardReport{
+			FormatLevel: 2,
+		}, want: 2},
 		{
-			name: "one does not", b: outbound.HeardReport{FormatLevel: 2}, d: outbound.HeardReport{FormatLevel: 1, Version: "v1.0"},
+			name: "one does not", b: outbound.HeardReport{FormatLevel: 2},
+			d:    outbound.HeardReport{FormatLevel: 1, Version: "v1.0"},
 			code: "version_behind", behind: "node d runs v1.0, which reads up to level 1",
 		},
 		{
@@ -70,13 +75,14 @@ func TestUpgradeWaitsForReports(t *testing.T) {
 		s, _, node := service(t)
 		began := time.Now()
 		come := began.Add(time.Second)
-		node.EXPECT().Reports(gomock.Any()).AnyTimes().DoAndReturn(func(context.Context) ([]outbound.HeardReport, error) {
-			reports := []outbound.HeardReport{{Node: states.ID(t, "b")}, {Node: states.ID(t, "d")}}
-			if !time.Now().Before(come) {
-				reports[0].FormatLevel, reports[1].FormatLevel = 2, 1
-			}
-			return reports, nil
-		})
+		node.EXPECT().Reports(gomock.Any()).AnyTimes().
+			DoAndReturn(func(context.Context) ([]outbound.HeardReport, error) {
+				reports := []outbound.HeardReport{{Node: states.ID(t, "b")}, {Node: states.ID(t, "d")}}
+				if !time.Now().Before(come) {
+					reports[0].FormatLevel, reports[1].FormatLevel = 2, 1
+				}
+				return reports, nil
+			})
 		if _, err := s.Upgrade(t.Context()); codeOf(err) != "version_behind" || time.Since(began) != time.Second {
 			t.Errorf("Upgrade=%v after %v, want version_behind after a second", err, time.Since(began))
 		}

@@ -15,8 +15,8 @@ import (
 )
 
 // Founder founds a cluster. It runs on a control node that belongs to no cluster. It waits until all configured hosts
-// respond, and then founds a cluster with them if none of them belongs to one. If there are several control nodes, the one
-// with the smallest NODE_ID founds it.
+// respond, and then founds a cluster with them if none of them belongs to one. If there are several control nodes, the
+// one with the smallest NODE_ID founds it.
 //
 // Otherwise the node waits to be adopted. So a control node that lost its disk never founds a second cluster while its
 // workers still belong to the first one.
@@ -40,7 +40,10 @@ func NewFounder(
 	self cluster.Node, hosts []string, plan cluster.Blueprint, storage string,
 	contact outbound.Recruiter, clock outbound.Clock, timer outbound.Timer,
 ) *Founder {
-	f := &Founder{self: self, hosts: slices.Clone(hosts), plan: plan, storage: storage, contact: contact, rejecter: newRejecter(contact, clock), timer: timer}
+	f := &Founder{
+		self: self, hosts: slices.Clone(hosts), plan: plan, storage: storage, contact: contact,
+		rejecter: newRejecter(contact, clock), timer: timer,
+	}
 	f.mu.waiting = "has not contacted its hosts yet"
 	return f
 }
@@ -92,7 +95,8 @@ func (f *Founder) Round(ctx context.Context) (*cluster.State, error) {
 		case a.who.Node == f.self.ID() && a.who.Incarnation == f.self.Incarnation():
 			continue // a list of control nodes may name this one too
 		case a.who.ClusterID != "":
-			return nil, fmt.Errorf("waits to be adopted by cluster %s, to which %s at %s belongs", a.who.ClusterID, a.who.Node, a.address)
+			return nil, fmt.Errorf("waits to be adopted by cluster %s, to which %s at %s belongs",
+				a.who.ClusterID, a.who.Node, a.address)
 		}
 		node, err := a.who.At(a.address)
 		if err != nil {
@@ -118,8 +122,8 @@ func (f *Founder) Round(ctx context.Context) (*cluster.State, error) {
 	return foundedBy(f.plan, nodes, settings)
 }
 
-// foundedBy returns the state of a new cluster, which writes the newest formats that all its nodes read, and places series as
-// all of them do.
+// foundedBy returns the state of a new cluster, which writes the newest formats that all its nodes read, and places
+// series as all of them do.
 func foundedBy(plan cluster.Blueprint, nodes []cluster.Node, others []cluster.Settings) (*cluster.State, error) {
 	level := cluster.CommonFormatLevel(meta.FormatLevel(), others)
 	if !level.Enabled(cluster.EvenShards) {

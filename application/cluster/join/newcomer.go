@@ -18,7 +18,8 @@ const waitingLogInterval = time.Second
 
 // ErrWrongNode is the error of Newcomer.Adopt when the cluster offers membership to another node, or to an earlier
 // incarnation of this one.
-var ErrWrongNode = fault.New(fault.Conflict, "wrong_node", "the cluster does not have this node in its present incarnation")
+var ErrWrongNode = fault.New(fault.Conflict, "wrong_node",
+	"the cluster does not have this node in its present incarnation")
 
 var errOtherCluster = fault.New(fault.Conflict, "other_cluster", "this node belongs to another cluster")
 
@@ -197,7 +198,8 @@ func (n *Newcomer) found(state *cluster.State) error {
 		return err
 	}
 	err = n.join(outbound.Membership{
-		ClusterID: state.Blueprint().ClusterID, Key: n.c.Keyring.NewClusterKey(), Founding: encoded, Address: n.c.Keyring.Self().Address(),
+		ClusterID: state.Blueprint().ClusterID, Key: n.c.Keyring.NewClusterKey(), Founding: encoded,
+		Address: n.c.Keyring.Self().Address(),
 	}, encoded)
 	if errors.Is(err, errOtherCluster) {
 		return nil

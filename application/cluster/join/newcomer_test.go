@@ -71,7 +71,9 @@ func node(t *testing.T, name string, role cluster.Role, incarnation cluster.Inca
 }
 
 // newNewcomer returns the Newcomer of a node with these hosts, its records, and the reasons to wait that it reports.
-func newNewcomer(t *testing.T, self cluster.Node, hosts ...string) (*Newcomer, *records, *outboundmock.MockRecruiter, *[]string) {
+func newNewcomer(
+	t *testing.T, self cluster.Node, hosts ...string,
+) (*Newcomer, *records, *outboundmock.MockRecruiter, *[]string) {
 	t.Helper()
 	contact := outboundmock.NewMockRecruiter(gomock.NewController(t))
 	r, reasons := &records{self: self}, &[]string{}
@@ -130,7 +132,8 @@ func TestAdoption(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- n.Wait(t.Context()) }()
 		synctest.Wait()
-		if got := *reasons; len(got) != 1 || got[0] != "waits to be adopted by a control node" || n.Waiting() != got[0] {
+		if got := *reasons; len(got) != 1 || got[0] != "waits to be adopted by a control node" ||
+			n.Waiting() != got[0] {
 			t.Errorf("reasons=%q, Waiting=%q", got, n.Waiting())
 		}
 		membership, state := offer(t, "a", control, node(t, "worker", cluster.Worker, 1))
@@ -157,9 +160,11 @@ func TestAControlNodeFoundsACluster(t *testing.T) {
 	control, worker := node(t, "control", cluster.Control, 1), node(t, "worker", cluster.Worker, 2)
 	synctest.Test(t, func(t *testing.T) {
 		n, r, contact, reasons := newNewcomer(t, control, worker.Address())
-		silent := contact.EXPECT().Introduce(gomock.Any(), worker.Address()).Return(outbound.Introduction{}, errors.New("connection refused"))
+		silent := contact.EXPECT().Introduce(gomock.Any(), worker.Address()).
+			Return(outbound.Introduction{}, errors.New("connection refused"))
 		contact.EXPECT().Introduce(gomock.Any(), worker.Address()).After(silent.Call).
-			Return(outbound.Introduction{Node: worker.ID(), Role: worker.Role(), Incarnation: worker.Incarnation()}, nil)
+			Return(outbound.Introduction{Node: worker.ID(), Role: worker.Role(), Incarnation: worker.Incarnation()},
+				nil)
 		if err := n.Wait(t.Context()); err != nil || r.membership.ClusterID == "" {
 			t.Fatalf("Wait=%v, membership=%+v", err, r.membership)
 		}
@@ -190,7 +195,8 @@ func TestAdoptionWhileFounding(t *testing.T) {
 
 func TestRejections(t *testing.T) {
 	n, r, _, _ := newNewcomer(t, node(t, "worker", cluster.Worker, 1))
-	if !n.Reject(Rejection{Reason: "a"}) || n.Reject(Rejection{Reason: "a"}) || !strings.HasSuffix(n.Waiting(), "; rejected: a") {
+	if !n.Reject(Rejection{Reason: "a"}) || n.Reject(Rejection{Reason: "a"}) ||
+		!strings.HasSuffix(n.Waiting(), "; rejected: a") {
 		t.Errorf("Waiting=%q, want the first rejection to be new and the second not", n.Waiting())
 	}
 	for i := range 3 * rejectionsMax {
@@ -200,7 +206,8 @@ func TestRejections(t *testing.T) {
 		t.Errorf("%d rejections are remembered, want at most %d", got, rejectionsMax)
 	}
 	r.membership.ClusterID = "a"
-	if n.Reject(Rejection{ClusterID: "a", Reason: "too late"}) || !n.Reject(Rejection{ClusterID: "b", Reason: "another cluster"}) {
+	if n.Reject(Rejection{ClusterID: "a", Reason: "too late"}) ||
+		!n.Reject(Rejection{ClusterID: "b", Reason: "another cluster"}) {
 		t.Error("want only the rejection by another cluster to be reported")
 	}
 }

@@ -99,8 +99,8 @@ func (r *Recruiter) Recruit(ctx context.Context, address string) error {
 	return err
 }
 
-// Joiner adds a node, or a new incarnation of a known node, to the cluster state. It returns when this node's view shows
-// the change. If member is true, known is the node as the state has it.
+// Joiner adds a node, or a new incarnation of a known node, to the cluster state. It returns when this node's view
+// shows the change. If member is true, known is the node as the state has it.
 type Joiner func(ctx context.Context, known cluster.Node, who outbound.Introduction, address string, member bool) error
 
 // RecruitBy does the same as Recruit, but changes the cluster state by join. It returns what the node at address said
@@ -122,7 +122,8 @@ func (r *Recruiter) RecruitBy(ctx context.Context, address string, join Joiner) 
 		}
 		return who, nil
 	}
-	if err := errors.Join(checkSettings(state.Blueprint(), r.Storage, who, address), checkVersion(state, who, address)); err != nil {
+	if err := errors.Join(checkSettings(state.Blueprint(), r.Storage, who, address),
+		checkVersion(state, who, address)); err != nil {
 		return who, r.reject(ctx, address, err)
 	}
 	known, member := state.Node(who.Node)
@@ -152,7 +153,9 @@ func (r *Recruiter) introduce(ctx context.Context, address string) (outbound.Int
 }
 
 // join is the Joiner of the meta group's leader.
-func (r *Recruiter) join(ctx context.Context, known cluster.Node, who outbound.Introduction, address string, member bool) error {
+func (r *Recruiter) join(
+	ctx context.Context, known cluster.Node, who outbound.Introduction, address string, member bool,
+) error {
 	if !r.Balancer.LeadsMeta() {
 		return outbound.ErrNotProposed
 	}
@@ -168,7 +171,8 @@ func (r *Recruiter) join(ctx context.Context, known cluster.Node, who outbound.I
 
 // ErrLivingNode returns the error for a node at address that uses the id of a live member.
 func ErrLivingNode(known cluster.Node, address string) error {
-	return fault.Newf(fault.Conflict, "node_exists", "NODE_ID %s at %s belongs to the living node at %s; give each node its own",
+	return fault.Newf(fault.Conflict, "node_exists",
+		"NODE_ID %s at %s belongs to the living node at %s; give each node its own",
 		known.ID(), address, known.Address())
 }
 

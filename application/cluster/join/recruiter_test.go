@@ -22,7 +22,8 @@ import (
 
 var errUnreachable = fault.New(fault.Unavailable, "unreachable", "no answer")
 
-// recruiter returns the recruiter of a, which is a member of the cluster of a and b and was configured with b, and its errors.
+// recruiter returns the recruiter of a, which is a member of the cluster of a and b and was configured with b, and its
+// errors.
 func recruiter(t *testing.T, leads bool) (*join.Recruiter, *outboundmock.MockRecruiter, *[]string) {
 	t.Helper()
 	ctrl := gomock.NewController(t)
@@ -33,10 +34,13 @@ func recruiter(t *testing.T, leads bool) (*join.Recruiter, *outboundmock.MockRec
 	locator := outboundmock.NewMockLocator(gomock.NewController(t))
 	locator.EXPECT().Learn(gomock.Any(), gomock.Any()).AnyTimes()
 	return join.NewRecruiter(join.RecruiterConfig{
-		Self: states.ID(t, "a"), Hosts: []string{"b:1"}, View: view, Storage: "duckdb", Contact: contact, Clock: states.Clock{}, Timer: states.Clock{},
+		Self: states.ID(t, "a"), Hosts: []string{"b:1"}, View: view, Storage: "duckdb", Contact: contact,
+		Clock: states.Clock{}, Timer: states.Clock{},
 		Locator:  locator,
 		Balancer: lead.NewBalancer(view, states.NoReplies, proposer, states.Clock{}, states.Clock{}, time.Minute, nil),
-		Observer: states.Failures(func(action string, err error) { *failures = append(*failures, action+": "+err.Error()) }),
+		Observer: states.Failures(func(action string, err error) {
+			*failures = append(*failures, action+": "+err.Error())
+		}),
 	}), contact, failures
 }
 
@@ -49,10 +53,11 @@ func TestRecruiterRetriesAnAdoption(t *testing.T) {
 		member := waiting
 		member.ClusterID = "c1"
 		gomock.InOrder(
-			contact.EXPECT().Introduce(gomock.Any(), "b:1").DoAndReturn(func(ctx context.Context, _ string) (outbound.Introduction, error) {
-				<-ctx.Done()
-				return outbound.Introduction{}, errUnreachable.WithCause(context.Cause(ctx))
-			}),
+			contact.EXPECT().Introduce(gomock.Any(), "b:1").
+				DoAndReturn(func(ctx context.Context, _ string) (outbound.Introduction, error) {
+					<-ctx.Done()
+					return outbound.Introduction{}, errUnreachable.WithCause(context.Cause(ctx))
+				}),
 			contact.EXPECT().Introduce(gomock.Any(), "b:1").Return(outbound.Introduction{}, errUnreachable),
 			contact.EXPECT().Introduce(gomock.Any(), "b:1").Return(waiting, nil),
 			contact.EXPECT().Adopt(gomock.Any(), "b:1", gomock.Any()).Return(errors.New("the disk is full")),
@@ -65,7 +70,8 @@ func TestRecruiterRetriesAnAdoption(t *testing.T) {
 			r.Round(t.Context())
 		}
 		if len(*failures) != 1 || time.Since(began) != 2*time.Second {
-			t.Errorf("failures %q after %v, want only the failed adoption, and one deadline", *failures, time.Since(began))
+			t.Errorf("failures %q after %v, want only the failed adoption, and one deadline",
+				*failures, time.Since(began))
 		}
 	})
 }
@@ -74,7 +80,8 @@ func TestRecruiterRetriesAnAdoption(t *testing.T) {
 func TestRecruiterSendsAReasonAgainThatWasNotReceived(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, contact, failures := recruiter(t, false)
-		contact.EXPECT().Introduce(gomock.Any(), "b:1").Return(outbound.Introduction{Node: states.ID(t, "b"), ClusterID: "other"}, nil).Times(3)
+		contact.EXPECT().Introduce(gomock.Any(), "b:1").
+			Return(outbound.Introduction{Node: states.ID(t, "b"), ClusterID: "other"}, nil).Times(3)
 		gomock.InOrder(
 			contact.EXPECT().Reject(gomock.Any(), "b:1", gomock.Any()).Return(errUnreachable),
 			contact.EXPECT().Reject(gomock.Any(), "b:1", gomock.Any()), // and not a third time
@@ -108,14 +115,17 @@ func TestFounderWaitsForEveryHost(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		contact.EXPECT().Introduce(gomock.Any(), "b:1").DoAndReturn(func(ctx context.Context, _ string) (outbound.Introduction, error) {
-			<-ctx.Done()
-			return outbound.Introduction{}, context.Cause(ctx)
-		})
+		contact.EXPECT().Introduce(gomock.Any(), "b:1").
+			DoAndReturn(func(ctx context.Context, _ string) (outbound.Introduction, error) {
+				<-ctx.Done()
+				return outbound.Introduction{}, context.Cause(ctx)
+			})
 		contact.EXPECT().Introduce(gomock.Any(), "c:1").Return(outbound.Introduction{}, errUnreachable)
-		f := join.NewFounder(self, []string{"b:1", "c:1"}, states.New(t, "a").Blueprint(), "duckdb", contact, states.Clock{}, states.Clock{})
+		f := join.NewFounder(self, []string{"b:1", "c:1"}, states.New(t, "a").Blueprint(), "duckdb", contact,
+			states.Clock{}, states.Clock{})
 		state, err := f.Round(t.Context())
-		if want := "waits for b:1 (no response within 2s), c:1 (no answer)"; state != nil || err == nil || err.Error() != want {
+		if want := "waits for b:1 (no response within 2s), c:1 (no answer)"; state != nil || err == nil ||
+			err.Error() != want {
 			t.Errorf("Round=%v, %v, want %q", state, err, want)
 		}
 	})
@@ -130,9 +140,11 @@ func TestFounderPlacesAsAllNodesDo(t *testing.T) {
 			t.Fatal(err)
 		}
 		contact.EXPECT().Introduce(gomock.Any(), "b:1").Return(outbound.Introduction{
-			Node: states.ID(t, "b"), Incarnation: 1, Role: cluster.Worker, Settings: cluster.Settings{FormatLevel: level},
+			Node: states.ID(t, "b"), Incarnation: 1, Role: cluster.Worker,
+			Settings: cluster.Settings{FormatLevel: level},
 		}, nil)
-		f := join.NewFounder(self, []string{"b:1"}, states.New(t, "a").Blueprint(), "duckdb", contact, states.Clock{}, states.Clock{})
+		f := join.NewFounder(self, []string{"b:1"}, states.New(t, "a").Blueprint(), "duckdb", contact, states.Clock{},
+			states.Clock{})
 		state, err := f.Round(t.Context())
 		if err != nil || state.Blueprint().Shards.Version() != version {
 			t.Errorf("with a node of level %d: %+v, %v; want version %d of the shard map", level, state, err, version)
@@ -146,10 +158,12 @@ func TestRecruiterRejectsAnOldVersion(t *testing.T) {
 	if err := r.View.State().SetFormatLevel(3); err != nil {
 		t.Fatal(err)
 	}
-	contact.EXPECT().Introduce(gomock.Any(), "b:1").Return(outbound.Introduction{Node: states.ID(t, "b"), Settings: cluster.Settings{FormatLevel: 2}}, nil)
+	contact.EXPECT().Introduce(gomock.Any(), "b:1").
+		Return(outbound.Introduction{Node: states.ID(t, "b"), Settings: cluster.Settings{FormatLevel: 2}}, nil)
 	contact.EXPECT().Reject(gomock.Any(), "b:1", gomock.Any())
 	r.Round(t.Context())
-	if got := *failures; len(got) != 1 || !strings.Contains(got[0], "reads formats up to level 2, and this cluster writes those of level 3") {
+	if got := *failures; len(got) != 1 ||
+		!strings.Contains(got[0], "reads formats up to level 2, and this cluster writes those of level 3") {
 		t.Errorf("failures %q, want that the version is too old", got)
 	}
 }

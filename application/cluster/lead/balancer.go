@@ -69,8 +69,8 @@ func (b *Balancer) Run(ctx context.Context) error {
 	}
 }
 
-// Round proposes the next moves, removes a drained node that is empty, and ends a change of the cluster's key. It does nothing unless this node leads the
-// meta group.
+// Round proposes the next moves, removes a drained node that is empty, and ends a change of the cluster's key. It does
+// nothing unless this node leads the meta group.
 func (b *Balancer) Round(ctx context.Context) error {
 	state := b.view.State()
 	if state == nil || !b.checkLeading(state) {
@@ -111,7 +111,8 @@ func (b *Balancer) Report(ctx context.Context, r outbound.NodeReport) (outbound.
 	}
 	if node.Incarnation() != r.Incarnation {
 		return outbound.ReportReply{}, fault.Newf(fault.Conflict, "other_incarnation",
-			"node %s is known in another incarnation: its NODE_ID is used twice, or its data directory is not the newest", r.Node)
+			"node %s is known in another incarnation: its NODE_ID is used twice, or its data directory is "+
+				"not the newest", r.Node)
 	}
 	b.mu.Lock()
 	b.mu.heard[r.Node] = b.clock.Monotonic()
@@ -125,7 +126,9 @@ func (b *Balancer) Report(ctx context.Context, r outbound.NodeReport) (outbound.
 
 // proposeChanges proposes what a report changes in the cluster state: the node itself, the placements that its
 // Raft groups have reached, and its corrupt replicas.
-func (b *Balancer) proposeChanges(ctx context.Context, state *cluster.State, node cluster.Node, r outbound.NodeReport) error {
+func (b *Balancer) proposeChanges(
+	ctx context.Context, state *cluster.State, node cluster.Node, r outbound.NodeReport,
+) error {
 	if err := b.proposeNode(ctx, state, node, r); err != nil {
 		return err
 	}
@@ -134,17 +137,20 @@ func (b *Balancer) proposeChanges(ctx context.Context, state *cluster.State, nod
 		if p.Settled || p.Epoch != s.Epoch {
 			continue
 		}
-		if err := b.proposeUnlessChanged(ctx, meta.Command{Settle: &meta.SettleCommand{Group: s.Group, Epoch: s.Epoch}}); err != nil {
+		if err := b.proposeUnlessChanged(ctx,
+			meta.Command{Settle: &meta.SettleCommand{Group: s.Group, Epoch: s.Epoch}}); err != nil {
 			return err
 		}
 	}
 	return b.replaceCorrupt(ctx, state, r)
 }
 
-// proposeNode proposes what has changed of the node itself: its address, its role, or its key if the cluster is older than
-// the keys of nodes. A node that does not know the newest state may report an address that has been replaced, so its next
-// report decides.
-func (b *Balancer) proposeNode(ctx context.Context, state *cluster.State, node cluster.Node, r outbound.NodeReport) error {
+// proposeNode proposes what has changed of the node itself: its address, its role, or its key if the cluster is older
+// than the keys of nodes. A node that does not know the newest state may report an address that has been replaced, so
+// its next report decides.
+func (b *Balancer) proposeNode(
+	ctx context.Context, state *cluster.State, node cluster.Node, r outbound.NodeReport,
+) error {
 	changed := node
 	if state.CanChangeRole(node, r.Role) {
 		changed = changed.WithRole(r.Role)
@@ -165,12 +171,13 @@ func (b *Balancer) proposeNode(ctx context.Context, state *cluster.State, node c
 }
 
 // replaceCorrupt replaces the node's corrupt replicas by new ones on the same node. The new replicas get new ids,
-// because the old ones may have voted and forgotten it. What a replica still has is deleted with it, so it is kept until
-// the others serve without it.
+// because the old ones may have voted and forgotten it. What a replica still has is deleted with it, so it is kept
+// until the others serve without it.
 func (b *Balancer) replaceCorrupt(ctx context.Context, state *cluster.State, r outbound.NodeReport) error {
 	for _, corrupt := range r.Corrupt {
 		p := state.Placement(corrupt.Group)
-		if _, on := p.On(r.Node); !on || !p.Settled || p.Epoch != corrupt.Epoch || !b.hasQuorumWithout(r.Node, corrupt.Group, p) {
+		if _, on := p.On(r.Node); !on || !p.Settled || p.Epoch != corrupt.Epoch ||
+			!b.hasQuorumWithout(r.Node, corrupt.Group, p) {
 			continue
 		}
 		m := cluster.Move{Group: corrupt.Group, From: r.Node, To: r.Node, Epoch: p.Epoch}

@@ -21,12 +21,14 @@ import (
 func balancer(t *testing.T, state *cluster.State) (*lead.Balancer, *outboundmock.MockMetaGroup) {
 	t.Helper()
 	proposer := outboundmock.NewMockMetaGroup(gomock.NewController(t))
-	return lead.NewBalancer(meta.NewView(state), states.NoReplies, proposer, states.Clock{}, states.Clock{}, time.Minute, states.Failures(func(action string, err error) {
-		t.Errorf("%s: %v", action, err)
-	})), proposer
+	return lead.NewBalancer(meta.NewView(state), states.NoReplies, proposer, states.Clock{}, states.Clock{},
+		time.Minute, states.Failures(func(action string, err error) {
+			t.Errorf("%s: %v", action, err)
+		})), proposer
 }
 
-// TestANewLeaderMarksNoNodeUnreachable has a node lead the meta group after a long time in which others reported elsewhere.
+// TestANewLeaderMarksNoNodeUnreachable has a node lead the meta group after a long time in which others reported
+// elsewhere.
 func TestANewLeaderMarksNoNodeUnreachable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, proposer := balancer(t, states.New(t, "a", "b", "c"))
@@ -70,7 +72,8 @@ func TestReportProposesOnlyWhatIsNew(t *testing.T) {
 	proposer.EXPECT().LeadsMeta().Return(true).AnyTimes()
 	report := func(epoch uint64) error {
 		_, err := b.Report(t.Context(), outbound.NodeReport{
-			Node: from, Incarnation: 1, Address: from.String() + ":1", Settled: []outbound.SettledGroup{{Group: group, Epoch: epoch}},
+			Node: from, Incarnation: 1, Address: from.String() + ":1",
+			Settled: []outbound.SettledGroup{{Group: group, Epoch: epoch}},
 		})
 		return err
 	}
@@ -96,21 +99,27 @@ func TestACorruptReplicaStaysUntilTheOthersServe(t *testing.T) {
 		b, proposer := balancer(t, states.New(t, "a", "b", "c"))
 		proposer.EXPECT().LeadsMeta().Return(true).AnyTimes()
 		proposals := 0
-		proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).DoAndReturn(func(context.Context, []byte) ([]byte, error) {
-			proposals++
-			return []byte(`{"format":1}`), nil
-		}).AnyTimes()
+		proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).
+			DoAndReturn(func(context.Context, []byte) ([]byte, error) {
+				proposals++
+				return []byte(`{"format":1}`), nil
+			}).AnyTimes()
 		report := func(node string, corrupt []outbound.CorruptReplica, shards ...outbound.ShardStatus) {
 			t.Helper()
-			if _, err := b.Report(t.Context(), outbound.NodeReport{Node: states.ID(t, node), Incarnation: 1, Address: node + ":1", Corrupt: corrupt, Shards: shards}); err != nil {
+			if _, err := b.Report(t.Context(), outbound.NodeReport{
+				Node: states.ID(t, node), Incarnation: 1, Address: node + ":1", Corrupt: corrupt, Shards: shards,
+			}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		damaged := []outbound.CorruptReplica{{Group: cluster.ShardGroup(0), Epoch: 1}, {Group: cluster.MetaGroup(), Epoch: 1}}
+		damaged := []outbound.CorruptReplica{
+			{Group: cluster.ShardGroup(0), Epoch: 1}, {Group: cluster.MetaGroup(), Epoch: 1},
+		}
 		want := func(when string, replaced int) {
 			t.Helper()
 			proposals = 0
-			if report("a", damaged); proposals != replaced {
+			report("a", damaged)
+			if proposals != replaced {
 				t.Errorf("%s: %d replicas are replaced, want %d", when, proposals, replaced)
 			}
 		}
@@ -134,10 +143,11 @@ func kindText(k fault.Kind) string { return string(rune('0' + k)) }
 func TestProposalsHaveADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, proposer := balancer(t, states.New(t, "a"))
-		proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).DoAndReturn(func(ctx context.Context, _ []byte) ([]byte, error) {
-			<-ctx.Done()
-			return nil, context.Cause(ctx)
-		})
+		proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).
+			DoAndReturn(func(ctx context.Context, _ []byte) ([]byte, error) {
+				<-ctx.Done()
+				return nil, context.Cause(ctx)
+			})
 		began := time.Now()
 		err := b.Propose(t.Context(), meta.Command{Remove: states.ID(t, "a")})
 		if !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != lead.ProposalMax {

@@ -94,8 +94,8 @@ func (b *Balancer) isUnheard(id cluster.NodeID) bool {
 	return !reported || b.Silent(id)
 }
 
-// serves reports whether the node's last report has a replica of the group that votes and knows a leader. Reports do not
-// have the meta group, but it has a leader: this node.
+// serves reports whether the node's last report has a replica of the group that votes and knows a leader. Reports do
+// not have the meta group, but it has a leader: this node.
 func (b *Balancer) serves(id cluster.NodeID, group cluster.RaftGroup) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -27,8 +27,8 @@ const (
 	markProposalMax = 5 * time.Second
 	// markRetryWait is the pause before a mark is proposed again.
 	markRetryWait = 200 * time.Millisecond
-	// digestWaitLeast is the least time that a replica gets for its digest. Normally it gets half of the time that is left
-	// until the caller's deadline.
+	// digestWaitLeast is the least time that a replica gets for its digest. Normally it gets half of the time that is
+	// left until the caller's deadline.
 	digestWaitLeast = 5 * time.Second
 )
 
@@ -43,9 +43,9 @@ type VerifierConfig struct {
 	Timer    outbound.Timer
 }
 
-// Verifier flushes all nodes and compares the replicas of every shard. To compare them, it proposes a mark in the shard's
-// log. Each replica computes the digest of its content as of the mark, so all digests cover the same entries, also while
-// others are written.
+// Verifier flushes all nodes and compares the replicas of every shard. To compare them, it proposes a mark in the
+// shard's log. Each replica computes the digest of its content as of the mark, so all digests cover the same entries,
+// also while others are written.
 type Verifier struct{ VerifierConfig }
 
 // NewVerifier returns a verifier.
@@ -73,7 +73,8 @@ func (v *Verifier) Flush(ctx context.Context) error {
 	if failed == nil {
 		return nil
 	}
-	return fault.Newf(fault.Unavailable, "not_flushed", "nodes that did not flush: %s; what they hold stays in their logs; try again", strings.Join(reasons, ", ")).
+	return fault.Newf(fault.Unavailable, "not_flushed",
+		"nodes that did not flush: %s; what they hold stays in their logs; try again", strings.Join(reasons, ", ")).
 		WithDetail("nodes", failed).WithCause(errors.Join(errs...))
 }
 
@@ -97,7 +98,9 @@ func (v *Verifier) Verify(ctx context.Context) (inbound.Verification, error) {
 	if state == nil {
 		return inbound.Verification{}, meta.ErrNotAdopted
 	}
-	result := inbound.Verification{Result: inbound.ReplicasEqual, Shards: make([]inbound.ShardVerification, state.Blueprint().Shards.Count())}
+	result := inbound.Verification{
+		Result: inbound.ReplicasEqual, Shards: make([]inbound.ShardVerification, state.Blueprint().Shards.Count()),
+	}
 	absent := &timedOutNodes{}
 	each(len(result.Shards), func(at int) {
 		id := shard.ID(at)
@@ -110,14 +113,17 @@ func (v *Verifier) Verify(ctx context.Context) (inbound.Verification, error) {
 }
 
 // verify compares one shard's replicas. If a replica no longer has the mark, it tries another one.
-func (v *Verifier) verify(ctx context.Context, id shard.ID, replicas []cluster.Replica, absent *timedOutNodes) inbound.ShardVerification {
+func (v *Verifier) verify(
+	ctx context.Context, id shard.ID, replicas []cluster.Replica, absent *timedOutNodes,
+) inbound.ShardVerification {
 	result := inbound.ShardVerification{Shard: id}
 	for range marksMax {
 		mark, err := v.mark(ctx, id)
 		if err != nil {
 			result = inbound.ShardVerification{Shard: id, Result: inbound.ReplicasIncomplete}
 			for _, r := range replicas {
-				result.Replicas = append(result.Replicas, inbound.ReplicaVerification{Node: r.Node, Failure: "not compared: " + failureOf(err)})
+				result.Replicas = append(result.Replicas,
+					inbound.ReplicaVerification{Node: r.Node, Failure: "not compared: " + failureOf(err)})
 			}
 			return result
 		}
@@ -169,7 +175,9 @@ type digestResult struct {
 }
 
 // compare gets the digests of all replicas at the mark concurrently.
-func (v *Verifier) compare(ctx context.Context, id shard.ID, mark uint64, replicas []cluster.Replica, absent *timedOutNodes) []digestResult {
+func (v *Verifier) compare(
+	ctx context.Context, id shard.ID, mark uint64, replicas []cluster.Replica, absent *timedOutNodes,
+) []digestResult {
 	ctx, cancel := context.WithTimeout(ctx, v.digestTimeout(ctx))
 	defer cancel()
 	results := make([]digestResult, len(replicas))
@@ -227,7 +235,9 @@ func (v *Verifier) digestTimeout(ctx context.Context) time.Duration {
 	return max(digestWaitLeast, deadline.Sub(v.Clock.Now())/2)
 }
 
-func (v *Verifier) digest(ctx context.Context, node cluster.NodeID, id shard.ID, mark uint64, absent *timedOutNodes) (outbound.ReplicaDigest, error) {
+func (v *Verifier) digest(
+	ctx context.Context, node cluster.NodeID, id shard.ID, mark uint64, absent *timedOutNodes,
+) (outbound.ReplicaDigest, error) {
 	if absent.has(node) {
 		return outbound.ReplicaDigest{}, errAbsent
 	}
@@ -238,8 +248,8 @@ func (v *Verifier) digest(ctx context.Context, node cluster.NodeID, id shard.ID,
 	return digest, err
 }
 
-// failureOf returns, for operators, why a replica returned no digest or a node did not flush. Internal errors are only in
-// that node's log.
+// failureOf returns, for operators, why a replica returned no digest or a node did not flush. Internal errors are only
+// in that node's log.
 func failureOf(err error) string {
 	switch f := outbound.FaultOf(err); {
 	case f.Code() == outbound.CodeTimeout:

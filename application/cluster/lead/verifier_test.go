@@ -51,7 +51,8 @@ func newArchive(t *testing.T, shards int) (*archive, *lead.Verifier) {
 		nodes = append(nodes, n)
 	}
 	a := &archive{calls: map[string]int{}}
-	if a.state, err = cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: 3}, nodes, 1); err != nil {
+	if a.state, err = cluster.NewState(cluster.Blueprint{ClusterID: "c", Shards: m, ReplicationFactor: 3}, nodes,
+		1); err != nil {
 		t.Fatal(err)
 	}
 	a.propose = func(shard.ID) error { return nil }
@@ -131,7 +132,8 @@ func TestEqualReplicas(t *testing.T) {
 	a, i := newArchive(t, 2)
 	v := verified(t, i, inbound.ReplicasEqual)
 	for id, s := range v.Shards {
-		if s.Shard != shard.ID(id) || s.Index != 7 || s.Result != inbound.ReplicasEqual || len(s.Replicas) != 3 || string(of(s, "c").Digest) != "same" {
+		if s.Shard != shard.ID(id) || s.Index != 7 || s.Result != inbound.ReplicasEqual || len(s.Replicas) != 3 ||
+			string(of(s, "c").Digest) != "same" {
 			t.Errorf("shard %+v", s)
 		}
 	}
@@ -149,7 +151,8 @@ func TestReplicasThatDifferAreNamed(t *testing.T) {
 		return "same", nil
 	}
 	v := verified(t, i, inbound.ReplicasDifferent)
-	if v.Shards[0].Result != inbound.ReplicasEqual || v.Shards[1].Result != inbound.ReplicasDifferent || string(of(v.Shards[1], "c").Digest) != "other" {
+	if v.Shards[0].Result != inbound.ReplicasEqual || v.Shards[1].Result != inbound.ReplicasDifferent ||
+		string(of(v.Shards[1], "c").Digest) != "other" {
 		t.Errorf("shards %+v", v.Shards)
 	}
 }
@@ -188,7 +191,8 @@ func TestUnreachableReplicasAreNotEqual(t *testing.T) {
 			t.Fatalf("%+v, %v", v, err)
 		}
 		for _, s := range v.Shards {
-			if s.Index != 7 || of(s, "b").Failure != "the file is damaged" || !strings.Contains(of(s, "c").Failure, "respon") {
+			if s.Index != 7 || of(s, "b").Failure != "the file is damaged" ||
+				!strings.Contains(of(s, "c").Failure, "respon") {
 				t.Errorf("shard %+v", s)
 			}
 		}
@@ -205,14 +209,16 @@ func TestAShardWithoutALeaderIsNotCompared(t *testing.T) {
 			return nil
 		}
 		v := verified(t, i, inbound.ReplicasIncomplete)
-		if s := v.Shards[0]; s.Result != inbound.ReplicasIncomplete || len(s.Replicas) != 3 || !strings.HasPrefix(s.Replicas[0].Failure, "not compared") {
+		if s := v.Shards[0]; s.Result != inbound.ReplicasIncomplete || len(s.Replicas) != 3 ||
+			!strings.HasPrefix(s.Replicas[0].Failure, "not compared") {
 			t.Errorf("shard %+v", s)
 		}
 		if v.Shards[1].Result != inbound.ReplicasEqual {
 			t.Errorf("shard %+v", v.Shards[1])
 		}
 		a.propose = func(shard.ID) error { return errors.New("disk on fire") }
-		if s := verified(t, i, inbound.ReplicasIncomplete).Shards[1]; s.Replicas[0].Failure != "not compared: the node failed to respond" {
+		if s := verified(t, i,
+			inbound.ReplicasIncomplete).Shards[1]; s.Replicas[0].Failure != "not compared: the node failed to respond" {
 			t.Errorf("shard %+v", s)
 		}
 	})
@@ -244,7 +250,8 @@ func TestFlushNamesTheNodesThatFailed(t *testing.T) {
 	}
 	err := i.Flush(t.Context())
 	wantCode(t, err, "not_flushed")
-	if names, ok := fault.From(err).Details()[0].Value.([]string); !ok || !slices.Equal(names, []string{"b"}) || !errors.Is(err, down) {
+	if names, ok := fault.From(err).Details()[0].Value.([]string); !ok || !slices.Equal(names, []string{"b"}) ||
+		!errors.Is(err, down) {
 		t.Errorf("err=%v, %v", err, fault.From(err).Details())
 	}
 	a.flush = func(node string) error {

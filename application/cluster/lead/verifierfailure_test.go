@@ -72,7 +72,9 @@ func TestMarksThatFail(t *testing.T) {
 		err     error
 		failure string
 	}{
-		"a lasting error":     {nil, fault.New(fault.DiskFull, "disk_full", "the disk is full"), "not compared: the disk is full"},
+		"a lasting error": {
+			nil, fault.New(fault.DiskFull, "disk_full", "the disk is full"), "not compared: the disk is full",
+		},
 		"refused":             {outcome(command.SeriesLimit), nil, "not compared: the node failed to respond"},
 		"an unreadable reply": {nil, nil, "not compared: the node failed to respond"},
 	} {
@@ -100,15 +102,18 @@ func TestAnAmbiguousMarkIsProposedUnderAnotherNumber(t *testing.T) {
 		v, m := mockedVerifier(t, states.New(t, "a", "b", "c"))
 		gomock.InOrder(
 			m.entropy.EXPECT().Uint64().Return(1),
-			m.proposer.EXPECT().Propose(gomock.Any(), shard.ID(0), command.EncodeMark(1)).Return(nil, outbound.ErrAmbiguous),
+			m.proposer.EXPECT().Propose(gomock.Any(), shard.ID(0), command.EncodeMark(1)).
+				Return(nil, outbound.ErrAmbiguous),
 			m.entropy.EXPECT().Uint64().Return(2),
-			m.proposer.EXPECT().Propose(gomock.Any(), shard.ID(0), command.EncodeMark(2)).Return(outcome(command.Applied), nil),
+			m.proposer.EXPECT().Propose(gomock.Any(), shard.ID(0), command.EncodeMark(2)).
+				Return(outcome(command.Applied), nil),
 		)
 		digest := outbound.ReplicaDigest{Index: 9, Digest: []byte("same")}
 		for _, node := range m.nodes {
 			node.EXPECT().DigestAt(gomock.Any(), shard.ID(0), uint64(2)).Return(digest, nil)
 		}
-		if got, err := v.Verify(t.Context()); err != nil || got.Result != inbound.ReplicasEqual || got.Shards[0].Index != 9 {
+		if got, err := v.Verify(t.Context()); err != nil || got.Result != inbound.ReplicasEqual ||
+			got.Shards[0].Index != 9 {
 			t.Errorf("Verify=%+v, %v, want equal replicas at the second mark", got, err)
 		}
 	})
@@ -140,9 +145,12 @@ func TestTimedOutNodeIsNotCalledAgain(t *testing.T) {
 		a, _ := newArchive(t, 3)
 		v, m := mockedVerifier(t, a.state)
 		m.entropy.EXPECT().Uint64().Return(1).Times(3)
-		m.proposer.EXPECT().Propose(gomock.Any(), gomock.Any(), gomock.Any()).Return(outcome(command.Applied), nil).Times(3)
-		m.nodes["a"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).Return(outbound.ReplicaDigest{}, nil).Times(3)
-		m.nodes["b"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).Return(outbound.ReplicaDigest{}, nil).Times(3)
+		m.proposer.EXPECT().Propose(gomock.Any(), gomock.Any(), gomock.Any()).
+			Return(outcome(command.Applied), nil).Times(3)
+		m.nodes["a"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).
+			Return(outbound.ReplicaDigest{}, nil).Times(3)
+		m.nodes["b"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).
+			Return(outbound.ReplicaDigest{}, nil).Times(3)
 		m.nodes["c"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).Times(2).DoAndReturn(
 			func(ctx context.Context, _ shard.ID, _ uint64) (outbound.ReplicaDigest, error) {
 				<-ctx.Done()
@@ -160,7 +168,9 @@ func TestTimedOutNodeIsNotCalledAgain(t *testing.T) {
 			reasons = append(reasons, failures(s)["c"])
 		}
 		slices.Sort(reasons)
-		if want := []string{"no response in time", "no response in time", "the node did not respond before"}; !slices.Equal(reasons, want) {
+		if want := []string{
+			"no response in time", "no response in time", "the node did not respond before",
+		}; !slices.Equal(reasons, want) {
 			t.Errorf("node c: %q, want %q", reasons, want)
 		}
 	})
@@ -200,7 +210,8 @@ func TestEveryNodeFlushesAlthoughOneFails(t *testing.T) {
 	m.nodes["c"].EXPECT().Flush(gomock.Any()).Return(context.DeadlineExceeded)
 	err := v.Flush(t.Context())
 	wantCode(t, err, "not_flushed")
-	if want := "nodes that did not flush: a (the disk is full), c (no response in time); what they hold stays in their logs; try again"; fault.From(err).Message() != want || !errors.Is(err, full) {
+	if want := "nodes that did not flush: a (the disk is full), c (no response in time); " +
+		"what they hold stays in their logs; try again"; fault.From(err).Message() != want || !errors.Is(err, full) {
 		t.Errorf("Flush=%q, want %q", fault.From(err).Message(), want)
 	}
 }

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// clockTrusted is how far a node's clock may be from the cluster time and still count. Cluster time is less exact than
-	// clocks that are right: it comes with messages that may wait.
+	// clockTrusted is how far a node's clock may be from the cluster time and still count. Cluster time is less exact
+	// than clocks that are right: it comes with messages that may wait.
 	clockTrusted = metric.Timestamp(time.Second / time.Microsecond)
 	// compareInterval is how often a node compares its clock with the cluster time. It also does when the clock has
 	// jumped, and until it knows the cluster time.

@@ -12,13 +12,15 @@ import (
 var errUnconfirmed = fault.New(fault.Conflict, "time_not_confirmed",
 	"the cluster's clocks do not show this time any more, or its leader runs an older version; look at the time again")
 
-// Confirm makes the retention time what an operator has confirmed. When it returns nil, this node knows that the leader did.
+// Confirm makes the retention time what an operator has confirmed. When it returns nil, this node knows that the leader
+// did.
 func (h *Heartbeat) Confirm(ctx context.Context, at metric.Timestamp) error {
 	h.mu.Lock()
 	h.mu.confirmed = at
 	h.mu.Unlock()
 	if err := h.Refresh(ctx); err != nil {
-		return fault.Wrap(err, fault.Unavailable, "no_leader", "nobody took the confirmed time, because no node leads the cluster; try again")
+		return fault.Wrap(err, fault.Unavailable, "no_leader",
+			"nobody took the confirmed time, because no node leads the cluster; try again")
 	}
 	if off := h.Retained().At - at; max(off, -off) > metric.Timestamp(confirmMax.Microseconds()) {
 		return errUnconfirmed

@@ -53,9 +53,9 @@ func (h *Heartbeat) Rejection() string {
 // Bypassed implements health.ClusterStatus.
 func (h *Heartbeat) Bypassed() bool { return len(h.Locator.Severed()) > 0 }
 
-// Impeded implements health.ClusterStatus. A shard is impeded if this node does not reach its leader, which others follow.
-// Otherwise one with a voter on this node is impeded if that voter knows no leader, and any other if it has lost its
-// majority, or if this node reaches no other member of the meta group.
+// Impeded implements health.ClusterStatus. A shard is impeded if this node does not reach its leader, which others
+// follow. Otherwise one with a voter on this node is impeded if that voter knows no leader, and any other if it has
+// lost its majority, or if this node reaches no other member of the meta group.
 func (h *Heartbeat) Impeded(own []outbound.ShardStatus) []shard.ID {
 	state := h.View.State()
 	if state == nil {
@@ -135,7 +135,8 @@ func (h *Heartbeat) Overdue() (ids []shard.ID, since time.Time) {
 		if now-r.since <= h.RepairAfter+repairMax {
 			continue
 		}
-		if ids = append(ids, id); since.IsZero() || r.began.Before(since) {
+		ids = append(ids, id)
+		if since.IsZero() || r.began.Before(since) {
 			since = r.began
 		}
 	}

@@ -28,7 +28,8 @@ const (
 	refreshMax = time.Second
 	// failedRoundsMax is how many rounds without a response mean that this node is cut off.
 	failedRoundsMax = 3
-	// timeKept is how long the cluster time keeps advancing while the leader does not know it: a new one has not heard of most nodes yet.
+	// timeKept is how long the cluster time keeps advancing while the leader does not know it: a new one has not heard
+	// of most nodes yet.
 	timeKept = 20 * time.Second
 	// replyMaxAge is how long the leader's last reply is trusted on which nodes are unreachable. An election is
 	// shorter.
@@ -103,9 +104,10 @@ type Heartbeat struct {
 		sync.Mutex
 		silent       []cluster.NodeID // by the leader's last reply
 		failedRounds int              // consecutive rounds in which no other node responded
-		rejection    string           // why the leader or all others reject this node's reports, "" if the leader accepts them
-		confirmed    metric.Timestamp // for the next report, unless it is 0
-		repairs      map[shard.ID]repair
+		// why the leader or all others reject this node's reports, "" if the leader accepts them
+		rejection string
+		confirmed metric.Timestamp // for the next report, unless it is 0
+		repairs   map[shard.ID]repair
 	}
 }
 
@@ -122,14 +124,16 @@ func (h *Heartbeat) Run(ctx context.Context) error {
 		for _, done := range waiting {
 			done <- err
 		}
-		if failed++; err == nil {
+		failed++
+		if err == nil {
 			failed = 0
 		}
 		if failed > electionRounds && ctx.Err() == nil {
 			h.Observer.TaskFailed("report to the meta group's leader", err)
 		}
 		var more bool
-		if waiting, more = h.pause(ctx); !more {
+		waiting, more = h.pause(ctx)
+		if !more {
 			return nil
 		}
 	}
@@ -145,7 +149,8 @@ func (h *Heartbeat) pause(ctx context.Context) (waiting []chan error, more bool)
 		case <-due:
 			return waiting, true
 		case done := <-h.requested:
-			if waiting = append(waiting, done); len(waiting) == 1 {
+			waiting = append(waiting, done)
+			if len(waiting) == 1 {
 				due = h.Timer.After(refreshWait)
 			}
 		}
@@ -224,10 +229,12 @@ func (h *Heartbeat) suspectAll(state *cluster.State) {
 // report describes this node as of now.
 func (h *Heartbeat) report(state *cluster.State) outbound.NodeReport {
 	r := outbound.NodeReport{
-		Node: h.Self.Node, Incarnation: h.Self.Incarnation, Key: h.Self.Key, Role: h.Self.Role, Address: h.address(state),
+		Node: h.Self.Node, Incarnation: h.Self.Incarnation, Key: h.Self.Key, Role: h.Self.Role,
+		Address:     h.address(state),
 		Relocations: h.Locator.Relocations(), Version: h.Version, FormatLevel: meta.FormatLevel(),
-		Epoch: h.Sync.Stored(), Settled: h.Leadership.Settled(), Shards: h.Replicas.Shards(), DiskFree: h.Host.DiskFree(),
-		Witness: h.Witness.Seen(), Confirmed: h.takeConfirmed(), Setup: h.Host.Setup(),
+		Epoch: h.Sync.Stored(), Settled: h.Leadership.Settled(), Shards: h.Replicas.Shards(),
+		DiskFree: h.Host.DiskFree(),
+		Witness:  h.Witness.Seen(), Confirmed: h.takeConfirmed(), Setup: h.Host.Setup(),
 	}
 	// A clock outside the range of timestamps is not reported.
 	r.Clock, _ = metric.TimestampOf(h.Clock.Now())
@@ -257,7 +264,9 @@ func (h *Heartbeat) candidates(state *cluster.State) []cluster.NodeID {
 	return nodes
 }
 
-func (h *Heartbeat) send(ctx context.Context, node cluster.NodeID, report outbound.NodeReport) (outbound.ReportReply, error) {
+func (h *Heartbeat) send(
+	ctx context.Context, node cluster.NodeID, report outbound.NodeReport,
+) (outbound.ReportReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, reportMax)
 	defer cancel()
 	return h.Peers.At(node).Report(ctx, report)
@@ -289,8 +298,8 @@ func (h *Heartbeat) accept(reply outbound.ReportReply) (err error) {
 	return nil
 }
 
-// checkAddress finds out whether the cluster has this node's address, and whether it works. The view must be as new as the
-// leader's reply.
+// checkAddress finds out whether the cluster has this node's address, and whether it works. The view must be as new as
+// the leader's reply.
 func (h *Heartbeat) checkAddress(reply outbound.ReportReply) {
 	self, member := h.View.State().Node(h.Self.Node)
 	if !member {

@@ -33,7 +33,8 @@ func (inSync) Corrupt() []cluster.RaftGroup { return nil }
 func heartbeat(t *testing.T) (*member.Heartbeat, *meta.View, *outboundmock.MockNode) {
 	t.Helper()
 	ctrl := gomock.NewController(t)
-	others, local, shards := outboundmock.NewMockNode(ctrl), outboundmock.NewMockNode(ctrl), outboundmock.NewMockReplication(ctrl)
+	others, local, shards := outboundmock.NewMockNode(ctrl), outboundmock.NewMockNode(ctrl),
+		outboundmock.NewMockReplication(ctrl)
 	local.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{}, outbound.ErrNotProposed).AnyTimes()
 	shards.EXPECT().Shards().Return(nil).AnyTimes()
 	view := meta.NewView(states.New(t, "a", "b", "c"))
@@ -47,13 +48,14 @@ func heartbeat(t *testing.T) (*member.Heartbeat, *meta.View, *outboundmock.MockN
 	return member.NewHeartbeat(member.HeartbeatConfig{
 		Self: member.Identity{Node: states.ID(t, "c"), Incarnation: 1, Address: "c:1"}, View: view, Peers: peers,
 		Replies: member.NewReplies(states.Clock{}, outbound.RetentionTime{}), Replicas: shards, Sync: inSync{view},
-		Leadership: member.NewLeadership(view, nil, nil, nil, nil), Locator: locator, Witness: witness, Host: &states.Host{},
+		Leadership: member.NewLeadership(view, nil, nil, nil, nil), Locator: locator, Witness: witness,
+		Host:  &states.Host{},
 		Clock: states.Clock{}, Timer: states.Clock{},
 	}), view, others
 }
 
-// TestHeartbeatSkipsAMemberThatHangs has one member never respond: the report reaches the leader after the deadline, and
-// the next one goes to the leader at once.
+// TestHeartbeatSkipsAMemberThatHangs has one member never respond: the report reaches the leader after the deadline,
+// and the next one goes to the leader at once.
 func TestHeartbeatSkipsAMemberThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, _, peers := heartbeat(t)
@@ -64,7 +66,8 @@ func TestHeartbeatSkipsAMemberThatHangs(t *testing.T) {
 		}
 		gomock.InOrder(
 			peers.EXPECT().Report(gomock.Any(), gomock.Any()).DoAndReturn(hang),
-			peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{Silent: []cluster.NodeID{a}}, nil).Times(2),
+			peers.EXPECT().Report(gomock.Any(), gomock.Any()).
+				Return(outbound.ReportReply{Silent: []cluster.NodeID{a}}, nil).Times(2),
 		)
 		began := time.Now()
 		if err := h.Round(t.Context()); err != nil || !h.Silent(a) || h.Silent(b) {
@@ -136,7 +139,8 @@ func TestHeartbeatForgetsWhatAFormerLeaderKnew(t *testing.T) {
 		check := func(when string, leader, silentA, silentB bool) {
 			t.Helper()
 			if h.HasLeader() != leader || h.Silent(a) != silentA || h.Silent(b) != silentB || h.Silent(c) {
-				t.Errorf("%s: leader %v; silent: a %v, b %v, c %v", when, h.HasLeader(), h.Silent(a), h.Silent(b), h.Silent(c))
+				t.Errorf("%s: leader %v; silent: a %v, b %v, c %v", when, h.HasLeader(), h.Silent(a), h.Silent(b),
+					h.Silent(c))
 			}
 		}
 		peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{Silent: []cluster.NodeID{b}}, nil)
@@ -207,7 +211,8 @@ func TestHeartbeatIgnoresALateState(t *testing.T) {
 		kind  fault.Kind
 	}{{older, 0}, {[]byte("junk"), fault.Corrupt}} {
 		peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{State: c.reply}, nil)
-		if err := h.Round(t.Context()); (err == nil) != (c.kind == 0) || err != nil && fault.KindOf(err) != c.kind || view.State() != newer {
+		if err := h.Round(t.Context()); (err == nil) != (c.kind == 0) || err != nil && fault.KindOf(err) != c.kind ||
+			view.State() != newer {
 			t.Errorf("Round=%v after %.10s, view at epoch %d", err, c.reply, view.Epoch())
 		}
 	}

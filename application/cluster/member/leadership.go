@@ -48,7 +48,8 @@ type Leadership struct {
 	links    Links
 	timer    outbound.Timer
 	observer outbound.TaskObserver
-	rounds   map[cluster.RaftGroup]int // consecutive rounds in which this node led the settled Raft group; only Round uses it
+	// consecutive rounds in which this node led the settled Raft group; only Round uses it
+	rounds   map[cluster.RaftGroup]int
 	backoff  map[cluster.RaftGroup]int // rounds until the next attempt to hand over; only Round uses it
 	leaders  cluster.LeaderPlan        // of planned; only Round uses both
 	planned  *cluster.State
@@ -61,7 +62,8 @@ type Leadership struct {
 
 // NewLeadership returns a Leadership that begins with Run.
 func NewLeadership(
-	view *meta.View, control outbound.GroupController, links Links, timer outbound.Timer, observer outbound.TaskObserver,
+	view *meta.View, control outbound.GroupController, links Links, timer outbound.Timer,
+	observer outbound.TaskObserver,
 ) *Leadership {
 	l := &Leadership{
 		view: view, control: control, links: links, timer: timer, observer: observer,
@@ -84,8 +86,8 @@ func (l *Leadership) Run(ctx context.Context) error {
 		case <-l.timer.After(l.interval()):
 		}
 	}
-	// The last attempt comes after ctx has ended, for what was transferred to this node at the last moment. Each attempt
-	// takes at most transferMax.
+	// The last attempt comes after ctx has ended, for what was transferred to this node at the last moment. Each
+	// attempt takes at most transferMax.
 	unended := context.WithoutCancel(ctx)
 	for attempt, ended := 0, false; !ended; attempt++ {
 		select {
@@ -93,7 +95,8 @@ func (l *Leadership) Run(ctx context.Context) error {
 			ended = true
 		case <-l.timer.After(transferRetryWait):
 		}
-		l.forEach(func(group cluster.RaftGroup) { _ = l.transfer(unended, group, attempt) }) // TransferAll has logged the errors
+		// TransferAll has logged the errors
+		l.forEach(func(group cluster.RaftGroup) { _ = l.transfer(unended, group, attempt) })
 	}
 	return nil
 }
@@ -164,7 +167,8 @@ func (l *Leadership) step(ctx context.Context, state *cluster.State, group clust
 		if step.Kind != cluster.StepTransfer || l.rounds[group] < transferRoundsMin {
 			return
 		}
-		// Wait again before the next transfer, also if this one fails: a replica that cannot lead returns the Raft group.
+		// Wait again before the next transfer, also if this one fails: a replica that cannot lead returns the Raft
+		// group.
 		l.rounds[group] = 0
 	default:
 		l.setSettled(group, 0)
@@ -297,7 +301,9 @@ func (l *Leadership) transferUntilDone(ctx context.Context, group cluster.RaftGr
 // It does nothing if this node does not lead the group or is its only voter.
 func (l *Leadership) transfer(ctx context.Context, group cluster.RaftGroup, attempt int) error {
 	c, leads := l.control.Configuration(group)
-	others := slices.DeleteFunc(slices.Clone(c.Members), func(m cluster.Member) bool { return m.ID == c.Leader || m.Learner })
+	others := slices.DeleteFunc(slices.Clone(c.Members), func(m cluster.Member) bool {
+		return m.ID == c.Leader || m.Learner
+	})
 	if !leads || len(others) == 0 {
 		return nil
 	}
@@ -305,7 +311,8 @@ func (l *Leadership) transfer(ctx context.Context, group cluster.RaftGroup, atte
 	if len(candidates) == 0 {
 		return errNoSuccessor
 	}
-	return l.change(ctx, group, cluster.Step{Kind: cluster.StepTransfer, Replica: candidates[attempt%len(candidates)].ID})
+	return l.change(ctx, group,
+		cluster.Step{Kind: cluster.StepTransfer, Replica: candidates[attempt%len(candidates)].ID})
 }
 
 var errNoSuccessor = fault.New(fault.Unavailable, "no_successor", "no other replica is active and caught up")

@@ -17,16 +17,19 @@ import (
 )
 
 // leadership returns the Leadership of a node that leads the only shard, with the given configuration, and its errors.
-func leadership(t *testing.T, configuration cluster.Configuration) (*member.Leadership, *outboundmock.MockGroupController, *[]error) {
+func leadership(
+	t *testing.T, configuration cluster.Configuration,
+) (*member.Leadership, *outboundmock.MockGroupController, *[]error) {
 	t.Helper()
 	control := outboundmock.NewMockGroupController(gomock.NewController(t))
 	control.EXPECT().Configuration(cluster.MetaGroup()).Return(cluster.Configuration{}, false).AnyTimes()
 	control.EXPECT().Configuration(cluster.ShardGroup(0)).Return(configuration, true).AnyTimes()
 	failures := &[]error{}
 	view := meta.NewView(states.New(t, "a", "b", "c"))
-	return member.NewLeadership(view, control, states.Cuts{}, states.Clock{}, states.Failures(func(_ string, err error) {
-		*failures = append(*failures, err)
-	})), control, failures
+	return member.NewLeadership(view, control, states.Cuts{}, states.Clock{},
+		states.Failures(func(_ string, err error) {
+			*failures = append(*failures, err)
+		})), control, failures
 }
 
 // hang is a change that does not end before its deadline.
@@ -39,12 +42,15 @@ func hang(ctx context.Context, _ cluster.RaftGroup, _ cluster.Step) error {
 func TestLeadershipRetriesAChangeThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := states.New(t, "a", "b", "c").Shard(0).Replicas[0].ID
-		l, control, failures := leadership(t, cluster.Configuration{Leader: leader, Members: []cluster.Member{{ID: leader, CaughtUp: true, Active: true}}})
+		l, control, failures := leadership(t, cluster.Configuration{
+			Leader: leader, Members: []cluster.Member{{ID: leader, CaughtUp: true, Active: true}},
+		})
 		control.EXPECT().Change(gomock.Any(), cluster.ShardGroup(0), gomock.Any()).DoAndReturn(hang).Times(2)
 		began := time.Now()
 		l.Round(t.Context())
 		l.Round(t.Context())
-		if took := time.Since(began); took != 20*time.Second || len(*failures) != 2 || !errors.Is((*failures)[0], context.DeadlineExceeded) {
+		if took := time.Since(began); took != 20*time.Second || len(*failures) != 2 ||
+			!errors.Is((*failures)[0], context.DeadlineExceeded) {
 			t.Errorf("two rounds took %v with failures %v, want 10 s each and both logged", took, *failures)
 		}
 		if settled := l.Settled(); len(settled) != 0 {
@@ -62,16 +68,18 @@ func TestTransferAllEndsWithItsContext(t *testing.T) {
 		}
 		l, control, failures := leadership(t, cluster.Configuration{Leader: members[0].ID, Members: members})
 		tried := map[cluster.ReplicaID]bool{}
-		control.EXPECT().Change(gomock.Any(), cluster.ShardGroup(0), gomock.Any()).DoAndReturn(func(ctx context.Context, g cluster.RaftGroup, s cluster.Step) error {
-			tried[s.Replica] = true
-			return hang(ctx, g, s)
-		}).MinTimes(2)
+		control.EXPECT().Change(gomock.Any(), cluster.ShardGroup(0), gomock.Any()).
+			DoAndReturn(func(ctx context.Context, g cluster.RaftGroup, s cluster.Step) error {
+				tried[s.Replica] = true
+				return hang(ctx, g, s)
+			}).MinTimes(2)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		began := time.Now()
 		l.TransferAll(ctx)
 		if took := time.Since(began); took != time.Second || len(tried) != 2 || len(*failures) != 1 {
-			t.Errorf("ended after %v, tried %v, failures %v; want 1 s, both others, one failure", took, tried, *failures)
+			t.Errorf("ended after %v, tried %v, failures %v; want 1 s, both others, one failure",
+				took, tried, *failures)
 		}
 	})
 }
@@ -87,7 +95,8 @@ func TestCutOffLeaderHandsOver(t *testing.T) {
 		t.Helper()
 		configuration := cluster.Configuration{Leader: replica(leader)}
 		for _, r := range state.Shard(0).Replicas {
-			configuration.Members = append(configuration.Members, cluster.Member{ID: r.ID, CaughtUp: true, Active: true})
+			configuration.Members = append(configuration.Members,
+				cluster.Member{ID: r.ID, CaughtUp: true, Active: true})
 		}
 		control := outboundmock.NewMockGroupController(gomock.NewController(t))
 		control.EXPECT().Configuration(cluster.MetaGroup()).Return(cluster.Configuration{}, false).AnyTimes()

@@ -31,7 +31,10 @@ type ReplicaSync struct {
 }
 
 // NewReplicaSync returns the ReplicaSync of the node self. It begins with Run.
-func NewReplicaSync(self cluster.NodeID, view *meta.View, replicas outbound.ReplicaManager, store outbound.StateStore, timer outbound.Timer, observer outbound.TaskObserver) *ReplicaSync {
+func NewReplicaSync(
+	self cluster.NodeID, view *meta.View, replicas outbound.ReplicaManager, store outbound.StateStore,
+	timer outbound.Timer, observer outbound.TaskObserver,
+) *ReplicaSync {
 	return &ReplicaSync{self: self, view: view, replicas: replicas, store: store, timer: timer, observer: observer}
 }
 

@@ -28,7 +28,8 @@ func TestReplicaSyncRetriesWhatFailed(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		gomock.InOrder(
-			store.EXPECT().SaveState(gomock.Any()).Return(errDisk), // nothing else happens on a state that is not stored
+			// nothing else happens on a state that is not stored
+			store.EXPECT().SaveState(gomock.Any()).Return(errDisk),
 			store.EXPECT().SaveState(gomock.Any()),
 			replicas.EXPECT().Replicas().Return(map[cluster.RaftGroup]cluster.ReplicaID{stranger: 9}),
 			replicas.EXPECT().Destroy(gomock.Any(), stranger).Return(errDisk),
@@ -36,14 +37,16 @@ func TestReplicaSyncRetriesWhatFailed(t *testing.T) {
 			replicas.EXPECT().Start(gomock.Any(), shard, gomock.Any(), gomock.Any()),
 			replicas.EXPECT().Replicas().Return(map[cluster.RaftGroup]cluster.ReplicaID{}),
 			replicas.EXPECT().Start(gomock.Any(), cluster.MetaGroup(), gomock.Any(), gomock.Any()),
-			replicas.EXPECT().Start(gomock.Any(), shard, gomock.Any(), gomock.Any()).DoAndReturn(func(context.Context, cluster.RaftGroup, cluster.ReplicaID, []cluster.ReplicaID) error {
-				cancel()
-				return nil
-			}),
+			replicas.EXPECT().Start(gomock.Any(), shard, gomock.Any(), gomock.Any()).
+				DoAndReturn(func(context.Context, cluster.RaftGroup, cluster.ReplicaID, []cluster.ReplicaID) error {
+					cancel()
+					return nil
+				}),
 		)
 		var failures []error
 		began := time.Now()
-		s := member.NewReplicaSync(states.ID(t, "a"), view, replicas, store, states.Clock{}, states.Failures(func(_ string, err error) { failures = append(failures, err) }))
+		s := member.NewReplicaSync(states.ID(t, "a"), view, replicas, store, states.Clock{},
+			states.Failures(func(_ string, err error) { failures = append(failures, err) }))
 		if err := s.Run(ctx); err != nil || len(failures) != 2 || time.Since(began) != 2*time.Second {
 			t.Errorf("Run=%v after %v with failures %v, want two, a second apart", err, time.Since(began), failures)
 		}

@@ -35,8 +35,8 @@ func NewReplies(clock outbound.Clock, retention outbound.RetentionTime) *Replies
 	return r
 }
 
-// record stores a reply, and puts its state, if any, into view. It does both under the lock, so that the view is as new as
-// the reply once HasLeader reports it.
+// record stores a reply, and puts its state, if any, into view. It does both under the lock, so that the view is as new
+// as the reply once HasLeader reports it.
 func (r *Replies) record(reply outbound.ReportReply, state *cluster.State, view *meta.View) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -59,7 +59,8 @@ func (r *Replies) HasLeader() bool {
 	return r.mu.replied && r.clock.Monotonic()-r.mu.repliedAt <= replyMaxAge
 }
 
-// Times returns what this node knows of the time. It continues the times that a leader replied last by this node's monotonic clock.
+// Times returns what this node knows of the time. It continues the times that a leader replied last by this node's
+// monotonic clock.
 func (r *Replies) Times() outbound.Times {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// stateFormat is the version of the encoded cluster state. Formats 1 and 2, which release 301cb36 wrote,
-// have fewer fields: format 1 has no retention, and format 2 no epoch of the retention. Both are optional in format 3, too.
+// stateFormat is the version of the encoded cluster state. Formats 1 and 2, which release 301cb36 wrote, have fewer
+// fields: format 1 has no retention, and format 2 no epoch of the retention. Both are optional in format 3, too.
 const stateFormat = 3
 
 // stateRecord is the encoded state. It is JSON, because it is small, rarely written, and read by people when
@@ -73,7 +73,9 @@ func EncodeState(s *cluster.State) ([]byte, error) {
 		record.Retention = retentionToRecord(r.Retention)
 	}
 	if r.Keys.Epoch > 0 {
-		record.Keys = &keysRecord{Current: keyToBytes(r.Keys.Current), Next: keyToBytes(r.Keys.Next), Epoch: r.Keys.Epoch}
+		record.Keys = &keysRecord{
+			Current: keyToBytes(r.Keys.Current), Next: keyToBytes(r.Keys.Next), Epoch: r.Keys.Epoch,
+		}
 	}
 	for _, d := range r.Documents {
 		record.Documents = append(record.Documents, documentRecord(d))
@@ -91,8 +93,10 @@ func DecodeState(data []byte) (*cluster.State, error) {
 	if err := json.Unmarshal(data, &record); err != nil {
 		return nil, fault.Wrap(err, fault.Corrupt, "invalid_cluster_state", "decode cluster state")
 	}
-	if record.Format < 1 || record.Format > stateFormat || record.ShardMapVersion < 1 || record.ShardMapVersion > shard.MapVersion {
-		return nil, fault.Newf(fault.Corrupt, "unknown_format", "cluster state has format %d with shard map %d; this version reads up to %d with up to %d",
+	if record.Format < 1 || record.Format > stateFormat || record.ShardMapVersion < 1 ||
+		record.ShardMapVersion > shard.MapVersion {
+		return nil, fault.Newf(fault.Corrupt, "unknown_format",
+			"cluster state has format %d with shard map %d; this version reads up to %d with up to %d",
 			record.Format, record.ShardMapVersion, stateFormat, shard.MapVersion)
 	}
 	if err := checkLevel(record.FormatLevel); err != nil {
@@ -114,8 +118,10 @@ func (record stateRecord) restore() (cluster.Record, error) {
 		return cluster.Record{}, err
 	}
 	r := cluster.Record{
-		Blueprint: cluster.Blueprint{ClusterID: record.ClusterID, Shards: shards, ReplicationFactor: record.ReplicationFactor},
-		Epoch:     record.Epoch, NextReplica: record.NextReplica, Meta: record.Meta, Shards: record.Placements,
+		Blueprint: cluster.Blueprint{
+			ClusterID: record.ClusterID, Shards: shards, ReplicationFactor: record.ReplicationFactor,
+		},
+		Epoch: record.Epoch, NextReplica: record.NextReplica, Meta: record.Meta, Shards: record.Placements,
 		FormatLevel: record.FormatLevel,
 	}
 	for _, n := range record.Nodes {
@@ -161,7 +167,8 @@ func keyFromBytes[Key ~[32]byte](data []byte) (key Key, err error) {
 
 func nodeToRecord(n cluster.Node) nodeRecord {
 	return nodeRecord{
-		ID: n.ID(), Role: n.Role(), Address: n.Address(), Incarnation: n.Incarnation(), Key: keyToBytes(n.Key()), Draining: n.Draining(),
+		ID: n.ID(), Role: n.Role(), Address: n.Address(), Incarnation: n.Incarnation(), Key: keyToBytes(n.Key()),
+		Draining: n.Draining(),
 	}
 }
 

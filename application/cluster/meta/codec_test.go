@@ -45,7 +45,8 @@ func state(t *testing.T) *cluster.State {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := cluster.NewState(cluster.Blueprint{ClusterID: "c1", Shards: m, ReplicationFactor: 3}, []cluster.Node{node(t, "node-1", cluster.Embedded)}, 1)
+	s, err := cluster.NewState(cluster.Blueprint{ClusterID: "c1", Shards: m, ReplicationFactor: 3},
+		[]cluster.Node{node(t, "node-1", cluster.Embedded)}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +64,9 @@ func encode(t *testing.T, s *cluster.State) []byte {
 
 // policy keeps samples for 30 days, but debug_* for 7 days and keep_* for ever.
 func policy() metric.RetentionPolicy {
-	return metric.RetentionPolicy{Default: 720 * time.Hour, Rules: []metric.RetentionRule{{Pattern: "debug_*", Keep: 168 * time.Hour}, {Pattern: "keep_*"}}}
+	return metric.RetentionPolicy{Default: 720 * time.Hour, Rules: []metric.RetentionRule{
+		{Pattern: "debug_*", Keep: 168 * time.Hour}, {Pattern: "keep_*"},
+	}}
 }
 
 func TestStateKeepsItsEncoding(t *testing.T) {
@@ -71,13 +74,18 @@ func TestStateKeepsItsEncoding(t *testing.T) {
 	err := errors.Join(s.SetRetention(policy()), s.SetFormatLevel(2), s.BeginKeyChange(cluster.SharedKey{1}))
 	err = errors.Join(err, s.EndKeyChange(s.Keys().Epoch), s.BeginKeyChange(cluster.SharedKey{2}))
 	// A replica moves from a node that is being removed.
-	err = errors.Join(err, s.AddNode(node(t, "node-2", cluster.Worker).WithKey(cluster.NodeKey{3})), s.SetDraining(nodeID(t, "node-1"), true))
-	move := cluster.Move{Group: cluster.ShardGroup(0), From: nodeID(t, "node-1"), To: nodeID(t, "node-2"), Epoch: s.Shard(0).Epoch}
+	err = errors.Join(err, s.AddNode(node(t, "node-2", cluster.Worker).WithKey(cluster.NodeKey{3})),
+		s.SetDraining(nodeID(t, "node-1"), true))
+	move := cluster.Move{
+		Group: cluster.ShardGroup(0), From: nodeID(t, "node-1"), To: nodeID(t, "node-2"), Epoch: s.Shard(0).Epoch,
+	}
 	if err = errors.Join(err, s.Apply(move)); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"b", "a"} {
-		if err := s.PutConfigObject(cluster.ConfigObject{Kind: "note", Name: name, Content: []byte{0x1f, 0x8b}}); err != nil {
+		if err := s.PutConfigObject(cluster.ConfigObject{
+			Kind: "note", Name: name, Content: []byte{0x1f, 0x8b},
+		}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -98,15 +106,16 @@ func TestStateKeepsItsEncoding(t *testing.T) {
 	}
 }
 
-// TestDecodeStateReadsOlderFormats reads what release 301cb36 wrote, without and with a retention, and what 03c388b wrote
-// after the key had been changed.
+// TestDecodeStateReadsOlderFormats reads what release 301cb36 wrote, without and with a retention, and what 03c388b
+// wrote after the key had been changed.
 func TestDecodeStateReadsOlderFormats(t *testing.T) {
 	for file, c := range map[string]struct {
 		keep  string
 		level cluster.FormatLevel
 		key   byte // the first of the key in the state
 	}{
-		"state-1.json": {level: 1}, "state-2.json": {"30d,debug_*=7d,keep_*=0", 1, 0}, "state-3.json": {"0,old_*=7300d", 2, 0x8c},
+		"state-1.json": {level: 1}, "state-2.json": {"30d,debug_*=7d,keep_*=0", 1, 0},
+		"state-3.json": {"0,old_*=7300d", 2, 0x8c},
 	} {
 		want, err := metric.ParseRetentionPolicy("RETENTION", c.keep)
 		if err != nil {
@@ -125,7 +134,8 @@ func TestDecodeStateReadsOlderFormats(t *testing.T) {
 			t.Errorf("%s: encoded and decoded as %+v, %v\nwant %+v with retention %v", file, again, err, decoded, want)
 		}
 		if level, keys := decoded.FormatLevel(), decoded.Keys(); level != c.level || keys.Current[0] != c.key {
-			t.Errorf("%s: format level %d and keys %x, want %d and one that begins with %x", file, level, keys, c.level, c.key)
+			t.Errorf("%s: format level %d and keys %x, want %d and one that begins with %x",
+				file, level, keys, c.level, c.key)
 		}
 	}
 }
@@ -152,7 +162,8 @@ func TestDecodeStateRejectsCorruption(t *testing.T) {
 		if corrupt == valid {
 			t.Fatalf("%s: the state does not contain %s", c.name, c.old)
 		}
-		if _, err := meta.DecodeState([]byte(corrupt)); fault.KindOf(err) != fault.Corrupt || fault.From(err).Code() != c.code {
+		if _, err := meta.DecodeState([]byte(corrupt)); fault.KindOf(err) != fault.Corrupt ||
+			fault.From(err).Code() != c.code {
 			t.Errorf("%s: %v, want %s", c.name, err, c.code)
 		}
 	}
@@ -165,17 +176,33 @@ func TestCommandsKeepTheirEncoding(t *testing.T) {
 		command meta.Command
 		encoded string
 	}{
-		{meta.Command{Join: &joining}, `{"format":1,"join":{"id":"node-1","role":"worker","address":"127.0.0.1:8080","incarnation":7,"draining":true}}`},
-		{meta.Command{Drain: &meta.DrainCommand{Node: a, Draining: true}}, `{"format":1,"drain":{"node":"node-1","draining":true}}`},
+		{meta.Command{
+			Join: &joining,
+		}, `{"format":1,"join":{"id":"node-1","role":"worker","address":"127.0.0.1:8080","incarnation":7,"draining":true}}`},
+		{meta.Command{
+			Drain: &meta.DrainCommand{Node: a, Draining: true},
+		}, `{"format":1,"drain":{"node":"node-1","draining":true}}`},
 		{meta.Command{Drain: &meta.DrainCommand{Node: a}}, `{"format":1,"drain":{"node":"node-1","draining":false}}`},
 		{meta.Command{Remove: a}, `{"format":1,"remove":"node-1"}`},
-		{meta.Command{Move: &cluster.Move{Group: cluster.MetaGroup(), To: b, Epoch: 4}}, `{"format":1,"move":{"group":{"meta":true,"shard":0},"to":"node-2","epoch":4}}`},
-		{meta.Command{Move: &cluster.Move{Group: cluster.ShardGroup(3), From: a, To: b, Epoch: 5}}, `{"format":1,"move":{"group":{"shard":3},"from":"node-1","to":"node-2","epoch":5}}`},
-		{meta.Command{Move: &cluster.Move{From: a, Epoch: 5}}, `{"format":1,"move":{"group":{"shard":0},"from":"node-1","epoch":5}}`},
-		{meta.Command{Settle: &meta.SettleCommand{Group: cluster.ShardGroup(3), Epoch: 6}}, `{"format":1,"settle":{"group":{"shard":3},"epoch":6}}`},
-		{meta.Command{Retention: &retention}, `{"format":1,"retention":{"default_hours":720,"rules":[{"metric":"debug_*","hours":168},{"metric":"keep_*"}]}}`},
+		{meta.Command{
+			Move: &cluster.Move{Group: cluster.MetaGroup(), To: b, Epoch: 4},
+		}, `{"format":1,"move":{"group":{"meta":true,"shard":0},"to":"node-2","epoch":4}}`},
+		{meta.Command{
+			Move: &cluster.Move{Group: cluster.ShardGroup(3), From: a, To: b, Epoch: 5},
+		}, `{"format":1,"move":{"group":{"shard":3},"from":"node-1","to":"node-2","epoch":5}}`},
+		{meta.Command{Move: &cluster.Move{
+			From: a, Epoch: 5,
+		}}, `{"format":1,"move":{"group":{"shard":0},"from":"node-1","epoch":5}}`},
+		{meta.Command{
+			Settle: &meta.SettleCommand{Group: cluster.ShardGroup(3), Epoch: 6},
+		}, `{"format":1,"settle":{"group":{"shard":3},"epoch":6}}`},
+		{meta.Command{
+			Retention: &retention,
+		}, `{"format":1,"retention":{"default_hours":720,"rules":[{"metric":"debug_*","hours":168},{"metric":"keep_*"}]}}`},
 		{meta.Command{Retention: &metric.RetentionPolicy{}}, `{"format":1,"retention":{}}`},
-		{meta.Command{NextKey: cluster.SharedKey{1}}, `{"format":1,"next_key":"AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="}`},
+		{meta.Command{
+			NextKey: cluster.SharedKey{1},
+		}, `{"format":1,"next_key":"AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="}`},
 		{meta.Command{KeyChanged: 7}, `{"format":1,"key_changed":7}`},
 		{meta.Command{FormatLevel: 2}, `{"format":1,"format_level":2}`},
 	} {
@@ -188,7 +215,10 @@ func TestCommandsKeepTheirEncoding(t *testing.T) {
 			t.Errorf("%s decoded as %+v, %v", c.encoded, decoded, err)
 		}
 	}
-	for _, invalid := range []string{`junk`, `{"format":2}`, `{"format":1,"remove":"no de"}`, `{"format":1,"join":{"id":"a"}}`, `{"format":1,"retention":{"default_hours":-1}}`} {
+	for _, invalid := range []string{
+		`junk`, `{"format":2}`, `{"format":1,"remove":"no de"}`, `{"format":1,"join":{"id":"a"}}`,
+		`{"format":1,"retention":{"default_hours":-1}}`,
+	} {
 		if c, err := meta.DecodeCommand([]byte(invalid)); fault.KindOf(err) != fault.Invalid {
 			t.Errorf("%s decoded as %+v, %v", invalid, c, err)
 		}

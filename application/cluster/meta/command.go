@@ -87,15 +87,17 @@ func EncodeCommand(c Command) ([]byte, error) {
 func DecodeCommand(data []byte) (Command, error) {
 	var r commandRecord
 	if err := json.Unmarshal(data, &r); err != nil || r.Format != commandFormat {
-		return Command{}, fault.Newf(fault.Invalid, "unknown_format", "meta command has format %d; this version reads %d", r.Format, commandFormat).WithCause(err)
+		return Command{}, fault.Newf(fault.Invalid, "unknown_format",
+			"meta command has format %d; this version reads %d", r.Format, commandFormat).WithCause(err)
 	}
 	next, err := keyFromBytes[cluster.SharedKey](r.NextKey)
 	if err != nil {
 		return Command{}, err
 	}
 	c := Command{
-		Drain: r.Drain, Remove: r.Remove, Move: r.Move, Settle: r.Settle, NextKey: next, KeyChanged: r.KeyChanged, FormatLevel: r.FormatLevel,
-		Document: (*cluster.ConfigObject)(r.Document), NoDocument: (*cluster.ConfigObject)(r.NoDocument),
+		Drain: r.Drain, Remove: r.Remove, Move: r.Move, Settle: r.Settle, NextKey: next, KeyChanged: r.KeyChanged,
+		FormatLevel: r.FormatLevel,
+		Document:    (*cluster.ConfigObject)(r.Document), NoDocument: (*cluster.ConfigObject)(r.NoDocument),
 	}
 	if r.Join != nil {
 		n, err := r.Join.node()
@@ -156,8 +158,8 @@ type outcomeRecord struct {
 	Epoch   uint64 `json:"epoch,omitempty"` // of the state after the command; missing: unknown
 }
 
-// encodeOutcome encodes the result of a command: nil if it was applied, else why it was rejected. epoch is that of the state
-// afterwards.
+// encodeOutcome encodes the result of a command: nil if it was applied, else why it was rejected. epoch is that of the
+// state afterwards.
 func encodeOutcome(err error, epoch uint64) ([]byte, error) {
 	r := outcomeRecord{Format: commandFormat, Epoch: epoch}
 	if f := fault.From(err); f != nil {
@@ -176,8 +178,8 @@ func DecodeOutcome(data []byte) error {
 	return err
 }
 
-// DecodeOutcomeEpoch is DecodeOutcome with the epoch of the state after the command. It is 0 if the node that led the meta group
-// runs release 03c388b or older.
+// DecodeOutcomeEpoch is DecodeOutcome with the epoch of the state after the command. It is 0 if the node that led the
+// meta group runs release 03c388b or older.
 func DecodeOutcomeEpoch(data []byte) (uint64, error) {
 	var r outcomeRecord
 	if err := json.Unmarshal(data, &r); err != nil {

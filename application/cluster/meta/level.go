@@ -7,13 +7,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// supported is the highest format level that this version reads and writes. It is a string, so that `make test-upgrade` can
-// build a version of the next level with the linker's option -X. CONTRIBUTING.md, "A new format", says when to raise it.
+// supported is the highest format level that this version reads and writes. It is a string, so that `make test-upgrade`
+// can build a version of the next level with the linker's option -X. CONTRIBUTING.md, "A new format", says when to
+// raise it.
 var supported = "4"
 
 // ErrNoDocumentsYet rejects documents while nodes of an earlier release may run, which would lose them.
 var ErrNoDocumentsYet = fault.New(fault.Conflict, "upgrade_needed",
-	"the cluster still writes the formats of an earlier release, which cannot keep this; once all nodes run this version, send POST /cluster/upgrade")
+	"the cluster still writes the formats of an earlier release, which cannot keep this; "+
+		"once all nodes run this version, send POST /cluster/upgrade")
 
 // FormatLevel returns the highest format level that this version reads and writes.
 func FormatLevel() cluster.FormatLevel {
@@ -30,5 +32,6 @@ func checkLevel(level cluster.FormatLevel) error {
 		return nil
 	}
 	return fault.Newf(fault.Corrupt, "unknown_format",
-		"the cluster was upgraded to format level %d, and this version reads levels up to %d; start a newer version", level, FormatLevel())
+		"the cluster was upgraded to format level %d, and this version reads levels up to %d; start a newer version",
+		level, FormatLevel())
 }

@@ -15,7 +15,8 @@ import (
 var _ inbound.MetaApplier = (*Machine)(nil)
 
 // Machine is the state machine of this node's meta group replica. It saves the whole state after each batch of entries,
-// because changes are rare and small. Only on a full disk it goes ahead of what is saved. Calls of ApplyMeta and Install must be serial. Applied may be called concurrently.
+// because changes are rare and small. Only on a full disk it goes ahead of what is saved. Calls of ApplyMeta and
+// Install must be serial. Applied may be called concurrently.
 type Machine struct {
 	view      *View
 	store     outbound.StateStore
@@ -27,10 +28,12 @@ type Machine struct {
 	}
 }
 
-// NewMachine returns a machine that continues from applied. applied.Machine is the encoded state that LoadMeta returned, or
-// the one that the cluster was founded with. It is nil on a node that joined the meta group later: such a node receives its
-// state by Install before any entries.
-func NewMachine(applied outbound.AppliedState, view *View, store outbound.StateStore, truncator outbound.MetaGroup) (*Machine, error) {
+// NewMachine returns a machine that continues from applied. applied.Machine is the encoded state that LoadMeta
+// returned, or the one that the cluster was founded with. It is nil on a node that joined the meta group later: such a
+// node receives its state by Install before any entries.
+func NewMachine(
+	applied outbound.AppliedState, view *View, store outbound.StateStore, truncator outbound.MetaGroup,
+) (*Machine, error) {
 	m := &Machine{view: view, store: store, truncator: truncator}
 	if applied.Machine == nil {
 		return m, nil

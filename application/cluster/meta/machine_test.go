@@ -27,7 +27,9 @@ func drain(t *testing.T, index uint64) inbound.Entry {
 	return inbound.Entry{Index: index, Term: 1, Commands: [][]byte{data}}
 }
 
-func machine(t *testing.T, applied outbound.AppliedState, view *meta.View) (*meta.Machine, *outboundmock.MockStateStore, *outboundmock.MockMetaGroup) {
+func machine(
+	t *testing.T, applied outbound.AppliedState, view *meta.View,
+) (*meta.Machine, *outboundmock.MockStateStore, *outboundmock.MockMetaGroup) {
 	t.Helper()
 	ctrl := gomock.NewController(t)
 	store, truncator := outboundmock.NewMockStateStore(ctrl), outboundmock.NewMockMetaGroup(ctrl)
@@ -50,15 +52,17 @@ func TestMachineAppliesNothingThatItCannotSave(t *testing.T) {
 		t.Fatalf("applied with %v, want the store's error", err)
 	}
 	if view.State().Epoch() != before || m.Applied().Index != 0 {
-		t.Fatalf("the view is at epoch %d and the machine at index %d after a failed save", view.State().Epoch(), m.Applied().Index)
+		t.Fatalf("the view is at epoch %d and the machine at index %d after a failed save",
+			view.State().Epoch(), m.Applied().Index)
 	}
 	gomock.InOrder(
-		store.EXPECT().SaveMeta(gomock.Any(), gomock.Any()).DoAndReturn(func(context.Context, outbound.AppliedState) error {
-			if view.State().Epoch() != before {
-				t.Error("the view shows a state that is not saved")
-			}
-			return nil
-		}),
+		store.EXPECT().SaveMeta(gomock.Any(), gomock.Any()).
+			DoAndReturn(func(context.Context, outbound.AppliedState) error {
+				if view.State().Epoch() != before {
+					t.Error("the view shows a state that is not saved")
+				}
+				return nil
+			}),
 		truncator.EXPECT().DurableMeta(uint64(1)),
 	)
 	outcomes, err := m.ApplyMeta(t.Context(), entries)
@@ -67,14 +71,17 @@ func TestMachineAppliesNothingThatItCannotSave(t *testing.T) {
 	}
 }
 
-// TestMachineGoesOnWithAFullDisk: a shorter retention frees space, so it has to work without any. The log keeps what is not saved.
+// TestMachineGoesOnWithAFullDisk: a shorter retention frees space, so it has to work without any. The log keeps what is
+// not saved.
 func TestMachineGoesOnWithAFullDisk(t *testing.T) {
 	view := meta.NewView(nil)
 	m, store, truncator := machine(t, outbound.AppliedState{Machine: encode(t, state(t))}, view)
 	before := view.State().Epoch()
-	store.EXPECT().SaveMeta(gomock.Any(), gomock.Any()).Return(fault.New(fault.DiskFull, "disk_full", "full")) // and nothing is truncated
+	// and nothing is truncated
+	store.EXPECT().SaveMeta(gomock.Any(), gomock.Any()).Return(fault.New(fault.DiskFull, "disk_full", "full"))
 	outcomes, err := m.ApplyMeta(t.Context(), []inbound.Entry{drain(t, 1)})
-	if err != nil || meta.DecodeOutcome(outcomes[0]) != nil || view.State().Epoch() != before+1 || m.Applied().Index != 1 {
+	if err != nil || meta.DecodeOutcome(outcomes[0]) != nil || view.State().Epoch() != before+1 ||
+		m.Applied().Index != 1 {
 		t.Fatalf("on a full disk: outcomes %q, %v, epoch %d", outcomes, err, view.State().Epoch())
 	}
 	store.EXPECT().SaveMeta(gomock.Any(), gomock.Any()).Return(nil)
@@ -84,7 +91,8 @@ func TestMachineGoesOnWithAFullDisk(t *testing.T) {
 	}
 }
 
-// TestDocumentsWaitForTheUpgrade: a node of an earlier release takes the command for an empty one, and so must this one.
+// TestDocumentsWaitForTheUpgrade: a node of an earlier release takes the command for an empty one, and so must this
+// one.
 func TestDocumentsWaitForTheUpgrade(t *testing.T) {
 	view := meta.NewView(nil)
 	m, store, truncator := machine(t, outbound.AppliedState{Machine: encode(t, state(t))}, view)
@@ -120,7 +128,8 @@ func TestMachineNeedsASnapshotBeforeEntries(t *testing.T) {
 		t.Fatal("entries were applied to no state")
 	}
 	snapshot := outbound.AppliedState{Index: 4, Machine: encode(t, state(t))}
-	if err := m.Install(t.Context(), outbound.AppliedState{Machine: []byte("junk")}); fault.KindOf(err) != fault.Corrupt {
+	if err := m.Install(t.Context(),
+		outbound.AppliedState{Machine: []byte("junk")}); fault.KindOf(err) != fault.Corrupt {
 		t.Fatalf("a corrupt snapshot was installed: %v", err)
 	}
 	store.EXPECT().SaveMeta(gomock.Any(), snapshot).Return(errDisk)
@@ -134,7 +143,8 @@ func TestMachineNeedsASnapshotBeforeEntries(t *testing.T) {
 }
 
 func TestMachineRejectsACorruptState(t *testing.T) {
-	if _, err := meta.NewMachine(outbound.AppliedState{Machine: []byte("junk")}, meta.NewView(nil), nil, nil); fault.KindOf(err) != fault.Corrupt {
+	if _, err := meta.NewMachine(outbound.AppliedState{Machine: []byte("junk")}, meta.NewView(nil), nil,
+		nil); fault.KindOf(err) != fault.Corrupt {
 		t.Fatalf("started on junk: %v", err)
 	}
 }

@@ -9,7 +9,8 @@ import (
 
 // retentionRecord is the encoded retention policy in the cluster state and in commands.
 type retentionRecord struct {
-	Epoch        uint64                `json:"epoch,omitempty"`         // the epoch of the state in which it was set; not in commands
+	// the epoch of the state in which it was set; not in commands
+	Epoch        uint64                `json:"epoch,omitempty"`
 	DefaultHours int64                 `json:"default_hours,omitempty"` // 0: forever
 	Rules        []retentionRuleRecord `json:"rules,omitempty"`
 }

@@ -1,7 +1,7 @@
 // Package meta replicates the cluster state in the meta group.
 //
-// A change of the state is a Command. It is encoded and proposed to the meta group's leader (by packages lead and admin).
-// Machine applies it on every member of the meta group and saves the new state.
+// A change of the state is a Command. It is encoded and proposed to the meta group's leader (by packages lead and
+// admin). Machine applies it on every member of the meta group and saves the new state.
 //
 // View is this node's copy of the newest state, which all other packages read. Machine updates it on the members of the
 // meta group. On other nodes the replies to heartbeats do (package member).
@@ -18,10 +18,11 @@ import (
 )
 
 // ErrNotAdopted is the error of a node that has no cluster state yet.
-var ErrNotAdopted = fault.New(fault.Unavailable, "not_adopted", "this node belongs to no cluster yet; see /health for what it waits for")
+var ErrNotAdopted = fault.New(fault.Unavailable, "not_adopted",
+	"this node belongs to no cluster yet; see /health for what it waits for")
 
-// View is this node's copy of the cluster state. It never returns to an older state, and the states that it returns never
-// change. It is safe for concurrent use.
+// View is this node's copy of the cluster state. It never returns to an older state, and the states that it returns
+// never change. It is safe for concurrent use.
 type View struct {
 	mu struct {
 		sync.Mutex
@@ -83,15 +84,16 @@ func (v *View) Epoch() uint64 {
 	return 0
 }
 
-// Changed returns a channel that is closed at the next change of the state. To miss no change, call Changed before State.
+// Changed returns a channel that is closed at the next change of the state. To miss no change, call Changed before
+// State.
 func (v *View) Changed() <-chan struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.mu.changed
 }
 
-// Update sets the state if it is newer than the present one, and reports whether it was. The caller must not change state
-// afterwards.
+// Update sets the state if it is newer than the present one, and reports whether it was. The caller must not change
+// state afterwards.
 func (v *View) Update(state *cluster.State) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -104,8 +106,8 @@ func (v *View) Update(state *cluster.State) bool {
 	return true
 }
 
-// StoredState returns the newest cluster state that a node has stored: the one that its cluster was founded with, or what
-// read returns, which is nil if the node has stored no other.
+// StoredState returns the newest cluster state that a node has stored: the one that its cluster was founded with, or
+// what read returns, which is nil if the node has stored no other.
 func StoredState(founding []byte, read func() ([]byte, error)) (*cluster.State, error) {
 	state, err := DecodeState(founding)
 	if err != nil {

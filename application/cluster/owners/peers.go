@@ -25,7 +25,8 @@ type peer struct {
 	response []ownership.Relayed
 	// report is the newest report of the peer from any source, or nil.
 	report *ownership.Report
-	// exclusive is the part of report that no live node has had since the peer went down. It is nil while the peer is up.
+	// exclusive is the part of report that no live node has had since the peer went down. It is nil while the peer is
+	// up.
 	exclusive *ownership.Report
 	// cut is the published state of the link. observed is its state since the monotonic time observedAt.
 	cut, observed bool
@@ -41,7 +42,8 @@ func (p *peer) relayed(id cluster.NodeID) (_ ownership.Relayed, found bool) {
 	return p.response[i], true
 }
 
-// reaches reports whether the peer has responded and has a working link to a node. A legacy peer is assumed to have one.
+// reaches reports whether the peer has responded and has a working link to a node. A legacy peer is assumed to have
+// one.
 func (p *peer) reaches(id cluster.NodeID) bool {
 	r, _ := p.relayed(id)
 	return r.Current || p.response != nil && p.report != nil && p.report.Legacy
@@ -156,7 +158,8 @@ func (t *Tracker) collect(members []cluster.Node, now time.Duration) (all owners
 		switch {
 		case p.report == nil:
 			all.Unknown++
-		case reached || t.mu.followed[n.ID()] && p.exclusive == nil: // a slow response does not take a leader's tasks away
+			// a slow response does not take a leader's tasks away
+		case reached || t.mu.followed[n.ID()] && p.exclusive == nil:
 			p.exclusive = nil
 			all.Live = append(all.Live, *p.report)
 		default:

@@ -26,7 +26,9 @@ func (t *Tracker) TryNotifying(ctx context.Context) (results []notification.Resp
 	if err != nil {
 		return nil, err
 	}
-	gaps := slices.DeleteFunc(t.View().Gaps(), func(g ownership.Gap) bool { return g.Tasks[ownership.AlertingGroup] == 0 })
+	gaps := slices.DeleteFunc(t.View().Gaps(), func(g ownership.Gap) bool {
+		return g.Tasks[ownership.AlertingGroup] == 0
+	})
 	if len(gaps) > 0 {
 		unassigned := fault.New(fault.Unavailable, "monitoring_unassigned", health.Unassigned(gaps))
 		results = append(results, notification.Response{Receiver: "the cluster", Err: unassigned})

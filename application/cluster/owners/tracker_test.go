@@ -156,7 +156,9 @@ func (l link) Ownership(ctx context.Context, known []uint64) (reports []ownershi
 		<-ctx.Done()
 		return nil, ctx.Err()
 	case legacy:
-		return []ownership.Relayed{{Report: ownership.Report{Node: states.ID(w.t, l.to), Legacy: true}, Current: true}}, nil
+		return []ownership.Relayed{
+			{Report: ownership.Report{Node: states.ID(w.t, l.to), Legacy: true}, Current: true},
+		}, nil
 	}
 	reports = to.Reports(known)
 	w.mu.Lock()
@@ -274,7 +276,8 @@ func TestTestAlertTakesThePathOfAlerts(t *testing.T) {
 			if err != nil {
 				got = err.Error()
 			}
-			if !slices.Equal(w.tested, strings.Fields(wantPath)) || !strings.Contains(got, wantErrors) || (got == "") != (wantErrors == "") {
+			if !slices.Equal(w.tested, strings.Fields(wantPath)) || !strings.Contains(got, wantErrors) ||
+				(got == "") != (wantErrors == "") {
 				t.Errorf("sent from %v with errors %q, want %s with %q", w.tested, got, wantPath, wantErrors)
 			}
 		}

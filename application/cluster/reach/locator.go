@@ -1,9 +1,10 @@
 // Package reach finds members of the cluster whose address has changed.
 //
-// The cluster state has one address for each node. A node that moved reports its new address to the meta group's leader.
-// But if most nodes moved, none of them reaches a leader, and the state cannot be changed. Locator therefore remembers other
-// addresses at which a member may respond, and uses one of them while the address in the state does not work. The other end
-// of each link proves that it is the expected member of this cluster. So a wrong address costs time, but no safety.
+// The cluster state has one address for each node. A node that moved reports its new address to the meta group's
+// leader. But if most nodes moved, none of them reaches a leader, and the state cannot be changed. Locator therefore
+// remembers other addresses at which a member may respond, and uses one of them while the address in the state does not
+// work. The other end of each link proves that it is the expected member of this cluster. So a wrong address costs
+// time, but no safety.
 package reach
 
 import (
@@ -89,8 +90,8 @@ func New(c Config) *Locator {
 	return l
 }
 
-// Connect supplies what Run, Round, Report and Clocks need. It is not part of New, because the connections to other nodes
-// that these use depend on Address and Suspect.
+// Connect supplies what Run, Round, Report and Clocks need. It is not part of New, because the connections to other
+// nodes that these use depend on Address and Suspect.
 func (l *Locator) Connect(prober outbound.MemberProber, peers outbound.Peers, leader Leader) {
 	l.prober, l.peers, l.leader = prober, peers, leader
 }
@@ -124,8 +125,8 @@ func (l *Locator) Learn(id cluster.NodeID, address string) {
 	p.learnt = p.learnt[:min(len(p.learnt), learntMax)]
 }
 
-// LearnFromLink remembers where a member may be reachable that has connected to this node from the address remote: at the
-// address that it names, and at remote's host with the named port.
+// LearnFromLink remembers where a member may be reachable that has connected to this node from the address remote: at
+// the address that it names, and at remote's host with the named port.
 func (l *Locator) LearnFromLink(node cluster.Node, remote string) {
 	host, _, errRemote := net.SplitHostPort(remote)
 	_, port, errNamed := net.SplitHostPort(node.Address())
@@ -166,7 +167,8 @@ func (l *Locator) Failure(id cluster.NodeID) error {
 	return nil
 }
 
-// Relocations returns the nodes that this one reaches only at other addresses than those in the cluster state, ascending.
+// Relocations returns the nodes that this one reaches only at other addresses than those in the cluster state,
+// ascending.
 func (l *Locator) Relocations() []outbound.Relocation {
 	l.mu.Lock()
 	defer l.mu.Unlock()

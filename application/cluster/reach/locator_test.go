@@ -42,7 +42,8 @@ func newRig(t *testing.T, leads bool) *rig {
 	ctrl := gomock.NewController(t)
 	r := &rig{
 		t: t, view: meta.NewView(states.New(t, "a", "b", "c")),
-		prober: outboundmock.NewMockMemberProber(ctrl), peers: &states.Members{}, proposer: outboundmock.NewMockMetaGroup(ctrl),
+		prober: outboundmock.NewMockMemberProber(ctrl), peers: &states.Members{},
+		proposer: outboundmock.NewMockMetaGroup(ctrl),
 	}
 	r.proposer.EXPECT().LeadsMeta().Return(leads).AnyTimes()
 	observer := outboundmock.NewMockObserver(ctrl)
@@ -51,8 +52,11 @@ func newRig(t *testing.T, leads bool) *rig {
 	observer.EXPECT().NodeRelocated(gomock.Any(), gomock.Any()).AnyTimes().
 		Do(func(_ cluster.Node, address string) { r.relocated = append(r.relocated, address) })
 	clock := states.Clock{}
-	r.Locator = reach.New(reach.Config{Self: states.ID(t, "a"), View: r.view, Clock: clock, Timer: clock, Observer: observer})
-	r.Connect(r.prober, r.peers, lead.NewBalancer(r.view, states.NoReplies, r.proposer, clock, clock, time.Minute, observer))
+	r.Locator = reach.New(reach.Config{
+		Self: states.ID(t, "a"), View: r.view, Clock: clock, Timer: clock, Observer: observer,
+	})
+	r.Connect(r.prober, r.peers,
+		lead.NewBalancer(r.view, states.NoReplies, r.proposer, clock, clock, time.Minute, observer))
 	return r
 }
 
@@ -120,8 +124,8 @@ func TestABadAddressIsNotProposed(t *testing.T) {
 	}
 }
 
-// TestReportsTeachAddressesWithoutALeader has a node that does not lead the meta group get a report. It rejects the report
-// but uses the address in it.
+// TestReportsTeachAddressesWithoutALeader has a node that does not lead the meta group get a report. It rejects the
+// report but uses the address in it.
 func TestReportsTeachAddressesWithoutALeader(t *testing.T) {
 	r := newRig(t, false)
 	r.responds("b", "b:1", errUnreachable)
@@ -149,11 +153,12 @@ func TestACanceledRoundChangesNothing(t *testing.T) {
 	gomock.InOrder(
 		r.prober.EXPECT().Probe(gomock.Any(), b, "b:1").Return(errUnreachable),
 		r.prober.EXPECT().Probe(gomock.Any(), b, "b:2").Return(nil),
-		r.prober.EXPECT().Probe(gomock.Any(), b, gomock.Any()).Times(2).DoAndReturn(func(ctx context.Context, _ cluster.NodeID, _ string) error {
-			cancel()
-			<-ctx.Done()
-			return context.Cause(ctx)
-		}),
+		r.prober.EXPECT().Probe(gomock.Any(), b, gomock.Any()).Times(2).
+			DoAndReturn(func(ctx context.Context, _ cluster.NodeID, _ string) error {
+				cancel()
+				<-ctx.Done()
+				return context.Cause(ctx)
+			}),
 	)
 	r.Round(ctx)
 	r.Round(ctx)
@@ -192,10 +197,11 @@ func TestAProbeHasADeadline(t *testing.T) {
 		r := newRig(t, false)
 		b := states.ID(t, "b")
 		r.Suspect(b)
-		r.prober.EXPECT().Probe(gomock.Any(), b, "b:1").DoAndReturn(func(ctx context.Context, _ cluster.NodeID, _ string) error {
-			<-ctx.Done()
-			return context.Cause(ctx)
-		})
+		r.prober.EXPECT().Probe(gomock.Any(), b, "b:1").
+			DoAndReturn(func(ctx context.Context, _ cluster.NodeID, _ string) error {
+				<-ctx.Done()
+				return context.Cause(ctx)
+			})
 		began := time.Now()
 		r.Round(t.Context())
 		if took := time.Since(began); took != 2*time.Second {

@@ -15,8 +15,8 @@ const (
 	roundInterval = 3 * time.Second
 	// probeMax bounds one probe.
 	probeMax = 2 * time.Second
-	// lastingRounds is how many rounds a node must not respond at its address before the cluster state is changed, or the
-	// node gets a warning. A restart is shorter.
+	// lastingRounds is how many rounds a node must not respond at its address before the cluster state is changed, or
+	// the node gets a warning. A restart is shorter.
 	lastingRounds = 5
 	// unheardRounds is how many rounds a node may respond without a report. It may be opening its data.
 	unheardRounds = 20
@@ -90,7 +90,8 @@ func (l *Locator) record(id cluster.NodeID, addresses []string, respondedAt int,
 		p.contact = &contact{reachable: reachable, since: l.Clock.Monotonic()}
 	}
 	p.suspect, p.instead, p.failure = false, "", failure
-	if p.failed++; respondedAt == 0 {
+	p.failed++
+	if respondedAt == 0 {
 		p.failed = 0
 	}
 	if respondedAt > 0 {
@@ -113,7 +114,8 @@ func (l *Locator) countUnheard() {
 		if !slices.Contains(silent, id) {
 			heard = true
 		}
-		if p.unheard++; heard || p.failed > 0 && p.instead == "" {
+		p.unheard++
+		if heard || p.failed > 0 && p.instead == "" {
 			p.unheard = 0
 		}
 		rounds = max(rounds, p.unheard)

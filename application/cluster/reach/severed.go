@@ -15,8 +15,8 @@ import (
 // its shards have other leaders by then, or none.
 const severedAfter = 4 * time.Second
 
-// Severed returns the shards that other nodes serve and this one does not reach, with the nodes of their leaders. A shard
-// without a leader is not among them.
+// Severed returns the shards that other nodes serve and this one does not reach, with the nodes of their leaders. A
+// shard without a leader is not among them.
 func (l *Locator) Severed() map[shard.ID]cluster.NodeID {
 	l.mu.Lock()
 	defer l.mu.Unlock()

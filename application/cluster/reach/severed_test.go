@@ -26,9 +26,11 @@ func TestSeveredIsWhatOthersReach(t *testing.T) {
 		"c follows b":  {says: outbound.ShardStatus{Serving: true}, leader: "b", want: true},
 		"c leads":      {says: outbound.ShardStatus{Serving: true, Leader: true}, leader: "c"},
 		"nobody leads": {says: outbound.ShardStatus{}},
-		"c is a learner, which forgets no leader": {says: outbound.ShardStatus{Serving: true, Learner: true}, leader: "b"},
-		"a shard that the state does not have":    {says: outbound.ShardStatus{Shard: 9, Serving: true}, leader: "b"},
-		"c does not say it":                       {err: errUnreachable},
+		"c is a learner, which forgets no leader": {
+			says: outbound.ShardStatus{Serving: true, Learner: true}, leader: "b",
+		},
+		"a shard that the state does not have": {says: outbound.ShardStatus{Shard: 9, Serving: true}, leader: "b"},
+		"c does not say it":                    {err: errUnreachable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

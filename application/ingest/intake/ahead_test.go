@@ -34,15 +34,20 @@ func TestSamplesFarAheadAreRejected(t *testing.T) {
 			}
 		}
 		takes(ahead(24*time.Hour), ahead(-1e6*time.Hour), observation(t, "cpu", nil))
-		batch := []metric.Observation{observation(t, "cpu", nil), ahead(24*time.Hour + time.Microsecond), ahead(48 * time.Hour)}
+		batch := []metric.Observation{
+			observation(t, "cpu", nil), ahead(24*time.Hour + time.Microsecond), ahead(48 * time.Hour),
+		}
 		_, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch})
-		const want = "2 of 3 samples are more than 24h0m0s ahead of the cluster's clock, which shows 2000-01-01T00:00:00Z " +
+		const want = "2 of 3 samples are more than 24h0m0s ahead of the cluster's clock, " +
+			"which shows 2000-01-01T00:00:00Z " +
 			"(sample 1 of cpu at 2000-01-02T00:00:00.000001Z); check the sender's clock and the unit of its timestamps"
-		if f := fault.From(err); f.Kind() != fault.Unprocessable || f.Code() != "timestamp_in_future" || f.Message() != want {
+		if f := fault.From(err); f.Kind() != fault.Unprocessable || f.Code() != "timestamp_in_future" ||
+			f.Message() != want {
 			t.Errorf("%s %q, want %q", f.Code(), f.Message(), want)
 		}
 		n.unset = true
-		_, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Rejections: &inbound.Rejections{}})
+		_, err = recorder.Record(t.Context(),
+			inbound.RecordRequest{Observations: batch, Rejections: &inbound.Rejections{}})
 		if f := fault.From(err); f.Kind() != fault.Unavailable || f.Code() != "clock_unset" {
 			t.Errorf("with clocks that may not be set: %v", err)
 		}
@@ -52,7 +57,8 @@ func TestSamplesFarAheadAreRejected(t *testing.T) {
 	})
 }
 
-// TestOthersAreStored writes samples of which some are too old, some too far ahead, and one is rejected by what follows.
+// TestOthersAreStored writes samples of which some are too old, some too far ahead, and one is rejected by what
+// follows.
 func TestOthersAreStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := inboundmock.NewMockRecorder(gomock.NewController(t))
@@ -63,24 +69,27 @@ func TestOthersAreStored(t *testing.T) {
 			return observation(t, "cpu", new(now+metric.Timestamp(hours)*3600e6))
 		}
 		batch := []metric.Observation{at(99), at(0), at(-99), at(-1), at(98), at(1)}
-		next.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-			if !slices.Equal(req.Observations, []metric.Observation{batch[1], batch[3], batch[5]}) {
-				t.Errorf("%d samples reach the shards: %v", len(req.Observations), req.Observations)
-			}
-			req.Rejections.Note(errors.New("no room"), 1)
-			return inbound.RecordReply{Stored: 2}, nil
-		})
+		next.EXPECT().Record(gomock.Any(), gomock.Any()).
+			DoAndReturn(func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+				if !slices.Equal(req.Observations, []metric.Observation{batch[1], batch[3], batch[5]}) {
+					t.Errorf("%d samples reach the shards: %v", len(req.Observations), req.Observations)
+				}
+				req.Rejections.Note(errors.New("no room"), 1)
+				return inbound.RecordReply{Stored: 2}, nil
+			})
 		rejections := &inbound.Rejections{}
 		reply, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Rejections: rejections})
 		slices.Sort(rejections.Observations)
-		if err != nil || reply.Stored != 2 || !slices.Equal(rejections.Observations, []int{0, 2, 3, 4}) || n.expired != 1 || n.looked != len(batch) {
+		if err != nil || reply.Stored != 2 || !slices.Equal(rejections.Observations, []int{0, 2, 3, 4}) ||
+			n.expired != 1 || n.looked != len(batch) {
 			t.Errorf("Record = %+v, %v, rejected %v, %d expired", reply, err, rejections.Observations, n.expired)
 		}
 		if code := fault.From(rejections.First).Code(); code != "timestamp_in_future" {
 			t.Errorf("the first reason is %s", code)
 		}
 		rejections = &inbound.Rejections{}
-		reply, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch[:1], Rejections: rejections})
+		reply, err = recorder.Record(t.Context(),
+			inbound.RecordRequest{Observations: batch[:1], Rejections: rejections})
 		if err != nil || reply.Stored != 0 || len(rejections.Observations) != 1 {
 			t.Errorf("without a good sample: %+v, %v, %v", reply, err, rejections)
 		}

@@ -19,8 +19,8 @@ type PolicySource interface {
 	Retention() metric.RetentionPolicy
 }
 
-// Expired rejects samples that are older than the retention, with Unprocessable (timestamp_expired). Shards check again by their own
-// cut-offs, and a node that knows no time yet leaves it to them.
+// Expired rejects samples that are older than the retention, with Unprocessable (timestamp_expired). Shards check again
+// by their own cut-offs, and a node that knows no time yet leaves it to them.
 func Expired(source PolicySource) Check {
 	return func(times outbound.Times) Rule {
 		now, known := times.Earliest()
@@ -35,12 +35,16 @@ func Expired(source PolicySource) Check {
 			Why: func(r Rejected) error {
 				samples := r.show()
 				for i := range samples {
-					samples[i].Retention = metric.FormatRetention(policy.Of(r.Observations[samples[i].Index].Series().Name()))
+					samples[i].Retention = metric.FormatRetention(
+						policy.Of(r.Observations[samples[i].Index].Series().Name()),
+					)
 				}
 				first := samples[0]
 				return fault.Newf(fault.Unprocessable, codeExpired,
-					"%d of %d samples are older than what is kept (sample %d of %s at %s, kept for %s); send newer ones, or change the retention",
-					len(r.Indexes), len(r.Observations), first.Index, first.Metric, first.Timestamp, first.Retention).WithDetail("samples", samples)
+					"%d of %d samples are older than what is kept (sample %d of %s at %s, kept for %s); "+
+						"send newer ones, or change the retention",
+					len(r.Indexes), len(r.Observations), first.Index, first.Metric, first.Timestamp, first.Retention).
+					WithDetail("samples", samples)
 			},
 		}
 	}

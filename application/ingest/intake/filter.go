@@ -22,13 +22,14 @@ type Check func(now outbound.Times) Rule
 
 // Rule rejects samples for one reason.
 type Rule struct {
-	// Rejects reports whether a sample may not enter. at is the time of its arrival if it came without one. Nil means that all may.
+	// Rejects reports whether a sample may not enter. at is the time of its arrival if it came without one. Nil means
+	// that all may.
 	Rejects func(at metric.Timestamp, series metric.Series) bool
-	// Rejects returns false for all samples from PassFrom until just before PassUntil. Then it need not be called for most, which saves
-	// time; a rule that does not depend on time leaves both 0.
+	// Rejects returns false for all samples from PassFrom until just before PassUntil. Then it need not be called for
+	// most, which saves time; a rule that does not depend on time leaves both 0.
 	PassFrom, PassUntil metric.Timestamp
-	// Why returns the error for rejected observations, of which there is at least one. If it is Unavailable, the whole write fails with
-	// it, because its client shall try again.
+	// Why returns the error for rejected observations, of which there is at least one. If it is Unavailable, the whole
+	// write fails with it, because its client shall try again.
 	Why func(Rejected) error
 }
 
@@ -90,8 +91,9 @@ type rejection struct {
 	why     error
 }
 
-// Record implements inbound.Recorder. In addition to the errors of Next it returns those of the checks, and then stores nothing,
-// unless the request has Rejections. A retry under an Idempotency-Key gets its first response, however old its samples are by then.
+// Record implements inbound.Recorder. In addition to the errors of Next it returns those of the checks, and then stores
+// nothing, unless the request has Rejections. A retry under an Idempotency-Key gets its first response, however old its
+// samples are by then.
 func (f *Filter) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	now := f.config.Heartbeat.Times()
 	if f.config.Witness != nil {
@@ -170,8 +172,8 @@ func (f *Filter) check(observations []metric.Observation, now outbound.Times) (r
 	return rejections
 }
 
-// reject returns the error for a write that is rejected whole, or the first response if it is a retry of one whose samples have become too
-// old since.
+// reject returns the error for a write that is rejected whole, or the first response if it is a retry of one whose
+// samples have become too old since.
 func (f *Filter) reject(ctx context.Context, req inbound.RecordRequest, r rejection) (inbound.RecordReply, error) {
 	if r.isExpired() {
 		if reply, known, err := f.replayResponse(ctx, req); known {
@@ -183,7 +185,9 @@ func (f *Filter) reject(ctx context.Context, req inbound.RecordRequest, r reject
 }
 
 // replayResponse returns the first response to a write with samples that are too old, if its key is known.
-func (f *Filter) replayResponse(ctx context.Context, req inbound.RecordRequest) (reply inbound.RecordReply, known bool, err error) {
+func (f *Filter) replayResponse(
+	ctx context.Context, req inbound.RecordRequest,
+) (reply inbound.RecordReply, known bool, err error) {
 	if req.Idempotency == nil {
 		return reply, false, nil
 	}
@@ -195,9 +199,11 @@ func (f *Filter) replayResponse(ctx context.Context, req inbound.RecordRequest) 
 	return reply, !unknown, err
 }
 
-// RecordOthers has next record the observations of a request that are not rejected. The caller has noted those that are, whose
-// indexes are ascending.
-func RecordOthers(ctx context.Context, next inbound.Recorder, req inbound.RecordRequest, rejected []int) (inbound.RecordReply, error) {
+// RecordOthers has next record the observations of a request that are not rejected. The caller has noted those that
+// are, whose indexes are ascending.
+func RecordOthers(
+	ctx context.Context, next inbound.Recorder, req inbound.RecordRequest, rejected []int,
+) (inbound.RecordReply, error) {
 	if len(rejected) == 0 {
 		return next.Record(ctx, req)
 	}

@@ -101,19 +101,22 @@ func TestSamplesThatAreTooOldAreRejected(t *testing.T) {
 				t.Fatalf("Record = %v, %v", got, err)
 			}
 		}
-		takes(observation(t, "cpu", ago(47*time.Hour)), observation(t, "keep_this", ago(1e6*time.Hour)), observation(t, "debug_x", nil))
+		takes(observation(t, "cpu", ago(47*time.Hour)), observation(t, "keep_this", ago(1e6*time.Hour)),
+			observation(t, "debug_x", nil))
 		takes(observation(t, "debug_x", ago(time.Hour))) // the bubble begins at the full hour
 
 		batch := []metric.Observation{observation(t, "cpu", nil)}
 		for range 20 {
-			batch = append(batch, observation(t, "debug_x", ago(time.Hour+1000)), observation(t, "keep_it", ago(1e6*time.Hour)))
+			batch = append(batch, observation(t, "debug_x", ago(time.Hour+1000)),
+				observation(t, "keep_it", ago(1e6*time.Hour)))
 		}
 		_, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch})
 		f := fault.From(err)
 		if f.Kind() != fault.Unprocessable || f.Code() != "timestamp_expired" || n.expired != 20 {
 			t.Fatalf("err=%v, %d reported", err, n.expired)
 		}
-		const want = "20 of 41 samples are older than what is kept (sample 1 of debug_x at 1999-12-31T22:59:59.999999Z, kept for 1h); send newer ones, or change the retention"
+		const want = "20 of 41 samples are older than what is kept (sample 1 of debug_x at " +
+			"1999-12-31T22:59:59.999999Z, kept for 1h); send newer ones, or change the retention"
 		if f.Message() != want {
 			t.Errorf("message %q, want %q", f.Message(), want)
 		}
@@ -128,8 +131,10 @@ func TestSamplesThatAreTooOldAreRejected(t *testing.T) {
 		takes(old) // another node's change was not known here yet
 		n.policy, n.refresh = parse(t, "2d"), nil
 
-		next.EXPECT().Record(gomock.Any(), gomock.Any()).Return(inbound.RecordReply{}, fault.New(fault.Unprocessable, "timestamp_expired", "by a shard"))
-		_, err = recorder.Record(t.Context(), inbound.RecordRequest{Observations: []metric.Observation{observation(t, "cpu", nil)}})
+		next.EXPECT().Record(gomock.Any(), gomock.Any()).
+			Return(inbound.RecordReply{}, fault.New(fault.Unprocessable, "timestamp_expired", "by a shard"))
+		_, err = recorder.Record(t.Context(),
+			inbound.RecordRequest{Observations: []metric.Observation{observation(t, "cpu", nil)}})
 		if fault.From(err).Message() != "by a shard" || n.expired != 21 {
 			t.Errorf("what a shard rejects: %v, %d reported", err, n.expired)
 		}
@@ -148,8 +153,10 @@ func TestARetryGetsItsResponseHoweverOld(t *testing.T) {
 	recorder := n.filter(next, intake.Expired(n))
 	now := n.Times().Cluster
 	req := inbound.RecordRequest{
-		Observations: []metric.Observation{observation(t, "cpu", new(now-metric.Timestamp((49*time.Hour).Microseconds())))},
-		Idempotency:  &inbound.Idempotency{Key: "k"},
+		Observations: []metric.Observation{
+			observation(t, "cpu", new(now-metric.Timestamp((49*time.Hour).Microseconds()))),
+		},
+		Idempotency: &inbound.Idempotency{Key: "k"},
 	}
 	retry := req
 	retry.Idempotency = &inbound.Idempotency{Key: "k", OnlyKnown: true}
@@ -158,7 +165,8 @@ func TestARetryGetsItsResponseHoweverOld(t *testing.T) {
 	if got, err := recorder.Record(t.Context(), req); err != nil || got != want || n.expired != 0 {
 		t.Errorf("a known key returned %+v, %v, want %+v", got, err, want)
 	}
-	next.EXPECT().Record(gomock.Any(), retry).Return(inbound.RecordReply{}, fault.New(fault.Unprocessable, "timestamp_expired", "by a shard"))
+	next.EXPECT().Record(gomock.Any(), retry).
+		Return(inbound.RecordReply{}, fault.New(fault.Unprocessable, "timestamp_expired", "by a shard"))
 	if _, err := recorder.Record(t.Context(), req); n.expired != 1 || len(fault.From(err).Details()) != 1 {
 		t.Errorf("an unknown key: %v, %d reported, want the list of samples", err, n.expired)
 	}
@@ -169,7 +177,9 @@ func TestAnyRuleIsACheck(t *testing.T) {
 	n := &node{}
 	untagged := func(outbound.Times) intake.Rule {
 		return intake.Rule{
-			Rejects: func(_ metric.Timestamp, series metric.Series) bool { return series.Key() != series.Name().String() },
+			Rejects: func(_ metric.Timestamp, series metric.Series) bool {
+				return series.Key() != series.Name().String()
+			},
 			Why: func(r intake.Rejected) error {
 				return fault.Newf(fault.Unprocessable, "tagged", "%v of %d", r.Indexes, len(r.Observations))
 			},
@@ -182,7 +192,8 @@ func TestAnyRuleIsACheck(t *testing.T) {
 		observation(t, "cpu", nil), observation(t, `cpu{host="a"}`, nil),
 		observation(t, `cpu{host="a"}`, &far), observation(t, `cpu{host="b"}`, new(metric.Timestamp(0))),
 	}
-	if _, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch[:2]}); fault.From(err).Message() != "[1] of 2" {
+	if _, err := recorder.Record(t.Context(),
+		inbound.RecordRequest{Observations: batch[:2]}); fault.From(err).Message() != "[1] of 2" {
 		t.Errorf("a tagged series: %v", err)
 	}
 	next.EXPECT().Record(gomock.Any(), gomock.Any()).Return(inbound.RecordReply{Stored: 1}, nil)
@@ -191,7 +202,8 @@ func TestAnyRuleIsACheck(t *testing.T) {
 	if err != nil || reply.Stored != 1 || fault.From(rejections.First).Code() != "timestamp_in_future" {
 		t.Errorf("Record = %+v, %v, first %v", reply, err, rejections.First)
 	}
-	if slices.Sort(rejections.Observations); !slices.Equal(rejections.Observations, []int{1, 2, 3}) {
+	slices.Sort(rejections.Observations)
+	if !slices.Equal(rejections.Observations, []int{1, 2, 3}) {
 		t.Errorf("rejected %v, want each once", rejections.Observations)
 	}
 }

@@ -42,7 +42,9 @@ func (w WholePayloads) Delete(ctx context.Context, req inbound.DeleteRequest) (i
 
 // endOfParts returns the time of the last part of a payload that follows at in the same millisecond, or at if there is
 // none. It stops before any other sample of the metric, which must stay on its side of the deletion.
-func (w WholePayloads) endOfParts(ctx context.Context, name metric.Metric, at metric.Timestamp) (metric.Timestamp, error) {
+func (w WholePayloads) endOfParts(
+	ctx context.Context, name metric.Metric, at metric.Timestamp,
+) (metric.Timestamp, error) {
 	const microsPerMilli = 1000
 	limit := metric.Timestamp(at.UnixMilli()*microsPerMilli + microsPerMilli - 1)
 	if at == limit {

@@ -49,7 +49,8 @@ func (s Series) isEssential(series metric.Series) bool {
 	return name.IsClusterState() || rules.IsBookkeeping(name) || target.IdentityOf(series.Tags()).Job == s.OwnJob
 }
 
-// recordPart records some observations of a request with UseReserve, and adds those that are rejected to its Rejections.
+// recordPart records some observations of a request with UseReserve, and adds those that are rejected to its
+// Rejections.
 func recordPart(
 	ctx context.Context, next inbound.Recorder, req inbound.RecordRequest, indexes []int,
 ) (inbound.RecordReply, error) {
@@ -57,7 +58,8 @@ func recordPart(
 		return inbound.RecordReply{}, nil
 	}
 	part := req
-	part.Observations, part.Rejections, part.UseReserve = make([]metric.Observation, len(indexes)), &inbound.Rejections{}, true
+	part.Observations, part.Rejections, part.UseReserve = make([]metric.Observation,
+		len(indexes)), &inbound.Rejections{}, true
 	for k, i := range indexes {
 		part.Observations[k] = req.Observations[i]
 	}

@@ -80,7 +80,8 @@ const (
 func TestReserves(t *testing.T) {
 	f := func(reason *fault.Error, keys []string, want map[string]float64, wantRejected ...int) {
 		t.Helper()
-		if got, rejected := record(t, reason, 1, keys...); !maps.Equal(got, want) || !slices.Equal(rejected, wantRejected) {
+		if got, rejected := record(t, reason, 1, keys...); !maps.Equal(got, want) ||
+			!slices.Equal(rejected, wantRejected) {
 			t.Errorf("%v: stored %v and rejected %v, want %v and %v", reason, got, rejected, want, wantRejected)
 		}
 	}
@@ -118,7 +119,9 @@ func TestOnlyAFullDiskIsRetried(t *testing.T) {
 	}
 	next := inboundmock.NewMockRecorder(gomock.NewController(t))
 	record := func() error {
-		req := inbound.RecordRequest{Observations: []metric.Observation{o}, Slot: slot, Rejections: &inbound.Rejections{}}
+		req := inbound.RecordRequest{
+			Observations: []metric.Observation{o}, Slot: slot, Rejections: &inbound.Rejections{},
+		}
 		_, err := reserve.Scrapes{Recorder: next, OwnJob: "own"}.Record(t.Context(), req)
 		return err
 	}

@@ -103,7 +103,9 @@ func (l *Ledger) DeleteBefore(ctx context.Context, metricName string, before met
 // entryTags returns the tags for the non-empty fields of key.
 func entryTags(key outbound.LedgerKey) []metric.Tag {
 	tags := []metric.Tag{
-		{Key: fileTag, Value: key.Group.File}, {Key: groupTag, Value: key.Group.Name}, {Key: alertTag, Value: key.Alert},
+		{Key: fileTag, Value: key.Group.File},
+		{Key: groupTag, Value: key.Group.Name},
+		{Key: alertTag, Value: key.Alert},
 	}
 	return slices.DeleteFunc(tags, func(tag metric.Tag) bool { return tag.Value == "" })
 }

@@ -64,7 +64,8 @@ func TestRecordsRoundTrip(t *testing.T) {
 			t.Fatalf("%d bytes: Load returns %d records, %v", size, len(got), err)
 		}
 		if size > 0 && (!bytes.Equal(got[0].Value, records[0].Value) || got[0].Version != records[0].Version) {
-			t.Errorf("%d bytes: loaded %d of version %d, want %d", size, len(got[0].Value), got[0].Version, records[0].Version)
+			t.Errorf("%d bytes: loaded %d of version %d, want %d", size, len(got[0].Value), got[0].Version,
+				records[0].Version)
 		}
 	}
 }

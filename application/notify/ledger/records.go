@@ -28,7 +28,8 @@ const (
 	kindTag   = "__kind__"
 	keyTag    = "__key__"
 	wordBytes = 6
-	// recordBytesMax bounds a compressed value, so that it fits into one write. valueBytesMax bounds what it expands to.
+	// recordBytesMax bounds a compressed value, so that it fits into one write. valueBytesMax bounds what it expands
+	// to.
 	recordBytesMax = 256 << 10
 	valueBytesMax  = 64 << 20
 	// recordsPerQuery keeps a query of the largest records below rawdata.SamplesMax.
@@ -68,7 +69,8 @@ func (l *Ledger) Load(ctx context.Context, kind string, keys ...string) ([]outbo
 		}
 		err = l.query(ctx, selectors, func(i int, series rawdata.Series) {
 			if value, ok := part[i].decode(series); ok {
-				records = append(records, outbound.NotificationRecord{Key: part[i].key, Value: value, Version: part[i].version})
+				records = append(records,
+					outbound.NotificationRecord{Key: part[i].key, Value: value, Version: part[i].version})
 			}
 		})
 		if err != nil {

@@ -42,14 +42,18 @@ func New(reader inbound.Queries, promQL outbound.PromQLEvaluator, engine outboun
 
 // RunStatement implements inbound.Statements. It also returns the errors of reader, Timeout (query_timeout) and
 // Canceled (query_canceled).
-func (s *Service) RunStatement(ctx context.Context, req inbound.StatementRequest, to io.Writer) (samplesRead int64, err error) {
+func (s *Service) RunStatement(
+	ctx context.Context, req inbound.StatementRequest, to io.Writer,
+) (samplesRead int64, err error) {
 	t := &tables{reader: s.reader, promQL: s.promQL, need: req.Requirement, pageSamples: pageSamples}
 	err = s.run(ctx, req.Statement, t, to)
 	return t.samplesRead, err
 }
 
 // WriteSamples implements inbound.Statements, with the same errors as RunStatement.
-func (s *Service) WriteSamples(ctx context.Context, found []rawdata.Series, format statement.Format, to io.Writer) error {
+func (s *Service) WriteSamples(
+	ctx context.Context, found []rawdata.Series, format statement.Format, to io.Writer,
+) error {
 	everything, err := statement.New("FROM samples", format)
 	if err != nil {
 		return err

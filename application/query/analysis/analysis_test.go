@@ -25,7 +25,9 @@ import (
 // engine runs statements as a test says.
 type engine func(ctx context.Context, source outbound.TableSource, to io.Writer) error
 
-func (e engine) RunStatement(ctx context.Context, _ statement.Statement, source outbound.TableSource, to io.Writer) error {
+func (e engine) RunStatement(
+	ctx context.Context, _ statement.Statement, source outbound.TableSource, to io.Writer,
+) error {
 	return e(ctx, source, to)
 }
 
@@ -169,7 +171,8 @@ func TestWriteSamples(t *testing.T) {
 		}
 		return statement.ErrTooLarge
 	}))
-	if err := s.WriteSamples(t.Context(), found, statement.Parquet, io.Discard); !errors.Is(err, statement.ErrTooLarge) {
+	if err := s.WriteSamples(t.Context(), found, statement.Parquet,
+		io.Discard); !errors.Is(err, statement.ErrTooLarge) {
 		t.Errorf("%v, want the engine's error", err)
 	}
 }

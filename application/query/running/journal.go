@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// recentSpan is after how long the recent queries become the earlier ones, which are forgotten after the same time. So a
-// report covers one to two of it.
+// recentSpan is after how long the recent queries become the earlier ones, which are forgotten after the same time. So
+// a report covers one to two of it.
 const recentSpan = 30 * time.Minute
 
 // errEnded is the error of a query that EndQuery canceled.
@@ -47,7 +47,9 @@ func NewJournal(node string, clock outbound.Clock) *Journal {
 }
 
 // Watch implements inbound.Running.
-func (j *Journal) Watch(ctx context.Context, timeout time.Duration, q running.Query) (context.Context, func(int64, error) error) {
+func (j *Journal) Watch(
+	ctx context.Context, timeout time.Duration, q running.Query,
+) (context.Context, func(int64, error) error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	w := &watched{query: q, began: j.clock.Monotonic(), cancel: cancel}
 	w.query.Node, w.query.Started = j.node, j.clock.Now()

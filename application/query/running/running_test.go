@@ -47,10 +47,20 @@ func TestJournalShowsRunningAndRecentQueries(t *testing.T) {
 		}
 		running, ended := query("1"), query("2")
 		running.Node, running.Started, running.Took = "a", began, 2*time.Second
-		ended.Node, ended.Started, ended.Took, ended.SamplesRead, ended.Code = "a", began.Add(time.Second), time.Second, 7, "timeout"
+		ended.Node, ended.Started, ended.Took, ended.SamplesRead, ended.Code = "a", began.Add(time.Second), time.Second,
+			7, "timeout"
 		want := domain.Report{
 			Running: []domain.Query{running}, Slowest: []domain.Query{ended},
-			Totals: []domain.Total{{Route: "/aggregate", Text: "metric=a", Count: 1, Took: time.Second, Slowest: time.Second, SamplesRead: 7}},
+			Totals: []domain.Total{
+				{
+					Route:       "/aggregate",
+					Text:        "metric=a",
+					Count:       1,
+					Took:        time.Second,
+					Slowest:     time.Second,
+					SamplesRead: 7,
+				},
+			},
 		}
 		if diff := cmp.Diff(want, j.Queries()); diff != "" || j.Running() != 1 {
 			t.Errorf("%d run (-want +got):\n%s", j.Running(), diff)

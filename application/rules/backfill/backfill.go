@@ -32,7 +32,8 @@ const (
 )
 
 // ErrBusy rejects a backfill while another one runs on the node.
-var ErrBusy = fault.New(fault.Exhausted, "past_running", "this node is backfilling other rules; retry when that has finished, or use another node").
+var ErrBusy = fault.New(fault.Exhausted, "past_running",
+	"this node is backfilling other rules; retry when that has finished, or use another node").
 	WithRetryAfter(time.Minute)
 
 // Config holds the dependencies of a Backfiller.
@@ -85,7 +86,10 @@ type run struct {
 }
 
 // all processes slices until the range is complete or ctx reaches its deadline.
-func (r *run) all(ctx context.Context, watch func(context.Context, metric.Timestamp, metric.Timestamp) (context.Context, func(error) error)) (inbound.BackfillReply, error) {
+func (r *run) all(
+	ctx context.Context,
+	watch func(context.Context, metric.Timestamp, metric.Timestamp) (context.Context, func(error) error),
+) (inbound.BackfillReply, error) {
 	shortest := r.jobs[0].group.Interval
 	for _, j := range r.jobs {
 		shortest = min(shortest, j.group.Interval)
@@ -110,7 +114,8 @@ func (r *run) all(ctx context.Context, watch func(context.Context, metric.Timest
 			}
 		case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
 			return r.reply(at), nil
-		case ctx.Err() != nil || outbound.FaultOf(err).Kind() == fault.Canceled || fault.From(err).Code() == "query_ended":
+		case ctx.Err() != nil || outbound.FaultOf(err).Kind() == fault.Canceled ||
+			fault.From(err).Code() == "query_ended":
 			return inbound.BackfillReply{}, err
 		case isTooLarge(err) && length > step:
 			length = max(length/4, step)
@@ -131,7 +136,8 @@ func (r *run) reply(next metric.Timestamp) inbound.BackfillReply {
 	reply := inbound.BackfillReply{Samples: r.samples, Next: next, Complete: next > r.to}
 	for _, j := range r.jobs {
 		if j.from > r.from {
-			reply.Later = append(reply.Later, inbound.BackfillStart{Group: j.group.Name, Record: j.rule.Record, From: j.from})
+			reply.Later = append(reply.Later,
+				inbound.BackfillStart{Group: j.group.Name, Record: j.rule.Record, From: j.from})
 		}
 	}
 	return reply
@@ -140,7 +146,8 @@ func (r *run) reply(next metric.Timestamp) inbound.BackfillReply {
 // isTooLarge reports whether a shorter slice may succeed.
 func isTooLarge(err error) bool {
 	code := fault.From(err).Code()
-	return code == "too_many_samples" || code == "question_too_large" || fault.KindOf(err) == fault.Timeout || errors.Is(err, context.DeadlineExceeded)
+	return code == "too_many_samples" || code == "question_too_large" || fault.KindOf(err) == fault.Timeout ||
+		errors.Is(err, context.DeadlineExceeded)
 }
 
 // slice computes and stores the results of all rules in [at, end).

@@ -29,8 +29,11 @@ func (*engine) Reads(r *rule.Rule) ([]string, bool) { return []string{r.Expressi
 
 func (*engine) Lookback(*rule.Rule) (time.Duration, error) { return 10 * time.Minute, nil }
 
-func (e *engine) RecordRange(_ context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error {
-	switch e.calls++; {
+func (e *engine) RecordRange(
+	_ context.Context, g *rule.Group, r *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error,
+) error {
+	e.calls++
+	switch {
 	case e.calls == 5:
 		return fault.New(fault.Unavailable, "no_leader", "an election")
 	case to.Sub(from) > 5*time.Hour:
@@ -81,7 +84,9 @@ func (s *store) Record(_ context.Context, req inbound.RecordRequest) (inbound.Re
 // another rule that reads its output. Every evaluation that can be computed is stored, despite failures in between.
 func TestNothingIsComputedFromExpiredSamples(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := rule.Group{File: "f", Name: "g", Interval: time.Minute, Rules: []rule.Rule{{Record: "a", Expression: "raw"}, {Record: "b", Expression: "a"}}}
+		g := rule.Group{File: "f", Name: "g", Interval: time.Minute, Rules: []rule.Rule{
+			{Record: "a", Expression: "raw"}, {Record: "b", Expression: "a"},
+		}}
 		e, s := &engine{t: t, first: map[string]time.Time{}}, &store{samples: map[string]map[metric.Timestamp]bool{}}
 		r := newRig(t, g)
 		r.config.Engine, r.config.Recorder, r.config.Queries = e, s, s
@@ -89,7 +94,8 @@ func TestNothingIsComputedFromExpiredSamples(t *testing.T) {
 		b := backfill.New(r.config)
 		now := time.Now()
 		reply, err := b.Backfill(t.Context(), inbound.BackfillRequest{
-			File: "f", From: metric.Timestamp(now.Add(-48 * time.Hour).UnixMicro()), To: metric.Timestamp(now.UnixMicro()),
+			File: "f", From: metric.Timestamp(now.Add(-48 * time.Hour).UnixMicro()),
+			To: metric.Timestamp(now.UnixMicro()),
 			Watch: func(ctx context.Context, _, _ metric.Timestamp) (context.Context, func(error) error) {
 				return ctx, func(err error) error { return err }
 			},
@@ -164,7 +170,8 @@ func TestForeignSamplesMustBeConfirmed(t *testing.T) {
 			}
 			req := request(start, time.Now())
 			req.Overwrite = confirmed
-			if _, err := r.backfill(req); accepted != (err == nil) || err != nil && fault.From(err).Code() != "samples_of_others" {
+			if _, err := r.backfill(req); accepted != (err == nil) ||
+				err != nil && fault.From(err).Code() != "samples_of_others" {
 				t.Errorf("with %d of 2 foreign samples confirmed: %v", confirmed, err)
 			}
 		})
@@ -221,7 +228,9 @@ func TestRulesAreSelectedByFileAndGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, start := oneRule()
 		group := func(file, name string) rule.Group {
-			return rule.Group{File: file, Name: name, Interval: time.Minute, Rules: []rule.Rule{g.Rules[0], {Alert: "A"}}}
+			return rule.Group{
+				File: file, Name: name, Interval: time.Minute, Rules: []rule.Rule{g.Rules[0], {Alert: "A"}},
+			}
 		}
 		r := newRig(t)
 		r.noForeign()
@@ -260,7 +269,9 @@ func TestStartFollowsRetention(t *testing.T) {
 			first := start
 			if wantAge > 0 {
 				from := time.Now().Add(-wantAge)
-				want, first = []inbound.BackfillStart{{Group: "g", Record: "a", From: stamp(from)}}, g.Next(from.Add(-1))
+				want, first = []inbound.BackfillStart{
+					{Group: "g", Record: "a", From: stamp(from)},
+				}, g.Next(from.Add(-1))
 			}
 			r.expectRange(first, anything)
 			if reply, err := r.backfill(request(start, time.Now())); err != nil || !slices.Equal(reply.Later, want) {

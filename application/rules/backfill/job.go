@@ -111,7 +111,8 @@ func (w *writer) flush() error {
 		return nil
 	}
 	var rejections inbound.Rejections
-	_, err := w.recorder.Record(w.ctx, inbound.RecordRequest{Observations: w.batch, Replace: true, Special: true, Rejections: &rejections})
+	_, err := w.recorder.Record(w.ctx,
+		inbound.RecordRequest{Observations: w.batch, Replace: true, Special: true, Rejections: &rejections})
 	w.samples += len(w.batch) - len(rejections.Observations)
 	w.batch = w.batch[:0]
 	return err

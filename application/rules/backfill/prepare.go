@@ -41,14 +41,16 @@ func (b *Backfiller) find(ctx context.Context, req inbound.BackfillRequest) (job
 			}
 			j := &job{group: &g, rule: &g.Rules[i], from: req.From}
 			if j.lookback, err = b.config.Engine.Lookback(j.rule); err != nil {
-				return nil, fault.Wrap(err, fault.Unprocessable, fault.From(err).Code(), "rule "+j.rule.Record+" of group "+g.Name+": "+fault.From(err).Message())
+				return nil, fault.Wrap(err, fault.Unprocessable, fault.From(err).Code(),
+					"rule "+j.rule.Record+" of group "+g.Name+": "+fault.From(err).Message())
 			}
 			j.reads, j.known = b.config.Engine.Reads(j.rule)
 			jobs = append(jobs, j)
 		}
 	}
 	if len(jobs) == 0 {
-		return nil, fault.Newf(fault.NotFound, "no_recording_rules", "there are no recording rules in %q; GET /api/v1/rules has the names of files and groups", req.File)
+		return nil, fault.Newf(fault.NotFound, "no_recording_rules",
+			"there are no recording rules in %q; GET /api/v1/rules has the names of files and groups", req.File)
 	}
 	return jobs, nil
 }
@@ -105,7 +107,8 @@ func (r *run) rejectForeign(ctx context.Context, confirmed int64) error {
 		return nil
 	}
 	return fault.Newf(fault.Conflict, "samples_of_others",
-		"%s has samples that its rule has not written, %d in all; if the rule's results belong among them, repeat the request with overwrite=%d", first, foreign, foreign).
+		"%s has samples that its rule has not written, %d in all; if the rule's results belong among them, "+
+			"repeat the request with overwrite=%d", first, foreign, foreign).
 		WithDetail("samples", foreign)
 }
 

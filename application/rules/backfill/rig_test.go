@@ -40,10 +40,13 @@ func newRig(t *testing.T, groups ...rule.Group) *rig {
 	documents, parser := outboundmock.NewMockDocuments(ctrl), outboundmock.NewMockRuleParser(ctrl)
 	engine := outboundmock.NewMockBackfillEngine(ctrl)
 	recorder, queries := inboundmock.NewMockRecorder(ctrl), inboundmock.NewMockQueries(ctrl)
-	r := &rig{t: t, engine: engine.EXPECT(), recorder: recorder.EXPECT(), queries: queries.EXPECT(), config: backfill.Config{
-		Files: rulefiles.New(documents, parser), Registry: rules.NewRegistry(), Engine: engine, Recorder: recorder,
-		Queries: queries, View: meta.NewView(states.New(t, "a")), Clock: states.Clock{}, Timer: states.Clock{},
-	}}
+	r := &rig{
+		t: t, engine: engine.EXPECT(), recorder: recorder.EXPECT(), queries: queries.EXPECT(),
+		config: backfill.Config{
+			Files: rulefiles.New(documents, parser), Registry: rules.NewRegistry(), Engine: engine, Recorder: recorder,
+			Queries: queries, View: meta.NewView(states.New(t, "a")), Clock: states.Clock{}, Timer: states.Clock{},
+		},
+	}
 	documents.EXPECT().Fence(gomock.Any()).DoAndReturn(func(context.Context) error { return r.fenceErr }).AnyTimes()
 	documents.EXPECT().Get(gomock.Any(), "f").AnyTimes()
 	documents.EXPECT().Get(gomock.Any(), gomock.Any()).
@@ -51,7 +54,8 @@ func newRig(t *testing.T, groups ...rule.Group) *rig {
 	parser.EXPECT().Parse(gomock.Any(), gomock.Any()).Return(groups, nil).AnyTimes()
 	r.engine.Lookback(gomock.Any()).AnyTimes()
 	r.engine.Reads(gomock.Any()).
-		DoAndReturn(func(of *rule.Rule) ([]string, bool) { return []string{of.Expression}, of.Expression != "*" }).AnyTimes()
+		DoAndReturn(func(of *rule.Rule) ([]string, bool) { return []string{of.Expression}, of.Expression != "*" }).
+		AnyTimes()
 	return r
 }
 
@@ -111,7 +115,10 @@ func (r *rig) output() metric.Series {
 
 // resultAt returns a RecordRange whose series has the value 1 at those of the timestamps that are in the range.
 func (r *rig) resultAt(times ...time.Time) recordRange {
-	return func(_ context.Context, g *rule.Group, _ *rule.Rule, from, to time.Time, use func(rule.SeriesResult) error) error {
+	return func(_ context.Context, g *rule.Group, _ *rule.Rule, from, to time.Time, use func(
+		rule.SeriesResult,
+	) error,
+	) error {
 		result := rule.SeriesResult{Series: r.output()}
 		for _, at := range times {
 			if !at.Before(from) && !at.After(to) {
@@ -122,7 +129,9 @@ func (r *rig) resultAt(times ...time.Time) recordRange {
 	}
 }
 
-type recordRange = func(context.Context, *rule.Group, *rule.Rule, time.Time, time.Time, func(rule.SeriesResult) error) error
+type recordRange = func(
+	context.Context, *rule.Group, *rule.Rule, time.Time, time.Time, func(rule.SeriesResult) error,
+) error
 
 // logWrites accepts all writes, and returns their samples as "minutes since start=value".
 func (r *rig) logWrites(start time.Time) *[]string {

@@ -64,7 +64,9 @@ func (l *Loader) Err() error {
 // Failures implements outbound.FailureSource.
 func (l *Loader) Failures() []target.Failure {
 	if err := l.Err(); err != nil {
-		return []target.Failure{target.NewFailure(target.PartStoredRules, "", "a stored rule file does not load: %v", err)}
+		return []target.Failure{
+			target.NewFailure(target.PartStoredRules, "", "a stored rule file does not load: %v", err),
+		}
 	}
 	return nil
 }

@@ -60,10 +60,13 @@ func (s *Service) fileOf(d outbound.Document) (inbound.RuleFile, error) {
 }
 
 // errNoGroups rejects an empty file, which is more likely a failed upload than a request to remove all alerts.
-var errNoGroups = fault.New(fault.Invalid, "invalid_rules", "the file has no rule groups; to stop evaluating its rules, remove the file")
+var errNoGroups = fault.New(fault.Invalid, "invalid_rules",
+	"the file has no rule groups; to stop evaluating its rules, remove the file")
 
 // SetFile adds or replaces a file.
-func (s *Service) SetFile(ctx context.Context, name string, content []byte) (f inbound.RuleFile, added bool, err error) {
+func (s *Service) SetFile(
+	ctx context.Context, name string, content []byte,
+) (f inbound.RuleFile, added bool, err error) {
 	if err := s.parser.Check(rule.FileOfAPI(name), content); err != nil {
 		return f, false, fault.Wrap(err, fault.Invalid, "invalid_rules", err.Error())
 	}
@@ -76,7 +79,8 @@ func (s *Service) SetFile(ctx context.Context, name string, content []byte) (f i
 	}
 	_, err = s.documents.Get(kind, name)
 	added = fault.KindOf(err) == fault.NotFound
-	if _, err := s.documents.Put(ctx, outbound.Document{Kind: kind, Name: name, Revision: outbound.AnyRevision, Content: content}); err != nil {
+	if _, err := s.documents.Put(ctx,
+		outbound.Document{Kind: kind, Name: name, Revision: outbound.AnyRevision, Content: content}); err != nil {
 		return f, false, err
 	}
 	return inbound.RuleFile{Name: name, Text: content, Groups: groups}, added, nil

@@ -122,7 +122,8 @@ func TestLoaderFollowsTheStoredFiles(t *testing.T) {
 		for _, g := range groups {
 			names = append(names, g.Name)
 		}
-		if strings.Join(names, ",") != wantGroups || (before != after) != wantChange || !errors.Is(loader.Err(), wantErr) {
+		if strings.Join(names, ",") != wantGroups || (before != after) != wantChange ||
+			!errors.Is(loader.Err(), wantErr) {
 			t.Errorf("groups %q, changed %v, error %v; want %q, %v, %v",
 				names, before != after, loader.Err(), wantGroups, wantChange, wantErr)
 		}

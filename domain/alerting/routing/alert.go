@@ -78,7 +78,8 @@ func (a *Alert) Accept(now time.Time, timeout time.Duration) error {
 	for _, pairs := range []map[string]string{a.Labels, a.Annotations} {
 		for name, value := range pairs {
 			if name == "" || !utf8.ValidString(name) || !utf8.ValidString(value) {
-				return fault.Field("labels", "or annotations have an empty name or invalid UTF-8", "names and values in UTF-8")
+				return fault.Field("labels", "or annotations have an empty name or invalid UTF-8",
+					"names and values in UTF-8")
 			}
 			size += len(name) + len(value)
 		}

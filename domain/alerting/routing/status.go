@@ -46,6 +46,7 @@ type LogEntry struct {
 	ExpiresAt time.Time `json:"expiresAt"`
 	// State is what Alertmanager's deduplication and the integration remember.
 	State []byte `json:"state"`
-	// Firing lets the next router resolve alerts that disappear while no node routes. Huge groups are stored without it.
+	// Firing lets the next router resolve alerts that disappear while no node routes. Huge groups are stored without
+	// it.
 	Firing []Alert `json:"firing,omitempty"`
 }

@@ -34,7 +34,10 @@ type source struct {
 
 // NewTable returns a table that starts with the alerts that receivers believe to be firing.
 func NewTable(notified []Alert, monotonic time.Duration) *Table {
-	t := &Table{sources: map[Source]*source{}, created: monotonic, released: monotonic, firing: map[string]Alert{}, changed: true}
+	t := &Table{
+		sources: map[Source]*source{}, created: monotonic, released: monotonic, firing: map[string]Alert{},
+		changed: true,
+	}
 	for _, a := range notified {
 		key := a.Key()
 		if _, known := t.firing[key]; known {

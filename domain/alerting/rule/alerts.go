@@ -40,7 +40,8 @@ func (r *Rule) Advance(before, found Alerts, at time.Time, limit int) (Alerts, e
 			known.Value, known.Annotations, known.KeepFiringSince = a.Value, a.Annotations, time.Time{}
 			a = known
 		} else {
-			a.State, a.ActiveAt, a.FiredAt, a.ResolvedAt, a.KeepFiringSince = Pending, at, time.Time{}, time.Time{}, time.Time{}
+			a.State, a.ActiveAt, a.FiredAt, a.ResolvedAt, a.KeepFiringSince = Pending, at, time.Time{},
+				time.Time{}, time.Time{}
 		}
 		after[key] = r.applyFor(a, at)
 		active++
@@ -68,7 +69,8 @@ func (r *Rule) Advance(before, found Alerts, at time.Time, limit int) (Alerts, e
 		}
 	}
 	if limit > 0 && active > limit {
-		return before, fault.Newf(fault.Unprocessable, "rule_results", "exceeded limit of %d with %d alerts", limit, active)
+		return before, fault.Newf(fault.Unprocessable, "rule_results", "exceeded limit of %d with %d alerts",
+			limit, active)
 	}
 	return after, nil
 }

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// GapEffectMax bounds how long a gap counts after its end. Otherwise a rule over a long range would be mute for hours.
+	// GapEffectMax bounds how long a gap counts after its end. Otherwise a rule over a long range would be mute for
+	// hours.
 	GapEffectMax = 5 * time.Minute
 	// resumeMax bounds the wait for the second scrape after a gap.
 	resumeMax = time.Minute
@@ -25,7 +26,8 @@ type Input struct {
 	Offset time.Duration
 	// Delay is how much later the rule may see the samples, because it reads them through recording rules.
 	Delay time.Duration
-	// SpansGaps is set for functions such as rate, whose result is right if the range has samples on both sides of a gap.
+	// SpansGaps is set for functions such as rate, whose result is right if the range has samples on both sides of a
+	// gap.
 	SpansGaps bool
 }
 

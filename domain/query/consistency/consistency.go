@@ -59,6 +59,7 @@ type Read struct {
 
 // Stale returns the error for shards that have no replica within the staleness bound freshnessMax.
 func Stale(shards []uint32, freshnessMax time.Duration) *fault.Error {
-	return fault.Newf(fault.Timeout, "stale", "what can be read of shards %v may be older than %v; try again, or allow more", shards, freshnessMax).
+	return fault.Newf(fault.Timeout, "stale",
+		"what can be read of shards %v may be older than %v; try again, or allow more", shards, freshnessMax).
 		WithDetail("shards", shards)
 }

@@ -23,7 +23,8 @@ const (
 // ErrTooMany and ErrTooManySelectors are returned for queries that exceed the limits.
 var (
 	ErrTooMany = fault.Newf(fault.Unprocessable, "too_many_samples",
-		"the query reads more than %d samples; select fewer series or a shorter range", SamplesMax).WithDetail("limit", SamplesMax)
+		"the query reads more than %d samples; select fewer series or a shorter range", SamplesMax).
+		WithDetail("limit", SamplesMax)
 	ErrTooManySelectors = fault.Newf(fault.Unprocessable, "too_many_selectors",
 		"the query selects series of more than %d metrics; name fewer", SelectorsMax).WithDetail("limit", SelectorsMax)
 )

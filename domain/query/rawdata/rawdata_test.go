@@ -14,7 +14,8 @@ type fixedBudget struct{ left int64 }
 var errEmpty = errors.New("no memory is left")
 
 func (p *fixedBudget) Take(bytes int64) error {
-	if p.left -= bytes; p.left < 0 {
+	p.left -= bytes
+	if p.left < 0 {
 		return errEmpty
 	}
 	return nil
@@ -59,7 +60,9 @@ func TestBudgetDefers(t *testing.T) {
 	f := func(samples int, want rawdata.Summary) {
 		t.Helper()
 		half := rawdata.NewRegularColumn(10, 1, make([]float64, samples/2))
-		s := rawdata.Series{Series: series, Columns: []rawdata.Column{half, rawdata.NewRegularColumn(1000, 1, half.Values())}}
+		s := rawdata.Series{
+			Series: series, Columns: []rawdata.Column{half, rawdata.NewRegularColumn(1000, 1, half.Values())},
+		}
 		if err := b.Admit(&s); err != nil || s.Deferred != want || s.IsDeferred() != (s.Len() == 0) {
 			t.Errorf("%d samples: %d kept, deferred as %+v, %v, want %+v", samples, s.Len(), s.Deferred, err, want)
 		}

@@ -67,7 +67,8 @@ func Merge(reports ...Report) (all Report) {
 		all.Totals = append(all.Totals, *t)
 	}
 	slices.SortFunc(all.Totals, func(a, b Total) int {
-		return cmp.Or(cmp.Compare(b.Took, a.Took), strings.Compare(a.Route, b.Route), strings.Compare(a.Text, b.Text), strings.Compare(a.Caller, b.Caller))
+		return cmp.Or(cmp.Compare(b.Took, a.Took), strings.Compare(a.Route, b.Route), strings.Compare(a.Text, b.Text),
+			strings.Compare(a.Caller, b.Caller))
 	})
 	all.Totals = all.Totals[:min(len(all.Totals), TotalsMax)]
 	return all
@@ -141,7 +142,10 @@ func (r *Recent) Add(q Query) {
 	if r.totals == nil {
 		r.totals = totals{}
 	}
-	r.totals.add(Total{Route: q.Route, Text: q.Text, Caller: q.Caller, Count: 1, Took: q.Took, Slowest: q.Took, SamplesRead: q.SamplesRead})
+	r.totals.add(Total{
+		Route: q.Route, Text: q.Text, Caller: q.Caller, Count: 1, Took: q.Took, Slowest: q.Took,
+		SamplesRead: q.SamplesRead,
+	})
 	if len(r.totals) > 2*TotalsMax {
 		r.totals.evict()
 	}

@@ -19,7 +19,8 @@ func TestRecentSumsUpAndRanks(t *testing.T) {
 	a.Add(query("1", "metric=cpu", 3))
 	a.Add(query("2", "metric=mem", 4))
 	b.Add(query("3", "metric=cpu", 2))
-	got := running.Merge(a.Report(), b.Report(), running.Report{Running: []running.Query{query("5", "x", 1), query("4", "y", 9)}})
+	got := running.Merge(a.Report(), b.Report(),
+		running.Report{Running: []running.Query{query("5", "x", 1), query("4", "y", 9)}})
 	want := running.Report{
 		Running: []running.Query{query("4", "y", 9), query("5", "x", 1)},
 		Slowest: []running.Query{query("2", "metric=mem", 4), query("1", "metric=cpu", 3), query("3", "metric=cpu", 2)},
@@ -41,15 +42,18 @@ func TestRecentIsBounded(t *testing.T) {
 	}
 	got := running.Merge(r.Report())
 	if len(got.Slowest) != running.SlowestMax || len(got.Totals) != running.TotalsMax {
-		t.Errorf("%d slowest queries and %d totals, want %d and %d", len(got.Slowest), len(got.Totals), running.SlowestMax, running.TotalsMax)
+		t.Errorf("%d slowest queries and %d totals, want %d and %d",
+			len(got.Slowest), len(got.Totals), running.SlowestMax, running.TotalsMax)
 	}
-	if got.Slowest[0].ID != "0" || got.Slowest[running.SlowestMax-1].ID != strconv.Itoa(running.SlowestMax-1) || got.Totals[0].Text != "metric=0" {
+	if got.Slowest[0].ID != "0" || got.Slowest[running.SlowestMax-1].ID != strconv.Itoa(running.SlowestMax-1) ||
+		got.Totals[0].Text != "metric=0" {
 		t.Errorf("slowest %+v, totals %+v, want the first queries", got.Slowest[:1], got.Totals[:1])
 	}
 }
 
 func TestRedactedFor(t *testing.T) {
-	mine, other, another := query("1", "metric=cpu", 9), query("2", "metric=patients", 2), query("3", "metric=salaries", 1)
+	mine, other, another := query("1", "metric=cpu", 9), query("2", "metric=patients", 2), query("3",
+		"metric=salaries", 1)
 	mine.Caller, other.Caller, another.Caller = "me", "other", "another"
 	other.Span = "from=1"
 	var r running.Recent

@@ -45,7 +45,8 @@ func New(text string, format Format) (Statement, error) {
 	case strings.TrimSpace(text) == "":
 		return Statement{}, fault.Field("statement", "is empty", "a SELECT statement")
 	case len(text) > TextBytesMax:
-		return Statement{}, fault.Field("statement", "has more than "+strconv.Itoa(TextBytesMax)+" bytes", "a shorter one")
+		return Statement{}, fault.Field("statement", "has more than "+strconv.Itoa(TextBytesMax)+" bytes",
+			"a shorter one")
 	case !utf8.ValidString(text), strings.ContainsRune(text, 0):
 		return Statement{}, fault.Field("statement", "is not text", "UTF-8 without null characters")
 	}

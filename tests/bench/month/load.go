@@ -69,7 +69,8 @@ func (l *Load) encodeSeries(scrapes int) {
 		b = protowire.AppendBytes(protowire.AppendTag(b, 1, protowire.BytesType), encoded)
 	})
 	for i := range scrapes {
-		b = binary.LittleEndian.AppendUint64(append(b, sampleTag, sampleBytes, valueTag), math.Float64bits(values.next()))
+		b = binary.LittleEndian.AppendUint64(append(b, sampleTag, sampleBytes, valueTag),
+			math.Float64bits(values.next()))
 		b = protowire.AppendVarint(append(b, timeTag), uint64(s.at(l.scrape+i)))
 	}
 	l.message = b

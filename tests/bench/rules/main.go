@@ -1,5 +1,5 @@
-// Command rules measures what it costs to evaluate rules, next to Prometheus if there is one. Both get the same samples by remote write,
-// first without rules and then with them: the difference is what the rules cost.
+// Command rules measures what it costs to evaluate rules, next to Prometheus if there is one. Both get the same samples
+// by remote write, first without rules and then with them: the difference is what the rules cost.
 package main
 
 import (
@@ -108,8 +108,10 @@ func run(ctx context.Context, o options) error {
 		}
 		for name, with := range used {
 			if rules {
-				fmt.Printf("%-12s %6.2f CPU-seconds a minute for %d rules (%.2f with them, %.2f without); %d MiB of memory (%d anonymous), %d without\n",
-					name, o.aMinute(with.cpu-without[name].cpu), o.rules, o.aMinute(with.cpu), o.aMinute(without[name].cpu),
+				fmt.Printf("%-12s %6.2f CPU-seconds a minute for %d rules (%.2f with them, %.2f without); "+
+					"%d MiB of memory (%d anonymous), %d without\n",
+					name, o.aMinute(with.cpu-without[name].cpu), o.rules, o.aMinute(with.cpu),
+					o.aMinute(without[name].cpu),
 					with.memory.Resident>>20, with.memory.Anon>>20, without[name].memory.Resident>>20)
 			}
 		}
@@ -153,7 +155,8 @@ func (o options) measure(ctx context.Context, folder string, rules bool) (map[st
 			return nil, err
 		}
 		for _, s := range servers {
-			a, err := s.client.Do(ctx, http.MethodPost, "/api/v1/write", body, "Content-Type", "application/x-protobuf", "Content-Encoding", "snappy")
+			a, err := s.client.Do(ctx, http.MethodPost, "/api/v1/write", body, "Content-Type", "application/x-protobuf",
+				"Content-Encoding", "snappy")
 			if err != nil || a.Status/100 != 2 {
 				return nil, fmt.Errorf("%s responded %d %s: %w", s.name, a.Status, a.Body, err)
 			}
@@ -193,7 +196,8 @@ func (o options) start(ctx context.Context, folder string, rules bool) (servers 
 		os.WriteFile(filepath.Join(folder, "rules.yml"), []byte(o.ruleFile()), 0o600)); err != nil {
 		return nil, err
 	}
-	own, err := node.Start(ctx, o.binary, filepath.Join(folder, "data"), "BIND_ADDR=127.0.0.1", "PROMETHEUS_CONFIG="+file, "AUTH_TOKEN="+node.Token)
+	own, err := node.Start(ctx, o.binary, filepath.Join(folder, "data"), "BIND_ADDR=127.0.0.1",
+		"PROMETHEUS_CONFIG="+file, "AUTH_TOKEN="+node.Token)
 	if err != nil {
 		return nil, err
 	}
@@ -201,7 +205,8 @@ func (o options) start(ctx context.Context, folder string, rules bool) (servers 
 	if o.prometheus == "" {
 		return servers, nil
 	}
-	other, err := node.StartPrometheus(ctx, o.prometheus, filepath.Join(folder, "prometheus"), config, "--web.enable-remote-write-receiver",
+	other, err := node.StartPrometheus(ctx, o.prometheus, filepath.Join(folder, "prometheus"), config,
+		"--web.enable-remote-write-receiver",
 		"--storage.tsdb.path="+filepath.Join(folder, "tsdb"))
 	if err != nil {
 		return servers, err

@@ -30,8 +30,9 @@ func (l *Load) Checks() (all []Check) {
 			want     map[string]float64
 		}{{"count_over_time", count}, {"sum_over_time", sum}, {"last_over_time", last}} {
 			all = append(all, Check{
-				Query: fmt.Sprintf("sum by (pod) (%s(%s[%ds]))", c.function, l.Shape.Metric(metric), int(l.Shape.Span().Seconds())),
-				At:    l.Begin.Add(l.Shape.Span()), Want: c.want,
+				Query: fmt.Sprintf("sum by (pod) (%s(%s[%ds]))", c.function, l.Shape.Metric(metric),
+					int(l.Shape.Span().Seconds())),
+				At: l.Begin.Add(l.Shape.Span()), Want: c.want,
 			})
 		}
 	}

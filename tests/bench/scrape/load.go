@@ -59,7 +59,8 @@ func (s Shape) New(seed uint64, now time.Time) *Load {
 		for pod := range podsAnApp {
 			t := target{number: uint64(len(l.targets))}
 			random := rand.NewPCG(seed, t.number)
-			t.offset = s.Jitter + time.Millisecond*time.Duration(1+random.Uint64()%uint64((s.Interval-2*s.Jitter)/time.Millisecond-1))
+			t.offset = s.Jitter +
+				time.Millisecond*time.Duration(1+random.Uint64()%uint64((s.Interval-2*s.Jitter)/time.Millisecond-1))
 			for m := range s.Metrics {
 				metric := app*s.Metrics + m
 				for _, le := range s.bounds(metric) {
@@ -86,7 +87,10 @@ func (s Shape) bounds(metric int) []int {
 
 // Metric returns a metric's name.
 func (s Shape) Metric(metric int) string {
-	suffix := [...]string{Counter: "_requests_total", Seconds: "_cpu_seconds_total", Gauge: "_load", Bytes: "_memory_bytes", Constant: "_limit", Bucket: "_duration_seconds_bucket", Precise: "_temperature", Big: "_transmit_bytes_total"}
+	suffix := [...]string{
+		Counter: "_requests_total", Seconds: "_cpu_seconds_total", Gauge: "_load", Bytes: "_memory_bytes",
+		Constant: "_limit", Bucket: "_duration_seconds_bucket", Precise: "_temperature", Big: "_transmit_bytes_total",
+	}
 	return fmt.Sprintf("app%02d_part%02d%s", metric/s.Metrics, metric%s.Metrics, suffix[s.kind(metric)])
 }
 

@@ -66,7 +66,8 @@ func (s Shape) Everything(now time.Time) (titles, paths []string) {
 	}
 	hour := url.Values{"start": {strconv.FormatInt(now.Add(-panelSpan).Unix(), 10)}, "end": {at}}.Encode()
 	return append(titles, "series of a pod", "names of all metrics"),
-		append(paths, "/api/v1/series?"+hour+"&"+url.Values{"match[]": {pod}}.Encode(), "/api/v1/label/__name__/values?"+hour)
+		append(paths, "/api/v1/series?"+hour+"&"+url.Values{"match[]": {pod}}.Encode(),
+			"/api/v1/label/__name__/values?"+hour)
 }
 
 // Days returns lists of requests by day over a shape's whole span, for each metric and for one series of each, with a
@@ -82,7 +83,9 @@ func (s Shape) Days(now time.Time) (titles []string, paths [][]string) {
 		} {
 			paths[i] = append(paths[i], "/api/v1/query_range?"+url.Values{
 				"query": {query}, "step": {strconv.Itoa(int(day.Seconds()))}, "nocache": {"1"},
-				"start": {strconv.FormatInt(now.Add(day-s.Span()).Unix(), 10)}, "end": {strconv.FormatInt(now.Unix(), 10)},
+				"start": {
+					strconv.FormatInt(now.Add(day-s.Span()).Unix(), 10),
+				}, "end": {strconv.FormatInt(now.Unix(), 10)},
 			}.Encode())
 		}
 	}

@@ -80,7 +80,8 @@ func (p *Pods) Scrapes(scrapes int) func() Request {
 			at := p.begin.Add(time.Duration(p.scrapes)*scrapeInterval).UnixMilli() + 1 +
 				int64(i)*(scrapeInterval.Milliseconds()-1)/int64(p.count)
 			for m := range SeriesPerPod {
-				plain = appendSeries(plain, p.names[pod%podApps*SeriesPerPod+m], labels, at, p.values[i*SeriesPerPod+m].next())
+				plain = appendSeries(plain, p.names[pod%podApps*SeriesPerPod+m], labels, at,
+					p.values[i*SeriesPerPod+m].next())
 			}
 			r.Samples += SeriesPerPod
 		}

@@ -38,10 +38,13 @@ func received(t *testing.T, l *Load) map[string][]sample {
 			for _, label := range s.Labels {
 				labels[label.Name] = label.Value
 			}
-			if len(labels) < 7 || !slices.IsSortedFunc(s.Labels, func(a, b prompb.Label) int { return slices.Compare([]byte(a.Name), []byte(b.Name)) }) {
+			if len(labels) < 7 || !slices.IsSortedFunc(s.Labels, func(a, b prompb.Label) int {
+				return slices.Compare([]byte(a.Name), []byte(b.Name))
+			}) {
 				t.Fatalf("labels %v, want 7 or more, sorted", s.Labels)
 			}
-			got[labels["__name__"]] = append(got[labels["__name__"]], sample{labels["pod"], s.Samples[0].Timestamp, s.Samples[0].Value})
+			got[labels["__name__"]] = append(got[labels["__name__"]],
+				sample{labels["pod"], s.Samples[0].Timestamp, s.Samples[0].Value})
 		}
 	}
 	return got

@@ -40,23 +40,112 @@ type Shape struct {
 var (
 	// kubernetes is the mix of Kubernetes' metrics.
 	kubernetes     = []Kind{Counter, Seconds, Gauge, Counter, Bytes, Constant, Counter, Bucket, Gauge, Constant}
-	mostlyConstant = []Kind{Constant, Constant, Constant, Constant, Gauge, Constant, Constant, Constant, Constant, Counter}
+	mostlyConstant = []Kind{
+		Constant, Constant, Constant, Constant, Gauge, Constant, Constant, Constant, Constant, Counter,
+	}
 )
 
 const scrapeInterval = 15 * time.Second
 
 // Shapes are measured in this order.
 var Shapes = []Shape{
-	{Name: "pace", Title: "Kubernetes in real time", Apps: 20, Metrics: 100, Interval: scrapeInterval, Times: 720, Speed: 60, Kinds: kubernetes},
-	{Name: "jitter", Title: "scrapes with 8 ms jitter", Apps: 5, Metrics: 100, Interval: scrapeInterval, Times: 240, Speed: 120, Jitter: 8 * time.Millisecond, Kinds: kubernetes},
-	{Name: "precise", Title: "values of full precision", Apps: 5, Metrics: 100, Interval: scrapeInterval, Times: 240, Speed: 120, Kinds: []Kind{Precise}},
-	{Name: "big", Title: "counters over 1e12", Apps: 5, Metrics: 100, Interval: scrapeInterval, Times: 240, Speed: 120, Kinds: []Kind{Big}},
-	{Name: "constant", Title: "mostly constant", Apps: 5, Metrics: 100, Interval: scrapeInterval, Times: 240, Speed: 120, Kinds: mostlyConstant},
-	{Name: "sparse", Title: "each series in one scrape of 25", Apps: 20, Metrics: 100, Interval: scrapeInterval, Times: 1_000, Speed: 500, Every: 25, Kinds: kubernetes},
-	{Name: "year", Title: "a year by the hour", Apps: 1, Metrics: 20, Interval: time.Hour, Times: 365 * 24, Speed: 1e6, Kinds: kubernetes, ByDay: true},
-	{Name: "dashboards", Title: "eight dashboards", Apps: 20, Metrics: 100, Interval: scrapeInterval, Times: 480, Speed: 60, Kinds: kubernetes, Dashboards: true},
-	{Name: "small", Title: "a container of 512 MiB", Apps: 20, Metrics: 100, Interval: scrapeInterval, Times: 480, Speed: 60, Kinds: kubernetes, Memory: "512m"},
-	{Name: "three", Title: "three nodes, together", Apps: 20, Metrics: 100, Interval: scrapeInterval, Times: 480, Speed: 60, Kinds: kubernetes, Three: true},
+	{
+		Name:     "pace",
+		Title:    "Kubernetes in real time",
+		Apps:     20,
+		Metrics:  100,
+		Interval: scrapeInterval,
+		Times:    720,
+		Speed:    60,
+		Kinds:    kubernetes,
+	},
+	{
+		Name:     "jitter",
+		Title:    "scrapes with 8 ms jitter",
+		Apps:     5,
+		Metrics:  100,
+		Interval: scrapeInterval,
+		Times:    240,
+		Speed:    120,
+		Jitter:   8 * time.Millisecond,
+		Kinds:    kubernetes,
+	},
+	{
+		Name:     "precise",
+		Title:    "values of full precision",
+		Apps:     5,
+		Metrics:  100,
+		Interval: scrapeInterval,
+		Times:    240,
+		Speed:    120,
+		Kinds:    []Kind{Precise},
+	},
+	{
+		Name:     "big",
+		Title:    "counters over 1e12",
+		Apps:     5,
+		Metrics:  100,
+		Interval: scrapeInterval,
+		Times:    240,
+		Speed:    120,
+		Kinds:    []Kind{Big},
+	},
+	{
+		Name:     "constant",
+		Title:    "mostly constant",
+		Apps:     5,
+		Metrics:  100,
+		Interval: scrapeInterval,
+		Times:    240,
+		Speed:    120,
+		Kinds:    mostlyConstant,
+	},
+	{
+		Name:     "sparse",
+		Title:    "each series in one scrape of 25",
+		Apps:     20,
+		Metrics:  100,
+		Interval: scrapeInterval,
+		Times:    1_000,
+		Speed:    500,
+		Every:    25,
+		Kinds:    kubernetes,
+	},
+	{Name: "year", Title: "a year by the hour", Apps: 1, Metrics: 20, Interval: time.Hour, Times: 365 *
+		24, Speed: 1e6, Kinds: kubernetes, ByDay: true},
+	{
+		Name:       "dashboards",
+		Title:      "eight dashboards",
+		Apps:       20,
+		Metrics:    100,
+		Interval:   scrapeInterval,
+		Times:      480,
+		Speed:      60,
+		Kinds:      kubernetes,
+		Dashboards: true,
+	},
+	{
+		Name:     "small",
+		Title:    "a container of 512 MiB",
+		Apps:     20,
+		Metrics:  100,
+		Interval: scrapeInterval,
+		Times:    480,
+		Speed:    60,
+		Kinds:    kubernetes,
+		Memory:   "512m",
+	},
+	{
+		Name:     "three",
+		Title:    "three nodes, together",
+		Apps:     20,
+		Metrics:  100,
+		Interval: scrapeInterval,
+		Times:    480,
+		Speed:    60,
+		Kinds:    kubernetes,
+		Three:    true,
+	},
 }
 
 // Span is the time that the samples cover.

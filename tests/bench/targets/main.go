@@ -1,5 +1,5 @@
-// Command targets measures what it costs to scrape, next to an earlier version, to Prometheus and to an agent of Prometheus that writes to a
-// node. All scrape equal targets at the same time.
+// Command targets measures what it costs to scrape, next to an earlier version, to Prometheus and to an agent of
+// Prometheus that writes to a node. All scrape equal targets at the same time.
 package main
 
 import (
@@ -41,11 +41,13 @@ func main() {
 	flag.StringVar(&o.prometheus, "prometheus", "", "the binary of Prometheus 3, which is measured too")
 	flag.BoolVar(&o.agent, "agent", true, "measure an agent of Prometheus, too")
 	flag.BoolVar(&o.idle, "idle", false, "measure a server without targets, too")
-	flag.StringVar(&o.profile, "profile", "", "prefix of the files for CPU profiles of the servers, for `go tool pprof`")
+	flag.StringVar(&o.profile, "profile", "",
+		"prefix of the files for CPU profiles of the servers, for `go tool pprof`")
 	flag.IntVar(&o.targets, "targets", 50, "targets of each system")
 	flag.IntVar(&o.series, "series", 1000, "series of a target")
 	flag.DurationVar(&o.interval, "interval", 15*time.Second, "time between two scrapes of a target")
-	flag.DurationVar(&o.length, "length", time.Hour, "how long is measured: a node writes its files once an hour, and at the end")
+	flag.DurationVar(&o.length, "length", time.Hour,
+		"how long is measured: a node writes its files once an hour, and at the end")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, o)
@@ -78,7 +80,8 @@ func (o options) response(target, round int) string {
 		case 1:
 			v += (round*7919 + i*31 + target) % 100
 		}
-		fmt.Fprintf(&b, "app_part%02d_requests_total{code=\"%d\",method=\"GET\",path=\"/api/v1/things/%d\"} %d\n", i%20, 200+i%4, i/20, v)
+		fmt.Fprintf(&b, "app_part%02d_requests_total{code=\"%d\",method=\"GET\",path=\"/api/v1/things/%d\"} %d\n",
+			i%20, 200+i%4, i/20, v)
 	}
 	return b.String()
 }
@@ -181,7 +184,8 @@ func (o options) profiled(ctx context.Context, systems map[string]*system, do fu
 			c := s.store.NewClient(1)
 			defer c.Close()
 			for n := 0; profiling.Err() == nil; n++ {
-				a, err := c.Do(profiling, http.MethodGet, fmt.Sprintf("/debug/pprof/cpu?seconds=%d", profileSeconds), "")
+				a, err := c.Do(profiling, http.MethodGet, fmt.Sprintf("/debug/pprof/cpu?seconds=%d", profileSeconds),
+					"")
 				if err == nil && a.Status == http.StatusOK {
 					err = os.WriteFile(fmt.Sprintf("%s.%s.%02d", o.profile, path[1:], n), []byte(a.Body), 0o600)
 				}
@@ -212,8 +216,10 @@ func (s *system) settled(ctx context.Context) (time.Duration, error) {
 	if s.store != nil {
 		c := s.store.NewClient(1).WithTimeout(flushMax)
 		defer c.Close()
-		if a, err := c.Do(ctx, http.MethodPost, "/cluster/flush?timeout="+flushMax.String(), ""); err != nil || a.Status != http.StatusOK {
-			return 0, errors.Join(err, fmt.Errorf("flush responded %d: %s; the log:\n%s", a.Status, a.Body, s.store.Log()))
+		if a, err := c.Do(ctx, http.MethodPost, "/cluster/flush?timeout="+flushMax.String(), ""); err != nil ||
+			a.Status != http.StatusOK {
+			return 0, errors.Join(err,
+				fmt.Errorf("flush responded %d: %s; the log:\n%s", a.Status, a.Body, s.store.Log()))
 		}
 	}
 	return s.used(), nil
@@ -228,7 +234,9 @@ func (s *system) used() (used time.Duration) {
 
 func (o options) configuration(address, path string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "global: {scrape_interval: %v}\nscrape_configs:\n- job_name: app\n  metrics_path: %s\n  static_configs:\n", o.interval, path)
+	fmt.Fprintf(&b,
+		"global: {scrape_interval: %v}\nscrape_configs:\n- job_name: app\n  metrics_path: %s\n  static_configs:\n",
+		o.interval, path)
 	for i := range o.targets {
 		fmt.Fprintf(&b, "  - {targets: [%q], labels: {__param_target: '%d', instance: app-%d}}\n", address, i, i)
 	}
@@ -255,15 +263,19 @@ func (o options) start(ctx context.Context, s *system, folder, configuration str
 		if err := os.WriteFile(file, []byte(configuration), 0o600); err != nil {
 			return err
 		}
-		s.store, err = begun(node.Start(ctx, s.binary, filepath.Join(folder, "data"), append(environment, "PROMETHEUS_CONFIG="+file)...))
+		s.store, err = begun(node.Start(ctx, s.binary, filepath.Join(folder, "data"),
+			append(environment, "PROMETHEUS_CONFIG="+file)...))
 	case !s.agent:
-		_, err = begun(node.StartPrometheus(ctx, o.prometheus, folder, configuration, "--storage.tsdb.path="+filepath.Join(folder, "data")))
+		_, err = begun(node.StartPrometheus(ctx, o.prometheus, folder, configuration,
+			"--storage.tsdb.path="+filepath.Join(folder, "data")))
 	default:
 		if s.store, err = begun(node.Start(ctx, s.binary, filepath.Join(folder, "store"), environment...)); err != nil {
 			return err
 		}
-		configuration += fmt.Sprintf("remote_write: [{url: %q, authorization: {credentials: %s}}]\n", s.store.URL+"/api/v1/write", node.Token)
-		_, err = begun(node.StartPrometheus(ctx, o.prometheus, folder, configuration, "--agent", "--storage.agent.path="+filepath.Join(folder, "data")))
+		configuration += fmt.Sprintf("remote_write: [{url: %q, authorization: {credentials: %s}}]\n",
+			s.store.URL+"/api/v1/write", node.Token)
+		_, err = begun(node.StartPrometheus(ctx, o.prometheus, folder, configuration, "--agent",
+			"--storage.agent.path="+filepath.Join(folder, "data")))
 	}
 	return err
 }

@@ -65,7 +65,8 @@ func tagText(host int) string {
 	regions := [...]string{"eu-central-1", "eu-west-1", "us-east-1", "us-west-2", "ap-south-1"}
 	systems := [...]string{"Debian13", "Ubuntu24.04", "Alpine3.22"}
 	region := regions[host%len(regions)]
-	return fmt.Sprintf("datacenter=%s%c,host=%s,os=%s,region=%s", region, 'a'+rune(host/len(regions)%3), HostName(host), systems[host%len(systems)], region)
+	return fmt.Sprintf("datacenter=%s%c,host=%s,os=%s,region=%s", region, 'a'+rune(host/len(regions)%3), HostName(host),
+		systems[host%len(systems)], region)
 }
 
 // walk is a series' random walk, in hundredths between 0 and 100.00, so that all arithmetic on it is exact.

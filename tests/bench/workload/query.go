@@ -62,14 +62,18 @@ func (s Shape) Queries() []Query {
 	return []Query{
 		narrow("Q1", "latest value of one series", func(v int) (Request, Request) { return s.latest(one(v)) }),
 		narrow("Q2", "avg, min, max, count of one series", func(v int) (Request, Request) { return s.whole(one(v)) }),
-		wide("Q3", "one metric, all hosts, avg by 1 h", 0.25, func(v int) (Request, Request) { return s.hourly(all(v)) }),
+		wide("Q3", "one metric, all hosts, avg by 1 h", 0.25, func(v int) (Request, Request) {
+			return s.hourly(all(v))
+		}),
 		wide("Q4", "the same by host", 0.25, func(v int) (Request, Request) { return s.hourlyByHost(all(v)) }),
 		narrow("Q5", "max of 5 metrics, 8 hosts, by 1 min in 1 h", func(int) (Request, Request) {
 			fields, hosts := random.Perm(len(Fields))[:fieldsAtOnce], random.Perm(s.Hosts)[:min(hostsAtOnce, s.Hosts)]
 			return s.minutes(fields, hosts, random.IntN(max(1, s.Times/samplesAnHour)))
 		}),
 		wide("Q6", "top 5 hosts by max", 0.25, func(v int) (Request, Request) { return s.top(all(v)) }),
-		wide("Q7", "p95 and p99 of one metric, exact (peer: approximate)", 0.75, func(v int) (Request, Request) { return s.percentiles(all(v)) }),
+		wide("Q7", "p95 and p99 of one metric, exact (peer: approximate)", 0.75, func(v int) (Request, Request) {
+			return s.percentiles(all(v))
+		}),
 		wide("Q8", "count of one metric's values over 90", 1, func(v int) (Request, Request) { return s.over(all(v)) }),
 	}
 }
@@ -124,13 +128,15 @@ func aggregatePath(pairs ...string) string {
 // samples, allowing for the peer's ranges being open at the start.
 func (s Shape) instant(expression string) string {
 	span := fmt.Sprintf("%ds", s.Times*int(Interval.Seconds()))
-	return fmt.Sprintf("/api/v1/query?query=%s&time=%d&nocache=1", url.QueryEscape(strings.ReplaceAll(expression, "$all", span)), s.End().Unix())
+	return fmt.Sprintf("/api/v1/query?query=%s&time=%d&nocache=1",
+		url.QueryEscape(strings.ReplaceAll(expression, "$all", span)), s.End().Unix())
 }
 
 // ranged returns a query for the peer by windows from first on, the last of which holds the sample at last.
 func ranged(expression string, first, last time.Time, step time.Duration) string {
 	end := last.Truncate(step).Add(step)
-	return fmt.Sprintf("/api/v1/query_range?query=%s&start=%.3f&end=%.3f&step=%d&nocache=1", url.QueryEscape(expression),
+	return fmt.Sprintf("/api/v1/query_range?query=%s&start=%.3f&end=%.3f&step=%d&nocache=1",
+		url.QueryEscape(expression),
 		seconds(first.Add(step-windowEarly)), seconds(end.Add(-windowEarly)), int(step.Seconds()))
 }
 
@@ -158,12 +164,20 @@ func (s Shape) whole(field, host int) (ours, theirs Request) {
 	want := func() response {
 		d := digestOf(s.values(host, field))
 		return response{
-			{name: "avg"}: d.average(), {name: "min"}: number(d.least), {name: "max"}: number(d.greatest), {name: "count"}: float64(d.count),
+			{name: "avg"}: d.average(), {name: "min"}: number(d.least), {name: "max"}: number(d.greatest),
+			{name: "count"}: float64(d.count),
 		}
 	}
-	ours = Request{aggregatePath("metric", MetricName(field), "tag.host", HostName(host)), compareLater(want, readAggregate)}
+	ours = Request{
+		aggregatePath("metric", MetricName(field), "tag.host", HostName(host)), compareLater(want, readAggregate),
+	}
 	theirs = Request{
-		s.instant(fmt.Sprintf(`aggr_over_time(("avg_over_time","min_over_time","max_over_time","count_over_time"),%s{host=%q}[$all])`, MetricName(field), HostName(host))),
+		s.instant(
+			fmt.Sprintf(
+				`aggr_over_time(("avg_over_time","min_over_time","max_over_time","count_over_time"),%s{host=%q}[$all])`,
+				MetricName(field), HostName(host),
+			),
+		),
 		compareLater(want, conversion{names: "rollup"}.read),
 	}
 	return ours, theirs
@@ -176,7 +190,9 @@ func (s Shape) hourly(t *truth, field int) (ours, theirs Request) {
 	for i := range t.hours[0] {
 		want[cell{start: Begin.Add(time.Duration(i) * time.Hour).Unix(), name: "avg"}] = t.hour(i).average()
 	}
-	ours = Request{aggregatePath("metric", MetricName(field), "window", "1h", "agg", "avg"), compare(want, readAggregate)}
+	ours = Request{
+		aggregatePath("metric", MetricName(field), "window", "1h", "agg", "avg"), compare(want, readAggregate),
+	}
 	theirs = Request{
 		ranged(fmt.Sprintf(`avg(avg_over_time(%s[1h]))`, MetricName(field)), Begin, s.End(), time.Hour),
 		compare(want, conversion{name: "avg", step: time.Hour}.read),
@@ -191,7 +207,8 @@ func (s Shape) hourlyByHost(t *truth, field int) (ours, theirs Request) {
 			want[cell{HostName(host), Begin.Add(time.Duration(i) * time.Hour).Unix(), "avg"}] = d.average()
 		}
 	}
-	ours = Request{aggregatePath("metric", MetricName(field), "window", "1h", "agg", "avg", "group_by", "host"), compare(want, readAggregate)}
+	ours = Request{aggregatePath("metric", MetricName(field), "window", "1h", "agg", "avg", "group_by",
+		"host"), compare(want, readAggregate)}
 	theirs = Request{
 		ranged(fmt.Sprintf(`avg(avg_over_time(%s[1h])) by (host)`, MetricName(field)), Begin, s.End(), time.Hour),
 		compare(want, conversion{group: "host", name: "avg", step: time.Hour}.read),
@@ -225,10 +242,13 @@ func (s Shape) minutes(fields, hosts []int, hour int) (ours, theirs Request) {
 		}
 		return all
 	}
-	pairs = append(pairs, "window", "1m", "agg", "max", "from", from.Format(time.RFC3339), "to", to.Format(time.RFC3339))
-	expression := fmt.Sprintf(`max(max_over_time({__name__=~%q,host=~%q}[1m])) by (__name__)`, strings.Join(metrics, "|"), strings.Join(names, "|"))
+	pairs = append(pairs, "window", "1m", "agg", "max", "from", from.Format(time.RFC3339), "to",
+		to.Format(time.RFC3339))
+	expression := fmt.Sprintf(`max(max_over_time({__name__=~%q,host=~%q}[1m])) by (__name__)`,
+		strings.Join(metrics, "|"), strings.Join(names, "|"))
 	return Request{aggregatePath(pairs...), compareLater(want, readAggregate)},
-		Request{ranged(expression, from, to, time.Minute), compareLater(want, conversion{group: "__name__", name: "max", step: time.Minute}.read)}
+		Request{ranged(expression, from, to, time.Minute), compareLater(want,
+			conversion{group: "__name__", name: "max", step: time.Minute}.read)}
 }
 
 // top checks by the values, for hosts may have the same.
@@ -242,8 +262,12 @@ func (s Shape) top(t *truth, field int) (ours, theirs Request) {
 			return t.checkTop(got)
 		}
 	}
-	ours = Request{aggregatePath("metric", MetricName(field), "group_by", "host", "agg", "max", "top", strconv.Itoa(top)), check(readAggregate)}
-	theirs = Request{s.instant(fmt.Sprintf(`topk(%d,max_over_time(%s[$all]))`, top, MetricName(field))), check(conversion{group: "host", name: "max"}.read)}
+	ours = Request{aggregatePath("metric", MetricName(field), "group_by", "host", "agg", "max", "top",
+		strconv.Itoa(top)), check(readAggregate)}
+	theirs = Request{
+		s.instant(fmt.Sprintf(`topk(%d,max_over_time(%s[$all]))`, top, MetricName(field))),
+		check(conversion{group: "host", name: "max"}.read),
+	}
 	return ours, theirs
 }
 
@@ -274,13 +298,16 @@ func (s Shape) percentiles(t *truth, field int) (ours, theirs Request) {
 	one, two := fmt.Sprintf("p%d", percentileOne), fmt.Sprintf("p%d", percentileTwo)
 	want := response{{name: one}: t.percentile(percentileOne), {name: two}: t.percentile(percentileTwo)}
 	ours = Request{aggregatePath("metric", MetricName(field), "agg", one+","+two), compare(want, readAggregate)}
-	expression := fmt.Sprintf(`histogram_quantiles("phi",0.%d,0.%d,sum(histogram_over_time(%s[$all])) by (vmrange))`, percentileOne, percentileTwo, MetricName(field))
+	expression := fmt.Sprintf(`histogram_quantiles("phi",0.%d,0.%d,sum(histogram_over_time(%s[$all])) by (vmrange))`,
+		percentileOne, percentileTwo, MetricName(field))
 	theirs = Request{s.instant(expression), func(body string) error {
 		got, err := conversion{names: "phi"}.read(body)
 		if err != nil {
 			return err
 		}
-		for phi, name := range map[string]string{fmt.Sprintf("0.%d", percentileOne): one, fmt.Sprintf("0.%d", percentileTwo): two} {
+		for phi, name := range map[string]string{
+			fmt.Sprintf("0.%d", percentileOne): one, fmt.Sprintf("0.%d", percentileTwo): two,
+		} {
 			g, is := got[cell{name: phi}]
 			if w := want[cell{name: name}]; !is || math.Abs(g-w) > sketchError*w {
 				return fmt.Errorf("%s is %v, want about %v", name, g, w)
@@ -293,7 +320,11 @@ func (s Shape) percentiles(t *truth, field int) (ours, theirs Request) {
 
 func (s Shape) over(t *truth, field int) (ours, theirs Request) {
 	want := response{{name: "count"}: float64(t.above(bound * 100))}
-	ours = Request{aggregatePath("metric", MetricName(field), "where", fmt.Sprintf("value>%d", bound), "agg", "count"), compare(want, readAggregate)}
-	theirs = Request{s.instant(fmt.Sprintf(`sum(count_gt_over_time(%s[$all],%d))`, MetricName(field), bound)), compare(want, conversion{name: "count"}.read)}
+	ours = Request{aggregatePath("metric", MetricName(field), "where", fmt.Sprintf("value>%d", bound), "agg",
+		"count"), compare(want, readAggregate)}
+	theirs = Request{
+		s.instant(fmt.Sprintf(`sum(count_gt_over_time(%s[$all],%d))`, MetricName(field), bound)),
+		compare(want, conversion{name: "count"}.read),
+	}
 	return ours, theirs
 }

@@ -155,7 +155,9 @@ func (r conversion) read(body string) (response, error) {
 			into[cell{series.Metric[r.group], 0, name}] = series.Value.value
 		}
 		for _, v := range series.Values {
-			into[cell{series.Metric[r.group], int64(math.Round(v.at+windowEarly.Seconds())) - int64(r.step.Seconds()), name}] = v.value
+			into[cell{
+				series.Metric[r.group], int64(math.Round(v.at+windowEarly.Seconds())) - int64(r.step.Seconds()), name,
+			}] = v.value
 		}
 	}
 	return into, nil

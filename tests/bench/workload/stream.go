@@ -50,7 +50,8 @@ func (r *Stream) Batch() (body string, samples int) {
 
 // advance goes to the next host, after the last one to the next time.
 func (r *Stream) advance() {
-	if r.next++; r.next == len(r.tags) {
+	r.next++
+	if r.next == len(r.tags) {
 		r.next = 0
 		r.now++
 	}

@@ -72,7 +72,8 @@ func (t *truth) percentile(percent int) float64 {
 	total := t.above(-1)
 	rank := (total*percent + 99) / 100
 	for v, n := range t.found {
-		if rank -= n; rank <= 0 {
+		rank -= n
+		if rank <= 0 {
 			return number(v)
 		}
 	}

@@ -72,7 +72,8 @@ func TestStreamsSendEachSampleOnceAndInOrder(t *testing.T) {
 			count++
 		}
 		if count != s.Samples() || len(last) != s.Hosts*len(Fields) {
-			t.Errorf("%d connections: %d samples of %d series, want %d of %d", connections, count, len(last), s.Samples(), s.Hosts*len(Fields))
+			t.Errorf("%d connections: %d samples of %d series, want %d of %d",
+				connections, count, len(last), s.Samples(), s.Hosts*len(Fields))
 		}
 	}
 }
@@ -93,7 +94,8 @@ func TestTruthIsWhatTheStreamsSend(t *testing.T) {
 	}
 	for host, d := range truth.hosts {
 		values := byHost[HostName(host)]
-		if d.least != slices.Min(values) || d.greatest != slices.Max(values) || d.count != len(values) || d.last != values[len(values)-1] {
+		if d.least != slices.Min(values) || d.greatest != slices.Max(values) || d.count != len(values) ||
+			d.last != values[len(values)-1] {
 			t.Errorf("host %d: %+v does not describe its samples", host, d)
 		}
 	}
@@ -161,7 +163,8 @@ func TestChecksRejectWrongResults(t *testing.T) {
 func TestPeerAnswersAreRead(t *testing.T) {
 	s := Shape{Hosts: 1, Times: 1, Seed: 2, Step: StepUsual}
 	value := number(s.values(0, 0)[0])
-	body := fmt.Sprintf(`{"data":{"result":[{"metric":{},"values":[[%d.999,"%v"]]}]}}`, Begin.Add(time.Hour).Unix()-1, value)
+	body := fmt.Sprintf(`{"data":{"result":[{"metric":{},"values":[[%d.999,"%v"]]}]}}`,
+		Begin.Add(time.Hour).Unix()-1, value)
 	if err := s.Queries()[2].Theirs[0].Check(body); err != nil {
 		t.Error(err)
 	}

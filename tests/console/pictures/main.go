@@ -28,7 +28,8 @@ var pages = []struct{ name, address, ready string }{
 	{
 		// A canvas is 300 wide until something was drawn.
 		"metrics", "#/metrics",
-		"document.querySelectorAll('.spark').length === 6 && [...document.querySelectorAll('.spark')].every((c) => c.width !== 300 && c.closest('tr').cells[3].textContent)",
+		"document.querySelectorAll('.spark').length === 6 && [...document.querySelectorAll('.spark')].every((c) => " +
+			"c.width !== 300 && c.closest('tr').cells[3].textContent)",
 	},
 	{
 		"dashboards", "#/dashboards?name=Servers",
@@ -36,9 +37,11 @@ var pages = []struct{ name, address, ready string }{
 	},
 	{
 		"alerts", "#/alerts",
-		"document.querySelectorAll('.alert tbody tr').length === 2 && document.querySelector('.alert .chart').ariaLabel.includes('threshold')",
+		"document.querySelectorAll('.alert tbody tr').length === 2 && document.querySelector('.alert " +
+			".chart').ariaLabel.includes('threshold')",
 	},
-	{"cluster", "#/cluster", "document.querySelectorAll('.nodes .leader').length === 8 && document.querySelectorAll('.nodes .replica').length === 24"},
+	{"cluster", "#/cluster", "document.querySelectorAll('.nodes .leader').length === 8 && " +
+		"document.querySelectorAll('.nodes .replica').length === 24"},
 	{"queries", "#/queries", "document.querySelectorAll('.queries tbody tr').length > 5"},
 }
 
@@ -76,7 +79,9 @@ func run(binary, out string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(folder)) }()
-	f, err := fleet.New(ctx, fleet.Options{Binary: binary, Folder: folder, Workers: 2, Direct: true, Environment: []string{"DUCKDB_MEMORY_LIMIT=256MiB"}})
+	f, err := fleet.New(ctx, fleet.Options{
+		Binary: binary, Folder: folder, Workers: 2, Direct: true, Environment: []string{"DUCKDB_MEMORY_LIMIT=256MiB"},
+	})
 	if err != nil {
 		return err
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
-// TestRemovedNodeOpensNothing uses the directory of a node that was removed: under its own name, an invented one and that
-// of a member.
+// TestRemovedNodeOpensNothing uses the directory of a node that was removed: under its own name, an invented one and
+// that of a member.
 func TestRemovedNodeOpensNothing(t *testing.T) {
 	f := form(t, 2)
 	control := f.Nodes[0]
@@ -41,17 +41,19 @@ func TestRemovedNodeOpensNothing(t *testing.T) {
 		wantRejection(t, enter(t, stolen, name, control), reason)
 		expectLog(t, control, "rejected a node's connection", `"peer":"`+name+`"`, `"reason":"`+string(reason)+`"`)
 	}
-	expectLog(t, control, "closed the connections of a node that is not a member of the cluster any more", `"peer":"w3"`)
+	expectLog(t, control, "closed the connections of a node that is not a member of the cluster any more",
+		`"peer":"w3"`)
 }
 
-// TestOldCopyOpensNothingAfterAKeyChange uses a copy of the directory of a present member, made before the cluster's key
-// was changed. The change happens under load, of which no request fails.
+// TestOldCopyOpensNothingAfterAKeyChange uses a copy of the directory of a present member, made before the cluster's
+// key was changed. The change happens under load, of which no request fails.
 func TestOldCopyOpensNothingAfterAKeyChange(t *testing.T) {
 	f := form(t, 2)
 	control := f.Nodes[0]
 	stolen := copyRecords(t, f.Node("w1"))
 	must(t, enter(t, stolen, "w1", control))
-	load, err := f.StartLoad(context.Background(), fleet.LoadOptions{Shards: 2, Spread: 8, Writers: 4, Pace: 5 * time.Millisecond, Tag: "k"})
+	load, err := f.StartLoad(context.Background(),
+		fleet.LoadOptions{Shards: 2, Spread: 8, Writers: 4, Pace: 5 * time.Millisecond, Tag: "k"})
 	must(t, err)
 	t.Cleanup(load.Abandon)
 	_, err = load.AwaitEach(t.Context(), waitMax)

@@ -20,7 +20,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 )
 
-// between accepts connections for the address target and has somebody on the path handle each. It returns where to connect.
+// between accepts connections for the address target and has somebody on the path handle each. It returns where to
+// connect.
 func between(t *testing.T, target string, handle func(near, far net.Conn)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -64,8 +65,8 @@ func pass(near, far net.Conn) {
 
 const switching = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + link.Protocol + "\r\n\r\n"
 
-// TestManInTheMiddle puts somebody between a control node and the worker that it names. He ends TLS on both sides and passes
-// on what the ends say.
+// TestManInTheMiddle puts somebody between a control node and the worker that it names. He ends TLS on both sides and
+// passes on what the ends say.
 func TestManInTheMiddle(t *testing.T) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	must(t, err)
@@ -99,8 +100,8 @@ func TestManInTheMiddle(t *testing.T) {
 	wantOutside(t, control)
 }
 
-// TestRecordingIsWorthless records the founding of a cluster. It has no secret in clear, also for somebody who knows the
-// token, and sending it again opens nothing.
+// TestRecordingIsWorthless records the founding of a cluster. It has no secret in clear, also for somebody who knows
+// the token, and sending it again opens nothing.
 func TestRecordingIsWorthless(t *testing.T) {
 	f := prepare(t, 1)
 	control, worker := f.Nodes[0], f.Node("w1")

@@ -15,7 +15,8 @@ import (
 func TestSecretChangesNodeByNode(t *testing.T) {
 	const former, next = "CLUSTER_SECRET=former-secret-of-the-nodes", "CLUSTER_SECRET=next-secret-of-the-nodes"
 	f := form(t, 2, former)
-	load, err := f.StartLoad(context.Background(), fleet.LoadOptions{Shards: 2, Spread: 8, Writers: 4, Pace: 5 * time.Millisecond, Tag: "s"})
+	load, err := f.StartLoad(context.Background(),
+		fleet.LoadOptions{Shards: 2, Spread: 8, Writers: 4, Pace: 5 * time.Millisecond, Tag: "s"})
 	must(t, err)
 	t.Cleanup(load.Abandon)
 	_, err = load.AwaitEach(t.Context(), waitMax)
@@ -44,7 +45,8 @@ func TestSecretChangesNodeByNode(t *testing.T) {
 	must(t, err)
 	must(t, late.Launch(t.Context()))
 	expectLog(t, late, "waiting to join a cluster")
-	request(t, f.Nodes[0], http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, late.Peers), http.StatusConflict, "wrong_key")
+	request(t, f.Nodes[0], http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, late.Peers),
+		http.StatusConflict, "wrong_key")
 	late.Kill()
 	late.Environment = []string{next}
 	must(t, late.Launch(t.Context()))

@@ -24,14 +24,15 @@ func TestTokenBringsNoNodeIn(t *testing.T) {
 			rogue.Environment = []string{"CLUSTER_SECRET="} // it has AUTH_TOKEN
 			must(t, rogue.Launch(t.Context()))
 			expectLog(t, rogue, "waiting to join a cluster")
-			request(t, f.Nodes[0], http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, rogue.Peers), http.StatusConflict, c.code)
+			request(t, f.Nodes[0], http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, rogue.Peers),
+				http.StatusConflict, c.code)
 			wantOutside(t, rogue)
 		})
 	}
 }
 
-// TestStrangerGetsNoWaitingWorker has a control node of a stranger, who holds the token, name a worker that waits for its
-// own cluster.
+// TestStrangerGetsNoWaitingWorker has a control node of a stranger, who holds the token, name a worker that waits for
+// its own cluster.
 func TestStrangerGetsNoWaitingWorker(t *testing.T) {
 	f := prepare(t, 1)
 	worker, stranger := f.Node("w1"), f.Nodes[0]
@@ -60,9 +61,11 @@ func TestRequestsFindNoPorts(t *testing.T) {
 		_ = other.Close()
 		<-done
 	}()
-	const same = `{"error":{"code":"no_node","message":"no node responds at this address; the log of this node says more"}}`
+	const same = `{"error":{"code":"no_node","message":"no node responds at this address; ` +
+		`the log of this node says more"}}`
 	for _, address := range []string{closed, l.Addr().String()} {
-		request(t, f.Nodes[0], http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, address), http.StatusServiceUnavailable, same)
+		request(t, f.Nodes[0], http.MethodPost, "/cluster/nodes", fmt.Sprintf(`{"address":%q}`, address),
+			http.StatusServiceUnavailable, same)
 		expectLog(t, f.Nodes[0], "no node responds at an address that was to be added", address)
 	}
 }

@@ -92,11 +92,14 @@ func (p *Page) Look(width, height int64, dark bool) error {
 	if dark {
 		theme = "dark"
 	}
-	scheme := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: theme}}}
-	return p.do("set size and theme", chromedp.EmulateViewport(width, height), chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-		_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, scheme)
-		return err
-	}))
+	scheme := emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: theme}},
+	}
+	return p.do("set size and theme", chromedp.EmulateViewport(width, height),
+		chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+			_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, scheme)
+			return err
+		}))
 }
 
 // Go opens an address.
@@ -105,7 +108,8 @@ func (p *Page) Go(url string) error { return p.do("open "+url, chromedp.Navigate
 // Await waits until an expression in JavaScript is true.
 func (p *Page) Await(expression string) error {
 	err := p.do("wait for "+expression, func(ctx context.Context, t *chromedp.Target) (chromedp.Void, error) {
-		return chromedp.Poll[chromedp.Void](expression, chromedp.WithPollingTimeout(0), chromedp.WithPollingInterval(50*time.Millisecond))(ctx, t)
+		return chromedp.Poll[chromedp.Void](expression, chromedp.WithPollingTimeout(0),
+			chromedp.WithPollingInterval(50*time.Millisecond))(ctx, t)
 	})
 	if err != nil {
 		err = fmt.Errorf("%w; the page shows:\n%s", err, p.Text())
@@ -141,28 +145,31 @@ func Evaluate[T any](p *Page, expression string) (T, error) {
 
 // Unnamed returns the controls for which a screen reader has no name, as their roles.
 func (p *Page) Unnamed() (roles []string, err error) {
-	err = p.do("read the accessibility tree", func(ctx context.Context, _ *chromedp.Target) (nothing chromedp.Void, err error) {
-		tree, err := chromedp.Call(ctx, accessibility.GetFullAXTree, accessibility.GetFullAXTreeParams{})
-		if err != nil {
-			return nothing, err
-		}
-		for _, node := range tree.Nodes {
-			focusable := slices.ContainsFunc(node.Properties, func(of *accessibility.Property) bool {
-				return of.Name == accessibility.PropertyNameFocusable && string(of.Value.Value) == "true"
-			})
-			page := string(node.Role.Value) == `"RootWebArea"` || string(node.Role.Value) == `"main"`
-			if !node.Ignored && focusable && !page && (node.Name == nil || string(node.Name.Value) == `""`) {
-				roles = append(roles, string(node.Role.Value))
+	err = p.do("read the accessibility tree",
+		func(ctx context.Context, _ *chromedp.Target) (nothing chromedp.Void, err error) {
+			tree, err := chromedp.Call(ctx, accessibility.GetFullAXTree, accessibility.GetFullAXTreeParams{})
+			if err != nil {
+				return nothing, err
 			}
-		}
-		return nothing, nil
-	})
+			for _, node := range tree.Nodes {
+				focusable := slices.ContainsFunc(node.Properties, func(of *accessibility.Property) bool {
+					return of.Name == accessibility.PropertyNameFocusable && string(of.Value.Value) == "true"
+				})
+				page := string(node.Role.Value) == `"RootWebArea"` || string(node.Role.Value) == `"main"`
+				if !node.Ignored && focusable && !page && (node.Name == nil || string(node.Name.Value) == `""`) {
+					roles = append(roles, string(node.Role.Value))
+				}
+			}
+			return nothing, nil
+		})
 	return roles, err
 }
 
 // Click clicks the first visible link or button with this text or label, as the mouse does.
 func (p *Page) Click(label string) error {
-	return p.do("click "+label, again(chromedp.Click(control("button", label)+"|"+control("a", label)+"|"+control("summary", label), chromedp.NodeVisible)))
+	return p.do("click "+label,
+		again(chromedp.Click(control("button", label)+"|"+control("a", label)+"|"+control("summary", label),
+			chromedp.NodeVisible)))
 }
 
 // again repeats what found an element that the page replaced before it could be used.

@@ -26,7 +26,9 @@ const comparedAggregations = "count,sum,min,max,avg,first,last,stddev,p50,increa
 
 // CheckCopy checks for every writer that copied has a gapless prefix of its samples, including at least those in acks,
 // and that every aggregation over them equals that of original. It returns the number of samples in the copy.
-func (l *Load) CheckCopy(ctx context.Context, copied, original *node.Client, acks map[string]int) (samples int, err error) {
+func (l *Load) CheckCopy(
+	ctx context.Context, copied, original *node.Client, acks map[string]int,
+) (samples int, err error) {
 	var errs []error
 	for _, w := range l.writers {
 		n, err := w.checkCopy(ctx, copied, original, acks[w.tag])
@@ -41,7 +43,8 @@ func (l *Load) CheckCopy(ctx context.Context, copied, original *node.Client, ack
 func (w *writer) checkCopy(ctx context.Context, copied, original *node.Client, acked int) (int, error) {
 	get := func(c *node.Client, query ...string) (map[string]float64, error) {
 		var response node.Aggregate
-		err := c.Get(ctx, "/aggregate", &response, append([]string{"metric", LoadMetric, "tag.writer", w.tag, "agg", comparedAggregations}, query...)...)
+		err := c.Get(ctx, "/aggregate", &response,
+			append([]string{"metric", LoadMetric, "tag.writer", w.tag, "agg", comparedAggregations}, query...)...)
 		values := map[string]float64{}
 		for name, v := range response.Aggregations {
 			if v != nil {
@@ -56,7 +59,9 @@ func (w *writer) checkCopy(ctx context.Context, copied, original *node.Client, a
 	}
 	count := int(got["count"])
 	if count < acked || count > 0 && got["max"] != float64(count-1) {
-		return count, fmt.Errorf("the copy has %v, want a whole beginning with the %d samples that were acknowledged before", got, acked)
+		return count, fmt.Errorf(
+			"the copy has %v, want a whole beginning with the %d samples that were acknowledged before", got, acked,
+		)
 	}
 	last := loadBase.Add(time.Duration(count-1) * time.Second).Format(time.RFC3339)
 	want, err := get(original, "to", last)

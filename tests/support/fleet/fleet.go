@@ -143,7 +143,8 @@ func (f *Fleet) add(ctx context.Context, name, role string) (*Node, error) {
 	n := &Node{Name: name, Role: role, Address: address, Dir: filepath.Join(f.options.Folder, name), fleet: f}
 	n.Client = node.NewClient("http://"+address, connectionsMax)
 	n.mu.left = closed
-	if n.Peers = address; !f.options.Direct {
+	n.Peers = address
+	if !f.options.Direct {
 		n.Peers, err = f.Network.expose(ctx, name, address)
 	}
 	f.Nodes = append(f.Nodes, n)
@@ -256,7 +257,9 @@ const linesShown = 60
 
 // WithoutRequests returns the newest lines of a log, but for those about requests.
 func WithoutRequests(log string) string {
-	lines := slices.DeleteFunc(strings.Split(log, "\n"), func(line string) bool { return strings.Contains(line, `"message":"request"`) })
+	lines := slices.DeleteFunc(strings.Split(log, "\n"), func(line string) bool {
+		return strings.Contains(line, `"message":"request"`)
+	})
 	return strings.Join(lines[max(0, len(lines)-linesShown):], "\n")
 }
 

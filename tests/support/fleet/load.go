@@ -115,7 +115,8 @@ func tagIn(shards shard.Map, want shard.ID, prefix string) (string, error) {
 func (w *writer) key(value int) string {
 	for salt := 0; ; salt++ {
 		key := fmt.Sprintf("%s-%d-%d", w.tag, value, salt)
-		if w.shards.OfKey(command.KeyOf(key).Hash()) == w.shard && w.shards.OfKey(command.KeyOfCaller("AUTH_TOKEN", key).Hash()) == w.shard {
+		if w.shards.OfKey(command.KeyOf(key).Hash()) == w.shard &&
+			w.shards.OfKey(command.KeyOfCaller("AUTH_TOKEN", key).Hash()) == w.shard {
 			return key
 		}
 	}
@@ -176,7 +177,8 @@ func (w *writer) attempt(ctx context.Context, n *Node, value int, body, key stri
 		return false // the test took the node from its clients
 	}
 	w.mu.failed++
-	reason := fmt.Sprintf("%s value %d through %s, after %v: %d %s %v", sent.Format("05.000"), value, n.Name, time.Since(sent).Round(time.Millisecond), a.Status, a.Body, err)
+	reason := fmt.Sprintf("%s value %d through %s, after %v: %d %s %v", sent.Format("05.000"), value, n.Name,
+		time.Since(sent).Round(time.Millisecond), a.Status, a.Body, err)
 	if len(w.mu.failures) == failuresKept {
 		w.mu.failures = w.mu.failures[1:]
 	}
@@ -223,7 +225,8 @@ func (w *writer) settle(ctx context.Context, turn int) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("writer %s: value %d was not acknowledged: %w; last failures: %q", w.tag, value, context.Cause(ctx), w.failures())
+	return fmt.Errorf("writer %s: value %d was not acknowledged: %w; last failures: %q",
+		w.tag, value, context.Cause(ctx), w.failures())
 }
 
 func (w *writer) failures() []string {
@@ -345,7 +348,8 @@ func (w *writer) check(ctx context.Context, n *Node, query []string) error {
 	}
 	describe := func(count int) string {
 		last := float64(count - 1)
-		return fmt.Sprint("count=", count, " sum=", strconv.FormatFloat(last*(last+1)/2, 'f', -1, 64), " min=0 max=", last)
+		return fmt.Sprint("count=", count, " sum=", strconv.FormatFloat(last*(last+1)/2, 'f', -1, 64),
+			" min=0 max=", last)
 	}
 	value := func(name string) string {
 		if response.Aggregations[name] == nil {

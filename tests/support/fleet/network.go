@@ -92,7 +92,9 @@ func (n *Network) expose(ctx context.Context, name, target string) (string, erro
 
 // serve carries one connection until either side or the network ends it.
 func (n *Network) serve(conn net.Conn, name, target string) {
-	p := &pipe{from: n.identify(conn.RemoteAddr(), conn.LocalAddr()), to: name, dialled: conn, done: make(chan struct{})}
+	p := &pipe{
+		from: n.identify(conn.RemoteAddr(), conn.LocalAddr()), to: name, dialled: conn, done: make(chan struct{}),
+	}
 	if p.from == "" { // nothing may pass around the links
 		reset(conn)
 		return

@@ -53,11 +53,13 @@ func (v View) Whole(replicas int, lagMax uint64) error {
 	}
 	for _, s := range v.Shards {
 		if s.Leader == "" || !s.Settled || len(s.Replicas) != replicas {
-			errs = append(errs, fmt.Errorf("shard %d: leader %q, settled %v, %d replicas of %d", s.Shard, s.Leader, s.Settled, len(s.Replicas), replicas))
+			errs = append(errs, fmt.Errorf("shard %d: leader %q, settled %v, %d replicas of %d",
+				s.Shard, s.Leader, s.Settled, len(s.Replicas), replicas))
 		}
 		for _, r := range s.Replicas {
 			if r.Role != "voter" || r.Lag == nil || *r.Lag > lagMax {
-				errs = append(errs, fmt.Errorf("shard %d: replica %d on %s is %s and lags %v", s.Shard, r.ID, r.Node, r.Role, show(r.Lag)))
+				errs = append(errs, fmt.Errorf("shard %d: replica %d on %s is %s and lags %v",
+					s.Shard, r.ID, r.Node, r.Role, show(r.Lag)))
 			}
 		}
 	}

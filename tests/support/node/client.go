@@ -45,7 +45,8 @@ func NewClient(url string, connections int) *Client {
 	return &Client{url: url, http: &http.Client{
 		Timeout: time.Minute,
 		Transport: &http.Transport{
-			MaxConnsPerHost: connections, MaxIdleConnsPerHost: connections, MaxIdleConns: connections, DisableCompression: true,
+			MaxConnsPerHost: connections, MaxIdleConnsPerHost: connections, MaxIdleConns: connections,
+			DisableCompression: true,
 		},
 	}}
 }

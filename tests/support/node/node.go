@@ -73,8 +73,8 @@ func Spawn(ctx context.Context, binary string, environment []string, args ...str
 	return p, nil
 }
 
-// AwaitReady waits for the line with the address and for /readyz, and sets URL. It waits for two minutes unless ctx has a
-// deadline.
+// AwaitReady waits for the line with the address and for /readyz, and sets URL. It waits for two minutes unless ctx has
+// a deadline.
 func (p *Process) AwaitReady(ctx context.Context) error {
 	if _, set := ctx.Deadline(); !set {
 		var cancel context.CancelFunc

@@ -13,8 +13,8 @@ import (
 
 const readyInterval = 100 * time.Millisecond
 
-// StartPrometheus runs the binary of a Prometheus on a free port of loopback with its data and this configuration in folder, and waits until
-// it is ready. The end of ctx kills it.
+// StartPrometheus runs the binary of a Prometheus on a free port of loopback with its data and this configuration in
+// folder, and waits until it is ready. The end of ctx kills it.
 func StartPrometheus(ctx context.Context, binary, folder, configuration string, args ...string) (*Process, error) {
 	file := filepath.Join(folder, "prometheus.yml")
 	if err := errors.Join(os.MkdirAll(folder, 0o700), os.WriteFile(file, []byte(configuration), 0o600)); err != nil {

@@ -24,15 +24,16 @@ func (s *PromSeries) Number() (float64, error) { return strconv.ParseFloat(fmt.S
 // PromQL runs an instant query. The server may also be Prometheus.
 func (c *Client) PromQL(ctx context.Context, query string, at time.Time) ([]PromSeries, error) {
 	var response struct{ Data struct{ Result []PromSeries } }
-	err := c.Get(ctx, "/api/v1/query", &response, "query", query, "time", fmt.Sprintf("%.3f", float64(at.UnixMilli())/1000))
+	err := c.Get(ctx, "/api/v1/query", &response, "query", query, "time",
+		fmt.Sprintf("%.3f", float64(at.UnixMilli())/1000))
 	return response.Data.Result, err
 }
 
 // Copied counts what a server has of a Prometheus.
 type Copied struct{ Series, Samples, Histograms int }
 
-// AwaitCopy waits until a server has the same raw samples as the Prometheus that writes to it. query selects them, as up[5m]
-// does. When ctx ends the error says what still differs.
+// AwaitCopy waits until a server has the same raw samples as the Prometheus that writes to it. query selects them, as
+// up[5m] does. When ctx ends the error says what still differs.
 func AwaitCopy(ctx context.Context, prometheus, server *Client, query string, at time.Time) (Copied, error) {
 	for {
 		copied, err := compareCopy(ctx, prometheus, server, query, at)

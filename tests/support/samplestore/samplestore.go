@@ -59,7 +59,9 @@ func (s *Store) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.De
 	defer s.mu.Unlock()
 	for key, one := range s.all {
 		if one.Name() == req.Metric {
-			maps.DeleteFunc(one.samples, func(at int64, _ float64) bool { return req.Range.Contains(metric.Timestamp(at)) })
+			maps.DeleteFunc(one.samples, func(at int64, _ float64) bool {
+				return req.Range.Contains(metric.Timestamp(at))
+			})
 		}
 		if len(one.samples) == 0 {
 			delete(s.all, key)

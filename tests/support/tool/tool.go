@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// Find returns the path of command, which Debian has in a package. Without it the test is skipped, or fails where CI is true.
+// Find returns the path of command, which Debian has in a package. Without it the test is skipped, or fails where CI is
+// true.
 func Find(t *testing.T, command, debianPackage string) (path string) {
 	t.Helper()
 	path, err := exec.LookPath(command)

@@ -97,7 +97,8 @@ func (c *Cursor[T]) Find(id catalog.SeriesID) (item *T, known bool) {
 	i := c.next
 	if i >= len(b.ids) || b.ids[i] != id {
 		var found bool
-		if i, found = slices.BinarySearch(b.ids, id); !found {
+		i, found = slices.BinarySearch(b.ids, id)
+		if !found {
 			return nil, b.all
 		}
 	}

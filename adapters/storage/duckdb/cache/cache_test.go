@@ -58,7 +58,8 @@ func TestGetReturnsLastPut(t *testing.T) {
 				version[key] = cache.Version{Generation: version[key].Generation + 1, Changes: uint64(step % 2)}
 			case 1:
 				v := version[key]
-				cache.Put(c, key, blockOf(v, float64(step), rapid.IntRange(1, 200).Draw(t, "samples"), series...), is(v))
+				cache.Put(c, key, blockOf(v, float64(step), rapid.IntRange(1, 200).Draw(t, "samples"), series...),
+					is(v))
 				for _, id := range series {
 					told[place{key, id, v}] = float64(step)
 				}

@@ -29,7 +29,9 @@ func NewChunks(chunks []shardfile.Chunk) Chunks {
 	kept := Chunks{entries: make([]chunkEntry, len(chunks)), data: make([]byte, 0, size)}
 	for i := range chunks {
 		p := &chunks[i]
-		kept.entries[i] = chunkEntry{Span: p.Span, gen: p.Gen, row: p.Row, size: int32(len(p.Data)), count: int32(p.Count)}
+		kept.entries[i] = chunkEntry{
+			Span: p.Span, gen: p.Gen, row: p.Row, size: int32(len(p.Data)), count: int32(p.Count),
+		}
 		kept.data = append(kept.data, p.Data...)
 	}
 	return kept

@@ -26,7 +26,8 @@ type segment struct {
 	times   shardfile.Span
 	series  []shardfile.Place // ascending
 	offsets []uint32          // offsets in chunks: one per series, and the end
-	chunks  []byte            // per series in log order, each prefixed by its first and last coarseTime and its generation (uvarint)
+	// per series in log order, each prefixed by its first and last coarseTime and its generation (uvarint)
+	chunks []byte
 }
 
 const (
@@ -42,7 +43,9 @@ const (
 var errFull = errors.New("recent chunk cache is full")
 
 // With returns r extended by the chunks of source, which must be those of all later generations up to generation.
-func (r *Recent) With(ctx context.Context, source shardfile.Source, generation uint64, bytesMax int64) (*Recent, error) {
+func (r *Recent) With(
+	ctx context.Context, source shardfile.Source, generation uint64, bytesMax int64,
+) (*Recent, error) {
 	if len(r.segments) == segmentsMax {
 		return nil, errFull
 	}
@@ -52,7 +55,8 @@ func (r *Recent) With(ctx context.Context, source shardfile.Source, generation u
 		if p.To < r.From {
 			return nil
 		}
-		if next.Bytes += int64(len(p.Data)) + chunkBytes; next.Bytes > min(bytesMax, recentBytesMax) {
+		next.Bytes += int64(len(p.Data)) + chunkBytes
+		if next.Bytes > min(bytesMax, recentBytesMax) {
 			return errFull
 		}
 		read.add(p)
@@ -61,7 +65,8 @@ func (r *Recent) With(ctx context.Context, source shardfile.Source, generation u
 	if err != nil {
 		return nil, err
 	}
-	if next.Generation = generation; len(read.refs) > 0 {
+	next.Generation = generation
+	if len(read.refs) > 0 {
 		next.segments = append(slices.Clip(r.segments), read.segment())
 	}
 	return &next, nil
@@ -83,9 +88,11 @@ type chunkRef struct {
 
 func (g *segmentBuilder) add(p *shardfile.Chunk) {
 	begin := len(g.chunks)
-	g.chunks = binary.LittleEndian.AppendUint64(reserve(g.chunks, chunkBytes+len(p.Data)), uint64(coarseTime(p.From))<<32|uint64(uint32(coarseTime(p.To))))
+	g.chunks = binary.LittleEndian.AppendUint64(reserve(g.chunks, chunkBytes+len(p.Data)),
+		uint64(coarseTime(p.From))<<32|uint64(uint32(coarseTime(p.To))))
 	g.times, g.chunks = g.times.With(p.Span), chunk.AppendTo(binary.AppendUvarint(g.chunks, uint64(p.Gen)), p.Data)
-	g.refs = append(reserve(g.refs, 1), chunkRef{of: p.Of, gen: p.Gen, row: p.Row, begin: uint32(begin), end: uint32(len(g.chunks))})
+	g.refs = append(reserve(g.refs, 1),
+		chunkRef{of: p.Of, gen: p.Gen, row: p.Row, begin: uint32(begin), end: uint32(len(g.chunks))})
 }
 
 // reserve returns s with capacity for n more items. It doubles the capacity, whereas append would produce four times
@@ -108,7 +115,8 @@ func (g *segmentBuilder) segment() *segment {
 			series++
 		}
 	}
-	s := &segment{times: g.times, series: make([]shardfile.Place, 0, series), offsets: make([]uint32, 0, series+1), chunks: make([]byte, 0, len(g.chunks))}
+	s := &segment{times: g.times, series: make([]shardfile.Place, 0, series), offsets: make([]uint32, 0,
+		series+1), chunks: make([]byte, 0, len(g.chunks))}
 	for i, p := range g.refs {
 		if isFirst(i) {
 			s.series, s.offsets = append(s.series, p.of), append(s.offsets, uint32(len(s.chunks)))
@@ -127,9 +135,11 @@ func (r *Recent) Has(v Version, from int64) bool {
 	return r != nil && r.Changes == v.Changes && r.Generation >= v.Generation && r.From <= from
 }
 
-// Each sets p to the chunks of a series that may have samples in a span, up to a generation, and calls use for each. Their data
-// stays valid.
-func (r *Recent) Each(series shardfile.Place, in shardfile.Span, generation uint64, p *shardfile.Chunk, use func() error) error {
+// Each sets p to the chunks of a series that may have samples in a span, up to a generation, and calls use for each.
+// Their data stays valid.
+func (r *Recent) Each(
+	series shardfile.Place, in shardfile.Span, generation uint64, p *shardfile.Chunk, use func() error,
+) error {
 	from, to := coarseTime(in.From), coarseTime(in.To)
 	for _, s := range r.segments {
 		if _, both := s.times.Intersect(in); !both {
@@ -143,7 +153,8 @@ func (r *Recent) Each(series shardfile.Place, in shardfile.Span, generation uint
 			var data []byte
 			times := binary.LittleEndian.Uint64(rest)
 			gen, n := binary.Uvarint(rest[8:])
-			if data, rest = chunk.Cut(rest[8+n:]); gen > generation || int32(times>>32) > to || int32(times) < from {
+			data, rest = chunk.Cut(rest[8+n:])
+			if gen > generation || int32(times>>32) > to || int32(times) < from {
 				continue
 			}
 			*p = shardfile.Chunk{Of: series, Gen: int64(gen), Row: -int64(len(rest))}

@@ -7,8 +7,8 @@ import (
 	"github.com/duckdb/duckdb-go/v2/mapping"
 )
 
-// Appender writes rows to one table in bulk, column by column, in the transaction of its connection. All rows are part of
-// the transaction after Close, which must be called, and some before.
+// Appender writes rows to one table in bulk, column by column, in the transaction of its connection. All rows are part
+// of the transaction after Close, which must be called, and some before.
 type Appender struct {
 	conn     *Conn
 	appender mapping.Appender
@@ -53,12 +53,14 @@ func (b Batch) Float64s(column int) []float64 { return data[float64](b.chunk, co
 
 // SetString sets one value of a VARCHAR or BLOB column.
 func (b Batch) SetString(column, row int, text string) {
-	mapping.VectorAssignStringElement(mapping.DataChunkGetVector(b.chunk, mapping.IdxT(column)), mapping.IdxT(row), text)
+	mapping.VectorAssignStringElement(mapping.DataChunkGetVector(b.chunk, mapping.IdxT(column)),
+		mapping.IdxT(row), text)
 }
 
 // SetBytes sets one value of a BLOB column.
 func (b Batch) SetBytes(column, row int, data []byte) {
-	mapping.VectorAssignStringElementLen(mapping.DataChunkGetVector(b.chunk, mapping.IdxT(column)), mapping.IdxT(row), data)
+	mapping.VectorAssignStringElementLen(mapping.DataChunkGetVector(b.chunk, mapping.IdxT(column)),
+		mapping.IdxT(row), data)
 }
 
 // Batch returns the memory for the next rows. It is valid until Append.
@@ -74,7 +76,8 @@ func (a *Appender) Append(ctx context.Context, rows int) error {
 		if mapping.AppendDataChunk(a.appender, a.chunk) == mapping.StateError {
 			return a.failure()
 		}
-		if a.pending += rows; a.pending < pendingMax {
+		a.pending += rows
+		if a.pending < pendingMax {
 			return nil
 		}
 		return a.flush()
@@ -92,7 +95,8 @@ func (a *Appender) flush() error {
 	return nil
 }
 
-// Close writes the appended rows if keep is set. Otherwise the transaction must be rolled back, since it may have some of them.
+// Close writes the appended rows if keep is set. Otherwise the transaction must be rolled back, since it may have some
+// of them.
 func (a *Appender) Close(ctx context.Context, keep bool) error {
 	var err error
 	if keep {

@@ -168,10 +168,11 @@ func TestStatementsAreCached(t *testing.T) {
 	c, _ := open(t)
 	for i := range 200 {
 		got := int64(-1)
-		err := c.Query(t.Context(), "SELECT len($1) + "+strings.Repeat("1 + ", i%100)+"0", []any{[]int64{7, 8, 9}}, func(chunk engine.DataChunk) error {
-			got = chunk.Int64s(0)[0]
-			return nil
-		})
+		err := c.Query(t.Context(), "SELECT len($1) + "+strings.Repeat("1 + ", i%100)+"0", []any{[]int64{7, 8, 9}},
+			func(chunk engine.DataChunk) error {
+				got = chunk.Int64s(0)[0]
+				return nil
+			})
 		if want := int64(3 + i%100); err != nil || got != want {
 			t.Fatalf("statement %d: %d, %v, want %d", i, got, err, want)
 		}
@@ -283,10 +284,14 @@ func checkGenerations(ctx context.Context, t *testing.T, c *engine.Conn, rows, g
 		check(generations-1, "SELECT max(gen) FROM a.t WHERE gen <= $1", int64(1000))
 	}
 	check(generations*rows, "SELECT count(*) FROM a.t WHERE gen <= $1 AND n >= $2", int64(1000), int64(0))
-	check(generations*rows, "SELECT count(*) FROM (SELECT n FROM a.t WHERE gen <= $1 UNION ALL SELECT n FROM a.t WHERE n < $2)", int64(1000), int64(0))
+	check(generations*rows,
+		"SELECT count(*) FROM (SELECT n FROM a.t WHERE gen <= $1 UNION ALL SELECT n FROM a.t WHERE n < $2)",
+		int64(1000), int64(0))
 	for upTo := range min(generations, 4) {
 		check((upTo+1)*rows, "SELECT count(*) FROM a.t WHERE gen <= $1 AND n >= $2", upTo, int64(0))
-		check((upTo+1)*rows, "SELECT count(*), max(n) FROM (SELECT n FROM a.t WHERE gen <= $1 UNION ALL SELECT n FROM a.t WHERE n < $2)", upTo, int64(0))
+		check((upTo+1)*rows,
+			"SELECT count(*), max(n) FROM (SELECT n FROM a.t WHERE gen <= $1 UNION ALL SELECT n FROM a.t WHERE n < $2)",
+			upTo, int64(0))
 		check(upTo, "SELECT max(gen) FROM a.t WHERE gen <= $1", upTo)
 	}
 }

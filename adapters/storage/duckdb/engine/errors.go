@@ -46,8 +46,10 @@ func (e *Error) IsFatal() bool {
 // IsDetached reports whether one attached file has become unusable, because a checkpoint or attaching it failed. Detach
 // it, if it still is attached, and attach it again.
 func (e *Error) IsDetached() bool {
-	invalidated := strings.Contains(e.message, "The database has been invalidated") || strings.Contains(e.message, "Detach and reattach")
-	return !e.IsFatal() && (invalidated || strings.Contains(e.message, "Catalog \"") && strings.Contains(e.message, "does not exist"))
+	invalidated := strings.Contains(e.message, "The database has been invalidated") ||
+		strings.Contains(e.message, "Detach and reattach")
+	return !e.IsFatal() &&
+		(invalidated || strings.Contains(e.message, "Catalog \"") && strings.Contains(e.message, "does not exist"))
 }
 
 // IsInterrupted reports whether the statement was interrupted.

@@ -53,18 +53,23 @@ func TestErrorClasses(t *testing.T) {
 		{class: mapping.ErrorTypeInvalid, message: "FATAL Error: fsync failed!", fatal: true},
 		{
 			class: mapping.ErrorTypeConnection, fatal: true,
-			message: "Failed: database has been invalidated because of a previous fatal error. The database must be restarted prior to being used again.",
+			message: "Failed: database has been invalidated because of a previous fatal error. " +
+				"The database must be restarted prior to being used again.",
 		},
-		{class: mapping.ErrorTypeErrorIO, message: `IO Error: Checkpoint failed for database "s0_1". The database has been invalidated. Original error: x`, detached: true},
-		{class: mapping.ErrorTypeErrorIO, message: `IO Error: Database "s0_1" has been invalidated because checkpointing failed. Detach and reattach it before using it again.`, detached: true},
+		{class: mapping.ErrorTypeErrorIO, message: `IO Error: Checkpoint failed for database "s0_1". ` +
+			`The database has been invalidated. Original error: x`, detached: true},
+		{class: mapping.ErrorTypeErrorIO, message: `IO Error: Database "s0_1" has been invalidated because ` +
+			`checkpointing failed. Detach and reattach it before using it again.`, detached: true},
 		{class: mapping.ErrorTypeInvalid, message: `Binder Error: Catalog "s0_1" does not exist!`, detached: true},
 		{class: mapping.ErrorTypeInvalid, message: "INTERRUPT Error: Interrupted!", interrupted: true},
 		{class: mapping.ErrorTypeInvalid, message: "Out of Memory Error: could not allocate", outOfMem: true},
 		{class: mapping.ErrorTypeInvalid, message: "Parser Error: syntax error"},
 	} {
 		e := newError(c.class, c.message)
-		if e.IsFatal() != c.fatal || e.IsDetached() != c.detached || e.IsInterrupted() != c.interrupted || e.IsOutOfMemory() != c.outOfMem {
-			t.Errorf("%s: fatal %v, detached %v, interrupted %v, out of memory %v", c.message, e.IsFatal(), e.IsDetached(), e.IsInterrupted(), e.IsOutOfMemory())
+		if e.IsFatal() != c.fatal || e.IsDetached() != c.detached || e.IsInterrupted() != c.interrupted ||
+			e.IsOutOfMemory() != c.outOfMem {
+			t.Errorf("%s: fatal %v, detached %v, interrupted %v, out of memory %v",
+				c.message, e.IsFatal(), e.IsDetached(), e.IsInterrupted(), e.IsOutOfMemory())
 		}
 	}
 }

@@ -35,8 +35,8 @@ type Options struct {
 // settings returns the statements that restrict an instance: no file outside the directory, no extension, no later
 // change of the configuration. They are statements because the configuration object of an instance accepts no lists.
 // disabled_filesystems is not set: with it checkpoints fail. With the low threshold a commit writes to the file itself
-// instead of the log first, since every commit is followed by a checkpoint anyway. A full group of rows is compressed at once,
-// not with four more, so that the next one reuses its memory.
+// instead of the log first, since every commit is followed by a checkpoint anyway. A full group of rows is compressed
+// at once, not with four more, so that the next one reuses its memory.
 func (o Options) settings() []string {
 	return []string{
 		"SET checkpoint_threshold = '1KB'",
@@ -106,8 +106,8 @@ func (i *Instance) configure(o Options) error {
 // shrunkBytes is what Shrink leaves of the buffer pool.
 const shrunkBytes = 2 << 20
 
-// Shrink evicts blocks from the buffer pool, by lowering its limit for a moment. No statement may run meanwhile. If the limit
-// cannot be raised again, that is fatal.
+// Shrink evicts blocks from the buffer pool, by lowering its limit for a moment. No statement may run meanwhile. If the
+// limit cannot be raised again, that is fatal.
 func (i *Instance) Shrink(ctx context.Context) {
 	c, err := i.Connect()
 	if err != nil {

@@ -86,7 +86,8 @@ func (c *Conn) Query(ctx context.Context, text string, args []any, use func(Data
 
 // execute prepares a statement and starts it with run.
 func (c *Conn) execute(
-	ctx context.Context, text string, args []any, run func(mapping.PreparedStatement, *mapping.Result) mapping.State, result *mapping.Result,
+	ctx context.Context, text string, args []any, run func(mapping.PreparedStatement, *mapping.Result) mapping.State,
+	result *mapping.Result,
 ) error {
 	return c.guard(ctx, func() error {
 		if err := c.instance.injected(text); err != nil {
@@ -136,7 +137,8 @@ func bind(statement mapping.PreparedStatement, args []any) error {
 			state = bindList(statement, index, v)
 		}
 		if state == mapping.StateError {
-			return newError(mapping.ErrorTypeInvalid, fmt.Sprintf("parameter %d of type %T: %s", i+1, arg, mapping.PrepareError(statement)))
+			return newError(mapping.ErrorTypeInvalid,
+				fmt.Sprintf("parameter %d of type %T: %s", i+1, arg, mapping.PrepareError(statement)))
 		}
 	}
 	return nil

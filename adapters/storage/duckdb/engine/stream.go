@@ -19,8 +19,10 @@ func (c *Conn) Stream(ctx context.Context, text string, args []any, use func(Dat
 	// A partially consumed query and its transaction hold the files open until the next statement runs.
 	end := c.Exec(context.WithoutCancel(ctx), "SELECT 1")
 	var failed *Error
-	aborted := errors.As(end, &failed) && failed.class == mapping.ErrorTypeTransaction // the caller's transaction, which rolls back
-	if end == nil || aborted || errors.Is(end, ErrRejected) {                          // A failed instance is closed, and its files with it.
+	// the caller's transaction, which rolls back
+	aborted := errors.As(end, &failed) && failed.class == mapping.ErrorTypeTransaction
+	if end == nil || aborted || errors.Is(end, ErrRejected) {
+		// A failed instance is closed, and its files with it.
 		return err
 	}
 	return errors.Join(err, fmt.Errorf("end the query: %w", end))
@@ -41,7 +43,8 @@ func (c *Conn) stream(ctx context.Context, text string, args []any, use func(Dat
 func (c *Conn) next(ctx context.Context, result *mapping.Result, use func(DataChunk) error) (more bool, err error) {
 	var chunk mapping.DataChunk
 	err = c.guard(ctx, func() error {
-		if chunk = mapping.FetchChunk(*result); chunk.Ptr != nil {
+		chunk = mapping.FetchChunk(*result)
+		if chunk.Ptr != nil {
 			return nil
 		}
 		if message := mapping.ResultError(result); message != "" {

@@ -20,11 +20,14 @@ func TestStream(t *testing.T) {
 		return nil
 	}
 	const all = 20_000_000 // of 16 bytes: more than 128 MiB
-	if err := c.Stream(t.Context(), "SELECT range, range FROM range($1)", []any{int64(all)}, count); err != nil || rows != all || sum != all*(all-1)/2 {
+	if err := c.Stream(t.Context(), "SELECT range, range FROM range($1)", []any{int64(all)}, count); err != nil ||
+		rows != all || sum != all*(all-1)/2 {
 		t.Fatalf("%d rows, sum %d, %v", rows, sum, err)
 	}
 	rows = 0
-	err := c.Stream(t.Context(), "SELECT CASE WHEN range = 1000000 THEN error('no more')::BIGINT ELSE range END FROM range($1)", []any{int64(all)}, count)
+	err := c.Stream(t.Context(),
+		"SELECT CASE WHEN range = 1000000 THEN error('no more')::BIGINT ELSE range END FROM range($1)",
+		[]any{int64(all)}, count)
 	if err == nil || !strings.Contains(err.Error(), "no more") || rows == 0 {
 		t.Errorf("%d rows, %v, want some and an error", rows, err)
 	}

@@ -58,7 +58,8 @@ func encodePointer(generation uint64) []byte {
 
 func decodePointer(text []byte) (uint64, error) {
 	var generation uint64
-	if _, err := fmt.Sscanf(string(text), pointerFormat, &generation); err != nil || string(encodePointer(generation)) != string(text) {
+	if _, err := fmt.Sscanf(string(text), pointerFormat, &generation); err != nil ||
+		string(encodePointer(generation)) != string(text) {
 		return 0, ErrPointer
 	}
 	return generation, nil

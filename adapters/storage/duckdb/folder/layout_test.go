@@ -39,7 +39,9 @@ func TestPathsAreNotGlobs(t *testing.T) {
 	if err := Make(f.Path); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"1.duckdb", "1.duckdb.wal", "1.duckdb.checkpoint.wal", "11.duckdb.wal", "3.destroyed"} {
+	for _, name := range []string{
+		"1.duckdb", "1.duckdb.wal", "1.duckdb.checkpoint.wal", "11.duckdb.wal", "3.destroyed",
+	} {
 		if err := os.WriteFile(filepath.Join(f.Path, name), nil, FileMode); err != nil {
 			t.Fatal(err)
 		}
@@ -59,7 +61,8 @@ func TestReceivedMarker(t *testing.T) {
 	}}
 	text := w.encode()
 	const golden = "raftmetrics received snapshot v1 generation 12 manifest 0101000000030000000000000007000000" +
-		"000000000200000000000010000500000000000000000000000000000000000000000000000000000000000000a1543d7664ceff73 e10cc19c900a1d72\n"
+		"000000000200000000000010000500000000000000000000000000000000000000000000000000000000000000a1543d7664ceff73 " +
+		"e10cc19c900a1d72\n"
 	if string(text) != golden {
 		t.Errorf("%q, want %q: stored notes could not be read", text, golden)
 	}

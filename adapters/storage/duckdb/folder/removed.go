@@ -82,7 +82,8 @@ func (f Dir) Quarantine() error {
 	if err := errors.Join(Sync(target), Sync(f.Path)); err != nil {
 		return err
 	}
-	if err := os.Rename(filepath.Join(f.Path, pointerName), filepath.Join(target, pointerName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Rename(filepath.Join(f.Path, pointerName), filepath.Join(target, pointerName)); err != nil &&
+		!errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for _, path := range old {

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestReleaseZeros makes holes in a file of three blocks: one full, one with a few bytes, and one with zeros before data.
+// TestReleaseZeros makes holes in a file of three blocks: one full, one with a few bytes, and one with zeros before
+// data.
 func TestReleaseZeros(t *testing.T) {
 	d := Dir{Path: t.TempDir()}
 	want := make([]byte, headerBytes+3*blockBytes)

@@ -29,9 +29,11 @@ type Distributor struct {
 	ended     int                // series of the sources so far
 }
 
-// NewDistributor creates the shards of placement in a new data directory, as options say. The samples come from shards of
-// the cluster from. scratch is for temporary files; it must not exist yet. Close the result.
-func NewDistributor(ctx context.Context, options duckdb.Options, placement shard.Map, from, scratch string) (*Distributor, error) {
+// NewDistributor creates the shards of placement in a new data directory, as options say. The samples come from shards
+// of the cluster from. scratch is for temporary files; it must not exist yet. Close the result.
+func NewDistributor(
+	ctx context.Context, options duckdb.Options, placement shard.Map, from, scratch string,
+) (*Distributor, error) {
 	target, err := duckdb.New(options) //nolint:contextcheck // DuckDB's instance outlives the call
 	if err != nil {
 		return nil, err
@@ -96,7 +98,8 @@ func (d *Distributor) distribute(ctx context.Context, c outbound.Columns) error 
 		if err := d.append(ctx, shard.ID(i), *part); err != nil {
 			return err
 		}
-		part.Keys, part.Series, part.Timestamps, part.Values = part.Keys[:0], part.Series[:0], part.Timestamps[:0], part.Values[:0]
+		part.Keys, part.Series, part.Timestamps, part.Values = part.Keys[:0], part.Series[:0], part.Timestamps[:0],
+			part.Values[:0]
 	}
 	return nil
 }
@@ -117,7 +120,8 @@ const endAfter = 6 * time.Hour
 
 // flush ends old series too if the sources had ended ones, which may be more than fit into memory.
 func (d *Distributor) flush(ctx context.Context, id shard.ID) error {
-	if _, err := d.target.EndSeries(ctx, id, outbound.EndingPolicy{After: endAfter, Limit: d.ended}.At(time.Now())); err != nil {
+	if _, err := d.target.EndSeries(ctx, id,
+		outbound.EndingPolicy{After: endAfter, Limit: d.ended}.At(time.Now())); err != nil {
 		return err
 	}
 	d.target.Cut(id, initialState)

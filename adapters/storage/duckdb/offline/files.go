@@ -41,7 +41,8 @@ const tempBytesMax = 4 << 30
 // Open starts DuckDB. Close the result.
 func Open(o Options) (*Files, error) {
 	instance, err := engine.Open(engine.Options{
-		Directory: "/", TempDirectory: o.Scratch, TempBytesMax: tempBytesMax, MemoryBytesMax: o.MemoryBytesMax, Threads: o.Threads,
+		Directory: "/", TempDirectory: o.Scratch, TempBytesMax: tempBytesMax, MemoryBytesMax: o.MemoryBytesMax,
+		Threads: o.Threads,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("start duckdb: %w", err)
@@ -111,7 +112,8 @@ func (f *Files) Read(ctx context.Context, path, cluster string, id shard.ID) (fi
 }
 
 // withoutLog returns a path at which DuckDB reads the file as of its last checkpoint. A killed process may leave a
-// write-ahead log next to the file, which must not be read: see folder.Dir.Clean. Then it is a copy, which done removes.
+// write-ahead log next to the file, which must not be read: see folder.Dir.Clean. Then it is a copy, which done
+// removes.
 func (f *Files) withoutLog(path string) (readable string, done func() error, err error) {
 	if _, err := os.Stat(path + ".wal"); err != nil {
 		return path, func() error { return nil }, nil

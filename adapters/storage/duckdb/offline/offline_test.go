@@ -30,7 +30,9 @@ func must(t *testing.T, err error) {
 }
 
 func options(directory, cluster string) duckdb.Options {
-	return duckdb.Options{Directory: directory, Cluster: cluster, MemoryBytesMax: memoryBytes, Threads: 1, CacheBytesMax: -1}
+	return duckdb.Options{
+		Directory: directory, Cluster: cluster, MemoryBytesMax: memoryBytes, Threads: 1, CacheBytesMax: -1,
+	}
 }
 
 // opened calls use with the open shard 0 of a data directory.
@@ -44,8 +46,8 @@ func opened(t *testing.T, directory, cluster string, use func(*duckdb.Store, out
 	must(t, store.Close())
 }
 
-// written returns the data directory of a node of cluster "old". Its shard 0 has 3 samples of 4 series each, of which one
-// has expired, and one was deleted. Two series have ended. Its policy has epoch 9.
+// written returns the data directory of a node of cluster "old". Its shard 0 has 3 samples of 4 series each, of which
+// one has expired, and one was deleted. Two series have ended. Its policy has epoch 9.
 func written(t *testing.T) string {
 	t.Helper()
 	directory := t.TempDir()
@@ -82,7 +84,8 @@ func content(ctx context.Context, s *duckdb.Store, id shard.ID) (map[string]stri
 }
 
 var want = map[string]string{
-	`cpu{host="0"}`: "5=1 5=2 ", `cpu{host="1"}`: "5=4 5=5 ", `cpu{host="2"}`: "5=7 5=8 ", `cpu{host="3"}`: "5=10 5=11 ",
+	`cpu{host="0"}`: "5=1 5=2 ", `cpu{host="1"}`: "5=4 5=5 ", `cpu{host="2"}`: "5=7 5=8 ",
+	`cpu{host="3"}`: "5=10 5=11 ",
 }
 
 func open(t *testing.T) *offline.Files {
@@ -116,7 +119,9 @@ func TestAShardMovesToANewCluster(t *testing.T) {
 			t.Errorf("content %v, %v; want %v", got, err, want)
 		}
 		must(t, s.Retain(t.Context(), 0, metric.Cutoffs{Epoch: 2, Default: metric.TimestampMin}))
-		old := outbound.Columns{Keys: []string{"cpu"}, Series: []uint32{0}, Timestamps: []int64{hour}, Values: []float64{1}}
+		old := outbound.Columns{
+			Keys: []string{"cpu"}, Series: []uint32{0}, Timestamps: []int64{hour}, Values: []float64{1},
+		}
 		if err := s.Append(t.Context(), 0, old); err != nil {
 			t.Errorf("the first policy of the new cluster does not apply: %v", err)
 		}

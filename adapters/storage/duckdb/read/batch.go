@@ -82,7 +82,8 @@ func (b *batch) add(s *batchSeries, f *foundChunk) {
 func (b *batch) appendChunks(chunks []shardfile.Chunk, s *batchSeries) []shardfile.Chunk {
 	for i, more := s.first, s.Samples > 0; more; i, more = b.chunks[i].next, i != s.last {
 		p := &b.chunks[i]
-		chunks = append(chunks, shardfile.Chunk{Span: p.Span, Gen: p.gen, Row: p.row, Count: int(p.count), Data: b.data[p.start:p.end]})
+		chunks = append(chunks,
+			shardfile.Chunk{Span: p.Span, Gen: p.gen, Row: p.row, Count: int(p.count), Data: b.data[p.start:p.end]})
 	}
 	return chunks
 }

@@ -22,13 +22,16 @@ type lookup[T cache.Content] struct {
 
 // newLookup looks up all windows of selections.
 func newLookup[T cache.Content](s *Reader, selections []selection) *lookup[T] {
-	w := &lookup[T]{windows: make([][]shardfile.Window, len(selections)), blocks: make([][]*cache.Block[T], len(selections))}
+	w := &lookup[T]{
+		windows: make([][]shardfile.Window, len(selections)), blocks: make([][]*cache.Block[T], len(selections)),
+	}
 	for i := range selections {
 		p := &selections[i]
 		w.windows[i] = p.windows()
 		w.blocks[i] = make([]*cache.Block[T], len(w.windows[i]))
 		for k, win := range w.windows[i] {
-			if w.blocks[i][k] = cache.Get[T](s.cache, p.key(win), p.ids, validityFor[T](&p.source, win)); w.blocks[i][k] == nil {
+			w.blocks[i][k] = cache.Get[T](s.cache, p.key(win), p.ids, validityFor[T](&p.source, win))
+			if w.blocks[i][k] == nil {
 				w.missing++
 			}
 		}
@@ -224,7 +227,8 @@ func (s *Reader) fewRecent(ctx context.Context, selections []selection) ([][]*ca
 
 // areFewRecent reports whether fewRecent is likely to return samples.
 func areFewRecent(selections []selection) bool {
-	return areRecent(selections) && estimateSamples(selections) <= min(fewSamples, decodedMax+decodedPerColumn*columnsMax(selections))
+	return areRecent(selections) &&
+		estimateSamples(selections) <= min(fewSamples, decodedMax+decodedPerColumn*columnsMax(selections))
 }
 
 // needsMostOfWindows reports whether selections need most samples of their windows, which are cached whole.
@@ -286,7 +290,9 @@ func (s *Reader) rememberTooLarge(missing []selection) {
 
 // fetch reads the samples of gap, as many windows at a time as fit into the cache. ok is false if not even one window
 // fits.
-func (s *Reader) fetch(ctx context.Context, w *lookup[rawdata.Column], gap *selection, i int, count int64) (ok bool, err error) {
+func (s *Reader) fetch(
+	ctx context.Context, w *lookup[rawdata.Column], gap *selection, i int, count int64,
+) (ok bool, err error) {
 	windows := gap.windows()
 	for step := len(windows); len(windows) > 0; {
 		step = min(step, len(windows))

@@ -11,8 +11,8 @@ import (
 // chunkBlock has the cached chunks of a metric in one window of a file.
 type chunkBlock = cache.Block[cache.Chunks]
 
-// cacheChunks returns the chunks of a selection by window. It reads the windows that the cache lacks and adds them to it,
-// unless they are more than a batch.
+// cacheChunks returns the chunks of a selection by window. It reads the windows that the cache lacks and adds them to
+// it, unless they are more than a batch.
 func (c *sampleCollector) cacheChunks(ctx context.Context, p selection) ([]*chunkBlock, error) {
 	w := newLookup[cache.Chunks](c.reader, []selection{p})
 	missing, _ := w.missingSelections([]selection{p})
@@ -51,7 +51,9 @@ func (c *sampleCollector) cacheChunks(ctx context.Context, p selection) ([]*chun
 }
 
 // addCachedChunks adds the series of a selection. blocks has their chunks by window.
-func (c *sampleCollector) addCachedChunks(ctx context.Context, p *selection, blocks []*chunkBlock, skip skipFunc) error {
+func (c *sampleCollector) addCachedChunks(
+	ctx context.Context, p *selection, blocks []*chunkBlock, skip skipFunc,
+) error {
 	windows := cursors(blocks)
 	for k := 0; k < len(p.ids) && !c.to.isDone(c.selector); k++ {
 		var stored rawdata.Summary

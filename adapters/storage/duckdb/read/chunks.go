@@ -33,7 +33,8 @@ type foundChunk struct {
 	isStable         bool           // the data stays valid after the callback
 }
 
-// eachChunk calls use with the chunks of selections, in any order: from memory, and the others with one statement for each form.
+// eachChunk calls use with the chunks of selections, in any order: from memory, and the others with one statement for
+// each form.
 func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func(*foundChunk) error) error {
 	var statements [len(shardfile.Forms)]chunksStatement
 	f := &foundChunk{isStable: true}
@@ -69,7 +70,9 @@ func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func
 }
 
 // eachRecent sets f to each chunk in memory that has samples in span, and calls use.
-func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *foundChunk, use func(*foundChunk) error) error {
+func (p *selection) eachRecent(
+	ctx context.Context, span shardfile.Span, f *foundChunk, use func(*foundChunk) error,
+) error {
 	for k, id := range p.ids {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -83,8 +86,12 @@ func (p *selection) eachRecent(ctx context.Context, span shardfile.Span, f *foun
 }
 
 // eachRecentOf is eachRecent for one series.
-func (p *selection) eachRecentOf(id catalog.SeriesID, span shardfile.Span, f *foundChunk, use func(*foundChunk) error) error {
-	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Chunk, func() error { return f.emit(span, use) })
+func (p *selection) eachRecentOf(
+	id catalog.SeriesID, span shardfile.Span, f *foundChunk, use func(*foundChunk) error,
+) error {
+	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Chunk, func() error {
+		return f.emit(span, use)
+	})
 }
 
 // summary describes the samples of the chunk in its narrowed span.
@@ -103,7 +110,8 @@ func summaryOf(count int, whole, piece shardfile.Span) rawdata.Summary {
 func (f *foundChunk) emit(span shardfile.Span, use func(*foundChunk) error) error {
 	var some bool
 	f.whole = f.Span
-	if f.Span, some = f.Intersect(span); !some {
+	f.Span, some = f.Intersect(span)
+	if !some {
 		return nil
 	}
 	return use(f)
@@ -116,10 +124,14 @@ type chunksStatement struct {
 	oldest []int64     // the first generation that each needs
 }
 
-func (st chunksStatement) run(ctx context.Context, files Files, form shardfile.Form, use func(*foundChunk) error) error {
+func (st chunksStatement) run(
+	ctx context.Context, files Files, form shardfile.Form, use func(*foundChunk) error,
+) error {
 	series := newFinder(st.parts)
 	var f foundChunk
-	return files.Stream(ctx, shardsOf(st.parts), func() (string, []any) { return st.sql(form) }, form.Scanner(func(p *shardfile.Chunk) error {
+	return files.Stream(ctx, shardsOf(st.parts), func() (string, []any) {
+		return st.sql(form)
+	}, form.Scanner(func(p *shardfile.Chunk) error {
 		if !series.find(p.Of) {
 			return nil
 		}
@@ -135,8 +147,10 @@ func (st chunksStatement) sql(form shardfile.Form) (text string, args []any) {
 	for i := range st.parts {
 		p := &st.parts[i]
 		from, to := a.bind(p.spans[0].From), a.bind(p.spans[0].To)
-		members[i] = "SELECT series_id + " + a.bind(seriesNumber(i, 0)) + ", " + form.Columns() + " FROM " + form.Table(p.shard.Catalog()) +
-			" WHERE " + a.where(p, filter) + " AND gen >= " + a.bind(st.oldest[i]) + " AND until >= " + from + " AND since <= " + to
+		members[i] = "SELECT series_id + " + a.bind(seriesNumber(i, 0)) + ", " + form.Columns() + " FROM " +
+			form.Table(p.shard.Catalog()) +
+			" WHERE " + a.where(p, filter) + " AND gen >= " + a.bind(st.oldest[i]) + " AND until >= " + from +
+			" AND since <= " + to
 		if form == shardfile.AsPoints {
 			members[i] += " AND " + shardfile.TimeSQL + " BETWEEN " + from + " AND " + to
 		}

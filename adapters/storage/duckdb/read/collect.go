@@ -46,7 +46,8 @@ var sampleCollectors = sync.Pool{New: func() any { return new(sampleCollector) }
 func (s *Reader) newSampleCollector(p *samplesPart, to receiver) *sampleCollector {
 	c, _ := sampleCollectors.Get().(*sampleCollector)
 	c.reader, c.selector, c.windows, c.to = s, p.selector, p.windows, to
-	c.cachesChunks = p.samples >= s.cacheableSamplesMax() && p.samples*typicalSampleBytes <= s.cacheBytesMax/2 && !p.isPiece
+	c.cachesChunks = p.samples >= s.cacheableSamplesMax() && p.samples*typicalSampleBytes <= s.cacheBytesMax/2 &&
+		!p.isPiece
 	c.memory, c.longest = outbound.NewMemoryScope(p.memory), freeSamples
 	return c
 }
@@ -116,7 +117,9 @@ func (c *sampleCollector) addRecent(ctx context.Context, p *selection) error {
 }
 
 // addChunks adds a series whose stored samples are in c.chunks. If the receiver defers it, their summary is enough.
-func (c *sampleCollector) addChunks(ctx context.Context, p *selection, id catalog.SeriesID, stored rawdata.Summary) error {
+func (c *sampleCollector) addChunks(
+	ctx context.Context, p *selection, id catalog.SeriesID, stored rawdata.Summary,
+) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -165,7 +168,9 @@ func (c *sampleCollector) addBlocks(ctx context.Context, p *selection, blocks []
 
 // finish merges a series' stored samples, which are either in columns or in c.samples, with those of the memtable and
 // passes it to the receiver.
-func (c *sampleCollector) finish(ctx context.Context, p *selection, id catalog.SeriesID, columns []rawdata.Column) error {
+func (c *sampleCollector) finish(
+	ctx context.Context, p *selection, id catalog.SeriesID, columns []rawdata.Column,
+) error {
 	recent, effects := p.view.Points(id, &c.points)
 	if len(recent) > 0 && c.reaches(columns, recent[0].At) {
 		columns = append(columns, rawdata.ColumnOf(c.samples.Times, c.samples.Values))

@@ -19,7 +19,8 @@ var errTooMany = errors.New("too many samples")
 func (s *Reader) loadChunks(ctx context.Context, selections []selection, most int64) ([][][]shardfile.Chunk, error) {
 	chunks := perSeries[[]shardfile.Chunk](selections)
 	err := s.eachChunk(ctx, selections, func(f *foundChunk) error {
-		if most -= int64(f.Count); most < 0 {
+		most -= int64(f.Count)
+		if most < 0 {
 			return errTooMany
 		}
 		if !f.isStable {
@@ -34,16 +35,20 @@ func (s *Reader) loadChunks(ctx context.Context, selections []selection, most in
 	return chunks, err
 }
 
-// loadSamples returns the samples in the spans of selections, by selection and window, or nil if there are more than most.
-// windows returns those of a selection.
-func (s *Reader) loadSamples(ctx context.Context, selections []selection, most int64, windows func(*selection) []shardfile.Window) ([][]*cache.Block[rawdata.Column], error) {
+// loadSamples returns the samples in the spans of selections, by selection and window, or nil if there are more than
+// most. windows returns those of a selection.
+func (s *Reader) loadSamples(
+	ctx context.Context, selections []selection, most int64, windows func(*selection) []shardfile.Window,
+) ([][]*cache.Block[rawdata.Column], error) {
 	chunks, err := s.loadChunks(ctx, selections, most)
 	if chunks == nil || err != nil {
 		return nil, err
 	}
 	blocks := make([][]*cache.Block[rawdata.Column], len(selections))
 	for i := 0; i < len(selections) && err == nil; i++ {
-		blocks[i], err = selections[i].decode(windows(&selections[i]), func(k int) []shardfile.Chunk { return chunks[i][k] })
+		blocks[i], err = selections[i].decode(windows(&selections[i]), func(k int) []shardfile.Chunk {
+			return chunks[i][k]
+		})
 	}
 	return blocks, err
 }
@@ -73,7 +78,9 @@ func (u *decoder) decode(chunks []shardfile.Chunk, windows rawdata.Windows) erro
 }
 
 // decode returns a block for each window. chunks returns the chunks of the k-th series.
-func (p *selection) decode(windows []shardfile.Window, chunks func(k int) []shardfile.Chunk) ([]*cache.Block[rawdata.Column], error) {
+func (p *selection) decode(
+	windows []shardfile.Window, chunks func(k int) []shardfile.Chunk,
+) ([]*cache.Block[rawdata.Column], error) {
 	u, _ := decoders.Get().(*decoder)
 	defer decoders.Put(u)
 	items := byWindow[rawdata.Column](p, windows)

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// fewColumns and fewSamples bound what one statement of fetchFew reads: columns, one per series and window, and rows.
+	// fewColumns and fewSamples bound what one statement of fetchFew reads: columns, one per series and window, and
+	// rows.
 	fewColumns = 256
 	fewSamples = 1 << 17
 )
@@ -62,7 +63,8 @@ type fewRead struct {
 func estimateSamples(selections []selection) (n int64) {
 	for i := range selections {
 		p := &selections[i]
-		n += int64(p.extent.EstimateRows(p.spans[0]) * float64(len(p.ids)) / float64(max(1, len(p.ids), p.view.Series().Stored())))
+		n += int64(p.extent.EstimateRows(p.spans[0]) * float64(len(p.ids)) / float64(max(1, len(p.ids),
+			p.view.Series().Stored())))
 	}
 	return n
 }
@@ -125,7 +127,8 @@ func gather(selections []selection) (files []fileRead) {
 		p := &selections[i]
 		key := part{of: p.shard.ID(), span: p.spans[0], durable: p.durable}
 		at, joins := known[key]
-		if !joins || len(files[at].metrics.ids) == fewMax || files[at].isRecent(key.span) { // Chunks in memory are found by metric.
+		if !joins || len(files[at].metrics.ids) == fewMax || files[at].isRecent(key.span) {
+			// Chunks in memory are found by metric.
 			known[key] = len(files)
 			at, files = len(files), append(files, fileRead{selection: *p})
 			files[at].ids, files[at].metrics.all = nil, true

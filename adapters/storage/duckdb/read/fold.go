@@ -24,15 +24,16 @@ func (r *collector) fold(ctx context.Context, t table, selections []selection) e
 	})
 }
 
-// foldFewRecent adds the samples of selections if they are in memory and few, which costs less than one statement. Otherwise it adds
-// nothing, and done is false.
+// foldFewRecent adds the samples of selections if they are in memory and few, which costs less than one statement.
+// Otherwise it adds nothing, and done is false.
 func (r *collector) foldFewRecent(ctx context.Context, selections []selection) (done bool, err error) {
 	if !areFewRecent(selections) {
 		return false, nil
 	}
 	samples := 0 // These series may have far more than others.
 	err = r.reader.eachChunk(ctx, selections, func(f *foundChunk) error {
-		if samples += f.Count; samples > fewSamples {
+		samples += f.Count
+		if samples > fewSamples {
 			return errTooMany
 		}
 		return nil

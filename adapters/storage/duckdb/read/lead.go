@@ -13,13 +13,14 @@ import (
 func (s *Reader) findLeads(ctx context.Context, sources []source) error {
 	for i := range sources {
 		src := sources[i]
-		err := src.shard.Memtable().FindLeads(ctx, src.view, func(past *memtable.View, ids []catalog.SeriesID, take func(catalog.SeriesID, []rawdata.Column)) error {
-			// The view is newer than the source, and the file's content may be too.
-			earlier := newSource(src.watched, src.query.Earlier(), past)
-			part := samplesPart{others: []selection{{source: earlier, ids: ids, spans: earlier.storedSpans()}}}
-			to := &leadReceiver{resultReceiver: resultReceiver{result: make(rawdata.Result, 1)}, take: take}
-			return s.readGroup(ctx, []samplesPart{part}, to)
-		})
+		err := src.shard.Memtable().FindLeads(ctx, src.view,
+			func(past *memtable.View, ids []catalog.SeriesID, take func(catalog.SeriesID, []rawdata.Column)) error {
+				// The view is newer than the source, and the file's content may be too.
+				earlier := newSource(src.watched, src.query.Earlier(), past)
+				part := samplesPart{others: []selection{{source: earlier, ids: ids, spans: earlier.storedSpans()}}}
+				to := &leadReceiver{resultReceiver: resultReceiver{result: make(rawdata.Result, 1)}, take: take}
+				return s.readGroup(ctx, []samplesPart{part}, to)
+			})
 		if err != nil {
 			return fmt.Errorf("read shard %d before the range: %w", src.shard.ID(), err)
 		}

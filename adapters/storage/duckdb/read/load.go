@@ -36,8 +36,8 @@ func (f *finder) find(number int64) bool {
 // rollupColumns are those that eachBucket reads.
 const rollupColumns = "bucket, count, sum, comp, min, max"
 
-// eachBucket calls use for the rows of rollups that have finite samples, of selected series. The finder is at the row's series
-// during the call.
+// eachBucket calls use for the rows of rollups that have finite samples, of selected series. The finder is at the row's
+// series during the call.
 func (f *finder) eachBucket(chunk engine.DataChunk, use func(start int64, part aggregate.Partial) error) error {
 	numbers, starts, counts := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2)
 	sums, compensations, least, greatest := chunk.Float64s(3), chunk.Float64s(4), chunk.Float64s(5), chunk.Float64s(6)
@@ -46,7 +46,8 @@ func (f *finder) eachBucket(chunk engine.DataChunk, use func(start int64, part a
 			continue
 		}
 		part, err := aggregate.RestorePartial(aggregate.Parts{
-			Count: uint64(counts[row]), Sum: sums[row], Compensation: compensations[row], Min: least[row], Max: greatest[row],
+			Count: uint64(counts[row]), Sum: sums[row], Compensation: compensations[row], Min: least[row],
+			Max: greatest[row],
 		})
 		if err == nil {
 			err = use(starts[row], part)
@@ -69,7 +70,8 @@ func perSeries[T any](selections []selection) [][]T {
 	return lists
 }
 
-// seriesNumber identifies a series in a statement: the selection's index in the upper half, the series' id in the lower.
+// seriesNumber identifies a series in a statement: the selection's index in the upper half, the series' id in the
+// lower.
 func seriesNumber(selection int, id int64) int64 { return int64(selection)<<32 | id }
 
 // members returns the union of all selections' rollups: the series' number, then columns.
@@ -98,7 +100,9 @@ func newCountStatement(selections []selection) *countStatement {
 	for i := range touched {
 		// One span over all is accurate enough, and counts an hour between two spans once.
 		spans := touched[i].spans
-		touched[i].spans = []shardfile.Span{{From: shardfile.FloorTo(spans[0].From, shardfile.HourMicros), To: spans[len(spans)-1].To}}
+		touched[i].spans = []shardfile.Span{
+			{From: shardfile.FloorTo(spans[0].From, shardfile.HourMicros), To: spans[len(spans)-1].To},
+		}
 		if !touched[i].extent.HasHours(touched[i].spans) {
 			return nil
 		}
@@ -108,7 +112,8 @@ func newCountStatement(selections []selection) *countStatement {
 
 func (c *countStatement) sql() (text string, args []any) {
 	var a parameters
-	text = "SELECT number, sum(count)::BIGINT FROM (" + members(&a, hoursTable, c.selections, shardfile.SamplesSQL+" AS count") + ") GROUP BY number"
+	text = "SELECT number, sum(count)::BIGINT FROM (" + members(&a, hoursTable, c.selections,
+		shardfile.SamplesSQL+" AS count") + ") GROUP BY number"
 	return text, a
 }
 
@@ -188,7 +193,8 @@ func byWindow[T cache.Content](p *selection, windows []shardfile.Window) [][]T {
 func blocksOf[T cache.Content](p *selection, windows []shardfile.Window, items [][]T) []*cache.Block[T] {
 	blocks := make([]*cache.Block[T], len(windows))
 	for w := range windows {
-		blocks[w] = cache.NewBlock(versionIn[T](&p.source, windows[w]), p.ids, items[w], p.all() && p.view.HasAllSince(windows[w].Span().From))
+		blocks[w] = cache.NewBlock(versionIn[T](&p.source, windows[w]), p.ids, items[w],
+			p.all() && p.view.HasAllSince(windows[w].Span().From))
 	}
 	return blocks
 }

@@ -58,7 +58,9 @@ func (r *collector) workers(rows int64, parts int, selections []selection) int {
 }
 
 // inBranches is inParallel for workers that add to the result, each through its own builder.
-func (r *collector) inBranches(ctx context.Context, workers int, add func(ctx context.Context, worker int, b *aggregate.Builder) error) error {
+func (r *collector) inBranches(
+	ctx context.Context, workers int, add func(ctx context.Context, worker int, b *aggregate.Builder) error,
+) error {
 	if workers == 1 {
 		return add(ctx, 0, r.builder)
 	}
@@ -66,7 +68,9 @@ func (r *collector) inBranches(ctx context.Context, workers int, add func(ctx co
 	for w := range branches {
 		branches[w] = r.builder.Branch()
 	}
-	if err := inParallel(ctx, workers, func(ctx context.Context, w int) error { return add(ctx, w, branches[w]) }); err != nil {
+	if err := inParallel(ctx, workers, func(ctx context.Context, w int) error {
+		return add(ctx, w, branches[w])
+	}); err != nil {
 		return err
 	}
 	for _, b := range branches {

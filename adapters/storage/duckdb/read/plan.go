@@ -119,7 +119,8 @@ func chooseRollup(q aggregate.Query, selections []selection) (t table, width int
 func bucketsFitWindows(w aggregate.Window, width int64, selections []selection) bool {
 	for _, p := range selections {
 		for _, s := range p.spans {
-			if inside, ok := s.Intersect(p.extent.All); ok && !w.IsAligned(width, metric.Timestamp(inside.From), metric.Timestamp(inside.To)) {
+			if inside, ok := s.Intersect(p.extent.All); ok && !w.IsAligned(width, metric.Timestamp(inside.From),
+				metric.Timestamp(inside.To)) {
 				return false
 			}
 		}
@@ -170,7 +171,8 @@ func (r *collector) addSamples(ctx context.Context, selections []selection, over
 
 // canUseBuckets reports whether an hour's partial may replace its samples; see aggregate.Fold.AddBucket.
 func canUseBuckets(q aggregate.Query) bool {
-	return q.Window().IsAligned(shardfile.HourMicros, q.Range().From(), q.Range().To()) && q.Detail()&^aggregate.DetailNarrow == 0 &&
+	return q.Window().IsAligned(shardfile.HourMicros, q.Range().From(), q.Range().To()) &&
+		q.Detail()&^aggregate.DetailNarrow == 0 &&
 		(q.Detail() != 0 || !q.Where().IsZero())
 }
 

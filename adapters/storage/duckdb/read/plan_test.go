@@ -15,7 +15,9 @@ func TestChooseRollup(t *testing.T) {
 		t.Fatal(err)
 	}
 	sparse := shardfile.NewExtent([]shardfile.Run{{Gen: 1, Days: 1, To: shardfile.DayMicros - 1}})
-	dense := shardfile.NewExtent([]shardfile.Run{{Gen: 1, Days: 1, To: shardfile.DayMicros - 1, Rollups: shardfile.Rollups{Hours: true, Minutes: true}}})
+	dense := shardfile.NewExtent([]shardfile.Run{
+		{Gen: 1, Days: 1, To: shardfile.DayMicros - 1, Rollups: shardfile.Rollups{Hours: true, Minutes: true}},
+	})
 	for _, c := range []struct {
 		window string
 		extent *shardfile.Extent
@@ -40,7 +42,9 @@ func TestChooseRollup(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := selection{source: source{query: q, extent: c.extent}, spans: []shardfile.Span{{From: 0, To: shardfile.DayMicros - 1}}}
+		p := selection{
+			source: source{query: q, extent: c.extent}, spans: []shardfile.Span{{From: 0, To: shardfile.DayMicros - 1}},
+		}
 		if _, width := chooseRollup(q, []selection{p}); width != c.want {
 			t.Errorf("windows of %q: buckets of %d, want %d", c.window, width, c.want)
 		}

@@ -45,7 +45,9 @@ func (w *pushdownReceiver) newest(part int, found []rawdata.Series) error {
 	return nil
 }
 
-func (w *pushdownReceiver) series(ctx context.Context, part int, p *selection, id catalog.SeriesID, found rawdata.Series) error {
+func (w *pushdownReceiver) series(
+	ctx context.Context, part int, p *selection, id catalog.SeriesID, found rawdata.Series,
+) error {
 	series := rangefunc.Series{Tags: p.view.Series().Tags(id, &w.tags), Columns: found.Columns, Rollups: w.rollups[id]}
 	delete(w.rollups, id)
 	return w.add(part, series, func() error { return context.Cause(ctx) })

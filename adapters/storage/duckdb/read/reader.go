@@ -80,7 +80,8 @@ func (s *Reader) CacheUse() (hits, misses uint64, bytes int64) {
 }
 
 // ErrRewritten is returned by a query during which rows were removed.
-var ErrRewritten = fault.New(fault.Unavailable, "shard_rewritten", "stored samples were rewritten meanwhile; try again").
+var ErrRewritten = fault.New(fault.Unavailable, "shard_rewritten",
+	"stored samples were rewritten meanwhile; try again").
 	WithRetryAfter(time.Second)
 
 // Attempt says how to read.
@@ -91,7 +92,9 @@ type Attempt struct {
 
 // Partials executes an aggregate query on shards, which must be sorted. It returns ErrRewritten if rows were removed in
 // the meantime.
-func (s *Reader) Partials(ctx context.Context, shards []Shard, q aggregate.Query, how Attempt) (aggregate.Table, error) {
+func (s *Reader) Partials(
+	ctx context.Context, shards []Shard, q aggregate.Query, how Attempt,
+) (aggregate.Table, error) {
 	all, release := watch(shards, how.Hold)
 	defer release()
 	sources, err := all.sources(ctx, q)

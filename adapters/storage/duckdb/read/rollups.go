@@ -64,7 +64,9 @@ func (w *pushdownReceiver) scanRollups(ctx context.Context, c *sampleCollector, 
 
 // loadRollups sets w.rollups to the usable ones of p's series in spans of whole hours. It returns the hours in which
 // some series has others.
-func (w *pushdownReceiver) loadRollups(ctx context.Context, c *sampleCollector, p selection, whole []shardfile.Span) ([]shardfile.Span, error) {
+func (w *pushdownReceiver) loadRollups(
+	ctx context.Context, c *sampleCollector, p selection, whole []shardfile.Span,
+) ([]shardfile.Span, error) {
 	p.spans, p.isBatch = whole, true
 	st := &rollupsStatement{finder: newFinder([]selection{p}), rows: make([][]rangefunc.Rollup, len(p.ids))}
 	if err := c.reader.runStatement(ctx, st.selections, st); err != nil {
@@ -94,7 +96,9 @@ func (w *pushdownReceiver) loadRollups(ctx context.Context, c *sampleCollector, 
 
 // hasPointIn reports whether one of points, which are ascending, is in a span.
 func hasPointIn(points []memtable.Point, s shardfile.Span) bool {
-	i, _ := slices.BinarySearchFunc(points, s.From, func(p memtable.Point, at int64) int { return cmp.Compare(p.At, at) })
+	i, _ := slices.BinarySearchFunc(points, s.From, func(p memtable.Point, at int64) int {
+		return cmp.Compare(p.At, at)
+	})
 	return i < len(points) && points[i].At <= s.To
 }
 

@@ -175,7 +175,9 @@ func (a *resultReceiver) newest(selector int, found []rawdata.Series) error {
 	return nil
 }
 
-func (a *resultReceiver) series(_ context.Context, selector int, p *selection, id catalog.SeriesID, found rawdata.Series) error {
+func (a *resultReceiver) series(
+	_ context.Context, selector int, p *selection, id catalog.SeriesID, found rawdata.Series,
+) error {
 	found.Series = p.view.Series().Series(id)
 	err := a.budget.admit(&found)
 	a.result[selector] = append(a.result[selector], found)
@@ -211,7 +213,9 @@ func (p *samplesPart) seriesCount() int {
 }
 
 // part returns what a selector selects in the shards.
-func (all watchedShards) part(ctx context.Context, selector rawdata.Selector, memory aggregate.MemoryBudget) (p samplesPart, err error) {
+func (all watchedShards) part(
+	ctx context.Context, selector rawdata.Selector, memory aggregate.MemoryBudget,
+) (p samplesPart, err error) {
 	q, err := selector.Query()
 	if err != nil {
 		return p, err
@@ -227,7 +231,8 @@ func (all watchedShards) part(ctx context.Context, selector rawdata.Selector, me
 			if found, rest, err = all[i].shard.Memtable().NewestIn(ctx, q); err != nil {
 				return p, fmt.Errorf("read shard %d: %w", all[i].shard.ID(), err)
 			}
-			if p.newest = append(p.newest, found...); len(rest) == 0 {
+			p.newest = append(p.newest, found...)
+			if len(rest) == 0 {
 				continue
 			}
 		}

@@ -74,7 +74,8 @@ func (s *scanner) addPartition(ctx context.Context, in decoded, n, of int) error
 		}
 		for _, id := range partition(p.ids, n, of) {
 			err := s.seriesOf(ctx, p, id, len(columns), func(w int) (c *rawdata.Column, h *cache.Hours, err error) {
-				if c, _ = columns[w].Find(id); c != nil && hours != nil {
+				c, _ = columns[w].Find(id)
+				if c != nil && hours != nil {
 					h, _ = hours[w].Find(id)
 				}
 				return c, h, nil
@@ -143,7 +144,9 @@ func (s *scanner) fold(p *selection, id catalog.SeriesID) (*aggregate.Fold, erro
 }
 
 // window adds the samples of a column that lie in spans.
-func (s *scanner) window(ctx context.Context, fold *aggregate.Fold, spans []shardfile.Span, c *rawdata.Column, hours *cache.Hours) error {
+func (s *scanner) window(
+	ctx context.Context, fold *aggregate.Fold, spans []shardfile.Span, c *rawdata.Column, hours *cache.Hours,
+) error {
 	for _, piece := range spans {
 		lo := c.From(0, piece.From)
 		hi := c.From(lo, piece.To+1)
@@ -165,7 +168,9 @@ func (s *scanner) window(ctx context.Context, fold *aggregate.Fold, spans []shar
 
 // addHours adds samples lo to hi, exclusive, of a column, hour by hour. Where the hour's partial is enough the samples
 // are not read.
-func (s *scanner) addHours(ctx context.Context, fold *aggregate.Fold, piece shardfile.Span, c *rawdata.Column, lo, hi int, hours cache.Hours) error {
+func (s *scanner) addHours(
+	ctx context.Context, fold *aggregate.Fold, piece shardfile.Span, c *rawdata.Column, lo, hi int, hours cache.Hours,
+) error {
 	for i := range hours {
 		h := &hours[i]
 		if h.Start+shardfile.HourMicros <= piece.From {
@@ -176,7 +181,8 @@ func (s *scanner) addHours(ctx context.Context, fold *aggregate.Fold, piece shar
 		}
 		end := h.Start + shardfile.HourMicros
 		next := min(hi, c.From(lo, end))
-		// Partials do not count what is not finite, so equal numbers alone do not mean that these are the hour's samples.
+		// Partials do not count what is not finite, so equal numbers alone do not mean that these are the hour's
+		// samples.
 		all := piece.From <= h.Start && end-1 <= piece.To
 		var err error
 		if all && uint64(next-lo) == h.Partial.Count() {
@@ -271,7 +277,9 @@ func (s *scanner) addPoints(fold *aggregate.Fold, points []memtable.Point) error
 }
 
 // addBoth adds samples of a column and of the memtable whose times overlap.
-func (s *scanner) addBoth(fold *aggregate.Fold, c *rawdata.Column, lo, hi int, recent []memtable.Point, effects []memtable.Effect) error {
+func (s *scanner) addBoth(
+	fold *aggregate.Fold, c *rawdata.Column, lo, hi int, recent []memtable.Point, effects []memtable.Effect,
+) error {
 	s.stored = appendPoints(s.stored[:0], c, lo, hi)
 	s.both = memtable.Overlay(s.both, s.stored, recent, effects)
 	return s.addPoints(fold, s.both)

@@ -115,7 +115,8 @@ func TestScanOverlays(t *testing.T) {
 			return
 		}
 		x, y := a.Groups[0].Cells[0].Partial, b.Groups[0].Cells[0].Partial
-		if x.Parts() != y.Parts() || *x.Details().Ends != *y.Details().Ends || *x.Details().Steps != *y.Details().Steps {
+		if x.Parts() != y.Parts() || *x.Details().Ends != *y.Details().Ends ||
+			*x.Details().Steps != *y.Details().Steps {
 			t.Fatalf("%+v %+v, want %+v %+v", x.Parts(), x.Details().Ends, y.Parts(), y.Details().Ends)
 		}
 	})

@@ -132,7 +132,8 @@ func rowsMax(t table, selections []selection) (n int64) {
 func (a *parameters) where(p *selection, f filtering) string {
 	text := "metric_id = "
 	if n := len(p.metrics.ids); n > 1 {
-		text = "metric_id >= " + a.bind(int64(p.metrics.ids[0])) + " AND metric_id <= " + a.bind(int64(p.metrics.ids[n-1]))
+		text = "metric_id >= " + a.bind(int64(p.metrics.ids[0])) + " AND metric_id <= " +
+			a.bind(int64(p.metrics.ids[n-1]))
 		if f == filterNone {
 			text += " AND list_contains(" + list(a, p.metrics.ids) + ", metric_id)"
 		}

@@ -24,9 +24,12 @@ type source struct {
 }
 
 func newSource(w watched, q aggregate.Query, view *memtable.View) source {
-	src := source{watched: w, query: q, view: view, extent: w.shard.Extent(), durable: view.Durable(), recent: w.shard.Recent()}
+	src := source{
+		watched: w, query: q, view: view, extent: w.shard.Extent(), durable: view.Durable(), recent: w.shard.Recent(),
+	}
 	id, known := view.Metric()
-	if src.metric = id; known {
+	src.metric = id
+	if known {
 		src.extent = src.extent.Of(int64(id))
 	}
 	return src
@@ -103,7 +106,8 @@ func validityFor[T cache.Content](src *source, w shardfile.Window) func(cache.Ve
 		switch {
 		case v.Changes > want.Changes || v.Changes == want.Changes && v.Generation > want.Generation:
 			return cache.Newer
-		case v.Changes < want.Changes || v.Sparse != want.Sparse || src.extent.Changed(w, v.Generation, want.Generation):
+		case v.Changes < want.Changes || v.Sparse != want.Sparse ||
+			src.extent.Changed(w, v.Generation, want.Generation):
 			return cache.Outdated
 		}
 		return cache.Valid

@@ -17,7 +17,9 @@ type Expiry struct {
 
 // Compact drops expired days, and replaces the runs of each compaction with one run. It returns all runs of the file
 // and the number of dropped samples. The caller provides the transaction.
-func Compact(ctx context.Context, c *engine.Conn, database string, compactions [][]Run, expired []Expiry) (runs []Run, dropped int64, err error) {
+func Compact(
+	ctx context.Context, c *engine.Conn, database string, compactions [][]Run, expired []Expiry,
+) (runs []Run, dropped int64, err error) {
 	e, err := newEraser(ctx, c, database)
 	if err != nil {
 		return nil, 0, err
@@ -37,10 +39,11 @@ func (e *eraser) compactAll(compactions [][]Run, expired []Expiry) error {
 	}
 	lastRows := map[Form]int64{}
 	for _, f := range formsOf(slices.Concat(compactions...)) {
-		err := e.conn.Query(e.ctx, "SELECT coalesce(max(rowid), -1) FROM "+f.Table(e.database), nil, func(chunk engine.DataChunk) error {
-			lastRows[f] = chunk.Int64s(0)[0]
-			return nil
-		})
+		err := e.conn.Query(e.ctx, "SELECT coalesce(max(rowid), -1) FROM "+f.Table(e.database), nil,
+			func(chunk engine.DataChunk) error {
+				lastRows[f] = chunk.Int64s(0)[0]
+				return nil
+			})
 		if err != nil {
 			return err
 		}

@@ -30,7 +30,8 @@ func ChooseCompactions(runs []Run, format Format, all bool) (compactions [][]Run
 			n++
 		}
 		chosen := chooseRuns(withBarriers(sorted[:n], runs), all)
-		if i := slices.IndexFunc(sorted[:n], func(r Run) bool { return r.Form != format.form() }); i >= 0 && chosen == nil {
+		if i := slices.IndexFunc(sorted[:n], func(r Run) bool { return r.Form != format.form() }); i >= 0 &&
+			chosen == nil {
 			chosen = sorted[i : i+1]
 		}
 		sorted = sorted[n:]
@@ -45,7 +46,8 @@ func ChooseCompactions(runs []Run, format Format, all bool) (compactions [][]Run
 func FirstStep(compactions [][]Run) [][]Run {
 	rows := int64(0)
 	for i, runs := range compactions {
-		if rows += RowsOf(runs); rows >= stepRowsMax {
+		rows += RowsOf(runs)
+		if rows >= stepRowsMax {
 			return compactions[:i+1]
 		}
 	}
@@ -74,7 +76,9 @@ func withBarriers(window, all []Run) (parts [][]Run) {
 	for len(window) > 0 {
 		n := len(window)
 		if i, _ := slices.BinarySearch(barriers, window[0].Gen+1); i < len(barriers) {
-			n, _ = slices.BinarySearchFunc(window, barriers[i], func(r Run, gen int64) int { return cmp.Compare(r.Gen, gen) })
+			n, _ = slices.BinarySearchFunc(window, barriers[i], func(r Run, gen int64) int {
+				return cmp.Compare(r.Gen, gen)
+			})
 		}
 		n = max(n, 1)
 		parts = append(parts, window[:n])
@@ -117,7 +121,8 @@ func chooseSimilar(runs []Run) []Run {
 	for last := len(runs); last >= compactionRunsMin; last-- {
 		largest := runs[last-1].Rows
 		rows, first := largest, last-1
-		for first > 0 && float64(runs[first-1].Rows) <= compactionSizeRatio*float64(largest) && rows+runs[first-1].Rows <= compactionRowsMax {
+		for first > 0 && float64(runs[first-1].Rows) <= compactionSizeRatio*float64(largest) &&
+			rows+runs[first-1].Rows <= compactionRowsMax {
 			first--
 			rows, largest = rows+runs[first].Rows, max(largest, runs[first].Rows)
 		}

@@ -17,7 +17,8 @@ func (e *eraser) compactRuns(runs []Run, lastRows map[Form]int64) error {
 		return err
 	}
 	for _, f := range formsOf(runs) {
-		if err := e.exec("DELETE FROM "+f.Table(e.database)+" WHERE "+ofRuns("packs", runs)+" AND rowid <= $1", lastRows[f]); err != nil {
+		if err := e.exec("DELETE FROM "+f.Table(e.database)+" WHERE "+ofRuns("packs", runs)+" AND rowid <= $1",
+			lastRows[f]); err != nil {
 			return err
 		}
 	}

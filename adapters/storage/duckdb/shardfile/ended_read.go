@@ -52,8 +52,8 @@ func (t EndedTable) Scan(ctx context.Context, f memtable.EndedFilter, use func(c
 	return t.rows(ctx, where, f.WithKeys, use)
 }
 
-// scanKeys first finds the rows by the hashes of their keys. Decompressing keys is the expensive part, and the bounds of
-// these rows let DuckDB skip nearly all others.
+// scanKeys first finds the rows by the hashes of their keys. Decompressing keys is the expensive part, and the bounds
+// of these rows let DuckDB skip nearly all others.
 func (t EndedTable) scanKeys(ctx context.Context, where conditions, keys []string, use func(catalog.Row) error) error {
 	wanted, hashes := make(map[string]bool, len(keys)), make([]int64, len(keys))
 	for i, key := range keys {
@@ -62,13 +62,15 @@ func (t EndedTable) scanKeys(ctx context.Context, where conditions, keys []strin
 	where.and("hash IN (SELECT unnest(", hashes, "::BIGINT[]))")
 	var ids []int64
 	series, times := Span{From: math.MaxInt64, To: math.MinInt64}, Span{From: math.MaxInt64, To: math.MinInt64}
-	err := t.Stream(ctx, "SELECT series_id, last_at FROM "+t.Catalog+".ended WHERE "+where.text, where.args, func(chunk engine.DataChunk) error {
-		lasts := chunk.Int64s(1)
-		for row, id := range chunk.Int64s(0) {
-			ids, series, times = append(ids, id), series.With(Span{From: id, To: id}), times.With(Span{From: lasts[row], To: lasts[row]})
-		}
-		return nil
-	})
+	err := t.Stream(ctx, "SELECT series_id, last_at FROM "+t.Catalog+".ended WHERE "+where.text, where.args,
+		func(chunk engine.DataChunk) error {
+			lasts := chunk.Int64s(1)
+			for row, id := range chunk.Int64s(0) {
+				ids, series, times = append(ids, id), series.With(Span{From: id, To: id}),
+					times.With(Span{From: lasts[row], To: lasts[row]})
+			}
+			return nil
+		})
 	if err != nil || len(ids) == 0 {
 		return err
 	}
@@ -89,26 +91,27 @@ func (t EndedTable) rows(ctx context.Context, where conditions, withKeys bool, u
 	if withKeys {
 		columns += ", key"
 	}
-	return t.Stream(ctx, "SELECT "+columns+" FROM "+t.Catalog+".ended WHERE "+where.text, where.args, func(chunk engine.DataChunk) error {
-		metrics, firsts, lasts, values := chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3), chunk.Int64s(4)
-		var keys []engine.Blob
-		if withKeys {
-			keys = chunk.Blobs(5)
-		}
-		for i, id := range chunk.Int64s(0) {
-			row := catalog.Row{
-				ID: catalog.SeriesID(id), Metric: catalog.MetricID(metrics[i]),
-				First: firsts[i], Last: lasts[i], Value: math.Float64frombits(uint64(values[i])),
-			}
+	return t.Stream(ctx, "SELECT "+columns+" FROM "+t.Catalog+".ended WHERE "+where.text, where.args,
+		func(chunk engine.DataChunk) error {
+			metrics, firsts, lasts, values := chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3), chunk.Int64s(4)
+			var keys []engine.Blob
 			if withKeys {
-				row.Key = string(keys[i].Bytes())
+				keys = chunk.Blobs(5)
 			}
-			if err := use(row); err != nil {
-				return err
+			for i, id := range chunk.Int64s(0) {
+				row := catalog.Row{
+					ID: catalog.SeriesID(id), Metric: catalog.MetricID(metrics[i]),
+					First: firsts[i], Last: lasts[i], Value: math.Float64frombits(uint64(values[i])),
+				}
+				if withKeys {
+					row.Key = string(keys[i].Bytes())
+				}
+				if err := use(row); err != nil {
+					return err
+				}
 			}
-		}
-		return nil
-	})
+			return nil
+		})
 }
 
 // Hashes implements memtable.EndedIndex.
@@ -133,7 +136,8 @@ func (t EndedTable) KeysOf(ctx context.Context, part Source) (map[catalog.Series
 // EachKey calls use for all series of the file, active or ended, in the order of their keys. A key is valid until use
 // returns. DuckDB sorts on disk what does not fit into its memory.
 func (t EndedTable) EachKey(ctx context.Context, use func(id catalog.SeriesID, key []byte)) error {
-	text := "SELECT series_id, key FROM " + t.Catalog + ".ended UNION ALL SELECT id, key FROM " + t.Catalog + ".series ORDER BY key"
+	text := "SELECT series_id, key FROM " + t.Catalog + ".ended UNION ALL SELECT id, key FROM " + t.Catalog +
+		".series ORDER BY key"
 	return t.Stream(ctx, text, nil, func(chunk engine.DataChunk) error {
 		keys := chunk.Blobs(1)
 		for row, id := range chunk.Int64s(0) {
@@ -159,13 +163,16 @@ func LoadEvicted(ctx context.Context, c *engine.Conn, database string, table *me
 
 func readEvicted(ctx context.Context, c *engine.Conn, database string) (map[catalog.MetricID]catalog.Evicted, error) {
 	summaries := map[catalog.MetricID]catalog.Evicted{}
-	err := c.Query(ctx, "SELECT metric_id, series, oldest, newest FROM "+database+".ended_metrics", nil, func(chunk engine.DataChunk) error {
-		counts, oldest, newest := chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3)
-		for row, id := range chunk.Int64s(0) {
-			summaries[catalog.MetricID(id)] = catalog.Evicted{Count: int(counts[row]), Oldest: oldest[row], Newest: newest[row]}
-		}
-		return nil
-	})
+	err := c.Query(ctx, "SELECT metric_id, series, oldest, newest FROM "+database+".ended_metrics", nil,
+		func(chunk engine.DataChunk) error {
+			counts, oldest, newest := chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3)
+			for row, id := range chunk.Int64s(0) {
+				summaries[catalog.MetricID(id)] = catalog.Evicted{
+					Count: int(counts[row]), Oldest: oldest[row], Newest: newest[row],
+				}
+			}
+			return nil
+		})
 	if err != nil {
 		return nil, fmt.Errorf("read the metrics of ended series: %w", err)
 	}

@@ -58,7 +58,8 @@ func (w *endedWriter) reopen() error {
 		for row, id := range chunk.Int64s(0) {
 			if id := catalog.SeriesID(id); w.active.has(id) {
 				p := memtable.Point{At: times[row], Value: math.Float64frombits(uint64(values[row]))}
-				returned, samples = append(returned, id), append(samples, newest{id, Newest{Point: p, gen: int64(w.before)}})
+				returned, samples = append(returned, id), append(samples,
+					newest{id, Newest{Point: p, gen: int64(w.before)}})
 			}
 		}
 		return nil
@@ -105,7 +106,8 @@ func (w *endedWriter) dropEmptied() error {
 	for _, x := range gone {
 		w.changed = true
 		selected, metrics := ofMetrics(x.Metrics)
-		err := w.exec("DELETE FROM "+w.database+".ended WHERE "+selected+" AND last_at >= $2 AND last_at <= $3", metrics, x.From, x.To)
+		err := w.exec("DELETE FROM "+w.database+".ended WHERE "+selected+" AND last_at >= $2 AND last_at <= $3",
+			metrics, x.From, x.To)
 		if err != nil {
 			return fmt.Errorf("remove ended series: %w", err)
 		}
@@ -127,7 +129,8 @@ func (w *endedWriter) finish() error {
 	if err := w.exec("DELETE FROM " + w.database + ".ended_metrics"); err != nil {
 		return err
 	}
-	return w.exec("INSERT INTO " + w.database + ".ended_metrics SELECT metric_id, count(*), min(last_at), max(last_at) FROM " +
+	return w.exec("INSERT INTO " + w.database +
+		".ended_metrics SELECT metric_id, count(*), min(last_at), max(last_at) FROM " +
 		w.database + ".ended GROUP BY metric_id")
 }
 
@@ -146,7 +149,8 @@ func (w *endedWriter) add(ended []catalog.Ended) error {
 	})
 	var key []byte
 	return appendRows(w.ctx, w.conn, w.database, "ended", len(ended), func(b engine.Batch, at, rows int) {
-		ids, metrics, hashes, firsts, lasts, values := b.Int64s(0), b.Int64s(1), b.Int64s(2), b.Int64s(3), b.Int64s(4), b.Int64s(5)
+		ids, metrics, hashes, firsts, lasts, values := b.Int64s(0), b.Int64s(1), b.Int64s(2), b.Int64s(3),
+			b.Int64s(4), b.Int64s(5)
 		for row, e := range ended[at : at+rows] {
 			key = list.AppendKey(key[:0], e.ID)
 			text := string(key)
@@ -166,7 +170,8 @@ func (w *endedWriter) findFirst(ended []catalog.Ended) (map[catalog.SeriesID]int
 		first[e.ID], low, high = e.Last, min(low, e.ID), max(high, e.ID)
 	}
 	for _, f := range formsOf(append(w.runsIn(Always), Run{Form: w.format.form()})) { // also of the runs just written
-		text := "SELECT series_id, min(since) FROM " + f.Table(w.database) + " WHERE series_id >= $1 AND series_id <= $2 AND " +
+		text := "SELECT series_id, min(since) FROM " + f.Table(w.database) +
+			" WHERE series_id >= $1 AND series_id <= $2 AND " +
 			"series_id IN (SELECT unnest($3::BIGINT[])) GROUP BY series_id"
 		args := []any{int64(low), int64(high), int64sOf(slices.Collect(maps.Keys(first)))}
 		err := w.conn.Query(w.ctx, text, args, func(chunk engine.DataChunk) error {

@@ -130,15 +130,16 @@ func ofMetrics(metrics []catalog.MetricID) (where string, value any) {
 	return "metric_id IN (SELECT unnest($1::BIGINT[]))", ids
 }
 
-// applyTombstones deletes the rows that deletions cover, those of the same metrics together. All rows in the file are older than
-// the deletions.
+// applyTombstones deletes the rows that deletions cover, those of the same metrics together. All rows in the file are
+// older than the deletions.
 func (e *eraser) applyTombstones(all []memtable.Erasure) error {
 	slices.SortFunc(all, func(a, b memtable.Erasure) int {
 		return cmp.Or(slices.Compare(a.Metrics, b.Metrics), cmp.Compare(a.From, b.From))
 	})
 	var spans []Span
 	for i, x := range all {
-		if spans = append(spans, Span{From: x.From, To: x.To}); i+1 < len(all) && slices.Equal(all[i+1].Metrics, x.Metrics) {
+		spans = append(spans, Span{From: x.From, To: x.To})
+		if i+1 < len(all) && slices.Equal(all[i+1].Metrics, x.Metrics) {
 			continue
 		}
 		selected, metrics := ofMetrics(x.Metrics)
@@ -164,8 +165,8 @@ func (e *eraser) dropBefore(metrics []int64, cutoff int64) error {
 	return e.erase(before, "metric_id IN (SELECT unnest($1::BIGINT[]))", metrics)
 }
 
-// erase removes the samples in spans, ascending and disjoint, of the series that where selects. Only the windows at their ends are
-// read.
+// erase removes the samples in spans, ascending and disjoint, of the series that where selects. Only the windows at
+// their ends are read.
 func (e *eraser) erase(spans []Span, where string, args ...any) error {
 	for _, s := range spans {
 		if err := e.eraseWindows(s, where, args); err != nil {
@@ -185,13 +186,15 @@ func (r Run) isWithin(s Span) bool { return s.With(r.span()) == s }
 func (e *eraser) eraseWindows(s Span, where string, args []any) error {
 	erased, runs := e.erased, slices.DeleteFunc(e.runsIn(s), func(r Run) bool { return !r.isWithin(s) })
 	for _, f := range formsOf(runs) {
-		if err := e.deleteRows(f, fmt.Sprintf("%s AND since >= %d AND until <= %d", where, s.From, s.To), args); err != nil {
+		if err := e.deleteRows(f, fmt.Sprintf("%s AND since >= %d AND until <= %d", where, s.From, s.To),
+			args); err != nil {
 			return err
 		}
 	}
 	for i := 0; i < len(rollups) && e.erased > erased; i++ {
 		r := rollups[i]
-		text := fmt.Sprintf("DELETE FROM %s.%s WHERE %s AND bucket >= %d AND bucket <= %d", e.database, r.table, where, s.From, s.To-r.width+1)
+		text := fmt.Sprintf("DELETE FROM %s.%s WHERE %s AND bucket >= %d AND bucket <= %d",
+			e.database, r.table, where, s.From, s.To-r.width+1)
 		if err := e.exec(text, args...); err != nil {
 			return err
 		}
@@ -202,15 +205,16 @@ func (e *eraser) eraseWindows(s Span, where string, args []any) error {
 // deleteRows deletes the rows of a form that where selects, and counts their samples.
 func (e *eraser) deleteRows(f Form, where string, args []any) error {
 	from, erased := " FROM "+f.Table(e.database)+" WHERE "+where, e.erased
-	err := e.conn.Query(e.ctx, "SELECT gen, since, "+f.countSQL()+from+" GROUP BY gen, since", args, func(chunk engine.DataChunk) error {
-		since, counts := chunk.Int64s(1), chunk.Int64s(2)
-		for row, gen := range chunk.Int64s(0) {
-			if err := e.countRemoved(runKey{gen, since[row]}, counts[row]); err != nil {
-				return err
+	err := e.conn.Query(e.ctx, "SELECT gen, since, "+f.countSQL()+from+" GROUP BY gen, since", args,
+		func(chunk engine.DataChunk) error {
+			since, counts := chunk.Int64s(1), chunk.Int64s(2)
+			for row, gen := range chunk.Int64s(0) {
+				if err := e.countRemoved(runKey{gen, since[row]}, counts[row]); err != nil {
+					return err
+				}
 			}
-		}
-		return nil
-	})
+			return nil
+		})
 	if err != nil || e.erased == erased {
 		return err
 	}
@@ -225,7 +229,8 @@ func (e *eraser) restoreNewest(x memtable.Erasure) error {
 		return e.exec("DELETE FROM "+e.database+".newest WHERE ts <= $2 AND "+series, metrics, x.To)
 	}
 	var lost []int64
-	err := e.conn.Query(e.ctx, "SELECT DISTINCT series_id FROM "+e.database+".newest WHERE ts >= $2 AND ts <= $3 AND "+series,
+	err := e.conn.Query(e.ctx,
+		"SELECT DISTINCT series_id FROM "+e.database+".newest WHERE ts >= $2 AND ts <= $3 AND "+series,
 		[]any{metrics, x.From, x.To}, func(chunk engine.DataChunk) error {
 			lost = append(lost, chunk.Int64s(0)...)
 			return nil
@@ -233,7 +238,8 @@ func (e *eraser) restoreNewest(x memtable.Erasure) error {
 	if err != nil || len(lost) == 0 {
 		return err
 	}
-	if err := e.exec("DELETE FROM "+e.database+".newest WHERE series_id IN (SELECT unnest($1::BIGINT[]))", lost); err != nil {
+	if err := e.exec("DELETE FROM "+e.database+".newest WHERE series_id IN (SELECT unnest($1::BIGINT[]))",
+		lost); err != nil {
 		return err
 	}
 	left := e.source(e.runsIn(Always), selected+" AND series_id IN (SELECT unnest($2::BIGINT[]))", metrics, lost)

@@ -50,7 +50,8 @@ func (r *replacer) series(id catalog.SeriesID, points []memtable.Point, effects 
 			continue
 		}
 		ordinal := len(r.unchanged)
-		if r.unchanged = append(r.unchanged, false); !overlaps(r.stored, Span{From: points[i].At, To: points[i].At}) {
+		r.unchanged = append(r.unchanged, false)
+		if !overlaps(r.stored, Span{From: points[i].At, To: points[i].At}) {
 			continue
 		}
 		r.batch = append(r.batch, replacing{series: PlaceOf(metric, id), point: points[i], ordinal: ordinal})
@@ -76,8 +77,11 @@ func (r *replacer) flush() error {
 		ids[i], times[i] = int64(SeriesAt(b.series)), Span{From: b.point.At, To: b.point.At}
 	}
 	slices.SortFunc(times, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
-	runs := slices.DeleteFunc(r.runsIn(Always), func(x Run) bool { return !overlaps(times, Span{From: x.From, To: x.To}) })
-	err := r.removeFrom(r.source(runs, "metric_id >= $1 AND metric_id <= $2 AND series_id IN (SELECT unnest($3::BIGINT[]))",
+	runs := slices.DeleteFunc(r.runsIn(Always), func(x Run) bool {
+		return !overlaps(times, Span{From: x.From, To: x.To})
+	})
+	err := r.removeFrom(r.source(runs,
+		"metric_id >= $1 AND metric_id <= $2 AND series_id IN (SELECT unnest($3::BIGINT[]))",
 		metricAt(r.batch[0].series), metricAt(r.batch[len(r.batch)-1].series), slices.Compact(ids)), r.replaced)
 	r.batch = r.batch[:0]
 	return err
@@ -101,7 +105,8 @@ func (r *replacer) replaced(chunks []Chunk) (removed []Span, err error) {
 			}
 			b := batch[0]
 			first := len(found) == 0 || found[len(found)-1].ordinal != b.ordinal
-			if r.unchanged[b.ordinal] = first && b.point.Equal(memtable.Point{At: at, Value: s.Values[i]}); first {
+			r.unchanged[b.ordinal] = first && b.point.Equal(memtable.Point{At: at, Value: s.Values[i]})
+			if first {
 				found = append(found, b)
 			}
 		}

@@ -77,14 +77,17 @@ func (e *eraser) deleteSeries(left []remainder) error {
 		}
 		for _, t := range targets {
 			k := cmp.Or(of[t], &keys{})
-			k.metrics, k.series, k.gens = append(k.metrics, metricAt(at)), append(k.series, int64(SeriesAt(at))), append(k.gens, l.run.Gen)
+			k.metrics, k.series, k.gens = append(k.metrics, metricAt(at)), append(k.series,
+				int64(SeriesAt(at))), append(k.gens, l.run.Gen)
 			k.since, k.until, of[t] = append(k.since, window.From), append(k.until, window.To), k
 		}
 	}
 	for t, k := range of {
-		err := e.exec("DELETE FROM "+t.table+" WHERE metric_id BETWEEN $1 AND $2 AND "+t.time+" BETWEEN $3 AND $4 AND (series_id, gen, "+t.window+
+		err := e.exec("DELETE FROM "+t.table+" WHERE metric_id BETWEEN $1 AND $2 AND "+t.time+
+			" BETWEEN $3 AND $4 AND (series_id, gen, "+t.window+
 			") IN (SELECT unnest($5::BIGINT[]), unnest($6::BIGINT[]), unnest($7::BIGINT[]))",
-			slices.Min(k.metrics), slices.Max(k.metrics), slices.Min(k.since), slices.Max(k.until), k.series, k.gens, k.since)
+			slices.Min(k.metrics), slices.Max(k.metrics), slices.Min(k.since), slices.Max(k.until), k.series,
+			k.gens, k.since)
 		if err != nil {
 			return err
 		}

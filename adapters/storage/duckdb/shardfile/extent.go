@@ -138,7 +138,9 @@ func (e *Extent) Of(metric int64) *Extent {
 // SparseIn returns a fingerprint of the runs of a window that have no hourly rollups, or 0 if there are none. As long
 // as it is unchanged and no run is added, the rollups of the other runs are unchanged too.
 func (e *Extent) SparseIn(w Window) (mark uint64) {
-	first, _ := slices.BinarySearchFunc(e.sparse, w.Span().From, func(r *Run, at int64) int { return cmp.Compare(r.From, at) })
+	first, _ := slices.BinarySearchFunc(e.sparse, w.Span().From, func(r *Run, at int64) int {
+		return cmp.Compare(r.From, at)
+	})
 	for _, r := range e.sparse[first:] {
 		if r.From > w.Span().To {
 			break
@@ -150,7 +152,8 @@ func (e *Extent) SparseIn(w Window) (mark uint64) {
 
 var markSeed = maphash.MakeSeed()
 
-// unrolledIn returns the hours of runs, ascending by their first times. It joins adjacent ones, and all if they are many.
+// unrolledIn returns the hours of runs, ascending by their first times. It joins adjacent ones, and all if they are
+// many.
 func unrolledIn(runs []*Run) (spans []Span) {
 	for _, r := range runs {
 		spans = append(spans, Span{From: FloorTo(r.From, HourMicros), To: FloorTo(r.To, HourMicros) + HourMicros - 1})
@@ -239,8 +242,8 @@ func (e *Extent) Cut(spans []Span, width int64) (whole, rest []Span) {
 // ceilTo returns the least multiple of width that is at or after at.
 func ceilTo(at, width int64) int64 { return -FloorTo(-at, width) }
 
-// Generations returns the oldest and the newest generation of the runs of a form that may have samples in s. Without such runs
-// the oldest is greater.
+// Generations returns the oldest and the newest generation of the runs of a form that may have samples in s. Without
+// such runs the oldest is greater.
 func (e *Extent) Generations(f Form, s Span) (oldest, newest int64) {
 	oldest = math.MaxInt64
 	for i := range e.runs {

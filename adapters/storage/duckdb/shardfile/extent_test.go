@@ -57,7 +57,9 @@ func count(spans []Span, at int64) (n int) {
 }
 
 func TestOpenRangeNeedsNoEdges(t *testing.T) {
-	e := NewExtent([]Run{{Gen: 1, Day: 0, Days: 1, Rows: 2, From: 90, To: 5 * HourMicros, Rollups: Rollups{Hours: true}}})
+	e := NewExtent([]Run{
+		{Gen: 1, Day: 0, Days: 1, Rows: 2, From: 90, To: 5 * HourMicros, Rollups: Rollups{Hours: true}},
+	})
 	whole, rest := e.Cut([]Span{{From: int64(metric.TimestampMin), To: int64(metric.TimestampMax)}}, HourMicros)
 	if len(rest) != 0 || len(whole) != 1 || whole[0] != (Span{From: 0, To: 6*HourMicros - 1}) {
 		t.Errorf("whole=%v rest=%v, want the six hours and nothing", whole, rest)
@@ -67,7 +69,10 @@ func TestOpenRangeNeedsNoEdges(t *testing.T) {
 // TestHoursWithoutRollups checks that an hourly query reads samples only where runs have no hourly rollups.
 func TestHoursWithoutRollups(t *testing.T) {
 	run := func(day int64, hours bool) Run {
-		return Run{Gen: 1, Day: day, Days: 1, Rows: 1, From: day * DayMicros, To: (day+1)*DayMicros - 1, Rollups: Rollups{Hours: hours}}
+		return Run{
+			Gen: 1, Day: day, Days: 1, Rows: 1, From: day * DayMicros, To: (day+1)*DayMicros - 1,
+			Rollups: Rollups{Hours: hours},
+		}
 	}
 	e := NewExtent([]Run{run(0, true), run(1, false), run(2, false), run(3, true)})
 	whole, rest := e.Cut([]Span{{From: 0, To: 4*DayMicros - 1}}, HourMicros)
@@ -80,7 +85,9 @@ func TestHoursWithoutRollups(t *testing.T) {
 	listed := []Run{run(0, true), run(1, false), run(2, false)}
 	listed[1].Metrics, listed[2].Metrics = []int64{3, 7}, []int64{7}
 	e = NewExtent(listed)
-	for metric, want := range map[int64][]Span{3: {{DayMicros, 2*DayMicros - 1}}, 5: nil, 7: {{DayMicros, 3*DayMicros - 1}}} {
+	for metric, want := range map[int64][]Span{
+		3: {{DayMicros, 2*DayMicros - 1}}, 5: nil, 7: {{DayMicros, 3*DayMicros - 1}},
+	} {
 		of := e.Of(metric)
 		if _, rest := of.Cut([]Span{{From: 0, To: 3*DayMicros - 1}}, HourMicros); !slices.Equal(rest, want) {
 			t.Errorf("samples of metric %d are read in %v, want %v", metric, rest, want)
@@ -101,8 +108,11 @@ func TestHoursWithoutRollups(t *testing.T) {
 func TestExtent(t *testing.T) {
 	runs := []Run{
 		{Gen: 3, Day: 4, Days: 4, Rows: 10, From: 5 * DayMicros, To: 6 * DayMicros},
-		{Gen: 1, Day: 5, Days: 1, Rows: 1, From: 5 * DayMicros, To: 5 * DayMicros, Rollups: Rollups{Hours: true, Minutes: true}},
-		{Gen: 2, Day: 1, Days: 1, Rows: 2, From: DayMicros, To: DayMicros + 5, Rollups: Rollups{Hours: true, Minutes: true}},
+		{Gen: 1, Day: 5, Days: 1, Rows: 1, From: 5 * DayMicros, To: 5 * DayMicros, Rollups: Rollups{
+			Hours: true, Minutes: true,
+		}},
+		{Gen: 2, Day: 1, Days: 1, Rows: 2, From: DayMicros, To: DayMicros +
+			5, Rollups: Rollups{Hours: true, Minutes: true}},
 	}
 	e := NewExtent(runs)
 	if want := []Window{{1, 1}, {4, 4}}; len(e.windows) != 2 || e.windows[0] != want[0] || e.windows[1] != want[1] {

@@ -72,7 +72,9 @@ func (e *eraser) writeNewest(all []newest) error {
 
 // writeGenerations writes generations, and reports whether it removed rows of the file. It updates the next numbers of
 // state.
-func writeGenerations(ctx context.Context, c *engine.Conn, database string, state *State, generations []*memtable.Generation) (erased bool, err error) {
+func writeGenerations(
+	ctx context.Context, c *engine.Conn, database string, state *State, generations []*memtable.Generation,
+) (erased bool, err error) {
 	list := activeOf(generations[len(generations)-1])
 	e, err := newEraser(ctx, c, database)
 	if err != nil {

@@ -14,7 +14,9 @@ import (
 
 // writeSamples appends the samples of generations, except the unchanged ones (see eraseFor), as one run per window. It
 // returns the runs and the newest sample of every series.
-func writeSamples(e *eraser, generations []*memtable.Generation, extent memtable.Extent, unchanged []bool) ([]Run, []newest, error) {
+func writeSamples(
+	e *eraser, generations []*memtable.Generation, extent memtable.Extent, unchanged []bool,
+) ([]Run, []newest, error) {
 	last := generations[len(generations)-1]
 	if extent.Samples == 0 {
 		return nil, nil, nil
@@ -168,7 +170,9 @@ func (o *windowSplitter) buffer(in Window, id catalog.SeriesID, points []memtabl
 
 // finish writes the deferred windows.
 func (o *windowSplitter) finish() error {
-	for _, in := range slices.SortedFunc(maps.Keys(o.deferred), func(a, b Window) int { return cmp.Compare(a.Day, b.Day) }) {
+	for _, in := range slices.SortedFunc(maps.Keys(o.deferred), func(a, b Window) int {
+		return cmp.Compare(a.Day, b.Day)
+	}) {
 		w := o.deferred[in]
 		delete(o.deferred, in)
 		if err := o.begin(in); err != nil {

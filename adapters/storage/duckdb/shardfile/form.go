@@ -22,8 +22,8 @@ const (
 // Forms are all forms.
 var Forms = [...]Form{AsPoints, AsChunks}
 
-// Table returns the table of a file that has such runs. Conditions may use its columns metric_id, series_id, gen, since and
-// until. The last two are the first and the last instant of the run's window.
+// Table returns the table of a file that has such runs. Conditions may use its columns metric_id, series_id, gen, since
+// and until. The last two are the first and the last instant of the run's window.
 func (f Form) Table(database string) string {
 	return database + [...]string{AsPoints: ".points", AsChunks: ".packs"}[f]
 }
@@ -88,7 +88,8 @@ func (p *Chunk) run() runKey { return runKey{p.Gen, p.Since} }
 // compareLog orders chunks by the log order of their samples with equal timestamps.
 func compareLog(a, b *Chunk) int { return cmp.Or(cmp.Compare(a.Gen, b.Gen), cmp.Compare(a.Row, b.Row)) }
 
-// Scanner returns a receiver for rows with Columns, in any order. It calls use with chunks that are valid until it returns.
+// Scanner returns a receiver for rows with Columns, in any order. It calls use with chunks that are valid until it
+// returns.
 func (f Form) Scanner(use func(*Chunk) error) func(engine.DataChunk) error {
 	s := &scanner{use: use}
 	if f == AsPoints {
@@ -123,10 +124,12 @@ func (s *scanner) chunks(chunk engine.DataChunk) error {
 
 // points encodes consecutive rows of a run as chunks.
 func (s *scanner) points(chunk engine.DataChunk) error {
-	of, gens, since, rows, times, values := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3), chunk.Int64s(4), chunk.Float64s(5)
+	of, gens, since, rows, times, values := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2), chunk.Int64s(3),
+		chunk.Int64s(4), chunk.Float64s(5)
 	for from, to := 0, 0; from < len(of); from = to {
 		p := Chunk{Of: of[from], Gen: gens[from], Since: since[from], Row: rows[from]}
-		for to++; to < len(of) && of[to] == p.Of && gens[to] == p.Gen && since[to] == p.Since && rows[to] == rows[to-1]+1 && times[to] >= times[to-1]; {
+		for to++; to < len(of) && of[to] == p.Of && gens[to] == p.Gen && since[to] == p.Since &&
+			rows[to] == rows[to-1]+1 && times[to] >= times[to-1]; {
 			to++
 		}
 		for h, data := range s.encoder.Chunks(times[from:to], values[from:to]) {

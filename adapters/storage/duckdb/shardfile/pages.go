@@ -55,10 +55,11 @@ func (p *PageRows) Page() ([]byte, error) {
 // ListPages returns the numbers of the pages that a file has, ascending.
 func ListPages(ctx context.Context, c *engine.Conn, database string) ([]int64, error) {
 	var numbers []int64
-	err := c.Query(ctx, "SELECT number FROM "+database+".pages ORDER BY number", nil, func(chunk engine.DataChunk) error {
-		numbers = append(numbers, chunk.Int64s(0)...)
-		return nil
-	})
+	err := c.Query(ctx, "SELECT number FROM "+database+".pages ORDER BY number", nil,
+		func(chunk engine.DataChunk) error {
+			numbers = append(numbers, chunk.Int64s(0)...)
+			return nil
+		})
 	if err != nil {
 		return nil, fmt.Errorf("list pages: %w", err)
 	}
@@ -113,7 +114,8 @@ func dropPages(ctx context.Context, c *engine.Conn, database string, gone []int6
 	}
 	where := " WHERE number >= $1 AND number <= $2 AND number IN (SELECT unnest($3::BIGINT[]))"
 	for _, table := range []string{"pages", "page_rows"} {
-		if err := c.Query(ctx, "DELETE FROM "+database+"."+table+where, []any{gone[0], gone[len(gone)-1], gone}, nil); err != nil {
+		if err := c.Query(ctx, "DELETE FROM "+database+"."+table+where, []any{gone[0], gone[len(gone)-1], gone},
+			nil); err != nil {
 			return err
 		}
 	}

@@ -60,8 +60,8 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 	return nil
 }
 
-// withoutMetrics takes the metrics of runs from known. It returns the runs whose metrics must be read, latest generations
-// first, with metricsRowsMax samples at most.
+// withoutMetrics takes the metrics of runs from known. It returns the runs whose metrics must be read, latest
+// generations first, with metricsRowsMax samples at most.
 func withoutMetrics(runs, known []Run) (missing []*Run) {
 	before := map[runKey]*Run{}
 	for i := range known {
@@ -84,7 +84,8 @@ func withoutMetrics(runs, known []Run) (missing []*Run) {
 	slices.SortFunc(missing, func(a, b *Run) int { return cmp.Compare(b.Gen, a.Gen) })
 	rows := int64(0)
 	for i, r := range missing {
-		if rows += r.Rows; rows > metricsRowsMax {
+		rows += r.Rows
+		if rows > metricsRowsMax {
 			return missing[:i]
 		}
 	}

@@ -18,7 +18,8 @@ func (w *pointWriter) add(r *Run, at Place, s chunk.Samples) error {
 	unit := w.unitFor(s.Times, window.From)
 	shift := w.count.shift(s.Times, window.From, unit)
 	for i, t := range s.Times {
-		err := w.row(metricAt(at), int64(SeriesAt(at)), (t-window.From)/unit-shift, double(s.Values[i]), r.Gen, window.From, window.To, unit, shift)
+		err := w.row(metricAt(at), int64(SeriesAt(at)), (t-window.From)/unit-shift, double(s.Values[i]), r.Gen,
+			window.From, window.To, unit, shift)
 		if err != nil {
 			return err
 		}

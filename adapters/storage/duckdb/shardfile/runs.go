@@ -54,8 +54,8 @@ func (r Rollups) number() int64 {
 func (r Run) span() Span { return Window{r.Day, r.Days}.Span() }
 
 const (
-	// windowsMax bounds the windows of one flush, besides single days of the present. If more days have samples, windows are
-	// wider.
+	// windowsMax bounds the windows of one flush, besides single days of the present. If more days have samples,
+	// windows are wider.
 	windowsMax = 1024
 	// sparseDays is the window width for samples spread thinly over many days. A run then holds enough of each series
 	// to keep the overhead of storing and reading it low. sparseRowsMax bounds the samples expected in such a window.
@@ -81,7 +81,8 @@ type layout struct {
 // other windows to be split.
 func layoutOf(extent memtable.Extent, retention memtable.Retention, runs map[runKey]*Run, now int64) layout {
 	l := layout{days: 1, narrow: map[int64]bool{}}
-	if extent.Days >= sparseSpanMin && !isHourly(extent) && int64(extent.Samples/extent.Days)*sparseDays <= sparseRowsMax {
+	if extent.Days >= sparseSpanMin && !isHourly(extent) &&
+		int64(extent.Samples/extent.Days)*sparseDays <= sparseRowsMax {
 		for l.days < sparseDays && 2*l.days*retentionDivisor*DayMicros <= extent.Newest-int64(retention.Newest()) {
 			l.days *= 2
 		}
@@ -91,7 +92,8 @@ func layoutOf(extent memtable.Extent, retention memtable.Retention, runs map[run
 			}
 		}
 	}
-	for extent.Days > windowsMax && (FloorTo(extent.Newest, l.days*DayMicros)-FloorTo(extent.Oldest, l.days*DayMicros))/(l.days*DayMicros) >= windowsMax {
+	for extent.Days > windowsMax && (FloorTo(extent.Newest, l.days*DayMicros)-FloorTo(extent.Oldest,
+		l.days*DayMicros))/(l.days*DayMicros) >= windowsMax {
 		l.days, l.narrow = 2*l.days, map[int64]bool{}
 	}
 	if l.days <= windowsMax {
@@ -127,7 +129,8 @@ func LoadRuns(ctx context.Context, c *engine.Conn, database string) ([]Run, erro
 		for row := range chunk.Rows() {
 			form, rolled := Form(chunk.Int64s(6)[row]/formStep), chunk.Int64s(6)[row]%formStep
 			runs = append(runs, Run{
-				Gen: chunk.Int64s(0)[row], Day: chunk.Int64s(1)[row], Days: chunk.Int64s(2)[row], Rows: chunk.Int64s(3)[row],
+				Gen: chunk.Int64s(0)[row], Day: chunk.Int64s(1)[row], Days: chunk.Int64s(2)[row],
+				Rows: chunk.Int64s(3)[row],
 				From: chunk.Int64s(4)[row], To: chunk.Int64s(5)[row],
 				Form: form, Rollups: Rollups{Hours: rolled != rolledUpNone, Minutes: rolled == rolledUpMinutes},
 			})
@@ -144,7 +147,9 @@ func LoadRuns(ctx context.Context, c *engine.Conn, database string) ([]Run, erro
 func writeRuns(ctx context.Context, c *engine.Conn, database string, runs []Run) error {
 	return appendRows(ctx, c, database, "runs", len(runs), func(b engine.Batch, first, rows int) {
 		for row, r := range runs[first : first+rows] {
-			for column, value := range []int64{r.Gen, r.Day, r.Days, r.Rows, r.From, r.To, int64(r.Form)*formStep + r.number()} {
+			for column, value := range []int64{
+				r.Gen, r.Day, r.Days, r.Rows, r.From, r.To, int64(r.Form)*formStep + r.number(),
+			} {
 				b.Int64s(column)[row] = value
 			}
 		}

@@ -29,7 +29,8 @@ const (
 	formatWithoutPages Format = 3
 	// FormatPlain can be read by cluster members of any format level.
 	FormatPlain Format = 4
-	// FormatChunks has runs AsChunks, which may lack hours. Files get it once all members read it. No release wrote format 5.
+	// FormatChunks has runs AsChunks, which may lack hours. Files get it once all members read it. No release wrote
+	// format 5.
 	FormatChunks Format = 6
 	// FormatEnded has the index of ended series. A file gets it with its first ended series.
 	FormatEnded Format = 7
@@ -77,19 +78,29 @@ var tables = []struct{ name, columns string }{
 	{"metrics", "id BIGINT NOT NULL, name VARCHAR NOT NULL"},
 	{"series", "id BIGINT NOT NULL, metric_id BIGINT NOT NULL, key " + similar},
 	{"newest", "series_id BIGINT NOT NULL, ts BIGINT NOT NULL, value DOUBLE NOT NULL, gen BIGINT NOT NULL"},
-	{"ended", "series_id " + near + ", metric_id " + near + ", hash " + near + ", first_at " + near + ", last_at " + near +
-		", value BIGINT NOT NULL, key " + similar},
-	{"ended_metrics", "metric_id BIGINT NOT NULL, series BIGINT NOT NULL, oldest BIGINT NOT NULL, newest BIGINT NOT NULL"},
+	{
+		"ended",
+		"series_id " + near + ", metric_id " + near + ", hash " + near + ", first_at " + near + ", last_at " + near +
+			", value BIGINT NOT NULL, key " + similar,
+	},
+	{"ended_metrics", "metric_id BIGINT NOT NULL, series BIGINT NOT NULL, oldest BIGINT NOT NULL, " +
+		"newest BIGINT NOT NULL"},
 	{"points", "metric_id " + repeated + ", series_id " + repeated + ", t " + near + ", value DOUBLE NOT NULL, " +
-		"gen " + repeated + ", since " + repeated + ", until " + repeated + ", unit " + repeated + ", shift " + repeated},
-	{"packs", "metric_id " + near + ", series_id " + near + ", gen " + repeated + ", since " + repeated + ", until " + repeated +
-		", count " + near + ", data BLOB NOT NULL USING COMPRESSION uncompressed"},
+		"gen " + repeated + ", since " + repeated + ", until " + repeated + ", unit " + repeated +
+		", shift " + repeated},
+	{
+		"packs",
+		"metric_id " + near + ", series_id " + near + ", gen " + repeated + ", since " + repeated +
+			", until " + repeated +
+			", count " + near + ", data BLOB NOT NULL USING COMPRESSION uncompressed",
+	},
 	{"hours", rollupColumns},
 	{"minutes", rollupColumns},
 	{"runs", "gen BIGINT NOT NULL, day BIGINT NOT NULL, days BIGINT NOT NULL, rows BIGINT NOT NULL, " +
 		"min_ts BIGINT NOT NULL, max_ts BIGINT NOT NULL, minutes BIGINT NOT NULL"},
 	{"pages", "number BIGINT NOT NULL"},
-	{"page_rows", "number " + repeated + ", bytes " + repeated + ", a " + random + ", b " + random + ", c " + random + ", d " + random},
+	{"page_rows", "number " + repeated + ", bytes " + repeated + ", a " + random + ", b " + random + ", c " + random +
+		", d " + random},
 }
 
 // Attach attaches a file under the name database. Empty options open an existing file for writing.
@@ -148,17 +159,21 @@ func CheckIdentity(ctx context.Context, c *engine.Conn, database, cluster string
 	case err != nil:
 		return 0, err
 	case format != formatWithoutPages && format != FormatPlain && format != FormatChunks && format != FormatEnded:
-		return 0, fault.Newf(fault.Conflict, "format_unknown", "the file of shard %d has format %d, this version reads %d, %d, %d and %d; use the version that wrote it",
+		return 0, fault.Newf(fault.Conflict, "format_unknown",
+			"the file of shard %d has format %d, this version reads %d, %d, %d and %d; use the version that wrote it",
 			id, format, formatWithoutPages, FormatPlain, FormatChunks, FormatEnded)
 	case of != cluster || number != int64(id):
 		return 0, fault.Newf(fault.Conflict, "foreign_data",
-			"the file of shard %d belongs to shard %d of cluster %q; use the data directory of this cluster", id, number, of)
+			"the file of shard %d belongs to shard %d of cluster %q; use the data directory of this cluster",
+			id, number, of)
 	}
 	return format, nil
 }
 
 // identity returns the format, cluster and shard of a file.
-func identity(ctx context.Context, c *engine.Conn, database string) (format Format, cluster string, id int64, err error) {
+func identity(
+	ctx context.Context, c *engine.Conn, database string,
+) (format Format, cluster string, id int64, err error) {
 	rows := 0
 	err = c.Query(ctx, "SELECT format, cluster, shard FROM "+database+".meta", nil, func(chunk engine.DataChunk) error {
 		rows += chunk.Rows()
@@ -171,8 +186,8 @@ func identity(ctx context.Context, c *engine.Conn, database string) (format Form
 	return format, cluster, id, err
 }
 
-// ChangeCluster makes the file of a shard of cluster from the first file of that shard in cluster to. It removes the Raft
-// configuration, whose replicas the new cluster does not have.
+// ChangeCluster makes the file of a shard of cluster from the first file of that shard in cluster to. It removes the
+// Raft configuration, whose replicas the new cluster does not have.
 func ChangeCluster(ctx context.Context, c *engine.Conn, database string, id shard.ID, from, to string) error {
 	format, err := CheckIdentity(ctx, c, database, from, id)
 	if err != nil {
@@ -222,7 +237,8 @@ func Upgrade(ctx context.Context, c *engine.Conn, database string, from, to Form
 
 // addedIn maps tables to the format that introduced them.
 var addedIn = map[string]Format{
-	"pages": FormatPlain, "page_rows": FormatPlain, "packs": FormatChunks, "ended": FormatEnded, "ended_metrics": FormatEnded,
+	"pages": FormatPlain, "page_rows": FormatPlain, "packs": FormatChunks, "ended": FormatEnded,
+	"ended_metrics": FormatEnded,
 }
 
 // hasTable reports whether files of a format have a table.
@@ -280,7 +296,9 @@ func countRows(ctx context.Context, c *engine.Conn, database string) (rowCounts,
 }
 
 // appendRows appends count rows in batches. fill sets the first rows of b to the table's new rows from first on.
-func appendRows(ctx context.Context, c *engine.Conn, database, table string, count int, fill func(b engine.Batch, first, rows int)) error {
+func appendRows(
+	ctx context.Context, c *engine.Conn, database, table string, count int, fill func(b engine.Batch, first, rows int),
+) error {
 	if count == 0 {
 		return nil
 	}

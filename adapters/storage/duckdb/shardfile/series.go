@@ -10,7 +10,9 @@ import (
 )
 
 // writeSeries makes the file's series and metrics those of list. before has the file's rows, state its next numbers.
-func writeSeries(ctx context.Context, c *engine.Conn, database string, list activeSet, before rowCounts, state *State) error {
+func writeSeries(
+	ctx context.Context, c *engine.Conn, database string, list activeSet, before rowCounts, state *State,
+) error {
 	firstSeries, firstMetric := catalog.SeriesID(before.series), catalog.MetricID(before.metrics)
 	if state.NextSeries > 0 {
 		firstSeries, firstMetric = catalog.SeriesID(state.NextSeries), catalog.MetricID(state.NextMetric)
@@ -46,7 +48,9 @@ func writeSeries(ctx context.Context, c *engine.Conn, database string, list acti
 	return nil
 }
 
-func addSeries(ctx context.Context, c *engine.Conn, database string, list catalog.List, added []catalog.SeriesID) error {
+func addSeries(
+	ctx context.Context, c *engine.Conn, database string, list catalog.List, added []catalog.SeriesID,
+) error {
 	var key []byte
 	return appendRows(ctx, c, database, "series", len(added), func(b engine.Batch, first, rows int) {
 		ids, metrics := b.Int64s(0), b.Int64s(1)
@@ -58,7 +62,9 @@ func addSeries(ctx context.Context, c *engine.Conn, database string, list catalo
 	})
 }
 
-func addMetrics(ctx context.Context, c *engine.Conn, database string, list catalog.List, added []catalog.MetricID) error {
+func addMetrics(
+	ctx context.Context, c *engine.Conn, database string, list catalog.List, added []catalog.MetricID,
+) error {
 	return appendRows(ctx, c, database, "metrics", len(added), func(b engine.Batch, first, rows int) {
 		ids := b.Int64s(0)
 		for row, id := range added[first : first+rows] {
@@ -75,7 +81,8 @@ func removeMetrics(ctx context.Context, c *engine.Conn, database string, list ca
 	if rows == len(kept) {
 		return nil
 	}
-	if err := c.Query(ctx, "DELETE FROM "+database+".metrics WHERE id NOT IN (SELECT unnest($1::BIGINT[]))", []any{append(kept, -1)}, nil); err != nil {
+	if err := c.Query(ctx, "DELETE FROM "+database+".metrics WHERE id NOT IN (SELECT unnest($1::BIGINT[]))",
+		[]any{append(kept, -1)}, nil); err != nil {
 		return fmt.Errorf("remove metrics: %w", err)
 	}
 	return nil
@@ -95,10 +102,12 @@ func removeSeries(ctx context.Context, c *engine.Conn, database string, list act
 	if err != nil {
 		return fmt.Errorf("find removed series: %w", err)
 	}
-	if err := c.Query(ctx, "DELETE FROM "+database+".series WHERE id IN (SELECT unnest($1::BIGINT[]))", []any{gone}, nil); err != nil {
+	if err := c.Query(ctx, "DELETE FROM "+database+".series WHERE id IN (SELECT unnest($1::BIGINT[]))", []any{gone},
+		nil); err != nil {
 		return fmt.Errorf("remove series: %w", err)
 	}
-	if err := c.Exec(ctx, "DELETE FROM "+database+".newest WHERE series_id NOT IN (SELECT id FROM "+database+".series)"); err != nil {
+	if err := c.Exec(ctx,
+		"DELETE FROM "+database+".newest WHERE series_id NOT IN (SELECT id FROM "+database+".series)"); err != nil {
 		return fmt.Errorf("remove the newest samples of removed series: %w", err)
 	}
 	return nil

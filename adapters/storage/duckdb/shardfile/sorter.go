@@ -15,8 +15,8 @@ type Sorter struct {
 	origins []*Chunk      // the chunk of each pending sample
 }
 
-// Each calls use with the samples of chunks, piece by piece: by time, ties in log order. A piece is not empty, and valid until
-// use returns. It sorts chunks.
+// Each calls use with the samples of chunks, piece by piece: by time, ties in log order. A piece is not empty, and
+// valid until use returns. It sorts chunks.
 func (s *Sorter) Each(chunks []Chunk, use func(chunk.Samples) error) error {
 	SortChunks(chunks)
 	s.pending.Reset()
@@ -70,7 +70,8 @@ func (s *Sorter) Append(samples *chunk.Samples, chunks []Chunk, windows rawdata.
 // SortChunks sorts by first time, ties in log order.
 func SortChunks(chunks []Chunk) {
 	for i := 1; i < len(chunks); i++ {
-		if chunks[i].From <= chunks[i-1].From { // They are usually sorted, and sorting would copy them for every comparison.
+		if chunks[i].From <= chunks[i-1].From {
+			// They are usually sorted, and sorting would copy them for every comparison.
 			slices.SortFunc(chunks, func(a, b Chunk) int {
 				if a.From != b.From {
 					return cmp.Compare(a.From, b.From)

@@ -23,7 +23,8 @@ func TestSorterIsAStableSort(t *testing.T) {
 			at := rapid.Int64Range(0, 40).Draw(t, "first")
 			for i, step := range rapid.SliceOfN(rapid.Int64Range(0, 5), 1, 8).Draw(t, "steps") {
 				at += step
-				if s.Add(at, float64(10*int(n)+i)); at >= in.From && at <= in.To {
+				s.Add(at, float64(10*int(n)+i))
+				if at >= in.From && at <= in.To {
 					want = append(want, memtable.Point{At: at, Value: s.Values[i]})
 				}
 			}

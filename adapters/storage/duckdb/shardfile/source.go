@@ -46,7 +46,9 @@ type Source struct {
 
 // RunsIn returns those of runs that may have samples in s, up to a generation.
 func RunsIn(runs []Run, s Span, generation int64) []Run {
-	return slices.DeleteFunc(slices.Clone(runs), func(r Run) bool { return r.From > s.To || r.To < s.From || r.Gen > generation })
+	return slices.DeleteFunc(slices.Clone(runs), func(r Run) bool {
+		return r.From > s.To || r.To < s.From || r.Gen > generation
+	})
 }
 
 // and returns the source with a further condition.
@@ -94,19 +96,21 @@ func (s Source) Each(ctx context.Context, use func(*Chunk) error) error {
 }
 
 const (
-	// partSamplesMax bounds the samples of a part, unless one series has more in one window. A series counts as seriesSamples more.
+	// partSamplesMax bounds the samples of a part, unless one series has more in one window. A series counts as
+	// seriesSamples more.
 	partSamplesMax = 1 << 21
 	seriesSamples  = 64
 )
 
-// Parts divides the source into parts that fit into memory, ascending by series, then by time. The chunks of a series and
-// window are in one part. It also returns the number of series. A part may span metrics: a statement costs more than the
-// samples of a small one.
+// Parts divides the source into parts that fit into memory, ascending by series, then by time. The chunks of a series
+// and window are in one part. It also returns the number of series. A part may span metrics: a statement costs more
+// than the samples of a small one.
 func (s Source) Parts(ctx context.Context) (parts []Source, series int64, err error) {
 	var members []string
 	for _, f := range Forms {
 		if from, some := s.from(f); some {
-			members = append(members, "SELECT "+placeSQL+" AS place, "+f.countSQL()+" AS samples"+from+" GROUP BY place")
+			members = append(members,
+				"SELECT "+placeSQL+" AS place, "+f.countSQL()+" AS samples"+from+" GROUP BY place")
 		}
 	}
 	if len(members) == 0 {
@@ -138,9 +142,11 @@ func (s Source) between(first, last Place, samples int64) (parts []Source) {
 	case samples == 0:
 		return nil
 	case metricAt(first) == metricAt(last): // DuckDB skips blocks by plain comparisons only.
-		s = s.and(fmt.Sprintf("metric_id = %d AND series_id BETWEEN %d AND %d", metricAt(first), SeriesAt(first), SeriesAt(last)))
+		s = s.and(fmt.Sprintf("metric_id = %d AND series_id BETWEEN %d AND %d",
+			metricAt(first), SeriesAt(first), SeriesAt(last)))
 	default:
-		s = s.and(fmt.Sprintf("metric_id BETWEEN %d AND %d AND %s BETWEEN %d AND %d", metricAt(first), metricAt(last), placeSQL, first, last))
+		s = s.and(fmt.Sprintf("metric_id BETWEEN %d AND %d AND %s BETWEEN %d AND %d",
+			metricAt(first), metricAt(last), placeSQL, first, last))
 	}
 	if samples <= partSamplesMax || first != last {
 		return []Source{s}
@@ -211,7 +217,8 @@ func (s Source) Newest(ctx context.Context, spans []Span) (map[catalog.SeriesID]
 				continue
 			}
 			n := Newest{memtable.Point{At: in.Times[in.Len()-1], Value: in.Values[in.Len()-1]}, p.Gen, p.Row}
-			if old, has := found[SeriesAt(p.Of)]; !has || cmp.Or(cmp.Compare(n.At, old.At), compareLog(p, &Chunk{Gen: old.gen, Row: old.row})) > 0 {
+			if old, has := found[SeriesAt(p.Of)]; !has ||
+				cmp.Or(cmp.Compare(n.At, old.At), compareLog(p, &Chunk{Gen: old.gen, Row: old.row})) > 0 {
 				found[SeriesAt(p.Of)] = n
 			}
 		}

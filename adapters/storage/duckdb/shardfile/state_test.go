@@ -14,7 +14,8 @@ import (
 func TestStateRecord(t *testing.T) {
 	full := State{
 		AppliedState: outbound.AppliedState{
-			Index: 1<<64 - 1, Term: 7, LogTime: 90 * time.Second, Membership: []byte{1, 2, 3}, Machine: []byte("machine"),
+			Index: 1<<64 - 1, Term: 7, LogTime: 90 * time.Second, Membership: []byte{1, 2, 3},
+			Machine: []byte("machine"),
 		},
 		Generation: 9, Retention: []byte("retention"),
 	}

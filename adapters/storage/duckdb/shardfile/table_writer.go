@@ -8,8 +8,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 )
 
-// tableWriter appends rows to one table, in the transaction of its connection. It costs nothing until the first row. The
-// caller must call close.
+// tableWriter appends rows to one table, in the transaction of its connection. It costs nothing until the first row.
+// The caller must call close.
 type tableWriter struct {
 	ctx             context.Context //nolint:containedctx // lives for one flush or compaction
 	conn            *engine.Conn

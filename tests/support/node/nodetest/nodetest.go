@@ -17,8 +17,8 @@ import (
 
 var binary = flag.String("binary", "", "the server to test; built when empty")
 
-// shared is where all packages build the server for tests: linking it takes long, and go install leaves a binary alone that is
-// up to date, which go build does not. It is named as seen from the package under test.
+// shared is where all packages build the server for tests: linking it takes long, and go install leaves a binary alone
+// that is up to date, which go build does not. It is named as seen from the package under test.
 const (
 	shared = "../../bin/test"
 	lock   = shared + "/lock"
@@ -26,14 +26,14 @@ const (
 
 // Binary returns the path of the server to test, while Run runs.
 func Binary() string {
-	// go test repeats an earlier result while the files that a test reads are the same. It knows nothing of the server, but Run
-	// changes this file.
+	// go test repeats an earlier result while the files that a test reads are the same. It knows nothing of the server,
+	// but Run changes this file.
 	_, _ = os.ReadFile(lock)
 	return *binary
 }
 
-// Run builds the server, with clocks that tests can set, unless -binary names one, runs the tests, looks for goroutines that they left behind,
-// and returns the exit code. The flags must be parsed.
+// Run builds the server, with clocks that tests can set, unless -binary names one, runs the tests, looks for goroutines
+// that they left behind, and returns the exit code. The flags must be parsed.
 func Run(m *testing.M) int {
 	if *binary == "" {
 		folder, err := build()
@@ -69,7 +69,8 @@ func build() (folder string, err error) {
 	if err != nil {
 		return "", err
 	}
-	install := exec.Command("go", "install", "-buildvcs=false", "-tags=clockoffset", "-ldflags=-w", "github.com/raftmetrics/raftmetrics")
+	install := exec.Command("go", "install", "-buildvcs=false", "-tags=clockoffset", "-ldflags=-w",
+		"github.com/raftmetrics/raftmetrics")
 	install.Env = append(os.Environ(), "GOBIN="+filepath.Dir(server))
 	if out, err := install.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the server: %w\n%s", err, out)

@@ -24,8 +24,8 @@ func NeedPrometheus(t *testing.T) {
 }
 
 // StartPrometheus starts a real Prometheus, which listens on address and keeps its data in folder. It writes to the
-// server at url with the configuration that users get, to which queue adds lines. scrape is the rest of its configuration.
-// The test's end kills it.
+// server at url with the configuration that users get, to which queue adds lines. scrape is the rest of its
+// configuration. The test's end kills it.
 func StartPrometheus(ctx context.Context, t *testing.T, folder, address, scrape, url, queue string) *node.Process {
 	t.Helper()
 	deployed, err := os.ReadFile("../../deploy/prometheus.yml") // of the package under test
@@ -33,7 +33,8 @@ func StartPrometheus(ctx context.Context, t *testing.T, folder, address, scrape,
 		t.Fatal(err)
 	}
 	scrape = strings.Replace(scrape, "global: {", "global: {"+HistogramSetting(t), 1)
-	write := strings.NewReplacer("http://localhost:8080", url, "local-dev-token-123", node.Token).Replace(string(deployed))
+	write := strings.NewReplacer("http://localhost:8080", url, "local-dev-token-123", node.Token).
+		Replace(string(deployed))
 	return RunPrometheus(ctx, t, folder, address, scrape+write+queue)
 }
 
@@ -53,8 +54,8 @@ func RunPrometheus(ctx context.Context, t *testing.T, folder, address, configura
 	return p
 }
 
-// HistogramSetting returns what has Prometheus scrape native histograms: version 2 needs only the feature flag, and knows no
-// such setting. Its module is v0.N of that, v0.300 and more are version 3.
+// HistogramSetting returns what has Prometheus scrape native histograms: version 2 needs only the feature flag, and
+// knows no such setting. Its module is v0.N of that, v0.300 and more are version 3.
 func HistogramSetting(t *testing.T) string {
 	t.Helper()
 	path, err := exec.LookPath(*prometheus)
