@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"sync"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // applyItem is one task for a state machine: entries or a snapshot.
@@ -46,13 +48,30 @@ func (n *Node) applyGroups(ctx context.Context, waiters *sync.WaitGroup) {
 				waiters.Go(func() { n.pace(ctx, g) })
 				continue
 			}
-			if err := g.applyAll(ctx); err != nil {
+			if err := g.applyAll(ctx); g.isCorrupt(err) {
+				n.removeCorrupt(g, err)
+			} else if err != nil {
 				if ctx.Err() == nil {
 					n.fail(&ApplyError{Group: g.id, Err: err})
 				}
 				return
 			}
 		}
+	}
+}
+
+// isCorrupt reports whether an error of applyAll concerns only this replica of a shard, so that the node keeps running.
+func (g *group) isCorrupt(err error) bool {
+	return err != nil && g.id != MetaGroup && fault.KindOf(err) == fault.Corrupt
+}
+
+// removeCorrupt stops and reports a replica that cannot apply its log, unless it was removed meanwhile.
+func (n *Node) removeCorrupt(g *group, err error) {
+	n.changing.Lock()
+	defer n.changing.Unlock()
+	if n.group(g.id) == g {
+		n.removeLocked(g)
+		n.cfg.Corrupt(g.id, err)
 	}
 }
 

@@ -81,6 +81,9 @@ type Config struct {
 	// TailLost is called, under the same rules, when a sole voter starts with a log that has lost its tail. The replica
 	// runs with the data that remains.
 	TailLost func(id GroupID)
+	// Corrupt is called, under the same rules, when the state machine of a shard has failed with an error of kind
+	// Corrupt. The replica has been removed, as by Remove, and must be replaced under a new id.
+	Corrupt func(id GroupID, err error)
 	// Observer may be nil.
 	Observer Observer
 	Logger   zerolog.Logger
@@ -137,6 +140,9 @@ func (c *Config) validate() error {
 	}
 	if c.Diverged == nil {
 		c.Diverged = func(GroupID) {}
+	}
+	if c.Corrupt == nil {
+		c.Corrupt = func(GroupID, error) {}
 	}
 	if c.TailLost == nil {
 		c.TailLost = func(GroupID) {}

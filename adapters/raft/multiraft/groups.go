@@ -69,10 +69,13 @@ func (n *Node) AddMeta(c MetaConfig) error { return n.start([]replicaSpec{metaSp
 func (n *Node) Remove(id GroupID) {
 	n.changing.Lock()
 	defer n.changing.Unlock()
-	g := n.group(id)
-	if g == nil {
-		return
+	if g := n.group(id); g != nil {
+		n.removeLocked(g)
 	}
+}
+
+// removeLocked is Remove for a running replica. The caller holds n.changing.
+func (n *Node) removeLocked(g *group) {
 	n.groups.Store(newGroupSet(slices.DeleteFunc(slices.Clone(n.groups.Load().list), func(have *group) bool {
 		return have == g
 	})))

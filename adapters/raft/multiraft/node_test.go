@@ -293,6 +293,38 @@ func TestApplyErrorNamesShard(t *testing.T) {
 	rig.stop()
 }
 
+func TestCorruptShardStopsAlone(t *testing.T) {
+	rig, cfg := newRig(2)
+	reported := make(chan GroupID, 2)
+	cfg.Corrupt = func(id GroupID, _ error) { reported <- id }
+	cfg.Workers = 1 // which must survive
+	rig.run(t, cfg)
+	rig.serving(t)
+	failWith := func(err error) {
+		rig.applier.Lock()
+		defer rig.applier.Unlock()
+		rig.applier.fail = err
+	}
+	if _, err := rig.node.Propose(t.Context(), 0, []byte("x")); err != nil {
+		t.Fatal(err)
+	}
+	failWith(fault.New(fault.Corrupt, "shard_corrupt", "a flipped bit"))
+	if _, err := rig.node.Propose(t.Context(), 1, []byte("x")); !errors.Is(err, outbound.ErrAmbiguous) {
+		t.Fatalf("err=%v, want ErrAmbiguous", err)
+	}
+	failWith(nil)
+	if _, err := rig.node.Propose(t.Context(), 0, []byte("y")); err != nil {
+		t.Fatalf("the other shard: %v", err)
+	}
+	if _, running := rig.node.Shard(1); running || len(reported) != 1 || <-reported != GroupOf(1) {
+		t.Errorf("shard 1 must be removed and reported once; running=%v", running)
+	}
+	rig.stop()
+	if err := <-rig.done; err != nil {
+		t.Fatalf("run ended with %v", err)
+	}
+}
+
 func TestNodeDrainsProposalsOnStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig, cfg := newRig(1)

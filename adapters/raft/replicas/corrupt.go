@@ -68,6 +68,15 @@ func (m *Manager) logLost(id multiraft.GroupID) {
 	m.corrupt.add(group, 0)
 }
 
+// applyFailed adds a replica to Corrupt: it has stopped at an entry that needs corrupt data. It is called by the Raft
+// node.
+func (m *Manager) applyFailed(id multiraft.GroupID, err error) {
+	group := raftGroup(id)
+	m.c.Logger.Error().Err(err).Stringer("raft_group", group).
+		Msg("the replica has stopped because its data is corrupt: a cluster replaces it, a single node needs a backup")
+	m.corrupt.add(group, 0)
+}
+
 // markDiverged adds a replica to Diverged. It is called by the Raft node.
 func (m *Manager) markDiverged(id multiraft.GroupID) {
 	m.diverged.add(raftGroup(id), 0)

@@ -69,7 +69,7 @@ type MetaMachine interface {
 
 // Config configures a Manager. All fields but the last two must be set.
 type Config struct {
-	// Raft configures the Raft node. New sets its Log, Applier, Snapshots, LogLost, Diverged and TailLost.
+	// Raft configures the Raft node. New sets its Log, Applier, Snapshots, LogLost, Diverged, TailLost and Corrupt.
 	Raft    multiraft.Config
 	Log     Log
 	Storage Storage
@@ -118,6 +118,7 @@ func New(c Config) (*Manager, error) {
 	m.mu.running = map[cluster.RaftGroup]cluster.ReplicaID{}
 	c.Raft.Log, c.Raft.Applier, c.Raft.Snapshots, c.Raft.LogLost = c.Log, c.Machine, snapshots{m}, m.logLost
 	c.Raft.Diverged, c.Raft.TailLost, c.Raft.Pace = m.markDiverged, m.logTailLost, m.awaitMemory
+	c.Raft.Corrupt = m.applyFailed
 	var err error
 	m.raft, err = multiraft.New(c.Raft)
 	return m, err
