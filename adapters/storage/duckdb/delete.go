@@ -23,7 +23,11 @@ func (s *Store) Delete(ctx context.Context, id shard.ID, d outbound.Deletion) (e
 	if err != nil {
 		return false, err
 	}
-	plan, err := s.planRemoval(running, r, d)
+	var plan *memtable.Removal
+	err = s.readForWrite(running, r, func() (err error) {
+		plan, err = s.planRemoval(running, r, d)
+		return err
+	})
 	if err != nil {
 		return false, fmt.Errorf("delete from shard %d: %w", id, err)
 	}
@@ -74,7 +78,7 @@ func (s *Store) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs)
 	if err != nil {
 		return err
 	}
-	if err := retryReplaced(func() error { return r.table.Retain(ctx, cutoffs) }); err != nil {
+	if err := s.readForWrite(ctx, r, func() error { return r.table.Retain(ctx, cutoffs) }); err != nil {
 		return fmt.Errorf("set the cut-offs of shard %d: %w", id, err)
 	}
 	s.account(r)

@@ -15,7 +15,7 @@ import (
 )
 
 // endedIndex implements memtable.EndedIndex with the file of a replica. It returns errReplaced if the file is attached
-// again meanwhile; see retryReplaced.
+// again meanwhile; see retryReplaced and readForWrite.
 type endedIndex struct {
 	store   *Store
 	replica *replica
@@ -66,7 +66,11 @@ func retryReplaced(attempt func() error) error {
 // NewestSince implements outbound.ShardWriter.
 func (s *Store) NewestSince(ctx context.Context, id shard.ID, columns outbound.Columns, from metric.Timestamp,
 ) (found []outbound.SeriesSample, err error) {
-	err = retryReplaced(func() (err error) {
+	r, err := s.replica(id)
+	if err != nil {
+		return nil, err
+	}
+	err = s.readForWrite(ctx, r, func() (err error) {
 		found, err = s.Numbering.NewestSince(ctx, id, columns, from)
 		return err
 	})

@@ -10,7 +10,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -157,6 +159,57 @@ func TestEndedSeriesInFailedFlushes(t *testing.T) {
 		s = start(t, n)
 		open(t, s, 0)
 		check("after the restart")
+	}
+}
+
+// TestEndedIndexFails makes the reads of each kind of write fail. Transient errors are retried, and corruption is not.
+func TestEndedIndexFails(t *testing.T) {
+	var failures atomic.Int32
+	message := "Out of Memory Error: injected"
+	s := start(t, newNode(t, duckdb.Options{}.WithFault(func(statement string) string {
+		if strings.Contains(statement, ".ended") && failures.Add(-1) >= 0 {
+			return message
+		}
+		return ""
+	})))
+	open(t, s, 0)
+	fill(t, s, 0, 10, 10, 1)
+	endAll(t, s)
+	cutAndFlush(t, s, 2)
+	endAll(t, s)
+	check := func(what string, err error) {
+		t.Helper()
+		if left := failures.Swap(2); err != nil || left >= 0 {
+			t.Fatalf("%s: %v, with %d failures left", what, err, left)
+		}
+	}
+	failures.Store(2)
+	_, err := s.NewestSince(t.Context(), 0, columns(1, 1, 3), metric.TimestampMin)
+	check("NewestSince", err)
+	check("Append", s.Append(t.Context(), 0, columns(2, 2, 3)))
+	name, _ := s.LargestMetric(0)
+	_, err = s.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
+	check("Delete", err)
+
+	failures.Store(0)
+	fill(t, s, 0, 10, 10, 4)
+	endAll(t, s)
+	cutAndFlush(t, s, 5)
+	endAll(t, s)
+	failures.Store(2)
+	check("Retain", s.Retain(t.Context(), 0, metric.Cutoffs{Epoch: 1, Default: metric.TimestampMax}))
+
+	failures.Store(0)
+	if err := s.Retain(t.Context(), 0, metric.Cutoffs{Epoch: 2}); err != nil {
+		t.Fatal(err)
+	}
+	fill(t, s, 0, 10, 10, 6)
+	endAll(t, s)
+	cutAndFlush(t, s, 7)
+	message = "IO Error: Corrupt database file: injected"
+	failures.Store(1)
+	if err := s.Append(t.Context(), 0, columns(2, 2, 8)); fault.KindOf(err) != fault.Corrupt {
+		t.Fatalf("Append with a corrupt index: %v", err)
 	}
 }
 

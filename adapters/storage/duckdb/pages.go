@@ -2,7 +2,6 @@ package duckdb
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
@@ -32,12 +31,11 @@ func (s *Store) ReadPage(ctx context.Context, id shard.ID, number uint64) ([]byt
 		return nil, err
 	}
 	var page []byte
-	for attempt := 1; ; attempt++ {
+	err = s.readForWrite(running, r, func() (err error) {
 		page, err = s.readPage(running, r, number)
-		if !errors.Is(err, errReplaced) || attempt == attemptsMax {
-			return page, err
-		}
-	}
+		return err
+	})
+	return page, err
 }
 
 func (s *Store) readPage(ctx context.Context, r *replica, number uint64) ([]byte, error) {
@@ -48,10 +46,9 @@ func (s *Store) readPage(ctx context.Context, r *replica, number uint64) ([]byte
 	}
 	page, err := rows.Page()
 	if err != nil {
-		err = corrupt(r.id, fmt.Errorf("page %d: %w", number, err))
-		s.checkCorrupt(r, err)
+		return nil, corrupt(r.id, fmt.Errorf("page %d: %w", number, err))
 	}
-	return page, err
+	return page, nil
 }
 
 // loadPages returns the pages of a file that is being opened, without their data.

@@ -270,8 +270,7 @@ func (s *Store) Append(ctx context.Context, id shard.ID, columns outbound.Column
 	if err != nil {
 		return err
 	}
-	err = retryReplaced(func() error { return r.table.Load(ctx, columns) })
-	s.checkCorrupt(r, err)
+	err = s.readForWrite(ctx, r, func() error { return r.table.Load(ctx, columns) })
 	if err == nil {
 		err = r.table.Append(columns)
 	}
