@@ -84,12 +84,12 @@ func (r *Recorder) EndSeries(ctx context.Context, id shard.ID, e outbound.Ending
 // idleAtLimit is how long a series without samples may keep new ones out of its shard.
 const idleAtLimit = time.Hour
 
-// endingAt returns the series that end before a write is rejected at a limit.
-func (r *Recorder) endingAt(received metric.Timestamp) outbound.Ending {
+// endingAtLimit returns when series end before a write is rejected at a limit.
+func (r *Recorder) endingAtLimit() outbound.EndingPolicy {
 	policy := r.options.Ending
 	if policy.Limit == 0 || r.options.Features == nil || !r.options.Features.Enabled(cluster.EndedSeries) {
-		return outbound.Ending{}
+		return outbound.EndingPolicy{}
 	}
 	policy.After = min(policy.After, idleAtLimit)
-	return policy.At(time.UnixMicro(int64(received)))
+	return policy
 }

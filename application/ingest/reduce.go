@@ -1,7 +1,10 @@
 package ingest
 
 import (
+	"time"
+
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -33,10 +36,20 @@ func (s *stepper) pruneSeries(t *Task) bool {
 	t.reduction.pruned = true
 	proposal := removeEmptyCommand
 	if t.write.ending.Limit > 0 {
-		proposal = command.EncodeEnd(t.write.ending)
+		proposal = command.EncodeEnd(t.write.ending.At(t.sampleTime()))
 	}
 	s.propose(t, removing, proposal)
 	return true
+}
+
+// sampleTime returns the time of the task's newest sample, but at most that of its receipt. Series are idle as of this
+// time: by the clock alone, all of them would be if it is ahead, or while agents send a backlog.
+func (t *Task) sampleTime() time.Time {
+	newest := int64(metric.TimestampMin)
+	for _, at := range t.columns().Timestamps {
+		newest = max(newest, at)
+	}
+	return time.UnixMicro(min(newest, int64(t.write.received)))
 }
 
 // removed proposes the task's command again. If the removal failed, its series are rejected again.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"go.uber.org/mock/gomock"
 
@@ -84,6 +85,50 @@ func TestDeletedSeriesFreeCapacity(t *testing.T) {
 		t.Fatalf("Record=%+v, %v", reply, err)
 	}
 	n.wantSamples(t, batch, 1)
+}
+
+// onlyFeature implements outbound.Features with one feature.
+type onlyFeature cluster.Feature
+
+func (o onlyFeature) Enabled(f cluster.Feature) bool { return f == cluster.Feature(o) }
+
+// TestEndingFollowsTheSamples checks the cut-off that a write at a limit proposes, whatever the clock shows.
+func TestEndingFollowsTheSamples(t *testing.T) {
+	series, err := metric.ParseSeriesKey(`cpu{host="h3"}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct{ sample, want time.Duration }{
+		"current":                   {sample: 0, want: -time.Hour},
+		"backlog or clock is ahead": {sample: -2 * time.Hour, want: -3 * time.Hour},
+		"sample is ahead":           {sample: 5 * time.Minute, want: -time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t, 1)
+			options := n.options()
+			options.Features = onlyFeature(cluster.EndedSeries)
+			options.Ending = outbound.EndingPolicy{After: 6 * time.Hour, Limit: 10}
+			n.rejectHosts("h3")
+			var got outbound.Ending
+			n.onPropose(func(_ context.Context, _ shard.ID, data []byte, _ bool) error {
+				if h, body, _ := command.DecodeHeader(data); h.Kind == command.End {
+					got, _ = command.DecodeEnd(body)
+					return outbound.ErrAmbiguous
+				}
+				return nil
+			})
+			o, err := metric.NewObservationAt(series, metric.Timestamp(n.Now().Add(c.sample).UnixMicro()), 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = ingest.New(options).
+				Record(t.Context(), inbound.RecordRequest{Observations: []metric.Observation{o}})
+			wantFault(t, err, fault.Unprocessable, "series_limit")
+			if want := n.Now().Add(c.want).Truncate(time.Minute).UnixMicro(); int64(got.Before) != want {
+				t.Errorf("series end before %d, want %d", got.Before, want)
+			}
+		})
+	}
 }
 
 // TestRetryOfAReducedWrite repeats a write with an Idempotency-Key: the response is the same, even once there is

@@ -22,7 +22,7 @@ type Write struct {
 	deletion   *outbound.Deletion // set instead of request
 	received   metric.Timestamp
 	limits     outbound.SeriesLimits // of the shards, for new series
-	ending     outbound.Ending       // makes room at a limit; zero: no series ends
+	ending     outbound.EndingPolicy // makes room at a limit; zero: no series ends
 	keepValues bool                  // see outbound.Columns
 	leaders    *leaderEpochs         // nil: no numbers are learnt from leaders
 	key        command.KeyID

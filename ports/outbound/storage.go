@@ -86,8 +86,8 @@ type SeriesSample struct {
 	Value  float64
 }
 
-// SeriesLimits bound the active series of a shard. Beyond them new and returning series are rejected, but active ones
-// are not.
+// SeriesLimits bound the active series of a shard. Beyond them new series are rejected, and beyond twice as many also
+// ended ones that return. Active ones never are.
 type SeriesLimits struct {
 	Shard  int // 0: metric.SeriesPerShardMax
 	Metric int // series of one metric in the shard; 0: not limited

@@ -116,7 +116,10 @@ func testEndedLimits(t env) {
 			t.Fatalf("Append to the number of an ended series: %v, want series_removed", err)
 		}
 		write(limits, []uint32{0}, "o", `m{h="1"}`) // A returning series comes first.
-		write(outbound.SeriesLimits{Shard: 9, Metric: 2}, []uint32{1}, `m{h="2"}`, `m{h="1"}`)
+		// Returning series may take twice the limits, but no more.
+		write(outbound.SeriesLimits{Shard: 9, Metric: 1}, []uint32{1}, `m{h="2"}`, `m{h="1"}`)
+		write(outbound.SeriesLimits{Shard: 1}, []uint32{0}, `m{h="2"}`)
+		write(outbound.SeriesLimits{Shard: 2}, []uint32{0}, "o", `m{h="2"}`, `m{h="1"}`)
 		count(outbound.SeriesCount{Stored: 2, Ended: 2})
 		s.cut(0, round+1)
 		s.flush(0, round+1)

@@ -191,6 +191,10 @@ func (c *Catalog) missing(id SeriesID) error {
 	return errNumber
 }
 
+// returningFactor multiplies the limits for returning series. A wrong clock can end all series of a full shard, and new
+// ones can fill it before they return.
+const returningFactor = 2
+
 // plan checks the limits, first for the returning series, and numbers the new ones.
 func (c *Catalog) plan(p *Plan, keys []string, limits outbound.SeriesLimits) error {
 	if limits.Shard == 0 {
@@ -198,24 +202,24 @@ func (c *Catalog) plan(p *Plan, keys []string, limits outbound.SeriesLimits) err
 	}
 	var rejected []uint32
 	clear(p.perName)
-	room := limits.Shard - c.Active()
-	admit := func(i int, name metric.Metric) bool {
-		if room <= 0 || limits.Metric > 0 && !c.fits(p, name, limits.Metric) {
+	active := c.Active()
+	admit := func(i int, name metric.Metric, factor int) bool {
+		if active/factor >= limits.Shard || limits.Metric > 0 && !c.fits(p, name, factor*limits.Metric) {
 			rejected = append(rejected, uint32(i))
 			return false
 		}
-		room--
+		active++
 		return true
 	}
 	for _, i := range p.returning {
-		admit(i, c.content.name(c.metricOf(p.ids[i])))
+		admit(i, c.content.name(c.metricOf(p.ids[i])), returningFactor)
 	}
 	for _, i := range p.unknown {
 		series, err := metric.ParseSeriesKey(keys[i])
 		if err != nil {
 			return err
 		}
-		if admit(i, series.Name()) {
+		if admit(i, series.Name(), 1) {
 			p.ids[i] = SeriesID(c.Len() + len(p.created))
 			p.created = append(p.created, series)
 		}
