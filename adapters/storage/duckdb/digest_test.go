@@ -24,6 +24,8 @@ type pair struct {
 	duck   *duckdb.Store
 	memory *memory.Store
 	index  uint64
+
+	directory string // of duck
 }
 
 func newPair(t *testing.T) *pair {
@@ -43,7 +45,7 @@ func newPairOf(t *testing.T, o duckdb.Options) *pair {
 			t.Error(err)
 		}
 	})
-	p := &pair{t: t, duck: store, memory: memory.New(memory.Options{})}
+	p := &pair{t: t, duck: store, memory: memory.New(memory.Options{}), directory: o.Directory}
 	for _, opener := range []outbound.ShardKeeper{p.duck, p.memory} {
 		if _, err := opener.Open(t.Context(), 0); err != nil {
 			t.Fatal(err)

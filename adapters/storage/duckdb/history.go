@@ -25,15 +25,21 @@ func (h history) BegunBefore(ctx context.Context, id shard.ID, series []memtable
 	if err != nil {
 		return nil, err
 	}
+	err = r.readUnchanged(func() (err error) {
+		begun, err = endedIndex{store: h.Store, replica: r}.BegunBefore(running, series, before)
+		return err
+	})
+	return begun, err
+}
+
+// BegunBefore implements memtable.EndedIndex.
+func (x endedIndex) BegunBefore(ctx context.Context, series []memtable.SeriesRef, before int64,
+) (begun []catalog.SeriesID, err error) {
 	places := make([]shardfile.Place, len(series))
 	for i, s := range series {
 		places[i] = shardfile.PlaceOf(s.Metric, s.Series)
 	}
-	var found []shardfile.Place
-	err = r.readUnchanged(func() (err error) {
-		found, err = h.source(r, shardfile.Always, math.MaxInt64).BegunBefore(running, places, before)
-		return err
-	})
+	found, err := x.store.source(x.replica, shardfile.Always, math.MaxInt64).BegunBefore(ctx, places, before)
 	for _, place := range found {
 		begun = append(begun, shardfile.SeriesAt(place))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -65,7 +66,7 @@ func (t *Table) evict() {
 		list := t.mu.catalog.Series()
 		removal.Evicted(func(id catalog.SeriesID) {
 			key = list.AppendKey(key[:0], id)
-			t.keys.add(KeyHash(string(key)))
+			t.keys.addKey(string(key))
 		})
 	}
 	t.mu.Lock()
@@ -112,15 +113,25 @@ func (t *Table) loadSince(ctx context.Context, columns outbound.Columns, from in
 	}
 	filter := allEnded()
 	filter.Keys = keys
-	return t.load(ctx, filter)
+	if err := t.load(ctx, filter, func(catalog.SeriesID) bool { return true }); err != nil {
+		return err
+	}
+	for _, key := range keys {
+		if _, loaded := c.Find(key); !loaded {
+			t.keys.addMiss(key)
+		}
+	}
+	return nil
 }
 
-// load loads the evicted series that filter selects.
-func (t *Table) load(ctx context.Context, filter EndedFilter) error {
+// load loads the evicted series that filter selects and that are wanted.
+func (t *Table) load(ctx context.Context, filter EndedFilter, wanted func(catalog.SeriesID) bool) error {
 	var rows []catalog.Row
 	filter.ForWrite, filter.WithKeys = true, true
 	err := t.scan(ctx, t.evictedState(), filter, func(row catalog.Row) error {
-		rows = append(rows, row)
+		if wanted(row.ID) {
+			rows = append(rows, row)
+		}
 		return nil
 	})
 	if err != nil || len(rows) == 0 {
@@ -150,11 +161,9 @@ func (t *Table) loadDeleted(ctx context.Context, d outbound.Deletion) (emptied i
 		return 0, nil
 	}
 	filter := allEnded()
-	filter.OneMetric, filter.Metric, filter.LastFrom, filter.LastTo, filter.ForWrite = true, s.metric, from, to, true
+	filter.Metrics, filter.LastFrom, filter.LastTo, filter.ForWrite = []catalog.MetricID{s.metric}, from, to, true
 	if from > t.mu.catalog.Cutoff(s.metric) {
-		older := filter
-		older.FirstTo = from - 1
-		if err := t.load(ctx, older); err != nil {
+		if err := t.loadBegun(ctx, filter, from); err != nil {
 			return 0, fmt.Errorf("load ended series: %w", err)
 		}
 	}
@@ -163,6 +172,37 @@ func (t *Table) loadDeleted(ctx context.Context, d outbound.Deletion) (emptied i
 		return nil
 	})
 	return emptied, err
+}
+
+// loadBegun loads the evicted series that filter selects and that have a stored sample before a
+// time. Row.First is only a bound, so the samples decide.
+func (t *Table) loadBegun(ctx context.Context, filter EndedFilter, before int64) error {
+	filter.FirstTo = before - 1
+	var candidates []SeriesRef
+	err := t.scan(ctx, t.evictedState(), filter, func(row catalog.Row) error {
+		candidates = append(candidates, SeriesRef{Metric: row.Metric, Series: row.ID})
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	var begun []catalog.SeriesID
+	for batch := range slices.Chunk(candidates, undecidedMax) {
+		some, err := t.ended.BegunBefore(ctx, batch, before)
+		if err != nil {
+			return err
+		}
+		begun = append(begun, some...)
+	}
+	if len(begun) == 0 {
+		return nil
+	}
+	slices.Sort(begun)
+	filter.IDFrom, filter.IDTo = begun[0], begun[len(begun)-1]
+	return t.load(ctx, filter, func(id catalog.SeriesID) bool {
+		_, found := slices.BinarySearch(begun, id)
+		return found
+	})
 }
 
 // expiry is the new cut-off of a metric, and the number of evicted series that it empties.
@@ -174,20 +214,22 @@ type expiry struct {
 // countExpired returns the effect of new cut-offs on the metrics that may lose evicted series.
 func (t *Table) countExpired(ctx context.Context, next Retention) (map[catalog.MetricID]*expiry, error) {
 	expired, state := map[catalog.MetricID]*expiry{}, t.evictedState()
-	filter := allEnded()
-	filter.LastTo, filter.ForWrite = math.MinInt64, true
+	byCutoff := map[int64][]catalog.MetricID{} // there are few different cut-offs, one per rule
 	t.mu.catalog.EachEvicted(func(id catalog.MetricID, e catalog.Evicted) {
 		if cutoff := int64(next.Of(state.list.Name(id))); cutoff > e.Oldest {
-			expired[id], filter.LastTo = &expiry{cutoff: cutoff}, max(filter.LastTo, cutoff-1)
+			expired[id], byCutoff[cutoff] = &expiry{cutoff: cutoff}, append(byCutoff[cutoff], id)
 		}
 	})
-	if len(expired) == 0 {
-		return expired, nil
+	for cutoff, metrics := range byCutoff {
+		filter := allEnded()
+		filter.Metrics, filter.LastTo, filter.ForWrite = metrics, cutoff-1, true
+		err := t.scan(ctx, state, filter, func(row catalog.Row) error {
+			expired[row.Metric].series++
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
 	}
-	return expired, t.scan(ctx, state, filter, func(row catalog.Row) error {
-		if x := expired[row.Metric]; x != nil && row.Last < x.cutoff {
-			x.series++
-		}
-		return nil
-	})
+	return expired, nil
 }

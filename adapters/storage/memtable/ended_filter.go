@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -16,12 +17,22 @@ func KeyHash(key string) uint32 { return uint32(xxhash.Sum64String(key)) }
 type keyFilter struct {
 	words []uint64
 	room  int // keys that may still be added before the filter is rebuilt
+
+	// misses has recent false positives: keys that no evicted series has. A series that a limit rejects is written
+	// again and again, and would cost a scan each time.
+	misses    map[string]struct{}
+	missBytes int // added since misses was last empty
 }
+
+const (
+	missBytesMax      = 512 << 10
+	missOverheadBytes = 48 // of a map entry
+)
 
 func newKeyFilter(keys int) *keyFilter {
 	const keysPerWord, keysMin = 8, 4096
 	room := keys + keys/8 + keysMin
-	return &keyFilter{words: make([]uint64, room/keysPerWord), room: room}
+	return &keyFilter{words: make([]uint64, room/keysPerWord), room: room, misses: map[string]struct{}{}}
 }
 
 // locate returns the word and the bits of a key.
@@ -37,9 +48,30 @@ func (f *keyFilter) add(hash uint32) {
 	f.room--
 }
 
+// addKey adds the key of a series that is being evicted. Nothing else makes a miss wrong.
+func (f *keyFilter) addKey(key string) {
+	f.add(KeyHash(key))
+	delete(f.misses, key)
+}
+
+// addMiss records that no evicted series has a key. It forgets all earlier misses when they take too much memory.
+func (f *keyFilter) addMiss(key string) {
+	size := len(key) + missOverheadBytes
+	if f.missBytes+size > missBytesMax {
+		clear(f.misses)
+		f.missBytes = 0
+	}
+	f.misses[strings.Clone(key)] = struct{}{}
+	f.missBytes += size
+}
+
 func (f *keyFilter) lacks(key string) bool {
 	word, bits := f.locate(KeyHash(key))
-	return *word&bits != bits
+	if *word&bits != bits {
+		return true
+	}
+	_, missed := f.misses[key]
+	return missed
 }
 
 // filterKeys removes most of the keys that no evicted series has. It builds the filter when it is first needed, and

@@ -20,12 +20,15 @@ type EndedIndex interface {
 	Scan(ctx context.Context, filter EndedFilter, use func(catalog.Row) error) error
 	// Hashes calls use with the KeyHash of every row, at least once. The shard's writes wait for it.
 	Hashes(ctx context.Context, use func(hash uint32)) error
+	// BegunBefore is History.BegunBefore for the shard. The caller of PlanRemoval plans again if rows were removed from
+	// the file meanwhile.
+	BegunBefore(ctx context.Context, series []SeriesRef, before int64) ([]catalog.SeriesID, error)
 }
 
 // EndedFilter selects rows of an EndedIndex. All bounds are inclusive.
 type EndedFilter struct {
-	OneMetric        bool // only the series of Metric
-	Metric           catalog.MetricID
+	Metrics          []catalog.MetricID // unless empty, the only metrics
+	IDFrom, IDTo     catalog.SeriesID
 	LastFrom, LastTo int64
 	FirstTo          int64
 	Keys             []string // unless empty, the only keys
@@ -36,7 +39,7 @@ type EndedFilter struct {
 
 // allEnded returns the filter that selects every row.
 func allEnded() EndedFilter {
-	return EndedFilter{LastFrom: math.MinInt64, LastTo: math.MaxInt64, FirstTo: math.MaxInt64}
+	return EndedFilter{IDTo: math.MaxUint32, LastFrom: math.MinInt64, LastTo: math.MaxInt64, FirstTo: math.MaxInt64}
 }
 
 // UseIndex lets the table evict the ended series of the generations that it drops. Call it before the table is shared.
@@ -90,7 +93,7 @@ func (e *evictedState) isOf(s *selection) bool {
 // filter returns the filter for all rows of the selection's metric.
 func (e *evictedState) filter() EndedFilter {
 	filter := allEnded()
-	filter.OneMetric, filter.Metric = true, e.metric
+	filter.Metrics = []catalog.MetricID{e.metric}
 	return filter
 }
 

@@ -2,15 +2,20 @@ package memtable
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
+// undecidedMax bounds the evicted series whose first samples are looked up at once.
+const undecidedMax = 1 << 16
+
 // addEvicted adds the items of the evicted series.
 func (r *lister) addEvicted(ctx context.Context) error {
-	t, l := r.table, r.listing
+	l := r.listing
 	filter := allEnded()
 	if l.Since() != 0 {
 		filter.LastFrom = int64(l.Since())
@@ -28,44 +33,66 @@ func (r *lister) addEvicted(ctx context.Context) error {
 		case onlyNames && e.Oldest >= filter.LastFrom && e.Newest <= filter.FirstTo: // All of its series count.
 			r.items.addDeduplicated(name.String())
 			delete(metrics, id)
-		default:
-			filter.Metric = id
 		}
 	}
 	if len(metrics) == 0 {
 		return nil
 	}
-	filter.OneMetric = len(metrics) == 1
+	if len(metrics) == 1 {
+		filter.Metrics = slices.Collect(maps.Keys(metrics))
+	}
 	if l.Kind() == metric.ListTagValues {
 		withoutValue := metric.AppendTag(nil, metric.Tag{Key: l.Key()})
 		filter.Contains = []string{string(withoutValue[:len(withoutValue)-1])}
 	}
+	postponed, err := r.addRows(ctx, state, filter, metrics)
+	for i := 0; i < len(postponed) && err == nil; i++ {
+		filter.IDFrom, filter.IDTo = postponed[i], postponed[i]+(undecidedMax-1)
+		_, err = r.addRows(ctx, state, filter, metrics)
+	}
+	return err
+}
+
+// addRows adds the items of the evicted series of metrics that filter selects. The history cannot be read during a
+// scan, so it postpones the undecided rows beyond undecidedMax. It returns the starts of the ranges of undecidedMax IDs
+// that have such rows.
+func (r *lister) addRows(
+	ctx context.Context, state *evictedState, filter EndedFilter, metrics map[catalog.MetricID]catalog.Evicted,
+) ([]catalog.SeriesID, error) {
 	var undecided []catalog.Row // Row.First is only a bound.
-	add := func(row catalog.Row, tags []metric.Tag) error {
+	postponed := map[catalog.SeriesID]struct{}{}
+	add := func(row catalog.Row, tags []metric.Tag) {
 		if _, covered := metrics[row.Metric]; !covered {
-			return nil
+			return
 		}
 		if row.Last <= filter.FirstTo {
 			r.eachNeeded(state.list, row, tags, r.items.addDeduplicated)
-			return nil
+			return
 		}
 		needed := false
 		r.eachNeeded(state.list, row, tags, func(string) { needed = true })
-		if needed {
+		if needed && len(undecided) < undecidedMax {
 			undecided = append(undecided, row)
+		} else if needed {
+			postponed[row.ID-row.ID%undecidedMax] = struct{}{}
 		}
-		return nil
 	}
 	var err error
-	if onlyNames {
-		err = t.scan(ctx, state, filter, func(row catalog.Row) error { return add(row, nil) })
+	if l := r.listing; l.Kind() == metric.ListMetrics && l.Matchers().IsZero() {
+		err = r.table.scan(ctx, state, filter, func(row catalog.Row) error {
+			add(row, nil)
+			return nil
+		})
 	} else {
-		err = t.scanMatching(ctx, state, filter, l.Matchers(), add)
+		err = r.table.scanMatching(ctx, state, filter, l.Matchers(), func(row catalog.Row, tags []metric.Tag) error {
+			add(row, tags)
+			return nil
+		})
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return r.addBegun(ctx, state.list, undecided)
+	return slices.Sorted(maps.Keys(postponed)), r.addBegun(ctx, state.list, undecided)
 }
 
 // evictedMetrics returns the metrics whose evicted series may have samples from a time on: all, or that of the listing.

@@ -38,8 +38,12 @@ func (c *conditions) between(column string, from, to int64) {
 // Scan implements memtable.EndedIndex.
 func (t EndedTable) Scan(ctx context.Context, f memtable.EndedFilter, use func(catalog.Row) error) error {
 	where := conditions{text: "true"}
-	if f.OneMetric {
-		where.and("metric_id = ", int64(f.Metric), "")
+	if len(f.Metrics) > 0 {
+		text, metrics := ofMetrics(f.Metrics)
+		where = conditions{text: text, args: []any{metrics}}
+	}
+	if f.IDFrom > 0 || f.IDTo < math.MaxUint32 {
+		where.between("series_id", int64(f.IDFrom), int64(f.IDTo))
 	}
 	where.between("last_at", f.LastFrom, f.LastTo)
 	where.and("first_at <= ", f.FirstTo, "")
@@ -135,13 +139,15 @@ func (t EndedTable) KeysOf(ctx context.Context, part Source) (map[catalog.Series
 
 // EachKey calls use for all series of the file, active or ended, in the order of their keys. A key is valid until use
 // returns. DuckDB sorts on disk what does not fit into its memory.
-func (t EndedTable) EachKey(ctx context.Context, use func(id catalog.SeriesID, key []byte)) error {
+func (t EndedTable) EachKey(ctx context.Context, use func(id catalog.SeriesID, key []byte) error) error {
 	text := "SELECT series_id, key FROM " + t.Catalog + ".ended UNION ALL SELECT id, key FROM " + t.Catalog +
 		".series ORDER BY key"
 	return t.Stream(ctx, text, nil, func(chunk engine.DataChunk) error {
 		keys := chunk.Blobs(1)
 		for row, id := range chunk.Int64s(0) {
-			use(catalog.SeriesID(id), keys[row].Bytes())
+			if err := use(catalog.SeriesID(id), keys[row].Bytes()); err != nil {
+				return err
+			}
 		}
 		return nil
 	})
