@@ -109,8 +109,8 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 	bridge := &raftBridge{node: n, view: view}
 	// All replicas may have moved to other nodes since.
 	used := membership.LogCreated && view.State().ReplicaCount(n.self().ID()) > 0
-	if m.storage, err = openStorage(n, membership, used, view,
-		bridge.markCorrupt); err != nil { //nolint:contextcheck // DuckDB's instance outlives the start
+	//nolint:contextcheck // DuckDB's instance outlives the start
+	if m.storage, err = openStorage(n, membership, used, view, bridge.markCorrupt); err != nil {
 		return nil, err
 	}
 	defer func() {

@@ -50,8 +50,8 @@ func NewRegistrar(replicas outbound.Replication, keys KeyFinder) *Registrar {
 func (r *Registrar) Claim(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {
 	claimed, err := command.DecodeClaim(data)
 	if err != nil {
-		return command.AppendOutcome(nil,
-			command.Outcome{Verdict: command.Malformed}), nil //nolint:nilerr // the verdict reports it
+		//nolint:nilerr // the verdict reports it
+		return command.AppendOutcome(nil, command.Outcome{Verdict: command.Malformed}), nil
 	}
 	status, here := r.replicas.Shard(id)
 	if !here || !status.Leader {

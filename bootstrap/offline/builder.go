@@ -157,9 +157,10 @@ func (b *nodeBuilder) Finish(ctx context.Context) error {
 
 // adoptShards gives the placed shards to the new cluster.
 func (b *nodeBuilder) adoptShards(ctx context.Context) error {
+	//nolint:contextcheck // it starts at once
 	files, err := offline.Open(offline.Options{
 		Scratch: b.scratch, MemoryBytesMax: b.settings.MemoryBytesMax, Threads: b.settings.Threads,
-	}) //nolint:contextcheck // it starts at once
+	})
 	if err != nil {
 		return err
 	}

@@ -31,9 +31,10 @@ type sources struct {
 func openSources(ctx context.Context, s Settings, paths []string, scratch string) (*sources, error) {
 	r := &sources{scratch: scratch}
 	var err error
+	//nolint:contextcheck // it starts at once
 	r.files, err = offline.Open(offline.Options{
 		Scratch: scratch, MemoryBytesMax: s.MemoryBytesMax / 2, Threads: s.Threads,
-	}) //nolint:contextcheck // it starts at once
+	})
 	if err != nil {
 		return nil, err
 	}

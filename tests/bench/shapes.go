@@ -98,8 +98,8 @@ func measureScraped(ctx context.Context, o options, shapes []scrape.Shape, folde
 			shape.Times = max(1, int(o.span/shape.Interval))
 		}
 		t := &trial{options: o, shape: shape, folder: filepath.Join(folder, shape.Name)}
-		if err := errors.Join(t.run(ctx, out), t.stop(),
-			os.RemoveAll(t.folder)); err != nil { //nolint:contextcheck // what was started ends in any case
+		//nolint:contextcheck // what was started ends in any case
+		if err := errors.Join(t.run(ctx, out), t.stop(), os.RemoveAll(t.folder)); err != nil {
 			return fmt.Errorf("%s: %w", shape.Name, err)
 		}
 		responses = append(responses, func() { t.printQueries(out) })

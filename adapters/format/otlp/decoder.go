@@ -61,9 +61,8 @@ func NewDecoder(batch *appender.Batch) *Decoder {
 		batch:   batch,
 		metrics: otlptranslator.NewMetricNamer("", otlptranslator.UnderscoreEscapingWithSuffixes),
 		// As Prometheus does by default.
-		names: otlptranslator.LabelNamer{
-			UnderscoreLabelSanitization: true, PreserveMultipleUnderscores: true,
-		}, //nolint:staticcheck // SA1019: see above
+		//nolint:staticcheck // SA1019: see above
+		names: otlptranslator.LabelNamer{UnderscoreLabelSanitization: true, PreserveMultipleUnderscores: true},
 	}
 }
 

@@ -139,8 +139,8 @@ func (budget *Bodies) OpenBody(x *response.Exchange, r *http.Request, hashed boo
 	if hashed {
 		b.hash = sha256.New()
 		// A header cannot contain the separator, so different requests hash different input.
-		io.WriteString(b.hash,
-			hashPrefix+r.Header.Get("Content-Type")+"\x00") //nolint:errcheck // a hash takes everything
+		//nolint:errcheck // a hash takes everything
+		io.WriteString(b.hash, hashPrefix+r.Header.Get("Content-Type")+"\x00")
 		b.Reader = io.TeeReader(b.Reader, b.hash)
 	}
 	if !compressed {

@@ -222,8 +222,8 @@ func (s *faultRun) check() {
 			s.t.Fatalf("%s is there %d times", a.what, seen[a.what])
 		case ok && d.Err == nil && seen[a.what] != 1:
 			s.t.Fatalf("%s was acknowledged and is lost", a.what)
-		case ok && d.Err == outbound.ErrNotProposed &&
-			seen[a.what] != 0: //nolint:errorlint // the core returns the sentinel itself
+		//nolint:errorlint // the core returns the sentinel itself
+		case ok && d.Err == outbound.ErrNotProposed && seen[a.what] != 0:
 			s.t.Fatalf("%s was rejected but applied", a.what)
 		}
 	}

@@ -106,9 +106,8 @@ func TestSlowBackupsDoNotBlockReplicas(t *testing.T) {
 		var work sync.WaitGroup
 		dial := func(context.Context) (net.Conn, error) {
 			near, far := net.Pipe()
-			work.Go(func() {
-				_ = sender.Serve(t.Context(), far)
-			}) //nolint:contextcheck // the stream outlives the dialing
+			//nolint:contextcheck // the stream outlives the dialing
+			work.Go(func() { _ = sender.Serve(t.Context(), far) })
 			return near, nil
 		}
 		resume := make(chan struct{})

@@ -145,9 +145,8 @@ func bytesOf[N int64 | uint64 | float64](numbers []N) []byte {
 	if len(numbers) == 0 {
 		return nil
 	}
-	first := unsafe.Pointer(
-		unsafe.SliceData(numbers),
-	) //nolint:gosec // read while numbers is alive
-	return unsafe.Slice((*byte)(first),
-		len(numbers)*int(unsafe.Sizeof(numbers[0]))) //nolint:gosec // as long as numbers
+	//nolint:gosec // read while numbers is alive
+	first := unsafe.Pointer(unsafe.SliceData(numbers))
+	//nolint:gosec // as long as numbers
+	return unsafe.Slice((*byte)(first), len(numbers)*int(unsafe.Sizeof(numbers[0])))
 }

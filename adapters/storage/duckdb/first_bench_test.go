@@ -134,12 +134,12 @@ func BenchmarkFirst(b *testing.B) {
 				name     string
 				runQuery func(b *testing.B, i int) int
 			}{
+				//nolint:thelper // a query, no helper
 				{"one metric, 5m", func(b *testing.B, i int) int {
 					return d.samplesOf(b, n.store, i, 1, 5*time.Minute)
-				}}, //nolint:thelper // a query, no helper
-				{"one metric, 1h", func(b *testing.B, i int) int {
-					return d.samplesOf(b, n.store, i, 1, time.Hour)
-				}}, //nolint:thelper // a query, no helper
+				}},
+				//nolint:thelper // a query, no helper
+				{"one metric, 1h", func(b *testing.B, i int) int { return d.samplesOf(b, n.store, i, 1, time.Hour) }},
 				{"all metrics of a pod, 5m", func(b *testing.B, i int) int { //nolint:thelper // a query, no helper
 					return d.samplesOf(b, n.store, 0, d.metrics, 5*time.Minute, fmt.Sprint("pod-", i%d.pods))
 				}},

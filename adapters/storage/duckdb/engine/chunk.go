@@ -48,6 +48,6 @@ func (b *Blob) Text() string { return unsafe.String(unsafe.SliceData(b.Bytes()),
 // data returns a column's values in DuckDB's memory, without copying. The driver would box every value.
 func data[T any](chunk mapping.DataChunk, column, rows int) []T {
 	vector := mapping.DataChunkGetVector(chunk, mapping.IdxT(column))
-	return unsafe.Slice((*T)(mapping.VectorGetData(vector)),
-		rows) //nolint:gosec // the column has T's type and rows values
+	//nolint:gosec // the column has T's type and rows values
+	return unsafe.Slice((*T)(mapping.VectorGetData(vector)), rows)
 }
