@@ -31,7 +31,7 @@ func Run(ctx context.Context, args []string, getenv func(string) string, alerts 
 		Limits:   config.Limits(),
 		Version:  version(),
 		Groups:   []string{commands.Data, commands.Cluster},
-		Commands: clientCommands(getenv, alerts),
+		Commands: clientCommands(getenv, alerts), //nolint:contextcheck // cobra passes ctx when it executes a command
 		Serve: func(ctx context.Context, flags map[string]string) error {
 			err := serve(ctx, func() (config.Config, error) { return config.Load(flags, getenv) }, getenv, stderr)
 			if errors.Is(err, health.ErrNoSpace) && ctx.Err() == nil {

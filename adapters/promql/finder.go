@@ -81,7 +81,7 @@ func (f *pushdownFinder) visit(at *parser.Expr) {
 	case *parser.UnaryExpr:
 		f.visit(&n.Expr)
 	case *parser.VectorSelector:
-		if found, ok := f.bareSelector(n); ok && f.statement.Interval >= unaggregatedStepMin {
+		if found, ok := f.bareSelector(n); ok && f.statement.Interval >= minUnaggregatedStep {
 			f.record(found, at)
 		}
 	case *parser.BinaryExpr:
@@ -93,7 +93,7 @@ func (f *pushdownFinder) visit(at *parser.Expr) {
 			return
 		}
 		if found, ok := f.bareCall(n); ok &&
-			(f.statement.Interval == 0 || f.statement.Interval >= unaggregatedStepMin) {
+			(f.statement.Interval == 0 || f.statement.Interval >= minUnaggregatedStep) {
 			f.record(found, at)
 			return
 		}
@@ -158,9 +158,9 @@ func (f *pushdownFinder) record(found pushdownExpr, at *parser.Expr) {
 	f.found = append(f.found, found)
 }
 
-// unaggregatedStepMin is the shortest step at which functions without an aggregation are pushed down. With a shorter
+// minUnaggregatedStep is the shortest step at which functions without an aggregation are pushed down. With a shorter
 // step, the results may be larger than the samples.
-const unaggregatedStepMin = time.Minute
+const minUnaggregatedStep = time.Minute
 
 // bareCall returns the pushdown for a function without an aggregation, and whether package rangefunc can compute it.
 func (f *pushdownFinder) bareCall(n *parser.Call) (found pushdownExpr, ok bool) {

@@ -40,7 +40,7 @@ const (
 	flagOnlyKnown             // only with an Opening
 	flagLimits                // outbound.Columns.Limits follow
 	flagAlso                  // only with an Opening, which has Also; since format level 3
-	// outbound.Columns.Slot follows; only with flagReplace alone or flagLimits, since format level 3
+	// outbound.Columns.Slot follows; only with flagReplace alone or flagLimits, since format level 3.
 	flagSlot
 
 	// flagKeepValues is outbound.Columns.KeepValues, since format level 4. It comes with flagReplace and without an

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// A round comes at least pruneIntervalMin after the one before, and up to pruneJitter later, so that nodes do not
+	// A round comes at least minPruneInterval after the one before, and up to pruneJitter later, so that nodes do not
 	// all work at once.
-	pruneIntervalMin = time.Minute
+	minPruneInterval = time.Minute
 	pruneJitter      = 15 * time.Second
 	// pruneProposalTimeout bounds one shard's proposal.
 	pruneProposalTimeout = 10 * time.Second
@@ -63,7 +63,7 @@ func (c *Pruner) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-c.config.Timer.After(pruneIntervalMin + time.Duration(c.config.Entropy.Uint64()%uint64(pruneJitter))):
+		case <-c.config.Timer.After(minPruneInterval + time.Duration(c.config.Entropy.Uint64()%uint64(pruneJitter))):
 		}
 		if err := c.Round(ctx); err != nil && ctx.Err() == nil {
 			c.config.Observer.TaskFailed("remove series without samples", err)

@@ -15,8 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// repairAfterMin is longer than a restart, which is no reason to recreate replicas.
-const repairAfterMin = 10 * time.Second
+// minRepairAfter is longer than a restart, which is no reason to recreate replicas.
+const minRepairAfter = 10 * time.Second
 
 // completeCluster checks the options of a cluster.
 func completeCluster(c *Config) error {
@@ -48,7 +48,7 @@ func completeCluster(c *Config) error {
 			"control: only control nodes add nodes to a cluster")
 	case c.ReplicationFactor < 1 || c.ReplicationFactor > cluster.ReplicationFactorMax:
 		return invalid("ReplicationFactor", strconv.Itoa(c.ReplicationFactor))
-	case c.RepairAfter < repairAfterMin:
+	case c.RepairAfter < minRepairAfter:
 		return invalid("RepairAfter", c.RepairAfter.String())
 	}
 	return nil

@@ -269,7 +269,7 @@ func (c Config) PromQLOptions() promql.Options {
 // checkBackups checks the options of scheduled backups.
 func checkBackups(c *Config) error {
 	switch {
-	case c.BackupEvery < backupEveryMin:
+	case c.BackupEvery < minBackupEvery:
 		return invalid("BackupEvery", c.BackupEvery.String())
 	case c.BackupKeep < 1:
 		return invalid("BackupKeep", strconv.Itoa(c.BackupKeep))
@@ -295,8 +295,8 @@ func checkNotifying(c *Config) error {
 	return nil
 }
 
-// backupEveryMin bounds BACKUP_EVERY.
-const backupEveryMin = time.Minute
+// minBackupEvery bounds BACKUP_EVERY.
+const minBackupEvery = time.Minute
 
 // IsSet reports whether an option was set, and not left at its default.
 func (c Config) IsSet(option string) bool { return c.explicit[option] }

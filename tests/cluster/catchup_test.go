@@ -34,6 +34,7 @@ func TestCatchUp(t *testing.T) {
 				const flushes = `raftmetrics_storage_flushes_total{result="ok"}`
 				want := sumOfMetric(t, n, flushes) + 2*shards
 				must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
+					//nolint:contextcheck // bounded by the test's context
 					if got := sumOfMetric(t, n, flushes); got < want {
 						return errors.Join(fmt.Errorf("%s has flushed %d times, want %d", n.Name, got, want),
 							fleet.Pause(ctx, time.Second))

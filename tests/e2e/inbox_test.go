@@ -87,6 +87,7 @@ func (in *inbox) await(t *testing.T, count int) (messages []string) {
 }
 
 func (in *inbox) serveSMTP(t *testing.T, conn net.Conn) {
+	t.Helper()
 	defer func() { _ = conn.Close() }()
 	_ = conn.SetDeadline(time.Now().Add(time.Minute))
 	session := textproto.NewConn(conn)

@@ -49,7 +49,7 @@ type Request struct {
 	Header func(http.Header)
 }
 
-// AnyStatus, as Request.Accept, passes every response to the caller.
+// AnyStatus is the Request.Accept that passes every response to the caller.
 const AnyStatus = -1
 
 // Client sends requests to one server and reuses its connections. It is safe for concurrent use.

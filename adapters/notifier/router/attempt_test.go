@@ -61,6 +61,7 @@ func whileStuck(t *testing.T, test func(t *testing.T, r *stuckRig, d outbound.Di
 
 func TestHangingReceiverIsShownAndBounded(t *testing.T) {
 	whileStuck(t, func(t *testing.T, r *stuckRig, d outbound.Dispatcher) {
+		t.Helper()
 		time.Sleep(overdueAfter + time.Second)
 		if got := d.Failures(); len(got) != 1 {
 			t.Errorf("the failures are %v, want one", got)
@@ -81,6 +82,7 @@ func TestHangingReceiverIsShownAndBounded(t *testing.T) {
 func TestSlowDeliveryIsRecordedDespiteStop(t *testing.T) {
 	f := func(deposed bool, takes, wantStop time.Duration) {
 		whileStuck(t, func(t *testing.T, r *stuckRig, d outbound.Dispatcher) {
+			t.Helper()
 			r.deposed.Store(deposed)
 			began := time.Now()
 			time.AfterFunc(takes, func() { close(r.release) })

@@ -73,7 +73,9 @@ func (r *Replica) snapshotFetched(m *raftpb.Message) {
 	}
 	now := r.node.BasicStatus()
 	if m.GetTerm() < now.GetTerm() && now.RaftState == raft.StateFollower && now.Lead != raft.None {
-		m = &raftpb.Message{Type: m.Type, To: m.To, From: new(now.Lead), Term: new(now.GetTerm()), Snapshot: m.Snapshot}
+		m = &raftpb.Message{
+			Type: m.Type, To: m.To, From: new(now.Lead), Term: new(now.GetTerm()), Snapshot: m.GetSnapshot(),
+		}
 	}
 	r.step(m)
 }

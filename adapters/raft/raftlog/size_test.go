@@ -54,7 +54,7 @@ func TestSmallNodeKeepsLogSmall(t *testing.T) {
 			var writes []multiraft.LogWrite
 			for id := range multiraft.GroupID(groups) {
 				entry := &raftpb.Entry{Index: new(last), Term: new(uint64(1)), Data: make([]byte, bytes)}
-				_, _ = random.Read(entry.Data)
+				_, _ = random.Read(entry.GetData())
 				writes = append(writes, multiraft.LogWrite{Group: id, Entries: []*raftpb.Entry{entry}})
 			}
 			write(writes...)

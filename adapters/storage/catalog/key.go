@@ -20,11 +20,11 @@ func SplitKey(key string, tags []metric.Tag) (name string, _ []metric.Tag, err e
 		}
 		return series.Name().String(), append(tags, series.Tags().All()...), nil
 	}
-	open := strings.IndexByte(key, '{')
-	if open < 0 {
+	name, rest, hasTags := strings.Cut(key, "{")
+	if !hasTags {
 		return key, tags, nil
 	}
-	for rest := key[open+1:]; ; {
+	for {
 		quote := strings.IndexByte(rest, '"')
 		if quote < 2 || rest[quote-1] != '=' {
 			return "", nil, errKey
@@ -38,7 +38,7 @@ func SplitKey(key string, tags []metric.Tag) (name string, _ []metric.Tag, err e
 		tag.Value, rest = rest[:quote], rest[quote+1:]
 		tags = append(tags, tag)
 		if rest == "}" {
-			return key[:open], tags, nil
+			return name, tags, nil
 		}
 		if rest == "" || rest[0] != ',' {
 			return "", nil, errKey
