@@ -136,7 +136,7 @@ func TestReplaceRejects(t *testing.T) {
 	for want, f := range map[string]Files{
 		"private key does not match": {Certificate: b.Certificate, Key: a.Key},
 		"failed to find":             {Certificate: []byte("x"), Key: b.Key},
-		"CA file":                {Certificate: b.Certificate, Key: b.Key, ClientCA: []byte("x")},
+		"CA file":                    {Certificate: b.Certificate, Key: b.Key, ClientCA: []byte("x")},
 	} {
 		if err := c.Replace(f); fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), want) {
 			t.Errorf("Replace=%v, want an Invalid error with %q", err, want)

@@ -452,15 +452,15 @@ func (c *MockBatchProposerProposeCall) DoAndReturn(f func(context.Context, shard
 }
 
 // ProposeEach mocks base method.
-func (m *MockBatchProposer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+func (m *MockBatchProposer) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
 	m.ctrl.T.Helper()
-	m.ctrl.Call(m, "ProposeEach", ctx, commands, answered)
+	m.ctrl.Call(m, "ProposeEach", ctx, commands, onResult)
 }
 
 // ProposeEach indicates an expected call of ProposeEach.
-func (mr *MockBatchProposerMockRecorder) ProposeEach(ctx, commands, answered any) *MockBatchProposerProposeEachCall {
+func (mr *MockBatchProposerMockRecorder) ProposeEach(ctx, commands, onResult any) *MockBatchProposerProposeEachCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ProposeEach", reflect.TypeOf((*MockBatchProposer)(nil).ProposeEach), ctx, commands, answered)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ProposeEach", reflect.TypeOf((*MockBatchProposer)(nil).ProposeEach), ctx, commands, onResult)
 	return &MockBatchProposerProposeEachCall{Call: call}
 }
 
@@ -2515,15 +2515,15 @@ func (c *MockNodeProposeCall) DoAndReturn(f func(context.Context, shard.ID, []by
 }
 
 // ProposeEach mocks base method.
-func (m *MockNode) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+func (m *MockNode) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
 	m.ctrl.T.Helper()
-	m.ctrl.Call(m, "ProposeEach", ctx, commands, answered)
+	m.ctrl.Call(m, "ProposeEach", ctx, commands, onResult)
 }
 
 // ProposeEach indicates an expected call of ProposeEach.
-func (mr *MockNodeMockRecorder) ProposeEach(ctx, commands, answered any) *MockNodeProposeEachCall {
+func (mr *MockNodeMockRecorder) ProposeEach(ctx, commands, onResult any) *MockNodeProposeEachCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ProposeEach", reflect.TypeOf((*MockNode)(nil).ProposeEach), ctx, commands, answered)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ProposeEach", reflect.TypeOf((*MockNode)(nil).ProposeEach), ctx, commands, onResult)
 	return &MockNodeProposeEachCall{Call: call}
 }
 
@@ -4531,15 +4531,15 @@ func (c *MockReplicationProposeCall) DoAndReturn(f func(context.Context, shard.I
 }
 
 // ProposeEach mocks base method.
-func (m *MockReplication) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, answered func(int, []byte, error)) {
+func (m *MockReplication) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error)) {
 	m.ctrl.T.Helper()
-	m.ctrl.Call(m, "ProposeEach", ctx, commands, answered)
+	m.ctrl.Call(m, "ProposeEach", ctx, commands, onResult)
 }
 
 // ProposeEach indicates an expected call of ProposeEach.
-func (mr *MockReplicationMockRecorder) ProposeEach(ctx, commands, answered any) *MockReplicationProposeEachCall {
+func (mr *MockReplicationMockRecorder) ProposeEach(ctx, commands, onResult any) *MockReplicationProposeEachCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ProposeEach", reflect.TypeOf((*MockReplication)(nil).ProposeEach), ctx, commands, answered)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ProposeEach", reflect.TypeOf((*MockReplication)(nil).ProposeEach), ctx, commands, onResult)
 	return &MockReplicationProposeEachCall{Call: call}
 }
 
@@ -5256,6 +5256,45 @@ func (m *MockShardKeeper) EXPECT() *MockShardKeeperMockRecorder {
 	return m.recorder
 }
 
+// Compact mocks base method.
+func (m *MockShardKeeper) Compact(ctx context.Context, id shard.ID, all bool) (bool, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Compact", ctx, id, all)
+	ret0, _ := ret[0].(bool)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// Compact indicates an expected call of Compact.
+func (mr *MockShardKeeperMockRecorder) Compact(ctx, id, all any) *MockShardKeeperCompactCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Compact", reflect.TypeOf((*MockShardKeeper)(nil).Compact), ctx, id, all)
+	return &MockShardKeeperCompactCall{Call: call}
+}
+
+// MockShardKeeperCompactCall wrap *gomock.Call
+type MockShardKeeperCompactCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardKeeperCompactCall) Return(more bool, err error) *MockShardKeeperCompactCall {
+	c.Call = c.Call.Return(more, err)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardKeeperCompactCall) Do(f func(context.Context, shard.ID, bool) (bool, error)) *MockShardKeeperCompactCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardKeeperCompactCall) DoAndReturn(f func(context.Context, shard.ID, bool) (bool, error)) *MockShardKeeperCompactCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Cut mocks base method.
 func (m *MockShardKeeper) Cut(id shard.ID, state outbound.AppliedState) {
 	m.ctrl.T.Helper()
@@ -5369,41 +5408,78 @@ func (c *MockShardKeeperFlushCall) DoAndReturn(f func(context.Context, shard.ID)
 	return c
 }
 
-// Compact mocks base method.
-func (m *MockShardKeeper) Compact(ctx context.Context, id shard.ID, all bool) (bool, error) {
+// NeedsCompaction mocks base method.
+func (m *MockShardKeeper) NeedsCompaction(id shard.ID) bool {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Merge", ctx, id, all)
+	ret := m.ctrl.Call(m, "NeedsCompaction", id)
 	ret0, _ := ret[0].(bool)
-	ret1, _ := ret[1].(error)
-	return ret0, ret1
+	return ret0
 }
 
-// Compact indicates an expected call of Compact.
-func (mr *MockShardKeeperMockRecorder) Compact(ctx, id, all any) *MockShardKeeperMergeCall {
+// NeedsCompaction indicates an expected call of NeedsCompaction.
+func (mr *MockShardKeeperMockRecorder) NeedsCompaction(id any) *MockShardKeeperNeedsCompactionCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Merge", reflect.TypeOf((*MockShardKeeper)(nil).Compact), ctx, id, all)
-	return &MockShardKeeperMergeCall{Call: call}
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "NeedsCompaction", reflect.TypeOf((*MockShardKeeper)(nil).NeedsCompaction), id)
+	return &MockShardKeeperNeedsCompactionCall{Call: call}
 }
 
-// MockShardKeeperMergeCall wrap *gomock.Call
-type MockShardKeeperMergeCall struct {
+// MockShardKeeperNeedsCompactionCall wrap *gomock.Call
+type MockShardKeeperNeedsCompactionCall struct {
 	*gomock.Call
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockShardKeeperMergeCall) Return(more bool, err error) *MockShardKeeperMergeCall {
-	c.Call = c.Call.Return(more, err)
+func (c *MockShardKeeperNeedsCompactionCall) Return(arg0 bool) *MockShardKeeperNeedsCompactionCall {
+	c.Call = c.Call.Return(arg0)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockShardKeeperMergeCall) Do(f func(context.Context, shard.ID, bool) (bool, error)) *MockShardKeeperMergeCall {
+func (c *MockShardKeeperNeedsCompactionCall) Do(f func(shard.ID) bool) *MockShardKeeperNeedsCompactionCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardKeeperMergeCall) DoAndReturn(f func(context.Context, shard.ID, bool) (bool, error)) *MockShardKeeperMergeCall {
+func (c *MockShardKeeperNeedsCompactionCall) DoAndReturn(f func(shard.ID) bool) *MockShardKeeperNeedsCompactionCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// NeedsCut mocks base method.
+func (m *MockShardKeeper) NeedsCut(id shard.ID) bool {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "NeedsCut", id)
+	ret0, _ := ret[0].(bool)
+	return ret0
+}
+
+// NeedsCut indicates an expected call of NeedsCut.
+func (mr *MockShardKeeperMockRecorder) NeedsCut(id any) *MockShardKeeperNeedsCutCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "NeedsCut", reflect.TypeOf((*MockShardKeeper)(nil).NeedsCut), id)
+	return &MockShardKeeperNeedsCutCall{Call: call}
+}
+
+// MockShardKeeperNeedsCutCall wrap *gomock.Call
+type MockShardKeeperNeedsCutCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardKeeperNeedsCutCall) Return(arg0 bool) *MockShardKeeperNeedsCutCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardKeeperNeedsCutCall) Do(f func(shard.ID) bool) *MockShardKeeperNeedsCutCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardKeeperNeedsCutCall) DoAndReturn(f func(shard.ID) bool) *MockShardKeeperNeedsCutCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -5558,82 +5634,6 @@ func (c *MockShardKeeperReadPageCall) Do(f func(context.Context, shard.ID, uint6
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockShardKeeperReadPageCall) DoAndReturn(f func(context.Context, shard.ID, uint64) ([]byte, error)) *MockShardKeeperReadPageCall {
-	c.Call = c.Call.DoAndReturn(f)
-	return c
-}
-
-// NeedsCut mocks base method.
-func (m *MockShardKeeper) NeedsCut(id shard.ID) bool {
-	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "WantsCut", id)
-	ret0, _ := ret[0].(bool)
-	return ret0
-}
-
-// NeedsCut indicates an expected call of NeedsCut.
-func (mr *MockShardKeeperMockRecorder) NeedsCut(id any) *MockShardKeeperWantsCutCall {
-	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "WantsCut", reflect.TypeOf((*MockShardKeeper)(nil).NeedsCut), id)
-	return &MockShardKeeperWantsCutCall{Call: call}
-}
-
-// MockShardKeeperWantsCutCall wrap *gomock.Call
-type MockShardKeeperWantsCutCall struct {
-	*gomock.Call
-}
-
-// Return rewrite *gomock.Call.Return
-func (c *MockShardKeeperWantsCutCall) Return(arg0 bool) *MockShardKeeperWantsCutCall {
-	c.Call = c.Call.Return(arg0)
-	return c
-}
-
-// Do rewrite *gomock.Call.Do
-func (c *MockShardKeeperWantsCutCall) Do(f func(shard.ID) bool) *MockShardKeeperWantsCutCall {
-	c.Call = c.Call.Do(f)
-	return c
-}
-
-// DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardKeeperWantsCutCall) DoAndReturn(f func(shard.ID) bool) *MockShardKeeperWantsCutCall {
-	c.Call = c.Call.DoAndReturn(f)
-	return c
-}
-
-// NeedsCompaction mocks base method.
-func (m *MockShardKeeper) NeedsCompaction(id shard.ID) bool {
-	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "WantsMerge", id)
-	ret0, _ := ret[0].(bool)
-	return ret0
-}
-
-// NeedsCompaction indicates an expected call of NeedsCompaction.
-func (mr *MockShardKeeperMockRecorder) NeedsCompaction(id any) *MockShardKeeperWantsMergeCall {
-	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "WantsMerge", reflect.TypeOf((*MockShardKeeper)(nil).NeedsCompaction), id)
-	return &MockShardKeeperWantsMergeCall{Call: call}
-}
-
-// MockShardKeeperWantsMergeCall wrap *gomock.Call
-type MockShardKeeperWantsMergeCall struct {
-	*gomock.Call
-}
-
-// Return rewrite *gomock.Call.Return
-func (c *MockShardKeeperWantsMergeCall) Return(arg0 bool) *MockShardKeeperWantsMergeCall {
-	c.Call = c.Call.Return(arg0)
-	return c
-}
-
-// Do rewrite *gomock.Call.Do
-func (c *MockShardKeeperWantsMergeCall) Do(f func(shard.ID) bool) *MockShardKeeperWantsMergeCall {
-	c.Call = c.Call.Do(f)
-	return c
-}
-
-// DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardKeeperWantsMergeCall) DoAndReturn(f func(shard.ID) bool) *MockShardKeeperWantsMergeCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
