@@ -202,9 +202,9 @@ func checkStored(t *testing.T, data string, recorded []exchange, monitored *moni
 func checkEnded(t *testing.T, data string, recorded []exchange, monitored *monitoring, hook *webhook) {
 	t.Helper()
 	s := startOn(t, data, append(hook.environment(), "SERIES_PER_SHARD_MAX=1")...)
-	filler := []byte("POST /write?precision=s")
+	filler := []byte("POST /write")
 	for i := range 16 {
-		filler = fmt.Appendf(filler, "\nfiller,n=%d value=1 1764237600", i)
+		filler = fmt.Appendf(filler, "\nfiller,n=%d value=1", i)
 	}
 	for _, request := range []string{string(filler), "DELETE /metrics/filler"} { // Most or all of it is rejected.
 		_, err := s.exec(t.Context(), request)
