@@ -134,7 +134,7 @@ func (s *stepper) resume(t *Task) {
 
 func (s *stepper) proposed(t *Task, data []byte, err error) {
 	if t.state == removing {
-		s.removed(t)
+		s.removed(t, err)
 		return
 	}
 	if t.state != registering && t.state != proposing && t.state != claimingKey {

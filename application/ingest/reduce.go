@@ -52,8 +52,12 @@ func (t *Task) sampleTime() time.Time {
 	return time.UnixMicro(min(newest, int64(t.write.received)))
 }
 
-// removed proposes the task's command again. If the removal failed, its series are rejected again.
-func (s *stepper) removed(t *Task) { s.reencode(t) }
+// removed proposes the task's command again. A removal that failed, for example in a failover, is repeated if series
+// are still rejected, since clients drop rejected samples for good. Half of the attempts are left for reduce.
+func (s *stepper) removed(t *Task, err error) {
+	t.reduction.pruned = err == nil || t.reduction.count >= reductionsMax/2
+	s.reencode(t)
+}
 
 // reduce proposes the rest of a command after missing series were rejected. It returns false if nothing is left, or
 // after too many attempts.

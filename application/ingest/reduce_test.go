@@ -87,6 +87,28 @@ func TestDeletedSeriesFreeCapacity(t *testing.T) {
 	n.wantSamples(t, batch, 1)
 }
 
+// TestFailedRemovalIsRepeated loses the first proposal that would free capacity.
+func TestFailedRemovalIsRepeated(t *testing.T) {
+	n := newNode(t, 1)
+	batch := observations(t, 60)
+	n.rejectHosts("h3", "h8")
+	n.mu.removed = func() { n.mu.appends = nil }
+	lost := false
+	n.onPropose(func(_ context.Context, _ shard.ID, data []byte, applied bool) error {
+		h, _, _ := command.DecodeHeader(data)
+		if h.Kind == command.Write || h.Kind == command.Register || applied || lost {
+			return nil
+		}
+		lost = true
+		return outbound.ErrNotProposed
+	})
+	reply, err := n.recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch})
+	if err != nil || reply.Stored != len(batch) || !lost {
+		t.Fatalf("Record=%+v, %v after a lost removal (%v), want all samples stored", reply, err, lost)
+	}
+	n.wantSamples(t, batch, 1)
+}
+
 // onlyFeature implements outbound.Features with one feature.
 type onlyFeature cluster.Feature
 
