@@ -22,6 +22,9 @@ func TestCachedResultsMatchUncached(t *testing.T) {
 	for seed, kibibytes := range []int64{1024, 96, 1024, 1024, 96, 1024} {
 		dense := seed > 2
 		t.Run(fmt.Sprintf("seed %d, %d KiB, dense %t", seed, kibibytes, dense), func(t *testing.T) {
+			if testing.Short() && (seed == 0 || seed > 3) {
+				t.Skip("short")
+			}
 			p := newTwins(t, uint64(seed), kibibytes<<10)
 			p.dense = dense
 			for range 400 {

@@ -89,7 +89,11 @@ func TestKilledCompacting(t *testing.T) {
 	rewritten := false
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
-	const rounds, roundsMax = 12, 60 // On a busy machine a process may be killed before its first compaction ends.
+	const roundsMax = 60 // On a busy machine a process may be killed before its first compaction ends.
+	rounds := 12
+	if testing.Short() {
+		rounds = 3
+	}
 	for round := 0; round < rounds || !rewritten && round < roundsMax; round++ {
 		reported := killed(t, []string{compactorDirectory, inPlaceDirectory}[random.IntN(2)], n.options.Directory,
 			1+random.IntN(5), time.Duration(random.IntN(150_000))*time.Microsecond)

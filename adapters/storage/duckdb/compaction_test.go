@@ -68,7 +68,11 @@ func compactionKeepsContent(t *testing.T, o duckdb.Options) {
 		o.Features = states.Gate(cluster.Chunks, func() bool { return round > 15 })
 	}
 	p := newPairOf(t, o)
-	for round = range 60 {
+	rounds := 60
+	if testing.Short() {
+		rounds = 25
+	}
+	for round = range rounds {
 		c := randomColumns(r, 1+r.IntN(300))
 		spread := []int64{1, 60_000_000, hour, 30 * hour}[r.IntN(4)]
 		for i := range c.Timestamps {
