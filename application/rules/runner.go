@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/backoff"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
@@ -106,7 +107,7 @@ func (gr *groupRunner) backoff(wait time.Duration, err error) time.Duration {
 		return wait
 	}
 	gr.failures++
-	return min(pollInterval<<min(gr.failures-1, 10), retryMax)
+	return backoff.Exponential{First: pollInterval, Max: retryMax}.Delay(gr.failures)
 }
 
 // switchPlan continues with another definition of the group.
