@@ -1,0 +1,86 @@
+// Package archive models history that has left the shards: closed days, stored as immutable objects.
+// application/archive/DESIGN.md gives the reasons.
+package archive
+
+import (
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+const dayMicros = int64(24 * time.Hour / time.Microsecond)
+
+// Day is a day in UTC, counted from 1970-01-01.
+type Day int32
+
+// DayOf returns the day that contains a time.
+func DayOf(at metric.Timestamp) Day {
+	day := int64(at) / dayMicros
+	if int64(at)%dayMicros < 0 {
+		day--
+	}
+	return Day(day)
+}
+
+// Start returns the day's first instant.
+func (d Day) Start() metric.Timestamp { return metric.Timestamp(int64(d) * dayMicros) }
+
+// String returns the date, such as 2026-12-01.
+func (d Day) String() string { return time.UnixMicro(int64(d.Start())).UTC().Format(time.DateOnly) }
+
+// Boundary tells a shard how far the archive reaches. Both times only rise, and Dropped is never after Closed. Each is
+// the start of a day, or metric.TimestampMin.
+type Boundary struct {
+	Closed  metric.Timestamp // older samples are rejected
+	Dropped metric.Timestamp // older samples are deleted from the shard; queries read them from the archive
+}
+
+// Version is one complete copy of a day. Its manifest has the checksums of all other objects.
+type Version struct {
+	Day      Day
+	Attempt  string // unique; part of the name of each object that the attempt wrote
+	Checksum string // SHA-256 of the manifest, in hexadecimal
+}
+
+// Manifest lists the objects of a Version.
+type Manifest struct {
+	Name    string // of the manifest's own object
+	Objects []Object
+	Metrics []MetricSummary // ascending by name
+}
+
+// Object is a file of a Version. A rewritten Version shares unchanged ones with its predecessor.
+type Object struct {
+	Name     string
+	Bytes    int64
+	Checksum string // SHA-256, in hexadecimal
+}
+
+// MetricSummary describes the samples of one metric in a Version.
+type MetricSummary struct {
+	Name        string
+	Samples     int64 // including marked ones
+	Finite      int64
+	First, Last metric.Timestamp
+}
+
+// Tombstone hides archived samples that were deleted.
+type Tombstone struct {
+	Metric   metric.Metric
+	Matchers metric.Matchers
+	Range    aggregate.TimeRange
+}
+
+// Hidden selects the archived samples that no longer count, although objects may still have them.
+type Hidden struct {
+	Tombstones []Tombstone
+	Cutoffs    []metric.Cutoffs // the highest of each retention policy; a sample before any of them has expired
+}
+
+// View is what a query reads of an archive.
+type View struct {
+	URL      string
+	Versions []Version // ascending by day
+	Hidden   Hidden
+}
