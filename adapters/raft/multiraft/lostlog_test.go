@@ -165,6 +165,45 @@ func TestReplicaWithLostEntriesVotesOnlyForItsLeader(t *testing.T) {
 	c.wantApplied(lags, "x", "x", "x", "x", "x")
 }
 
+// TestFormerLeaderWithLostEntriesElectsNoLaggingFollower restarts a leader at once, without entries that only one
+// follower has. Raft's election timeouts are random, so the test repeats.
+func TestFormerLeaderWithLostEntriesElectsNoLaggingFollower(t *testing.T) {
+	for range 20 {
+		c := newCluster(t, Limits{}, 1, 2, 3)
+		lost := c.leader()
+		lags, intact := c.others(lost)[0], c.others(lost)[1]
+		begin := lost.log.mu.groups[testGroup].state.Last
+		lags.cut = true
+		for i := range 3 {
+			c.step(lost, Propose{Ticket: Ticket(i), Command: []byte("x")})
+			c.settle()
+			c.wantDone(lost, Ticket(i), nil, "did x")
+		}
+		lost.down, lags.cut = true, false
+		lost.cutLog(begin)
+		c.start(lost)
+		if next := c.leader(); next != intact {
+			t.Fatalf("member %d leads, want %d, which alone has the acknowledged entries", next.id, intact.id)
+		}
+		c.pass(electionTicks)
+		c.wantApplied(lost, "x", "x", "x")
+		c.wantApplied(lags, "x", "x", "x")
+	}
+}
+
+// TestFormerLeaderVotesWhenOthersCannotElect restarts a leader while one follower is down.
+func TestFormerLeaderVotesWhenOthersCannotElect(t *testing.T) {
+	c := newCluster(t, Limits{}, 1, 2, 3)
+	l := c.leader()
+	other := c.others(l)[0]
+	l.down, c.others(l)[1].down = true, true
+	c.start(l)
+	c.pass(abstainTicks + 10*electionTicks)
+	if !l.core.Status().Leads && !other.core.Status().Leads {
+		t.Error("two of three replicas elect no leader")
+	}
+}
+
 // TestReplicaDivergesWhenQuorumLosesEntries lets one follower lag and the other lose its log tail while the leader, the
 // only replica with the acknowledged entries, is down. The two elect a new leader.
 func TestReplicaDivergesWhenQuorumLosesEntries(t *testing.T) {

@@ -107,6 +107,8 @@ type Replica struct {
 	loss      loss
 	retired   *Append // set once the log is known to have lost its tail; see retire
 	diverged  bool    // see markDiverged
+
+	abstaining int // ticks left; see abstainIfFormerLeader
 }
 
 // NewReplica returns a recovered replica. Call Step once, without events, to start it.
@@ -142,6 +144,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r.confIndex = rec.Applied.Index
 	r.logTime.seen = rec.Applied.LogTime
 	r.hardState.term, r.hardState.vote = r.term, rec.Stored.HardState.GetVote()
+	r.abstainIfFormerLeader()
 	r.reads.nonce = c.ReadNonce
 	r.retention = retention{budget: c.RetentionBudget, diskShort: c.DiskShort, durable: rec.Applied.Index}
 	r.view = &view{
@@ -279,6 +282,7 @@ func (r *Replica) tick(count int, out *Effects) {
 	for range count {
 		r.node.Tick()
 	}
+	r.abstaining = max(0, r.abstaining-count)
 	r.expireProposals(out)
 	r.tickReads(count, out)
 	r.retrySnapshots(count)
@@ -292,7 +296,7 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 		return
 	}
 	r.lastContact[from] = r.now
-	if r.filterAfterLoss(m, out) {
+	if r.filterAfterLoss(m, out) || r.filterWhileAbstaining(m) {
 		return
 	}
 	if r.conflictsWithApplied(m) {
