@@ -4,7 +4,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/raftmetrics/raftmetrics/adapters/archive"
+	"github.com/raftmetrics/raftmetrics/adapters/backupfile"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
@@ -90,7 +90,7 @@ func (m *member) buildBackup() {
 	c := backup.Config{
 		Self: n.self().ID(), View: m.view, Peers: m.members, Clock: n.clock, Version: version(),
 		InMemory: n.directory == "",
-		Format:   archive.Format{},
+		Format:   backupfile.Format{},
 	}
 	m.backup = backup.NewMaker(c)
 	m.buildSchedule(backup.NewMaker(c)) // A client that reads its backup slowly must not delay scheduled ones.
@@ -145,7 +145,7 @@ func (m *member) buildSchedule(maker *backup.Maker) {
 	}
 	m.schedule = backup.NewSchedule(backup.ScheduleConfig{
 		Source: maker, Observer: n.events, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
-		Store: &archive.Shelf{
+		Store: &backupfile.Shelf{
 			Dir: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes,
 			FreeBytesMin: backupFreeBytesMin,
 		},

@@ -15,7 +15,7 @@ const (
 	backupStallMax = 30 * time.Second
 )
 
-// getBackup streams a backup of the cluster as a tar archive.
+// getBackup streams a backup of the cluster as a tar file.
 func (s *Server) getBackup(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	if _, err := params.Parse(r); err != nil {
 		return err
@@ -35,7 +35,7 @@ func (s *Server) getBackup(x *response.Exchange, r *http.Request, _ map[string]s
 	return err
 }
 
-// backupStream writes the response headers and then the archive. A write fails if the client stops reading.
+// backupStream writes the response headers and then the backup. A write fails if the client stops reading.
 type backupStream struct {
 	x *response.Exchange
 	r *http.Request

@@ -863,7 +863,7 @@ paths:
       summary: Take an online backup of the whole cluster
       responses:
         "200":
-          description: An archive for "raftmetrics backup restore"
+          description: A tar file for "raftmetrics backup restore"
           content: {application/x-tar: {schema: {type: string, format: binary}}}
         default: {$ref: "#/components/responses/Error"}
   /cluster/key:

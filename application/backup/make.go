@@ -65,9 +65,9 @@ func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
 		Version: m.c.Version, ClusterID: state.Blueprint().ClusterID, TakenAt: m.c.Clock.Now().UTC(),
 		Placement: state.Blueprint().Shards, ReplicationFactor: state.Blueprint().ReplicationFactor,
 	}
-	archive := m.c.Format.NewWriter(to)
+	file := m.c.Format.NewWriter(to)
 	for _, id := range b.Placement.All() {
-		s, err := m.copyShard(ctx, id, archive)
+		s, err := m.copyShard(ctx, id, file)
 		if err != nil {
 			return fmt.Errorf("back up shard %v: %w", id, err)
 		}
@@ -75,19 +75,19 @@ func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
 	}
 	state = m.c.View.State() // The cluster may have been upgraded meanwhile.
 	b.Retention, b.Documents, b.Chunks = state.Retention(), state.ConfigObjects(), state.Enabled(cluster.Chunks)
-	return archive.Finish(b)
+	return file.Finish(b)
 }
 
 // copyShard copies a shard from the first of its replicas that works. Once some of the data is written, an error is
 // final.
 func (m *Maker) copyShard(
-	ctx context.Context, id shard.ID, archive outbound.BackupWriter,
+	ctx context.Context, id shard.ID, file outbound.BackupWriter,
 ) (s outbound.BackupShard, err error) {
 	begun := false
 	write := func(made outbound.ShardSnapshot, data io.Reader) error {
 		begun = true
 		s.Index, s.Samples, s.Bytes, s.SHA256 = made.State.Index, made.Samples, made.Bytes, made.SHA256
-		return archive.WriteShard(s, data)
+		return file.WriteShard(s, data)
 	}
 	var errs []error
 	for _, node := range m.holders(id) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/raftmetrics/raftmetrics/adapters/archive"
+	"github.com/raftmetrics/raftmetrics/adapters/backupfile"
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/application/backup"
@@ -64,12 +64,12 @@ func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlag
 		return err
 	}
 	var made outbound.Backup
-	err = archive.WriteFile(path, func(to io.Writer) error {
+	err = backupfile.WriteFile(path, func(to io.Writer) error {
 		return from.Get(ctx, "/cluster/backup", func(from io.Reader) (err error) {
 			p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 			defer p.End()
 			var wrong []shard.ID
-			made, wrong, err = archive.Check(io.TeeReader(p.Reader(from), to), estimating(p, count))
+			made, wrong, err = backupfile.Check(io.TeeReader(p.Reader(from), to), estimating(p, count))
 			if err == nil && len(wrong) > 0 {
 				err = wrongChecksums(wrong)
 			}
@@ -134,7 +134,7 @@ func verifyBackup(cmd *cobra.Command, path string) (err error) {
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	p := cli.NewProgress(cmd.ErrOrStderr(), size)
-	b, wrong, err := archive.Check(p.Reader(file), func(id shard.ID, _ int64) { p.Step("shard %v", id) })
+	b, wrong, err := backupfile.Check(p.Reader(file), func(id shard.ID, _ int64) { p.Step("shard %v", id) })
 	p.End()
 	if err != nil {
 		return err
@@ -167,7 +167,7 @@ func restoreBackup(cmd *cobra.Command, path string, flags map[string]string, pro
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	from, err := archive.Open(file)
+	from, err := backupfile.Open(file)
 	if err != nil {
 		return err
 	}

@@ -226,8 +226,8 @@ type Storage interface {
 	// Verify compares the digests of all replicas of every shard at one entry of the shard's log. It takes time in
 	// proportion to the stored data. A shard or replica that fails is part of the result, not an error.
 	Verify(ctx context.Context) (Verification, error)
-	// WriteBackup writes an archive of all shards to to. Each shard's part has every sample that was acknowledged
-	// before the call. Nothing is written before the first shard's snapshot is ready. After an error the archive is
+	// WriteBackup writes a backup of all shards to to. Each shard's part has every sample that was acknowledged
+	// before the call. Nothing is written before the first shard's snapshot is ready. After an error the backup is
 	// incomplete, which its readers detect. It returns Exhausted (backup_running) while this node makes another one,
 	// and Unavailable (no_replica) if no replica of a shard responds.
 	WriteBackup(ctx context.Context, to io.Writer) error

@@ -1,4 +1,4 @@
-// Package archive reads and writes backups as tar archives, which any tar program can extract.
+// Package backupfile reads and writes backups as tar files, which any tar program can extract.
 //
 //	shards/<n>.duckdb  the data of each shard, in ascending order
 //	manifest.json      describes the backup and its shards
@@ -6,7 +6,7 @@
 //
 // The manifest comes last because its content is only known at the end. A backup can therefore be streamed, and Open
 // rejects a truncated one.
-package archive
+package backupfile
 
 import (
 	"encoding/hex"
@@ -21,7 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Names in an archive.
+// Names in a backup.
 const (
 	manifestName = "manifest.json"
 	sumsName     = "SHA256SUMS"
@@ -29,7 +29,7 @@ const (
 
 func shardName(id shard.ID) string { return "shards/" + id.String() + ".duckdb" }
 
-// formatVersion versions the layout of the archive and the manifest, and the shard features that a reader must support.
+// formatVersion versions the layout of the tar file and the manifest, and the shard features that a reader must support.
 // Format 2 adds the shard map version and allows shards with samples in chunks. A backup that uses neither shard map
 // version 2 nor chunks is written in format 1, which every release reads.
 const formatVersion = 2
@@ -130,7 +130,7 @@ func decodeManifest(content []byte) (b outbound.Backup, err error) {
 	return b, nil
 }
 
-// corrupt returns the error for an archive that is corrupt or incomplete.
+// corrupt returns the error for a backup that is corrupt or incomplete.
 func corrupt(format string, args ...any) error {
 	return fault.New(fault.Corrupt, "backup_damaged",
 		"the backup is corrupt or incomplete: "+fmt.Sprintf(format, args...))

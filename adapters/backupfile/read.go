@@ -1,4 +1,4 @@
-package archive
+package backupfile
 
 import (
 	"archive/tar"
@@ -103,7 +103,7 @@ func (c *checkedReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// each calls use with each file of the archive.
+// each calls use with each file of the backup.
 func (r *Reader) each(use func(*tar.Header, io.Reader) error) error {
 	if _, err := r.from.Seek(0, io.SeekStart); err != nil {
 		return fmt.Errorf("read the backup: %w", err)
@@ -111,7 +111,7 @@ func (r *Reader) each(use func(*tar.Header, io.Reader) error) error {
 	return eachFile(r.from, use)
 }
 
-// eachFile calls use with each file of an archive.
+// eachFile calls use with each file of a backup.
 func eachFile(from io.Reader, use func(*tar.Header, io.Reader) error) error {
 	files := tar.NewReader(from)
 	for {

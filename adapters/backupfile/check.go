@@ -1,4 +1,4 @@
-package archive
+package backupfile
 
 import (
 	"archive/tar"
@@ -49,7 +49,7 @@ func Check(from io.Reader, begin func(id shard.ID, bytes int64)) (b outbound.Bac
 	case err != nil:
 		return b, nil, err
 	}
-	if _, err := io.Copy(io.Discard, from); err != nil { // trailing bytes after the archive
+	if _, err := io.Copy(io.Discard, from); err != nil { // trailing bytes after the tar file
 		return b, nil, fmt.Errorf("read the backup: %w", err)
 	}
 	return compare(text, sums.String(), listed.String())

@@ -1,4 +1,4 @@
-package archive
+package backupfile
 
 import (
 	"archive/tar"
@@ -64,9 +64,9 @@ func write(t *testing.T) []byte {
 	return to.Bytes()
 }
 
-// readAll opens an archive and reads all its data.
-func readAll(archive []byte) (b outbound.Backup, data []string, err error) {
-	r, err := Open(bytes.NewReader(archive))
+// readAll opens a backup and reads all its data.
+func readAll(file []byte) (b outbound.Backup, data []string, err error) {
+	r, err := Open(bytes.NewReader(file))
 	if err != nil {
 		return b, nil, err
 	}
@@ -146,7 +146,7 @@ func TestFormatIsStable(t *testing.T) {
 	}
 }
 
-func TestTruncatedArchiveIsRejected(t *testing.T) {
+func TestTruncatedBackupIsRejected(t *testing.T) {
 	whole := write(t)
 	end := bytes.Index(whole, []byte(sumsName)) // the last file
 	for n := 0; n <= end; n += 97 {
@@ -192,8 +192,8 @@ func TestCheck(t *testing.T) {
 	want, data := sample(t)
 	whole := write(t)
 	begun := 0
-	check := func(archive []byte) (outbound.Backup, []shard.ID, error) {
-		return Check(bytes.NewReader(archive), func(shard.ID, int64) { begun++ })
+	check := func(file []byte) (outbound.Backup, []shard.ID, error) {
+		return Check(bytes.NewReader(file), func(shard.ID, int64) { begun++ })
 	}
 	if got, mismatched, err := check(whole); err != nil || len(mismatched) > 0 || begun != 2 ||
 		!reflect.DeepEqual(got, want) {

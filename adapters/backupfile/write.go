@@ -1,4 +1,4 @@
-package archive
+package backupfile
 
 import (
 	"archive/tar"
@@ -63,7 +63,7 @@ func (w *Writer) Finish(b outbound.Backup) error {
 		}
 	}
 	if err := w.tar.Close(); err != nil {
-		return fmt.Errorf("finish the archive: %w", err)
+		return fmt.Errorf("finish the backup: %w", err)
 	}
 	return nil
 }
