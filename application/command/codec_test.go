@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -293,7 +294,7 @@ func TestBodiesRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d, err := command.DecodeDelete(body); err != nil || d != deletion() {
+	if d, err := command.DecodeDelete(body); err != nil || !reflect.DeepEqual(d, deletion()) {
 		t.Fatalf("delete=%+v, %v, want %+v", d, err, deletion())
 	}
 	got, body, err := command.DecodeHeader(command.EncodeRetain(cutoffs()))

@@ -3,6 +3,7 @@ package ingest_test
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -48,7 +49,7 @@ func TestDeleteReachesEveryShardOfTheMetricOnce(t *testing.T) {
 	want := outbound.Deletion{Metric: name, Range: aggregate.AllTime()}
 	for _, id := range n.shards.All() {
 		switch got := n.mu.deletes[id]; {
-		case slices.Contains(ids, id) && (len(got) != 1 || got[0] != want):
+		case slices.Contains(ids, id) && (len(got) != 1 || !reflect.DeepEqual(got[0], want)):
 			t.Errorf("shard %v had to delete %v, want %v once", id, got, want)
 		case !slices.Contains(ids, id) && got != nil:
 			t.Errorf("shard %v, which cannot have the metric, was called", id)

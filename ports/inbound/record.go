@@ -76,10 +76,17 @@ type SeriesMemo struct {
 	Number atomic.Uint64
 }
 
-// DeleteRequest selects samples to delete: those of Metric in Range.
+// DeleteRequest selects samples to delete: those in Range of the series of its Metrics that match.
 type DeleteRequest struct {
-	Metric metric.Metric
-	Range  aggregate.TimeRange
+	Metric   metric.Metric
+	Others   []metric.Metric     // further metrics, each once; outbound.DeletionMetricsMax bounds all together
+	Matchers metric.Matchers     // zero: all series
+	Range    aggregate.TimeRange // zero: all time
+}
+
+// Metrics returns Metric and Others.
+func (r DeleteRequest) Metrics() []metric.Metric {
+	return append([]metric.Metric{r.Metric}, r.Others...)
 }
 
 // DeleteReply is the result of a deletion.

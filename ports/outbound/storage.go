@@ -103,11 +103,19 @@ func (r *RejectedSeriesError) Error() string {
 	return fmt.Sprintf("%d new series are rejected", len(r.Keys))
 }
 
-// Deletion selects samples to delete: those of Metric in Range.
+// DeletionMetricsMax bounds the metrics of one Deletion.
+const DeletionMetricsMax = 1000
+
+// Deletion selects samples to delete: those in Range of the series of its Metrics that match.
 type Deletion struct {
-	Metric metric.Metric
-	Range  aggregate.TimeRange
+	Metric   metric.Metric
+	Others   []metric.Metric // further metrics, each once
+	Matchers metric.Matchers // zero: all series
+	Range    aggregate.TimeRange
 }
+
+// Metrics returns Metric and Others.
+func (d Deletion) Metrics() []metric.Metric { return append([]metric.Metric{d.Metric}, d.Others...) }
 
 // SeriesCount is the number of a shard's series.
 type SeriesCount struct {
