@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -163,4 +164,18 @@ func TestWhatCannotForgetBreaks(t *testing.T) {
 	f("cut-offs that fail", func(m *outboundmock.MockShardWriter) {
 		m.EXPECT().Retain(gomock.Any(), gomock.Any(), gomock.Any()).Return(broken)
 	}, command.EncodeRetain(c))
+}
+
+func TestClosedDaysRejectSamples(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, apply.Limits{})
+	s, b := r.register(), archive.Boundary{Closed: 8, Dropped: metric.TimestampMin} // samples are at 7
+	r.verdict(command.EncodeBound(b), command.Applied)
+	r.verdict(command.EncodeBound(archive.Boundary{Closed: 1, Dropped: 2}), command.Malformed)
+	if r.boundary != b {
+		t.Errorf("boundary %v, want %v", r.boundary, b)
+	}
+	r.verdict(write(at(s, 1, 1), none, 1, "a"), command.Archived)
+	r.verdict(write(at(s, 1, 1), none, 1, "a"), command.Archived)
+	r.wantSamples()
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -134,6 +135,8 @@ func (m *machine) command(ctx context.Context, index uint64, data []byte) (comma
 		return m.removeEmpty(ctx)
 	case command.End:
 		return m.end(ctx, body)
+	case command.Bound:
+		return m.bound(ctx, body)
 	default:
 	}
 	w := m.ledger.session(h.Session)
@@ -198,7 +201,8 @@ func (m *machine) body(
 		if f, err := command.DecodeFinish(body); err == nil {
 			return command.Outcome{Verdict: command.Applied}, m.ledger.finish(ctx, f)
 		}
-	case command.Register, command.Mark, command.Retain, command.RemoveEmpty, command.End: // have no session
+	case command.Register, command.Mark, command.Retain, command.RemoveEmpty, command.End, command.Bound:
+		// These have no session.
 	}
 	return command.Outcome{Verdict: command.Malformed}, nil
 }
@@ -264,6 +268,8 @@ func (m *machine) append(ctx context.Context, columns outbound.Columns) (command
 		return command.Outcome{Verdict: command.Applied}, nil
 	case errors.Is(err, errExpired):
 		return command.Outcome{Verdict: command.Expired}, nil
+	case errors.Is(err, archive.ErrClosed):
+		return command.Outcome{Verdict: command.Archived}, nil
 	case errors.Is(err, errRemoved):
 		return command.Outcome{Verdict: command.SeriesRemoved}, nil
 	case errors.As(err, &rejected):
@@ -378,6 +384,17 @@ func (m *machine) retain(ctx context.Context, h command.Header, body []byte) (co
 		return 0, fmt.Errorf("retain: %w", err)
 	}
 	return command.Applied, nil
+}
+
+func (m *machine) bound(ctx context.Context, body []byte) (command.Outcome, error) {
+	boundary, err := command.DecodeBound(body)
+	if err != nil {
+		return command.Outcome{Verdict: command.Malformed}, nil //nolint:nilerr // the verdict reports it
+	}
+	if err := m.writer.Bound(ctx, m.id, boundary); err != nil {
+		return command.Outcome{}, fmt.Errorf("move the boundary of the archive: %w", err)
+	}
+	return command.Outcome{Verdict: command.Applied}, nil
 }
 
 // freeze cuts with the state at the applied index; the caller holds the lock.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -27,8 +28,9 @@ type rig struct {
 	limits  apply.Limits
 	now     time.Duration
 
-	seriesMax int   // of storage, 0: no limit
-	cutoff    int64 // of storage
+	seriesMax int              // of storage, 0: no limit
+	cutoff    int64            // of storage
+	boundary  archive.Boundary // of storage
 	broken    error
 	wants     bool
 
@@ -70,6 +72,9 @@ func (r *rig) Append(_ context.Context, _ shard.ID, c outbound.Columns) error {
 	if !c.DropExpired && slices.ContainsFunc(c.Timestamps, func(at int64) bool { return at < r.cutoff }) {
 		return fmt.Errorf("append: %w", fault.New(fault.Unprocessable, "timestamp_expired", "too old"))
 	}
+	if r.boundary.Closed > 0 && slices.Min(c.Timestamps) < int64(r.boundary.Closed) {
+		return archive.ErrClosed
+	}
 	for i, s := range c.Series {
 		if c.Timestamps[i] < r.cutoff {
 			continue
@@ -93,6 +98,11 @@ func (r *rig) NewestSince(
 	context.Context, shard.ID, outbound.Columns, metric.Timestamp,
 ) ([]outbound.SeriesSample, error) {
 	return nil, nil
+}
+
+func (r *rig) Bound(_ context.Context, _ shard.ID, b archive.Boundary) error {
+	r.boundary = b
+	return r.broken
 }
 
 // EndSeries ends none.

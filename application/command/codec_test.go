@@ -464,6 +464,8 @@ func decodeAny(name string, data []byte) error {
 		_, err = command.DecodeDelete(body)
 	case command.Retain:
 		_, err = command.DecodeRetain(h, body)
+	case command.Bound:
+		_, err = command.DecodeBound(body)
 	case command.End:
 		_, err = command.DecodeEnd(body)
 	case command.Register, command.Mark, command.RemoveEmpty:
@@ -556,6 +558,7 @@ func TestVerdictsHaveFaults(t *testing.T) {
 	f(command.SeriesLimit, fault.Unprocessable, "series_limit")
 	f(command.SeriesRejected, fault.Unprocessable, "series_limit")
 	f(command.SeriesRemoved, fault.Unavailable, "series_removed")
+	f(command.Archived, fault.Unprocessable, "timestamp_archived")
 	f(command.Expired, fault.Unprocessable, "timestamp_expired")
 	f(command.KeyReused, fault.Unprocessable, "idempotency_key_reused")
 	f(command.KeysFull, fault.Exhausted, "idempotency_window_full")

@@ -57,6 +57,8 @@ const (
 	// End ends the series without recent samples, and does what RemoveEmpty does. It stands outside sessions too. Since
 	// format level 4.
 	End Kind = 10
+	// Bound moves the boundary of the archive. It is idempotent, so it belongs to no session. Since format level 4.
+	Bound Kind = 11
 )
 
 // Header precedes every command. A Register, a Mark and a Retain carry zeros but for the version.

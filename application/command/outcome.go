@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -56,6 +57,8 @@ const (
 	SeriesRemoved Verdict = 26
 	// SeriesRejected is SeriesLimit with the series that do not fit.
 	SeriesRejected Verdict = 27
+	// Archived rejects samples if one belongs to a day that is closed for the archive.
+	Archived Verdict = 28
 )
 
 // fullRetryAfter is the advised pause when sessions or keys must expire first.
@@ -87,6 +90,7 @@ var rejections = map[Verdict]*fault.Error{
 			"under a new key"),
 	Expired: fault.New(fault.Unprocessable, "timestamp_expired",
 		"some samples are older than what is kept; send newer ones, or change the retention"),
+	Archived: archive.ErrClosed,
 }
 
 var errVerdict = fault.New(fault.Internal, "unknown_outcome",

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -50,6 +51,15 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 // idempotent, so callers retry it after an error.
 func (r *Recorder) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error {
 	return r.proposeOutside(ctx, id, command.EncodeRetain(cutoffs))
+}
+
+// Bound moves a shard's boundary of the archive, and returns once that is durable on a quorum and applied. It is
+// idempotent. It returns Unavailable (format_level) without cluster.Archive.
+func (r *Recorder) Bound(ctx context.Context, id shard.ID, b archive.Boundary) error {
+	if r.options.Features == nil || !r.options.Features.Enabled(cluster.Archive) {
+		return errArchiveLevel
+	}
+	return r.proposeOutside(ctx, id, command.EncodeBound(b))
 }
 
 // RemoveEmptySeries removes the series of a shard that have no samples, and returns once that is durable on a majority

@@ -11,7 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -139,4 +142,15 @@ func TestReplaceReachesStorage(t *testing.T) {
 			t.Errorf("storage got replace=%v, %v, want %v", n.mu.replace, err, replace)
 		}
 	}
+}
+
+func TestBoundNeedsItsFormatLevel(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, 1)
+	options := n.options()
+	options.Features = cluster.Archive.Level() - 1
+	wantFault(t, ingest.New(options).Bound(t.Context(), 0, archive.Unbounded()), fault.Unavailable, "format_level")
+	options.Features = cluster.Archive.Level()
+	n.onPropose(func(context.Context, shard.ID, []byte, bool) error { return outbound.ErrNotProposed })
+	wantFault(t, ingest.New(options).Bound(t.Context(), 0, archive.Unbounded()), fault.Unavailable, "no_leader")
 }

@@ -37,6 +37,9 @@ var (
 		"the cluster still writes the formats of an earlier version, which cannot hold these samples; "+
 			"once all nodes run this version, "+
 			"send POST /cluster/upgrade").WithRetryAfter(levelRetryAfter)
+	errArchiveLevel = fault.New(fault.Unavailable, "format_level",
+		"the cluster still writes the formats of an earlier version, which has no archive; "+
+			"once all nodes run this version, send POST /cluster/upgrade").WithRetryAfter(levelRetryAfter)
 	// errTooLate is the error of a proposal that was not made because the write's time was over.
 	errTooLate  = outbound.ErrNotProposed.WithCause(errTimeOver)
 	errTimeOver = errors.New("the write's time was over")

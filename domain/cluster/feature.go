@@ -41,6 +41,8 @@ const (
 	LeaderNumbers
 	// EndedSeries lets the logs of shards end series, and their files hold an index of those.
 	EndedSeries
+	// Archive lets the cluster state hold an archive, and the logs and files of shards its boundary.
+	Archive
 )
 
 var featureLevels = [...]FormatLevel{
@@ -50,7 +52,7 @@ var featureLevels = [...]FormatLevel{
 	Documents: 3,
 
 	KeepValues: 4, ExtendedSeries: 4, ExperimentalRules: 4, LogBlobs: 4, EqualRoles: 4, LeaderNumbers: 4,
-	EndedSeries: 4,
+	EndedSeries: 4, Archive: 4,
 }
 
 // Level returns the lowest format level that has the feature.

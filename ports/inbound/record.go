@@ -103,7 +103,8 @@ type Recorder interface {
 	// samples). Such errors occur because a write is atomic within a shard but not across shards.
 	//
 	// Codes: idempotency_key_reused (Unprocessable: same key, other digest), idempotency_window_full (Exhausted),
-	// idempotency_key_expired (Conflict), series_limit, timestamp_expired and timestamp_in_future (Unprocessable),
+	// idempotency_key_expired (Conflict), series_limit, timestamp_expired, timestamp_archived and
+	// timestamp_in_future (Unprocessable),
 	// no_leader (Unavailable), write_timeout (Unavailable), clock_unset (Unavailable).
 	Record(ctx context.Context, req RecordRequest) (RecordReply, error)
 	// Delete deletes every selected sample that was acknowledged before the call. When it returns, the deletion is

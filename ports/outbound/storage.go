@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
@@ -154,6 +155,7 @@ type ShardWriter interface {
 	// every replica.
 	//   - series_limit (Unprocessable), with a RejectedSeriesError: new series would exceed Limits
 	//   - timestamp_expired (Unprocessable): a sample is before its metric's cut-off
+	//   - timestamp_archived (Unprocessable): a sample is of a closed day, see Bound
 	//   - series_removed (Conflict): Numbers has the number of a removed or ended series
 	//
 	// Any other error means that the shard's storage is broken. Corrupt is returned for a series number that was never
@@ -168,6 +170,9 @@ type ShardWriter interface {
 	// replace older ones, whether they are higher or lower. Within one epoch cut-offs only rise. Cut-offs of an older
 	// epoch are ignored.
 	Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error
+	// Bound raises the boundary of the archive; neither of its times ever falls. Later samples before Closed are
+	// rejected, see Append. Dropped is a further cut-off, whatever Retain sets. Both spare the cluster's own metrics.
+	Bound(ctx context.Context, id shard.ID, b archive.Boundary) error
 	// RemoveEmptySeries removes all series of a shard that have no samples, because these were deleted or have
 	// expired, and returns how many. It gives the same result on every replica. Calls must be serial with Append. It
 	// is durable after a later Cut and Flush. The numbers of removed series are never used again: a series that
@@ -240,6 +245,9 @@ type ShardReader interface {
 	// ListSeries returns the items in shards that l selects, ascending bytewise and without duplicates. If there are
 	// more than l.Limit, it returns the first l.Limit+1. Series without samples do not count.
 	ListSeries(ctx context.Context, shards []shard.ID, l metric.Listing) ([]string, error)
+	// Boundary returns, at once, the shard's boundary of the archive, which is at least the one that any finished read
+	// has seen. It returns false if the shard is not open here.
+	Boundary(id shard.ID) (archive.Boundary, bool)
 	// PinContent pins, at once, everything appended to the shard so far, and returns a function that computes its
 	// digest. Later appends, cuts and flushes do not change the result. PinContent must not run concurrently with
 	// Append of the same shard. The returned function may be called once, concurrently with anything. The digest

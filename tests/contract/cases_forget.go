@@ -107,6 +107,8 @@ func (s *script) step(o operation) {
 		s.removeEmpty(0, contentOf(s.log).empty())
 	case o.delete != nil:
 		s.delete(0, *o.delete, contentOf(s.log).knows(o.delete.Metric))
+	case o.bound != nil:
+		s.bound(0, *o.bound)
 	case o.retain != nil:
 		s.retain(0, *o.retain)
 	default:
@@ -121,6 +123,7 @@ func (s *script) checkAll() {
 	content := contentOf(s.log)
 	samples := content.samples
 	s.checkSeries(0, content)
+	s.checkBoundary(0, content.boundary)
 	s.checkContent(0, samples)
 	for _, metricName := range []string{"m", "n"} {
 		of := nameOf(s, metricName)

@@ -71,6 +71,7 @@ func Run(t *testing.T, f Factory) {
 		{"Deletions and restarts", testDeleteRestart},
 		{"Cut-offs", testRetain},
 		{"Cut-offs that fall", testRetainLonger},
+		{"Boundary of the archive", testBound},
 		{"Removed series", testRemoveEmpty},
 		{"Ended series", testEnded},
 		{"Ended series and limits", testEndedLimits},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -17,21 +18,23 @@ type operation struct {
 	drop    bool // samples before a cut-off are dropped
 	delete  *outbound.Deletion
 	retain  *metric.Cutoffs
+	bound   *archive.Boundary
 	end     *outbound.Ending
 	remove  bool // series without samples are removed
 }
 
 // content is the expected content after a log: a plain list in log order, which every operation scans.
 type content struct {
-	samples []sample
-	cutoffs []metric.Cutoffs  // all of the newest epoch
-	numbers map[string]uint32 // of the series, by key, as outbound.ShardWriter has them
-	ended   map[string]bool   // the keys of the ended ones among them
-	last    uint32            // the greatest number that was ever given
+	samples  []sample
+	cutoffs  []metric.Cutoffs // all of the newest epoch
+	boundary archive.Boundary
+	numbers  map[string]uint32 // of the series, by key, as outbound.ShardWriter has them
+	ended    map[string]bool   // the keys of the ended ones among them
+	last     uint32            // the greatest number that was ever given
 }
 
 func contentOf(log []operation) *content {
-	c := &content{numbers: map[string]uint32{}, ended: map[string]bool{}}
+	c := &content{numbers: map[string]uint32{}, ended: map[string]bool{}, boundary: archive.Unbounded()}
 	for _, o := range log {
 		c.apply(o)
 	}
@@ -50,6 +53,11 @@ func (c *content) apply(o operation) {
 	case o.delete != nil:
 		c.samples = slices.DeleteFunc(c.samples, func(s sample) bool {
 			return s.series.Name() == o.delete.Metric && o.delete.Range.Contains(metric.Timestamp(s.at))
+		})
+	case o.bound != nil:
+		c.boundary = c.boundary.Max(*o.bound)
+		c.samples = slices.DeleteFunc(c.samples, func(s sample) bool {
+			return s.at < int64(c.boundary.Dropped) && !s.series.IsClusterState()
 		})
 	case o.retain != nil:
 		if o.retain.Epoch < c.epoch() {
@@ -130,7 +138,12 @@ func (c *content) epoch() uint64 {
 
 // rejects reports whether storage must reject what o appends.
 func (c *content) rejects(o operation) bool {
-	return !o.drop && slices.ContainsFunc(o.samples, c.expired)
+	return !o.drop && slices.ContainsFunc(o.samples, c.expired) || slices.ContainsFunc(o.samples, c.closed)
+}
+
+// closed reports whether a sample is of a closed day.
+func (c *content) closed(s sample) bool {
+	return s.at < int64(c.boundary.Closed) && !s.series.IsClusterState()
 }
 
 // expired reports whether any cut-offs of the newest epoch forget s.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -94,8 +95,8 @@ func (s *subject) write(id shard.ID, o operation, rejected bool) {
 	c := columnsOf(o.samples)
 	c.Replace, c.DropExpired = o.replace, o.drop
 	err := s.store.Append(s.ctx, id, c)
-	if rejected && !errors.Is(err, errExpired) {
-		s.Fatalf("Append(%d) of samples behind a cut-off: %v, want timestamp_expired", id, err)
+	if rejected && !errors.Is(err, errExpired) && !errors.Is(err, archive.ErrClosed) {
+		s.Fatalf("Append(%d) of samples behind a cut-off: %v, want a rejection", id, err)
 	}
 	if !rejected && err != nil {
 		s.Fatalf("Append(%d): %v", id, err)

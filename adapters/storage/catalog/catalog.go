@@ -380,6 +380,15 @@ func (c *Catalog) PlannedCutoff(p *Plan, key uint32) int64 {
 	return c.newCutoff(name)
 }
 
+// PlannedName returns the metric of a key of a plan, see PlannedCutoff.
+func (c *Catalog) PlannedName(p *Plan, key uint32) metric.Metric {
+	id := p.ids[key]
+	if int(id) < c.Len() {
+		return c.content.name(c.metricOf(id))
+	}
+	return p.created[int(id)-c.Len()].Name()
+}
+
 // Index returns the index of a metric's series.
 func (c *Catalog) Index(id MetricID) *Index { return c.metric(id).index }
 

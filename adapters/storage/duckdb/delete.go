@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -83,4 +84,26 @@ func (s *Store) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs)
 	}
 	s.account(r)
 	return nil
+}
+
+// Bound implements outbound.ShardWriter. Dropped days leave the file like expired ones.
+func (s *Store) Bound(ctx context.Context, id shard.ID, b archive.Boundary) error {
+	r, err := s.replica(id)
+	if err != nil {
+		return err
+	}
+	if err := s.readForWrite(ctx, r, func() error { return r.table.Bound(ctx, b) }); err != nil {
+		return fmt.Errorf("set the boundary of shard %d: %w", id, err)
+	}
+	s.account(r)
+	return nil
+}
+
+// Boundary implements outbound.ShardReader.
+func (s *Store) Boundary(id shard.ID) (archive.Boundary, bool) {
+	table, err := s.table(id)
+	if err != nil {
+		return archive.Unbounded(), false
+	}
+	return table.Retention().Boundary(), true
 }

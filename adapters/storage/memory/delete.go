@@ -3,6 +3,7 @@ package memory
 import (
 	"context"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -29,6 +30,24 @@ func (s *Store) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs)
 		return err
 	}
 	return table.Retain(ctx, cutoffs)
+}
+
+// Bound implements outbound.ShardWriter.
+func (s *Store) Bound(ctx context.Context, id shard.ID, b archive.Boundary) error {
+	table, err := s.table(id)
+	if err != nil {
+		return err
+	}
+	return table.Bound(ctx, b)
+}
+
+// Boundary implements outbound.ShardReader.
+func (s *Store) Boundary(id shard.ID) (archive.Boundary, bool) {
+	table, err := s.table(id)
+	if err != nil {
+		return archive.Unbounded(), false
+	}
+	return table.Retention().Boundary(), true
 }
 
 // NeedsCompaction implements outbound.ShardKeeper. Flushes already compact, so only the indexes that queries found

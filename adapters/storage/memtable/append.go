@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -12,17 +13,21 @@ import (
 // errExpired is the error of outbound.ShardWriter for samples before a cut-off.
 var errExpired = fault.New(fault.Unprocessable, "timestamp_expired", "some samples are older than what the shard keeps")
 
-// withoutExpired returns an error if a sample lies before its metric's cut-off; with DropExpired it removes such
-// samples instead. plan is that of the columns, and not yet defined. Columns without a sample before the newest of all
-// cut-offs, which are most, need no further checks.
+// withoutExpired returns an error if a sample lies before its metric's cut-off or in a closed day; with DropExpired
+// it removes expired samples instead. plan is that of the columns, and not yet defined. Columns without a sample before
+// the newest of all cut-offs, which are most, need no further checks.
 func (t *Table) withoutExpired(plan *catalog.Plan, columns outbound.Columns) (outbound.Columns, error) {
 	var kept outbound.Columns // set once a sample is removed
-	last, cutoff := uint32(math.MaxUint32), int64(0)
+	last, cutoff, closed := uint32(math.MaxUint32), int64(0), int64(0)
 	for i, at := range columns.Timestamps {
 		expired := false
 		if at < t.cutoffNewest {
 			if key := columns.Series[i]; key != last {
 				last, cutoff = key, t.mu.catalog.PlannedCutoff(plan, key)
+				closed = int64(t.mu.retention.Boundary().Of(t.mu.catalog.PlannedName(plan, key)).Closed)
+			}
+			if at < closed {
+				return columns, archive.ErrClosed
 			}
 			expired = at < cutoff
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -274,7 +275,15 @@ func Erasures(generations []*Generation) (all []Erasure) {
 // lowered, a deletion keeps the samples before the old one hidden. Only an EndedIndex can fail; then nothing has
 // changed.
 func (t *Table) Retain(ctx context.Context, cutoffs metric.Cutoffs) error {
-	next := t.mu.retention.With(cutoffs) // without the lock, as in Append
+	return t.retain(ctx, t.mu.retention.With(cutoffs)) // without the lock, as in Append
+}
+
+// Bound raises the boundary of the archive as outbound.ShardWriter describes. It fails like Retain.
+func (t *Table) Bound(ctx context.Context, b archive.Boundary) error {
+	return t.retain(ctx, t.mu.retention.withBoundary(b))
+}
+
+func (t *Table) retain(ctx context.Context, next Retention) error {
 	if next.Equal(t.mu.retention) {
 		return nil
 	}
@@ -305,7 +314,7 @@ func (t *Table) RestoreRetention(r Retention) {
 
 // setRetentionLocked returns the result of catalog.SetCutoffs.
 func (t *Table) setRetentionLocked(r Retention) (lowered []int64) {
-	t.mu.retention, t.cutoffNewest = r, int64(r.Newest())
+	t.mu.retention, t.cutoffNewest = r, int64(max(r.Newest(), r.Boundary().Closed))
 	return t.mu.catalog.SetCutoffs(func(name metric.Metric) int64 { return int64(r.Of(name)) })
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -14,23 +15,26 @@ import (
 // It keeps the cut-offs of the newest epoch. An epoch has one policy, whose cut-offs only rise, and so one layer. Only
 // logs of release 301cb36 have cut-offs without an epoch. There every policy adds a layer, until a later one
 // has greater cut-offs everywhere, and a metric's cut-off is the greatest of all layers.
+//
+// The boundary of the archive is independent of epochs. Its time Dropped is a further cut-off.
 type Retention struct {
-	epoch  uint64
-	layers []metric.Cutoffs
+	epoch    uint64
+	layers   []metric.Cutoffs
+	boundary *archive.Boundary // nil: none
 }
 
 // retentionLayersMax bounds the layers. Further policies without an epoch are ignored until a layer is freed.
 const retentionLayersMax = 100
 
 // IsZero reports whether cut-offs were never set.
-func (r Retention) IsZero() bool { return r.epoch == 0 && len(r.layers) == 0 }
+func (r Retention) IsZero() bool { return r.epoch == 0 && len(r.layers) == 0 && r.boundary == nil }
 
 // Equal reports whether r and o have the same cut-offs.
 func (r Retention) Equal(o Retention) bool { return bytes.Equal(r.Encode(), o.Encode()) }
 
 // Of returns the cut-off of a metric. Samples before it have expired.
 func (r Retention) Of(name metric.Metric) metric.Timestamp {
-	at := metric.TimestampMin
+	at := r.Boundary().Of(name).Dropped
 	for _, l := range r.layers {
 		at = max(at, l.Of(name))
 	}
@@ -39,7 +43,7 @@ func (r Retention) Of(name metric.Metric) metric.Timestamp {
 
 // Newest returns the latest cut-off that any metric may have.
 func (r Retention) Newest() metric.Timestamp {
-	at := metric.TimestampMin
+	at := r.Boundary().Dropped
 	for _, l := range r.layers {
 		at = max(at, l.Newest())
 	}
@@ -53,7 +57,7 @@ func (r Retention) With(c metric.Cutoffs) Retention {
 		return r
 	}
 	if c.Epoch > r.epoch {
-		r = Retention{epoch: c.Epoch}
+		r.epoch, r.layers = c.Epoch, nil
 	}
 	c.Rules = slices.Clone(c.Rules)
 	layers := make([]metric.Cutoffs, 0, len(r.layers)+1)
@@ -79,7 +83,25 @@ func (r Retention) With(c metric.Cutoffs) Retention {
 	if len(layers) > retentionLayersMax {
 		return r
 	}
-	return Retention{epoch: r.epoch, layers: layers}
+	r.layers = layers
+	return r
+}
+
+// Boundary returns the boundary of the archive.
+func (r Retention) Boundary() archive.Boundary {
+	if r.boundary == nil {
+		return archive.Unbounded()
+	}
+	return *r.boundary
+}
+
+// withBoundary returns r with its boundary raised to b.
+func (r Retention) withBoundary(b archive.Boundary) Retention {
+	b = b.Max(r.Boundary())
+	if b != r.Boundary() {
+		r.boundary = &b
+	}
+	return r
 }
 
 // OfNewCluster returns r for a new cluster that is bootstrapped from the shard's content. Any policy of that cluster
@@ -102,16 +124,18 @@ func extremes(c metric.Cutoffs) (low, high metric.Timestamp) {
 	return low, high
 }
 
-// The versions of an encoded Retention. Without an epoch it is written in the first one.
+// The versions of an encoded Retention. It is written in the first one that can hold it.
 const (
-	retentionVersionFirst = 1
-	retentionVersionEpoch = 2
+	retentionVersionFirst    = 1
+	retentionVersionEpoch    = 2
+	retentionVersionBoundary = 3 // since format level 4
 )
 
 // Encode returns r for adapters to store; nil for the zero Retention:
 //
 //	version  1 byte
 //	epoch  8 bytes, from version 2 on
+//	closed, dropped  8 bytes each, from version 3 on
 //	number of layers  4 bytes, then each: default cut-off  8 bytes, number of rules  4 bytes, then each:
 //	  cut-off  8 bytes, 2 bytes of length, the pattern
 //
@@ -121,7 +145,12 @@ func (r Retention) Encode() []byte {
 		return nil
 	}
 	b := []byte{retentionVersionFirst}
-	if r.epoch > 0 {
+	switch {
+	case r.boundary != nil:
+		b = binary.BigEndian.AppendUint64([]byte{retentionVersionBoundary}, r.epoch)
+		b = binary.BigEndian.AppendUint64(b, uint64(r.boundary.Closed))
+		b = binary.BigEndian.AppendUint64(b, uint64(r.boundary.Dropped))
+	case r.epoch > 0:
 		b = binary.BigEndian.AppendUint64([]byte{retentionVersionEpoch}, r.epoch)
 	}
 	b = binary.BigEndian.AppendUint32(b, uint32(len(r.layers)))
@@ -151,6 +180,9 @@ func DecodeRetention(b []byte) (Retention, error) {
 	case retentionVersionFirst:
 	case retentionVersionEpoch:
 		r.epoch = d.number(8)
+	case retentionVersionBoundary:
+		r.epoch = d.number(8)
+		r.boundary = &archive.Boundary{Closed: metric.Timestamp(d.number(8)), Dropped: metric.Timestamp(d.number(8))}
 	default:
 		return Retention{}, errRetention
 	}
@@ -170,7 +202,7 @@ func DecodeRetention(b []byte) (Retention, error) {
 		}
 		r.layers = append(r.layers, l)
 	}
-	if d.short || len(d.rest) > 0 {
+	if d.short || len(d.rest) > 0 || !r.Boundary().IsValid() {
 		return Retention{}, errRetention
 	}
 	return r, nil

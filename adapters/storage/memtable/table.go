@@ -33,7 +33,7 @@ type Table struct {
 		samples   int
 		deletions int
 	}
-	cutoffNewest  int64 // only used by the appending goroutine: no metric has a later cut-off
+	cutoffNewest  int64 // only used by the appending goroutine: no later sample is expired or of a closed day
 	activeBytes   atomic.Int64
 	activeSamples atomic.Int64
 	sealedBytes   atomic.Int64

@@ -175,10 +175,12 @@ func (f *Filter) check(observations []metric.Observation, now outbound.Times) (r
 // reject returns the error for a write that is rejected whole, or the first response if it is a retry of one whose
 // samples have become too old since.
 func (f *Filter) reject(ctx context.Context, req inbound.RecordRequest, r rejection) (inbound.RecordReply, error) {
-	if r.isExpired() {
+	if r.isExpired() || r.isArchived() {
 		if reply, known, err := f.replayResponse(ctx, req); known {
 			return reply, err
 		}
+	}
+	if r.isExpired() {
 		f.countExpired(len(r.indexes))
 	}
 	return inbound.RecordReply{}, r.why

@@ -19,6 +19,7 @@ import (
 	notification "github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	routing "github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	rule "github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	archive "github.com/raftmetrics/raftmetrics/domain/archive"
 	cluster "github.com/raftmetrics/raftmetrics/domain/cluster"
 	metric "github.com/raftmetrics/raftmetrics/domain/metric"
 	ownership "github.com/raftmetrics/raftmetrics/domain/ownership"
@@ -5882,6 +5883,45 @@ func (m *MockShardReader) EXPECT() *MockShardReaderMockRecorder {
 	return m.recorder
 }
 
+// Boundary mocks base method.
+func (m *MockShardReader) Boundary(id shard.ID) (archive.Boundary, bool) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Boundary", id)
+	ret0, _ := ret[0].(archive.Boundary)
+	ret1, _ := ret[1].(bool)
+	return ret0, ret1
+}
+
+// Boundary indicates an expected call of Boundary.
+func (mr *MockShardReaderMockRecorder) Boundary(id any) *MockShardReaderBoundaryCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Boundary", reflect.TypeOf((*MockShardReader)(nil).Boundary), id)
+	return &MockShardReaderBoundaryCall{Call: call}
+}
+
+// MockShardReaderBoundaryCall wrap *gomock.Call
+type MockShardReaderBoundaryCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardReaderBoundaryCall) Return(arg0 archive.Boundary, arg1 bool) *MockShardReaderBoundaryCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardReaderBoundaryCall) Do(f func(shard.ID) (archive.Boundary, bool)) *MockShardReaderBoundaryCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardReaderBoundaryCall) DoAndReturn(f func(shard.ID) (archive.Boundary, bool)) *MockShardReaderBoundaryCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Latest mocks base method.
 func (m *MockShardReader) Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {
 	m.ctrl.T.Helper()
@@ -6251,6 +6291,44 @@ func (c *MockShardWriterAppendCall) Do(f func(context.Context, shard.ID, outboun
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockShardWriterAppendCall) DoAndReturn(f func(context.Context, shard.ID, outbound.Columns) error) *MockShardWriterAppendCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// Bound mocks base method.
+func (m *MockShardWriter) Bound(ctx context.Context, id shard.ID, b archive.Boundary) error {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Bound", ctx, id, b)
+	ret0, _ := ret[0].(error)
+	return ret0
+}
+
+// Bound indicates an expected call of Bound.
+func (mr *MockShardWriterMockRecorder) Bound(ctx, id, b any) *MockShardWriterBoundCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Bound", reflect.TypeOf((*MockShardWriter)(nil).Bound), ctx, id, b)
+	return &MockShardWriterBoundCall{Call: call}
+}
+
+// MockShardWriterBoundCall wrap *gomock.Call
+type MockShardWriterBoundCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardWriterBoundCall) Return(arg0 error) *MockShardWriterBoundCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardWriterBoundCall) Do(f func(context.Context, shard.ID, archive.Boundary) error) *MockShardWriterBoundCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardWriterBoundCall) DoAndReturn(f func(context.Context, shard.ID, archive.Boundary) error) *MockShardWriterBoundCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

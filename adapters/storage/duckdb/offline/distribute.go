@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -27,6 +28,7 @@ type Distributor struct {
 	target    *duckdb.Store
 	parts     []outbound.Columns // by shard of the target
 	ended     int                // series of the sources so far
+	boundary  archive.Boundary   // the highest of the sources so far
 }
 
 // NewDistributor creates the shards of placement in a new data directory, as options say. The samples come from shards
@@ -40,7 +42,7 @@ func NewDistributor(
 	}
 	d := &Distributor{
 		options: options, from: from, scratch: scratch, placement: placement, target: target,
-		parts: make([]outbound.Columns, placement.Count()),
+		parts: make([]outbound.Columns, placement.Count()), boundary: archive.Unbounded(),
 	}
 	for _, id := range placement.All() {
 		if _, err := target.Open(ctx, id); err != nil {
@@ -70,6 +72,8 @@ func (d *Distributor) Add(ctx context.Context, id shard.ID, data io.Reader) (err
 		return err
 	}
 	d.ended += source.CountSeries(id).Ended
+	boundary, _ := source.Boundary(id)
+	d.boundary = d.boundary.Max(boundary)
 	return source.ReadShard(ctx, id, func(c outbound.Columns) error { return d.distribute(ctx, c) })
 }
 
@@ -129,9 +133,12 @@ func (d *Distributor) flush(ctx context.Context, id shard.ID) error {
 	return err
 }
 
-// Finish makes the added samples durable.
+// Finish makes the added samples durable, with the sources' boundary of the archive.
 func (d *Distributor) Finish(ctx context.Context) error {
 	for _, id := range d.placement.All() {
+		if err := d.target.Bound(ctx, id, d.boundary); err != nil {
+			return err
+		}
 		if err := d.flush(ctx, id); err != nil {
 			return err
 		}

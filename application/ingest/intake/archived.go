@@ -1,0 +1,41 @@
+package intake
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+func (r rejection) isArchived() bool { return errors.Is(r.why, archive.ErrClosed) }
+
+// ClosedSource knows which days are closed for the archive.
+type ClosedSource interface {
+	// ClosedBefore returns, at once, the end of the closed days that this node knows of, or metric.TimestampMin.
+	ClosedBefore() metric.Timestamp
+}
+
+// Archived rejects samples of closed days, with Unprocessable (timestamp_archived). Shards check again by their own
+// boundary.
+func Archived(source ClosedSource) Check {
+	return func(outbound.Times) Rule {
+		closed := source.ClosedBefore()
+		if closed == metric.TimestampMin {
+			return Rule{}
+		}
+		return Rule{
+			PassFrom: closed, PassUntil: metric.TimestampMax + 1,
+			Rejects: func(at metric.Timestamp, series metric.Series) bool {
+				return at < closed && !series.Name().IsClusterState()
+			},
+			Why: func(r Rejected) error {
+				samples := r.show()
+				subject := fmt.Sprintf("%d of %d samples (sample %d of %s at %s) are", len(r.Indexes),
+					len(r.Observations), samples[0].Index, samples[0].Metric, samples[0].Timestamp)
+				return archive.ClosedError(subject, closed).WithDetail("samples", samples)
+			},
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package intake_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+)
+
+type closedBefore metric.Timestamp
+
+func (c closedBefore) ClosedBefore() metric.Timestamp { return metric.Timestamp(c) }
+
+func TestSamplesOfClosedDaysAreRejected(t *testing.T) {
+	t.Parallel()
+	next, n := inboundmock.NewMockRecorder(gomock.NewController(t)), &node{}
+	closed := archive.Day(10).Start()
+	recorder := n.filter(next, intake.Archived(closedBefore(closed)))
+	batch := []metric.Observation{
+		observation(t, "cpu", &closed), observation(t, metric.JournalName, new(closed-1)),
+		observation(t, "cpu", new(closed-1)),
+	}
+
+	_, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch})
+	if !errors.Is(err, archive.ErrClosed) || !strings.Contains(err.Error(), "before 1970-01-11") || n.expired != 0 {
+		t.Errorf("%v and %d expired, want the boundary and none", err, n.expired)
+	}
+
+	stored := inbound.RecordReply{Stored: 2}
+	others := inbound.RecordRequest{Observations: batch[:2], Rejections: &inbound.Rejections{}}
+	next.EXPECT().Record(gomock.Any(), others).Return(stored, nil)
+	var rejections inbound.Rejections
+	reply, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch, Rejections: &rejections})
+	if err != nil || reply != stored || !slices.Equal(rejections.Observations, []int{2}) {
+		t.Errorf("%v, %v, rejected %v, want only the late sample rejected", reply, err, rejections.Observations)
+	}
+
+	retry := inbound.RecordRequest{Observations: batch, Idempotency: &inbound.Idempotency{}}
+	next.EXPECT().Record(gomock.Any(), gomock.Any()).Return(stored, nil)
+	if reply, err := recorder.Record(t.Context(), retry); err != nil || reply != stored {
+		t.Errorf("a retry got %v, %v, want its first response", reply, err)
+	}
+}
