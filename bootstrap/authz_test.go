@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"maps"
+	"math"
 	"net/http"
 	"reflect"
 	"regexp"
@@ -109,6 +110,26 @@ var attempts = map[string][]attempt{
 	"GET /api/v1/alertmanagers":    {{"/api/v1/alertmanagers", "", rejected, false}},
 	"GET /api/v1/status/tsdb":      {{"/api/v1/status/tsdb", "", rejected, true}},
 
+	"GET /federate": {
+		{"/federate?match[]=shared", "", ok, true}, {"/federate?match[]=%7Bteam!=%22%22%7D", "", ok, true},
+	},
+	"POST /api/v1/read":              {{"/api/v1/read", promRead("shared"), ok, true}},
+	"GET /api/v1/status/config":      {{"/api/v1/status/config", "", rejected, false}},
+	"GET /api/v1/status/flags":       {{"/api/v1/status/flags", "", rejected, false}},
+	"GET /api/v1/status/runtimeinfo": {{"/api/v1/status/runtimeinfo", "", rejected, false}},
+	"POST /-/reload":                 {{"/-/reload", "", rejected, false}},
+	"PUT /-/reload":                  {{"/-/reload", "", rejected, false}},
+
+	"GET /prometheus/api/v1/status/buildinfo":     {{"/prometheus/api/v1/status/buildinfo", "", ok, false}},
+	"POST /prometheus/api/v1/status/buildinfo":    {{"/prometheus/api/v1/status/buildinfo", "", ok, false}},
+	"GET /prometheus/api/v1/rules":                {{"/prometheus/api/v1/rules", "", rejected, false}},
+	"GET /config/v1/rules":                        {{"/prometheus/config/v1/rules", "", rejected, false}},
+	"GET /config/v1/rules/{namespace}":            {{"/config/v1/rules/x", "", rejected, false}},
+	"POST /config/v1/rules/{namespace}":           {{"/config/v1/rules/x", "name: x", rejected, false}},
+	"DELETE /config/v1/rules/{namespace}":         {{"/config/v1/rules/x", "", rejected, false}},
+	"GET /config/v1/rules/{namespace}/{group}":    {{"/config/v1/rules/x/x", "", rejected, false}},
+	"DELETE /config/v1/rules/{namespace}/{group}": {{"/config/v1/rules/x/x", "", rejected, false}},
+
 	"POST /metrics": {
 		{"/metrics", `{"metric_name":"shared","value":1,"tags":{"team":"alpha"}}`, created, false},
 		{
@@ -170,7 +191,9 @@ var attempts = map[string][]attempt{
 }
 
 // withoutToken are the public operations, which reveal nothing about stored data.
-var withoutToken = []string{"GET /livez", "GET /readyz", "GET /ping", "GET /openapi.yaml"}
+var withoutToken = []string{
+	"GET /livez", "GET /readyz", "GET /-/healthy", "GET /-/ready", "GET /ping", "GET /openapi.yaml",
+}
 
 const otlpStolen = `{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":"stolen","gauge":{"dataPoints":[{"asInt":"7","timeUnixNano":"1764239400000000000"}]}}]}]}]}`
 
@@ -190,6 +213,22 @@ func promWrite(name, team string, value float64) string {
 		Metadata: []prompb.MetricMetadata{
 			{MetricFamilyName: name, Type: prompb.MetricMetadata_GAUGE, Help: "of " + team},
 		},
+	}
+	body, err := message.Marshal()
+	if err != nil {
+		panic(err)
+	}
+	return string(snappy.Encode(nil, body))
+}
+
+// promRead returns a remote read request for all samples of a metric. It accepts chunks, whose labels are not
+// compressed.
+func promRead(name string) string {
+	message := prompb.ReadRequest{
+		Queries: []*prompb.Query{
+			{EndTimestampMs: math.MaxInt64, Matchers: []*prompb.LabelMatcher{{Name: "__name__", Value: name}}},
+		},
+		AcceptedResponseTypes: []prompb.ReadRequest_ResponseType{prompb.ReadRequest_STREAMED_XOR_CHUNKS},
 	}
 	body, err := message.Marshal()
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/prometheus"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -103,6 +104,8 @@ type Config struct {
 	Metrics http.Handler
 	// Health reports the node's health, including during startup; required.
 	Health inbound.HealthReporter
+	// Process describes and reloads the node for Prometheus clients; required.
+	Process prometheus.Process
 	// NodeLink serves NodeLinkPath. It authenticates nodes itself, so it needs no client token, and the request limits
 	// do not apply. If it is nil, the path does not exist.
 	NodeLink http.Handler
@@ -142,6 +145,9 @@ func (c *Config) validate() error {
 	}
 	if c.Health == nil {
 		return errors.New("http api: no health reporter given")
+	}
+	if c.Process == nil {
+		return errors.New("http api: no process given")
 	}
 	if c.Observer == nil {
 		c.Observer = noObserver{}

@@ -7,28 +7,36 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/routes"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// getLive is the liveness probe. It always succeeds.
-func (s *Server) getLive(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	x.SendText(r, http.StatusOK, "live")
-	return nil
+// healthyText and readyText are the responses to the probes of Prometheus, in its form.
+const healthyText, readyText = "RaftMetrics is Healthy.", "RaftMetrics is Ready."
+
+// liveness returns a liveness probe, which always succeeds with text.
+func liveness(text string) routes.Endpoint {
+	return func(x *response.Exchange, r *http.Request, _ map[string]string) error {
+		x.SendText(r, http.StatusOK, text)
+		return nil
+	}
 }
 
-// getReady reports whether to send requests to this node. A degraded node stays ready as long as it serves some shards,
-// unless other nodes serve more.
-func (s *Server) getReady(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	h := s.config.Health.Health(r.Context())
-	switch {
-	case s.stopping.Load():
-		x.SendText(r, http.StatusServiceUnavailable, string(inbound.Stopping))
-	case h.Ready:
-		x.SendText(r, http.StatusOK, "ready")
-	default:
-		x.SendText(r, http.StatusServiceUnavailable, string(h.Status))
+// readiness returns a probe that succeeds with text if requests should be sent to this node. A degraded node stays
+// ready as long as it serves some shards, unless other nodes serve more.
+func (s *Server) readiness(text string) routes.Endpoint {
+	return func(x *response.Exchange, r *http.Request, _ map[string]string) error {
+		h := s.config.Health.Health(r.Context())
+		switch {
+		case s.stopping.Load():
+			x.SendText(r, http.StatusServiceUnavailable, string(inbound.Stopping))
+		case h.Ready:
+			x.SendText(r, http.StatusOK, text)
+		default:
+			x.SendText(r, http.StatusServiceUnavailable, string(h.Status))
+		}
+		return nil
 	}
-	return nil
 }
 
 // getHealth serves the node's health. The status is 200 unless the node rejects requests, so that problems which only

@@ -120,8 +120,9 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Write([]byte("raftmetrics_samples_recorded_total 17\n"))
 		}),
-		Health: rg.health,
-		Logger: zerolog.New(rg.log),
+		Health:  rg.health,
+		Process: &fakeProcess{},
+		Logger:  zerolog.New(rg.log),
 	}
 	config.Tokens.AddAdmin("admin", token)
 	if change != nil {

@@ -455,8 +455,133 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses: *promResponses
     post: *promTSDB
-  /api/v1/rules:
+  /api/v1/status/config:
     get:
+      tags: [Prometheus]
+      summary: The parts of prometheus.yml that are in use, without secrets
+      security: *agents
+      responses: *promResponses
+  /api/v1/status/flags:
+    get:
+      tags: [Prometheus]
+      summary: The node's options, as flags of Prometheus
+      security: *agents
+      responses: *promResponses
+  /api/v1/status/runtimeinfo:
+    get:
+      tags: [Prometheus]
+      summary: Properties of the node's process
+      security: *agents
+      responses: *promResponses
+  /federate:
+    get:
+      tags: [Prometheus]
+      summary: The newest sample of each selected series, for another Prometheus to scrape
+      security: *agents
+      parameters:
+        - {name: "match[]", in: query, schema: {type: array, items: {type: string}}, example: [cpu_usage]}
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/freshness"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: An exposition format, selected by Accept. Only protobuf has native histograms.
+          content: {text/plain: {schema: {type: string}}, application/vnd.google.protobuf: {schema: {type: string, format: binary}}}
+        default: *promError
+  /api/v1/read:
+    post:
+      tags: [Prometheus]
+      summary: Raw samples for another Prometheus (remote_read)
+      security: *agents
+      parameters:
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/freshness"
+        - $ref: "#/components/parameters/timeout"
+      requestBody:
+        required: true
+        description: A prometheus.ReadRequest in the block format of snappy
+        content: {application/x-protobuf: {schema: {type: string, format: binary}}}
+      responses:
+        "200":
+          description: Samples or streamed chunks, whichever accepted_response_types names first
+          content: {application/x-protobuf: {schema: {type: string, format: binary}}, application/x-streamed-protobuf: {schema: {type: string, format: binary}}}
+        default: *promError
+  /-/reload:
+    post: &promReload
+      tags: [Prometheus]
+      summary: Reload this node's configuration, as SIGHUP does
+      security: *agents
+      responses:
+        "200": {description: All of it is in use}
+        default: *promError
+    put: *promReload
+  /config/v1/rules:
+    get:
+      tags: [Rules]
+      summary: List the rule groups of all namespaces (Mimir's ruler API)
+      description: A namespace is a rule file of /rules. All paths below /config/v1 and /api/v1 are also served below /prometheus.
+      security: *agents
+      responses: &namespaces
+        "200":
+          description: Lists of groups, by namespace
+          content: {application/yaml: {schema: {type: object, additionalProperties: {type: array, items: {type: object}}}}}
+        default: &rulerError
+          description: An error in the format of Prometheus, with the message also where Grafana expects it
+          content: {application/json: {schema: {type: object, required: [status, error, code, message]}}}
+  /config/v1/rules/{namespace}:
+    parameters:
+      - &namespace {name: namespace, in: path, required: true, schema: {type: string}, example: web}
+    get:
+      tags: [Rules]
+      summary: List the rule groups of a namespace
+      security: *agents
+      responses: *namespaces
+    post:
+      tags: [Rules]
+      summary: Add or replace a rule group
+      security: *agents
+      requestBody:
+        required: true
+        content:
+          application/yaml: {schema: {type: object}}
+          application/json: {schema: {type: object}, example: {name: web, rules: [{record: "load:max", expr: max(load)}]}}
+      responses: &accepted
+        "202":
+          description: Stored; all nodes apply it within a second
+          content: {application/json: {schema: {type: object, required: [status]}}}
+        default: *rulerError
+    delete:
+      tags: [Rules]
+      summary: Remove a namespace
+      security: *agents
+      responses: *accepted
+  /config/v1/rules/{namespace}/{group}:
+    parameters:
+      - *namespace
+      - {name: group, in: path, required: true, schema: {type: string}, example: web}
+    get:
+      tags: [Rules]
+      summary: Get a rule group
+      security: *agents
+      responses:
+        "200":
+          description: The group
+          content: {application/yaml: {schema: {type: object, required: [name, rules]}}}
+        default: *rulerError
+    delete:
+      tags: [Rules]
+      summary: Remove a rule group
+      security: *agents
+      responses: *accepted
+  /prometheus/api/v1/status/buildinfo:
+    get: &mimirBuild
+      tags: [Rules]
+      summary: The version, with the feature by which Grafana detects the ruler API
+      security: *agents
+      responses: *promResponses
+    post: *mimirBuild
+  /api/v1/rules:
+    get: &promRules
       tags: [Prometheus]
       summary: Rule groups and the results of their last evaluation
       security: *agents
@@ -470,6 +595,11 @@ paths:
         - {name: group_limit, in: query, schema: {type: integer, minimum: 1}}
         - {name: group_next_token, in: query, description: "`groupNextToken` of the previous response", schema: {type: string}}
       responses: *promResponses
+  /prometheus/api/v1/rules:
+    get:
+      <<: *promRules
+      tags: [Rules]
+      summary: The groups of the ruler API and their state, with the namespace as file
   /api/v1/alerts:
     get:
       tags: [Prometheus]
@@ -1098,7 +1228,7 @@ paths:
           content: {application/octet-stream: {schema: {type: string, format: binary}}}
         default: {$ref: "#/components/responses/Error"}
   /readyz:
-    get:
+    get: &ready
       tags: [Health]
       summary: Readiness probe for load balancers
       security: []
@@ -1107,13 +1237,17 @@ paths:
         "503": {$ref: "#/components/responses/Text"}
         default: {$ref: "#/components/responses/Error"}
   /livez:
-    get:
+    get: &live
       tags: [Health]
       summary: Liveness probe
       security: []
       responses:
         "200": {$ref: "#/components/responses/Text"}
         default: {$ref: "#/components/responses/Error"}
+  /-/ready:
+    get: {<<: *ready, summary: Readiness probe at the path of Prometheus}
+  /-/healthy:
+    get: {<<: *live, summary: Liveness probe at the path of Prometheus}
   /openapi.yaml:
     get:
       tags: [Health]

@@ -3,12 +3,14 @@ package httpapi
 import (
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/gorilla/mux"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/prometheus"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/routes"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -27,8 +29,10 @@ func (s *Server) route() {
 		"/ui/{file}": {Methods: routes.Get(access.Anyone, s.getConsole), Open: true, Quiet: true},
 
 		"/openapi.yaml": {Methods: routes.Get(access.Anyone, s.getOpenAPI), Open: true, Quiet: true},
-		"/livez":        {Methods: routes.Get(access.Anyone, s.getLive), Open: true, Quiet: true},
-		"/readyz":       {Methods: routes.Get(access.Anyone, s.getReady), Open: true, Quiet: true},
+		"/livez":        {Methods: routes.Get(access.Anyone, liveness("live")), Open: true, Quiet: true},
+		"/readyz":       {Methods: routes.Get(access.Anyone, s.readiness("ready")), Open: true, Quiet: true},
+		"/-/healthy":    {Methods: routes.Get(access.Anyone, liveness(healthyText)), Open: true, Quiet: true},
+		"/-/ready":      {Methods: routes.Get(access.Anyone, s.readiness(readyText)), Open: true, Quiet: true},
 		"/health":       {Methods: routes.Get(access.Read, s.getHealth), Influx: true, Quiet: true, Probe: true},
 		"/metrics": {Methods: routes.Get(access.ReadAll, s.getMetrics).
 			Post(access.Write, s.needsPorts(s.postMetrics)), Quiet: true},
@@ -94,6 +98,10 @@ func (s *Server) match(r *http.Request) (pattern string, found routes.Route, var
 	path := r.URL.EscapedPath()
 	if found, exact := s.routes[path]; exact {
 		return path, found, nil
+	}
+	if rest, found := prometheus.WithoutPrefix(path); found {
+		plain, _ := url.PathUnescape(rest) // EscapedPath returns only valid escapes
+		return s.match(&http.Request{URL: &url.URL{Path: plain, RawPath: rest}})
 	}
 	var m mux.RouteMatch
 	if !s.router.Match(r, &m) || m.Route == nil {

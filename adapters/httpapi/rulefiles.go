@@ -5,14 +5,11 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/rulegroups"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
-
-// ruleFileBytesMax bounds the body of a rule file.
-const ruleFileBytesMax = 8 << 20
 
 // The JSON forms of the rule files that are managed through the API.
 type (
@@ -76,12 +73,11 @@ func (s *Server) putRuleFile(x *response.Exchange, r *http.Request, vars map[str
 	if err != nil {
 		return err
 	}
-	body, done := s.bodies.SmallBody(x, r, ruleFileBytesMax)
+	body, done := s.bodies.SmallBody(x, r, rulegroups.FileBytesMax)
 	defer done()
 	var text bytes.Buffer
 	if _, err := text.ReadFrom(body); errors.Is(err, admission.ErrBodyTooLarge) {
-		return fault.Newf(fault.TooLarge, "body_too_large", "the rule file exceeds %d bytes; split it",
-			ruleFileBytesMax).WithDetail("limit", ruleFileBytesMax)
+		return rulegroups.ErrTooLarge
 	} else if err != nil {
 		return admission.ReadFault(err)
 	}

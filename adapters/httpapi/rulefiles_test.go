@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/rulegroups"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -87,7 +88,7 @@ func TestGoldenRuleFiles(t *testing.T) {
 	f("DELETE", "/rules/a%2Fb", "")
 	f("PUT", "/rules/", "groups: []")
 	golden(t, "rulefiles.txt", tr.String())
-	if w := rg.do(request("PUT", "/rules/a", "groups:"+strings.Repeat(" ", ruleFileBytesMax))); w.Code != 413 {
+	if w := rg.do(request("PUT", "/rules/a", "groups:"+strings.Repeat(" ", rulegroups.FileBytesMax))); w.Code != 413 {
 		t.Errorf("a long body: %d %s", w.Code, w.Body)
 	}
 }

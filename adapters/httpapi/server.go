@@ -104,6 +104,7 @@ func New(config Config) (*Server, error) {
 	}
 	s.prometheus, err = prometheus.New(prometheus.Config{
 		Bodies: s.bodies, Series: config.Series, Recorded: observer.SamplesRecorded, PromQL: config.PromQL,
+		Process: config.Process,
 	})
 	if err != nil {
 		return nil, err

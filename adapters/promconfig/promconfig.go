@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/prometheus/prometheus/config"
 	_ "github.com/prometheus/prometheus/discovery/dns"  // for dns_sd_configs
@@ -38,6 +39,8 @@ type Setup struct {
 	Err error
 	// Digest is equal for files with equal names and contents, wherever they are. It is empty without a file.
 	Digest string
+	// Loaded is when the files were read.
+	Loaded time.Time
 
 	included map[string][]*config.ScrapeConfig // the jobs of scrape_config_files, by path
 }
@@ -51,6 +54,12 @@ type File struct {
 
 // ignoredSections are the sections of a Prometheus configuration that have no effect.
 var ignoredSections = []string{"runtime", "storage", "tracing", "remote_write", "remote_read", "otlp"}
+
+// ignoredReasons explains the ignored sections for which samples are missing somewhere.
+var ignoredReasons = map[string]string{
+	"remote_write": ": sending samples is not supported, but others can fetch them from /federate and /api/v1/read",
+	"remote_read":  ": reading from other servers is not supported, so queries see only the samples stored here",
+}
 
 // parse parses the configuration file at path and the files that it references. A job, an included file or an alerting
 // section that has become invalid keeps its version from previous.
@@ -67,7 +76,7 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	alerting, _ := take(root, "alerting")
 	for _, section := range ignoredSections {
 		if n, line := take(root, section); n != nil {
-			r.skipf("line %d: %s has no effect here", line, section)
+			r.skipf("line %d: %s has no effect here%s", line, section, ignoredReasons[section])
 		}
 	}
 	c := &config.Config{}

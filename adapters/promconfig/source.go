@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/prometheus/prometheus/config"
 	"go.yaml.in/yaml/v3"
@@ -42,7 +43,7 @@ func NewSource(path string, logger *slog.Logger) *Source {
 		s.path = whole
 	}
 	empty := config.DefaultConfig
-	s.mu.file, s.mu.changed = &Setup{Config: &empty}, make(chan struct{})
+	s.mu.file, s.mu.changed = &Setup{Config: &empty, Loaded: time.Now()}, make(chan struct{})
 	s.mu.current = s.mu.file
 	return s
 }
@@ -144,6 +145,7 @@ func (s *Source) Use(content []byte, paths []string, contents [][]byte) error {
 	if err != nil {
 		return err
 	}
+	next.Loaded = time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.file = next

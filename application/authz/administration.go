@@ -192,6 +192,16 @@ func (a *Administration) RemoveFile(ctx context.Context, name string) error {
 	return guardErr(ctx, func() error { return a.next.Rules.RemoveFile(ctx, name) })
 }
 
+// SetGroup implements inbound.Rules.
+func (a *Administration) SetGroup(ctx context.Context, file string, text []byte) (string, error) {
+	return guard(ctx, func(ctx context.Context) (string, error) { return a.next.Rules.SetGroup(ctx, file, text) })
+}
+
+// RemoveGroup implements inbound.Rules.
+func (a *Administration) RemoveGroup(ctx context.Context, file, group string) error {
+	return guardErr(ctx, func() error { return a.next.Rules.RemoveGroup(ctx, file, group) })
+}
+
 // Targets implements inbound.Targets.
 func (a *Administration) Targets(ctx context.Context) (inbound.TargetOverview, error) {
 	return guard(ctx, a.next.Targets.Targets)

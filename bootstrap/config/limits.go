@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
+	"github.com/raftmetrics/raftmetrics/adapters/format/remoteread"
 	"github.com/raftmetrics/raftmetrics/adapters/format/remotewrite"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
@@ -78,6 +79,11 @@ var queryLimits = []limit{
 	{"samples in a response of /samples", rawdata.SamplesMax, rawdata.ErrTooMany},
 	{"metrics that a PromQL selector matches", metric.ListingMax, promql.ErrTooManyMetrics},
 	{"selectors of a query for exemplars", rawdata.SelectorsMax, rawdata.ErrTooManySelectors},
+	{"a remote read request, as sent and decompressed", ByteSize(remoteread.RequestBytesMax), remoteread.ErrTooLarge},
+	{"queries of such a request", remoteread.QueriesMax, remoteread.ErrTooManyQueries},
+	{"its response unless it is streamed, uncompressed", ByteSize(
+		remoteread.SamplesBytesMax,
+	), remoteread.ErrTooManySamples},
 	{"operators, functions and brackets of a PromQL query", promql.OperatorsMax, promql.ErrTooManyOperators},
 	{"a statement in SQL", ByteSize(statement.TextBytesMax), errArgument},
 	{"tables of a statement", statement.TablesMax, errArgument},

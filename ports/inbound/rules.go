@@ -17,7 +17,7 @@ type RuleOverview struct {
 // RuleFile is a rule file that was set over the API.
 type RuleFile struct {
 	Name   string
-	Text   []byte       // as it was set; nobody may change it
+	Text   []byte       // as it is stored; nobody may change it
 	Groups []rule.Group // in their order
 }
 
@@ -59,10 +59,16 @@ type Rules interface {
 	File(ctx context.Context, name string) (RuleFile, error)
 	// SetFile adds a file or replaces it, and returns whether it is new. All nodes evaluate its groups from the next
 	// second on. It returns Invalid (invalid_rules), with the line, for a text that is no rule file, and the errors of
-	// outbound.Documents.Put.
+	// outbound.Documents.Put. Of a text that wraps its groups, as a PrometheusRule does, it stores only those.
 	SetFile(ctx context.Context, name string, text []byte) (f RuleFile, added bool, err error)
 	// RemoveFile removes a file, or returns NotFound (document_unknown).
 	RemoveFile(ctx context.Context, name string) error
+	// SetGroup adds the group in text to a file, which it may create, or replaces the group with its name, and returns
+	// that name. Concurrent changes of other groups are kept. Its errors are those of SetFile.
+	SetGroup(ctx context.Context, file string, text []byte) (group string, err error)
+	// RemoveGroup removes a group in the same way, and a file with its last group. It returns rule.ErrNoGroup if there
+	// is none.
+	RemoveGroup(ctx context.Context, file, group string) error
 
 	// Backfill stores what recording rules would have recorded, at the times at which they would have been evaluated,
 	// but never for times whose samples have partly expired. It replaces what has the same series and time. At ctx's

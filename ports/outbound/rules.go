@@ -48,13 +48,21 @@ type BackfillEngine interface {
 	) error
 }
 
-// RuleParser parses rule files. file becomes the File of their groups, and errors name it.
+// RuleParser parses and edits rule files. file becomes the File of their groups, and errors name it.
 type RuleParser interface {
 	// Parse returns the groups of a file. It accepts whatever an earlier release has stored.
 	Parse(file string, content []byte) ([]rule.Group, error)
 	// Check returns an error if a new file has something that could never be evaluated, or that some node could not
 	// load. It fails early on files for which Parse would take long.
 	Check(file string, content []byte) error
+	// Unwrap converts a PrometheusRule or a rule file of Mimir to a rule file that every release can load. It returns
+	// other content unchanged.
+	Unwrap(file string, content []byte) ([]byte, error)
+	// WithGroup returns content, which may be nil, with a group added or in place of the one with its name. It checks
+	// the new group as Check does.
+	WithGroup(file string, content, group []byte) (edited []byte, name string, err error)
+	// WithoutGroup returns content without the named group, nil if no group is left, or rule.ErrNoGroup.
+	WithoutGroup(content []byte, group string) ([]byte, error)
 }
 
 // RuleObserver receives the events of rule evaluation. No method may block.

@@ -21,6 +21,9 @@ func ServerDecoders() Decoders {
 			parser := rulefile.Parser{
 				Enabled: promconfig.Features{ExperimentalFunctions: true}, Cluster: cluster.ExperimentalRules.Level(),
 			}
+			if text, err = parser.Unwrap(file, text); err != nil {
+				return 0, 0, err
+			}
 			if err := parser.Check(file, text); err != nil {
 				return 0, 0, err
 			}

@@ -49,7 +49,8 @@ func (c *factory) rules() *cobra.Command {
 		Use: "set NAME FILE", Short: "upload a rule file, or standard input (-), to the cluster",
 		ValidArgsFunction: names,
 		Long: "All nodes apply it within a second. It replaces a file with the same name. " +
-			"An invalid file changes nothing.",
+			"An invalid file changes nothing. FILE is a Prometheus rule file, a PrometheusRule of Kubernetes, " +
+			"or a rule file of Mimir.",
 	}, func(ctx context.Context, s *session) error { return c.setRules(ctx, s, history) })
 	set.Flags().StringVar(&history, "history", "", "also backfill its recording rules for this `duration`, such as 30d")
 	c.addYesFlag(set)

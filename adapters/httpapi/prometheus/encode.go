@@ -315,6 +315,8 @@ func statusOf(e *fault.Error) int {
 	switch e.Code() {
 	case response.CodeMethodNotAllowed:
 		return http.StatusMethodNotAllowed
+	case codeReloadFailed:
+		return http.StatusInternalServerError
 	case response.CodeRequestTimeout: // Prometheus would drop the samples after a 4xx status
 		return http.StatusServiceUnavailable
 	}

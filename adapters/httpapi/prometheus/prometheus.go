@@ -1,8 +1,10 @@
-// Package prometheus serves Prometheus clients: the HTTP API, remote write and, as Prometheus does, OTLP ingestion.
+// Package prometheus serves Prometheus clients: the HTTP API, federation, remote write and read and, as Prometheus
+// does, OTLP ingestion. It also serves Mimir's ruler API.
 package prometheus
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -26,6 +28,7 @@ type Config struct {
 	// Recorded is called with the number of samples that a write stored.
 	Recorded func(samples int)
 	PromQL   promql.Options
+	Process  Process
 }
 
 // Ports are the use cases behind the API.
@@ -69,7 +72,7 @@ func (a *API) SetPorts(ports Ports) {
 
 // Routes returns the route table. ready wraps endpoints that need the ports.
 func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
-	return routes.Table{
+	table := routes.Table{
 		"/api/v1/write":               {Methods: routes.Post(access.Write, ready(a.postWrite)), Dialect: dialect},
 		"/api/v1/otlp/v1/metrics":     {Methods: routes.Post(access.Write, ready(a.postOTLP)), Dialect: otlpDialect},
 		"/v1/metrics":                 {Methods: routes.Post(access.Write, ready(a.postOTLP)), Dialect: otlpDialect},
@@ -89,5 +92,15 @@ func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 		"/api/v1/status/tsdb": {
 			Methods: routes.Get(access.ReadAll, ready(a.tsdb)).Post(access.ReadAll, ready(a.tsdb)), Dialect: dialect,
 		},
+		"/api/v1/status/flags":       {Methods: routes.Get(access.ReadAll, ready(a.flags)), Dialect: dialect},
+		"/api/v1/status/runtimeinfo": {Methods: routes.Get(access.ReadAll, ready(a.runtimeInfo)), Dialect: dialect},
+		"/api/v1/status/config":      {Methods: routes.Get(access.ReadAll, ready(a.configuration)), Dialect: dialect},
+		"/api/v1/read":               {Methods: routes.Post(access.Read, ready(a.remoteRead)), Dialect: dialect},
+		"/federate":                  {Methods: routes.Get(access.Read, ready(a.federate)), Dialect: dialect},
+		"/-/reload": {
+			Methods: routes.Post(access.Admin, a.reload).Put(access.Admin, a.reload), Dialect: dialect,
+		},
 	}
+	maps.Copy(table, a.rulerRoutes(ready))
+	return table
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
@@ -169,14 +170,22 @@ func (a *API) exec(x *response.Exchange, r *http.Request, p params.Params, q pro
 	return x.StreamJSON(ctx, r, estimateBytes(result), func(t *response.Encoder) { writeResult(t, result, limit) })
 }
 
-// names parses the parameters that select labels or series.
-func (a *API) names(p params.Params) (n promql.Names, err error) {
+// selectors parses the parameter match[].
+func (a *API) selectors(p params.Params) (selectors [][]*labels.Matcher, _ error) {
 	for _, text := range p.All("match[]") {
 		matchers, err := a.promql.Selector(text)
 		if err != nil {
-			return n, err
+			return nil, err
 		}
-		n.Selectors = append(n.Selectors, matchers)
+		selectors = append(selectors, matchers)
+	}
+	return selectors, nil
+}
+
+// names parses the parameters that select labels or series.
+func (a *API) names(p params.Params) (n promql.Names, err error) {
+	if n.Selectors, err = a.selectors(p); err != nil {
+		return n, err
 	}
 	if n.Limit, err = parseLimit(p, "limit"); err != nil {
 		return n, err

@@ -121,6 +121,11 @@ func (q *ruleFilter) apply(groups []rule.GroupStatus) (chosen []rule.GroupStatus
 
 // rules serves the rules and their state.
 func (a *API) rules(x *response.Exchange, r *http.Request, _ map[string]string) error {
+	return a.sendRules(x, r, func(all []rule.GroupStatus) []rule.GroupStatus { return all })
+}
+
+// sendRules sends the groups that view returns and the request selects.
+func (a *API) sendRules(x *response.Exchange, r *http.Request, view func([]rule.GroupStatus) []rule.GroupStatus) error {
 	p, err := a.formParams(x, r)
 	if err != nil {
 		return err
@@ -133,7 +138,7 @@ func (a *API) rules(x *response.Exchange, r *http.Request, _ map[string]string) 
 	if err != nil {
 		return err
 	}
-	groups, next, err := filter.apply(all.Groups)
+	groups, next, err := filter.apply(view(all.Groups))
 	if err != nil {
 		return err
 	}
@@ -174,6 +179,11 @@ func (a *API) alertmanagers(x *response.Exchange, r *http.Request, _ map[string]
 	}
 	return sendWithWarnings(x, r, all.Missing, "evaluates",
 		map[string]any{"activeAlertmanagers": active, "droppedAlertmanagers": []server{}})
+}
+
+// sendData sends a successful response.
+func sendData(x *response.Exchange, r *http.Request, data any) error {
+	return sendWithWarnings(x, r, nil, "", data)
 }
 
 // sendWithWarnings sends data gathered from all nodes, with a warning for each node that did not respond. verb names

@@ -14,13 +14,16 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// buildInfo serves the version. It lists no "features", because Grafana would then mistake the node for another
-// product.
+// buildInfo serves the version. It lists no "features", because Grafana would then take the node for a Mimir.
 func (a *API) buildInfo(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	b := append([]byte(success),
-		`{"version":"`+version+`","revision":"raftmetrics","branch":"","buildUser":"","buildDate":"","goVersion":`...)
-	x.SendJSON(r, http.StatusOK, append(response.AppendText(b, runtime.Version()), "}}"...))
-	return nil
+	return sendData(x, r, buildInfoData())
+}
+
+func buildInfoData() map[string]any {
+	return map[string]any{
+		"version": version, "revision": "raftmetrics", "branch": "", "buildUser": "", "buildDate": "",
+		"goVersion": runtime.Version(),
+	}
 }
 
 // version is the Prometheus version whose API is implemented. Clients use it to detect features.
@@ -88,7 +91,7 @@ func (a *API) tsdb(x *response.Exchange, r *http.Request, _ map[string]string) (
 		}
 		data["headStats"] = map[string]int{"numSeries": series}
 	}
-	return x.SendValue(r, http.StatusOK, map[string]any{"status": "success", "data": data})
+	return sendData(x, r, data)
 }
 
 // isReserved reports whether a ranked metric is one that PromQL does not list.

@@ -158,9 +158,9 @@ func AppendText(b []byte, text string) []byte {
 	return append(b, '"')
 }
 
-// SendText sends one word as plain text.
-func (x *Exchange) SendText(r *http.Request, status int, word string) {
-	x.Send(r, status, contentTypeText, []byte(word+"\n"))
+// SendText sends one line of plain text.
+func (x *Exchange) SendText(r *http.Request, status int, line string) {
+	x.Send(r, status, contentTypeText, []byte(line+"\n"))
 }
 
 var _ http.ResponseWriter = (*Exchange)(nil)

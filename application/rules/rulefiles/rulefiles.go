@@ -17,11 +17,12 @@ const kind = "rule file"
 type Service struct {
 	documents outbound.Documents
 	parser    outbound.RuleParser
+	editing   chan struct{} // holds a value during an edit of a group
 }
 
 // New returns a service that stores rule files in documents.
 func New(documents outbound.Documents, parser outbound.RuleParser) *Service {
-	return &Service{documents, parser}
+	return &Service{documents: documents, parser: parser, editing: make(chan struct{}, 1)}
 }
 
 // Files returns all files, sorted by name.
@@ -67,12 +68,15 @@ var errNoGroups = fault.New(fault.Invalid, "invalid_rules",
 func (s *Service) SetFile(
 	ctx context.Context, name string, content []byte,
 ) (f inbound.RuleFile, added bool, err error) {
+	if content, err = s.parser.Unwrap(rule.FileOfAPI(name), content); err != nil {
+		return f, false, invalidRules(err)
+	}
 	if err := s.parser.Check(rule.FileOfAPI(name), content); err != nil {
-		return f, false, fault.Wrap(err, fault.Invalid, "invalid_rules", err.Error())
+		return f, false, invalidRules(err)
 	}
 	groups, err := s.parser.Parse(rule.FileOfAPI(name), content)
 	if err != nil {
-		return f, false, fault.Wrap(err, fault.Invalid, "invalid_rules", err.Error())
+		return f, false, invalidRules(err)
 	}
 	if len(groups) == 0 {
 		return f, false, errNoGroups

@@ -1,6 +1,7 @@
 package rulefiles_test
 
 import (
+	"bytes"
 	"errors"
 	"strings"
 	"testing"
@@ -45,6 +46,10 @@ func newRig(t *testing.T) rig {
 		return []rule.Group{{File: file, Name: string(content)}}, nil
 	}
 	parser.EXPECT().Parse(gomock.Any(), gomock.Any()).DoAndReturn(parse).AnyTimes()
+	parser.EXPECT().Unwrap(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(_ string, content []byte) ([]byte, error) {
+			return bytes.TrimPrefix(content, []byte("wrapped ")), nil
+		})
 	return rig{rulefiles.New(documents, parser), ctrl, documents.EXPECT(), parser.EXPECT()}
 }
 
@@ -61,7 +66,7 @@ func TestSetFileStoresTheContent(t *testing.T) {
 		}
 		want := outbound.Document{Kind: kind, Name: "a", Revision: outbound.AnyRevision, Content: []byte("g")}
 		r.documents.Put(gomock.Any(), want)
-		f, added, err := r.SetFile(t.Context(), "a", []byte("g"))
+		f, added, err := r.SetFile(t.Context(), "a", []byte("wrapped g"))
 		if err != nil || added != isNew || len(f.Groups) != 1 || f.Groups[0].File != "api/a" {
 			t.Errorf("SetFile = %+v, %v, %v, want the group and added = %v", f, added, err, isNew)
 		}

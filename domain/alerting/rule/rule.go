@@ -4,6 +4,7 @@ package rule
 import (
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -16,6 +17,9 @@ type Group struct {
 	Limit       int           // the most series or alerts that a rule may produce; 0: no limit
 	Rules       []Rule
 }
+
+// ErrNoGroup is returned for a group that a file does not have. Grafana recognizes it by its message.
+var ErrNoGroup = fault.New(fault.NotFound, "group_unknown", "group does not exist")
 
 // apiFolder prefixes the names of the files that are set through the API.
 const apiFolder = "api/"

@@ -1738,6 +1738,44 @@ func (c *MockRulesRemoveFileCall) DoAndReturn(f func(context.Context, string) er
 	return c
 }
 
+// RemoveGroup mocks base method.
+func (m *MockRules) RemoveGroup(ctx context.Context, file, group string) error {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "RemoveGroup", ctx, file, group)
+	ret0, _ := ret[0].(error)
+	return ret0
+}
+
+// RemoveGroup indicates an expected call of RemoveGroup.
+func (mr *MockRulesMockRecorder) RemoveGroup(ctx, file, group any) *MockRulesRemoveGroupCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "RemoveGroup", reflect.TypeOf((*MockRules)(nil).RemoveGroup), ctx, file, group)
+	return &MockRulesRemoveGroupCall{Call: call}
+}
+
+// MockRulesRemoveGroupCall wrap *gomock.Call
+type MockRulesRemoveGroupCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockRulesRemoveGroupCall) Return(arg0 error) *MockRulesRemoveGroupCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockRulesRemoveGroupCall) Do(f func(context.Context, string, string) error) *MockRulesRemoveGroupCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockRulesRemoveGroupCall) DoAndReturn(f func(context.Context, string, string) error) *MockRulesRemoveGroupCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // SetFile mocks base method.
 func (m *MockRules) SetFile(ctx context.Context, name string, text []byte) (inbound.RuleFile, bool, error) {
 	m.ctrl.T.Helper()
@@ -1774,6 +1812,45 @@ func (c *MockRulesSetFileCall) Do(f func(context.Context, string, []byte) (inbou
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockRulesSetFileCall) DoAndReturn(f func(context.Context, string, []byte) (inbound.RuleFile, bool, error)) *MockRulesSetFileCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// SetGroup mocks base method.
+func (m *MockRules) SetGroup(ctx context.Context, file string, text []byte) (string, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "SetGroup", ctx, file, text)
+	ret0, _ := ret[0].(string)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// SetGroup indicates an expected call of SetGroup.
+func (mr *MockRulesMockRecorder) SetGroup(ctx, file, text any) *MockRulesSetGroupCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "SetGroup", reflect.TypeOf((*MockRules)(nil).SetGroup), ctx, file, text)
+	return &MockRulesSetGroupCall{Call: call}
+}
+
+// MockRulesSetGroupCall wrap *gomock.Call
+type MockRulesSetGroupCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockRulesSetGroupCall) Return(group string, err error) *MockRulesSetGroupCall {
+	c.Call = c.Call.Return(group, err)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockRulesSetGroupCall) Do(f func(context.Context, string, []byte) (string, error)) *MockRulesSetGroupCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockRulesSetGroupCall) DoAndReturn(f func(context.Context, string, []byte) (string, error)) *MockRulesSetGroupCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

@@ -5059,6 +5059,124 @@ func (c *MockRuleParserParseCall) DoAndReturn(f func(string, []byte) ([]rule.Gro
 	return c
 }
 
+// Unwrap mocks base method.
+func (m *MockRuleParser) Unwrap(file string, content []byte) ([]byte, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Unwrap", file, content)
+	ret0, _ := ret[0].([]byte)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// Unwrap indicates an expected call of Unwrap.
+func (mr *MockRuleParserMockRecorder) Unwrap(file, content any) *MockRuleParserUnwrapCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Unwrap", reflect.TypeOf((*MockRuleParser)(nil).Unwrap), file, content)
+	return &MockRuleParserUnwrapCall{Call: call}
+}
+
+// MockRuleParserUnwrapCall wrap *gomock.Call
+type MockRuleParserUnwrapCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockRuleParserUnwrapCall) Return(arg0 []byte, arg1 error) *MockRuleParserUnwrapCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockRuleParserUnwrapCall) Do(f func(string, []byte) ([]byte, error)) *MockRuleParserUnwrapCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockRuleParserUnwrapCall) DoAndReturn(f func(string, []byte) ([]byte, error)) *MockRuleParserUnwrapCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// WithGroup mocks base method.
+func (m *MockRuleParser) WithGroup(file string, content, group []byte) ([]byte, string, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "WithGroup", file, content, group)
+	ret0, _ := ret[0].([]byte)
+	ret1, _ := ret[1].(string)
+	ret2, _ := ret[2].(error)
+	return ret0, ret1, ret2
+}
+
+// WithGroup indicates an expected call of WithGroup.
+func (mr *MockRuleParserMockRecorder) WithGroup(file, content, group any) *MockRuleParserWithGroupCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "WithGroup", reflect.TypeOf((*MockRuleParser)(nil).WithGroup), file, content, group)
+	return &MockRuleParserWithGroupCall{Call: call}
+}
+
+// MockRuleParserWithGroupCall wrap *gomock.Call
+type MockRuleParserWithGroupCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockRuleParserWithGroupCall) Return(edited []byte, name string, err error) *MockRuleParserWithGroupCall {
+	c.Call = c.Call.Return(edited, name, err)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockRuleParserWithGroupCall) Do(f func(string, []byte, []byte) ([]byte, string, error)) *MockRuleParserWithGroupCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockRuleParserWithGroupCall) DoAndReturn(f func(string, []byte, []byte) ([]byte, string, error)) *MockRuleParserWithGroupCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// WithoutGroup mocks base method.
+func (m *MockRuleParser) WithoutGroup(content []byte, group string) ([]byte, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "WithoutGroup", content, group)
+	ret0, _ := ret[0].([]byte)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// WithoutGroup indicates an expected call of WithoutGroup.
+func (mr *MockRuleParserMockRecorder) WithoutGroup(content, group any) *MockRuleParserWithoutGroupCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "WithoutGroup", reflect.TypeOf((*MockRuleParser)(nil).WithoutGroup), content, group)
+	return &MockRuleParserWithoutGroupCall{Call: call}
+}
+
+// MockRuleParserWithoutGroupCall wrap *gomock.Call
+type MockRuleParserWithoutGroupCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockRuleParserWithoutGroupCall) Return(arg0 []byte, arg1 error) *MockRuleParserWithoutGroupCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockRuleParserWithoutGroupCall) Do(f func([]byte, string) ([]byte, error)) *MockRuleParserWithoutGroupCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockRuleParserWithoutGroupCall) DoAndReturn(f func([]byte, string) ([]byte, error)) *MockRuleParserWithoutGroupCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // MockScraper is a mock of Scraper interface.
 type MockScraper struct {
 	ctrl     *gomock.Controller

@@ -1,0 +1,71 @@
+package promconfig
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/config"
+	"go.yaml.in/yaml/v2"
+
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// Redacted returns the configuration in use as YAML. Besides the fields that Prometheus hides, it hides the values of
+// HTTP headers, and the secrets that targets hide in URLs, parameters and labels.
+func (s *Setup) Redacted() (string, error) {
+	c := *s.Config
+	c.Runtime, c.StorageConfig = config.RuntimeConfig{}, config.StorageConfig{} // their defaults have no effect here
+	var tree yaml.MapSlice
+	text, err := yaml.Marshal(&c)
+	if err == nil {
+		err = yaml.Unmarshal(text, &tree)
+	}
+	if err == nil {
+		text, err = yaml.Marshal(redact(tree, "", ""))
+	}
+	if err != nil {
+		return "", fmt.Errorf("encode the configuration: %w", err)
+	}
+	return string(text), nil
+}
+
+// redact hides the secrets in the value of a field, which is in the field parent.
+func redact(value any, parent, field string) any {
+	switch v := value.(type) {
+	case yaml.MapSlice:
+		targetLabel := ""
+		for _, item := range v {
+			if item.Key == "target_label" {
+				targetLabel = fmt.Sprint(item.Value)
+			}
+		}
+		for i, item := range v {
+			name := fmt.Sprint(item.Key)
+			if name == "replacement" && targetLabel != "" { // it becomes the value of that label
+				name = targetLabel
+			}
+			v[i].Value = redact(item.Value, field, name)
+		}
+	case []any:
+		for i := range v {
+			v[i] = redact(v[i], parent, field)
+		}
+	case string:
+		return redactString(v, parent, field)
+	}
+	return value
+}
+
+func redactString(text, parent, field string) string {
+	label := field
+	switch {
+	case strings.HasSuffix(parent, "params"):
+		label = model.ParamLabelPrefix + field
+	case field == "values", field == "access_key": // of http_headers, and of sigv4
+		return "<secret>"
+	case field == "targets", field == "server":
+		label = model.AddressLabel
+	}
+	return target.RedactLabels(map[string]string{label: text})[label]
+}

@@ -1,0 +1,91 @@
+package rulefile_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+)
+
+// outline returns the groups of a file with their query offsets and first expressions, or the error.
+func outline(content []byte, err error) string {
+	if err != nil {
+		return err.Error()
+	}
+	groups, err := rulefile.Parser{}.Parse("f", content)
+	if err != nil {
+		return err.Error()
+	}
+	var parts []string
+	for _, g := range groups {
+		parts = append(parts, fmt.Sprintf("%s %v %s", g.Name, g.QueryOffset, g.Rules[0].Expression))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func TestUnwrap(t *testing.T) {
+	f := func(text, want string) {
+		t.Helper()
+		if got := outline(rulefile.Parser{}.Unwrap("f", []byte(text))); !strings.Contains(got, want) {
+			t.Errorf("%s\ngot %q, want %q", text, got, want)
+		}
+	}
+	object := func(group string) string {
+		return "{apiVersion: monitoring.coreos.com/v1, kind: PrometheusRule, metadata: {name: a, labels: {b: c}}, " +
+			"spec: {groups: [{name: " + group + ", rules: [{alert: A, expr: 1}]}]}}\n"
+	}
+	f(object("a, partial_response_strategy: warn"), "a 0s 1")
+	f("---\n# only a comment\n---\n"+object("a")+"---\n"+object("b")+"---\n", "a 0s 1, b 0s 1")
+	f("kind: List\nitems:\n- "+object("a")+"- "+object("b"), "a 0s 1, b 0s 1")
+	f("namespace: n\ngroups: [{name: a, evaluation_delay: 1m, source_tenants: [], rules: [{alert: A, expr: up}]}]",
+		"a 1m0s up")
+	f(object("a")+"---\n"+object("a"), `f: groupname: "a" is repeated`)
+	f(object("a")+"---\nkind: Service\n", `the kind "Service"`)
+	f(object("a")+"---\nspec: {groups: [{name: b}]}\n", "has no kind")
+	f("kind: PrometheusRule\ngroups: [{name: b}]\n", "groups in spec")
+	f("\n"+object("a, intervall: 1m"), "line 2: field intervall not found")
+	f(object("a, source_tenants: [b]"), "source_tenants is not supported")
+	f(object("a, align_evaluation_time_on_interval: true"), "align_evaluation_time_on_interval is not supported")
+	f(object("a, evaluation_delay: 1m, query_offset: 2m"), "differs from query_offset")
+	f("namespace: n\ngroups: [{name: a, rules: [{alert: A, expr: up +}]}]", `f: group "a", rule 1, "A": could not parse`)
+
+	const plain = "# kept\ngroups: []\n"
+	if got, err := (rulefile.Parser{}).Unwrap("f", []byte(plain)); err != nil || string(got) != plain {
+		t.Errorf("a plain file became %q, %v", got, err)
+	}
+}
+
+func TestEditGroups(t *testing.T) {
+	var p rulefile.Parser
+	// Group b has an alias into group a, and a name that only earlier releases accepted.
+	file := []byte("groups:\n- {name: a, rules: [{alert: A, expr: &e up}]}\n" +
+		"- {name: \"b\\0\", rules: [{alert: B, expr: *e}]}\n")
+	f := func(content []byte, group, want string) {
+		t.Helper()
+		edited, _, err := p.WithGroup("f", content, []byte(group))
+		if got := outline(edited, err); !strings.Contains(got, want) {
+			t.Errorf("%s\ngot %q, want %q", group, got, want)
+		}
+	}
+	f(nil, "{name: a, rules: [{record: r, expr: down, for: 0s}]}", "a 0s down")
+	f(file, "{name: a, rules: [{record: r, expr: down}]}", "a 0s down, b\x00 0s up")
+	f(file, `{"name": "c", "rules": [{"record": "r", "expr": "1"}]}`, "a 0s up, b\x00 0s up, c 0s 1")
+	f(file, "", "expected one rule group")
+	f(file, "name: a\n---\nname: b", "expected one rule group")
+	f(file, "groups: []", "line 1: field groups not found")
+	f(file, "rules: []", "f: Groupname must not be empty")
+	f(file, "{name: a, rules: [{record: r}]}", "field 'expr' must be set")
+
+	if got := outline(p.WithoutGroup(file, "a")); got != "b\x00 0s up" {
+		t.Errorf("without a: %q", got)
+	}
+	if rest, err := p.WithoutGroup([]byte("groups: [{name: a}]"), "a"); rest != nil || err != nil {
+		t.Errorf("without the last group: %q, %v", rest, err)
+	}
+	if _, err := p.WithoutGroup(nil, "a"); !errors.Is(err, rule.ErrNoGroup) {
+		t.Errorf("without a file: %v", err)
+	}
+}
