@@ -191,6 +191,20 @@ func (h *endedHistory) anyRange() aggregate.TimeRange {
 	return rangeOf(h, min(a, b), max(a, b))
 }
 
+func (h *endedHistory) anyDeletion() *outbound.Deletion {
+	d := &outbound.Deletion{Metric: h.anySeries().Name(), Range: h.anyRange()}
+	if other := h.anySeries().Name(); other != d.Metric {
+		d.Others = []metric.Metric{other}
+	}
+	if tags := h.anySeries().Tags().All(); h.random.IntN(4) > 0 {
+		d.Matchers = matchersOf(h, tags...)
+	}
+	if !d.Matchers.IsZero() && h.random.IntN(4) == 0 {
+		d.Range = aggregate.AllTime()
+	}
+	return d
+}
+
 func (h *endedHistory) anyOperation() operation {
 	switch n := h.random.IntN(20); {
 	case n < 9:
@@ -200,10 +214,10 @@ func (h *endedHistory) anyOperation() operation {
 			o.samples = append(o.samples, sample{h.anySeries(), h.anyTime(), value})
 		}
 		return o
-	case n < 15:
+	case n < 14:
 		return operation{end: &outbound.Ending{Before: metric.Timestamp(2 * h.anyTime()), Limit: 3 + h.random.IntN(12)}}
 	case n < 17:
-		return operation{delete: &outbound.Deletion{Metric: h.anySeries().Name(), Range: h.anyRange()}}
+		return operation{delete: h.anyDeletion()}
 	case n < 19:
 		cutoffs := metric.Cutoffs{Epoch: uint64(len(h.log))}
 		if h.random.IntN(2) == 0 {

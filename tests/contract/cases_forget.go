@@ -106,7 +106,7 @@ func (s *script) step(o operation) {
 	case o.remove:
 		s.removeEmpty(0, contentOf(s.log).empty())
 	case o.delete != nil:
-		s.delete(0, *o.delete, contentOf(s.log).knows(o.delete.Metric))
+		s.delete(0, *o.delete, contentOf(s.log).knows(o.delete.Metrics()))
 	case o.bound != nil:
 		s.bound(0, *o.bound)
 	case o.retain != nil:

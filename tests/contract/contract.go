@@ -68,6 +68,8 @@ func Run(t *testing.T, f Factory) {
 		{"Large flushes", testLarge},
 		{"Replacing samples", testReplace},
 		{"Deletions", testDelete},
+		{"Deletions by label", testDeleteByLabel},
+		{"Deletions by label and rankings", testDeleteRankings},
 		{"Deletions and restarts", testDeleteRestart},
 		{"Cut-offs", testRetain},
 		{"Cut-offs that fall", testRetainLonger},

@@ -172,15 +172,21 @@ func (d *differential) appendBatch(r *rapid.T, replace bool, draw func() sample)
 	}
 }
 
-// deleteSome deletes a range of a metric, or all of it, in every shard.
+// deleteSome deletes a range of some series of one or two metrics, or all of them, in every shard.
 func (d *differential) deleteSome(r *rapid.T) {
 	deletion := outbound.Deletion{Metric: nameOf(r, anyMetric.Draw(r, "metric")), Range: aggregate.AllTime()}
 	if rapid.Bool().Draw(r, "ranged") {
 		deletion.Range = anyRange(r)
 	}
+	if rapid.Bool().Draw(r, "by label") {
+		deletion.Matchers = anyMatchers(r)
+	}
+	if other := nameOf(r, anyMetric.Draw(r, "other")); other != deletion.Metric && rapid.Bool().Draw(r, "both") {
+		deletion.Others = []metric.Metric{other}
+	}
 	for id := range d.shards {
 		m := &d.shards[id]
-		d.subject.delete(shard.ID(id), deletion, m.content().knows(deletion.Metric))
+		d.subject.delete(shard.ID(id), deletion, m.content().knows(deletion.Metrics()))
 		m.note(operation{delete: &deletion})
 	}
 }

@@ -52,7 +52,8 @@ func (c *content) apply(o operation) {
 		maps.DeleteFunc(c.numbers, func(key string, _ uint32) bool { return !c.has(key) })
 	case o.delete != nil:
 		c.samples = slices.DeleteFunc(c.samples, func(s sample) bool {
-			return s.series.Name() == o.delete.Metric && o.delete.Range.Contains(metric.Timestamp(s.at))
+			return slices.Contains(o.delete.Metrics(), s.series.Name()) && o.delete.Matchers.Match(s.series.Tags()) &&
+				o.delete.Range.Contains(metric.Timestamp(s.at))
 		})
 	case o.bound != nil:
 		c.boundary = c.boundary.Max(*o.bound)
@@ -162,9 +163,9 @@ func (c *content) add(s sample, replace bool) {
 	c.samples = append(c.samples, s)
 }
 
-// knows reports whether the metric has a series with samples.
-func (c *content) knows(name metric.Metric) bool {
-	return slices.ContainsFunc(c.samples, func(s sample) bool { return s.series.Name() == name })
+// knows reports whether one of the metrics has a series with samples.
+func (c *content) knows(names []metric.Metric) bool {
+	return slices.ContainsFunc(c.samples, func(s sample) bool { return slices.Contains(names, s.series.Name()) })
 }
 
 // digestOf returns the digest that storage must have for samples.

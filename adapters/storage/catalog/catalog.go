@@ -67,8 +67,9 @@ type Catalog struct {
 	byMetric       StableList[metricEntry]
 	largest        largest
 	ended          endedSet
-	live           int // number of series with samples
-	removedSinceGC int // series removed since unused tags were last collected
+	live           int  // number of series with samples
+	removedSinceGC int  // series removed since unused tags were last collected
+	gcWanted       bool // see CollectTagsNext
 	bytes          int64
 	cutoffOf       func(metric.Metric) int64 // nil: none
 }

@@ -174,6 +174,14 @@ func (c *Catalog) DeleteEvicted(id MetricID, from, to int64, count int) {
 	}
 }
 
+// DeleteSomeEvicted is DeleteEvicted for a deletion of only some series, which does not narrow the bounds.
+func (c *Catalog) DeleteSomeEvicted(id MetricID, count int) {
+	e := &c.metric(id).evicted
+	e.Count -= count
+	c.ended.evicted -= count
+	e.Version++
+}
+
 // Load adds evicted series to the catalog again, still ended. It sorts rows. After an error the catalog must not be
 // used.
 func (c *Catalog) Load(rows []Row) error {

@@ -95,7 +95,7 @@ func (c *Catalog) without(keep func(SeriesID, *newest) bool) *Removal {
 	r.newest = c.newest.without(func(id uint32, _ *newest) bool { return r.series.Has(id) }, func(*newest) {})
 	r.ids = c.ids.without(left, r.series.Has)
 	c.removeMetrics(r)
-	if c.removedSinceGC+len(r.gone) > left/tagGCDivisor {
+	if c.gcWanted || c.removedSinceGC+len(r.gone) > left/tagGCDivisor {
 		r.tags = c.collectTags(r)
 	}
 	return r
@@ -104,6 +104,10 @@ func (c *Catalog) without(keep func(SeriesID, *newest) bool) *Removal {
 // Unused tags and sets are collected once the series removed since the last collection exceed 1/tagGCDivisor of those
 // that remain.
 const tagGCDivisor = 8
+
+// CollectTagsNext makes the removals of series collect unused tags until no series is empty, however few they remove.
+// RankTags then no longer counts the values of series that were deleted.
+func (c *Catalog) CollectTagsNext() { c.gcWanted = true }
 
 // removeMetrics plans the lists of metrics.
 func (c *Catalog) removeMetrics(r *Removal) {
@@ -226,6 +230,7 @@ func (c *Catalog) Replace(r *Removal) {
 	if t := r.tags; t != nil {
 		c.content.tags, c.content.sets, c.tags, c.sets = t.tags, t.sets, t.tagNumbers, t.setNumbers
 		c.tagKeys, c.arena, c.removedSinceGC = t.keys, t.stringArena, 0
+		c.gcWanted = c.gcWanted && c.live < c.content.stored
 	}
 	c.refreshList()
 }

@@ -3,7 +3,9 @@ package duckdb
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -48,29 +50,39 @@ func (s *Store) planRemoval(ctx context.Context, r *replica, d outbound.Deletion
 	return plan, err
 }
 
-// lookUpRemaining passes the newest remaining rows of the unsettled series to plan.
+// lookUpRemaining passes the newest remaining rows of the unsettled series to plan. Series that are searched at the
+// same times share a statement, whatever their metrics.
 func (s *Store) lookUpRemaining(ctx context.Context, r *replica, plan *memtable.Removal) error {
-	unsettled := plan.Unsettled()
-	if len(unsettled) == 0 {
-		return nil
+	type search struct {
+		shardfile.Visible
+		metrics []catalog.MetricID
 	}
-	ids := make([]int64, len(unsettled))
-	for i, id := range unsettled {
-		ids[i] = int64(id)
+	var searches []search
+	for _, l := range plan.Unsettled() {
+		for _, v := range shardfile.VisibleIn(shardfile.Span{From: l.From, To: l.To}, l.Series, l.Tombstones) {
+			at := slices.IndexFunc(searches, func(o search) bool { return slices.Equal(o.Spans, v.Spans) })
+			if at < 0 {
+				at, searches = len(searches), append(searches, search{Visible: shardfile.Visible{Spans: v.Spans}})
+			}
+			one := &searches[at]
+			one.Series, one.metrics = append(one.Series, v.Series...), append(one.metrics, l.Metric)
+		}
 	}
-	from, to := plan.Span()
-	spans := []shardfile.Span{{From: from, To: to}}
-	left := s.source(r, spans[0], plan.Durable())
-	left.Where, left.Args = "metric_id = $1 AND series_id IN (SELECT unnest($2::BIGINT[]))",
-		[]any{int64(plan.Metric()), ids}
-	for _, t := range plan.Tombstones() {
-		spans = shardfile.Without(spans, shardfile.Span{From: t.From, To: t.To})
+	for _, one := range searches {
+		if len(one.Spans) == 0 {
+			continue
+		}
+		slices.Sort(one.Series)
+		all := one.Spans[0].With(one.Spans[len(one.Spans)-1])
+		found, err := s.source(r, all, plan.Durable()).Of(one.metrics, one.Series).Newest(ctx, one.Spans)
+		if err != nil {
+			return err
+		}
+		for id, newest := range found {
+			plan.Observe(id, newest.Point)
+		}
 	}
-	found, err := left.Newest(ctx, spans)
-	for id, newest := range found {
-		plan.Observe(id, newest.Point)
-	}
-	return err
+	return nil
 }
 
 // Retain implements outbound.ShardWriter. Compaction removes the rows from the file once whole windows have expired.

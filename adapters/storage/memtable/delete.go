@@ -1,7 +1,6 @@
 package memtable
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -9,39 +8,49 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Tombstone hides samples of a metric: those from From to To, both included, in generations up to Generation.
 type Tombstone struct {
-	Metric     catalog.MetricID
+	Series     []catalog.SeriesID // ascending; nil: all series of the metric
 	From, To   int64
 	Generation uint64
 }
 
-// deletion ends a generation. It is either a Tombstone or a record that cut-offs were lowered. In the latter case,
-// existing samples before the old cut-offs stay hidden, while later writes with such timestamps count.
+// appliesTo reports whether the tombstone hides samples of a series of its metric.
+func (t *Tombstone) appliesTo(id catalog.SeriesID) bool {
+	_, listed := slices.BinarySearch(t.Series, id)
+	return listed || t.Series == nil
+}
+
+// deletion ends a generation. It either has the Tombstone of each of some metrics, or records that cut-offs were
+// lowered. In the latter case, existing samples before the old cut-offs stay hidden, while later writes with such
+// timestamps count.
 type deletion struct {
-	Tombstone
-	before []int64 // for lowered cut-offs: the old ones by metric, else TimestampMin; only Generation is also set
+	generation uint64
+	from, to   int64
+	// series has Tombstone.Series by metric. They are nil for every metric or for none.
+	series map[catalog.MetricID][]catalog.SeriesID
+	before []int64 // for lowered cut-offs: the old ones by metric, else TimestampMin
 }
 
 // of returns the tombstone of a metric, if the deletion affects it.
 func (d *deletion) of(id catalog.MetricID) (Tombstone, bool) {
 	if d.before == nil {
-		return d.Tombstone, d.Metric == id
+		series, affected := d.series[id]
+		return Tombstone{Series: series, From: d.from, To: d.to, Generation: d.generation}, affected
 	}
 	if int(id) >= len(d.before) || d.before[id] == int64(metric.TimestampMin) {
 		return Tombstone{}, false
 	}
-	return Tombstone{Metric: id, From: int64(metric.TimestampMin), To: d.before[id] - 1, Generation: d.Generation}, true
+	return Tombstone{From: int64(metric.TimestampMin), To: d.before[id] - 1, Generation: d.generation}, true
 }
 
 // tombstoneBytes is the size of a deletion in Usage.Active. It reflects the cost for flushes and queries, not memory,
 // so that a shard with very many deletions wants a cut.
 const tombstoneBytes = 256 << 10
 
-// isDeleted reports whether any of dead covers at. The caller has selected them by metric and generation.
+// isDeleted reports whether any of dead covers at. The caller has selected them by series and generation.
 func isDeleted(dead []Tombstone, at int64) bool {
 	for i := range dead {
 		if at >= dead[i].From && at <= dead[i].To {
@@ -49,6 +58,23 @@ func isDeleted(dead []Tombstone, at int64) bool {
 		}
 	}
 	return false
+}
+
+// appendApplying appends to own those of a metric's tombstones that apply to one of its series.
+func appendApplying(own, tombstones []Tombstone, id catalog.SeriesID) []Tombstone {
+	for i := range tombstones {
+		if tombstones[i].appliesTo(id) {
+			own = append(own, tombstones[i])
+		}
+	}
+	return own
+}
+
+// hides reports whether any of a metric's tombstones covers a time of one of its series.
+func hides(tombstones []Tombstone, id catalog.SeriesID, at int64) bool {
+	return slices.ContainsFunc(tombstones, func(t Tombstone) bool {
+		return at >= t.From && at <= t.To && t.appliesTo(id)
+	})
 }
 
 // tombstonesFrom returns the tombstones that apply to generation last. They must be sorted by generation.
@@ -69,154 +95,9 @@ func tombstonesOf(deletions []deletion, id catalog.MetricID) (own []Tombstone) {
 	return own
 }
 
-// Removal is a planned deletion. Series that lose their newest sample need the next older one. PlanRemoval finds those
-// in memory. For the Unsettled series the adapter reads its file and calls Observe. Table.Remove then applies
-// everything at once. Between PlanRemoval and Remove the log must not change the table otherwise; flushes may continue.
-type Removal struct {
-	name       metric.Metric
-	metric     catalog.MetricID
-	existed    bool
-	from, to   int64
-	since      int64 // the metric's cut-off
-	durable    uint64
-	tombstones []Tombstone
-	affected   []affectedSeries // ascending by series
-	emptied    int              // evicted series that lose all samples
-}
-
-// affectedSeries is a series that loses its newest sample.
-type affectedSeries struct {
-	series  catalog.SeriesID
-	left    Point // the newest remaining sample
-	hasLeft bool  // a sample remains
-}
-
-// PlanRemoval prepares d without changing what the table holds. Only an EndedIndex can fail.
-func (t *Table) PlanRemoval(ctx context.Context, d outbound.Deletion) (*Removal, error) {
-	emptied, err := t.loadDeleted(ctx, d)
-	if err != nil {
-		return nil, err
-	}
-	r := t.planRemoval(d)
-	r.emptied = emptied
-	return r, nil
-}
-
-// planRemoval plans d for the series of the catalog.
-func (t *Table) planRemoval(d outbound.Deletion) *Removal {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	id, series, known := t.mu.catalog.Metric(d.Metric)
-	r := &Removal{name: d.Metric, metric: id, from: int64(d.Range.From()), to: int64(d.Range.To())}
-	if !known || t.mu.catalog.Live(id) == 0 {
-		return r
-	}
-	r.existed, r.durable, r.since = true, t.mu.durable, t.mu.catalog.Cutoff(id)
-	r.tombstones = tombstonesOf(t.mu.deletions, id)
-	for _, s := range series {
-		at, _, ok := t.mu.catalog.Newest(s)
-		if !ok || at < r.from || at > r.to {
-			continue
-		}
-		l := affectedSeries{series: s}
-		if r.from > r.since {
-			l.left, l.hasLeft = t.newestBeforeLocked(s, r)
-		}
-		r.affected = append(r.affected, l)
-	}
-	return r
-}
-
-// newestBeforeLocked returns a series' newest sample in memory before the range of a removal.
-func (t *Table) newestBeforeLocked(s catalog.SeriesID, r *Removal) (best Point, ok bool) {
-	look := func(g *Generation) {
-		c := g.column(s)
-		if c == nil || c.oldest >= r.from {
-			return
-		}
-		dead := tombstonesFrom(r.tombstones, g.last)
-		for piece := range c.pieces() {
-			for _, p := range piece {
-				if p.At < r.from && p.At >= r.since && (!ok || p.At >= best.At) && !isDeleted(dead, p.At) {
-					best, ok = p, true
-				}
-			}
-		}
-	}
-	for _, g := range t.mu.sealed {
-		look(g)
-	}
-	look(t.mu.active)
-	return best, ok
-}
-
-// Existed reports whether the metric has a series with samples. Otherwise the removal does nothing.
-func (r *Removal) Existed() bool { return r.existed }
-
-// Metric returns the metric's number, if Existed.
-func (r *Removal) Metric() catalog.MetricID { return r.metric }
-
-// Unsettled returns the series, ascending, that lose their newest sample and may have an older one in the file.
-func (r *Removal) Unsettled() []catalog.SeriesID {
-	if r.durable == 0 || r.from <= r.since {
-		return nil
-	}
-	ids := make([]catalog.SeriesID, len(r.affected))
-	for i, l := range r.affected {
-		ids[i] = l.series
-	}
-	return ids
-}
-
-// Span returns the range of times, both included, to search in the file.
-func (r *Removal) Span() (from, to int64) { return r.since, r.from - 1 }
-
-// Durable returns the last generation to read from the file. Later ones are in memory.
-func (r *Removal) Durable() uint64 { return r.durable }
-
-// Tombstones returns earlier deletions of the metric that are not yet applied to the file: ignore rows in their ranges.
-// Callers must not change them.
-func (r *Removal) Tombstones() []Tombstone { return r.tombstones }
-
-// Observe sets the newest remaining row of one of Unsettled. Of several with one timestamp it must be the last in the
-// log.
-func (r *Removal) Observe(id catalog.SeriesID, stored Point) {
-	i, ok := slices.BinarySearchFunc(r.affected, id, func(l affectedSeries, id catalog.SeriesID) int {
-		return cmp.Compare(l.series, id)
-	})
-	if !ok {
-		return
-	}
-	if l := &r.affected[i]; !l.hasLeft || stored.At > l.left.At {
-		l.left, l.hasLeft = stored, true
-	}
-}
-
-// Remove applies a planned deletion atomically.
-func (t *Table) Remove(r *Removal) {
-	if !r.existed {
-		return
-	}
-	defer t.removeEmptyEnded()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.mu.catalog.DeleteEvicted(r.metric, r.from, r.to, r.emptied)
-	for _, l := range r.affected {
-		t.mu.catalog.Forget(l.series)
-		if l.hasLeft {
-			t.mu.catalog.Observe(l.series, l.left.At, l.left.Value)
-		}
-		if t.mu.catalog.IsEnded(l.series) {
-			t.mu.catalog.MarkEnded(l.series, t.mu.active.last)
-			t.mu.active.reopened = append(t.mu.active.reopened, l.series)
-		}
-	}
-	t.deleteLocked(deletion{Tombstone: Tombstone{Metric: r.metric, From: r.from, To: r.to}})
-}
-
 // deleteLocked ends the active generation with d.
 func (t *Table) deleteLocked(d deletion) {
-	d.Generation = t.mu.active.last
+	d.generation = t.mu.active.last
 	t.mu.active.deleted = &d
 	t.sealLocked()
 	t.pending.deletions++
@@ -241,16 +122,17 @@ func CutoffsLowered(generations []*Generation) bool {
 
 // Erasure says which samples a flush deletes from a file: those of Metrics from From to To, both included.
 type Erasure struct {
-	Metrics  []catalog.MetricID // at least one
+	Metrics  []catalog.MetricID // ascending; at least one
+	Series   []catalog.SeriesID // ascending; nil: all series of Metrics
 	From, To int64
 }
 
-// Erasures returns the samples that a flush of generations must delete from the file. EachSeries and EachResolved apply
-// the same deletions to the generations themselves.
+// Erasures returns the samples that a flush of generations must delete from the file, in no particular order.
+// EachSeries and EachResolved apply the same deletions to the generations themselves.
 func Erasures(generations []*Generation) (all []Erasure) {
 	for _, d := range deletionsOf(generations) {
 		if d.before == nil {
-			all = append(all, Erasure{Metrics: []catalog.MetricID{d.Metric}, From: d.From, To: d.To})
+			all = d.addTo(all)
 			continue
 		}
 		by := map[int64]int{} // there are few different cut-offs, one per rule
@@ -265,9 +147,30 @@ func Erasures(generations []*Generation) (all []Erasure) {
 				by[one.To] = at
 				all = append(all, Erasure{From: one.From, To: one.To})
 			}
-			all[at].Metrics = append(all[at].Metrics, one.Metric)
+			all[at].Metrics = append(all[at].Metrics, catalog.MetricID(id))
 		}
 	}
+	for i := range all {
+		x := &all[i]
+		slices.Sort(x.Metrics)
+		slices.Sort(x.Series)
+		x.Metrics, x.Series = slices.Compact(x.Metrics), slices.Compact(x.Series)
+	}
+	return all
+}
+
+// addTo adds the deletion, unsorted, to erasures. Deletions of listed series share an erasure if their times are equal,
+// since each erasure scans the rows of its metrics.
+func (d *deletion) addTo(all []Erasure) []Erasure {
+	x := Erasure{From: d.from, To: d.to}
+	for id, series := range d.series {
+		x.Metrics, x.Series = append(x.Metrics, id), append(x.Series, series...)
+	}
+	at := slices.IndexFunc(all, func(o Erasure) bool { return o.Series != nil && o.From == x.From && o.To == x.To })
+	if x.Series == nil || at < 0 {
+		return append(all, x)
+	}
+	all[at].Metrics, all[at].Series = append(all[at].Metrics, x.Metrics...), append(all[at].Series, x.Series...)
 	return all
 }
 

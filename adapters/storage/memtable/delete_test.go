@@ -89,10 +89,9 @@ func TestRemovalNeedsTheFile(t *testing.T) {
 	mustAppend(t, table, one(`m{h="a"}`, memtable.Point{At: 8, Value: 80}))
 	name := mustName(t, "m")
 	first := planRemoval(t, table, outbound.Deletion{Metric: name, Range: mustRange(t, 10, 100)})
-	from, to := first.Span()
-	if got := first.Unsettled(); !slices.Equal(got, []catalog.SeriesID{0, 1}) || !first.Existed() ||
-		to != 9 || from != int64(metric.TimestampMin) || first.Durable() != 7 || len(first.Tombstones()) != 0 {
-		t.Fatalf("unsettled %v from %d to %d up to %d", got, from, to, first.Durable())
+	want := []memtable.Lookup{{Series: []catalog.SeriesID{0, 1}, From: int64(metric.TimestampMin), To: 9}}
+	if got := first.Unsettled(); fmt.Sprint(got) != fmt.Sprint(want) || !first.Existed() || first.Durable() != 7 {
+		t.Fatalf("unsettled %v up to %d, want %v", got, first.Durable(), want)
 	}
 	first.Observe(0, memtable.Point{At: 8, Value: 70}) // Earlier in the log than the one in memory.
 	first.Observe(1, memtable.Point{At: 9, Value: 90})
@@ -111,8 +110,9 @@ func TestRemovalNeedsTheFile(t *testing.T) {
 	}
 	latest(`m{h="b"}9 90`)
 	second := planRemoval(t, table, outbound.Deletion{Metric: name, Range: mustRange(t, 9, 9)})
-	if got := second.Unsettled(); !slices.Equal(got, []catalog.SeriesID{1}) || len(second.Tombstones()) != 1 {
-		t.Fatalf("unsettled %v next to %v", got, second.Tombstones())
+	if got := second.Unsettled(); len(got) != 1 || !slices.Equal(got[0].Series, []catalog.SeriesID{1}) ||
+		len(got[0].Tombstones) != 1 {
+		t.Fatalf("unsettled %v", got)
 	}
 	table.Remove(second)
 	latest(`m{h="a"}8 80`)

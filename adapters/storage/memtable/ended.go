@@ -152,36 +152,62 @@ func errIndex(cause error) error {
 	return fault.Wrap(cause, fault.Corrupt, "shard_corrupt", "the shard's index of ended series is corrupt")
 }
 
-// loadDeleted loads the evicted series that lose their newest sample by d and may keep an older one. It returns the
-// number of those that lose all samples.
-func (t *Table) loadDeleted(ctx context.Context, d outbound.Deletion) (emptied int, err error) {
-	s := t.selectionOf(d.Metric) // without the lock, as in Append
-	from, to := int64(d.Range.From()), int64(d.Range.To())
-	if !s.evicted.Reaches(from) || s.evicted.Oldest > to {
-		return 0, nil
-	}
-	filter := allEnded()
-	filter.Metrics, filter.LastFrom, filter.LastTo, filter.ForWrite = []catalog.MetricID{s.metric}, from, to, true
-	if from > t.mu.catalog.Cutoff(s.metric) {
-		if err := t.loadBegun(ctx, filter, from); err != nil {
-			return 0, fmt.Errorf("load ended series: %w", err)
+// planEvicted loads the evicted series that lose their newest sample by r and may keep an older one. It adds the other
+// selected ones to r.
+func (t *Table) planEvicted(ctx context.Context, r *Removal) error {
+	c := t.mu.catalog // without the lock, as in Append
+	filter, mayKeep := allEnded(), false
+	filter.LastFrom, filter.LastTo, filter.ForWrite = r.from, r.to, true
+	for id := range r.metrics {
+		// A tombstone for a whole metric needs no list of series, and so none of those that keep their newest sample.
+		if e := c.Evicted(id); e.Reaches(r.from) && (e.Oldest <= r.to || !r.matchers.IsZero()) {
+			filter.Metrics, mayKeep = append(filter.Metrics, id), mayKeep || r.from > c.Cutoff(id)
 		}
 	}
-	err = t.scan(ctx, t.evictedState(), filter, func(catalog.Row) error {
-		emptied++
+	if len(filter.Metrics) == 0 {
 		return nil
+	}
+	if mayKeep {
+		if err := t.loadBegun(ctx, filter, r.matchers, r.from); err != nil {
+			return fmt.Errorf("load ended series: %w", err)
+		}
+	}
+	if !r.matchers.IsZero() {
+		filter.LastTo = math.MaxInt64
+	}
+	return t.scanSelected(ctx, filter, r.matchers, func(row catalog.Row) {
+		m := r.metrics[row.Metric]
+		if row.Last <= r.to {
+			m.emptied++
+		}
+		if !r.matchers.IsZero() {
+			m.series = append(m.series, row.ID)
+		}
 	})
-	return emptied, err
 }
 
-// loadBegun loads the evicted series that filter selects and that have a stored sample before a
-// time. Row.First is only a bound, so the samples decide.
-func (t *Table) loadBegun(ctx context.Context, filter EndedFilter, before int64) error {
+// scanSelected calls use for the evicted series that filter and matchers select. Without matchers it reads no keys.
+func (t *Table) scanSelected(
+	ctx context.Context, filter EndedFilter, matchers metric.Matchers, use func(catalog.Row),
+) error {
+	each := func(row catalog.Row) error {
+		use(row)
+		return nil
+	}
+	if matchers.IsZero() {
+		return t.scan(ctx, t.evictedState(), filter, each)
+	}
+	return t.scanMatching(ctx, t.evictedState(), filter, matchers,
+		func(row catalog.Row, _ []metric.Tag) error { return each(row) })
+}
+
+// loadBegun loads the evicted series that filter and matchers select and that have a stored sample before a time.
+// Row.First is only a bound, so the samples decide.
+func (t *Table) loadBegun(ctx context.Context, filter EndedFilter, matchers metric.Matchers, before int64) error {
 	filter.FirstTo = before - 1
 	var candidates []SeriesRef
-	err := t.scan(ctx, t.evictedState(), filter, func(row catalog.Row) error {
+	err := t.scanSelected(ctx, filter, matchers, func(row catalog.Row) {
 		candidates = append(candidates, SeriesRef{Metric: row.Metric, Series: row.ID})
-		return nil
 	})
 	if err != nil {
 		return err

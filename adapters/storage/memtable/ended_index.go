@@ -112,7 +112,7 @@ func (e *evictedState) has(row *catalog.Row) bool {
 		}
 		e.hidden[row.Metric] = hidden
 	}
-	return !isDeleted(hidden, row.Last)
+	return !hides(hidden, row.ID, row.Last)
 }
 
 // scan calls use for the evicted series of state that filter selects.

@@ -79,18 +79,23 @@ func Overlay(scratch, stored, recent []Point, effects []Effect) []Point {
 // seriesBuffer collects one series' samples from several columns, in log order.
 type seriesBuffer struct {
 	points  []Point
-	effects []Effect // of points, or nil while all are Adds
-	ordered bool     // times are ascending
+	effects []Effect    // of points, or nil while all are Adds
+	ordered bool        // times are ascending
+	dead    []Tombstone // scratch
 }
 
 func (g *seriesBuffer) reset() {
 	g.points, g.effects, g.ordered = g.points[:0], nil, true
 }
 
-// add appends the samples of c in [from, to] that no tombstone in dead covers.
+// add appends the samples of c in [from, to] that no tombstone in dead, which are of its metric, hides.
 func (g *seriesBuffer) add(c *column, from, to int64, dead []Tombstone) {
 	if !c.overlaps(from, to) {
 		return
+	}
+	if len(dead) > 0 {
+		g.dead = appendApplying(g.dead[:0], dead, c.series)
+		dead = g.dead
 	}
 	before := len(g.points)
 	if !c.marked && len(dead) == 0 && (c.ordered || c.oldest >= from && c.newest.At <= to) {

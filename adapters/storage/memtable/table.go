@@ -191,7 +191,7 @@ func (t *Table) Drop(upTo uint64) {
 // dropDeletionsLocked drops the deletions in generations up to upTo.
 func (t *Table) dropDeletionsLocked(upTo uint64) {
 	n := 0
-	for n < len(t.mu.deletions) && t.mu.deletions[n].Generation <= upTo {
+	for n < len(t.mu.deletions) && t.mu.deletions[n].generation <= upTo {
 		n++
 	}
 	t.mu.deletions = slices.Clip(t.mu.deletions[n:])

@@ -191,7 +191,7 @@ func (v *View) Durable() uint64 { return v.durable }
 // none, from is after to.
 func (v *View) Span() (from, to int64) { return v.from, v.to }
 
-// Tombstones returns the metric's deletions that are not yet applied to the file: ignore rows in their ranges. Callers
+// Tombstones returns the metric's deletions that are not yet applied to the file: ignore the rows they hide. Callers
 // must not change them.
 func (v *View) Tombstones() []Tombstone { return v.dead }
 

@@ -40,12 +40,12 @@ func (p *Pinned) Series() catalog.List { return p.list }
 
 // Hides reports whether a row of the file, of a generation up to Durable, must be ignored because it lies before the
 // metric's cut-off or in the range of a deletion that is not yet applied to the file.
-func (p *Pinned) Hides(id catalog.MetricID, at int64) bool {
+func (p *Pinned) Hides(id catalog.MetricID, series catalog.SeriesID, at int64) bool {
 	if int(id) >= len(p.cutoffs) || at < p.cutoffs[id] {
 		return true
 	}
 	for i := range p.deletions {
-		if d, ok := p.deletions[i].of(id); ok && at >= d.From && at <= d.To {
+		if d, ok := p.deletions[i].of(id); ok && at >= d.From && at <= d.To && d.appliesTo(series) {
 			return true
 		}
 	}

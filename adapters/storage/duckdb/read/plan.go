@@ -32,19 +32,14 @@ func (r *collector) collect(ctx context.Context, sources []source) error {
 	for i := range sources {
 		src := &sources[i]
 		plain, single := src.selections()
-		if len(single.ids) < len(src.view.Selected()) || len(single.ids) == 0 {
-			if err := src.view.AddExcept(ctx, r.builder, single.ids); err != nil {
+		if merged := seriesOf(single); len(merged) < len(src.view.Selected()) || len(merged) == 0 {
+			if err := src.view.AddExcept(ctx, r.builder, merged); err != nil {
 				return fmt.Errorf("read shard %d: %w", src.shard.ID(), err)
 			}
 		} else if _, known := src.view.Metric(); known {
 			r.builder.MarkKnown()
 		}
-		if len(plain.ids) > 0 {
-			together = append(together, plain)
-		}
-		if len(single.ids) > 0 {
-			apart = append(apart, single)
-		}
+		together, apart = append(together, plain...), append(apart, single...)
 	}
 	if err := r.addSums(ctx, together); err != nil {
 		return err

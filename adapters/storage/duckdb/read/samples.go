@@ -199,7 +199,7 @@ type samplesPart struct {
 	windows  rawdata.Windows
 	memory   aggregate.MemoryBudget // of the query
 	newest   []rawdata.Series       // where the newest sample is enough
-	others   []selection            // by shard; they may have no spans
+	others   []selection            // ascending by shard; they may have no spans
 	samples  int64                  // estimated samples of others in the files
 	isPiece  bool                   // part of a long read, which is not worth caching
 }
@@ -241,16 +241,14 @@ func (all watchedShards) part(
 			return p, fmt.Errorf("read shard %d: %w", all[i].shard.ID(), err)
 		}
 		src := newSource(all[i], q, view)
-		other := selection{source: src, ids: view.Selected(), spans: src.storedSpans()}
+		ids := view.Selected()
 		if selector.Newest {
-			other.ids = slices.DeleteFunc(slices.Clone(other.ids), func(id catalog.SeriesID) bool {
+			ids = slices.DeleteFunc(slices.Clone(ids), func(id catalog.SeriesID) bool {
 				_, left := slices.BinarySearch(rest, id)
 				return !left
 			})
 		}
-		if len(other.ids) > 0 {
-			p.others = append(p.others, other)
-		}
+		p.others = src.appendSelections(p.others, ids)
 	}
 	p.samples, p.isPiece = estimateSamples(withSpans(p.others)), len(selector.Keys) > 0
 	return p, nil

@@ -3,6 +3,7 @@ package read
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
@@ -119,47 +120,53 @@ func (src *source) key(w shardfile.Window) cache.Key {
 	return cache.Key{Owner: src.shard.Owner(), Metric: src.metric, Day: w.Day, Days: w.Days}
 }
 
-// storedSpans returns the times for which the query needs rows of the file.
-func (src *source) storedSpans() []shardfile.Span {
-	if len(src.view.Selected()) == 0 {
-		return nil
+// appendSelections appends the selections of series, ascending: one for each set of times at which the query needs
+// their rows of the file. There are several only while a deletion by label waits for its flush. They may have no spans.
+func (src *source) appendSelections(all []selection, ids []catalog.SeriesID) []selection {
+	if len(ids) == 0 {
+		return all
 	}
 	from, to := src.view.Span()
 	if from > to {
-		return nil
+		return append(all, selection{source: *src, ids: ids})
 	}
-	spans := []shardfile.Span{{From: from, To: to}}
-	for _, dead := range src.view.Tombstones() {
-		spans = shardfile.Without(spans, shardfile.Span{From: dead.From, To: dead.To})
+	for _, v := range shardfile.VisibleIn(shardfile.Span{From: from, To: to}, ids, src.view.Tombstones()) {
+		stored := slices.DeleteFunc(v.Spans, func(s shardfile.Span) bool {
+			_, some := s.Intersect(src.extent.All)
+			return !some
+		})
+		all = append(all, selection{source: *src, ids: v.Series, spans: stored})
 	}
-	kept := spans[:0]
-	for _, s := range spans {
-		if _, ok := s.Intersect(src.extent.All); ok {
-			kept = append(kept, s)
-		}
-	}
-	return kept
+	return all
 }
 
-// selections divides the selected series in two: those whose stored and recent samples can be aggregated separately,
-// and those whose samples must be merged in order first.
-func (src *source) selections() (together, apart selection) {
+// selections divides the selected series that have rows to read in two: those whose stored and recent samples can be
+// aggregated separately, and those whose samples must be merged in order first.
+func (src *source) selections() (together, apart []selection) {
 	ids := src.view.Selected()
-	together, apart = selection{source: *src, spans: src.storedSpans()}, selection{source: *src}
-	if len(together.spans) == 0 {
-		return selection{}, selection{}
+	stored := withSpans(src.appendSelections(nil, ids))
+	if len(stored) == 0 || src.query.Ordered() {
+		return nil, stored
 	}
-	apart.spans = together.spans
-	if src.query.Ordered() {
-		apart.ids = ids
-		return selection{}, apart
+	replacing := src.view.Replacing()
+	if len(replacing) == 0 {
+		return stored, nil
 	}
-	apart.ids = src.view.Replacing()
-	together.ids = ids
-	if len(apart.ids) > 0 {
-		together.ids = withoutSeries(ids, apart.ids)
+	return withSpans(src.appendSelections(nil, withoutSeries(ids, replacing))),
+		withSpans(src.appendSelections(nil, replacing))
+}
+
+// seriesOf returns the series of the selections of one source, ascending.
+func seriesOf(selections []selection) []catalog.SeriesID {
+	if len(selections) == 1 {
+		return selections[0].ids
 	}
-	return together, apart
+	var ids []catalog.SeriesID
+	for i := range selections {
+		ids = append(ids, selections[i].ids...)
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // withoutSeries returns the elements of all that are not in some. Both are ascending.

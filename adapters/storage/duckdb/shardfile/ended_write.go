@@ -105,10 +105,9 @@ func (w *endedWriter) dropEmptied() error {
 	}
 	for _, x := range gone {
 		w.changed = true
-		selected, metrics := ofMetrics(x.Metrics)
-		err := w.exec("DELETE FROM "+w.database+".ended WHERE "+selected+" AND last_at >= $2 AND last_at <= $3",
-			metrics, x.From, x.To)
-		if err != nil {
+		where := ofSeries(x.Metrics, x.Series)
+		where.between("last_at", x.From, x.To)
+		if err := w.exec("DELETE FROM "+w.database+".ended WHERE "+where.text, where.args...); err != nil {
 			return fmt.Errorf("remove ended series: %w", err)
 		}
 	}

@@ -130,20 +130,39 @@ func ofMetrics(metrics []catalog.MetricID) (where string, value any) {
 	return "metric_id IN (SELECT unnest($1::BIGINT[]))", ids
 }
 
-// applyTombstones deletes the rows that deletions cover, those of the same metrics together. All rows in the file are
+// ofSeries returns the condition that selects the rows of series, ascending, of metrics; of all their series for nil.
+func ofSeries(metrics []catalog.MetricID, series []catalog.SeriesID) conditions {
+	text, value := ofMetrics(metrics)
+	where := conditions{text: text, args: []any{value}}
+	if series != nil {
+		where.between("series_id", int64(series[0]), int64(series[len(series)-1]))
+		where.and("series_id IN (SELECT unnest(", int64sOf(series), "::BIGINT[]))")
+	}
+	return where
+}
+
+// Of returns the source restricted to series, ascending, of metrics.
+func (s Source) Of(metrics []catalog.MetricID, series []catalog.SeriesID) Source {
+	where := ofSeries(metrics, series)
+	s.Where, s.Args = where.text, where.args
+	return s
+}
+
+// applyTombstones deletes the rows that deletions cover, those of the same series together. All rows in the file are
 // older than the deletions.
 func (e *eraser) applyTombstones(all []memtable.Erasure) error {
-	slices.SortFunc(all, func(a, b memtable.Erasure) int {
-		return cmp.Or(slices.Compare(a.Metrics, b.Metrics), cmp.Compare(a.From, b.From))
-	})
+	bySeries := func(a, b memtable.Erasure) int {
+		return cmp.Or(slices.Compare(a.Metrics, b.Metrics), slices.Compare(a.Series, b.Series))
+	}
+	slices.SortFunc(all, func(a, b memtable.Erasure) int { return cmp.Or(bySeries(a, b), cmp.Compare(a.From, b.From)) })
 	var spans []Span
 	for i, x := range all {
 		spans = append(spans, Span{From: x.From, To: x.To})
-		if i+1 < len(all) && slices.Equal(all[i+1].Metrics, x.Metrics) {
+		if i+1 < len(all) && bySeries(all[i+1], x) == 0 {
 			continue
 		}
-		selected, metrics := ofMetrics(x.Metrics)
-		if err := e.erase(coalesce(spans, 0), selected, metrics); err != nil {
+		where := ofSeries(x.Metrics, x.Series)
+		if err := e.erase(coalesce(spans, 0), where.text, where.args...); err != nil {
 			return err
 		}
 		spans = nil
@@ -223,27 +242,30 @@ func (e *eraser) deleteRows(f Form, where string, args []any) error {
 
 // restoreNewest updates the newest samples of series that may have lost theirs.
 func (e *eraser) restoreNewest(x memtable.Erasure) error {
-	selected, metrics := ofMetrics(x.Metrics)
-	series := "series_id IN (SELECT id FROM " + e.database + ".series WHERE " + selected + ")"
+	where := ofSeries(x.Metrics, x.Series)
+	where.text = "series_id IN (SELECT series_id FROM (SELECT id AS series_id, metric_id FROM " + e.database +
+		".series) WHERE " + where.text + ")"
+	where.and("ts <= ", x.To, "")
 	if x.From <= int64(metric.TimestampMin) { // A newest sample after the range is still the newest.
-		return e.exec("DELETE FROM "+e.database+".newest WHERE ts <= $2 AND "+series, metrics, x.To)
+		return e.exec("DELETE FROM "+e.database+".newest WHERE "+where.text, where.args...)
 	}
-	var lost []int64
-	err := e.conn.Query(e.ctx,
-		"SELECT DISTINCT series_id FROM "+e.database+".newest WHERE ts >= $2 AND ts <= $3 AND "+series,
-		[]any{metrics, x.From, x.To}, func(chunk engine.DataChunk) error {
-			lost = append(lost, chunk.Int64s(0)...)
+	where.and("ts >= ", x.From, "")
+	var lost []catalog.SeriesID
+	err := e.conn.Query(e.ctx, "SELECT DISTINCT series_id FROM "+e.database+".newest WHERE "+where.text+" ORDER BY 1",
+		where.args, func(chunk engine.DataChunk) error {
+			for _, id := range chunk.Int64s(0) {
+				lost = append(lost, catalog.SeriesID(id))
+			}
 			return nil
 		})
 	if err != nil || len(lost) == 0 {
 		return err
 	}
 	if err := e.exec("DELETE FROM "+e.database+".newest WHERE series_id IN (SELECT unnest($1::BIGINT[]))",
-		lost); err != nil {
+		int64sOf(lost)); err != nil {
 		return err
 	}
-	left := e.source(e.runsIn(Always), selected+" AND series_id IN (SELECT unnest($2::BIGINT[]))", metrics, lost)
-	found, err := left.Newest(e.ctx, []Span{Always})
+	found, err := e.source(e.runsIn(Always), "").Of(x.Metrics, lost).Newest(e.ctx, []Span{Always})
 	if err != nil {
 		return err
 	}
