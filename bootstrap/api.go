@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/admin"
 	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
 	"github.com/raftmetrics/raftmetrics/application/dashboards"
+	"github.com/raftmetrics/raftmetrics/application/deletion"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/application/node"
@@ -104,11 +105,11 @@ func (m *member) ports() httpapi.Ports {
 		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners},
 		Targets: m.monitors,
 	})
+	recorder := authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries}))
 	return httpapi.Ports{
-		Recorder: authz.NewRecorder(
-			m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries}),
-		),
-		Queries: m.authorizedQueries, Statements: m.analysis,
+		Recorder:  recorder,
+		Deletions: deletion.New(deletion.Config{Recorder: recorder, Queries: m.authorizedQueries, Features: m.view}),
+		Queries:   m.authorizedQueries, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 		Routing: authz.NewRouting(m.monitoring.routing),
 	}

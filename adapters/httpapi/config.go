@@ -57,6 +57,7 @@ const NodeLinkPath = "/internal/link"
 // Ports are the use cases behind the API. Server.SetPorts takes them once the node has opened its data.
 type Ports struct {
 	Recorder      inbound.Recorder
+	Deletions     inbound.Deletions
 	Queries       inbound.Queries
 	Statements    inbound.Statements
 	Cluster       inbound.Cluster
@@ -75,7 +76,7 @@ type Ports struct {
 // isComplete reports whether every port is set.
 func (p Ports) isComplete() bool {
 	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil &&
-		p.Running != nil &&
+		p.Running != nil && p.Deletions != nil &&
 		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Routing != nil &&
 		p.Now != nil
 }

@@ -3,22 +3,19 @@ package httpapi
 import (
 	"net/http"
 	"net/url"
-	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/deletion"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// headerDeleted reports the number of deleted samples, and is omitted if the exact number is unknown. It is sent with
-// this capitalization, not Go's canonical one.
-const headerDeleted = "X-RaftMetrics-Deleted"
-
-// deleteMetric deletes a metric's samples, all or those in a time range.
+// deleteMetric deletes a metric's samples: all, or those of some series or in a time range.
 func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[string]string) error {
-	p, err := s.timedParams(r, "from", "to", "timeout")
+	p, err := s.timedParams(r, "from", "to", params.TagPrefix, deletion.DryRun, "timeout")
 	if err != nil {
 		return err
 	}
@@ -34,6 +31,18 @@ func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[st
 			x.Changes(end, text)
 		}
 	}
+	selector := metric.Selector{Metric: req.Metric}
+	if selector.Matchers, err = p.Matchers(); err != nil {
+		return err
+	}
+	if _, dryRun := p.Get(deletion.DryRun); dryRun || !selector.Matchers.IsZero() {
+		d := inbound.SeriesDeletion{Selectors: []metric.Selector{selector}, Range: req.Range}
+		preview, err := deletion.Run(x, r, p, s.ports.Deletions, d)
+		if preview == nil {
+			return err
+		}
+		return x.SendValue(r, http.StatusOK, preview)
+	}
 	timeout, err := p.Timeout()
 	if err != nil {
 		return err
@@ -44,10 +53,7 @@ func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[st
 	if err != nil {
 		return err
 	}
-	if reply.Counted {
-		x.Header()[headerDeleted] = []string{strconv.FormatUint(reply.Samples, 10)}
-	}
-	x.WriteHeader(http.StatusNoContent)
+	deletion.Respond(x, reply)
 	return nil
 }
 

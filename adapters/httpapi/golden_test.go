@@ -35,8 +35,8 @@ type transcript struct{ bytes.Buffer }
 func (tr *transcript) add(r *http.Request, shown string, w *httptest.ResponseRecorder) {
 	fmt.Fprintf(&tr.Buffer, "> %s %s %s\n< %d", r.Method, r.URL.RequestURI(), shown, w.Code)
 	for _, h := range []string{
-		"Allow", "Retry-After", "Www-Authenticate", headerLevel, headerNext, influx.HeaderSkipped, headerDeleted,
-		"X-Influxdb-Version",
+		"Allow", "Retry-After", "Www-Authenticate", headerLevel, headerNext, influx.HeaderSkipped,
+		"X-RaftMetrics-Deleted", "X-Influxdb-Version",
 	} {
 		if v := w.Header()[h]; len(v) > 0 {
 			fmt.Fprintf(&tr.Buffer, " %s: %s;", h, strings.Join(v, ", "))

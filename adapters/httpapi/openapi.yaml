@@ -72,12 +72,17 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     delete:
       tags: [Samples]
-      summary: Delete a metric, or a time range of it
+      summary: Delete a metric, some of its series, or a time range of them
       parameters:
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/to"
+        - $ref: "#/components/parameters/tags"
+        - &dryRun {name: dry_run, in: query, schema: {type: string, enum: ["true", "false"]}, description: With true it deletes nothing and returns what it would delete}
         - $ref: "#/components/parameters/timeout"
       responses:
+        "200":
+          description: The result of a dry run
+          content: {application/json: {schema: {$ref: "#/components/schemas/DeletionPreview"}}}
         "204": {description: Deleted for all reads; the header X-RaftMetrics-Deleted has the number of deleted samples if every shard knows it}
         default: {$ref: "#/components/responses/Error"}
   /aggregate:
@@ -455,6 +460,38 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses: *promResponses
     post: *promTSDB
+  /api/v1/admin/tsdb/delete_series:
+    post: &promDelete
+      tags: [Prometheus]
+      summary: Delete series by matchers
+      security: *agents
+      parameters:
+        - {name: "match[]", in: query, schema: {type: array, maxItems: 100, items: {type: string}}, example: ['{host="retired"}']}
+        - {name: start, in: query, schema: {type: string}, description: The time of the oldest samples to delete}
+        - {name: end, in: query, schema: {type: string}, description: The time of the newest samples to delete}
+        - *dryRun
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The result of a dry run
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [status, data]
+                properties: {status: {type: string, enum: [success]}, data: {$ref: "#/components/schemas/DeletionPreview"}}
+        "204": {description: Deleted for all reads; the header X-RaftMetrics-Deleted has the number of deleted samples if every shard knows it}
+        default: *promError
+    put: *promDelete
+  /api/v1/admin/tsdb/clean_tombstones:
+    post: &promClean
+      tags: [Prometheus]
+      summary: Does nothing, since flushes remove deleted samples
+      security: *agents
+      responses:
+        "204": {description: Accepted}
+        default: *promError
+    put: *promClean
   /api/v1/status/config:
     get:
       tags: [Prometheus]
@@ -1349,6 +1386,30 @@ components:
               interval: {type: number, description: Seconds}
               rules: {type: integer, description: The number of rules}
     Tags: {type: object, additionalProperties: {type: string}}
+    DeletionPreview:
+      type: object
+      required: [selectors]
+      additionalProperties: false
+      properties:
+        from: {type: string, format: date-time, description: Absent if the range has no start}
+        to: {type: string, format: date-time, description: Absent if the range has no end}
+        selectors:
+          type: array
+          items:
+            type: object
+            required: [selector, series, samples, exact, metrics]
+            additionalProperties: false
+            properties:
+              selector: {type: string, description: "The selector as it was understood, in PromQL"}
+              series: {type: integer}
+              samples: {type: integer}
+              exact: {type: boolean, description: If false the counts are lower bounds}
+              metrics:
+                type: array
+                items:
+                  type: object
+                  required: [name, series, samples]
+                  properties: {name: {type: string}, series: {type: integer}, samples: {type: integer}}
     Silence:
       type: object
       required: [matchers, startsAt, endsAt, createdBy, comment]

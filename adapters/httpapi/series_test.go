@@ -109,7 +109,7 @@ func TestGoldenDelete(t *testing.T) {
 	f("/metrics/cpu", fault.New(fault.Unavailable, "no_leader", "m").WithDetail("shards", []uint32{1}))
 	f("/metrics/cpu?from=noon", nil)
 	f("/metrics/cpu?from=2024-08-02T12:00:00Z&to=2024-08-01T12:00:00Z", nil)
-	f("/metrics/cpu?tag.host=a", nil)
+	f("/metrics/cpu?host=a", nil)
 	f("/metrics/a%00b", nil)
 	f("/metrics", nil)
 	golden(t, "delete.txt", tr.String())

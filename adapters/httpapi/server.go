@@ -124,7 +124,7 @@ func (s *Server) SetPorts(ports Ports) error {
 	s.influx.SetPorts(influx.Ports{Recorder: ports.Recorder, Now: ports.Now})
 	s.prometheus.SetPorts(prometheus.Ports{
 		Recorder: ports.Recorder, Queries: ports.Queries, Rules: ports.Rules, Targets: ports.Targets, Now: ports.Now,
-		BeginRead: s.beginRead,
+		Deletions: ports.Deletions, BeginRead: s.beginRead,
 	})
 	s.alertmanager.Notifications, s.alertmanager.Routing, s.alertmanager.Now = ports.Notifications,
 		ports.Routing, ports.Now

@@ -148,3 +148,33 @@ func PartOf(text string) (metric.Part, error) {
 	}
 	return metric.NewPart(list)
 }
+
+// SeriesSelector parses a selector such as up{job="a"} or {host=~"old-.*"}, which must have a matcher.
+func (e *Engine) SeriesSelector(text string) (s metric.Selector, err error) {
+	matchers, err := e.Selector(text)
+	if err != nil {
+		return s, err
+	}
+	if len(matchers) == 0 {
+		return s, fault.Field("match[]", "selects nothing", `a name or a matcher, such as {host="a"}`)
+	}
+	var names, tags []metric.Matcher
+	for _, m := range matchers {
+		if m.Name == model.MetricNameLabel {
+			names = append(names, tagMatcher(m))
+		} else {
+			tags = append(tags, tagMatcher(m))
+		}
+	}
+	if s.Matchers, err = metric.NewSelection(tags); err != nil {
+		return s, err
+	}
+	if len(names) == 1 && names[0].Op == metric.MatchAnyOf && len(names[0].Values) == 1 {
+		if name, err := metric.New(names[0].Values[0]); err == nil {
+			s.Metric = name
+			return s, nil
+		}
+	}
+	s.Names, err = metric.NewSelection(names)
+	return s, err
+}

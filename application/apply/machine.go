@@ -181,7 +181,7 @@ func (m *machine) body(
 	case opens && (prior == 0 || prior == command.Applied):
 		return m.open(ctx, h, body, opening, prior != 0)
 	case prior == command.KeyKnown && h.Kind != command.Begin, prior == command.Applied && h.Kind == command.Begin,
-		prior == command.Absent && h.Kind != command.Delete:
+		prior == command.Absent && h.Kind != command.Delete && h.Kind != command.DeleteSeries:
 		return command.Outcome{Verdict: command.Malformed}, nil // another command had this sequence
 	case prior == command.Applied:
 		return command.Outcome{Verdict: command.Duplicate}, nil
@@ -191,8 +191,8 @@ func (m *machine) body(
 	switch h.Kind {
 	case command.Write:
 		return m.write(ctx, h, body)
-	case command.Delete:
-		return m.delete(ctx, body)
+	case command.Delete, command.DeleteSeries:
+		return m.delete(ctx, h, body)
 	case command.Begin:
 		if b, err := command.DecodeBegin(body); err == nil {
 			return m.ledger.begin(ctx, b, prior != 0)
@@ -333,13 +333,16 @@ func (m *machine) end(ctx context.Context, body []byte) (command.Outcome, error)
 	return m.removeEmpty(ctx)
 }
 
-func (m *machine) delete(ctx context.Context, body []byte) (command.Outcome, error) {
-	d, err := command.DecodeDelete(body)
+func (m *machine) delete(ctx context.Context, h command.Header, body []byte) (command.Outcome, error) {
+	d, err := command.DecodeDelete(h, body)
 	if err != nil {
 		return command.Outcome{Verdict: command.Malformed}, nil //nolint:nilerr // the verdict reports it
 	}
 	samples, counted := m.count(ctx, d)
 	existed, err := m.writer.Delete(ctx, m.id, d)
+	if err == nil && existed && h.Kind == command.DeleteSeries {
+		_, err = m.removeEmpty(ctx)
+	}
 	switch {
 	case err != nil:
 		return command.Outcome{}, fmt.Errorf("delete: %w", err)
@@ -360,19 +363,24 @@ func (m *machine) count(ctx context.Context, d outbound.Deletion) (samples uint6
 	if m.reader == nil || m.features == nil || !m.features.Enabled(cluster.DeletedCount) {
 		return 0, false
 	}
-	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: d.Metric, Range: d.Range})
-	if err != nil {
-		return 0, false
-	}
 	ctx, cancel := context.WithTimeout(ctx, countMax)
 	defer cancel()
-	table, err := m.reader.Partials(ctx, []shard.ID{m.id}, q)
-	for _, group := range table.Groups {
-		for _, cell := range group.Cells {
-			samples += cell.Partial.Count()
+	for _, name := range d.Metrics() {
+		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: name, Matchers: d.Matchers, Range: d.Range})
+		if err != nil || ctx.Err() != nil {
+			return 0, false
+		}
+		table, err := m.reader.Partials(ctx, []shard.ID{m.id}, q)
+		if err != nil {
+			return 0, false
+		}
+		for _, group := range table.Groups {
+			for _, cell := range group.Cells {
+				samples += cell.Partial.Count()
+			}
 		}
 	}
-	return samples, err == nil
+	return samples, true
 }
 
 func (m *machine) retain(ctx context.Context, h command.Header, body []byte) (command.Verdict, error) {

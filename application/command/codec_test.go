@@ -56,6 +56,8 @@ func vectors() (names []string, data [][]byte) {
 	add("write grouped", f.Seal(h))
 	f.EncodeDelete(deletion())
 	add("delete", f.Seal(h))
+	f.EncodeDeleteSeries(deletionByLabel())
+	add("delete series", f.Seal(h))
 	add("retain", command.EncodeRetain(cutoffs()))
 	for _, o := range openings() {
 		f.EncodeOpening(o, grouped())
@@ -149,6 +151,32 @@ func deletion() outbound.Deletion {
 	from, to := metric.Timestamp(-1), metric.Timestamp(1_700_000_000_000_000)
 	span, _ := aggregate.NewTimeRange(&from, &to)
 	return outbound.Deletion{Metric: name, Range: span}
+}
+
+func deletionByLabel() outbound.Deletion {
+	d := deletion()
+	other, _ := metric.New("mem")
+	d.Others = []metric.Metric{other}
+	d.Matchers, _ = metric.NewSelection([]metric.Matcher{
+		{Key: "host", Op: metric.MatchAnyOf, Values: []string{"a", "b"}},
+		{Key: "user", Op: metric.MatchNotPattern, Values: []string{""}},
+	})
+	return d
+}
+
+func TestDeleteSeriesRoundTrip(t *testing.T) {
+	var f command.Frame
+	want := deletionByLabel()
+	f.EncodeDeleteSeries(want)
+	h, body, err := command.DecodeHeader(f.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1}))
+	if err != nil || h.Kind == command.Delete { // An older node must not take it for one of the whole metric.
+		t.Fatalf("header=%+v, %v", h, err)
+	}
+	got, err := command.DecodeDelete(h, body)
+	if err != nil || !slices.Equal(got.Metrics(), want.Metrics()) || got.Range != want.Range ||
+		!cmp.Equal(got.Matchers.List(), want.Matchers.List()) {
+		t.Fatalf("deletion=%+v, %v, want %+v", got, err, want)
+	}
 }
 
 func cutoffs() metric.Cutoffs {
@@ -294,7 +322,7 @@ func TestBodiesRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d, err := command.DecodeDelete(body); err != nil || !reflect.DeepEqual(d, deletion()) {
+	if d, err := command.DecodeDelete(h, body); err != nil || !reflect.DeepEqual(d, deletion()) {
 		t.Fatalf("delete=%+v, %v, want %+v", d, err, deletion())
 	}
 	got, body, err := command.DecodeHeader(command.EncodeRetain(cutoffs()))
@@ -460,8 +488,8 @@ func decodeAny(name string, data []byte) error {
 		_, err = command.DecodeFinish(body)
 	case command.Write:
 		_, _, err = new(command.Decoder).Write(h, body)
-	case command.Delete:
-		_, err = command.DecodeDelete(body)
+	case command.Delete, command.DeleteSeries:
+		_, err = command.DecodeDelete(h, body)
 	case command.Retain:
 		_, err = command.DecodeRetain(h, body)
 	case command.Bound:
@@ -592,7 +620,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		_, _ = command.DecodeBegin(body)
 		_, _ = command.DecodeFinish(body)
-		_, _ = command.DecodeDelete(body)
+		_, _ = command.DecodeDelete(h, body)
 		_, _ = command.DecodeRetain(h, body)
 		identity, columns, err := new(command.Decoder).Write(h, body)
 		if err != nil {

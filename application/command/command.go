@@ -59,6 +59,9 @@ const (
 	End Kind = 10
 	// Bound moves the boundary of the archive. It is idempotent, so it belongs to no session. Since format level 4.
 	Bound Kind = 11
+	// DeleteSeries deletes samples of the matching series of some metrics, and does what RemoveEmpty does. Since format
+	// level 4.
+	DeleteSeries Kind = 12
 )
 
 // Header precedes every command. A Register, a Mark and a Retain carry zeros but for the version.

@@ -42,6 +42,8 @@ func (h Header) isValid(gap uint64, bodyBytes int) bool {
 		return isOutside && h.Version > 3
 	case RemoveEmpty:
 		return isOutside && bodyBytes == 0 && h.Version > 3
+	case DeleteSeries:
+		return h.Session != 0 && gap < h.Sequence && h.Version > 3
 	case Write, Begin, Finish, Delete:
 		return h.Session != 0 && gap < h.Sequence
 	default:

@@ -8,35 +8,100 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// EncodeDelete sets the frame's body to a Delete of the samples that d selects.
+// EncodeDelete sets the frame's body to a Delete of the samples that d selects. d must have neither Others nor
+// Matchers.
 //
 //	length of the name              uvarint
 //	name
 //	from, to                        varint each: microseconds, both inclusive
 func (f *Frame) EncodeDelete(d outbound.Deletion) {
 	f.begin(Delete)
-	f.data = appendString(f.data, d.Metric.String())
-	f.data = binary.AppendVarint(f.data, int64(d.Range.From()))
-	f.data = binary.AppendVarint(f.data, int64(d.Range.To()))
+	f.data = appendDeletion(f.data, d)
 }
 
-// DecodeDelete reads a Delete's body. The result does not share its memory.
-func DecodeDelete(body []byte) (outbound.Deletion, error) {
+// EncodeDeleteSeries sets the frame's body to a DeleteSeries of the samples that d selects.
+//
+//	the body of a Delete
+//	other metrics                   uvarint
+//	each: name                      string: its length as uvarint, and its bytes
+//	matchers                        uvarint
+//	each: key                       string
+//	      operator                  byte
+//	      values                    uvarint
+//	      each: value               string
+func (f *Frame) EncodeDeleteSeries(d outbound.Deletion) {
+	f.begin(DeleteSeries)
+	f.data = binary.AppendUvarint(appendDeletion(f.data, d), uint64(len(d.Others)))
+	for _, name := range d.Others {
+		f.data = appendString(f.data, name.String())
+	}
+	matchers := d.Matchers.List()
+	f.data = binary.AppendUvarint(f.data, uint64(len(matchers)))
+	for _, m := range matchers {
+		f.data = append(appendString(f.data, m.Key), byte(m.Op))
+		f.data = binary.AppendUvarint(f.data, uint64(len(m.Values)))
+		for _, value := range m.Values {
+			f.data = appendString(f.data, value)
+		}
+	}
+}
+
+func appendDeletion(data []byte, d outbound.Deletion) []byte {
+	data = appendString(data, d.Metric.String())
+	return binary.AppendVarint(binary.AppendVarint(data, int64(d.Range.From())), int64(d.Range.To()))
+}
+
+// DecodeDelete reads the body of a Delete or DeleteSeries with header h. The result does not share its memory.
+func DecodeDelete(h Header, body []byte) (outbound.Deletion, error) {
 	r := newReader(body)
-	text := r.string(metric.NameBytesMax)
+	d := outbound.Deletion{Metric: r.metric()}
 	from, to := metric.Timestamp(r.Varint()), metric.Timestamp(r.Varint())
-	if r.failed() || len(r.Rest) != 0 || !validTimestamp(int64(from), 1) || !validTimestamp(int64(to), 1) {
+	if h.Kind == DeleteSeries {
+		for range r.upTo(outbound.DeletionMetricsMax - 1) {
+			d.Others = append(d.Others, r.metric())
+		}
+		d.Matchers = r.matchers()
+	}
+	var err error
+	d.Range, err = aggregate.NewTimeRange(&from, &to)
+	if err != nil || r.failed() || len(r.Rest) != 0 || !validTimestamp(int64(from), 1) ||
+		!validTimestamp(int64(to), 1) {
 		return outbound.Deletion{}, ErrMalformed
 	}
-	name, err := metric.New(text)
+	return d, nil
+}
+
+func (r *reader) metric() metric.Metric {
+	name, err := metric.New(r.string(metric.NameBytesMax))
 	if err != nil {
-		return outbound.Deletion{}, ErrMalformed
+		r.fail()
 	}
-	span, err := aggregate.NewTimeRange(&from, &to)
+	return name
+}
+
+func (r *reader) matchers() metric.Matchers {
+	list := make([]metric.Matcher, r.upTo(metric.MatchersMax))
+	for i := range list {
+		list[i] = metric.Matcher{Key: r.string(metric.TagKeyBytesMax), Op: metric.MatcherOp(r.Byte())}
+		for range r.upTo(metric.MatcherValuesMax) {
+			list[i].Values = append(list[i].Values, string(r.Take(r.upTo(BytesMax)))) // A pattern may be empty.
+		}
+	}
+	matchers, err := metric.NewSelection(list)
 	if err != nil {
-		return outbound.Deletion{}, ErrMalformed
+		r.fail()
 	}
-	return outbound.Deletion{Metric: name, Range: span}, nil
+	return matchers
+}
+
+// upTo reads a number that must not exceed a limit.
+func (r *reader) upTo(limit uint64) int {
+	n := r.Uvarint()
+	if n > limit {
+		r.fail()
+		return 0
+	}
+	return int(n)
 }
 
 // EncodeRetain returns a Retain that sets c, which must be the cut-offs of a valid policy.

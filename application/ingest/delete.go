@@ -27,6 +27,10 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 	if req.Range == (aggregate.TimeRange{}) {
 		req.Range = aggregate.AllTime()
 	}
+	kind, err := r.deleteKind(req)
+	if err != nil {
+		return reply, err
+	}
 	if err := r.enter(); err != nil {
 		return reply, err
 	}
@@ -34,7 +38,7 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout)
 	defer cancel()
 	c := newCall(r)
-	c.write = NewDeletion(outbound.Deletion{Metric: req.Metric, Range: req.Range})
+	c.write = NewDeletion(outbound.Deletion(req), kind)
 	c.write.Owner = c
 	if _, err := c.run(ctx); err != nil {
 		return reply, err
@@ -45,6 +49,27 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 			"metric %q has no series; check the name", req.Metric)
 	}
 	return reply, nil
+}
+
+// ErrDeleteByLabel is the error of a deletion that needs cluster.DeleteByLabel.
+var ErrDeleteByLabel = fault.New(fault.Conflict, "upgrade_needed",
+	"a deletion by label needs format level 4, and nothing was deleted; once all nodes run this version, "+
+		"send POST /cluster/upgrade")
+
+// deleteKind returns the kind of the commands for req. The cluster deletes its own state all the time, and its series
+// come back, so they are not removed at once.
+func (r *Recorder) deleteKind(req inbound.DeleteRequest) (command.Kind, error) {
+	enabled := r.options.Features != nil && r.options.Features.Enabled(cluster.DeleteByLabel)
+	whole := len(req.Others) == 0 && req.Matchers.IsZero()
+	switch {
+	case len(req.Others) >= outbound.DeletionMetricsMax:
+		return 0, fault.Newf(fault.Internal, "internal", "a deletion has %d metrics", len(req.Others)+1)
+	case whole && (!enabled || req.Metric.IsClusterState()):
+		return command.Delete, nil
+	case !enabled:
+		return 0, ErrDeleteByLabel
+	}
+	return command.DeleteSeries, nil
 }
 
 // Retain moves a shard's cut-offs and returns once they are durable on a quorum and applied. It is

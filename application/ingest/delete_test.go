@@ -154,3 +154,38 @@ func TestBoundNeedsItsFormatLevel(t *testing.T) {
 	n.onPropose(func(context.Context, shard.ID, []byte, bool) error { return outbound.ErrNotProposed })
 	wantFault(t, ingest.New(options).Bound(t.Context(), 0, archive.Unbounded()), fault.Unavailable, "no_leader")
 }
+
+// TestDeleteByLabel sends each shard the matchers and the metrics that it may have, and removes the emptied series.
+func TestDeleteByLabel(t *testing.T) {
+	n := newNode(t, 64)
+	matchers, err := metric.NewMatchers([]metric.Tag{{Key: "host", Value: "old"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	req := inbound.DeleteRequest{
+		Metric: metricName(t, "a"), Others: []metric.Metric{metricName(t, "b"), metricName(t, "c")}, Matchers: matchers,
+	}
+	for _, old := range []inbound.DeleteRequest{req, {Metric: req.Metric, Matchers: matchers}} {
+		_, err = n.recorder.Delete(t.Context(), old)
+		wantFault(t, err, fault.Conflict, "upgrade_needed")
+	}
+	if len(n.mu.deletes) > 0 {
+		t.Fatalf("below the format level, shards had to delete %v", n.mu.deletes)
+	}
+	options, removals := n.options(), 0
+	options.Features = onlyFeature(cluster.DeleteByLabel)
+	n.mu.holds[n.shards.OfMetric(req.Metric)[0]], n.mu.removed = true, func() { removals++ }
+	if _, err := ingest.New(options).Delete(t.Context(), req); err != nil || removals != 1 {
+		t.Fatalf("Delete=%v with %d removals of empty series, want 1", err, removals)
+	}
+	for _, id := range n.shards.All() {
+		want := slices.DeleteFunc(req.Metrics(), func(name metric.Metric) bool {
+			return !slices.Contains(n.shards.OfMetric(name), id)
+		})
+		got := n.mu.deletes[id]
+		if len(got) != min(1, len(want)) || len(got) == 1 &&
+			(!slices.Equal(got[0].Metrics(), want) || !cmp.Equal(got[0].Matchers.List(), matchers.List())) {
+			t.Errorf("shard %v had to delete %v, want the matching series of %v once", id, got, want)
+		}
+	}
+}

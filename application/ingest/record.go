@@ -49,7 +49,7 @@ type Options struct {
 	Clock     outbound.Clock
 	Timer     outbound.Timer
 	Entropy   outbound.Entropy
-	Features  outbound.Features      // nil: all but cluster.KeepValues and cluster.LeaderNumbers
+	Features  outbound.Features      // nil: those up to format level 3
 	Leader    outbound.LeaderReplies // nil: Features are always up to date
 	Timeout   time.Duration          // 0: TimeoutDefault
 	WritesMax int                    // 0: WritesMaxDefault

@@ -274,13 +274,28 @@ func (w *Write) encodeColumns(part int, columns outbound.Columns) {
 	}
 }
 
+// prepareDeletion encodes a command for each shard, with the metrics that it may have.
 func (w *Write) prepareDeletion(shards shard.Map) {
-	ids := shards.OfMetric(w.deletion.Metric)
+	metrics := map[shard.ID][]metric.Metric{}
+	var ids []shard.ID
+	for _, name := range w.deletion.Metrics() {
+		for _, id := range shards.OfMetric(name) {
+			if metrics[id] == nil {
+				ids = append(ids, id)
+			}
+			metrics[id] = append(metrics[id], name)
+		}
+	}
 	w.makeStores(len(ids))
 	for i, id := range ids {
-		t := &w.stores[i]
+		t, d := &w.stores[i], *w.deletion
 		t.reset(w, id, 0)
-		t.frame.EncodeDelete(*w.deletion)
+		d.Metric, d.Others = metrics[id][0], metrics[id][1:]
+		if w.deleteKind == command.Delete {
+			t.frame.EncodeDelete(d)
+		} else {
+			t.frame.EncodeDeleteSeries(d)
+		}
 	}
 }
 

@@ -13,13 +13,14 @@ import (
 // Write is one request that a Gateway processes. Its stages are preparing and storing. With an Idempotency-Key they are
 // preceded by claiming the key at its registrar. If the time of receipt matters to several shards, one part is stored
 // before the others, which fixes that time for all attempts. A deletion is a write without a key to every shard that
-// may have its metric.
+// may have one of its metrics.
 type Write struct {
 	// Owner is for the driver; the gateway does not use it.
 	Owner any
 
 	request    inbound.RecordRequest
 	deletion   *outbound.Deletion // set instead of request
+	deleteKind command.Kind       // of its commands
 	received   metric.Timestamp
 	limits     outbound.SeriesLimits // of the shards, for new series
 	ending     outbound.EndingPolicy // makes room at a limit; zero: no series ends
@@ -62,11 +63,11 @@ func NewWrite(req inbound.RecordRequest, received metric.Timestamp, keys KeyForm
 	return w
 }
 
-// NewDeletion returns a write that deletes samples.
-func NewDeletion(d outbound.Deletion) *Write {
+// NewDeletion returns a write that deletes samples, with commands of the kind Delete or DeleteSeries.
+func NewDeletion(d outbound.Deletion, kind command.Kind) *Write {
 	w := &Write{}
 	w.reset(inbound.RecordRequest{}, 0, SharedKeys)
-	w.deletion, w.deleted.Counted = &d, true
+	w.deletion, w.deleteKind, w.deleted.Counted = &d, kind, true
 	return w
 }
 
@@ -83,7 +84,7 @@ func (w *Write) reset(req inbound.RecordRequest, received metric.Timestamp, keys
 // Result returns the reply of Record, once the write is done.
 func (w *Write) Result() (inbound.RecordReply, error) { return w.reply, w.err }
 
-// Deleted returns, once a deletion is done without error, its reply, and whether the metric existed.
+// Deleted returns, once a deletion is done without error, its reply, and whether one of its metrics existed.
 func (w *Write) Deleted() (reply inbound.DeleteReply, existed bool) { return w.deleted, w.existed }
 
 // submit starts the first stage.

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/application/deletion"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
@@ -63,6 +64,8 @@ var writeLimits = []limit{
 		"unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
 	{"time for a body to arrive", admission.ReadTimeoutMax, admission.ErrReadTimeout},
 	{"time for a write after that", admission.RecordTimeoutMax, ingest.ErrTimeout},
+	{"selectors of a deletion", inbound.DeletionSelectorsMax, errArgument},
+	{"metrics that such a selector matches", metric.ListingMax, deletion.ErrTooManyMetrics},
 	{"writes in flight on a node", ingest.WritesMaxDefault, ingest.ErrTooManyWrites},
 	{"request bodies in memory on a node", ByteSize(httpapi.BodyBytesInFlightMaxDefault), admission.ErrTooManyBytes},
 }

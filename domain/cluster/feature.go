@@ -43,6 +43,8 @@ const (
 	EndedSeries
 	// Archive lets the cluster state hold an archive, and the logs and files of shards its boundary.
 	Archive
+	// DeleteByLabel lets the logs of shards hold deletions of some series, and of several metrics.
+	DeleteByLabel
 )
 
 var featureLevels = [...]FormatLevel{
@@ -52,7 +54,7 @@ var featureLevels = [...]FormatLevel{
 	Documents: 3,
 
 	KeepValues: 4, ExtendedSeries: 4, ExperimentalRules: 4, LogBlobs: 4, EqualRoles: 4, LeaderNumbers: 4,
-	EndedSeries: 4, Archive: 4,
+	EndedSeries: 4, Archive: 4, DeleteByLabel: 4,
 }
 
 // Level returns the lowest format level that has the feature.

@@ -108,7 +108,8 @@ type Recorder interface {
 	// no_leader (Unavailable), write_timeout (Unavailable), clock_unset (Unavailable).
 	Record(ctx context.Context, req RecordRequest) (RecordReply, error)
 	// Delete deletes every selected sample that was acknowledged before the call. When it returns, the deletion is
-	// durable on a majority of replicas and visible to all reads. It returns NotFound (metric_not_found) if the
-	// metric has no series. It is idempotent, so callers retry it after an error of kind Unavailable.
+	// durable on a majority of replicas and visible to all reads. It returns NotFound (metric_not_found) if none
+	// of the metrics has a series, matching or not. It is idempotent, so callers retry it after an error of kind
+	// Unavailable. Without cluster.DeleteByLabel it returns Conflict (upgrade_needed) for Others or Matchers.
 	Delete(ctx context.Context, req DeleteRequest) (DeleteReply, error)
 }

@@ -162,8 +162,9 @@ type ShardWriter interface {
 	// assigned, because then this replica's series differ from those of the others.
 	Append(ctx context.Context, id shard.ID, columns Columns) error
 	// Delete deletes the selected samples that came earlier in the log. Samples that come later are kept,
-	// whatever their timestamps. existed reports whether the metric had a series with samples before, and is the
-	// same on every replica. A series without samples no longer exists until a new sample brings it back.
+	// whatever their timestamps. existed reports whether one of the metrics had a series with samples before, matching
+	// or not, and is the same on every replica. A series without samples no longer exists until a new sample brings it
+	// back.
 	Delete(ctx context.Context, id shard.ID, d Deletion) (existed bool, err error)
 	// Retain sets the cut-offs of all metrics, including metrics that do not exist yet. Earlier samples in the log that
 	// are before their cut-off are deleted permanently. Later ones are rejected, see Append. Cut-offs of a newer epoch

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -108,7 +109,11 @@ func (op *operation) try() {
 	a := &attempt{op: op, node: n, write: ingest.NewWrite(request,
 		startOfTime+metric.Timestamp((op.now+n.skew).Microseconds()), ingest.OwnKeys)}
 	if op.deletion != nil {
-		a.write = ingest.NewDeletion(*op.deletion)
+		kind := command.DeleteSeries
+		if op.deletion.Matchers.IsZero() {
+			kind = command.Delete
+		}
+		a.write = ingest.NewDeletion(*op.deletion, kind)
 	}
 	a.write.Owner = a
 	n.writes = append(n.writes, a)

@@ -286,8 +286,8 @@ func (r *replica) applyCommand(decoder *command.Decoder, c []byte) error {
 			return err
 		}
 		return r.store.Append(context.Background(), r.shard, columns)
-	case command.Delete:
-		d, err := command.DecodeDelete(body)
+	case command.Delete, command.DeleteSeries:
+		d, err := command.DecodeDelete(header, body)
 		if err != nil {
 			return err
 		}

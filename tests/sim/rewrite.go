@@ -111,15 +111,27 @@ func (h *history) write(op *operation, series metric.Series, at metric.Timestamp
 	h.bySeries[series.Key()] = append(h.bySeries[series.Key()], x)
 }
 
-// forget makes an operation that deletes the doomed.
+// forget makes an operation that deletes the doomed, or one of their series.
 func (h *history) forget(w *world) *operation {
 	op := &operation{
 		world: w, id: len(h.ops),
 		deletion: &outbound.Deletion{Metric: h.doomed[0].Name(), Range: aggregate.AllTime()},
 	}
+	if w.rng.IntN(2) == 0 {
+		matchers, err := metric.NewMatchers(h.doomed[w.rng.IntN(len(h.doomed))].Tags().All())
+		if err != nil {
+			op.failf("select: %w", err)
+		}
+		op.deletion.Matchers = matchers
+	}
 	h.ops = append(h.ops, op)
 	h.deletions = append(h.deletions, op)
 	return op
+}
+
+// selects reports whether a deletion is for the series of x, one of the doomed.
+func (op *operation) selects(x *written) bool {
+	return op.deletion.Matchers.Match(x.observation.Series().Tags())
 }
 
 // acked reports whether the operation was acknowledged.
@@ -134,7 +146,7 @@ func (h *history) mayBeDeleted(x *written) bool {
 		return false
 	}
 	for _, d := range h.deletions {
-		if d.attempts > 0 && !(d.acked() && d.ended < x.op.began) {
+		if d.selects(x) && d.attempts > 0 && !(d.acked() && d.ended < x.op.began) {
 			return true
 		}
 	}
@@ -151,7 +163,7 @@ func (h *history) deletedBefore(x *written, now time.Duration) *operation {
 		return nil
 	}
 	for _, d := range h.deletions {
-		if d.acked() && d.ended < now && x.op.ended < d.began {
+		if d.selects(x) && d.acked() && d.ended < now && x.op.ended < d.began {
 			return d
 		}
 	}

@@ -208,6 +208,25 @@ func TestRemovePrintsRangeAndCount(t *testing.T) {
 	f.expect("rm a/b --yes", 1, "no such metric", "GET /aggregate?agg=count&metric=a%2Fb")
 }
 
+func TestRemoveByTag(t *testing.T) {
+	const preview = `{"selectors":[{"selector":"{host=\"a\"}","series":2,"samples":7,"exact":true,` +
+		`"metrics":[{"name":"cpu","series":2,"samples":7}]}]}`
+	const all = "POST /api/v1/admin/tsdb/delete_series"
+	f := &fake{t: t, results: map[string]string{"DELETE /metrics/cpu": preview, all: `{"data":` + preview + "}"}}
+	const dryRun = "DELETE /metrics/cpu?dry_run=true&tag.host=a"
+	f.expect("rm cpu --tag host=a", 2, `{host="a"} has 7 samples in 2 series from the oldest to the newest.`, dryRun)
+	f.expect("rm cpu --tag host=a --yes", 0, `deleted the samples of {host="a"} from the oldest to the newest`, dryRun,
+		"DELETE /metrics/cpu?tag.host=a")
+	const form = "match%5B%5D=%7Bhost%3D~%22a%7Cb%22%7D&start=2025-01-01T00%3A00%3A00Z"
+	f.expect("rm --tag host=a --tag host=b --from 2025 --yes", 0,
+		`deleted the samples of {host="a"} from the oldest to the newest`, all+"?dry_run=true&"+form, all+"?"+form)
+	f.results["DELETE /metrics/cpu"] = `{"selectors":[{"selector":"{}","exact":true}]}`
+	f.expect("rm cpu --tag host=a --yes", 0, "{} has no series from the oldest to the newest; nothing was deleted",
+		dryRun)
+	f.expect("rm --yes", 2, "rm needs METRIC")
+	f.expect("rm --tag host --yes", 2, "key=value")
+}
+
 func TestYesFalseDoesNotConfirm(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{ // a DELETE would be unexpected
 		"GET /aggregate": `{"aggregations":{"count":3}}`, "GET /samples": "", "GET /metrics/cpu": "",

@@ -60,6 +60,10 @@ func (c *factory) addSinceFlags(cmd *cobra.Command) {
 // addFilterFlags adds --from, --to, --since and --tag.
 func (c *factory) addFilterFlags(cmd *cobra.Command) {
 	c.addSinceFlags(cmd)
+	c.addTagFlag(cmd)
+}
+
+func (c *factory) addTagFlag(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&c.flags.tags, "tag", nil,
 		"only series with this `key=value` tag; repeat a key to match any of its values")
 	cli.CompleteFlag(cmd, "tag", c.completeTags())
@@ -84,14 +88,19 @@ func (s *session) filter() (url.Values, error) {
 			return nil, err
 		}
 	}
+	return query, s.addTags(query)
+}
+
+// addTags adds the parameters for --tag to a query.
+func (s *session) addTags(query url.Values) error {
 	for _, tag := range s.flags.tags {
 		key, value, ok := strings.Cut(tag, "=")
 		if !ok {
-			return nil, fault.Field("--tag", "is "+tag, "key=value")
+			return fault.Field("--tag", "is "+tag, "key=value")
 		}
 		query.Add("tag."+key, value)
 	}
-	return query, nil
+	return nil
 }
 
 func isSpan(text string) bool {

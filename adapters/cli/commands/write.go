@@ -80,15 +80,21 @@ func assignment(text string, index func(string, byte) int) (name, value string, 
 
 func (c *factory) remove() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rm METRIC", Short: "delete a metric, or a range of its samples", ValidArgsFunction: c.completeMetrics(),
+		Use: "rm [METRIC]", Short: "delete a metric, some of its series, or a range of its samples",
+		Long:              "With --tag and without METRIC it deletes the series with these tags from all metrics.",
+		ValidArgsFunction: c.completeMetrics(),
 	}
 	c.addRangeFlags(cmd)
+	c.addTagFlag(cmd)
 	c.addYesFlag(cmd)
 	return c.clientCommand(cmd, runRemove)
 }
 
 func runRemove(ctx context.Context, s *session) error {
-	name, query := s.args[0], url.Values{}
+	if len(s.args) == 0 && len(s.flags.tags) == 0 {
+		return fault.New(fault.Invalid, "invalid_argument", "rm needs METRIC, --tag or both")
+	}
+	query := url.Values{}
 	for _, bound := range []struct{ flag, value string }{{"from", s.flags.from}, {"to", s.flags.to}} {
 		if !s.isSet(bound.flag) {
 			continue
@@ -99,6 +105,10 @@ func runRemove(ctx context.Context, s *session) error {
 		}
 		query.Set(bound.flag, at.String())
 	}
+	if len(s.flags.tags) > 0 {
+		return s.removeSeries(ctx, query)
+	}
+	name := s.args[0]
 	count, err := s.countSamples(ctx, name, query)
 	if err != nil {
 		return err
@@ -118,7 +128,7 @@ func runRemove(ctx context.Context, s *session) error {
 	if err := s.confirm(ctx, "Delete them? This cannot be undone."); err != nil {
 		return err
 	}
-	deleted, err := s.deleteMetric(ctx, name, query)
+	deleted, err := s.sendDeletion(ctx, metricDeletion(name, query))
 	if err != nil {
 		return err
 	}
@@ -205,16 +215,19 @@ func (s *session) confirm(ctx context.Context, prompt string) error {
 	return nil
 }
 
-// deleteMetric deletes samples of a metric, and describes how many if the server reports that.
-func (s *session) deleteMetric(ctx context.Context, name string, query url.Values) (deleted string, err error) {
+// metricDeletion returns the request that deletes what a query selects of a metric.
+func metricDeletion(name string, query url.Values) client.Request {
+	return client.Request{Method: http.MethodDelete, Path: "/metrics/" + url.PathEscape(name), Query: query}
+}
+
+// sendDeletion sends a request that deletes samples, and describes how many if the server reports that.
+func (s *session) sendDeletion(ctx context.Context, req client.Request) (deleted string, err error) {
 	deleted = "the samples"
-	_, err = s.Fetch(ctx, client.Request{
-		Method: http.MethodDelete, Path: "/metrics/" + url.PathEscape(name), Query: query,
-		Header: func(h http.Header) {
-			if count, err := strconv.Atoi(h.Get("X-RaftMetrics-Deleted")); err == nil {
-				deleted = plural(count, "sample")
-			}
-		},
-	})
+	req.Header = func(h http.Header) {
+		if count, err := strconv.Atoi(h.Get("X-RaftMetrics-Deleted")); err == nil {
+			deleted = plural(count, "sample")
+		}
+	}
+	_, err = s.Fetch(ctx, req)
 	return deleted, err
 }

@@ -33,11 +33,12 @@ type Config struct {
 
 // Ports are the use cases behind the API.
 type Ports struct {
-	Recorder inbound.Recorder
-	Queries  inbound.Queries
-	Rules    inbound.Rules
-	Targets  inbound.Targets
-	Now      func() time.Time
+	Recorder  inbound.Recorder
+	Deletions inbound.Deletions
+	Queries   inbound.Queries
+	Rules     inbound.Rules
+	Targets   inbound.Targets
+	Now       func() time.Time
 	// BeginRead returns the context of a read, which is tracked until end is called with its error; end returns the
 	// error to respond with.
 	BeginRead func(
@@ -89,6 +90,14 @@ func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 		"/api/v1/alerts":              {Methods: routes.Get(access.ReadAll, ready(a.alerts)), Dialect: dialect},
 		"/api/v1/targets":             {Methods: routes.Get(access.ReadAll, ready(a.targets)), Dialect: dialect},
 		"/api/v1/alertmanagers":       {Methods: routes.Get(access.ReadAll, ready(a.alertmanagers)), Dialect: dialect},
+		"/api/v1/admin/tsdb/delete_series": {
+			Methods: routes.Post(access.Admin, ready(a.deleteSeries)).Put(access.Admin, ready(a.deleteSeries)),
+			Dialect: dialect,
+		},
+		"/api/v1/admin/tsdb/clean_tombstones": {
+			Methods: routes.Post(access.Admin, ready(cleanTombstones)).Put(access.Admin, ready(cleanTombstones)),
+			Dialect: dialect,
+		},
 		"/api/v1/status/tsdb": {
 			Methods: routes.Get(access.ReadAll, ready(a.tsdb)).Post(access.ReadAll, ready(a.tsdb)), Dialect: dialect,
 		},

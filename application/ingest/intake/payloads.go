@@ -17,16 +17,17 @@ type WholePayloads struct {
 	Queries inbound.Queries
 }
 
-// Delete implements inbound.Recorder. It first moves both ends of the range past the parts that follow them.
+// Delete implements inbound.Recorder. It first moves both ends of the range past the parts that follow them. It does
+// not look at req.Others, so the range of a request with several metrics should be whole milliseconds.
 func (w WholePayloads) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
 	if req.Range == (aggregate.TimeRange{}) || req.Metric.IsZero() {
 		return w.Recorder.Delete(ctx, req)
 	}
-	lastKept, err := w.endOfParts(ctx, req.Metric, req.Range.From()-1)
+	lastKept, err := w.endOfParts(ctx, req, req.Range.From()-1)
 	if err != nil {
 		return inbound.DeleteReply{}, err
 	}
-	to, err := w.endOfParts(ctx, req.Metric, req.Range.To())
+	to, err := w.endOfParts(ctx, req, req.Range.To())
 	if err != nil {
 		return inbound.DeleteReply{}, err
 	}
@@ -41,9 +42,9 @@ func (w WholePayloads) Delete(ctx context.Context, req inbound.DeleteRequest) (i
 }
 
 // endOfParts returns the time of the last part of a payload that follows at in the same millisecond, or at if there is
-// none. It stops before any other sample of the metric, which must stay on its side of the deletion.
+// none. It stops before any other sample of the selected series, which must stay on its side of the deletion.
 func (w WholePayloads) endOfParts(
-	ctx context.Context, name metric.Metric, at metric.Timestamp,
+	ctx context.Context, req inbound.DeleteRequest, at metric.Timestamp,
 ) (metric.Timestamp, error) {
 	const microsPerMilli = 1000
 	limit := metric.Timestamp(at.UnixMilli()*microsPerMilli + microsPerMilli - 1)
@@ -54,7 +55,7 @@ func (w WholePayloads) endOfParts(
 	if err != nil {
 		return at, err
 	}
-	query, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Range: rest})
+	query, err := rawdata.NewQuery(rawdata.Selector{Metric: req.Metric, Matchers: req.Matchers, Range: rest})
 	if err != nil {
 		return at, err
 	}

@@ -1,0 +1,93 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// deletionPreview is the server's response to the dry run of a deletion. The API of Prometheus puts it into Data.
+type deletionPreview struct {
+	Data      *deletionPreview
+	From, To  string
+	Selectors []struct {
+		Selector        string
+		Series, Samples int
+		Exact           bool
+		Metrics         []struct {
+			Name            string
+			Series, Samples int
+		}
+	}
+}
+
+// removeSeries deletes the series that --tag selects, in the range that times has as from and to.
+func (s *session) removeSeries(ctx context.Context, times url.Values) error {
+	req, err := s.seriesDeletion(times)
+	if err != nil {
+		return err
+	}
+	dryRun := req
+	dryRun.Query = maps.Clone(req.Query)
+	dryRun.Query.Set("dry_run", "true")
+	response, err := fetchJSON[deletionPreview](ctx, s, dryRun)
+	if err != nil {
+		return err
+	}
+	preview := cmp.Or(response.Data, &response)
+	if len(preview.Selectors) != 1 {
+		return fault.New(fault.Internal, "bad_response", "the server's response is not the preview of a deletion")
+	}
+	found := preview.Selectors[0]
+	selector := show.Plain(found.Selector)
+	span := "from " + cmp.Or(preview.From, "the oldest") + " to " + cmp.Or(preview.To, "the newest")
+	if found.Series == 0 && found.Exact {
+		return s.outf("%s has no series %s; nothing was deleted", selector, span)
+	}
+	s.notef("%s has %s in %d series %s.", selector, countOf(found.Samples, found.Exact), found.Series, span)
+	const shownMax = 20
+	for _, m := range found.Metrics[:min(len(found.Metrics), shownMax)] {
+		s.notef("  %s: %s in %d series", show.Plain(m.Name), plural(m.Samples, "sample"), m.Series)
+	}
+	if len(found.Metrics) > shownMax {
+		s.notef("  and %s", plural(len(found.Metrics)-shownMax, "other metric"))
+	}
+	if err := s.confirm(ctx, "Delete them? This cannot be undone."); err != nil {
+		return err
+	}
+	deleted, err := s.sendDeletion(ctx, req)
+	if err != nil {
+		return err
+	}
+	return s.outf("deleted %s of %s %s", deleted, selector, span)
+}
+
+// seriesDeletion returns the request of removeSeries. Only the API of Prometheus deletes from all metrics.
+func (s *session) seriesDeletion(times url.Values) (client.Request, error) {
+	tags := url.Values{}
+	if err := s.addTags(tags); err != nil {
+		return client.Request{}, err
+	}
+	if len(s.args) > 0 {
+		maps.Copy(tags, times)
+		return metricDeletion(s.args[0], tags), nil
+	}
+	var list []metric.Matcher
+	for name, values := range tags {
+		key := strings.TrimPrefix(name, "tag.")
+		list = append(list, metric.Matcher{Key: key, Op: metric.MatchAnyOf, Values: values, Field: "--tag " + key})
+	}
+	matchers, err := metric.NewSelection(list)
+	query := url.Values{
+		"match[]": {metric.Selector{Matchers: matchers}.String()}, "start": times["from"], "end": times["to"],
+	}
+	return client.Request{Method: http.MethodPost, Path: "/api/v1/admin/tsdb/delete_series", Query: query}, err
+}

@@ -1,0 +1,66 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// fakeDeletions notes what it is to delete. It does not know the metric "none".
+type fakeDeletions struct{ deleted string }
+
+func (f *fakeDeletions) Delete(_ context.Context, d inbound.SeriesDeletion) (inbound.DeleteReply, error) {
+	if d.Selectors[0].Metric.String() == "none" {
+		return inbound.DeleteReply{}, fault.New(fault.NotFound, "metric_not_found", "m")
+	}
+	f.deleted = fmt.Sprint(d.Selectors, " ", d.Range.From(), " ", d.Range.To())
+	return inbound.DeleteReply{Samples: 17, Counted: true}, nil
+}
+
+func (*fakeDeletions) Preview(_ context.Context, d inbound.SeriesDeletion) ([]inbound.DeletionPreview, error) {
+	previews := make([]inbound.DeletionPreview, len(d.Selectors))
+	previews[0] = inbound.DeletionPreview{
+		Exact: true, Metrics: []inbound.MetricPreview{{Name: d.Selectors[0].Metric, Series: 2, Samples: 17}},
+	}
+	return previews, nil
+}
+
+func TestGoldenDeleteByLabel(t *testing.T) {
+	rg := newRig(t, nil)
+	var tr transcript
+	f := func(method, target, form string) {
+		rg.deletions.deleted = "nothing"
+		r := request(method, target, form, "Content-Type", "application/x-www-form-urlencoded")
+		tr.add(r, form, rg.do(r))
+		fmt.Fprintf(&tr, "deleted: %s\n\n", rg.deletions.deleted)
+	}
+	for _, target := range []string{
+		"cpu?tag.host=a&tag.host=b.c&not.az=x&match.user=.%2B&to=2024-08-01T12:00:00Z",
+		"cpu?tag.host=a&dry_run=true&from=-1h", "cpu?dry_run=true", "cpu?tag.host=a&dry_run=false", "cpu?dry_run",
+		"cpu?tag.host=", "cpu?match.host=(", "none?tag.host=a",
+	} {
+		f(http.MethodDelete, "/metrics/"+target, "")
+	}
+	const path = "/api/v1/admin/tsdb/delete_series"
+	for _, form := range []string{
+		`match[]={host="old"}&match[]=cpu{user!=""}&match[]={__name__=~"tmp_.*"}&start=10.001&end=2024-08-01T12:00:00Z`,
+		`match[]=cpu&start=-9223309901257974&end=9223309901257974`, `match[]=cpu&match[]={a="b"}&dry_run=true&end=20`,
+		`match[]=none`, ``, `match[]=`, `match[]={}`, `match[]=cpu&match[]=rate(cpu[1m])`, `match[]=cpu&end=noon`,
+		`match[]=cpu&end=1722513600000`, `match[]=cpu&start=20&end=10`, `match[]=cpu&from=10`,
+		`match[]=cpu&dry_run`, `match[]=cpu&dry_run=false&dry_run=true`,
+	} {
+		f(http.MethodPost, path, form)
+	}
+	f(http.MethodPut, path+"?match[]=cpu", "")
+	f(http.MethodGet, path+"?match[]=cpu", "")
+	f(http.MethodPost, "/api/v1/admin/tsdb/clean_tombstones", "")
+	golden(t, "delete_series.txt", tr.String())
+	if want := `"match":"{__name__=\"cpu\", host=\"a\"}","dry_run":"true"`; !strings.Contains(rg.log.String(), want) {
+		t.Errorf("the audit log lacks %s:\n%s", want, rg.log.String())
+	}
+}

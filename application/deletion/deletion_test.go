@@ -1,0 +1,200 @@
+package deletion_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/deletion"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+)
+
+var (
+	errDown     = fault.New(fault.Unavailable, "no_leader", "down")
+	errNotFound = fault.New(fault.NotFound, "metric_not_found", "unknown")
+)
+
+// rig is a service over mocks.
+type rig struct {
+	*deletion.Service
+	recorder *inboundmock.MockRecorder
+	queries  *inboundmock.MockQueries
+	stored   []string // the metrics, each of which has two series that match
+	deleted  []string // a line for each request to the recorder
+}
+
+func newRig(t *testing.T, level cluster.FormatLevel, stored ...string) *rig {
+	t.Helper()
+	ctrl := gomock.NewController(t)
+	r := &rig{recorder: inboundmock.NewMockRecorder(ctrl), queries: inboundmock.NewMockQueries(ctrl), stored: stored}
+	r.Service = deletion.New(deletion.Config{Recorder: r.recorder, Queries: r.queries, Features: level})
+	return r
+}
+
+// working makes the recorder and the listings succeed.
+func (r *rig) working() *rig {
+	r.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(r.list)
+	r.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+			if !slices.Contains(r.stored, req.Metric.String()) {
+				return inbound.DeleteReply{}, errNotFound
+			}
+			selector := metric.Selector{Metric: req.Metric, Matchers: req.Matchers}
+			r.deleted = append(r.deleted, fmt.Sprintf("%s +%d to %d", selector, len(req.Others), req.Range.To()))
+			return inbound.DeleteReply{Samples: 3, Counted: true}, nil
+		})
+	return r
+}
+
+func (r *rig) list(_ context.Context, req inbound.ListRequest) (listed inbound.Listed, err error) {
+	l := req.Listing
+	if l.Since() != 10 || l.Before() != 21 {
+		return listed, fmt.Errorf("a listing from %d to before %d", l.Since(), l.Before())
+	}
+	if l.Kind() == metric.ListSeries {
+		return inbound.Listed{Items: []string{"1", "2"}, Truncated: l.Metric().String() == "huge"}, nil
+	}
+	for _, text := range r.stored {
+		if l.Covers(nameOf(text)) {
+			listed.Items = append(listed.Items, text)
+		}
+	}
+	return listed, nil
+}
+
+// nameOf returns a metric; the zero one for "".
+func nameOf(text string) metric.Metric {
+	name, _ := metric.New(text)
+	return name
+}
+
+// ofHost returns the deletion of a host from 10 to 20 in each of the metrics; "" stands for all.
+func ofHost(names ...string) (d inbound.SeriesDeletion) {
+	matchers, _ := metric.NewMatchers([]metric.Tag{{Key: "host", Value: "a"}})
+	for _, name := range names {
+		d.Selectors = append(d.Selectors, metric.Selector{Metric: nameOf(name), Matchers: matchers})
+	}
+	d.Range, _ = aggregate.NewTimeRange(new(metric.Timestamp(10)), new(metric.Timestamp(20)))
+	return d
+}
+
+var level = cluster.DeleteByLabel.Level()
+
+func TestDeleteResolvesNamesAndExemplars(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, level, metric.AlertStateName, metric.ExemplarsName).working()
+	for i := range 1002 {
+		r.stored = append(r.stored, fmt.Sprint("m", i))
+	}
+	reply, err := r.Delete(t.Context(), ofHost("", "m7"))
+	want := []string{
+		`{__name__="m0", host="a"} +999 to 20`, `{__name__="m1000", host="a"} +1 to 20`,
+		`{__name__="m7", host="a"} +0 to 20`, `{__name__="__exemplars__", host="a"} +0 to 20`,
+		`{__name__="__exemplars__", __metric__="m7", host="a"} +0 to 20`,
+	}
+	if err != nil || reply != (inbound.DeleteReply{Samples: 15, Counted: true}) || !slices.Equal(r.deleted, want) {
+		t.Errorf("Delete=%+v, %v with the requests %q, want %q", reply, err, r.deleted, want)
+	}
+}
+
+func TestDeleteChecksEverySelectorFirst(t *testing.T) {
+	t.Parallel()
+	f := func(level cluster.FormatLevel, d inbound.SeriesDeletion, code string, requests int) {
+		t.Helper()
+		r, got := newRig(t, level, "m").working(), ""
+		if _, err := r.Delete(t.Context(), d); err != nil {
+			got = fault.From(err).Code()
+		}
+		if got != code || len(r.deleted) != requests {
+			t.Errorf("Delete(%v) has the error %q and %d requests, want %q and %d",
+				d.Selectors, got, len(r.deleted), code, requests)
+		}
+	}
+	mixed := ofHost("m", "m")
+	mixed.Selectors[0].Matchers = metric.Matchers{}
+	f(level-1, mixed, "upgrade_needed", 0)
+	mixed.Selectors = mixed.Selectors[:1]
+	f(level-1, mixed, "", 1)
+	f(level, ofHost("m", metric.NotificationLedgerName), "series_not_allowed", 0)
+	f(level, ofHost(), "invalid_argument", 0)
+	f(level, ofHost(slices.Repeat([]string{"m"}, inbound.DeletionSelectorsMax+1)...), "invalid_argument", 0)
+	f(level, ofHost("none", "nothing"), "metric_not_found", 0)
+	f(level, ofHost("none", "m"), "", 1)
+}
+
+func TestFailuresAreReturned(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, level)
+	f := func(d inbound.SeriesDeletion, want error) {
+		t.Helper()
+		if _, err := r.Delete(t.Context(), d); !errors.Is(err, want) {
+			t.Errorf("Delete=%v, want %v", err, want)
+		}
+	}
+	r.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).Return(inbound.Listed{Truncated: true}, nil)
+	f(ofHost(""), deletion.ErrTooManyMetrics)
+	r.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).Return(inbound.Listed{}, errDown).Times(2)
+	f(ofHost("m"), errDown)
+	if _, err := r.Preview(t.Context(), ofHost("m")); !errors.Is(err, errDown) {
+		t.Errorf("Preview=%v, want %v", err, errDown)
+	}
+	r.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).Return(inbound.Listed{}, nil)
+	r.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).Return(inbound.DeleteReply{}, errDown)
+	f(ofHost("m"), errDown)
+}
+
+// count has one matching sample of each metric but "gone". It does not finish for "slow".
+func count(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
+	q := req.Query
+	switch {
+	case q.Metric().String() == "slow":
+		<-ctx.Done()
+		return aggregate.Result{}, ctx.Err()
+	case q.Metric().String() == "gone" || q.Matchers().IsZero():
+		return aggregate.Result{}, errNotFound
+	}
+	search := aggregate.NewSearch(req.Request)
+	q, _, err := search.Next()
+	if err != nil {
+		return aggregate.Result{}, err
+	}
+	b := aggregate.NewBuilder(q)
+	b.MarkKnown()
+	fold, err := b.FoldTags(metric.Tags{})
+	if err == nil {
+		err = errors.Join(fold.Add(q.Range().To(), 1), search.Take(b.Table()))
+	}
+	if err == nil {
+		_, _, err = search.Next()
+	}
+	if err != nil {
+		return aggregate.Result{}, err
+	}
+	return search.Result()
+}
+
+func TestPreviewCounts(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, level, "a", "gone", "huge", "slow").working()
+		r.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(count)
+		got, err := r.Preview(t.Context(), ofHost("a", "none", "huge", ""))
+		const want = "[{[{a 2 1}] true} {[] true} {[{huge 2 1}] false} {[{a 2 1} {gone 2 0} {huge 2 1}] false}]"
+		if err != nil || fmt.Sprint(got) != want || len(r.deleted) > 0 {
+			t.Errorf("Preview=%v, %v and deletes %q, want %s", got, err, r.deleted, want)
+		}
+		if _, err := r.Preview(t.Context(), ofHost(metric.JournalName)); fault.KindOf(err) != fault.Forbidden {
+			t.Errorf("Preview of the cluster's state: %v", err)
+		}
+	})
+}

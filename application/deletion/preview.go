@@ -1,0 +1,80 @@
+package deletion
+
+import (
+	"context"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// countMax bounds how long a preview counts. It then reports what it has counted so far.
+const countMax = 15 * time.Second
+
+// Preview implements inbound.Deletions.
+func (s *Service) Preview(ctx context.Context, d inbound.SeriesDeletion) ([]inbound.DeletionPreview, error) {
+	if err := s.check(d); err != nil {
+		return nil, err
+	}
+	counting, cancel := context.WithTimeout(ctx, countMax)
+	defer cancel()
+	previews := make([]inbound.DeletionPreview, len(d.Selectors))
+	for i, selector := range d.Selectors {
+		err := s.preview(counting, selector, d.Range, &previews[i])
+		if err != nil && (counting.Err() == nil || ctx.Err() != nil) {
+			return nil, err
+		}
+		previews[i].Exact = previews[i].Exact && err == nil
+	}
+	return previews, nil
+}
+
+// preview fills p for one selector. After an error p has the metrics that were counted before.
+func (s *Service) preview(
+	ctx context.Context, selector metric.Selector, span aggregate.TimeRange, p *inbound.DeletionPreview,
+) error {
+	names, err := s.metricsOf(ctx, selector, span)
+	if err != nil {
+		return err
+	}
+	p.Exact = true
+	for _, name := range names {
+		one := metric.Selector{Metric: name, Matchers: selector.Matchers}
+		series, err := s.list(ctx, metric.ListSeries, one, span)
+		if err != nil {
+			return err
+		}
+		samples, err := s.countSamples(ctx, one, span)
+		if err != nil {
+			return err
+		}
+		p.Metrics = append(p.Metrics, inbound.MetricPreview{Name: name, Series: len(series.Items), Samples: samples})
+		p.Exact = p.Exact && !series.Truncated
+	}
+	return nil
+}
+
+// countSamples counts the finite samples in span of a selector with a metric.
+func (s *Service) countSamples(ctx context.Context, of metric.Selector, span aggregate.TimeRange) (uint64, error) {
+	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: of.Metric, Matchers: of.Matchers, Range: span})
+	if err != nil {
+		return 0, err
+	}
+	result, err := s.config.Queries.Aggregate(ctx, inbound.AggregateRequest{
+		Request: aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count}},
+	})
+	if err != nil && fault.KindOf(err) == fault.NotFound {
+		return 0, nil // deleted meanwhile
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer result.Release()
+	r := result.Read()
+	if !r.NextGroup() || !r.NextWindow() {
+		return 0, nil
+	}
+	return uint64(r.Values[0].Number), nil
+}
