@@ -45,10 +45,12 @@ type ArchiveFiles interface {
 // the view's samples that are not hidden. An object that is missing, damaged or out of reach gives an error that names
 // it, never a partial result.
 type ArchiveQuerier interface {
+	// ArchivePartials takes no query that NeedsLead. SeriesKnown is set only if the table has a group.
 	ArchivePartials(ctx context.Context, view archive.View, q aggregate.Query) (aggregate.Table, error)
 	ArchiveSamples(ctx context.Context, view archive.View, q rawdata.Query) (rawdata.Result, error)
 	ArchiveLatest(
 		ctx context.Context, view archive.View, name metric.Metric, matchers metric.Matchers,
 	) (metric.Sample, bool, error)
+	// ArchiveSeries returns nothing for rankings, which count active series.
 	ArchiveSeries(ctx context.Context, view archive.View, l metric.Listing) ([]string, error)
 }

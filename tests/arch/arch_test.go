@@ -110,9 +110,11 @@ func adapterFamily(rel string) string {
 	return parts[1]
 }
 
-// sharedAdapters may be imported by every adapter: wire and file formats, the PromQL engine, and Prometheus'
-// configuration file.
-var sharedAdapters = []string{"adapters/format", "adapters/promql", "adapters/promconfig"}
+// sharedAdapters may be imported by every adapter: wire and file formats, the PromQL engine, Prometheus'
+// configuration file, and the calls of DuckDB's C API.
+var sharedAdapters = []string{
+	"adapters/format", "adapters/promql", "adapters/promconfig", "adapters/storage/duckdb/engine",
+}
 
 // impureForDomain lists the standard library packages with side effects. The domain has no clock and no I/O.
 var impureForDomain = []string{

@@ -1,0 +1,60 @@
+// Package parquet stores archived days as plain Parquet files in an object store, and queries them.
+//
+// A day consists of parts and a manifest (manifest.go). Each part has three files: its samples, their hourly rollups,
+// and a row for each series (part.go). write.go and rewrite.go create them.
+//
+// A query walks over the days (walk.go), selects series from the smallest of these files, and reads rollups or samples
+// only where it needs them (read.go). DuckDB scans the files (scanner.go) in a local cache (cache.go). DESIGN.md gives
+// the reasons.
+package parquet
+
+import (
+	"cmp"
+
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+var (
+	_ outbound.ArchiveFiles   = (*Archive)(nil)
+	_ outbound.ArchiveQuerier = (*Archive)(nil)
+)
+
+// The defaults of Options.
+const (
+	CacheBytesMaxDefault  = 2 << 30
+	MemoryBytesMaxDefault = 256 << 20
+)
+
+// Options configure an Archive.
+type Options struct {
+	Stores outbound.ObjectStores
+	// Directory holds the cache of objects. It is created when first needed, and may be deleted at any time.
+	Directory string
+	// CacheBytesMax bounds the cached files that are not being read; 0 means CacheBytesMaxDefault.
+	CacheBytesMax int64
+	// MemoryBytesMax is shared equally by DuckDB and by decoded manifests, series and rollups; 0 means
+	// MemoryBytesMaxDefault.
+	MemoryBytesMax int64
+}
+
+// Archive writes and reads the days of any archive. It is safe for concurrent use.
+type Archive struct {
+	stores  outbound.ObjectStores
+	cache   *cache
+	memo    *memo
+	scanner *scanner
+	limits  partLimits
+}
+
+// New returns an Archive, without any I/O.
+func New(o Options) *Archive {
+	memory := cmp.Or(o.MemoryBytesMax, MemoryBytesMaxDefault) / 2
+	files := newCache(o.Directory, cmp.Or(o.CacheBytesMax, CacheBytesMaxDefault))
+	return &Archive{
+		stores: o.Stores, cache: files, memo: newMemo(memory), scanner: newScanner(files.directory, memory),
+		limits: defaultPartLimits,
+	}
+}
+
+// Close waits for running scans and stops DuckDB. Later scans fail.
+func (a *Archive) Close() { a.scanner.close() }

@@ -1,0 +1,211 @@
+package parquet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+func TestBadObjectIsNamed(t *testing.T) {
+	t.Parallel()
+	written := threeParts(t, Options{})
+	// The query needs every object.
+	q := must(aggregate.NewQuery(aggregate.QuerySpec{Metric: named("m"), Window: must(aggregate.ParseWindow("90m"))}))
+	for code, spoil := range map[string]func(s *fakeStore, name string){
+		"archive_object_missing": func(s *fakeStore, name string) { delete(s.objects, name) },
+		"archive_object_damaged": func(s *fakeStore, name string) { s.objects[name] = append(s.objects[name], 0) },
+		"object_store": func(s *fakeStore, name string) {
+			s.opening = func(_ context.Context, opened string) error {
+				return map[string]error{name: io.ErrUnexpectedEOF}[opened]
+			}
+		},
+	} {
+		for _, file := range []string{"manifest.json", "series-00002.parquet", "hours-00001.parquet", "samples-00000.parquet"} {
+			f, name := newFixture(t, Options{}), objectName(someDay, "first", file)
+			maps.Copy(f.store.objects, written.store.objects)
+			spoil(f.store, name)
+			_, err := f.ArchivePartials(t.Context(), written.view, q)
+			for _, err := range []error{err, f.Verify(t.Context(), "", written.view.Versions[0])} {
+				e := fault.From(err)
+				if e == nil || e.Kind() != fault.Unavailable || e.Code() != code || !strings.Contains(e.Message(), name) {
+					t.Errorf("got %v, want %s of %s", err, code, name)
+				}
+			}
+		}
+	}
+}
+
+func TestVerifyIgnoresTheCache(t *testing.T) {
+	t.Parallel()
+	f := threeParts(t, Options{})
+	f.wantSamples(t, 288)
+	check(t, f.Verify(t.Context(), "", f.view.Versions[0]))
+	delete(f.store.objects, objectName(someDay, "first", "samples-00001.parquet"))
+	if f.Verify(t.Context(), "", f.view.Versions[0]) == nil {
+		t.Error("a missing object passed")
+	}
+}
+
+func TestNewerFormatIsRejected(t *testing.T) {
+	t.Parallel()
+	_, err := parseManifest(archive.Version{}, []byte(`{"format": 2, "parts": "changed"}`))
+	if e := fault.From(err); e == nil || e.Code() != "archive_format" {
+		t.Errorf("got %v", err)
+	}
+}
+
+func (f *fixture) cachedFiles() (paths []string) {
+	for _, entry := range must(os.ReadDir(f.options.Directory)) {
+		paths = append(paths, filepath.Join(f.options.Directory, entry.Name()))
+	}
+	return paths
+}
+
+func TestConcurrentQueriesFetchOnce(t *testing.T) {
+	t.Parallel()
+	f := threeParts(t, Options{Directory: filepath.Join(t.TempDir(), "it's [odd]*", "value=1")})
+	var wg sync.WaitGroup
+	for range 8 {
+		wg.Go(func() { f.wantSamples(t, 288) })
+	}
+	wg.Wait()
+	f.restart()
+	f.wantSamples(t, 288)
+	if got := f.store.reads(""); got != 7 {
+		t.Errorf("fetched %v, want each of 7 objects once", f.store.opened)
+	}
+}
+
+func TestQueriesLargerThanTheCache(t *testing.T) {
+	t.Parallel()
+	f := threeParts(t, Options{CacheBytesMax: 1})
+	var wg sync.WaitGroup
+	for range 4 {
+		wg.Go(func() { f.wantSamples(t, 288) })
+	}
+	wg.Wait()
+	if files := f.cachedFiles(); len(files) > 1 {
+		t.Errorf("the cache has %v, want at most the last file", files)
+	}
+}
+
+func TestDamagedCacheHeals(t *testing.T) {
+	t.Parallel()
+	f := threeParts(t, Options{})
+	f.wantSamples(t, 288)
+	spoil := func(change func(content []byte) []byte) {
+		t.Helper()
+		for _, path := range f.cachedFiles() {
+			modified := must(os.Stat(path)).ModTime()
+			check(t, os.WriteFile(path, change(must(os.ReadFile(path))), 0o600))
+			check(t, os.Chtimes(path, modified, modified))
+		}
+		f.memo = newMemo(1 << 20)
+	}
+	reverse := func(content []byte) []byte {
+		slices.Reverse(content)
+		return content
+	}
+	spoil(reverse) // only reading shows it
+	f.wantSamples(t, 288)
+	spoil(func(content []byte) []byte { return content[:10] })
+	f.wantSamples(t, 288)
+	spoil(reverse)
+	f.restart()
+	f.wantSamples(t, 288)
+	check(t, os.RemoveAll(f.options.Directory))
+	f.wantSamples(t, 288)
+	if got := f.store.reads("samples-"); got != 15 {
+		t.Errorf("fetched samples %d times, want 15", got)
+	}
+}
+
+func TestFullDisk(t *testing.T) {
+	t.Parallel()
+	c, room := newCache(t.TempDir(), 1<<30), 2
+	use := func(name string, read func(string) error) error {
+		return c.use(t.Context(), objectOf(name, []byte(name)), func(_ context.Context, _ object, w io.Writer) error {
+			if len(must(os.ReadDir(c.directory))) > room {
+				return syscall.ENOSPC
+			}
+			_, err := io.WriteString(w, name)
+			return err
+		}, read)
+	}
+	exists := func(path string) error {
+		_, err := os.Stat(path)
+		return err
+	}
+	check(t, use("in use", func(path string) error {
+		return errors.Join(use("evicted", exists), use("fits then", exists), exists(path))
+	}))
+	room = 0
+	e := fault.From(use("too large", exists))
+	if e == nil || e.Kind() != fault.DiskFull || !strings.Contains(e.Message(), "too large") || c.mu.bytes != 0 {
+		t.Errorf("got %v with %d bytes cached, want DiskFull and none", e, c.mu.bytes)
+	}
+}
+
+func TestCanceledFetchFailsNoOtherQuery(t *testing.T) {
+	t.Parallel()
+	f := threeParts(t, Options{})
+	ctx, cancel := context.WithCancel(t.Context())
+	stalled := make(chan struct{})
+	f.store.opening = func(fetching context.Context, name string) error {
+		if fetching != ctx || !strings.Contains(name, "samples-") {
+			return nil
+		}
+		close(stalled)
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		<-stalled
+		wg.Go(cancel)
+		f.wantSamples(t, 288)
+	})
+	if _, err := f.all(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want it canceled", err)
+	}
+	wg.Wait()
+}
+
+func TestDuckDBStartsWhenNeededAndAfterFatalErrors(t *testing.T) {
+	t.Parallel()
+	f := threeParts(t, Options{})
+	f.restart()
+	check(t, f.Verify(t.Context(), "", f.view.Versions[0]))
+	if f.scanner.mu.instance != nil {
+		t.Error("DuckDB runs before the first scan")
+	}
+	message := "FATAL Error: injected"
+	f.scanner.options.Fault = func(statement string) string { return map[string]string{selectSamples: message}[statement] }
+	if _, err := f.all(t.Context()); err == nil || fault.From(err).Code() != "archive_scan" {
+		t.Errorf("got %v, want a failed scan", err)
+	}
+	message = ""
+	f.wantSamples(t, 288)
+	outside := filepath.Join(t.TempDir(), "outside")
+	check(t, os.WriteFile(outside, f.store.objects[objectName(someDay, "first", "series-00000.parquet")], 0o600))
+	if err := f.scanner.run(t.Context(), selectPieces, []any{outside}, nil); !strings.Contains(fmt.Sprint(err), "Permission") {
+		t.Errorf("a file outside the cache: got %v", err)
+	}
+	f.Close()
+	if _, err := f.all(t.Context()); !errors.Is(err, errStopped) {
+		t.Errorf("after Close: got %v", err)
+	}
+}

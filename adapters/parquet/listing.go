@@ -1,0 +1,212 @@
+package parquet
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// OutsideSeriesMax bounds the series that a listing keeps track of because they have samples only before or only after
+// its range.
+const OutsideSeriesMax = 4_000_000
+
+// ErrTooManyOutside is returned for a listing that exceeds OutsideSeriesMax.
+var ErrTooManyOutside = fault.Newf(fault.Unprocessable, "too_many_archived_series",
+	"the listing has to check more than %d archived series outside its range; name a metric or filter by tags",
+	OutsideSeriesMax).WithDetail("limit", OutsideSeriesMax)
+
+// evidence is what is known of the samples of a series or metric. It is listed once both kinds are found, which may be
+// on different days.
+type evidence uint8
+
+const (
+	recentEnough evidence = 1 << iota // at or after the listing's Since
+	oldEnough                         // before its Before
+	listed       = recentEnough | oldEnough
+)
+
+// ArchiveSeries implements outbound.ArchiveQuerier.
+func (a *Archive) ArchiveSeries(ctx context.Context, view archive.View, l metric.Listing) ([]string, error) {
+	if l.IsRanking() {
+		return nil, nil
+	}
+	c := &lister{
+		reader: a.newReader(view), listing: l, recent: allTime, old: allTime,
+		items: map[string]struct{}{}, partly: map[uint64]evidence{},
+	}
+	if l.Since() != 0 {
+		c.recent.from = int64(l.Since())
+	}
+	if l.Before() != 0 {
+		c.old.to = int64(l.Before()) - 1
+	}
+	s := c.selection(l.Metric(), l.Matchers(), allTime)
+	if l.Before() == 0 {
+		s.within = c.recent
+	} else if l.Since() == 0 {
+		s.within = c.old
+	}
+	if l.Metric().IsZero() {
+		var err error
+		if s.metrics, err = c.metrics(ctx, s.within); err != nil {
+			return nil, err
+		}
+	}
+	if len(s.metrics) > 0 {
+		if err := c.walk(ctx, s, backward, func(p *part, targets []target) error {
+			return c.addPart(ctx, s, p, targets)
+		}); err != nil {
+			return nil, err
+		}
+	}
+	return c.sorted(), nil
+}
+
+// lister collects the items of a listing.
+type lister struct {
+	*reader
+	listing     metric.Listing
+	recent, old span
+	items       map[string]struct{}
+	partly      map[uint64]evidence // by the hash of the series' key
+}
+
+// listedMetric is what manifests say of a metric.
+type listedMetric struct {
+	mask
+	evidence
+	open bool // the listing covers it, and manifests alone have not listed it
+}
+
+// metrics returns the metrics whose series have to be read. It lists those names for which the manifests are enough.
+func (c *lister) metrics(ctx context.Context, within span) (names []string, err error) {
+	all := map[string]*listedMetric{}
+	err = c.eachDay(ctx, &selection{within: within}, backward, func(v archive.Version) error {
+		day, err := c.manifest(ctx, v)
+		if err != nil {
+			return err
+		}
+		for _, s := range day.Metrics {
+			if all[s.Name] == nil {
+				name, err := metric.New(s.Name)
+				if err != nil {
+					return manifestObject(v).damaged(err)
+				}
+				all[s.Name] = &listedMetric{mask: maskOf(c.view.Hidden, name), open: c.listing.Covers(name)}
+			}
+			c.addSummary(all[s.Name], span{int64(s.First), int64(s.Last)})
+		}
+		return nil
+	})
+	for name, m := range all {
+		if m.open && m.evidence == listed {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names, err
+}
+
+// addSummary takes in the times of a metric's first and last sample of a day.
+func (c *lister) addSummary(m *listedMetric, extent span) {
+	if !m.open {
+		return
+	}
+	if !extent.and(m.kept).and(c.recent).isEmpty() {
+		m.evidence |= recentEnough
+	}
+	if !extent.and(m.kept).and(c.old).isEmpty() {
+		m.evidence |= oldEnough
+	}
+	if c.listing.Kind() != metric.ListMetrics || !c.listing.Matchers().IsZero() {
+		return
+	}
+	certain := spans{m.kept}.and(c.recent).and(c.old)
+	for _, t := range m.tombstones {
+		certain = certain.without([]span{spanOfRange(t.Range)})
+	}
+	if certain.contains(extent.from) || certain.contains(extent.to) {
+		c.add(m.name.String())
+		m.open = false
+	}
+}
+
+func (c *lister) addPart(ctx context.Context, s *selection, p *part, targets []target) error {
+	found := map[*piece]evidence{}
+	for kind, times := range map[evidence]span{recentEnough: c.recent, oldEnough: c.old} {
+		narrowed := slices.Clone(targets)
+		for i := range narrowed {
+			narrowed[i].spans = narrowed[i].spans.and(times)
+		}
+		occupied, err := c.occupied(ctx, p, narrowed)
+		if err != nil {
+			return err
+		}
+		for _, t := range occupied {
+			found[t.piece] |= kind
+		}
+	}
+	for _, t := range targets {
+		hash := t.series.KeyHash()
+		switch e := found[t.piece] | c.partly[hash]; {
+		case e == listed:
+			delete(c.partly, hash)
+			t.settled = true
+			c.addSeries(t.series)
+		case len(c.partly) >= OutsideSeriesMax:
+			return ErrTooManyOutside
+		case e != 0:
+			c.partly[hash] = e
+		}
+	}
+	if c.listing.Kind() == metric.ListMetrics { // One series is enough to list its metric.
+		if s.metrics = slices.DeleteFunc(s.metrics, c.has); len(s.metrics) == 0 {
+			s.within = never
+		}
+	}
+	return nil
+}
+
+func (c *lister) addSeries(series metric.Series) {
+	switch c.listing.Kind() {
+	case metric.ListSeries:
+		c.add(series.Key())
+	case metric.ListMetrics:
+		c.add(series.Name().String())
+	case metric.ListTagKeys:
+		for i := range series.Tags().Len() {
+			c.add(series.Tags().At(i).Key)
+		}
+	default:
+		if value, set := series.Tags().Get(c.listing.Key()); set {
+			c.add(value)
+		}
+	}
+}
+
+func (c *lister) has(item string) bool {
+	_, has := c.items[item]
+	return has
+}
+
+// add keeps at most twice the items of the result.
+func (c *lister) add(item string) {
+	c.items[item] = struct{}{}
+	if len(c.items) <= 2*(c.listing.Limit()+1) {
+		return
+	}
+	kept := c.sorted()
+	clear(c.items)
+	for _, item := range kept {
+		c.items[item] = struct{}{}
+	}
+}
+
+func (c *lister) sorted() []string {
+	items := slices.Sorted(maps.Keys(c.items))
+	return items[:min(len(items), c.listing.Limit()+1)]
+}

@@ -1,0 +1,79 @@
+package parquet
+
+import (
+	"container/list"
+	"sync"
+)
+
+// memoEntryBytes is the memory of an entry without its value and its metric's name.
+const memoEntryBytes = 256
+
+// memoKey names the decoded content of an object: all of it, that of a metric, or some rows.
+type memoKey struct {
+	checksum string
+	metric   string
+	rows     rows
+}
+
+// memo keeps what was decoded of objects, up to a number of bytes. Objects never change, so entries are only evicted,
+// the least recently used first. Values are shared and must not be changed.
+type memo struct {
+	bytesMax int64
+	mu       struct {
+		sync.Mutex
+		entries map[memoKey]*list.Element
+		recent  list.List // of memoEntry, the most recently used in front
+		bytes   int64
+	}
+}
+
+type memoEntry struct {
+	key   memoKey
+	value any
+	bytes int64
+}
+
+func newMemo(bytesMax int64) *memo {
+	m := &memo{bytesMax: bytesMax}
+	m.mu.entries = map[memoKey]*list.Element{}
+	return m
+}
+
+// remember returns the value of a key, and calls load for it and its size if m does not have it.
+func remember[T any](m *memo, key memoKey, load func() (value T, bytes int, err error)) (T, error) {
+	if value, ok := m.get(key).(T); ok {
+		return value, nil
+	}
+	value, bytes, err := load()
+	if err == nil {
+		m.put(memoEntry{key: key, value: value, bytes: int64(bytes + memoEntryBytes + len(key.metric))})
+	}
+	return value, err
+}
+
+// get returns the value of a key, or nil.
+func (m *memo) get(key memoKey) any {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	element := m.mu.entries[key]
+	if element == nil {
+		return nil
+	}
+	m.mu.recent.MoveToFront(element)
+	entry, _ := element.Value.(memoEntry)
+	return entry.value
+}
+
+func (m *memo) put(entry memoEntry) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.entries[entry.key] != nil || entry.bytes > m.bytesMax {
+		return
+	}
+	m.mu.entries[entry.key] = m.mu.recent.PushFront(entry)
+	for m.mu.bytes += entry.bytes; m.mu.bytes > m.bytesMax; {
+		oldest, _ := m.mu.recent.Remove(m.mu.recent.Back()).(memoEntry)
+		delete(m.mu.entries, oldest.key)
+		m.mu.bytes -= oldest.bytes
+	}
+}

@@ -1,0 +1,68 @@
+package parquet
+
+import (
+	"context"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// ArchiveLatest implements outbound.ArchiveQuerier.
+func (a *Archive) ArchiveLatest(
+	ctx context.Context, view archive.View, name metric.Metric, matchers metric.Matchers,
+) (latest metric.Sample, found bool, err error) {
+	r := a.newReader(view)
+	s := r.selection(name, matchers, allTime)
+	err = r.eachNewest(ctx, s, aggregate.Where{}, func(string) bool { return true }, func(t *target, p point) error {
+		sample, err := metric.NewSample(t.series, metric.Timestamp(p.at), p.value)
+		if err == nil && (!found || sample.NewerThan(latest)) {
+			latest, found, s.within.from = sample, true, p.at
+		}
+		return err
+	})
+	return latest, found && err == nil, err
+}
+
+// eachNewest walks backward, and calls use with the newest finite sample that passes where of each piece whose series
+// is still wanted.
+func (r *reader) eachNewest(
+	ctx context.Context, s *selection, where aggregate.Where, wanted func(key string) bool,
+	use func(*target, point) error,
+) error {
+	return r.walk(ctx, s, backward, func(p *part, targets []target) error {
+		var undecided []target
+		for _, t := range targets {
+			switch {
+			case t.total.Count() == 0 || !wanted(t.Key):
+			case !t.spans.contains(t.newest.at) || !where.Passes(t.newest.value):
+				undecided = append(undecided, t)
+			default:
+				if err := use(&t, t.newest); err != nil {
+					return err
+				}
+			}
+		}
+		newest := map[*piece]point{}
+		if err := r.samples(ctx, p, undecided, func(t *target, times []int64, values []float64) error {
+			for i, v := range slices.Backward(values) {
+				if metric.IsFinite(v) && where.Passes(v) {
+					newest[t.piece] = point{times[i], v}
+					break
+				}
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+		for _, t := range undecided {
+			if found, ok := newest[t.piece]; ok {
+				if err := use(&t, found); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}

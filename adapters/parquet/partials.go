@@ -1,0 +1,136 @@
+package parquet
+
+import (
+	"context"
+	"errors"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// ArchivePartials implements outbound.ArchiveQuerier.
+func (a *Archive) ArchivePartials(ctx context.Context, view archive.View, q aggregate.Query) (aggregate.Table, error) {
+	f := &folder{
+		reader: a.newReader(view), query: q, builder: aggregate.NewBuilder(q),
+		memory: outbound.NewMemoryScope(q.MemoryBudget()),
+	}
+	defer f.memory.Release()
+	var err error
+	switch s := f.selection(q.Metric(), q.Matchers(), spanOfRange(q.Range())); {
+	case q.NeedsLead():
+		err = errLead
+	case q.OnlyNewest():
+		err = f.addNewest(ctx, s)
+	case q.Detail()&aggregate.DetailSteps != 0:
+		err = f.addSteps(ctx, s)
+	default:
+		err = f.walk(ctx, s, forward, func(p *part, targets []target) error { return f.addPart(ctx, p, targets) })
+	}
+	if err != nil {
+		return aggregate.Table{}, err
+	}
+	table := f.builder.Table()
+	table.SeriesKnown = len(table.Groups) > 0
+	return table, nil
+}
+
+var errLead = errors.New("the archive was asked for the step that leads into a range")
+
+// folder adds what a query selects to a table.
+type folder struct {
+	*reader
+	query   aggregate.Query
+	builder *aggregate.Builder
+	memory  *outbound.MemoryScope // for the state of each series
+}
+
+// addPart adds each target from the coarsest data that is exact: its total, its hours, or its samples.
+func (f *folder) addPart(ctx context.Context, p *part, targets []target) (err error) {
+	if !f.query.Ordered() && len(f.query.Detail().Measures()) == 0 {
+		if targets, err = f.addTotals(targets); err != nil {
+			return err
+		}
+		if w := f.query.Window(); w.IsZero() || w.Width() >= hourMicros {
+			if targets, err = f.addHours(ctx, p, targets); err != nil {
+				return err
+			}
+		}
+	}
+	return f.samples(ctx, p, targets, func(t *target, times []int64, values []float64) error {
+		fold, err := f.builder.Fold(t.series)
+		if err != nil {
+			return err
+		}
+		return fold.AddAll(times, values)
+	})
+}
+
+// addTotals returns the targets for which the total is not enough.
+func (f *folder) addTotals(targets []target) ([]target, error) {
+	rest := targets[:0]
+	for _, t := range targets {
+		if t.total.Count() == 0 {
+			continue
+		}
+		if enough, err := f.addRollup(&t, span{t.first, t.last}, t.total); err != nil {
+			return nil, err
+		} else if !enough {
+			rest = append(rest, t)
+		}
+	}
+	return rest, nil
+}
+
+// addHours returns the targets with those of their spans for which the hours are not enough.
+func (f *folder) addHours(ctx context.Context, p *part, targets []target) (rest []target, err error) {
+	err = f.hours(ctx, p, targets, func(t *target, hours []rollup) error {
+		for _, h := range hours {
+			extent := span{h.start, h.start + hourMicros - 1}.and(span{t.first, t.last})
+			if enough, err := f.addRollup(t, extent, h.partial); err != nil {
+				return err
+			} else if enough {
+				continue
+			}
+			open := t.spans.and(extent)
+			if n := len(rest); n > 0 && rest[n-1].piece == t.piece {
+				rest[n-1].spans = append(rest[n-1].spans, open...)
+			} else if len(open) > 0 {
+				rest = append(rest, target{piece: t.piece, candidate: t.candidate, spans: open})
+			}
+		}
+		return nil
+	})
+	return rest, err
+}
+
+// addRollup adds the partial of the samples in extent, if all of them count and lie in one window.
+func (f *folder) addRollup(t *target, extent span, p aggregate.Partial) (enough bool, err error) {
+	from, w := metric.Timestamp(extent.from), f.query.Window()
+	if !t.spans.covers(extent) || w.Start(from) != w.Start(metric.Timestamp(extent.to)) {
+		return false, nil
+	}
+	fold, err := f.builder.Fold(t.series)
+	if err != nil {
+		return false, err
+	}
+	return fold.AddBucket(from, p)
+}
+
+func (f *folder) addNewest(ctx context.Context, s *selection) error {
+	const keyBytes = 48 // in a map
+	added := map[string]bool{}
+	wanted := func(key string) bool { return !added[key] }
+	return f.eachNewest(ctx, s, f.query.Where(), wanted, func(t *target, newest point) error {
+		added[t.Key] = true
+		if err := f.memory.Take(int64(len(t.Key)) + keyBytes); err != nil {
+			return err
+		}
+		fold, err := f.builder.Fold(t.series)
+		if err != nil {
+			return err
+		}
+		return fold.Add(metric.Timestamp(newest.at), newest.value)
+	})
+}

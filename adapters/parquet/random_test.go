@@ -1,0 +1,373 @@
+package parquet
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the first seed of TestEqualsShards")
+	seeds     = flag.Uint64("seeds", 0, "the number of its seeds; 0 means 3 with -short, else 12")
+)
+
+// TestEqualsShards compares random queries of an archive with those of a shard that has only the visible samples,
+// before and after the hidden ones are rewritten away.
+func TestEqualsShards(t *testing.T) {
+	t.Parallel()
+	n := *seeds
+	if n == 0 {
+		n = map[bool]uint64{true: 3, false: 12}[testing.Short()]
+	}
+	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, seed)
+			w.compare(t, 25)
+			w.rewrite(t)
+			w.compare(t, 5)
+		})
+	}
+}
+
+const worldDays = 4
+
+var (
+	// "m_x" sorts after "m" as a name, but before `m{` as a key.
+	worldMetrics = []string{"m", "m_x", "we{ird\" é", metric.ExemplarsName}
+	worldValues  = []string{"a", "b", "it's \"\\<\x00\n", "ü"}
+	worldShards  = []shard.ID{0}
+)
+
+type world struct {
+	*fixture
+	*rand.Rand
+	first  archive.Day
+	keys   []string
+	shards *memory.Store
+}
+
+func pick[T any](w *world, from ...T) T { return from[w.IntN(len(from))] }
+
+func newWorld(t *testing.T, seed uint64) *world {
+	t.Helper()
+	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), shards: memory.New(memory.Options{})}
+	w.first = pick(w, someDay, someDay, -2)
+	w.fixture = newFixture(t, Options{CacheBytesMax: pick[int64](w, 0, 64<<10)})
+	w.limits.samples, w.limits.series = pick[int64](w, 30, 200, 1e6), pick(w, 3, 1000)
+	for range w.IntN(5) {
+		w.view.Hidden.Tombstones = append(w.view.Hidden.Tombstones,
+			archive.Tombstone{Metric: w.metric(), Matchers: w.matchers(), Range: w.timeRange()})
+	}
+	for range w.IntN(3) {
+		w.view.Hidden.Cutoffs = append(w.view.Hidden.Cutoffs, metric.Cutoffs{
+			Default: pick(w, metric.TimestampMin, metric.Timestamp(hourOf(w.time()-48*hourMicros))),
+			Rules:   []metric.CutoffRule{{Pattern: "m?x", Before: metric.Timestamp(hourOf(w.time()))}},
+		})
+	}
+	all := memory.New(memory.Options{})
+	must(all.Open(t.Context(), 0))
+	must(w.shards.Open(t.Context(), 0))
+	for range 24 {
+		series := w.series()
+		w.keys = append(w.keys, series.Key())
+		times, values := w.samples()
+		appendTo(t, all, series, times, values, func(int64) bool { return true })
+		appendTo(t, w.shards, series, times, values, func(at int64) bool { return w.isVisible(series, at) })
+	}
+	for day := w.first; day < w.first+worldDays; day++ {
+		var found []rawdata.Series
+		for _, name := range worldMetrics {
+			q := must(rawdata.NewQuery(
+				rawdata.Selector{Metric: named(name), Range: between(spanOf(day).from, spanOf(day).to)}))
+			found = append(found, must(all.ReadSamples(t.Context(), worldShards, q))[0]...)
+		}
+		sortByKey(found)
+		w.write(t, day, sourceOf(found...))
+	}
+	return w
+}
+
+func appendTo(t *testing.T, s *memory.Store, series metric.Series, times []int64, values []float64, keep func(int64) bool) {
+	t.Helper()
+	c := outbound.Columns{Keys: []string{series.Key()}}
+	for i, at := range times {
+		if keep(at) {
+			c.Series, c.Timestamps, c.Values = append(c.Series, 0), append(c.Timestamps, at), append(c.Values, values[i])
+		}
+	}
+	if len(c.Values) > 0 {
+		check(t, s.Append(t.Context(), 0, c))
+	}
+}
+
+func (w *world) isVisible(s metric.Series, at int64) bool {
+	return !slices.ContainsFunc(w.view.Hidden.Cutoffs, func(c metric.Cutoffs) bool {
+		return at < int64(c.Of(s.Name()))
+	}) && !slices.ContainsFunc(w.view.Hidden.Tombstones, func(t archive.Tombstone) bool {
+		return t.Metric == s.Name() && t.Matchers.Match(s.Tags()) && t.Range.Contains(metric.Timestamp(at))
+	})
+}
+
+func (w *world) metric() metric.Metric { return named(pick(w, "m", pick(w, worldMetrics...))) }
+
+func (w *world) series() metric.Series {
+	var tags []metric.Tag
+	for _, key := range []string{"host", "zone"} {
+		if w.IntN(4) > 0 {
+			tags = append(tags, metric.Tag{Key: key, Value: pick(w, worldValues...)})
+		}
+	}
+	return must(metric.NewSeries(w.metric(), must(metric.NewTags(tags))))
+}
+
+// time is often at the edge of a day or an hour.
+func (w *world) time() int64 {
+	step := pick[int64](w, 1, hourMicros/4, hourMicros, 24*hourMicros)
+	start := int64(w.first.Start())
+	return max(start, start+w.Int64N(worldDays*24*hourMicros/step)*step-pick[int64](w, 0, 0, 1))
+}
+
+func (w *world) timeRange() aggregate.TimeRange {
+	a, b := w.time(), w.time()
+	return between(pick(w, min(a, b), min(a, b), allTime.from), pick(w, max(a, b), max(a, b), allTime.to))
+}
+
+func (w *world) matchers() metric.Matchers {
+	var list []metric.Matcher
+	for range pick(w, 0, 0, 1, 1, 2) {
+		m := metric.Matcher{Key: pick(w, "host", "zone"), Op: metric.MatcherOp(1 + w.IntN(4))}
+		m.Values = []string{pick(w, worldValues...), "b"}[:1+w.IntN(2)]
+		if m.Op >= metric.MatchPattern {
+			m.Values = []string{pick(w, "", "[ab]", ".+")}
+		}
+		list = append(list, m)
+	}
+	return must(metric.NewSelection(list))
+}
+
+// samples are in no order, and many have equal times.
+func (w *world) samples() (times []int64, values []float64) {
+	a, b := w.time(), w.time()
+	scale, special := pick(w, 1, 1, 0.1, 1e-300, 1e306), pick(w, 0, 0.1, 0.1, 1)
+	for range pick(w, 1, 10, 300) {
+		at := pick(w, min(a, b)+w.Int64N(max(a-b, b-a)+1), min(max(w.time(), min(a, b)), max(a, b)))
+		more := []float64{float64(w.IntN(100)-20) * scale}
+		if w.Float64() < special {
+			more = []float64{pick(w, math.Copysign(0, -1), metric.NaN, metric.StaleMarker, math.Inf(1), math.Inf(-1))}
+			if w.IntN(4) == 0 {
+				at, more = at-(at%1000+1000)%1000, metric.AppendPayload(nil, fmt.Append(nil, w.Uint64()))
+			}
+		}
+		for i, v := range more {
+			times, values = append(times, at+int64(i)), append(values, v)
+		}
+	}
+	return times, values
+}
+
+func (w *world) rewrite(t *testing.T) {
+	t.Helper()
+	var versions []archive.Version
+	for _, old := range w.view.Versions {
+		v, some, err := w.Rewrite(t.Context(), "", old, "second", w.view.Hidden)
+		check(t, err)
+		if !some {
+			continue
+		}
+		versions = append(versions, v)
+		if again, _, err := w.Rewrite(t.Context(), "", v, "third", w.view.Hidden); err != nil || again != v {
+			t.Errorf("rewritten again: %v, %v, want %v", again, err, v)
+		}
+		for _, got := range must(w.Manifest(t.Context(), "", v)).Metrics {
+			want := archive.MetricSummary{Name: got.Name, First: metric.TimestampMax, Last: metric.TimestampMin}
+			q := must(rawdata.NewQuery(
+				rawdata.Selector{Metric: named(got.Name), Range: between(spanOf(v.Day).from, spanOf(v.Day).to)}))
+			for _, series := range must(w.shards.ReadSamples(t.Context(), worldShards, q))[0] {
+				for _, s := range flatten(series) {
+					want.Samples++
+					if metric.IsFinite(math.Float64frombits(s.bits)) {
+						want.Finite++
+					}
+					want.First, want.Last = min(want.First, metric.Timestamp(s.at)), max(want.Last, metric.Timestamp(s.at))
+				}
+			}
+			if got != want {
+				t.Errorf("%s: summary %+v, want %+v", v.Day, got, want)
+			}
+		}
+	}
+	w.view = archive.View{Versions: versions}
+}
+
+func (w *world) compare(t *testing.T, rounds int) {
+	t.Helper()
+	for range rounds {
+		w.compareAggregates(t)
+		w.compareSamples(t)
+		w.compareLatest(t)
+		w.compareListing(t)
+	}
+}
+
+func (w *world) request() aggregate.Request {
+	zone := aggregate.NewZone(time.FixedZone("", pick(w, 0, 3600, 19800)))
+	spec := aggregate.QuerySpec{
+		Metric: w.metric(), Matchers: w.matchers(), Range: w.timeRange(),
+		GroupBy: pick(w, nil, []string{"host"}, []string{"zone", "host"}),
+	}
+	if text := pick(w, "", "", "10m", "1h", "90m", "6h", "1d", "1d", "1mo"); text != "" {
+		spec.Window = must(aggregate.ParseWindowIn(text, zone))
+	}
+	if w.IntN(3) == 0 {
+		spec.Where = must(aggregate.NewWhere(aggregate.Comparison(1+w.IntN(6)), pick(w, -100, 0, 5, 70.0)))
+	}
+	const plain = "count,sum,min,max"
+	names := pick(w, plain, plain, "p50,p99", "first,last", "stddev", "increase,delta,rate,last")
+	return aggregate.Request{
+		Query: must(aggregate.NewQuery(spec)), Aggregations: must(aggregate.ParseAggregations(names)),
+		Fill: pick(w, aggregate.FillNone, aggregate.FillPrevious),
+	}
+}
+
+// search returns the values of a request by group, window and aggregation, or the code of its error.
+func search(r aggregate.Request, partials func(aggregate.Query) (aggregate.Table, error)) (map[string]float64, string) {
+	r.WithoutLead = aggregate.DetailOf(r.Aggregations)&aggregate.DetailLead != 0
+	s := aggregate.NewSearch(r)
+	for {
+		q, more, err := s.Next()
+		if err == nil && !more {
+			break
+		}
+		if err == nil {
+			err = s.Take(must(partials(q)))
+		}
+		if err != nil {
+			return nil, fault.From(err).Code()
+		}
+	}
+	result, err := s.Result()
+	if err != nil {
+		return nil, fault.From(err).Code()
+	}
+	values := map[string]float64{}
+	for r := result.Read(); r.NextGroup(); {
+		for r.NextWindow() {
+			for _, v := range r.Values {
+				values[fmt.Sprintf("%q %d %v null=%v", r.Tags, r.Start, v.Aggregation, v.Null)] = v.Number
+			}
+		}
+	}
+	return values, ""
+}
+
+func (w *world) compareAggregates(t *testing.T) {
+	t.Helper()
+	r := w.request()
+	got, gotCode := search(r, func(q aggregate.Query) (aggregate.Table, error) {
+		return w.ArchivePartials(t.Context(), w.view, q)
+	})
+	want, wantCode := search(r, func(q aggregate.Query) (aggregate.Table, error) {
+		return w.shards.Partials(t.Context(), worldShards, q)
+	})
+	// Compensated sums in another order may differ in their last bit.
+	near := func(a, b float64) bool { return math.Abs(a-b) <= 1e-15*math.Abs(b) }
+	if gotCode != wantCode || !maps.EqualFunc(got, want, near) {
+		maps.DeleteFunc(got, func(key string, v float64) bool {
+			other, ok := want[key]
+			if ok = ok && near(v, other); ok {
+				delete(want, key)
+			}
+			return ok
+		})
+		t.Fatalf("%+v\ngot  %v %s\nwant %v %s", r, got, gotCode, want, wantCode)
+	}
+}
+
+func (w *world) compareSamples(t *testing.T) {
+	t.Helper()
+	s := rawdata.Selector{Metric: w.metric(), Matchers: w.matchers(), Range: w.timeRange(), Newest: w.IntN(4) == 0}
+	if w.IntN(4) == 0 {
+		s.Keys = []string{pick(w, w.keys...), pick(w, w.keys...)}
+	}
+	if w.IntN(4) == 0 && !s.Newest {
+		s.Windows = rawdata.Windows{Start: w.time(), Step: 5 * hourMicros, Width: hourMicros}
+	}
+	// needed drops what a result may have or lack.
+	needed := func(found []rawdata.Series) map[string][]sample {
+		byKey := map[string][]sample{}
+		for _, series := range found {
+			key := series.Series.Key()
+			all := slices.DeleteFunc(flatten(series), func(one sample) bool { return !s.Windows.Overlap(one.at, one.at) })
+			if s.Newest {
+				all = all[len(all)-1:]
+			}
+			if len(all) > 0 && (s.Keys == nil || slices.Contains(s.Keys, key)) {
+				byKey[key] = append(byKey[key], all...)
+			}
+		}
+		return byKey
+	}
+	q := must(rawdata.NewQuery(s))
+	var got []rawdata.Series
+	for _, series := range must(w.ArchiveSamples(t.Context(), w.view, q.Deferring(pick(w, 0, 50))))[0] {
+		if !series.IsDeferred() {
+			got = append(got, series)
+			continue
+		}
+		later := s
+		later.Keys, later.Range = []string{series.Series.Key()}, between(series.Deferred.First, series.Deferred.Last)
+		got = append(got, must(w.ArchiveSamples(t.Context(), w.view, must(rawdata.NewQuery(later))))[0]...)
+	}
+	want := must(w.shards.ReadSamples(t.Context(), worldShards, q))[0]
+	if !reflect.DeepEqual(needed(got), needed(want)) {
+		t.Fatalf("%+v\ngot  %v\nwant %v", s, needed(got), needed(want))
+	}
+}
+
+func (w *world) compareLatest(t *testing.T) {
+	t.Helper()
+	describe := func(s metric.Sample, found bool, err error) string {
+		if !found {
+			return fmt.Sprint(err)
+		}
+		return fmt.Sprint(s.Series().Key(), s.Timestamp(), s.Value())
+	}
+	name, matchers := w.metric(), w.matchers()
+	got := describe(w.ArchiveLatest(t.Context(), w.view, name, matchers))
+	if want := describe(w.shards.Latest(t.Context(), worldShards, name, matchers)); got != want {
+		t.Fatalf("latest of %s %v: %s, want %s", name, matchers.List(), got, want)
+	}
+}
+
+func (w *world) compareListing(t *testing.T) {
+	t.Helper()
+	spec := metric.ListingSpec{
+		Kind: metric.ListingKind(1 + w.IntN(4)), Metric: pick(w, metric.Metric{}, w.metric()), Matchers: w.matchers(),
+		Since: metric.Timestamp(pick(w, 0, w.time())), Before: metric.Timestamp(pick(w, 0, w.time())),
+		Limit: pick(w, 1, 100),
+	}
+	if spec.Kind == metric.ListTagValues {
+		spec.Key = "host"
+	}
+	l := must(metric.NewListing(spec))
+	got, want := must(w.ArchiveSeries(t.Context(), w.view, l)), must(w.shards.ListSeries(t.Context(), worldShards, l))
+	if !slices.Equal(got, want) {
+		t.Fatalf("%+v\ngot  %q\nwant %q", spec, got, want)
+	}
+}

@@ -1,0 +1,260 @@
+package parquet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+)
+
+// The statements take the file as $1. DuckDB skips the row groups outside a range of row numbers, and keeps the order
+// of rows.
+const (
+	fromFile      = " FROM read_parquet($1, hive_partitioning = false)"
+	inRows        = " WHERE file_row_number >= $2 AND file_row_number < $3"
+	rollupColumns = "count, coalesce(sum, 0), coalesce(sum_error, 0), coalesce(min, 0), coalesce(max, 0)"
+
+	selectSamples = "SELECT time, coalesce(value, 0), coalesce(mark, 0)" + fromFile + inRows
+	selectHours   = "SELECT " + rollupColumns + ", time" + fromFile + inRows
+	selectPieces  = "SELECT " + rollupColumns + ", metric, key, first_time, last_time, samples_row, samples, " +
+		"hours_row, hours, coalesce(newest_time, first_time), coalesce(newest_value, 0)" + fromFile
+	ofMetric = " WHERE metric = $2"
+)
+
+// batchRows bounds the rows of one statement.
+const batchRows = 2 * groupRows
+
+// Estimates of memory, without keys.
+const (
+	partBytes   = 640
+	pieceBytes  = 176
+	rollupBytes = 56
+)
+
+// reader reads the files of a view for one query. Only manifest and pieces are safe for concurrent use.
+type reader struct {
+	*Archive
+	view  archive.View
+	fetch func(ctx context.Context, o object, w io.Writer) error
+
+	times  []int64 // the last batch of samples
+	values []float64
+}
+
+func (a *Archive) newReader(view archive.View) *reader {
+	return &reader{Archive: a, view: view, fetch: func(ctx context.Context, o object, w io.Writer) error {
+		return a.download(ctx, view.URL, o, w)
+	}}
+}
+
+func (r *reader) manifest(ctx context.Context, v archive.Version) (*manifest, error) {
+	return remember(r.memo, memoKey{checksum: v.Checksum}, func() (m *manifest, bytes int, err error) {
+		o := manifestObject(v)
+		err = r.cache.use(ctx, o, r.fetch, func(path string) error {
+			content, err := os.ReadFile(path)
+			if err != nil || objectOf("", content).Checksum != o.Checksum {
+				return o.failure(faultOfDisk(err), codeCache, "cannot be read from this node's cache", err)
+			}
+			bytes = len(content)
+			m, err = parseManifest(v, content)
+			return err
+		})
+		return m, bytes, err
+	})
+}
+
+// pieces returns the rows of a part's series file: those of a metric, or all for "".
+func (r *reader) pieces(ctx context.Context, p *part, name string) ([]piece, error) {
+	return remember(r.memo, memoKey{checksum: p.Series.Checksum, metric: name}, func() (all []piece, n int, err error) {
+		err = r.cache.use(ctx, p.Series, r.fetch, func(path string) error {
+			statement, args := selectPieces, []any{path}
+			if name != "" {
+				statement, args = statement+ofMetric, append(args, name)
+			}
+			all = nil
+			return r.scanner.scan(ctx, p.Series, statement, args, func(c engine.DataChunk) (err error) {
+				all, err = appendPieces(all, c)
+				return err
+			})
+		})
+		for i := range all {
+			n += pieceBytes + len(all[i].Key)
+		}
+		return all, n, err
+	})
+}
+
+func appendPieces(all []piece, c engine.DataChunk) ([]piece, error) {
+	totals, err := decodeRollups(c)
+	if err != nil {
+		return nil, err
+	}
+	names, keys, first, last := c.Blobs(5), c.Blobs(6), c.Int64s(7), c.Int64s(8)
+	samplesRow, samples, hoursRow, hours := c.Int64s(9), c.Int64s(10), c.Int64s(11), c.Int64s(12)
+	newestTime, newestValue := c.Int64s(13), c.Float64s(14)
+	all = slices.Grow(all, c.Rows())
+	var name string
+	for i := range c.Rows() {
+		if names[i].Text() != name {
+			name = string(names[i].Bytes())
+		}
+		all = append(all, piece{
+			position: position{Metric: name, Key: string(keys[i].Bytes())}, first: first[i], last: last[i],
+			samples: rows{samplesRow[i], samplesRow[i] + samples[i]}, hours: rows{hoursRow[i], hoursRow[i] + hours[i]},
+			total: totals[i], newest: point{newestTime[i], newestValue[i]},
+		})
+	}
+	return all, nil
+}
+
+// decodeRollups returns the rollupColumns with which a result begins.
+func decodeRollups(c engine.DataChunk) (all []aggregate.Partial, err error) {
+	count, sum, sumError, least, greatest := c.Int64s(0), c.Float64s(1), c.Float64s(2), c.Float64s(3), c.Float64s(4)
+	all = make([]aggregate.Partial, c.Rows())
+	for i := range all {
+		if all[i], err = aggregate.RestorePartial(aggregate.Parts{
+			Count: uint64(count[i]), Sum: sum[i], Compensation: sumError[i], Min: least[i], Max: greatest[i],
+		}); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// rollup has the finite samples of a piece in the hour that begins at start.
+type rollup struct {
+	start   int64
+	partial aggregate.Partial
+}
+
+// hours calls use with the rollups of each target, in order and possibly in several steps.
+func (r *reader) hours(ctx context.Context, p *part, targets []target, use func(*target, []rollup) error) error {
+	var loaded []rollup
+	return eachBatch(targets, func(t *target) rows { return t.hours }, func(batch rows) (err error) {
+		loaded, err = remember(r.memo, memoKey{checksum: p.Hours.Checksum, rows: batch}, func() ([]rollup, int, error) {
+			all := make([]rollup, batch.to-batch.from)
+			err := r.scanRows(ctx, p.Hours, selectHours, batch, func(c engine.DataChunk, offset int) error {
+				partials, err := decodeRollups(c)
+				for i, start := range c.Int64s(5)[:len(partials)] {
+					all[offset+i] = rollup{start, partials[i]}
+				}
+				return err
+			})
+			return all, len(all) * rollupBytes, err
+		})
+		return err
+	}, func(t *target, lo, hi int) error { return use(t, loaded[lo:hi]) })
+}
+
+func samplesOf(t *target) rows { return t.samples }
+
+// samples calls use with the samples in the spans of each target, in order and possibly in several steps. times and
+// values are not empty, and valid until use returns.
+func (r *reader) samples(
+	ctx context.Context, p *part, targets []target, use func(t *target, times []int64, values []float64) error,
+) error {
+	load := func(batch rows) error { return r.loadSamples(ctx, p.Samples, batch) }
+	return eachBatch(targets, samplesOf, load, func(t *target, lo, hi int) error {
+		times, values := r.times[lo:hi], r.values[lo:hi]
+		for _, s := range t.spans {
+			from, _ := slices.BinarySearch(times, s.from)
+			to, _ := slices.BinarySearch(times, s.to+1)
+			if from == to {
+				continue
+			}
+			if err := use(t, times[from:to], values[from:to]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (r *reader) loadSamples(ctx context.Context, o object, batch rows) error {
+	n := int(batch.to - batch.from)
+	r.times, r.values = slices.Grow(r.times[:0], n)[:n], slices.Grow(r.values[:0], n)[:n]
+	return r.scanRows(ctx, o, selectSamples, batch, func(c engine.DataChunk, offset int) error {
+		copy(r.times[offset:], c.Int64s(0))
+		copy(r.values[offset:], c.Float64s(1))
+		for i, mark := range c.Int64s(2) {
+			if mark != 0 {
+				r.values[offset+i] = math.Float64frombits(uint64(mark))
+			}
+		}
+		return nil
+	})
+}
+
+// scanRows calls use with exactly the rows of a batch; offset is that of the chunk in it. It may start over.
+func (r *reader) scanRows(
+	ctx context.Context, o object, statement string, batch rows, use func(c engine.DataChunk, offset int) error,
+) error {
+	return r.cache.use(ctx, o, r.fetch, func(path string) error {
+		next := batch.from
+		err := r.scanner.scan(ctx, o, statement, []any{path, batch.from, batch.to}, func(c engine.DataChunk) error {
+			offset := int(next - batch.from)
+			if next += int64(c.Rows()); next > batch.to {
+				return errors.New("rows are repeated")
+			}
+			return use(c, offset)
+		})
+		if err == nil && next < batch.to {
+			err = o.damaged(fmt.Errorf("it has no row %d", next))
+		}
+		return err
+	})
+}
+
+// eachBatch loads the rows of targets, which ascend, and calls use with their indexes in the last batch. Batches end
+// with row groups, so that none is decoded twice.
+func eachBatch(
+	targets []target, rowsOf func(*target) rows, load func(rows) error, use func(t *target, lo, hi int) error,
+) error {
+	var batch rows
+	for i := range targets {
+		for need := rowsOf(&targets[i]); need.from < need.to; need.from = batch.to {
+			if need.from >= batch.to {
+				limit := (need.from/batchRows + 1) * batchRows
+				batch.from = need.from
+				for j := i; j < len(targets) && rowsOf(&targets[j]).from < limit; j++ {
+					batch.to = min(rowsOf(&targets[j]).to, limit)
+				}
+				if err := load(batch); err != nil {
+					return err
+				}
+			}
+			if err := use(&targets[i], int(need.from-batch.from), int(min(need.to, batch.to)-batch.from)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// occupied returns the targets that have a sample in their spans. It reads samples only for spans that include neither
+// end of their piece.
+func (r *reader) occupied(ctx context.Context, p *part, targets []target) (found []target, err error) {
+	var undecided []target
+	for _, t := range targets {
+		if t.spans.contains(t.first) || t.spans.contains(t.last) {
+			found = append(found, t)
+		} else if len(t.spans) > 0 {
+			undecided = append(undecided, t)
+		}
+	}
+	var last *target
+	err = r.samples(ctx, p, undecided, func(t *target, _ []int64, _ []float64) error {
+		if t != last {
+			found, last = append(found, *t), t
+		}
+		return nil
+	})
+	return found, err
+}

@@ -1,0 +1,68 @@
+package parquet
+
+import (
+	"context"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+)
+
+// Rewrite implements outbound.ArchiveFiles.
+func (a *Archive) Rewrite(
+	ctx context.Context, url string, old archive.Version, attempt string, hidden archive.Hidden,
+) (archive.Version, bool, error) {
+	r := a.newReader(archive.View{URL: url, Hidden: hidden})
+	m, err := r.manifest(ctx, old)
+	if err != nil {
+		return archive.Version{}, false, err
+	}
+	w, err := a.newDayWriter(url, old.Day, attempt)
+	if err != nil {
+		return archive.Version{}, false, err
+	}
+	changed := false
+	for _, p := range m.Parts {
+		rewritten, err := r.rewritePart(ctx, p, w)
+		if err != nil {
+			return archive.Version{}, false, err
+		}
+		changed = changed || rewritten
+	}
+	if !changed {
+		return old, true, nil
+	}
+	return w.finish(ctx)
+}
+
+// rewritePart gives w the visible samples of a part, or the part itself if it has no others.
+func (r *reader) rewritePart(ctx context.Context, p *part, w *dayWriter) (rewritten bool, err error) {
+	pieces, err := r.pieces(ctx, p, "")
+	if err != nil {
+		return false, err
+	}
+	s := selection{hidden: r.view.Hidden, within: allTime}
+	var visible, hidden []target
+	for i := range pieces {
+		t, err := s.target(&pieces[i])
+		if err != nil {
+			return false, p.Series.damaged(err)
+		}
+		if len(t.spans) > 0 {
+			visible = append(visible, t)
+		}
+		t.spans = spans{{t.first, t.last}}.without(t.spans)
+		hidden = append(hidden, t)
+	}
+	if hidden, err = r.occupied(ctx, p, hidden); err != nil {
+		return false, err
+	}
+	if len(hidden) == 0 {
+		w.list(p, pieces)
+		return false, nil
+	}
+	if err := r.samples(ctx, p, visible, func(t *target, times []int64, values []float64) error {
+		return w.add(ctx, t.series, times, values)
+	}); err != nil {
+		return false, err
+	}
+	return true, w.endPart(ctx)
+}

@@ -1,0 +1,163 @@
+package parquet
+
+import (
+	"context"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+// payloadMicros is the time that a payload can span.
+const payloadMicros = 1000
+
+// ArchiveSamples implements outbound.ArchiveQuerier.
+func (a *Archive) ArchiveSamples(ctx context.Context, view archive.View, q rawdata.Query) (rawdata.Result, error) {
+	r, budget, planned := a.newReader(view), q.Budget(), q.WithMemoryBudget(nil).Budget()
+	result := make(rawdata.Result, len(q.Selectors()))
+	for i, selector := range q.Selectors() {
+		c := &collector{reader: r, selector: selector, budget: budget, indexes: map[string]int{}}
+		var err error
+		switch {
+		case selector.Newest:
+			err = c.readNewest(ctx)
+		case q.InlineMax() > 0:
+			if err = c.plan(ctx, planned); err == nil {
+				err = c.read(ctx)
+			}
+		default:
+			err = c.read(ctx)
+		}
+		if err != nil {
+			return nil, err
+		}
+		result[i] = slices.DeleteFunc(c.found, func(s rawdata.Series) bool { return s.Summary().Samples == 0 })
+	}
+	return result, nil
+}
+
+// collector gathers the series of one selector.
+type collector struct {
+	*reader
+	selector rawdata.Selector
+	budget   *rawdata.Budget
+	found    []rawdata.Series
+	indexes  map[string]int // in found, by key
+}
+
+func (c *collector) selection() *selection {
+	s := c.reader.selection(c.selector.Metric, c.selector.Matchers, spanOfRange(c.selector.Range))
+	s.keys = slices.Sorted(slices.Values(c.selector.Keys))
+	return s
+}
+
+// seriesOf returns the entry of a target's series, which is valid until the next call.
+func (c *collector) seriesOf(t *target) (*rawdata.Series, error) {
+	i, known := c.indexes[t.Key]
+	if !known {
+		if err := c.budget.TakeSeries(t.series); err != nil {
+			return nil, err
+		}
+		i = len(c.found)
+		c.indexes[t.Key], c.found = i, append(c.found, rawdata.Series{Series: t.series})
+	}
+	return &c.found[i], nil
+}
+
+// plan estimates the samples of each series without reading any, and defers the series that planned has no room for.
+func (c *collector) plan(ctx context.Context, planned *rawdata.Budget) error {
+	if err := c.walk(ctx, c.selection(), forward, func(_ *part, targets []target) error {
+		for _, t := range targets {
+			series, err := c.seriesOf(&t)
+			if err != nil {
+				return err
+			}
+			series.Deferred.Add(c.estimate(&t))
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	for i := range c.found {
+		if summary := &c.found[i].Deferred; !planned.Defers(summary.Samples) {
+			if err := planned.Take(summary.Samples); err != nil {
+				return err
+			}
+			*summary = rawdata.Summary{}
+		}
+	}
+	return nil
+}
+
+// estimate assumes that the samples of a piece are evenly spread.
+func (c *collector) estimate(t *target) rawdata.Summary {
+	var share float64
+	for _, s := range t.spans {
+		share += float64(s.to-s.from+1) / float64(t.last-t.first+1)
+	}
+	if w := c.selector.Windows; w.HaveGaps() {
+		share *= float64(w.Width) / float64(w.Step)
+	}
+	samples := max(1, int(share*float64(t.samples.to-t.samples.from)))
+	return rawdata.Summary{Samples: samples, First: t.spans[0].from, Last: t.spans[len(t.spans)-1].to}
+}
+
+// read adds the samples of all series that are not deferred.
+func (c *collector) read(ctx context.Context) error {
+	return c.walk(ctx, c.selection(), forward, func(p *part, targets []target) error {
+		targets = slices.DeleteFunc(targets, func(t target) bool {
+			i, known := c.indexes[t.Key]
+			return known && c.found[i].IsDeferred() ||
+				!c.selector.Windows.Overlap(t.spans[0].from, t.spans[len(t.spans)-1].to)
+		})
+		return c.samples(ctx, p, targets, func(t *target, times []int64, values []float64) error {
+			times, values = inWindows(c.selector.Windows, times, values)
+			return c.add(t, times, values)
+		})
+	})
+}
+
+// inWindows moves the samples that lie in a window to the front, and returns them.
+func inWindows(w rawdata.Windows, times []int64, values []float64) ([]int64, []float64) {
+	if !w.HaveGaps() {
+		return times, values
+	}
+	n := 0
+	for i, at := range times {
+		if w.Overlap(at, at) {
+			times[n], values[n] = at, values[i]
+			n++
+		}
+	}
+	return times[:n], values[:n]
+}
+
+// add copies samples into the result.
+func (c *collector) add(t *target, times []int64, values []float64) error {
+	if len(times) == 0 {
+		return nil
+	}
+	series, err := c.seriesOf(t)
+	if err == nil {
+		err = c.budget.Take(len(times))
+	}
+	if err != nil {
+		return err
+	}
+	series.Columns = append(series.Columns, rawdata.NewColumn(times, slices.Clone(values)))
+	return nil
+}
+
+// readNewest adds the last millisecond of each series, which has its newest sample or payload.
+func (c *collector) readNewest(ctx context.Context) error {
+	return c.walk(ctx, c.selection(), backward, func(p *part, targets []target) error {
+		targets = slices.DeleteFunc(targets, func(t target) bool {
+			_, known := c.indexes[t.Key]
+			return known
+		})
+		return c.samples(ctx, p, targets, func(t *target, times []int64, values []float64) error {
+			from, _ := slices.BinarySearch(times, times[len(times)-1]-payloadMicros+1)
+			return c.add(t, times[from:], values[from:])
+		})
+	})
+}

@@ -1,0 +1,143 @@
+package parquet
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+const (
+	// candidatesBytesMax bounds the parsed series that a selection keeps for the next day.
+	candidatesBytesMax = 16 << 20
+	// seriesBytes estimates the memory of a parsed series and of a query's state for it, without the key.
+	seriesBytes = 512
+)
+
+// selection decides which samples a walk visits.
+type selection struct {
+	metrics  []string // ascending; a walk needs at least one
+	matchers metric.Matchers
+	keys     []string // if there are any, the only series of the one metric, ascending
+	within   span     // a visitor may narrow it, which ends the walk early
+	hidden   archive.Hidden
+
+	needles        []string // what the key of each matching series contains
+	mask           mask
+	candidates     map[string]*candidate // by key
+	candidateBytes int
+}
+
+// mask is what is hidden of one metric.
+type mask struct {
+	name       metric.Metric
+	kept       span // not expired
+	tombstones []archive.Tombstone
+}
+
+func maskOf(hidden archive.Hidden, name metric.Metric) mask {
+	m := mask{name: name, kept: allTime}
+	for _, cutoffs := range hidden.Cutoffs {
+		m.kept.from = max(m.kept.from, int64(cutoffs.Of(name)))
+	}
+	for _, t := range hidden.Tombstones {
+		if t.Metric == name {
+			m.tombstones = append(m.tombstones, t)
+		}
+	}
+	return m
+}
+
+// candidate is a series that a selection has looked at.
+type candidate struct {
+	series  metric.Series
+	visible spans // none if the series does not match
+	settled bool  // set by a visitor that needs no more of it; the selection may forget that
+}
+
+// target is a piece of a selected series, with the times in it that count.
+type target struct {
+	*piece
+	*candidate
+	spans spans // between the piece's first and last sample
+}
+
+func (r *reader) selection(name metric.Metric, matchers metric.Matchers, within span) *selection {
+	s := &selection{metrics: []string{name.String()}, matchers: matchers, within: within, hidden: r.view.Hidden}
+	required, _ := matchers.AppendTags(nil)
+	for _, tag := range required {
+		s.needles = append(s.needles, string(metric.AppendTag(nil, tag)))
+	}
+	return s
+}
+
+// mayBeIn reports whether a part can have selected series.
+func (s *selection) mayBeIn(p *part) bool {
+	if len(s.keys) > 0 {
+		return slices.ContainsFunc(s.keys, func(key string) bool {
+			where := position{Metric: s.metrics[0], Key: key}
+			return !where.before(p.First) && !p.Last.before(where)
+		})
+	}
+	i, _ := slices.BinarySearch(s.metrics, p.First.Metric)
+	return i < len(s.metrics) && s.metrics[i] <= p.Last.Metric
+}
+
+// mayMatch rejects most series without parsing their keys.
+func (s *selection) mayMatch(p *piece) bool {
+	_, ofMetric := slices.BinarySearch(s.metrics, p.Metric)
+	_, listed := slices.BinarySearch(s.keys, p.Key)
+	return ofMetric && (listed || len(s.keys) == 0) && !s.within.and(span{p.first, p.last}).isEmpty() &&
+		!slices.ContainsFunc(s.needles, func(needle string) bool { return !strings.Contains(p.Key, needle) })
+}
+
+// appendTargets appends the pieces that may have selected samples.
+func (s *selection) appendTargets(targets []target, pieces []piece) ([]target, error) {
+	for i := range pieces {
+		if !s.mayMatch(&pieces[i]) {
+			continue
+		}
+		t, err := s.target(&pieces[i])
+		if err != nil {
+			return nil, err
+		}
+		if len(t.spans) > 0 && !t.settled {
+			targets = append(targets, t)
+		}
+	}
+	return targets, nil
+}
+
+func (s *selection) target(p *piece) (target, error) {
+	c := s.candidates[p.Key]
+	if c == nil {
+		series, err := metric.ParseSeriesKey(p.Key)
+		if err != nil {
+			return target{}, err
+		}
+		if s.candidates == nil || s.candidateBytes > candidatesBytesMax {
+			s.candidates, s.candidateBytes = map[string]*candidate{}, 0
+		}
+		c = &candidate{series: series, visible: s.visible(series)}
+		s.candidates[p.Key] = c
+		s.candidateBytes += seriesBytes + len(p.Key)
+	}
+	return target{piece: p, candidate: c, spans: c.visible.and(s.within.and(span{p.first, p.last}))}, nil
+}
+
+func (s *selection) visible(series metric.Series) spans {
+	if !s.matchers.Match(series.Tags()) {
+		return nil
+	}
+	if s.mask.name != series.Name() {
+		s.mask = maskOf(s.hidden, series.Name())
+	}
+	var deleted []span
+	for _, t := range s.mask.tombstones {
+		if t.Matchers.Match(series.Tags()) {
+			deleted = append(deleted, spanOfRange(t.Range))
+		}
+	}
+	return spans{s.mask.kept}.without(deleted)
+}

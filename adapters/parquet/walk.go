@@ -1,0 +1,139 @@
+package parquet
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+)
+
+// lookaheadMax bounds the days whose indexes a query loads at the same time.
+const lookaheadMax = 8
+
+type direction bool
+
+const (
+	forward  direction = false
+	backward direction = true
+)
+
+// walk calls visit for each part that has selected pieces. The pieces of one series come in the order of their times,
+// or in the opposite one. targets are valid until visit returns.
+func (r *reader) walk(ctx context.Context, s *selection, d direction, visit func(p *part, targets []target) error) error {
+	var targets []target
+	return r.eachDay(ctx, s, d, func(v archive.Version) error {
+		parts, err := r.parts(ctx, v, s)
+		if err != nil {
+			return err
+		}
+		for i := range parts {
+			p := parts[i]
+			if d == backward {
+				p = parts[len(parts)-1-i]
+			}
+			if s.within.isEmpty() || !s.mayBeIn(p) {
+				continue
+			}
+			pieces, err := r.pieces(ctx, p, s.only())
+			if err != nil {
+				return err
+			}
+			if targets, err = s.appendTargets(targets[:0], pieces); err != nil {
+				return p.Series.damaged(err)
+			}
+			if len(targets) == 0 {
+				continue
+			}
+			if err := visit(p, targets); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// only returns the selected metric if there is exactly one.
+func (s *selection) only() string {
+	if len(s.metrics) != 1 {
+		return ""
+	}
+	return s.metrics[0]
+}
+
+// eachDay calls visit for the days that the selection reaches. It loads the indexes of the next days concurrently, of
+// more and more of them, so that a walk that ends early has fetched little in vain.
+func (r *reader) eachDay(ctx context.Context, s *selection, d direction, visit func(archive.Version) error) error {
+	outside := func(v archive.Version) bool { return s.within.and(spanOf(v.Day)).isEmpty() }
+	days := slices.DeleteFunc(slices.Clone(r.view.Versions), outside)
+	if d == backward {
+		slices.Reverse(days)
+	}
+	for n := 1; len(days) > 0 && !outside(days[0]); n = min(2*n, lookaheadMax) {
+		batch := days[:min(n, len(days))]
+		days = days[len(batch):]
+		errs := r.lookAhead(ctx, s, batch)
+		for i, v := range batch {
+			switch {
+			case outside(v):
+				return nil
+			case errs[i] != nil:
+				return errs[i]
+			case ctx.Err() != nil:
+				return context.Cause(ctx)
+			}
+			if err := visit(v); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// lookAhead loads the manifests of days and, for one metric, the series of its first part.
+func (r *reader) lookAhead(ctx context.Context, s *selection, days []archive.Version) (errs [lookaheadMax]error) {
+	var wg sync.WaitGroup
+	for i, v := range days {
+		if r.memo.get(memoKey{checksum: v.Checksum, metric: s.only()}) != nil {
+			continue
+		}
+		wg.Go(func() {
+			parts, err := r.parts(ctx, v, s)
+			if first := slices.IndexFunc(parts, s.mayBeIn); first >= 0 && s.only() != "" {
+				_, err = r.pieces(ctx, parts[first], s.only())
+			}
+			errs[i] = err
+		})
+	}
+	wg.Wait()
+	return errs
+}
+
+// parts returns the parts of a day, or only those of the selection's one metric. These are remembered by themselves,
+// because the manifests of a year may not fit into memory.
+func (r *reader) parts(ctx context.Context, v archive.Version, s *selection) ([]*part, error) {
+	name := s.only()
+	if name == "" {
+		m, err := r.manifest(ctx, v)
+		if err != nil {
+			return nil, err
+		}
+		return m.Parts, nil
+	}
+	return remember(r.memo, memoKey{checksum: v.Checksum, metric: name}, func() (parts []*part, bytes int, err error) {
+		m, err := r.manifest(ctx, v)
+		if err != nil {
+			return nil, 0, err
+		}
+		_, has := slices.BinarySearchFunc(m.Metrics, name, func(s summary, name string) int {
+			return strings.Compare(s.Name, name)
+		})
+		for _, p := range m.Parts {
+			if has && p.First.Metric <= name && name <= p.Last.Metric {
+				parts, bytes = append(parts, p), bytes+partBytes+len(p.First.Key)+len(p.Last.Key)
+			}
+		}
+		return parts, bytes, nil
+	})
+}
