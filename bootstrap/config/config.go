@@ -16,6 +16,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/webhook"
+	"github.com/raftmetrics/raftmetrics/adapters/objectstore"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -73,6 +74,12 @@ type Config struct {
 	BackupDir         string        `env:"BACKUP_DIR" expect:"a directory that can be created and written" help:"directory for scheduled backups of the whole cluster; set it on one node, or on more for more copies; default: no backups"`
 	BackupEvery       time.Duration `env:"BACKUP_EVERY" envDefault:"24h" expect:"a duration of at least 1m, such as 24h" help:"time between two scheduled backups"`
 	BackupKeep        int           `env:"BACKUP_KEEP" envDefault:"7" expect:"a number of at least 1" help:"how many scheduled backups of this node are kept"`
+	S3Endpoint        string        `env:"AWS_ENDPOINT_URL" expect:"http://host or https://host" help:"address of the service behind s3:// URLs, such as https://s3.eu-west-1.amazonaws.com; required for them"`
+	S3Region          string        `env:"AWS_REGION" expect:"a region such as eu-west-1" help:"region of the buckets; default: what the service reports"`
+	S3AccessKeyID     string        `env:"AWS_ACCESS_KEY_ID" expect:"the ID of an access key" help:"access key for s3:// URLs"`
+	S3SecretKey       secret        `env:"AWS_SECRET_ACCESS_KEY" expect:"the secret of the access key" help:"secret of AWS_ACCESS_KEY_ID"`
+	S3SessionToken    secret        `env:"AWS_SESSION_TOKEN" expect:"a session token" help:"session token of a temporary access key"`
+	S3InstanceRole    bool          `env:"S3_INSTANCE_CREDENTIALS" envDefault:"false" expect:"true or false" help:"true: without an access key, credentials come from the role of the EC2 instance, the ECS task or the EKS pod"`
 	PrometheusConfig  string        `env:"PROMETHEUS_CONFIG" expect:"a configuration file of Prometheus" help:"configuration file of Prometheus (prometheus.yml), the same on all nodes; read again when it or a file that it names changes; unsupported settings are ignored, and /health lists them"`
 	EnableFeature     []string      `env:"ENABLE_FEATURE" expect:"a comma list of features" help:"features as Prometheus' --enable-feature names them, the same on all nodes: promql-experimental-functions allows these in queries and rules; the names of features that are always on, such as exemplar-storage, are accepted"`
 	AlertRouting      string        `env:"ALERTMANAGER_CONFIG" expect:"a configuration file of Alertmanager" help:"configuration file of Alertmanager (alertmanager.yml) by which alerts are grouped, inhibited and sent to e-mail, chats and pagers; the same on all nodes; reloaded when it or one of its templates changes"`
@@ -95,6 +102,7 @@ type Config struct {
 	explicit    map[string]bool   // options that were set, not left at their default
 	quoted      map[string]secret // values in CONFIG_FILE with their quotes or trailing comment
 	secretsIn   string            // CONFIG_FILE, if it holds secrets
+	stores      *objectstore.Stores
 }
 
 // FileOption is the option that names the configuration file. It is not in Config, because the file cannot contain it.
@@ -138,7 +146,7 @@ func Load(flags map[string]string, getenv func(string) string) (Config, error) {
 			return Config{}, err
 		}
 		if merged["AUTH_TOKEN"]+merged["CLUSTER_SECRET"]+merged["ALERT_WEBHOOK_URL"]+
-			merged["ALERT_HEARTBEAT_URL"] != "" {
+			merged["ALERT_HEARTBEAT_URL"]+merged["AWS_SECRET_ACCESS_KEY"] != "" {
 			c.secretsIn = path
 		}
 	}
@@ -159,6 +167,7 @@ func Load(flags map[string]string, getenv func(string) string) (Config, error) {
 	}
 	c.secretFlags = secretFlags(flags)
 	findQuotedData(&c)
+	c.stores = objectstore.NewStores(c.objectStoreOptions())
 	err := complete(&c)
 	return c, err
 }

@@ -6,14 +6,24 @@ import (
 	"time"
 )
 
+// Codes of the errors of an ObjectStore.
+const (
+	CodeObjectStore   = "object_store"
+	CodeObjectExists  = "object_exists"
+	CodeObjectMissing = "object_missing"
+)
+
 // ObjectStore holds immutable objects below one URL: a directory or a prefix in an S3 bucket. Names are relative
-// paths with slashes. It is safe for concurrent use, also by several nodes.
+// paths with slashes, in which no element begins with a dot. It is safe for concurrent use, also by several nodes.
 //
 // A store that cannot be reached, stalls or rejects a request gives Unavailable (object_store), with its URL, the
 // object's name and the cause, and never with credentials.
 type ObjectStore interface {
 	// URL returns the store's address, for messages.
 	URL() string
+	// Init prepares a store for its first object. Until then an empty directory is Unavailable, because a missing mount
+	// looks the same. So call Init only while nothing is expected to be in the store.
+	Init(ctx context.Context) error
 	// Create stores what write writes, streaming, as a new object. The object is durable when Create returns, and
 	// never visible in part. An object is never replaced: Create returns Conflict (object_exists) if the name is taken.
 	// After any other error the object may exist, whole. An error of write is returned as it is.

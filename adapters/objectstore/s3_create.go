@@ -1,0 +1,161 @@
+package objectstore
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5" //nolint:gosec // Content-MD5 is the checksum that every S3 service verifies.
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// S3 allows 10,000 parts, and the size of a stream is not known in advance. So the size of parts doubles after every
+// thousand, and an upload holds one part in memory: 8 MiB up to an object of 7.8 GiB, 256 MiB at most. The largest
+// object has 1.4 TiB.
+const (
+	partBytesFirst   = 8 << 20
+	partBytesMax     = 256 << 20
+	partsPerDoubling = 1000
+	partsMax         = 10_000
+)
+
+const (
+	// uploadMetadata names the metadata by which an upload recognizes its own object.
+	uploadMetadata = "Raftmetrics-Upload"
+	// abortTimeout bounds the removal of the parts of a failed upload.
+	abortTimeout = 5 * time.Second
+)
+
+// upload writes one object. It does not use the client's PutObject, which omits If-None-Match from the request that
+// completes a multipart upload.
+type upload struct {
+	store *bucket
+	name  string
+	key   string
+	token string // random, stored with the object
+	id    string // of the multipart upload, once there is one
+	parts []minio.CompletePart
+}
+
+// Create implements outbound.ObjectStore.
+func (b *bucket) Create(ctx context.Context, name string, write func(io.Writer) error) error {
+	if err := b.checkName(name); err != nil {
+		return err
+	}
+	u := &upload{store: b, name: name, key: b.prefix + name, token: rand.Text()}
+	// Asking first saves a transfer, and protects the object on services that ignore If-None-Match.
+	switch _, err := u.storedToken(ctx); {
+	case err == nil:
+		return b.exists(name)
+	case !isNoSuchKey(err):
+		return b.failed(ctx, "write", name, err)
+	}
+	defer u.abort(ctx)
+	out := &partWriter{partBytes: b.partBytes}
+	out.flush = func(part []byte) error {
+		err := u.putPart(ctx, part)
+		out.partBytes = min(b.partBytes<<(len(u.parts)/partsPerDoubling), partBytesMax)
+		return err
+	}
+	rest, err := out.collect(write)
+	if err != nil {
+		return err
+	}
+	if u.id == "" {
+		return u.settle(ctx, u.putWhole(ctx, rest))
+	}
+	if err := u.putPart(ctx, rest); err != nil {
+		return err
+	}
+	return u.settle(ctx, u.complete(ctx))
+}
+
+func (u *upload) storedToken(ctx context.Context) (string, error) {
+	info, err := u.store.client.StatObject(ctx, u.store.name, u.key, minio.StatObjectOptions{})
+	return info.Metadata.Get("X-Amz-Meta-" + uploadMetadata), err
+}
+
+// options returns the options of a request that begins an object. Without DisableContentSha256 the client would use
+// chunked signatures over http, which not every service reads; the signed Content-MD5 covers the content.
+func (u *upload) options() minio.PutObjectOptions {
+	return minio.PutObjectOptions{UserMetadata: map[string]string{uploadMetadata: u.token}, DisableContentSha256: true}
+}
+
+func contentMD5(content []byte) string {
+	sum := md5.Sum(content) //nolint:gosec // See the import.
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
+func (u *upload) putWhole(ctx context.Context, content []byte) error {
+	options := u.options()
+	options.SetMatchETagExcept("*")
+	_, err := u.store.client.PutObject(ctx, u.store.name, u.key, bytes.NewReader(content), int64(len(content)),
+		contentMD5(content), "", options)
+	return err
+}
+
+func (u *upload) putPart(ctx context.Context, content []byte) (err error) {
+	b := u.store
+	if len(u.parts) == partsMax {
+		return b.failed(ctx, "write", u.name, fmt.Errorf("the object needs more than %d parts", partsMax))
+	}
+	if u.id == "" {
+		u.id, err = b.client.NewMultipartUpload(ctx, b.name, u.key, u.options())
+		if err == nil && u.id == "" {
+			err = errors.New("the service returned no upload ID")
+		}
+		if err != nil {
+			return b.failed(ctx, "write", u.name, err)
+		}
+	}
+	part, err := b.client.PutObjectPart(ctx, b.name, u.key, u.id, len(u.parts)+1,
+		bytes.NewReader(content), int64(len(content)),
+		minio.PutObjectPartOptions{Md5Base64: contentMD5(content), DisableContentSha256: true})
+	if err != nil {
+		return b.failed(ctx, "write", u.name, err)
+	}
+	u.parts = append(u.parts, minio.CompletePart{PartNumber: part.PartNumber, ETag: part.ETag})
+	return nil
+}
+
+func (u *upload) complete(ctx context.Context) error {
+	var options minio.PutObjectOptions
+	options.SetMatchETagExcept("*")
+	_, err := u.store.client.CompleteMultipartUpload(ctx, u.store.name, u.key, u.id, u.parts, options)
+	if err == nil {
+		u.id = ""
+	}
+	return err
+}
+
+// settle returns the outcome of the request that creates the object. If the response to its first attempt was lost, the
+// second one fails although the object is this upload's.
+func (u *upload) settle(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	token, statErr := u.storedToken(ctx)
+	switch {
+	case statErr != nil:
+		return u.store.failed(ctx, "write", u.name, err)
+	case token != u.token:
+		return u.store.exists(u.name)
+	}
+	return nil
+}
+
+// abort removes the parts of an upload that was not completed, even if ctx has ended. If that fails too, they are left
+// to the bucket's lifecycle rule, like those of a killed process.
+func (u *upload) abort(ctx context.Context) {
+	if u.id == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+	defer cancel()
+	_ = u.store.client.AbortMultipartUpload(ctx, u.store.name, u.key, u.id)
+}
