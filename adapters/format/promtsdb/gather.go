@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/tsdb/chunks"
 	"github.com/prometheus/prometheus/tsdb/record"
@@ -22,8 +21,7 @@ var errRecordKind = errors.New("a record has an unknown format; a newer Promethe
 type gatherer struct {
 	use      func(Series) error
 	decode   record.Decoder
-	series   map[chunks.HeadSeriesRef]labels.Labels
-	deleted  map[chunks.HeadSeriesRef]tombstones.Intervals
+	series   headIndex
 	buffered map[chunks.HeadSeriesRef]*Series
 	count    int // of buffered samples
 
@@ -38,8 +36,7 @@ type gatherer struct {
 func newGatherer(use func(Series) error) *gatherer {
 	return &gatherer{
 		use: use, decode: record.NewDecoder(nil, slog.New(slog.DiscardHandler)),
-		series:  map[chunks.HeadSeriesRef]labels.Labels{},
-		deleted: map[chunks.HeadSeriesRef]tombstones.Intervals{}, buffered: map[chunks.HeadSeriesRef]*Series{},
+		series: newHeadIndex(), buffered: map[chunks.HeadSeriesRef]*Series{},
 	}
 }
 
@@ -49,13 +46,12 @@ func (g *gatherer) readSeries(data []byte) (err error) {
 	case record.Series:
 		g.listed, err = g.decode.Series(data, g.listed[:0])
 		for _, s := range g.listed {
-			g.series[s.Ref] = s.Labels
+			g.series.add(s)
 		}
 	case record.Tombstones:
 		g.stones, err = g.decode.Tombstones(data, g.stones[:0])
 		for _, s := range g.stones {
-			ref := chunks.HeadSeriesRef(s.Ref)
-			g.deleted[ref] = append(g.deleted[ref], s.Intervals...)
+			g.series.delete(s)
 		}
 	case record.Unknown:
 		err = errRecordKind
@@ -99,25 +95,32 @@ func (g *gatherer) gather(data []byte, from int64) (err error) {
 	return nil
 }
 
-// seriesFor returns the buffer for a sample, or nil if the sample was deleted, is in a block or has no known series.
+// seriesFor returns the buffer for a sample, or nil if the sample was deleted, is in a block, has no known series, or
+// repeats the timestamp of the previous one. The server logs such a duplicate, and keeps the first value.
 func (g *gatherer) seriesFor(ref chunks.HeadSeriesRef, at, from int64) *Series {
 	if at < from {
 		return nil
 	}
-	s := g.buffered[ref]
-	if s == nil {
-		ls, known := g.series[ref]
-		if !known {
-			return nil
-		}
-		s = &Series{Labels: ls}
-		g.buffered[ref] = s
+	of := g.series.byRef[ref]
+	if of == nil || isDeleted(at, of.deleted) {
+		return nil
 	}
-	if isDeleted(at, g.deleted[ref]) {
+	s := g.buffered[of.ref]
+	if s == nil {
+		s = &Series{Labels: of.labels}
+		g.buffered[of.ref] = s
+	}
+	if s.endsAt(at) {
 		return nil
 	}
 	g.count++
 	return s
+}
+
+// endsAt reports whether the last sample or the last histogram has this timestamp.
+func (s *Series) endsAt(at int64) bool {
+	return len(s.Samples) > 0 && s.Samples[len(s.Samples)-1].Timestamp == at ||
+		len(s.Histograms) > 0 && s.Histograms[len(s.Histograms)-1].Timestamp == at
 }
 
 // flush passes the buffered samples to the callback.
