@@ -284,6 +284,7 @@ func TestConfigFileRejections(t *testing.T) {
 		"CONFIG_FILE=other\n": `"CONFIG_FILE"`,
 		"PORT 80\n":           "NAME=value",
 		"PORT=1\nPORT=2\n":    ":2: sets PORT again",
+		"#\rPORT=1\rPORT=2":   ":3: sets PORT again",
 	} {
 		_, err := load(nil, map[string]string{"CONFIG_FILE": write(t, content)})
 		if fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), want) {

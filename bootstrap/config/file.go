@@ -28,7 +28,8 @@ func readConfigFile(path string, merged map[string]string) (quoted map[string]se
 	if bytes.HasPrefix(content, []byte("\xff\xfe")) || bytes.HasPrefix(content, []byte("\xfe\xff")) {
 		return nil, fault.Field(FileOption, "has UTF-16 text", "a file that is saved as UTF-8")
 	}
-	for line := range strings.Lines(strings.TrimPrefix(string(content), "\ufeff")) {
+	text := strings.TrimPrefix(string(content), "\ufeff")
+	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)) {
 		number++
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {

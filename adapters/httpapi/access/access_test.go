@@ -122,3 +122,21 @@ func TestPlaintextToken(t *testing.T) {
 	f(stronger, "write", "a-token-of-telegraf")
 	f(stronger, "admin", "a-token-of-mine")
 }
+
+func TestLineEnds(t *testing.T) {
+	for _, end := range []string{"\n", "\r\n", "\r"} {
+		tokens := NewTokens()
+		text := strings.Join([]string{"# clients", "a read first-token", "", "b write second-token", ""}, end)
+		if err := tokens.Replace([]byte(text)); err != nil {
+			t.Fatalf("%q: %v", end, err)
+		}
+		for token, want := range map[string]string{"first-token": "a", "second-token": "b"} {
+			if c, ok := tokens.Find(token, time.Now); !ok || c.Name() != want {
+				t.Errorf("%q: Find(%s)=%q, %v, want %s", end, token, c.Name(), ok, want)
+			}
+		}
+		if err := tokens.Replace([]byte(text + "wrong")); err == nil || !strings.Contains(err.Error(), "line 5 ") {
+			t.Errorf("%q: got %v, want an error in line 5", end, err)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -79,9 +78,9 @@ func withoutQuotes(token string) string {
 // eachLine calls use for each token of the file. token is empty if the line has only its digest.
 func eachLine(text []byte, use func(c Caller, token string, d digest) error) error {
 	number := 0
-	for line := range bytes.Lines(text) {
+	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text))) {
 		number++
-		rest := strings.TrimSpace(string(line))
+		rest := strings.TrimSpace(line)
 		if rest == "" || strings.HasPrefix(rest, "#") {
 			continue
 		}
