@@ -9,13 +9,15 @@ import (
 	"github.com/prometheus/prometheus/config"
 	"go.yaml.in/yaml/v2"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // addJobFile adds the jobs of one of scrape_config_files. An invalid or unreadable file keeps its previous jobs.
 func (r *reader) addJobFile(f File) {
-	before := len(r.setup.Config.ScrapeConfigs)
-	err := r.readJobFile(f)
+	before, skipped := len(r.setup.Config.ScrapeConfigs), len(r.setup.Skipped)
+	err := yamlhint.Add(r.readJobFile(f), f.Content)
+	r.explainSkipped(skipped, f.Name+": ", f.Content)
 	if err != nil {
 		r.setup.Err = errors.Join(r.setup.Err, fmt.Errorf("%s: %w", f.Name, err))
 	}

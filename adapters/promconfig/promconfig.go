@@ -18,6 +18,7 @@ import (
 	_ "github.com/prometheus/prometheus/discovery/file" // for file_sd_configs
 	_ "github.com/prometheus/prometheus/discovery/http" // for http_sd_configs
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -93,6 +94,8 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	if err := r.addJobs("", r.dir, jobs); err != nil {
 		return nil, err
 	}
+	r.setup.Err = yamlhint.Add(r.setup.Err, content)
+	r.explainSkipped(0, "", content)
 	for _, f := range named {
 		if matches(c.ScrapeConfigFiles, f.Path) {
 			r.addJobFile(f)
@@ -119,6 +122,17 @@ type reader struct {
 
 func (r *reader) skipf(format string, args ...any) {
 	r.setup.Skipped = append(r.setup.Skipped, target.ErrorText(fmt.Sprintf(format, args...)))
+}
+
+// explainSkipped puts a misplaced no-break space of a file in front of the lines of Skipped from first on, which are
+// about that file. Such a space makes a known field an unknown one.
+func (r *reader) explainSkipped(first int, prefix string, content []byte) {
+	if len(r.setup.Skipped) == first {
+		return
+	}
+	if hint := yamlhint.Spaces(content); hint != "" {
+		r.setup.Skipped = slices.Insert(r.setup.Skipped, first, prefix+hint)
+	}
 }
 
 // subject is the part of a configuration that is being read.

@@ -2,6 +2,7 @@ package promconfig
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -248,4 +249,25 @@ func TestUnreadableDirectoryKeepsItsFiles(t *testing.T) {
 	if paths := s.Named([]byte(content)); len(paths) > 0 {
 		t.Errorf("Named=%q after the directory was removed", paths)
 	}
+}
+
+func TestInvisibleCausesAreNamed(t *testing.T) {
+	t.Parallel()
+	f := func(main, included, want string) {
+		t.Helper()
+		s, dir := open(t)
+		spaces := strings.NewReplacer("~", "\u00a0")
+		write(t, dir, "jobs.yml", spaces.Replace(included))
+		err := use(t, s, dir, spaces.Replace(main))
+		if got := fmt.Sprint(err, s.Current().Err, s.Current().Skipped); !strings.Contains(got, want) {
+			t.Errorf("%q, %q: got %s, want %q", main, included, got, want)
+		}
+	}
+	const include = "scrape_config_files: [jobs.yml]"
+	f("global:\n\tscrape_interval: 1s\n", "", "line 2 is indented with a tab")
+	f("global:\n  scrape_interval:~1s\n", "", "line 2 has a no-break space")
+	f("scrape_configs:\n~~- job_name: a\n", "", "[line 2 has a no-break space") // valid YAML without jobs
+	f(include, "scrape_configs:\n\t- job_name: a\n", "line 2 is indented with a tab")
+	f(include, "scrape_configs:\n- job_name: a\n  scrape_interval: 1m~\n", "[jobs.yml: line 3 has a no-break space")
+	f("global: {external_labels: {a: b~}}", "", "<nil> <nil> []")
 }

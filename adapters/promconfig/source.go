@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/config"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -143,7 +144,7 @@ func (s *Source) Use(content []byte, paths []string, contents [][]byte) error {
 	s.mu.Unlock()
 	next, err := parse(s.path, content, named, previous, s.logger)
 	if err != nil {
-		return err
+		return yamlhint.Add(err, content)
 	}
 	next.Loaded = time.Now()
 	s.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
+	"os"
 	"path/filepath"
 	"reflect"
 	"runtime/debug"
@@ -21,6 +22,7 @@ import (
 	"github.com/prometheus/alertmanager/timeinterval"
 	"go.yaml.in/yaml/v2"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 )
 
@@ -74,7 +76,8 @@ func loadConfig(path string, externalURL *url.URL, logger *slog.Logger) (_ *load
 	useDefaultMatcherSyntax()
 	file, err := config.LoadFile(path)
 	if err != nil {
-		return nil, err
+		content, _ := os.ReadFile(path) // only for the hint
+		return nil, yamlhint.Add(err, content)
 	}
 	c := newLoadedConfig(file)
 	c.templates, err = template.FromGlobs(file.Templates)

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/discovery/file"
 	"github.com/prometheus/prometheus/discovery/targetgroup"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
 )
 
@@ -184,10 +185,14 @@ func (e errorSink) WithGroup(string) slog.Handler                  { return e }
 
 func (e errorSink) Handle(_ context.Context, r slog.Record) error {
 	parts := []string{r.Message}
+	var content []byte
 	r.Attrs(func(a slog.Attr) bool {
+		if a.Key == "path" { // of a file of file_sd_configs
+			content, _ = os.ReadFile(a.Value.String()) // only for the hint
+		}
 		parts = append(parts, a.Value.String())
 		return true
 	})
-	e.put(errors.New(strings.Join(parts, ": ")))
+	e.put(yamlhint.Add(errors.New(strings.Join(parts, ": ")), content))
 	return nil
 }

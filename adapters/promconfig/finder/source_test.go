@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +15,7 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/discovery"
+	"github.com/prometheus/prometheus/discovery/file"
 	"github.com/prometheus/prometheus/discovery/targetgroup"
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/finder"
@@ -87,4 +90,37 @@ func TestFailingDiscoveryKeepsTargetsAndRecovers(t *testing.T) {
 		step("a error c", "a b c", "cannot refresh: 500")
 		step("c", "c", "<nil>")
 	})
+}
+
+// firstFailure runs a discovery until it fails.
+func firstFailure(t *testing.T, config discovery.Config) error {
+	t.Helper()
+	f, err := finder.New(slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	f.Use(t.Context(), map[string]discovery.Configs{"job": {config}})
+	for deadline := time.After(time.Minute); f.Failures()["job"] == nil; {
+		select {
+		case <-f.Updates():
+			f.Groups()
+		case <-deadline:
+			t.Fatal("the discovery does not fail")
+		}
+	}
+	return f.Failures()["job"]
+}
+
+func TestTabInAFileOfTargetsIsNamed(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "targets.yml")
+	if err := os.WriteFile(path, []byte("- targets:\n\t- a:1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	config := file.DefaultSDConfig
+	config.Files = []string{path}
+	if err := firstFailure(t, &config); !strings.Contains(err.Error(), "line 2 is indented with a tab") {
+		t.Errorf("got %v, want the tab named", err)
+	}
 }

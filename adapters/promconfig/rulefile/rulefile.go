@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
@@ -44,7 +45,7 @@ func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]r
 		for i, err := range errs {
 			errs[i] = fmt.Errorf("%s: %w", name, err)
 		}
-		return nil, errors.Join(errs...)
+		return nil, yamlhint.Add(errors.Join(errs...), text)
 	}
 	groups := make([]rule.Group, 0, len(file.Groups))
 	for _, g := range file.Groups {

@@ -106,3 +106,15 @@ func TestGroupNames(t *testing.T) {
 		}
 	}
 }
+
+func TestInvisibleCausesAreNamed(t *testing.T) {
+	for text, want := range map[string]string{
+		"groups:\n\t- name: a\n":           "line 2 is indented with a tab",
+		"groups:\n\u00a0\u00a0- name: a\n": "line 2 has a no-break space",
+	} {
+		_, err := rulefile.Parse("a.yml", []byte(text), rulefile.Defaults{})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
