@@ -167,9 +167,11 @@ func (t *Tracker) collect(members []cluster.Node, now time.Duration) (all owners
 		}
 	}
 	all.Live = append(all.Live, t.mu.own)
+	maps.DeleteFunc(t.mu.dropped, func(_ uint64, at time.Duration) bool { return now-at > droppedFor })
 	for _, p := range down {
-		if p.exclusive == nil {
-			p.exclusive = p.report
+		if p.exclusive == nil { // It may have died just before it would have dropped these targets, too.
+			dropped := ownership.Inventory{}.With(ownership.Target, slices.Collect(maps.Keys(t.mu.dropped)))
+			p.exclusive = new(p.report.Exclusive([]ownership.Report{{Inventory: dropped}}))
 		}
 		p.exclusive = new(p.exclusive.Exclusive(all.Live))
 		all.Down = append(all.Down, *p.exclusive)

@@ -27,6 +27,9 @@ const (
 	pollTimeout  = 2 * time.Second
 	// Handover is how long the previous owner of a task may take to learn of the change and finish what it has begun.
 	Handover = 3 * time.Second
+	// droppedFor is how long a node remembers a target that it no longer has. It is longer than the time in which all
+	// nodes discover a change and notice that one of them is down.
+	droppedFor = time.Minute
 )
 
 // Local is this node's monitoring configuration.
@@ -54,7 +57,8 @@ type Tracker struct {
 		sync.Mutex
 		own      ownership.Report
 		peers    map[cluster.NodeID]*peer
-		followed map[cluster.NodeID]bool // the nodes that this node's replicas follow
+		followed map[cluster.NodeID]bool  // the nodes that this node's replicas follow
+		dropped  map[uint64]time.Duration // the targets that this node had recently, and the monotonic time until which
 	}
 }
 
@@ -62,7 +66,7 @@ type Tracker struct {
 func New(c Config) *Tracker {
 	t := &Tracker{c: c, shards: c.Cluster.State().Blueprint().Shards}
 	t.mu.own.Node = c.Self
-	t.mu.peers = map[cluster.NodeID]*peer{}
+	t.mu.peers, t.mu.dropped = map[cluster.NodeID]*peer{}, map[uint64]time.Duration{}
 	t.update(func() {})
 	return t
 }
@@ -75,7 +79,16 @@ func (t *Tracker) Cuts(id cluster.NodeID) int { return t.View().Cuts(id) }
 
 // Offer implements outbound.Ownership.
 func (t *Tracker) Offer(kind ownership.Kind, ids []uint64) {
-	t.update(func() { t.mu.own.Inventory = t.mu.own.Inventory.With(kind, ids) })
+	now := t.c.Clock.Monotonic()
+	t.update(func() {
+		before := t.mu.own.Inventory.IDs[ownership.Target]
+		t.mu.own.Inventory = t.mu.own.Inventory.With(kind, ids)
+		for _, id := range before {
+			if !t.mu.own.Inventory.Has(ownership.Task{Kind: ownership.Target, ID: id}) {
+				t.mu.dropped[id] = now
+			}
+		}
+	})
 }
 
 // Owns implements outbound.Ownership.

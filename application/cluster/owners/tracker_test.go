@@ -289,3 +289,25 @@ func TestTestAlertTakesThePathOfAlerts(t *testing.T) {
 		f(func() { w.nodes["c"].webhook = ownership.Unconfigured }, "b", "not configured on a, c")
 	})
 }
+
+// TestTargetEndsWhileANodeDies removes a target from all nodes but c, and kills c.
+func TestTargetEndsWhileANodeDies(t *testing.T) {
+	for delay, wantGap := range map[time.Duration]bool{0: false, 5 * time.Minute: true} {
+		inWorld(t, "", func(w *world) {
+			for _, n := range w.nodes {
+				n.Offer(ownership.Target, []uint64{1, 2})
+			}
+			w.after(3*time.Second, func() {})
+			w.nodes["a"].Offer(ownership.Target, []uint64{1})
+			w.nodes["b"].Offer(ownership.Target, []uint64{1})
+			w.after(delay, func() {})
+			w.kill("c")
+			w.after(10*time.Minute, func() {})
+			for name, n := range w.nodes {
+				if got := n.Unassigned(ownership.Target); got != wantGap {
+					w.t.Errorf("killed after %v, %s: Unassigned=%v, want %v", delay, name, got, wantGap)
+				}
+			}
+		})
+	}
+}
