@@ -47,9 +47,11 @@ func lookbackOf(targets []*activeTarget) time.Duration {
 }
 
 // inherit passes the series of the last scrapes before a time to the loops that have taken over targets, so that they
-// can mark those stale that have disappeared since. No scrape waits for it, and it runs one query at a time.
-func (s *Scraper) inherit(ctx context.Context, successors []*loop, before time.Time, lookback time.Duration) {
-	var last map[string]time.Time
+// can mark those stale that have disappeared since. No scrape waits for it, and it runs one query at a time. It
+// returns the result of LastScrapes.
+func (s *Scraper) inherit(
+	ctx context.Context, successors []*loop, before time.Time, lookback time.Duration,
+) (last map[string]time.Time) {
 	err := retry(ctx, func(ctx context.Context) (err error) {
 		last, err = s.c.History.LastScrapes(ctx, before, lookback)
 		return err
@@ -70,6 +72,7 @@ func (s *Scraper) inherit(ctx context.Context, successors []*loop, before time.T
 	if err != nil && ctx.Err() == nil {
 		s.c.Logger.Warn("series that disappeared during a failover get no stale marker", "err", err)
 	}
+	return last
 }
 
 func retry(ctx context.Context, query func(context.Context) error) (err error) {
@@ -159,9 +162,17 @@ func (l *loop) markInherited(ctx context.Context, series []labels.Labels) {
 	}
 	to := l.s.c.Storage.Appender(ctx, target.Slot{})
 	markStale(to, gone, l.firstAt)
-	l.s.running.Go(func() {
-		if err := to.Commit(); err != nil && ctx.Err() == nil {
-			l.s.c.Logger.Warn("the stale markers of a target could not be stored", "target", l.url, "err", err)
+	l.s.running.Go(func() { l.commitMarkers(ctx, to) })
+}
+
+// takeInherited returns the inherited series, if they have arrived and the loop has not used them.
+func (l *loop) takeInherited() (entries []*cacheEntry) {
+	select {
+	case series := <-l.inherited:
+		for _, ls := range series {
+			entries = append(entries, &cacheEntry{labels: ls})
 		}
-	})
+	default:
+	}
+	return entries
 }

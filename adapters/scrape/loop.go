@@ -34,6 +34,8 @@ type loop struct {
 	report  *report
 	body    *bytes.Buffer // during a scrape
 
+	discovered uint64 // the hash of the labels before relabeling; only Scraper.Run uses it
+
 	done     time.Time     // the newest slot that needs no further scrape
 	pending  chan struct{} // holds an item per pending commit
 	released chan struct{} // signaled when a commit is done
@@ -59,10 +61,22 @@ func newLoop(s *Scraper, f *activeTarget) *loop {
 	l.mu.status = target.Status{
 		Job: f.job.config.JobName, URL: f.url, Node: s.c.Node, Health: target.Unknown,
 		Interval: f.interval, Timeout: f.timeout,
-		Labels:     target.RedactLabels(f.target.Labels(b).Map()),
-		Discovered: target.RedactLabels(f.target.DiscoveredLabels(b).Map()),
+		Labels: target.RedactLabels(f.target.Labels(b).Map()),
 	}
+	l.rediscover(f)
 	return l
+}
+
+// rediscover records the labels before relabeling, which can change while the target stays the same, as when a pod
+// becomes ready.
+func (l *loop) rediscover(f *activeTarget) {
+	discovered := f.target.DiscoveredLabels(labels.NewBuilder(labels.EmptyLabels()))
+	if hash := discovered.Hash(); hash != l.discovered {
+		l.discovered = hash
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.mu.status.Discovered = target.RedactLabels(discovered.Map())
+	}
 }
 
 // run scrapes until ctx ends. Its commits continue until store ends, even if another node owns the target by then.
@@ -259,14 +273,12 @@ func (l *loop) endOfRunStaleness(ctx context.Context) {
 			gone = append(gone, &l.report.series[i])
 		}
 	}
-	select {
-	case series := <-l.inherited: // The target vanished before this node had scraped it.
-		for _, ls := range series {
-			gone = append(gone, &cacheEntry{labels: ls})
-		}
-	default:
-	}
+	gone = append(gone, l.takeInherited()...) // The target vanished before this node had scraped it.
 	markStale(to, gone, at.UnixMilli())
+	l.commitMarkers(ctx, to)
+}
+
+func (l *loop) commitMarkers(ctx context.Context, to storage.AppenderV2) {
 	if err := to.Commit(); err != nil && ctx.Err() == nil {
 		l.s.c.Logger.Warn("the stale markers of a target could not be stored", "target", l.url, "err", err)
 	}

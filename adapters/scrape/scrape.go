@@ -94,6 +94,7 @@ type Scraper struct {
 	jobs    map[string]*job
 	targets map[string]*activeTarget // by key
 	loops   map[string]*runningLoop  // likewise
+	orphans map[string]orphan        // by the labels of their up series
 
 	running sync.WaitGroup // loops and pending commits
 	rounds  rounds
@@ -121,7 +122,7 @@ type runningLoop struct {
 func New(c Config) *Scraper {
 	return &Scraper{
 		c: c, jobs: map[string]*job{}, targets: map[string]*activeTarget{}, loops: map[string]*runningLoop{},
-		budget: budget{bytesMax: c.SeriesBytesMax},
+		orphans: map[string]orphan{}, budget: budget{bytesMax: c.SeriesBytesMax},
 	}
 }
 
@@ -212,6 +213,7 @@ func (s *Scraper) configure(ctx context.Context, targets *finder.Finder) {
 // updateTargets rebuilds the targets from the discovered groups, and returns the result of updateFailures.
 func (s *Scraper) updateTargets(groups map[string][]*targetgroup.Group, discoveries map[string]error) <-chan time.Time {
 	report := target.Report{DroppedCount: map[string]int{}}
+	previous := s.targets
 	s.targets = map[string]*activeTarget{}
 	var empty []string
 	for name, j := range s.jobs {
@@ -221,6 +223,12 @@ func (s *Scraper) updateTargets(groups map[string][]*targetgroup.Group, discover
 		explained := j.invalid != nil || discoveries[name] != nil
 		if len(s.targets) == before && !explained && promconfig.WantsTargets(j.config.ServiceDiscoveryConfigs) {
 			empty = append(empty, name)
+		}
+	}
+	s.trackOrphans(previous)
+	for key, l := range s.loops {
+		if f := s.targets[key]; f != nil {
+			l.rediscover(f)
 		}
 	}
 	slices.Sort(empty)

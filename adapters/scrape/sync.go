@@ -36,6 +36,7 @@ func (s *Scraper) sync(ctx, store context.Context) {
 	if !s.c.Clock.IsSynchronized() {
 		return
 	}
+	s.adoptOrphans(ctx)
 	changed := false
 	former := map[string]*loop{} // of targets that this node keeps with a changed configuration
 	for key, o := range s.loops {
