@@ -19,8 +19,14 @@ import (
 	"github.com/prometheus/prometheus/discovery/targetgroup"
 )
 
-// debounce is how long an update waits for further ones before it is announced.
-const debounce = 250 * time.Millisecond
+const (
+	// debounce is how long an update waits for further ones before it is announced.
+	debounce = 250 * time.Millisecond
+	// Each announcement has all targets relabeled again, and the pods of a large cluster change all the time. So the
+	// next one waits for pausePerTarget, and at most for pauseMax, which is Prometheus' fixed interval.
+	pausePerTarget = time.Millisecond
+	pauseMax       = 5 * time.Second
+)
 
 // Finder discovers the targets of named sets, such as jobs. One goroutine calls its methods, and Close at the end.
 type Finder struct {
@@ -31,13 +37,17 @@ type Finder struct {
 	timer   *time.Timer
 
 	mu struct {
-		sync.Mutex      // also guards the groups and failures of sources
-		announced  bool // the timer was set, or has fired, since Groups was called
+		sync.Mutex       // also guards the groups and failures of sources
+		announced   bool // the timer was set, or has fired, since Groups was called
+		pausedUntil time.Time
 	}
 }
 
 // New returns a finder without sets.
 func New(logger *slog.Logger) (*Finder, error) {
+	for _, s := range supervisors {
+		s.UseLogger(logger)
+	}
 	metrics, err := discovery.CreateAndRegisterSDMetrics(prometheus.NewRegistry()) // not exported
 	f := &Finder{logger: logger, metrics: metrics, timer: time.NewTimer(debounce)}
 	f.timer.Stop()
@@ -91,7 +101,7 @@ func (f *Finder) update(change func()) {
 	change()
 	if !f.mu.announced {
 		f.mu.announced = true
-		f.timer.Reset(debounce)
+		f.timer.Reset(max(debounce, time.Until(f.mu.pausedUntil)))
 	}
 }
 
@@ -122,11 +132,16 @@ func (f *Finder) Groups() map[string][]*targetgroup.Group {
 	defer f.mu.Unlock()
 	f.mu.announced = false
 	found := map[string][]*targetgroup.Group{}
+	var pause time.Duration
 	for _, s := range f.sources {
 		for set := range s.sets {
-			found[set] = slices.AppendSeq(found[set], maps.Values(s.groups))
+			for _, g := range s.groups {
+				found[set] = append(found[set], g)
+				pause += time.Duration(len(g.Targets)) * pausePerTarget
+			}
 		}
 	}
+	f.mu.pausedUntil = time.Now().Add(min(pause, pauseMax))
 	return found
 }
 

@@ -90,3 +90,31 @@ func TestSetsFollowTheirDiscoveries(t *testing.T) {
 		<-shared.groups // It has ended.
 	})
 }
+
+func TestManyTargetsAreAnnouncedLessOften(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, err := finder.New(slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		d := scripted{groups: make(chan []*targetgroup.Group)}
+		f.Use(t.Context(), map[string]discovery.Configs{"a": {d}})
+		change := func(targets int, want time.Duration) {
+			t.Helper()
+			began := time.Now()
+			d.groups <- []*targetgroup.Group{{Source: "x", Targets: make([]model.LabelSet, targets)}}
+			<-f.Updates()
+			f.Groups()
+			if got := time.Since(began); got != want {
+				t.Errorf("%d targets were announced after %v, want %v", targets, got, want)
+			}
+		}
+		change(10, 250*time.Millisecond)
+		change(2000, 250*time.Millisecond)
+		change(50_000, 2*time.Second)
+		change(50_001, 5*time.Second)
+		time.Sleep(time.Minute)
+		change(50_002, 250*time.Millisecond)
+	})
+}

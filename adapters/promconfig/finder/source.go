@@ -3,9 +3,12 @@ package finder
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"os"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,7 +30,7 @@ const recoveredAfter = time.Second
 //
 // Prometheus' discoverers report errors only to their logger, and never report that an error is over. So a source
 // restarts its discoverer after each error, and has recovered when a new one delivers a result without logging any.
-// Until then it keeps the targets that it had.
+// Until then it keeps the targets that it had. A discoverer with a Supervisor is not restarted.
 type source struct {
 	finder *Finder
 	config discovery.Config
@@ -50,8 +53,8 @@ func (s *source) run(ctx context.Context) {
 // the number of consecutive failures.
 func (s *source) attempt(ctx context.Context, failures int) int {
 	ctx, stop := context.WithCancel(ctx)
-	errs := make(errorSink, 1)
-	updates, ended := s.start(ctx, errs)
+	errs, health := make(errorSink, 1), make(chan error)
+	updates, ended := s.start(ctx, errs, health)
 	defer func() {
 		stop()
 		drain(updates, ended)
@@ -73,6 +76,10 @@ func (s *source) attempt(ctx context.Context, failures int) int {
 				recovered, retry = nil, time.After(restartBackoff.Delay(failures))
 				s.finder.update(func() { s.failure = err })
 			}
+		case err := <-health:
+			if !errors.Is(err, s.failure) {
+				s.finder.update(func() { s.failure = err })
+			}
 		case <-recovered:
 			failures = 0
 			s.recover(delivered)
@@ -81,9 +88,10 @@ func (s *source) attempt(ctx context.Context, failures int) int {
 				updates = nil
 				continue
 			}
+			catchingUp := s.redelivers(groups, delivered)
 			s.finder.update(func() { s.apply(groups, delivered) })
 			errs.put(missingFile(s.config))
-			if recovered == nil && retry == nil {
+			if (recovered == nil || catchingUp) && retry == nil && supervisors[s.config.Name()] == nil {
 				recovered = time.After(recoveredAfter)
 			}
 		}
@@ -91,14 +99,16 @@ func (s *source) attempt(ctx context.Context, failures int) int {
 }
 
 // start runs a new discoverer until ctx ends. ended is closed when it has returned.
-func (s *source) start(ctx context.Context, errs errorSink) (updates chan []*targetgroup.Group, ended chan struct{}) {
+func (s *source) start(
+	ctx context.Context, errs errorSink, health chan<- error,
+) (updates chan []*targetgroup.Group, ended chan struct{}) {
 	updates, ended = make(chan []*targetgroup.Group), make(chan struct{})
 	kind := s.config.Name()
-	logger := s.finder.logger.With("discovery", kind, "config", s.name)
-	discoverer, err := s.config.NewDiscoverer(discovery.DiscovererOptions{
-		Logger:  slog.New(slog.NewMultiHandler(logger.Handler(), errs)),
-		Metrics: s.finder.metrics.MechanismMetrics[kind], SetName: s.name,
-	})
+	logger, supervisor := s.finder.logger.With("discovery", kind, "config", s.name), supervisors[kind]
+	if supervisor == nil {
+		logger = slog.New(slog.NewMultiHandler(logger.Handler(), errs))
+	}
+	discoverer, err := s.newDiscoverer(logger)
 	if err != nil {
 		errs.put(err)
 		close(ended)
@@ -107,9 +117,29 @@ func (s *source) start(ctx context.Context, errs errorSink) (updates chan []*tar
 	errs.put(missingFile(s.config))
 	go func() {
 		defer close(ended)
+		if supervisor != nil {
+			supervisor.Run(ctx, discoverer, updates, health)
+			return
+		}
+		defer func() { // Discoverers trust the responses of their servers.
+			if cause := recover(); cause != nil {
+				errs.put(fmt.Errorf("the discovery crashed: %v", cause))
+			}
+		}()
 		discoverer.Run(ctx, updates)
 	}()
 	return updates, ended
+}
+
+func (s *source) newDiscoverer(logger *slog.Logger) (discovery.Discoverer, error) {
+	if config := reflect.Indirect(reflect.ValueOf(s.config)); config.Kind() == reflect.Struct {
+		if interval := config.FieldByName("RefreshInterval"); interval.IsValid() && interval.IsZero() {
+			return nil, errors.New("refresh_interval is 0; expected a positive duration") // Its ticker would panic.
+		}
+	}
+	return s.config.NewDiscoverer(discovery.DiscovererOptions{
+		Logger: logger, Metrics: s.finder.metrics.MechanismMetrics[s.config.Name()], SetName: s.name,
+	})
 }
 
 // drain discards updates until their discoverer has ended.
@@ -124,6 +154,14 @@ func drain(updates <-chan []*targetgroup.Group, ended <-chan struct{}) {
 			}
 		}
 	}
+}
+
+// redelivers reports whether an update has a group that so far only earlier discoverers delivered. More may follow, as
+// Consul delivers one service at a time.
+func (s *source) redelivers(groups []*targetgroup.Group, delivered map[string]bool) bool {
+	return slices.ContainsFunc(groups, func(g *targetgroup.Group) bool {
+		return g != nil && s.groups[g.Source] != nil && !delivered[g.Source]
+	})
 }
 
 // apply applies an update, and records in delivered which groups the current discoverer knows.

@@ -22,7 +22,7 @@ import (
 )
 
 // polling is a discovery that acts on the words of a script each minute, as Prometheus' do: it logs "error", and
-// delivers a group for each other word. It cannot start while the script is empty.
+// delivers a group for each other word but "wait" and "panic". It cannot start while the script is empty.
 type polling struct {
 	discovery.StaticConfig
 	script *atomic.Value
@@ -42,11 +42,16 @@ func (d polling) NewDiscoverer(o discovery.DiscovererOptions) (discovery.Discove
 func (d polling) Run(ctx context.Context, up chan<- []*targetgroup.Group) {
 	for ctx.Err() == nil {
 		for word := range strings.FieldsSeq(fmt.Sprint(d.script.Load())) {
-			if word == "error" {
+			switch word {
+			case "error":
 				d.logger.Error("cannot refresh", "err", "500")
-				continue
+			case "wait":
+				time.Sleep(700 * time.Millisecond)
+			case "panic":
+				panic("no networks")
+			default:
+				up <- []*targetgroup.Group{group(word)}
 			}
-			up <- []*targetgroup.Group{group(word)}
 		}
 		select {
 		case <-ctx.Done():
@@ -89,6 +94,17 @@ func TestFailingDiscoveryKeepsTargetsAndRecovers(t *testing.T) {
 		step("error", "a b", "cannot refresh: 500")
 		step("a error c", "a b c", "cannot refresh: 500")
 		step("c", "c", "<nil>")
+		step("panic", "c", "the discovery crashed: no networks")
+		step("a b c", "a b c", "<nil>")
+		step("error", "a b c", "cannot refresh: 500")
+
+		d.script.Store("a wait b wait c")
+		for f.Failures()["job"] != nil {
+			<-f.Updates()
+			if groups := f.Groups()["job"]; len(groups) != 3 {
+				t.Fatalf("%d groups are left while a restarted discovery delivers them", len(groups))
+			}
+		}
 	})
 }
 
@@ -122,5 +138,13 @@ func TestTabInAFileOfTargetsIsNamed(t *testing.T) {
 	config.Files = []string{path}
 	if err := firstFailure(t, &config); !strings.Contains(err.Error(), "line 2 is indented with a tab") {
 		t.Errorf("got %v, want the tab named", err)
+	}
+}
+
+func TestRefreshIntervalOfZero(t *testing.T) {
+	t.Parallel()
+	err := firstFailure(t, &file.SDConfig{Files: []string{filepath.Join(t.TempDir(), "*.yml")}})
+	if !strings.Contains(err.Error(), "refresh_interval is 0") {
+		t.Errorf("got %v, want the field named", err)
 	}
 }
