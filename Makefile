@@ -13,8 +13,8 @@ help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-16s %s\n", $$1, $$2}'
 
 .PHONY: build
-build: ## build bin/raftmetrics
-	$(GO) build -ldflags '$(STAMP)' -o bin/raftmetrics .
+build: ## build bin/raftmetrics; TAGS=nosdplugins leaves out the service discovery for Kubernetes, Docker and Consul
+	$(GO) build -tags '$(TAGS)' -ldflags '$(STAMP)' -o bin/raftmetrics .
 
 PREFIX ?= /usr/local
 .PHONY: install
@@ -53,7 +53,7 @@ test: ## run the quick tests, including one for each guarantee
 	$(GO) test -short -vet=off -p 4 -timeout 30m ./...
 
 # The packages whose tests do less with -short.
-LONG = ./adapters/storage/duckdb ./adapters/storage/memory ./tests/cluster ./tests/console ./tests/e2e ./tests/hostile ./tests/promql ./tests/wire
+LONG = ./adapters/promconfig/plugins ./adapters/storage/duckdb ./adapters/storage/memory ./tests/cluster ./tests/console ./tests/discovery ./tests/e2e ./tests/hostile ./tests/promql ./tests/wire
 .PHONY: test-long
 test-long: ## run everything that make test skips or shortens, except containers and upgrades
 	$(GO) test -timeout 30m $(filter-out ./tests/cluster,$(LONG))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/config"
+	"github.com/prometheus/prometheus/discovery"
 	_ "github.com/prometheus/prometheus/discovery/dns"  // for dns_sd_configs
 	_ "github.com/prometheus/prometheus/discovery/file" // for file_sd_configs
 	_ "github.com/prometheus/prometheus/discovery/http" // for http_sd_configs
@@ -231,8 +232,8 @@ func (r *reader) decode(of subject, n *node, decode func(text []byte) error) err
 		for _, f := range unknown {
 			switch f.removeFrom(n) {
 			case removed:
-				if strings.HasSuffix(f.name, "_sd_configs") {
-					r.fail(of, "line %d: %s is not supported", f.line, f.name)
+				if kind, ok := strings.CutSuffix(f.name, "_sd_configs"); ok {
+					r.fail(of, "line %d: %s is not supported%s", f.line, f.name, whyUnknown(kind))
 				} else {
 					r.skipf("%sline %d: %s is not supported", of.where, f.line, f.name)
 				}
@@ -243,6 +244,17 @@ func (r *reader) decode(of subject, n *node, decode func(text []byte) error) err
 			}
 		}
 	}
+}
+
+// whyUnknown returns the end of the message about an unknown kind of service discovery.
+func whyUnknown(kind string) string {
+	switch {
+	case slices.Contains(discovery.RegisteredConfigNames(), kind):
+		return " at this place; check its indentation"
+	case slices.Contains([]string{"kubernetes", "docker", "dockerswarm", "consul"}, kind): // of package plugins
+		return " by this program, which was built with the tag nosdplugins"
+	}
+	return ""
 }
 
 func (r *reader) nameOf(path string) string { return nameIn(r.dir, path) }

@@ -271,3 +271,20 @@ func TestInvisibleCausesAreNamed(t *testing.T) {
 	f(include, "scrape_configs:\n- job_name: a\n  scrape_interval: 1m~\n", "[jobs.yml: line 3 has a no-break space")
 	f("global: {external_labels: {a: b~}}", "", "<nil> <nil> []")
 }
+
+// TestWithoutPlugins runs as a build with the tag nosdplugins does, since this package does not import them.
+func TestWithoutPlugins(t *testing.T) {
+	t.Parallel()
+	for discovery, want := range map[string]string{
+		"consul_sd_configs: [{}]":                  "built with the tag nosdplugins",
+		"static_configs: [{dns_sd_configs: [{}]}]": "check its indentation",
+	} {
+		s, dir := open(t)
+		if err := use(t, s, dir, "scrape_configs: [{job_name: a, "+discovery+"}]"); err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Failures(); len(got) != 1 || !strings.HasSuffix(got[0].Reason, want) {
+			t.Errorf("%s: got %v, want %q", discovery, got, want)
+		}
+	}
+}

@@ -111,7 +111,8 @@ func render(n *node) (text []byte, lines map[int]int, err error) {
 }
 
 func pair(rendered, original *node, lines map[int]int) {
-	if _, ok := lines[rendered.Line]; !ok {
+	// A mapping keeps its line when its first fields are taken out, so only leaves count.
+	if _, ok := lines[rendered.Line]; !ok && len(rendered.Content) == 0 {
 		lines[rendered.Line] = original.Line
 	}
 	for i, part := range rendered.Content {

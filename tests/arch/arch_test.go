@@ -116,6 +116,9 @@ var sharedAdapters = []string{
 	"adapters/format", "adapters/promql", "adapters/promconfig", "adapters/storage/duckdb/engine",
 }
 
+// plugins has the kinds of service discovery with large dependencies.
+const plugins = "adapters/promconfig/plugins"
+
 // impureForDomain lists the standard library packages with side effects. The domain has no clock and no I/O.
 var impureForDomain = []string{
 	"os", "io/fs", "net", "syscall", "database", "log", "crypto/rand", "math/rand", "context", "sync",
@@ -129,6 +132,12 @@ func forbidden(from, to string) (reason string, ok bool) {
 	external := !inside && !isStandard(to)
 	if inside && under(rel, "tests") && !under(from, "tests") {
 		return "production code stays free of test code", true
+	}
+	if inside && rel == plugins {
+		if from != "." {
+			return "only main links the plugins, which take long to compile", true
+		}
+		return "", true
 	}
 	switch {
 	case under(from, "domain"):
@@ -212,6 +221,8 @@ func TestRuleRejects(t *testing.T) {
 		{"bootstrap", m("tests/contract"), true},
 		{".", m("bootstrap"), false},
 		{".", m("adapters/cli"), true},
+		{".", m(plugins), false},
+		{"bootstrap", m(plugins), true},
 	} {
 		reason, ok := forbidden(c.from, c.to)
 		if !ok || (reason != "") != c.rejected {

@@ -97,7 +97,9 @@ func TestKubernetesLayout(t *testing.T) {
 		environment := []string{"AUTH_TOKEN=" + node.Token, "CLUSTER_SECRET=0123456789abcdef", "DATA_DIR=" +
 			t.TempDir(), "BIND_ADDR=127.0.0.1", "PORT=" + addresses[i][strings.LastIndexByte(addresses[i], ':')+1:]}
 		for _, line := range set.environment(pod) {
-			environment = append(environment, strings.NewReplacer(names...).Replace(line))
+			if !strings.HasPrefix(line, "PROMETHEUS_CONFIG=") { // tests/discovery runs that file
+				environment = append(environment, strings.NewReplacer(names...).Replace(line))
+			}
 		}
 		p, err := node.Spawn(ctx, nodetest.Binary(), environment)
 		if err != nil {
