@@ -95,7 +95,8 @@ func (selectorParser) ParseSelector(text string) (metric.Part, error) { return p
 func (m *member) completeLocalNode() {
 	mon := m.monitoring
 	*m.local = node.Local{
-		Querier: m.local.Querier, Replication: m.replication, Registrar: ingest.NewRegistrar(m.replication, m.machine),
+		Querier: m.local.Querier, ArchiveQuerier: m.local.ArchiveQuerier,
+		Replication: m.replication, Registrar: ingest.NewRegistrar(m.replication, m.machine),
 		Maintainer: m.maintainer, Machine: m.machine, Snapshots: m.replicas, Timekeeper: m.timekeeper,
 		Balancer: m.balancer,
 		Journal:  m.node.journal, Telemetry: m.node.metrics,

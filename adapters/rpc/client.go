@@ -217,8 +217,11 @@ func isConclusive(f *fault.Error) bool {
 
 // Partials implements outbound.ShardQuerier over the remote node's replicas.
 func (c *Client) Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (aggregate.Table, error) {
-	response, _, err := call(ctx, c, c.rpc.Partials,
-		&workerpb.PartialsRequest{Read: encodeRead(read), Query: encodeQuery(q)})
+	return c.partials(ctx, encodeRead(read), q)
+}
+
+func (c *Client) partials(ctx context.Context, read *workerpb.Read, q aggregate.Query) (aggregate.Table, error) {
+	response, _, err := call(ctx, c, c.rpc.Partials, &workerpb.PartialsRequest{Read: read, Query: encodeQuery(q)})
 	var table aggregate.Table
 	if err == nil {
 		table, err = decodeTable(response.GetTable(), q)
@@ -233,8 +236,14 @@ func (c *Client) Partials(ctx context.Context, read consistency.Read, q aggregat
 func (c *Client) Latest(
 	ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers,
 ) (metric.Sample, bool, error) {
+	return c.latest(ctx, encodeRead(read), name, matchers)
+}
+
+func (c *Client) latest(
+	ctx context.Context, read *workerpb.Read, name metric.Metric, matchers metric.Matchers,
+) (metric.Sample, bool, error) {
 	response, _, err := call(ctx, c, c.rpc.Latest, &workerpb.LatestRequest{
-		Read: encodeRead(read), Metric: name.String(), Matchers: encodeMatchers(matchers),
+		Read: read, Metric: name.String(), Matchers: encodeMatchers(matchers),
 	})
 	if err == nil && response.GetSample() == nil {
 		return metric.Sample{}, false, nil
@@ -251,8 +260,12 @@ func (c *Client) Latest(
 
 // ListSeries implements outbound.ShardQuerier over the remote node's replicas.
 func (c *Client) ListSeries(ctx context.Context, read consistency.Read, l metric.Listing) ([]string, error) {
+	return c.listSeries(ctx, encodeRead(read), l)
+}
+
+func (c *Client) listSeries(ctx context.Context, read *workerpb.Read, l metric.Listing) ([]string, error) {
 	request := encodeListing(l)
-	request.Read = encodeRead(read)
+	request.Read = read
 	response, _, err := call(ctx, c, c.rpc.ListSeries, request)
 	var items []string
 	if err == nil {

@@ -24,6 +24,7 @@ func encodeRead(r consistency.Read) *workerpb.Read {
 	}
 	return &workerpb.Read{
 		Shards: numbers, Level: uint32(r.Requirement.Level()), FreshnessMaxNanos: int64(r.Requirement.FreshnessMax()),
+		CompleteFrom: (*int64)(r.CompleteFrom),
 	}
 }
 
@@ -33,7 +34,7 @@ func decodeRead(m *workerpb.Read) (consistency.Read, error) {
 		return consistency.Read{}, fault.Field("shards", "are "+strconv.Itoa(n),
 			"1 to "+strconv.Itoa(shard.CountMax)+" shards")
 	}
-	r := consistency.Read{Shards: make([]shard.ID, n)}
+	r := consistency.Read{Shards: make([]shard.ID, n), CompleteFrom: (*metric.Timestamp)(m.CompleteFrom)}
 	for i, number := range m.GetShards() {
 		r.Shards[i] = shard.ID(number)
 	}
@@ -128,7 +129,7 @@ func decodeQuery(m *workerpb.Query) (aggregate.Query, error) {
 		return aggregate.Query{}, err
 	}
 	spec := aggregate.QuerySpec{
-		Metric: name, Matchers: matchers, Range: span, Window: window, GroupBy: m.GetGroupBy(),
+		Metric: name, Matchers: matchers, Window: window, GroupBy: m.GetGroupBy(),
 		Detail: aggregate.Detail(m.GetDetail()), ManyGroups: m.GetManyGroups(),
 	}
 	if op := m.GetWhereOp(); op != 0 {
@@ -140,7 +141,9 @@ func decodeQuery(m *workerpb.Query) (aggregate.Query, error) {
 	if spec.Narrowing, err = decodeNarrowing(m.GetNarrowing(), len(m.GetGroupBy())); err != nil {
 		return aggregate.Query{}, err
 	}
-	return aggregate.NewQuery(spec)
+	// The gateway may have closed an open range at the boundary of the archive, which leaves any number of windows.
+	q, err := aggregate.NewQuery(spec)
+	return q.Within(span), err
 }
 
 func encodeTable(t aggregate.Table, detail aggregate.Detail) *workerpb.Table {
@@ -174,7 +177,7 @@ func encodeTable(t aggregate.Table, detail aggregate.Detail) *workerpb.Table {
 			at++
 		}
 	}
-	m.Details = encodeDetails(t, detail)
+	m.Details, m.Edges = encodeDetails(t, detail), encodeEdges(t.Edges)
 	return m
 }
 
@@ -226,7 +229,9 @@ func decodeTable(m *workerpb.Table, q aggregate.Query) (aggregate.Table, error) 
 		t.Groups[i] = g
 		done += n
 	}
-	return t, nil
+	var err error
+	t.Edges, err = decodeEdges(m.GetEdges(), q)
+	return t, err
 }
 
 // decodeCells fills one group's cells from the columns, starting at index first.

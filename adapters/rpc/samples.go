@@ -25,9 +25,11 @@ const (
 
 // Samples implements outbound.ShardQuerier over the remote node's replicas.
 func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error) {
-	request := &workerpb.SamplesRequest{
-		Read: encodeRead(read), Selectors: encodeSelectors(q), InlineMax: uint32(q.InlineMax()),
-	}
+	return c.samples(ctx, encodeRead(read), q)
+}
+
+func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Query) (rawdata.Result, error) {
+	request := &workerpb.SamplesRequest{Read: read, Selectors: encodeSelectors(q), InlineMax: uint32(q.InlineMax())}
 	// The call holds its connection until the last part has arrived.
 	receive := func(ctx context.Context, request *workerpb.SamplesRequest) (*rawdata.Result, error) {
 		parts, err := c.rpc.Samples(ctx, request)
@@ -59,7 +61,7 @@ func (s *Server) Samples(
 ) error {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	read, err := decodeRead(req.GetRead())
+	from, read, err := s.source(req.GetRead())
 	if err != nil {
 		return encodeFault(err)
 	}
@@ -67,7 +69,7 @@ func (s *Server) Samples(
 	if err != nil {
 		return encodeFault(err)
 	}
-	result, err := s.local.Samples(ctx, read, q.Deferring(int(req.GetInlineMax())))
+	result, err := from.Samples(ctx, read, q.Deferring(int(req.GetInlineMax())))
 	if err != nil {
 		return encodeFault(err)
 	}

@@ -145,7 +145,7 @@ func withDefaultTimeout(ctx context.Context) (context.Context, context.CancelFun
 func (s *Server) Partials(ctx context.Context, req *workerpb.PartialsRequest) (*workerpb.PartialsResponse, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	read, err := decodeRead(req.GetRead())
+	from, read, err := s.source(req.GetRead())
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -153,7 +153,7 @@ func (s *Server) Partials(ctx context.Context, req *workerpb.PartialsRequest) (*
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	table, err := s.local.Partials(ctx, read, q)
+	table, err := from.Partials(ctx, read, q)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -164,7 +164,7 @@ func (s *Server) Partials(ctx context.Context, req *workerpb.PartialsRequest) (*
 func (s *Server) Latest(ctx context.Context, req *workerpb.LatestRequest) (*workerpb.LatestResponse, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	read, err := decodeRead(req.GetRead())
+	from, read, err := s.source(req.GetRead())
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -176,7 +176,7 @@ func (s *Server) Latest(ctx context.Context, req *workerpb.LatestRequest) (*work
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	sample, found, err := s.local.Latest(ctx, read, name, matchers)
+	sample, found, err := from.Latest(ctx, read, name, matchers)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -193,7 +193,7 @@ func (s *Server) ListSeries(
 ) (*workerpb.ListSeriesResponse, error) {
 	ctx, cancel := withDefaultTimeout(ctx)
 	defer cancel()
-	read, err := decodeRead(req.GetRead())
+	from, read, err := s.source(req.GetRead())
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -201,7 +201,7 @@ func (s *Server) ListSeries(
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	items, err := s.local.ListSeries(ctx, read, listing)
+	items, err := from.ListSeries(ctx, read, listing)
 	if err != nil {
 		return nil, encodeFault(err)
 	}

@@ -24,6 +24,7 @@ var _ outbound.Node = (*Local)(nil)
 // outbound.Peers. So a Local is created empty, and its fields are set before the node serves.
 type Local struct {
 	Querier
+	outbound.ArchiveQuerier
 	Replication Replication
 	Registrar   *ingest.Registrar
 	Maintainer  Flusher

@@ -146,6 +146,24 @@ func (l *Local) run(ctx context.Context, read consistency.Read, compute func() e
 	if err := compute(); err != nil {
 		return classify(ctx, fmt.Errorf("read samples: %w", err))
 	}
+	return l.complete(read)
+}
+
+// complete returns an error if a replica has dropped days that the read needs. It is called after the read, which may
+// have seen a drop that was not there when it began.
+func (l *Local) complete(read consistency.Read) error {
+	if read.CompleteFrom == nil {
+		return nil
+	}
+	for _, id := range read.Shards {
+		boundary, open := l.store.Boundary(id)
+		switch {
+		case !open:
+			return errNoReplica([]uint32{uint32(id)})
+		case boundary.Dropped > *read.CompleteFrom:
+			return consistency.ErrBoundaryMoved
+		}
+	}
 	return nil
 }
 
@@ -160,6 +178,10 @@ func (l *Local) hosts(shards []shard.ID) error {
 	if missing == nil {
 		return nil
 	}
+	return errNoReplica(missing)
+}
+
+func errNoReplica(missing []uint32) error {
 	return fault.Newf(fault.Unavailable, "no_replica",
 		"the called node holds no replica of shards %v; try again", missing).
 		WithDetail("shards", missing)

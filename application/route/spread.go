@@ -70,7 +70,7 @@ func spread[T any](
 			continue
 		}
 		open = open[:0]
-		replies := queryAll(ctx, parts, read.Requirement, call)
+		replies := queryAll(ctx, parts, read, call)
 		if err := fatalError(ctx, replies); err != nil {
 			return nil, err
 		}
@@ -114,13 +114,14 @@ func (q *Querier) canServe(id shard.ID, need consistency.Requirement) bool {
 
 // queryAll queries all nodes for their shards concurrently and waits for all of them.
 func queryAll[T any](
-	ctx context.Context, parts []part, need consistency.Requirement,
+	ctx context.Context, parts []part, read consistency.Read,
 	call func(context.Context, cluster.NodeID, consistency.Read) (T, error),
 ) []reply[T] {
 	replies := make([]reply[T], len(parts))
 	run := func(i int) {
-		p := parts[i]
-		value, err := call(ctx, p.node, consistency.Read{Shards: p.shards, Requirement: need})
+		p, own := parts[i], read
+		own.Shards = p.shards
+		value, err := call(ctx, p.node, own)
 		replies[i] = reply[T]{node: p.node, shards: p.shards, value: value, err: err}
 	}
 	if len(parts) == 1 {

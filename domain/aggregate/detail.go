@@ -19,9 +19,10 @@ const (
 	DetailNarrow                    // the counts for the query's Narrowing; the sum may be missing
 	DetailLead                      // with DetailSteps: include the step that leads into the range
 	DetailNewest                    // only the newest sample of each series counts
+	DetailEdges                     // with an ordered detail: the table has an Edge for each series without a lead; since format level 4
 
-	// modifiers select which samples count; partials do not carry them.
-	modifiers = DetailLead | DetailNewest
+	// modifiers change how samples are folded; partials do not carry them.
+	modifiers = DetailLead | DetailNewest | DetailEdges
 )
 
 // ordered is the set of details that need a series' samples to be added in order.

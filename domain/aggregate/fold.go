@@ -30,7 +30,9 @@ type Fold struct {
 
 	// With an ordered detail, of the samples that passed the condition, the lead included:
 	firstAt, lastAt metric.Timestamp
+	firstValue      float64
 	value           float64     // the last
+	led             bool        // the first is a lead
 	some            bool        // at least one passed
 	grown           Compensated // the series' counter increase before cell
 	// For the current cell: the value before the first step, and the sum of the values before counter resets.
@@ -79,6 +81,7 @@ func (b *Builder) beginFold(tags metric.Tags) (*Fold, error) {
 // Query.NeedsLead. It must be called before samples are added.
 func (f *Fold) Lead(at metric.Timestamp, value float64) {
 	f.some, f.firstAt, f.lastAt, f.value = true, at, at, value
+	f.led = true
 }
 
 // Add adds a sample inside the query's range, if it is finite and passes the query's condition on values. If
@@ -276,7 +279,7 @@ func (f *Fold) enterCell(at metric.Timestamp, value float64) {
 	}
 	f.inside = true
 	if !f.some { // no step leads to it
-		f.some, f.firstAt, f.value = true, at, value
+		f.some, f.firstAt, f.firstValue, f.value = true, at, value, value
 	}
 	f.base = f.value
 	if f.detail&DetailEnds == 0 {
@@ -310,8 +313,22 @@ func (b *Builder) endFold() {
 	if err := f.leave(); err != nil && b.err == nil {
 		b.err = err
 	}
-	if f.detail&DetailSteps != 0 && f.cell != nil && f.lastAt > f.firstAt {
-		seconds := float64(f.lastAt-f.firstAt) / float64(microsPerSecond)
-		f.cell.more.Steps.Slope.add((f.grown.High+f.grown.Low)/seconds, 0)
+	if f.detail&ordered != 0 && f.cell != nil {
+		b.endSeries(f.cell, f.led, Edge{
+			Series: f.series, First: Point{f.firstAt, f.firstValue}, Last: Point{f.lastAt, f.value}, Increase: f.grown,
+		})
+	}
+}
+
+// endSeries adds the slope of a whole series to the cell of its last sample, or leaves that to a Joiner.
+func (b *Builder) endSeries(last *Partial, led bool, e Edge) {
+	switch {
+	case b.query.detail&DetailEdges != 0 && !led:
+		b.edges = append(b.edges, e)
+		if err := b.charge(e.bytes()); err != nil && b.err == nil {
+			b.err = err
+		}
+	case b.query.detail&DetailSteps != 0:
+		last.more.Steps.addSlope(e)
 	}
 }

@@ -17,6 +17,7 @@ const (
 	sumBytes    = 16 // of a Measure
 	targetBytes = 80
 	heldBytes   = 8
+	edgeBytes   = 256 // including its series, except for the key
 )
 
 // reserveStepMax bounds how much a builder reserves ahead of its needs.

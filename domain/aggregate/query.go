@@ -59,6 +59,12 @@ func (r TimeRange) From() metric.Timestamp { return r.from }
 // To returns the last instant inside.
 func (r TimeRange) To() metric.Timestamp { return r.to }
 
+// Since returns the part of r from a time on, and whether there is one.
+func (r TimeRange) Since(from metric.Timestamp) (TimeRange, bool) {
+	r.from = max(r.from, from)
+	return r, r.from <= r.to
+}
+
 // Contains reports whether t lies inside.
 func (r TimeRange) Contains(t metric.Timestamp) bool { return t >= r.from && t <= r.to }
 
@@ -202,6 +208,12 @@ func (q Query) OfPart(p metric.Part) (_ Query, err error) {
 	return q, err
 }
 
+// Within returns q for another range, however many windows that spans.
+func (q Query) Within(r TimeRange) Query {
+	q.span = r
+	return q
+}
+
 // Narrowed returns q with the narrowing n and no other detail.
 func (q Query) Narrowed(n Narrowing) Query {
 	q.detail, q.narrowing = DetailNarrow, n
@@ -237,7 +249,7 @@ func (q Query) Earlier() Query {
 }
 
 // NeedsSeries reports whether partials record series keys, so that a fold needs the whole series and not only its tags.
-func (q Query) NeedsSeries() bool { return q.detail&DetailEnds != 0 }
+func (q Query) NeedsSeries() bool { return q.detail&(DetailEnds|DetailEdges) != 0 }
 
 // GroupTags returns the values of the GroupBy keys in tags, "" for a key that is not set.
 func (q Query) GroupTags(tags metric.Tags) []string {

@@ -52,6 +52,14 @@ func (s *Steps) step(base, last float64, resets Compensated, grown *Compensated)
 	grown.add(resets.High, resets.Low)
 }
 
+// addSlope adds the slope of a series between its edges.
+func (s *Steps) addSlope(e Edge) {
+	if e.Last.At > e.First.At {
+		seconds := float64(e.Last.At-e.First.At) / float64(microsPerSecond)
+		s.Slope.add((e.Increase.High+e.Increase.Low)/seconds, 0)
+	}
+}
+
 func increase(_ *Query, c *Cell, _ []Compensated) (float64, error) {
 	return c.Partial.more.Steps.Increase.Value()
 }

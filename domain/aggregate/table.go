@@ -25,6 +25,7 @@ type Table struct {
 	SeriesKnown bool
 	Groups      []Group
 	SamplesRead int64
+	Edges       []Edge // only with DetailEdges; in no particular order
 }
 
 // Builder collects partials into a Table. It is not safe for concurrent use.
@@ -33,6 +34,7 @@ type Builder struct {
 	known  bool
 	groups map[string]*groupBuilder
 	order  []*groupBuilder // in order of appearance
+	edges  []Edge
 	cells  int
 	usual  int // number of cells of the second newest group
 	slabs  slabs
@@ -217,6 +219,7 @@ func (h GroupHandle) Add(at metric.Timestamp, value float64) error {
 func (b *Builder) Merge(t Table) error {
 	b.known = b.known || t.SeriesKnown
 	b.read += t.SamplesRead
+	b.edges = append(b.edges, t.Edges...)
 	if len(b.order) == 0 {
 		b.expectTable(t)
 	}
@@ -296,6 +299,7 @@ func (b *Builder) Table() Table {
 	slices.SortFunc(b.order, func(a, b *groupBuilder) int { return strings.Compare(a.key, b.key) })
 	t := Table{SeriesKnown: b.known, Groups: make([]Group, 0,
 		len(b.order)), SamplesRead: b.read + b.samplesInitial - b.samplesLeft}
+	t.Edges = b.edges
 	for _, g := range b.order {
 		cells := g.table()
 		if len(cells) == 0 {

@@ -36,6 +36,7 @@ type Peers interface {
 type Node interface {
 	BatchProposer
 	ShardQuerier
+	ArchiveQuerier
 
 	// Flush returns once everything that was acknowledged before the call is on disk in the node's replicas, and fully
 	// compacted. A replica that cannot catch up within a second flushes what it has applied.
@@ -88,7 +89,7 @@ type Node interface {
 type ShardQuerier interface {
 	// Partials returns the merged table of the samples that q selects in all of the shards. It never returns a
 	// part of them: it returns Unavailable (no_leader, no_replica), with the detail shards, if some cannot be
-	// read, and Timeout (stale) if some cannot be read fresh enough.
+	// read, and Timeout (stale) if some cannot be read fresh enough. See also consistency.Read.CompleteFrom.
 	Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (aggregate.Table, error)
 	// Samples returns the samples that q selects in all of the shards, see ShardReader. Its errors are those of
 	// Partials.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
@@ -55,7 +56,13 @@ func (r Requirement) FreshnessMax() time.Duration { return r.freshness }
 type Read struct {
 	Shards      []shard.ID // each once, not empty
 	Requirement Requirement
+	// CompleteFrom, unless nil, is the time from which the shards must not have dropped any day for the archive.
+	// Otherwise the read fails with ErrBoundaryMoved.
+	CompleteFrom *metric.Timestamp
 }
+
+// ErrBoundaryMoved means that a read needs days that a shard has left to the archive.
+var ErrBoundaryMoved = fault.New(fault.Conflict, "boundary_moved", "a shard has dropped days that the query needs")
 
 // Stale returns the error for shards that have no replica within the staleness bound freshnessMax.
 func Stale(shards []uint32, freshnessMax time.Duration) *fault.Error {

@@ -2125,6 +2125,163 @@ func (c *MockNodeAlertsCall) DoAndReturn(f func(context.Context, []uint64) ([]ro
 	return c
 }
 
+// ArchiveLatest mocks base method.
+func (m *MockNode) ArchiveLatest(ctx context.Context, view archive.View, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "ArchiveLatest", ctx, view, name, matchers)
+	ret0, _ := ret[0].(metric.Sample)
+	ret1, _ := ret[1].(bool)
+	ret2, _ := ret[2].(error)
+	return ret0, ret1, ret2
+}
+
+// ArchiveLatest indicates an expected call of ArchiveLatest.
+func (mr *MockNodeMockRecorder) ArchiveLatest(ctx, view, name, matchers any) *MockNodeArchiveLatestCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ArchiveLatest", reflect.TypeOf((*MockNode)(nil).ArchiveLatest), ctx, view, name, matchers)
+	return &MockNodeArchiveLatestCall{Call: call}
+}
+
+// MockNodeArchiveLatestCall wrap *gomock.Call
+type MockNodeArchiveLatestCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockNodeArchiveLatestCall) Return(arg0 metric.Sample, arg1 bool, arg2 error) *MockNodeArchiveLatestCall {
+	c.Call = c.Call.Return(arg0, arg1, arg2)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockNodeArchiveLatestCall) Do(f func(context.Context, archive.View, metric.Metric, metric.Matchers) (metric.Sample, bool, error)) *MockNodeArchiveLatestCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockNodeArchiveLatestCall) DoAndReturn(f func(context.Context, archive.View, metric.Metric, metric.Matchers) (metric.Sample, bool, error)) *MockNodeArchiveLatestCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// ArchivePartials mocks base method.
+func (m *MockNode) ArchivePartials(ctx context.Context, view archive.View, q aggregate.Query) (aggregate.Table, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "ArchivePartials", ctx, view, q)
+	ret0, _ := ret[0].(aggregate.Table)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// ArchivePartials indicates an expected call of ArchivePartials.
+func (mr *MockNodeMockRecorder) ArchivePartials(ctx, view, q any) *MockNodeArchivePartialsCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ArchivePartials", reflect.TypeOf((*MockNode)(nil).ArchivePartials), ctx, view, q)
+	return &MockNodeArchivePartialsCall{Call: call}
+}
+
+// MockNodeArchivePartialsCall wrap *gomock.Call
+type MockNodeArchivePartialsCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockNodeArchivePartialsCall) Return(arg0 aggregate.Table, arg1 error) *MockNodeArchivePartialsCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockNodeArchivePartialsCall) Do(f func(context.Context, archive.View, aggregate.Query) (aggregate.Table, error)) *MockNodeArchivePartialsCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockNodeArchivePartialsCall) DoAndReturn(f func(context.Context, archive.View, aggregate.Query) (aggregate.Table, error)) *MockNodeArchivePartialsCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// ArchiveSamples mocks base method.
+func (m *MockNode) ArchiveSamples(ctx context.Context, view archive.View, q rawdata.Query) (rawdata.Result, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "ArchiveSamples", ctx, view, q)
+	ret0, _ := ret[0].(rawdata.Result)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// ArchiveSamples indicates an expected call of ArchiveSamples.
+func (mr *MockNodeMockRecorder) ArchiveSamples(ctx, view, q any) *MockNodeArchiveSamplesCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ArchiveSamples", reflect.TypeOf((*MockNode)(nil).ArchiveSamples), ctx, view, q)
+	return &MockNodeArchiveSamplesCall{Call: call}
+}
+
+// MockNodeArchiveSamplesCall wrap *gomock.Call
+type MockNodeArchiveSamplesCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockNodeArchiveSamplesCall) Return(arg0 rawdata.Result, arg1 error) *MockNodeArchiveSamplesCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockNodeArchiveSamplesCall) Do(f func(context.Context, archive.View, rawdata.Query) (rawdata.Result, error)) *MockNodeArchiveSamplesCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockNodeArchiveSamplesCall) DoAndReturn(f func(context.Context, archive.View, rawdata.Query) (rawdata.Result, error)) *MockNodeArchiveSamplesCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// ArchiveSeries mocks base method.
+func (m *MockNode) ArchiveSeries(ctx context.Context, view archive.View, l metric.Listing) ([]string, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "ArchiveSeries", ctx, view, l)
+	ret0, _ := ret[0].([]string)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// ArchiveSeries indicates an expected call of ArchiveSeries.
+func (mr *MockNodeMockRecorder) ArchiveSeries(ctx, view, l any) *MockNodeArchiveSeriesCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ArchiveSeries", reflect.TypeOf((*MockNode)(nil).ArchiveSeries), ctx, view, l)
+	return &MockNodeArchiveSeriesCall{Call: call}
+}
+
+// MockNodeArchiveSeriesCall wrap *gomock.Call
+type MockNodeArchiveSeriesCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockNodeArchiveSeriesCall) Return(arg0 []string, arg1 error) *MockNodeArchiveSeriesCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockNodeArchiveSeriesCall) Do(f func(context.Context, archive.View, metric.Listing) ([]string, error)) *MockNodeArchiveSeriesCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockNodeArchiveSeriesCall) DoAndReturn(f func(context.Context, archive.View, metric.Listing) ([]string, error)) *MockNodeArchiveSeriesCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Claim mocks base method.
 func (m *MockNode) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte, error) {
 	m.ctrl.T.Helper()

@@ -1,0 +1,82 @@
+package rpc_test
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"testing"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+func TestReadsOfTheArchiveCarryTheirView(t *testing.T) {
+	t.Parallel()
+	r, q := newRemote(t), testQuery(t)
+	client := r.peers(t).Client(r.id)
+	view := archive.View{
+		URL: "s3://bucket", Versions: []archive.Version{{Day: -3, Attempt: "a", Checksum: "00"}},
+		Hidden: archive.Hidden{
+			Tombstones: []archive.Tombstone{{Metric: q.Metric(), Matchers: q.Matchers(), Range: q.Range()}},
+			Cutoffs:    []metric.Cutoffs{{Default: 5, Rules: []metric.CutoffRule{{Pattern: "a*", Before: -7}}}},
+		},
+	}
+	series, errSeries := metric.ParseSeriesKey(`cpu{host="a"}`)
+	samples, errSamples := rawdata.NewQuery(rawdata.Selector{Metric: q.Metric()})
+	listing, errListing := metric.NewListing(metric.ListingSpec{Kind: metric.ListMetrics})
+	if err := errors.Join(errSeries, errSamples, errListing); err != nil {
+		t.Fatal(err)
+	}
+	edge := aggregate.Edge{
+		Series: series, First: aggregate.Point{At: -1, Value: 2}, Last: aggregate.Point{At: 3, Value: 4},
+		Increase: aggregate.Compensated{High: 5, Low: 6},
+	}
+	r.EXPECT().ArchivePartials(gomock.Any(), view, gomock.Any()).
+		Return(aggregate.Table{Edges: []aggregate.Edge{edge}}, nil)
+	r.EXPECT().ArchiveSamples(gomock.Any(), view, gomock.Any()).Return(rawdata.Result{{{Series: series}}}, nil)
+	r.EXPECT().ArchiveLatest(gomock.Any(), view, q.Metric(), gomock.Any())
+	r.EXPECT().ArchiveSeries(gomock.Any(), view, gomock.Any()).Return([]string{"cpu"}, nil)
+
+	table, err := client.ArchivePartials(t.Context(), view, q)
+	if err != nil || !reflect.DeepEqual(table.Edges, []aggregate.Edge{edge}) {
+		t.Errorf("edges %+v, %v, want %+v", table.Edges, err, edge)
+	}
+	if result, err := client.ArchiveSamples(t.Context(), view, samples); err != nil || len(result[0]) != 1 {
+		t.Errorf("samples %v, %v, want one series", result, err)
+	}
+	if _, found, err := client.ArchiveLatest(t.Context(), view, q.Metric(), q.Matchers()); err != nil || found {
+		t.Errorf("latest found %v, %v, want none", found, err)
+	}
+	if items, err := client.ArchiveSeries(t.Context(), view, listing); err != nil || len(items) != 1 {
+		t.Errorf("items %v, %v, want one", items, err)
+	}
+}
+
+// TestReadsOfShardsCarryTheBoundary also sends a range that the boundary has closed, with more windows than a client
+// may ask for.
+func TestReadsOfShardsCarryTheBoundary(t *testing.T) {
+	t.Parallel()
+	r := newRemote(t)
+	read := consistency.Read{Shards: []shard.ID{1}, CompleteFrom: new(metric.Timestamp(0))}
+	wide, err := aggregate.NewTimeRange(read.CompleteFrom, new(metric.TimestampMax-1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.EXPECT().Partials(gomock.Any(), read, gomock.Any()).DoAndReturn(
+		func(_ context.Context, _ consistency.Read, q aggregate.Query) (aggregate.Table, error) {
+			if q.Range() != wide || q.Window().IsZero() {
+				t.Errorf("range %v and window %v, want %v with a window", q.Range(), q.Window(), wide)
+			}
+			return aggregate.Table{}, consistency.ErrBoundaryMoved
+		})
+	_, err = r.peers(t).Client(r.id).Partials(t.Context(), read, testQuery(t).Within(wide))
+	if !errors.Is(err, consistency.ErrBoundaryMoved) {
+		t.Errorf("%v, want %v", err, consistency.ErrBoundaryMoved)
+	}
+}

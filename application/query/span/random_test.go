@@ -1,0 +1,203 @@
+package span_test
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/application/query"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// TestQueriesDoNotNotice compares random queries across a random boundary with those of one undivided store. The
+// shard may have dropped fewer days than the gateway knows of, or more.
+func TestQueriesDoNotNotice(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(r *rapid.T) {
+		samples := rapid.SliceOfN(anySample, 0, 120).Draw(r, "samples")
+		dropped := archive.Day(rapid.Int32Range(0, days).Draw(r, "dropped"))
+		w := newWorld(t.Context(), samples, dropped, rapid.IntRange(1, 4).Draw(r, "nodes"))
+		w.drop(t.Context(), archive.Day(rapid.Int32Range(0, int32(dropped)).Draw(r, "dropped by the shard")))
+		known := archive.Day(rapid.Int32Range(0, int32(dropped)).Draw(r, "known to the gateway"))
+		whole, divided := serviceOf(localOf(storeOf(t.Context(), samples))), serviceOf(w.querier())
+		for range 12 {
+			w.known = known
+			ask := rapid.OneOf(anyAggregate, anyAggregate, anyAggregate, anySamples, anyLatest, anyListing, anyExport).
+				Draw(r, "query")
+			if diff := cmp.Diff(ask(t.Context(), whole), ask(t.Context(), divided)); diff != "" {
+				r.Fatalf("-undivided +divided:\n%s", diff)
+			}
+		}
+	})
+}
+
+// days is the number of days with samples, from firstDay on.
+const days = 20
+
+var (
+	anyTime = rapid.Custom(func(r *rapid.T) metric.Timestamp {
+		offset := rapid.SampledFrom([]time.Duration{0, -time.Microsecond, time.Hour, 13 * time.Hour}).Draw(r, "offset")
+		day := firstDay + archive.Day(rapid.Int32Range(0, days).Draw(r, "day"))
+		return day.Start() + metric.Timestamp(offset.Microseconds())
+	})
+	anySample = rapid.Custom(func(r *rapid.T) sample {
+		keys := []string{`m{h="a",z="1"}`, `m{h="b",z="1"}`, `m{h="c"}`, "m", `n{h="a"}`, metric.JournalName}
+		values := []float64{0, 1, 2, 3, 5, 8, 13, -4, 100, metric.StaleMarker}
+		return sample{
+			key: rapid.SampledFrom(keys).Draw(r, "series"), at: anyTime.Draw(r, "at"),
+			value: rapid.SampledFrom(values).Draw(r, "value"),
+		}
+	})
+	anyMetric = rapid.Map(rapid.SampledFrom([]string{"m", "m", "m", "n", "none", metric.JournalName}),
+		func(name string) metric.Metric { return must(metric.New(name)) })
+	anyMatchers = rapid.Map(
+		rapid.SampledFrom([][]metric.Tag{nil, nil, {{Key: "h", Value: "a"}}, {{Key: "z", Value: "1"}}}),
+		func(tags []metric.Tag) metric.Matchers { return must(metric.NewMatchers(tags)) })
+	anyRange = rapid.Custom(func(r *rapid.T) aggregate.TimeRange {
+		from, to := rapid.Ptr(anyTime, true).Draw(r, "from"), rapid.Ptr(anyTime, true).Draw(r, "to")
+		if from != nil && to != nil && *from > *to {
+			from, to = to, from
+		}
+		return must(aggregate.NewTimeRange(from, to))
+	})
+	anySelector = rapid.Custom(func(r *rapid.T) rawdata.Selector {
+		return rawdata.Selector{
+			Metric: anyMetric.Draw(r, "metric"), Matchers: anyMatchers.Draw(r, "tags"),
+			Range: anyRange.Draw(r, "range"),
+		}
+	})
+)
+
+// check runs a query, and returns its result or error as lines.
+type check func(context.Context, *query.Service) []string
+
+var anyAggregate = rapid.Custom(func(r *rapid.T) check {
+	s := anySelector.Draw(r, "selector")
+	spec := aggregate.QuerySpec{
+		Metric: s.Metric, Matchers: s.Matchers, Range: s.Range,
+		GroupBy: rapid.SampledFrom([][]string{nil, {"h"}, {"z"}}).Draw(r, "group by"),
+	}
+	request := aggregate.Request{Aggregations: must(aggregate.ParseAggregations(rapid.SampledFrom([]string{
+		"avg,min,max,sum,count", "first,last,stddev", "rate,increase,delta", "increase,last", "p50,p99,count", "rate",
+	}).Draw(r, "aggregations")))}
+	if window := rapid.SampledFrom([]string{"", "", "7h", "1d", "1w", "1mo"}).Draw(r, "window"); window != "" {
+		zone := time.FixedZone("zone", rapid.SampledFrom([]int{0, 19800}).Draw(r, "zone"))
+		spec.Window = must(aggregate.ParseWindowIn(window, aggregate.NewZone(zone)))
+		request.Fill = rapid.SampledFrom([]aggregate.Fill{aggregate.FillNone, aggregate.FillPrevious}).Draw(r, "fill")
+	}
+	if rapid.Bool().Draw(r, "where") {
+		spec.Where = must(aggregate.NewWhere(aggregate.Greater, 2))
+	}
+	if len(spec.GroupBy) > 0 && rapid.Bool().Draw(r, "top") {
+		request.Ranking = &aggregate.Ranking{Count: 2}
+	}
+	request.Query = must(aggregate.NewQuery(spec))
+	return func(ctx context.Context, s *query.Service) (lines []string) {
+		result, err := s.Aggregate(ctx, inbound.AggregateRequest{Request: request})
+		if err != nil {
+			return []string{err.Error()}
+		}
+		defer result.Release()
+		for read := result.Read(); read.NextGroup(); {
+			for read.NextWindow() {
+				lines = append(lines, fmt.Sprint(read.Tags, read.Start))
+				for _, v := range read.Values {
+					lines = append(lines, fmt.Sprintf("%v %v %.11g", v.Aggregation, v.Null, v.Number))
+				}
+			}
+		}
+		return lines
+	}
+})
+
+var anySamples = rapid.Custom(func(r *rapid.T) check {
+	selectors := rapid.SliceOfN(anySelector, 1, 3).Draw(r, "selectors")
+	inline := rapid.SampledFrom([]int{0, 1}).Draw(r, "inline")
+	return func(ctx context.Context, s *query.Service) (lines []string) {
+		for i, found := range samplesOf(ctx, s, must(rawdata.NewQuery(selectors...)).Deferring(inline)) {
+			for _, series := range found {
+				if series.IsDeferred() {
+					again := selectors[i]
+					from, to := metric.Timestamp(series.Deferred.First), metric.Timestamp(series.Deferred.Last)
+					again.Keys, again.Range = []string{series.Series.Key()}, must(aggregate.NewTimeRange(&from, &to))
+					series = samplesOf(ctx, s, must(rawdata.NewQuery(again)))[0][0]
+				}
+				lines = append(lines, fmt.Sprint(i, textOf(series)))
+			}
+		}
+		slices.Sort(lines)
+		return lines
+	}
+})
+
+func samplesOf(ctx context.Context, s *query.Service, q rawdata.Query) rawdata.Result {
+	result, release, err := s.Samples(ctx, inbound.SamplesRequest{Query: q})
+	defer must(release, err)()
+	return result
+}
+
+func textOf(series rawdata.Series) string {
+	var text strings.Builder
+	text.WriteString(series.Series.Key())
+	for _, c := range series.Columns {
+		for i, value := range c.Values() {
+			fmt.Fprintf(&text, " %d=%x", c.At(i), math.Float64bits(value))
+		}
+	}
+	return text.String()
+}
+
+var anyLatest = rapid.Custom(func(r *rapid.T) check {
+	request := inbound.LatestRequest{Metric: anyMetric.Draw(r, "metric"), Matchers: anyMatchers.Draw(r, "tags")}
+	return func(ctx context.Context, s *query.Service) []string {
+		found, err := s.Latest(ctx, request)
+		if err != nil {
+			return []string{err.Error()}
+		}
+		return []string{fmt.Sprint(found.Series().Key(), found.Timestamp(), found.Value())}
+	}
+})
+
+var anyListing = rapid.Custom(func(r *rapid.T) check {
+	kinds := []metric.ListingKind{metric.ListSeries, metric.ListMetrics, metric.ListTagKeys}
+	spec := metric.ListingSpec{
+		Kind:     rapid.SampledFrom(kinds).Draw(r, "kind"),
+		Matchers: anyMatchers.Draw(r, "tags"), Limit: rapid.SampledFrom([]int{0, 2}).Draw(r, "limit"),
+	}
+	if rapid.Bool().Draw(r, "one metric") {
+		spec.Metric = anyMetric.Draw(r, "metric")
+	}
+	if end := rapid.SampledFrom([]*metric.Timestamp{nil, &spec.Since, &spec.Before}).Draw(r, "end"); end != nil {
+		*end = anyTime.Draw(r, "time")
+	}
+	return func(ctx context.Context, s *query.Service) []string {
+		listed := must(s.ListSeries(ctx, inbound.ListRequest{Listing: must(metric.NewListing(spec))}))
+		return append(listed.Items, strconv.FormatBool(listed.Truncated))
+	}
+})
+
+var anyExport = rapid.Custom(func(r *rapid.T) check {
+	request := inbound.PageRequest{
+		Selector: anySelector.Draw(r, "selector"), Limit: rapid.IntRange(1, 9).Draw(r, "limit"),
+	}
+	return func(ctx context.Context, s *query.Service) (lines []string) {
+		page, release, err := s.SamplesPage(ctx, request)
+		defer must(release, err)()
+		for _, series := range page.Series {
+			lines = append(lines, textOf(series))
+		}
+		return append(lines, fmt.Sprint(page.More, page.Next, page.Skip))
+	}
+})

@@ -1,0 +1,153 @@
+package span_test
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/application/query"
+	"github.com/raftmetrics/raftmetrics/application/query/span"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// firstDay is 2026-01-20, so that the days span two months.
+const firstDay archive.Day = 20473
+
+var onlyShard = []shard.ID{0}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+type sample struct {
+	key   string
+	at    metric.Timestamp
+	value float64
+}
+
+func storeOf(ctx context.Context, samples []sample) *memory.Store {
+	store := memory.New(memory.Options{})
+	must(store.Open(ctx, 0))
+	for _, s := range samples {
+		must(0, store.Append(ctx, 0, outbound.Columns{
+			Keys: []string{s.key}, Series: []uint32{0}, Timestamps: []int64{int64(s.at)}, Values: []float64{s.value},
+		}))
+	}
+	return store
+}
+
+// replicas are always up to date.
+type replicas struct{ outbound.Replication }
+
+func (replicas) Shard(shard.ID) (outbound.ShardStatus, bool) { return outbound.ShardStatus{}, true }
+func (replicas) Fence(context.Context, []shard.ID) error     { return nil }
+
+func localOf(store outbound.ShardReader) *query.Local {
+	return query.NewLocal(replicas{}, store, query.NewResultMemory(1<<30))
+}
+
+func serviceOf(shards outbound.ShardQuerier) *query.Service {
+	return query.New(must(shard.NewMap(1, 1)), shards, query.NewResultMemory(1<<30), cluster.Archive.Level())
+}
+
+// world is a cluster of one shard whose first days are archived. Days are counted from firstDay.
+type world struct {
+	shard    *memory.Store
+	samples  []sample
+	dropped  archive.Day // in the leader's state
+	known    archive.Day // the same in the gateway's state
+	nodes    []cluster.NodeID
+	silent   []cluster.NodeID
+	hidden   archive.Hidden
+	noLeader error
+	fetched  int // calls of Refresh
+}
+
+func newWorld(ctx context.Context, samples []sample, dropped archive.Day, nodes int) *world {
+	w := &world{shard: storeOf(ctx, samples), samples: samples, dropped: dropped, known: dropped}
+	for i := range nodes {
+		w.nodes = append(w.nodes, must(cluster.NewNodeID("n"+strconv.Itoa(i))))
+	}
+	return w
+}
+
+func boundaryAt(dropped archive.Day) archive.Boundary {
+	b := archive.Boundary{Closed: (firstDay + days).Start(), Dropped: metric.TimestampMin}
+	if dropped > 0 {
+		b.Dropped = (firstDay + dropped).Start()
+	}
+	return b
+}
+
+func (w *world) drop(ctx context.Context, dropped archive.Day) {
+	must(0, w.shard.Bound(ctx, 0, boundaryAt(dropped)))
+}
+
+func (w *world) querier() *span.Querier {
+	return span.New(span.Config{Shards: localOf(w.shard), Peers: w, State: w, Heartbeat: w})
+}
+
+func (w *world) ArchiveBoundary() archive.Boundary { return boundaryAt(w.known) }
+func (w *world) NodeIDs() []cluster.NodeID         { return w.nodes }
+func (w *world) Silent(id cluster.NodeID) bool     { return slices.Contains(w.silent, id) }
+
+func (w *world) ArchiveView() archive.View {
+	view := archive.View{Hidden: w.hidden}
+	for day := firstDay - 1; day.Start() < boundaryAt(w.known).Dropped; day++ {
+		view.Versions = append(view.Versions, archive.Version{Day: day})
+	}
+	return view
+}
+
+func (w *world) Refresh(context.Context) error {
+	w.fetched++
+	if w.noLeader == nil {
+		w.known = w.dropped
+	}
+	return w.noLeader
+}
+
+func (w *world) At(cluster.NodeID) outbound.Node {
+	type others struct{ outbound.Node }
+	return struct {
+		others
+		*query.Scanner
+	}{Scanner: query.NewScanner(files(w.samples), query.NewResultMemory(1<<30))}
+}
+
+// files is an archive that puts the samples of each view into a store.
+type files []sample
+
+func (f files) of(ctx context.Context, view archive.View) *memory.Store {
+	return storeOf(ctx, slices.DeleteFunc(slices.Clone(f), func(s sample) bool {
+		return s.key == metric.JournalName || !slices.Contains(view.Versions, archive.Version{Day: archive.DayOf(s.at)})
+	}))
+}
+
+func (f files) ArchivePartials(ctx context.Context, view archive.View, q aggregate.Query) (aggregate.Table, error) {
+	return f.of(ctx, view).Partials(ctx, onlyShard, q)
+}
+
+func (f files) ArchiveSamples(ctx context.Context, view archive.View, q rawdata.Query) (rawdata.Result, error) {
+	return f.of(ctx, view).ReadSamples(ctx, onlyShard, q)
+}
+
+func (f files) ArchiveLatest(
+	ctx context.Context, view archive.View, name metric.Metric, matchers metric.Matchers,
+) (metric.Sample, bool, error) {
+	return f.of(ctx, view).Latest(ctx, onlyShard, name, matchers)
+}
+
+func (f files) ArchiveSeries(ctx context.Context, view archive.View, l metric.Listing) ([]string, error) {
+	return f.of(ctx, view).ListSeries(ctx, onlyShard, l)
+}
