@@ -20,6 +20,7 @@ type execution struct {
 	engine      *Engine
 	query       Query
 	samplesRead int64
+	needsStarts bool // see startUse
 }
 
 // target is what an evaluation computes: an expression of the query at each step from start to end.
@@ -99,6 +100,10 @@ func (x *execution) evaluateSlices(
 // evaluate evaluates a target at once.
 func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.MemoryBudget) (outcome, error) {
 	from := x.engine.newQueryable(x.query, memory)
+	from.starts = startsOff
+	if x.needsStarts {
+		from.starts = startsOn
+	}
 	query, statement, err := x.parse(ctx, t, from)
 	if err != nil {
 		return outcome{}, err
@@ -117,6 +122,10 @@ func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.Mem
 	}
 	if err != nil {
 		o.close()
+		if errors.Is(err, errNeedsStarts) {
+			x.needsStarts = true
+			return x.evaluate(ctx, t, memory)
+		}
 		return outcome{}, classify(err)
 	}
 	return o, nil
@@ -128,7 +137,7 @@ func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.Mem
 func (x *execution) parse(
 	ctx context.Context, t target, from *queryable,
 ) (query promql.Query, s *parser.EvalStmt, err error) {
-	q, options := x.query, promql.NewPrometheusQueryOpts(false, x.query.Lookback, nil)
+	q, options := x.query, promql.NewPrometheusQueryOpts(false, x.query.Lookback, new(from.starts == startsOn))
 	if q.Step == 0 {
 		query, err = x.engine.engine.NewInstantQuery(ctx, from, options, q.Text, q.Start)
 	} else {

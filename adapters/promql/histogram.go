@@ -14,6 +14,10 @@ func (it *iterator) decode() {
 		it.start = start
 		return
 	}
+	if length, ok := payload.DecodeInterval(it.payload); ok {
+		it.start = it.at - length
+		return
+	}
 	stored, ok := payload.DecodeHistogram(it.payload)
 	if !ok {
 		return

@@ -22,6 +22,9 @@ type series struct {
 	deferred      *deferral // nil if the series came with its columns
 	points        int64     // that the engine creates from it
 	hasHistograms bool
+	isDelta       bool
+	twin          *series // the delta series with the same labels, with which it is merged
+	isTwin        bool    // of another series
 }
 
 // samples returns the approximate number of samples of a deferred series, and otherwise 0.
@@ -49,8 +52,13 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	if s.deferred != nil {
 		it.continueWith(s.open())
 	}
+	set := s.source.set
+	it.hidesStart = set.querier.starts == startsOn
+	if s.isDelta && set.view != viewStored {
+		return newAccumulator(it, set)
+	}
 	// Samples before the range are only read to detect histogram resets.
-	for at, _, ok := it.peek(); ok && metric.Timestamp(at).UnixMilli() < s.source.set.from; at, _, ok = it.peek() {
+	for at, _, ok := it.peek(); ok && metric.Timestamp(at).UnixMilli() < set.from; at, _, ok = it.peek() {
 		it.Next()
 	}
 	it.at = noTime // nothing has been read as far as the caller knows
@@ -64,6 +72,8 @@ type iterator struct {
 	series *series
 	pages  []span // that follow the columns
 	err    error
+	// hidesStart keeps the result for this series from depending on whether the query also reads delta series.
+	hidesStart bool
 
 	at      millis
 	value   float64
@@ -159,7 +169,12 @@ func (it *iterator) At() (at millis, value float64) { return it.at, it.value }
 func (it *iterator) AtT() millis { return it.at }
 
 // AtST implements chunkenc.Iterator.
-func (it *iterator) AtST() millis { return it.start }
+func (it *iterator) AtST() millis {
+	if it.hidesStart {
+		return 0
+	}
+	return it.start
+}
 
 // Err implements chunkenc.Iterator.
 func (it *iterator) Err() error { return it.err }

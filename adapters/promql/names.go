@@ -31,7 +31,9 @@ type Names struct {
 func (e *Engine) LabelNames(ctx context.Context, n Names) (inbound.Listed, error) {
 	return e.union(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
 		listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagKeys, Limit: n.Limit})
-		listed.Items = slices.DeleteFunc(listed.Items, func(key string) bool { return key == payload.MetricTag })
+		listed.Items = slices.DeleteFunc(listed.Items, func(key string) bool {
+			return key == payload.MetricTag || key == metric.TemporalityTag
+		})
 		selected := listed
 		if err == nil && len(listed.Items) == 0 { // The selected series may have no tags.
 			selected, err = q.metricNames(ctx, matchers)
@@ -58,6 +60,9 @@ func (e *Engine) Series(ctx context.Context, n Names) (inbound.Listed, error) {
 	return e.union(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
 		listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListSeries, Limit: n.Limit})
 		listed.Items = slices.DeleteFunc(listed.Items, isAnnotation)
+		for i := 0; i < len(listed.Items) && err == nil; i++ {
+			listed.Items[i], err = withoutDeltaTag(listed.Items[i])
+		}
 		return listed, err
 	})
 }

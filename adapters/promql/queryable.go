@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -26,6 +27,7 @@ type queryable struct {
 	lookback     millis
 	batchSamples int // see stream.go
 	steps        int64
+	starts       startUse
 	cost         cost
 	memory       *outbound.MemoryScope
 	closers      []func()
@@ -85,8 +87,9 @@ type querier struct {
 	before   metric.Timestamp // listings omit series without older samples
 	pending  []*seriesSet
 
-	batch       []*series // the deferred series whose samples are in memory
-	batchMemory *outbound.MemoryScope
+	batch        []*series // the deferred series whose samples are in memory
+	batchMemory  *outbound.MemoryScope
+	deltaSamples int // that rereadDeltas holds
 }
 
 // Select implements storage.Querier.
@@ -105,7 +108,7 @@ func (q *querier) Select(
 	}
 	if hints != nil && (hints.Start != 0 || hints.End != 0) {
 		s.from, s.to = max(q.from, hints.Start), min(q.to, hints.End)
-		s.reads = readPatternOf(hints, q.lookback)
+		s.reads, s.view = readPatternOf(hints, q.lookback), q.deltaViewOf(hints)
 		s.reads.steps = max(s.reads.steps, q.steps) // with @ the engine reads one window, and copies its point
 		s.newest = hints.Range == 0 && hints.End-hints.Start < q.lookback
 		s.readsAtOnce = hints.Func == "timestamp" || hints.Func == "start_timestamp"
@@ -132,6 +135,7 @@ func (q *querier) fetch(ctx context.Context) {
 	err := q.fill(ctx, sets)
 	for _, s := range sets {
 		s.fetched, s.err = true, err
+		s.pairTwins()
 		if s.sorted {
 			slices.SortFunc(s.series, func(a, b *series) int { return labels.Compare(a.labels, b.labels) })
 		}
@@ -163,11 +167,14 @@ func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 	window := 0.0 // the engine holds one at a time
 	for i, all := range result {
 		of := requests[i].source
+		var deltaKeys []string
+		deltas := map[string]*series{}
 		for _, found := range all {
 			summary := found.Summary()
-			s := &series{labels: labelsOf(&b, found.Series), columns: found.Columns, source: of}
-			if found.IsDeferred() {
-				s.deferred = &deferral{Summary: summary, source: of, key: found.Series.Key()}
+			s := &series{labels: labelsOf(&b, found.Series), isDelta: found.Series.Tags().IsDelta()}
+			s.setSamples(of, found)
+			if s.isDelta {
+				deltaKeys, deltas[found.Series.Key()] = append(deltaKeys, found.Series.Key()), s
 			}
 			s.points, window = of.set.reads.points(summary), max(window, of.set.reads.window(summary))
 			if err := q.take(q.cost.ofSeries(s.labels, s.points, s.columns)); err != nil {
@@ -178,13 +185,16 @@ func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 			}
 			of.set.series = append(of.set.series, s)
 		}
+		if err := q.rereadDeltas(ctx, of, deltaKeys, deltas); err != nil {
+			return err
+		}
 	}
 	return q.take(window * pointBytes)
 }
 
 // takeHistograms reserves additional memory for the points of a series once it turns out to have histograms.
 func (q *querier) takeHistograms(s *series, found rawdata.Series) error {
-	if s.hasHistograms || !endsInPayload(found) || s.source.set.reads.raw {
+	if s.hasHistograms || !payload.EndsInHistogram(found.Columns) || s.source.set.reads.raw {
 		return nil
 	}
 	s.hasHistograms = true
@@ -227,7 +237,9 @@ func labelsOf(b *labels.ScratchBuilder, s metric.Series) labels.Labels {
 	b.Reset()
 	b.Add(model.MetricNameLabel, s.Name().String())
 	for _, t := range s.Tags().All() {
-		b.Add(t.Key, t.Value)
+		if !isDeltaTag(t) {
+			b.Add(t.Key, t.Value)
+		}
 	}
 	b.Sort()
 	return b.Labels()
@@ -261,6 +273,7 @@ type seriesSet struct {
 	from, to millis
 	reads    readPattern
 	windows  rawdata.Windows
+	view     deltaView
 	newest   bool // only the newest sample of each series is needed: a plain selector at one step
 	// readsAtOnce is set if the reader keeps the iterators of all series, so that no batch can be dropped.
 	readsAtOnce bool
@@ -278,11 +291,20 @@ func (s *seriesSet) Next() bool {
 		s.querier.fetch(s.ctx)
 	}
 	s.next++
+	for s.next < len(s.series) && s.series[s.next].isTwin {
+		s.next++
+	}
 	return s.err == nil && s.next < len(s.series)
 }
 
 // At implements storage.SeriesSet.
-func (s *seriesSet) At() storage.Series { return s.series[s.next] }
+func (s *seriesSet) At() storage.Series {
+	one := s.series[s.next]
+	if one.twin != nil {
+		return storage.ChainedSeriesMerge(one, one.twin)
+	}
+	return one
+}
 
 // Err implements storage.SeriesSet.
 func (s *seriesSet) Err() error { return s.err }

@@ -62,7 +62,7 @@ func (q *querier) read(
 	var again []request
 	var of []int
 	for i, r := range requests {
-		if slices.ContainsFunc(result[i], endsInPayload) && r.source.widen() {
+		if slices.ContainsFunc(result[i], needsLead) && r.source.widen() {
 			again, of = append(again, r), append(of, i)
 		}
 	}
@@ -107,9 +107,9 @@ func (q *querier) readOnce(
 	return result, nil
 }
 
-// endsInPayload reports whether the last sample of a series is part of a histogram, in which case usually all are.
-func endsInPayload(s rawdata.Series) bool {
-	if len(s.Columns) == 0 {
+// needsLead reports whether the last sample of a cumulative series is part of a payload, in which case usually all are.
+func needsLead(s rawdata.Series) bool {
+	if len(s.Columns) == 0 || s.Series.Tags().IsDelta() {
 		return false
 	}
 	values := s.Columns[len(s.Columns)-1].Values()
@@ -124,6 +124,14 @@ type deferral struct {
 	key    string
 	index  int  // in the set
 	loaded bool // the series has its columns
+}
+
+// setSamples gives a series the samples that were found for it in a source, or their deferral.
+func (s *series) setSamples(of *source, found rawdata.Series) {
+	s.source, s.columns, s.deferred = of, found.Columns, nil
+	if found.IsDeferred() {
+		s.deferred = &deferral{Summary: found.Summary(), source: of, key: found.Series.Key()}
+	}
 }
 
 // open returns the samples of a deferred series: all of them, or else its pages.

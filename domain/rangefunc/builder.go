@@ -60,7 +60,7 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 	t, p := &b.tables[part], &b.query.parts[part]
 	t.SamplesRead += int64(rawdata.LenOf(s.Columns))
 	w := &scratch.window
-	if t.Rejected || !w.load(s.Columns, p.Function) {
+	if t.Rejected || s.Tags.IsDelta() || !w.load(s.Columns, p.Function) {
 		t.reject()
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/prompb"
@@ -37,6 +38,8 @@ const (
 	// payloadStart holds the preceding value and, as a varint, the start timestamp of its counter. If the preceding
 	// value differs, it was replaced by one without a start timestamp and the payload is obsolete.
 	payloadStart = 's'
+	// payloadInterval follows a delta, and holds the milliseconds that it covers as a varint.
+	payloadInterval = 'i'
 	// payloadExemplar is the Exemplar message of remote write 1.0, without its timestamp.
 	payloadExemplar = 'e'
 	// payloadMetadata is the MetricMetadata message of remote write 1.0, without the name.
@@ -97,6 +100,38 @@ func DecodeStart(data []byte, value float64) (start int64, ok bool) {
 	}
 	start, _ = binary.Varint(data[1+8:])
 	return start, true
+}
+
+// AppendDelta appends the stored values of a delta that covers length milliseconds; 0 or less means unknown.
+func AppendDelta(values []float64, number float64, length int64) []float64 {
+	values = append(values, metric.Canonical(number))
+	if length <= 0 || metric.IsStale(number) {
+		return values
+	}
+	return metric.AppendPayload(values, binary.AppendVarint([]byte{payloadInterval}, length))
+}
+
+// DecodeInterval returns the milliseconds that the preceding delta covers, or false if data is another payload.
+func DecodeInterval(data []byte) (length int64, ok bool) {
+	if len(data) == 0 || data[0] != payloadInterval {
+		return 0, false
+	}
+	length, _ = binary.Varint(data[1:])
+	return length, true
+}
+
+// EndsInHistogram reports whether the last sample in columns is part of a histogram, in which case usually all are.
+func EndsInHistogram(columns []rawdata.Column) bool {
+	var next float64 // the value after the current one
+	for _, c := range slices.Backward(columns) {
+		for _, value := range slices.Backward(c.Values()) {
+			if part, first := metric.IsPayload(value); first || !part {
+				return first && metric.AppendPayloadPart(nil, next, 1)[0] == payloadHistogram
+			}
+			next = value
+		}
+	}
+	return false
 }
 
 // DecodeHistogram returns the histogram in a payload, without its timestamp, or false if data is another payload.

@@ -95,7 +95,7 @@ func appendAnnotated(b []byte, series metric.Series) []byte {
 	of, _ := series.Tags().Get(payload.MetricTag)
 	b = response.AppendText(append(b, `"__name__":`...), of)
 	for _, tag := range series.Tags().All() {
-		if tag.Key != payload.MetricTag {
+		if tag.Key != payload.MetricTag && tag.Key != metric.TemporalityTag {
 			b = response.AppendText(append(response.AppendText(append(b, ','), tag.Key), ':'), tag.Value)
 		}
 	}

@@ -1,0 +1,251 @@
+package promql
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
+	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+const (
+	minute = 60_000
+	// deltaEpoch is a full hour.
+	deltaEpoch = 480_000 * hour
+)
+
+// delta is a data point that covers the time from start to at, in milliseconds after deltaEpoch.
+type delta struct {
+	name, of  string
+	start, at int64
+	value     float64
+}
+
+// histogramOf returns a histogram of n observations of 3, at a resolution that SDKs vary from point to point.
+func histogramOf(n float64, schema int32) *histogram.FloatHistogram {
+	return &histogram.FloatHistogram{
+		Schema: schema, Count: n, Sum: 3 * n, PositiveBuckets: []float64{n},
+		PositiveSpans: []histogram.Span{{Offset: int32(math.Ceil(math.Log2(3) * float64(int(1)<<schema))), Length: 1}},
+	}
+}
+
+// storeDeltas writes deltas in random order, and some twice. The metric h has histograms.
+func storeDeltas(t *testing.T, s *store, deltas ...delta) {
+	t.Helper()
+	deltas = append(slices.Clone(deltas), deltas[:len(deltas)/4]...)
+	s.random.Shuffle(len(deltas), func(i, j int) { deltas[i], deltas[j] = deltas[j], deltas[i] })
+	a, _ := s.AppenderV2(t.Context()).(*appender)
+	for _, d := range deltas {
+		ls := labels.FromStrings("__name__", d.name, metric.TemporalityTag, metric.TemporalityDelta, "of", d.of)
+		series, err := adapter.SeriesOf(ls)
+		if d.name == "h" {
+			_, err = a.Append(0, ls, deltaEpoch+d.start, deltaEpoch+d.at, 0, nil,
+				histogramOf(d.value, int32(d.at/minute%3)), storage.AppendV2Options{})
+		} else {
+			a.batch(series).add(series, (deltaEpoch+d.at)*1000, payload.AppendDelta(nil, d.value, d.at-d.start))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := a.Commit(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// storeTotals writes deltas, which are sorted by time, as the cumulative series that an SDK would have sent instead.
+func storeTotals(t *testing.T, s *store, deltas ...delta) {
+	t.Helper()
+	a, totals := s.AppenderV2(t.Context()), map[string]float64{}
+	for _, d := range deltas {
+		totals[d.name+d.of] += d.value
+		var h *histogram.FloatHistogram
+		if d.name == "h" {
+			h = histogramOf(totals[d.name+d.of], 0)
+		}
+		_, err := a.Append(0, labels.FromStrings("__name__", d.name, "of", d.of), 0, deltaEpoch+d.at,
+			totals[d.name+d.of], nil, h, storage.AppendV2Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := a.Commit(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// deltaStore returns an empty store, with files in the long tests.
+func deltaStore(t *testing.T) *store {
+	t.Helper()
+	s, _ := newStore(t).(*store)
+	t.Cleanup(func() { _ = s.Close() })
+	return s
+}
+
+// randomDeltas returns three hours of a float and a histogram series for each of two senders, which skip an interval
+// with the given probability.
+func randomDeltas(t *testing.T, idle float64) (all []delta) {
+	t.Helper()
+	t.Logf("seed %d", *firstSeed)
+	r := rand.New(rand.NewPCG(*firstSeed, 2))
+	for at := int64(minute + 7000); at < 3*hour; at += minute {
+		for _, series := range [][2]string{{"n_total", "a"}, {"n_total", "b"}, {"h", "a"}, {"h", "b"}} {
+			if r.Float64() >= idle {
+				all = append(all, delta{series[0], series[1], at - minute, at, float64(r.IntN(20))})
+			}
+		}
+	}
+	return all
+}
+
+func deltaQuery(text string, from, to, step int64) adapter.Query {
+	return adapter.Query{
+		Text: text, Start: time.UnixMilli(deltaEpoch + from), End: time.UnixMilli(deltaEpoch + to),
+		Step: time.Duration(step) * time.Millisecond,
+	}
+}
+
+var deltaQueries = []string{
+	"n_total", "h", "sum(n_total)", "count(n_total)", "n_total - n_total offset 30m", "rate(n_total[5m])",
+	"sum by (of) (increase(n_total[10m]))", "increase(n_total[15m] offset 5m)", "irate(n_total[5m])", "rate(h[5m])",
+	"histogram_count(increase(h[10m]))", "idelta(n_total[5m])", "changes(n_total[5m])", "resets(n_total[90m])",
+	"max_over_time(n_total[5m])", "rate(sum(n_total)[10m:1m])", "max_over_time(rate(n_total[5m])[10m:2m])",
+	"timestamp(n_total)",
+}
+
+// TestDeltasReadLikeTotals compares with the same data in cumulative series. The windows begin at least ten minutes
+// after a full hour: before that, rate knows that the counter has just restarted, and extrapolates less.
+func TestDeltasReadLikeTotals(t *testing.T) {
+	t.Parallel()
+	all, deltas, totals := randomDeltas(t, 0), deltaStore(t), deltaStore(t)
+	storeDeltas(t, deltas, all...)
+	storeTotals(t, totals, all...)
+	got, want := adapter.New(deltas, adapter.Options{}), adapter.New(totals, adapter.Options{})
+	for _, text := range deltaQueries {
+		for _, q := range []adapter.Query{
+			deltaQuery(text, hour+30*minute, 2*hour+4*minute, 47_000), // the last windows contain a restart
+			deltaQuery(text, 2*hour+40*minute, 2*hour+40*minute, 0),
+		} {
+			if compareResponses(t, q, want, got) == 0 {
+				t.Errorf("%s: nothing was compared", describe(q))
+			}
+		}
+	}
+}
+
+// shortReads rejects reads that end after a limit which grows with each success, so that a range query is sliced.
+type shortReads struct {
+	*store
+	reached    metric.Timestamp
+	rejections int
+}
+
+func (s *shortReads) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+	to := req.Query.Selectors()[0].Range.To()
+	if to > s.reached+metric.Timestamp(time.Hour.Microseconds()) {
+		s.rejections++
+		return nil, nil, rawdata.ErrTooMany
+	}
+	s.reached = max(s.reached, to)
+	return s.store.Samples(ctx, req)
+}
+
+// TestDeltasDoNotDependOnTheRead evaluates series with pauses at once, in slices, in small batches and pages, and step
+// by step as a rule does.
+func TestDeltasDoNotDependOnTheRead(t *testing.T) {
+	t.Parallel()
+	s := deltaStore(t)
+	storeDeltas(t, s, randomDeltas(t, 0.3)...)
+	whole := adapter.New(s, adapter.Options{})
+	const from, to, step = 3 * minute, 3 * hour, 7*minute + 13_000
+	for _, text := range append(deltaQueries, "sum_over_time(n_total[5m])") {
+		q := deltaQuery(text, from, to, step)
+		want := execQuery(t.Context(), whole, q)
+		if len(want.points) == 0 {
+			t.Fatalf("%s: no points: %v", text, want.err)
+		}
+		short := &shortReads{store: s, reached: deltaEpoch * 1000}
+		compare(t, q, execQuery(t.Context(), adapter.New(short, adapter.Options{}), q), want)
+		if short.rejections == 0 {
+			t.Errorf("%s was not sliced", text)
+		}
+		steps := response{points: map[string]float64{}, remarks: want.remarks}
+		for at := int64(from); at <= to; at += step {
+			// Batches have 100 samples. An instant query has no other limit in this store.
+			streaming := adapter.New(s, adapter.Options{MemoryBytesMax: 100 * 16 * rawdata.SampleBytes})
+			one := execQuery(t.Context(), streaming, deltaQuery(text, at, at, 0))
+			if one.err != nil {
+				t.Fatalf("%s at %d: %v", text, at, one.err)
+			}
+			for key, value := range one.points {
+				steps.points[key] = value
+			}
+		}
+		compare(t, q, steps, want)
+	}
+}
+
+func TestDeltaCases(t *testing.T) {
+	t.Parallel()
+	s := deltaStore(t)
+	// An SDK sends nothing while a counter stands still.
+	storeDeltas(t, s, delta{"rare_total", "a", 0, minute, 2}, delta{"rare_total", "a", 20 * minute, 21 * minute, 1},
+		delta{"odd_total", "a", 0, minute, 1}, delta{"odd_total", "a", minute, 2 * minute, math.NaN()},
+		delta{"odd_total", "a", 2 * minute, 3 * minute, 1}, delta{"odd_total", "a", 0, 4 * minute, metric.StaleMarker})
+	var switched, untimed []delta
+	for at := int64(minute); at <= 20*minute; at += minute {
+		switched = append(switched, delta{"switched_total", "a", at - minute, at, 60})
+		untimed = append(untimed, delta{"untimed_total", "a", at + 50*minute, at + 50*minute, 60})
+	}
+	storeTotals(t, s, switched[:10]...)
+	storeDeltas(t, s, append(untimed, switched[10:]...)...)
+	engine := adapter.New(s, adapter.Options{})
+	f := func(text string, minutes int64, want ...float64) {
+		t.Helper()
+		r := execQuery(t.Context(), engine, deltaQuery(text, minutes*minute, minutes*minute, 0))
+		var got []float64
+		for key, value := range r.points {
+			got = append(got, value)
+			if strings.Contains(key, metric.TemporalityTag) {
+				t.Errorf("%s returns %s", text, key)
+			}
+		}
+		if r.err != nil || !slices.EqualFunc(got, want, near) {
+			t.Errorf("%s at %d min: %v, %v, want %v", text, minutes, got, r.err, want)
+		}
+	}
+	f("increase(rare_total[5m])", 3, 2)
+	f("increase(rare_total[5m])", 15)
+	f("increase(rare_total[5m])", 23, 1)
+	f("sum_over_time(rare_total[1h])", 40, 3)
+	f("rare_total", 23, 3)
+	f("odd_total", 3, 2)
+	f("odd_total", 4)
+	f("rate(switched_total[5m])", 12, 1)
+	f("count(switched_total)", 12, 1)
+	f("rate(untimed_total[5m])", 62, 1)
+	f("rate(untimed_total[5m])", 64, 1)
+
+	names := adapter.Names{Selectors: [][]*labels.Matcher{
+		{labels.MustNewMatcher(labels.MatchEqual, "__name__", "switched_total")},
+	}}
+	series, err1 := engine.Series(t.Context(), names)
+	keys, err2 := engine.LabelNames(t.Context(), names)
+	if got, want := fmt.Sprint(series.Items, keys.Items, err1, err2),
+		`[switched_total{of="a"}] [__name__ of] <nil> <nil>`; got != want {
+		t.Errorf("series and label names: %s, want %s", got, want)
+	}
+}
