@@ -150,7 +150,10 @@ var attempts = map[string][]attempt{
 	}},
 	"POST /v1/metrics":             {{"/v1/metrics", otlpStolen, ok, false}},
 	"POST /api/v1/otlp/v1/metrics": {{"/api/v1/otlp/v1/metrics", otlpStolen, ok, false}},
-	"GET /query":                   {{"/query?q=SHOW+SERIES", "", http.StatusBadRequest, false}},
+	"POST /opentelemetry.proto.collector.metrics.v1.MetricsService/Export": {
+		{"/opentelemetry.proto.collector.metrics.v1.MetricsService/Export", grpcStolen, ok, false},
+	},
+	"GET /query": {{"/query?q=SHOW+SERIES", "", http.StatusBadRequest, false}},
 
 	"POST /alerts/test":           {{"/alerts/test", "", rejected, false}},
 	"GET /api/v2/status":          {{"/api/v2/status", "", ok, false}},
@@ -194,6 +197,9 @@ var attempts = map[string][]attempt{
 var withoutToken = []string{
 	"GET /livez", "GET /readyz", "GET /-/healthy", "GET /-/ready", "GET /ping", "GET /openapi.yaml",
 }
+
+// grpcStolen is a gRPC message with a gauge named stolen, which has one data point.
+const grpcStolen = "\x00\x00\x00\x00\x12\x0a\x10\x12\x0e\x12\x0c\x0a\x06stolen\x2a\x02\x0a\x00"
 
 const otlpStolen = `{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":"stolen","gauge":{"dataPoints":[{"asInt":"7","timeUnixNano":"1764239400000000000"}]}}]}]}]}`
 

@@ -185,7 +185,7 @@ func (n *Node) buildServer() (err error) {
 		NodeLink: n.links,
 		Observer: n.metrics, Logger: n.logger, DrainWait: drainWait, SlowAfter: n.config.SlowQuery,
 		ConnectionsMax: connections, PromQL: n.config.PromQLOptions(), QueryTimeout: n.config.QueryTimeout,
-		Series: n.series, Process: newProcess(n),
+		Series: n.series, Process: newProcess(n), Setup: n.setup,
 	})
 	n.reloader.OnReload(func(c config.Config) error { n.server.SetSlowAfter(c.SlowQuery); return nil }, "SLOW_QUERY")
 	return err

@@ -77,8 +77,10 @@ func doRequestWith(t *testing.T, n *Node, token, method, path, body string) (int
 			t.Fatal(err)
 		}
 		req.Header.Set("Authorization", "Bearer "+token)
-		if strings.HasSuffix(path, "/v1/metrics") { // the only one that needs a type
+		if strings.HasSuffix(path, "/v1/metrics") { // only OTLP needs a type
 			req.Header.Set("Content-Type", "application/json")
+		} else if strings.HasSuffix(path, "/Export") {
+			req.Header.Set("Content-Type", "application/grpc")
 		}
 		resp, err := client.Do(req)
 		if err != nil {

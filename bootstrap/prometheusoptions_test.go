@@ -81,7 +81,7 @@ var optionScopes = []optionScope{
 		"tracing":             {valid: "{endpoint: DEAD}", effect: leftOut},
 		"remote_write":        {valid: "[{url: 'http://DEAD'}]", effect: leftOut},
 		"remote_read":         {valid: "[{url: 'http://DEAD'}]", effect: leftOut},
-		"otlp":                {valid: "{}", effect: leftOut},
+		"otlp":                {valid: "{}"},
 	}},
 	{"global", reflect.TypeFor[prom.GlobalConfig](), "global: {%s}", fileFails, union(scrapeOptions, optionRows{
 		"evaluation_interval":    {valid: "5s"},

@@ -13,8 +13,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/prometheus"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Limits of the API. docs/operations.md and --help document them.
@@ -43,6 +45,9 @@ const (
 	// idleTimeout exceeds the idle timeouts of load balancers (10 minutes at Google, 1 minute at Amazon). Otherwise
 	// they would send requests on connections that are being closed, and return 502.
 	idleTimeout = 11 * time.Minute
+	// streamsMax bounds the concurrent requests of an HTTP/2 connection, and frameBytesMax its read buffer. They are
+	// low because clients without a token can use both. Further requests wait at the client.
+	streamsMax, frameBytesMax = 16, 16 << 10
 	// sampledLinesMax bounds the log lines per sampledLinesPeriod for unauthenticated requests, and for the rejected
 	// administrative requests of each caller.
 	sampledLinesMax    = 20
@@ -68,6 +73,8 @@ type Ports struct {
 	Targets       inbound.Targets
 	Notifications inbound.Notifications
 	Routing       inbound.Routing
+	// Features tells which formats the cluster may store. If it is nil, all are allowed.
+	Features outbound.Features
 	// Now returns the time for samples without a timestamp and for relative times such as from=-1h, so that a node with
 	// a skewed clock responds like the others.
 	Now func() time.Time
@@ -92,6 +99,9 @@ type Observer interface {
 	// StringFieldsSkipped is called with the number of skipped string fields after each successful line protocol write
 	// that skipped any.
 	StringFieldsSkipped(fields int)
+	// PointsCollided is called after each successful OTLP request in which data points fell into a series of another
+	// resource, with their number.
+	PointsCollided(points int)
 }
 
 // Config configures a Server. Zero fields take the default of the same name, unless their comment says otherwise.
@@ -122,6 +132,8 @@ type Config struct {
 	QueryTimeout time.Duration
 	// PromQL configures the engine of Prometheus' query API.
 	PromQL promql.Options
+	// Setup has the section otlp of prometheus.yml. If it is nil, Prometheus' defaults apply.
+	Setup *promconfig.Source
 	// ConnectionsMax bounds the open client connections. At the limit, a new connection evicts the one that has been
 	// idle longest. If none is idle, the new one gets 503.
 	ConnectionsMax int
@@ -182,3 +194,5 @@ func (noObserver) RequestDone(string, string, int, string, int64, time.Duration)
 func (noObserver) SamplesRecorded(int) {}
 
 func (noObserver) StringFieldsSkipped(int) {}
+
+func (noObserver) PointsCollided(int) {}

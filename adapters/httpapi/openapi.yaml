@@ -327,6 +327,24 @@ paths:
           content: {application/json: {schema: {type: object, required: [message], properties: {message: {type: string}}}}, application/x-protobuf: {schema: {type: string, format: binary}}}
   /api/v1/otlp/v1/metrics:
     post: *otlp
+  /opentelemetry.proto.collector.metrics.v1.MetricsService/Export:
+    post:
+      tags: [Prometheus]
+      summary: Store metrics that OpenTelemetry sends (OTLP/gRPC)
+      description: A unary gRPC call. The message may be compressed with gzip.
+      security: *agents
+      requestBody:
+        required: true
+        content: {application/grpc: {schema: {type: string, format: binary}}}
+      responses:
+        "200":
+          description: >-
+            The trailer or header grpc-status is 0 if the data points are stored, except for those that partial_success
+            counts. After 14 (UNAVAILABLE) the request should be retried.
+          content: {application/grpc: {schema: {type: string, format: binary}}}
+        default:
+          description: A google.rpc.Status, for a request that is not gRPC
+          content: {application/json: {schema: {type: object, required: [message], properties: {message: {type: string}}}}, application/x-protobuf: {schema: {type: string, format: binary}}}
   /api/v1/query:
     get: &promQuery
       tags: [Prometheus]

@@ -48,6 +48,7 @@ func TestGoldenProtocols(t *testing.T) {
 		f("POST", path, gaugeJSON, "Content-Type", response.ContentTypeJSON)
 		f("POST", path, "", "Content-Type", "application/x-protobuf")
 	}
+	f("POST", pathExport, "\x00\x00\x00\x00\x00", "Content-Type", "application/grpc")
 	f("POST", "/api/v2/write?org=o&bucket=b&precision=ms", "m a=1 1722513600000")
 	f("GET", "/api/v1/status/buildinfo", "")
 	f("GET", "/cluster/backup", "")

@@ -262,6 +262,8 @@ func (l *recordingObserver) SamplesRecorded(samples int) {
 	fmt.Fprintf(&l.Builder, "recorded %d; ", samples)
 }
 
+func (*recordingObserver) PointsCollided(int) {}
+
 func (l *recordingObserver) StringFieldsSkipped(fields int) {
 	fmt.Fprintf(&l.Builder, "skipped %d; ", fields)
 }

@@ -104,7 +104,7 @@ func New(config Config) (*Server, error) {
 	}
 	s.prometheus, err = prometheus.New(prometheus.Config{
 		Bodies: s.bodies, Series: config.Series, Recorded: observer.SamplesRecorded, PromQL: config.PromQL,
-		Process: config.Process,
+		Process: config.Process, Collided: observer.PointsCollided, Setup: config.Setup,
 	})
 	if err != nil {
 		return nil, err
@@ -124,7 +124,7 @@ func (s *Server) SetPorts(ports Ports) error {
 	s.influx.SetPorts(influx.Ports{Recorder: ports.Recorder, Now: ports.Now})
 	s.prometheus.SetPorts(prometheus.Ports{
 		Recorder: ports.Recorder, Queries: ports.Queries, Rules: ports.Rules, Targets: ports.Targets, Now: ports.Now,
-		Deletions: ports.Deletions, BeginRead: s.beginRead,
+		Deletions: ports.Deletions, BeginRead: s.beginRead, Features: ports.Features,
 	})
 	s.alertmanager.Notifications, s.alertmanager.Routing, s.alertmanager.Now = ports.Notifications,
 		ports.Routing, ports.Now
@@ -157,7 +157,15 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 		listener = &https.Listener{Listener: listener, Certificate: s.config.Certificate, Failed: s.logHandshake}
 	}
 	limited := admission.LimitConnections(listener, s.config.ConnectionsMax)
+	// To net/http every connection is unencrypted, since package https hides TLS. It recognizes HTTP/2 by its preface.
+	var protocols http.Protocols
+	protocols.SetHTTP1(true)
+	protocols.SetUnencryptedHTTP2(true)
 	server := &http.Server{
+		Protocols: &protocols,
+		HTTP2: &http.HTTP2Config{
+			MaxConcurrentStreams: streamsMax, MaxReadFrameSize: frameBytesMax, WriteByteTimeout: writeMargin,
+		},
 		Handler:           s,
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       admission.ReadTimeoutMax,

@@ -18,8 +18,9 @@ const experimentalFunctions = "promql-experimental-functions"
 // existing command line can be copied.
 var alwaysOn = []string{
 	"auto-gomaxprocs", "auto-gomemlimit", "auto-reload-config", "concurrent-rule-eval", "exemplar-storage",
-	"metadata-wal-records", "native-histograms", "ooo-native-histograms", "otlp-write-receiver", "promql-at-modifier",
-	"promql-duration-expr", "promql-extended-range-selectors", "promql-negative-offset", "remote-write-receiver",
+	"metadata-wal-records", "native-histograms", "ooo-native-histograms", "otlp-deltatocumulative",
+	"otlp-native-delta-ingestion", "otlp-write-receiver", "promql-at-modifier", "promql-duration-expr",
+	"promql-extended-range-selectors", "promql-negative-offset", "remote-write-receiver",
 }
 
 // Features says which optional features are enabled. The zero Features has none.

@@ -25,7 +25,7 @@ import (
 
 // Setup is a parsed configuration file together with the files that it references. It is immutable.
 type Setup struct {
-	// Config has the sections global, alerting and scrape_configs, the latter including the jobs of
+	// Config has the sections global, alerting, otlp and scrape_configs, the latter including the jobs of
 	// scrape_config_files. Its paths are absolute. It is never nil.
 	Config *config.Config
 	// Own is the self-scrape job in Config, or nil.
@@ -36,8 +36,8 @@ type Setup struct {
 	Skipped []string
 	// Failures are the configured jobs, Alertmanagers and files that cannot work as written.
 	Failures []target.Failure
-	// Err reports the invalid files of scrape_config_files and the invalid parts of alerting. Config keeps what they
-	// defined in the previous setup.
+	// Err reports the invalid files of scrape_config_files and the invalid parts of alerting and otlp. Config keeps
+	// what they defined in the previous setup.
 	Err error
 	// Digest is equal for files with equal names and contents, wherever they are. It is empty without a file.
 	Digest string
@@ -55,7 +55,7 @@ type File struct {
 }
 
 // ignoredSections are the sections of a Prometheus configuration that have no effect.
-var ignoredSections = []string{"runtime", "storage", "tracing", "remote_write", "remote_read", "otlp"}
+var ignoredSections = []string{"runtime", "storage", "tracing", "remote_write", "remote_read"}
 
 // ignoredReasons explains the ignored sections for which samples are missing somewhere.
 var ignoredReasons = map[string]string{
@@ -76,6 +76,7 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	}
 	jobs, _ := take(root, "scrape_configs")
 	alerting, _ := take(root, "alerting")
+	otlp, _ := take(root, "otlp")
 	for _, section := range ignoredSections {
 		if n, line := take(root, section); n != nil {
 			r.skipf("line %d: %s has no effect here%s", line, section, ignoredReasons[section])
@@ -92,6 +93,7 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	c.SetDirectory(r.dir)
 	r.setup.Config = c
 	r.addAlerting(alerting)
+	r.addOTLP(otlp)
 	if err := r.addJobs("", r.dir, jobs); err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ const (
 	HTTPResponseBytes   Metric = "raftmetrics_http_response_bytes_total"
 	SamplesRecorded     Metric = "raftmetrics_samples_recorded_total"
 	StringFieldsSkipped Metric = "raftmetrics_string_fields_skipped_total"
+	PointsCollided      Metric = "raftmetrics_otlp_collided_points_total"
 	CommandsProposed    Metric = "raftmetrics_replication_commands_proposed_total"
 	EntriesCommitted    Metric = "raftmetrics_replication_entries_committed_total"
 	LogBytesWritten     Metric = "raftmetrics_replication_log_bytes_written_total"
@@ -132,6 +133,9 @@ var definitions = map[Metric]definition{
 	SamplesRecorded:   {counter, "Samples stored by writes through this node.", nil, nil},
 	StringFieldsSkipped: {
 		counter, "String fields of line protocol that were skipped, because samples are numbers.", nil, nil,
+	},
+	PointsCollided: {
+		counter, "OTLP data points that fell into a series of another resource of their request.", nil, nil,
 	},
 	CommandsProposed:   {counter, "Commands that this node proposed to its shards.", nil, nil},
 	EntriesCommitted:   {counter, "Raft entries that this node saw committed.", nil, nil},

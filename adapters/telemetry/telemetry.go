@@ -29,6 +29,7 @@ type Telemetry struct {
 	bytesSent    *prometheus.CounterVec
 	samples      prometheus.Counter
 	strings      prometheus.Counter
+	collided     prometheus.Counter
 	requestCache struct {
 		sync.RWMutex
 		meters map[requestLabels]*requestMeters
@@ -57,6 +58,7 @@ func New(version string) *Telemetry {
 	t.durations = t.histogramVec(HTTPRequestSeconds)
 	t.samples = t.Counter(SamplesRecorded)
 	t.strings = t.Counter(StringFieldsSkipped)
+	t.collided = t.Counter(PointsCollided)
 	t.Counter(StorageExpired)
 	return t
 }
@@ -143,6 +145,9 @@ func (t *Telemetry) SamplesRecorded(samples int) { t.samples.Add(float64(samples
 
 // StringFieldsSkipped counts the string fields that a line protocol write skipped.
 func (t *Telemetry) StringFieldsSkipped(fields int) { t.strings.Add(float64(fields)) }
+
+// PointsCollided counts the OTLP data points that fell into a series of another resource.
+func (t *Telemetry) PointsCollided(points int) { t.collided.Add(float64(points)) }
 
 // Counter returns the counter m with the given label values, in the order of its definition. Callers should cache it.
 // It panics if m is not a counter or has different labels.

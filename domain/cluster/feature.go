@@ -45,6 +45,8 @@ const (
 	Archive
 	// DeleteByLabel lets the logs of shards hold deletions of some series, and of several metrics.
 	DeleteByLabel
+	// DeltaSeries lets OTLP store delta series, which PromQL of earlier releases would take for totals.
+	DeltaSeries
 )
 
 var featureLevels = [...]FormatLevel{
@@ -54,7 +56,7 @@ var featureLevels = [...]FormatLevel{
 	Documents: 3,
 
 	KeepValues: 4, ExtendedSeries: 4, ExperimentalRules: 4, LogBlobs: 4, EqualRoles: 4, LeaderNumbers: 4,
-	EndedSeries: 4, Archive: 4, DeleteByLabel: 4,
+	EndedSeries: 4, Archive: 4, DeleteByLabel: 4, DeltaSeries: 4,
 }
 
 // Level returns the lowest format level that has the feature.

@@ -25,4 +25,8 @@ var allowed = []permitted{
 	{"301cb36", "GET /metrics/unit_of_lines", "body.timestamp", "seconds without precision= were taken for " +
 		"nanoseconds, which is a time in 1970"},
 	{"301cb36", "$ --help", "body.", "the program has commands now; the options of the server are in serve --help"},
+	{"03c388b", "POST /api/v1/otlp/v1/metrics", "body.partialSuccess", "deltas are stored, not rejected"},
+	{"03c388b", "$ ls", "body.metrics", "so their metric is listed"},
+	{"078e8c6", "POST /api/v1/otlp/v1/metrics", "body.partialSuccess", "deltas are stored, not rejected"},
+	{"078e8c6", "$ ls", "body.metrics", "so their metric is listed"},
 }

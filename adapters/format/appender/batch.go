@@ -7,6 +7,7 @@
 package appender
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -156,6 +157,12 @@ func (b *Batch) reject(kind Kind, unit int32, reason error) {
 // unknown.
 func (b *Batch) Number(series metric.Series, at int64, value float64, start int64) error {
 	b.values = payload.AppendValue(b.values[:0], value, start)
+	return b.add(Number, series, at, 0)
+}
+
+// Delta adds a float sample of a delta series, which covers the time since start, or 0 if that is unknown.
+func (b *Batch) Delta(series metric.Series, at int64, value float64, start int64) error {
+	b.values = payload.AppendDelta(b.values[:0], value, at-cmp.Or(start, at))
 	return b.add(Number, series, at, 0)
 }
 

@@ -1,10 +1,10 @@
-// Package otlp decodes OpenTelemetry metrics sent over OTLP/HTTP, as Protocol Buffers or JSON.
+// Package otlp decodes OpenTelemetry metrics sent over OTLP, as Protocol Buffers or JSON.
 //
 // A Decoder adds the contents of a request to an appender.Batch. Names and labels follow Prometheus: resources become
 // the labels job and instance and the metric target_info (labels.go), and data points become the samples that
-// Prometheus would scrape (points.go).
+// Prometheus would scrape (points.go). Data points with delta temporality are stored as they are, in delta series.
 //
-// translator_test.go compares the mapping with Prometheus' own translator at its default settings. There are three
+// translator_test.go compares the mapping with Prometheus' own translator at random settings. There are three
 // deliberate differences. An invalid data point is dropped by itself, whereas Prometheus rejects the whole request.
 // Exemplars go to the bucket that their value belongs to, even if they are not sorted. A request yields at most
 // targetInfoMax samples of target_info per resource.
@@ -17,6 +17,7 @@ import (
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/otlptranslator"
+	"github.com/prometheus/prometheus/config"
 	"github.com/prometheus/prometheus/prompb"
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
@@ -31,23 +32,41 @@ const (
 	targetInfoStep = 150 * time.Second
 	// targetInfoMax bounds its samples in a request.
 	targetInfoMax = 1000
+
+	cumulative = metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_CUMULATIVE
 )
 
 var (
 	errDelta = fault.New(fault.Invalid, "delta_temporality",
-		"counters and histograms are stored only with cumulative temporality: "+
-			"set OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=cumulative where they come from, "+
-			"or add the processor deltatocumulative to the collector")
+		"delta temporality needs format level 4: call POST /cluster/upgrade once all nodes are upgraded, "+
+			"or set OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=cumulative at the source")
+	errNoTemporality = fault.New(fault.Invalid, "delta_temporality",
+		"a sum or histogram has no aggregation temporality; send cumulative or delta")
+	errNoName      = fault.New(fault.Invalid, "invalid_metric_name", "a metric has no name")
 	errUnknownType = fault.New(fault.Invalid, "unknown_metric_type", "a metric has an unknown type")
 )
+
+// Options configure a Decoder.
+type Options struct {
+	// Translation is the section otlp of Prometheus' configuration.
+	Translation config.OTLPConfig
+	// Deltas accepts data points with delta temporality.
+	Deltas bool
+}
 
 // Decoder decodes requests. It is reusable, but not safe for concurrent use.
 type Decoder struct {
 	batch      *appender.Batch
+	options    Options
 	metrics    otlptranslator.MetricNamer
 	units      otlptranslator.UnitNamer
 	names      otlptranslator.LabelNamer
-	resource   []label // job and instance
+	collisions collisions
+	identity   []label // job and instance, sorted
+	promoted   []label // of the resource, sorted; attributes of a data point take precedence
+	fixed      []label // identity and those of the scope, sorted; they take precedence over attributes
+	isDelta    bool    // the current metric
+	start      int64   // of the current data point, in milliseconds
 	labels     []label // of the current data point
 	buf        []byte  // scratch
 	first, end int64   // time range of a resource's data points, in milliseconds
@@ -55,14 +74,22 @@ type Decoder struct {
 	points     int32   // data points so far
 }
 
-// NewDecoder returns a decoder that adds to batch.
+// NewDecoder returns a decoder that adds to batch, with Prometheus' default translation.
 func NewDecoder(batch *appender.Batch) *Decoder {
-	return &Decoder{
-		batch:   batch,
-		metrics: otlptranslator.NewMetricNamer("", otlptranslator.UnderscoreEscapingWithSuffixes),
-		// As Prometheus does by default.
-		//nolint:staticcheck // SA1019: see above
-		names: otlptranslator.LabelNamer{UnderscoreLabelSanitization: true, PreserveMultipleUnderscores: true},
+	d := &Decoder{batch: batch}
+	d.Configure(Options{Translation: config.DefaultOTLPConfig})
+	return d
+}
+
+// Configure sets the options for the following requests.
+func (d *Decoder) Configure(o Options) {
+	t := o.Translation
+	utf8 := !t.TranslationStrategy.ShouldEscape()
+	d.options, d.metrics = o, otlptranslator.NewMetricNamer("", t.TranslationStrategy)
+	d.names = otlptranslator.LabelNamer{
+		UTF8Allowed: utf8, PreserveMultipleUnderscores: t.LabelNamePreserveMultipleUnderscores,
+		//nolint:staticcheck // SA1019: Prometheus has the option
+		UnderscoreLabelSanitization: t.LabelNameUnderscoreSanitization,
 	}
 }
 
@@ -71,6 +98,8 @@ func NewDecoder(batch *appender.Batch) *Decoder {
 // the data before the defect may be stored. Other errors come from Batch.Flush.
 func (d *Decoder) Decode(body []byte, asJSON bool, now time.Time) error {
 	resources, err := split(body, asJSON)
+	d.collisions = collisions{enabled: len(resources) > 1}
+	defer d.collisions.release()
 	if err != nil {
 		return err
 	}
@@ -90,8 +119,10 @@ func (d *Decoder) Decode(body []byte, asJSON bool, now time.Time) error {
 func (d *Decoder) addResource(r *metrics.ResourceMetrics) error {
 	attributes := r.GetResource().GetAttributes()
 	d.setResource(attributes)
+	d.collisions.nextResource(attributes)
 	d.first, d.end = math.MaxInt64, math.MinInt64
 	for _, scope := range r.GetScopeMetrics() {
+		d.setScope(scope)
 		for _, m := range scope.GetMetrics() {
 			if err := d.addMetric(m); err != nil {
 				return err
@@ -104,15 +135,16 @@ func (d *Decoder) addResource(r *metrics.ResourceMetrics) error {
 // addTargetInfo adds the target_info metric, whose labels are the non-identifying attributes of a resource.
 func (d *Decoder) addTargetInfo(attributes []*common.KeyValue) error {
 	d.batch.SetUnit(0) // not a data point
-	var more []*common.KeyValue
-	for _, a := range attributes {
-		if key := a.GetKey(); key != serviceName && key != serviceNamespace && key != serviceInstance {
-			more = append(more, a)
-		}
-	}
+	more := slices.DeleteFunc(slices.Clone(attributes), func(a *common.KeyValue) bool {
+		return a.GetKey() == serviceName || a.GetKey() == serviceNamespace || a.GetKey() == serviceInstance
+	})
 	if len(more) == 0 || d.first > d.end {
 		return nil
 	}
+	if d.options.Translation.KeepIdentifyingResourceAttributes {
+		more = attributes
+	}
+	d.promoted, d.fixed, d.isDelta = nil, d.identity, false
 	if err := d.setLabels(more); err != nil {
 		return nil //nolint:nilerr // the data points are worth more than attributes without a name
 	}
@@ -149,7 +181,7 @@ func (d *Decoder) addTargetInfo(attributes []*common.KeyValue) error {
 func (d *Decoder) addMetric(m *metrics.Metric) error {
 	about := otlptranslator.Metric{Name: m.GetName(), Unit: m.GetUnit()}
 	kind := prompb.MetricMetadata_GAUGE
-	var temporality metrics.AggregationTemporality
+	temporality := cumulative
 	var count int
 	switch data := m.GetData().(type) {
 	case *metrics.Metric_Gauge:
@@ -175,13 +207,16 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 		return nil
 	}
 	name, err := d.metrics.Build(about)
-	cumulative := about.Type == otlptranslator.MetricTypeGauge || about.Type == otlptranslator.MetricTypeSummary ||
-		temporality == metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_CUMULATIVE
+	d.isDelta = temporality == metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_DELTA
 	switch {
 	case err != nil:
 		err = fault.Wrap(err, fault.Invalid, "invalid_metric_name", err.Error())
-	case !cumulative:
+	case name == "":
+		err = errNoName
+	case d.isDelta && !d.options.Deltas:
 		err = errDelta
+	case !d.isDelta && temporality != cumulative:
+		err = errNoTemporality
 	}
 	if err != nil {
 		for range count {

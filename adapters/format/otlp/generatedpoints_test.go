@@ -21,6 +21,9 @@ func (g *generator) metric() *metrics.Metric {
 			"KiBy/m", "1/s", "°C", "/", "s"),
 		Description: g.text(),
 	}
+	if g.unescaped && m.GetName() == "" {
+		m.Name = "named"
+	}
 	temporality := pick(g, cumulative, cumulative, cumulative, cumulative, cumulative, delta, 0)
 	switch g.IntN(6) {
 	case 0:

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/prometheus/otlptranslator"
+	"github.com/prometheus/prometheus/config"
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 	resource "go.opentelemetry.io/proto/otlp/resource/v1"
@@ -16,6 +18,10 @@ import (
 type generator struct {
 	*rand.Rand
 	exemplars uint64 // generated so far; each has its own timestamp
+	// unprefixed says that a key without ASCII letters cannot become a label.
+	unprefixed bool
+	// unescaped says that the translator takes any name, including the empty one, which its storage would reject.
+	unescaped bool
 }
 
 const (
@@ -76,7 +82,9 @@ func (g *generator) value(depth int) *common.AnyValue {
 
 // attributes returns up to most attributes, with distinct keys taken from keys.
 func (g *generator) attributes(most, depth int, keys ...string) []*common.KeyValue {
-	keys = slices.Clone(keys)
+	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		return g.unprefixed && key == "é" || g.unescaped && key == ""
+	})
 	g.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
 	list := make([]*common.KeyValue, g.IntN(min(most, len(keys))+1))
 	for i := range list {
@@ -117,6 +125,29 @@ func (g *generator) exemplar() *metrics.Exemplar {
 		e.TraceId, e.SpanId = []byte("sixteen bytes ok"), []byte("eight ok")
 	}
 	return e
+}
+
+// settings returns a section otlp, which is the default in a quarter of the cases.
+func (g *generator) settings() config.OTLPConfig {
+	if g.chance(25) {
+		return config.DefaultOTLPConfig
+	}
+	c := config.OTLPConfig{
+		TranslationStrategy: pick(g, otlptranslator.UnderscoreEscapingWithSuffixes, otlptranslator.NoTranslation,
+			otlptranslator.UnderscoreEscapingWithoutSuffixes, otlptranslator.NoUTF8EscapingWithSuffixes),
+		PromoteAllResourceAttributes: g.chance(30), KeepIdentifyingResourceAttributes: g.chance(50),
+		ConvertHistogramsToNHCB: g.chance(50), PromoteScopeMetadata: g.chance(50),
+		LabelNameUnderscoreSanitization: g.chance(50), LabelNamePreserveMultipleUnderscores: g.chance(50),
+	}
+	g.unescaped = !c.TranslationStrategy.ShouldEscape()
+	g.unprefixed = !c.LabelNameUnderscoreSanitization && !g.unescaped
+	keys := several(g, 4, func() string { return pick(g, "service.name", "host.name", "host_name", "job", "é") })
+	if c.PromoteAllResourceAttributes {
+		c.IgnoreResourceAttributes = append(keys, "") // Prometheus would drop a resource with that key
+	} else {
+		c.PromoteResourceAttributes = keys
+	}
+	return c
 }
 
 // message returns a request.

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/prometheus/common/model"
 	common "go.opentelemetry.io/proto/otlp/common/v1"
+	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -25,18 +27,73 @@ const (
 
 type label struct{ name, value string }
 
-// setResource sets the labels job and instance, which all data points of a resource get.
+// setResource sets the labels that all data points of a resource get: job, instance, and the promoted attributes.
 func (d *Decoder) setResource(attributes []*common.KeyValue) {
-	d.resource = d.resource[:0]
-	if job, ok := valueOf(attributes, serviceName); ok {
-		if namespace, ok := valueOf(attributes, serviceNamespace); ok {
-			job = namespace + "/" + job
+	d.identity = d.identity[:0]
+	if instance, _ := valueOf(attributes, serviceInstance); instance != "" {
+		d.identity = append(d.identity, label{model.InstanceLabel, instance})
+	}
+	job, ok := valueOf(attributes, serviceName)
+	if namespace, has := valueOf(attributes, serviceNamespace); ok && has {
+		job = namespace + "/" + job
+	}
+	if job != "" {
+		d.identity = append(d.identity, label{model.JobLabel, job})
+	}
+	t := &d.options.Translation
+	promoted := map[string]string{}
+	for _, a := range attributes {
+		if t.PromoteAllResourceAttributes && !slices.Contains(t.IgnoreResourceAttributes, a.GetKey()) ||
+			slices.Contains(t.PromoteResourceAttributes, a.GetKey()) {
+			d.promote(promoted, a.GetKey(), a.GetValue())
 		}
-		d.resource = append(d.resource, label{model.JobLabel, job})
 	}
-	if instance, ok := valueOf(attributes, serviceInstance); ok {
-		d.resource = append(d.resource, label{model.InstanceLabel, instance})
+	d.promoted = sortedLabels(promoted)
+}
+
+// setScope sets the labels that the data points of a scope get whatever their attributes are.
+func (d *Decoder) setScope(of *metrics.ScopeMetrics) {
+	d.fixed = d.identity
+	scope := of.GetScope()
+	if !d.options.Translation.PromoteScopeMetadata || scope.GetName() == "" {
+		return
 	}
+	fixed := map[string]string{}
+	for _, a := range scope.GetAttributes() {
+		d.promote(fixed, "otel_scope_"+a.GetKey(), a.GetValue())
+	}
+	fixed["otel_scope_name"], fixed["otel_scope_version"] = scope.GetName(), scope.GetVersion()
+	fixed["otel_scope_schema_url"] = of.GetSchemaUrl()
+	for _, l := range d.identity {
+		fixed[l.name] = l.value
+	}
+	d.fixed = sortedLabels(fixed)
+}
+
+// promote adds an attribute to labels, unless its key cannot be the name of a label. It stops once there are too many
+// for a series, so that rejecting each data point stays cheap.
+func (d *Decoder) promote(labels map[string]string, key string, value *common.AnyValue) {
+	if name, err := d.names.Build(key); err == nil && name != model.MetricNameLabel && len(labels) <= metric.TagsMax {
+		labels[name] = stringOf(value)
+		if labels[name] == "" {
+			delete(labels, name)
+		}
+	}
+}
+
+func sortedLabels(values map[string]string) (sorted []label) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		sorted = append(sorted, label{name, values[name]})
+	}
+	return sorted
+}
+
+// isFixed reports whether the resource or the scope determines the label with this name.
+func (d *Decoder) isFixed(name string) bool {
+	_, found := slices.BinarySearchFunc(d.fixed, name, func(l label, name string) int {
+		return cmp.Compare(l.name, name)
+	})
+	return found || d.isDelta && name == metric.TemporalityTag
 }
 
 func valueOf(attributes []*common.KeyValue, key string) (string, bool) {
@@ -58,7 +115,7 @@ func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 		if err != nil {
 			return fault.Wrap(err, fault.Invalid, "invalid_attribute", err.Error())
 		}
-		if name == model.MetricNameLabel {
+		if name == model.MetricNameLabel || d.isFixed(name) {
 			continue
 		}
 		value := stringOf(a.GetValue())
@@ -68,10 +125,16 @@ func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 			d.labels = append(d.labels, label{name, value})
 		}
 	}
-	for _, l := range d.resource {
-		if l.value != "" {
-			d.set(l)
+	own := d.labels
+	for _, l := range d.promoted {
+		isSet := func(other label) bool { return other.name == l.name && other.value != "" }
+		if !d.isFixed(l.name) && !slices.ContainsFunc(own, isSet) {
+			d.labels = append(d.labels, l)
 		}
+	}
+	d.labels = append(d.labels, d.fixed...)
+	if d.isDelta {
+		d.labels = append(d.labels, label{metric.TemporalityTag, metric.TemporalityDelta})
 	}
 	return nil
 }
@@ -86,11 +149,6 @@ func (d *Decoder) truncateLabels() {
 			l.value = strings.ToValidUTF8(l.value[:truncatedBytes], "") + "…"
 		}
 	}
-}
-
-// set adds a label, replacing any with the same name.
-func (d *Decoder) set(l label) {
-	d.labels = append(slices.DeleteFunc(d.labels, func(other label) bool { return other.name == l.name }), l)
 }
 
 // series returns the series of a metric with the current labels and the additional ones.

@@ -7,10 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/histogram"
-	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/prompb"
-	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 
@@ -24,13 +21,12 @@ const (
 	// exemplarRunesMax bounds the labels of an exemplar, as OpenMetrics does. If they exceed it, the attributes are
 	// dropped.
 	exemplarRunesMax = 128
-	// zeroThreshold is the width of the zero bucket of an exponential histogram.
-	zeroThreshold = 1e-128
 )
 
 // point is the interface common to all data points.
 type point interface {
 	GetAttributes() []*common.KeyValue
+	GetStartTimeUnixNano() uint64
 	GetTimeUnixNano() uint64
 	GetFlags() uint32
 }
@@ -57,15 +53,43 @@ func (d *Decoder) nextPoint() {
 	d.batch.SetUnit(d.points)
 }
 
-// begin decodes the fields common to all data points. It returns false if p cannot be stored.
-func (d *Decoder) begin(p point, kind appender.Kind) (at int64, ok bool) {
+// begin decodes the fields common to all data points. name is a metric that p has a sample in. It returns false if p
+// cannot be stored.
+func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok bool) {
 	d.nextPoint()
-	at = d.timeOf(p)
-	if err := d.setLabels(p.GetAttributes()); err != nil {
+	at, d.start = d.timeOf(p), int64(p.GetStartTimeUnixNano())/nanosPerMilli
+	err := d.setLabels(p.GetAttributes())
+	if err == nil && d.isDelta && !metric.IsFinite(amountOf(p)) && !metric.IsStale(valueOrStale(p, 0)) {
+		err = errDeltaValue
+	}
+	if err != nil {
 		d.batch.Reject(kind, err)
 		return at, false
 	}
+	if replaced := d.collisions.add(name, d.labels, arrival{at, amountOf(p), d.points}); replaced != 0 {
+		d.batch.SetUnit(replaced)
+		d.batch.Reject(kind, errReplaced)
+		d.batch.SetUnit(d.points)
+	}
 	return at, true
+}
+
+// errDeltaValue rejects a delta that would spoil the total of its series.
+var errDeltaValue = fault.New(fault.Invalid, "invalid_delta",
+	"a data point with delta temporality is NaN or infinite, or is negative in a monotonic sum")
+
+// amountOf returns the value of a number, or the sum of another data point.
+func amountOf(p point) float64 {
+	switch p := p.(type) {
+	case *metrics.NumberDataPoint:
+		if whole, ok := p.GetValue().(*metrics.NumberDataPoint_AsInt); ok {
+			return float64(whole.AsInt)
+		}
+		return p.GetAsDouble()
+	case interface{ GetSum() float64 }:
+		return p.GetSum()
+	}
+	return 0
 }
 
 // valueOrStale returns number, or the stale marker if p is flagged as having no recorded value.
@@ -78,12 +102,16 @@ func valueOrStale(p point, number float64) float64 {
 
 func (d *Decoder) addPoints(name string, m *metrics.Metric) error {
 	for _, p := range append(m.GetGauge().GetDataPoints(), m.GetSum().GetDataPoints()...) {
-		if err := d.addNumber(name, p, m.GetSum() != nil); err != nil {
+		if err := d.addNumber(name, p, m.GetSum()); err != nil {
 			return err
 		}
 	}
+	addHistogram := d.addHistogram
+	if d.options.Translation.ConvertHistogramsToNHCB {
+		addHistogram = d.addCustomBuckets
+	}
 	for _, p := range m.GetHistogram().GetDataPoints() {
-		if err := d.addHistogram(name, p); err != nil {
+		if err := addHistogram(name, p); err != nil {
 			return err
 		}
 	}
@@ -107,31 +135,39 @@ func (d *Decoder) addSample(name string, at int64, number float64, exemplars []*
 		d.batch.Reject(appender.Number, err)
 		return nil
 	}
-	if err := d.batch.Number(series, at, number, 0); err != nil {
+	if d.isDelta {
+		err = d.batch.Delta(series, at, number, d.start)
+	} else {
+		err = d.batch.Number(series, at, number, 0)
+	}
+	if err != nil {
 		return err
 	}
 	return d.addExemplars(series, exemplars)
 }
 
-func (d *Decoder) addNumber(name string, p *metrics.NumberDataPoint, isSum bool) error {
-	at, ok := d.begin(p, appender.Number)
+// addNumber adds a data point of sum, or of a gauge if that is nil.
+func (d *Decoder) addNumber(name string, p *metrics.NumberDataPoint, sum *metrics.Sum) error {
+	number := valueOrStale(p, amountOf(p))
+	if d.isDelta && sum.GetIsMonotonic() && number < 0 {
+		d.nextPoint()
+		d.batch.Reject(appender.Number, errDeltaValue)
+		return nil
+	}
+	at, ok := d.begin(name, p, appender.Number)
 	if !ok {
 		return nil
 	}
-	number := p.GetAsDouble()
-	if whole, ok := p.GetValue().(*metrics.NumberDataPoint_AsInt); ok {
-		number = float64(whole.AsInt)
-	}
 	var exemplars []*metrics.Exemplar
-	if isSum { // Prometheus has none for gauges
+	if sum != nil { // Prometheus has none for gauges
 		exemplars = p.GetExemplars()
 	}
-	return d.addSample(name, at, valueOrStale(p, number), exemplars)
+	return d.addSample(name, at, number, exemplars)
 }
 
 // addHistogram adds a histogram with explicit bounds as the series of a classic Prometheus histogram.
 func (d *Decoder) addHistogram(name string, p *metrics.HistogramDataPoint) error {
-	at, ok := d.begin(p, appender.Number)
+	at, ok := d.begin(name+"_count", p, appender.Number)
 	if !ok {
 		return nil
 	}
@@ -168,7 +204,7 @@ func (d *Decoder) addHistogram(name string, p *metrics.HistogramDataPoint) error
 }
 
 func (d *Decoder) addSummary(name string, p *metrics.SummaryDataPoint) error {
-	at, ok := d.begin(p, appender.Number)
+	at, ok := d.begin(name+"_count", p, appender.Number)
 	if !ok {
 		return nil
 	}
@@ -185,54 +221,6 @@ func (d *Decoder) addSummary(name string, p *metrics.SummaryDataPoint) error {
 		}
 	}
 	return nil
-}
-
-// errScale rejects histograms that are coarser than native histograms allow.
-var errScale = fault.Newf(fault.Invalid, "histogram_scale", "an exponential histogram has a scale below %d",
-	histogram.ExponentialSchemaMin)
-
-// addExponential adds an exponential histogram as a native one.
-func (d *Decoder) addExponential(name string, p *metrics.ExponentialHistogramDataPoint) error {
-	at, ok := d.begin(p, appender.Histogram)
-	if !ok {
-		return nil
-	}
-	series, err := d.series(name)
-	if err == nil && p.GetScale() < histogram.ExponentialSchemaMin {
-		err = errScale
-	}
-	if err != nil {
-		d.batch.Reject(appender.Histogram, err)
-		return nil
-	}
-	h := &histogram.Histogram{
-		Schema: p.GetScale(), Count: p.GetCount(), Sum: p.GetSum(), ZeroCount: p.GetZeroCount(),
-		ZeroThreshold: zeroThreshold,
-	}
-	h.PositiveSpans, h.PositiveBuckets = buckets(p.GetPositive())
-	h.NegativeSpans, h.NegativeBuckets = buckets(p.GetNegative())
-	if metric.IsStale(valueOrStale(p, 0)) {
-		h = &histogram.Histogram{Sum: metric.StaleMarker, Count: value.StaleNaN}
-	}
-	message := writev2.FromIntHistogram(int64(p.GetStartTimeUnixNano())/nanosPerMilli, at, h.Compact(0))
-	if err := d.batch.Histogram(series, &message); err != nil {
-		return err
-	}
-	return d.addExemplars(series, p.GetExemplars())
-}
-
-// buckets converts buckets to Prometheus' representation: indexed by upper bound and delta-encoded.
-func buckets(b *metrics.ExponentialHistogramDataPoint_Buckets) (spans []histogram.Span, deltas []int64) {
-	counts := b.GetBucketCounts()
-	if len(counts) == 0 {
-		return nil, nil
-	}
-	before := int64(0)
-	for _, count := range counts {
-		deltas = append(deltas, int64(count)-before)
-		before = int64(count)
-	}
-	return []histogram.Span{{Offset: b.GetOffset() + 1, Length: uint32(len(counts))}}, deltas
 }
 
 func exemplarValue(e *metrics.Exemplar) float64 {

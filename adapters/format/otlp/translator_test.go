@@ -100,43 +100,48 @@ func (a translated) Append(
 	})
 }
 
-// translate adds the output of Prometheus' translator at its default settings, omitting what that rejects.
-func translate(t *testing.T, batch *appender.Batch, body []byte) error {
+// translate adds the output of Prometheus' translator, omitting what that rejects.
+func translate(t *testing.T, batch *appender.Batch, body []byte, given config.OTLPConfig) error {
 	t.Helper()
 	data, err := (&pmetric.ProtoUnmarshaler{}).UnmarshalMetrics(body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	given := config.DefaultOTLPConfig
 	_, _ = prometheusremotewrite.NewPrometheusConverter(translated{batch}).
 		FromMetrics(t.Context(), data, prometheusremotewrite.Settings{
 			AddMetricSuffixes:                    given.TranslationStrategy.ShouldAddSuffixes(),
 			AllowUTF8:                            !given.TranslationStrategy.ShouldEscape(),
 			PromoteResourceAttributes:            prometheusremotewrite.NewPromoteResourceAttributes(given),
+			KeepIdentifyingResourceAttributes:    given.KeepIdentifyingResourceAttributes,
+			ConvertHistogramsToNHCB:              given.ConvertHistogramsToNHCB,
+			PromoteScopeMetadata:                 given.PromoteScopeMetadata,
 			LabelNameUnderscoreSanitization:      given.LabelNameUnderscoreSanitization,
 			LabelNamePreserveMultipleUnderscores: given.LabelNamePreserveMultipleUnderscores,
 		})
 	return batch.Flush()
 }
 
-// TestMapsAsPrometheusDoes compares the decoder with Prometheus' own translator on random requests.
+// TestMapsAsPrometheusDoes compares the decoder with Prometheus' own translator on random requests and settings.
 func TestMapsAsPrometheusDoes(t *testing.T) {
 	const messages = 1000
 	compared := 0
 	for seed := range uint64(messages) {
-		message := (&generator{Rand: rand.New(rand.NewPCG(seed, 0))}).message()
+		g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
+		settings := g.settings()
+		message := g.message()
 		body, err := proto.Marshal(message)
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := record(t, func(b *appender.Batch) error { return translate(t, b, body) })
+		want := record(t, func(b *appender.Batch) error { return translate(t, b, body, settings) })
 		got := record(t, func(b *appender.Batch) error {
-			// Prometheus' default for a missing timestamp
-			return otlp.NewDecoder(b).Decode(body, false, time.Unix(0, 0))
+			d := otlp.NewDecoder(b)
+			d.Configure(otlp.Options{Translation: settings})
+			return d.Decode(body, false, time.Unix(0, 0)) // Prometheus' default for a missing timestamp
 		})
 		compared += len(want)
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Fatalf("seed %d (-Prometheus +this):\n%s\n%s", seed, diff, protojson.Format(message))
+			t.Fatalf("seed %d, %+v (-Prometheus +this):\n%s\n%s", seed, settings, diff, protojson.Format(message))
 		}
 	}
 	if compared < 10*messages {

@@ -3,8 +3,10 @@ package admission
 import (
 	"context"
 	"errors"
+	"math"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -73,9 +75,9 @@ func (l *Listener) add(c *limitedConn) (idlest *limitedConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.mu.open) >= l.connectionsMax {
-		least := int64(servingNow)
+		least := int64(math.MaxInt64)
 		for other := range l.mu.open {
-			if since := other.idleSince.Load(); since < least {
+			if since := other.idleSince.Load(); since < least && other.requests.Load() == 0 {
 				idlest, least = other, since
 			}
 		}
@@ -124,15 +126,23 @@ func (l *Listener) CloseUnused() {
 	}
 }
 
-// servingNow is the idleSince of a connection with a request in flight. It is later than any real time.
-const servingNow = 1<<63 - 1
-
 // limitedConn is a connection that counts until it is closed or becomes a link.
 type limitedConn struct {
 	net.Conn
 	listener  *Listener
 	idleSince atomic.Int64 // on the clock of Listener.now
 	used      atomic.Bool  // a request has arrived
+	requests  atomic.Int64 // in flight; HTTP/2 has several
+}
+
+// Read implements net.Conn. It closes a connection whose first request is late: after looking for the preface of HTTP/2
+// in vain, net/http would wait a second time, and serve the request with a canceled context.
+func (c *limitedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if err != nil && !c.used.Load() && errors.Is(err, os.ErrDeadlineExceeded) {
+		c.drop()
+	}
+	return n, err
 }
 
 // Close implements net.Conn.
@@ -179,10 +189,11 @@ func MarkServing(ctx context.Context) (done func(), ok bool) {
 	if !limited {
 		return func() {}, true
 	}
-	c.idleSince.Store(servingNow)
-	serving := c.listener.serving.Add(1)
+	ok = c.requests.Add(1) > 1 || c.listener.serving.Add(1) <= int64(c.listener.connectionsMax)
 	return func() {
-		c.listener.serving.Add(-1)
 		c.idleSince.Store(c.listener.now())
-	}, serving <= int64(c.listener.connectionsMax)
+		if c.requests.Add(-1) == 0 {
+			c.listener.serving.Add(-1)
+		}
+	}, ok
 }

@@ -34,7 +34,8 @@ func (c *Certificate) Replace(f Files) error {
 	config := &tls.Config{
 		MinVersion:   tls.VersionTLS12,
 		Certificates: []tls.Certificate{pair},
-		NextProtos:   []string{"http/1.1"}, // links between nodes need it
+		// Only clients that need HTTP/2, as gRPC does, get it. The others keep a connection for each request.
+		NextProtos: []string{"http/1.1", "h2"},
 	}
 	if f.ClientCA != nil {
 		config.ClientCAs = x509.NewCertPool()

@@ -5,9 +5,12 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/prometheus/prometheus/config"
+
 	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -35,38 +38,67 @@ func (a *API) postOTLP(x *response.Exchange, r *http.Request, _ map[string]strin
 		return err
 	}
 	defer b.Close()
+	reply, err := a.export(r, b, contentType)
+	if err != nil {
+		return err
+	}
+	x.Send(r, http.StatusOK, contentType, reply)
+	return nil
+}
+
+// export stores the ExportMetricsServiceRequest in b, and returns the response in the same content type.
+func (a *API) export(r *http.Request, b *admission.Body, contentType string) ([]byte, error) {
 	w := a.takeWrite()
 	defer a.putWrite(w)
 	if _, err := w.sent.ReadFrom(b); err != nil {
-		return admission.ReadFault(err)
+		return nil, admission.ReadFault(err)
 	}
 	asJSON := contentType == response.ContentTypeJSON
 	if asJSON { // the decoder copies JSON
 		if _, free := b.Reservation.Reach(2 * int64(w.sent.Len())); !free {
-			return admission.ErrTooManyBytes
+			return nil, admission.ErrTooManyBytes
 		}
 	}
+	w.otlp.Configure(a.otlpOptions())
 	w.batch.Begin(a.ports.Now(), storable(r), a.recordFor(r))
-	err = w.otlp.Decode(w.sent.Bytes(), asJSON, a.ports.Now())
+	err := w.otlp.Decode(w.sent.Bytes(), asJSON, a.ports.Now())
 	a.reportStored(w.batch)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	rejected, message := 0, ""
+	var messages []string
 	if rejection := rejectionOf(w.batch); rejection != nil {
-		rejected, message = w.batch.RejectedUnits(), rejection.Message()
+		messages = append(messages, rejection.Message())
 	}
-	x.Send(r, http.StatusOK, contentType, otlp.Response(rejected, message, asJSON))
-	return nil
+	if count, message := w.otlp.Collisions(); count > 0 {
+		a.config.Collided(count)
+		messages = append(messages, message)
+	}
+	return otlp.Response(w.batch.RejectedUnits(), strings.Join(messages, ". "), asJSON), nil
 }
 
-// failOTLP responds with an error as a google.rpc.Status. In JSON, the native error code is in reason. Clients retry
-// after 503 but not after 500.
-func failOTLP(x *response.Exchange, r *http.Request, e *fault.Error, message string) {
-	status := statusOf(e)
-	if status >= http.StatusInternalServerError {
-		status = http.StatusServiceUnavailable
+func (a *API) otlpOptions() otlp.Options {
+	o := otlp.Options{
+		Translation: config.DefaultOTLPConfig,
+		Deltas:      a.ports.Features == nil || a.ports.Features.Enabled(cluster.DeltaSeries),
 	}
+	if a.config.Setup != nil {
+		o.Translation = a.config.Setup.Current().Config.OTLPConfig
+	}
+	return o
+}
+
+// otlpStatusOf returns the HTTP status that reports e. Clients retry after 503 but not after 500.
+func otlpStatusOf(e *fault.Error) int {
+	if status := statusOf(e); status < http.StatusInternalServerError {
+		return status
+	}
+	return http.StatusServiceUnavailable
+}
+
+// failOTLP responds with an error as a google.rpc.Status. In JSON, the native error code is in reason.
+func failOTLP(x *response.Exchange, r *http.Request, e *fault.Error, message string) {
+	status := otlpStatusOf(e)
 	if strings.HasPrefix(r.Header.Get("Content-Type"), contentTypeProtobuf) {
 		x.Send(r, status, contentTypeProtobuf, otlp.Status(message))
 		return

@@ -16,9 +16,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/routes"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Config configures an API. All fields are required.
@@ -27,6 +29,9 @@ type Config struct {
 	Series *seriescache.Index // may be nil
 	// Recorded is called with the number of samples that a write stored.
 	Recorded func(samples int)
+	// Collided is called with the number of OTLP data points that fell into a series of another resource.
+	Collided func(points int)
+	Setup    *promconfig.Source // may be nil
 	PromQL   promql.Options
 	Process  Process
 }
@@ -38,6 +43,7 @@ type Ports struct {
 	Queries   inbound.Queries
 	Rules     inbound.Rules
 	Targets   inbound.Targets
+	Features  outbound.Features // may be nil
 	Now       func() time.Time
 	// BeginRead returns the context of a read, which is tracked until end is called with its error; end returns the
 	// error to respond with.
@@ -77,6 +83,7 @@ func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 		"/api/v1/write":               {Methods: routes.Post(access.Write, ready(a.postWrite)), Dialect: dialect},
 		"/api/v1/otlp/v1/metrics":     {Methods: routes.Post(access.Write, ready(a.postOTLP)), Dialect: otlpDialect},
 		"/v1/metrics":                 {Methods: routes.Post(access.Write, ready(a.postOTLP)), Dialect: otlpDialect},
+		pathExport:                    {Methods: routes.Post(access.Write, ready(a.postExport)), Dialect: grpcDialect},
 		"/api/v1/query":               {Methods: routes.Both(access.Read, ready(a.query)), Dialect: dialect},
 		"/api/v1/query_range":         {Methods: routes.Both(access.Read, ready(a.queryRange)), Dialect: dialect},
 		"/api/v1/series":              {Methods: routes.Both(access.Read, ready(a.series)), Dialect: dialect},

@@ -113,10 +113,10 @@ func (x *Exchange) AbortRead() {
 }
 
 // isRejectedEarly reports whether the client may still be sending a large body. A client that waits for 100 Continue
-// sends nothing after any other response.
+// sends nothing after any other response, and HTTP/2 ends a request without closing the connection.
 func (x *Exchange) isRejectedEarly(r *http.Request) bool {
 	waits := r.Header.Get("Expect") != "" && !x.Upload.begun
-	return (r.ContentLength < 0 || r.ContentLength > discardedByServer) && !x.Upload.ended && !waits
+	return r.ProtoMajor < 2 && (r.ContentLength < 0 || r.ContentLength > discardedByServer) && !x.Upload.ended && !waits
 }
 
 // Changes records a change that the request makes in its audit line.

@@ -1,0 +1,76 @@
+package otlp_test
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/prometheus/config"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
+)
+
+// ofHost returns a resource with one metric.
+func ofHost(host, data string) string {
+	return `{"resource":{"attributes":[{"key":"host.name","value":{"stringValue":"` + host + `"}}]},` +
+		`"scopeMetrics":[{"metrics":[{"name":"m",` + data + `}]}]}`
+}
+
+func requestOf(resources ...string) []byte {
+	return []byte(`{"resourceMetrics":[` + strings.Join(resources, ",") + `]}`)
+}
+
+func TestCollisionsAreReported(t *testing.T) {
+	t.Parallel()
+	gauge := func(host string, second, value int) string {
+		return ofHost(host,
+			fmt.Sprintf(`"gauge":{"dataPoints":[{"asInt":%d,"timeUnixNano":"%d000000000"}]}`, value, second))
+	}
+	fx := newFixture(t)
+	f := func(name string, collided, rejected int, resources ...string) {
+		t.Helper()
+		err := fx.decode(requestOf(resources...), true)
+		count, message := fx.decoder.Collisions()
+		if err != nil || count != collided || fx.batch.RejectedUnits() != rejected ||
+			strings.Contains(message, "promote_resource_attributes") != (collided > 0) {
+			t.Errorf("%s: %d collided and %d rejected (%q, %v), want %d and %d",
+				name, count, fx.batch.RejectedUnits(), message, err, collided, rejected)
+		}
+	}
+	f("at the same time", 2, 2, gauge("a", 1, 1), gauge("b", 1, 1), gauge("c", 1, 3))
+	f("at different times", 1, 0, gauge("a", 1, 1), gauge("b", 2, 2))
+	f("consecutive exports", 0, 0, gauge("a", 1, 1), gauge("a", 2, 2))
+	f("a retry", 0, 0, gauge("a", 1, 1), gauge("a", 1, 1))
+	f("indistinguishable senders", 1, 1, gauge("a", 1, 1), gauge("a", 1, 2))
+	const buckets = `"histogram":{"aggregationTemporality":2,"dataPoints":[{"count":1,"sum":1,"bucketCounts":[1]}]}`
+	f("a point of several samples", 1, 1, ofHost("a", buckets), ofHost("b", buckets))
+	promoting := config.DefaultOTLPConfig
+	promoting.PromoteResourceAttributes = []string{"host.name"}
+	fx.decoder.Configure(otlp.Options{Translation: promoting})
+	f("promoted", 0, 0, gauge("a", 1, 1), gauge("b", 1, 2))
+}
+
+func TestDeltasAreStoredAsTheyCome(t *testing.T) {
+	t.Parallel()
+	fx := newFixture(t)
+	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true})
+	const times = `"startTimeUnixNano":"1000000000","timeUnixNano":"2000000000"`
+	err := fx.decode(requestOf(
+		ofHost("a", `"sum":{"aggregationTemporality":1,"isMonotonic":true,"dataPoints":[`+
+			`{"asInt":3,`+times+`},{"asInt":-1},{"asDouble":"NaN"}]}`),
+		ofHost("a", `"sum":{"aggregationTemporality":1,"dataPoints":[{"asInt":-4,`+times+`}]}`),
+		ofHost("a", `"histogram":{"aggregationTemporality":1,"dataPoints":[{"count":2,"bucketCounts":[2],`+times+`}]}`),
+		ofHost("a", `"sum":{"dataPoints":[{"asInt":1}]}`),
+	), true)
+	want := map[string]float64{
+		`m_total{__temporality__="delta"} 2`: 3, `m{__temporality__="delta"} 2`: -4,
+		`m_count{__temporality__="delta"} 2`: 2, `m_bucket{__temporality__="delta",le="+Inf"} 2`: 2,
+	}
+	if err != nil || !maps.Equal(fx.numbers, want) || fx.batch.RejectedUnits() != 3 {
+		t.Errorf("%v, %d rejected (%v), want %v and 3", fx.numbers, fx.batch.RejectedUnits(), err, want)
+	}
+	if len(fx.others[`m_total{__temporality__="delta"}`]) == 0 {
+		t.Error("the interval of a delta is not stored")
+	}
+}
