@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync/atomic"
 	"testing"
 
@@ -118,6 +119,16 @@ func (p *pair) delete(t *testing.T, r *rand.Rand) {
 		t.Fatal(err)
 	}
 	d := outbound.Deletion{Metric: name, Range: span}
+	if r.IntN(2) == 0 {
+		digit := []string{".*" + strconv.Itoa(r.IntN(3))}
+		d.Matchers, err = metric.NewSelection([]metric.Matcher{
+			{Key: "a", Op: metric.MatchNotPattern, Values: digit},
+			{Key: "host", Op: metric.MatchNotPattern, Values: digit},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 	a, err := p.duck.Delete(t.Context(), 0, d)
 	if err != nil {
 		t.Fatal(err)
