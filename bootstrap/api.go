@@ -32,6 +32,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // buildRequests builds the paths of writes and queries.
@@ -144,12 +145,17 @@ func (m *member) buildSchedule(maker *backup.Maker) {
 	if c.BackupDir == "" {
 		return
 	}
+	var store outbound.BackupStore = &backupfile.Shelf{
+		Dir: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes,
+		FreeBytesMin: backupFreeBytesMin,
+	}
+	if c.BackupBucket != nil {
+		owner := backupfile.Owner{ClusterID: m.view.State().Blueprint().ClusterID, Node: c.NodeID}
+		store = backupfile.NewObjects(c.BackupBucket, owner)
+	}
 	m.schedule = backup.NewSchedule(backup.ScheduleConfig{
 		Source: maker, Observer: n.events, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
-		Store: &backupfile.Shelf{
-			Dir: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes,
-			FreeBytesMin: backupFreeBytesMin,
-		},
+		Store: store,
 	})
 	n.metrics.Watch(telemetry.BackupLastSuccess, func() float64 {
 		if at := m.schedule.Newest(); !at.IsZero() {
@@ -165,7 +171,8 @@ func (m *member) runSchedule(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	// If it cannot be created, the first backup reports the error.
-	_ = os.MkdirAll(m.node.config.BackupDir, 0o700)
+	if c := m.node.config; c.BackupBucket == nil {
+		_ = os.MkdirAll(c.BackupDir, 0o700) // If it cannot be created, the first backup reports the error.
+	}
 	return m.schedule.Run(ctx)
 }

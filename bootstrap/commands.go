@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/bootstrap/offline"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // clientCommands returns all commands except serve and version.
@@ -64,6 +65,10 @@ func offlineCommands(getenv func(string) string) []*cobra.Command {
 			})
 		},
 		Server: func(flags cli.ConnectionFlags) (client.Server, error) { return config.ServerOf(flags, getenv) },
+		Stores: func(flags map[string]string) (outbound.ObjectStores, error) {
+			c, err := config.LoadForCommand(flags, getenv)
+			return c.ObjectStores(), err
+		},
 		Settings: func(flags map[string]string) (offline.Settings, error) {
 			c, err := config.Load(flags, getenv)
 			return offline.Settings{

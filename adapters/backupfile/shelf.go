@@ -1,6 +1,7 @@
 package backupfile
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,12 +13,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-)
-
-// The name of a scheduled backup ends in its time and this suffix.
-const (
-	timeLayout   = "20060102T150405Z"
-	backupSuffix = ".tar"
 )
 
 // Shelf is the directory of a node's scheduled backups, which are named raftmetrics-<node>-<time>.tar. It never touches
@@ -33,9 +28,9 @@ type Shelf struct {
 
 var _ outbound.BackupStore = (*Shelf)(nil)
 
-func (s *Shelf) prefix() string { return "raftmetrics-" + s.Node + "-" }
+func (s *Shelf) names() naming { return namingOf(s.Node) }
 
-// times returns the timestamps of this node's files whose names end in suffix, oldest first.
+// times returns the times of this node's files whose names are that of a backup and suffix, ascending.
 func (s *Shelf) times(suffix string) ([]time.Time, error) {
 	entries, err := os.ReadDir(s.Dir)
 	if err != nil {
@@ -43,9 +38,8 @@ func (s *Shelf) times(suffix string) ([]time.Time, error) {
 	}
 	var all []time.Time
 	for _, e := range entries {
-		content, own := strings.CutPrefix(e.Name(), s.prefix())
-		content, ends := strings.CutSuffix(content, suffix)
-		if at, err := time.Parse(timeLayout, content); err == nil && own && ends {
+		name, ends := strings.CutSuffix(e.Name(), suffix)
+		if at, own := s.names().parse(name); own && ends {
 			all = append(all, at)
 		}
 	}
@@ -53,21 +47,13 @@ func (s *Shelf) times(suffix string) ([]time.Time, error) {
 	return all, nil
 }
 
-func (s *Shelf) path(at time.Time) string {
-	return filepath.Join(s.Dir, s.prefix()+at.UTC().Format(timeLayout)+backupSuffix)
-}
+func (s *Shelf) path(at time.Time) string { return filepath.Join(s.Dir, s.names().of(at)) }
 
-// Newest implements outbound.BackupStore.
-func (s *Shelf) Newest() (time.Time, error) {
-	all, err := s.times(backupSuffix)
-	if err != nil || len(all) == 0 {
-		return time.Time{}, err
-	}
-	return all[len(all)-1], nil
-}
+// List implements outbound.BackupStore.
+func (s *Shelf) List(context.Context) ([]time.Time, error) { return s.times("") }
 
 // Add implements outbound.BackupStore.
-func (s *Shelf) Add(at time.Time, write func(io.Writer) error) error {
+func (s *Shelf) Add(_ context.Context, at time.Time, write func(io.Writer) error) error {
 	if err := s.removePartial(); err != nil {
 		return err
 	}
@@ -76,27 +62,15 @@ func (s *Shelf) Add(at time.Time, write func(io.Writer) error) error {
 
 // removePartial removes the partial files left by a killed process.
 func (s *Shelf) removePartial() error {
-	left, err := s.times(backupSuffix + partialSuffix)
+	left, err := s.times(partialSuffix)
 	for _, at := range left {
 		err = errors.Join(err, os.Remove(s.path(at)+partialSuffix))
 	}
 	return err
 }
 
-// Keep implements outbound.BackupStore.
-func (s *Shelf) Keep(last time.Time, count int) error {
-	all, err := s.times(backupSuffix)
-	if err != nil {
-		return err
-	}
-	if later := slices.IndexFunc(all, func(at time.Time) bool { return at.After(last) }); later > 0 {
-		all = slices.Concat(all[later:], all[:later])
-	}
-	for _, at := range all[:max(0, len(all)-count)] {
-		err = errors.Join(err, os.Remove(s.path(at)))
-	}
-	return err
-}
+// Remove implements outbound.BackupStore.
+func (s *Shelf) Remove(_ context.Context, at time.Time) error { return os.Remove(s.path(at)) }
 
 // spaceCheckBytes is the number of bytes written between two checks of the free space.
 const spaceCheckBytes = 16 << 20

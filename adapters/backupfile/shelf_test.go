@@ -5,10 +5,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/objectstore"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
 )
 
 func TestShelf(t *testing.T) {
@@ -24,8 +27,8 @@ func TestShelf(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if at, err := s.Newest(); err != nil || !at.IsZero() {
-		t.Errorf("Newest=%v, %v, want none", at, err)
+	if all, err := s.List(t.Context()); err != nil || len(all) > 0 {
+		t.Errorf("List=%v, %v, want none", all, err)
 	}
 	killed := filepath.Join(folder, "raftmetrics-a-20200101T000000Z.tar"+partialSuffix)
 	if err := os.WriteFile(killed, nil, 0o600); err != nil {
@@ -33,7 +36,7 @@ func TestShelf(t *testing.T) {
 	}
 	begun := time.Unix(1764239400, 0)
 	add := func(hours int, fails error) error {
-		return s.Add(begun.Add(time.Duration(hours)*time.Hour), func(w io.Writer) error {
+		return s.Add(t.Context(), begun.Add(time.Duration(hours)*time.Hour), func(w io.Writer) error {
 			_, err := io.WriteString(w, "backup")
 			return errors.Join(err, fails)
 		})
@@ -51,23 +54,42 @@ func TestShelf(t *testing.T) {
 	if err := add(5, nil); fault.KindOf(err) != fault.DiskFull {
 		t.Errorf("err=%v, want DiskFull", err)
 	}
-	if err := s.Keep(begun.Add(3*time.Hour), 2); err != nil {
+	if err := errors.Join(s.Remove(t.Context(), begun), s.Remove(t.Context(), begun.Add(time.Hour))); err != nil {
 		t.Error(err)
 	}
-	if at, err := s.Newest(); err != nil || !at.Equal(begun.Add(3*time.Hour)) {
-		t.Errorf("Newest=%v, %v", at, err)
+	if all, err := s.List(t.Context()); err != nil || len(all) != 2 || !all[1].Equal(begun.Add(3*time.Hour)) {
+		t.Errorf("List=%v, %v; want the last two", all, err)
 	}
 	entries, err := os.ReadDir(folder)
 	if err != nil || len(entries) != len(others)+2 {
 		t.Errorf("%v, %v; want two backups and what is not this node's", entries, err)
 	}
-	// The clock was ahead for the last two backups and is correct for the next one.
-	free = 1 << 40
-	if err := errors.Join(add(1, nil), s.Keep(begun.Add(time.Hour), 2)); err != nil {
-		t.Error(err)
+	if _, err := os.Stat(filepath.Join(folder, "raftmetrics-a-20251127T133000Z.tar")); err != nil {
+		t.Errorf("the name that releases gave: %v", err)
 	}
-	if all, err := s.times(backupSuffix); err != nil || len(all) != 2 || !all[0].Equal(begun.Add(time.Hour)) ||
-		!all[1].Equal(begun.Add(3*time.Hour)) {
-		t.Errorf("%v, %v; want the newest one, and the one before", all, err)
+}
+
+func TestObjectsOfOneOwner(t *testing.T) {
+	t.Parallel()
+	server := s3test.Start(t)
+	store, err := objectstore.Open(server.URL("nightly"), server.Options())
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := time.Unix(1764239400, 0)
+	for _, owner := range []Owner{{"c1", "a"}, {"c2", "a"}, {"c1", "a-b"}} {
+		if err := NewObjects(store, owner).Add(t.Context(), at, func(io.Writer) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	own := NewObjects(store, Owner{"c1", "a"})
+	if all, err := own.List(t.Context()); err != nil || len(all) != 1 || !all[0].Equal(at) {
+		t.Errorf("List=%v, %v; want only %v", all, err, at)
+	}
+	want := []string{
+		"nightly/raftmetrics-c1-a-b-20251127T103000Z.tar", "nightly/raftmetrics-c2-a-20251127T103000Z.tar",
+	}
+	if err := own.Remove(t.Context(), at); err != nil || !slices.Equal(server.Keys(""), want) {
+		t.Errorf("Remove=%v and left %v, want %v", err, server.Keys(""), want)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"sync"
 	"time"
 
@@ -69,11 +70,14 @@ func (s *Schedule) Problem() string {
 // Run makes a backup whenever the newest one is old enough, until ctx ends.
 func (s *Schedule) Run(ctx context.Context) error {
 	next := s.c.Clock.Now().Add(firstWait)
-	newest, err := s.c.Store.Newest()
+	stored, err := s.c.Store.List(ctx)
 	switch {
+	case ctx.Err() != nil:
+		return nil
 	case err != nil:
 		s.ended(next, err)
-	case !newest.IsZero():
+	case len(stored) > 0:
+		newest := stored[len(stored)-1]
 		s.mu.Lock()
 		s.mu.newest = newest
 		s.mu.Unlock()
@@ -102,7 +106,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 // make makes a backup, and returns when the next one is due.
 func (s *Schedule) make(ctx context.Context) time.Time {
 	at := s.c.Clock.Now()
-	err := s.c.Store.Add(at, func(to io.Writer) error { return s.c.Source.WriteBackup(ctx, to) })
+	err := s.c.Store.Add(ctx, at, func(to io.Writer) error { return s.c.Source.WriteBackup(ctx, to) })
 	switch {
 	case ctx.Err() != nil:
 		return at.Add(s.c.Every) // the node stops
@@ -113,11 +117,32 @@ func (s *Schedule) make(ctx context.Context) time.Time {
 	s.mu.Lock()
 	s.mu.newest = at
 	s.mu.Unlock()
-	if err = s.c.Store.Keep(at, s.c.Keep); err != nil {
+	if err = s.prune(ctx, at); err != nil {
 		err = fmt.Errorf("remove old backups: %w", err)
 	}
 	s.ended(at, err)
 	return at.Add(s.c.Every)
+}
+
+// prune removes all backups but the newest ones, of which last is the latest.
+func (s *Schedule) prune(ctx context.Context, last time.Time) error {
+	stored, err := s.c.Store.List(ctx)
+	if err != nil {
+		return err
+	}
+	for _, at := range surplus(stored, last, s.c.Keep) {
+		err = errors.Join(err, s.c.Store.Remove(ctx, at))
+	}
+	return err
+}
+
+// surplus returns all ascending times but the newest count. last is the newest: later times are from before it, by a
+// clock that was wrong.
+func surplus(times []time.Time, last time.Time, count int) []time.Time {
+	if later := slices.IndexFunc(times, last.Before); later > 0 {
+		times = slices.Concat(times[later:], times[:later])
+	}
+	return times[:max(0, len(times)-count)]
 }
 
 // ended records how a backup ended.

@@ -19,20 +19,22 @@ import (
 
 // rack is a BackupStore and a Source in memory.
 type rack struct {
-	begun  time.Time
-	stored []time.Duration // when, since begun
-	kept   int
-	fails  []error // of the next backups
+	begun   time.Time
+	stored  []time.Duration // when, since begun
+	removed []time.Duration
+	fails   []error // of the next backups
 }
 
-func (r *rack) Newest() (time.Time, error) {
-	if len(r.stored) == 0 {
-		return time.Time{}, nil
+func (r *rack) List(context.Context) (times []time.Time, _ error) {
+	for _, at := range slices.Sorted(slices.Values(r.stored)) {
+		if !slices.Contains(r.removed, at) {
+			times = append(times, r.begun.Add(at))
+		}
 	}
-	return r.begun.Add(r.stored[len(r.stored)-1]), nil
+	return times, nil
 }
 
-func (r *rack) Add(at time.Time, write func(io.Writer) error) error {
+func (r *rack) Add(_ context.Context, at time.Time, write func(io.Writer) error) error {
 	if err := write(io.Discard); err != nil {
 		return err
 	}
@@ -40,8 +42,8 @@ func (r *rack) Add(at time.Time, write func(io.Writer) error) error {
 	return nil
 }
 
-func (r *rack) Keep(_ time.Time, count int) error {
-	r.kept = count
+func (r *rack) Remove(_ context.Context, at time.Time) error {
+	r.removed = append(r.removed, at.Sub(r.begun))
 	return nil
 }
 
@@ -70,11 +72,14 @@ func TestSchedule(t *testing.T) {
 					}
 				})
 				s := backup.NewSchedule(backup.ScheduleConfig{
-					Source: r, Observer: observer, Store: r, Every: 24 * time.Hour, Keep: 7, Clock: states.Clock{},
+					Source: r, Observer: observer, Store: r, Every: 24 * time.Hour, Keep: 2, Clock: states.Clock{},
 					Timer: states.Clock{},
 				})
-				if err := s.Run(ctx); err != nil || failed != failures || !slices.Equal(r.stored, want) || r.kept != 7 {
-					t.Errorf("%v, %d failures, backups at %v, %d kept; want %v", err, failed, r.stored, r.kept, want)
+				if err := s.Run(ctx); err != nil || failed != failures || !slices.Equal(r.stored, want) {
+					t.Errorf("%v, %d failures, backups at %v; want %v", err, failed, r.stored, want)
+				}
+				if first := want[:len(want)-2]; !slices.Equal(r.removed, first) {
+					t.Errorf("removed %v, want those that were made first: %v", r.removed, first)
 				}
 				if last := r.begun.Add(want[len(want)-1]); !s.Newest().Equal(last) || s.Problem() != "" {
 					t.Errorf("the newest is of %v, problem %q; want %v", s.Newest(), s.Problem(), last)

@@ -71,7 +71,7 @@ type Config struct {
 	PromQLPushdown    bool          `env:"PROMQL_PUSHDOWN" envDefault:"true" expect:"true or false" help:"false: Prometheus' engine alone evaluates PromQL, from samples that are streamed to it; slower, but useful to rule out a bug in pushdown"`
 	DuckDBThreads     int           `env:"DUCKDB_THREADS" envDefault:"0" expect:"a number of at least 0" help:"threads that read for one query, of which at most 128 are used; 0: one for each CPU"`
 	RecoverWithoutLog bool          `env:"RECOVER_WITHOUT_LOG" envDefault:"false" expect:"true or false" help:"true: a single node whose Raft log is lost or corrupt starts with the data in its shard files; acknowledged samples that were only in the log are lost"`
-	BackupDir         string        `env:"BACKUP_DIR" expect:"a directory that can be created and written" help:"directory for scheduled backups of the whole cluster; set it on one node, or on more for more copies; default: no backups"`
+	BackupDir         string        `env:"BACKUP_DIR" expect:"a directory that can be created and written, or s3://bucket/prefix" help:"directory or s3://bucket/prefix for scheduled backups of the whole cluster; set it on one node, or on more for more copies; default: no backups"`
 	BackupEvery       time.Duration `env:"BACKUP_EVERY" envDefault:"24h" expect:"a duration of at least 1m, such as 24h" help:"time between two scheduled backups"`
 	BackupKeep        int           `env:"BACKUP_KEEP" envDefault:"7" expect:"a number of at least 1" help:"how many scheduled backups of this node are kept"`
 	S3Endpoint        string        `env:"AWS_ENDPOINT_URL" expect:"http://host or https://host" help:"address of the service behind s3:// URLs, such as https://s3.eu-west-1.amazonaws.com; required for them"`
@@ -93,6 +93,7 @@ type Config struct {
 
 	RetentionPolicy metric.RetentionPolicy // RETENTION, parsed
 	Features        promconfig.Features    // ENABLE_FEATURE, parsed
+	BackupBucket    outbound.ObjectStore   // BACKUP_DIR, if it is a URL
 	ShardMap        int                    // version of the shard map of a cluster that this node founds; 0: the newest
 	Disk            outbound.DiskGauge     // set by tests; nil: the disk of DATA_DIR
 	Development     bool                   // no token was configured
@@ -286,7 +287,7 @@ func checkBackups(c *Config) error {
 		return fault.Field("BACKUP_DIR", "is set while STORAGE is "+StorageMemory,
 			"STORAGE="+StorageDuckDB+", or no BACKUP_DIR")
 	}
-	return nil
+	return openBackupBucket(c)
 }
 
 // checkNotifying validates the URLs of receivers, without revealing them.

@@ -1,6 +1,11 @@
 package config
 
-import "github.com/raftmetrics/raftmetrics/adapters/objectstore"
+import (
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/objectstore"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
 
 // ObjectStores returns the object stores that this configuration's credentials reach. The options of S3 are checked
 // only when an s3:// URL is opened, since the environment may have them for other programs.
@@ -11,4 +16,20 @@ func (c Config) objectStoreOptions() objectstore.Options {
 		Endpoint: c.S3Endpoint, Region: c.S3Region, InstanceCredentials: c.S3InstanceRole,
 		AccessKeyID: c.S3AccessKeyID, SecretAccessKey: string(c.S3SecretKey), SessionToken: string(c.S3SessionToken),
 	}
+}
+
+// openBackupBucket sets BackupBucket if BACKUP_DIR is a URL. Errors do not show the URL, which may hold a key.
+func openBackupBucket(c *Config) (err error) {
+	switch scheme := objectstore.Scheme(c.BackupDir); {
+	case scheme == "s3":
+		c.BackupBucket, err = c.stores.Open(c.BackupDir)
+		if err != nil {
+			return fault.Newf(fault.Invalid, "invalid_argument", "BACKUP_DIR: %v", err)
+		}
+	case scheme != "":
+		return invalid("BackupDir", "a URL with "+scheme+"://")
+	case strings.HasPrefix(c.BackupDir, "s3:"):
+		return invalid("BackupDir", "a URL without its two slashes")
+	}
+	return nil
 }

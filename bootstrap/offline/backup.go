@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -28,19 +27,24 @@ func backupCommand(p Program) *cobra.Command {
 	create := &cobra.Command{
 		Use: "create FILE", Short: "back up a running cluster to a file",
 		Long: "Any node of the cluster can serve the backup. The server keeps running, " +
-			"and its clients are not interrupted.",
+			"and its clients are not interrupted.\n" + locationHelp + "standard output.",
 		RunE: func(cmd *cobra.Command, args []string) error { return createBackup(cmd, args[0], connection, p) },
 	}
 	connection.AddTo(create)
 
 	verify := &cobra.Command{
 		Use: "verify FILE", Short: "check that a backup is complete and unchanged",
-		RunE: func(cmd *cobra.Command, args []string) error { return verifyBackup(cmd, args[0]) },
+		Long: locationHelp + "standard input.",
+	}
+	verifyFlags := cli.AddOptions(verify, p.Options())
+	verify.RunE = func(cmd *cobra.Command, args []string) error {
+		return verifyBackup(cmd, location{args[0], verifyFlags, p})
 	}
 
 	restore := &cobra.Command{
 		Use: "restore FILE", Short: "create the data directory of a new node from a backup",
-		Long: "Afterwards `raftmetrics` starts with that directory as a single node. It can grow into a cluster.",
+		Long: "Afterwards `raftmetrics` starts with that directory as a single node. It can grow into a cluster.\n" +
+			locationHelp + "standard input.",
 	}
 	flags := cli.AddOptions(restore,
 		p.Options(append(nodeOptions, "DATA_DIR", "SHARDS", "METRIC_SPREAD", "REPLICATION_FACTOR")...))
@@ -64,7 +68,8 @@ func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlag
 		return err
 	}
 	var made outbound.Backup
-	err = backupfile.WriteFile(path, func(to io.Writer) error {
+	target := location{path, nil, program}
+	err = target.write(cmd, func(to io.Writer) error {
 		return from.Get(ctx, "/cluster/backup", func(from io.Reader) (err error) {
 			p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 			defer p.End()
@@ -78,6 +83,9 @@ func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlag
 	})
 	if err != nil {
 		return err
+	}
+	if path == standardStream {
+		return describe(cmd.ErrOrStderr(), "standard output", made)
 	}
 	return describe(cmd.OutOrStdout(), path, made)
 }
@@ -127,8 +135,8 @@ func wrongChecksums(shards []shard.ID) error {
 		"the data of these shards is not what was written: "+strings.Join(names, ", "))
 }
 
-func verifyBackup(cmd *cobra.Command, path string) (err error) {
-	file, size, err := openBackup(path)
+func verifyBackup(cmd *cobra.Command, source location) (err error) {
+	file, size, err := source.open(cmd)
 	if err != nil {
 		return err
 	}
@@ -146,23 +154,12 @@ func verifyBackup(cmd *cobra.Command, path string) (err error) {
 	if len(wrong) > 0 {
 		return wrongChecksums(wrong)
 	}
-	return describe(cmd.OutOrStdout(), path, b)
-}
-
-// openBackup opens the file of a backup and returns its size.
-func openBackup(path string) (file *os.File, bytes int64, err error) {
-	if file, err = os.Open(path); err != nil {
-		return nil, 0, err
-	}
-	info, err := file.Stat()
-	if err != nil {
-		return nil, 0, errors.Join(err, file.Close())
-	}
-	return file, info.Size(), nil
+	return describe(cmd.OutOrStdout(), source.String(), b)
 }
 
 func restoreBackup(cmd *cobra.Command, path string, flags map[string]string, program Program) (err error) {
-	file, size, err := openBackup(path)
+	source := location{path, flags, program}
+	file, size, err := source.openFile(cmd)
 	if err != nil {
 		return err
 	}
@@ -190,7 +187,7 @@ func restoreBackup(cmd *cobra.Command, path string, flags map[string]string, pro
 	if err != nil {
 		return errors.Join(err, to.discard())
 	}
-	if err := describe(cmd.OutOrStdout(), path, b); err != nil {
+	if err := describe(cmd.OutOrStdout(), source.String(), b); err != nil {
 		return err
 	}
 	return printStartCommand(cmd.OutOrStdout(), to)

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Program is what the commands need from package bootstrap.
@@ -20,6 +21,8 @@ type Program struct {
 	Server func(cli.ConnectionFlags) (client.Server, error)
 	// Settings returns the settings of a new node from the options.
 	Settings func(flags map[string]string) (Settings, error)
+	// Stores returns the object stores that the options give access to.
+	Stores func(flags map[string]string) (outbound.ObjectStores, error)
 }
 
 // Settings describe a new node.

@@ -64,16 +64,15 @@ type NodeBuilder interface {
 	Finish(ctx context.Context) error
 }
 
-// BackupStore stores the scheduled backups of a node.
+// BackupStore stores the scheduled backups of a node. Each is known by its time, in whole seconds.
 type BackupStore interface {
-	// Newest returns the time of the newest backup, or the zero time without one.
-	Newest() (time.Time, error)
+	// List returns the times of the backups, ascending.
+	List(ctx context.Context) ([]time.Time, error)
 	// Add stores the backup that write writes, as of at: whole and durable, or not at all. It returns DiskFull
 	// (backup_disk_full) when little space would be left.
-	Add(at time.Time, write func(io.Writer) error) error
-	// Keep removes all backups but the newest count. last is the time of the newest one: any with a later time were
-	// made before, by a clock that was wrong.
-	Keep(last time.Time, count int) error
+	Add(ctx context.Context, at time.Time, write func(io.Writer) error) error
+	// Remove removes a backup.
+	Remove(ctx context.Context, at time.Time) error
 }
 
 // LogExtent is the range of entries in a replica's log.

@@ -1,0 +1,69 @@
+package e2e
+
+import (
+	"bytes"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
+)
+
+// TestBackupLocations takes a backup through S3 and through pipes.
+func TestBackupLocations(t *testing.T) {
+	nodetest.Long(t)
+	t.Parallel()
+	s3, folder := s3test.Start(t), t.TempDir()
+	environment := []string{"DUCKDB_THREADS=1", "AUTH_TOKEN=" + node.Token}
+	for name, value := range s3.Env() {
+		environment = append(environment, name+"="+value)
+	}
+	f := func(line, stdin string, wantCode int, want string) (stdout string) {
+		t.Helper()
+		var out, errs bytes.Buffer
+		cmd := exec.CommandContext(t.Context(), nodetest.Binary(), strings.Fields(line)...)
+		cmd.Dir, cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = folder, environment, strings.NewReader(stdin), &out, &errs
+		_ = cmd.Run() // the exit code says the same
+		text := errs.String() + out.String()
+		if code := cmd.ProcessState.ExitCode(); code != wantCode || !strings.Contains(text, want) ||
+			strings.Contains(text, "hunter2") {
+			t.Fatalf("%s ended with %d: %.500s\nwant %d and %q", line, code, text, wantCode, want)
+		}
+		return out.String()
+	}
+	p := start(t, t.TempDir(), "SHARDS=2")
+	do(t, connect(t, p), http.StatusNoContent, http.MethodPost, "/write?precision=s", "m value=7 1767225600")
+	create := "backup create --server " + p.URL + " "
+	const summary = "2 shards with 1 samples"
+
+	stream := f(create+"-", "", 0, "standard output: "+summary)
+	f("backup verify -", stream, 0, "2 of 2 checksums right")
+	f("backup restore - --data-dir piped", stream[:len(stream)/2], 1, "incomplete")
+	f("backup restore - --data-dir piped", stream, 0, "standard input: "+summary)
+
+	url := s3.URL("nightly/a.tar")
+	f(create+url, "", 0, summary)
+	f(create+url, "", 1, "exists already")
+	f("backup restore "+s3.URL("nightly")+" --data-dir fetched", "", 1, url)
+	f("backup restore "+url+" --data-dir piped", "", 2, "expected an empty directory")
+	s3.Inject(s3test.Fault{Effect: s3test.CutResponse, Op: s3test.Get, Times: 2})
+	f("backup restore "+url+" --data-dir fetched", "", 0, summary)
+	restored := connect(t, start(t, filepath.Join(folder, "fetched")))
+	if got := do(t, restored, http.StatusOK, http.MethodGet, "/aggregate?metric=m&agg=sum", "").Body; !strings.Contains(
+		got, `"sum":7`) {
+		t.Errorf("the restored node returns %s, want the sum 7", got)
+	}
+
+	f(create+"gs://key:hunter2@bucket/a.tar", "", 2, "is a URL with gs://")
+	f("backup verify s3://key:hunter2@bucket/a.tar", "", 2, "has a user")
+	f("--backup-dir https://key:hunter2@127.0.0.1/a", "", 2, "BACKUP_DIR: is a URL with https://")
+	f("--backup-dir s3:/bucket", "", 2, "BACKUP_DIR: is a URL without")
+	if made, err := os.ReadDir(folder); err != nil || len(made) != 2 {
+		t.Errorf("the working directory has %v, %v; want only the two restored nodes", made, err)
+	}
+}
