@@ -14,6 +14,9 @@ const dayMicros = int64(24 * time.Hour / time.Microsecond)
 // Day is a day in UTC, counted from 1970-01-01.
 type Day int32
 
+// DayMin is the day of metric.TimestampMin. No day is before it.
+const DayMin = Day(int64(metric.TimestampMin) / dayMicros)
+
 // DayOf returns the day that contains a time.
 func DayOf(at metric.Timestamp) Day {
 	day := int64(at) / dayMicros
@@ -38,9 +41,9 @@ type Boundary struct {
 
 // Version is one complete copy of a day. Its manifest has the checksums of all other objects.
 type Version struct {
-	Day      Day
-	Attempt  string // unique; part of the name of each object that the attempt wrote
-	Checksum string // SHA-256 of the manifest, in hexadecimal
+	Day      Day    `json:"day"`
+	Attempt  string `json:"attempt"` // unique; part of the name of each object that the attempt wrote
+	Checksum string `json:"sha256"`  // SHA-256 of the manifest, in hexadecimal
 }
 
 // Manifest lists the objects of a Version.

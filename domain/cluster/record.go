@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -20,6 +21,7 @@ type Record struct {
 	FormatLevel FormatLevel // 0 on clusters that predate format levels
 	Keys        SharedKeys
 	Documents   []ConfigObject
+	Archive     archive.State
 }
 
 // Record returns the state as plain data, which shares nothing that the state will change.
@@ -28,7 +30,7 @@ func (s *State) Record() Record {
 	return Record{
 		Blueprint: c.blueprint, Epoch: c.epoch, NextReplica: c.nextReplica,
 		Nodes: c.nodes, Meta: c.meta, Shards: c.shards, Retention: c.retention, FormatLevel: c.level, Keys: c.keys,
-		Documents: slices.Clone(c.objects),
+		Documents: slices.Clone(c.objects), Archive: c.archive,
 	}
 }
 
@@ -38,7 +40,10 @@ func Restore(r Record) (*State, error) {
 		blueprint: r.Blueprint, epoch: r.Epoch, nextReplica: r.NextReplica,
 		nodes: slices.Clone(r.Nodes), meta: r.Meta, shards: slices.Clone(r.Shards), retention: r.Retention,
 		level: r.FormatLevel, keys: r.Keys,
-		objects: slices.Clone(r.Documents),
+		objects: slices.Clone(r.Documents), archive: r.Archive,
+	}
+	if r.Archive.Check() != nil {
+		return nil, errRecord("its archive")
 	}
 	if r.Retention.Check("retention") != nil {
 		return nil, errRecord("its retention")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -92,6 +93,7 @@ type State struct {
 	level       FormatLevel // 0 on clusters that predate format levels
 	keys        SharedKeys
 	objects     []ConfigObject // ascending by kind and name
+	archive     archive.State
 }
 
 // NewState returns the state of a new cluster of a format level, with its first placements. The nodes must have

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -32,6 +33,7 @@ type stateRecord struct {
 	FormatLevel       cluster.FormatLevel `json:"format_level,omitempty"` // missing: 1
 	Keys              *keysRecord         `json:"keys,omitempty"`         // missing: never changed
 	Documents         []documentRecord    `json:"documents,omitempty"`    // with cluster.Documents
+	Archive           archive.State       `json:"archive,omitzero"`       // with cluster.Archive
 }
 
 // documentRecord is a document in the state, or in the command that stores it.
@@ -64,7 +66,7 @@ func EncodeState(s *cluster.State) ([]byte, error) {
 		Format: stateFormat, ClusterID: r.Blueprint.ClusterID, ShardMapVersion: r.Blueprint.Shards.Version(),
 		Shards: r.Blueprint.Shards.Count(), MetricSpread: r.Blueprint.Shards.Spread(),
 		ReplicationFactor: r.Blueprint.ReplicationFactor, Epoch: r.Epoch, NextReplica: r.NextReplica,
-		Meta: r.Meta, Placements: r.Shards, FormatLevel: r.FormatLevel,
+		Meta: r.Meta, Placements: r.Shards, FormatLevel: r.FormatLevel, Archive: r.Archive,
 	}
 	for _, n := range r.Nodes {
 		record.Nodes = append(record.Nodes, nodeToRecord(n))
@@ -122,7 +124,7 @@ func (record stateRecord) restore() (cluster.Record, error) {
 			ClusterID: record.ClusterID, Shards: shards, ReplicationFactor: record.ReplicationFactor,
 		},
 		Epoch: record.Epoch, NextReplica: record.NextReplica, Meta: record.Meta, Shards: record.Placements,
-		FormatLevel: record.FormatLevel,
+		FormatLevel: record.FormatLevel, Archive: record.Archive,
 	}
 	for _, n := range record.Nodes {
 		node, err := n.node()

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -33,6 +34,8 @@ type Command struct {
 	Document *cluster.ConfigObject
 	// NoDocument removes the document of this kind, name and revision.
 	NoDocument *cluster.ConfigObject
+	// Archive changes the state of the archive.
+	Archive *archive.Change
 }
 
 // DrainCommand starts or stops draining a node.
@@ -60,13 +63,14 @@ type commandRecord struct {
 	KeyChanged  uint64              `json:"key_changed,omitempty"`
 	Document    *documentRecord     `json:"document,omitempty"`
 	NoDocument  *documentRecord     `json:"no_document,omitempty"`
+	Archive     *archive.Change     `json:"archive,omitempty"`
 }
 
 // EncodeCommand encodes a command.
 func EncodeCommand(c Command) ([]byte, error) {
 	r := commandRecord{
 		Format: commandFormat, Drain: c.Drain, Remove: c.Remove, Move: c.Move, Settle: c.Settle,
-		NextKey: keyToBytes(c.NextKey), KeyChanged: c.KeyChanged, FormatLevel: c.FormatLevel,
+		NextKey: keyToBytes(c.NextKey), KeyChanged: c.KeyChanged, FormatLevel: c.FormatLevel, Archive: c.Archive,
 		Document: (*documentRecord)(c.Document), NoDocument: (*documentRecord)(c.NoDocument),
 	}
 	if c.Join != nil {
@@ -96,8 +100,8 @@ func DecodeCommand(data []byte) (Command, error) {
 	}
 	c := Command{
 		Drain: r.Drain, Remove: r.Remove, Move: r.Move, Settle: r.Settle, NextKey: next, KeyChanged: r.KeyChanged,
-		FormatLevel: r.FormatLevel,
-		Document:    (*cluster.ConfigObject)(r.Document), NoDocument: (*cluster.ConfigObject)(r.NoDocument),
+		FormatLevel: r.FormatLevel, Archive: r.Archive,
+		Document: (*cluster.ConfigObject)(r.Document), NoDocument: (*cluster.ConfigObject)(r.NoDocument),
 	}
 	if r.Join != nil {
 		n, err := r.Join.node()
@@ -134,6 +138,8 @@ func (c Command) apply(s *cluster.State) error {
 		return s.Settle(c.Settle.Group, c.Settle.Epoch)
 	case c.Retention != nil:
 		return s.SetRetention(*c.Retention)
+	case c.Archive != nil:
+		return s.ChangeArchive(*c.Archive)
 	case c.FormatLevel != 0:
 		return s.SetFormatLevel(c.FormatLevel)
 	case !c.NextKey.IsZero():

@@ -12,6 +12,7 @@ package meta
 import (
 	"sync"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -52,6 +53,14 @@ func (v *View) Retention() metric.RetentionPolicy {
 		return s.Retention()
 	}
 	return metric.RetentionPolicy{}
+}
+
+// Archive returns the archive of the newest state. Without a state there is none.
+func (v *View) Archive() archive.State {
+	if s := v.State(); s != nil {
+		return s.Archive()
+	}
+	return archive.State{}
 }
 
 // Enabled implements outbound.Features. Without a state no feature is enabled.
