@@ -381,6 +381,7 @@ func TestStartingNode(t *testing.T) {
 	withoutPorts := map[string]bool{
 		"GET /livez": true, "GET /readyz": true, "GET /health": true, "GET /metrics": true, "GET /ping": true,
 		"GET /query": true, "POST /query": true,
+		"GET /-/healthy": true, "GET /-/ready": true, "POST /-/reload": true, "PUT /-/reload": true,
 		"GET /": true, "GET /ui": true, "GET /ui/": true, "GET /ui/{file}": true, "GET /openapi.yaml": true,
 		"GET /graph": true, "GET /debug/pprof/{profile}": true,
 	}

@@ -14,6 +14,7 @@ import (
 	yaml2 "go.yaml.in/yaml/v2"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -132,7 +133,7 @@ func decodeAll[T any](text []byte) (documents []*T, _ error) {
 		case errors.Is(err, io.EOF):
 			return documents, nil
 		case err != nil:
-			return nil, errors.New(goType.ReplaceAllString(err.Error(), ""))
+			return nil, yamlhint.Add(errors.New(goType.ReplaceAllString(err.Error(), "")), text)
 		case document != nil:
 			documents = append(documents, document)
 		}

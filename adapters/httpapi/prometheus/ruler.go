@@ -50,7 +50,9 @@ func (a *API) rulerRoutes(ready func(routes.Endpoint) routes.Endpoint) routes.Ta
 				Delete(access.Admin, ready(ruler(a.deleteGroup))),
 			Dialect: rulerDialect,
 		},
-		mimirPrefix + "/api/v1/status/buildinfo": {Methods: routes.Both(access.Read, rulerBuildInfo), Dialect: dialect},
+		mimirPrefix + "/api/v1/status/buildinfo": {
+			Methods: routes.Both(access.Read, ready(rulerBuildInfo)), Dialect: dialect,
+		},
 		mimirPrefix + "/api/v1/rules": {
 			Methods: routes.Get(access.ReadAll, ready(a.namespacedRules)), Dialect: dialect,
 		},

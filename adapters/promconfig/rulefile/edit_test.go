@@ -75,6 +75,7 @@ func TestEditGroups(t *testing.T) {
 	f(file, `{"name": "c", "rules": [{"record": "r", "expr": "1"}]}`, "a 0s up, b\x00 0s up, c 0s 1")
 	f(file, "", "expected one rule group")
 	f(file, "name: a\n---\nname: b", "expected one rule group")
+	f(file, "name: a\nrules:\n\t- record: r", "tab")
 	f(file, "groups: []", "line 1: field groups not found")
 	f(file, "rules: []", "f: Groupname must not be empty")
 	f(file, "{name: a, rules: [{record: r}]}", "field 'expr' must be set")
