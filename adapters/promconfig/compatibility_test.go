@@ -1,0 +1,31 @@
+package promconfig
+
+import (
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/prometheus/config"
+)
+
+// TestCompatibilityTable checks that docs/prometheus.md lists every section of prometheus.yml, and as absent those that
+// are ignored.
+func TestCompatibilityTable(t *testing.T) {
+	page, err := os.ReadFile("../../docs/prometheus.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for field := range reflect.TypeFor[config.Config]().Fields() {
+		section, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
+		if section == "" {
+			continue
+		}
+		row := regexp.MustCompile("(?m)^\\|[^|]*`" + section + "`[^|]*\\| (Works|Differs|Absent) \\|").FindSubmatch(page)
+		if ignored := slices.Contains(ignoredSections, section); row == nil || ignored != (string(row[1]) == "Absent") {
+			t.Errorf("%s has the row %q, and ignored=%v", section, row, ignored)
+		}
+	}
+}
