@@ -56,7 +56,7 @@ data: # the nodes reload it when Kubernetes updates the mounted file
           - {source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_scrape], regex: "true", action: keep}
           - {source_labels: [__meta_kubernetes_pod_phase], regex: Running, action: keep}
           - {source_labels: [__meta_kubernetes_pod_container_init], regex: "true", action: drop}
-          - {source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_scheme], regex: (https?), target_label: __scheme__}
+          - {source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_scheme], regex: (http|https), target_label: __scheme__}
           - {source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_path], regex: (.+), target_label: __metrics_path__}
           - source_labels: [__meta_kubernetes_pod_ip, __meta_kubernetes_pod_annotation_prometheus_io_port]
             regex: ([0-9.]+);(\d+)

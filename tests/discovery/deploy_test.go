@@ -71,6 +71,10 @@ func TestDeployedConfiguration(t *testing.T) {
 	k.write("rules.yml", "groups: [{name: a, interval: 1s, rules: [{alert: Always, expr: vector(1)}]}]")
 	f := k.startCluster(k.localize(deployed.Data["prometheus.yml"] + alerting))
 	c := f.Nodes[0].Client
+	health, err := c.Do(t.Context(), http.MethodGet, "/health", "")
+	if err != nil || strings.Contains(health.Body, "file_refused") {
+		t.Fatal(health.Body, err)
+	}
 
 	expect := func(what string, pods ...string) {
 		t.Helper()

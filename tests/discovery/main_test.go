@@ -3,6 +3,7 @@
 package discovery
 
 import (
+	"log/slog"
 	"context"
 	"encoding/pem"
 	"flag"
@@ -48,12 +49,14 @@ type kubernetes struct {
 
 func newKubernetes(t *testing.T) *kubernetes {
 	t.Helper()
-	kubelet := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	kubelet := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer "+token {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 		expose(w, r)
 	}))
+	kubelet.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, 0) // One job of the example comes without TLS.
+	kubelet.StartTLS()
 	t.Cleanup(kubelet.Close)
 	k := &kubernetes{Server: kubemock.New(t), t: t, dir: t.TempDir(), kubelet: addressOf(kubelet)}
 	k.write("token", token)
@@ -94,7 +97,7 @@ func (k *kubernetes) write(name, content string) (path string) {
 func (k *kubernetes) localize(config string) string {
 	k.t.Helper()
 	role := regexp.MustCompile(`(?m)^( *)- role: \w+$`)
-	entries := regexp.MustCompile(`(?m)^ *kubernetes_sd_configs:( &\w+)?$`)
+	entries := regexp.MustCompile(`(?m)^[ -]*kubernetes_sd_configs:( &\w+)?$`)
 	if len(role.FindAllString(config, -1)) != len(entries.FindAllString(config, -1)) {
 		k.t.Fatal("a discovery would not use the mock")
 	}

@@ -58,8 +58,8 @@ func TestSameTargetsAsPrometheus(t *testing.T) {
 	}
 	t.Parallel()
 	k := newKubernetes(t)
-	a, b, c, d := k.pod("a", "n1"), k.pod("b", "n1"), k.pod("c", "n2"), k.pod("d", "n2")
-	k.Put(a, b, kubemock.Service("web"), kubemock.Endpoints("web", a, b), kubemock.Ingress("web", "web.invalid"),
+	a, b, c, d, e := k.pod("a", "n1"), k.pod("b", "n1"), k.pod("c", "n2"), k.pod("d", "n2"), k.pod("e", "n1")
+	k.Put(a, b, c, kubemock.Service("web"), kubemock.Endpoints("web", a, b), kubemock.Ingress("web", "web.invalid"),
 		kubemock.Service("kubernetes"), kubemock.Endpoints("kubernetes", kubemock.Pod("api", "n1", k.kubelet)))
 	config := exampleConfiguration(t, k)
 	f := k.startCluster(config)
@@ -89,21 +89,21 @@ func TestSameTargetsAsPrometheus(t *testing.T) {
 		})
 		t.Logf("%s: %d equal targets", what, len(all))
 	}
-	same("at the start", "a", "b")
+	// Endpoints name only pods of earlier steps. With a newer one, its labels depend on which watch is faster.
+	same("at the start", "a", "b", "c")
 	k.Delete(a)
-	k.Put(c, kubemock.Endpoints("web", b, c))
-	same("pods come and go", "b", "c")
+	k.Put(d, kubemock.Endpoints("web", b, c))
+	same("pods come and go", "b", "c", "d")
 	f.Nodes[0].Kill()
-	b = k.pod("b", "n2")
-	k.Put(b, d, kubemock.Endpoints("web", b, c, d))
-	same("a node dies as a pod moves", "b", "c", "d")
+	k.Put(k.pod("b", "n2"), e, kubemock.Endpoints("web", c, d))
+	same("a node dies as a pod moves", "b", "c", "d", "e")
 	k.Stop()
-	k.Put(kubemock.Endpoints("web", b, c))
-	k.Expire(d, a)
+	k.Put(kubemock.Endpoints("web", d))
+	k.Expire(e, a)
 	k.Start()
-	same("the API server restarts without its history", "a", "b", "c")
+	same("the API server restarts without its history", "a", "b", "c", "d")
 	must(t, f.Nodes[0].Restart(t.Context()))
-	same("the node is back", "a", "b", "c")
+	same("the node is back", "a", "b", "c", "d")
 }
 
 func podSeries(pods []string) (lines []string) {
