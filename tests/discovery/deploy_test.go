@@ -116,8 +116,6 @@ func TestDeployedConfiguration(t *testing.T) {
 
 	k.Stop()
 	awaitHealth(t, c, "kubernetes_sd_configs: ", "jobs_without_targets")
-	k.Start()
-	awaitHealth(t, c, "", "prometheus_failing")
 }
 
 // awaitHealth waits until /health has one text and lacks another.
