@@ -25,12 +25,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
 	"github.com/raftmetrics/raftmetrics/application/query/running"
+	"github.com/raftmetrics/raftmetrics/application/query/span"
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/application/route"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -40,7 +42,10 @@ func (m *member) buildRequests(placement shard.Map) {
 	n := m.node
 	routes := route.NewMap(n.self().ID(), m.view, m.replication, n.clock)
 	memory := query.NewResultMemory(int64(n.config.QueryMemory))
-	m.local = &node.Local{Querier: query.NewLocal(m.replication, m.storage.shards, memory)} // see completeLocalNode
+	m.local = &node.Local{ // see completeLocalNode
+		Querier:        query.NewLocal(m.replication, m.storage.shards, memory),
+		ArchiveQuerier: query.NewScanner(m.parquet, memory),
+	}
 	m.members = route.Peers{Self: n.self().ID(), Own: m.local, Others: m.peers}
 	m.numberer = ingest.NewNumberer(m.local, m.replication, m.storage.shards, system.Entropy{})
 	m.proposer = route.NewProposer(routes,
@@ -51,7 +56,9 @@ func (m *member) buildRequests(placement shard.Map) {
 		Clock: m.clock, Timer: n.clock, Entropy: system.Entropy{}, Features: m.view,
 		Leader: m.replies,
 	})
-	m.queries = query.New(placement, route.NewQuerier(routes, m.members, n.clock, n.clock), memory, m.view)
+	m.shards = route.NewQuerier(routes, m.members, n.clock, n.clock)
+	m.queries = query.New(placement,
+		span.New(span.Config{Shards: m.shards, Peers: m.members, View: m.view, Leader: leaderPort{m}}), memory, m.view)
 	m.authorizedQueries = authz.NewQueries(n.metrics.Queries(m.queries), m.view)
 	m.sandboxes = process.New(process.Options{
 		MemoryBytesMax: config.StatementMemory(config.MemoryBytes()), Threads: n.config.Threads(), Now: m.clock.Now,
@@ -64,6 +71,15 @@ func (m *member) buildRequests(placement shard.Map) {
 	m.analysis = analysis.New(m.authorizedQueries, promql.New(m.authorizedQueries, n.config.PromQLOptions()),
 		m.sandboxes)
 }
+
+// leaderPort implements span.Leader by parts that are built after the queries.
+type leaderPort struct{ m *member }
+
+// Fence implements span.Leader.
+func (l leaderPort) Fence(ctx context.Context) error { return l.m.documents.Fence(ctx) }
+
+// Silent implements span.Leader.
+func (l leaderPort) Silent(id cluster.NodeID) bool { return l.m.heartbeat.Silent(id) }
 
 // buildAdministration builds the use cases of operators.
 func (m *member) buildAdministration() {

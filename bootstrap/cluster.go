@@ -71,7 +71,9 @@ func (m *member) buildRetention() {
 	})
 	m.intake = intake.New(intake.Config{
 		Next: m.writer, Features: m.view, Heartbeat: m.heartbeat, Witness: n.metrics.Witness(m.witness),
-		Checks: []intake.Check{intake.Ahead(n.config.FutureMax, m.witness), intake.Expired(m.view)},
+		Checks: []intake.Check{
+			intake.Ahead(n.config.FutureMax, m.witness), intake.Expired(m.view), intake.Archived(m.view),
+		},
 	})
 	m.keeper = retention.NewKeeper(retention.KeeperConfig{
 		Shards: shards, Policy: m.view, Time: m.timekeeper, Proposer: m.writer, Replies: m.replies, Store: n.identity,

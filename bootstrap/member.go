@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/adapters/parquet"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
@@ -57,12 +58,15 @@ type member struct {
 	maintainer                        *compaction.Maintainer
 	flushFailures, compactionFailures health.Failures
 
+	parquet *parquet.Archive // built in archivefiles.go
+
 	// Built in api.go.
 	local             *node.Local
 	members           route.Peers // all nodes, including this one
 	numberer          *ingest.Numberer
 	proposer          *route.Proposer
 	writer            *ingest.Recorder
+	shards            *route.Querier // without the archive
 	queries           *query.Service
 	authorizedQueries *authz.Queries
 	sandboxes         *process.Engine
@@ -122,6 +126,7 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 		return nil, err
 	}
 	n.config.WarnOfRetention(n.logger, view.State())
+	m.openArchiveFiles()
 	m.buildRequests(view.State().Blueprint().Shards)
 	m.buildCluster()
 	m.buildPeerServers()

@@ -170,6 +170,6 @@ func (m *member) scrapeRecorder() *intake.Filter {
 func (m *member) ownFilter(next inbound.Recorder, more ...intake.Check) *intake.Filter {
 	return intake.New(intake.Config{
 		Next: next, Features: m.view, Heartbeat: m.heartbeat,
-		Checks: append([]intake.Check{intake.Expired(m.view)}, more...),
+		Checks: append([]intake.Check{intake.Expired(m.view), intake.Archived(m.view)}, more...),
 	})
 }

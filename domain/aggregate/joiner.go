@@ -165,7 +165,7 @@ func commonTags(series []*joined) (matchers []metric.Matcher) {
 // AddLeads takes a table of LeadQuery, for any part of its range.
 func (j *Joiner) AddLeads(t Table) {
 	for _, e := range t.Edges {
-		if s := j.series[e.Series.Key()]; s != nil && (!s.led || e.Last.At > s.lead.At) {
+		if s := j.series[e.Series.Key()]; s != nil && (!s.led || e.Last.At >= s.lead.At) {
 			s.lead, s.led = e.Last, true
 		}
 	}

@@ -11,17 +11,17 @@ import (
 
 func (r rejection) isArchived() bool { return errors.Is(r.why, archive.ErrClosed) }
 
-// ClosedSource knows which days are closed for the archive.
-type ClosedSource interface {
-	// ClosedBefore returns, at once, the end of the closed days that this node knows of, or metric.TimestampMin.
-	ClosedBefore() metric.Timestamp
+// ArchiveSource has the state of the archive: meta.View.
+type ArchiveSource interface {
+	// Archive returns, at once, the newest state that this node knows.
+	Archive() archive.State
 }
 
 // Archived rejects samples of closed days, with Unprocessable (timestamp_archived). Shards check again by their own
 // boundary.
-func Archived(source ClosedSource) Check {
+func Archived(source ArchiveSource) Check {
 	return func(outbound.Times) Rule {
-		closed := source.ClosedBefore()
+		closed := source.Archive().Boundary().Closed
 		if closed == metric.TimestampMin {
 			return Rule{}
 		}

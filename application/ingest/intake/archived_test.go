@@ -15,15 +15,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
 
-type closedBefore metric.Timestamp
+type closedBefore archive.Day
 
-func (c closedBefore) ClosedBefore() metric.Timestamp { return metric.Timestamp(c) }
+func (c closedBefore) Archive() archive.State {
+	return archive.State{Settings: archive.Settings{URL: "/archive"}, Closing: archive.Day(c)}
+}
 
 func TestSamplesOfClosedDaysAreRejected(t *testing.T) {
 	t.Parallel()
 	next, n := inboundmock.NewMockRecorder(gomock.NewController(t)), &node{}
 	closed := archive.Day(10).Start()
-	recorder := n.filter(next, intake.Archived(closedBefore(closed)))
+	recorder := n.filter(next, intake.Archived(closedBefore(10)))
 	batch := []metric.Observation{
 		observation(t, "cpu", &closed), observation(t, metric.JournalName, new(closed-1)),
 		observation(t, "cpu", new(closed-1)),

@@ -5,7 +5,6 @@ package span
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -18,30 +17,28 @@ import (
 
 var _ outbound.ShardQuerier = (*Querier)(nil)
 
-// State is what this node knows of the cluster. All methods return at once.
-type State interface {
-	// ArchiveBoundary returns how far the archive reaches.
-	ArchiveBoundary() archive.Boundary
-	// ArchiveView returns all days before the boundary's time Dropped. Callers must not change it.
-	ArchiveView() archive.View
+// View is this node's copy of the cluster state: meta.View. All methods return at once.
+type View interface {
+	// Archive returns the state of the archive.
+	Archive() archive.State
 	// NodeIDs returns the members of the cluster.
 	NodeIDs() []cluster.NodeID
 }
 
-// Heartbeat is this node's exchange with the meta group's leader.
-type Heartbeat interface {
-	// Refresh makes the State at least as new as the leader's was at the call.
-	Refresh(ctx context.Context) error
+// Leader is what this node learns from the meta group's leader.
+type Leader interface {
+	// Fence returns once the View has all changes that were acknowledged before the call.
+	Fence(ctx context.Context) error
 	// Silent reports, at once, whether a node is unreachable.
 	Silent(id cluster.NodeID) bool
 }
 
 // Config configures a Querier.
 type Config struct {
-	Shards    outbound.ShardQuerier // of the whole cluster
-	Peers     outbound.Peers
-	State     State
-	Heartbeat Heartbeat
+	Shards outbound.ShardQuerier // of the whole cluster
+	Peers  outbound.Peers
+	View   View
+	Leader Leader
 }
 
 // Querier reads shards and archive. In addition to the errors of both it returns Unavailable (archive_state) if it
@@ -71,18 +68,18 @@ type attempt struct {
 	Config
 	read     consistency.Read
 	boundary archive.Boundary
-	view     *archive.View // nil until it is needed
+	fenced   bool
 }
 
 // run calls try until no shard has dropped more than its boundary says.
 func run[T any](ctx context.Context, q *Querier, read consistency.Read, try func(*attempt) (T, error)) (T, error) {
 	for n := 1; ; n++ {
-		result, err := try(&attempt{Config: q.config, read: read, boundary: q.config.State.ArchiveBoundary()})
+		result, err := try(&attempt{Config: q.config, read: read, boundary: q.config.View.Archive().Boundary()})
 		if !errors.Is(err, consistency.ErrBoundaryMoved) {
 			return result, err
 		}
 		if n < attemptsMax {
-			err = q.config.Heartbeat.Refresh(ctx)
+			err = q.config.Leader.Fence(ctx)
 		}
 		if err != nil {
 			return result, stateError(ctx, err)
@@ -100,51 +97,27 @@ func (a *attempt) shardsFrom(from metric.Timestamp) consistency.Read {
 // hasArchive reports whether days may have been dropped, now or a moment ago.
 func (a *attempt) hasArchive() bool { return a.boundary.Closed > metric.TimestampMin }
 
-// wholeView returns the archive, as fresh as the read requires. It may have days after the attempt's boundary, which
-// are read from the shards.
-func (a *attempt) wholeView(ctx context.Context) (archive.View, error) {
-	if a.view != nil {
-		return *a.view, nil
-	}
-	if a.read.Requirement != consistency.Of(consistency.None) {
-		if err := a.Heartbeat.Refresh(ctx); err != nil {
-			return archive.View{}, stateError(ctx, err)
-		}
-	}
-	a.view = new(a.State.ArchiveView())
-	return *a.view, nil
-}
-
 // selection is the part of the archive that a read needs.
 type selection struct {
 	from, to metric.Timestamp // both included
 	metrics  []metric.Metric  // nil: all
 }
 
-// archived returns the selected days before the attempt's boundary.
+// archived returns the selected days before the attempt's boundary, in a state that is as fresh as the read requires.
+// That state may have dropped further days, which the attempt reads from the shards.
 func (a *attempt) archived(ctx context.Context, s selection) (archive.View, error) {
 	s.to = min(s.to, a.boundary.Dropped-1)
 	if s.from > s.to {
 		return archive.View{}, nil
 	}
-	view, err := a.wholeView(ctx)
-	return s.of(view), err
-}
-
-// of returns the selected days of a view, with the tombstones that matter for them.
-func (s selection) of(whole archive.View) archive.View {
-	view := archive.View{URL: whole.URL, Hidden: archive.Hidden{Cutoffs: whole.Hidden.Cutoffs}}
-	first, last := archive.DayOf(s.from), archive.DayOf(s.to)
-	for _, v := range whole.Versions {
-		if v.Day >= first && v.Day <= last {
-			view.Versions = append(view.Versions, v)
+	if !a.fenced && a.read.Requirement != consistency.Of(consistency.None) {
+		if err := a.Leader.Fence(ctx); err != nil {
+			return archive.View{}, stateError(ctx, err)
 		}
+		a.fenced = true
 	}
-	for _, t := range whole.Hidden.Tombstones {
-		overlaps := archive.DayOf(t.Range.To()) >= first && archive.DayOf(t.Range.From()) <= last
-		if overlaps && (s.metrics == nil || slices.Contains(s.metrics, t.Metric)) {
-			view.Hidden.Tombstones = append(view.Hidden.Tombstones, t)
-		}
-	}
-	return view
+	state := a.View.Archive()
+	view := state.View(s.metrics...)
+	view.Versions = state.Between(archive.DayOf(s.from), archive.DayOf(s.to)+1)
+	return view, nil
 }

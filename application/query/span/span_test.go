@@ -53,7 +53,7 @@ func TestRecentQueriesNeedNeitherLeaderNorArchive(t *testing.T) {
 	t.Parallel()
 	w := daily(t, 3)
 	peers := outboundmock.NewMockPeers(gomock.NewController(t))
-	q := span.New(span.Config{Shards: localOf(w.shard), Peers: peers, State: w, Heartbeat: w})
+	q := span.New(span.Config{Shards: localOf(w.shard), Peers: peers, View: w, Leader: w})
 	w.known = 9 // The gateway lags, but not about these days.
 	if got := must(q.Samples(t.Context(), linearizable, samplesSince(11))).Len(); got != 9 {
 		t.Errorf("%d samples, want 9", got)
@@ -104,7 +104,7 @@ func TestADropDuringTheReadIsCaught(t *testing.T) {
 		w.dropped = 15
 		w.drop(t.Context(), 15)
 	}}
-	q := span.New(span.Config{Shards: localOf(store), Peers: w, State: w, Heartbeat: w})
+	q := span.New(span.Config{Shards: localOf(store), Peers: w, View: w, Leader: w})
 	if got := must(q.Samples(t.Context(), linearizable, samplesSince(12))).Len(); got != 8 {
 		t.Errorf("%d samples, want 8", got)
 	}
@@ -148,7 +148,7 @@ func scanSamples(t *testing.T, w *world, errs ...error) (*scans, error) {
 				return make(rawdata.Result, 1), nil
 			})
 	}
-	q := span.New(span.Config{Shards: localOf(w.shard), Peers: peers, State: w, Heartbeat: w})
+	q := span.New(span.Config{Shards: localOf(w.shard), Peers: peers, View: w, Leader: w})
 	_, err := q.Samples(t.Context(), linearizable, samplesSince(0))
 	return s, err
 }
@@ -192,15 +192,9 @@ func TestDaysAreSpreadAndFailOver(t *testing.T) {
 func TestScansGetTheirTombstones(t *testing.T) {
 	t.Parallel()
 	w := daily(t, 1)
-	w.hidden.Cutoffs = []metric.Cutoffs{{Default: 1}}
-	w.hidden.Tombstones = []archive.Tombstone{
-		{Metric: must(metric.New("other")), Range: since(0)},
-		{Metric: name, Range: since(9)},
-		{Metric: name, Range: since(10)},
-	}
-	got := must(scanSamples(t, w)).hidden
-	if len(got.Cutoffs) != 1 || len(got.Tombstones) != 1 || got.Tombstones[0].Range != since(9) {
-		t.Errorf("hidden %+v, want the cut-offs and the second tombstone", got)
+	w.deletions = []archive.Deletion{{Metrics: []metric.Metric{must(metric.New("other")), name}, Range: since(9)}}
+	if got := must(scanSamples(t, w)).hidden.Tombstones; len(got) != 1 || got[0].Metric != name {
+		t.Errorf("tombstones %+v, want only that of %v", got, name)
 	}
 }
 

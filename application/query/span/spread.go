@@ -64,10 +64,10 @@ func blockOf(day archive.Day) uint32 { return uint32(day) / blockDays }
 
 // rank returns the nodes for a block by rendezvous hashing, unreachable ones last.
 func (a *attempt) rank(block uint32) []cluster.NodeID {
-	nodes := slices.Clone(a.State.NodeIDs())
+	nodes := slices.Clone(a.View.NodeIDs())
 	weights := make(map[cluster.NodeID]uint64, len(nodes))
 	for _, node := range nodes {
-		if !a.Heartbeat.Silent(node) {
+		if !a.Leader.Silent(node) {
 			sum := sha256.Sum256(binary.BigEndian.AppendUint32([]byte(node.String()), block))
 			weights[node] = binary.BigEndian.Uint64(sum[:])
 		}

@@ -62,15 +62,15 @@ func serviceOf(shards outbound.ShardQuerier) *query.Service {
 
 // world is a cluster of one shard whose first days are archived. Days are counted from firstDay.
 type world struct {
-	shard    *memory.Store
-	samples  []sample
-	dropped  archive.Day // in the leader's state
-	known    archive.Day // the same in the gateway's state
-	nodes    []cluster.NodeID
-	silent   []cluster.NodeID
-	hidden   archive.Hidden
-	noLeader error
-	fetched  int // calls of Refresh
+	shard     *memory.Store
+	samples   []sample
+	dropped   archive.Day // in the leader's state
+	known     archive.Day // the same in the gateway's state
+	nodes     []cluster.NodeID
+	silent    []cluster.NodeID
+	deletions []archive.Deletion
+	noLeader  error
+	fetched   int // calls of Fence
 }
 
 func newWorld(ctx context.Context, samples []sample, dropped archive.Day, nodes int) *world {
@@ -94,22 +94,24 @@ func (w *world) drop(ctx context.Context, dropped archive.Day) {
 }
 
 func (w *world) querier() *span.Querier {
-	return span.New(span.Config{Shards: localOf(w.shard), Peers: w, State: w, Heartbeat: w})
+	return span.New(span.Config{Shards: localOf(w.shard), Peers: w, View: w, Leader: w})
 }
 
-func (w *world) ArchiveBoundary() archive.Boundary { return boundaryAt(w.known) }
-func (w *world) NodeIDs() []cluster.NodeID         { return w.nodes }
-func (w *world) Silent(id cluster.NodeID) bool     { return slices.Contains(w.silent, id) }
+func (w *world) NodeIDs() []cluster.NodeID     { return w.nodes }
+func (w *world) Silent(id cluster.NodeID) bool { return slices.Contains(w.silent, id) }
 
-func (w *world) ArchiveView() archive.View {
-	view := archive.View{Hidden: w.hidden}
-	for day := firstDay - 1; day.Start() < boundaryAt(w.known).Dropped; day++ {
-		view.Versions = append(view.Versions, archive.Version{Day: day})
+func (w *world) Archive() archive.State {
+	state := archive.State{
+		Settings: archive.Settings{URL: "/archive"}, Closing: firstDay + days,
+		Dropped: archive.DayOf(boundaryAt(w.known).Dropped), Deletions: w.deletions,
 	}
-	return view
+	for day := firstDay - 1; day <= firstDay+w.known; day++ { // The last one is written, but not dropped.
+		state.Versions = append(state.Versions, archive.Version{Day: day})
+	}
+	return state
 }
 
-func (w *world) Refresh(context.Context) error {
+func (w *world) Fence(context.Context) error {
 	w.fetched++
 	if w.noLeader == nil {
 		w.known = w.dropped

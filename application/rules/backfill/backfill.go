@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -43,7 +44,7 @@ type Config struct {
 	Engine   outbound.BackfillEngine
 	Recorder inbound.Recorder
 	Queries  inbound.Queries
-	View     outbound.ClusterView // has the retention policy
+	View     outbound.ClusterView // has the retention policy and the archive
 	Clock    outbound.Clock       // shows the cluster's time
 	Timer    outbound.Timer
 }
@@ -68,6 +69,9 @@ func (b *Backfiller) Backfill(ctx context.Context, req inbound.BackfillRequest) 
 	jobs, err := b.find(ctx, req)
 	if err != nil {
 		return inbound.BackfillReply{}, err
+	}
+	if closed := b.config.View.State().Archive().Boundary().Closed; req.From < closed {
+		return inbound.BackfillReply{}, archive.ClosedError("the backfill begins", closed)
 	}
 	to := min(req.To, metric.Timestamp(b.config.Clock.Now().UnixMicro()))
 	r := &run{Backfiller: b, jobs: jobs, from: req.From, to: to}

@@ -10,12 +10,16 @@ import (
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // engine has a result for each evaluation, and fails now and then.
@@ -317,4 +321,19 @@ func TestQueryOffsetShiftsStaleMarkers(t *testing.T) {
 			t.Errorf("Backfill = %v and wrote %q, want %q", err, *written, want)
 		}
 	})
+}
+
+func TestClosedDaysAreNotBackfilled(t *testing.T) {
+	t.Parallel()
+	g, at := oneRule()
+	r, state := newRig(t, g), states.New(t, "a")
+	closed := archive.State{Settings: archive.Settings{URL: "/archive"}, Closing: archive.DayOf(stamp(at))}
+	if err := errors.Join(state.SetFormatLevel(cluster.Archive.Level()), state.InheritArchive(closed)); err != nil {
+		t.Fatal(err)
+	}
+	r.config.View = meta.NewView(state)
+	_, err := backfill.New(r.config).Backfill(t.Context(), request(at.Add(-48*time.Hour), at))
+	if !errors.Is(err, archive.ErrClosed) {
+		t.Errorf("%v, want %v", err, archive.ErrClosed)
+	}
 }
