@@ -108,7 +108,8 @@ func (m *member) buildBackup() {
 	c := backup.Config{
 		Self: n.self().ID(), View: m.view, Peers: m.members, Clock: n.clock, Version: version(),
 		InMemory: n.directory == "",
-		Format:   backupfile.Format{},
+		Format:   backupfile.Format{}, Documents: m.documents,
+		Pins: backup.Pins{Self: n.self().ID(), View: m.view, Stores: n.config.ObjectStores(), Replies: m.replies},
 	}
 	m.backup = backup.NewMaker(c)
 	m.buildSchedule(backup.NewMaker(c)) // A client that reads its backup slowly must not delay scheduled ones.

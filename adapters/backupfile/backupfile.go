@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -29,10 +30,14 @@ const (
 
 func shardName(id shard.ID) string { return "shards/" + id.String() + ".duckdb" }
 
-// formatVersion versions the layout of the tar file and the manifest, and the shard features that a reader must support.
-// Format 2 adds the shard map version and allows shards with samples in chunks. A backup that uses neither shard map
-// version 2 nor chunks is written in format 1, which every release reads.
-const formatVersion = 2
+// The format versions the layout of the tar file and the manifest, and the shard features that a reader must support.
+// A backup has the lowest format that fits it. Every release reads format 1. Format 2 adds the shard map version and
+// allows shards with samples in chunks. Format 3 adds the state of the archive: a reader that ignored it would restore
+// a cluster without its history.
+const (
+	formatChunks  = 2
+	formatVersion = 3
+)
 
 // manifest is the JSON form of outbound.Backup.
 type manifest struct {
@@ -44,7 +49,8 @@ type manifest struct {
 	ShardMapVersion   int             `json:"shard_map_version,omitempty"` // defaults to 1
 	ReplicationFactor int             `json:"replication_factor"`
 	Retention         string          `json:"retention"`
-	Documents         []document      `json:"documents,omitempty"` // only with format 2
+	Documents         []document      `json:"documents,omitempty"` // from format 2 on
+	Archive           archive.State   `json:"archive,omitzero"`
 	Shards            []shardManifest `json:"shards"`
 }
 
@@ -71,10 +77,13 @@ func encodeManifest(b outbound.Backup) ([]byte, error) {
 		MetricSpread: b.Placement.Spread(), ReplicationFactor: b.ReplicationFactor, Retention: b.Retention.String(),
 	}
 	if version := b.Placement.Version(); version > 1 {
-		m.Format, m.ShardMapVersion = formatVersion, version
+		m.Format, m.ShardMapVersion = formatChunks, version
 	}
 	if b.Chunks {
-		m.Format = formatVersion
+		m.Format = formatChunks
+	}
+	if b.Archive.Enabled() {
+		m.Format, m.Archive = formatVersion, b.Archive
 	}
 	for _, d := range b.Documents {
 		m.Documents = append(m.Documents, document{d.Kind, d.Name, d.Content})
@@ -104,7 +113,7 @@ func decodeManifest(content []byte) (b outbound.Backup, err error) {
 	}
 	b = outbound.Backup{
 		Version: m.Version, ClusterID: m.ClusterID, TakenAt: m.TakenAt, ReplicationFactor: m.ReplicationFactor,
-		Chunks: m.Format > 1,
+		Chunks: m.Format > 1, Archive: m.Archive,
 	}
 	if b.Placement, err = shard.NewMap(len(m.Shards), m.MetricSpread); err == nil {
 		b.Placement, err = b.Placement.WithVersion(max(m.ShardMapVersion, 1))

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -257,5 +258,26 @@ func TestWriteFileIsAtomic(t *testing.T) {
 		if content, e := os.ReadFile(path); err != nil || e != nil || string(content) != "first" || len(files) != 1 {
 			t.Errorf("%q, %v, %v in %v; want only the whole file", content, e, err, files)
 		}
+	}
+}
+
+// Releases ignore unknown fields, so only the format keeps them from restoring a backup without its archive.
+func TestArchiveStateIsStored(t *testing.T) {
+	t.Parallel()
+	b, _ := sample(t)
+	if content, err := encodeManifest(b); err != nil || bytes.Contains(content, []byte("archive")) {
+		t.Errorf("without an archive the manifest is\n%s, %v", content, err)
+	}
+	b.Archive = archive.State{
+		Settings: archive.Settings{URL: "s3://bucket", After: time.Hour, KeepLocal: time.Hour}, Role: archive.Writer,
+		Closing: 9, Closed: 8, Written: 7, Dropped: archive.DayMin,
+		Versions: []archive.Version{{Day: 6, Attempt: "x", Checksum: "00"}},
+	}
+	content, err := encodeManifest(b)
+	if err != nil || !bytes.Contains(content, []byte(`"format": 3,`)) {
+		t.Fatalf("the manifest is\n%s, %v", content, err)
+	}
+	if read, err := decodeManifest(content); err != nil || !reflect.DeepEqual(read.Archive, b.Archive) {
+		t.Errorf("read %+v, %v; want %+v", read.Archive, err, b.Archive)
 	}
 }

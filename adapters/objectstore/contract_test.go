@@ -304,7 +304,9 @@ func TestOpen(t *testing.T) {
 	f("s3://bucket", objectstore.Options{}, "needs AWS_ENDPOINT_URL")
 	f("s3://bucket", objectstore.Options{Endpoint: valid.Endpoint}, "S3_INSTANCE_CREDENTIALS")
 	f("s3://bucket", objectstore.Options{Endpoint: valid.Endpoint, SecretAccessKey: "hunter2"}, "AWS_ACCESS_KEY_ID")
-	for _, endpoint := range []string{"localhost:9000", "http://key:hunter2@localhost", "http://localhost/a", "http://"} {
+	for _, endpoint := range []string{
+		"localhost:9000", "http://key:hunter2@localhost", "http://localhost/a", "http://",
+	} {
 		wrong := valid
 		wrong.Endpoint = endpoint
 		f("s3://bucket", wrong, "AWS_ENDPOINT_URL")

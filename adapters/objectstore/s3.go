@@ -112,7 +112,8 @@ func (b *bucket) List(ctx context.Context, prefix string, visit func(outbound.Ob
 		if !isName(name) {
 			continue // such as the marker of a folder, which consoles create
 		}
-		if err := visit(outbound.ObjectInfo{Name: name, Bytes: object.Size, Modified: object.LastModified}); err != nil {
+		info := outbound.ObjectInfo{Name: name, Bytes: object.Size, Modified: object.LastModified}
+		if err := visit(info); err != nil {
 			return err
 		}
 	}

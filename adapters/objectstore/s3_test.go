@@ -184,8 +184,8 @@ func TestErrorsShowNoSecrets(t *testing.T) {
 		Endpoint: echo(t), Region: "local", AccessKeyID: "key", SecretAccessKey: "hunter2", SessionToken: "hunter3",
 	})
 	text := store.Delete(t.Context(), "a").Error()
-	if !strings.Contains(text, "token (hidden)") || strings.Contains(text, "hunter") || strings.Contains(text, "\x1b") ||
-		len(text) > 500 {
+	if !strings.Contains(text, "token (hidden)") || strings.Contains(text, "hunter") ||
+		strings.Contains(text, "\x1b") || len(text) > 500 {
 		t.Errorf("error=%q, want a short, quoted one without secrets", text)
 	}
 }
@@ -219,6 +219,7 @@ func TestInstanceCredentials(t *testing.T) {
 		}
 	}
 	f(objectstore.Options{}, "S3_INSTANCE_CREDENTIALS", false)
-	f(objectstore.Options{InstanceCredentials: true, AccessKeyID: "key", SecretAccessKey: "xx"}, "Credential=key/", false)
+	f(objectstore.Options{InstanceCredentials: true, AccessKeyID: "key", SecretAccessKey: "xx"},
+		"Credential=key/", false)
 	f(objectstore.Options{InstanceCredentials: true}, "Credential=role-key/", true)
 }

@@ -16,6 +16,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
+// fenceMax bounds the wait for the current cluster state.
+const fenceMax = 10 * time.Second
+
 // Config is what a Maker needs.
 type Config struct {
 	Self    cluster.NodeID
@@ -24,6 +27,9 @@ type Config struct {
 	Format  outbound.BackupFormat
 	Clock   outbound.Clock
 	Version string // of this program
+	// Documents is used for its fence, which covers the whole cluster state.
+	Documents outbound.Documents
+	Pins      Pins
 	// InMemory is set when the cluster stores its samples in memory only. It has no files to copy then.
 	InMemory bool
 }
@@ -48,6 +54,19 @@ var errInMemory = fault.New(fault.Conflict, "backup_in_memory",
 
 // WriteBackup implements inbound.Storage.
 func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
+	return m.write(ctx, to, manualPin, m.c.Clock.Now())
+}
+
+// WriteScheduled implements Source.
+func (m *Maker) WriteScheduled(ctx context.Context, at time.Time, to io.Writer) error {
+	return m.write(ctx, to, scheduledPin, at.Truncate(time.Second))
+}
+
+// ReleasePins implements Source.
+func (m *Maker) ReleasePins(ctx context.Context, kept Kept) error { return m.c.Pins.release(ctx, kept) }
+
+// write writes a backup, and pins the archive under the kind and the time.
+func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Time) error {
 	if m.c.InMemory {
 		return errInMemory
 	}
@@ -73,9 +92,32 @@ func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
 		}
 		b.Shards = append(b.Shards, s)
 	}
-	state = m.c.View.State() // The cluster may have been upgraded meanwhile.
+	state, err := m.finalState(ctx)
+	if err != nil {
+		return fmt.Errorf("read the archive's state: %w", err)
+	}
+	if err := m.c.Pins.pin(ctx, state, kind, at); err != nil {
+		return fmt.Errorf("pin the archive: %w", err)
+	}
+	b.Archive = state.Archive()
 	b.Retention, b.Documents, b.Chunks = state.Retention(), state.ConfigObjects(), state.Enabled(cluster.Chunks)
 	return file.Finish(b)
+}
+
+// finalState returns the cluster state after the last snapshot. Meanwhile the cluster may have been upgraded, and
+// shards may have dropped days. Without an archive a backup does not depend on the meta group's quorum.
+func (m *Maker) finalState(ctx context.Context) (*cluster.State, error) {
+	if !m.c.View.Enabled(cluster.Archive) {
+		return m.c.View.State(), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, fenceMax)
+	defer cancel()
+	err := m.c.Documents.Fence(ctx)
+	state := m.c.View.State()
+	if err != nil && state.Archive().Enabled() {
+		return nil, err
+	}
+	return state, nil
 }
 
 // copyShard copies a shard from the first of its replicas that works. Once some of the data is written, an error is

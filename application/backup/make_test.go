@@ -8,12 +8,15 @@ import (
 	"strings"
 	"testing"
 
+	"go.uber.org/mock/gomock"
+
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -75,6 +78,9 @@ func newMaker(t *testing.T, n *nodes, change func(*backup.Config)) (*backup.Make
 		Self: states.ID(t, "a"), View: meta.NewView(state), Peers: n, Clock: states.Clock{}, Version: "v1",
 		Format: format(func(io.Writer) outbound.BackupWriter { return to }),
 	}
+	documents := outboundmock.NewMockDocuments(gomock.NewController(t))
+	documents.EXPECT().Fence(gomock.Any()).AnyTimes()
+	c.Documents = documents
 	if change != nil {
 		change(&c)
 	}

@@ -28,5 +28,8 @@ func Restore(ctx context.Context, from outbound.BackupReader, to outbound.NodeBu
 	if err != nil {
 		return err
 	}
+	if err := to.InheritArchive(from.Backup().Archive); err != nil {
+		return err
+	}
 	return to.Finish(ctx)
 }

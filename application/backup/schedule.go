@@ -25,8 +25,10 @@ const (
 
 // Source writes the backups of a Schedule: a Maker.
 type Source interface {
-	// WriteBackup is that of inbound.Storage.
-	WriteBackup(ctx context.Context, to io.Writer) error
+	// WriteScheduled writes the backup that is stored as of at, and pins what it needs of the archive.
+	WriteScheduled(ctx context.Context, at time.Time, to io.Writer) error
+	// ReleasePins removes the pins of the backups that were pruned.
+	ReleasePins(ctx context.Context, kept Kept) error
 }
 
 // ScheduleConfig is what a Schedule needs.
@@ -106,7 +108,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 // make makes a backup, and returns when the next one is due.
 func (s *Schedule) make(ctx context.Context) time.Time {
 	at := s.c.Clock.Now()
-	err := s.c.Store.Add(ctx, at, func(to io.Writer) error { return s.c.Source.WriteBackup(ctx, to) })
+	err := s.c.Store.Add(ctx, at, func(to io.Writer) error { return s.c.Source.WriteScheduled(ctx, at, to) })
 	switch {
 	case ctx.Err() != nil:
 		return at.Add(s.c.Every) // the node stops
@@ -124,16 +126,21 @@ func (s *Schedule) make(ctx context.Context) time.Time {
 	return at.Add(s.c.Every)
 }
 
-// prune removes all backups but the newest ones, of which last is the latest.
+// prune removes all backups but the newest ones, of which last is the latest, and then their pins.
 func (s *Schedule) prune(ctx context.Context, last time.Time) error {
 	stored, err := s.c.Store.List(ctx)
 	if err != nil {
 		return err
 	}
+	kept := Kept{Times: slices.Clone(stored), Last: last, Count: s.c.Keep}
 	for _, at := range surplus(stored, last, s.c.Keep) {
-		err = errors.Join(err, s.c.Store.Remove(ctx, at))
+		failed := s.c.Store.Remove(ctx, at)
+		if failed == nil {
+			kept.Times = slices.DeleteFunc(kept.Times, at.Equal)
+		}
+		err = errors.Join(err, failed)
 	}
-	return err
+	return errors.Join(err, s.c.Source.ReleasePins(ctx, kept))
 }
 
 // surplus returns all ascending times but the newest count. last is the newest: later times are from before it, by a

@@ -22,6 +22,7 @@ type rack struct {
 	begun   time.Time
 	stored  []time.Duration // when, since begun
 	removed []time.Duration
+	pinned  []time.Time
 	fails   []error // of the next backups
 }
 
@@ -47,7 +48,12 @@ func (r *rack) Remove(_ context.Context, at time.Time) error {
 	return nil
 }
 
-func (r *rack) WriteBackup(context.Context, io.Writer) error {
+func (r *rack) ReleasePins(_ context.Context, kept backup.Kept) error {
+	r.pinned = kept.Times
+	return nil
+}
+
+func (r *rack) WriteScheduled(context.Context, time.Time, io.Writer) error {
 	if len(r.fails) == 0 {
 		return nil
 	}
@@ -80,6 +86,9 @@ func TestSchedule(t *testing.T) {
 				}
 				if first := want[:len(want)-2]; !slices.Equal(r.removed, first) {
 					t.Errorf("removed %v, want those that were made first: %v", r.removed, first)
+				}
+				if left, _ := r.List(ctx); !slices.Equal(r.pinned, left) {
+					t.Errorf("pins are kept for %v, want %v", r.pinned, left)
 				}
 				if last := r.begun.Add(want[len(want)-1]); !s.Newest().Equal(last) || s.Problem() != "" {
 					t.Errorf("the newest is of %v, problem %q; want %v", s.Newest(), s.Problem(), last)

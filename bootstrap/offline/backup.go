@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/application/backup"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -123,6 +124,9 @@ func describe(out io.Writer, path string, b outbound.Backup) error {
 	}
 	_, err := fmt.Fprintf(out, "%s: %d shards with %d samples, %.1f MiB; it has all that was acknowledged before %s\n",
 		path, len(b.Shards), samples, float64(bytes)/(1<<20), b.TakenAt.Format(time.RFC3339))
+	if a := b.Archive; err == nil && a.Enabled() && a.Dropped > archive.DayMin {
+		_, err = fmt.Fprintf(out, "The days before %v are not in it, but in the archive at %q.\n", a.Dropped, a.URL)
+	}
 	return err
 }
 
@@ -219,6 +223,13 @@ func settingsFor(flags map[string]string, program Program, b outbound.Backup) (S
 
 // printStartCommand prints how to start the new node.
 func printStartCommand(out io.Writer, node *nodeBuilder) error {
+	if a := node.state.Archive(); a.Enabled() {
+		_, err := fmt.Fprintf(out, "The new cluster only reads the archive at %q. "+
+			"Once the old cluster is gone for good, run: raftmetrics archive adopt\n", a.URL)
+		if err != nil {
+			return err
+		}
+	}
 	start := "raftmetrics --data-dir " + node.dir.Path()
 	if node.settings.IsSet("NODE_ID") {
 		start += " --node-id " + node.settings.NodeID

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/offline"
 	"github.com/raftmetrics/raftmetrics/application/backup/recovery"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -85,6 +86,23 @@ func (b *nodeBuilder) found(kept inherited) error {
 		if err := b.state.PutConfigObject(d); err != nil {
 			return err
 		}
+	}
+	return b.saveState()
+}
+
+// InheritArchive implements outbound.NodeBuilder.
+func (b *nodeBuilder) InheritArchive(state archive.State) error {
+	if err := b.state.InheritArchive(state); err != nil {
+		return err
+	}
+	return b.saveState()
+}
+
+// saveState stores the state as the one with which the cluster is founded.
+func (b *nodeBuilder) saveState() error {
+	membership, _, err := b.dir.Membership()
+	if err != nil {
+		return err
 	}
 	if membership.Founding, err = meta.EncodeState(b.state); err != nil {
 		return err

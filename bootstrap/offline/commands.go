@@ -37,6 +37,7 @@ type Settings struct {
 	MemoryBytesMax    int64 // of DuckDB
 	MemtableBytesMax  int64
 	Threads           int
+	Stores            outbound.ObjectStores
 
 	// IsSet reports whether an option was set, and not left at its default.
 	IsSet func(option string) bool

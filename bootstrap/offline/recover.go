@@ -60,6 +60,7 @@ func recoverNode(cmd *cobra.Command, o recoverOptions, program Program) (err err
 		return err
 	}
 	defer func() { err = errors.Join(err, from.close()) }()
+	from.Stores = s.Stores
 	p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 	err = from.Survey(ctx, p)
 	p.End()

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -22,6 +23,7 @@ type Backup struct {
 	Retention         metric.RetentionPolicy
 	Chunks            bool // samples may be stored in chunks, which release 03c388b rejects
 	Documents         []cluster.ConfigObject
+	Archive           archive.State // as of after the last shard; it has every day that a shard has dropped
 	Shards            []BackupShard // every shard, ascending
 }
 
@@ -60,7 +62,9 @@ type NodeBuilder interface {
 	// DistributeShard adds the samples in data, the file of a shard of another cluster, to the shards that the new
 	// cluster's placement names.
 	DistributeShard(ctx context.Context, id shard.ID, data io.Reader) error
-	// Finish completes the directory, durable on return. There must have been calls of only one of the other methods.
+	// InheritArchive attaches the new cluster to an archive, read-only. The zero State attaches none.
+	InheritArchive(state archive.State) error
+	// Finish completes the directory, durable on return. Shards must have been only placed, or only distributed.
 	Finish(ctx context.Context) error
 }
 

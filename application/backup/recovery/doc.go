@@ -11,6 +11,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -62,6 +63,8 @@ type Builder interface {
 	PlaceShard(ctx context.Context, id shard.ID, data io.Reader) error
 	// Storage returns the storage of the new node. It opens it at the first call.
 	Storage() (outbound.Storage, error)
+	// InheritArchive attaches the new cluster to an archive, read-only.
+	InheritArchive(state archive.State) error
 	// Finish completes the directory, durable on return.
 	Finish(ctx context.Context) error
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -13,8 +14,10 @@ import (
 // rebuilding fills a new node. It applies the logs of replicas that do not run any more, as these would have done.
 type rebuilding struct {
 	to      Builder
-	storage outbound.Storage // nil until a log is replayed
+	storage outbound.Storage // nil until a shard is opened
 	machine *apply.StateMachine
+	// boundary is the highest of the shards so far. It is complete only in a cluster with an archive.
+	boundary archive.Boundary
 }
 
 // rebuild places the file that was chosen for a shard, if any, and applies what the chosen log has in addition.
@@ -24,7 +27,7 @@ func (b *rebuilding) rebuild(ctx context.Context, from *salvage, r recovered) er
 			return err
 		}
 	}
-	if r.choice.Log == nil {
+	if r.choice.Log == nil && !from.state.Archive().Enabled() {
 		return nil
 	}
 	if b.storage == nil {
@@ -35,7 +38,16 @@ func (b *rebuilding) rebuild(ctx context.Context, from *salvage, r recovered) er
 		b.storage = storage
 		b.machine = apply.New(apply.Options{Writer: storage, Keeper: storage, Reader: storage})
 	}
-	return b.replay(ctx, r.shard, from.of(r.choice.Log.Source).logs)
+	state, err := b.storage.Open(ctx, r.shard)
+	if err == nil && r.choice.Log != nil {
+		err = b.replay(ctx, r.shard, state, from.of(r.choice.Log.Source).logs)
+	}
+	if err != nil {
+		return err
+	}
+	boundary, _ := b.storage.Boundary(r.shard)
+	b.boundary = b.boundary.Max(boundary)
+	return nil
 }
 
 func (b *rebuilding) place(ctx context.Context, id shard.ID, old StoppedNode, path string) error {
@@ -47,16 +59,12 @@ func (b *rebuilding) place(ctx context.Context, id shard.ID, old StoppedNode, pa
 	return b.to.PlaceShard(ctx, id, file)
 }
 
-// replay opens a shard and applies the entries of its log that it does not have. They are durable on return.
-func (b *rebuilding) replay(ctx context.Context, id shard.ID, logs Logs) error {
-	state, err := b.storage.Open(ctx, id)
-	if err != nil {
-		return err
-	}
+// replay applies the entries of an open shard's log that it does not have. They are durable on return.
+func (b *rebuilding) replay(ctx context.Context, id shard.ID, state outbound.AppliedState, logs Logs) error {
 	if err := b.machine.Restore(ctx, id, state); err != nil {
 		return fmt.Errorf("restore shard %v: %w", id, err)
 	}
-	err = logs.Replay(id, max(state.Index, 1), state.LogTime, func(entries []inbound.Entry) error {
+	err := logs.Replay(id, max(state.Index, 1), state.LogTime, func(entries []inbound.Entry) error {
 		if _, err := b.machine.Apply(ctx, id, entries); err != nil {
 			return err
 		}

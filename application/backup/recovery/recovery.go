@@ -6,12 +6,17 @@ import (
 	"io"
 
 	"github.com/raftmetrics/raftmetrics/application/backup"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Recovery makes a node of what is left of a cluster. It is not safe for concurrent use.
 type Recovery struct {
+	// Stores opens the archive, which is read only if the directories lack its newest days.
+	Stores outbound.ObjectStores
+
 	from salvage
 	plan []recovered
 }
@@ -72,7 +77,7 @@ func (r *Recovery) Show(out io.Writer) (missing []string, err error) {
 
 // Fill rebuilds the shards as Survey has chosen. Those without a replica stay empty.
 func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
-	b, total := rebuilding{to: to}, int64(0)
+	b, total := rebuilding{to: to, boundary: archive.Unbounded()}, int64(0)
 	for _, one := range r.plan {
 		total += r.from.chosenBytes(one)
 	}
@@ -86,6 +91,15 @@ func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
 			return fmt.Errorf("recover shard %v: %w", one.shard, err)
 		}
 		p.Count(r.from.chosenBytes(one))
+	}
+	if state := r.from.state.Archive(); state.Enabled() {
+		state, err := catchUp(ctx, r.Stores, state, b.boundary)
+		if err != nil {
+			return err
+		}
+		if err := to.InheritArchive(state); err != nil {
+			return err
+		}
 	}
 	return to.Finish(ctx)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/backup/recovery"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -110,6 +111,7 @@ type builder struct {
 	placed   []string
 	placeErr error
 	finished bool
+	archive  archive.State
 }
 
 func (b *builder) PlaceShard(_ context.Context, _ shard.ID, data io.Reader) error {
@@ -120,6 +122,11 @@ func (b *builder) PlaceShard(_ context.Context, _ shard.ID, data io.Reader) erro
 
 func (b *builder) Storage() (outbound.Storage, error) {
 	return memory.New(memory.Options{Disk: b.disk}), nil
+}
+
+func (b *builder) InheritArchive(state archive.State) error {
+	b.archive = state
+	return nil
 }
 
 func (b *builder) Finish(context.Context) error {

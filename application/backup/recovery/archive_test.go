@@ -1,0 +1,94 @@
+package recovery_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"testing"
+	"time"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
+)
+
+// archived returns the state of an archive that has written the days before one, and dropped those before day 5.
+func archived(generation uint64, written archive.Day) archive.State {
+	return archive.State{
+		Settings: archive.Settings{URL: "/archive", After: time.Hour, KeepLocal: time.Hour},
+		Role:     archive.Writer, Generation: generation,
+		Closing: written, Closed: written, Written: written, Dropped: 5,
+		Versions: []archive.Version{{Day: written - 1, Attempt: "x", Checksum: "00"}},
+	}
+}
+
+// published returns a store whose last index is of a cluster that has adopted the archive.
+func published(t *testing.T) outbound.ObjectStores {
+	t.Helper()
+	indexes := map[string]archive.State{
+		"index/1-1.json": archived(1, 10), "index/1-2.json": archived(1, 20), "index/2-1.json": archived(2, 30),
+	}
+	controller := gomock.NewController(t)
+	stores, store := outboundmock.NewMockObjectStores(controller), outboundmock.NewMockObjectStore(controller)
+	stores.EXPECT().Open("/archive").Return(store, nil)
+	store.EXPECT().List(gomock.Any(), "index/", gomock.Any()).DoAndReturn(
+		func(_ context.Context, _ string, visit func(outbound.ObjectInfo) error) (err error) {
+			for name := range indexes {
+				err = errors.Join(err, visit(outbound.ObjectInfo{Name: name}))
+			}
+			return err
+		})
+	store.EXPECT().Open(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(_ context.Context, name string) (io.ReadCloser, error) {
+			content, err := archive.Index{State: indexes[name]}.Encode()
+			return io.NopCloser(bytes.NewReader(content)), err
+		})
+	return stores
+}
+
+// TestArchiveCatchesUpWithShards has a state that knows the days before 10, and a shard that may have dropped more.
+func TestArchiveCatchesUpWithShards(t *testing.T) {
+	t.Parallel()
+	state := states.New(t, "a")
+	if err := errors.Join(state.SetFormatLevel(cluster.Archive.Level()),
+		state.InheritArchive(archived(1, 10))); err != nil {
+		t.Fatal(err)
+	}
+	founding, err := meta.EncodeState(state)
+	if err != nil {
+		t.Fatal(err)
+	}
+	recoverWith := func(dropped archive.Day, stores outbound.ObjectStores) (archive.State, error) {
+		bound := command.EncodeBound(archive.Boundary{Closed: (dropped + 1).Start(), Dropped: dropped.Start()})
+		node := newLeft(t, "a", append(writes(0), inbound.Entry{Index: 3, Term: 1, Commands: [][]byte{bound}}))
+		node.membership.Founding = founding
+		r, to := surveyed(t, node), &builder{disk: memory.NewDisk()}
+		r.Stores = stores
+		err := r.Fill(t.Context(), to, &progress{})
+		return to.archive, err
+	}
+	f := func(dropped archive.Day, stores outbound.ObjectStores, wantDropped, wantWritten, wantClosing archive.Day) {
+		t.Helper()
+		got, err := recoverWith(dropped, stores)
+		if err != nil || got.Check() != nil || got.Dropped != wantDropped || got.Written != wantWritten ||
+			got.Closing != wantClosing {
+			t.Errorf("shard dropped before day %d: %+v, %v", dropped, got, err)
+		}
+	}
+	f(3, nil, 5, 10, 10)
+	f(10, nil, 10, 10, 11)
+	f(15, published(t), 15, 20, 20)
+	if _, err := recoverWith(25, published(t)); err == nil || fault.From(err).Code() != "archive_behind" {
+		t.Errorf("error=%v, want archive_behind", err)
+	}
+}
