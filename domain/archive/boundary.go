@@ -9,8 +9,7 @@ import (
 var ErrClosed = fault.New(fault.Unprocessable, "timestamp_archived",
 	"some samples belong to days that are closed for the archive; "+closedAdvice)
 
-const closedAdvice = "closed days cannot change, so send newer samples, and raise ARCHIVE_AFTER with " +
-	"`raftmetrics archive` if samples arrive this late"
+const closedAdvice = "closed days cannot change, so send newer samples, and close days later from now on"
 
 // ClosedError is ErrClosed for a known boundary. subject says what lies before it.
 func ClosedError(subject string, closed metric.Timestamp) *fault.Error {
