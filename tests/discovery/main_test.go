@@ -3,11 +3,11 @@
 package discovery
 
 import (
-	"log/slog"
 	"context"
 	"encoding/pem"
 	"flag"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
