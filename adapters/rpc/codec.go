@@ -34,7 +34,10 @@ func decodeRead(m *workerpb.Read) (consistency.Read, error) {
 		return consistency.Read{}, fault.Field("shards", "are "+strconv.Itoa(n),
 			"1 to "+strconv.Itoa(shard.CountMax)+" shards")
 	}
-	r := consistency.Read{Shards: make([]shard.ID, n), CompleteFrom: (*metric.Timestamp)(m.CompleteFrom)}
+	r := consistency.Read{Shards: make([]shard.ID, n)}
+	if m.CompleteFrom != nil {
+		r.CompleteFrom = new(metric.Timestamp(m.GetCompleteFrom()))
+	}
 	for i, number := range m.GetShards() {
 		r.Shards[i] = shard.ID(number)
 	}

@@ -19,7 +19,7 @@ const (
 	DetailNarrow                    // the counts for the query's Narrowing; the sum may be missing
 	DetailLead                      // with DetailSteps: include the step that leads into the range
 	DetailNewest                    // only the newest sample of each series counts
-	DetailEdges                     // with an ordered detail: the table has an Edge for each series without a lead; since format level 4
+	DetailEdges                     // with an ordered detail: an Edge for each series without a lead; level 4
 
 	// modifiers change how samples are folded; partials do not carry them.
 	modifiers = DetailLead | DetailNewest | DetailEdges

@@ -1,8 +1,8 @@
 // Package intake decides which samples may enter the cluster.
 //
 // Filter wraps ingest.Recorder on every node. It reads the clocks once for a write, and runs all checks in one pass
-// over its samples. Each check is a function that returns a Check, such as Ahead and Expired; bootstrap lists those
-// that run.
+// over its samples. Each check is a function that returns a Check, such as Ahead, Expired and Archived; bootstrap
+// lists those that run.
 package intake
 
 import (
