@@ -74,6 +74,8 @@ var momentary = []string{
 	"applied", "clock_offset_ms", "commit", "digests", "disk_free_bytes", "duration_ms", "epoch", "format_level",
 	"goVersion", "index", "lag",
 	"last_heard_ms", "samples_read", "slowest_ms", "term", "total_ms", "version",
+	// These depend on the machine, or on the defaults of Prometheus' packages.
+	"CWD", "GODEBUG", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "goroutineCount", "hostname", "yaml",
 }
 
 // lasting returns value without what no program can rely on: momentary values, and error messages, which may improve.
