@@ -32,7 +32,7 @@ type Options struct {
 	Directory string
 	// CacheBytesMax bounds the cached files that are not being read; 0 means CacheBytesMaxDefault.
 	CacheBytesMax int64
-	// MemoryBytesMax is shared equally by DuckDB and by decoded manifests, series and rollups; 0 means
+	// MemoryBytesMax is shared equally by DuckDB and by what it has decoded; 0 means
 	// MemoryBytesMaxDefault.
 	MemoryBytesMax int64
 }

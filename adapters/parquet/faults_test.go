@@ -24,6 +24,7 @@ func TestBadObjectIsNamed(t *testing.T) {
 	written := threeParts(t, Options{})
 	// The query needs every object.
 	q := must(aggregate.NewQuery(aggregate.QuerySpec{Metric: named("m"), Window: must(aggregate.ParseWindow("90m"))}))
+	files := []string{"manifest.json", "series-00002.parquet", "hours-00001.parquet", "samples-00000.parquet"}
 	for code, spoil := range map[string]func(s *fakeStore, name string){
 		"archive_object_missing": func(s *fakeStore, name string) { delete(s.objects, name) },
 		"archive_object_damaged": func(s *fakeStore, name string) { s.objects[name] = append(s.objects[name], 0) },
@@ -33,14 +34,15 @@ func TestBadObjectIsNamed(t *testing.T) {
 			}
 		},
 	} {
-		for _, file := range []string{"manifest.json", "series-00002.parquet", "hours-00001.parquet", "samples-00000.parquet"} {
+		for _, file := range files {
 			f, name := newFixture(t, Options{}), objectName(someDay, "first", file)
 			maps.Copy(f.store.objects, written.store.objects)
 			spoil(f.store, name)
 			_, err := f.ArchivePartials(t.Context(), written.view, q)
 			for _, err := range []error{err, f.Verify(t.Context(), "", written.view.Versions[0])} {
 				e := fault.From(err)
-				if e == nil || e.Kind() != fault.Unavailable || e.Code() != code || !strings.Contains(e.Message(), name) {
+				if e == nil || e.Kind() != fault.Unavailable || e.Code() != code ||
+					!strings.Contains(e.Message(), name) {
 					t.Errorf("got %v, want %s of %s", err, code, name)
 				}
 			}
@@ -127,6 +129,7 @@ func TestDamagedCacheHeals(t *testing.T) {
 	f.restart()
 	f.wantSamples(t, 288)
 	check(t, os.RemoveAll(f.options.Directory))
+	f.memo = newMemo(0)
 	f.wantSamples(t, 288)
 	if got := f.store.reads("samples-"); got != 15 {
 		t.Errorf("fetched samples %d times, want 15", got)
@@ -193,7 +196,9 @@ func TestDuckDBStartsWhenNeededAndAfterFatalErrors(t *testing.T) {
 		t.Error("DuckDB runs before the first scan")
 	}
 	message := "FATAL Error: injected"
-	f.scanner.options.Fault = func(statement string) string { return map[string]string{selectSamples: message}[statement] }
+	f.scanner.options.Fault = func(statement string) string {
+		return map[string]string{selectSamples: message}[statement]
+	}
 	if _, err := f.all(t.Context()); err == nil || fault.From(err).Code() != "archive_scan" {
 		t.Errorf("got %v, want a failed scan", err)
 	}
@@ -201,10 +206,12 @@ func TestDuckDBStartsWhenNeededAndAfterFatalErrors(t *testing.T) {
 	f.wantSamples(t, 288)
 	outside := filepath.Join(t.TempDir(), "outside")
 	check(t, os.WriteFile(outside, f.store.objects[objectName(someDay, "first", "series-00000.parquet")], 0o600))
-	if err := f.scanner.run(t.Context(), selectPieces, []any{outside}, nil); !strings.Contains(fmt.Sprint(err), "Permission") {
+	err := f.scanner.run(t.Context(), selectPieces, []any{outside}, nil)
+	if !strings.Contains(fmt.Sprint(err), "Permission") {
 		t.Errorf("a file outside the cache: got %v", err)
 	}
 	f.Close()
+	f.memo = newMemo(0)
 	if _, err := f.all(t.Context()); !errors.Is(err, errStopped) {
 		t.Errorf("after Close: got %v", err)
 	}

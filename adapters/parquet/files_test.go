@@ -174,7 +174,8 @@ func TestMemoryBudgetsHold(t *testing.T) {
 	t.Parallel()
 	f := threeParts(t, Options{})
 	q := must(rawdata.NewQuery(rawdata.Selector{Metric: named("m")}))
-	if _, err := f.ArchiveSamples(t.Context(), f.view, q.WithMemoryBudget(&limitedMemory{3000})); !errors.Is(err, errMemory) {
+	_, err := f.ArchiveSamples(t.Context(), f.view, q.WithMemoryBudget(&limitedMemory{3000}))
+	if !errors.Is(err, errMemory) {
 		t.Errorf("samples: got %v", err)
 	}
 	result := must(f.ArchiveSamples(t.Context(), f.view, q.WithMemoryBudget(&limitedMemory{3000}).Deferring(100)))
@@ -183,7 +184,8 @@ func TestMemoryBudgetsHold(t *testing.T) {
 	}
 	for _, detail := range []aggregate.Detail{0, aggregate.DetailSteps, aggregate.DetailEnds | aggregate.DetailNewest} {
 		q := must(aggregate.NewQuery(aggregate.QuerySpec{Metric: named("m"), Detail: detail}))
-		if _, err := f.ArchivePartials(t.Context(), f.view, q.WithMemoryBudget(&limitedMemory{})); !errors.Is(err, errMemory) {
+		_, err := f.ArchivePartials(t.Context(), f.view, q.WithMemoryBudget(&limitedMemory{}))
+		if !errors.Is(err, errMemory) {
 			t.Errorf("partials with detail %d: got %v", detail, err)
 		}
 	}

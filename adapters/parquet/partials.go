@@ -14,7 +14,7 @@ import (
 func (a *Archive) ArchivePartials(ctx context.Context, view archive.View, q aggregate.Query) (aggregate.Table, error) {
 	f := &folder{
 		reader: a.newReader(view), query: q, builder: aggregate.NewBuilder(q),
-		memory: outbound.NewMemoryScope(q.MemoryBudget()),
+		memory: outbound.NewMemoryScope(q.MemoryBudget()), window: never,
 	}
 	defer f.memory.Release()
 	var err error
@@ -44,6 +44,7 @@ type folder struct {
 	query   aggregate.Query
 	builder *aggregate.Builder
 	memory  *outbound.MemoryScope // for the state of each series
+	window  span                  // the last one that isWhole looked up
 }
 
 // addPart adds each target from the coarsest data that is exact: its total, its hours, or its samples.
@@ -71,12 +72,17 @@ func (f *folder) addPart(ctx context.Context, p *part, targets []target) (err er
 func (f *folder) addTotals(targets []target) ([]target, error) {
 	rest := targets[:0]
 	for _, t := range targets {
-		if t.total.Count() == 0 {
-			continue
+		enough := t.total.Count() == 0
+		if !enough && f.isWhole(&t, span{t.first, t.last}) {
+			fold, err := f.builder.Fold(t.series)
+			if err == nil {
+				enough, err = fold.AddBucket(metric.Timestamp(t.first), t.total)
+			}
+			if err != nil {
+				return nil, err
+			}
 		}
-		if enough, err := f.addRollup(&t, span{t.first, t.last}, t.total); err != nil {
-			return nil, err
-		} else if !enough {
+		if !enough {
 			rest = append(rest, t)
 		}
 	}
@@ -86,12 +92,18 @@ func (f *folder) addTotals(targets []target) ([]target, error) {
 // addHours returns the targets with those of their spans for which the hours are not enough.
 func (f *folder) addHours(ctx context.Context, p *part, targets []target) (rest []target, err error) {
 	err = f.hours(ctx, p, targets, func(t *target, hours []rollup) error {
-		for _, h := range hours {
-			extent := span{h.start, h.start + hourMicros - 1}.and(span{t.first, t.last})
-			if enough, err := f.addRollup(t, extent, h.partial); err != nil {
-				return err
-			} else if enough {
-				continue
+		fold, err := f.builder.Fold(t.series)
+		if err != nil {
+			return err
+		}
+		for i := range hours {
+			extent := span{hours[i].start, hours[i].start + hourMicros - 1}.and(span{t.first, t.last})
+			if f.isWhole(t, extent) {
+				if enough, err := fold.AddBucket(metric.Timestamp(extent.from), hours[i].partial); err != nil {
+					return err
+				} else if enough {
+					continue
+				}
 			}
 			open := t.spans.and(extent)
 			if n := len(rest); n > 0 && rest[n-1].piece == t.piece {
@@ -105,17 +117,16 @@ func (f *folder) addHours(ctx context.Context, p *part, targets []target) (rest 
 	return rest, err
 }
 
-// addRollup adds the partial of the samples in extent, if all of them count and lie in one window.
-func (f *folder) addRollup(t *target, extent span, p aggregate.Partial) (enough bool, err error) {
-	from, w := metric.Timestamp(extent.from), f.query.Window()
-	if !t.spans.covers(extent) || w.Start(from) != w.Start(metric.Timestamp(extent.to)) {
-		return false, nil
+// isWhole reports whether all samples of a target in extent count, and lie in one window.
+func (f *folder) isWhole(t *target, extent span) bool {
+	if extent.from < f.window.from || extent.from > f.window.to {
+		f.window = allTime
+		if w := f.query.Window(); !w.IsZero() {
+			start := w.Start(metric.Timestamp(extent.from))
+			f.window = span{int64(start), int64(w.End(start)) - 1}
+		}
 	}
-	fold, err := f.builder.Fold(t.series)
-	if err != nil {
-		return false, err
-	}
-	return fold.AddBucket(from, p)
+	return f.window.covers(extent) && t.spans.covers(extent)
 }
 
 func (f *folder) addNewest(ctx context.Context, s *selection) error {

@@ -68,7 +68,8 @@ func newWorld(t *testing.T, seed uint64) *world {
 	t.Helper()
 	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), shards: memory.New(memory.Options{})}
 	w.first = pick(w, someDay, someDay, -2)
-	w.fixture = newFixture(t, Options{CacheBytesMax: pick[int64](w, 0, 64<<10)})
+	options := Options{CacheBytesMax: pick[int64](w, 0, 64<<10), MemoryBytesMax: pick[int64](w, 0, 1<<20)}
+	w.fixture = newFixture(t, options)
 	w.limits.samples, w.limits.series = pick[int64](w, 30, 200, 1e6), pick(w, 3, 1000)
 	for range w.IntN(5) {
 		w.view.Hidden.Tombstones = append(w.view.Hidden.Tombstones,
@@ -103,12 +104,15 @@ func newWorld(t *testing.T, seed uint64) *world {
 	return w
 }
 
-func appendTo(t *testing.T, s *memory.Store, series metric.Series, times []int64, values []float64, keep func(int64) bool) {
+func appendTo(
+	t *testing.T, s *memory.Store, series metric.Series, times []int64, values []float64, keep func(int64) bool,
+) {
 	t.Helper()
 	c := outbound.Columns{Keys: []string{series.Key()}}
 	for i, at := range times {
 		if keep(at) {
-			c.Series, c.Timestamps, c.Values = append(c.Series, 0), append(c.Timestamps, at), append(c.Values, values[i])
+			c.Series, c.Timestamps = append(c.Series, 0), append(c.Timestamps, at)
+			c.Values = append(c.Values, values[i])
 		}
 	}
 	if len(c.Values) > 0 {
@@ -204,7 +208,8 @@ func (w *world) rewrite(t *testing.T) {
 					if metric.IsFinite(math.Float64frombits(s.bits)) {
 						want.Finite++
 					}
-					want.First, want.Last = min(want.First, metric.Timestamp(s.at)), max(want.Last, metric.Timestamp(s.at))
+					at := metric.Timestamp(s.at)
+					want.First, want.Last = min(want.First, at), max(want.Last, at)
 				}
 			}
 			if got != want {
@@ -313,7 +318,7 @@ func (w *world) compareSamples(t *testing.T) {
 		byKey := map[string][]sample{}
 		for _, series := range found {
 			key := series.Series.Key()
-			all := slices.DeleteFunc(flatten(series), func(one sample) bool { return !s.Windows.Overlap(one.at, one.at) })
+			all := slices.DeleteFunc(flatten(series), func(o sample) bool { return !s.Windows.Overlap(o.at, o.at) })
 			if s.Newest {
 				all = all[len(all)-1:]
 			}

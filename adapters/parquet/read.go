@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // The statements take the file as $1. DuckDB skips the row groups outside a range of row numbers, and keeps the order
@@ -28,8 +29,13 @@ const (
 	ofMetric = " WHERE metric = $2"
 )
 
-// batchRows bounds the rows of one statement.
-const batchRows = 2 * groupRows
+const (
+	// batchRows bounds the rows of one statement.
+	batchRows = 2 * groupRows
+	// A batch of samples is remembered if the memo holds so many of its size: those of a year, with their series. For
+	// such a batch, starting the statement takes longer than the scan.
+	smallBatches = 512
+)
 
 // Estimates of memory, without keys.
 const (
@@ -44,7 +50,12 @@ type reader struct {
 	view  archive.View
 	fetch func(ctx context.Context, o object, w io.Writer) error
 
-	times  []int64 // the last batch of samples
+	scratch columns // for batches that are too large to be remembered
+}
+
+// columns are samples.
+type columns struct {
+	times  []int64
 	values []float64
 }
 
@@ -156,13 +167,27 @@ func (r *reader) hours(ctx context.Context, p *part, targets []target, use func(
 func samplesOf(t *target) rows { return t.samples }
 
 // samples calls use with the samples in the spans of each target, in order and possibly in several steps. times and
-// values are not empty, and valid until use returns.
+// values are not empty, must not be changed, and are valid until use returns.
 func (r *reader) samples(
 	ctx context.Context, p *part, targets []target, use func(t *target, times []int64, values []float64) error,
 ) error {
-	load := func(batch rows) error { return r.loadSamples(ctx, p.Samples, batch) }
+	var loaded columns
+	load := func(batch rows) (err error) {
+		bytes := (batch.to - batch.from) * rawdata.SampleBytes
+		if bytes > r.memo.bytesMax/smallBatches {
+			err = r.loadSamples(ctx, p.Samples, batch, &r.scratch)
+			loaded = r.scratch
+			return err
+		}
+		loaded, err = remember(r.memo, memoKey{checksum: p.Samples.Checksum, rows: batch},
+			func() (c columns, _ int, err error) {
+				err = r.loadSamples(ctx, p.Samples, batch, &c)
+				return c, int(bytes), err
+			})
+		return err
+	}
 	return eachBatch(targets, samplesOf, load, func(t *target, lo, hi int) error {
-		times, values := r.times[lo:hi], r.values[lo:hi]
+		times, values := loaded.times[lo:hi], loaded.values[lo:hi]
 		for _, s := range t.spans {
 			from, _ := slices.BinarySearch(times, s.from)
 			to, _ := slices.BinarySearch(times, s.to+1)
@@ -177,15 +202,15 @@ func (r *reader) samples(
 	})
 }
 
-func (r *reader) loadSamples(ctx context.Context, o object, batch rows) error {
+func (r *reader) loadSamples(ctx context.Context, o object, batch rows, into *columns) error {
 	n := int(batch.to - batch.from)
-	r.times, r.values = slices.Grow(r.times[:0], n)[:n], slices.Grow(r.values[:0], n)[:n]
+	into.times, into.values = slices.Grow(into.times[:0], n)[:n], slices.Grow(into.values[:0], n)[:n]
 	return r.scanRows(ctx, o, selectSamples, batch, func(c engine.DataChunk, offset int) error {
-		copy(r.times[offset:], c.Int64s(0))
-		copy(r.values[offset:], c.Float64s(1))
+		copy(into.times[offset:], c.Int64s(0))
+		copy(into.values[offset:], c.Float64s(1))
 		for i, mark := range c.Int64s(2) {
 			if mark != 0 {
-				r.values[offset+i] = math.Float64frombits(uint64(mark))
+				into.values[offset+i] = math.Float64frombits(uint64(mark))
 			}
 		}
 		return nil

@@ -117,19 +117,17 @@ func (c *collector) read(ctx context.Context) error {
 	})
 }
 
-// inWindows moves the samples that lie in a window to the front, and returns them.
-func inWindows(w rawdata.Windows, times []int64, values []float64) ([]int64, []float64) {
+// inWindows returns the samples that lie in a window.
+func inWindows(w rawdata.Windows, times []int64, values []float64) (keptTimes []int64, keptValues []float64) {
 	if !w.HaveGaps() {
 		return times, values
 	}
-	n := 0
 	for i, at := range times {
 		if w.Overlap(at, at) {
-			times[n], values[n] = at, values[i]
-			n++
+			keptTimes, keptValues = append(keptTimes, at), append(keptValues, values[i])
 		}
 	}
-	return times[:n], values[:n]
+	return keptTimes, keptValues
 }
 
 // add copies samples into the result.

@@ -1,8 +1,6 @@
 package parquet
 
 import (
-	"slices"
-
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -52,7 +50,12 @@ func (s spans) without(others []span) spans {
 }
 
 func (s spans) covers(o span) bool {
-	return slices.ContainsFunc(s, func(one span) bool { return one.covers(o) })
+	for _, one := range s {
+		if one.from <= o.from && o.from <= one.to {
+			return o.to <= one.to
+		}
+	}
+	return false
 }
 
 func (s spans) contains(at int64) bool { return s.covers(span{at, at}) }

@@ -20,8 +20,8 @@ const (
 )
 
 // walk calls visit for each part that has selected pieces. The pieces of one series come in the order of their times,
-// or in the opposite one. targets are valid until visit returns.
-func (r *reader) walk(ctx context.Context, s *selection, d direction, visit func(p *part, targets []target) error) error {
+// or in the opposite one. The targets are valid until visit returns.
+func (r *reader) walk(ctx context.Context, s *selection, d direction, visit func(*part, []target) error) error {
 	var targets []target
 	return r.eachDay(ctx, s, d, func(v archive.Version) error {
 		parts, err := r.parts(ctx, v, s)

@@ -173,9 +173,9 @@ func (a *Archive) checkEncoding(ctx context.Context, o object, content []byte, b
 	}}
 	var decoded digest
 	all := []target{{piece: &piece{samples: rows{0, b.samples.rows}}, spans: spans{allTime}}}
-	err := eachBatch(all, samplesOf, func(batch rows) error { return r.loadSamples(ctx, o, batch) },
+	err := eachBatch(all, samplesOf, func(batch rows) error { return r.loadSamples(ctx, o, batch, &r.scratch) },
 		func(_ *target, lo, hi int) error {
-			decoded.add(r.times[lo:hi], r.values[lo:hi])
+			decoded.add(r.scratch.times[lo:hi], r.scratch.values[lo:hi])
 			return nil
 		})
 	if err == nil && decoded != b.digest {

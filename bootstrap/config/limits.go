@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/adapters/parquet"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/application/apply"
@@ -80,6 +81,7 @@ var queryLimits = []limit{
 	{"values held to find quantiles", aggregate.HeldMax, aggregate.ErrTooManyHeld},
 	{"samples read one by one on a node", aggregate.SamplesMax, aggregate.ErrTooManySamples},
 	{"samples in a response of /samples", rawdata.SamplesMax, rawdata.ErrTooMany},
+	{"archived series outside the range of a listing", parquet.OutsideSeriesMax, parquet.ErrTooManyOutside},
 	{"metrics that a PromQL selector matches", metric.ListingMax, promql.ErrTooManyMetrics},
 	{"selectors of a query for exemplars", rawdata.SelectorsMax, rawdata.ErrTooManySelectors},
 	{"a remote read request, as sent and decompressed", ByteSize(remoteread.RequestBytesMax), remoteread.ErrTooLarge},
