@@ -23,7 +23,7 @@ func (a *Archive) ArchivePartials(ctx context.Context, view archive.View, q aggr
 		err = errLead
 	case q.OnlyNewest():
 		err = f.addNewest(ctx, s)
-	case q.Detail()&aggregate.DetailSteps != 0:
+	case q.HasSteps():
 		err = f.addSteps(ctx, s)
 	default:
 		err = f.walk(ctx, s, forward, func(p *part, targets []target) error { return f.addPart(ctx, p, targets) })

@@ -1,6 +1,7 @@
 package parquet
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"maps"
@@ -252,7 +253,6 @@ func (w *world) request() aggregate.Request {
 
 // search returns the values of a request by group, window and aggregation, or the code of its error.
 func search(r aggregate.Request, partials func(aggregate.Query) (aggregate.Table, error)) (map[string]float64, string) {
-	r.WithoutLead = aggregate.DetailOf(r.Aggregations)&aggregate.DetailLead != 0
 	s := aggregate.NewSearch(r)
 	for {
 		q, more, err := s.Next()
@@ -281,11 +281,25 @@ func search(r aggregate.Request, partials func(aggregate.Query) (aggregate.Table
 	return values, ""
 }
 
+// partials reads the archive as gateways do: some days at a time, and the leads afterwards.
+func (w *world) partials(ctx context.Context, q aggregate.Query) (aggregate.Table, error) {
+	j, view := aggregate.NewJoiner(q), w.view
+	for view.Versions = range slices.Chunk(w.view.Versions, pick(w, 2, worldDays)) {
+		if err := j.Add(must(w.ArchivePartials(ctx, view, q.WithEdges().WithoutLead()))); err != nil {
+			return aggregate.Table{}, err
+		}
+	}
+	if leads, needed := j.LeadQuery(); needed {
+		j.AddLeads(must(w.ArchivePartials(ctx, w.view, leads)))
+	}
+	return j.Table()
+}
+
 func (w *world) compareAggregates(t *testing.T) {
 	t.Helper()
 	r := w.request()
 	got, gotCode := search(r, func(q aggregate.Query) (aggregate.Table, error) {
-		return w.ArchivePartials(t.Context(), w.view, q)
+		return w.partials(t.Context(), q)
 	})
 	want, wantCode := search(r, func(q aggregate.Query) (aggregate.Table, error) {
 		return w.shards.Partials(t.Context(), worldShards, q)
