@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -133,6 +134,29 @@ func TestDamagedCacheHeals(t *testing.T) {
 	f.wantSamples(t, 288)
 	if got := f.store.reads("samples-"); got != 15 {
 		t.Errorf("fetched samples %d times, want 15", got)
+	}
+}
+
+// A page of random values is stored as it is, so only its checksum can show the damage.
+func TestFlippedBitInTheCacheHeals(t *testing.T) {
+	t.Parallel()
+	f, series, random := newFixture(t, Options{}), regular("m", someDay, 4000), rand.New(rand.NewPCG(1, 2))
+	for i := range series.Columns[0].Values() {
+		series.Columns[0].Values()[i] = random.Float64()
+	}
+	f.write(t, someDay, sourceOf(series))
+	f.wantSamples(t, 4000)
+	checksum := must(f.Manifest(t.Context(), "", f.view.Versions[0])).Objects[0].Checksum
+	path := f.cache.mu.files[checksum].path
+	modified, content := must(os.Stat(path)).ModTime(), must(os.ReadFile(path))
+	content[len(content)/2] ^= 1
+	check(t, errors.Join(os.WriteFile(path, content, 0o600), os.Chtimes(path, modified, modified)))
+	f.memo = newMemo(0)
+	if got := must(f.all(t.Context()))[0][0]; !slices.Equal(flatten(got), flatten(series)) {
+		t.Error("the samples differ")
+	}
+	if got := f.store.reads("samples-"); got != 2 {
+		t.Errorf("fetched the samples %d times, want 2", got)
 	}
 }
 

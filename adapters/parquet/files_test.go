@@ -21,8 +21,7 @@ func TestLongSeriesKeepEveryBit(t *testing.T) {
 	t.Parallel()
 	f, random := newFixture(t, Options{}), rand.New(rand.NewPCG(1, 2))
 	f.limits.samples = batchRows - 1000
-	var want []rawdata.Series
-	var source []rawdata.Series
+	var want, source []rawdata.Series
 	for i, n := range []int{groupRows, 7, 3*groupRows + 5, 1} {
 		times, values := make([]int64, n), make([]float64, n)
 		for j := range times {
@@ -155,6 +154,49 @@ func TestQueriesFetchOnlyWhatTheyNeed(t *testing.T) {
 		t.Errorf("read %d samples, want the 3 of the first hour", got)
 	}
 	fetched(3, 1, 2)
+}
+
+func TestSeriesWithBothEndsHiddenIsListedByItsOtherSamples(t *testing.T) {
+	t.Parallel()
+	f, noon := threeParts(t, Options{}), int64(someDay.Start())+12*hourMicros
+	f.view.Hidden.Tombstones = []archive.Tombstone{
+		{Metric: named("m"), Range: between(allTime.from, noon-1)},
+		{Metric: named("m"), Range: between(noon+2, allTime.to)},
+		{Metric: named("m"), Range: between(noon, noon), Matchers: withN("1")},
+	}
+	listing := must(metric.NewListing(metric.ListingSpec{Kind: metric.ListSeries}))
+	got := must(f.ArchiveSeries(t.Context(), f.view, listing))
+	if want := []string{`m{n="0"}`, `m{n="2"}`}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestPayloadsAreNotSplitOverParts(t *testing.T) {
+	t.Parallel()
+	f, series := newFixture(t, Options{}), regular("m", someDay, 1)
+	f.limits.samples = 2
+	values := metric.AppendPayload(metric.AppendPayload(nil, make([]byte, 30)), make([]byte, 30))
+	whole := rawdata.NewRegularColumn(int64(someDay.Start()), 1, values)
+	series.Columns = []rawdata.Column{whole.Slice(0, 5), whole.Slice(5, 12)}
+	f.write(t, someDay, sourceOf(series))
+	columns := must(f.all(t.Context()))[0][0].Columns
+	if len(columns) != 2 || columns[0].Len() != 6 || columns[1].Len() != 6 {
+		t.Errorf("got %v, want one payload from each of two parts", columns)
+	}
+}
+
+func TestMemoEvictsTheLeastRecentlyUsed(t *testing.T) {
+	t.Parallel()
+	m, loaded := newMemo(2*(memoEntryBytes+1)), ""
+	for key := range strings.SplitSeq("a b a c a b", " ") {
+		must(remember(m, memoKey{checksum: key}, func() (string, int, error) {
+			loaded += key
+			return key, 1, nil
+		}))
+	}
+	if loaded != "abcb" {
+		t.Errorf("loaded %s, want abcb", loaded)
+	}
 }
 
 // limitedMemory is an aggregate.MemoryBudget.
