@@ -19,6 +19,9 @@ func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[st
 	if err != nil {
 		return err
 	}
+	if err := deletion.CheckBody(x, r, s.bodies); err != nil {
+		return err
+	}
 	var req inbound.DeleteRequest
 	if req.Metric, err = pathMetric(vars["name"]); err != nil {
 		return err

@@ -64,3 +64,28 @@ func TestGoldenDeleteByLabel(t *testing.T) {
 		t.Errorf("the audit log lacks %s:\n%s", want, rg.log.String())
 	}
 }
+
+// TestRestrictionsInAnUnusedBodyDeleteNothing covers curl -d without -G, and clients that send JSON.
+func TestRestrictionsInAnUnusedBodyDeleteNothing(t *testing.T) {
+	t.Parallel()
+	rg := newRig(t, nil)
+	f := func(method, target, contentType, body string, want int) {
+		t.Helper()
+		rg.deletions.deleted = ""
+		w := rg.do(request(method, target, body, "Content-Type", contentType))
+		if w.Code != want || (rg.deletions.deleted != "") != (want == http.StatusNoContent) {
+			t.Errorf("%s %s: %d %s, deleted %q, want %d", target, body, w.Code, w.Body, rg.deletions.deleted, want)
+		}
+	}
+	const form, json = "application/x-www-form-urlencoded", "application/json"
+	const series = "/api/v1/admin/tsdb/delete_series?match[]=cpu"
+	for _, body := range []string{"tag.host=a", "match.user=.%2B", "timeout=1s&to=-1h", "dry_run=true"} {
+		f(http.MethodDelete, "/metrics/cpu", form, body, http.StatusBadRequest)
+	}
+	f(http.MethodDelete, "/metrics/cpu", json, `{"tags":{"host":"a"}}`, http.StatusBadRequest)
+	f(http.MethodDelete, "/metrics/cpu?tag.host=a", json, `{"reason":"not needed"}`, http.StatusNoContent)
+	f(http.MethodPost, series, json, `{"dry_run":true}`, http.StatusBadRequest)
+	f(http.MethodPost, series, "", "end=10", http.StatusBadRequest)
+	f(http.MethodPost, series, json, "{}", http.StatusNoContent)
+	f(http.MethodPost, series, form+"; charset=utf-8", "end=10", http.StatusNoContent)
+}

@@ -2,6 +2,7 @@ package prometheus
 
 import (
 	"maps"
+	"mime"
 	"net/http"
 	"slices"
 	"strconv"
@@ -18,6 +19,11 @@ import (
 
 // deleteSeries deletes the samples from start to end of the series that any match[] selects.
 func (a *API) deleteSeries(x *response.Exchange, r *http.Request, _ map[string]string) error {
+	if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "application/x-www-form-urlencoded" {
+		if err := deletion.CheckBody(x, r, a.config.Bodies); err != nil {
+			return err
+		}
+	}
 	p, err := a.formParams(x, r)
 	if err != nil {
 		return err
