@@ -3,6 +3,8 @@ package httpapi
 import (
 	"context"
 	"encoding/binary"
+	"errors"
+	"io"
 	"net"
 	"net/http"
 	"strconv"
@@ -174,5 +176,21 @@ func TestGRPCFraming(t *testing.T) {
 	w := rg.do(request("POST", pathExport, gaugeJSON, "Content-Type", "application/json"))
 	if w.Code != http.StatusUnsupportedMediaType {
 		t.Errorf("JSON: %d %s", w.Code, w.Body)
+	}
+}
+
+func TestHTTP2KeepsNoBodyWithoutAToken(t *testing.T) {
+	t.Parallel()
+	rg := newRig(t, nil)
+	for target, method := range map[string]string{"/livez": http.MethodGet, pathExport: http.MethodPost} {
+		body, sender := io.Pipe()
+		r := request(method, target, "")
+		r.Header.Del("Authorization")
+		r.ProtoMajor, r.Body = 2, body
+		rg.do(r)
+		sender.CloseWithError(errors.New("the body was still open"))
+		if _, err := body.Read(nil); !errors.Is(err, io.ErrClosedPipe) {
+			t.Errorf("%s: %v", target, err)
+		}
 	}
 }

@@ -34,7 +34,16 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer s.discards.Run(x, r.Body)
 	defer s.finish(x, r, found, began)
 	if err := s.dispatch(x, r, found, vars); err != nil {
+		dropStreamBody(r)
 		x.SendFault(r, err)
+	}
+}
+
+// dropStreamBody discards the unread body of an HTTP/2 request. net/http would buffer 1 MiB for each connection,
+// outside the budget for bodies, for as long as a client without a token delays reading the response.
+func dropStreamBody(r *http.Request) {
+	if r.ProtoMajor > 1 {
+		_ = r.Body.Close() // cannot fail
 	}
 }
 
@@ -52,6 +61,7 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 	if found.Open {
 		// unauthenticated clients may never read the response, so they do not count against the request and connection
 		// limits
+		dropStreamBody(r)
 		op, err := operationOf(found, x, r.Method)
 		if err != nil {
 			return err
