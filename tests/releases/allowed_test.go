@@ -6,13 +6,19 @@ import "strings"
 type permitted struct {
 	release string
 	request string // how it begins
-	place   string // how it begins
+	place   string // how it begins; the difference may follow after a space
 	reason  string
 }
 
 func (d permitted) covers(release, request, place string) bool {
 	return d.release == release && strings.HasPrefix(request, d.request) && strings.HasPrefix(place, d.place)
 }
+
+// listsDeltas is the difference in the list of metrics that d_total makes, and no other.
+const listsDeltas = `body.metrics was ` +
+	`["cpu_cores","cpu_up","cpu_usage","cpu_user","memory usage/%","orders","queue_length","remote_written","zipped"]` +
+	`, is ["cpu_cores","cpu_up","cpu_usage","cpu_user","d_total","memory usage/%","orders","queue_length",` +
+	`"remote_written","zipped"]`
 
 // allowed lists all differences. Each breaks programs, so it is also in CHANGELOG.md, with a migration.
 var allowed = []permitted{
@@ -26,7 +32,7 @@ var allowed = []permitted{
 		"nanoseconds, which is a time in 1970"},
 	{"301cb36", "$ --help", "body.", "the program has commands now; the options of the server are in serve --help"},
 	{"03c388b", "POST /api/v1/otlp/v1/metrics", "body.partialSuccess", "deltas are stored, not rejected"},
-	{"03c388b", "$ ls", "body.metrics", "so their metric is listed"},
+	{"03c388b", "$ ls", listsDeltas, "so their metric is listed"},
 	{"078e8c6", "POST /api/v1/otlp/v1/metrics", "body.partialSuccess", "deltas are stored, not rejected"},
-	{"078e8c6", "$ ls", "body.metrics", "so their metric is listed"},
+	{"078e8c6", "$ ls", listsDeltas, "so their metric is listed"},
 }

@@ -62,10 +62,10 @@ func TestReleases(t *testing.T) {
 			for i, was := range recorded {
 				compare(was.response, replayed[i].response, func(place, difference string) {
 					unseen = slices.DeleteFunc(unseen, func(d permitted) bool {
-						return d.covers(release, was.request, place)
+						return d.covers(release, was.request, place+" "+difference)
 					})
 					if !slices.ContainsFunc(allowed, func(d permitted) bool {
-						return d.covers(release, was.request, place)
+						return d.covers(release, was.request, place+" "+difference)
 					}) {
 						t.Errorf("%s\n%s %s", was.request, place, difference)
 					}
