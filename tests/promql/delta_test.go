@@ -13,10 +13,12 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -144,6 +146,95 @@ func TestDeltasReadLikeTotals(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestDeltasAfterAFullHour bounds the result of windows that begin right after a restart of the counter.
+func TestDeltasAfterAFullHour(t *testing.T) {
+	t.Parallel()
+	all, deltas, totals := randomDeltas(t, 0), deltaStore(t), deltaStore(t)
+	storeDeltas(t, deltas, all...)
+	storeTotals(t, totals, all...)
+	points := func(s *store, text string) map[string]float64 {
+		q := deltaQuery(text, hour, 2*hour+10*minute, 13_000)
+		return execQuery(t.Context(), adapter.New(s, adapter.Options{}), q).points
+	}
+	got, most := points(deltas, "increase(n_total[5m])"), points(totals, "increase(n_total[5m])")
+	least := points(totals, "max_over_time(n_total[5m]) - min_over_time(n_total[5m])")
+	if len(got) == 0 || len(got) != len(most) {
+		t.Fatalf("%d points, want %d", len(got), len(most))
+	}
+	for key, value := range got {
+		if low, found := least[key]; !found || value < low || value > most[key] && !near(value, most[key]) {
+			t.Errorf("%s: %v, want %v to %v", key, value, least[key], most[key])
+		}
+	}
+}
+
+// TestReadersGetTotals covers remote read and federation, in batches of 100 samples.
+func TestReadersGetTotals(t *testing.T) {
+	t.Parallel()
+	all, deltas, totals := randomDeltas(t, 0.3), deltaStore(t), deltaStore(t)
+	storeDeltas(t, deltas, all...)
+	storeTotals(t, totals, all...)
+	read := func(s *store) []string {
+		reader, err := adapter.New(s, adapter.Options{MemoryBytesMax: 100 * 16 * rawdata.SampleBytes}).
+			NewReader(t.Context(), consistency.Requirement{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer reader.Close()
+		selection := adapter.Selection{
+			Matchers: []*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, "of", ".+")},
+			From:     deltaEpoch + 90*minute, To: deltaEpoch + 150*minute,
+		}
+		newest, err := reader.Newest(t.Context(), [][]*labels.Matcher{selection.Matchers}, time.UnixMilli(selection.To))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var lines []string
+		for _, one := range newest {
+			lines = append(lines, describeTotal(one.Metric, one.T, one.F, one.H))
+		}
+		return append(lines, readRemotely(t, reader, selection)...)
+	}
+	if got, want := read(deltas), read(totals); len(want) < 100 || !slices.Equal(got, want) {
+		t.Errorf("got %q\nwant %q", got, want)
+	}
+}
+
+// readRemotely returns the samples of a selection after the encoding into chunks of a streamed remote read.
+func readRemotely(t *testing.T, reader *adapter.Reader, selection adapter.Selection) (lines []string) {
+	t.Helper()
+	err := reader.Scan(t.Context(), selection, func(s storage.Series) error {
+		chunks, err := storage.ExpandChunks(storage.NewSeriesToChunkEncoder(s).Iterator(nil))
+		for _, c := range chunks {
+			it := c.Chunk.Iterator(nil)
+			for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
+				var value float64
+				var h *histogram.FloatHistogram
+				if kind == chunkenc.ValFloat {
+					_, value = it.At()
+				} else {
+					_, h = it.AtFloatHistogram(nil)
+				}
+				lines = append(lines, describeTotal(s.Labels(), it.AtT(), value, h))
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return lines
+}
+
+// describeTotal describes a sample, and a histogram at the lowest resolution of histogramOf.
+func describeTotal(ls labels.Labels, at int64, value float64, h *histogram.FloatHistogram) string {
+	if h == nil {
+		return fmt.Sprint(ls, at, value)
+	}
+	coarse, err := h.CopyToSchema(0)
+	return fmt.Sprint(ls, at, coarse, err)
 }
 
 // shortReads rejects reads that end after a limit which grows with each success, so that a range query is sliced.
