@@ -20,7 +20,9 @@ func (m *member) openArchiveFiles() {
 		cache = filepath.Join(os.TempDir(), "raftmetrics-"+archiveCacheFolder+"-"+rand.Text())
 		m.storage.close.add("remove the cache of the archive", func() error { return os.RemoveAll(cache) })
 	}
-	m.parquet = parquet.New(parquet.Options{Stores: n.config.ObjectStores(), Directory: cache})
+	m.parquet = parquet.New(parquet.Options{
+		Stores: n.config.ObjectStores(), Directory: cache, CacheBytesMax: int64(n.config.ArchiveCache),
+	})
 	m.storage.close.add("close the archive", func() error {
 		m.parquet.Close()
 		return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/application/archive"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
 	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
 	clustermember "github.com/raftmetrics/raftmetrics/application/cluster/member"
@@ -65,18 +66,20 @@ func (m *member) buildPeerServers() {
 func (m *member) buildRetention() {
 	n := m.node
 	shards := m.view.State().Blueprint().Shards.Count()
+	retainer := archive.Retainer{Next: m.writer, Cluster: m.documents}
 	m.retention = retention.NewAdmin(retention.AdminConfig{
-		Store: m.admin, Shards: shards, Policy: m.view, Heartbeat: m.heartbeat, Proposer: m.writer,
+		Store: m.admin, Shards: shards, Policy: m.view, Heartbeat: m.heartbeat, Proposer: retainer,
 		Queries: m.queries, Selectors: selectorParser{}, Timer: n.clock,
 	})
 	m.intake = intake.New(intake.Config{
-		Next: m.writer, Features: m.view, Heartbeat: m.heartbeat, Witness: n.metrics.Witness(m.witness),
+		Next:     archive.Recorder{Recorder: m.writer, Cluster: m.documents, Queries: m.queries},
+		Features: m.view, Heartbeat: m.heartbeat, Witness: n.metrics.Witness(m.witness),
 		Checks: []intake.Check{
 			intake.Ahead(n.config.FutureMax, m.witness), intake.Expired(m.view), intake.Archived(m.view),
 		},
 	})
 	m.keeper = retention.NewKeeper(retention.KeeperConfig{
-		Shards: shards, Policy: m.view, Time: m.timekeeper, Proposer: m.writer, Replies: m.replies, Store: n.identity,
+		Shards: shards, Policy: m.view, Time: m.timekeeper, Proposer: retainer, Replies: m.replies, Store: n.identity,
 		Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
 	})
 	m.pruner = retention.NewPruner(retention.PrunerConfig{
@@ -97,7 +100,7 @@ func (selectorParser) ParseSelector(text string) (metric.Part, error) { return p
 func (m *member) completeLocalNode() {
 	mon := m.monitoring
 	*m.local = node.Local{
-		Querier: m.local.Querier, ArchiveQuerier: m.local.ArchiveQuerier,
+		Querier: m.local.Querier, ArchiveQuerier: m.local.ArchiveQuerier, ArchiveFiles: m.parquet,
 		Replication: m.replication, Registrar: ingest.NewRegistrar(m.replication, m.machine),
 		Maintainer: m.maintainer, Machine: m.machine, Snapshots: m.replicas, Timekeeper: m.timekeeper,
 		Balancer: m.balancer,

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/archive"
 	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/application/cluster/admin"
@@ -97,6 +98,10 @@ type member struct {
 	keeper      *retention.Keeper
 	pruner      *retention.Pruner
 
+	// Built in archive.go.
+	archiver *archive.Archiver
+	archive  *archive.Admin
+
 	health     *health.Member
 	monitoring *monitor
 }
@@ -132,6 +137,7 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 	m.buildPeerServers()
 	m.buildAdministration()
 	m.buildRetention()
+	m.buildArchive()
 	m.buildBackup()
 	if err := m.buildMonitoring(); err != nil {
 		return nil, err
@@ -190,6 +196,7 @@ func (m *member) run(ctx context.Context, serving func()) error {
 		{"retention", m.keeper.Run},
 		{"retention patterns", m.retention.WatchPatterns},
 		{"series", m.pruner.Run},
+		{"archive", m.archiver.Run},
 		{"recruiter", m.recruiter.Run},
 		{"SQL sandboxes", m.sandboxes.Run},
 		{"scheduled backups", m.runSchedule},

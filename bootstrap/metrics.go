@@ -36,6 +36,7 @@ func (m *member) registerMetrics() {
 		return float64(len(names))
 	})
 	m.showMonitoring()
+	m.showArchive()
 	t.Watch(telemetry.RetentionCutoffAge, m.retention.CutoffAge)
 	t.Watch(telemetry.RetentionBehind, func() float64 { return m.health.RetentionBehind().Seconds() })
 	m.storage.registerMetrics(t)

@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
@@ -21,7 +22,7 @@ const (
 
 // checks returns the conditions that /health lists as problems: those of application/health, and those of monitoring.
 func (n *Node) checks() []health.Check {
-	return append(n.inspector.Checks(), []health.Check{
+	return slices.Concat(n.inspector.Checks(), n.archiveChecks(), []health.Check{
 		{Code: "link_down", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).LinksDown)},
 		{Code: "prometheus_failing", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).ConfigurationFails)},
 		{Code: "jobs_without_targets", After: downAfter, Informational: true, Find: n.inspect(
@@ -45,7 +46,7 @@ func (n *Node) checks() []health.Check {
 		{Code: "template_fails", Informational: true, Find: n.findTemplateFails},
 		{Code: "routing_fails", After: notifyAfter, Find: n.inspect((*monitoring.Inspector).RoutingFails)},
 		{Code: "heartbeat_fails", After: downAfter, Find: n.ofMember((*member).findHeartbeatFails)},
-	}...)
+	})
 }
 
 // ofMember returns a check that finds nothing until the node is a member of a cluster.

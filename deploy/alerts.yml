@@ -106,6 +106,25 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "the cluster's clocks jumped by {{ $value | humanizeDuration }}, or it was stopped: correct them, or run raftmetrics retention confirm"}
+      - alert: RaftMetricsArchiveFailing
+        expr: max by (job) (raftmetrics_archive_failing) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "the archive makes no progress, and the shards keep their days: see raftmetrics archive status"}
+      - alert: RaftMetricsArchiveBehind
+        expr: max by (job) (raftmetrics_archive_backlog) > 1
+        for: 6h
+        labels: {severity: warning}
+        annotations: {summary: "the archive is {{ $value }} days behind"}
+      - alert: RaftMetricsArchiveDamaged
+        expr: max by (job) (raftmetrics_archive_damaged) > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $value }} archived days have missing or damaged objects: run raftmetrics archive verify"}
+      - alert: RaftMetricsArchiveReadOnly
+        expr: max by (job) (raftmetrics_archive_read_only) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "the cluster only reads its archive, because it was restored or fenced: see raftmetrics archive adopt"}
       - alert: RaftMetricsCertificateExpires
         expr: raftmetrics_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

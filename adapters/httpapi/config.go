@@ -67,6 +67,7 @@ type Ports struct {
 	Statements    inbound.Statements
 	Cluster       inbound.Cluster
 	Storage       inbound.Storage
+	Archive       inbound.Archive
 	Running       inbound.Running
 	Rules         inbound.Rules
 	Dashboards    inbound.Dashboards
@@ -83,7 +84,7 @@ type Ports struct {
 // isComplete reports whether every port is set.
 func (p Ports) isComplete() bool {
 	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil &&
-		p.Running != nil && p.Deletions != nil &&
+		p.Running != nil && p.Deletions != nil && p.Archive != nil &&
 		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Routing != nil &&
 		p.Now != nil
 }

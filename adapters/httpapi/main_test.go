@@ -138,6 +138,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	err = rg.SetPorts(Ports{
 		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
 		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards,
+		Archive:   fixedArchive{},
 		Deletions: &rg.deletions, Notifications: &notifications{}, Routing: &routedAlerts{}, Now: received.Time,
 	})
 	if err != nil {

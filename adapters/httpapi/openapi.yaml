@@ -957,6 +957,75 @@ paths:
       responses:
         "200": *retention
         default: {$ref: "#/components/responses/Error"}
+  /cluster/archive:
+    get:
+      tags: [Cluster]
+      summary: Show how far the archive reaches
+      responses:
+        "200": &archive
+          description: The archive's status
+          content: {application/json: {schema: {$ref: "#/components/schemas/Archive"}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      tags: [Cluster]
+      summary: Give the cluster an archive, or change its settings
+      parameters: [$ref: "#/components/parameters/timeout"]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                url: {type: string, description: "A directory that all nodes share, or s3://bucket/prefix"}
+                after: {type: string, description: The age at which a day is closed and written}
+                keep_local: {type: string, description: The age at which a day leaves the shards}
+                start: {type: boolean, description: Close days without waiting for history to be imported}
+            example: {url: /mnt/archive, after: 7d, keep_local: 30d}
+      responses:
+        "200": *archive
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      tags: [Cluster]
+      summary: Remove an archive for which no day was closed
+      parameters: [$ref: "#/components/parameters/timeout"]
+      responses:
+        "200": *archive
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/archive/adopt:
+    post:
+      tags: [Cluster]
+      summary: Make this cluster the writer of its archive, and fence the former writer
+      parameters: [$ref: "#/components/parameters/timeout"]
+      responses:
+        "200": *archive
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/archive/verify:
+    post:
+      tags: [Cluster]
+      summary: Read archived days back, for some seconds
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - {name: from, in: query, description: The first day to read, schema: {type: string, format: date}}
+      responses:
+        "200":
+          description: What was found
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [days, damaged]
+                properties:
+                  days: {type: integer, description: Days that were read}
+                  damaged:
+                    type: array
+                    items:
+                      type: object
+                      required: [day, reason]
+                      properties: {day: {type: string, format: date}, reason: {type: string}}
+                  next: {type: string, format: date, description: The value of from for the days that are left}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/retention/preview:
     post:
       tags: [Cluster]
@@ -1369,6 +1438,28 @@ components:
             additionalProperties: true
 
   schemas:
+    Archive:
+      type: object
+      required: [role, days, days_behind, pending_deletions]
+      properties:
+        role: {type: string, enum: [none, attaching, writer, read_only, fenced]}
+        url: {type: string}
+        after: {type: string}
+        keep_local: {type: string}
+        generation: {type: integer, description: Grows with each adoption}
+        starts_at: {type: string, format: date-time, description: No day is closed until then}
+        first_day: {type: string, format: date}
+        closed_before: {type: string, format: date, description: Earlier days accept no samples}
+        written_before: {type: string, format: date, description: Earlier days are in the archive}
+        dropped_before: {type: string, format: date, description: Earlier days have left the shards}
+        days: {type: integer, description: Archived days that have samples}
+        days_behind: {type: integer, description: Days that are due and not written}
+        pending_deletions: {type: integer, description: Deletions whose samples are hidden but still in files}
+        damaged: {type: array, items: {type: string, format: date}}
+        problem:
+          type: object
+          required: [code, message]
+          properties: {code: {type: string}, message: {type: string}}
     Dashboard:
       type: object
       required: [name, revision, charts]

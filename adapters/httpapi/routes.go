@@ -74,6 +74,11 @@ func (s *Server) route() {
 		"/cluster/backup": {Methods: routes.Get(access.Admin, s.needsPorts(s.getBackup))},
 		"/cluster/verify": {Methods: routes.Get(access.Admin, s.needsPorts(s.getVerify))},
 
+		"/cluster/archive": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getArchive)).
+			Put(access.Admin, s.needsPorts(s.putArchive)).Delete(access.Admin, s.needsPorts(s.deleteArchive))},
+		"/cluster/archive/verify": {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveVerify))},
+		"/cluster/archive/adopt":  {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveAdopt))},
+
 		"/cluster/retention/preview": {Methods: routes.Post(access.ReadAll, s.needsPorts(s.postPreview))},
 		"/cluster/retention/confirm": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getBacklog)).
 			Post(access.Admin, s.needsPorts(s.postConfirm))},

@@ -302,6 +302,7 @@ func encodeListing(l metric.Listing) *workerpb.ListSeriesRequest {
 	m := &workerpb.ListSeriesRequest{
 		Kind: uint32(l.Kind()), Matchers: encodeMatchers(l.Matchers()), Key: l.Key(), Limit: uint32(l.Limit()),
 		Since: int64(l.Since()), Before: int64(l.Before()), Names: encodeMatchers(l.Names()),
+		Reserved: l.Reserved(), After: l.After(),
 	}
 	if !l.Metric().IsZero() {
 		m.Metric = l.Metric().String()
@@ -313,6 +314,7 @@ func decodeListing(m *workerpb.ListSeriesRequest) (metric.Listing, error) {
 	spec := metric.ListingSpec{
 		Kind: metric.ListingKind(min(m.GetKind(), math.MaxUint8)), Key: m.GetKey(), Limit: int(m.GetLimit()),
 		Since: metric.Timestamp(m.GetSince()), Before: metric.Timestamp(m.GetBefore()),
+		Reserved: m.GetReserved(), After: m.GetAfter(),
 	}
 	var err error
 	if text := m.GetMetric(); text != "" {

@@ -59,6 +59,12 @@ const (
 const (
 	CacheBytes         Metric = "raftmetrics_query_cache_bytes"
 	MemtableBytes      Metric = "raftmetrics_storage_memtable_bytes"
+	ArchiveDays        Metric = "raftmetrics_archive_versions"
+	ArchiveBehind      Metric = "raftmetrics_archive_backlog"
+	ArchiveDamaged     Metric = "raftmetrics_archive_damaged"
+	ArchiveDeletions   Metric = "raftmetrics_archive_pending_deletions"
+	ArchiveFailing     Metric = "raftmetrics_archive_failing"
+	ArchiveReadOnly    Metric = "raftmetrics_archive_read_only"
 	RetentionCutoffAge Metric = "raftmetrics_retention_cutoff_age_seconds"
 	RetentionBehind    Metric = "raftmetrics_retention_behind_seconds"
 	BackupLastSuccess  Metric = "raftmetrics_backup_last_success_timestamp_seconds"
@@ -195,6 +201,12 @@ var definitions = map[Metric]definition{
 	CacheBytes:        {gauge, "Bytes used by the query cache.", nil, nil},
 	MemtableBytes:     {gauge, "Bytes used by memtables.", nil, nil},
 	BackupLastSuccess: {gauge, "Unix time of this node's latest scheduled backup; 0 before the first.", nil, nil},
+	ArchiveDays:       {gauge, "Days in the archive.", nil, nil},
+	ArchiveBehind:     {gauge, "Days that are due for the archive and not written yet.", nil, nil},
+	ArchiveDamaged:    {gauge, "Archived days with objects that were found missing or damaged.", nil, nil},
+	ArchiveDeletions:  {gauge, "Deletions whose samples are hidden, but still in the archive's files.", nil, nil},
+	ArchiveFailing:    {gauge, "1 while the archive makes no progress because of an error.", nil, nil},
+	ArchiveReadOnly:   {gauge, "1 if the cluster has an archive and is not its writer.", nil, nil},
 	RetentionBehind: {
 		gauge,
 		"Seconds by which the retention time lags the cluster time after a clock jump or downtime; " +

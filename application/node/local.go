@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	runningqueries "github.com/raftmetrics/raftmetrics/application/query/running"
 	"github.com/raftmetrics/raftmetrics/application/retention"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -25,15 +26,16 @@ var _ outbound.Node = (*Local)(nil)
 type Local struct {
 	Querier
 	outbound.ArchiveQuerier
-	Replication Replication
-	Registrar   *ingest.Registrar
-	Maintainer  Flusher
-	Machine     *apply.StateMachine
-	Snapshots   Snapshots
-	Timekeeper  *retention.Timekeeper
-	Balancer    *lead.Balancer
-	Journal     *runningqueries.Journal
-	Telemetry   Telemetry
+	ArchiveFiles outbound.ArchiveFiles
+	Replication  Replication
+	Registrar    *ingest.Registrar
+	Maintainer   Flusher
+	Machine      *apply.StateMachine
+	Snapshots    Snapshots
+	Timekeeper   *retention.Timekeeper
+	Balancer     *lead.Balancer
+	Journal      *runningqueries.Journal
+	Telemetry    Telemetry
 	Monitoring
 }
 
@@ -124,6 +126,12 @@ func (l *Local) Reports(ctx context.Context) ([]outbound.HeardReport, error) {
 // Queries implements outbound.Node.
 func (l *Local) Queries(context.Context) (running.Report, error) {
 	return l.Journal.Queries(), nil
+}
+
+// ReadManifest implements outbound.Node.
+func (l *Local) ReadManifest(ctx context.Context, url string, v archive.Version) error {
+	_, err := l.ArchiveFiles.Manifest(ctx, url, v)
+	return err
 }
 
 // EndQuery implements outbound.Node.

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/objectstore"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -71,6 +72,10 @@ type Config struct {
 	PromQLPushdown    bool          `env:"PROMQL_PUSHDOWN" envDefault:"true" expect:"true or false" help:"false: Prometheus' engine alone evaluates PromQL, from samples that are streamed to it; slower, but useful to rule out a bug in pushdown"`
 	DuckDBThreads     int           `env:"DUCKDB_THREADS" envDefault:"0" expect:"a number of at least 0" help:"threads that read for one query, of which at most 128 are used; 0: one for each CPU"`
 	RecoverWithoutLog bool          `env:"RECOVER_WITHOUT_LOG" envDefault:"false" expect:"true or false" help:"true: a single node whose Raft log is lost or corrupt starts with the data in its shard files; acknowledged samples that were only in the log are lost"`
+	ArchiveURL        string        `env:"ARCHIVE_URL" expect:"an absolute path or s3://bucket/prefix" help:"where old days are archived as Parquet: an existing directory that all nodes share, or s3://bucket/prefix; used if the cluster never had an archive, later changed by raftmetrics archive set; default: no archive"`
+	ArchiveAfter      string        `env:"ARCHIVE_AFTER" envDefault:"7d" expect:"a whole number of hours, days, weeks or years, such as 7d" help:"age at which a day is closed to late samples and written to the archive; used together with ARCHIVE_URL"`
+	ArchiveKeepLocal  string        `env:"ARCHIVE_KEEP_LOCAL" envDefault:"30d" expect:"an age such as 30d, at least ARCHIVE_AFTER" help:"age at which an archived day leaves the shards, and is queried in the archive; used together with ARCHIVE_URL"`
+	ArchiveCache      ByteSize      `env:"ARCHIVE_CACHE" envDefault:"2GiB" expect:"a size of at least 64MiB, such as 8GiB" help:"disk space for archived files that this node keeps for queries"`
 	BackupDir         string        `env:"BACKUP_DIR" expect:"a directory that can be created and written, or s3://bucket/prefix" help:"directory or s3://bucket/prefix for scheduled backups of the whole cluster; set it on one node, or on more for more copies; default: no backups"`
 	BackupEvery       time.Duration `env:"BACKUP_EVERY" envDefault:"24h" expect:"a duration of at least 1m, such as 24h" help:"time between two scheduled backups"`
 	BackupKeep        int           `env:"BACKUP_KEEP" envDefault:"7" expect:"a number of at least 1" help:"how many scheduled backups of this node are kept"`
@@ -92,6 +97,7 @@ type Config struct {
 	SlowQuery         time.Duration `env:"SLOW_QUERY" envDefault:"1s" expect:"a duration such as 1s, or 0" help:"requests that take longer are logged, queries with their parameters; 0: none"`
 
 	RetentionPolicy metric.RetentionPolicy // RETENTION, parsed
+	ArchiveSettings archive.Settings       // the options of the archive; zero without ARCHIVE_URL
 	Features        promconfig.Features    // ENABLE_FEATURE, parsed
 	BackupBucket    outbound.ObjectStore   // BACKUP_DIR, if it is a URL
 	ShardMap        int                    // version of the shard map of a cluster that this node founds; 0: the newest
@@ -237,7 +243,8 @@ func complete(c *Config) error {
 	if c.SlowQuery < 0 {
 		return invalid("SlowQuery", c.SlowQuery.String())
 	}
-	return errors.Join(checkSeries(c), completeMemory(c), completeAccess(c), checkBackups(c), checkNotifying(c))
+	return errors.Join(checkSeries(c), completeMemory(c), completeAccess(c), checkBackups(c), checkNotifying(c),
+		completeArchive(c))
 }
 
 // Placement returns the shard map of a cluster that this node founds.

@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -35,6 +36,15 @@ func (s Settings) Check() error {
 			"at least the age at which days are archived, "+metric.FormatRetention(s.After))
 	}
 	return nil
+}
+
+// ParseAge parses an age of Settings, such as 7d. field names it in errors.
+func ParseAge(field, text string) (time.Duration, error) {
+	age, err := metric.ParseRetention(field, text)
+	if err != nil || age == 0 {
+		return 0, fault.Field(field, "is "+strconv.Quote(text), "a whole number of hours, days, weeks or years, such as 7d")
+	}
+	return age, nil
 }
 
 // Role is what a cluster may do in the store.

@@ -38,6 +38,8 @@ type Listing struct {
 	since    Timestamp
 	before   Timestamp
 	limit    int
+	reserved bool
+	after    string
 }
 
 // ListingSpec holds the parameters of NewListing.
@@ -53,6 +55,9 @@ type ListingSpec struct {
 	// and nodes of release 078e8c6 ignore it.
 	Before Timestamp
 	Limit  int // 0: ListingDefault
+	// Reserved includes metrics with reserved names, and After omits those up to this name. Both need format level 4.
+	Reserved bool
+	After    string
 }
 
 // NewListing checks spec.
@@ -83,7 +88,7 @@ func NewListing(spec ListingSpec) (Listing, error) {
 	}
 	return Listing{
 		kind: spec.Kind, metric: spec.Metric, names: spec.Names, matchers: spec.Matchers, key: spec.Key,
-		since: spec.Since, before: spec.Before, limit: spec.Limit,
+		since: spec.Since, before: spec.Before, limit: spec.Limit, reserved: spec.Reserved, after: spec.After,
 	}, nil
 }
 
@@ -115,8 +120,14 @@ func (l Listing) Covers(name Metric) bool {
 	if !l.metric.IsZero() {
 		return name == l.metric
 	}
-	return !isReserved(name.text) && l.names.matchName(name)
+	return (l.reserved || !isReserved(name.text)) && name.text > l.after && l.names.matchName(name)
 }
+
+// Reserved reports whether a listing of all metrics includes those with reserved names.
+func (l Listing) Reserved() bool { return l.reserved }
+
+// After returns the name up to which a listing of all metrics omits them.
+func (l Listing) After() string { return l.after }
 
 // Names returns the matchers on metric names, for a listing of all metrics.
 func (l Listing) Names() Matchers { return l.names }

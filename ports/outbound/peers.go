@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
@@ -52,6 +53,9 @@ type Node interface {
 	TakeSnapshot(ctx context.Context, id shard.ID, use func(ShardSnapshot, io.Reader) error) error
 	// Shards returns the status of the node's replicas, as Replication does.
 	Shards(ctx context.Context) ([]ShardStatus, error)
+
+	// ReadManifest reads a manifest from the archive with the node's own mounts and credentials, and verifies it.
+	ReadManifest(ctx context.Context, url string, v archive.Version) error
 
 	// ProposeMeta replicates a command in the meta group, see MetaGroup.
 	ProposeMeta(ctx context.Context, command []byte) (outcome []byte, err error)

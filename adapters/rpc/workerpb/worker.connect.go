@@ -7,11 +7,12 @@
 package workerpb
 
 import (
-	connect "connectrpc.com/connect"
 	context "context"
 	errors "errors"
 	http "net/http"
 	strings "strings"
+
+	connect "connectrpc.com/connect"
 )
 
 // This is a compile-time assertion to ensure that this generated file and the connect package are
@@ -58,6 +59,8 @@ const (
 	WorkerDigestProcedure = "/raftmetrics.worker.v1.Worker/Digest"
 	// WorkerQueriesProcedure is the fully-qualified name of the Worker's Queries RPC.
 	WorkerQueriesProcedure = "/raftmetrics.worker.v1.Worker/Queries"
+	// WorkerReadManifestProcedure is the fully-qualified name of the Worker's ReadManifest RPC.
+	WorkerReadManifestProcedure = "/raftmetrics.worker.v1.Worker/ReadManifest"
 	// WorkerEndQueryProcedure is the fully-qualified name of the Worker's EndQuery RPC.
 	WorkerEndQueryProcedure = "/raftmetrics.worker.v1.Worker/EndQuery"
 	// WorkerRulesProcedure is the fully-qualified name of the Worker's Rules RPC.
@@ -101,6 +104,8 @@ type WorkerClient interface {
 	Digest(context.Context, *DigestRequest) (*DigestResponse, error)
 	// Queries returns the running and recent client queries of the called node.
 	Queries(context.Context, *QueriesRequest) (*QueriesResponse, error)
+	// ReadManifest has the called node read a manifest from the archive; since format level 4.
+	ReadManifest(context.Context, *ReadManifestRequest) (*ReadManifestResponse, error)
 	// EndQuery cancels the running queries of one request on the called node.
 	EndQuery(context.Context, *EndQueryRequest) (*EndQueryResponse, error)
 	// Rules returns the called node's rule status. Release 03c388b does not implement it, and evaluates no rules.
@@ -200,6 +205,12 @@ func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...conn
 			connect.WithSchema(workerMethods.ByName("Queries")),
 			connect.WithClientOptions(opts...),
 		),
+		readManifest: connect.NewClient[ReadManifestRequest, ReadManifestResponse](
+			httpClient,
+			baseURL+WorkerReadManifestProcedure,
+			connect.WithSchema(workerMethods.ByName("ReadManifest")),
+			connect.WithClientOptions(opts...),
+		),
 		endQuery: connect.NewClient[EndQueryRequest, EndQueryResponse](
 			httpClient,
 			baseURL+WorkerEndQueryProcedure,
@@ -247,25 +258,26 @@ func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...conn
 
 // workerClient implements WorkerClient.
 type workerClient struct {
-	partials    *connect.Client[PartialsRequest, PartialsResponse]
-	samples     *connect.Client[SamplesRequest, SamplesResponse]
-	sweep       *connect.Client[SweepRequest, SweepResponse]
-	latest      *connect.Client[LatestRequest, LatestResponse]
-	listSeries  *connect.Client[ListSeriesRequest, ListSeriesResponse]
-	report      *connect.Client[ReportRequest, ReportResponse]
-	proposeMeta *connect.Client[ProposeMetaRequest, ProposeMetaResponse]
-	reports     *connect.Client[ReportsRequest, ReportsResponse]
-	shards      *connect.Client[ShardsRequest, ShardsResponse]
-	flush       *connect.Client[FlushRequest, FlushResponse]
-	digest      *connect.Client[DigestRequest, DigestResponse]
-	queries     *connect.Client[QueriesRequest, QueriesResponse]
-	endQuery    *connect.Client[EndQueryRequest, EndQueryResponse]
-	rules       *connect.Client[RulesRequest, RulesResponse]
-	targets     *connect.Client[TargetsRequest, TargetsResponse]
-	metrics     *connect.Client[MetricsRequest, MetricsResponse]
-	ownership   *connect.Client[OwnershipRequest, OwnershipResponse]
-	testAlert   *connect.Client[TestAlertRequest, TestAlertResponse]
-	alerts      *connect.Client[AlertsRequest, AlertsResponse]
+	partials     *connect.Client[PartialsRequest, PartialsResponse]
+	samples      *connect.Client[SamplesRequest, SamplesResponse]
+	sweep        *connect.Client[SweepRequest, SweepResponse]
+	latest       *connect.Client[LatestRequest, LatestResponse]
+	listSeries   *connect.Client[ListSeriesRequest, ListSeriesResponse]
+	report       *connect.Client[ReportRequest, ReportResponse]
+	proposeMeta  *connect.Client[ProposeMetaRequest, ProposeMetaResponse]
+	reports      *connect.Client[ReportsRequest, ReportsResponse]
+	shards       *connect.Client[ShardsRequest, ShardsResponse]
+	flush        *connect.Client[FlushRequest, FlushResponse]
+	digest       *connect.Client[DigestRequest, DigestResponse]
+	queries      *connect.Client[QueriesRequest, QueriesResponse]
+	readManifest *connect.Client[ReadManifestRequest, ReadManifestResponse]
+	endQuery     *connect.Client[EndQueryRequest, EndQueryResponse]
+	rules        *connect.Client[RulesRequest, RulesResponse]
+	targets      *connect.Client[TargetsRequest, TargetsResponse]
+	metrics      *connect.Client[MetricsRequest, MetricsResponse]
+	ownership    *connect.Client[OwnershipRequest, OwnershipResponse]
+	testAlert    *connect.Client[TestAlertRequest, TestAlertResponse]
+	alerts       *connect.Client[AlertsRequest, AlertsResponse]
 }
 
 // Partials calls raftmetrics.worker.v1.Worker.Partials.
@@ -372,6 +384,15 @@ func (c *workerClient) Queries(ctx context.Context, req *QueriesRequest) (*Queri
 	return nil, err
 }
 
+// ReadManifest calls raftmetrics.worker.v1.Worker.ReadManifest.
+func (c *workerClient) ReadManifest(ctx context.Context, req *ReadManifestRequest) (*ReadManifestResponse, error) {
+	response, err := c.readManifest.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // EndQuery calls raftmetrics.worker.v1.Worker.EndQuery.
 func (c *workerClient) EndQuery(ctx context.Context, req *EndQueryRequest) (*EndQueryResponse, error) {
 	response, err := c.endQuery.CallUnary(ctx, connect.NewRequest(req))
@@ -462,6 +483,8 @@ type WorkerHandler interface {
 	Digest(context.Context, *DigestRequest) (*DigestResponse, error)
 	// Queries returns the running and recent client queries of the called node.
 	Queries(context.Context, *QueriesRequest) (*QueriesResponse, error)
+	// ReadManifest has the called node read a manifest from the archive; since format level 4.
+	ReadManifest(context.Context, *ReadManifestRequest) (*ReadManifestResponse, error)
 	// EndQuery cancels the running queries of one request on the called node.
 	EndQuery(context.Context, *EndQueryRequest) (*EndQueryResponse, error)
 	// Rules returns the called node's rule status. Release 03c388b does not implement it, and evaluates no rules.
@@ -557,6 +580,12 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 		connect.WithSchema(workerMethods.ByName("Queries")),
 		connect.WithHandlerOptions(opts...),
 	)
+	workerReadManifestHandler := connect.NewUnaryHandlerSimple(
+		WorkerReadManifestProcedure,
+		svc.ReadManifest,
+		connect.WithSchema(workerMethods.ByName("ReadManifest")),
+		connect.WithHandlerOptions(opts...),
+	)
 	workerEndQueryHandler := connect.NewUnaryHandlerSimple(
 		WorkerEndQueryProcedure,
 		svc.EndQuery,
@@ -625,6 +654,8 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 			workerDigestHandler.ServeHTTP(w, r)
 		case WorkerQueriesProcedure:
 			workerQueriesHandler.ServeHTTP(w, r)
+		case WorkerReadManifestProcedure:
+			workerReadManifestHandler.ServeHTTP(w, r)
 		case WorkerEndQueryProcedure:
 			workerEndQueryHandler.ServeHTTP(w, r)
 		case WorkerRulesProcedure:
@@ -694,6 +725,10 @@ func (UnimplementedWorkerHandler) Digest(context.Context, *DigestRequest) (*Dige
 
 func (UnimplementedWorkerHandler) Queries(context.Context, *QueriesRequest) (*QueriesResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Queries is not implemented"))
+}
+
+func (UnimplementedWorkerHandler) ReadManifest(context.Context, *ReadManifestRequest) (*ReadManifestResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.ReadManifest is not implemented"))
 }
 
 func (UnimplementedWorkerHandler) EndQuery(context.Context, *EndQueryRequest) (*EndQueryResponse, error) {

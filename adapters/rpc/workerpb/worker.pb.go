@@ -417,6 +417,94 @@ func (x *ViewVersion) GetChecksum() string {
 	return ""
 }
 
+type ReadManifestRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	Version       *ViewVersion           `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadManifestRequest) Reset() {
+	*x = ReadManifestRequest{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadManifestRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadManifestRequest) ProtoMessage() {}
+
+func (x *ReadManifestRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadManifestRequest.ProtoReflect.Descriptor instead.
+func (*ReadManifestRequest) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ReadManifestRequest) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *ReadManifestRequest) GetVersion() *ViewVersion {
+	if x != nil {
+		return x.Version
+	}
+	return nil
+}
+
+type ReadManifestResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadManifestResponse) Reset() {
+	*x = ReadManifestResponse{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadManifestResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadManifestResponse) ProtoMessage() {}
+
+func (x *ReadManifestResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadManifestResponse.ProtoReflect.Descriptor instead.
+func (*ReadManifestResponse) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{6}
+}
+
 // ViewCutoffs is metric.Cutoffs.
 type ViewCutoffs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -429,7 +517,7 @@ type ViewCutoffs struct {
 
 func (x *ViewCutoffs) Reset() {
 	*x = ViewCutoffs{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[5]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -441,7 +529,7 @@ func (x *ViewCutoffs) String() string {
 func (*ViewCutoffs) ProtoMessage() {}
 
 func (x *ViewCutoffs) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[5]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -454,7 +542,7 @@ func (x *ViewCutoffs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewCutoffs.ProtoReflect.Descriptor instead.
 func (*ViewCutoffs) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{5}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ViewCutoffs) GetDefault() int64 {
@@ -489,7 +577,7 @@ type Matcher struct {
 
 func (x *Matcher) Reset() {
 	*x = Matcher{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[6]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -501,7 +589,7 @@ func (x *Matcher) String() string {
 func (*Matcher) ProtoMessage() {}
 
 func (x *Matcher) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[6]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -514,7 +602,7 @@ func (x *Matcher) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Matcher.ProtoReflect.Descriptor instead.
 func (*Matcher) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{6}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Matcher) GetKey() string {
@@ -558,7 +646,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[7]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -570,7 +658,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[7]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -583,7 +671,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{7}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Query) GetMetric() string {
@@ -683,7 +771,7 @@ type Calendar struct {
 
 func (x *Calendar) Reset() {
 	*x = Calendar{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[8]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -695,7 +783,7 @@ func (x *Calendar) String() string {
 func (*Calendar) ProtoMessage() {}
 
 func (x *Calendar) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[8]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -708,7 +796,7 @@ func (x *Calendar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Calendar.ProtoReflect.Descriptor instead.
 func (*Calendar) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{8}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Calendar) GetSpan() int64 {
@@ -757,7 +845,7 @@ type Narrowing struct {
 
 func (x *Narrowing) Reset() {
 	*x = Narrowing{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[9]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -769,7 +857,7 @@ func (x *Narrowing) String() string {
 func (*Narrowing) ProtoMessage() {}
 
 func (x *Narrowing) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[9]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -782,7 +870,7 @@ func (x *Narrowing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Narrowing.ProtoReflect.Descriptor instead.
 func (*Narrowing) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{9}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Narrowing) GetTags() []string {
@@ -858,7 +946,7 @@ type PartialsRequest struct {
 
 func (x *PartialsRequest) Reset() {
 	*x = PartialsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -870,7 +958,7 @@ func (x *PartialsRequest) String() string {
 func (*PartialsRequest) ProtoMessage() {}
 
 func (x *PartialsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -883,7 +971,7 @@ func (x *PartialsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartialsRequest.ProtoReflect.Descriptor instead.
 func (*PartialsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{10}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PartialsRequest) GetRead() *Read {
@@ -909,7 +997,7 @@ type PartialsResponse struct {
 
 func (x *PartialsResponse) Reset() {
 	*x = PartialsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -921,7 +1009,7 @@ func (x *PartialsResponse) String() string {
 func (*PartialsResponse) ProtoMessage() {}
 
 func (x *PartialsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -934,7 +1022,7 @@ func (x *PartialsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartialsResponse.ProtoReflect.Descriptor instead.
 func (*PartialsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{11}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PartialsResponse) GetTable() *Table {
@@ -966,7 +1054,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -978,7 +1066,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -991,7 +1079,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{12}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Table) GetSeriesKnown() bool {
@@ -1101,7 +1189,7 @@ type Edge struct {
 
 func (x *Edge) Reset() {
 	*x = Edge{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1113,7 +1201,7 @@ func (x *Edge) String() string {
 func (*Edge) ProtoMessage() {}
 
 func (x *Edge) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1126,7 +1214,7 @@ func (x *Edge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edge.ProtoReflect.Descriptor instead.
 func (*Edge) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{13}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Edge) GetSeriesKey() string {
@@ -1201,7 +1289,7 @@ type Details struct {
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1213,7 +1301,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1226,7 +1314,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{14}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Details) GetEndTimes() []int64 {
@@ -1345,7 +1433,7 @@ type Selector struct {
 
 func (x *Selector) Reset() {
 	*x = Selector{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1445,7 @@ func (x *Selector) String() string {
 func (*Selector) ProtoMessage() {}
 
 func (x *Selector) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1458,7 @@ func (x *Selector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selector.ProtoReflect.Descriptor instead.
 func (*Selector) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{15}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Selector) GetMetric() string {
@@ -1447,7 +1535,7 @@ type SamplesRequest struct {
 
 func (x *SamplesRequest) Reset() {
 	*x = SamplesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1547,7 @@ func (x *SamplesRequest) String() string {
 func (*SamplesRequest) ProtoMessage() {}
 
 func (x *SamplesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1560,7 @@ func (x *SamplesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SamplesRequest.ProtoReflect.Descriptor instead.
 func (*SamplesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{16}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SamplesRequest) GetRead() *Read {
@@ -1506,7 +1594,7 @@ type SamplesResponse struct {
 
 func (x *SamplesResponse) Reset() {
 	*x = SamplesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1518,7 +1606,7 @@ func (x *SamplesResponse) String() string {
 func (*SamplesResponse) ProtoMessage() {}
 
 func (x *SamplesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1531,7 +1619,7 @@ func (x *SamplesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SamplesResponse.ProtoReflect.Descriptor instead.
 func (*SamplesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{17}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SamplesResponse) GetSeries() []*SampleSeries {
@@ -1555,7 +1643,7 @@ type SampleSeries struct {
 
 func (x *SampleSeries) Reset() {
 	*x = SampleSeries{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1567,7 +1655,7 @@ func (x *SampleSeries) String() string {
 func (*SampleSeries) ProtoMessage() {}
 
 func (x *SampleSeries) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1580,7 +1668,7 @@ func (x *SampleSeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SampleSeries.ProtoReflect.Descriptor instead.
 func (*SampleSeries) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{18}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SampleSeries) GetSelector() uint32 {
@@ -1637,7 +1725,7 @@ type SampleColumn struct {
 
 func (x *SampleColumn) Reset() {
 	*x = SampleColumn{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1649,7 +1737,7 @@ func (x *SampleColumn) String() string {
 func (*SampleColumn) ProtoMessage() {}
 
 func (x *SampleColumn) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1662,7 +1750,7 @@ func (x *SampleColumn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SampleColumn.ProtoReflect.Descriptor instead.
 func (*SampleColumn) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{19}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SampleColumn) GetFirst() int64 {
@@ -1705,7 +1793,7 @@ type SweepRequest struct {
 
 func (x *SweepRequest) Reset() {
 	*x = SweepRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1717,7 +1805,7 @@ func (x *SweepRequest) String() string {
 func (*SweepRequest) ProtoMessage() {}
 
 func (x *SweepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1730,7 +1818,7 @@ func (x *SweepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepRequest.ProtoReflect.Descriptor instead.
 func (*SweepRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{20}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SweepRequest) GetRead() *Read {
@@ -1778,7 +1866,7 @@ type SweepPart struct {
 
 func (x *SweepPart) Reset() {
 	*x = SweepPart{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1790,7 +1878,7 @@ func (x *SweepPart) String() string {
 func (*SweepPart) ProtoMessage() {}
 
 func (x *SweepPart) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1803,7 +1891,7 @@ func (x *SweepPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepPart.ProtoReflect.Descriptor instead.
 func (*SweepPart) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{21}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SweepPart) GetMetric() string {
@@ -1878,7 +1966,7 @@ type SweepResponse struct {
 
 func (x *SweepResponse) Reset() {
 	*x = SweepResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1890,7 +1978,7 @@ func (x *SweepResponse) String() string {
 func (*SweepResponse) ProtoMessage() {}
 
 func (x *SweepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1903,7 +1991,7 @@ func (x *SweepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepResponse.ProtoReflect.Descriptor instead.
 func (*SweepResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{22}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SweepResponse) GetTables() []*SweepTable {
@@ -1926,7 +2014,7 @@ type SweepTable struct {
 
 func (x *SweepTable) Reset() {
 	*x = SweepTable{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1938,7 +2026,7 @@ func (x *SweepTable) String() string {
 func (*SweepTable) ProtoMessage() {}
 
 func (x *SweepTable) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1951,7 +2039,7 @@ func (x *SweepTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepTable.ProtoReflect.Descriptor instead.
 func (*SweepTable) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{23}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SweepTable) GetRefused() bool {
@@ -2001,7 +2089,7 @@ type SweepGroup struct {
 
 func (x *SweepGroup) Reset() {
 	*x = SweepGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2013,7 +2101,7 @@ func (x *SweepGroup) String() string {
 func (*SweepGroup) ProtoMessage() {}
 
 func (x *SweepGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2026,7 +2114,7 @@ func (x *SweepGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepGroup.ProtoReflect.Descriptor instead.
 func (*SweepGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{24}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SweepGroup) GetTags() []string {
@@ -2051,16 +2139,18 @@ type ListSeriesRequest struct {
 	Matchers      []*Matcher             `protobuf:"bytes,4,rep,name=matchers,proto3" json:"matchers,omitempty"`
 	Key           string                 `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
 	Limit         uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
-	Since         int64                  `protobuf:"zigzag64,7,opt,name=since,proto3" json:"since,omitempty"`   // Unix microseconds; 0: unbounded
-	Names         []*Matcher             `protobuf:"bytes,8,rep,name=names,proto3" json:"names,omitempty"`      // match metric names; since format level 3
-	Before        int64                  `protobuf:"zigzag64,9,opt,name=before,proto3" json:"before,omitempty"` // Unix microseconds; 0: unbounded. Nodes of release 078e8c6 ignore it
+	Since         int64                  `protobuf:"zigzag64,7,opt,name=since,proto3" json:"since,omitempty"`      // Unix microseconds; 0: unbounded
+	Names         []*Matcher             `protobuf:"bytes,8,rep,name=names,proto3" json:"names,omitempty"`         // match metric names; since format level 3
+	Before        int64                  `protobuf:"zigzag64,9,opt,name=before,proto3" json:"before,omitempty"`    // Unix microseconds; 0: unbounded. Nodes of release 078e8c6 ignore it
+	Reserved      bool                   `protobuf:"varint,10,opt,name=reserved,proto3" json:"reserved,omitempty"` // include metrics with reserved names; since format level 4
+	After         string                 `protobuf:"bytes,11,opt,name=after,proto3" json:"after,omitempty"`        // omit metrics up to this name; since format level 4
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListSeriesRequest) Reset() {
 	*x = ListSeriesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2072,7 +2162,7 @@ func (x *ListSeriesRequest) String() string {
 func (*ListSeriesRequest) ProtoMessage() {}
 
 func (x *ListSeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2085,7 +2175,7 @@ func (x *ListSeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSeriesRequest.ProtoReflect.Descriptor instead.
 func (*ListSeriesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{25}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListSeriesRequest) GetRead() *Read {
@@ -2151,6 +2241,20 @@ func (x *ListSeriesRequest) GetBefore() int64 {
 	return 0
 }
 
+func (x *ListSeriesRequest) GetReserved() bool {
+	if x != nil {
+		return x.Reserved
+	}
+	return false
+}
+
+func (x *ListSeriesRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
 type ListSeriesResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         []string               `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
@@ -2160,7 +2264,7 @@ type ListSeriesResponse struct {
 
 func (x *ListSeriesResponse) Reset() {
 	*x = ListSeriesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2172,7 +2276,7 @@ func (x *ListSeriesResponse) String() string {
 func (*ListSeriesResponse) ProtoMessage() {}
 
 func (x *ListSeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2185,7 +2289,7 @@ func (x *ListSeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSeriesResponse.ProtoReflect.Descriptor instead.
 func (*ListSeriesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{26}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListSeriesResponse) GetItems() []string {
@@ -2206,7 +2310,7 @@ type LatestRequest struct {
 
 func (x *LatestRequest) Reset() {
 	*x = LatestRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2218,7 +2322,7 @@ func (x *LatestRequest) String() string {
 func (*LatestRequest) ProtoMessage() {}
 
 func (x *LatestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2231,7 +2335,7 @@ func (x *LatestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatestRequest.ProtoReflect.Descriptor instead.
 func (*LatestRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{27}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LatestRequest) GetRead() *Read {
@@ -2264,7 +2368,7 @@ type LatestResponse struct {
 
 func (x *LatestResponse) Reset() {
 	*x = LatestResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2276,7 +2380,7 @@ func (x *LatestResponse) String() string {
 func (*LatestResponse) ProtoMessage() {}
 
 func (x *LatestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2289,7 +2393,7 @@ func (x *LatestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatestResponse.ProtoReflect.Descriptor instead.
 func (*LatestResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{28}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LatestResponse) GetSample() *Sample {
@@ -2310,7 +2414,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2322,7 +2426,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2335,7 +2439,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{29}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Sample) GetSeriesKey() string {
@@ -2375,7 +2479,7 @@ type ShardStatus struct {
 
 func (x *ShardStatus) Reset() {
 	*x = ShardStatus{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2387,7 +2491,7 @@ func (x *ShardStatus) String() string {
 func (*ShardStatus) ProtoMessage() {}
 
 func (x *ShardStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2400,7 +2504,7 @@ func (x *ShardStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStatus.ProtoReflect.Descriptor instead.
 func (*ShardStatus) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{30}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ShardStatus) GetShard() uint32 {
@@ -2484,7 +2588,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2496,7 +2600,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2509,7 +2613,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{31}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ReportRequest) GetNode() string {
@@ -2643,7 +2747,7 @@ type Relocation struct {
 
 func (x *Relocation) Reset() {
 	*x = Relocation{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2655,7 +2759,7 @@ func (x *Relocation) String() string {
 func (*Relocation) ProtoMessage() {}
 
 func (x *Relocation) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2668,7 +2772,7 @@ func (x *Relocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relocation.ProtoReflect.Descriptor instead.
 func (*Relocation) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{32}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Relocation) GetNode() string {
@@ -2703,7 +2807,7 @@ type CorruptReplica struct {
 
 func (x *CorruptReplica) Reset() {
 	*x = CorruptReplica{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2715,7 +2819,7 @@ func (x *CorruptReplica) String() string {
 func (*CorruptReplica) ProtoMessage() {}
 
 func (x *CorruptReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2728,7 +2832,7 @@ func (x *CorruptReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CorruptReplica.ProtoReflect.Descriptor instead.
 func (*CorruptReplica) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{33}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CorruptReplica) GetMeta() bool {
@@ -2763,7 +2867,7 @@ type SettledGroup struct {
 
 func (x *SettledGroup) Reset() {
 	*x = SettledGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2775,7 +2879,7 @@ func (x *SettledGroup) String() string {
 func (*SettledGroup) ProtoMessage() {}
 
 func (x *SettledGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2788,7 +2892,7 @@ func (x *SettledGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettledGroup.ProtoReflect.Descriptor instead.
 func (*SettledGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{34}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SettledGroup) GetMeta() bool {
@@ -2827,7 +2931,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2839,7 +2943,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2852,7 +2956,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{35}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReportResponse) GetState() []byte {
@@ -2913,7 +3017,7 @@ type ProposeMetaRequest struct {
 
 func (x *ProposeMetaRequest) Reset() {
 	*x = ProposeMetaRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2925,7 +3029,7 @@ func (x *ProposeMetaRequest) String() string {
 func (*ProposeMetaRequest) ProtoMessage() {}
 
 func (x *ProposeMetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2938,7 +3042,7 @@ func (x *ProposeMetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeMetaRequest.ProtoReflect.Descriptor instead.
 func (*ProposeMetaRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{36}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ProposeMetaRequest) GetCommand() []byte {
@@ -2957,7 +3061,7 @@ type ProposeMetaResponse struct {
 
 func (x *ProposeMetaResponse) Reset() {
 	*x = ProposeMetaResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2969,7 +3073,7 @@ func (x *ProposeMetaResponse) String() string {
 func (*ProposeMetaResponse) ProtoMessage() {}
 
 func (x *ProposeMetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2982,7 +3086,7 @@ func (x *ProposeMetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeMetaResponse.ProtoReflect.Descriptor instead.
 func (*ProposeMetaResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{37}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ProposeMetaResponse) GetOutcome() []byte {
@@ -3000,7 +3104,7 @@ type ReportsRequest struct {
 
 func (x *ReportsRequest) Reset() {
 	*x = ReportsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3012,7 +3116,7 @@ func (x *ReportsRequest) String() string {
 func (*ReportsRequest) ProtoMessage() {}
 
 func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3025,7 +3129,7 @@ func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsRequest.ProtoReflect.Descriptor instead.
 func (*ReportsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{38}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{40}
 }
 
 type ReportsResponse struct {
@@ -3037,7 +3141,7 @@ type ReportsResponse struct {
 
 func (x *ReportsResponse) Reset() {
 	*x = ReportsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3049,7 +3153,7 @@ func (x *ReportsResponse) String() string {
 func (*ReportsResponse) ProtoMessage() {}
 
 func (x *ReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3062,7 +3166,7 @@ func (x *ReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsResponse.ProtoReflect.Descriptor instead.
 func (*ReportsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{39}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ReportsResponse) GetReports() []*HeardReport {
@@ -3089,7 +3193,7 @@ type HeardReport struct {
 
 func (x *HeardReport) Reset() {
 	*x = HeardReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3101,7 +3205,7 @@ func (x *HeardReport) String() string {
 func (*HeardReport) ProtoMessage() {}
 
 func (x *HeardReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3114,7 +3218,7 @@ func (x *HeardReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardReport.ProtoReflect.Descriptor instead.
 func (*HeardReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{40}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HeardReport) GetNode() string {
@@ -3188,7 +3292,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3200,7 +3304,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3213,7 +3317,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{41}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{43}
 }
 
 type ShardsResponse struct {
@@ -3225,7 +3329,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3237,7 +3341,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3250,7 +3354,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{42}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ShardsResponse) GetShards() []*ShardStatus {
@@ -3268,7 +3372,7 @@ type FlushRequest struct {
 
 func (x *FlushRequest) Reset() {
 	*x = FlushRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3280,7 +3384,7 @@ func (x *FlushRequest) String() string {
 func (*FlushRequest) ProtoMessage() {}
 
 func (x *FlushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3293,7 +3397,7 @@ func (x *FlushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushRequest.ProtoReflect.Descriptor instead.
 func (*FlushRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{43}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{45}
 }
 
 type FlushResponse struct {
@@ -3304,7 +3408,7 @@ type FlushResponse struct {
 
 func (x *FlushResponse) Reset() {
 	*x = FlushResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3316,7 +3420,7 @@ func (x *FlushResponse) String() string {
 func (*FlushResponse) ProtoMessage() {}
 
 func (x *FlushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3329,7 +3433,7 @@ func (x *FlushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushResponse.ProtoReflect.Descriptor instead.
 func (*FlushResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{44}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{46}
 }
 
 type DigestRequest struct {
@@ -3342,7 +3446,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3354,7 +3458,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3367,7 +3471,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{45}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DigestRequest) GetShard() uint32 {
@@ -3394,7 +3498,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3406,7 +3510,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3419,7 +3523,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{46}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DigestResponse) GetIndex() uint64 {
@@ -3444,7 +3548,7 @@ type QueriesRequest struct {
 
 func (x *QueriesRequest) Reset() {
 	*x = QueriesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3456,7 +3560,7 @@ func (x *QueriesRequest) String() string {
 func (*QueriesRequest) ProtoMessage() {}
 
 func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3469,7 +3573,7 @@ func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesRequest.ProtoReflect.Descriptor instead.
 func (*QueriesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{47}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{49}
 }
 
 type QueriesResponse struct {
@@ -3483,7 +3587,7 @@ type QueriesResponse struct {
 
 func (x *QueriesResponse) Reset() {
 	*x = QueriesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3495,7 +3599,7 @@ func (x *QueriesResponse) String() string {
 func (*QueriesResponse) ProtoMessage() {}
 
 func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3508,7 +3612,7 @@ func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesResponse.ProtoReflect.Descriptor instead.
 func (*QueriesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{48}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *QueriesResponse) GetRunning() []*WatchedQuery {
@@ -3551,7 +3655,7 @@ type WatchedQuery struct {
 
 func (x *WatchedQuery) Reset() {
 	*x = WatchedQuery{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +3667,7 @@ func (x *WatchedQuery) String() string {
 func (*WatchedQuery) ProtoMessage() {}
 
 func (x *WatchedQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3576,7 +3680,7 @@ func (x *WatchedQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedQuery.ProtoReflect.Descriptor instead.
 func (*WatchedQuery) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{49}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WatchedQuery) GetId() string {
@@ -3665,7 +3769,7 @@ type QueryTotal struct {
 
 func (x *QueryTotal) Reset() {
 	*x = QueryTotal{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3677,7 +3781,7 @@ func (x *QueryTotal) String() string {
 func (*QueryTotal) ProtoMessage() {}
 
 func (x *QueryTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3690,7 +3794,7 @@ func (x *QueryTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryTotal.ProtoReflect.Descriptor instead.
 func (*QueryTotal) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{50}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *QueryTotal) GetRoute() string {
@@ -3751,7 +3855,7 @@ type EndQueryRequest struct {
 
 func (x *EndQueryRequest) Reset() {
 	*x = EndQueryRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3763,7 +3867,7 @@ func (x *EndQueryRequest) String() string {
 func (*EndQueryRequest) ProtoMessage() {}
 
 func (x *EndQueryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3776,7 +3880,7 @@ func (x *EndQueryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQueryRequest.ProtoReflect.Descriptor instead.
 func (*EndQueryRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{51}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *EndQueryRequest) GetId() string {
@@ -3795,7 +3899,7 @@ type EndQueryResponse struct {
 
 func (x *EndQueryResponse) Reset() {
 	*x = EndQueryResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3807,7 +3911,7 @@ func (x *EndQueryResponse) String() string {
 func (*EndQueryResponse) ProtoMessage() {}
 
 func (x *EndQueryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3820,7 +3924,7 @@ func (x *EndQueryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQueryResponse.ProtoReflect.Descriptor instead.
 func (*EndQueryResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{52}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *EndQueryResponse) GetEnded() uint32 {
@@ -3838,7 +3942,7 @@ type RulesRequest struct {
 
 func (x *RulesRequest) Reset() {
 	*x = RulesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3850,7 +3954,7 @@ func (x *RulesRequest) String() string {
 func (*RulesRequest) ProtoMessage() {}
 
 func (x *RulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3863,7 +3967,7 @@ func (x *RulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesRequest.ProtoReflect.Descriptor instead.
 func (*RulesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{53}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{55}
 }
 
 // RulesResponse is rule.Report.
@@ -3878,7 +3982,7 @@ type RulesResponse struct {
 
 func (x *RulesResponse) Reset() {
 	*x = RulesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3890,7 +3994,7 @@ func (x *RulesResponse) String() string {
 func (*RulesResponse) ProtoMessage() {}
 
 func (x *RulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3903,7 +4007,7 @@ func (x *RulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesResponse.ProtoReflect.Descriptor instead.
 func (*RulesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{54}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RulesResponse) GetGroups() []*RuleGroup {
@@ -3947,7 +4051,7 @@ type RuleGroup struct {
 
 func (x *RuleGroup) Reset() {
 	*x = RuleGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3959,7 +4063,7 @@ func (x *RuleGroup) String() string {
 func (*RuleGroup) ProtoMessage() {}
 
 func (x *RuleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3972,7 +4076,7 @@ func (x *RuleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RuleGroup.ProtoReflect.Descriptor instead.
 func (*RuleGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{55}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RuleGroup) GetFile() string {
@@ -4073,7 +4177,7 @@ type Rule struct {
 
 func (x *Rule) Reset() {
 	*x = Rule{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4085,7 +4189,7 @@ func (x *Rule) String() string {
 func (*Rule) ProtoMessage() {}
 
 func (x *Rule) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4098,7 +4202,7 @@ func (x *Rule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rule.ProtoReflect.Descriptor instead.
 func (*Rule) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{56}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Rule) GetRecord() string {
@@ -4202,7 +4306,7 @@ type Alert struct {
 
 func (x *Alert) Reset() {
 	*x = Alert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4214,7 +4318,7 @@ func (x *Alert) String() string {
 func (*Alert) ProtoMessage() {}
 
 func (x *Alert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4227,7 +4331,7 @@ func (x *Alert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alert.ProtoReflect.Descriptor instead.
 func (*Alert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{57}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Alert) GetLabels() map[string]string {
@@ -4294,7 +4398,7 @@ type TargetsRequest struct {
 
 func (x *TargetsRequest) Reset() {
 	*x = TargetsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4306,7 +4410,7 @@ func (x *TargetsRequest) String() string {
 func (*TargetsRequest) ProtoMessage() {}
 
 func (x *TargetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4319,7 +4423,7 @@ func (x *TargetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetsRequest.ProtoReflect.Descriptor instead.
 func (*TargetsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{58}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{60}
 }
 
 // TargetsResponse is target.Report.
@@ -4334,7 +4438,7 @@ type TargetsResponse struct {
 
 func (x *TargetsResponse) Reset() {
 	*x = TargetsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4346,7 +4450,7 @@ func (x *TargetsResponse) String() string {
 func (*TargetsResponse) ProtoMessage() {}
 
 func (x *TargetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4359,7 +4463,7 @@ func (x *TargetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetsResponse.ProtoReflect.Descriptor instead.
 func (*TargetsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{59}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *TargetsResponse) GetActive() []*Target {
@@ -4405,7 +4509,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4417,7 +4521,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4430,7 +4534,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{60}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Target) GetJob() string {
@@ -4534,7 +4638,7 @@ type DroppedTarget struct {
 
 func (x *DroppedTarget) Reset() {
 	*x = DroppedTarget{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4546,7 +4650,7 @@ func (x *DroppedTarget) String() string {
 func (*DroppedTarget) ProtoMessage() {}
 
 func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4559,7 +4663,7 @@ func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedTarget.ProtoReflect.Descriptor instead.
 func (*DroppedTarget) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{61}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DroppedTarget) GetJob() string {
@@ -4585,7 +4689,7 @@ type OwnershipRequest struct {
 
 func (x *OwnershipRequest) Reset() {
 	*x = OwnershipRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4597,7 +4701,7 @@ func (x *OwnershipRequest) String() string {
 func (*OwnershipRequest) ProtoMessage() {}
 
 func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4610,7 +4714,7 @@ func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
 func (*OwnershipRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{62}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *OwnershipRequest) GetKnown() []uint64 {
@@ -4629,7 +4733,7 @@ type OwnershipResponse struct {
 
 func (x *OwnershipResponse) Reset() {
 	*x = OwnershipResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4641,7 +4745,7 @@ func (x *OwnershipResponse) String() string {
 func (*OwnershipResponse) ProtoMessage() {}
 
 func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4654,7 +4758,7 @@ func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
 func (*OwnershipResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{63}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *OwnershipResponse) GetReports() []*OwnershipReport {
@@ -4688,7 +4792,7 @@ type OwnershipReport struct {
 
 func (x *OwnershipReport) Reset() {
 	*x = OwnershipReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4700,7 +4804,7 @@ func (x *OwnershipReport) String() string {
 func (*OwnershipReport) ProtoMessage() {}
 
 func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4713,7 +4817,7 @@ func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipReport.ProtoReflect.Descriptor instead.
 func (*OwnershipReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{64}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *OwnershipReport) GetNode() string {
@@ -4833,7 +4937,7 @@ type ConfigFailure struct {
 
 func (x *ConfigFailure) Reset() {
 	*x = ConfigFailure{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4845,7 +4949,7 @@ func (x *ConfigFailure) String() string {
 func (*ConfigFailure) ProtoMessage() {}
 
 func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4858,7 +4962,7 @@ func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigFailure.ProtoReflect.Descriptor instead.
 func (*ConfigFailure) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{65}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ConfigFailure) GetPart() string {
@@ -4891,7 +4995,7 @@ type TaskIDs struct {
 
 func (x *TaskIDs) Reset() {
 	*x = TaskIDs{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4903,7 +5007,7 @@ func (x *TaskIDs) String() string {
 func (*TaskIDs) ProtoMessage() {}
 
 func (x *TaskIDs) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4916,7 +5020,7 @@ func (x *TaskIDs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskIDs.ProtoReflect.Descriptor instead.
 func (*TaskIDs) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *TaskIDs) GetIds() []uint64 {
@@ -4934,7 +5038,7 @@ type TestAlertRequest struct {
 
 func (x *TestAlertRequest) Reset() {
 	*x = TestAlertRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4946,7 +5050,7 @@ func (x *TestAlertRequest) String() string {
 func (*TestAlertRequest) ProtoMessage() {}
 
 func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4959,7 +5063,7 @@ func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertRequest.ProtoReflect.Descriptor instead.
 func (*TestAlertRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
 }
 
 type TestAlertResponse struct {
@@ -4971,7 +5075,7 @@ type TestAlertResponse struct {
 
 func (x *TestAlertResponse) Reset() {
 	*x = TestAlertResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4983,7 +5087,7 @@ func (x *TestAlertResponse) String() string {
 func (*TestAlertResponse) ProtoMessage() {}
 
 func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4996,7 +5100,7 @@ func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResponse.ProtoReflect.Descriptor instead.
 func (*TestAlertResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *TestAlertResponse) GetResults() []*TestAlertResult {
@@ -5016,7 +5120,7 @@ type TestAlertResult struct {
 
 func (x *TestAlertResult) Reset() {
 	*x = TestAlertResult{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5028,7 +5132,7 @@ func (x *TestAlertResult) String() string {
 func (*TestAlertResult) ProtoMessage() {}
 
 func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5041,7 +5145,7 @@ func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResult.ProtoReflect.Descriptor instead.
 func (*TestAlertResult) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *TestAlertResult) GetReceiver() string {
@@ -5066,7 +5170,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5078,7 +5182,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5091,7 +5195,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
 }
 
 type MetricsResponse struct {
@@ -5103,7 +5207,7 @@ type MetricsResponse struct {
 
 func (x *MetricsResponse) Reset() {
 	*x = MetricsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5115,7 +5219,7 @@ func (x *MetricsResponse) String() string {
 func (*MetricsResponse) ProtoMessage() {}
 
 func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5128,7 +5232,7 @@ func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsResponse.ProtoReflect.Descriptor instead.
 func (*MetricsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *MetricsResponse) GetText() []byte {
@@ -5147,7 +5251,7 @@ type AlertsRequest struct {
 
 func (x *AlertsRequest) Reset() {
 	*x = AlertsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5159,7 +5263,7 @@ func (x *AlertsRequest) String() string {
 func (*AlertsRequest) ProtoMessage() {}
 
 func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5172,7 +5276,7 @@ func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsRequest.ProtoReflect.Descriptor instead.
 func (*AlertsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AlertsRequest) GetKnown() []uint64 {
@@ -5191,7 +5295,7 @@ type AlertsResponse struct {
 
 func (x *AlertsResponse) Reset() {
 	*x = AlertsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5203,7 +5307,7 @@ func (x *AlertsResponse) String() string {
 func (*AlertsResponse) ProtoMessage() {}
 
 func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5216,7 +5320,7 @@ func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsResponse.ProtoReflect.Descriptor instead.
 func (*AlertsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AlertsResponse) GetSnapshots() []*AlertSnapshot {
@@ -5240,7 +5344,7 @@ type AlertSnapshot struct {
 
 func (x *AlertSnapshot) Reset() {
 	*x = AlertSnapshot{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5252,7 +5356,7 @@ func (x *AlertSnapshot) String() string {
 func (*AlertSnapshot) ProtoMessage() {}
 
 func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5265,7 +5369,7 @@ func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertSnapshot.ProtoReflect.Descriptor instead.
 func (*AlertSnapshot) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AlertSnapshot) GetSource() uint64 {
@@ -5319,7 +5423,7 @@ type RoutedAlert struct {
 
 func (x *RoutedAlert) Reset() {
 	*x = RoutedAlert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5331,7 +5435,7 @@ func (x *RoutedAlert) String() string {
 func (*RoutedAlert) ProtoMessage() {}
 
 func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5344,7 +5448,7 @@ func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutedAlert.ProtoReflect.Descriptor instead.
 func (*RoutedAlert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RoutedAlert) GetLabels() map[string]string {
@@ -5428,7 +5532,11 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\vViewVersion\x12\x10\n" +
 	"\x03day\x18\x01 \x01(\x11R\x03day\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\tR\aattempt\x12\x1a\n" +
-	"\bchecksum\x18\x03 \x01(\tR\bchecksum\"Y\n" +
+	"\bchecksum\x18\x03 \x01(\tR\bchecksum\"e\n" +
+	"\x13ReadManifestRequest\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url\x12<\n" +
+	"\aversion\x18\x02 \x01(\v2\".raftmetrics.worker.v1.ViewVersionR\aversion\"\x16\n" +
+	"\x14ReadManifestResponse\"Y\n" +
 	"\vViewCutoffs\x12\x18\n" +
 	"\adefault\x18\x01 \x01(\x12R\adefault\x12\x1a\n" +
 	"\bpatterns\x18\x02 \x03(\tR\bpatterns\x12\x14\n" +
@@ -5579,7 +5687,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\n" +
 	"SweepGroup\x12\x12\n" +
 	"\x04tags\x18\x01 \x03(\tR\x04tags\x12\x18\n" +
-	"\acolumns\x18\x02 \x01(\fR\acolumns\"\xb8\x02\n" +
+	"\acolumns\x18\x02 \x01(\fR\acolumns\"\xea\x02\n" +
 	"\x11ListSeriesRequest\x12/\n" +
 	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\rR\x04kind\x12\x16\n" +
@@ -5589,7 +5697,10 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x14\n" +
 	"\x05since\x18\a \x01(\x12R\x05since\x124\n" +
 	"\x05names\x18\b \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\x05names\x12\x16\n" +
-	"\x06before\x18\t \x01(\x12R\x06before\"*\n" +
+	"\x06before\x18\t \x01(\x12R\x06before\x12\x1a\n" +
+	"\breserved\x18\n" +
+	" \x01(\bR\breserved\x12\x14\n" +
+	"\x05after\x18\v \x01(\tR\x05after\"*\n" +
 	"\x12ListSeriesResponse\x12\x14\n" +
 	"\x05items\x18\x01 \x03(\tR\x05items\"\x94\x01\n" +
 	"\rLatestRequest\x12/\n" +
@@ -5893,7 +6004,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14OUTCOME_NOT_PROPOSED\x10\x01\x12\x15\n" +
-	"\x11OUTCOME_AMBIGUOUS\x10\x022\xbe\r\n" +
+	"\x11OUTCOME_AMBIGUOUS\x10\x022\xa7\x0e\n" +
 	"\x06Worker\x12[\n" +
 	"\bPartials\x12&.raftmetrics.worker.v1.PartialsRequest\x1a'.raftmetrics.worker.v1.PartialsResponse\x12Z\n" +
 	"\aSamples\x12%.raftmetrics.worker.v1.SamplesRequest\x1a&.raftmetrics.worker.v1.SamplesResponse0\x01\x12R\n" +
@@ -5907,7 +6018,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x06Shards\x12$.raftmetrics.worker.v1.ShardsRequest\x1a%.raftmetrics.worker.v1.ShardsResponse\x12R\n" +
 	"\x05Flush\x12#.raftmetrics.worker.v1.FlushRequest\x1a$.raftmetrics.worker.v1.FlushResponse\x12U\n" +
 	"\x06Digest\x12$.raftmetrics.worker.v1.DigestRequest\x1a%.raftmetrics.worker.v1.DigestResponse\x12X\n" +
-	"\aQueries\x12%.raftmetrics.worker.v1.QueriesRequest\x1a&.raftmetrics.worker.v1.QueriesResponse\x12[\n" +
+	"\aQueries\x12%.raftmetrics.worker.v1.QueriesRequest\x1a&.raftmetrics.worker.v1.QueriesResponse\x12g\n" +
+	"\fReadManifest\x12*.raftmetrics.worker.v1.ReadManifestRequest\x1a+.raftmetrics.worker.v1.ReadManifestResponse\x12[\n" +
 	"\bEndQuery\x12&.raftmetrics.worker.v1.EndQueryRequest\x1a'.raftmetrics.worker.v1.EndQueryResponse\x12R\n" +
 	"\x05Rules\x12#.raftmetrics.worker.v1.RulesRequest\x1a$.raftmetrics.worker.v1.RulesResponse\x12X\n" +
 	"\aTargets\x12%.raftmetrics.worker.v1.TargetsRequest\x1a&.raftmetrics.worker.v1.TargetsResponse\x12X\n" +
@@ -5930,209 +6042,215 @@ func file_adapters_rpc_workerpb_worker_proto_rawDescGZIP() []byte {
 
 var (
 	file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-	file_adapters_rpc_workerpb_worker_proto_msgTypes  = make([]protoimpl.MessageInfo, 89)
+	file_adapters_rpc_workerpb_worker_proto_msgTypes  = make([]protoimpl.MessageInfo, 91)
 	file_adapters_rpc_workerpb_worker_proto_goTypes   = []any{
-		(Outcome)(0),                // 0: raftmetrics.worker.v1.Outcome
-		(*Fault)(nil),               // 1: raftmetrics.worker.v1.Fault
-		(*FaultDetail)(nil),         // 2: raftmetrics.worker.v1.FaultDetail
-		(*Read)(nil),                // 3: raftmetrics.worker.v1.Read
-		(*ArchiveView)(nil),         // 4: raftmetrics.worker.v1.ArchiveView
-		(*ViewVersion)(nil),         // 5: raftmetrics.worker.v1.ViewVersion
-		(*ViewCutoffs)(nil),         // 6: raftmetrics.worker.v1.ViewCutoffs
-		(*Matcher)(nil),             // 7: raftmetrics.worker.v1.Matcher
-		(*Query)(nil),               // 8: raftmetrics.worker.v1.Query
-		(*Calendar)(nil),            // 9: raftmetrics.worker.v1.Calendar
-		(*Narrowing)(nil),           // 10: raftmetrics.worker.v1.Narrowing
-		(*PartialsRequest)(nil),     // 11: raftmetrics.worker.v1.PartialsRequest
-		(*PartialsResponse)(nil),    // 12: raftmetrics.worker.v1.PartialsResponse
-		(*Table)(nil),               // 13: raftmetrics.worker.v1.Table
-		(*Edge)(nil),                // 14: raftmetrics.worker.v1.Edge
-		(*Details)(nil),             // 15: raftmetrics.worker.v1.Details
-		(*Selector)(nil),            // 16: raftmetrics.worker.v1.Selector
-		(*SamplesRequest)(nil),      // 17: raftmetrics.worker.v1.SamplesRequest
-		(*SamplesResponse)(nil),     // 18: raftmetrics.worker.v1.SamplesResponse
-		(*SampleSeries)(nil),        // 19: raftmetrics.worker.v1.SampleSeries
-		(*SampleColumn)(nil),        // 20: raftmetrics.worker.v1.SampleColumn
-		(*SweepRequest)(nil),        // 21: raftmetrics.worker.v1.SweepRequest
-		(*SweepPart)(nil),           // 22: raftmetrics.worker.v1.SweepPart
-		(*SweepResponse)(nil),       // 23: raftmetrics.worker.v1.SweepResponse
-		(*SweepTable)(nil),          // 24: raftmetrics.worker.v1.SweepTable
-		(*SweepGroup)(nil),          // 25: raftmetrics.worker.v1.SweepGroup
-		(*ListSeriesRequest)(nil),   // 26: raftmetrics.worker.v1.ListSeriesRequest
-		(*ListSeriesResponse)(nil),  // 27: raftmetrics.worker.v1.ListSeriesResponse
-		(*LatestRequest)(nil),       // 28: raftmetrics.worker.v1.LatestRequest
-		(*LatestResponse)(nil),      // 29: raftmetrics.worker.v1.LatestResponse
-		(*Sample)(nil),              // 30: raftmetrics.worker.v1.Sample
-		(*ShardStatus)(nil),         // 31: raftmetrics.worker.v1.ShardStatus
-		(*ReportRequest)(nil),       // 32: raftmetrics.worker.v1.ReportRequest
-		(*Relocation)(nil),          // 33: raftmetrics.worker.v1.Relocation
-		(*CorruptReplica)(nil),      // 34: raftmetrics.worker.v1.CorruptReplica
-		(*SettledGroup)(nil),        // 35: raftmetrics.worker.v1.SettledGroup
-		(*ReportResponse)(nil),      // 36: raftmetrics.worker.v1.ReportResponse
-		(*ProposeMetaRequest)(nil),  // 37: raftmetrics.worker.v1.ProposeMetaRequest
-		(*ProposeMetaResponse)(nil), // 38: raftmetrics.worker.v1.ProposeMetaResponse
-		(*ReportsRequest)(nil),      // 39: raftmetrics.worker.v1.ReportsRequest
-		(*ReportsResponse)(nil),     // 40: raftmetrics.worker.v1.ReportsResponse
-		(*HeardReport)(nil),         // 41: raftmetrics.worker.v1.HeardReport
-		(*ShardsRequest)(nil),       // 42: raftmetrics.worker.v1.ShardsRequest
-		(*ShardsResponse)(nil),      // 43: raftmetrics.worker.v1.ShardsResponse
-		(*FlushRequest)(nil),        // 44: raftmetrics.worker.v1.FlushRequest
-		(*FlushResponse)(nil),       // 45: raftmetrics.worker.v1.FlushResponse
-		(*DigestRequest)(nil),       // 46: raftmetrics.worker.v1.DigestRequest
-		(*DigestResponse)(nil),      // 47: raftmetrics.worker.v1.DigestResponse
-		(*QueriesRequest)(nil),      // 48: raftmetrics.worker.v1.QueriesRequest
-		(*QueriesResponse)(nil),     // 49: raftmetrics.worker.v1.QueriesResponse
-		(*WatchedQuery)(nil),        // 50: raftmetrics.worker.v1.WatchedQuery
-		(*QueryTotal)(nil),          // 51: raftmetrics.worker.v1.QueryTotal
-		(*EndQueryRequest)(nil),     // 52: raftmetrics.worker.v1.EndQueryRequest
-		(*EndQueryResponse)(nil),    // 53: raftmetrics.worker.v1.EndQueryResponse
-		(*RulesRequest)(nil),        // 54: raftmetrics.worker.v1.RulesRequest
-		(*RulesResponse)(nil),       // 55: raftmetrics.worker.v1.RulesResponse
-		(*RuleGroup)(nil),           // 56: raftmetrics.worker.v1.RuleGroup
-		(*Rule)(nil),                // 57: raftmetrics.worker.v1.Rule
-		(*Alert)(nil),               // 58: raftmetrics.worker.v1.Alert
-		(*TargetsRequest)(nil),      // 59: raftmetrics.worker.v1.TargetsRequest
-		(*TargetsResponse)(nil),     // 60: raftmetrics.worker.v1.TargetsResponse
-		(*Target)(nil),              // 61: raftmetrics.worker.v1.Target
-		(*DroppedTarget)(nil),       // 62: raftmetrics.worker.v1.DroppedTarget
-		(*OwnershipRequest)(nil),    // 63: raftmetrics.worker.v1.OwnershipRequest
-		(*OwnershipResponse)(nil),   // 64: raftmetrics.worker.v1.OwnershipResponse
-		(*OwnershipReport)(nil),     // 65: raftmetrics.worker.v1.OwnershipReport
-		(*ConfigFailure)(nil),       // 66: raftmetrics.worker.v1.ConfigFailure
-		(*TaskIDs)(nil),             // 67: raftmetrics.worker.v1.TaskIDs
-		(*TestAlertRequest)(nil),    // 68: raftmetrics.worker.v1.TestAlertRequest
-		(*TestAlertResponse)(nil),   // 69: raftmetrics.worker.v1.TestAlertResponse
-		(*TestAlertResult)(nil),     // 70: raftmetrics.worker.v1.TestAlertResult
-		(*MetricsRequest)(nil),      // 71: raftmetrics.worker.v1.MetricsRequest
-		(*MetricsResponse)(nil),     // 72: raftmetrics.worker.v1.MetricsResponse
-		(*AlertsRequest)(nil),       // 73: raftmetrics.worker.v1.AlertsRequest
-		(*AlertsResponse)(nil),      // 74: raftmetrics.worker.v1.AlertsResponse
-		(*AlertSnapshot)(nil),       // 75: raftmetrics.worker.v1.AlertSnapshot
-		(*RoutedAlert)(nil),         // 76: raftmetrics.worker.v1.RoutedAlert
-		nil,                         // 77: raftmetrics.worker.v1.Rule.LabelsEntry
-		nil,                         // 78: raftmetrics.worker.v1.Rule.AnnotationsEntry
-		nil,                         // 79: raftmetrics.worker.v1.Alert.LabelsEntry
-		nil,                         // 80: raftmetrics.worker.v1.Alert.AnnotationsEntry
-		nil,                         // 81: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-		nil,                         // 82: raftmetrics.worker.v1.Target.LabelsEntry
-		nil,                         // 83: raftmetrics.worker.v1.Target.DiscoveredEntry
-		nil,                         // 84: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-		nil,                         // 85: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-		nil,                         // 86: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-		nil,                         // 87: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-		nil,                         // 88: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-		nil,                         // 89: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+		(Outcome)(0),                 // 0: raftmetrics.worker.v1.Outcome
+		(*Fault)(nil),                // 1: raftmetrics.worker.v1.Fault
+		(*FaultDetail)(nil),          // 2: raftmetrics.worker.v1.FaultDetail
+		(*Read)(nil),                 // 3: raftmetrics.worker.v1.Read
+		(*ArchiveView)(nil),          // 4: raftmetrics.worker.v1.ArchiveView
+		(*ViewVersion)(nil),          // 5: raftmetrics.worker.v1.ViewVersion
+		(*ReadManifestRequest)(nil),  // 6: raftmetrics.worker.v1.ReadManifestRequest
+		(*ReadManifestResponse)(nil), // 7: raftmetrics.worker.v1.ReadManifestResponse
+		(*ViewCutoffs)(nil),          // 8: raftmetrics.worker.v1.ViewCutoffs
+		(*Matcher)(nil),              // 9: raftmetrics.worker.v1.Matcher
+		(*Query)(nil),                // 10: raftmetrics.worker.v1.Query
+		(*Calendar)(nil),             // 11: raftmetrics.worker.v1.Calendar
+		(*Narrowing)(nil),            // 12: raftmetrics.worker.v1.Narrowing
+		(*PartialsRequest)(nil),      // 13: raftmetrics.worker.v1.PartialsRequest
+		(*PartialsResponse)(nil),     // 14: raftmetrics.worker.v1.PartialsResponse
+		(*Table)(nil),                // 15: raftmetrics.worker.v1.Table
+		(*Edge)(nil),                 // 16: raftmetrics.worker.v1.Edge
+		(*Details)(nil),              // 17: raftmetrics.worker.v1.Details
+		(*Selector)(nil),             // 18: raftmetrics.worker.v1.Selector
+		(*SamplesRequest)(nil),       // 19: raftmetrics.worker.v1.SamplesRequest
+		(*SamplesResponse)(nil),      // 20: raftmetrics.worker.v1.SamplesResponse
+		(*SampleSeries)(nil),         // 21: raftmetrics.worker.v1.SampleSeries
+		(*SampleColumn)(nil),         // 22: raftmetrics.worker.v1.SampleColumn
+		(*SweepRequest)(nil),         // 23: raftmetrics.worker.v1.SweepRequest
+		(*SweepPart)(nil),            // 24: raftmetrics.worker.v1.SweepPart
+		(*SweepResponse)(nil),        // 25: raftmetrics.worker.v1.SweepResponse
+		(*SweepTable)(nil),           // 26: raftmetrics.worker.v1.SweepTable
+		(*SweepGroup)(nil),           // 27: raftmetrics.worker.v1.SweepGroup
+		(*ListSeriesRequest)(nil),    // 28: raftmetrics.worker.v1.ListSeriesRequest
+		(*ListSeriesResponse)(nil),   // 29: raftmetrics.worker.v1.ListSeriesResponse
+		(*LatestRequest)(nil),        // 30: raftmetrics.worker.v1.LatestRequest
+		(*LatestResponse)(nil),       // 31: raftmetrics.worker.v1.LatestResponse
+		(*Sample)(nil),               // 32: raftmetrics.worker.v1.Sample
+		(*ShardStatus)(nil),          // 33: raftmetrics.worker.v1.ShardStatus
+		(*ReportRequest)(nil),        // 34: raftmetrics.worker.v1.ReportRequest
+		(*Relocation)(nil),           // 35: raftmetrics.worker.v1.Relocation
+		(*CorruptReplica)(nil),       // 36: raftmetrics.worker.v1.CorruptReplica
+		(*SettledGroup)(nil),         // 37: raftmetrics.worker.v1.SettledGroup
+		(*ReportResponse)(nil),       // 38: raftmetrics.worker.v1.ReportResponse
+		(*ProposeMetaRequest)(nil),   // 39: raftmetrics.worker.v1.ProposeMetaRequest
+		(*ProposeMetaResponse)(nil),  // 40: raftmetrics.worker.v1.ProposeMetaResponse
+		(*ReportsRequest)(nil),       // 41: raftmetrics.worker.v1.ReportsRequest
+		(*ReportsResponse)(nil),      // 42: raftmetrics.worker.v1.ReportsResponse
+		(*HeardReport)(nil),          // 43: raftmetrics.worker.v1.HeardReport
+		(*ShardsRequest)(nil),        // 44: raftmetrics.worker.v1.ShardsRequest
+		(*ShardsResponse)(nil),       // 45: raftmetrics.worker.v1.ShardsResponse
+		(*FlushRequest)(nil),         // 46: raftmetrics.worker.v1.FlushRequest
+		(*FlushResponse)(nil),        // 47: raftmetrics.worker.v1.FlushResponse
+		(*DigestRequest)(nil),        // 48: raftmetrics.worker.v1.DigestRequest
+		(*DigestResponse)(nil),       // 49: raftmetrics.worker.v1.DigestResponse
+		(*QueriesRequest)(nil),       // 50: raftmetrics.worker.v1.QueriesRequest
+		(*QueriesResponse)(nil),      // 51: raftmetrics.worker.v1.QueriesResponse
+		(*WatchedQuery)(nil),         // 52: raftmetrics.worker.v1.WatchedQuery
+		(*QueryTotal)(nil),           // 53: raftmetrics.worker.v1.QueryTotal
+		(*EndQueryRequest)(nil),      // 54: raftmetrics.worker.v1.EndQueryRequest
+		(*EndQueryResponse)(nil),     // 55: raftmetrics.worker.v1.EndQueryResponse
+		(*RulesRequest)(nil),         // 56: raftmetrics.worker.v1.RulesRequest
+		(*RulesResponse)(nil),        // 57: raftmetrics.worker.v1.RulesResponse
+		(*RuleGroup)(nil),            // 58: raftmetrics.worker.v1.RuleGroup
+		(*Rule)(nil),                 // 59: raftmetrics.worker.v1.Rule
+		(*Alert)(nil),                // 60: raftmetrics.worker.v1.Alert
+		(*TargetsRequest)(nil),       // 61: raftmetrics.worker.v1.TargetsRequest
+		(*TargetsResponse)(nil),      // 62: raftmetrics.worker.v1.TargetsResponse
+		(*Target)(nil),               // 63: raftmetrics.worker.v1.Target
+		(*DroppedTarget)(nil),        // 64: raftmetrics.worker.v1.DroppedTarget
+		(*OwnershipRequest)(nil),     // 65: raftmetrics.worker.v1.OwnershipRequest
+		(*OwnershipResponse)(nil),    // 66: raftmetrics.worker.v1.OwnershipResponse
+		(*OwnershipReport)(nil),      // 67: raftmetrics.worker.v1.OwnershipReport
+		(*ConfigFailure)(nil),        // 68: raftmetrics.worker.v1.ConfigFailure
+		(*TaskIDs)(nil),              // 69: raftmetrics.worker.v1.TaskIDs
+		(*TestAlertRequest)(nil),     // 70: raftmetrics.worker.v1.TestAlertRequest
+		(*TestAlertResponse)(nil),    // 71: raftmetrics.worker.v1.TestAlertResponse
+		(*TestAlertResult)(nil),      // 72: raftmetrics.worker.v1.TestAlertResult
+		(*MetricsRequest)(nil),       // 73: raftmetrics.worker.v1.MetricsRequest
+		(*MetricsResponse)(nil),      // 74: raftmetrics.worker.v1.MetricsResponse
+		(*AlertsRequest)(nil),        // 75: raftmetrics.worker.v1.AlertsRequest
+		(*AlertsResponse)(nil),       // 76: raftmetrics.worker.v1.AlertsResponse
+		(*AlertSnapshot)(nil),        // 77: raftmetrics.worker.v1.AlertSnapshot
+		(*RoutedAlert)(nil),          // 78: raftmetrics.worker.v1.RoutedAlert
+		nil,                          // 79: raftmetrics.worker.v1.Rule.LabelsEntry
+		nil,                          // 80: raftmetrics.worker.v1.Rule.AnnotationsEntry
+		nil,                          // 81: raftmetrics.worker.v1.Alert.LabelsEntry
+		nil,                          // 82: raftmetrics.worker.v1.Alert.AnnotationsEntry
+		nil,                          // 83: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+		nil,                          // 84: raftmetrics.worker.v1.Target.LabelsEntry
+		nil,                          // 85: raftmetrics.worker.v1.Target.DiscoveredEntry
+		nil,                          // 86: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+		nil,                          // 87: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+		nil,                          // 88: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+		nil,                          // 89: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+		nil,                          // 90: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+		nil,                          // 91: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
 	}
 )
+
 var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	2,  // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
 	0,  // 1: raftmetrics.worker.v1.Fault.outcome:type_name -> raftmetrics.worker.v1.Outcome
 	4,  // 2: raftmetrics.worker.v1.Read.archive:type_name -> raftmetrics.worker.v1.ArchiveView
 	5,  // 3: raftmetrics.worker.v1.ArchiveView.versions:type_name -> raftmetrics.worker.v1.ViewVersion
-	16, // 4: raftmetrics.worker.v1.ArchiveView.tombstones:type_name -> raftmetrics.worker.v1.Selector
-	6,  // 5: raftmetrics.worker.v1.ArchiveView.cutoffs:type_name -> raftmetrics.worker.v1.ViewCutoffs
-	7,  // 6: raftmetrics.worker.v1.Query.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	10, // 7: raftmetrics.worker.v1.Query.narrowing:type_name -> raftmetrics.worker.v1.Narrowing
-	9,  // 8: raftmetrics.worker.v1.Query.calendar:type_name -> raftmetrics.worker.v1.Calendar
-	3,  // 9: raftmetrics.worker.v1.PartialsRequest.read:type_name -> raftmetrics.worker.v1.Read
-	8,  // 10: raftmetrics.worker.v1.PartialsRequest.query:type_name -> raftmetrics.worker.v1.Query
-	13, // 11: raftmetrics.worker.v1.PartialsResponse.table:type_name -> raftmetrics.worker.v1.Table
-	15, // 12: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
-	14, // 13: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
-	7,  // 14: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	3,  // 15: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	16, // 16: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
-	19, // 17: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
-	20, // 18: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
-	3,  // 19: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
-	22, // 20: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
-	7,  // 21: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	24, // 22: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
-	25, // 23: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
-	3,  // 24: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	7,  // 25: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	7,  // 26: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
-	3,  // 27: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
-	7,  // 28: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	30, // 29: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
-	35, // 30: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
-	31, // 31: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	34, // 32: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
-	33, // 33: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
-	41, // 34: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
-	31, // 35: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	31, // 36: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	50, // 37: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
-	50, // 38: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
-	51, // 39: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
-	56, // 40: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
-	57, // 41: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	77, // 42: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	78, // 43: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
-	58, // 44: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	79, // 45: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	80, // 46: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
-	61, // 47: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
-	62, // 48: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	81, // 49: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	82, // 50: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	83, // 51: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	84, // 52: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	65, // 53: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	85, // 54: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	67, // 55: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	86, // 56: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	66, // 57: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
-	70, // 58: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
-	1,  // 59: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	75, // 60: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
-	76, // 61: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
-	87, // 62: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	88, // 63: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	89, // 64: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
-	11, // 65: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	17, // 66: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	21, // 67: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	28, // 68: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	26, // 69: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	32, // 70: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	37, // 71: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	39, // 72: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	42, // 73: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	44, // 74: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	46, // 75: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	48, // 76: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	52, // 77: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	54, // 78: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	59, // 79: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	71, // 80: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	63, // 81: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	68, // 82: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	73, // 83: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
-	12, // 84: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	18, // 85: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	23, // 86: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	29, // 87: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	27, // 88: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	36, // 89: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	38, // 90: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	40, // 91: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	43, // 92: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	45, // 93: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	47, // 94: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	49, // 95: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	53, // 96: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	55, // 97: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	60, // 98: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	72, // 99: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	64, // 100: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	69, // 101: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	74, // 102: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
-	84, // [84:103] is the sub-list for method output_type
-	65, // [65:84] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	18, // 4: raftmetrics.worker.v1.ArchiveView.tombstones:type_name -> raftmetrics.worker.v1.Selector
+	8,  // 5: raftmetrics.worker.v1.ArchiveView.cutoffs:type_name -> raftmetrics.worker.v1.ViewCutoffs
+	5,  // 6: raftmetrics.worker.v1.ReadManifestRequest.version:type_name -> raftmetrics.worker.v1.ViewVersion
+	9,  // 7: raftmetrics.worker.v1.Query.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	12, // 8: raftmetrics.worker.v1.Query.narrowing:type_name -> raftmetrics.worker.v1.Narrowing
+	11, // 9: raftmetrics.worker.v1.Query.calendar:type_name -> raftmetrics.worker.v1.Calendar
+	3,  // 10: raftmetrics.worker.v1.PartialsRequest.read:type_name -> raftmetrics.worker.v1.Read
+	10, // 11: raftmetrics.worker.v1.PartialsRequest.query:type_name -> raftmetrics.worker.v1.Query
+	15, // 12: raftmetrics.worker.v1.PartialsResponse.table:type_name -> raftmetrics.worker.v1.Table
+	17, // 13: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
+	16, // 14: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
+	9,  // 15: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	3,  // 16: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	18, // 17: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
+	21, // 18: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
+	22, // 19: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
+	3,  // 20: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
+	24, // 21: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
+	9,  // 22: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	26, // 23: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
+	27, // 24: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
+	3,  // 25: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,  // 26: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	9,  // 27: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
+	3,  // 28: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,  // 29: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	32, // 30: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
+	37, // 31: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
+	33, // 32: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	36, // 33: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
+	35, // 34: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
+	43, // 35: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
+	33, // 36: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	33, // 37: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	52, // 38: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
+	52, // 39: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
+	53, // 40: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
+	58, // 41: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
+	59, // 42: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
+	79, // 43: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	80, // 44: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	60, // 45: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
+	81, // 46: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	82, // 47: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	63, // 48: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
+	64, // 49: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
+	83, // 50: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	84, // 51: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	85, // 52: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	86, // 53: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	67, // 54: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
+	87, // 55: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	69, // 56: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
+	88, // 57: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	68, // 58: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
+	72, // 59: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,  // 60: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	77, // 61: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
+	78, // 62: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
+	89, // 63: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	90, // 64: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	91, // 65: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	13, // 66: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	19, // 67: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	23, // 68: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	30, // 69: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	28, // 70: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	34, // 71: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	39, // 72: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	41, // 73: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	44, // 74: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	46, // 75: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	48, // 76: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	50, // 77: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	6,  // 78: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
+	54, // 79: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	56, // 80: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	61, // 81: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	73, // 82: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	65, // 83: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	70, // 84: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	75, // 85: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	14, // 86: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	20, // 87: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	25, // 88: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	31, // 89: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	29, // 90: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	38, // 91: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	40, // 92: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	42, // 93: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	45, // 94: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	47, // 95: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	49, // 96: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	51, // 97: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	7,  // 98: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
+	55, // 99: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	57, // 100: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	62, // 101: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	74, // 102: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	66, // 103: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	71, // 104: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	76, // 105: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	86, // [86:106] is the sub-list for method output_type
+	66, // [66:86] is the sub-list for method input_type
+	66, // [66:66] is the sub-list for extension type_name
+	66, // [66:66] is the sub-list for extension extendee
+	0,  // [0:66] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }
@@ -6141,15 +6259,15 @@ func file_adapters_rpc_workerpb_worker_proto_init() {
 		return
 	}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[2].OneofWrappers = []any{}
-	file_adapters_rpc_workerpb_worker_proto_msgTypes[31].OneofWrappers = []any{}
-	file_adapters_rpc_workerpb_worker_proto_msgTypes[40].OneofWrappers = []any{}
+	file_adapters_rpc_workerpb_worker_proto_msgTypes[33].OneofWrappers = []any{}
+	file_adapters_rpc_workerpb_worker_proto_msgTypes[42].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_rpc_workerpb_worker_proto_rawDesc), len(file_adapters_rpc_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   89,
+			NumMessages:   91,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

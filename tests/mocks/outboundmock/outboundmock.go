@@ -2825,6 +2825,44 @@ func (c *MockNodeQueriesCall) DoAndReturn(f func(context.Context) (running.Repor
 	return c
 }
 
+// ReadManifest mocks base method.
+func (m *MockNode) ReadManifest(ctx context.Context, url string, v archive.Version) error {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "ReadManifest", ctx, url, v)
+	ret0, _ := ret[0].(error)
+	return ret0
+}
+
+// ReadManifest indicates an expected call of ReadManifest.
+func (mr *MockNodeMockRecorder) ReadManifest(ctx, url, v any) *MockNodeReadManifestCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ReadManifest", reflect.TypeOf((*MockNode)(nil).ReadManifest), ctx, url, v)
+	return &MockNodeReadManifestCall{Call: call}
+}
+
+// MockNodeReadManifestCall wrap *gomock.Call
+type MockNodeReadManifestCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockNodeReadManifestCall) Return(arg0 error) *MockNodeReadManifestCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockNodeReadManifestCall) Do(f func(context.Context, string, archive.Version) error) *MockNodeReadManifestCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockNodeReadManifestCall) DoAndReturn(f func(context.Context, string, archive.Version) error) *MockNodeReadManifestCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Report mocks base method.
 func (m *MockNode) Report(ctx context.Context, report outbound.NodeReport) (outbound.ReportReply, error) {
 	m.ctrl.T.Helper()

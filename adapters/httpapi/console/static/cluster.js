@@ -14,10 +14,10 @@ export function cluster(main, query, signal) {
     el("section", {}, el("h2", {}, "What you can do ", el("span", { class: "soft" }, "with a token of the scope admin")), el("div", { class: "tasks" }, actions())));
   every(2, signal, async () => {
     try {
-      const [health, state] = await Promise.all([fetchHealth(signal), request("/cluster", { signal })]);
+      const [health, state, archive] = await Promise.all([fetchHealth(signal), request("/cluster", { signal }), request("/cluster/archive", { signal })]);
       problems.replaceChildren(...(health.problems ?? []).map(alarm));
       note.textContent = "";
-      facts.replaceChildren(...factsOf(state).map(([label, value]) => el("div", {}, el("dt", {}, label), el("dd", {}, value))));
+      facts.replaceChildren(...[...factsOf(state), ...archiveFacts(archive)].map(([label, value]) => el("div", {}, el("dt", {}, label), el("dd", {}, value))));
       const next = table(state);
       if (!grid.firstChild?.isEqualNode(next)) grid.replaceChildren(next); // or what the pointer shows would flicker
     } catch (failure) {
@@ -42,6 +42,18 @@ function factsOf({ nodes, shards, retention }) {
     ["Least free disk", bytes(free.length === 0 ? null : Math.min(...free))],
     [versions.size > 1 ? "Versions" : "Version", [...versions].join(", ") || "–"],
     ["Samples are kept", retention.default === "0" ? "for ever" : retention.default],
+  ];
+}
+
+const archiveRoles = { attaching: " (not attached yet)", read_only: " (read-only)", fenced: " (fenced)" };
+
+function archiveFacts(archive) {
+  if (archive.role === "none") return [];
+  const waits = archive.starts_at ? `waits for imports until ${archive.starts_at.slice(0, 10)}` : "no day yet";
+  const reach = archive.days === 0 ? waits : `${archive.first_day} until before ${archive.written_before}`;
+  return [
+    ["Archive", reach + (archiveRoles[archive.role] ?? "")],
+    ["Shards have", archive.dropped_before > archive.first_day ? `from ${archive.dropped_before}` : "all days"],
   ];
 }
 

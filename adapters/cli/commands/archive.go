@@ -1,0 +1,172 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+const archivePath = "/cluster/archive"
+
+// archiveSettings is the body of archive set.
+type archiveSettings struct {
+	URL       string `json:"url,omitempty"`
+	After     string `json:"after,omitempty"`
+	KeepLocal string `json:"keep_local,omitempty"`
+	Start     bool   `json:"start,omitempty"`
+}
+
+type archiveResponse struct {
+	archiveSettings
+	Role             string
+	StartsAt         string `json:"starts_at"`
+	FirstDay         string `json:"first_day"`
+	ClosedBefore     string `json:"closed_before"`
+	WrittenBefore    string `json:"written_before"`
+	DroppedBefore    string `json:"dropped_before"`
+	Days             int
+	DaysBehind       int `json:"days_behind"`
+	PendingDeletions int `json:"pending_deletions"`
+	Damaged          []string
+	Problem          struct{ Message string }
+}
+
+func (a archiveResponse) table() *show.Table {
+	t := &show.Table{Columns: []string{"archive", "value"}}
+	for _, row := range [][]any{
+		{"role", a.Role},
+		{"url", a.URL},
+		{"archived after", a.After},
+		{"kept in shards", a.KeepLocal},
+		{"waits for imports until", a.StartsAt},
+		{"first day", a.FirstDay},
+		{"closed before", a.ClosedBefore},
+		{"written before", a.WrittenBefore},
+		{"dropped from shards before", a.DroppedBefore},
+		{"days", a.Days},
+		{"days behind", a.DaysBehind},
+		{"deletions to rewrite", a.PendingDeletions},
+		{"damaged", strings.Join(a.Damaged, ", ")},
+		{"problem", a.Problem.Message},
+	} {
+		if row[1] != "" && row[1] != 0 {
+			t.Add(row...)
+		}
+	}
+	return t
+}
+
+func (c *factory) archive() *cobra.Command {
+	status := c.tableCommand(&cobra.Command{Use: "status", Short: "show how far the archive reaches"},
+		func(ctx context.Context, s *session) error { return s.printArchive(ctx, http.MethodGet, "", nil) })
+	verify := c.clientCommand(&cobra.Command{
+		Use: "verify", Short: "read all archived days back; exit code 0 if they match their checksums",
+	}, runArchiveVerify)
+
+	var settings archiveSettings
+	set := c.tableCommand(&cobra.Command{
+		Use: "set [URL]", Short: "give the cluster an archive, or change its settings",
+		Long: "URL is a directory that all nodes share, or s3://bucket/prefix; off removes an archive for which no " +
+			"day was closed. Closed days accept no more samples, so import history first.",
+	}, func(ctx context.Context, s *session) error { return runArchiveSet(ctx, s, settings) })
+	set.Flags().StringVar(&settings.After, "after", "", "`age` at which a day is closed and written; at first 7d")
+	set.Flags().StringVar(&settings.KeepLocal, "keep-local", "", "`age` at which a day leaves the shards; at first 30d")
+	set.Flags().BoolVar(&settings.Start, "start", false, "close days now, without waiting for history to be imported")
+	c.addYesFlag(set)
+
+	adopt := c.tableCommand(&cobra.Command{
+		Use: "adopt", Short: "make this cluster the writer of its archive, and fence the former writer",
+	}, func(ctx context.Context, s *session) error {
+		s.notef("The former writer will archive no more days. Days that it wrote and this cluster does not know stay " +
+			"in the store, but are not queried here.")
+		if err := s.confirm(ctx, "Adopt the archive?"); err != nil {
+			return err
+		}
+		return s.printArchive(ctx, http.MethodPost, "/adopt", nil)
+	})
+	c.addYesFlag(adopt)
+
+	cmd := &cobra.Command{Use: "archive", Short: "show, configure and verify the archive of old days"}
+	cmd.AddCommand(status, set, verify, adopt)
+	return cmd
+}
+
+func (s *session) printArchive(ctx context.Context, method, path string, body []byte) error {
+	_, err := fetchAndPrint(ctx, s, client.Request{Method: method, Path: archivePath + path, Body: body},
+		archiveResponse.table)
+	return err
+}
+
+func runArchiveSet(ctx context.Context, s *session, settings archiveSettings) error {
+	if len(s.args) > 0 {
+		settings.URL = s.args[0]
+	}
+	switch {
+	case settings == archiveSettings{}:
+		return fault.Field("URL", "is missing", "it, --after, --keep-local or --start")
+	case settings == archiveSettings{URL: "off"}:
+		return s.printArchive(ctx, http.MethodDelete, "", nil)
+	}
+	old, err := fetchJSON[archiveResponse](ctx, s, client.Request{Path: archivePath})
+	if err != nil {
+		return err
+	}
+	if old.URL == "" || settings.After != "" || settings.Start {
+		s.notef("Days older than %s will be closed for good: samples, imports and backfills for them are rejected.",
+			cmp.Or(settings.After, old.After, metric.FormatRetention(archive.AfterDefault)))
+		if err := s.confirmIfTerminal(ctx, "Continue?"); err != nil {
+			return err
+		}
+	}
+	body, err := json.Marshal(settings)
+	if err != nil {
+		return err
+	}
+	return s.printArchive(ctx, http.MethodPut, "", body)
+}
+
+func runArchiveVerify(ctx context.Context, s *session) error {
+	type verification struct {
+		Days    int
+		Damaged []struct{ Day, Reason string }
+		Next    string
+	}
+	p := cli.NewProgress(s.stderr, -1)
+	defer p.End()
+	days, damaged := 0, 0
+	for query := (url.Values{}); ; {
+		v, err := fetchJSON[verification](ctx, s,
+			client.Request{Method: http.MethodPost, Path: archivePath + "/verify", Query: query})
+		if err != nil {
+			return err
+		}
+		days, damaged = days+v.Days, damaged+len(v.Damaged)
+		for _, d := range v.Damaged {
+			if err := s.outf("%s: %s", d.Day, d.Reason); err != nil {
+				return err
+			}
+		}
+		if v.Next == "" {
+			break
+		}
+		p.Step("verified the days before %s", v.Next)
+		query.Set("from", v.Next)
+	}
+	p.End()
+	if damaged > 0 {
+		return fault.Newf(fault.Corrupt, "archive_damaged", "damaged: %d of %s", damaged, pluralOf(days, "day", "days"))
+	}
+	return s.outf("verified %s: all objects match their checksums", pluralOf(days, "day", "days"))
+}

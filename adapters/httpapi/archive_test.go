@@ -1,0 +1,45 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// fixedArchive is an archive of one day, which is damaged.
+type fixedArchive struct{}
+
+const archivedDay archive.Day = 20_000
+
+func (a fixedArchive) Status(ctx context.Context) (inbound.ArchiveStatus, error) {
+	return a.Set(ctx, inbound.ArchiveRequest{})
+}
+
+func (a fixedArchive) Adopt(ctx context.Context) (inbound.ArchiveStatus, error) { return a.Status(ctx) }
+
+func (fixedArchive) Set(_ context.Context, req inbound.ArchiveRequest) (s inbound.ArchiveStatus, _ error) {
+	if req.Off {
+		return s, nil
+	}
+	s.State = archive.State{
+		Settings: archive.Settings{
+			URL: cmp.Or(req.URL, "/archive"), After: cmp.Or(req.After, archive.AfterDefault),
+			KeepLocal: cmp.Or(req.KeepLocal, archive.KeepLocalDefault),
+		},
+		Role: archive.Writer, Generation: 1, Closing: archivedDay + 2, Written: archivedDay + 1, Dropped: archive.DayMin,
+		Versions: []archive.Version{{Day: archivedDay}}, Damaged: []archive.Day{archivedDay},
+	}
+	return s, nil
+}
+
+func (fixedArchive) Verify(_ context.Context, from archive.Day) (inbound.ArchiveVerification, error) {
+	if from > archivedDay {
+		return inbound.ArchiveVerification{}, nil
+	}
+	return inbound.ArchiveVerification{
+		Days: 1, Damaged: []inbound.DamagedDay{{Day: archivedDay, Reason: "an object is missing"}},
+		More: true, Next: archivedDay + 1,
+	}, nil
+}

@@ -1,0 +1,214 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+const (
+	// idleWait is the time between two passes that find nothing to do.
+	idleWait = time.Minute
+	// retryWait is the pause after a first failure. It doubles up to retryWaitMax, since a failed pass may have uploaded
+	// most of a day.
+	retryWait, retryWaitMax = time.Second, 15 * time.Minute
+	// turn is how long a task with a backlog takes further steps before the others get their turn.
+	turn = time.Minute
+	// passMax bounds a pass. Stores and shards give up much sooner on a call that stalls.
+	passMax = 24 * time.Hour
+)
+
+// Archiver takes days through their life: it closes, writes, drops, rewrites and finally deletes them. Run it on every
+// node; it works on the meta group's leader. What it remembers only saves work.
+type Archiver struct {
+	Config
+	memory
+	failed bool // the last pass did
+}
+
+// memory is what a leader knows about one store.
+type memory struct {
+	url       string
+	bound     archive.Boundary // that all shards have applied
+	published archive.State    // of the last index
+	purge     *purge
+	expired   map[string]string // by attempt: the cut-offs of which the version has no samples
+	collected metric.Timestamp
+}
+
+// NewArchiver returns an archiver; Run does its work.
+func NewArchiver(c Config) *Archiver { return &Archiver{Config: c} }
+
+// Run works until ctx ends.
+func (a *Archiver) Run(ctx context.Context) error {
+	for retry := retryWait; ctx.Err() == nil; {
+		before := a.state()
+		more, err := a.Pass(ctx)
+		switch {
+		case err != nil && ctx.Err() == nil:
+			a.Observer.TaskFailed("archive old days", err)
+			if !more {
+				a.pause(ctx, retry, a.state())
+				retry = min(2*retry, retryWaitMax)
+			}
+		case !more:
+			retry = retryWait
+			a.pause(ctx, idleWait, before)
+		}
+	}
+	return nil
+}
+
+// pause waits, or until the archive's state is another than seen.
+func (a *Archiver) pause(ctx context.Context, wait time.Duration, seen archive.State) {
+	over := a.Timer.After(wait)
+	for {
+		changed := a.Cluster.Changed()
+		s := a.state()
+		if s.Revision != seen.Revision || len(s.Damaged) != len(seen.Damaged) {
+			return
+		}
+		if _, leads := a.Time.RetentionTime(); !leads && (s.Enabled() || a.Initial.URL != "") {
+			over = a.Timer.After(retryWait) // an election changes no state
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-over:
+			return
+		case <-changed:
+		}
+	}
+}
+
+// Pass gives each task a turn, and reports whether one has more to do. A task that fails does not hold up the others.
+func (a *Archiver) Pass(ctx context.Context) (more bool, err error) {
+	now, leads := a.Time.RetentionTime()
+	if s := a.state(); !leads || s.URL != a.url {
+		a.memory = memory{url: s.URL, expired: map[string]string{}}
+	}
+	if !leads {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, passMax)
+	defer cancel()
+	if !a.state().Enabled() {
+		return a.configure(ctx, now)
+	}
+	more, err = a.work(ctx)
+	return more, errors.Join(err, a.report(ctx, err))
+}
+
+// task takes at most one step from a state, and reports whether there may be another.
+type task func(ctx context.Context, s archive.State, now metric.Timestamp) (more bool, err error)
+
+func (a *Archiver) work(ctx context.Context) (more bool, err error) {
+	errBound := a.bind(ctx, a.state().Boundary())
+	if a.state().Role == archive.Attaching {
+		err = a.attach(ctx, a.state())
+		return err == nil, err
+	}
+	if err := a.checkWriter(ctx, a.state()); err != nil || a.state().Role != archive.Writer {
+		return false, errors.Join(errBound, err)
+	}
+	errs := []error{errBound}
+	for _, t := range []task{a.closeDays, a.write, a.repair, a.expire, a.rewrite, a.publish, a.drop, a.collect} {
+		left, err := a.repeat(ctx, t)
+		more = more || left
+		errs = append(errs, err)
+	}
+	return more, errors.Join(errs...)
+}
+
+// repeat runs a task for one turn, and reports whether it has more to do.
+func (a *Archiver) repeat(ctx context.Context, t task) (bool, error) {
+	for end := a.Clock.Monotonic() + turn; a.Clock.Monotonic() < end; {
+		s := a.state()
+		now, leads := a.Time.RetentionTime()
+		if !leads || s.Role != archive.Writer || s.URL != a.url {
+			return false, nil
+		}
+		if more, err := t(ctx, s, now); err != nil || !more {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// report shows a failure on all nodes, through the state, once two passes in a row have failed.
+func (a *Archiver) report(ctx context.Context, err error) error {
+	var trouble archive.Trouble
+	if err != nil {
+		f := fault.From(err)
+		trouble = archive.Trouble{Code: f.Code(), Message: f.Message()}
+	}
+	first := err != nil && !a.failed
+	a.failed = err != nil
+	if first || trouble.Code == a.state().Trouble.Code {
+		return nil
+	}
+	return a.Cluster.ChangeArchive(ctx, archive.Change{Trouble: &trouble})
+}
+
+// configure applies the node's options to a cluster that never had an archive.
+func (a *Archiver) configure(ctx context.Context, now metric.Timestamp) (bool, error) {
+	s := a.state()
+	if a.Initial.URL == "" || s.Revision > 0 || !a.Cluster.State().Enabled(cluster.Archive) {
+		return false, nil
+	}
+	c := archive.Configure{To: a.Initial, HeldSince: now}
+	if !a.Time.Young() {
+		var err error
+		if c.HeldSince, err = a.hold(ctx, a.Initial, now); err != nil {
+			return false, err
+		}
+	}
+	err := a.Cluster.ChangeArchive(ctx, archive.Change{Configure: &c})
+	return err == nil, err
+}
+
+// hold returns now if the shards have no day that is due, so that history can still be imported, and otherwise 0.
+func (c *Config) hold(ctx context.Context, s archive.Settings, now metric.Timestamp) (metric.Timestamp, error) {
+	due := olderThan(s.After, now)
+	first, err := c.Shards.First(ctx, archive.DayMin, due)
+	if err != nil || first < due {
+		return 0, err
+	}
+	return now, nil
+}
+
+// bind brings all shards to a boundary.
+func (a *Archiver) bind(ctx context.Context, b archive.Boundary) error {
+	if b == a.bound || b == archive.Unbounded() {
+		return nil
+	}
+	if err := a.Shards.Bound(ctx, b); err != nil {
+		return err
+	}
+	a.bound = b
+	return nil
+}
+
+// publish writes the index of the state.
+func (a *Archiver) publish(ctx context.Context, s archive.State, now metric.Timestamp) (bool, error) {
+	if a.published.Revision == s.Revision {
+		return false, nil
+	}
+	o, err := a.open(s.URL)
+	if err != nil {
+		return false, err
+	}
+	// Clocks that were set back must not shorten the life of replaced objects.
+	at := max(now, s.Closing.Start()+metric.Timestamp(s.After.Microseconds()))
+	if err := o.put(ctx, fmt.Sprintf(indexName, s.Generation, s.Revision), archive.Index{At: at, State: s}); err != nil {
+		return false, err
+	}
+	a.published = s
+	return false, nil
+}

@@ -1,0 +1,170 @@
+package archive
+
+import (
+	"context"
+	"errors"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// Recorder extends deletions to the archive.
+type Recorder struct {
+	inbound.Recorder // of the shards
+	Cluster          Cluster
+	Queries          inbound.Queries // of shards and archive
+}
+
+// Delete implements inbound.Recorder. The tombstone comes last, and covers the days that are closed by then: any day
+// that is closed later is read from shards that have deleted.
+func (r Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+	if req.Range == (aggregate.TimeRange{}) {
+		req.Range = aggregate.AllTime()
+	}
+	if req.Metric.IsZero() || req.Metric.IsClusterState() && len(req.Others) == 0 ||
+		!r.Cluster.State().Archive().Enabled() {
+		return r.deleteWithout(ctx, req)
+	}
+	if err := r.Cluster.Fence(ctx); err != nil {
+		return inbound.DeleteReply{}, err
+	}
+	s := r.Cluster.State().Archive()
+	if _, _, err := s.Apply(archive.Change{Delete: deletionOf(req)}); err != nil {
+		return inbound.DeleteReply{}, err // before anything is deleted
+	}
+	reply, known := r.countDropped(ctx, req, s.Dropped)
+	local, err := r.deleteLocal(ctx, req, s.Dropped)
+	missing := fault.KindOf(err) == fault.NotFound
+	if err != nil && !missing {
+		return local, err
+	}
+	if err := r.hide(ctx, req); err != nil {
+		return inbound.DeleteReply{}, err
+	}
+	if missing && !known {
+		return local, err
+	}
+	reply.Samples += local.Samples
+	reply.Counted = reply.Counted && (local.Counted || missing) && r.Cluster.State().Archive().Dropped == s.Dropped
+	return reply, nil
+}
+
+// deleteWithout deletes where this node knows of no archive, and so needs no leader of the meta group. If one has been
+// configured meanwhile and this node does not know it, the counts differ before the drop.
+func (r Recorder) deleteWithout(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+	reply, err := r.Recorder.Delete(ctx, req)
+	if err != nil || req.Metric.IsClusterState() || !r.Cluster.State().Archive().Enabled() {
+		return reply, err
+	}
+	return reply, r.hide(ctx, req)
+}
+
+func deletionOf(req inbound.DeleteRequest) *archive.Deletion {
+	return &archive.Deletion{Metrics: req.Metrics(), Matchers: req.Matchers, Range: req.Range}
+}
+
+func (r Recorder) hide(ctx context.Context, req inbound.DeleteRequest) error {
+	if err := r.Cluster.Fence(ctx); err != nil {
+		return err
+	}
+	d, ok := r.Cluster.State().Archive().Covering(*deletionOf(req))
+	if !ok {
+		return nil
+	}
+	return r.Cluster.ChangeArchive(ctx, archive.Change{Delete: &d})
+}
+
+// deleteLocal deletes from the days that are not dropped, so that a shard which is behind counts no sample again.
+func (r Recorder) deleteLocal(
+	ctx context.Context, req inbound.DeleteRequest, dropped archive.Day,
+) (_ inbound.DeleteReply, err error) {
+	from, to := max(req.Range.From(), dropped.Start()), req.Range.To()
+	if from > to {
+		return inbound.DeleteReply{}, fault.Newf(fault.NotFound, "metric_not_found",
+			"metric %q has no series; check the name", req.Metric)
+	}
+	if req.Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
+		return inbound.DeleteReply{}, err
+	}
+	return r.Recorder.Delete(ctx, req)
+}
+
+// countDropped counts the selected samples that only the archive has, and reports whether a metric may exist. A store
+// that is out of reach costs the count, not the deletion.
+func (r Recorder) countDropped(
+	ctx context.Context, req inbound.DeleteRequest, dropped archive.Day,
+) (reply inbound.DeleteReply, known bool) {
+	reply.Counted = true
+	from, to := req.Range.From(), min(req.Range.To(), dropped.Start()-1)
+	if dropped == archive.DayMin {
+		return reply, false
+	}
+	counts := from <= to
+	if !counts { // only whether the metric exists
+		to = from
+	}
+	for _, name := range req.Metrics() {
+		n, err := r.count(ctx, aggregate.QuerySpec{Metric: name, Matchers: req.Matchers}, from, to)
+		switch {
+		case fault.KindOf(err) == fault.NotFound:
+			continue
+		case err != nil:
+			return inbound.DeleteReply{Counted: !counts}, true
+		case !counts:
+			return reply, true
+		}
+		reply.Samples += n
+		known = true
+	}
+	return reply, known
+}
+
+func (r Recorder) count(ctx context.Context, spec aggregate.QuerySpec, from, to metric.Timestamp) (uint64, error) {
+	var errRange error
+	spec.Range, errRange = aggregate.NewTimeRange(&from, &to)
+	q, err := aggregate.NewQuery(spec)
+	if err = errors.Join(errRange, err); err != nil {
+		return 0, err
+	}
+	result, err := r.Queries.Aggregate(ctx, inbound.AggregateRequest{
+		Request: aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count}},
+	})
+	if err != nil {
+		return 0, err
+	}
+	defer result.Release()
+	if rows := result.Read(); rows.NextGroup() && rows.NextWindow() {
+		return uint64(rows.Values[0].Number), nil
+	}
+	return 0, nil
+}
+
+// ShardRetainer sets the cut-offs of a shard, see retention.Proposer.
+type ShardRetainer interface {
+	Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error
+}
+
+// Retainer extends the cut-offs of shards to the archive.
+type Retainer struct {
+	Next    ShardRetainer
+	Cluster Cluster
+}
+
+// Retain implements retention.Proposer. As with deletions, the archive follows the shard.
+func (r Retainer) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error {
+	if err := r.Next.Retain(ctx, id, cutoffs); err != nil {
+		return err
+	}
+	s, change := r.Cluster.State().Archive(), archive.Change{Expire: (*archive.Cutoffs)(&cutoffs)}
+	if !s.Enabled() {
+		return nil
+	}
+	if _, changed, err := s.Apply(change); !changed {
+		return err
+	}
+	return r.Cluster.ChangeArchive(ctx, change)
+}

@@ -1,0 +1,69 @@
+package archive
+
+import (
+	"fmt"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+)
+
+// behindDaysMax is how many days may wait to be written: one does every day, for a while.
+const behindDaysMax = 1
+
+// The methods in this file describe a problem for /health, or return "" if there is none. They return at once.
+
+// FindFailing reports that the archiver fails.
+func (a *Admin) FindFailing() string {
+	if t := a.state().Trouble; t.Code != "" {
+		return "the archive makes no progress, and the shards keep their days: " + t.Message
+	}
+	return ""
+}
+
+// FindBehind reports that days wait to be written.
+func (a *Admin) FindBehind() string {
+	if s := a.Known(); s.DaysBehind > behindDaysMax {
+		return fmt.Sprintf("the archive is %d days behind: it has the days before %s", s.DaysBehind, s.Written)
+	}
+	return ""
+}
+
+// FindDamaged reports days that failed their check.
+func (a *Admin) FindDamaged() string {
+	if days := a.state().Damaged; len(days) > 0 {
+		return fmt.Sprintf("objects of %d archived day(s) are missing or damaged, first of %s; "+
+			"raftmetrics archive verify names them: put them back from a copy, and run it again", len(days), days[0])
+	}
+	return ""
+}
+
+// FindFenced reports that another cluster has adopted the archive.
+func (a *Admin) FindFenced() string {
+	if s := a.state(); s.Role == archive.Fenced {
+		return "another cluster has adopted the archive " + s.URL + "; this one reads its own days there and " +
+			"archives no more; raftmetrics archive adopt takes it back"
+	}
+	return ""
+}
+
+// FindReadOnly reports that the cluster does not write its archive.
+func (a *Admin) FindReadOnly() string {
+	if s := a.state(); s.Role == archive.Reader {
+		return "this cluster only reads the archive " + s.URL + ", and archives nothing; " +
+			"raftmetrics archive adopt makes it the writer and fences the former one"
+	}
+	return ""
+}
+
+// FindIgnored reports that the node's options name an archive that the cluster does not use.
+func (a *Admin) FindIgnored() string {
+	switch s := a.state(); {
+	case a.Initial.URL == "" || a.Initial.URL == s.URL:
+		return ""
+	case !a.Cluster.State().Enabled(cluster.Archive):
+		return "ARCHIVE_URL is not applied: " + ErrUpgradeNeeded.Message()
+	default:
+		return fmt.Sprintf("ARCHIVE_URL is %s, but the cluster's archive is %q; raftmetrics archive set changes that",
+			a.Initial.URL, s.URL)
+	}
+}
