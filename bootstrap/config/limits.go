@@ -24,6 +24,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
 	"github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -67,6 +68,8 @@ var writeLimits = []limit{
 	{"time for a write after that", admission.RecordTimeoutMax, ingest.ErrTimeout},
 	{"selectors of a deletion", inbound.DeletionSelectorsMax, errArgument},
 	{"metrics that such a selector matches", metric.ListingMax, deletion.ErrTooManyMetrics},
+	{"deletions that the archive's files do not reflect yet", ByteSize(archive.DeletionsBytesMax), archive.ErrBacklog},
+	{"days in the archive", archive.DaysMax, archive.ErrFull},
 	{"writes in flight on a node", ingest.WritesMaxDefault, ingest.ErrTooManyWrites},
 	{"request bodies in memory on a node", ByteSize(httpapi.BodyBytesInFlightMaxDefault), admission.ErrTooManyBytes},
 }
