@@ -3,10 +3,31 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
+
+func TestGoldenArchive(t *testing.T) {
+	rg := newRig(t, nil)
+	var tr transcript
+	f := func(method, path, body string) {
+		r := request(method, "/cluster/archive"+path, body)
+		tr.add(r, body, rg.do(r))
+	}
+	f("GET", "", "")
+	f("PUT", "", `{"url":"s3://bucket/prefix","after":"36h","keep_local":"2w","start":true}`)
+	f("PUT", "", `{"after":"0"}`)
+	f("PUT", "", `{"keep_local":"30m"}`)
+	f("PUT", "", `{"keep":"30d"}`)
+	f("DELETE", "", "")
+	f("POST", "/adopt", "")
+	f("POST", "/verify", "")
+	f("POST", "/verify?from=2024-10-05", "")
+	f("POST", "/verify?from=today", "")
+	golden(t, "archive.txt", tr.String())
+}
 
 // fixedArchive is an archive of one day, which is damaged.
 type fixedArchive struct{}

@@ -15,9 +15,11 @@ import (
 const (
 	// idleWait is the time between two passes that find nothing to do.
 	idleWait = time.Minute
-	// retryWait is the pause after a first failure. It doubles up to retryWaitMax, since a failed pass may have uploaded
-	// most of a day.
-	retryWait, retryWaitMax = time.Second, 15 * time.Minute
+	// retryWait is the pause after a first failure. It doubles up to idleWait, and further after passes that took long,
+	// since these may have uploaded most of a day.
+	retryWait, retryWaitMax = time.Second, time.Hour
+	// retryFactor is how many times longer than the failed pass such a pause may be.
+	retryFactor = 10
 	// turn is how long a task with a backlog takes further steps before the others get their turn.
 	turn = time.Minute
 	// passMax bounds a pass. Stores and shards give up much sooner on a call that stalls.
@@ -48,14 +50,15 @@ func NewArchiver(c Config) *Archiver { return &Archiver{Config: c} }
 // Run works until ctx ends.
 func (a *Archiver) Run(ctx context.Context) error {
 	for retry := retryWait; ctx.Err() == nil; {
-		before := a.state()
+		before, began := a.state(), a.Clock.Monotonic()
 		more, err := a.Pass(ctx)
 		switch {
 		case err != nil && ctx.Err() == nil:
 			a.Observer.TaskFailed("archive old days", err)
 			if !more {
+				retry = min(retry, max(idleWait, retryFactor*(a.Clock.Monotonic()-began)), retryWaitMax)
 				a.pause(ctx, retry, a.state())
-				retry = min(2*retry, retryWaitMax)
+				retry *= 2
 			}
 		case !more:
 			retry = retryWait

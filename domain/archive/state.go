@@ -169,7 +169,10 @@ func (s State) Detached() State {
 	if s.Enabled() && s.Role != Attaching {
 		s.Role = Reader
 	}
-	s.Trouble = Trouble{}
+	s.Trouble, s.Cutoffs = Trouble{}, slices.Clone(s.Cutoffs)
+	for i := range s.Cutoffs {
+		s.Cutoffs[i].Epoch = 0 // of no policy of the new cluster
+	}
 	return s
 }
 

@@ -48,7 +48,7 @@ func (s State) step(c Step) (State, error) {
 	case c.Closing != nil && (s.Role == Writer || s.Role == Attaching):
 		next.Closing = max(s.Closing, *c.Closing)
 	case c.Attach != nil && s.Role == Attaching:
-		from := c.Attach
+		from := c.Attach.Detached()
 		next.Role, next.Generation = Reader, from.Generation
 		next.Closed, next.Written, next.Dropped = max(s.Closed, from.Written), from.Written, from.Written
 		next.Versions, next.Deletions, next.Cutoffs = from.Versions, from.Deletions, from.Cutoffs

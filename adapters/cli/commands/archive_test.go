@@ -1,0 +1,31 @@
+package commands
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestArchive(t *testing.T) {
+	const status = `{"role":"writer","url":"/a","written_before":"2026-12-01","days":3}`
+	f := &fake{t: t, results: map[string]string{
+		"GET /cluster/archive": status, "PUT /cluster/archive": status, "DELETE /cluster/archive": `{"role":"none"}`,
+		"POST /cluster/archive/adopt":  status,
+		"POST /cluster/archive/verify": `{"days":3,"damaged":[{"day":"2026-11-30","reason":"x is missing"}]}`,
+	}}
+	check := func(line string, wantCode int, wantOut, wantRequests string) {
+		t.Helper()
+		code, out, errs := f.run(strings.Fields(line)...)
+		if got := strings.Join(f.requests, "; "); code != wantCode || !strings.Contains(out, wantOut) ||
+			got != wantRequests {
+			t.Errorf("%s: exit code %d after %q: %s%s", line, code, got, out, errs)
+		}
+	}
+	check("archive status -o table", 0, "written before  2026-12-01", "GET /cluster/archive")
+	check("archive set /a --keep-local 9d --start", 0, "writer",
+		`GET /cluster/archive; PUT /cluster/archive {"url":"/a","keep_local":"9d","start":true}`)
+	check("archive set", 2, "", "")
+	check("archive set off", 0, "none", "DELETE /cluster/archive")
+	check("archive adopt", 2, "", "")
+	check("archive adopt --yes", 0, "writer", "POST /cluster/archive/adopt")
+	check("archive verify", 1, "2026-11-30: x is missing", "POST /cluster/archive/verify")
+}
