@@ -27,6 +27,7 @@ var unlisted = map[string]string{
 	"token_requests":          "a token's line in TOKENS_FILE",
 	"token_samples":           "a token's line in TOKENS_FILE",
 	"timestamp_expired":       "the retention of the cluster",
+	"timestamp_archived":      "the archive of the cluster",
 	"timestamp_in_future":     "the option FUTURE_MAX",
 	"stale":                   "the freshness that the query names",
 	"timeout":                 "administration, which names its own time",
