@@ -11,6 +11,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
+// secret is what Prometheus shows in place of one.
+const secret = "<secret>"
+
 // Redacted returns the configuration in use as YAML. Besides the fields that Prometheus hides, it hides the values of
 // HTTP headers, and the secrets that targets hide in URLs, parameters and labels.
 func (s *Setup) Redacted() (string, error) {
@@ -45,6 +48,10 @@ func redact(value any, parent, field string) any {
 			if name == "replacement" && targetLabel != "" { // it becomes the value of that label
 				name = targetLabel
 			}
+			if parent == "http_headers" && name == "values" {
+				v[i].Value = []string{secret}
+				continue
+			}
 			v[i].Value = redact(item.Value, field, name)
 		}
 	case []any:
@@ -62,8 +69,6 @@ func redactString(text, parent, field string) string {
 	switch {
 	case strings.HasSuffix(parent, "params"):
 		label = model.ParamLabelPrefix + field
-	case field == "values", field == "access_key": // of http_headers, and of sigv4
-		return "<secret>"
 	case field == "targets", field == "server":
 		label = model.AddressLabel
 	}

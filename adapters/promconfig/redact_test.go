@@ -21,12 +21,12 @@ scrape_configs:
   authorization: {credentials: hunter2}
   proxy_url: http://u:hunter2@localhost:3128/?token=hunter2
   proxy_connect_header: {X-Key: [hunter2]}
-  http_headers: {X-Api-Key: {values: [hunter2], secrets: [hunter2]}}
+  http_headers: {X-Api-Key: {values: [hunter2], secrets: [hunter2]}, x-auth-params: {values: [hunter2]}}
   params: {module: [http_2xx], api_key: [hunter2], pwd: ["4711"], target: ["u:hunter2@localhost"]}
   http_sd_configs: [{url: "http://u:hunter2@localhost/sd?token=hunter2"}]
   static_configs:
   - targets: ["u:hunter2@localhost:5432", "https://u:hunter2@localhost/"]
-    labels: {__param_token: hunter2, team: shop}
+    labels: {__param_token: hunter2, team: shop, values: kept}
   relabel_configs:
   - {target_label: __param_password, replacement: hunter2}
   - {target_label: __address__, replacement: "localhost:9115"}
@@ -51,7 +51,9 @@ scrape_configs:
 			t.Errorf("%s is shown in\n%s", part, text)
 		}
 	}
-	for _, part := range []string{"scrape_interval: 7s", "region: eu", "http_2xx", "team: shop", ":9115", ":9093"} {
+	for _, part := range []string{
+		"scrape_interval: 7s", "region: eu", "http_2xx", "team: shop", "values: kept", ":9115", ":9093",
+	} {
 		if !strings.Contains(text, part) {
 			t.Errorf("%s is missing in\n%s", part, text)
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/discovery"
+	"github.com/prometheus/prometheus/discovery/targetgroup"
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/finder"
@@ -111,7 +112,7 @@ func TestPodsComeMoveAndGo(t *testing.T) {
 		t.Errorf("%d lists, want one and a watch", got)
 	}
 	server.Expire(pod("a", 3), pod("c", 4))
-	for j.Groups()["0"][0].Source != "pod/default/c" {
+	for !slices.ContainsFunc(j.Groups()["0"], func(g *targetgroup.Group) bool { return g.Source == "pod/default/c" }) {
 		if err := j.Failures()["0"]; err != nil {
 			t.Fatalf("an expired watch is a failure: %v", err)
 		}
@@ -122,6 +123,44 @@ func TestPodsComeMoveAndGo(t *testing.T) {
 		}
 	}
 	j.await(0, "4", "")
+}
+
+func TestEndpointSlices(t *testing.T) {
+	t.Parallel()
+	server := kubemock.New(t)
+	a, b := pod("a", 1), pod("b", 2)
+	server.Put(a, b, kubemock.EndpointSlice("web-1", a))
+	j := discover(t, role("endpointslice", server.URL()))
+	j.await(0, "1", "")
+	if got := j.Groups()["0"][0].Targets[0]["__meta_kubernetes_pod_name"]; got != "a" {
+		t.Errorf("the target has the labels of the pod %q", got)
+	}
+	server.Put(kubemock.EndpointSlice("web-2", b))
+	j.await(0, "1 2", "")
+	server.Delete(kubemock.EndpointSlice("web-1", a))
+	j.await(0, "2", "")
+
+	denying := kubemock.New(t)
+	denying.Allow(func(_, resource string) bool { return resource != "endpointslices" })
+	discover(t, role("endpointslice", denying.URL())).await(0, "", `cannot list resource "endpointslices"`)
+}
+
+func TestShownConfigurationHasNoSecrets(t *testing.T) {
+	t.Parallel()
+	const file = `scrape_configs:
+- job_name: a
+  consul_sd_configs: [{server: "u:hunter2@localhost", token: hunter2, username: u, password: hunter2}]
+  docker_sd_configs: [{host: "tcp://u:hunter2@localhost", filters: [{name: label, values: [team=shop]}]}]
+  kubernetes_sd_configs: [{role: pod, api_server: "http://u:hunter2@localhost/?token=hunter2", bearer_token: hunter2}]
+`
+	source := promconfig.NewSource("prometheus.yml", slog.New(slog.DiscardHandler))
+	if err := source.Use([]byte(file), nil, nil); err != nil || len(source.Failures()) > 0 {
+		t.Fatal(err, source.Failures())
+	}
+	text, err := source.Current().Redacted()
+	if err != nil || strings.Contains(text, "hunter2") || !strings.Contains(text, "team=shop") {
+		t.Error(text, err)
+	}
 }
 
 func TestAPIServerRestarts(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 // kinds has the kind and API version of each resource.
 var kinds = map[string]struct{ name, version string }{
 	"pods": {"Pod", "v1"}, "nodes": {"Node", "v1"}, "services": {"Service", "v1"}, "endpoints": {"Endpoints", "v1"},
-	"ingresses": {"Ingress", "networking.k8s.io/v1"},
+	"ingresses": {"Ingress", "networking.k8s.io/v1"}, "endpointslices": {"EndpointSlice", "discovery.k8s.io/v1"},
 }
 
 // Object is an object of the API, with the fields that service discovery reads.
@@ -76,6 +76,16 @@ func Endpoints(service string, pods ...Object) Object {
 		})
 	}
 	return Object{Namespace: "default", Name: service, resource: "endpoints", body: fields{"subsets": subsets}}
+}
+
+// EndpointSlice returns a slice with one pod.
+func EndpointSlice(name string, pod Object) Object {
+	reference := fields{"kind": "Pod", "namespace": pod.Namespace, "name": pod.Name}
+	return Object{Namespace: "default", Name: name, resource: "endpointslices", body: fields{
+		"addressType": "IPv4",
+		"endpoints":   []fields{{"addresses": []netip.Addr{pod.address.Addr()}, "targetRef": reference}},
+		"ports":       []fields{{"name": "https", "port": pod.address.Port(), "protocol": "TCP"}},
+	}}
 }
 
 // Ingress returns an ingress in the namespace default, for a host.
