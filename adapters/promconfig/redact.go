@@ -69,6 +69,8 @@ func redactString(text, parent, field string) string {
 	switch {
 	case strings.HasSuffix(parent, "params"):
 		label = model.ParamLabelPrefix + field
+	case parent == "sigv4" && field == "access_key":
+		return secret
 	case field == "targets", field == "server":
 		label = model.AddressLabel
 	}

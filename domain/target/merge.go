@@ -11,9 +11,12 @@ import (
 // the node that scraped it last.
 func Merge(reports ...Report) Report {
 	all := Report{DroppedCount: map[string]int{}}
+	dropped := map[string]Dropped{} // Every node may report all pods of a cluster, so each gets its key only once.
 	for _, r := range reports {
 		all.Active = append(all.Active, r.Active...)
-		all.Dropped = append(all.Dropped, r.Dropped...)
+		for _, d := range r.Dropped {
+			dropped[keyOf(d.Job, d.Discovered)] = d
+		}
 		for job, count := range r.DroppedCount {
 			all.DroppedCount[job] = max(all.DroppedCount[job], count)
 		}
@@ -25,11 +28,9 @@ func Merge(reports ...Report) Report {
 		return cmp.Or(same(a, b), b.LastScrape.Compare(a.LastScrape))
 	})
 	all.Active = slices.CompactFunc(all.Active, func(a, b Status) bool { return same(a, b) == 0 })
-	gone := func(a, b Dropped) int {
-		return cmp.Or(cmp.Compare(a.Job, b.Job), compareLabels(a.Discovered, b.Discovered))
+	for _, key := range slices.Sorted(maps.Keys(dropped)) {
+		all.Dropped = append(all.Dropped, dropped[key])
 	}
-	slices.SortStableFunc(all.Dropped, gone)
-	all.Dropped = slices.CompactFunc(all.Dropped, func(a, b Dropped) bool { return gone(a, b) == 0 })
 	return all
 }
 
@@ -38,11 +39,14 @@ func compareLabels(a, b map[string]string) int {
 	if maps.Equal(a, b) {
 		return 0
 	}
-	list := func(labels map[string]string) (pairs []string) {
-		for _, name := range slices.Sorted(maps.Keys(labels)) {
-			pairs = append(pairs, name, labels[name])
-		}
-		return pairs
+	return strings.Compare(keyOf("", a), keyOf("", b))
+}
+
+// keyOf returns a string that sorts by job, and then by the names and values of the labels.
+func keyOf(job string, labels map[string]string) string {
+	parts := append(make([]string, 0, 1+2*len(labels)), job)
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		parts = append(parts, name, labels[name])
 	}
-	return slices.CompareFunc(list(a), list(b), strings.Compare)
+	return strings.Join(parts, "\x00")
 }

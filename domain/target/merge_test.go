@@ -1,6 +1,7 @@
 package target_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -36,5 +37,20 @@ func TestEachTargetIsShownOnce(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+// BenchmarkMergeDroppedPods merges the reports of three nodes that each drop the same 10,000 pods.
+func BenchmarkMergeDroppedPods(b *testing.B) {
+	var report target.Report
+	for pod := range 10_000 {
+		labels := map[string]string{}
+		for i := range 30 {
+			labels[fmt.Sprint("__meta_kubernetes_pod_label_", i)] = fmt.Sprint(pod * 7919 % 10_000)
+		}
+		report.Dropped = append(report.Dropped, target.Dropped{Job: "pods", Discovered: labels})
+	}
+	for b.Loop() {
+		target.Merge(report, report, report)
 	}
 }

@@ -126,7 +126,8 @@ func (f *Finder) IsEmpty() bool { return len(f.sources) == 0 }
 // Updates receives a value when Groups or Failures may have changed. Call Groups then.
 func (f *Finder) Updates() <-chan time.Time { return f.timer.C }
 
-// Groups returns the discovered target groups, by set.
+// Groups returns the discovered target groups, by set. All nodes have them in the same order, and so keep the same
+// dropped targets under keep_dropped_targets.
 func (f *Finder) Groups() map[string][]*targetgroup.Group {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -134,8 +135,10 @@ func (f *Finder) Groups() map[string][]*targetgroup.Group {
 	found := map[string][]*targetgroup.Group{}
 	var pause time.Duration
 	for _, s := range f.sources {
+		names := slices.Sorted(maps.Keys(s.groups))
 		for set := range s.sets {
-			for _, g := range s.groups {
+			for _, name := range names {
+				g := s.groups[name]
 				found[set] = append(found[set], g)
 				pause += time.Duration(len(g.Targets)) * pausePerTarget
 			}

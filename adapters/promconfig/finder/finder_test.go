@@ -118,3 +118,26 @@ func TestManyTargetsAreAnnouncedLessOften(t *testing.T) {
 		change(50_002, 250*time.Millisecond)
 	})
 }
+
+func TestGroupsAreSorted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, err := finder.New(slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		d := scripted{groups: make(chan []*targetgroup.Group)}
+		f.Use(t.Context(), map[string]discovery.Configs{"a": {d}})
+		for _, name := range "qwertzuiopasdfghjklyxcvbnm" {
+			d.groups <- []*targetgroup.Group{group(string(name))}
+		}
+		<-f.Updates()
+		var order strings.Builder
+		for _, g := range f.Groups()["a"] {
+			order.WriteString(g.Source)
+		}
+		if order.String() != "abcdefghijklmnopqrstuvwxyz" {
+			t.Errorf("the order is %s", &order)
+		}
+	})
+}
