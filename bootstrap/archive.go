@@ -57,5 +57,7 @@ func (m *member) showArchive() {
 	t.Watch(telemetry.ArchiveDamaged, func() float64 { return float64(len(m.view.Archive().Damaged)) })
 	t.Watch(telemetry.ArchiveDeletions, func() float64 { return float64(len(m.view.Archive().Deletions)) })
 	flag(telemetry.ArchiveFailing, func(s domain.State) bool { return s.Trouble.Code != "" })
-	flag(telemetry.ArchiveReadOnly, func(s domain.State) bool { return s.Role == domain.Reader || s.Role == domain.Fenced })
+	flag(telemetry.ArchiveReadOnly, func(s domain.State) bool {
+		return s.Role == domain.Reader || s.Role == domain.Fenced
+	})
 }

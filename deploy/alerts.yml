@@ -113,7 +113,7 @@ groups:
         annotations: {summary: "the archive makes no progress, and the shards keep their days: see raftmetrics archive status"}
       - alert: RaftMetricsArchiveBehind
         expr: max by (job) (raftmetrics_archive_backlog) > 1
-        for: 6h
+        for: 2h
         labels: {severity: warning}
         annotations: {summary: "the archive is {{ $value }} days behind"}
       - alert: RaftMetricsArchiveDamaged

@@ -49,7 +49,8 @@ func (fixedArchive) Set(_ context.Context, req inbound.ArchiveRequest) (s inboun
 			URL: cmp.Or(req.URL, "/archive"), After: cmp.Or(req.After, archive.AfterDefault),
 			KeepLocal: cmp.Or(req.KeepLocal, archive.KeepLocalDefault),
 		},
-		Role: archive.Writer, Generation: 1, Closing: archivedDay + 2, Written: archivedDay + 1, Dropped: archive.DayMin,
+		Role: archive.Writer, Generation: 1, Closing: archivedDay + 2, Written: archivedDay + 1,
+		Dropped:  archive.DayMin,
 		Versions: []archive.Version{{Day: archivedDay}}, Damaged: []archive.Day{archivedDay},
 	}
 	return s, nil

@@ -209,7 +209,8 @@ func (a *Archiver) publish(ctx context.Context, s archive.State, now metric.Time
 	}
 	// Clocks that were set back must not shorten the life of replaced objects.
 	at := max(now, s.Closing.Start()+metric.Timestamp(s.After.Microseconds()))
-	if err := o.put(ctx, fmt.Sprintf(indexName, s.Generation, s.Revision), archive.Index{At: at, State: s}); err != nil {
+	name := fmt.Sprintf(indexName, s.Generation, s.Revision)
+	if err := o.put(ctx, name, archive.Index{At: at, State: s}); err != nil {
 		return false, err
 	}
 	a.published = s

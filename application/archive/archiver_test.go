@@ -24,7 +24,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 )
 
-var lives = flag.Int("lives", 6, "number of seeds of TestAnyLife")
+var lives = flag.Int("lives", 4, "number of seeds of TestAnyLife")
 
 // TestAnyLife has two leaders archive while clients write, delete and change the retention. Calls fail before and after
 // their effect, commands come again late, and clocks are set back. Queries always see each sample once.

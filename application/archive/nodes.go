@@ -38,7 +38,8 @@ func (l LiveNodes) ReadManifest(ctx context.Context, url string, v archive.Versi
 		calls.Go(func() {
 			if err := l.Peers.At(r.Node).ReadManifest(ctx, url, v); err != nil {
 				errs[i] = fault.Newf(fault.Unavailable, "archive_not_shared",
-					"node %s cannot read the archive, so the shards keep %s: %s", r.Node, v.Day, fault.From(err).Message())
+					"node %s cannot read the archive, so the shards keep %s: %s",
+					r.Node, v.Day, fault.From(err).Message())
 			}
 		})
 	}

@@ -230,7 +230,8 @@ func (d *daySource) beginMetric(ctx context.Context) (err error) {
 	samples := 0
 	for _, e := range entries {
 		n := len(d.batches)
-		if samples += e.samples; n == 0 || samples > d.source.BatchSamples || len(d.batches[n-1].keys) == batchSeriesMax {
+		samples += e.samples
+		if n == 0 || samples > d.source.BatchSamples || len(d.batches[n-1].keys) == batchSeriesMax {
 			d.batches, samples, n = append(d.batches, batch{span: d.span}), e.samples, n+1
 		}
 		d.batches[n-1].keys = append(d.batches[n-1].keys, e.key)

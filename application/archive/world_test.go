@@ -104,8 +104,9 @@ func newWorld(t *testing.T, id string) *world {
 
 func (w *world) config() Config {
 	return Config{
-		Cluster: w, Nodes: w, Stores: w, Files: w, Time: w, Replies: w, Clock: w, Timer: w, Entropy: w.random, Observer: w,
-		Shards: ShardSource{Placement: w.cluster.Blueprint().Shards, Querier: w, Binder: w, BatchSamples: 20},
+		Cluster: w, Nodes: w, Stores: w, Files: w, Time: w, Replies: w, Clock: w, Timer: w, Entropy: w.random,
+		Observer: w,
+		Shards:   ShardSource{Placement: w.cluster.Blueprint().Shards, Querier: w, Binder: w, BatchSamples: 20},
 	}
 }
 
@@ -188,7 +189,8 @@ func (w *world) Samples(_ context.Context, read consistency.Read, q rawdata.Quer
 		for _, s := range found[key] {
 			times, values = append(times, int64(s.At)), append(values, s.Value)
 		}
-		series := rawdata.Series{Series: found[key][0].series(), Columns: []rawdata.Column{rawdata.ColumnOf(times, values)}}
+		columns := []rawdata.Column{rawdata.ColumnOf(times, values)}
+		series := rawdata.Series{Series: found[key][0].series(), Columns: columns}
 		if err := budget.Admit(&series); err != nil {
 			return nil, err
 		}
@@ -340,7 +342,8 @@ func (w *world) writeFiles(
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
 		data := must(json.Marshal(parts[name]))
 		object := archive.Object{Name: manifestName(v) + "-" + name, Bytes: int64(len(data)), Checksum: checksum(data)}
-		if i := slices.IndexFunc(old.Objects, func(o archive.Object) bool { return o.Checksum == object.Checksum }); i >= 0 {
+		i := slices.IndexFunc(old.Objects, func(o archive.Object) bool { return o.Checksum == object.Checksum })
+		if i >= 0 {
 			object = old.Objects[i]
 		} else if err := o.create(ctx, object.Name, data); err != nil {
 			return v, false, err
@@ -396,7 +399,9 @@ func (w *world) Rewrite(
 func (w *world) visible() []sample {
 	w.t.Helper()
 	s := w.state()
-	all := slices.DeleteFunc(slices.Clone(w.local), func(l sample) bool { return l.At < s.Boundary().Of(l.name()).Dropped })
+	all := slices.DeleteFunc(slices.Clone(w.local), func(l sample) bool {
+		return l.At < s.Boundary().Of(l.name()).Dropped
+	})
 	view := s.View()
 	for _, v := range view.Versions {
 		found, _, err := w.samplesOf(s.URL, v)

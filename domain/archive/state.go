@@ -42,7 +42,8 @@ func (s Settings) Check() error {
 func ParseAge(field, text string) (time.Duration, error) {
 	age, err := metric.ParseRetention(field, text)
 	if err != nil || age == 0 {
-		return 0, fault.Field(field, "is "+strconv.Quote(text), "a whole number of hours, days, weeks or years, such as 7d")
+		return 0, fault.Field(field, "is "+strconv.Quote(text),
+			"a whole number of hours, days, weeks or years, such as 7d")
 	}
 	return age, nil
 }
