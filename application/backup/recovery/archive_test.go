@@ -91,4 +91,14 @@ func TestArchiveCatchesUpWithShards(t *testing.T) {
 	if _, err := recoverWith(25, published(t)); err == nil || fault.From(err).Code() != "archive_behind" {
 		t.Errorf("error=%v, want archive_behind", err)
 	}
+	down, controller := errors.New("down"), gomock.NewController(t)
+	stores, store := outboundmock.NewMockObjectStores(controller), outboundmock.NewMockObjectStore(controller)
+	stores.EXPECT().Open("/archive").Return(nil, down)
+	stores.EXPECT().Open("/archive").Return(store, nil)
+	store.EXPECT().List(gomock.Any(), "index/", gomock.Any()).Return(down)
+	for range 2 {
+		if got, err := recoverWith(15, stores); !errors.Is(err, down) || got.Enabled() {
+			t.Errorf("without the store: %+v, %v; want its error", got, err)
+		}
+	}
 }
