@@ -1,0 +1,148 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/backupfile"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
+)
+
+// TestBackupWithArchive restores and recovers a node whose old days are in S3, beside the original.
+func TestBackupWithArchive(t *testing.T) {
+	nodetest.Long(t)
+	t.Parallel()
+	s3, folder := s3test.Start(t), t.TempDir()
+	environment := []string{"DUCKDB_THREADS=1"}
+	for name, value := range s3.Env() {
+		environment = append(environment, name+"="+value)
+	}
+	original := start(t, filepath.Join(folder, "original"), append(environment, "SHARDS=2")...)
+	c := connect(t, original)
+	today := archive.DayOf(metric.Timestamp(time.Now().UnixMicro()))
+	var lines strings.Builder
+	for i := range 8 * 24 * 8 { // 8 days of 8 series, by the hour
+		fmt.Fprintf(&lines, "m,host=h%d value=%d %d\n", i%8, i, int64((today-8).Start())/1e6+int64(i/8)*3600)
+	}
+	do(t, c, http.StatusNoContent, http.MethodPost, "/write?precision=s", lines.String())
+	const query = "/aggregate?metric=m&group_by=host&agg=count,sum,first,last"
+	want := do(t, c, http.StatusOK, http.MethodGet, query, "").Body
+
+	before := do(t, c, http.StatusOK, http.MethodGet, "/cluster/backup", "").Body
+	do(t, c, http.StatusOK, http.MethodPut, "/cluster/archive",
+		fmt.Sprintf(`{"url": %q, "after": "1d", "keep_local": "3d"}`, s3.URL("archive")))
+	awaitArchive(t, c, "the drop", func(s archiveStatus) bool { return s.DroppedBefore >= (today - 3).String() })
+	after := do(t, c, http.StatusOK, http.MethodGet, "/cluster/backup", "").Body
+	if pins := s3.Keys("archive/pins/manual-"); len(pins) != 1 {
+		t.Fatalf("pins=%q, want one", pins)
+	}
+	if err := os.WriteFile(filepath.Join(folder, "backup.tar"), splice(t, before, after), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	// The wrong deletion, which the original applies to the archive's files.
+	do(t, c, http.StatusNoContent, http.MethodPost, `/api/v1/admin/tsdb/delete_series?match[]=m{host="h1"}`, "")
+	awaitArchive(t, c, "the rewrite", func(s archiveStatus) bool { return s.PendingDeletions == 0 })
+	wantDeleted := do(t, c, http.StatusOK, http.MethodGet, query, "").Body
+	if wantDeleted == want {
+		t.Fatal("the deletion has changed nothing")
+	}
+
+	f := func(line, want string) {
+		t.Helper()
+		args := strings.Fields(line)
+		cmd := exec.CommandContext(t.Context(), nodetest.Binary(), args...)
+		cmd.Dir, cmd.Env = folder, environment
+		if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("only reads the archive")) {
+			t.Fatalf("%s: %v\n%s", line, err, out)
+		}
+		p := start(t, filepath.Join(folder, args[len(args)-1]), environment...)
+		restored := connect(t, p)
+		awaitArchive(t, restored, "read-only", func(s archiveStatus) bool { return s.Role == archive.Reader })
+		if got := do(t, restored, http.StatusOK, http.MethodGet, query, "").Body; got != want {
+			t.Errorf("%s: the node returns %s, want %s", line, got, want)
+		}
+		do(t, restored, http.StatusOK, http.MethodGet, "/cluster/backup", "")
+		stop(t, p)
+	}
+	f("backup restore backup.tar --data-dir placed", want)
+	f("backup restore backup.tar --shards 3 --data-dir resharded", want)
+	awaitArchive(t, c, "the original as writer", func(s archiveStatus) bool { return s.Role == archive.Writer })
+	if got := do(t, c, http.StatusOK, http.MethodGet, query, "").Body; got != wantDeleted {
+		t.Errorf("the original returns %s, want %s", got, wantDeleted)
+	}
+
+	original.Kill()
+	objects := s3.Keys("")
+	f("recover --from original --to recovered", wantDeleted)
+	if now := s3.Keys(""); !slices.Equal(now, objects) {
+		t.Errorf("a read-only cluster has changed the store from %q to %q", objects, now)
+	}
+}
+
+type archiveStatus struct {
+	Role             archive.Role `json:"role"`
+	DroppedBefore    string       `json:"dropped_before"`
+	PendingDeletions int          `json:"pending_deletions"`
+}
+
+func awaitArchive(t *testing.T, c *node.Client, what string, reached func(archiveStatus) bool) {
+	t.Helper()
+	err := fleet.Await(t.Context(), time.Minute, func(ctx context.Context) error {
+		var status archiveStatus
+		if err := c.Get(ctx, "/cluster/archive", &status); err != nil || reached(status) {
+			return err
+		}
+		return fmt.Errorf("the archive is %+v", status)
+	})
+	if err != nil {
+		t.Fatalf("wait for %s: %v", what, err)
+	}
+}
+
+// splice returns the backup of two shards that results if days are dropped between their snapshots.
+func splice(t *testing.T, backups ...string) []byte {
+	t.Helper()
+	var out bytes.Buffer
+	var b outbound.Backup
+	var shards []outbound.BackupShard
+	w := backupfile.NewWriter(&out)
+	for i, content := range backups {
+		r, err := backupfile.Open(strings.NewReader(content))
+		if err != nil {
+			t.Fatal(err)
+		}
+		b = r.Backup()
+		shards = append(shards, b.Shards[i])
+		err = r.EachShard(func(s outbound.BackupShard, data io.Reader) error {
+			if int(s.Shard) != i {
+				return nil
+			}
+			return w.WriteShard(s, data)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.Shards = shards
+	if err := w.Finish(b); err != nil {
+		t.Fatal(err)
+	}
+	return out.Bytes()
+}
