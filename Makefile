@@ -53,7 +53,7 @@ test: ## run the quick tests, including one for each guarantee
 	$(GO) test -short -vet=off -p 4 -timeout 30m ./...
 
 # The packages whose tests do less with -short.
-LONG = ./adapters/promconfig/plugins ./adapters/storage/duckdb ./adapters/storage/memory ./tests/cluster ./tests/console ./tests/discovery ./tests/e2e ./tests/hostile ./tests/promql ./tests/wire
+LONG = ./adapters/parquet ./adapters/promconfig/plugins ./adapters/storage/duckdb ./adapters/storage/memory ./tests/cluster ./tests/console ./tests/discovery ./tests/e2e ./tests/hostile ./tests/promql ./tests/wire
 .PHONY: test-long
 test-long: ## run everything that make test skips or shortens, except containers and upgrades
 	$(GO) test -timeout 30m $(filter-out ./tests/cluster,$(LONG))
