@@ -18,6 +18,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 func TestBadObjectIsNamed(t *testing.T) {
@@ -238,5 +240,39 @@ func TestDuckDBStartsWhenNeededAndAfterFatalErrors(t *testing.T) {
 	f.memo = newMemo(0)
 	if _, err := f.all(t.Context()); !errors.Is(err, errStopped) {
 		t.Errorf("after Close: got %v", err)
+	}
+}
+
+// unconfigured are the stores of a node without credentials.
+type unconfigured struct{}
+
+func (unconfigured) Open(string) (outbound.ObjectStore, error) {
+	return nil, fault.New(fault.Invalid, "object_store_url", "s3:// needs AWS_ENDPOINT_URL")
+}
+
+func TestMissingSettingIsNoFaultOfTheClient(t *testing.T) {
+	t.Parallel()
+	f := threeParts(t, Options{})
+	f.stores = unconfigured{}
+	_, err := f.all(t.Context())
+	if fault.KindOf(err) != fault.Unavailable || !strings.Contains(fault.From(err).Message(), "AWS_ENDPOINT_URL") {
+		t.Errorf("got %v, want Unavailable with the setting", err)
+	}
+}
+
+func TestTagKeysNeedOnlyManifests(t *testing.T) {
+	t.Parallel()
+	f := threeParts(t, Options{})
+	f.write(t, someDay+1, sourceOf(regular(`m{old="1"}`, someDay+1, 1), regular(`other{x="1"}`, someDay+1, 1)))
+	l := must(metric.NewListing(metric.ListingSpec{Kind: metric.ListTagKeys, Metric: named("m")}))
+	got := must(f.ArchiveSeries(t.Context(), f.view, l))
+	if !slices.Equal(got, []string{"n", "old"}) || f.store.reads(".parquet") > 0 {
+		t.Errorf("got %q from %q", got, f.store.opened)
+	}
+	f.view.Hidden.Tombstones = []archive.Tombstone{{Metric: named("m"), Matchers: withN("0")}, {
+		Metric: named("m"), Range: between(int64((someDay + 1).Start()), int64((someDay + 2).Start())),
+	}}
+	if got := must(f.ArchiveSeries(t.Context(), f.view, l)); !slices.Equal(got, []string{"n"}) {
+		t.Errorf("got %q after deletions", got)
 	}
 }

@@ -50,11 +50,14 @@ func (a *Archive) ArchiveSeries(ctx context.Context, view archive.View, l metric
 	} else if l.Since() == 0 {
 		s.within = c.old
 	}
+	var err error
 	if l.Metric().IsZero() {
-		var err error
-		if s.metrics, err = c.metrics(ctx, s.within); err != nil {
-			return nil, err
-		}
+		s.metrics, err = c.metrics(ctx, s.within)
+	} else if l.Kind() == metric.ListTagKeys && l.Matchers().IsZero() {
+		c.view.Versions, err = c.addTagKeys(ctx, s.within)
+	}
+	if err != nil {
+		return nil, err
 	}
 	if len(s.metrics) > 0 {
 		if err := c.walk(ctx, s, backward, func(p *part, targets []target) error {
@@ -125,14 +128,39 @@ func (c *lister) addSummary(m *listedMetric, extent span) {
 	if c.listing.Kind() != metric.ListMetrics || !c.listing.Matchers().IsZero() {
 		return
 	}
+	if certain := c.certain(m.mask); certain.contains(extent.from) || certain.contains(extent.to) {
+		c.add(m.name.String())
+		m.open = false
+	}
+}
+
+// certain returns the times at which any sample of a metric is enough to list its series.
+func (c *lister) certain(m mask) spans {
 	certain := spans{m.kept}.and(c.recent).and(c.old)
 	for _, t := range m.tombstones {
 		certain = certain.without([]span{spanOfRange(t.Range)})
 	}
-	if certain.contains(extent.from) || certain.contains(extent.to) {
-		c.add(m.name.String())
-		m.open = false
-	}
+	return certain
+}
+
+// addTagKeys lists the tag keys of one metric from manifests, since each SQL statement asks for those of all time. It
+// returns the days whose series have to be read, because not all of them may count.
+func (c *lister) addTagKeys(ctx context.Context, within span) (rest []archive.Version, err error) {
+	name := c.listing.Metric()
+	certain := c.certain(maskOf(c.view.Hidden, name))
+	s := &selection{metrics: []string{name.String()}, within: within, manifestsOnly: true}
+	err = c.eachDay(ctx, s, forward, func(v archive.Version) error {
+		e, err := c.excerpt(ctx, v, name.String())
+		if err != nil || !certain.covers(span{int64(e.First), int64(e.Last)}) {
+			rest = append(rest, v)
+			return err
+		}
+		for _, key := range e.TagKeys {
+			c.add(key)
+		}
+		return nil
+	})
+	return rest, err
 }
 
 func (c *lister) addPart(ctx context.Context, s *selection, p *part, targets []target) error {

@@ -16,7 +16,7 @@ import (
 const (
 	// format is the version of the layout of manifests and parts.
 	format = 1
-	// manifestBytesMax bounds a manifest, which takes about 150 bytes for each metric and 1 KiB for each part.
+	// manifestBytesMax bounds a manifest, which takes about 250 bytes for each metric and 1 KiB for each part.
 	manifestBytesMax = 256 << 20
 )
 
@@ -47,13 +47,14 @@ func (p position) before(o position) bool {
 	return p.Metric < o.Metric || p.Metric == o.Metric && p.Key < o.Key
 }
 
-// summary is archive.MetricSummary with the names of the file.
+// summary describes the samples of one metric.
 type summary struct {
 	Name    string           `json:"name"`
 	Samples int64            `json:"samples"`
 	Finite  int64            `json:"finite"`
 	First   metric.Timestamp `json:"first_us"`
 	Last    metric.Timestamp `json:"last_us"`
+	TagKeys []string         `json:"tag_keys,omitempty"` // of all its series, ascending
 }
 
 func objectName(day archive.Day, attempt, file string) string {
@@ -95,7 +96,9 @@ func (a *Archive) Manifest(ctx context.Context, url string, v archive.Version) (
 			archive.Object(p.Samples), archive.Object(p.Hours), archive.Object(p.Series))
 	}
 	for _, s := range m.Metrics {
-		result.Metrics = append(result.Metrics, archive.MetricSummary(s))
+		result.Metrics = append(result.Metrics, archive.MetricSummary{
+			Name: s.Name, Samples: s.Samples, Finite: s.Finite, First: s.First, Last: s.Last,
+		})
 	}
 	return result, nil
 }

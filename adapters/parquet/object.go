@@ -47,8 +47,8 @@ func (o object) matches(w io.Writer, from io.Reader) (bool, error) {
 // download copies an object from the store to w, and verifies it. An error of w is returned as it is.
 func (a *Archive) download(ctx context.Context, url string, o object, w io.Writer) error {
 	store, err := a.stores.Open(url)
-	if err != nil {
-		return err
+	if err != nil { // This node lacks a setting: the client is not at fault, and another node may have it.
+		return o.failure(fault.Unavailable, "object_store", "cannot be read by a node: "+fault.From(err).Message(), nil)
 	}
 	content, err := store.Open(ctx, o.Name)
 	if err != nil {

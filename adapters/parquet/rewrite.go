@@ -56,8 +56,7 @@ func (r *reader) rewritePart(ctx context.Context, p *part, w *dayWriter) (rewrit
 		return false, err
 	}
 	if len(hidden) == 0 {
-		w.list(p, pieces)
-		return false, nil
+		return false, w.list(p, pieces)
 	}
 	if err := r.samples(ctx, p, visible, func(t *target, times []int64, values []float64) error {
 		return w.add(ctx, t.series, times, values)

@@ -23,6 +23,8 @@ type selection struct {
 	within   span     // a visitor may narrow it, which ends the walk early
 	hidden   archive.Hidden
 
+	manifestsOnly bool // no series files are fetched ahead
+
 	needles        []string // what the key of each matching series contains
 	mask           mask
 	candidates     map[string]*candidate // by key

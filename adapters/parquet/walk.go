@@ -100,7 +100,7 @@ func (r *reader) lookAhead(ctx context.Context, s *selection, days []archive.Ver
 		}
 		wg.Go(func() {
 			parts, err := r.parts(ctx, v, s)
-			if first := slices.IndexFunc(parts, s.mayBeIn); first >= 0 && s.only() != "" {
+			if first := slices.IndexFunc(parts, s.mayBeIn); first >= 0 && s.only() != "" && !s.manifestsOnly {
 				_, err = r.pieces(ctx, parts[first], s.only())
 			}
 			errs[i] = err
@@ -110,30 +110,49 @@ func (r *reader) lookAhead(ctx context.Context, s *selection, days []archive.Ver
 	return errs
 }
 
-// parts returns the parts of a day, or only those of the selection's one metric. These are remembered by themselves,
-// because the manifests of a year may not fit into memory.
+// parts returns the parts of a day, or only those of the selection's one metric.
 func (r *reader) parts(ctx context.Context, v archive.Version, s *selection) ([]*part, error) {
-	name := s.only()
-	if name == "" {
-		m, err := r.manifest(ctx, v)
-		if err != nil {
-			return nil, err
-		}
-		return m.Parts, nil
+	if name := s.only(); name != "" {
+		e, err := r.excerpt(ctx, v, name)
+		return e.parts, err
 	}
-	return remember(r.memo, memoKey{checksum: v.Checksum, metric: name}, func() (parts []*part, bytes int, err error) {
+	m, err := r.manifest(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	return m.Parts, nil
+}
+
+// excerpt is what a manifest says of one metric. It has no parts if the day lacks the metric.
+type excerpt struct {
+	summary
+	parts []*part
+}
+
+// excerpt returns an excerpt. These are remembered by themselves, because the manifests of a year may not fit into
+// memory.
+func (r *reader) excerpt(ctx context.Context, v archive.Version, name string) (excerpt, error) {
+	const stringBytes = 16
+	return remember(r.memo, memoKey{checksum: v.Checksum, metric: name}, func() (e excerpt, bytes int, err error) {
 		m, err := r.manifest(ctx, v)
 		if err != nil {
-			return nil, 0, err
+			return e, 0, err
 		}
-		_, has := slices.BinarySearchFunc(m.Metrics, name, func(s summary, name string) int {
+		i, has := slices.BinarySearchFunc(m.Metrics, name, func(s summary, name string) int {
 			return strings.Compare(s.Name, name)
 		})
+		if !has {
+			return e, 0, nil
+		}
+		e.summary = m.Metrics[i]
+		for _, key := range e.TagKeys {
+			bytes += stringBytes + len(key)
+		}
 		for _, p := range m.Parts {
-			if has && p.First.Metric <= name && name <= p.Last.Metric {
-				parts, bytes = append(parts, p), bytes+partBytes+len(p.First.Key)+len(p.Last.Key)
+			if p.First.Metric <= name && name <= p.Last.Metric {
+				e.parts, bytes = append(e.parts, p), bytes+partBytes+len(p.First.Key)+len(p.Last.Key)
 			}
 		}
-		return parts, bytes, nil
+		return e, bytes, nil
 	})
 }

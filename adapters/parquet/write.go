@@ -159,8 +159,7 @@ func (w *dayWriter) endPart(ctx context.Context) error {
 			return err
 		}
 	}
-	w.list(p, b.pieces)
-	return nil
+	return w.list(p, b.pieces)
 }
 
 // checkEncoding has DuckDB decode a samples file, and compares the result with what b was given. Checksums cannot show
@@ -185,7 +184,7 @@ func (a *Archive) checkEncoding(ctx context.Context, o object, content []byte, b
 }
 
 // list adds a stored part to the manifest.
-func (w *dayWriter) list(p *part, pieces []piece) {
+func (w *dayWriter) list(p *part, pieces []piece) error {
 	m := &w.manifest
 	m.Parts = append(m.Parts, p)
 	for i := range pieces {
@@ -197,7 +196,17 @@ func (w *dayWriter) list(p *part, pieces []piece) {
 		s.Samples += pieces[i].samples.to - pieces[i].samples.from
 		s.Finite += int64(pieces[i].total.Count())
 		s.First, s.Last = min(s.First, first), max(s.Last, last)
+		series, err := metric.ParseSeriesKey(pieces[i].Key)
+		if err != nil {
+			return err
+		}
+		for _, tag := range series.Tags().All() {
+			if at, has := slices.BinarySearch(s.TagKeys, tag.Key); !has {
+				s.TagKeys = slices.Insert(s.TagKeys, at, strings.Clone(tag.Key))
+			}
+		}
 	}
+	return nil
 }
 
 // finish stores the manifest. It reports false if the day has no samples.
