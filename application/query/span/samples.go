@@ -65,7 +65,7 @@ func (s *side) add(index int, selector rawdata.Selector) {
 // query returns the side's query, with one of so many equal shares of the whole query's inline limit.
 func (s *side) query(whole rawdata.Query, shares int) (rawdata.Query, error) {
 	q, err := rawdata.NewQuery(s.selectors...)
-	return q.WithMemoryBudget(whole.MemoryBudget()).Deferring((whole.InlineMax() + shares - 1) / shares), err
+	return q.Deferring((whole.InlineMax() + shares - 1) / shares), err
 }
 
 // split divides the selectors of q at the boundary.
@@ -94,13 +94,21 @@ func (a *attempt) samples(ctx context.Context, q rawdata.Query) (rawdata.Result,
 	}
 	pieces := a.divide(view, consecutive)
 	shares := len(pieces) + 1
+	// Each result has all series again, so its memory is released once it is joined.
+	type charged struct {
+		result rawdata.Result
+		memory *outbound.MemoryScope
+	}
+	all := outbound.NewMemoryScope(q.MemoryBudget())
+	defer all.Release()
 	var recent rawdata.Result
 	if len(local.selectors) > 0 {
 		part, err := local.query(q, shares)
 		if err != nil {
 			return nil, err
 		}
-		if recent, err = a.Shards.Samples(ctx, a.shardsFrom(metric.TimestampMin), part); err != nil {
+		recent, err = a.Shards.Samples(ctx, a.shardsFrom(metric.TimestampMin), part.WithMemoryBudget(all))
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -109,11 +117,20 @@ func (a *attempt) samples(ctx context.Context, q rawdata.Query) (rawdata.Result,
 		return nil, err
 	}
 	joiner := rawdata.NewJoiner(q)
-	call := func(ctx context.Context, node outbound.ArchiveQuerier, view archive.View) (rawdata.Result, error) {
-		return node.ArchiveSamples(ctx, view, part)
+	call := func(ctx context.Context, node outbound.ArchiveQuerier, view archive.View) (charged, error) {
+		memory := outbound.NewMemoryScope(all)
+		result, err := node.ArchiveSamples(ctx, view, part.WithMemoryBudget(memory))
+		if err != nil {
+			memory.Release()
+		}
+		return charged{result, memory}, err
 	}
-	err = scan(ctx, a, pieces, call, func(r rawdata.Result) error { return joiner.Add(r, archived.indexes) })
+	err = scan(ctx, a, pieces, call, func(c charged) error {
+		c.memory.Release()
+		return joiner.Add(c.result, archived.indexes)
+	})
 	if err == nil {
+		all.Release()
 		err = joiner.Add(recent, local.indexes)
 	}
 	if err != nil {
