@@ -25,9 +25,10 @@ type selection struct {
 var ErrTooManyMetrics = fault.Newf(fault.Unprocessable, "too_many_selectors",
 	"a selector matches more than %d metrics; name fewer", metric.ListingMax).WithDetail("limit", metric.ListingMax)
 
-// selectAll is like selectSeries, but fails if the selection is truncated, since a query needs all metrics.
-func (q *querier) selectAll(ctx context.Context, matchers []*labels.Matcher) (selection, error) {
-	s, err := q.selectSeries(ctx, matchers)
+// selectAll is like selectSeries, but fails if the selection is truncated, since a query needs all metrics. It may omit
+// those without samples in the needed times.
+func (q *queryable) selectAll(ctx context.Context, matchers []*labels.Matcher, needed span) (selection, error) {
+	s, err := (&querier{queryable: q, needed: &needed}).selectSeries(ctx, matchers)
 	if err == nil && s.truncated {
 		return s, ErrTooManyMetrics
 	}
@@ -125,6 +126,9 @@ func (q *querier) list(ctx context.Context, spec metric.ListingSpec) (listed inb
 	listing, err := metric.NewListing(spec)
 	if err != nil {
 		return listed, err
+	}
+	if q.needed != nil {
+		listing = listing.Needing(q.needed.from, q.needed.to)
 	}
 	request := inbound.ListRequest{Listing: listing, Requirement: q.requirement}
 	if q.memory != nil {

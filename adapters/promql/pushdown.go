@@ -64,7 +64,7 @@ func Pushdown(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) e
 // pushdownAll returns the results of the found expressions, as far as the nodes can compute them. The caller accounts
 // for their memory.
 func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[parser.Expr]*seriesSet, error) {
-	parts, of, err := q.partsOf(ctx, f.found)
+	parts, of, err := q.partsOf(ctx, f)
 	if err != nil {
 		return nil, err
 	}
@@ -110,11 +110,16 @@ func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[par
 }
 
 // partsOf returns a part for each metric of each expression, and the index of the expression that each part belongs to.
-func (q *queryable) partsOf(ctx context.Context, all []pushdownExpr) (parts []rangefunc.Part, of []int, err error) {
-	for i, found := range all {
+func (q *queryable) partsOf(ctx context.Context, f *pushdownFinder) (parts []rangefunc.Part, of []int, err error) {
+	length := int64(f.steps()-1) * f.statement.Interval.Milliseconds()
+	for i, found := range f.found {
 		selected := selection{metrics: []metric.Metric{found.part.Metric}}
 		if found.matchers != nil {
-			if selected, err = (&querier{queryable: q}).selectAll(ctx, found.matchers); err != nil {
+			needed := span{
+				from: micros(found.part.First-found.part.Range.Milliseconds(), 0),
+				to:   micros(found.part.First+length, microsPerMilli-1),
+			}
+			if selected, err = q.selectAll(ctx, found.matchers, needed); err != nil {
 				return nil, nil, err
 			}
 		}

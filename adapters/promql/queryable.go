@@ -85,6 +85,7 @@ type querier struct {
 	from, to millis
 	since    metric.Timestamp // listings omit series without newer samples
 	before   metric.Timestamp // listings omit series without older samples
+	needed   *span            // listings may omit series without samples in it
 	pending  []*seriesSet
 
 	batch        []*series // the deferred series whose samples are in memory
@@ -203,8 +204,8 @@ func (q *querier) takeHistograms(s *series, found rawdata.Series) error {
 
 // sourcesOf returns a source for each metric that a set selects.
 func (q *querier) sourcesOf(ctx context.Context, s *seriesSet) ([]source, error) {
-	selected, err := q.selectAll(ctx, s.matchers)
 	from, to := micros(s.from, 0), micros(s.to, microsPerMilli-1)
+	selected, err := q.selectAll(ctx, s.matchers, span{from: from, to: to})
 	if err != nil || from > to {
 		return nil, err
 	}

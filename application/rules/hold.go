@@ -187,6 +187,8 @@ func (h *holder) tagValues(ctx context.Context, in rule.Input, key string, since
 	if err != nil {
 		return nil, err
 	}
+	// Alerts must not wait for the archive, and series that ended so long ago distort none.
+	listing = listing.Needing(metric.Timestamp(h.down.oldest(h.at.Add(-in.Offset)).UnixMicro()), metric.TimestampMax)
 	listed, err := h.config.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing})
 	return listed.Items, err
 }

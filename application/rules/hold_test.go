@@ -2,6 +2,7 @@ package rules_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -78,8 +79,11 @@ type catalog struct {
 }
 
 func (c catalog) ListSeries(_ context.Context, req inbound.ListRequest) (inbound.Listed, error) {
+	from, _ := req.Listing.Times()
 	lostSince := metric.Timestamp(c.of.start.Add(c.of.lost.from).UnixMicro())
 	switch {
+	case from == metric.TimestampMin:
+		return inbound.Listed{}, errors.New("the listing reads the whole archive")
 	case c.of.pushed || !req.Listing.Metric().IsZero():
 		return inbound.Listed{}, nil
 	case req.Listing.Key() == target.JobTag:

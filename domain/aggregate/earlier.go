@@ -19,24 +19,43 @@ type earlier struct {
 	values  map[string][]Value          // by key of the group
 }
 
-// needsLookback reports whether FillPrevious needs values from before the range.
-func (s *Search) needsLookback() bool {
+// awaitedGroups returns the keys of the groups for which FillPrevious needs values from before the range.
+func (s *Search) awaitedGroups() (keys []string) {
 	q := &s.request.Query
 	if s.request.Fill != FillPrevious || s.request.WithoutLead || q.window.IsZero() ||
 		q.span.from == metric.TimestampMin {
-		return false
+		return nil
+	}
+	if len(q.groupBy) == 0 && len(s.kept) == 0 {
+		return []string{groupKey(nil)}
 	}
 	first := q.window.Start(q.span.from)
-	return len(q.groupBy) == 0 && len(s.kept) == 0 || slices.ContainsFunc(s.kept, func(g Group) bool {
-		return g.Cells[0].Start > first
-	})
+	for _, g := range s.kept {
+		if g.Cells[0].Start > first {
+			keys = append(keys, groupKey(g.Tags))
+		}
+	}
+	return keys
 }
 
 // newestBefore returns the query for the newest sample of each group before the range of q.
-func (q Query) newestBefore() Query {
+func (q Query) newestBefore(awaited []string) Query {
 	q = q.Earlier()
-	q.detail = DetailEnds | DetailNewest
+	q.detail, q.awaited = DetailEnds|DetailNewest, awaited
 	return q
+}
+
+// IsSettledBy reports whether the table of the later part of q's range makes the earlier part needless: q looks for the
+// newest samples of some groups, and the table has them all.
+func (q Query) IsSettledBy(later Table) bool {
+	if len(q.awaited) == 0 {
+		return false
+	}
+	found := make(map[string]bool, len(later.Groups))
+	for _, g := range later.Groups {
+		found[groupKey(g.Tags)] = true
+	}
+	return !slices.ContainsFunc(q.awaited, func(key string) bool { return !found[key] })
 }
 
 // newEarlier starts with the table of newestBefore.

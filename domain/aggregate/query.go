@@ -82,6 +82,7 @@ type Query struct {
 	manyGroups bool
 	narrowing  Narrowing
 	memory     MemoryBudget
+	awaited    []string // see IsSettledBy; not sent to other nodes
 }
 
 // QuerySpec holds the parameters of NewQuery.

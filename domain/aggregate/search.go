@@ -73,12 +73,12 @@ func (s *Search) Next() (q Query, more bool, err error) {
 			return s.request.Query.WithoutWindows(0), true, nil
 		case stageSettled:
 			s.stage = stageDone
-			if s.needsLookback() {
+			if len(s.awaitedGroups()) > 0 {
 				s.stage = stageBefore
 			}
 			continue
 		case stageBefore:
-			return s.request.Query.newestBefore(), true, nil
+			return s.request.Query.newestBefore(s.awaitedGroups()), true, nil
 		case stageEarlier:
 			if q, more, err := s.earlier.next(); more || err != nil {
 				return q, more, err

@@ -40,6 +40,8 @@ type Listing struct {
 	limit    int
 	reserved bool
 	after    string
+
+	needed *[2]Timestamp // see Needing; nil: all times
 }
 
 // ListingSpec holds the parameters of NewListing.
@@ -103,6 +105,29 @@ func (l Listing) Within(p Part, name Metric) (_ Listing, err error) {
 		l.matchers, err = p.Select(name, l.matchers)
 	}
 	return l, err
+}
+
+// Needing returns the listing for a caller that goes on to read only the samples from one time to another, both
+// included. The result may then omit series without such samples, which spares the archive's other days. The times are
+// not sent to other nodes.
+func (l Listing) Needing(from, to Timestamp) Listing {
+	l.needed = &[2]Timestamp{from, to}
+	return l
+}
+
+// Times returns the first and the last time that pass Since and Before, and that the caller needs.
+func (l Listing) Times() (from, to Timestamp) {
+	from, to = TimestampMin, TimestampMax
+	if l.needed != nil {
+		from, to = l.needed[0], l.needed[1]
+	}
+	if l.since != 0 {
+		from = max(from, l.since)
+	}
+	if l.before != 0 {
+		to = min(to, l.before-1)
+	}
+	return from, to
 }
 
 // Kind returns what is listed.

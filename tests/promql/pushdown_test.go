@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -95,6 +96,27 @@ func (e *pushdownEngine) NewRangeQuery(
 		err = replace(ctx, from, query)
 	}
 	return query, err
+}
+
+// recentOnly is a store whose archive, which has all before 1971, is down.
+type recentOnly struct{ *store }
+
+func (s recentOnly) ListSeries(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
+	if from, _ := req.Listing.Times(); from.Time().Year() < 1971 {
+		return inbound.Listed{}, errors.New("the archive is down")
+	}
+	return s.store.ListSeries(ctx, req)
+}
+
+func TestSelectorsWithoutNamesSpareTheArchive(t *testing.T) {
+	t.Parallel()
+	s := open(t, memory.New(memory.Options{}), func() error { return nil })
+	for _, text := range []string{`{job="a"}`, `sum(rate({__name__=~"a.*"}[5m]))`} {
+		_, _, err := adapter.New(recentOnly{s}, adapter.Options{}).Vector(t.Context(), text, time.Unix(1e9, 0))
+		if err != nil {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
 }
 
 // TestBuiltinsPushed is TestBuiltins with aggregations computed by package rangefunc where it can.

@@ -87,9 +87,18 @@ func (s *store) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdat
 	return response, func() {}, err
 }
 
-// ListSeries implements inbound.Queries.
+// ListSeries implements inbound.Queries. Like the archive, it omits the series that the caller does not need.
 func (s *store) ListSeries(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
-	items, err := s.data.ListSeries(ctx, s.shards.All(), req.Listing)
+	l := req.Listing
+	from, to := l.Times()
+	l, err := metric.NewListing(metric.ListingSpec{
+		Kind: l.Kind(), Metric: l.Metric(), Names: l.Names(), Matchers: l.Matchers(), Key: l.Key(), Limit: l.Limit(),
+		Since: from, Before: min(to+1, metric.TimestampMax),
+	})
+	if err != nil {
+		return inbound.Listed{}, err
+	}
+	items, err := s.data.ListSeries(ctx, s.shards.All(), l)
 	return inbound.Listed{Items: items}, err
 }
 

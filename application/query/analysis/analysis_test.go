@@ -42,9 +42,9 @@ func (r reader) ListSeries(_ context.Context, req inbound.ListRequest) (inbound.
 	switch {
 	case l.Metric().String() == "cpu" && l.Kind() == metric.ListTagKeys:
 		return inbound.Listed{Items: r.tags[:min(len(r.tags), l.Limit())], Truncated: len(r.tags) > l.Limit()}, nil
-	case l.Kind() == metric.ListMetrics:
+	case l.Kind() == metric.ListMetrics && l.Metric().IsZero():
 		return inbound.Listed{Items: []string{"cpu", "plain"}}, nil
-	case l.Metric().String() == "plain" && l.Kind() == metric.ListSeries:
+	case l.Metric().String() == "plain" && l.Kind() == metric.ListMetrics:
 		return inbound.Listed{Items: []string{"plain"}}, nil
 	}
 	return inbound.Listed{}, nil

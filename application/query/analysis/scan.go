@@ -191,13 +191,13 @@ func (s *scan) splitBySeries(ctx context.Context, selector rawdata.Selector, n i
 // splittingTag returns a tag that has at least n values in the selected series, or else the one with the most.
 func (s *scan) splittingTag(ctx context.Context, of rawdata.Selector, n int) (key string, values []string, err error) {
 	spec := metric.ListingSpec{Kind: metric.ListTagKeys, Metric: of.Metric, Matchers: of.Matchers}
-	keys, err := s.tables.list(ctx, spec)
+	keys, err := s.tables.listFor(ctx, spec, of.Range)
 	if err != nil {
 		return "", nil, err
 	}
 	spec.Kind, spec.Limit = metric.ListTagValues, metric.ListingMax
 	for _, spec.Key = range keys.Items {
-		found, err := s.tables.list(ctx, spec)
+		found, err := s.tables.listFor(ctx, spec, of.Range)
 		if err != nil {
 			return "", nil, err
 		}

@@ -51,15 +51,21 @@ func (t *tables) TagKeys(ctx context.Context, name metric.Metric) (keys []string
 	case len(found.Items) > 0:
 		return found.Items, true, nil
 	}
-	found, err = t.list(ctx, metric.ListingSpec{Kind: metric.ListSeries, Metric: name, Limit: 1})
+	found, err = t.list(ctx, metric.ListingSpec{Kind: metric.ListMetrics, Metric: name, Limit: 1})
 	return nil, len(found.Items) > 0, err
 }
 
 func (t *tables) list(ctx context.Context, spec metric.ListingSpec) (inbound.Listed, error) {
+	return t.listFor(ctx, spec, aggregate.AllTime())
+}
+
+// listFor is list for a caller that reads only the samples in a range.
+func (t *tables) listFor(ctx context.Context, spec metric.ListingSpec, r aggregate.TimeRange) (inbound.Listed, error) {
 	listing, err := metric.NewListing(spec)
 	if err != nil {
 		return inbound.Listed{}, err
 	}
+	listing = listing.Needing(r.From(), r.To())
 	ctx, release := context.WithCancel(ctx) // a scan may need many listings, which must not all stay reserved
 	defer release()
 	return t.reader.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: t.need})

@@ -36,7 +36,7 @@ func (a *attempt) partials(ctx context.Context, q aggregate.Query) (aggregate.Ta
 	if err != nil {
 		return aggregate.Table{}, err
 	}
-	if q.OnlyNewest() && len(q.GroupBy()) == 0 && len(local.Groups) > 0 {
+	if q.IsSettledBy(local) {
 		return local, nil
 	}
 	view, err := a.archived(ctx, selection{from: from, to: q.Range().To(), metrics: []metric.Metric{q.Metric()}})
@@ -132,9 +132,6 @@ func (a *attempt) isKnown(ctx context.Context, name metric.Metric) (bool, error)
 	if err != nil {
 		return false, err
 	}
-	names, err := a.Shards.ListSeries(ctx, a.shardsFrom(metric.TimestampMin), listing)
-	if err == nil && len(names) == 0 {
-		names, err = a.archivedItems(ctx, listing)
-	}
+	names, err := a.list(ctx, listing)
 	return len(names) > 0, err
 }

@@ -59,35 +59,23 @@ func (q *Querier) ListSeries(ctx context.Context, read consistency.Read, l metri
 	if l.IsRanking() || l.Metric().IsClusterState() {
 		return q.config.Shards.ListSeries(ctx, read, l)
 	}
-	return run(ctx, q, read, func(a *attempt) ([]string, error) {
-		local, err := a.Shards.ListSeries(ctx, a.shardsFrom(selectionOf(l).from), l)
-		if err != nil {
-			return nil, err
-		}
-		archived, err := a.archivedItems(ctx, l)
-		if err != nil || len(archived) == 0 {
-			return local, err
-		}
-		return l.Merge([][]string{archived, local}), nil
-	})
+	return run(ctx, q, read, func(a *attempt) ([]string, error) { return a.list(ctx, l) })
 }
 
-func selectionOf(l metric.Listing) selection {
-	s := selection{from: metric.TimestampMin, to: metric.TimestampMax}
-	if l.Since() != 0 {
-		s.from = l.Since()
-	}
-	if l.Before() != 0 {
-		s.to = l.Before() - 1
+func (a *attempt) list(ctx context.Context, l metric.Listing) ([]string, error) {
+	var s selection
+	s.from, s.to = l.Times()
+	items, err := a.Shards.ListSeries(ctx, a.shardsFrom(s.from), l)
+	if err != nil {
+		return nil, err
 	}
 	if !l.Metric().IsZero() {
+		if l.Kind() == metric.ListMetrics && len(items) > 0 {
+			return items, nil // The archive could add only the same name.
+		}
 		s.metrics = []metric.Metric{l.Metric()}
 	}
-	return s
-}
-
-func (a *attempt) archivedItems(ctx context.Context, l metric.Listing) (items []string, err error) {
-	view, err := a.archived(ctx, selectionOf(l))
+	view, err := a.archived(ctx, s)
 	if err != nil {
 		return nil, err
 	}

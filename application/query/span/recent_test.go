@@ -1,0 +1,74 @@
+package span_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// errReached is the error of a query that goes to the archive, which begins with a fence.
+var errReached = errors.New("the query reached the archive")
+
+func TestListingsForRecentQueriesSpareTheArchive(t *testing.T) {
+	t.Parallel()
+	w := daily(t, 1)
+	w.noLeader = errReached
+	all := must(metric.NewListing(metric.ListingSpec{Kind: metric.ListMetrics}))
+	for purpose, l := range map[string]metric.Listing{
+		"does the metric exist": must(all.Within(metric.Part{}, name)),
+		"which metrics to read": all.Needing(since(10).From(), metric.TimestampMax),
+	} {
+		if got, err := w.querier().ListSeries(t.Context(), linearizable, l); !slices.Equal(got, []string{"m"}) {
+			t.Errorf("%s: %q, %v", purpose, got, err)
+		}
+	}
+	older := all.Needing(since(10).From()-1, metric.TimestampMax)
+	if _, err := w.querier().ListSeries(t.Context(), linearizable, older); !errors.Is(err, errReached) {
+		t.Errorf("%v, want %v", err, errReached)
+	}
+}
+
+func TestFillingFromShardsSparesTheArchive(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t.Context(), []sample{
+		{`m{h="ended"}`, since(1).From(), 1}, {`m{h="a"}`, since(11).From(), 2}, {`m{h="a"}`, since(14).From(), 3},
+	}, 10, 1)
+	w.noLeader = errReached
+	q := must(aggregate.NewQuery(aggregate.QuerySpec{
+		Metric: name, Range: since(13), GroupBy: []string{"h"}, Window: must(aggregate.ParseWindow("1d")),
+	}))
+	result := must(serviceOf(w.querier()).Aggregate(t.Context(), inbound.AggregateRequest{Request: aggregate.Request{
+		Query: q, Aggregations: []aggregate.Aggregation{aggregate.Sum}, Fill: aggregate.FillPrevious,
+	}}))
+	defer result.Release()
+	if r := result.Read(); !r.NextGroup() || !r.NextWindow() || r.Values[0].Number != 2 {
+		t.Errorf("the first window has %v, want 2", r.Values)
+	}
+}
+
+type unlimited struct{}
+
+func (unlimited) Take(int64) error { return nil }
+
+func TestSeriesOfManyPiecesAreChargedOnce(t *testing.T) {
+	t.Parallel()
+	const archived, series, bytesMax = 400, 5, 64 << 10 // The result takes 11 KiB, and 8 pieces are in flight.
+	var samples []sample
+	for day := archive.Day(0); day < archived; day += 4 {
+		for i := range series {
+			samples = append(samples, sample{fmt.Sprintf(`m{h="%d"}`, i), since(day).From(), 1})
+		}
+	}
+	w := newWorld(t.Context(), samples, archived, 4)
+	q := samplesSince(0).WithMemoryBudget(outbound.NewLimitedMemoryScope(unlimited{}, bytesMax))
+	if got, err := w.querier().Samples(t.Context(), linearizable, q); got.Len() != len(samples) {
+		t.Errorf("%d samples and %v, want %d", got.Len(), err, len(samples))
+	}
+}
