@@ -125,7 +125,12 @@ vulncheck: bin/govulncheck ## fail when the code calls something with a known vu
 RACE = ./application/... ./adapters/... ./bootstrap/... ./tests/contract/...
 .PHONY: race
 race: ## run the tests of concurrent packages under the race detector
-	$(GO) test -race -short -timeout 30m $(RACE)
+	$(GO) test -race -short -vet=off -p 3 -timeout 30m $(RACE)
+
+.PHONY: compile-ahead
+compile-ahead: # fills the build cache for race and package; .ci/run calls it in the background
+	$(GO) list -export -deps -test -race $(RACE) >/dev/null
+	$(GO) list -export -deps -trimpath -buildmode=pie . >/dev/null
 
 .PHONY: generate
 generate: ## regenerate the mocks of all ports and the code of worker.proto (needs protoc)
