@@ -95,7 +95,11 @@ func (t *trial) measureChurn(ctx context.Context, active, ended int) ([]figures,
 	for i, s := range t.systems {
 		all[i][rowRejected], complete[i] = float64(s.rejected.Load()), s.rejected.Load() == 0
 	}
-	// A node ends idle series once an hour, and soon after a start. The restart stands for that hour.
+	// A node ends idle series once an hour, and soon after a start. The restart stands for that hour, in which it would
+	// also flush.
+	if err := onAll(t.systems, func(_ int, s *system) error { return s.settle(ctx) }); err != nil {
+		return nil, err
+	}
 	if err := errors.Join(t.stopSystems(), t.start(ctx)); err != nil {
 		return nil, err
 	}
