@@ -20,7 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "seed of the damages and of random SQL; 0 draws one")
+var seedFlag = flag.Uint64("seed", 0, "seed of the damages and of random queries; 0 draws one")
 
 // TestDamage takes away or damages files of a node that does not run, under load: it heals from the
 // others when it comes back, and nothing is lost.
