@@ -56,9 +56,9 @@ func published(t *testing.T) outbound.ObjectStores {
 	return stores
 }
 
-// TestArchiveCatchesUpWithShards has a state that knows the days before 10, and a shard that may have dropped more.
-func TestArchiveCatchesUpWithShards(t *testing.T) {
-	t.Parallel()
+// withArchive returns an encoded state that knows the days before 10.
+func withArchive(t *testing.T) []byte {
+	t.Helper()
 	state := states.New(t, "a")
 	if err := errors.Join(state.SetFormatLevel(cluster.Archive.Level()),
 		state.InheritArchive(archived(1, 10))); err != nil {
@@ -68,6 +68,22 @@ func TestArchiveCatchesUpWithShards(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return founding
+}
+
+func TestArchiveServesALostShard(t *testing.T) {
+	t.Parallel()
+	node, to := newLeft(t, "a", nil), &builder{disk: memory.NewDisk()}
+	node.membership.Founding, node.logErr = withArchive(t), fault.New(fault.Corrupt, "log_lost", "it has no Raft log")
+	if err := surveyed(t, node).Fill(t.Context(), to, &progress{}); err != nil || to.archive.Dropped != 10 {
+		t.Errorf("%+v, %v; want all written days to be read from the archive", to.archive, err)
+	}
+}
+
+// TestArchiveCatchesUpWithShards has a shard that may have dropped more days than the state knows.
+func TestArchiveCatchesUpWithShards(t *testing.T) {
+	t.Parallel()
+	founding := withArchive(t)
 	recoverWith := func(dropped archive.Day, stores outbound.ObjectStores) (archive.State, error) {
 		bound := command.EncodeBound(archive.Boundary{Closed: (dropped + 1).Start(), Dropped: dropped.Start()})
 		node := newLeft(t, "a", append(writes(0), inbound.Entry{Index: 3, Term: 1, Commands: [][]byte{bound}}))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -93,6 +94,9 @@ func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
 		p.Count(r.from.chosenBytes(one))
 	}
 	if state := r.from.state.Archive(); state.Enabled() {
+		if slices.ContainsFunc(r.plan, func(one recovered) bool { return !one.found }) {
+			state.Dropped = state.Written // only the archive has these days whole
+		}
 		state, err := catchUp(ctx, r.Stores, state, b.boundary)
 		if err != nil {
 			return err
