@@ -198,20 +198,27 @@ func (a *Archiver) bind(ctx context.Context, b archive.Boundary) error {
 	return nil
 }
 
-// publish writes the index of the state.
+// publish writes the index of the state, unless the last one shows that a copy of this cluster writes too.
 func (a *Archiver) publish(ctx context.Context, s archive.State, now metric.Timestamp) (bool, error) {
-	if a.published.Revision == s.Revision {
-		return false, nil
-	}
 	o, err := a.open(s.URL)
 	if err != nil {
 		return false, err
 	}
-	// Clocks that were set back must not shorten the life of replaced objects.
-	at := max(now, s.Closing.Start()+metric.Timestamp(s.After.Microseconds()))
-	name := fmt.Sprintf(indexName, s.Generation, s.Revision)
-	if err := o.put(ctx, name, archive.Index{At: at, State: s}); err != nil {
+	last, _, err := o.current(ctx)
+	if err != nil && !hasCode(err, "archive_index_invalid") { // a damaged one is superseded
 		return false, err
+	}
+	if diverges(last.State, s) {
+		return false, a.yieldToCopy(ctx, o, last.State)
+	}
+	if last.Generation == s.Generation {
+		now = max(now, last.At) // Clocks that were set back must not shorten the life of replaced objects.
+	}
+	if last.Generation != s.Generation || last.Revision != s.Revision {
+		name := fmt.Sprintf(indexName, s.Generation, s.Revision)
+		if err := o.put(ctx, name, archive.Index{At: now, State: s}); err != nil {
+			return false, err
+		}
 	}
 	a.published = s
 	return false, nil

@@ -188,6 +188,11 @@ func TestRemovedArchiveStaysRemoved(t *testing.T) {
 	wantCode(t, errOf(w.admin.Verify(t.Context(), archive.DayMin)), "no_archive")
 	wantCode(t, errOf(w.admin.Adopt(t.Context())), "no_archive")
 	wantCode(t, errOf(w.admin.Set(t.Context(), inbound.ArchiveRequest{URL: url, KeepLocal: day})), "invalid_argument")
+	w.set(inbound.ArchiveRequest{URL: url})
+	w.settle()
+	if role := w.state().Role; role != archive.Writer {
+		t.Errorf("the cluster is %s in its own archive", role)
+	}
 }
 
 func TestBelowTheFormatLevel(t *testing.T) {

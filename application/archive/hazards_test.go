@@ -1,13 +1,22 @@
 package archive
 
 import (
+	"io"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/backup"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 )
 
 // The tests of this file are those that the table in DESIGN.md names.
@@ -290,4 +299,81 @@ func TestRestoredShardsDiffer(t *testing.T) {
 	w.wait(3 * day)
 	w.settle()
 	w.wantDays(today+1, today-2)
+}
+
+func TestCopyOfTheCluster(t *testing.T) {
+	for _, lead := range []time.Duration{0, day} { // the copy is at the same revision, or behind
+		first := archived(t)
+		clone := first.restored("first")
+		clone.cluster, clone.bounds, clone.random = first.cluster, first.bounds, rand.New(rand.NewPCG(2, 2))
+		first.wait(lead)
+		for range 4 {
+			for _, w := range []*world{first, clone} {
+				w.wait(10 * day)
+				w.settle()
+			}
+		}
+		first.checkVisible()
+		if first.state().Role != archive.Writer || clone.admin.FindFenced() == "" {
+			t.Fatalf("roles %s and %s, want one writer", first.state().Role, clone.state().Role)
+		}
+		must(clone.admin.Adopt(t.Context()))
+		for range 3 {
+			clone.settle()
+			clone.wait(15 * day)
+		}
+		first.checkVisible()
+	}
+}
+
+func TestCollectorAfterAPause(t *testing.T) {
+	w := archived(t)
+	w.set(inbound.ArchiveRequest{After: 36500 * day, KeepLocal: 36500 * day})
+	must(w.remove("a", today-10, today-9))
+	w.settle()
+	w.wait(15 * day)
+	w.settle()
+	if got := w.objectsOf(today - 10); len(got) != 2 {
+		t.Errorf("%v, want no object with deleted samples", got)
+	}
+}
+
+// noFile is a format of backups that writes nothing.
+type noFile struct{ outbound.BackupWriter }
+
+func (f noFile) NewWriter(io.Writer) outbound.BackupWriter { return f }
+func (noFile) Finish(outbound.Backup) error                { return nil }
+
+func TestCollectorHonoursBackups(t *testing.T) {
+	w := archived(t)
+	c := gomock.NewController(t)
+	peers, node := outboundmock.NewMockPeers(c), outboundmock.NewMockNode(c)
+	documents, clock, view := outboundmock.NewMockDocuments(c), outboundmock.NewMockClock(c), meta.NewView(nil)
+	peers.EXPECT().At(gomock.Any()).Return(node).AnyTimes()
+	node.EXPECT().TakeSnapshot(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes()
+	documents.EXPECT().Fence(gomock.Any()).AnyTimes()
+	clock.EXPECT().Now().DoAndReturn(func() time.Time { return w.now.Time() }).AnyTimes()
+	maker := backup.NewMaker(backup.Config{
+		View: view, Peers: peers, Format: noFile{}, Clock: clock, Documents: documents,
+		Pins: backup.Pins{View: view, Stores: w, Replies: w},
+	})
+	backUpAfter := func(wait time.Duration, wantObjects int) {
+		t.Helper()
+		w.settle()
+		w.wait(wait)
+		view.Update(w.cluster)
+		if err := maker.WriteBackup(t.Context(), io.Discard); err != nil {
+			t.Fatal(err)
+		}
+		w.settle()
+		if got := w.objectsOf(today - 10); len(got) != wantObjects {
+			t.Fatalf("%v, want %d objects", got, wantObjects)
+		}
+	}
+	backUpAfter(0, 3)
+	restored := w.restored("second")
+	must(w.remove("a", today-10, today))
+	backUpAfter(89*day, 4)
+	restored.checkVisible()
+	backUpAfter(2*day, 2)
 }

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -151,7 +152,10 @@ func (o objects) put(ctx context.Context, name string, x archive.Index) error {
 	return err
 }
 
-// pin keeps the versions of a former writer until the operator removes the pin.
+// pin keeps the versions of a former writer until the operator removes the pin. The hash tells copies of one cluster
+// apart, which may have other versions at the same revision.
 func (o objects) pin(ctx context.Context, s archive.State) error {
-	return o.put(ctx, fmt.Sprintf(pinsPrefix+"writer-%d-%d.json", s.Generation, s.Revision), archive.Index{State: s})
+	hash := sha256.Sum256(fmt.Append(nil, s.Versions))
+	name := fmt.Sprintf(pinsPrefix+"writer-%d-%d-%.4x.json", s.Generation, s.Revision, hash[:])
+	return o.put(ctx, name, archive.Index{State: s})
 }

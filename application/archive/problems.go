@@ -40,8 +40,8 @@ func (a *Admin) FindDamaged() string {
 // FindFenced reports that another cluster has adopted the archive.
 func (a *Admin) FindFenced() string {
 	if s := a.state(); s.Role == archive.Fenced {
-		return "another cluster has adopted the archive " + s.URL + "; this one reads its own days there and " +
-			"archives no more; raftmetrics archive adopt takes it back"
+		return "another cluster has adopted the archive " + s.URL + ", or a copy of this one has written to it; " +
+			"this one reads its own days there and archives no more; raftmetrics archive adopt takes it back"
 	}
 	return ""
 }

@@ -1,8 +1,10 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -25,7 +27,7 @@ func (a *Archiver) attach(ctx context.Context, s archive.State) error {
 	if err != nil {
 		return err
 	}
-	if published {
+	if published && index.Written > archive.DayMin {
 		return a.attachReader(ctx, s, index.State)
 	}
 	self := a.Cluster.State().Blueprint().ClusterID
@@ -80,16 +82,39 @@ func (a *Archiver) checkWriter(ctx context.Context, s archive.State) error {
 	case s.Role != archive.Writer:
 		return nil
 	case generation > s.Generation:
-		if err := o.pin(ctx, s); err != nil { // it may have versions that its last index lacks
-			return err
-		}
-		return a.step(ctx, s, archive.Step{Fence: true})
+		return a.stepDown(ctx, o, s)
 	}
 	writer, err := o.writer(ctx, generation)
 	if err == nil && writer != a.Cluster.State().Blueprint().ClusterID {
 		return o.errForeign("its writer is the cluster " + writer)
 	}
 	return err
+}
+
+// stepDown fences the cluster, after it has pinned its versions: its last index may lack some.
+func (a *Archiver) stepDown(ctx context.Context, o objects, s archive.State) error {
+	if err := o.pin(ctx, s); err != nil {
+		return err
+	}
+	return a.step(ctx, s, archive.Step{Fence: true})
+}
+
+// diverges reports whether an index of the state's generation is not from the state's past.
+func diverges(index, s archive.State) bool {
+	return index.Generation == s.Generation &&
+		(index.Revision > s.Revision || index.Revision == s.Revision && !slices.Equal(index.Versions, s.Versions))
+}
+
+// yieldToCopy steps down if an index diverges from the current state too. Then the cluster's disks were copied or
+// rolled back: two states have one id, and each would collect the other's objects. It returns an error in any case.
+func (a *Archiver) yieldToCopy(ctx context.Context, o objects, index archive.State) error {
+	if err := a.Cluster.Fence(ctx); err != nil {
+		return err
+	}
+	if s := a.state(); s.URL == a.url && diverges(index, s) {
+		return cmp.Or(a.stepDown(ctx, o, s), error(archive.ErrReadOnly))
+	}
+	return archive.ErrChanged
 }
 
 // commit takes a step that only the writer may take. After a fence the state rejects it.
