@@ -24,7 +24,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
 )
 
-// TestBackupWithArchive restores and recovers a node whose old days are in S3, beside the original.
+const archiveQuery = "/aggregate?metric=m&group_by=host&agg=count,sum,first,last"
+
+// TestBackupWithArchive restores and recovers a node whose old days are in S3: beside the original, and without it.
 func TestBackupWithArchive(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -41,12 +43,10 @@ func TestBackupWithArchive(t *testing.T) {
 		fmt.Fprintf(&lines, "m,host=h%d value=%d %d\n", i%8, i, int64((today-8).Start())/1e6+int64(i/8)*3600)
 	}
 	do(t, c, http.StatusNoContent, http.MethodPost, "/write?precision=s", lines.String())
-	const query = "/aggregate?metric=m&group_by=host&agg=count,sum,first,last"
-	want := do(t, c, http.StatusOK, http.MethodGet, query, "").Body
+	want := do(t, c, http.StatusOK, http.MethodGet, archiveQuery, "").Body
 
 	before := do(t, c, http.StatusOK, http.MethodGet, "/cluster/backup", "").Body
-	do(t, c, http.StatusOK, http.MethodPut, "/cluster/archive",
-		fmt.Sprintf(`{"url": %q, "after": "1d", "keep_local": "3d"}`, s3.URL("archive")))
+	setArchive(t, c, s3.URL("archive"))
 	awaitArchive(t, c, "the drop", func(s archiveStatus) bool { return s.DroppedBefore >= (today - 3).String() })
 	after := do(t, c, http.StatusOK, http.MethodGet, "/cluster/backup", "").Body
 	if pins := s3.Keys("archive/pins/manual-"); len(pins) != 1 {
@@ -59,7 +59,7 @@ func TestBackupWithArchive(t *testing.T) {
 	// The wrong deletion, which the original applies to the archive's files.
 	do(t, c, http.StatusNoContent, http.MethodPost, `/api/v1/admin/tsdb/delete_series?match[]=m{host="h1"}`, "")
 	awaitArchive(t, c, "the rewrite", func(s archiveStatus) bool { return s.PendingDeletions == 0 })
-	wantDeleted := do(t, c, http.StatusOK, http.MethodGet, query, "").Body
+	wantDeleted := do(t, c, http.StatusOK, http.MethodGet, archiveQuery, "").Body
 	if wantDeleted == want {
 		t.Fatal("the deletion has changed nothing")
 	}
@@ -67,15 +67,11 @@ func TestBackupWithArchive(t *testing.T) {
 	f := func(line, want string) {
 		t.Helper()
 		args := strings.Fields(line)
-		cmd := exec.CommandContext(t.Context(), nodetest.Binary(), args...)
-		cmd.Dir, cmd.Env = folder, environment
-		if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("only reads the archive")) {
-			t.Fatalf("%s: %v\n%s", line, err, out)
-		}
+		inherit(t, folder, environment, line)
 		p := start(t, filepath.Join(folder, args[len(args)-1]), environment...)
 		restored := connect(t, p)
 		awaitArchive(t, restored, "read-only", func(s archiveStatus) bool { return s.Role == archive.Reader })
-		if got := do(t, restored, http.StatusOK, http.MethodGet, query, "").Body; got != want {
+		if got := do(t, restored, http.StatusOK, http.MethodGet, archiveQuery, "").Body; got != want {
 			t.Errorf("%s: the node returns %s, want %s", line, got, want)
 		}
 		do(t, restored, http.StatusOK, http.MethodGet, "/cluster/backup", "")
@@ -84,7 +80,7 @@ func TestBackupWithArchive(t *testing.T) {
 	f("backup restore backup.tar --data-dir placed", want)
 	f("backup restore backup.tar --shards 3 --data-dir resharded", want)
 	awaitArchive(t, c, "the original as writer", func(s archiveStatus) bool { return s.Role == archive.Writer })
-	if got := do(t, c, http.StatusOK, http.MethodGet, query, "").Body; got != wantDeleted {
+	if got := do(t, c, http.StatusOK, http.MethodGet, archiveQuery, "").Body; got != wantDeleted {
 		t.Errorf("the original returns %s, want %s", got, wantDeleted)
 	}
 
@@ -94,10 +90,88 @@ func TestBackupWithArchive(t *testing.T) {
 	if now := s3.Keys(""); !slices.Equal(now, objects) {
 		t.Errorf("a read-only cluster has changed the store from %q to %q", objects, now)
 	}
+	loseAllNodes(t, s3, folder, environment, want, wantDeleted)
+}
+
+// loseAllNodes continues with the node "placed", which was restored from before the deletion: it adopts the archive
+// beside the original, and then both are lost.
+func loseAllNodes(t *testing.T, s3 *s3test.Server, folder string, environment []string, want, wantDeleted string) {
+	t.Helper()
+	open := func(name string) (*node.Process, *node.Client) {
+		p := start(t, filepath.Join(folder, name), environment...)
+		return p, connect(t, p)
+	}
+	check := func(who string, c *node.Client, role archive.Role, query, want string) {
+		t.Helper()
+		awaitArchive(t, c, who+" as "+string(role), func(s archiveStatus) bool { return s.Role == role })
+		if got := do(t, c, http.StatusOK, http.MethodGet, query, "").Body; got != want {
+			t.Errorf("%s returns %s, want %s", who, got, want)
+		}
+		total := strings.Replace(query, "group_by=host&agg=count,sum,first,last", "agg=count,sum", 1)
+		t.Logf("%s, %s: %s", who, role, do(t, c, http.StatusOK, http.MethodGet, total, "").Body)
+	}
+	second, adopter := open("placed")
+	do(t, adopter, http.StatusOK, http.MethodPost, "/cluster/archive/adopt", "")
+	first, original := open("original")
+	check("the adopter", adopter, archive.Writer, archiveQuery, want)
+	check("the original", original, archive.Fenced, archiveQuery, wantDeleted)
+	if health, err := original.Do(t.Context(), http.MethodGet, "/health", ""); err != nil ||
+		!strings.Contains(health.Body, "archive_fenced") {
+		t.Errorf("the original's health is %s, %v; want archive_fenced", health.Body, err)
+	}
+
+	var status archiveStatus
+	awaitArchive(t, adopter, "the adopter's index", func(s archiveStatus) bool {
+		status = s
+		return len(s3.Keys("archive/index/0000000002-")) > 0
+	})
+	var written archive.Day
+	if err := written.UnmarshalText([]byte(status.WrittenBefore)); err != nil {
+		t.Fatal(err)
+	}
+	archivedQuery := archiveQuery + "&to=" + (written.Start() - 1).String()
+	wantArchived := do(t, adopter, http.StatusOK, http.MethodGet, archivedQuery, "").Body
+	s3.SetObject("nightly/last.tar", []byte(do(t, adopter, http.StatusOK, http.MethodGet, "/cluster/backup", "").Body))
+	first.Kill()
+	second.Kill()
+
+	inherit(t, folder, environment, "backup restore "+s3.URL("nightly/last.tar")+" --data-dir restored")
+	_, restored := open("restored")
+	check("the node restored from S3", restored, archive.Reader, archiveQuery, want)
+	_, attached := open("attached")
+	setArchive(t, attached, s3.URL("archive"))
+	check("the attached node", attached, archive.Reader, archivedQuery, wantArchived)
+}
+
+// inherit runs a command that makes a data directory with another cluster's archive.
+func inherit(t *testing.T, folder string, environment []string, line string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), nodetest.Binary(), strings.Fields(line)...)
+	cmd.Dir, cmd.Env = folder, environment
+	if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("only reads the archive")) {
+		t.Fatalf("%s: %v\n%s", line, err, out)
+	}
+}
+
+// setArchive repeats the request while a node that has just started does not know the cluster time.
+func setArchive(t *testing.T, c *node.Client, url string) {
+	t.Helper()
+	body := fmt.Sprintf(`{"url": %q, "after": "1d", "keep_local": "3d"}`, url)
+	err := fleet.Await(t.Context(), time.Minute, func(ctx context.Context) error {
+		r, err := c.Do(ctx, http.MethodPut, "/cluster/archive", body)
+		if err != nil || r.Status == http.StatusOK {
+			return err
+		}
+		return fmt.Errorf("status %d: %s", r.Status, r.Body)
+	})
+	if err != nil {
+		t.Fatalf("set the archive: %v", err)
+	}
 }
 
 type archiveStatus struct {
 	Role             archive.Role `json:"role"`
+	WrittenBefore    string       `json:"written_before"`
 	DroppedBefore    string       `json:"dropped_before"`
 	PendingDeletions int          `json:"pending_deletions"`
 }
