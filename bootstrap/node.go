@@ -105,6 +105,7 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 		return nil, err
 	}
 	c.WarnOfSecret(logger)
+	//nolint:contextcheck // handlers take the context of their request
 	if err := errors.Join(n.buildNewcomer(), n.buildServer()); err != nil {
 		return nil, err
 	}

@@ -38,9 +38,10 @@ func (p nodeProcess) Status() prometheus.ProcessStatus {
 		Started: p.started, Loaded: p.setup.Current().Loaded,
 		Valid: !n.reloader.IsRejected(monitoring.OptionPrometheus) && len(p.setup.Failures()) == 0,
 		Flags: map[string]string{
-			"config.file": c.PrometheusConfig, "storage.tsdb.path": n.directory, "web.listen-address": n.Addr().String(),
-			"web.external-url": target.Redact(n.externalURL()), "enable-feature": strings.Join(c.EnableFeature, ","),
-			"query.timeout": model.Duration(c.QueryTimeout).String(),
+			"config.file": c.PrometheusConfig, "storage.tsdb.path": n.directory,
+			"web.listen-address": n.Addr().String(), "web.external-url": target.Redact(n.externalURL()),
+			"enable-feature": strings.Join(c.EnableFeature, ","),
+			"query.timeout":  model.Duration(c.QueryTimeout).String(),
 		},
 	}
 	if m := n.member.Load(); m != nil {

@@ -29,7 +29,9 @@ func expecter(t *testing.T, n *Node) func(request, body string, status int, part
 
 func TestReloadOverHTTP(t *testing.T) {
 	path := write(t, "global: {external_labels: {region: eu}}")
-	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "1", "PROMETHEUS_CONFIG": path, "RETENTION": "30d"})
+	n := newNode(t, map[string]string{
+		"STORAGE": "memory", "SHARDS": "1", "PROMETHEUS_CONFIG": path, "RETENTION": "30d",
+	})
 	f := expecter(t, n)
 	reload := func(content string, status int, parts ...string) {
 		t.Helper()

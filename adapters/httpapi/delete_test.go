@@ -37,7 +37,7 @@ func TestGoldenDeleteByLabel(t *testing.T) {
 		rg.deletions.deleted = "nothing"
 		r := request(method, target, form, "Content-Type", "application/x-www-form-urlencoded")
 		tr.add(r, form, rg.do(r))
-		fmt.Fprintf(&tr, "deleted: %s\n\n", rg.deletions.deleted)
+		fmt.Fprintf(&tr.Buffer, "deleted: %s\n\n", rg.deletions.deleted)
 	}
 	for _, target := range []string{
 		"cpu?tag.host=a&tag.host=b.c&not.az=x&match.user=.%2B&to=2024-08-01T12:00:00Z",

@@ -36,7 +36,8 @@ func TestGoldenRuler(t *testing.T) {
 			return file, nil
 		})
 	expect.SetGroup(gomock.Any(), "team/a", []byte("name: a b")).Return("a b", nil)
-	expect.SetGroup(gomock.Any(), "a+b%", []byte("wrong")).Return("", fault.New(fault.Invalid, "invalid_rules", "wrong"))
+	expect.SetGroup(gomock.Any(), "a+b%", []byte("wrong")).
+		Return("", fault.New(fault.Invalid, "invalid_rules", "wrong"))
 	expect.RemoveGroup(gomock.Any(), "team/a", "a b")
 	expect.RemoveGroup(gomock.Any(), "team/a", "..").Return(rule.ErrNoGroup)
 	expect.RemoveFile(gomock.Any(), "team/a")

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -168,7 +169,7 @@ func testSizes(t *testing.T, store outbound.ObjectStore) {
 func testNeverReplaced(t *testing.T, store outbound.ObjectStore) {
 	t.Helper()
 	for _, size := range []int{small, large} {
-		name := fmt.Sprint(size)
+		name := strconv.Itoa(size)
 		// The name is taken while the upload is under way.
 		check(t, store.Create(t.Context(), name, func(w io.Writer) error {
 			check(t, writing(content(1, size))(w), nil)

@@ -2,10 +2,10 @@ package objectstore_test
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -20,7 +20,7 @@ import (
 func useAll(t *testing.T, store outbound.ObjectStore) error {
 	t.Helper()
 	for _, size := range []int{small, 2*partBytes + 1} {
-		name := fmt.Sprint(size)
+		name := strconv.Itoa(size)
 		if err := store.Create(t.Context(), name, writing(content(1, size))); err != nil {
 			return err
 		}

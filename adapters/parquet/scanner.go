@@ -58,7 +58,7 @@ func (s *scanner) run(ctx context.Context, statement string, args []any, use fun
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if err := s.start(); err != nil {
+	if err := s.start(); err != nil { //nolint:contextcheck // DuckDB's instance outlives the scan
 		return err
 	}
 	s.mu.RLock()

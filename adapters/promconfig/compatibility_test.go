@@ -23,7 +23,8 @@ func TestCompatibilityTable(t *testing.T) {
 		if section == "" {
 			continue
 		}
-		row := regexp.MustCompile("(?m)^\\|[^|]*`" + section + "`[^|]*\\| (Works|Differs|Absent) \\|").FindSubmatch(page)
+		pattern := regexp.MustCompile("(?m)^\\|[^|]*`" + section + "`[^|]*\\| (Works|Differs|Absent) \\|")
+		row := pattern.FindSubmatch(page)
 		if ignored := slices.Contains(ignoredSections, section); row == nil || ignored != (string(row[1]) == "Absent") {
 			t.Errorf("%s has the row %q, and ignored=%v", section, row, ignored)
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -80,7 +81,7 @@ func (l *life) act() {
 
 func (l *life) client() {
 	name, d := []string{"a", "b", "c"}[l.random.IntN(3)], archive.DayOf(l.now)
-	host := metric.Tag{Key: "host", Value: fmt.Sprint(l.random.IntN(3))}
+	host := metric.Tag{Key: "host", Value: strconv.Itoa(l.random.IntN(3))}
 	switch l.random.IntN(12) {
 	case 0:
 		first := d - archive.Day(l.random.IntN(12))

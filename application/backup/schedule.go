@@ -75,7 +75,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 	stored, err := s.c.Store.List(ctx)
 	switch {
 	case ctx.Err() != nil:
-		return nil
+		return nil //nolint:nilerr // the end of ctx is the regular way to stop
 	case err != nil:
 		s.ended(next, err)
 	case len(stored) > 0:

@@ -2,6 +2,7 @@ package target_test
 
 import (
 	"fmt"
+	"strconv"
 	"testing"
 	"time"
 
@@ -46,7 +47,7 @@ func BenchmarkMergeDroppedPods(b *testing.B) {
 	for pod := range 10_000 {
 		labels := map[string]string{}
 		for i := range 30 {
-			labels[fmt.Sprint("__meta_kubernetes_pod_label_", i)] = fmt.Sprint(pod * 7919 % 10_000)
+			labels[fmt.Sprint("__meta_kubernetes_pod_label_", i)] = strconv.Itoa(pod * 7919 % 10_000)
 		}
 		report.Dropped = append(report.Dropped, target.Dropped{Job: "pods", Discovered: labels})
 	}

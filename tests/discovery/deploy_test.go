@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -65,7 +66,7 @@ func TestDeployedConfiguration(t *testing.T) {
 	}))
 	alertmanager.Annotations = nil
 	custom := kubemock.Pod("custom", "n2", k.serve(http.NotFound))
-	custom.Annotations["prometheus.io/port"] = fmt.Sprint(k.serve(expose).Port())
+	custom.Annotations["prometheus.io/port"] = strconv.Itoa(int(k.serve(expose).Port()))
 	custom.Annotations["prometheus.io/path"] = "/stats"
 	k.Put(k.pod("web", "n1"), custom, alertmanager, kubemock.Endpoints("alertmanager", alertmanager))
 	k.write("rules.yml", "groups: [{name: a, interval: 1s, rules: [{alert: Always, expr: vector(1)}]}]")

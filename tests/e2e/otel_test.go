@@ -65,7 +65,7 @@ func TestOpenTelemetryWrites(t *testing.T) {
 	// The native API sees the two deltas of each transport, and each once.
 	a := do(t, c, http.StatusOK, http.MethodGet,
 		"/aggregate?metric=orders_total&tag.__temporality__=delta&agg=sum,count", "")
-	if body := string(a.Body); !strings.Contains(body, `"sum":400`) || !strings.Contains(body, `"count":4`) {
+	if body := a.Body; !strings.Contains(body, `"sum":400`) || !strings.Contains(body, `"count":4`) {
 		t.Errorf("the stored deltas: %s", body)
 	}
 }

@@ -3,6 +3,7 @@ package promql
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -281,9 +282,7 @@ func TestDeltasDoNotDependOnTheRead(t *testing.T) {
 			if one.err != nil {
 				t.Fatalf("%s at %d: %v", text, at, one.err)
 			}
-			for key, value := range one.points {
-				steps.points[key] = value
-			}
+			maps.Copy(steps.points, one.points)
 		}
 		compare(t, q, steps, want)
 	}

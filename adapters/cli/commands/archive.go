@@ -113,10 +113,10 @@ func runArchiveSet(ctx context.Context, s *session, settings archiveSettings) er
 	if len(s.args) > 0 {
 		settings.URL = s.args[0]
 	}
-	switch {
-	case settings == archiveSettings{}:
+	switch settings {
+	case archiveSettings{}:
 		return fault.Field("URL", "is missing", "it, --after, --keep-local or --start")
-	case settings == archiveSettings{URL: "off"}:
+	case archiveSettings{URL: "off"}:
 		return s.printArchive(ctx, http.MethodDelete, "", nil)
 	}
 	old, err := fetchJSON[archiveResponse](ctx, s, client.Request{Path: archivePath})

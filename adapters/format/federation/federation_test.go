@@ -107,7 +107,8 @@ func TestLargeFamily(t *testing.T) {
 	if _, floats := scrape(t, write(t, protobuf, samples)); floats != len(samples) {
 		t.Errorf("%d samples, want %d", floats, len(samples))
 	}
-	if text := write(t, "", samples); strings.Count(text, "# TYPE") != 1 || strings.Count(text, "\nm{") != len(samples) {
+	text := write(t, "", samples)
+	if strings.Count(text, "# TYPE") != 1 || strings.Count(text, "\nm{") != len(samples) {
 		t.Errorf("want one TYPE line and %d samples in %.200s", len(samples), text)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/golang/snappy"
@@ -97,10 +99,11 @@ func randomSeries(random *rand.Rand, host string, count int) (storage.Series, []
 type results map[string][]string
 
 func (r results) add(query int, ls []prompb.Label, p point) {
-	key := fmt.Sprint(query)
+	parts := []string{strconv.Itoa(query)}
 	for _, l := range ls {
-		key += " " + l.Name + "=" + l.Value
+		parts = append(parts, l.Name+"="+l.Value)
 	}
+	key := strings.Join(parts, " ")
 	r[key] = append(r[key], p.String())
 }
 
@@ -179,7 +182,7 @@ func TestBothResponsesHaveEverySample(t *testing.T) {
 		frames := NewChunkWriter(&stream, external, 16<<random.IntN(16), nil)
 		for query := range queries {
 			for i := range random.IntN(4) {
-				s, texts := randomSeries(random, fmt.Sprint(i), random.IntN(3)*random.IntN(1500))
+				s, texts := randomSeries(random, strconv.Itoa(i), random.IntN(3)*random.IntN(1500))
 				if len(texts) > 0 {
 					want[fmt.Sprintf("%d __name__=m host=%d region=eu", query, i)] = texts
 				}

@@ -22,11 +22,12 @@ func TestStringsSurviveEncoding(t *testing.T) {
 	}
 	for seed := range uint64(3000) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		text := func() (s string) {
+		text := func() string {
+			var s strings.Builder
 			for range 1 + random.IntN(5) {
-				s += parts[random.IntN(len(parts))]
+				s.WriteString(parts[random.IntN(len(parts))])
 			}
-			return s
+			return s.String()
 		}
 		want := []rulegroups.Group{{
 			Name: text(), Rules: []rulefmt.Rule{{Expr: text(), Annotations: map[string]string{"k" + text(): text()}}},

@@ -11,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,13 +45,13 @@ type jobs struct {
 
 func discover(t *testing.T, discoveries ...string) jobs {
 	t.Helper()
-	text := "scrape_configs:\n"
+	text := []byte("scrape_configs:\n")
 	for i, d := range discoveries {
-		text += fmt.Sprintf("- {job_name: '%d', %s}\n", i, d)
+		text = fmt.Appendf(text, "- {job_name: '%d', %s}\n", i, d)
 	}
 	logger := promconfig.NewLogger(slog.NewTextHandler(&logged, nil))
 	source := promconfig.NewSource(filepath.Join(t.TempDir(), "prometheus.yml"), logger)
-	if err := source.Use([]byte(text), nil, nil); err != nil || len(source.Current().Skipped) > 0 {
+	if err := source.Use(text, nil, nil); err != nil || len(source.Current().Skipped) > 0 {
 		t.Fatal(err, source.Current().Skipped)
 	}
 	f, err := finder.New(logger)
@@ -71,13 +72,13 @@ func (j jobs) await(job int, ports, failure string) {
 	j.t.Helper()
 	for deadline := time.After(2 * time.Minute); ; {
 		var found []string
-		for _, g := range j.Groups()[fmt.Sprint(job)] {
+		for _, g := range j.Groups()[strconv.Itoa(job)] {
 			for _, target := range g.Targets {
 				found = append(found, strings.TrimPrefix(string(target[model.AddressLabel]), "127.0.0.1:"))
 			}
 		}
 		slices.Sort(found)
-		err := j.Failures()[fmt.Sprint(job)]
+		err := j.Failures()[strconv.Itoa(job)]
 		failsAsWanted := (err == nil) == (failure == "") && strings.Contains(fmt.Sprint(err), failure)
 		if strings.Join(found, " ") == ports && failsAsWanted {
 			return
@@ -242,7 +243,7 @@ func TestDockerAndConsul(t *testing.T) {
 	}
 	var port atomic.Int32 // 0: the server fails
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		current := fmt.Sprint(port.Load())
+		current := strconv.Itoa(int(port.Load()))
 		for name, value := range map[string]string{
 			"Content-Type": "application/json", "Api-Version": "1.47", "X-Consul-Index": current,
 			"X-Consul-LastContact": "0",

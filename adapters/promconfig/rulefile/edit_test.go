@@ -50,7 +50,8 @@ func TestUnwrap(t *testing.T) {
 	f(object("a, source_tenants: [b]"), "source_tenants is not supported")
 	f(object("a, align_evaluation_time_on_interval: true"), "align_evaluation_time_on_interval is not supported")
 	f(object("a, evaluation_delay: 1m, query_offset: 2m"), "differs from query_offset")
-	f("namespace: n\ngroups: [{name: a, rules: [{alert: A, expr: up +}]}]", `f: group "a", rule 1, "A": could not parse`)
+	f("namespace: n\ngroups: [{name: a, rules: [{alert: A, expr: up +}]}]",
+		`f: group "a", rule 1, "A": could not parse`)
 
 	const plain = "# kept\ngroups: []\n"
 	if got, err := (rulefile.Parser{}).Unwrap("f", []byte(plain)); err != nil || string(got) != plain {

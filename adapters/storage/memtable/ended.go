@@ -190,15 +190,16 @@ func (t *Table) planEvicted(ctx context.Context, r *Removal) error {
 func (t *Table) scanSelected(
 	ctx context.Context, filter EndedFilter, matchers metric.Matchers, use func(catalog.Row),
 ) error {
-	each := func(row catalog.Row) error {
+	if matchers.IsZero() {
+		return t.scan(ctx, t.evictedState(), filter, func(row catalog.Row) error {
+			use(row)
+			return nil
+		})
+	}
+	return t.scanMatching(ctx, t.evictedState(), filter, matchers, func(row catalog.Row, _ []metric.Tag) error {
 		use(row)
 		return nil
-	}
-	if matchers.IsZero() {
-		return t.scan(ctx, t.evictedState(), filter, each)
-	}
-	return t.scanMatching(ctx, t.evictedState(), filter, matchers,
-		func(row catalog.Row, _ []metric.Tag) error { return each(row) })
+	})
 }
 
 // loadBegun loads the evicted series that filter and matchers select and that have a stored sample before a time.

@@ -48,17 +48,17 @@ type Server struct {
 }
 
 // Start starts a service, which stops with the test.
-func Start(t testing.TB) *Server {
-	t.Helper()
-	s := &Server{t: t, backend: s3mem.New(), stopped: make(chan struct{})}
+func Start(tb testing.TB) *Server {
+	tb.Helper()
+	s := &Server{t: tb, backend: s3mem.New(), stopped: make(chan struct{})}
 	s.mu.requests = map[Op]int{}
 	if err := s.backend.CreateBucket(Bucket); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	s.service = gofakes3.New(s.backend, gofakes3.WithTimeSkewLimit(0)).Server()
 	server := httptest.NewServer(http.HandlerFunc(s.serveWithFaults))
 	s.Endpoint = server.URL
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		close(s.stopped)
 		server.CloseClientConnections()
 		server.Close()
