@@ -214,6 +214,7 @@ func (s *stepper) handleOutcome(t *Task, o command.Outcome) {
 	case o.Verdict == command.SeriesRejected && (s.pruneSeries(t) || s.reduce(t, o.Missing)),
 		o.Verdict == command.SeriesLimit && s.repeat(t),
 		o.Verdict == command.SeriesRemoved && s.renameSeries(t):
+		t.outcome = command.Outcome{} // not final: if time runs out now, the client must retry
 	case rejection == nil:
 		s.finish(t, succeeded)
 	case o.Verdict == command.SeriesRemoved && t.inDoubt:

@@ -20,7 +20,7 @@ const reductionsMax = 8
 // reduction says how a task's command differs from what Prepare encoded.
 type reduction struct {
 	count  int
-	pruned bool // series without samples were removed
+	pruned bool // the shard has freed what capacity it can
 	keyed  bool // all series are named by their keys
 	// if some were rejected: the series that are left, as indexes in the keys of the write's part, ascending
 	left []uint32

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/mock/gomock"
@@ -107,6 +108,30 @@ func TestFailedRemovalIsRepeated(t *testing.T) {
 		t.Fatalf("Record=%+v, %v after a lost removal (%v), want all samples stored", reply, err, lost)
 	}
 	n.wantSamples(t, batch, 1)
+}
+
+// TestTimeoutDuringRemovalIsNoRejection lets the write's deadline pass while the shard frees capacity. Clients retry
+// after a timeout, but drop rejected samples.
+func TestTimeoutDuringRemovalIsNoRejection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, 1)
+		n.rejectHosts("h3", "h8")
+		n.onPropose(func(ctx context.Context, _ shard.ID, data []byte, _ bool) error {
+			if h, _, _ := command.DecodeHeader(data); h.Kind == command.Write || h.Kind == command.Register {
+				return nil
+			}
+			<-ctx.Done()
+			return outbound.ErrAmbiguous
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var rejections inbound.Rejections
+		reply, err := n.recorder.Record(ctx,
+			inbound.RecordRequest{Observations: observations(t, 60), Rejections: &rejections})
+		if fault.KindOf(err) != fault.Unavailable {
+			t.Errorf("Record=%+v, %v, want an error that clients retry", reply, err)
+		}
+	})
 }
 
 // onlyFeature implements outbound.Features with one feature.
