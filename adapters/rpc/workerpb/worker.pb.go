@@ -9,12 +9,11 @@
 package workerpb
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -6040,105 +6039,102 @@ func file_adapters_rpc_workerpb_worker_proto_rawDescGZIP() []byte {
 	return file_adapters_rpc_workerpb_worker_proto_rawDescData
 }
 
-var (
-	file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-	file_adapters_rpc_workerpb_worker_proto_msgTypes  = make([]protoimpl.MessageInfo, 91)
-	file_adapters_rpc_workerpb_worker_proto_goTypes   = []any{
-		(Outcome)(0),                 // 0: raftmetrics.worker.v1.Outcome
-		(*Fault)(nil),                // 1: raftmetrics.worker.v1.Fault
-		(*FaultDetail)(nil),          // 2: raftmetrics.worker.v1.FaultDetail
-		(*Read)(nil),                 // 3: raftmetrics.worker.v1.Read
-		(*ArchiveView)(nil),          // 4: raftmetrics.worker.v1.ArchiveView
-		(*ViewVersion)(nil),          // 5: raftmetrics.worker.v1.ViewVersion
-		(*ReadManifestRequest)(nil),  // 6: raftmetrics.worker.v1.ReadManifestRequest
-		(*ReadManifestResponse)(nil), // 7: raftmetrics.worker.v1.ReadManifestResponse
-		(*ViewCutoffs)(nil),          // 8: raftmetrics.worker.v1.ViewCutoffs
-		(*Matcher)(nil),              // 9: raftmetrics.worker.v1.Matcher
-		(*Query)(nil),                // 10: raftmetrics.worker.v1.Query
-		(*Calendar)(nil),             // 11: raftmetrics.worker.v1.Calendar
-		(*Narrowing)(nil),            // 12: raftmetrics.worker.v1.Narrowing
-		(*PartialsRequest)(nil),      // 13: raftmetrics.worker.v1.PartialsRequest
-		(*PartialsResponse)(nil),     // 14: raftmetrics.worker.v1.PartialsResponse
-		(*Table)(nil),                // 15: raftmetrics.worker.v1.Table
-		(*Edge)(nil),                 // 16: raftmetrics.worker.v1.Edge
-		(*Details)(nil),              // 17: raftmetrics.worker.v1.Details
-		(*Selector)(nil),             // 18: raftmetrics.worker.v1.Selector
-		(*SamplesRequest)(nil),       // 19: raftmetrics.worker.v1.SamplesRequest
-		(*SamplesResponse)(nil),      // 20: raftmetrics.worker.v1.SamplesResponse
-		(*SampleSeries)(nil),         // 21: raftmetrics.worker.v1.SampleSeries
-		(*SampleColumn)(nil),         // 22: raftmetrics.worker.v1.SampleColumn
-		(*SweepRequest)(nil),         // 23: raftmetrics.worker.v1.SweepRequest
-		(*SweepPart)(nil),            // 24: raftmetrics.worker.v1.SweepPart
-		(*SweepResponse)(nil),        // 25: raftmetrics.worker.v1.SweepResponse
-		(*SweepTable)(nil),           // 26: raftmetrics.worker.v1.SweepTable
-		(*SweepGroup)(nil),           // 27: raftmetrics.worker.v1.SweepGroup
-		(*ListSeriesRequest)(nil),    // 28: raftmetrics.worker.v1.ListSeriesRequest
-		(*ListSeriesResponse)(nil),   // 29: raftmetrics.worker.v1.ListSeriesResponse
-		(*LatestRequest)(nil),        // 30: raftmetrics.worker.v1.LatestRequest
-		(*LatestResponse)(nil),       // 31: raftmetrics.worker.v1.LatestResponse
-		(*Sample)(nil),               // 32: raftmetrics.worker.v1.Sample
-		(*ShardStatus)(nil),          // 33: raftmetrics.worker.v1.ShardStatus
-		(*ReportRequest)(nil),        // 34: raftmetrics.worker.v1.ReportRequest
-		(*Relocation)(nil),           // 35: raftmetrics.worker.v1.Relocation
-		(*CorruptReplica)(nil),       // 36: raftmetrics.worker.v1.CorruptReplica
-		(*SettledGroup)(nil),         // 37: raftmetrics.worker.v1.SettledGroup
-		(*ReportResponse)(nil),       // 38: raftmetrics.worker.v1.ReportResponse
-		(*ProposeMetaRequest)(nil),   // 39: raftmetrics.worker.v1.ProposeMetaRequest
-		(*ProposeMetaResponse)(nil),  // 40: raftmetrics.worker.v1.ProposeMetaResponse
-		(*ReportsRequest)(nil),       // 41: raftmetrics.worker.v1.ReportsRequest
-		(*ReportsResponse)(nil),      // 42: raftmetrics.worker.v1.ReportsResponse
-		(*HeardReport)(nil),          // 43: raftmetrics.worker.v1.HeardReport
-		(*ShardsRequest)(nil),        // 44: raftmetrics.worker.v1.ShardsRequest
-		(*ShardsResponse)(nil),       // 45: raftmetrics.worker.v1.ShardsResponse
-		(*FlushRequest)(nil),         // 46: raftmetrics.worker.v1.FlushRequest
-		(*FlushResponse)(nil),        // 47: raftmetrics.worker.v1.FlushResponse
-		(*DigestRequest)(nil),        // 48: raftmetrics.worker.v1.DigestRequest
-		(*DigestResponse)(nil),       // 49: raftmetrics.worker.v1.DigestResponse
-		(*QueriesRequest)(nil),       // 50: raftmetrics.worker.v1.QueriesRequest
-		(*QueriesResponse)(nil),      // 51: raftmetrics.worker.v1.QueriesResponse
-		(*WatchedQuery)(nil),         // 52: raftmetrics.worker.v1.WatchedQuery
-		(*QueryTotal)(nil),           // 53: raftmetrics.worker.v1.QueryTotal
-		(*EndQueryRequest)(nil),      // 54: raftmetrics.worker.v1.EndQueryRequest
-		(*EndQueryResponse)(nil),     // 55: raftmetrics.worker.v1.EndQueryResponse
-		(*RulesRequest)(nil),         // 56: raftmetrics.worker.v1.RulesRequest
-		(*RulesResponse)(nil),        // 57: raftmetrics.worker.v1.RulesResponse
-		(*RuleGroup)(nil),            // 58: raftmetrics.worker.v1.RuleGroup
-		(*Rule)(nil),                 // 59: raftmetrics.worker.v1.Rule
-		(*Alert)(nil),                // 60: raftmetrics.worker.v1.Alert
-		(*TargetsRequest)(nil),       // 61: raftmetrics.worker.v1.TargetsRequest
-		(*TargetsResponse)(nil),      // 62: raftmetrics.worker.v1.TargetsResponse
-		(*Target)(nil),               // 63: raftmetrics.worker.v1.Target
-		(*DroppedTarget)(nil),        // 64: raftmetrics.worker.v1.DroppedTarget
-		(*OwnershipRequest)(nil),     // 65: raftmetrics.worker.v1.OwnershipRequest
-		(*OwnershipResponse)(nil),    // 66: raftmetrics.worker.v1.OwnershipResponse
-		(*OwnershipReport)(nil),      // 67: raftmetrics.worker.v1.OwnershipReport
-		(*ConfigFailure)(nil),        // 68: raftmetrics.worker.v1.ConfigFailure
-		(*TaskIDs)(nil),              // 69: raftmetrics.worker.v1.TaskIDs
-		(*TestAlertRequest)(nil),     // 70: raftmetrics.worker.v1.TestAlertRequest
-		(*TestAlertResponse)(nil),    // 71: raftmetrics.worker.v1.TestAlertResponse
-		(*TestAlertResult)(nil),      // 72: raftmetrics.worker.v1.TestAlertResult
-		(*MetricsRequest)(nil),       // 73: raftmetrics.worker.v1.MetricsRequest
-		(*MetricsResponse)(nil),      // 74: raftmetrics.worker.v1.MetricsResponse
-		(*AlertsRequest)(nil),        // 75: raftmetrics.worker.v1.AlertsRequest
-		(*AlertsResponse)(nil),       // 76: raftmetrics.worker.v1.AlertsResponse
-		(*AlertSnapshot)(nil),        // 77: raftmetrics.worker.v1.AlertSnapshot
-		(*RoutedAlert)(nil),          // 78: raftmetrics.worker.v1.RoutedAlert
-		nil,                          // 79: raftmetrics.worker.v1.Rule.LabelsEntry
-		nil,                          // 80: raftmetrics.worker.v1.Rule.AnnotationsEntry
-		nil,                          // 81: raftmetrics.worker.v1.Alert.LabelsEntry
-		nil,                          // 82: raftmetrics.worker.v1.Alert.AnnotationsEntry
-		nil,                          // 83: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-		nil,                          // 84: raftmetrics.worker.v1.Target.LabelsEntry
-		nil,                          // 85: raftmetrics.worker.v1.Target.DiscoveredEntry
-		nil,                          // 86: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-		nil,                          // 87: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-		nil,                          // 88: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-		nil,                          // 89: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-		nil,                          // 90: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-		nil,                          // 91: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
-	}
-)
-
+var file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 91)
+var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
+	(Outcome)(0),                 // 0: raftmetrics.worker.v1.Outcome
+	(*Fault)(nil),                // 1: raftmetrics.worker.v1.Fault
+	(*FaultDetail)(nil),          // 2: raftmetrics.worker.v1.FaultDetail
+	(*Read)(nil),                 // 3: raftmetrics.worker.v1.Read
+	(*ArchiveView)(nil),          // 4: raftmetrics.worker.v1.ArchiveView
+	(*ViewVersion)(nil),          // 5: raftmetrics.worker.v1.ViewVersion
+	(*ReadManifestRequest)(nil),  // 6: raftmetrics.worker.v1.ReadManifestRequest
+	(*ReadManifestResponse)(nil), // 7: raftmetrics.worker.v1.ReadManifestResponse
+	(*ViewCutoffs)(nil),          // 8: raftmetrics.worker.v1.ViewCutoffs
+	(*Matcher)(nil),              // 9: raftmetrics.worker.v1.Matcher
+	(*Query)(nil),                // 10: raftmetrics.worker.v1.Query
+	(*Calendar)(nil),             // 11: raftmetrics.worker.v1.Calendar
+	(*Narrowing)(nil),            // 12: raftmetrics.worker.v1.Narrowing
+	(*PartialsRequest)(nil),      // 13: raftmetrics.worker.v1.PartialsRequest
+	(*PartialsResponse)(nil),     // 14: raftmetrics.worker.v1.PartialsResponse
+	(*Table)(nil),                // 15: raftmetrics.worker.v1.Table
+	(*Edge)(nil),                 // 16: raftmetrics.worker.v1.Edge
+	(*Details)(nil),              // 17: raftmetrics.worker.v1.Details
+	(*Selector)(nil),             // 18: raftmetrics.worker.v1.Selector
+	(*SamplesRequest)(nil),       // 19: raftmetrics.worker.v1.SamplesRequest
+	(*SamplesResponse)(nil),      // 20: raftmetrics.worker.v1.SamplesResponse
+	(*SampleSeries)(nil),         // 21: raftmetrics.worker.v1.SampleSeries
+	(*SampleColumn)(nil),         // 22: raftmetrics.worker.v1.SampleColumn
+	(*SweepRequest)(nil),         // 23: raftmetrics.worker.v1.SweepRequest
+	(*SweepPart)(nil),            // 24: raftmetrics.worker.v1.SweepPart
+	(*SweepResponse)(nil),        // 25: raftmetrics.worker.v1.SweepResponse
+	(*SweepTable)(nil),           // 26: raftmetrics.worker.v1.SweepTable
+	(*SweepGroup)(nil),           // 27: raftmetrics.worker.v1.SweepGroup
+	(*ListSeriesRequest)(nil),    // 28: raftmetrics.worker.v1.ListSeriesRequest
+	(*ListSeriesResponse)(nil),   // 29: raftmetrics.worker.v1.ListSeriesResponse
+	(*LatestRequest)(nil),        // 30: raftmetrics.worker.v1.LatestRequest
+	(*LatestResponse)(nil),       // 31: raftmetrics.worker.v1.LatestResponse
+	(*Sample)(nil),               // 32: raftmetrics.worker.v1.Sample
+	(*ShardStatus)(nil),          // 33: raftmetrics.worker.v1.ShardStatus
+	(*ReportRequest)(nil),        // 34: raftmetrics.worker.v1.ReportRequest
+	(*Relocation)(nil),           // 35: raftmetrics.worker.v1.Relocation
+	(*CorruptReplica)(nil),       // 36: raftmetrics.worker.v1.CorruptReplica
+	(*SettledGroup)(nil),         // 37: raftmetrics.worker.v1.SettledGroup
+	(*ReportResponse)(nil),       // 38: raftmetrics.worker.v1.ReportResponse
+	(*ProposeMetaRequest)(nil),   // 39: raftmetrics.worker.v1.ProposeMetaRequest
+	(*ProposeMetaResponse)(nil),  // 40: raftmetrics.worker.v1.ProposeMetaResponse
+	(*ReportsRequest)(nil),       // 41: raftmetrics.worker.v1.ReportsRequest
+	(*ReportsResponse)(nil),      // 42: raftmetrics.worker.v1.ReportsResponse
+	(*HeardReport)(nil),          // 43: raftmetrics.worker.v1.HeardReport
+	(*ShardsRequest)(nil),        // 44: raftmetrics.worker.v1.ShardsRequest
+	(*ShardsResponse)(nil),       // 45: raftmetrics.worker.v1.ShardsResponse
+	(*FlushRequest)(nil),         // 46: raftmetrics.worker.v1.FlushRequest
+	(*FlushResponse)(nil),        // 47: raftmetrics.worker.v1.FlushResponse
+	(*DigestRequest)(nil),        // 48: raftmetrics.worker.v1.DigestRequest
+	(*DigestResponse)(nil),       // 49: raftmetrics.worker.v1.DigestResponse
+	(*QueriesRequest)(nil),       // 50: raftmetrics.worker.v1.QueriesRequest
+	(*QueriesResponse)(nil),      // 51: raftmetrics.worker.v1.QueriesResponse
+	(*WatchedQuery)(nil),         // 52: raftmetrics.worker.v1.WatchedQuery
+	(*QueryTotal)(nil),           // 53: raftmetrics.worker.v1.QueryTotal
+	(*EndQueryRequest)(nil),      // 54: raftmetrics.worker.v1.EndQueryRequest
+	(*EndQueryResponse)(nil),     // 55: raftmetrics.worker.v1.EndQueryResponse
+	(*RulesRequest)(nil),         // 56: raftmetrics.worker.v1.RulesRequest
+	(*RulesResponse)(nil),        // 57: raftmetrics.worker.v1.RulesResponse
+	(*RuleGroup)(nil),            // 58: raftmetrics.worker.v1.RuleGroup
+	(*Rule)(nil),                 // 59: raftmetrics.worker.v1.Rule
+	(*Alert)(nil),                // 60: raftmetrics.worker.v1.Alert
+	(*TargetsRequest)(nil),       // 61: raftmetrics.worker.v1.TargetsRequest
+	(*TargetsResponse)(nil),      // 62: raftmetrics.worker.v1.TargetsResponse
+	(*Target)(nil),               // 63: raftmetrics.worker.v1.Target
+	(*DroppedTarget)(nil),        // 64: raftmetrics.worker.v1.DroppedTarget
+	(*OwnershipRequest)(nil),     // 65: raftmetrics.worker.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),    // 66: raftmetrics.worker.v1.OwnershipResponse
+	(*OwnershipReport)(nil),      // 67: raftmetrics.worker.v1.OwnershipReport
+	(*ConfigFailure)(nil),        // 68: raftmetrics.worker.v1.ConfigFailure
+	(*TaskIDs)(nil),              // 69: raftmetrics.worker.v1.TaskIDs
+	(*TestAlertRequest)(nil),     // 70: raftmetrics.worker.v1.TestAlertRequest
+	(*TestAlertResponse)(nil),    // 71: raftmetrics.worker.v1.TestAlertResponse
+	(*TestAlertResult)(nil),      // 72: raftmetrics.worker.v1.TestAlertResult
+	(*MetricsRequest)(nil),       // 73: raftmetrics.worker.v1.MetricsRequest
+	(*MetricsResponse)(nil),      // 74: raftmetrics.worker.v1.MetricsResponse
+	(*AlertsRequest)(nil),        // 75: raftmetrics.worker.v1.AlertsRequest
+	(*AlertsResponse)(nil),       // 76: raftmetrics.worker.v1.AlertsResponse
+	(*AlertSnapshot)(nil),        // 77: raftmetrics.worker.v1.AlertSnapshot
+	(*RoutedAlert)(nil),          // 78: raftmetrics.worker.v1.RoutedAlert
+	nil,                          // 79: raftmetrics.worker.v1.Rule.LabelsEntry
+	nil,                          // 80: raftmetrics.worker.v1.Rule.AnnotationsEntry
+	nil,                          // 81: raftmetrics.worker.v1.Alert.LabelsEntry
+	nil,                          // 82: raftmetrics.worker.v1.Alert.AnnotationsEntry
+	nil,                          // 83: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	nil,                          // 84: raftmetrics.worker.v1.Target.LabelsEntry
+	nil,                          // 85: raftmetrics.worker.v1.Target.DiscoveredEntry
+	nil,                          // 86: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	nil,                          // 87: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	nil,                          // 88: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	nil,                          // 89: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	nil,                          // 90: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	nil,                          // 91: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+}
 var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	2,  // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
 	0,  // 1: raftmetrics.worker.v1.Fault.outcome:type_name -> raftmetrics.worker.v1.Outcome
