@@ -87,13 +87,14 @@ func TestArchive(t *testing.T) {
 	a.send(a.Nodes[0], http.StatusOK, http.MethodPut, "/cluster/archive",
 		fmt.Sprintf(`{"url":%q,"after":"1d","keep_local":"%dd"}`, a.store.URL("history"), keptLocally))
 	boundary := a.queries.first.AddDate(0, 0, a.queries.days-keptLocally)
-	for round, began := 0, time.Now(); round < len(a.faults()) || droppedBefore(a.Nodes[0]).Before(boundary); round++ {
+	dropped := func() time.Time { return droppedBefore(t.Context(), a.Nodes[0]) }
+	for round, began := 0, time.Now(); round < len(a.faults()) || dropped().Before(boundary); round++ {
 		if time.Since(began) > healMax+time.Duration(a.queries.days)*5*time.Second {
-			t.Fatalf("days are dropped before %v, want %v", droppedBefore(a.Nodes[0]), boundary)
+			t.Fatalf("days are dropped before %v, want %v", dropped(), boundary)
 		}
 		a.faults()[round%len(a.faults())]()
 	}
-	if got := droppedBefore(a.Nodes[0]); got.After(time.Now().Add(-keptLocally * day)) {
+	if got := dropped(); got.After(time.Now().Add(-keptLocally * day)) {
 		t.Errorf("days are dropped before %v, which only a wrong clock allows", got)
 	}
 	a.compare(*archiveQueries, a.Nodes, false)
@@ -141,11 +142,11 @@ func startArchived(t *testing.T) *archived {
 }
 
 // droppedBefore returns the boundary that a node knows of, or the zero time.
-func droppedBefore(n *fleet.Node) time.Time {
+func droppedBefore(ctx context.Context, n *fleet.Node) time.Time {
 	var status struct {
 		DroppedBefore string `json:"dropped_before"`
 	}
-	_ = n.Client.Get(context.Background(), "/cluster/archive", &status) // The caller asks again.
+	_ = n.Client.Get(ctx, "/cluster/archive", &status) // The caller asks again.
 	date, _ := time.Parse(time.DateOnly, status.DroppedBefore)
 	return date
 }
@@ -272,7 +273,7 @@ func (a *archived) compare(queries int, nodes []*fleet.Node, duringFault bool) {
 		}
 		if diff := differences(want, got); diff != "" {
 			a.t.Fatalf("%s %s through %s with %s, dropped before %v:\n%.3000s", q.path, q.body, n.Name, q.token,
-				droppedBefore(n), diff)
+				droppedBefore(a.t.Context(), n), diff)
 		}
 		a.compared[q.kind]++
 	}
@@ -281,7 +282,7 @@ func (a *archived) compare(queries int, nodes []*fleet.Node, duringFault bool) {
 // count exports all samples and compares them one by one.
 func (a *archived) count() {
 	a.t.Helper()
-	boundary := droppedBefore(a.Nodes[0]).Format(time.RFC3339)
+	boundary := droppedBefore(a.t.Context(), a.Nodes[0]).Format(time.RFC3339)
 	surplus, inArchive, read := map[string]int{}, 0, 0
 	for _, name := range []string{"requests", "load", "retired"} {
 		path := "/samples?format=csv&metric=" + name

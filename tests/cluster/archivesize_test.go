@@ -48,8 +48,8 @@ func TestArchiveBoundsLocalSize(t *testing.T) {
 		// A change of the settings wakes the archiver, which otherwise looks once a minute.
 		w.do(n, http.StatusOK, http.MethodPut, "/cluster/archive", fmt.Sprintf(
 			`{"url":%q,"after":"%dh","keep_local":"%dd","start":true}`, folder, 23+passed/stride%2, kept))
-		must(t, fleet.Await(t.Context(), healMax, func(context.Context) error {
-			if got := droppedBefore(n); passed > kept && got.Before(first.AddDate(0, 0, passed-kept)) {
+		must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
+			if got := droppedBefore(ctx, n); passed > kept && got.Before(first.AddDate(0, 0, passed-kept)) {
 				return fmt.Errorf("after %d days those before %v are dropped", passed, got)
 			}
 			return nil
