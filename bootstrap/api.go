@@ -129,7 +129,7 @@ func (m *member) ports() httpapi.Ports {
 		Deletions: deletion.New(deletion.Config{Recorder: recorder, Queries: m.authorizedQueries, Features: m.view}),
 		Queries:   m.authorizedQueries, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
-		Routing: authz.NewRouting(m.monitoring.routing), Features: m.view, Archive: authz.Archive{Next: m.archive},
+		Routing: authz.NewRouting(m.monitoring.routing), Features: m.view, Archive: &authz.Archive{Next: m.archive},
 	}
 }
 

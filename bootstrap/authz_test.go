@@ -191,7 +191,19 @@ var attempts = map[string][]attempt{
 	"POST /cluster/retention/confirm": {{"/cluster/retention/confirm", "{}", rejected, false}},
 	"GET /cluster/backup":             {{"/cluster/backup", "", rejected, false}},
 	"GET /cluster/verify":             {{"/cluster/verify", "", rejected, false}},
+	"GET /cluster/archive":            {{"/cluster/archive", "", rejected, false}},
+	"PUT /cluster/archive":            {{"/cluster/archive", `{"start":true}`, rejected, false}},
+	"DELETE /cluster/archive":         {{"/cluster/archive", "", rejected, false}},
+	"POST /cluster/archive/adopt":     {{"/cluster/archive/adopt", "", rejected, false}},
+	"POST /cluster/archive/verify":    {{"/cluster/archive/verify", "", rejected, false}},
+
+	"POST /api/v1/admin/tsdb/delete_series":    {{deleteShared, "", rejected, false}},
+	"PUT /api/v1/admin/tsdb/delete_series":     {{deleteShared + "&dry_run=true", "", rejected, false}},
+	"POST /api/v1/admin/tsdb/clean_tombstones": {{"/api/v1/admin/tsdb/clean_tombstones", "", rejected, false}},
+	"PUT /api/v1/admin/tsdb/clean_tombstones":  {{"/api/v1/admin/tsdb/clean_tombstones", "", rejected, false}},
 }
+
+const deleteShared = "/api/v1/admin/tsdb/delete_series?match[]=shared"
 
 // withoutToken are the public operations, which reveal nothing about stored data.
 var withoutToken = []string{
@@ -357,7 +369,8 @@ func operations(t *testing.T, n *Node) (list []string) {
 func TestEveryPortIsAuthorized(t *testing.T) {
 	free := map[string]string{
 		"Memory": "has nothing of what is stored", "Watcher": "gets the caller's own queries", "Now": "is the time",
-		"Statements": "reads by confined ports, see buildRequests",
+		"Statements": "reads by confined ports, see buildRequests", "Features": "is the format level",
+		"Deletions": "reads and deletes by confined ports",
 	}
 	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "1"})
 	err := during(t, n, func() {

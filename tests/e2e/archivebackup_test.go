@@ -220,3 +220,29 @@ func splice(t *testing.T, backups ...string) []byte {
 	}
 	return out.Bytes()
 }
+
+// typeArchive sets an archive up as docs/archive.md does, in the test's bucket.
+func typeArchive(t *testing.T) {
+	nodetest.Long(t)
+	found, m, s3 := readExamples(t, "docs/archive.md", 2), newMachine(t), s3test.Start(t)
+	for i := range found {
+		found[i].typed = strings.ReplaceAll(found[i].typed, "s3://metrics/", s3.URL(""))
+	}
+	environment := []string{"PORT=" + m.port}
+	for name, value := range s3.Env() {
+		environment = append(environment, name+"="+value)
+	}
+	c := connect(t, start(t, t.TempDir(), environment...))
+	// The node learns the cluster time from its first heartbeat, and rejects this request until then.
+	if err := fleet.Await(t.Context(), time.Minute, func(ctx context.Context) error {
+		a, err := c.Do(ctx, http.MethodGet, "/cluster/retention/confirm", "")
+		if err == nil && a.Status != http.StatusOK {
+			err = fmt.Errorf("%d %s", a.Status, a.Body)
+		}
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	m.typeAll(t, found, shows)
+	awaitArchive(t, c, "the writer's role", func(s archiveStatus) bool { return s.Role == archive.Writer })
+}

@@ -24,12 +24,13 @@ func TestExamples(t *testing.T) {
 	t.Run("Access", typeAccess)
 	t.Run("Alerts", typeAlerts)
 	t.Run("From Prometheus", typeMoving)
+	t.Run("Archive", typeArchive)
 }
 
 // typedDocuments are those whose examples TestExamples types.
 var typedDocuments = []string{
-	"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/commands.md", "docs/operations.md",
-	"docs/prometheus.md",
+	"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/archive.md", "docs/commands.md",
+	"docs/operations.md", "docs/prometheus.md",
 }
 
 // TestAllExamplesAreRun finds documents with examples that no test runs.
