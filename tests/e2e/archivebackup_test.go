@@ -115,9 +115,14 @@ func loseAllNodes(t *testing.T, s3 *s3test.Server, folder string, environment []
 	first, original := open("original")
 	check("the adopter", adopter, archive.Writer, archiveQuery, want)
 	check("the original", original, archive.Fenced, archiveQuery, wantDeleted)
-	if health, err := original.Do(t.Context(), http.MethodGet, "/health", ""); err != nil ||
-		!strings.Contains(health.Body, "archive_fenced") {
-		t.Errorf("the original's health is %s, %v; want archive_fenced", health.Body, err)
+	if err := fleet.Await(t.Context(), time.Minute, func(ctx context.Context) error { // Checks run once a second.
+		health, err := original.Do(ctx, http.MethodGet, "/health", "")
+		if err == nil && !strings.Contains(health.Body, "archive_fenced") {
+			err = fmt.Errorf("the original's health is %s, want archive_fenced", health.Body)
+		}
+		return err
+	}); err != nil {
+		t.Error(err)
 	}
 
 	var status archiveStatus
