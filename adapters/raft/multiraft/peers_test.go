@@ -241,6 +241,7 @@ func (net *network) close() {
 func TestThreeNodesReplicateAndReadAnywhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newNetwork(t, 2, Limits{})
+		net.propose(1, "elected") // A split vote can outlast a read's wait for a leader.
 		for i := range 20 {
 			command := strconv.Itoa(i)
 			net.propose(shard.ID(i%2), command)
