@@ -64,14 +64,14 @@ func (q *queue) release(a *alert) {
 // prepare returns the notification to send, given the result of checkLedger, or how long to wait before calling it
 // again. It returns neither if the attempt is called off.
 func (q *queue) prepare(
-	a *alert, entries []outbound.LedgerEntry, readErr error,
+	a *alert, entries []outbound.LedgerEntry, checkErr error,
 ) (_ *notification.Notification, wait time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	now := q.c.Clock.Monotonic()
 	switch {
-	case readErr != nil:
-		q.c.Observer.TaskFailed("read whether a notification was sent", readErr)
+	case checkErr != nil:
+		q.c.Observer.TaskFailed("check the stored state of a notification before sending it", checkErr)
 		q.mu.pacer.hold(now + storeRetry)
 	case slices.ContainsFunc(entries, func(e outbound.LedgerEntry) bool { return e.Version > a.entry.Version }):
 		a.group.stale = true
