@@ -23,7 +23,7 @@ const (
 )
 
 // manualPinLife is how long the pin of a backup on request stays. The cluster never learns when such a backup is
-// deleted, and pins without an end would keep expired and deleted samples for ever.
+// deleted, and pins without an end would keep expired and deleted samples forever.
 const manualPinLife = 90 * 24 * time.Hour
 
 // Pins keeps the objects of the archive that backups rely on from being collected. Only the archive's writer pins:

@@ -28,7 +28,7 @@ func TestClusterPageShowsFailover(t *testing.T) {
 	u := open(t, "http://"+f.Nodes[0].Address)
 	u.expected = []string{"status of 503"} // /health, while shards look for a leader
 	u.visit("#/cluster")
-	u.see("3 of 3", "8 of 8", "for ever")
+	u.see("3 of 3", "8 of 8", "forever")
 	u.await(
 		"document.querySelectorAll('.nodes .replica').length === 24 && document.querySelectorAll('.nodes " +
 			".leader').length === 8",

@@ -100,7 +100,7 @@ func (c *Counts) add(d Counts) {
 	c.Retired += d.Retired
 }
 
-// errLimit bounds a run that would go on for ever.
+// errLimit bounds a run that would go on forever.
 var errLimit = errors.New("the run does not end")
 
 const eventsMax = 3_000_000

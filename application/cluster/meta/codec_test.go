@@ -62,7 +62,7 @@ func encode(t *testing.T, s *cluster.State) []byte {
 	return data
 }
 
-// policy keeps samples for 30 days, but debug_* for 7 days and keep_* for ever.
+// policy keeps samples for 30 days, but debug_* for 7 days and keep_* forever.
 func policy() metric.RetentionPolicy {
 	return metric.RetentionPolicy{Default: 720 * time.Hour, Rules: []metric.RetentionRule{
 		{Pattern: "debug_*", Keep: 168 * time.Hour}, {Pattern: "keep_*"},

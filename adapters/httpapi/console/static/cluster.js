@@ -62,7 +62,7 @@ function settingFacts({ nodes, retention }) {
   const rules = retention.rules?.length > 0 ? ", with exceptions" : "";
   return [
     [versions.size > 1 ? "Versions" : "Version", [...versions].join(", ") || "–"],
-    ["Retention", (retention.default === "0" ? "for ever" : retention.default) + rules],
+    ["Retention", (retention.default === "0" ? "forever" : retention.default) + rules],
   ];
 }
 
