@@ -19,7 +19,8 @@ import (
 type alertmanager struct {
 	address  string
 	requests atomic.Int64
-	// started is when all groups had started. An earlier alert can be so short that it resolves before it is sent.
+	// started is when all groups had started. An alert that was pending by then may lack most of its period, and
+	// resolve during the first failover before it is sent.
 	started time.Time
 	// outage is the start of a period in which no node could send, or zero. During it the Alertmanager may consider an
 	// alert resolved, and it never receives one that fired and resolved before the rules caught up.
@@ -114,7 +115,8 @@ func (am *alertmanager) check(
 		return n.starts.Equal(f.from) || inOutage(n.starts) && !n.starts.Before(f.from) && !n.starts.After(f.to)
 	}
 	fired = slices.DeleteFunc(fired, func(f span) bool {
-		optional := inOutage(f.from) || !f.from.After(am.started)
+		pending := f.from.Add(-interval) // the rule's "for" is one interval
+		optional := inOutage(f.from) || !pending.After(am.started)
 		return optional && time.Since(f.to) > 2*interval && !slices.ContainsFunc(list, func(n *notified) bool {
 			return is(n, f)
 		})
