@@ -15,6 +15,7 @@ RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
     commit=$({ cat ".git/$head"; sed -n "s, $head\$,,p" .git/packed-refs; echo "$head"; } 2>/dev/null | head -n 1 | cut -c 1-12); \
     rm -rf .git \
  && go build -trimpath -buildmode=pie -ldflags "-s -w -X github.com/raftmetrics/raftmetrics/bootstrap.tagged=${VERSION:-${commit:-unknown}}" -o /raftmetrics . \
+ && deploy/notices.sh >/THIRD_PARTY_NOTICES \
  && go clean -cache -modcache
 
 FROM ${RUNTIME_IMAGE}
@@ -23,6 +24,7 @@ RUN useradd --uid 10001 --no-create-home --home-dir /data --shell /usr/sbin/nolo
 # The slim image has no root certificates, which https webhooks, Alertmanagers and targets need.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /raftmetrics /usr/local/bin/raftmetrics
+COPY --from=build /THIRD_PARTY_NOTICES /usr/share/doc/raftmetrics/THIRD_PARTY_NOTICES
 USER raftmetrics
 ENV DATA_DIR=/data
 VOLUME /data

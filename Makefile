@@ -31,10 +31,14 @@ TRIPLE = $(if $(filter arm64,$(ARCH)),aarch64,x86_64)-linux-gnu
 CROSS = $(if $(filter-out $(shell $(GO) env GOHOSTARCH),$(ARCH)),CGO_ENABLED=1 GOARCH=$(ARCH) CC=$(TRIPLE)-gcc CXX=$(TRIPLE)-g++)
 # Debian's versions begin with a digit and rise: without a release, that is the commit's date.
 PACKAGE_VERSION = $(if $(filter v%,$(VERSION)),$(VERSION:v%=%),0~$(shell git log -1 --format=%cd --date=format:%Y%m%d%H%M%S).$(VERSION))
+# PACKAGE_CACHE names a separate build cache for the package. The image is compiled with the same flags, so make
+# test-docker starts from a copy of it.
+PACKAGE_GO = $(if $(PACKAGE_CACHE),GOCACHE='$(PACKAGE_CACHE)') $(GO)
 .PHONY: package
 package: ## build bin/raftmetrics_VERSION_ARCH.deb, with a service for systemd
 	@rm -f bin/raftmetrics_*.deb
-	$(CROSS) $(GO) build -trimpath -buildmode=pie -ldflags '-s -w $(STAMP)' -o bin/package/raftmetrics .
+	$(CROSS) $(PACKAGE_GO) build -trimpath -buildmode=pie -ldflags '-s -w $(STAMP)' -o bin/package/raftmetrics .
+	$(CROSS) GO=$(GO) deploy/notices.sh >bin/package/THIRD_PARTY_NOTICES
 	PACKAGE_VERSION='$(PACKAGE_VERSION)' PACKAGE_ARCH=$(ARCH) \
 	LIBC=$$(readelf --version-info bin/package/raftmetrics | grep -o 'GLIBC_[0-9.]*' | sort -V | tail -n 1 | cut -d _ -f 2) \
 	$(NFPM) package --config deploy/nfpm.yaml --packager deb --target bin/
@@ -47,23 +51,35 @@ release: ## make archives, packages, checksums and the image of the version that
 run: build ## build and start a single node on :8080 with its data in ./data; PORT=8081 make run takes another port
 	@exec ./bin/raftmetrics
 
-# Many packages wait more than they compute, so four run at once. make lint vets the code, which takes a minute of its own.
-# The slowest package starts first.
+# Many packages wait more than they compute, so four run at once, the slowest first. make lint vets the code.
+# The suites that are left out run in make test-long.
+QUICK = $(shell $(GO) list ./... | grep -vE '/tests/(console|discovery|e2e|hostile|hostile/links|postgres)$$')
 .PHONY: test
 test: ## run the quick tests, including one for each guarantee
-	$(GO) test -short -vet=off -p 4 -timeout 30m ./adapters/storage/duckdb ./...
+	@$(GO) test -short -vet=off -p 4 -parallel 4 -timeout 30m ./tests/cluster ./adapters/storage/duckdb ./bootstrap \
+		./tests/releases $(QUICK)
 
-# The packages whose tests do less with -short.
-LONG = ./adapters/parquet ./adapters/promconfig/plugins ./adapters/storage/duckdb ./adapters/storage/memory ./tests/cluster ./tests/console ./tests/discovery ./tests/e2e ./tests/hostile ./tests/promql ./tests/wire
+# The packages that make test leaves out, or whose tests do less with -short.
+LONG = ./tests/e2e ./tests/console ./adapters/storage/duckdb ./tests/hostile ./tests/hostile/links ./tests/promql ./tests/discovery ./tests/postgres ./adapters/parquet ./adapters/promconfig/plugins ./adapters/storage/memory ./tests/wire ./tests/cluster
 .PHONY: test-long
 test-long: ## run everything that make test skips or shortens, except containers and upgrades
-	$(GO) test -timeout 30m $(filter-out ./tests/cluster,$(LONG))
-	$(GO) test -timeout 30m ./tests/cluster # alone, because it checks latency bounds
+	$(GO) test -vet=off -p 3 -parallel 3 -timeout 30m $(filter-out ./tests/cluster,$(LONG))
+	$(GO) test -vet=off -parallel 4 -timeout 30m ./tests/cluster # alone, because it checks latency bounds
+
+.PHONY: test-model
+test-model: ## compare real nodes with a model under random operations and faults: three minutes of fixed seeds
+	$(GO) test -count=1 -vet=off -timeout 30m -v ./tests/model -seed 16 -clusters 3 -duration 150s -without rule-slow \
+		-with scrape -size -script 'testdata/*.txt'
+
+.PHONY: soak
+soak: ## the same with fresh seeds for an hour; SOAK='-duration 8h -clusters 4' passes flags
+	$(GO) test -count=1 -vet=off -timeout 0 -v ./tests/model -duration 1h -clusters 2 -steps 1000 -continue \
+		-logs $(CURDIR)/bin/soak $(SOAK)
 
 .PHONY: test-docker
 test-docker: ## build the image, start the three containers and break each of them (needs a container engine)
 	tests/docker/standin-images.sh
-	RAFTMETRICS_DOCKER=1 $(GO) test -count=1 -timeout 45m -v ./tests/docker
+	RAFTMETRICS_DOCKER=1 $(GO) test -count=1 -timeout 45m -v ./tests/docker -build-cache '$(PACKAGE_CACHE)'
 
 .PHONY: test-package
 test-package: package ## install the package, start its service and purge it, on a copy of this machine (needs root and Debian)
@@ -88,9 +104,13 @@ $(PEER):
 # Prometheus 3, to compare with.
 PROMETHEUS ?= prometheus
 .PHONY: bench
-bench: bench-peers bench-shapes ## measure everything in docs/performance.md
+bench: bench-peers bench-shapes bench-failover ## measure everything in docs/performance.md
 	$(GO) run ./tests/bench/rules -prometheus $(PROMETHEUS)
 	$(GO) run ./tests/bench/targets -prometheus $(PROMETHEUS)
+
+.PHONY: bench-failover
+bench-failover: ## kill a node 20 times, and print how long writes pause
+	$(GO) test ./tests/cluster -run '^$$' -bench Failover -benchtime 20x
 
 .PHONY: bench-peers
 bench-peers: build $(PEER) ## run the same writes and queries against VictoriaMetrics, and print the ratios
@@ -101,8 +121,18 @@ bench-shapes: build $(PEER) ## the same with realistic data shapes; BENCH='-shap
 	$(GO) run ./tests/bench -shapes all -peer $(PEER) $(BENCH)
 
 .PHONY: lint
-lint: ## run golangci-lint over everything
+lint: lint-js ## run golangci-lint over everything, and lint-js
 	$(GOLANGCI) run ./...
+
+# "// @ts-check" is tsc's --checkJs for one file; the flag would also check the untyped modules that it imports.
+# NODE_PATH lets a Node.js from another source find Debian's modules.
+CONSOLE = adapters/httpapi/console
+.PHONY: lint-js
+lint-js: ## lint and type-check the console's typed modules (needs Debian's eslint and node-typescript)
+	@cd $(CONSOLE) && if grep -Lx '// @ts-check' static/*.js | grep -vxFf .eslintignore; then \
+	echo 'these files must begin with "// @ts-check"'; exit 1; fi
+	cd $(CONSOLE) && NODE_PATH=/usr/share/nodejs eslint --format unix static
+	tsc --project $(CONSOLE)
 
 .PHONY: fmt
 fmt: ## format the Go code as make lint expects: gofumpt, sorted imports, lines of at most 120 columns
@@ -122,8 +152,10 @@ vulncheck: bin/govulncheck ## fail when the code calls something with a known vu
 	if [ $$code = 3 ]; then exit 1; fi; \
 	if [ $$code != 0 ]; then echo "vulnerabilities: SKIPPED, because govulncheck could not look them up"; fi
 
-# The race detector makes code ten times slower, so it runs only on the packages that start goroutines.
-RACE = ./application/... ./adapters/... ./bootstrap/... ./tests/contract/...
+# The race detector makes code ten times slower, so it runs only on the packages whose code or tests start goroutines
+# or synchronize.
+CONCURRENT = ^\s*go \w|\.Go\W|"sync(/atomic)?"|AfterFunc|httptest\.New\w*Server|contract\.Run
+RACE = $(sort $(dir $(shell grep -rlE --include='*.go' '$(CONCURRENT)' ./application ./adapters ./bootstrap)))
 .PHONY: race
 race: ## run the tests of concurrent packages under the race detector
 	$(GO) test -race -short -vet=off -p 3 -timeout 30m $(RACE)
@@ -131,7 +163,7 @@ race: ## run the tests of concurrent packages under the race detector
 .PHONY: compile-ahead
 compile-ahead: # fills the build cache for race and package; .ci/run calls it in the background
 	$(GO) list -export -deps -test -race $(RACE) >/dev/null
-	$(GO) list -export -deps -trimpath -buildmode=pie . >/dev/null
+	$(PACKAGE_GO) list -export -deps -trimpath -buildmode=pie . >/dev/null
 
 .PHONY: generate
 generate: ## regenerate the mocks of all ports and the code of worker.proto (needs protoc)
@@ -148,6 +180,6 @@ check-generated: ## fail when the committed mocks and code are out of date
 .PHONY: cover
 cover: ## fail when the tests cover less than 90 % of domain and application
 	@mkdir -p bin
-	$(GO) test -timeout 20m -coverpkg=./domain/...,./application/... -coverprofile=bin/cover.out ./domain/... ./application/...
+	$(GO) test -vet=off -timeout 20m -coverpkg=./domain/...,./application/... -coverprofile=bin/cover.out ./domain/... ./application/...
 	@$(GO) tool cover -func=bin/cover.out | awk -v min=$(COVER_MIN) '/^total:/ { \
 		sub("%", "", $$3); printf "coverage of domain and application: %s %% (at least %d %%)\n", $$3, min; exit $$3 + 0 < min }'

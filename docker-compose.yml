@@ -34,6 +34,7 @@ x-options: &options
   LOG_LEVEL: ${LOG_LEVEL:-info}
   LOG_FORMAT: ${LOG_FORMAT:-json} # or text, for humans
   RETENTION: ${RETENTION:-}
+  RETENTION_SIZE: ${RETENTION_SIZE:-}
 
 services:
   control:

@@ -31,10 +31,12 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsDown":               {`up{`: 0},
 	"RaftMetricsShardWithoutLeader": {`raftmetrics_shard_serving{shard="meta"}`: 0},
 	"RaftMetricsDiskFull":           {`raftmetrics_disk_free_bytes`: 1 << 20},
+	"RaftMetricsDiskFailed":         {`raftmetrics_disk_failed{node="node-1"}`: 1},
 	"RaftMetricsServerErrors": {
 		`raftmetrics_http_requests_total{code="disk_full",method="POST",route="/metrics",status="507"}`: 1e6,
 	},
 	"RaftMetricsDiskFilling":       {`raftmetrics_disk_free_bytes`: 900 << 30},
+	"RaftMetricsOverRetentionSize": {`raftmetrics_retention_size_used_ratio`: 10},
 	"RaftMetricsSeriesLimit":       {`raftmetrics_shard_series{shard="0"}`: 900_000},
 	"RaftMetricsMetricSeriesLimit": {`raftmetrics_shard_largest_metric_series{shard="0"}`: 900_000},
 	"RaftMetricsIdempotencyKeys":   {`raftmetrics_shard_idempotency_keys_used_ratio{shard="0"}`: 0.9},
@@ -52,6 +54,8 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsSamplesAhead":       {`raftmetrics_metrics_ahead`: 5},
 	"RaftMetricsClockJumped":        {`raftmetrics_retention_behind_seconds`: 86400},
 	"RaftMetricsArchiveFailing":     {`raftmetrics_archive_failing`: 1},
+	"RaftMetricsArchivePinsOwed":    {`raftmetrics_archive_owed_pins`: 1},
+	"RaftMetricsArchiveScrub":       {`raftmetrics_archive_scrub_failing`: 1},
 	"RaftMetricsArchiveBehind":      {`raftmetrics_archive_backlog`: 3},
 	"RaftMetricsArchiveDamaged":     {`raftmetrics_archive_damaged`: 1},
 	"RaftMetricsArchiveReadOnly":    {`raftmetrics_archive_read_only`: 1},
@@ -59,6 +63,8 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsFileProblem":        {`raftmetrics_option_file_problems{problem="refused"}`: 1},
 	"RaftMetricsBackupOld":          {`raftmetrics_backup_last_success_timestamp_seconds`: -1e6},
 	"RaftMetricsRulesBehind":        {`raftmetrics_rules_missing_evaluations`: 10},
+	"RaftMetricsRulesStalled":       {`raftmetrics_rules_stalled_groups`: 1},
+	"RaftMetricsMatchersOutdated":   {`raftmetrics_rules_outdated_matchers`: 1},
 	"RaftMetricsRulesFail":          {`raftmetrics_rules_failures_total`: 60},
 	"RaftMetricsTargetsDown":        {`raftmetrics_targets{health="down"}`: 3},
 	"RaftMetricsMixedVersions":      {`raftmetrics_build_info{version="another"}`: 1},
@@ -76,6 +82,9 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsWebhookBacklog":        {`raftmetrics_webhook_backlog_age_seconds`: 3600},
 	"RaftMetricsNotificationsDropped":  {`raftmetrics_webhook_notifications_total{outcome="expired"}`: 60},
 	"RaftMetricsScrapedSamplesDropped": {`raftmetrics_scrape_samples_dropped_total`: 60},
+	"RaftMetricsReceiverFails": {
+		`alertmanager_notifications_failed_total{integration="webhook",reason="authError"}`: 60,
+	},
 }
 
 // TestEachAlertFires evaluates the alerts on the metrics of a real node: none fires on a healthy node, and each fires
@@ -115,6 +124,11 @@ func scrapeMetrics(t *testing.T) string {
 	environment := certified(t, certs.New(t, "localhost", time.Now().Add(365*24*time.Hour), nil))
 	environment["STORAGE"], environment["DATA_DIR"], environment["SHARDS"] = config.StorageDuckDB, t.TempDir(), "1"
 	environment["BACKUP_DIR"], environment["SERIES_PER_METRIC_MAX"] = t.TempDir(), "1"
+	routes := filepath.Join(t.TempDir(), "alertmanager.yml")
+	if err := os.WriteFile(routes, []byte("{route: {receiver: a}, receivers: [{name: a}]}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	environment["ALERTMANAGER_CONFIG"] = routes
 	c, err := load(environment, map[string]string{"PORT": "0"})
 	if err != nil {
 		t.Fatal(err)
@@ -172,6 +186,9 @@ func scrapeMetrics(t *testing.T) string {
 func seriesOf(text, rules string) map[string]float64 {
 	series := map[string]float64{"up{}": 1}
 	for line := range strings.Lines(text) {
+		if strings.Contains(line, "integration=") && !strings.Contains(line, `integration="webhook"`) {
+			continue // hundreds of equal series would slow promtool down
+		}
 		at := strings.LastIndexByte(line, ' ')
 		name, _, _ := strings.Cut(line[:max(at, 0)], "{")
 		value, err := strconv.ParseFloat(strings.TrimSpace(line[at+1:]), 64)

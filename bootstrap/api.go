@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/raftmetrics/raftmetrics/adapters/backupfile"
+	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
@@ -31,7 +32,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
-	"github.com/raftmetrics/raftmetrics/bootstrap/config"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -40,11 +41,12 @@ import (
 // buildRequests builds the paths of writes and queries.
 func (m *member) buildRequests(placement shard.Map) {
 	n := m.node
-	routes := route.NewMap(n.self().ID(), m.view, m.replication, n.clock)
-	memory := query.NewResultMemory(int64(n.config.QueryMemory))
+	routes := route.NewMap(n.self().ID(), m.view, m.replication, m, n.clock)
+	plan := n.config.Memory
+	memory := query.NewResultMemory(plan.Queries.Limit, n.lender.Account(plan.Queries.Share))
 	m.local = &node.Local{ // see completeLocalNode
-		Querier:        query.NewLocal(m.replication, m.storage.shards, memory),
-		ArchiveQuerier: query.NewScanner(m.parquet, memory),
+		Querier: query.NewLocal(m.replication, m.storage.shards, memory),
+		Scanner: query.NewScanner(n.parquet, memory, n.clock),
 	}
 	m.members = route.Peers{Self: n.self().ID(), Own: m.local, Others: m.peers}
 	m.numberer = ingest.NewNumberer(m.local, m.replication, m.storage.shards, system.Entropy{})
@@ -57,11 +59,13 @@ func (m *member) buildRequests(placement shard.Map) {
 		Leader: m.replies,
 	})
 	m.shards = route.NewQuerier(routes, m.members, n.clock, n.clock)
-	m.queries = query.New(placement,
-		span.New(span.Config{Shards: m.shards, Peers: m.members, View: m.view, Leader: leaderPort{m}}), memory, m.view)
-	m.authorizedQueries = authz.NewQueries(n.metrics.Queries(m.queries), m.view)
+	everything := span.New(span.Config{Shards: m.shards, Peers: m.members, View: m.view, Leader: leaderPort{m}})
+	m.queries = query.New(placement, everything, memory, m.view)
+	m.authorizedQueries = n.metrics.Queries(m.queries.Over(authz.NewReader(everything, m.view)))
 	m.sandboxes = process.New(process.Options{
-		MemoryBytesMax: config.StatementMemory(config.MemoryBytes()), Threads: n.config.Threads(), Now: m.clock.Now,
+		MemoryBytesMax: plan.Statements.Limit / process.ResidentFactor, Threads: n.config.Threads(), Now: m.clock.Now,
+		Account:      n.lender.ExternalAccount(plan.Statements.Share),
+		IdleBytesMax: plan.IdleSandboxes.Limit, IdleAccount: n.lender.ExternalAccount(plan.IdleSandboxes.Share),
 		Failed: func(err error) { n.logger.Warn().Err(err).Msg("a statement failed") },
 		SandboxIncomplete: func(missing []string) {
 			n.logger.Warn().Strs("missing", missing).
@@ -78,8 +82,15 @@ type leaderPort struct{ m *member }
 // Fence implements span.Leader.
 func (l leaderPort) Fence(ctx context.Context) error { return l.m.documents.Fence(ctx) }
 
-// Silent implements span.Leader.
-func (l leaderPort) Silent(id cluster.NodeID) bool { return l.m.heartbeat.Silent(id) }
+// ChangeArchive implements span.Leader.
+func (l leaderPort) ChangeArchive(ctx context.Context, c archive.Change) error {
+	return l.m.documents.ChangeArchive(ctx, c)
+}
+
+// Silent implements span.Leader. A scan of the archive needs the disk for its cache.
+func (l leaderPort) Silent(id cluster.NodeID) bool {
+	return l.m.heartbeat.Silent(id) || l.m.DiskFailed(id)
+}
 
 // buildAdministration builds the use cases of operators.
 func (m *member) buildAdministration() {
@@ -94,7 +105,7 @@ func (m *member) buildAdministration() {
 	m.documents = admin.NewDocuments(m.admin, m.heartbeat)
 	m.ruleFiles = rulefiles.New(m.documents, rulefile.Parser{Enabled: n.config.Features, Cluster: m.view})
 	m.queryAdmin = running.NewAdmin(n.journal, m.view, m.members)
-	m.silences = notify.NewSilences(m.documents, m.clock, system.Entropy{})
+	m.silences = notify.NewSilences(m.documents, m.view, m.clock, system.Entropy{})
 	m.monitors = rules.NewOverview(m.view, m.members)
 	m.verifier = lead.NewVerifier(lead.VerifierConfig{
 		Self: self.ID(), View: m.view, Proposer: m.proposer,
@@ -109,7 +120,9 @@ func (m *member) buildBackup() {
 		Self: n.self().ID(), View: m.view, Peers: m.members, Clock: n.clock, Version: version(),
 		InMemory: n.directory == "",
 		Format:   backupfile.Format{}, Documents: m.documents,
-		Pins: backup.Pins{Self: n.self().ID(), View: m.view, Stores: n.config.ObjectStores(), Replies: m.replies},
+		Pins: backup.Pins{
+			Self: n.self().ID(), View: m.view, Stores: n.config.ObjectStores(), Replies: m.replies, Ledger: m.documents,
+		},
 	}
 	m.backup = backup.NewMaker(c)
 	m.buildSchedule(backup.NewMaker(c)) // A client that reads its backup slowly must not delay scheduled ones.
@@ -120,10 +133,11 @@ func (m *member) ports() httpapi.Ports {
 	a := authz.NewAdministration(authz.UseCases{
 		Cluster: clusterPort{m.admin, m.retention}, Storage: storagePort{m.verifier, m.backup}, Running: m.queryAdmin,
 		Rules:      rulesPort{m.monitors, m.ruleFiles, m.monitoring.backfiller},
-		Dashboards: dashboards.New(m.documents), Notifications: notificationsPort{m.silences, m.owners},
+		Dashboards: dashboards.New(m.documents), Notifications: m.notificationsPort(),
 		Targets: m.monitors,
 	})
-	recorder := authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: m.intake, Queries: m.queries}))
+	deltas := intake.Deltas{Recorder: m.intake, Queries: m.queries, Features: m.view, Add: appender.AddDeltas}
+	recorder := authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: deltas, Queries: m.queries}))
 	return httpapi.Ports{
 		Recorder:  recorder,
 		Deletions: deletion.New(deletion.Config{Recorder: recorder, Queries: m.authorizedQueries, Features: m.view}),

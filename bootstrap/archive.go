@@ -13,17 +13,22 @@ import (
 // archiveBehindAfter is how long the archive may be behind: it is when it is first given years of history.
 const archiveBehindAfter = time.Hour
 
+// scrubFailingAfter is how long the scrub may fail. An outage of the whole store shows sooner, as archive_failing.
+const scrubFailingAfter = 10 * time.Minute
+
 // buildArchive builds the use cases that write the archive.
 func (m *member) buildArchive() {
 	n := m.node
 	c := archive.Config{
 		Initial: n.config.ArchiveSettings, Cluster: m.documents,
 		Shards: archive.ShardSource{Placement: m.view.State().Blueprint().Shards, Querier: m.shards, Binder: m.writer},
+		Loader: m.writer,
 		Nodes:  archive.LiveNodes{Self: n.self().ID(), Peers: m.members},
-		Stores: n.config.ObjectStores(), Files: m.parquet, Time: m.timekeeper, Replies: m.replies,
-		Clock: n.clock, Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
+		Stores: n.config.ObjectStores(), Files: n.parquet, Time: m.timekeeper, Replies: m.replies,
+		Clock: n.clock, Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events, Prober: n.config.ObjectStores(),
 	}
 	m.archiver, m.archive = archive.NewArchiver(c), archive.NewAdmin(c)
+	m.scrubber = archive.NewScrubber(c, n.config.ScrubPeriod)
 }
 
 // archiveChecks returns the archive's problems for /health.
@@ -35,6 +40,12 @@ func (n *Node) archiveChecks() []health.Check {
 		{Code: "archive_failing", Find: find((*archive.Admin).FindFailing)},
 		{Code: "archive_behind", After: archiveBehindAfter, Find: find((*archive.Admin).FindBehind)},
 		{Code: "archive_damaged", Find: find((*archive.Admin).FindDamaged)},
+		{Code: "archive_pins_owed", Find: find((*archive.Admin).FindOwed)},
+		{Code: "archive_unconditional", Informational: true, Find: find((*archive.Admin).FindUnconditional)},
+		{
+			Code: "archive_scrub_failing", After: scrubFailingAfter,
+			Find: n.ofMember(func(m *member) string { return m.scrubber.FindFailing() }),
+		},
 		{Code: "archive_fenced", Find: find((*archive.Admin).FindFenced)},
 		{Code: "archive_read_only", Find: find((*archive.Admin).FindReadOnly)},
 		{Code: "archive_option_ignored", After: setupAfter, Find: find((*archive.Admin).FindIgnored)},
@@ -56,6 +67,8 @@ func (m *member) showArchive() {
 	t.Watch(telemetry.ArchiveBehind, func() float64 { return float64(m.archive.Known().DaysBehind) })
 	t.Watch(telemetry.ArchiveDamaged, func() float64 { return float64(len(m.view.Archive().Damaged)) })
 	t.Watch(telemetry.ArchiveDeletions, func() float64 { return float64(len(m.view.Archive().Deletions)) })
+	t.Watch(telemetry.ArchivePinsOwed, func() float64 { return float64(m.view.Archive().PinsOwed()) })
+	flag(telemetry.ArchiveScrubFails, func(domain.State) bool { return m.scrubber.FindFailing() != "" })
 	flag(telemetry.ArchiveFailing, func(s domain.State) bool { return s.Trouble.Code != "" })
 	flag(telemetry.ArchiveReadOnly, func(s domain.State) bool {
 		return s.Role == domain.Reader || s.Role == domain.Fenced

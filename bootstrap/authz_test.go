@@ -57,7 +57,10 @@ var attempts = map[string][]attempt{
 		{"/samples?metric=bravo_only", "", ok, true},
 		{"/samples?metric=__exemplars__", "", ok, false},
 	},
+	"GET /sql": {{"/sql?q=TABLE+shared", "", ok, true}},
 	"POST /sql": {
+		{"/sql", "FROM information_schema.tables", ok, true},
+		{"/sql", "FROM information_schema.columns", ok, true},
 		{"/sql", "SELECT * FROM shared", ok, true},
 		{"/sql", "SELECT count(*) AS n FROM bravo_only", unknown, false},
 		{"/sql", "SELECT * FROM bravo_only", unknown, true},
@@ -202,6 +205,9 @@ var attempts = map[string][]attempt{
 	"PUT /cluster/archive":            {{"/cluster/archive", `{"start":true}`, rejected, false}},
 	"DELETE /cluster/archive":         {{"/cluster/archive", "", rejected, false}},
 	"POST /cluster/archive/adopt":     {{"/cluster/archive/adopt", "", rejected, false}},
+	"POST /cluster/archive/forget":    {{"/cluster/archive/forget?from=2020-01-01", "", rejected, false}},
+	"POST /cluster/archive/detach":    {{"/cluster/archive/detach", "", rejected, false}},
+	"POST /cluster/archive/reopen":    {{"/cluster/archive/reopen?from=2020-01-01", "", rejected, false}},
 	"POST /cluster/archive/verify":    {{"/cluster/archive/verify", "", rejected, false}},
 
 	"POST /api/v1/admin/tsdb/delete_series":    {{deleteShared, "", rejected, false}},
@@ -378,6 +384,7 @@ func TestEveryPortIsAuthorized(t *testing.T) {
 		"Memory": "has nothing of what is stored", "Watcher": "gets the caller's own queries", "Now": "is the time",
 		"Statements": "reads by confined ports, see buildRequests", "Features": "is the format level",
 		"Deletions": "reads and deletes by confined ports",
+		"Queries":   "reads through authz.Reader, which TestRestrictedTokenSeesNothingElse shows",
 	}
 	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "1"})
 	err := during(t, n, func() {

@@ -7,6 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/application/archive"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
@@ -29,7 +30,7 @@ func (m *member) buildCluster() {
 		n.config.RepairAfter, n.events)
 	m.locator.Connect(m.peers, m.members, m.balancer)
 	m.timekeeper = retention.NewTimekeeper(retention.TimekeeperConfig{
-		Leader: m.locator, Replies: m.replies, Clock: n.clock,
+		Leader: m.locator, Policy: m.view, Replies: m.replies, Clock: n.clock,
 	})
 	m.replicaSync = clustermember.NewReplicaSync(self.ID(), m.view, m.replicas, n.identity, n.clock, n.events)
 	m.owners = owners.New(owners.Config{
@@ -67,9 +68,18 @@ func (m *member) buildRetention() {
 	n := m.node
 	shards := m.view.State().Blueprint().Shards.Count()
 	retainer := archive.Retainer{Next: m.writer, Cluster: m.documents}
+	var files retention.Files
+	if store, onDisk := m.storage.shards.(*duckdb.Store); onDisk {
+		files = store
+	}
 	m.retention = retention.NewAdmin(retention.AdminConfig{
 		Store: m.admin, Shards: shards, Policy: m.view, Heartbeat: m.heartbeat, Proposer: retainer,
 		Queries: m.queries, Selectors: selectorParser{}, Timer: n.clock,
+		Self: n.self().ID(), View: m.view, Files: files, Flusher: m.maintainer,
+	})
+	m.trimmer = retention.NewTrimmer(retention.TrimmerConfig{
+		Option: n.config.RetentionSize, View: m.view, Heartbeat: m.heartbeat, Store: m.admin, Proposer: retainer,
+		Replicas: m.replication, Flusher: m.maintainer, Files: files, Timer: n.clock, Observer: n.events,
 	})
 	m.intake = intake.New(intake.Config{
 		Next:     archive.Recorder{Recorder: m.writer, Cluster: m.documents, Queries: m.queries},
@@ -100,7 +110,7 @@ func (selectorParser) ParseSelector(text string) (metric.Part, error) { return p
 func (m *member) completeLocalNode() {
 	mon := m.monitoring
 	*m.local = node.Local{
-		Querier: m.local.Querier, ArchiveQuerier: m.local.ArchiveQuerier, ArchiveFiles: m.parquet,
+		Querier: m.local.Querier, Scanner: m.local.Scanner, ArchiveFiles: m.node.parquet,
 		Replication: m.replication, Registrar: ingest.NewRegistrar(m.replication, m.machine),
 		Maintainer: m.maintainer, Machine: m.machine, Snapshots: m.replicas, Timekeeper: m.timekeeper,
 		Balancer: m.balancer,

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/application/node"
+	"github.com/raftmetrics/raftmetrics/application/notify/lastresort"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -18,6 +19,7 @@ import (
 type identityStore interface {
 	outbound.StateStore
 	// Identify returns the stored identity, or stores a new one with this incarnation.
+	lastresort.PageStore
 	Identify(nodeID, storageKind string, incarnation uint64) (datadir.Identity, error)
 	// NodeKey returns the private key by which the node proves its identity.
 	NodeKey() ([]byte, error)

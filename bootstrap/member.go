@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/parquet"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
@@ -13,7 +12,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/archive"
-	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/application/cluster/admin"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
@@ -36,6 +34,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -59,7 +58,7 @@ type member struct {
 	maintainer                        *compaction.Maintainer
 	flushFailures, compactionFailures health.Failures
 
-	parquet *parquet.Archive // built in archivefiles.go
+	diskMonitor *health.DiskMonitor // built in diskmonitor.go
 
 	// Built in api.go.
 	local             *node.Local
@@ -69,7 +68,7 @@ type member struct {
 	writer            *ingest.Recorder
 	shards            *route.Querier // without the archive
 	queries           *query.Service
-	authorizedQueries *authz.Queries
+	authorizedQueries inbound.Queries
 	sandboxes         *process.Engine
 	analysis          *analysis.Service
 	admin             *admin.Service
@@ -96,10 +95,12 @@ type member struct {
 	retention   *retention.Admin
 	intake      *intake.Filter
 	keeper      *retention.Keeper
+	trimmer     *retention.Trimmer
 	pruner      *retention.Pruner
 
 	// Built in archive.go.
 	archiver *archive.Archiver
+	scrubber *archive.Scrubber
 	archive  *archive.Admin
 
 	health     *health.Member
@@ -131,9 +132,9 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 		return nil, err
 	}
 	n.config.WarnOfRetention(n.logger, view.State())
-	m.openArchiveFiles()
 	m.buildRequests(view.State().Blueprint().Shards)
 	m.buildCluster()
+	m.buildDiskMonitor()
 	m.buildPeerServers()
 	m.buildAdministration()
 	m.buildRetention()
@@ -192,11 +193,14 @@ func (m *member) run(ctx context.Context, serving func()) error {
 		{"heartbeat", m.heartbeat.Run},
 		{"balancer", m.balancer.Run},
 		{"locator", m.locator.Run},
+		{"disk monitor", m.diskMonitor.Run},
 		{"ownership", m.runOwnership},
 		{"retention", m.keeper.Run},
 		{"retention patterns", m.retention.WatchPatterns},
+		{"retention size", m.trimmer.Run},
 		{"series", m.pruner.Run},
 		{"archive", m.archiver.Run},
+		{"archive scrub", m.scrubber.Run},
 		{"recruiter", m.recruiter.Run},
 		{"SQL sandboxes", m.sandboxes.Run},
 		{"scheduled backups", m.runSchedule},

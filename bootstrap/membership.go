@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
+	"github.com/raftmetrics/raftmetrics/adapters/postgres"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
@@ -80,7 +81,9 @@ func (n *Node) runMember(ctx context.Context) error {
 	n.health.Attach(m.replication)
 	n.inspector.Attach(m.health)
 	n.member.Store(m)
-	err := n.server.SetPorts(m.ports())
+	ports := m.ports()
+	n.postgres.SetPorts(postgres.Ports{Statements: ports.Statements, Running: ports.Running, Now: ports.Now})
+	err := n.server.SetPorts(ports)
 	if err == nil {
 		err = m.run(ctx, func() {
 			n.health.Joined(m.heartbeat)

@@ -23,6 +23,7 @@ func (m *member) registerMetrics() {
 	t := m.node.metrics
 	t.WatchShards(m.replication.Shards, m.replication.Meta, m.storage.shards)
 	t.WatchCluster(m.node.config.NodeID, m.heartbeat)
+	t.WatchFailedDisks(m.owners.View)
 	t.WatchLimits(m.node.config.SeriesLimits(), m.replication, m.storage.shards, m.machine.KeysUsed)
 	t.Watch(telemetry.MemtableLimit, func() float64 { return float64(m.storage.memtableBytesMax) })
 	t.Watch(telemetry.MemoryLimit, func() float64 { return float64(m.health.MemoryBytes) })
@@ -37,6 +38,7 @@ func (m *member) registerMetrics() {
 	})
 	m.showMonitoring()
 	m.showArchive()
+	t.Watch(telemetry.RetentionSizeUsed, m.trimmer.UsedRatio)
 	t.Watch(telemetry.RetentionCutoffAge, m.retention.CutoffAge)
 	t.Watch(telemetry.RetentionBehind, func() float64 { return m.health.RetentionBehind().Seconds() })
 	m.storage.registerMetrics(t)

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"log/slog"
 	"net/url"
+	"runtime/debug"
 
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
+	"github.com/raftmetrics/raftmetrics/adapters/notifier/router"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
@@ -18,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/application/ingest/reserve"
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
+	"github.com/raftmetrics/raftmetrics/application/notify/lastresort"
 	"github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
@@ -26,6 +29,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // monitor holds the parts that do the work of a Prometheus server: scraping, rules and notifications.
@@ -37,8 +41,11 @@ type monitor struct {
 	notifying  *notifying
 	feed       *routing.Feed
 	routing    *routing.Service
+	router     *router.Router
+	pager      *lastresort.Pager
 	supervisor *monitoring.Supervisor
 	inspector  *monitoring.Inspector
+	matchers   *monitoring.MatcherWatch
 }
 
 // slogger returns the logger for Prometheus' packages.
@@ -82,29 +89,28 @@ func (m *member) buildMonitoring() (err error) {
 	if setup == nil {
 		setup = promconfig.NewSource("", n.slogger()) // has only the job by which the cluster scrapes itself
 	}
-	memory := config.NewMonitoringMemory()
 	mon.loader = rulefiles.NewLoader(m.ruleFiles, n.registry, n.events)
-	if mon.scraper, err = m.newScraper(setup, memory); err != nil {
+	if mon.scraper, err = m.newScraper(setup); err != nil {
 		return err
 	}
 	if mon.notifying, err = m.buildNotifying(n.registry); err != nil {
 		return err
 	}
 	m.buildRouting(mon)
-	externalURL, _ := url.Parse(n.externalURL()) // Templates do without one that does not parse.
-	engine := ruleengine.New(ruleengine.Config{
-		Querier:     ruleengine.NewQuerier(promql.New(m.queries, n.config.PromQLOptions()), m.queryAdmin),
-		ExternalURL: externalURL, Labels: setup, TextBytesMax: memory.AlertTexts,
-	})
+	engine := m.newRuleEngine(setup, workload.Rules)
 	mon.evaluator = rules.New(rules.Config{
 		Node: n.self().ID().String(), Registry: n.registry, Engine: engine, Shards: m.view.State().Blueprint().Shards,
-		Ownership: m.owners, Recorder: m.ownRecorder(), Queries: m.queries, Notifier: mon.feed,
-		Clock: m.clock, Timer: n.clock, Observer: n.metrics.Rules(n.events),
+		Ownership: m.owners, Recorder: m.ownRecorder(), Queries: m.queries.For(workload.State), Notifier: mon.feed,
+		Clock: m.clock, Timer: n.clock, Observer: n.metrics.Rules(n.events), Leaders: m.owners,
 	})
 	mon.backfiller = backfill.New(backfill.Config{
-		Files: m.ruleFiles, Registry: n.registry, Engine: engine, Recorder: m.ownRecorder(), Queries: m.queries,
-		View: m.view, Clock: m.clock, Timer: n.clock,
+		Files: m.ruleFiles, Registry: n.registry, Engine: m.newRuleEngine(setup, workload.Clients),
+		Recorder: m.ownRecorder(), Queries: m.queries, View: m.view, Clock: m.clock, Timer: n.clock,
 	})
+	mon.matchers = &monitoring.MatcherWatch{
+		Registry: n.registry, Checker: engine, Clock: m.clock, Timer: n.clock, Observer: n.events,
+	}
+	m.buildLastResort(mon)
 	mon.supervisor = monitoring.NewSupervisor(monitoring.SupervisorConfig{
 		Loader: mon.loader, Registry: n.registry, View: m.view, Scraper: mon.scraper,
 		HasPrometheusConfig: n.setup != nil,
@@ -122,21 +128,33 @@ func (m *member) buildMonitoring() (err error) {
 	return nil
 }
 
-func (m *member) newScraper(setup *promconfig.Source, memory config.MonitoringMemory) (*scrape.Scraper, error) {
+func (m *member) newRuleEngine(setup *promconfig.Source, class workload.Class) *ruleengine.Engine {
 	n := m.node
-	storage, err := appender.NewAppendable(m.scrapeRecorder(), memory.Refs)
+	externalURL, _ := url.Parse(n.externalURL()) // Templates do without one that does not parse.
+	return ruleengine.New(ruleengine.Config{
+		Querier:     ruleengine.NewQuerier(promql.New(m.queries.For(class), n.config.PromQLOptions()), m.queryAdmin),
+		ExternalURL: externalURL, Labels: setup, TextBytesMax: int(n.config.Memory.AlertTexts.Limit),
+		Lookback: n.config.QueryLookback,
+	})
+}
+
+func (m *member) newScraper(setup *promconfig.Source) (*scrape.Scraper, error) {
+	n := m.node
+	plan := n.config.Memory
+	seriesBytes, refsBytes := plan.ScrapedSeries(debug.SetMemoryLimit(-1))
+	storage, err := appender.NewAppendable(m.scrapeRecorder(), refsBytes)
 	if err != nil {
 		return nil, err
 	}
-	bodies := admission.NewBodies(memory.Bodies)
+	bodies := admission.NewBodies(plan.ScrapeBodies.Limit, n.lender.BufferAccount(plan.ScrapeBodies.Share))
 	return scrape.New(scrape.Config{
 		Node: n.self().ID().String(), Setup: setup, Ownership: m.owners, Cluster: m.view, Clock: m.clock,
-		Storage: storage, History: scrape.NewHistory(m.queries, n.registry),
+		Storage: storage, History: scrape.NewHistory(m.queries.For(workload.State), n.registry),
 		Nodes: scrape.ClusterNodes{
 			Self: n.self().ID(), Listener: n.Addr().String(), Peers: m.members, View: m.view,
 			Embedded: n.config.Role() == cluster.Embedded,
 		},
-		SeriesBytesMax: memory.Series, Logger: n.slogger(),
+		SeriesBytesMax: seriesBytes, Logger: n.slogger(),
 		ReserveBody: func(cut func()) (scrape.BodyReservation, bool) { return bodies.Admit(0, cut) },
 	}), nil
 }
@@ -151,6 +169,8 @@ func (m *member) startMonitoring(ctx context.Context, fail context.CancelCauseFu
 		startTask(ctx, "routing", m.runRouting, fail),
 		startTask(ctx, "alert heartbeat", s.WhenAlerting(mon.notifying.heartbeat.Run), fail),
 		startTask(ctx, "rules", s.WhenAlerting(mon.evaluator.Run), fail),
+		startTask(ctx, "matcher checks", s.WhenAlerting(mon.matchers.Run), fail),
+		startTask(ctx, "page of last resort", s.WhenAlerting(m.runLastResort), fail),
 		startTask(ctx, "monitoring supervisor", s.Run, fail),
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
@@ -34,28 +35,36 @@ func (n *Node) findIgnoredConfig() string {
 	return health.ConfigIgnored(n.setup.Current().Skipped)
 }
 
+func (m *member) findOutdatedMatchers() string { return m.monitoring.matchers.Problem() }
+
 // showMonitoring adds the metrics of rules, targets and ownership. Call it once.
 func (m *member) showMonitoring() {
 	t, i := m.node.metrics, m.monitoring.inspector
 	t.Watch(telemetry.RulesMissing, i.OverdueEvaluations)
+	t.Watch(telemetry.RulesStalled, i.StalledGroups)
+	t.Watch(telemetry.RulesOutdated, m.monitoring.matchers.Count)
 	t.Watch(telemetry.MonitoringUnassigned, i.UnassignedTasks)
 	t.Watch(telemetry.MonitoringDiffers, i.SettingsDiffer)
 	t.WatchEach(telemetry.Targets, telemetry.Counts(i.TargetsByHealth))
 	t.WatchEach(telemetry.ConfigFailures, telemetry.Counts(i.FailuresByPart))
 	t.WatchWebhook(m.monitoring.notifying.notifier.QueueStatus)
+	if m.node.config.AlertRouting != "" {
+		t.Include(m.monitoring.router.Metrics)
+	}
 	t.Watch(telemetry.LinksDown, func() float64 { return float64(m.owners.Cuts(i.Self)) })
 	t.WatchTotal(telemetry.ScrapeDropped, func() float64 { return float64(m.monitoring.scraper.DroppedSamples()) })
 }
 
 // runOwnership exchanges the status of monitoring with the other nodes until ctx ends.
 func (m *member) runOwnership(ctx context.Context) error {
-	return m.owners.Run(ctx, localStatus{m.node, m.monitoring})
+	return m.owners.Run(ctx, localStatus{m.node, m.monitoring, m.diskMonitor})
 }
 
 // localStatus implements owners.Local.
 type localStatus struct {
 	node    *Node
 	monitor *monitor
+	disk    *health.DiskMonitor
 }
 
 // Status implements owners.Local.
@@ -63,7 +72,9 @@ func (l localStatus) Status() ownership.Status {
 	n := l.node
 	s := ownership.Status{
 		Delivery:       l.monitor.notifying.notifier.Delivery(),
-		Failures:       l.monitor.inspector.Failures(),
+		Failures:       append(l.monitor.inspector.Failures(), l.monitor.inspector.Stalls()...),
+		FormatLevel:    meta.FormatLevel(),
+		Disk:           l.disk.Status(),
 		DiskFull:       n.disk.IsFull(),
 		RoutingFailure: l.monitor.routing.Failure(),
 		Settings: map[string]string{
@@ -74,6 +85,14 @@ func (l localStatus) Status() ownership.Status {
 		},
 		Rejected: n.reloader.IsRejected(monitoring.OptionPrometheus) ||
 			n.reloader.IsRejected(monitoring.OptionTemplate),
+	}
+	s.FailingIntegrations = l.monitor.routing.FailingIntegrations()
+	s.InFlight = l.monitor.notifying.inFlight.IDs()
+	s.RouterFailover = true
+	s.Storing = l.monitor.pager.IsStoring()
+	if n.config.AlertTrial {
+		s.Settings[health.OptionTrial] = "true"
+		s.Storing = false // No peer may leave its page of last resort to this node.
 	}
 	if n.setup != nil {
 		s.Jobs = n.setup.JobNames()

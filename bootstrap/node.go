@@ -17,6 +17,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/router"
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/webhook"
+	"github.com/raftmetrics/raftmetrics/adapters/parquet"
+	"github.com/raftmetrics/raftmetrics/adapters/postgres"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
@@ -56,7 +58,11 @@ type Node struct {
 	health         *health.Reporter
 	inspector      *health.Inspector
 	server         *httpapi.Server
+	postgres       *postgres.Server
+	sqlListener    net.Listener // nil without POSTGRES_PORT
 	series         *seriescache.Index
+	lender         *system.Lender
+	parquet        *parquet.Archive
 	tokens         *access.Tokens
 	certificate    *https.Certificate // for clients, nil for plain HTTP
 	setup          *promconfig.Source // nil without PROMETHEUS_CONFIG
@@ -97,10 +103,15 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 	if err := n.openIdentity(); err != nil {
 		return nil, err
 	}
+	n.openArchiveFiles()
+	n.lender = system.NewLender(c.Memory.LendingCapacity(), nodeMemory{n})
 	if n.listener, err = c.Listen(ctx); err != nil {
 		return nil, err
 	}
-	n.close.add("close the listener", n.closeListener)
+	n.close.add("close the listener", func() error { return closeListener(n.listener) })
+	if err := n.listenPostgres(ctx); err != nil {
+		return nil, err
+	}
 	if err := n.identify(); err != nil {
 		return nil, err
 	}
@@ -133,9 +144,9 @@ func (n *Node) failLog(err error) {
 	}
 }
 
-// closeListener closes the listener unless the server has closed it.
-func (n *Node) closeListener() error {
-	if err := n.listener.Close(); !errors.Is(err, net.ErrClosed) {
+// closeListener closes a listener unless its server has closed it.
+func closeListener(listener net.Listener) error {
+	if err := listener.Close(); !errors.Is(err, net.ErrClosed) {
 		return err
 	}
 	return nil
@@ -180,15 +191,24 @@ func (n *Node) buildServer() (err error) {
 	if err != nil {
 		return err
 	}
-	n.series = seriescache.NewIndex(config.SeriesCacheMemory(config.MemoryBytes()))
+	connections, sessions := n.config.SplitConnections(connections)
+	n.buildPostgres(sessions)
+	plan := n.config.Memory
+	n.series = seriescache.NewIndex(plan.SeriesCache.Limit)
 	n.server, err = httpapi.New(httpapi.Config{
 		Tokens: n.tokens, Certificate: n.certificate, Metrics: n.metrics.Handler(), Health: authz.NewHealth(n.health),
 		NodeLink: n.links,
 		Observer: n.metrics, Logger: n.logger, DrainWait: drainWait, SlowAfter: n.config.SlowQuery,
 		ConnectionsMax: connections, PromQL: n.config.PromQLOptions(), QueryTimeout: n.config.QueryTimeout,
 		Series: n.series, Process: newProcess(n), Setup: n.setup,
+		BodyBytesInFlightMax: plan.RequestBodies.Limit,
+		BodyAccount:          n.lender.BufferAccount(plan.RequestBodies.Share),
 	})
-	n.reloader.OnReload(func(c config.Config) error { n.server.SetSlowAfter(c.SlowQuery); return nil }, "SLOW_QUERY")
+	n.reloader.OnReload(func(c config.Config) error {
+		n.server.SetSlowAfter(c.SlowQuery)
+		n.postgres.SetSlowAfter(c.SlowQuery)
+		return nil
+	}, "SLOW_QUERY")
 	return err
 }
 

@@ -14,18 +14,23 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/application/notify"
+	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/application/notify/ledger"
+	"github.com/raftmetrics/raftmetrics/application/notify/trial"
 	"github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // notifying holds the parts that send notifications.
 type notifying struct {
 	managers  alertmanagers.Sender
+	store     *ledger.Ledger
+	inFlight  *delivery.InFlight
 	notifier  *notify.Notifier
 	heartbeat *notify.Heartbeat
 }
@@ -53,7 +58,9 @@ func (n *Node) buildWebhook() (err error) {
 		return nil
 	}
 	path := n.config.AlertTemplate
-	options := webhook.Options{ExternalURL: n.externalURL(), Templated: path != ""}
+	options := webhook.Options{
+		ExternalURL: n.externalURL(), Templated: path != "", Logger: n.slogger(), Trial: n.config.AlertTrial,
+	}
 	n.webhook, err = webhook.New(string(n.config.AlertWebhook), options)
 	if err != nil || path == "" {
 		return err
@@ -82,9 +89,10 @@ func (n *Node) buildWebhook() (err error) {
 // buildNotifying builds what sends the alerts of the rules in a registry.
 func (m *member) buildNotifying(registry *rules.Registry) (*notifying, error) {
 	n, parts := m.node, &notifying{}
-	store := ledger.New(m.ownRecorder(), m.queries, m.clock)
+	store := ledger.New(m.ownRecorder(), m.queries.For(workload.State), m.clock)
+	parts.inFlight = &delivery.InFlight{Self: n.self().ID(), Owners: m.owners, Clock: m.clock}
 	c := notify.Config{
-		Alertmanagers: &parts.managers, Ledger: store, Store: store, Silencer: m.silences,
+		Alertmanagers: &parts.managers, Ledger: store, Store: store, Silencer: m.silences, InFlight: parts.inFlight,
 		Groups: notify.Groups{
 			Registry: registry, Owners: m.owners, Shards: m.view.State().Blueprint().Shards,
 			Configuration: monitoringConfiguration{m},
@@ -98,14 +106,25 @@ func (m *member) buildNotifying(registry *rules.Registry) (*notifying, error) {
 	if n.webhook != nil {
 		c.Webhook = n.webhook
 	}
+	if n.config.AlertTrial {
+		parts.managers.Trial = true
+		c.Ledger = trial.NewLedger(store, m.clock)
+		c.Store = trial.Store{Next: store}
+	}
+	parts.store = store
 	parts.notifier = notify.New(c)
 	beat := notify.HeartbeatConfig{
 		Ownership: m.owners, Rules: m.monitors, Configuration: monitoringConfiguration{m},
-		Senders: []notify.DeliveryChecker{parts.notifier, routing.DeliveryCheck{Owners: m.owners}},
-		Clock:   n.clock, Timer: n.clock, Observer: n.events,
+		Senders: []notify.DeliveryChecker{
+			parts.notifier, routing.DeliveryCheck{Owners: m.owners}, pagerCheck{m.monitoring},
+		},
+		Clock: n.clock, Timer: n.clock, Observer: n.events,
+	}
+	if !n.config.AlertTrial {
+		beat.Senders = append(beat.Senders, trial.DeliveryCheck{Owners: m.owners})
 	}
 	if address := string(n.config.AlertHeartbeat); address != "" {
-		receiver, err := webhook.New(address, webhook.Options{})
+		receiver, err := webhook.New(address, webhook.Options{Logger: n.slogger(), Trial: n.config.AlertTrial})
 		if err != nil {
 			return nil, err
 		}
@@ -131,7 +150,11 @@ func (c monitoringConfiguration) ClusterFailures() []target.NodeFailures {
 // notificationsPort implements inbound.Notifications.
 type notificationsPort struct {
 	*silences
-	*owners.Tracker
+	owners.Tester
+}
+
+func (m *member) notificationsPort() notificationsPort {
+	return notificationsPort{m.silences, owners.Tester{Tracker: m.owners, Store: m.prober()}}
 }
 
 type silences = notify.Silences
@@ -144,6 +167,10 @@ func (m *member) runManagers(ctx context.Context) error {
 func (m *member) findUnnotified() string {
 	own := health.NotificationsFail(m.monitoring.notifying.notifier.Failures())
 	return cmp.Or(own, health.Undeliverable(m.owners.View()))
+}
+
+func (m *member) findDamagedNotifications() string {
+	return health.NotificationsDamaged(m.monitoring.notifying.store.DamagedKinds())
 }
 
 func (m *member) findHeartbeatFails() string {

@@ -18,19 +18,30 @@ const (
 	// notifyAfter is how long receivers of notifications may fail: they are restarted at times.
 	notifyAfter  = 10 * time.Second
 	clusterAfter = health.ClusterAfter
+	// oversizeAfter is how long a node may be unable to trim: the archive looks for days to drop once a minute.
+	oversizeAfter = 2 * time.Minute
 )
 
 // checks returns the conditions that /health lists as problems: those of application/health, and those of monitoring.
 func (n *Node) checks() []health.Check {
 	return slices.Concat(n.inspector.Checks(), n.archiveChecks(), []health.Check{
+		{Code: "retention_size", After: oversizeAfter, Find: n.ofMember(
+			func(m *member) string { return m.trimmer.FindExceeded() },
+		)},
+		{Code: "retention_size_ignored", Informational: true, Find: n.ofMember(
+			func(m *member) string { return m.trimmer.FindIgnored() },
+		)},
+		{Code: "trial_mode", Informational: true, Find: n.inspect((*monitoring.Inspector).TrialMode)},
 		{Code: "link_down", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).LinksDown)},
 		{Code: "prometheus_failing", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).ConfigurationFails)},
 		{Code: "jobs_without_targets", After: downAfter, Informational: true, Find: n.inspect(
 			(*monitoring.Inspector).EmptyJobs,
 		)},
 		{Code: "prometheus_left_out", Informational: true, Find: n.findIgnoredConfig},
+		{Code: "rules_stalled", Find: n.inspect((*monitoring.Inspector).RulesStalled)},
 		{Code: "rules_behind", After: behindAfter, Find: n.inspect((*monitoring.Inspector).RulesBehind)},
-		{Code: "rules_failing", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).RulesFailing)},
+		{Code: "rules_failing", Find: n.inspect((*monitoring.Inspector).RulesFailing)},
+		{Code: "matchers_outdated", Find: n.ofMember((*member).findOutdatedMatchers)},
 		{Code: "targets_down", After: downAfter, Informational: true, Find: n.inspect(
 			(*monitoring.Inspector).TargetsDown,
 		)},
@@ -43,7 +54,9 @@ func (n *Node) checks() []health.Check {
 		{Code: "notifications_fail", After: notifyAfter, Find: n.ofMember((*member).findUnnotified)},
 		{Code: "notifications_backlog", Find: n.ofQueue(health.WebhookBacklog)},
 		{Code: "notifications_dropped", Find: n.ofQueue(health.NotificationsDropped)},
+		{Code: "notifications_damaged", Find: n.ofMember((*member).findDamagedNotifications)},
 		{Code: "template_fails", Informational: true, Find: n.findTemplateFails},
+		{Code: "routing_placeholder", Informational: true, Find: n.routes.FindPlaceholders},
 		{Code: "routing_fails", After: notifyAfter, Find: n.inspect((*monitoring.Inspector).RoutingFails)},
 		{Code: "heartbeat_fails", After: downAfter, Find: n.ofMember((*member).findHeartbeatFails)},
 	})
@@ -72,9 +85,10 @@ func (m *member) buildHealth() {
 		View: m.view, Cluster: m.heartbeat, Locator: m.locator, Replicas: m.replication, Damage: m.replicas,
 		Storage: m.storage.shards, Leader: m.local, Keys: m.machine, Retention: m.retention, Backups: m.schedule,
 		FlushFailures: &m.flushFailures, CompactionFailures: &m.compactionFailures,
-		SeriesCache: m.node.series, MemoryBytes: config.MemoryBytes(),
+		SeriesCache: m.node.series, MemoryBytes: m.node.config.Memory.Machine,
 		RepairAfter: c.RepairAfter, MemtableBytesMax: m.storage.memtableBytesMax,
 		SeriesPerShard: c.SeriesPerShard, SeriesPerMetric: c.SeriesPerMetric,
+		Reports: m.owners, LogTailDiscarded: m.storage.log.TailDiscarded(),
 		AuxiliaryMetrics: []string{payload.ExemplarsMetric, payload.MetadataMetric},
 	}
 }

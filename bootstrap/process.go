@@ -40,12 +40,14 @@ func (p nodeProcess) Status() prometheus.ProcessStatus {
 		Flags: map[string]string{
 			"config.file": c.PrometheusConfig, "storage.tsdb.path": n.directory,
 			"web.listen-address": n.Addr().String(), "web.external-url": target.Redact(n.externalURL()),
-			"enable-feature": strings.Join(c.EnableFeature, ","),
-			"query.timeout":  model.Duration(c.QueryTimeout).String(),
+			"enable-feature":       strings.Join(c.EnableFeature, ","),
+			"query.lookback-delta": model.Duration(c.QueryLookback).String(),
+			"query.timeout":        model.Duration(c.QueryTimeout).String(),
 		},
 	}
 	if m := n.member.Load(); m != nil {
 		status.Retention = m.view.State().Retention().Default
+		status.Flags["storage.tsdb.retention.size"] = m.view.State().Retention().Size.String()
 	}
 	return status
 }

@@ -65,7 +65,8 @@ func serve(
 	repeats := logging.NewRepeatFilter(c.LogWriter(stderr))
 	defer repeats.Close()
 	logger := logging.New(c.NodeID, repeats)
-	if limit := c.GoMemory(); limit > 0 && getenv(goMemoryLimit) == "" {
+	system.BoundForeignRetention()
+	if limit := c.Memory.GoLimit; limit > 0 && getenv(goMemoryLimit) == "" {
 		debug.SetMemoryLimit(limit)
 	}
 	if getenv(goHeapGrowth) == "" {

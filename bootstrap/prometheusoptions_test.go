@@ -290,6 +290,12 @@ func TestEveryMonitoringOption(t *testing.T) {
 		monitoring.OptionHeartbeat:  {dead.URL, beatFails},
 	}
 	for _, option := range config.Options() {
+		if option.Name == "ALERT_LAST_RESORT" || option.Name == "ALERT_TRIAL" { // switches point at nothing
+			if _, err := load(map[string]string{option.Name: "maybe"}, nil); err == nil {
+				t.Errorf("%s accepts a wrong value", option.Name)
+			}
+			continue
+		}
 		row, known := table[option.Name]
 		if !known && (strings.HasPrefix(option.Name, "ALERT_") || strings.HasPrefix(option.Name, "PROMETHEUS_")) {
 			t.Errorf("the table lacks the option %s", option.Name)

@@ -46,6 +46,10 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 			Transport: bridge, Observer: n.metrics.Replication(), Logger: n.logger,
 			RetainedBytesMax: func() uint64 { return m.storage.log.RetentionLimit(uint64(n.config.LogRetention)) },
 			DiskShort:        n.disk.IsShort,
+			DiskFailed: func(id multiraft.GroupID, replica uint64) bool {
+				node, _ := bridge.locate(id, replica)
+				return m.DiskFailed(node)
+			},
 		},
 		Log: m.storage.log, Storage: shards, Machine: m.machine, Meta: n.identity,
 		NewMetaMachine: bridge.newMetaMachine, Founding: m.founding, Locate: bridge.locate,

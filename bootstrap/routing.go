@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/router"
 	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
-	"github.com/raftmetrics/raftmetrics/application/notify/ledger"
+	"github.com/raftmetrics/raftmetrics/application/notify/trial"
 	"github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -21,6 +21,7 @@ func (n *Node) watchRouting() {
 	if path == "" {
 		return
 	}
+	n.routes.Trial = n.config.AlertTrial
 	err := n.reloader.Watch(&config.Files{
 		Options: []string{monitoring.OptionRouting}, Paths: []string{path},
 		More: func(content []byte) []string { return router.TemplateFiles(path, content) },
@@ -43,15 +44,19 @@ func (m *member) buildRouting(mon *monitor) {
 		Next: mon.notifying.notifier, Owners: m.owners, Shards: m.view.State().Blueprint().Shards,
 		Decorator: decorator, Clock: m.clock,
 	})
+	mon.router = &router.Router{
+		Source: &n.routes, Silencer: m.silences, Clock: m.clock, Logger: n.slogger(), Metrics: router.NewMetrics(),
+	}
 	c := routing.Config{
-		Node:   n.self().ID().String(),
-		Router: &router.Router{Source: &n.routes, Silencer: m.silences, Clock: m.clock, Logger: n.slogger()},
-		Store:  ledger.New(m.ownRecorder(), m.queries, m.clock), Owners: m.owners,
+		Node: n.self().ID().String(), Router: mon.router, Store: mon.notifying.store, Owners: m.owners,
 		Peers: m.members, Silences: m.silences, Decorator: decorator, Clock: m.clock, Timer: n.clock,
-		Observer: n.events,
+		Observer: n.events, InFlight: mon.notifying.inFlight,
 	}
 	if n.config.Role() != cluster.Embedded {
 		c.Handover = owners.Handover
+	}
+	if n.config.AlertTrial {
+		c.Log = trial.Store{Next: c.Store}
 	}
 	mon.routing = routing.New(c)
 }

@@ -14,6 +14,12 @@ import (
 // transferTimeout bounds how long a stopping node tries to transfer the leadership of its Raft groups.
 const transferTimeout = 3 * time.Second
 
+// shutdownMax ends before the 60 seconds after which the systemd unit and the Kubernetes manifest kill a node.
+const shutdownMax = 55 * time.Second
+
+var errShutdownHangs = fmt.Errorf("the shutdown did not finish in %v, so check the disk; no acknowledged write is lost",
+	shutdownMax)
+
 // Run serves until ctx ends or a task fails. Then it stops the tasks in order and closes everything. It returns nil
 // after a graceful shutdown.
 func (n *Node) Run(ctx context.Context) error {
@@ -27,25 +33,41 @@ func (n *Node) Run(ctx context.Context) error {
 	// The tasks stop in this order, so that none stops while another one needs it.
 	tasks := []*task{
 		startTask(ctx, "http", func(ctx context.Context) error { return n.server.Serve(ctx, n.listener) }, fail),
+		startTask(ctx, "postgres", n.servePostgres, fail),
 		startTask(ctx, "membership", n.runMember, fail),
 		startTask(ctx, "problems", n.watchProblems, fail),
 		startTask(ctx, "reload", func(ctx context.Context) error { return n.reloader.Run(ctx, n.clock.Beat()) }, fail),
 		startTask(ctx, "memory", system.NewReleaser(n.clock, n.clock.Beat()).Run, fail),
+		startTask(ctx, "lending", func(ctx context.Context) error { return n.lender.Run(ctx, n.clock.Beat()) }, fail),
+		startTask(ctx, "cache", func(ctx context.Context) error { return n.parquet.Run(ctx, n.clock.Beat()) }, fail),
 	}
 	failure := n.awaitStop(ctx, fail)
 	n.health.Stopping()
 	n.logger.Info().AnErr("cause", failure).Msg("stopping")
-	if failure == nil {
-		n.transferLeadership(ctx)
-	}
-	errs := []error{failure}
-	for _, t := range tasks {
-		errs = append(errs, t.stop())
-	}
-	errs = append(errs, n.links.Close(), n.close.run())
-	err := errors.Join(errs...)
+	err := errors.Join(failure, awaitShutdown(func() error {
+		if failure == nil {
+			n.transferLeadership(ctx)
+		}
+		var errs []error
+		for _, t := range tasks {
+			errs = append(errs, t.stop())
+		}
+		return errors.Join(append(errs, n.links.Close(), n.close.run())...)
+	}))
 	n.logger.Info().Err(err).Msg("stopped")
 	return err
+}
+
+// awaitShutdown runs stop for at most shutdownMax. Nothing interrupts a stalled fsync, so the process must then exit.
+func awaitShutdown(stop func() error) error {
+	stopped := make(chan error, 1)
+	go func() { stopped <- stop() }()
+	select {
+	case err := <-stopped:
+		return err
+	case <-time.After(shutdownMax):
+		return errShutdownHangs
+	}
 }
 
 // awaitStop waits until ctx ends, the cluster removes the node or the Raft log fails. It returns the failure that stops

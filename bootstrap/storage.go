@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"context"
 	"errors"
 	"path/filepath"
 	"time"
@@ -30,6 +31,8 @@ type shardStorage interface {
 type fileStorage interface {
 	CompactionTotals() duckdb.CompactionTotals
 	CacheUse() (hits, misses uint64, bytes int64)
+	ReclaimableBytes() int64
+	Reclaim(ctx context.Context)
 	// Short has a value when a write waits for memory that only a flush can free.
 	Short() <-chan struct{}
 }
@@ -83,7 +86,7 @@ func openStorage(
 		CacheBytesMax:       c.CacheBytes(),
 		Refill:              true,
 		Threads:             c.Threads(),
-		Disk:                c.Disk,
+		Disk:                n.parquet, // the disk without the archive's cache
 		OnlyReplica:         c.Role() == cluster.Embedded,
 		Shrunk:              system.ReleaseForeignBytes,
 		OnCorrupt:           corrupt,

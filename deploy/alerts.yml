@@ -40,6 +40,11 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: "the disk of {{ $labels.instance }} will be full within three days"}
+      - alert: RaftMetricsOverRetentionSize
+        expr: raftmetrics_retention_size_used_ratio > 1
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} stays at {{ $value | humanizePercentage }} of the retention size; its /health says why"}
       - alert: RaftMetricsSeriesLimit
         expr: raftmetrics_shard_series / on (job, instance) group_left () raftmetrics_shard_series_limit > 0.8
         for: 5m
@@ -78,6 +83,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} nodes are unreachable"}
+      - alert: RaftMetricsDiskFailed
+        expr: max by (node) (raftmetrics_disk_failed) > 0
+        labels: {severity: warning}
+        annotations: {summary: "the disk of {{ $labels.node }} has stalled or is much slower than the others, which have taken over its work"}
       - alert: RaftMetricsReplicaBehind
         expr: raftmetrics_shard_committed_index - raftmetrics_shard_applied_index > 1000
         for: 5m
@@ -111,6 +120,16 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: "the archive makes no progress, and the shards keep their days: see raftmetrics archive status"}
+      - alert: RaftMetricsArchivePinsOwed
+        expr: max by (job) (raftmetrics_archive_owed_pins) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "the pins of {{ $value }} backups wait for the archive's store: see raftmetrics archive status"}
+      - alert: RaftMetricsArchiveScrub
+        expr: max by (job) (raftmetrics_archive_scrub_failing) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "archived days cannot be read for their verification: run raftmetrics archive verify"}
       - alert: RaftMetricsArchiveBehind
         expr: max by (job) (raftmetrics_archive_backlog) > 1
         for: 2h
@@ -144,10 +163,18 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} is {{ $value }} rule evaluations behind"}
+      - alert: RaftMetricsRulesStalled
+        expr: raftmetrics_rules_stalled_groups > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} reports {{ $value }} rule groups that no node evaluates; GET /health says why"}
       - alert: RaftMetricsRulesFail
         expr: increase(raftmetrics_rules_failures_total[15m]) > 0
         labels: {severity: warning}
         annotations: {summary: "rules fail on {{ $labels.instance }}; GET /health says which"}
+      - alert: RaftMetricsMatchersOutdated
+        expr: raftmetrics_rules_outdated_matchers > 0
+        labels: {severity: warning}
+        annotations: {summary: "rules on {{ $labels.instance }} miss series by their le or quantile; GET /health says which"}
       - alert: RaftMetricsTargetsDown
         expr: raftmetrics_targets{health="down"} > 0
         for: 5m
@@ -166,6 +193,10 @@ groups:
         expr: increase(raftmetrics_webhook_notifications_total{outcome=~"expired|overflowed"}[1h]) > 0
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has dropped notifications that the webhook did not accept"}
+      - alert: RaftMetricsReceiverFails # not critical, so that it takes another route than the pages that fail
+        expr: sum by (job, integration) (increase(alertmanager_notifications_failed_total{job="raftmetrics",reason!="contextCanceled"}[15m])) > 0
+        labels: {severity: warning}
+        annotations: {summary: "routed notifications by {{ $labels.integration }} have failed; GET /health names the receiver, and the log has its reason"}
       - alert: RaftMetricsMonitoringDiffers
         expr: max by (job) (raftmetrics_monitoring_config_differs) > 0
         for: 15m

@@ -1,4 +1,5 @@
-# Three nodes in Kubernetes, each with a replica of every shard. docs/operations.md says how to begin, grow and shrink.
+# Three nodes in Kubernetes, each with a replica of every shard. docs/operations/deploy.md has the steps.
+# The scrape jobs are in kubernetes-config.yaml; its pod job has honor_labels, so it trusts the labels of annotated pods.
 apiVersion: v1
 kind: Service
 metadata: {name: raftmetrics}
@@ -29,7 +30,7 @@ metadata: {name: raftmetrics}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: raftmetrics}
-rules: # for every role of kubernetes_sd_configs; the jobs below need only pods, nodes and nodes/metrics
+rules: # for every role of kubernetes_sd_configs; the supplied jobs need only pods, nodes and nodes/metrics
   - {apiGroups: [""], resources: [pods, nodes, services, endpoints], verbs: [list, watch]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
   - {apiGroups: [networking.k8s.io], resources: [ingresses], verbs: [list, watch]}
@@ -42,56 +43,12 @@ metadata: {name: raftmetrics}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: raftmetrics}
 subjects: [{kind: ServiceAccount, name: raftmetrics, namespace: default}] # the namespace that you apply this file to
 ---
-apiVersion: v1
-kind: ConfigMap
-metadata: {name: raftmetrics}
-data: # the nodes reload it when Kubernetes updates the mounted file
-  prometheus.yml: |
-    global: {scrape_interval: 30s, keep_dropped_targets: 100}
-    scrape_configs:
-      - job_name: kubernetes-pods # those with the annotation prometheus.io/scrape: "true"
-        kubernetes_sd_configs:
-          - role: pod
-        relabel_configs:
-          - {source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_scrape], regex: "true", action: keep}
-          - {source_labels: [__meta_kubernetes_pod_phase], regex: Running, action: keep}
-          - {source_labels: [__meta_kubernetes_pod_container_init], regex: "true", action: drop}
-          - {source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_scheme], regex: (http|https), target_label: __scheme__}
-          - {source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_path], regex: (.+), target_label: __metrics_path__}
-          - source_labels: [__meta_kubernetes_pod_ip, __meta_kubernetes_pod_annotation_prometheus_io_port]
-            regex: ([0-9.]+);(\d+)
-            replacement: $1:$2
-            target_label: __address__
-          - source_labels: [__meta_kubernetes_pod_ip, __meta_kubernetes_pod_annotation_prometheus_io_port]
-            regex: (.*:.*);(\d+) # IPv6
-            replacement: "[$1]:$2"
-            target_label: __address__
-          - {regex: __meta_kubernetes_pod_label_(.+), action: labelmap}
-          - {source_labels: [__meta_kubernetes_namespace], target_label: namespace}
-          - {source_labels: [__meta_kubernetes_pod_name], target_label: pod}
-          - {source_labels: [__meta_kubernetes_pod_node_name], target_label: node}
-      - job_name: kubernetes-nodes
-        scheme: https
-        tls_config: &kubelet
-          ca_file: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
-          # insecure_skip_verify: true # if the kubelets' certificates are self-signed
-        authorization: &token {credentials_file: /var/run/secrets/kubernetes.io/serviceaccount/token}
-        kubernetes_sd_configs: &nodes
-          - role: node
-        relabel_configs: &node [{source_labels: [__meta_kubernetes_node_name], target_label: node}]
-      - job_name: kubernetes-cadvisor
-        scheme: https
-        metrics_path: /metrics/cadvisor
-        tls_config: *kubelet
-        authorization: *token
-        kubernetes_sd_configs: *nodes
-        relabel_configs: *node
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: raftmetrics}
 spec:
   serviceName: raftmetrics-nodes
+  # Scale by editing this number. Applying a lower one stops pods at once, so first remove their nodes from the cluster.
   replicas: 3
   podManagementPolicy: Parallel # for the same reason as publishNotReadyAddresses
   selector: {matchLabels: {app: raftmetrics}}
@@ -116,6 +73,7 @@ spec:
             - {name: ADVERTISE_ADDR, value: "$(NODE_ID).raftmetrics-nodes:8080"}
             - {name: CONTROL_HOSTS, value: "raftmetrics-0.raftmetrics-nodes:8080,raftmetrics-1.raftmetrics-nodes:8080,raftmetrics-2.raftmetrics-nodes:8080"}
             - {name: PROMETHEUS_CONFIG, value: /etc/raftmetrics/prometheus.yml}
+            - {name: RETENTION_SIZE, value: 10GiB} # half of the volume; only a new cluster takes it from here
           ports: [{name: http, containerPort: 8080}]
           startupProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 5, failureThreshold: 60}
           livenessProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}

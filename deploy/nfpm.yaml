@@ -39,8 +39,8 @@ contents:
   - src: deploy/grafana
     dst: /usr/share/doc/raftmetrics/grafana
     type: tree
-  - src: adapters/cli/demodata/LICENSE
-    dst: /usr/share/doc/raftmetrics/LICENSE.demo-data
+  - src: bin/package/THIRD_PARTY_NOTICES
+    dst: /usr/share/doc/raftmetrics/THIRD_PARTY_NOTICES
 scripts:
   postinstall: deploy/debian/postinst
   preremove: deploy/debian/prerm

@@ -38,7 +38,7 @@ for arch in amd64 arm64; do
 	mkdir -p "bin/package/$name/deploy"
 	cp -r bin/package/raftmetrics README.md CHANGELOG.md SECURITY.md docs "bin/package/$name"
 	cp -r deploy/raftmetrics.service deploy/*.yml deploy/grafana "bin/package/$name/deploy"
-	cp adapters/cli/demodata/LICENSE "bin/package/$name/LICENSE.demo-data"
+	cp bin/package/THIRD_PARTY_NOTICES "bin/package/$name"
 	reproducible -C bin/package -c "$name" >"$out/$name.tar.gz"
 	rm -r "bin/package/$name"
 done

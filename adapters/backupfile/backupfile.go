@@ -51,6 +51,7 @@ type manifest struct {
 	Retention         string          `json:"retention"`
 	Documents         []document      `json:"documents,omitempty"` // from format 2 on
 	Archive           archive.State   `json:"archive,omitzero"`
+	Warning           string          `json:"warning,omitempty"`
 	Shards            []shardManifest `json:"shards"`
 }
 
@@ -73,7 +74,7 @@ type shardManifest struct {
 
 func encodeManifest(b outbound.Backup) ([]byte, error) {
 	m := manifest{
-		Format: 1, Version: b.Version, ClusterID: b.ClusterID, TakenAt: b.TakenAt,
+		Format: 1, Version: b.Version, ClusterID: b.ClusterID, TakenAt: b.TakenAt, Warning: b.Warning,
 		MetricSpread: b.Placement.Spread(), ReplicationFactor: b.ReplicationFactor, Retention: b.Retention.String(),
 	}
 	if version := b.Placement.Version(); version > 1 {
@@ -82,7 +83,7 @@ func encodeManifest(b outbound.Backup) ([]byte, error) {
 	if b.Chunks {
 		m.Format = formatChunks
 	}
-	if b.Archive.Enabled() {
+	if b.Archive.Used() {
 		m.Format, m.Archive = formatVersion, b.Archive
 	}
 	for _, d := range b.Documents {
@@ -113,7 +114,7 @@ func decodeManifest(content []byte) (b outbound.Backup, err error) {
 	}
 	b = outbound.Backup{
 		Version: m.Version, ClusterID: m.ClusterID, TakenAt: m.TakenAt, ReplicationFactor: m.ReplicationFactor,
-		Chunks: m.Format > 1, Archive: m.Archive,
+		Chunks: m.Format > 1, Archive: m.Archive, Warning: m.Warning,
 	}
 	if b.Placement, err = shard.NewMap(len(m.Shards), m.MetricSpread); err == nil {
 		b.Placement, err = b.Placement.WithVersion(max(m.ShardMapVersion, 1))

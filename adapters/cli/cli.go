@@ -140,7 +140,7 @@ func (p Program) root() *cobra.Command {
 			p.printLimits(cmd.OutOrStdout())
 		}
 	})
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
+	root.SetFlagErrorFunc(flagError)
 	serve := p.serveCommand(serveName, "start the server", p.Options)
 	serve.GroupID = serverGroup
 	root.AddCommand(

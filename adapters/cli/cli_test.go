@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -56,6 +58,24 @@ func TestCommands(t *testing.T) {
 		}
 		if (stderr != "") != (code != ExitOK) {
 			t.Errorf("%q: stderr=%q with code %d", c.args, stderr, code)
+		}
+	}
+}
+
+// TestPrometheusFlags also checks the advice against docs/configuration.md, which is generated from the options.
+func TestPrometheusFlags(t *testing.T) {
+	options, err := os.ReadFile("../../docs/configuration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for flag, advice := range prometheusFlags {
+		if code, _, _, stderr := run(nil, "--"+flag+"=1"); code != ExitUsage || !strings.Contains(stderr, advice) {
+			t.Errorf("--%s: exit code %d, %s", flag, code, stderr)
+		}
+		for _, ours := range regexp.MustCompile(`--[a-z-]+`).FindAllString(advice, -1) {
+			if !strings.Contains(string(options), "`"+strings.ToUpper(strings.ReplaceAll(ours[2:], "-", "_"))+"`") {
+				t.Errorf("the advice for --%s names %s, which is no option", flag, ours)
+			}
 		}
 	}
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -25,21 +26,27 @@ func estimateBytes(results []aggregate.Result, aggregations int) int {
 	return bytes
 }
 
+// resultOptions select the optional fields of a result.
+type resultOptions struct {
+	approximate bool            // the error bound of quantiles
+	zone        *aggregate.Zone // the start of each window in this zone, unless nil
+}
+
 // writeResults appends the results for several metrics.
-func writeResults(t *response.Encoder, results []aggregate.Result, approximate bool) {
+func writeResults(t *response.Encoder, results []aggregate.Result, o resultOptions) {
 	t.Buf = append(t.Buf, `{"results":[`...)
 	for i := range results {
 		if i > 0 {
 			t.Buf = append(t.Buf, ',')
 		}
-		writeResult(t, &results[i], approximate)
+		writeResult(t, &results[i], o)
 	}
 	t.Buf = append(t.Buf, "]}"...)
 }
 
 // writeResult appends the result of an aggregate query in one of four shapes: with or without window, and with or
-// without group_by. If the client requested approximate quantiles, it includes their error bound.
-func writeResult(t *response.Encoder, a *aggregate.Result, approximate bool) {
+// without group_by.
+func writeResult(t *response.Encoder, a *aggregate.Result, o resultOptions) {
 	var heads *windowHeads
 	t.Buf = append(t.Buf, `{"metric":`...)
 	t.Buf = response.AppendText(t.Buf, a.Query.Metric().String())
@@ -48,14 +55,14 @@ func writeResult(t *response.Encoder, a *aggregate.Result, approximate bool) {
 		t.Buf = append(t.Buf, `,"window":`...)
 		t.Buf = response.AppendText(t.Buf, a.Query.Window().String())
 	}
-	if approximate {
+	if o.approximate {
 		t.Buf = append(t.Buf, `,"approximate":{"relative_error":0}`...)
 	}
 	t.Buf = append(t.Buf, ',')
 	groups := a.Read()
 	if len(a.Query.GroupBy()) == 0 {
 		if groups.NextGroup() {
-			writeGroup(t, groups, heads)
+			writeGroup(t, groups, heads, o.zone)
 		}
 		t.Buf = append(t.Buf, '}')
 		return
@@ -68,14 +75,14 @@ func writeResult(t *response.Encoder, a *aggregate.Result, approximate bool) {
 		t.Buf = append(t.Buf, `{"tags":`...)
 		t.Buf = appendTags(t.Buf, groups.Tags)
 		t.Buf = append(t.Buf, ',')
-		writeGroup(t, groups, heads)
+		writeGroup(t, groups, heads, o.zone)
 		t.Buf = append(t.Buf, '}')
 	}
 	t.Buf = append(t.Buf, "]}"...)
 }
 
 // writeGroup appends the field with the values of r's current group. heads is nil for a query without windows.
-func writeGroup(t *response.Encoder, r *aggregate.ResultReader, heads *windowHeads) {
+func writeGroup(t *response.Encoder, r *aggregate.ResultReader, heads *windowHeads, zone *aggregate.Zone) {
 	if heads == nil {
 		t.Buf = append(t.Buf, `"aggregations":`...)
 		r.NextWindow()
@@ -90,6 +97,10 @@ func writeGroup(t *response.Encoder, r *aggregate.ResultReader, heads *windowHea
 		t.Buf = heads.append(t.Buf, r.Start, r.End)
 		t.Buf = append(t.Buf, `,"aggregations":`...)
 		writeValues(t, r.Values)
+		if zone != nil {
+			t.Buf = append(t.Buf, `,"local_start":"`...)
+			t.Buf = append(zone.Time(r.Start).AppendFormat(t.Buf, time.RFC3339Nano), '"')
+		}
 		t.Buf = append(t.Buf, '}')
 	}
 	t.Buf = append(t.Buf, ']')

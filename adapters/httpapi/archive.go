@@ -1,14 +1,12 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -30,6 +28,8 @@ type (
 		DaysBehind       int             `json:"days_behind"`
 		PendingDeletions int             `json:"pending_deletions"`
 		Damaged          []archive.Day   `json:"damaged,omitempty"`
+		Reopening        *archive.Day    `json:"reopening,omitempty"`
+		DaysToTakeOver   int             `json:"days_to_take_over,omitempty"`
 		Problem          archive.Trouble `json:"problem,omitzero"`
 	}
 	archiveVerificationJSON struct {
@@ -59,6 +59,7 @@ func archiveJSONOf(s inbound.ArchiveStatus) archiveJSON {
 		ClosedBefore: date(s.Closing), WrittenBefore: date(s.Written), DroppedBefore: date(s.Dropped),
 		Days: len(s.Versions), DaysBehind: s.DaysBehind, PendingDeletions: len(s.Deletions),
 		Damaged: s.Damaged, Problem: s.Trouble,
+		Reopening: s.Reopening, DaysToTakeOver: len(s.Takeover.Versions),
 	}
 	if s.StartsAt != 0 {
 		j.StartsAt = s.StartsAt.Time().Format(time.RFC3339)
@@ -111,19 +112,18 @@ func (s *Server) deleteArchive(x *response.Exchange, r *http.Request, _ map[stri
 }
 
 func (s *Server) setArchive(x *response.Exchange, r *http.Request, req inbound.ArchiveRequest) error {
-	return serveAdmin(x, r, func(ctx context.Context) (inbound.ArchiveStatus, error) {
-		status, err := s.ports.Archive.Set(ctx, req)
-		if err == nil { // A URL that was rejected may contain a password.
-			j := archiveJSONOf(status)
-			x.Changes("archive", j.URL+" after="+j.After+" keep_local="+j.KeepLocal)
-		}
-		return status, err
-	}, archiveJSONOf)
-}
-
-// postArchiveAdopt makes this cluster the archive's writer.
-func (s *Server) postArchiveAdopt(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return serveAdmin(x, r, s.ports.Archive.Adopt, archiveJSONOf)
+	ctx, cancel, err := adminContextWithDefault(x, r, AdminTimeoutMax) // A move reads the whole copy.
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	status, err := s.ports.Archive.Set(ctx, req)
+	if err != nil { // A URL that was rejected may contain a password, and is not audited.
+		return err
+	}
+	j := archiveJSONOf(status)
+	x.Changes("archive", j.URL+" after="+j.After+" keep_local="+j.KeepLocal)
+	return x.SendValue(r, http.StatusOK, j)
 }
 
 // postArchiveVerify reads archived days back.
@@ -132,9 +132,9 @@ func (s *Server) postArchiveVerify(x *response.Exchange, r *http.Request, _ map[
 	if err != nil {
 		return err
 	}
-	from := archive.DayMin
-	if text, given := p.Get("from"); given && from.UnmarshalText([]byte(text)) != nil {
-		return fault.Field("from", "is not a date", "one such as 2026-12-01")
+	from, err := dayParam(p, "from", archive.DayMin)
+	if err != nil {
+		return err
 	}
 	ctx, cancel, err := adminContextFromParams(x, p, r, AdminTimeoutMax)
 	if err != nil {

@@ -23,6 +23,13 @@ func TestGoldenArchive(t *testing.T) {
 	f("PUT", "", `{"keep":"30d"}`)
 	f("DELETE", "", "")
 	f("POST", "/adopt", "")
+	f("POST", "/adopt?keep=both", "")
+	f("POST", "/adopt?dry_run=true", "")
+	f("POST", "/forget", "")
+	f("POST", "/forget?from=2024-10-04&to=2024-10-03", "")
+	f("POST", "/forget?from=2024-10-03&to=2024-10-04&dry_run=true", "")
+	f("POST", "/detach", "")
+	f("POST", "/reopen?from=2024-10-04", "")
 	f("POST", "/verify", "")
 	f("POST", "/verify?from=2024-10-05", "")
 	f("POST", "/verify?from=today", "")
@@ -38,7 +45,31 @@ func (a fixedArchive) Status(ctx context.Context) (inbound.ArchiveStatus, error)
 	return a.Set(ctx, inbound.ArchiveRequest{})
 }
 
-func (a fixedArchive) Adopt(ctx context.Context) (inbound.ArchiveStatus, error) { return a.Status(ctx) }
+func (a fixedArchive) Adopt(ctx context.Context, c inbound.ArchiveCommand) (o inbound.ArchiveOutcome, err error) {
+	if c.DryRun {
+		o.Affected = []inbound.AffectedDay{
+			{Day: archivedDay, Effect: inbound.DayDiffers, StoreSamples: new(int64(7)), ClusterSamples: new(int64)},
+		}
+	}
+	o.ArchiveStatus, err = a.Status(ctx)
+	return o, err
+}
+
+func (a fixedArchive) Forget(ctx context.Context, c inbound.ArchiveCommand) (o inbound.ArchiveOutcome, err error) {
+	o.Affected = []inbound.AffectedDay{{Day: c.Days.Last, Effect: inbound.DayLost}}
+	o.ArchiveStatus, err = a.Status(ctx)
+	return o, err
+}
+
+func (fixedArchive) Detach(context.Context, inbound.ArchiveCommand) (inbound.ArchiveOutcome, error) {
+	return inbound.ArchiveOutcome{}, nil
+}
+
+func (a fixedArchive) Reopen(ctx context.Context, c inbound.ArchiveCommand) (o inbound.ArchiveOutcome, err error) {
+	o.ArchiveStatus, err = a.Status(ctx)
+	o.Reopening = &c.Days.First
+	return o, err
+}
 
 func (fixedArchive) Set(_ context.Context, req inbound.ArchiveRequest) (s inbound.ArchiveStatus, _ error) {
 	if req.Off {

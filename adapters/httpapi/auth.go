@@ -43,11 +43,19 @@ func (s *Server) caller(r *http.Request, to routes.Route) (access.Caller, bool) 
 	case !ok:
 	case strings.EqualFold(scheme, "Bearer"), foreign && strings.EqualFold(scheme, "Token"):
 		return s.config.Tokens.Find(strings.Trim(token, " "), s.now)
-	case foreign && strings.EqualFold(scheme, "Basic"):
+	case (foreign || isBasicRead(r, to)) && strings.EqualFold(scheme, "Basic"):
 		_, password, _ := r.BasicAuth()
 		return s.config.Tokens.Find(password, s.now)
 	}
 	return access.Caller{}, false
+}
+
+// isBasicRead reports whether r is a read that may use Basic authentication, as tools that take only a URL do. A
+// request for a page of another origin may not: browsers add such credentials by themselves, also to a GET.
+func isBasicRead(r *http.Request, to routes.Route) bool {
+	op, _ := to.Methods.Find(r.Method)
+	site := r.Header.Get("Sec-Fetch-Site")
+	return (op.Scope == access.Read || op.Scope == access.ReadAll) && site != "cross-site" && site != "same-site"
 }
 
 // queryPassword returns the parameter p, in which InfluxDB 1.x clients send the password if they set no header.

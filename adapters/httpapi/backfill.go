@@ -18,6 +18,14 @@ type (
 		Complete bool                `json:"complete"`
 		Next     string              `json:"next,omitempty"`
 		Later    []backfillStartJSON `json:"later,omitempty"`
+		Leftover []leftoverJSON      `json:"leftover,omitempty"`
+	}
+	leftoverJSON struct {
+		Record  string            `json:"record"`
+		Tags    map[string]string `json:"tags"`
+		Samples int               `json:"samples"`
+		From    string            `json:"from"`
+		To      string            `json:"to"`
 	}
 	backfillStartJSON struct {
 		Group  string `json:"group"`
@@ -33,6 +41,15 @@ func backfillJSONOf(p inbound.BackfillReply) backfillJSON {
 	}
 	for _, l := range p.Later {
 		j.Later = append(j.Later, backfillStartJSON{Group: l.Group, Record: l.Record, From: l.From.String()})
+	}
+	for _, l := range p.Leftover {
+		tags := map[string]string{}
+		for _, tag := range l.Series.Tags().All() {
+			tags[tag.Key] = tag.Value
+		}
+		j.Leftover = append(j.Leftover, leftoverJSON{
+			Record: l.Series.Name().String(), Tags: tags, Samples: l.Samples, From: l.From.String(), To: l.To.String(),
+		})
 	}
 	return j
 }

@@ -10,7 +10,7 @@ import (
 
 // These types are the responses of the cluster endpoints. Clients depend on the JSON names, so fields may be added but
 // not renamed. To add one, set it in the matching …JSONOf function below, run "go test ./adapters/httpapi -rewrite",
-// review the changes in testdata, and describe it in docs/api.md under "GET /cluster".
+// review the changes in testdata, and describe it in docs/api/administration.md under "GET /cluster".
 type (
 	identityJSON struct {
 		ID      string `json:"id"`

@@ -15,14 +15,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/prometheus"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Limits of the API. docs/operations.md and --help document them.
 const (
-	// HeaderBytesMax bounds a request's line and headers.
-	HeaderBytesMax = 16 << 10
+	// HeaderBytesMax bounds a request's line and headers. Grafana sends all values of a variable in the URL.
+	HeaderBytesMax = 1 << 20
+	// pathBytesMax bounds the path, which is matched against patterns before the token is checked.
+	pathBytesMax = 20 << 10
 	// AdminTimeoutDefault is the default timeout of administrative requests. Requests that flush default to
 	// AdminTimeoutMax instead.
 	AdminTimeoutDefault = time.Minute
@@ -143,6 +146,8 @@ type Config struct {
 	// BodyBytesInFlightMax is the memory budget for all request bodies that are being read; requests that exceed it get
 	// 429.
 	BodyBytesInFlightMax int64
+	// BodyAccount is charged with these bodies. It may be nil.
+	BodyAccount aggregate.MemoryBudget
 	// DrainWait is how long a stopping server still accepts connections while /readyz returns 503, so that load
 	// balancers can react. Zero disables the wait.
 	DrainWait time.Duration

@@ -22,7 +22,7 @@ func BenchmarkAppendResponse(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				sent, text.Buf = 0, text.Buf[:0]
-				writeResult(text, &resp, false)
+				writeResult(text, &resp, resultOptions{})
 			}
 			b.SetBytes(int64(sent + len(text.Buf)))
 		})

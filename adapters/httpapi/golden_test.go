@@ -366,7 +366,7 @@ func TestGoldenRoutes(t *testing.T) {
 	f("GET", "/cluster/shards")
 	f("POST", "/api/v1/write")
 	f("GET", "/metrics/a/b")
-	f("GET", "//metrics")
+	f("GET", "/cluster//nodes")
 	f("DELETE", "/metrics")
 	f("OPTIONS", "/aggregate")
 	f("BREW", "/health")
@@ -402,7 +402,7 @@ func TestHeadMatchesGet(t *testing.T) {
 	rg.dashboards["a"] = inbound.Dashboard{Name: "a"}
 	server := httptest.NewServer(rg)
 	defer server.Close()
-	different := []string{"/ping", "/cluster/backup", "/debug/pprof/{profile}"} // these vary or are streamed
+	different := []string{"/ping", "/sql", "/cluster/backup", "/debug/pprof/{profile}"} // these vary or are streamed
 	for pattern, found := range rg.routes {
 		if _, ok := found.Methods[http.MethodGet]; !ok || found.Dialect != nil || slices.Contains(different, pattern) {
 			continue

@@ -26,6 +26,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	began := time.Now()
+	delete(r.Header, "Cookie") // unused, and HTTP/2 can expand a few bytes to a megabyte of it
 	pattern, found, vars := s.match(r)
 	x := &response.Exchange{ResponseWriter: w, Route: pattern, Dialect: found.Dialect, ID: s.ids.Of(r)}
 	x.Pretty = found.Dialect == nil && response.TakePretty(r)
@@ -71,7 +72,8 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 	x.Caller, x.Authenticated = s.caller(r, found)
 	if !x.Authenticated {
 		x.Header().Set("WWW-Authenticate", `Bearer realm="raftmetrics"`)
-		if found.Dialect != nil && r.Header.Get("Authorization") == "" && r.Header.Get("Sec-Fetch-Site") == "" {
+		offersBasic := found.Dialect != nil || found.Tabular
+		if offersBasic && r.Header.Get("Authorization") == "" && r.Header.Get("Sec-Fetch-Site") == "" {
 			// a browser would prompt for a password
 			x.Header().Add("WWW-Authenticate", `Basic realm="raftmetrics"`)
 		}

@@ -28,11 +28,13 @@ tags:
 paths:
   /metrics:
     post:
+      operationId: writeSamples
       tags: [Samples]
       summary: Store samples
       description: One sample, a JSON array, or one object per line. The write is atomic.
       parameters:
         - {name: Idempotency-Key, in: header, schema: {type: string, maxLength: 255}, description: A retry with the same key and body is applied once}
+        - {name: replace, in: query, schema: {type: boolean, default: false}, description: The samples replace all stored samples with their series and timestamp}
         - $ref: "#/components/parameters/timeout"
       requestBody:
         required: true
@@ -49,7 +51,9 @@ paths:
               schema: {oneOf: [{$ref: "#/components/schemas/Sample"}, {$ref: "#/components/schemas/Stored"}]}
         default: {$ref: "#/components/responses/Error"}
     get:
+      operationId: getNodeMetrics
       tags: [Health]
+      security: &readers [{token: []}, {basic: []}]
       summary: The node's own metrics in the Prometheus exposition format
       responses:
         "200": {$ref: "#/components/responses/Text"}
@@ -58,7 +62,9 @@ paths:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}, example: cpu_usage, description: The metric name}
     get:
+      operationId: getLatestSample
       tags: [Samples]
+      security: *readers
       summary: The latest sample of a metric
       parameters:
         - $ref: "#/components/parameters/tags"
@@ -71,6 +77,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Sample"}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
+      operationId: deleteSamples
       tags: [Samples]
       summary: Delete a metric, some of its series, or a time range of them
       parameters:
@@ -87,7 +94,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /aggregate:
     get:
+      operationId: aggregateSamples
       tags: [Samples]
+      security: *readers
       summary: Averages, quantiles, rates and more
       parameters:
         - {name: metric, in: query, required: true, schema: {type: array, maxItems: 20, items: {type: string}}, example: [cpu_usage]}
@@ -125,7 +134,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /samples:
     get:
+      operationId: exportSamples
       tags: [Samples]
+      security: *readers
       summary: Raw samples, series by series
       parameters:
         - {name: metric, in: query, required: true, schema: {type: string}, example: cpu_usage}
@@ -150,8 +161,33 @@ paths:
         default: {$ref: "#/components/responses/Error"}
 
   /sql:
-    post:
+    get:
+      operationId: getSQL
       tags: [Samples]
+      security: *readers
+      summary: Run a SELECT statement from a URL
+      description: For tools that take only a URL. The statement is the same as for POST.
+      parameters:
+        - {name: q, in: query, required: true, schema: {type: string, maxLength: 65536}, example: SHOW TABLES}
+        - {name: format, in: query, schema: {type: string, enum: [json, csv, parquet, arrow], default: csv}}
+        - $ref: "#/components/parameters/level"
+        - $ref: "#/components/parameters/freshness"
+        - $ref: "#/components/parameters/timeout"
+      responses: &sqlResult
+        "200":
+          description: A JSON object for each row, or a file
+          headers:
+            X-RaftMetrics-Warning: {description: Why the result may not be what the statement means; may be repeated, schema: {type: string}}
+          content:
+            application/json: {schema: {type: array, items: {type: object}}}
+            text/csv: {schema: {type: string}}
+            application/vnd.apache.parquet: {schema: {type: string, format: binary}}
+            application/vnd.apache.arrow.stream: {schema: {type: string, format: binary}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: runSQL
+      tags: [Samples]
+      security: *readers
       summary: Run a SELECT statement over metrics as tables
       description: The body is one read-only statement. Each metric is a table with the columns time and value, and one for each tag; so is promql(query, from, to, step). SHOW TABLES, DESCRIBE, SUMMARIZE and EXPLAIN are also supported.
       parameters:
@@ -166,24 +202,19 @@ paths:
             schema: {type: string, maxLength: 65536}
             example: SELECT host, avg(value) AS mean FROM cpu_usage WHERE time > now() - INTERVAL 1 HOUR GROUP BY host
           application/sql: {schema: {type: string, maxLength: 65536}}
-      responses:
-        "200":
-          description: A JSON object for each row, or a file
-          content:
-            application/json: {schema: {type: array, items: {type: object}}}
-            text/csv: {schema: {type: string}}
-            application/vnd.apache.parquet: {schema: {type: string, format: binary}}
-            application/vnd.apache.arrow.stream: {schema: {type: string, format: binary}}
-        default: {$ref: "#/components/responses/Error"}
+      responses: *sqlResult
 
   /series:
     get:
+      operationId: listSeries
       tags: [Series]
+      security: *readers
       summary: List series, metrics, tag keys or tag values
       parameters:
         - {name: list, in: query, schema: {type: string, enum: [series, metrics, tag_keys, tag_values], default: series}}
         - {name: metric, in: query, schema: {type: string}}
         - {name: key, in: query, schema: {type: string}, description: "The tag, with list=tag_values"}
+        - $ref: "#/components/parameters/from"
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100000, default: 1000}}
         - $ref: "#/components/parameters/tags"
         - $ref: "#/components/parameters/level"
@@ -213,11 +244,13 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /series/top:
     get:
+      operationId: getCardinality
       tags: [Series]
+      security: *readers
       summary: The metrics and tags with the highest cardinality
       parameters:
         - {name: by, in: query, schema: {type: string, enum: [metric, tag, value], default: metric}}
-        - {name: metric, in: query, description: Count only its series; required with by=value, schema: {type: string}}
+        - {name: metric, in: query, description: Count only its series, schema: {type: string}}
         - {name: key, in: query, description: The tag whose values by=value ranks, schema: {type: string}}
         - {name: ended, in: query, description: "With by=tag and metric, count ended series too", schema: {type: boolean}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, default: 20}}
@@ -262,6 +295,7 @@ paths:
 
   /write:
     post:
+      operationId: influxWrite
       tags: [Influx]
       summary: Store line protocol (InfluxDB 1.x)
       security: &influx1 [{token: []}, {influx: []}, {basic: []}, {password: []}]
@@ -275,6 +309,7 @@ paths:
         default: {$ref: "#/components/responses/InfluxError"}
   /api/v2/write:
     post:
+      operationId: influxWriteV2
       tags: [Influx]
       summary: Store line protocol (InfluxDB 2.x)
       security: &agents [{token: []}, {influx: []}, {basic: []}]
@@ -289,6 +324,7 @@ paths:
         default: {$ref: "#/components/responses/InfluxError"}
   /query:
     get: &influxQuery
+      operationId: influxQuery
       tags: [Influx]
       summary: Accept CREATE DATABASE, which clients send before they write
       security: *influx1
@@ -300,9 +336,10 @@ paths:
           description: The statement has no effect
           content: {application/json: {schema: {type: object, required: [results]}}}
         default: {$ref: "#/components/responses/InfluxError"}
-    post: *influxQuery
+    post: {<<: *influxQuery, operationId: influxQueryPost}
   /ping:
     get:
+      operationId: influxPing
       tags: [Influx]
       summary: Probe for a server
       security: []
@@ -311,6 +348,7 @@ paths:
 
   /api/v1/write:
     post:
+      operationId: remoteWrite
       tags: [Prometheus]
       summary: Store samples that Prometheus sends (remote_write)
       security: *agents
@@ -325,6 +363,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/PrometheusError"}}}
   /v1/metrics:
     post: &otlp
+      operationId: otlpExport
       tags: [Prometheus]
       summary: Store metrics that OpenTelemetry sends (OTLP/HTTP)
       security: *agents
@@ -341,9 +380,10 @@ paths:
           description: A google.rpc.Status
           content: {application/json: {schema: {type: object, required: [message], properties: {message: {type: string}}}}, application/x-protobuf: {schema: {type: string, format: binary}}}
   /api/v1/otlp/v1/metrics:
-    post: *otlp
+    post: {<<: *otlp, operationId: promOtlpExport}
   /opentelemetry.proto.collector.metrics.v1.MetricsService/Export:
     post:
+      operationId: otlpExportGrpc
       tags: [Prometheus]
       summary: Store metrics that OpenTelemetry sends (OTLP/gRPC)
       description: A unary gRPC call. The message may be compressed with gzip.
@@ -362,6 +402,7 @@ paths:
           content: {application/json: {schema: {type: object, required: [message], properties: {message: {type: string}}}}, application/x-protobuf: {schema: {type: string, format: binary}}}
   /api/v1/query:
     get: &promQuery
+      operationId: promQuery
       tags: [Prometheus]
       summary: PromQL instant query
       security: *agents
@@ -377,9 +418,10 @@ paths:
           description: A response in the format of Prometheus
           content: {application/json: {schema: {$ref: "#/components/schemas/PrometheusAnswer"}}}
         default: *promError
-    post: *promQuery
+    post: {<<: *promQuery, operationId: promQueryPost}
   /api/v1/query_range:
     get: &promRange
+      operationId: promQueryRange
       tags: [Prometheus]
       summary: PromQL range query
       security: *agents
@@ -393,9 +435,10 @@ paths:
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
       responses: *promResponses
-    post: *promRange
+    post: {<<: *promRange, operationId: promQueryRangePost}
   /api/v1/series:
     get: &promSeries
+      operationId: promSeries
       tags: [Prometheus]
       summary: Find series by matchers
       security: *agents
@@ -408,9 +451,10 @@ paths:
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
       responses: *promResponses
-    post: *promSeries
+    post: {<<: *promSeries, operationId: promSeriesPost}
   /api/v1/labels:
     get: &promLabels
+      operationId: promLabels
       tags: [Prometheus]
       summary: List label names
       security: *agents
@@ -422,11 +466,12 @@ paths:
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
       responses: *promResponses
-    post: *promLabels
+    post: {<<: *promLabels, operationId: promLabelsPost}
   /api/v1/label/{name}/values:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}, example: host, description: The label name}
     get: &promValues
+      operationId: promLabelValues
       tags: [Prometheus]
       summary: List the values of a label
       security: *agents
@@ -438,9 +483,10 @@ paths:
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
       responses: *promResponses
-    post: *promValues
+    post: {<<: *promValues, operationId: promLabelValuesPost}
   /api/v1/metadata:
     get: &promMetadata
+      operationId: promMetadata
       tags: [Prometheus]
       summary: Type, help and unit of metrics, as sent by clients within the last day
       security: *agents
@@ -451,9 +497,10 @@ paths:
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
       responses: *promResponses
-    post: *promMetadata
+    post: {<<: *promMetadata, operationId: promMetadataPost}
   /api/v1/query_exemplars:
     get: &promExemplars
+      operationId: promExemplars
       tags: [Prometheus]
       summary: Exemplars of the series that an expression selects
       security: *agents
@@ -465,24 +512,27 @@ paths:
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
       responses: *promResponses
-    post: *promExemplars
+    post: {<<: *promExemplars, operationId: promExemplarsPost}
   /api/v1/format_query:
     get: &promFormat
+      operationId: promFormatQuery
       tags: [Prometheus]
       summary: Format a PromQL expression
       security: *agents
       parameters: [*expression]
       responses: *promResponses
-    post: *promFormat
+    post: {<<: *promFormat, operationId: promFormatQueryPost}
   /api/v1/status/buildinfo:
     get: &promBuild
+      operationId: promBuildInfo
       tags: [Prometheus]
       summary: The version of the Prometheus API
       security: *agents
       responses: *promResponses
-    post: *promBuild
+    post: {<<: *promBuild, operationId: promBuildInfoPost}
   /api/v1/status/tsdb:
     get: &promTSDB
+      operationId: promTsdbStatus
       tags: [Prometheus]
       summary: The metrics and labels with the highest cardinality
       security: *agents
@@ -492,9 +542,10 @@ paths:
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
       responses: *promResponses
-    post: *promTSDB
+    post: {<<: *promTSDB, operationId: promTsdbStatusPost}
   /api/v1/admin/tsdb/delete_series:
     post: &promDelete
+      operationId: promDeleteSeries
       tags: [Prometheus]
       summary: Delete series by matchers
       security: *agents
@@ -515,36 +566,41 @@ paths:
                 properties: {status: {type: string, enum: [success]}, data: {$ref: "#/components/schemas/DeletionPreview"}}
         "204": {description: Deleted for all reads; the header X-RaftMetrics-Deleted has the number of deleted samples if every shard knows it}
         default: *promError
-    put: *promDelete
+    put: {<<: *promDelete, operationId: promDeleteSeriesPut}
   /api/v1/admin/tsdb/clean_tombstones:
     post: &promClean
+      operationId: promCleanTombstones
       tags: [Prometheus]
       summary: Does nothing, since flushes remove deleted samples
       security: *agents
       responses:
         "204": {description: Accepted}
         default: *promError
-    put: *promClean
+    put: {<<: *promClean, operationId: promCleanTombstonesPut}
   /api/v1/status/config:
     get:
+      operationId: promConfig
       tags: [Prometheus]
       summary: The parts of prometheus.yml that are in use, without secrets
       security: *agents
       responses: *promResponses
   /api/v1/status/flags:
     get:
+      operationId: promFlags
       tags: [Prometheus]
       summary: The node's options, as flags of Prometheus
       security: *agents
       responses: *promResponses
   /api/v1/status/runtimeinfo:
     get:
+      operationId: promRuntimeInfo
       tags: [Prometheus]
       summary: Properties of the node's process
       security: *agents
       responses: *promResponses
   /federate:
     get:
+      operationId: federate
       tags: [Prometheus]
       summary: The newest sample of each selected series, for another Prometheus to scrape
       security: *agents
@@ -560,6 +616,7 @@ paths:
         default: *promError
   /api/v1/read:
     post:
+      operationId: remoteRead
       tags: [Prometheus]
       summary: Raw samples for another Prometheus (remote_read)
       security: *agents
@@ -578,15 +635,17 @@ paths:
         default: *promError
   /-/reload:
     post: &promReload
+      operationId: reloadConfig
       tags: [Prometheus]
       summary: Reload this node's configuration, as SIGHUP does
       security: *agents
       responses:
         "200": {description: All of it is in use}
         default: *promError
-    put: *promReload
+    put: {<<: *promReload, operationId: reloadConfigPut}
   /config/v1/rules:
     get:
+      operationId: rulerListNamespaces
       tags: [Rules]
       summary: List the rule groups of all namespaces (Mimir's ruler API)
       description: A namespace is a rule file of /rules. All paths below /config/v1 and /api/v1 are also served below /prometheus.
@@ -602,11 +661,13 @@ paths:
     parameters:
       - &namespace {name: namespace, in: path, required: true, schema: {type: string}, example: web}
     get:
+      operationId: rulerGetNamespace
       tags: [Rules]
       summary: List the rule groups of a namespace
       security: *agents
       responses: *namespaces
     post:
+      operationId: rulerSetGroup
       tags: [Rules]
       summary: Add or replace a rule group
       security: *agents
@@ -621,6 +682,7 @@ paths:
           content: {application/json: {schema: {type: object, required: [status]}}}
         default: *rulerError
     delete:
+      operationId: rulerDeleteNamespace
       tags: [Rules]
       summary: Remove a namespace
       security: *agents
@@ -630,6 +692,7 @@ paths:
       - *namespace
       - {name: group, in: path, required: true, schema: {type: string}, example: web}
     get:
+      operationId: rulerGetGroup
       tags: [Rules]
       summary: Get a rule group
       security: *agents
@@ -639,19 +702,22 @@ paths:
           content: {application/yaml: {schema: {type: object, required: [name, rules]}}}
         default: *rulerError
     delete:
+      operationId: rulerDeleteGroup
       tags: [Rules]
       summary: Remove a rule group
       security: *agents
       responses: *accepted
   /prometheus/api/v1/status/buildinfo:
     get: &mimirBuild
+      operationId: mimirBuildInfo
       tags: [Rules]
       summary: The version, with the feature by which Grafana detects the ruler API
       security: *agents
       responses: *promResponses
-    post: *mimirBuild
+    post: {<<: *mimirBuild, operationId: mimirBuildInfoPost}
   /api/v1/rules:
     get: &promRules
+      operationId: promRules
       tags: [Prometheus]
       summary: Rule groups and the results of their last evaluation
       security: *agents
@@ -667,17 +733,20 @@ paths:
       responses: *promResponses
   /prometheus/api/v1/rules:
     get:
+      operationId: mimirRules
       <<: *promRules
       tags: [Rules]
       summary: The groups of the ruler API and their state, with the namespace as file
   /api/v1/alerts:
     get:
+      operationId: promAlerts
       tags: [Prometheus]
       summary: Pending and firing alerts
       security: *agents
       responses: *promResponses
   /api/v1/targets:
     get:
+      operationId: promTargets
       tags: [Prometheus]
       summary: Scrape targets and their health
       security: *agents
@@ -687,12 +756,14 @@ paths:
       responses: *promResponses
   /api/v1/alertmanagers:
     get:
+      operationId: promAlertmanagers
       tags: [Prometheus]
       summary: The Alertmanagers that alerts are sent to
       security: *agents
       responses: *promResponses
   /api/v2/status:
     get:
+      operationId: getAlertmanagerStatus
       tags: [Alertmanager]
       summary: The routes, inhibition rules and time intervals in use, and the nodes that can route
       security: *agents
@@ -729,6 +800,7 @@ paths:
           content: {application/json: {schema: {type: string}}}
   /api/v2/receivers:
     get:
+      operationId: listReceivers
       tags: [Alertmanager]
       summary: List the receivers of ALERTMANAGER_CONFIG
       security: *agents
@@ -741,6 +813,7 @@ paths:
         default: *alertmanagerError
   /api/v2/alerts:
     get:
+      operationId: listAlerts
       tags: [Alertmanager]
       summary: List the firing alerts of rules and of other programs
       security: *agents
@@ -757,6 +830,7 @@ paths:
           content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/RoutedAlert"}}}}
         default: *alertmanagerError
     post:
+      operationId: postAlerts
       tags: [Alertmanager]
       summary: Raise, update or resolve alerts, which ALERTMANAGER_CONFIG routes
       security: *agents
@@ -781,6 +855,7 @@ paths:
         default: *alertmanagerError
   /api/v2/alerts/groups:
     get:
+      operationId: listAlertGroups
       tags: [Alertmanager]
       summary: List the firing alerts in the groups in which they are sent
       security: *agents
@@ -811,6 +886,7 @@ paths:
         default: *alertmanagerError
   /api/v2/silences:
     get:
+      operationId: listSilences
       tags: [Alertmanager]
       summary: List silences, active ones first
       security: *agents
@@ -826,6 +902,7 @@ paths:
           content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Silence"}}}}
         default: *alertmanagerError
     post:
+      operationId: saveSilence
       tags: [Alertmanager]
       summary: Create or update a silence, which mutes routed notifications and those to ALERT_WEBHOOK_URL
       security: *agents
@@ -843,6 +920,7 @@ paths:
   /api/v2/silence/{id}:
     parameters: [{name: id, in: path, required: true, schema: {type: string}, example: 8b7c2f6e-3f0a-4c57-9f60-5a2f1c0de123}]
     get:
+      operationId: getSilence
       tags: [Alertmanager]
       summary: One silence
       security: *agents
@@ -852,6 +930,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Silence"}}}
         default: *alertmanagerError
     delete:
+      operationId: expireSilence
       tags: [Alertmanager]
       summary: Expire a silence
       security: *agents
@@ -861,6 +940,7 @@ paths:
 
   /alerts/test:
     post:
+      operationId: sendTestAlert
       tags: [Alerts]
       summary: Send a test alert to all receivers
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -885,7 +965,9 @@ paths:
 
   /summary/alerts:
     get:
+      operationId: getAlertSummary
       tags: [Health]
+      security: *readers
       summary: Firing alerts, counted by name and severity
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
@@ -914,7 +996,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /summary/targets:
     get:
+      operationId: getTargetSummary
       tags: [Health]
+      security: *readers
       summary: Scrape targets, counted by job
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
@@ -943,7 +1027,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /summary/ingest:
     get:
+      operationId: getIngestSummary
       tags: [Health]
+      security: *readers
       summary: Active series and the ingest rate of the whole cluster
       parameters:
         - $ref: "#/components/parameters/level"
@@ -961,13 +1047,15 @@ paths:
                 properties:
                   metrics: {type: integer}
                   series: {type: integer}
-                  samples_per_second: {type: number, description: By timestamps in the minute that ended 10 seconds ago}
+                  samples_per_second: {type: number, format: double, description: By timestamps in the minute that ended 10 seconds ago}
                   truncated: {type: boolean, description: "Only the 10,000 metrics with the most series were counted"}
         default: {$ref: "#/components/responses/Error"}
 
   /cluster:
     get:
+      operationId: getCluster
       tags: [Cluster]
+      security: *readers
       summary: Nodes, shards and their replicas
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
@@ -977,6 +1065,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/nodes:
     post:
+      operationId: addNode
       tags: [Cluster]
       summary: Add a waiting node, or change a member's address
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -1000,6 +1089,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/nodes/{id}:
     delete:
+      operationId: removeNode
       tags: [Cluster]
       summary: Drain and remove a node
       parameters:
@@ -1019,6 +1109,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/rebalance:
     post:
+      operationId: rebalanceCluster
       tags: [Cluster]
       summary: Rebalance the replicas now
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -1043,7 +1134,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/retention:
     get:
+      operationId: getRetention
       tags: [Cluster]
+      security: *readers
       summary: Get the retention policy
       responses:
         "200": &retention
@@ -1051,6 +1144,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}
         default: {$ref: "#/components/responses/Error"}
     put:
+      operationId: setRetention
       tags: [Cluster]
       summary: Replace the retention policy
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -1065,7 +1159,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/archive:
     get:
+      operationId: getArchive
       tags: [Cluster]
+      security: *readers
       summary: Show how far the archive reaches
       responses:
         "200": &archive
@@ -1073,6 +1169,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Archive"}}}
         default: {$ref: "#/components/responses/Error"}
     put:
+      operationId: setArchive
       tags: [Cluster]
       summary: Give the cluster an archive, or change its settings
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -1093,6 +1190,7 @@ paths:
         "200": *archive
         default: {$ref: "#/components/responses/Error"}
     delete:
+      operationId: disableArchive
       tags: [Cluster]
       summary: Remove an archive for which no day was closed
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -1101,14 +1199,63 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/archive/adopt:
     post:
+      operationId: adoptArchive
       tags: [Cluster]
-      summary: Make this cluster the writer of its archive, and fence the former writer
-      parameters: [$ref: "#/components/parameters/timeout"]
+      summary: Become the archive's writer, and take over the days that only the store has
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - {name: dry_run, in: query, description: Only list the affected days, schema: {type: boolean}}
+        - {name: keep, in: query, description: The side that counts where a day differs, schema: {type: string, enum: [cluster, store]}}
       responses:
-        "200": *archive
+        "200":
+          description: The archive afterwards
+          content: {application/json: {schema: {$ref: "#/components/schemas/Archive"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/archive/forget:
+    post:
+      operationId: forgetArchive
+      tags: [Cluster]
+      summary: Give up days that only the archive has
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - {name: dry_run, in: query, description: Only list the affected days, schema: {type: boolean}}
+        - {name: from, in: query, required: true, description: The first day, schema: {type: string, format: date}, example: "2026-01-02"}
+        - {name: to, in: query, description: The last day; by default the first, schema: {type: string, format: date}}
+      responses:
+        "200":
+          description: The archive afterwards
+          content: {application/json: {schema: {$ref: "#/components/schemas/Archive"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/archive/detach:
+    post:
+      operationId: detachArchive
+      tags: [Cluster]
+      summary: Leave the archive, and give up the days that only it has
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - {name: dry_run, in: query, description: Only list the affected days, schema: {type: boolean}}
+      responses:
+        "200":
+          description: The archive afterwards
+          content: {application/json: {schema: {$ref: "#/components/schemas/Archive"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /cluster/archive/reopen:
+    post:
+      operationId: reopenArchive
+      tags: [Cluster]
+      summary: Begin to open a closed day and all later ones
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - {name: dry_run, in: query, description: Only list the affected days, schema: {type: boolean}}
+        - {name: from, in: query, required: true, description: The first day, schema: {type: string, format: date}, example: "2026-01-02"}
+      responses:
+        "200":
+          description: The archive afterwards
+          content: {application/json: {schema: {$ref: "#/components/schemas/Archive"}}}
         default: {$ref: "#/components/responses/Error"}
   /cluster/archive/verify:
     post:
+      operationId: verifyArchive
       tags: [Cluster]
       summary: Read archived days back, for some seconds
       parameters:
@@ -1134,7 +1281,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/retention/preview:
     post:
+      operationId: previewRetention
       tags: [Cluster]
+      security: *readers
       summary: Preview what a new retention policy would delete immediately
       parameters: [$ref: "#/components/parameters/timeout"]
       requestBody:
@@ -1147,7 +1296,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/retention/confirm:
     get:
+      operationId: previewRetentionConfirmation
       tags: [Cluster]
+      security: *readers
       summary: Samples that are retained only because the clocks have jumped
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
@@ -1156,6 +1307,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Expiring"}}}
         default: {$ref: "#/components/responses/Error"}
     post:
+      operationId: confirmRetention
       tags: [Cluster]
       summary: Confirm the clocks and delete the samples that have expired by them
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -1176,6 +1328,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/verify:
     get:
+      operationId: verifyReplicas
       tags: [Cluster]
       summary: Verify that all replicas are equal
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -1207,6 +1360,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/flush:
     post:
+      operationId: flushCluster
       tags: [Cluster]
       summary: Flush the memtables of every node to disk
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -1219,6 +1373,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/backup:
     get:
+      operationId: downloadBackup
       tags: [Cluster]
       summary: Take an online backup of the whole cluster
       responses:
@@ -1228,6 +1383,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/key:
     post:
+      operationId: rotateClusterKey
       tags: [Cluster]
       summary: Rotate the key that the nodes share
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -1245,6 +1401,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /cluster/upgrade:
     post:
+      operationId: upgradeCluster
       tags: [Cluster]
       summary: Enable the formats of the newest version
       parameters: [$ref: "#/components/parameters/timeout"]
@@ -1257,7 +1414,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /queries:
     get:
+      operationId: listQueries
       tags: [Cluster]
+      security: *readers
       summary: Running queries, the slowest queries, and those with the most total time
       responses:
         "200":
@@ -1289,6 +1448,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /queries/{id}:
     delete:
+      operationId: cancelQuery
       tags: [Cluster]
       summary: Cancel the queries of a request
       parameters:
@@ -1299,7 +1459,9 @@ paths:
 
   /rules:
     get:
+      operationId: listRuleFiles
       tags: [Rules]
+      security: *readers
       summary: List the rule files that are managed through the API
       responses:
         "200":
@@ -1317,7 +1479,9 @@ paths:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}, example: web}
     get:
+      operationId: getRuleFile
       tags: [Rules]
+      security: *readers
       summary: Get a rule file as it was uploaded
       responses:
         "200":
@@ -1325,6 +1489,7 @@ paths:
           content: {application/yaml: {schema: {type: object}}}
         default: {$ref: "#/components/responses/Error"}
     put:
+      operationId: saveRuleFile
       tags: [Rules]
       summary: Upload a Prometheus rule file for all nodes
       requestBody:
@@ -1340,6 +1505,7 @@ paths:
         "201": *ruleFile
         default: {$ref: "#/components/responses/Error"}
     delete:
+      operationId: deleteRuleFile
       tags: [Rules]
       summary: Remove a rule file
       responses:
@@ -1347,7 +1513,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /rules/{name}/groups:
     get:
+      operationId: listRuleGroups
       tags: [Rules]
+      security: *readers
       summary: Get the groups of a rule file as JSON
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}, example: web}
@@ -1377,6 +1545,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /rules/{name}/edit:
     post:
+      operationId: editRuleFile
       tags: [Rules]
       summary: Add, replace or remove one rule
       parameters:
@@ -1400,6 +1569,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /rules/{name}/evaluate:
     post:
+      operationId: backfillRules
       tags: [Rules]
       summary: Backfill recording rules
       parameters:
@@ -1421,6 +1591,19 @@ paths:
                   samples: {type: integer}
                   complete: {type: boolean}
                   next: {type: string, format: date-time, description: "If the backfill is incomplete, repeat the request from this time"}
+                  leftover:
+                    type: array
+                    description: Up to 100 series with stored results that the backfill did not reproduce and has kept
+                    items:
+                      type: object
+                      required: [record, tags, samples, from, to]
+                      additionalProperties: false
+                      properties:
+                        record: {type: string}
+                        tags: {type: object, additionalProperties: {type: string}}
+                        samples: {type: integer}
+                        from: {type: string, format: date-time}
+                        to: {type: string, format: date-time}
                   later:
                     type: array
                     description: "Rules that begin later, because samples that they read have expired"
@@ -1436,7 +1619,9 @@ paths:
 
   /dashboards:
     get:
+      operationId: listDashboards
       tags: [Dashboards]
+      security: *readers
       summary: List all dashboards
       responses:
         "200":
@@ -1454,7 +1639,9 @@ paths:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}, example: team}
     get:
+      operationId: getDashboard
       tags: [Dashboards]
+      security: *readers
       summary: Get a dashboard
       responses:
         "200": &dashboard
@@ -1462,6 +1649,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Dashboard"}}}
         default: {$ref: "#/components/responses/Error"}
     put:
+      operationId: saveDashboard
       tags: [Dashboards]
       summary: Set the charts and variables of a dashboard
       requestBody:
@@ -1481,6 +1669,7 @@ paths:
         "200": *dashboard
         default: {$ref: "#/components/responses/Error"}
     delete:
+      operationId: deleteDashboard
       tags: [Dashboards]
       summary: Remove a dashboard
       responses:
@@ -1489,6 +1678,7 @@ paths:
 
   /health:
     get:
+      operationId: getHealth
       tags: [Health]
       summary: The health of the node
       description: InfluxDB clients, which send Token or Basic, get pass or fail as the status
@@ -1501,6 +1691,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /debug/pprof/{profile}:
     get:
+      operationId: getProfile
       tags: [Health]
       summary: A profile of the node's process, for "go tool pprof"
       parameters:
@@ -1513,6 +1704,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /readyz:
     get: &ready
+      operationId: getReadiness
       tags: [Health]
       summary: Readiness probe for load balancers
       security: []
@@ -1522,6 +1714,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /livez:
     get: &live
+      operationId: getLiveness
       tags: [Health]
       summary: Liveness probe
       security: []
@@ -1529,11 +1722,12 @@ paths:
         "200": {$ref: "#/components/responses/Text"}
         default: {$ref: "#/components/responses/Error"}
   /-/ready:
-    get: {<<: *ready, summary: Readiness probe at the path of Prometheus}
+    get: {<<: *ready, operationId: promReady, summary: Readiness probe at the path of Prometheus}
   /-/healthy:
-    get: {<<: *live, summary: Liveness probe at the path of Prometheus}
+    get: {<<: *live, operationId: promHealthy, summary: Liveness probe at the path of Prometheus}
   /openapi.yaml:
     get:
+      operationId: getOpenAPI
       tags: [Health]
       summary: This description
       security: []
@@ -1616,6 +1810,19 @@ components:
         days_behind: {type: integer, description: Days that are due and not written}
         pending_deletions: {type: integer, description: Deletions whose samples are hidden but still in files}
         damaged: {type: array, items: {type: string, format: date}}
+        reopening: {type: string, format: date, description: The first of the days that are about to be opened}
+        days_to_take_over: {type: integer, description: Days of the former writer that queries do not see yet}
+        affected:
+          type: array
+          description: The result of a dry run. A count is omitted if it is not known.
+          items:
+            type: object
+            required: [day, effect]
+            properties:
+              day: {type: string, format: date}
+              effect: {type: string, enum: [lost, loaded, taken_over, differs, unreadable]}
+              store_samples: {type: integer}
+              cluster_samples: {type: integer}
         problem:
           type: object
           required: [code, message]
@@ -1677,7 +1884,7 @@ components:
             additionalProperties: false
             properties:
               name: {type: string}
-              interval: {type: number, description: Seconds}
+              interval: {type: number, format: double, description: Seconds}
               rules: {type: integer, description: The number of rules}
     Tags: {type: object, additionalProperties: {type: string}}
     DeletionPreview:
@@ -1761,7 +1968,7 @@ components:
       additionalProperties: false
       properties:
         metric_name: {type: string, minLength: 1, maxLength: 4096}
-        value: {type: number}
+        value: {type: number, format: double}
         timestamp: {type: string, format: date-time, description: Defaults to the time of receipt}
         tags: {$ref: "#/components/schemas/Tags"}
     Sample:
@@ -1770,7 +1977,7 @@ components:
       additionalProperties: false
       properties:
         metric_name: {type: string}
-        value: {type: number}
+        value: {type: number, format: double}
         timestamp: {type: string, format: date-time}
         tags: {$ref: "#/components/schemas/Tags"}
     Stored:
@@ -1781,7 +1988,7 @@ components:
     Aggregations:
       type: object
       description: By name; null if there are no samples
-      additionalProperties: {type: number, nullable: true}
+      additionalProperties: {type: number, format: double, nullable: true}
     Windows:
       type: array
       items:
@@ -1791,6 +1998,7 @@ components:
         properties:
           start: {type: string, format: date-time}
           end: {type: string, format: date-time}
+          local_start: {type: string, format: date-time, description: "Only with timezone: start, with the offset of that zone"}
           aggregations: {$ref: "#/components/schemas/Aggregations"}
     Aggregate:
       type: object
@@ -1798,7 +2006,7 @@ components:
       additionalProperties: false
       properties:
         metric: {type: string}
-        approximate: {type: object, properties: {relative_error: {type: number}}, description: Only with approx=1}
+        approximate: {type: object, properties: {relative_error: {type: number, format: double}}, description: Only with approx=1}
         aggregations: {$ref: "#/components/schemas/Aggregations"}
         window: {type: string}
         windows: {$ref: "#/components/schemas/Windows"}
@@ -1818,6 +2026,8 @@ components:
       additionalProperties: false
       properties:
         default: {type: string, description: "30d, or 0 to keep everything"}
+        size: {type: string, description: "The limit for the data of each node, such as 100GiB; missing or 0 for none"}
+        size_cutoff: {type: string, format: date-time, description: Older samples have expired because of size; ignored in requests}
         rules:
           type: array
           description: The first rule whose pattern matches the metric applies
@@ -1850,6 +2060,7 @@ components:
         retention_time: {type: string, format: date-time, description: The time that retention uses until the clocks are confirmed}
         samples: {type: integer}
         exact: {type: boolean, description: "If false, there are more samples than could be counted in time"}
+        estimated: {type: boolean, description: "A size limit applies, which may take more or fewer days than shown"}
         spans:
           type: array
           items:

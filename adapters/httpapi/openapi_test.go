@@ -67,6 +67,24 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	}
 }
 
+// TestClientsCanBeGenerated checks what generators need: a name for each method, and a format for each number, which
+// would otherwise become a 32-bit float. Validate has checked that the names are distinct.
+func TestClientsCanBeGenerated(t *testing.T) {
+	identifier := regexp.MustCompile(`^[a-z][A-Za-z0-9]+$`)
+	for path, item := range description(t).Paths.Map() {
+		for method, operation := range item.Operations() {
+			if !identifier.MatchString(operation.OperationID) {
+				t.Errorf("%s %s has the operationId %q, want an identifier", method, path, operation.OperationID)
+			}
+		}
+	}
+	for line := range strings.Lines(openAPIText) {
+		if strings.Count(line, "type: number") != strings.Count(line, "type: number, format: double") {
+			t.Errorf("a number lacks format: double in %s", line)
+		}
+	}
+}
+
 // exampleStarts matches the start of a request in a golden file, and contentTypes the content type at the end of a
 // header line.
 var (

@@ -127,12 +127,16 @@ func (s *Server) getAggregate(x *response.Exchange, r *http.Request, _ map[strin
 	if err != nil {
 		return err
 	}
+	options := resultOptions{approximate: approx == "1"}
+	if _, given := p.Get("timezone"); given {
+		options.zone = new(p.Zone)
+	}
 	return x.StreamJSON(ctx, r, estimateBytes(results, len(requests[0].Aggregations)), func(t *response.Encoder) {
 		if len(results) == 1 {
-			writeResult(t, &results[0], approx == "1")
+			writeResult(t, &results[0], options)
 			return
 		}
-		writeResults(t, results, approx == "1")
+		writeResults(t, results, options)
 	})
 }
 

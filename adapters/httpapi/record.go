@@ -21,7 +21,7 @@ type writeScratch struct {
 
 // postMetrics stores samples from JSON: one, an array, or one per line.
 func (s *Server) postMetrics(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	p, err := params.Parse(r, "timeout")
+	p, err := params.Parse(r, "timeout", "replace")
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (s *Server) postMetrics(x *response.Exchange, r *http.Request, _ map[string
 		panic("the pool of writes holds something else")
 	}
 	defer s.putScratch(scratch)
-	req, many, err := s.readWrite(x, r, scratch)
+	req, many, err := s.readWrite(x, r, p, scratch)
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (s *Server) putScratch(scratch *writeScratch) {
 
 // readWrite reads and decodes a write's body. The observations are valid until scratch is reset.
 func (s *Server) readWrite(
-	x *response.Exchange, r *http.Request, scratch *writeScratch,
+	x *response.Exchange, r *http.Request, p params.Params, scratch *writeScratch,
 ) (req inbound.RecordRequest, many bool, err error) {
 	lines, err := admission.IsNDJSON(r.Header)
 	if err != nil {
@@ -75,7 +75,15 @@ func (s *Server) readWrite(
 	if req.Idempotency, err = admission.Idempotency(x, r.Header); err != nil {
 		return req, false, err
 	}
-	b, err := s.bodies.OpenBody(x, r, req.Idempotency != nil, "")
+	if req.Replace, err = p.Bool("replace"); err != nil {
+		return req, false, err
+	}
+	hashPrefix := ""
+	if req.Replace {
+		req.KeepTies = true
+		hashPrefix = "replace"
+	}
+	b, err := s.bodies.OpenBody(x, r, req.Idempotency != nil, hashPrefix)
 	if err != nil {
 		return req, false, err
 	}

@@ -23,6 +23,9 @@ type (
 	retentionJSON struct {
 		Default string              `json:"default"`
 		Rules   []retentionRuleJSON `json:"rules"`
+		Size    string              `json:"size,omitempty"`
+		// SizeCutoff is ignored in requests, so that a response can be sent back.
+		SizeCutoff string `json:"size_cutoff,omitempty"`
 	}
 	retentionRuleJSON struct {
 		Metric string `json:"metric"`
@@ -32,6 +35,12 @@ type (
 
 func retentionJSONOf(p metric.RetentionPolicy) retentionJSON {
 	response := retentionJSON{Default: metric.FormatRetention(p.Default), Rules: []retentionRuleJSON{}}
+	if p.Size != 0 {
+		response.Size = p.Size.String()
+	}
+	if before := p.Trimmed.ExpiredBefore(); before != metric.TimestampMin {
+		response.SizeCutoff = before.String()
+	}
 	for _, r := range p.Rules {
 		response.Rules = append(response.Rules,
 			retentionRuleJSON{Metric: r.Pattern, Keep: metric.FormatRetention(r.Keep)})
@@ -42,6 +51,9 @@ func retentionJSONOf(p metric.RetentionPolicy) retentionJSON {
 func (j retentionJSON) policy() (p metric.RetentionPolicy, err error) {
 	if p.Default, err = metric.ParseRetention("default", j.Default); err != nil {
 		return p, err
+	}
+	if err := p.Size.UnmarshalText([]byte(cmp.Or(j.Size, "0"))); err != nil {
+		return p, fault.Field("size", "is not a size", "one such as 100GiB, or 0 for no limit")
 	}
 	for i, r := range j.Rules {
 		keep, err := metric.ParseRetention(fmt.Sprintf("rules[%d].keep", i), r.Keep)
@@ -64,7 +76,11 @@ func (s *Server) putRetention(x *response.Exchange, r *http.Request, _ map[strin
 	if err != nil {
 		return err
 	}
-	x.Changes("retention", policy.String())
+	change := policy.String()
+	if policy.Size != 0 {
+		change += " size=" + policy.Size.String()
+	}
+	x.Changes("retention", change)
 	set := func(ctx context.Context) (metric.RetentionPolicy, error) {
 		return policy, s.ports.Cluster.SetRetention(ctx, policy)
 	}
@@ -78,6 +94,7 @@ type (
 		RetentionTime string            `json:"retention_time"`
 		Samples       int64             `json:"samples"`
 		Exact         bool              `json:"exact"`
+		Estimated     bool              `json:"estimated,omitempty"`
 		Spans         []backlogSpanJSON `json:"spans"`
 		Unmatched     []string          `json:"unmatched_rules,omitempty"`
 	}
@@ -98,7 +115,7 @@ type (
 func backlogJSONOf(b inbound.RetentionBacklog) backlogJSON {
 	response := backlogJSON{
 		ClusterTime: b.ClusterTime.String(), RetentionTime: b.RetentionTime.String(), Exact: !b.Partial,
-		Spans: []backlogSpanJSON{},
+		Spans: []backlogSpanJSON{}, Estimated: b.Estimated,
 	}
 	response.Unmatched = b.Unmatched
 	for _, s := range b.Spans {
@@ -166,7 +183,7 @@ const retentionExample = `{"default":"30d","rules":[{"metric":"debug_*","keep":"
 func (s *Server) readRetention(x *response.Exchange, r *http.Request) (metric.RetentionPolicy, error) {
 	var j retentionJSON
 	if err := s.readStrictJSON(x, r, &j,
-		"default and, if wanted, rules, and nothing else; send "+retentionExample); err != nil {
+		"default and, if wanted, rules and size, and nothing else; send "+retentionExample); err != nil {
 		return metric.RetentionPolicy{}, err
 	}
 	return j.policy()

@@ -38,10 +38,11 @@ func (s *Server) route() {
 			Post(access.Write, s.needsPorts(s.postMetrics)), Quiet: true},
 		"/metrics/{name}": {Methods: routes.Get(access.Read, s.needsPorts(s.getLatest)).
 			Delete(access.Admin, s.needsPorts(s.deleteMetric))},
-		"/aggregate":  {Methods: routes.Get(access.Read, s.needsPorts(s.getAggregate))},
-		"/series":     {Methods: routes.Get(access.Read, s.needsPorts(s.getSeries))},
-		"/samples":    {Methods: routes.Get(access.Read, s.needsPorts(s.getSamples))},
-		"/sql":        {Methods: routes.Post(access.Read, s.needsPorts(s.postSQL))},
+		"/aggregate": {Methods: routes.Get(access.Read, s.needsPorts(s.getAggregate))},
+		"/series":    {Methods: routes.Get(access.Read, s.needsPorts(s.getSeries))},
+		"/samples":   {Methods: routes.Get(access.Read, s.needsPorts(s.getSamples)), Tabular: true},
+		"/sql": {Methods: routes.Get(access.Read, s.needsPorts(s.getSQL)).
+			Post(access.Read, s.needsPorts(s.postSQL)), Tabular: true},
 		"/series/top": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getSeriesTop))},
 
 		"/queries":      {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getQueries))},
@@ -84,6 +85,9 @@ func (s *Server) route() {
 			Put(access.Admin, s.needsPorts(s.putArchive)).Delete(access.Admin, s.needsPorts(s.deleteArchive))},
 		"/cluster/archive/verify": {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveVerify))},
 		"/cluster/archive/adopt":  {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveAdopt))},
+		"/cluster/archive/forget": {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveForget))},
+		"/cluster/archive/detach": {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveDetach))},
+		"/cluster/archive/reopen": {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveReopen))},
 
 		"/cluster/retention/preview": {Methods: routes.Post(access.ReadAll, s.needsPorts(s.postPreview))},
 		"/cluster/retention/confirm": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getBacklog)).
@@ -107,13 +111,25 @@ func (s *Server) route() {
 // encoded path cannot contain the braces of a pattern.
 func (s *Server) match(r *http.Request) (pattern string, found routes.Route, vars map[string]string) {
 	path := r.URL.EscapedPath()
+	if len(path) > pathBytesMax {
+		return routeNone, routes.Route{}, nil
+	}
+	return s.matchPath(path)
+}
+
+func (s *Server) matchPath(path string) (pattern string, found routes.Route, vars map[string]string) {
+	// Clients append paths to addresses that end with a slash. Further on, two slashes are an empty name.
+	for strings.HasPrefix(path, "//") {
+		path = path[1:]
+	}
 	if found, exact := s.routes[path]; exact {
 		return path, found, nil
 	}
 	if rest, found := prometheus.WithoutPrefix(path); found {
-		plain, _ := url.PathUnescape(rest) // EscapedPath returns only valid escapes
-		return s.match(&http.Request{URL: &url.URL{Path: plain, RawPath: rest}})
+		return s.matchPath(rest)
 	}
+	plain, _ := url.PathUnescape(path) // EscapedPath returns only valid escapes
+	r := &http.Request{URL: &url.URL{Path: plain, RawPath: path}}
 	var m mux.RouteMatch
 	if !s.router.Match(r, &m) || m.Route == nil {
 		return routeNone, routes.Route{}, nil
@@ -128,11 +144,7 @@ func operationOf(rt routes.Route, x *response.Exchange, method string) (routes.O
 		return routes.Operation{}, fault.New(fault.NotFound, "route_not_found",
 			"this path does not exist; GET /openapi.yaml lists those that do, and a / in a name is sent as %2F")
 	}
-	lookup := method
-	if method == http.MethodHead {
-		lookup = http.MethodGet
-	}
-	if o, ok := rt.Methods[lookup]; ok {
+	if o, ok := rt.Methods.Find(method); ok {
 		return o, nil
 	}
 	allowed := make([]string, 0, len(rt.Methods)+1)

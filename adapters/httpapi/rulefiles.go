@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/rulegroups"
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -86,6 +87,11 @@ func (s *Server) putRuleFile(x *response.Exchange, r *http.Request, vars map[str
 		return err
 	}
 	defer cancel()
+	release, err := s.bodies.Borrow(yamllimit.DecodingBytes(text.Bytes()))
+	if err != nil {
+		return err
+	}
+	defer release()
 	f, added, err := s.ports.Rules.SetFile(ctx, name, text.Bytes())
 	if err != nil {
 		return err

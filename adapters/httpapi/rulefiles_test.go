@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/rulegroups"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -67,10 +68,12 @@ func (o *oneFile) Backfill(ctx context.Context, req inbound.BackfillRequest) (in
 		return inbound.BackfillReply{}, done(fault.New(fault.Conflict, "samples_of_others", "there are others").
 			WithDetail("samples", 7))
 	}
+	series, err := metric.ParseSeriesKey(`r{c="a"}`)
 	return inbound.BackfillReply{
 		Samples: 3, Complete: req.Group != "", Next: req.From + 1e6,
-		Later: []inbound.BackfillStart{{Group: "a", Record: "r", From: req.To}},
-	}, done(nil)
+		Later:    []inbound.BackfillStart{{Group: "a", Record: "r", From: req.To}},
+		Leftover: []inbound.Leftover{{Series: series, Samples: 2, From: req.From, To: req.To}},
+	}, done(err)
 }
 
 func TestGoldenRuleFiles(t *testing.T) {

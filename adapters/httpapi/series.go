@@ -23,7 +23,8 @@ var listings = map[string]metric.ListingKind{
 
 // getSeries lists series, metrics, tag keys or tag values.
 func (s *Server) getSeries(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
-	p, err := params.Parse(r, "metric", "list", "key", params.TagPrefix, "limit", "level", "freshness", "timeout")
+	p, err := s.timedParams(r,
+		"metric", "list", "key", params.TagPrefix, "from", "limit", "level", "freshness", "timeout")
 	if err != nil {
 		return err
 	}
@@ -61,7 +62,13 @@ func listing(p params.Params, list string) (metric.Listing, error) {
 		return metric.Listing{}, fault.Field("key", "does not go with list",
 			"a tag key with list=tag_values, and only there")
 	}
-	var err error
+	times, err := p.TimeRange()
+	if err != nil {
+		return metric.Listing{}, err
+	}
+	if times.From() > metric.TimestampMin {
+		spec.Since = times.From()
+	}
 	if text, given := p.Get("metric"); given {
 		if spec.Metric, err = params.ParseMetric(text); err != nil {
 			return metric.Listing{}, err

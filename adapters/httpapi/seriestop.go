@@ -92,11 +92,11 @@ func rankingSpec(p params.Params, kind metric.ListingKind) (spec metric.ListingS
 	if (kind == metric.RankTagValues) != (spec.Key != "") {
 		return spec, fault.Field("key", "does not go with by", "a tag key with by=value, and only there")
 	}
-	ended, given := p.Get("ended")
-	spec.Active = ended != "true"
+	ended, err := p.Bool("ended")
+	spec.Active = !ended
 	switch {
-	case given && ended != "true" && ended != "false":
-		return spec, fault.Field("ended", "is "+strconv.Quote(ended), "true or false")
+	case err != nil:
+		return spec, err
 	case !spec.Active && (kind != metric.RankTags || spec.Metric.IsZero()):
 		return spec, fault.Field("ended", "does not go with the other parameters", "it with by=tag and metric")
 	}
@@ -115,7 +115,8 @@ func rankBySeries(
 ) (ranked []metric.Ranked, exact bool, err error) {
 	spec.Limit = max(spec.Limit, metric.RankedMax)
 	listed, err := counter.List(ctx, spec)
-	if err != nil && slices.Contains(fault.From(err).Details(), fault.Detail{Name: "field", Value: "kind"}) {
+	unsupported := func(d fault.Detail) bool { return d.Name == "field" && (d.Value == "kind" || d.Value == "metric") }
+	if err != nil && slices.ContainsFunc(fault.From(err).Details(), unsupported) {
 		return nil, false, errOldNode.WithCause(err)
 	}
 	return listed.Ranked(), !listed.Truncated, err

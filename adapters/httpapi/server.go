@@ -86,7 +86,7 @@ func New(config Config) (*Server, error) {
 	}
 	s := &Server{
 		config: config,
-		bodies: admission.NewBodies(config.BodyBytesInFlightMax),
+		bodies: admission.NewBodies(config.BodyBytesInFlightMax, config.BodyAccount),
 		ids:    response.NewRequestIDs(),
 	}
 	if s.console, err = console.Files(); err != nil {

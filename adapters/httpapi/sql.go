@@ -14,24 +14,62 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// postSQL runs the SELECT statement in the body, in which every metric is a table, and serves its result.
-func (s *Server) postSQL(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
+// headerWarning carries the warnings of a result whose body has only rows.
+const headerWarning = "X-RaftMetrics-Warning"
+
+// getSQL runs the statement in the parameter q, for tools that take only a URL. Its default format is CSV.
+func (s *Server) getSQL(x *response.Exchange, r *http.Request, _ map[string]string) error {
+	p, err := params.Parse(r, "q", "format", "level", "freshness", "timeout")
+	if err != nil {
+		return err
+	}
+	form, err := resultFormatOf(p, "text/csv") // the user of such a tool does not choose its Accept header
+	if err != nil {
+		return err
+	}
+	text, given := p.Get("q")
+	if !given {
+		return fault.Field("q", "is missing", "a SELECT statement")
+	}
+	return s.serveSQL(x, r, p, text, form)
+}
+
+// postSQL runs the statement in the body.
+func (s *Server) postSQL(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	p, err := params.Parse(r, "format", "level", "freshness", "timeout")
 	if err != nil {
 		return err
 	}
-	form, err := resultFormatOf(p, r)
+	form, err := resultFormatOf(p, r.Header.Get("Accept"))
 	if err != nil {
 		return err
 	}
-	req := inbound.StatementRequest{}
+	text, err := s.readStatement(x, r)
+	if err != nil {
+		return err
+	}
+	return s.serveSQL(x, r, p, text, form)
+}
+
+// serveSQL runs a SELECT statement, in which every metric is a table, and serves its result.
+func (s *Server) serveSQL(
+	x *response.Exchange, r *http.Request, p params.Params, text string, form resultFormat,
+) (err error) {
+	req := inbound.StatementRequest{Warn: func(warnings []string) {
+		for _, warning := range warnings {
+			x.Header().Add(headerWarning, warning)
+		}
+	}}
 	if req.Requirement, err = p.Requirement(); err != nil {
 		return err
 	}
-	if req.Statement, err = s.readStatement(x, r, form.format); err != nil {
+	if req.Statement, err = statement.New(text, form.format); err != nil {
 		return err
 	}
-	x.Statement = req.Statement.Text()
+	if req.Statement, err = req.Statement.With(statement.Options{Caller: x.Caller.Key()}); err != nil {
+		return err
+	}
+	x.Statement = text
 	ctx, end, err := s.beginRead(x, r, p, req.Requirement)
 	if err != nil {
 		return err
@@ -44,28 +82,26 @@ func (s *Server) postSQL(x *response.Exchange, r *http.Request, _ map[string]str
 }
 
 // readStatement reads the body.
-func (s *Server) readStatement(
-	x *response.Exchange, r *http.Request, format statement.Format,
-) (none statement.Statement, err error) {
+func (s *Server) readStatement(x *response.Exchange, r *http.Request) (string, error) {
 	if given := r.Header.Get("Content-Type"); given != "" {
 		switch media, _, _ := mime.ParseMediaType(given); media {
 		case "text/plain", "application/sql", "application/x-www-form-urlencoded": // curl -d sends the last one
 		default:
-			return none, fault.Newf(fault.Unsupported, "unsupported_media_type",
+			return "", fault.Newf(fault.Unsupported, "unsupported_media_type",
 				"cannot read Content-Type %.100q; send the statement as application/sql or text/plain", given)
 		}
 	}
 	if compressed, err := admission.IsGzip(r.Header); err != nil || compressed {
-		return none, fault.New(fault.Unsupported, "unsupported_encoding",
+		return "", fault.New(fault.Unsupported, "unsupported_encoding",
 			"cannot read a compressed statement; send it as it is")
 	}
 	body, done := s.bodies.SmallBody(x, r, statement.TextBytesMax+1) // one more, so that New sees that it is too long
 	defer done()
 	text, err := io.ReadAll(body)
 	if err != nil && len(text) <= statement.TextBytesMax {
-		return none, admission.ReadFault(err)
+		return "", admission.ReadFault(err)
 	}
-	return statement.New(string(text), format)
+	return string(text), nil
 }
 
 // resultFormat is an output format of SQL results.
@@ -87,9 +123,8 @@ var resultFormats = []resultFormat{
 
 // resultFormatOf returns the format selected by the format parameter, or else by the Accept header. The default is
 // JSON.
-func resultFormatOf(p params.Params, r *http.Request) (resultFormat, error) {
+func resultFormatOf(p params.Params, accepted string) (resultFormat, error) {
 	name, given := p.Get("format")
-	accepted := r.Header.Get("Accept")
 	for _, f := range resultFormats {
 		if f.name == name || !given && strings.Contains(accepted, f.media) {
 			return f, nil

@@ -18,6 +18,9 @@ func TestGoldenSQL(t *testing.T) {
 	var failure error
 	rg.statements.EXPECT().RunStatement(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, req inbound.StatementRequest, to io.Writer) (int64, error) {
+			if req.Statement.Options().Caller == "" {
+				t.Error("the statement has no caller")
+			}
 			if failure != nil {
 				return 0, failure
 			}
@@ -47,6 +50,14 @@ func TestGoldenSQL(t *testing.T) {
 	f("/sql", strings.Repeat("-", statement.TextBytesMax+1))
 	f("/sql", "{}", "Content-Type", "application/json")
 	f("/sql", text, "Content-Encoding", "gzip")
+	get := func(target string, headers ...string) {
+		r := request("GET", target, "", headers...)
+		tr.add(r, strings.Join(headers, " "), rg.do(r))
+	}
+	get("/sql?q=SELECT+1+AS+n", "Authorization", basic(token), "Accept", "application/json, */*")
+	get("/sql?q=SELECT+1+AS+n", "Authorization", basic(token), "Sec-Fetch-Site", "cross-site")
+	get("/sql?q=SELECT+1+AS+n&format=json")
+	get("/sql")
 	failure = fault.New(fault.Invalid, "invalid_statement", "m").WithDetail("position", 3)
 	f("/sql", text)
 	failure = statement.ErrTooLarge
@@ -55,4 +66,27 @@ func TestGoldenSQL(t *testing.T) {
 	if done := rg.running.done; len(done) == 0 || done[0].Text != "statement=SELECT+1+AS+n" {
 		t.Errorf("the journal has %+v, want the statement", done)
 	}
+}
+
+// TestTablesOfferBasicAuthentication covers tools that send their password only after a challenge.
+func TestTablesOfferBasicAuthentication(t *testing.T) {
+	rg := newRig(t, nil)
+	f := func(want bool, method, target string, headers ...string) {
+		t.Helper()
+		r := request(method, target, "", headers...)
+		r.Header.Del("Authorization")
+		if got := strings.Join(
+			rg.do(r).Header().Values("WWW-Authenticate"),
+			" ",
+		); strings.Contains(
+			got,
+			"Basic",
+		) != want {
+			t.Errorf("%s %s %v: %s, want Basic=%v", method, target, headers, got, want)
+		}
+	}
+	f(true, "GET", "/sql")
+	f(true, "HEAD", "/samples")
+	f(false, "GET", "/sql", "Sec-Fetch-Site", "same-origin")
+	f(false, "POST", "/metrics")
 }

@@ -60,7 +60,7 @@ func TestStalledUploadsAreEvictedForMemory(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		s.acceptWrites()
-		s.bodies = admission.NewBodies(2 * bodyBytes)
+		s.bodies = admission.NewBodies(2*bodyBytes, nil)
 		long := strings.Repeat(" ", bodyBytes-1)
 		first := s.upload(t, bodyBytes, long)
 		defer closeNow(t, first)
@@ -117,7 +117,7 @@ func TestConcurrentUploadsDoNotDeadlock(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		s.acceptWrites()
-		s.bodies = admission.NewBodies(fit * bodyBytes)
+		s.bodies = admission.NewBodies(fit*bodyBytes, nil)
 		body := oneSample + strings.Repeat(" ", bodyBytes-len(oneSample))
 		statuses := make(chan int, uploads)
 		for range uploads {

@@ -5,7 +5,9 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/raftmetrics/raftmetrics/domain/bytesize"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -93,6 +95,12 @@ func (o Observer) ProblemChanged(p inbound.Problem, over bool) {
 		level = zerolog.InfoLevel
 	}
 	o.Logger.WithLevel(level).Str("problem", p.Code).Msg(p.Message)
+}
+
+// DaysTrimmed implements retention.TrimObserver.
+func (o Observer) DaysTrimmed(to metric.Trimmed, used, limit bytesize.Size) {
+	o.Logger.Info().Stringer("before", to.Before).Bool("archived", to.Archived).Int64("bytes", int64(used)).
+		Stringer("limit", limit).Msg("the oldest days leave the shards, because this node is over the retention size")
 }
 
 // RuleFilesFailed implements outbound.Observer.

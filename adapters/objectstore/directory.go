@@ -85,7 +85,7 @@ func (d *directory) Open(ctx context.Context, name string) (io.ReadCloser, error
 		return nil, err
 	}
 	var file *os.File
-	err := d.call(ctx, func() (err error) {
+	err := d.callWithGrace(ctx, readGrace, func() (err error) {
 		file, err = os.Open(d.path(name))
 		if isAbsent(err) {
 			return d.checkMounted()
@@ -130,7 +130,7 @@ func (r *fileReader) fill() ([]byte, error) {
 		r.buffer = make([]byte, transferBytes)
 	}
 	n := 0
-	err := r.store.call(r.ctx, func() (err error) {
+	err := r.store.callWithGrace(r.ctx, readGrace, func() (err error) {
 		n, err = r.file.Read(r.buffer)
 		return err
 	})

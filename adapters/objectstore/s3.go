@@ -76,6 +76,7 @@ func newClient(options Options) (*minio.Core, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make the transport for S3: %w", err)
 	}
+	transport.MaxIdleConnsPerHost = transport.MaxIdleConns // Queries fetch in bursts, and handshakes take round trips.
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
 		Creds: keys, Secure: secure, Region: options.Region, MaxRetries: requestAttempts,
 		Transport: stallTransport{next: transport, timeout: options.StallTimeout},

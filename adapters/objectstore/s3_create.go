@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -94,6 +95,10 @@ func contentMD5(content []byte) string {
 func (u *upload) putWhole(ctx context.Context, content []byte) error {
 	options := u.options()
 	options.SetMatchETagExcept("*")
+	return u.put(ctx, content, options)
+}
+
+func (u *upload) put(ctx context.Context, content []byte, options minio.PutObjectOptions) error {
 	_, err := u.store.client.PutObject(ctx, u.store.name, u.key, bytes.NewReader(content), int64(len(content)),
 		contentMD5(content), "", options)
 	return err
@@ -141,6 +146,8 @@ func (u *upload) settle(ctx context.Context, err error) error {
 	}
 	token, statErr := u.storedToken(ctx)
 	switch {
+	case isNoSuchKey(statErr) && minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented:
+		return u.refused(ctx, err)
 	case statErr != nil:
 		return u.store.failed(ctx, "write", u.name, err)
 	case token != u.token:

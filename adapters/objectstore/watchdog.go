@@ -3,14 +3,18 @@ package objectstore
 import (
 	"context"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 const (
 	// callsMax bounds the system calls in progress on one directory, and so the threads that a hung mount holds.
 	callsMax = 64
-	// cancelGrace is how long a call may still take when its context has ended. A healthy one ends within it, and so
-	// leaves nothing running.
+	// cancelGrace is how long a call may take in all although its context has ended. A healthy one ends within it, and
+	// so leaves nothing running.
 	cancelGrace = 2 * time.Second
+	// readGrace is the same for reads, which change nothing, and whose queries must respond by their deadlines.
+	readGrace = 100 * time.Millisecond
 )
 
 // watchdog gives system calls a deadline. A call on a hung network file system cannot be interrupted, so it runs in a
@@ -26,6 +30,10 @@ func newWatchdog(timeout time.Duration) *watchdog {
 
 // call returns the result of do. After an error do may still be running, so the caller must not use what do writes.
 func (w *watchdog) call(ctx context.Context, do func() error) error {
+	return w.callWithGrace(ctx, cancelGrace, do)
+}
+
+func (w *watchdog) callWithGrace(ctx context.Context, grace time.Duration, do func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -38,10 +46,11 @@ func (w *watchdog) call(ctx context.Context, do func() error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	began := time.Now()
 	done := make(chan error, 1)
 	go func() {
 		defer func() { <-w.calls }()
-		done <- do()
+		done <- panics.Catch(do)
 	}()
 	select {
 	case err := <-done:
@@ -50,7 +59,7 @@ func (w *watchdog) call(ctx context.Context, do func() error) error {
 		return stalled(w.timeout)
 	case <-ctx.Done():
 	}
-	timer.Reset(cancelGrace)
+	timer.Reset(grace - time.Since(began))
 	select {
 	case err := <-done:
 		return err

@@ -3,20 +3,22 @@
 // A day consists of parts and a manifest (manifest.go). Each part has three files: its samples, their hourly rollups,
 // and a row for each series (part.go). write.go and rewrite.go create them.
 //
-// A query walks over the days (walk.go), selects series from the smallest of these files, and reads rollups or samples
-// only where it needs them (read.go). DuckDB scans the files (scanner.go) in a local cache (cache.go). DESIGN.md gives
-// the reasons.
+// DuckDB lists (listdays.go) and aggregates (aggregatedays.go) whole days a month at a time, from derived monthly files
+// where there are any (monthfiles.go). For the rest a query walks over the days (walk.go), selects series, and reads
+// rollups or samples only where it needs them (read.go). DuckDB scans the files (scanner.go) in a local cache
+// (cache.go). DESIGN.md gives the reasons.
 package parquet
 
 import (
 	"cmp"
+	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 var (
-	_ outbound.ArchiveFiles   = (*Archive)(nil)
-	_ outbound.ArchiveQuerier = (*Archive)(nil)
+	_ outbound.ArchiveFiles  = (*Archive)(nil)
+	_ outbound.ArchiveReader = (*Archive)(nil)
 )
 
 // The defaults of Options.
@@ -32,6 +34,10 @@ type Options struct {
 	Directory string
 	// CacheBytesMax bounds the cached files that are not being read; 0 means CacheBytesMaxDefault.
 	CacheBytesMax int64
+	// Disk is the disk of Directory, or nil if its free space does not matter.
+	Disk outbound.DiskGauge
+	// DiskFreeBytesMin is the free space below which cached files are deleted.
+	DiskFreeBytesMin int64
 	// MemoryBytesMax is shared equally by DuckDB and by what it has decoded; 0 means
 	// MemoryBytesMaxDefault.
 	MemoryBytesMax int64
@@ -44,12 +50,16 @@ type Archive struct {
 	memo    *memo
 	scanner *scanner
 	limits  partLimits
+	stalls  stalls
+	walks   atomic.Int64 // in progress
 }
 
 // New returns an Archive, without any I/O.
 func New(o Options) *Archive {
 	memory := cmp.Or(o.MemoryBytesMax, MemoryBytesMaxDefault) / 2
 	files := newCache(o.Directory, cmp.Or(o.CacheBytesMax, CacheBytesMaxDefault))
+	files.disk = o.Disk
+	files.freeBytesMin = o.DiskFreeBytesMin
 	return &Archive{
 		stores: o.Stores, cache: files, memo: newMemo(memory), scanner: newScanner(files.directory, memory),
 		limits: defaultPartLimits,

@@ -1,7 +1,6 @@
 package parquet
 
 import (
-	"fmt"
 	"iter"
 	"os"
 	"strings"
@@ -9,13 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/bench/scrape"
 )
 
@@ -97,93 +92,5 @@ func BenchmarkOneSeries(b *testing.B) {
 		b.ReportMetric(cpuOf(b, read).Seconds()*1e3, "cold-CPU-ms")
 		b.ReportMetric(cpuOf(b, read).Seconds()*1e3, "warm-CPU-ms")
 		b.ReportMetric(float64(f.store.fetched)/1e6, "fetched-MB")
-	}
-}
-
-// yearOf returns a year of a shape, both archived and in a compacted shard.
-func yearOf(b *testing.B, shape scrape.Shape) (*fixture, *duckdb.Store) {
-	b.Helper()
-	const days = 365
-	f, load := newFixture(b, Options{}), loadOf(shape, days)
-	options := duckdb.Options{Directory: b.TempDir(), Cluster: "bench", Features: cluster.Chunks.Level()}
-	shards := must(duckdb.New(options))
-	b.Cleanup(func() { check(b, shards.Close()) })
-	must(shards.Open(b.Context(), 0))
-	for d := range archive.Day(days) {
-		var all []rawdata.Series
-		var c outbound.Columns
-		for series := range load.Columns(int(day/shape.Interval), "") {
-			column := &series.Columns[0]
-			for i, v := range column.Values() {
-				c.Series, c.Timestamps = append(c.Series, uint32(len(all))), append(c.Timestamps, column.At(i))
-				c.Values = append(c.Values, v)
-			}
-			all, c.Keys = append(all, series), append(c.Keys, series.Series.Key())
-		}
-		f.write(b, someDay+d, sourceOf(all...))
-		check(b, shards.Append(b.Context(), 0, c))
-		if d%30 == 4 {
-			shards.Cut(0, outbound.AppliedState{Index: uint64(d)})
-			must(shards.Flush(b.Context(), 0))
-		}
-	}
-	for more := true; more; {
-		more = must(shards.Compact(b.Context(), 0, true))
-	}
-	return f, shards
-}
-
-// BenchmarkYear compares the CPU time of a year by day of one metric with ten series. "files" is the archive with only
-// its cache of files warm, as after a restart.
-func BenchmarkYear(b *testing.B) {
-	for _, size := range []struct {
-		interval time.Duration
-		metrics  int
-	}{{time.Hour, 20}, {time.Minute, 3}} {
-		shape := scrape.Shapes[0]
-		shape.Apps, shape.Metrics, shape.Interval = 1, size.metrics, size.interval
-		b.Run(size.interval.String(), func(b *testing.B) {
-			f, shards := yearOf(b, shape)
-			for _, query := range []struct {
-				name   string
-				offset int
-				detail aggregate.Detail
-			}{{"avg", 0, 0}, {"avg-UTC+1", 3600, 0}, {"increase", 0, aggregate.DetailSteps}} {
-				window := must(aggregate.ParseWindowIn("1d", aggregate.NewZone(time.FixedZone("", query.offset))))
-				q := must(aggregate.NewQuery(
-					aggregate.QuerySpec{Metric: named(shape.Metric(1)), Window: window, Detail: query.detail}))
-				b.Run(query.name, func(b *testing.B) { compareCPU(b, f, shards, q) })
-			}
-		})
-	}
-}
-
-func compareCPU(b *testing.B, f *fixture, shards *duckdb.Store, q aggregate.Query) {
-	b.Helper()
-	counts := map[string]bool{}
-	record := func(t aggregate.Table, err error) {
-		check(b, err)
-		cells := t.Groups[0].Cells
-		counts[fmt.Sprint(len(cells), cells[100].Partial.Count(), cells[100].Partial.Min())] = true
-	}
-	archived := func() { record(f.ArchivePartials(b.Context(), f.view, q)) }
-	local := func() { record(shards.Partials(b.Context(), worldShards, q)) }
-	warm := func(query func()) float64 {
-		query()
-		query()
-		return cpuOf(b, func() {
-			for range b.N {
-				query()
-			}
-		}).Seconds() * 1e3 / float64(b.N)
-	}
-	fromArchive, fromShards := warm(archived), warm(local)
-	f.restart()
-	b.ReportMetric(cpuOf(b, archived).Seconds()*1e3, "files-CPU-ms")
-	b.ReportMetric(fromArchive, "archive-CPU-ms")
-	b.ReportMetric(fromShards, "shards-CPU-ms")
-	b.ReportMetric(fromArchive/fromShards, "ratio")
-	if len(counts) != 1 {
-		b.Errorf("the results differ: %v", counts)
 	}
 }

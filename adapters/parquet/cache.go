@@ -12,14 +12,17 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 const (
 	// fetchesMax bounds the objects that are downloaded at the same time.
-	fetchesMax = 16
+	fetchesMax = 64
 	// blockBytes is the least that a file takes on disk.
 	blockBytes = 4096
 	codeCache  = "archive_cache"
@@ -31,15 +34,18 @@ type fetcher func(ctx context.Context, o object, w io.Writer) error
 // cache keeps copies of objects in a directory, as files named CHECKSUM-RANDOM. It evicts the least recently used, but
 // none that is in use. Files are not synced: each is verified before this process first uses it.
 type cache struct {
-	directory string
-	bytesMax  int64
-	fetches   chan struct{}
-	adopt     sync.Once
-	mu        struct {
+	directory    string
+	bytesMax     int64
+	disk         outbound.DiskGauge // may be nil
+	freeBytesMin int64
+	bytes        atomic.Int64 // changed under the lock
+	aheadBytes   atomic.Int64 // of the files that prefetchers hold
+	fetches      chan struct{}
+	adopt        sync.Once
+	mu           struct {
 		sync.Mutex
 		files  map[string]*cachedFile // by checksum
 		recent list.List              // of *cachedFile, the most recently used in front
-		bytes  int64
 	}
 }
 
@@ -89,6 +95,18 @@ func (c *cache) use(ctx context.Context, o object, fetch fetcher, read func(path
 	return failure
 }
 
+// load makes sure that the cache has a verified copy of an object.
+func (c *cache) load(ctx context.Context, o object, fetch fetcher) error {
+	return c.use(ctx, o, fetch, func(string) error { return nil })
+}
+
+// hold keeps the copy of an object, once there is one, from being evicted until release is called.
+func (c *cache) hold(o object) (release func()) {
+	c.adopt.Do(c.adoptFiles)
+	f := c.acquire(o.Checksum)
+	return func() { c.release(f) }
+}
+
 // adoptFiles takes over the files of an earlier process. If they cannot be listed, the next download reports why.
 func (c *cache) adoptFiles() {
 	entries, _ := os.ReadDir(c.directory)
@@ -108,8 +126,13 @@ func (c *cache) adoptFiles() {
 	}
 }
 
-// provide returns the path of a verified copy. It does not trust the file at the path suspect.
+// provide returns the path of a verified copy. It does not trust the file at the path suspect. A scan gives up its slot
+// while it waits for the store, or for another user of the file, who may.
 func (c *cache) provide(ctx context.Context, f *cachedFile, o object, fetch fetcher, suspect string) (string, error) {
+	if path := f.ready(o); path != "" && path != suspect {
+		return path, nil
+	}
+	defer workload.Idle(ctx)()
 	select {
 	case f.turn <- struct{}{}:
 		defer func() { <-f.turn }()
@@ -129,6 +152,7 @@ func (c *cache) provide(ctx context.Context, f *cachedFile, o object, fetch fetc
 		return "", o.unreadable(ctx, ctx.Err())
 	}
 	c.resize(f, o.Bytes)
+	c.yield(o.Bytes)
 	err := f.download(ctx, c.directory, o, fetch)
 	if faultOfDisk(err) == fault.DiskFull {
 		c.evict(0)
@@ -148,6 +172,19 @@ func faultOfDisk(err error) fault.Kind {
 		return fault.DiskFull
 	}
 	return fault.Unavailable
+}
+
+// ready returns the path of a verified copy if that takes no waiting, and "" otherwise.
+func (f *cachedFile) ready(o object) string {
+	select {
+	case f.turn <- struct{}{}:
+		defer func() { <-f.turn }()
+		if f.isIntact(o) {
+			return f.path
+		}
+	default:
+	}
+	return ""
 }
 
 // isIntact reports whether the file has the object's content. It reads the file only if that may have changed.
@@ -228,7 +265,7 @@ func (c *cache) release(f *cachedFile) {
 func (c *cache) resize(f *cachedFile, bytes int64) {
 	bytes = max(bytes, blockBytes)
 	c.mu.Lock()
-	c.mu.bytes += bytes - f.bytes
+	c.bytes.Add(bytes - f.bytes)
 	f.bytes = bytes
 	c.mu.Unlock()
 	c.evict(c.bytesMax)
@@ -239,7 +276,7 @@ func (c *cache) resize(f *cachedFile, bytes int64) {
 func (c *cache) evict(bytesMax int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for element := c.mu.recent.Back(); element != nil && c.mu.bytes > bytesMax; {
+	for element := c.mu.recent.Back(); element != nil && c.bytes.Load() > bytesMax; {
 		f, _ := element.Value.(*cachedFile)
 		if element = element.Prev(); f.users == 0 && (element != nil || bytesMax == 0) {
 			c.dropLocked(f)
@@ -260,5 +297,5 @@ func (c *cache) dropLocked(f *cachedFile) {
 	f.remove()
 	c.mu.recent.Remove(f.element)
 	delete(c.mu.files, f.checksum)
-	c.mu.bytes -= f.bytes
+	c.bytes.Add(-f.bytes)
 }

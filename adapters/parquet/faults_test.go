@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 func TestBadObjectIsNamed(t *testing.T) {
@@ -183,22 +184,23 @@ func TestFullDisk(t *testing.T) {
 	}))
 	room = 0
 	e := fault.From(use("too large", exists))
-	if e == nil || e.Kind() != fault.DiskFull || !strings.Contains(e.Message(), "too large") || c.mu.bytes != 0 {
-		t.Errorf("got %v with %d bytes cached, want DiskFull and none", e, c.mu.bytes)
+	if e == nil || e.Kind() != fault.DiskFull || !strings.Contains(e.Message(), "too large") || c.bytes.Load() != 0 {
+		t.Errorf("got %v with %d bytes cached, want DiskFull and none", e, c.bytes.Load())
 	}
 }
 
 func TestCanceledFetchFailsNoOtherQuery(t *testing.T) {
 	t.Parallel()
 	f := threeParts(t, Options{})
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithCancel(workload.With(t.Context(), workload.Rules))
 	stalled := make(chan struct{})
+	stall := sync.OnceFunc(func() { close(stalled) })
 	f.store.opening = func(fetching context.Context, name string) error {
-		if fetching != ctx || !strings.Contains(name, "samples-") {
+		if workload.Of(fetching) != workload.Rules || !strings.Contains(name, "samples-00001") {
 			return nil
 		}
-		close(stalled)
-		<-ctx.Done()
+		stall()
+		<-fetching.Done()
 		return ctx.Err()
 	}
 	var wg sync.WaitGroup

@@ -216,13 +216,13 @@ func TestMemoryBudgetsHold(t *testing.T) {
 	t.Parallel()
 	f := threeParts(t, Options{})
 	q := must(rawdata.NewQuery(rawdata.Selector{Metric: named("m")}))
+	result := must(f.ArchiveSamples(t.Context(), f.view, q.WithMemoryBudget(&limitedMemory{3000}).Deferring(100)))
+	if result.Len() != 0 || result[0][2].Deferred.Samples != 96 || f.store.reads("samples-") > 0 {
+		t.Errorf("got %d samples and %+v, want all series deferred unread", result.Len(), result[0][2])
+	}
 	_, err := f.ArchiveSamples(t.Context(), f.view, q.WithMemoryBudget(&limitedMemory{3000}))
 	if !errors.Is(err, errMemory) {
 		t.Errorf("samples: got %v", err)
-	}
-	result := must(f.ArchiveSamples(t.Context(), f.view, q.WithMemoryBudget(&limitedMemory{3000}).Deferring(100)))
-	if result.Len() != 96 || result[0][2].Deferred.Samples != 96 || f.store.reads("samples-00002") > 0 {
-		t.Errorf("got %d samples and %+v, want one series, and the others deferred unread", result.Len(), result[0][2])
 	}
 	for _, detail := range []aggregate.Detail{0, aggregate.DetailSteps, aggregate.DetailEnds | aggregate.DetailNewest} {
 		q := must(aggregate.NewQuery(aggregate.QuerySpec{Metric: named("m"), Detail: detail}))

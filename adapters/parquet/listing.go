@@ -2,7 +2,6 @@ package parquet
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -29,14 +28,14 @@ const (
 	listed       = recentEnough | oldEnough
 )
 
-// ArchiveSeries implements outbound.ArchiveQuerier.
+// ArchiveSeries implements outbound.ArchiveReader.
 func (a *Archive) ArchiveSeries(ctx context.Context, view archive.View, l metric.Listing) ([]string, error) {
 	if l.IsRanking() {
 		return nil, nil
 	}
 	c := &lister{
 		reader: a.newReader(view), listing: l, recent: allTime, old: allTime,
-		items: map[string]struct{}{}, partly: map[uint64]evidence{},
+		itemSet: newItemSet(l), partly: map[uint64]evidence{},
 	}
 	if l.Since() != 0 {
 		c.recent.from = int64(l.Since())
@@ -51,12 +50,22 @@ func (a *Archive) ArchiveSeries(ctx context.Context, view archive.View, l metric
 		s.within = c.old
 	}
 	var err error
+	if c.view.Versions, err = c.eachMonthly(ctx, &s.within, func(m monthly) (daySet, error) {
+		defer c.narrow(s)
+		return c.addMonthly(ctx, m)
+	}); err != nil {
+		return nil, err
+	}
 	if l.Metric().IsZero() {
 		s.metrics, err = c.metrics(ctx, s.within)
 	} else if l.Kind() == metric.ListTagKeys && l.Matchers().IsZero() {
 		c.view.Versions, err = c.addTagKeys(ctx, s.within)
 	}
 	if err != nil {
+		return nil, err
+	}
+	c.narrow(s)
+	if c.view.Versions, err = c.addDays(ctx, s); err != nil {
 		return nil, err
 	}
 	if len(s.metrics) > 0 {
@@ -72,9 +81,9 @@ func (a *Archive) ArchiveSeries(ctx context.Context, view archive.View, l metric
 // lister collects the items of a listing.
 type lister struct {
 	*reader
+	itemSet
 	listing     metric.Listing
 	recent, old span
-	items       map[string]struct{}
 	partly      map[uint64]evidence // by the hash of the series' key
 }
 
@@ -191,12 +200,18 @@ func (c *lister) addPart(ctx context.Context, s *selection, p *part, targets []t
 			c.partly[hash] = e
 		}
 	}
-	if c.listing.Kind() == metric.ListMetrics { // One series is enough to list its metric.
-		if s.metrics = slices.DeleteFunc(s.metrics, c.has); len(s.metrics) == 0 {
-			s.within = never
-		}
-	}
+	c.narrow(s)
 	return nil
+}
+
+// narrow removes the metrics from a selection that can add nothing, and ends it if none is left.
+func (c *lister) narrow(s *selection) {
+	if c.listing.Kind() == metric.ListMetrics { // One series is enough to list its metric.
+		s.metrics = slices.DeleteFunc(s.metrics, c.has)
+	}
+	if len(s.metrics) == 0 {
+		s.within = never
+	}
 }
 
 func (c *lister) addSeries(series metric.Series) {
@@ -214,27 +229,4 @@ func (c *lister) addSeries(series metric.Series) {
 			c.add(value)
 		}
 	}
-}
-
-func (c *lister) has(item string) bool {
-	_, has := c.items[item]
-	return has
-}
-
-// add keeps at most twice the items of the result.
-func (c *lister) add(item string) {
-	c.items[item] = struct{}{}
-	if len(c.items) <= 2*(c.listing.Limit()+1) {
-		return
-	}
-	kept := c.sorted()
-	clear(c.items)
-	for _, item := range kept {
-		c.items[item] = struct{}{}
-	}
-}
-
-func (c *lister) sorted() []string {
-	items := slices.Sorted(maps.Keys(c.items))
-	return items[:min(len(items), c.listing.Limit()+1)]
 }

@@ -80,13 +80,17 @@ func parseManifest(v archive.Version, content []byte) (*manifest, error) {
 	return &m, nil
 }
 
-// Manifest implements outbound.ArchiveFiles.
-func (a *Archive) Manifest(ctx context.Context, url string, v archive.Version) (archive.Manifest, error) {
+func (a *Archive) downloadManifest(ctx context.Context, url string, v archive.Version) (*manifest, error) {
 	var content bytes.Buffer
 	if err := a.download(ctx, url, manifestObject(v), &content); err != nil {
-		return archive.Manifest{}, err
+		return nil, err
 	}
-	m, err := parseManifest(v, content.Bytes())
+	return parseManifest(v, content.Bytes())
+}
+
+// Manifest implements outbound.ArchiveFiles.
+func (a *Archive) Manifest(ctx context.Context, url string, v archive.Version) (archive.Manifest, error) {
+	m, err := a.downloadManifest(ctx, url, v)
 	if err != nil {
 		return archive.Manifest{}, err
 	}
@@ -110,9 +114,14 @@ func (a *Archive) Verify(ctx context.Context, url string, v archive.Version) err
 		return err
 	}
 	for _, o := range m.Objects {
-		if err := a.download(ctx, url, object(o), io.Discard); err != nil {
+		if err := a.VerifyObject(ctx, url, o); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// VerifyObject implements outbound.ArchiveFiles.
+func (a *Archive) VerifyObject(ctx context.Context, url string, o archive.Object) error {
+	return a.download(ctx, url, object(o), io.Discard)
 }

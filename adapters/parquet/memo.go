@@ -77,3 +77,19 @@ func (m *memo) put(entry memoEntry) {
 		m.mu.bytes -= oldest.bytes
 	}
 }
+
+// ReclaimableBytes returns the memory of what is kept of decoded objects.
+func (a *Archive) ReclaimableBytes() int64 {
+	a.memo.mu.Lock()
+	defer a.memo.mu.Unlock()
+	return a.memo.mu.bytes
+}
+
+// Reclaim frees that memory.
+func (a *Archive) Reclaim() {
+	a.memo.mu.Lock()
+	defer a.memo.mu.Unlock()
+	clear(a.memo.mu.entries)
+	a.memo.mu.recent.Init()
+	a.memo.mu.bytes = 0
+}

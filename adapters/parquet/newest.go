@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// ArchiveLatest implements outbound.ArchiveQuerier.
+// ArchiveLatest implements outbound.ArchiveReader.
 func (a *Archive) ArchiveLatest(
 	ctx context.Context, view archive.View, name metric.Metric, matchers metric.Matchers,
 ) (latest metric.Sample, found bool, err error) {
@@ -31,7 +31,8 @@ func (r *reader) eachNewest(
 	ctx context.Context, s *selection, where aggregate.Where, wanted func(key string) bool,
 	use func(*target, point) error,
 ) error {
-	return r.walk(ctx, s, backward, func(p *part, targets []target) error {
+	s.newestOnly = where.IsZero()
+	visit := func(p *part, targets []target) error {
 		var undecided []target
 		for _, t := range targets {
 			switch {
@@ -64,5 +65,10 @@ func (r *reader) eachNewest(
 			}
 		}
 		return nil
+	}
+	// Month by month, so that no monthly files are read once use has narrowed the selection.
+	_, err := r.eachMonth(&s.within, func(days month) (daySet, error) {
+		return ^0, r.withDays(days).walk(ctx, s, backward, visit)
 	})
+	return err
 }

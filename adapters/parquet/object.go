@@ -78,6 +78,8 @@ func (r *failureRecorder) Write(p []byte) (n int, _ error) {
 	return n, r.err
 }
 
+const damageAdvice = "; restore it in the store, or give up its day with raftmetrics archive forget DAY"
+
 // The errors are Unavailable: NotFound would tell a client that there is no such metric, and Corrupt concerns replicas.
 
 func (o object) unreadable(ctx context.Context, cause error) error {
@@ -85,7 +87,7 @@ func (o object) unreadable(ctx context.Context, cause error) error {
 	case ctx.Err() != nil:
 		return fmt.Errorf("read the archive's object %s: %w", o.Name, context.Cause(ctx))
 	case f.Kind() == fault.NotFound:
-		return o.failure(fault.Unavailable, "archive_object_missing", "is missing; restore it in the store", cause)
+		return o.failure(fault.Unavailable, "archive_object_missing", "is missing"+damageAdvice, cause)
 	case f.Kind() == fault.Unavailable && strings.Contains(f.Message(), o.Name):
 		return f.WithDetail("object", o.Name)
 	}
@@ -93,7 +95,7 @@ func (o object) unreadable(ctx context.Context, cause error) error {
 }
 
 func (o object) damaged(cause error) error {
-	return o.failure(fault.Unavailable, "archive_object_damaged", "is damaged; restore it in the store", cause)
+	return o.failure(fault.Unavailable, "archive_object_damaged", "is damaged"+damageAdvice, cause)
 }
 
 func (o object) failure(kind fault.Kind, code, problem string, cause error) error {

@@ -1,8 +1,6 @@
 package parquet
 
 import (
-	"bytes"
-	"encoding/json"
 	"math"
 
 	pq "github.com/apache/arrow-go/v18/parquet"
@@ -114,21 +112,11 @@ func (b *partBuilder) begin(where position, tags metric.Tags, at int64) error {
 	if err := b.endHour(); err != nil {
 		return err
 	}
-	byKey := make(map[string]string, tags.Len())
-	for _, tag := range tags.All() {
-		byKey[tag.Key] = tag.Value
-	}
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(byKey); err != nil {
-		return err
-	}
 	b.pieces = append(b.pieces, piece{
 		position: where, first: at, last: at,
 		samples: rows{b.samples.rows, b.samples.rows}, hours: rows{b.hours.rows, b.hours.rows},
 	})
-	b.tags = append(b.tags, string(bytes.TrimSpace(text.Bytes())))
+	b.tags = append(b.tags, encodeTags(tags))
 	b.keyBytes += len(where.Key)
 	return nil
 }

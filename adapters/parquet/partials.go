@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// ArchivePartials implements outbound.ArchiveQuerier.
+// ArchivePartials implements outbound.ArchiveReader.
 func (a *Archive) ArchivePartials(ctx context.Context, view archive.View, q aggregate.Query) (aggregate.Table, error) {
 	f := &folder{
 		reader: a.newReader(view), query: q, builder: aggregate.NewBuilder(q),
@@ -26,7 +26,9 @@ func (a *Archive) ArchivePartials(ctx context.Context, view archive.View, q aggr
 	case q.HasSteps():
 		err = f.addSteps(ctx, s)
 	default:
-		err = f.walk(ctx, s, forward, func(p *part, targets []target) error { return f.addPart(ctx, p, targets) })
+		if err = f.addWholeDays(ctx, s); err == nil {
+			err = f.walk(ctx, s, forward, func(p *part, targets []target) error { return f.addPart(ctx, p, targets) })
+		}
 	}
 	if err != nil {
 		return aggregate.Table{}, err
@@ -44,7 +46,7 @@ type folder struct {
 	query   aggregate.Query
 	builder *aggregate.Builder
 	memory  *outbound.MemoryScope // for the state of each series
-	window  span                  // the last one that isWhole looked up
+	window  span                  // the last one that inOneWindow looked up
 }
 
 // addPart adds each target from the coarsest data that is exact: its total, its hours, or its samples.
@@ -119,6 +121,10 @@ func (f *folder) addHours(ctx context.Context, p *part, targets []target) (rest 
 
 // isWhole reports whether all samples of a target in extent count, and lie in one window.
 func (f *folder) isWhole(t *target, extent span) bool {
+	return f.inOneWindow(extent) && t.spans.covers(extent)
+}
+
+func (f *folder) inOneWindow(extent span) bool {
 	if extent.from < f.window.from || extent.from > f.window.to {
 		f.window = allTime
 		if w := f.query.Window(); !w.IsZero() {
@@ -126,7 +132,7 @@ func (f *folder) isWhole(t *target, extent span) bool {
 			f.window = span{int64(start), int64(w.End(start)) - 1}
 		}
 	}
-	return f.window.covers(extent) && t.spans.covers(extent)
+	return f.window.covers(extent)
 }
 
 func (f *folder) addNewest(ctx context.Context, s *selection) error {

@@ -28,7 +28,8 @@ var (
 )
 
 // TestEqualsShards compares random queries of an archive with those of a shard that has only the visible samples,
-// before and after the hidden ones are rewritten away.
+// before and after the hidden ones are rewritten away, and with monthly files that are absent, current, outdated and
+// partly lost.
 func TestEqualsShards(t *testing.T) {
 	t.Parallel()
 	n := *seeds
@@ -39,14 +40,20 @@ func TestEqualsShards(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, seed)
-			w.compare(t, 25)
+			w.compare(t, 10)
+			w.derive(t, "first")
+			w.compare(t, 15)
 			w.rewrite(t)
+			w.compare(t, 5)
+			w.derive(t, "second")
+			w.compare(t, 10)
+			w.lose(t, "month=", pick(w, "manifest", "-00000", "-00001"))
 			w.compare(t, 5)
 		})
 	}
 }
 
-const worldDays = 4
+const worldDays = 8
 
 var (
 	// "m_x" sorts after "m" as a name, but before `m{` as a key.
@@ -68,7 +75,7 @@ func pick[T any](w *world, from ...T) T { return from[w.IntN(len(from))] }
 func newWorld(t *testing.T, seed uint64) *world {
 	t.Helper()
 	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), shards: memory.New(memory.Options{})}
-	w.first = pick(w, someDay, someDay, -2)
+	w.first = pick(w, someDay, someDay-7, -4) // the latter two cross into another month
 	options := Options{CacheBytesMax: pick[int64](w, 0, 64<<10), MemoryBytesMax: pick[int64](w, 0, 1<<20)}
 	w.fixture = newFixture(t, options)
 	w.limits.samples, w.limits.series = pick[int64](w, 30, 200, 1e6), pick(w, 3, 1000)
@@ -218,7 +225,7 @@ func (w *world) rewrite(t *testing.T) {
 			}
 		}
 	}
-	w.view = archive.View{Versions: versions}
+	w.view = archive.View{Versions: versions, Months: w.view.Months}
 }
 
 func (w *world) compare(t *testing.T, rounds int) {
@@ -226,6 +233,7 @@ func (w *world) compare(t *testing.T, rounds int) {
 	for range rounds {
 		w.compareAggregates(t)
 		w.compareSamples(t)
+		w.comparePushdown(t)
 		w.compareLatest(t)
 		w.compareListing(t)
 	}
@@ -284,7 +292,7 @@ func search(r aggregate.Request, partials func(aggregate.Query) (aggregate.Table
 // partials reads the archive as gateways do: some days at a time, and the leads afterwards.
 func (w *world) partials(ctx context.Context, q aggregate.Query) (aggregate.Table, error) {
 	j, view := aggregate.NewJoiner(q), w.view
-	for view.Versions = range slices.Chunk(w.view.Versions, pick(w, 2, worldDays)) {
+	for view.Versions = range slices.Chunk(w.view.Versions, pick(w, 3, worldDays)) {
 		if err := j.Add(must(w.ArchivePartials(ctx, view, q.WithEdges().WithoutLead()))); err != nil {
 			return aggregate.Table{}, err
 		}

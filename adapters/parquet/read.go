@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -42,6 +43,7 @@ const (
 	partBytes   = 640
 	pieceBytes  = 176
 	rollupBytes = 56
+	stringBytes = 16
 )
 
 // reader reads the files of a view for one query. Only manifest and pieces are safe for concurrent use.
@@ -49,9 +51,10 @@ type reader struct {
 	*Archive
 	view  archive.View
 	fetch func(ctx context.Context, o object, w io.Writer) error
-
-	scratch columns // for batches that are too large to be remembered
 }
+
+// largeBatches has the columns for batches that are too large to be remembered.
+var largeBatches = sync.Pool{New: func() any { return new(columns) }}
 
 // columns are samples.
 type columns struct {
@@ -61,20 +64,29 @@ type columns struct {
 
 func (a *Archive) newReader(view archive.View) *reader {
 	return &reader{Archive: a, view: view, fetch: func(ctx context.Context, o object, w io.Writer) error {
-		return a.download(ctx, view.URL, o, w)
+		return a.stalls.watch(view, w, func(w io.Writer) error { return a.download(ctx, view.URL, o, w) })
 	}}
 }
 
 func (r *reader) manifest(ctx context.Context, v archive.Version) (*manifest, error) {
-	return remember(r.memo, memoKey{checksum: v.Checksum}, func() (m *manifest, bytes int, err error) {
-		o := manifestObject(v)
+	return parsed(
+		ctx,
+		r,
+		manifestObject(v),
+		func(content []byte) (*manifest, error) { return parseManifest(v, content) },
+	)
+}
+
+// parsed returns what parse makes of an object's content.
+func parsed[T any](ctx context.Context, r *reader, o object, parse func([]byte) (T, error)) (T, error) {
+	return remember(r.memo, memoKey{checksum: o.Checksum}, func() (m T, bytes int, err error) {
 		err = r.cache.use(ctx, o, r.fetch, func(path string) error {
 			content, err := os.ReadFile(path)
 			if err != nil || objectOf("", content).Checksum != o.Checksum {
 				return o.failure(faultOfDisk(err), codeCache, "cannot be read from this node's cache", err)
 			}
 			bytes = len(content)
-			m, err = parseManifest(v, content)
+			m, err = parse(content)
 			return err
 		})
 		return m, bytes, err
@@ -171,12 +183,25 @@ func samplesOf(t *target) rows { return t.samples }
 func (r *reader) samples(
 	ctx context.Context, p *part, targets []target, use func(t *target, times []int64, values []float64) error,
 ) error {
+	defer r.cache.hold(p.Samples)()
 	var loaded columns
+	var large *columns
+	defer func() {
+		if large != nil {
+			largeBatches.Put(large)
+		}
+	}()
 	load := func(batch rows) (err error) {
 		bytes := (batch.to - batch.from) * rawdata.SampleBytes
 		if bytes > r.memo.bytesMax/smallBatches {
-			err = r.loadSamples(ctx, p.Samples, batch, &r.scratch)
-			loaded = r.scratch
+			if large == nil { // A query takes no batch while it waits for the store.
+				if err := r.cache.load(ctx, p.Samples, r.fetch); err != nil {
+					return err
+				}
+				large, _ = largeBatches.Get().(*columns)
+			}
+			err = r.loadSamples(ctx, p.Samples, batch, large)
+			loaded = *large
 			return err
 		}
 		loaded, err = remember(r.memo, memoKey{checksum: p.Samples.Checksum, rows: batch},

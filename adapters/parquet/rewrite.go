@@ -39,18 +39,9 @@ func (r *reader) rewritePart(ctx context.Context, p *part, w *dayWriter) (rewrit
 	if err != nil {
 		return false, err
 	}
-	s := selection{hidden: r.view.Hidden, within: allTime}
-	var visible, hidden []target
-	for i := range pieces {
-		t, err := s.target(&pieces[i])
-		if err != nil {
-			return false, p.Series.damaged(err)
-		}
-		if len(t.spans) > 0 {
-			visible = append(visible, t)
-		}
-		t.spans = spans{{t.first, t.last}}.without(t.spans)
-		hidden = append(hidden, t)
+	visible, hidden, err := r.partition(p, pieces)
+	if err != nil {
+		return false, err
 	}
 	if hidden, err = r.occupied(ctx, p, hidden); err != nil {
 		return false, err

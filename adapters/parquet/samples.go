@@ -11,7 +11,7 @@ import (
 // payloadMicros is the time that a payload can span.
 const payloadMicros = 1000
 
-// ArchiveSamples implements outbound.ArchiveQuerier.
+// ArchiveSamples implements outbound.ArchiveReader.
 func (a *Archive) ArchiveSamples(ctx context.Context, view archive.View, q rawdata.Query) (rawdata.Result, error) {
 	r, budget, planned := a.newReader(view), q.Budget(), q.WithMemoryBudget(nil).Budget()
 	result := make(rawdata.Result, len(q.Selectors()))
@@ -48,6 +48,7 @@ type collector struct {
 func (c *collector) selection() *selection {
 	s := c.reader.selection(c.selector.Metric, c.selector.Matchers, spanOfRange(c.selector.Range))
 	s.keys = slices.Sorted(slices.Values(c.selector.Keys))
+	s.exhaustive = !c.selector.Newest
 	return s
 }
 
@@ -64,7 +65,8 @@ func (c *collector) seriesOf(t *target) (*rawdata.Series, error) {
 	return &c.found[i], nil
 }
 
-// plan estimates the samples of each series without reading any, and defers the series that planned has no room for.
+// plan estimates the samples of each series without reading any. Unless all fit into planned it defers all but the
+// shortest: reading some would fetch the files of all days, which the caller may prefer to read in slices.
 func (c *collector) plan(ctx context.Context, planned *rawdata.Budget) error {
 	if err := c.walk(ctx, c.selection(), forward, func(_ *part, targets []target) error {
 		for _, t := range targets {
@@ -78,11 +80,16 @@ func (c *collector) plan(ctx context.Context, planned *rawdata.Budget) error {
 	}); err != nil {
 		return err
 	}
+	total := 0
 	for i := range c.found {
-		if summary := &c.found[i].Deferred; !planned.Defers(summary.Samples) {
-			if err := planned.Take(summary.Samples); err != nil {
-				return err
-			}
+		total += c.found[i].Deferred.Samples
+	}
+	fits := !planned.Defers(total)
+	if err := planned.Take(total); err != nil {
+		return err
+	}
+	for i := range c.found {
+		if summary := &c.found[i].Deferred; fits || !planned.Defers(summary.Samples) {
 			*summary = rawdata.Summary{}
 		}
 	}
@@ -104,17 +111,24 @@ func (c *collector) estimate(t *target) rawdata.Summary {
 
 // read adds the samples of all series that are not deferred.
 func (c *collector) read(ctx context.Context) error {
-	return c.walk(ctx, c.selection(), forward, func(p *part, targets []target) error {
-		targets = slices.DeleteFunc(targets, func(t target) bool {
-			i, known := c.indexes[t.Key]
-			return known && c.found[i].IsDeferred() ||
-				!c.selector.Windows.Overlap(t.spans[0].from, t.spans[len(t.spans)-1].to)
-		})
-		return c.samples(ctx, p, targets, func(t *target, times []int64, values []float64) error {
-			times, values = inWindows(c.selector.Windows, times, values)
-			return c.add(t, times, values)
+	add := func(t *target, times []int64, values []float64) error {
+		times, values = inWindows(c.selector.Windows, times, values)
+		return c.add(t, times, values)
+	}
+	return c.prefetching(func(f *prefetcher) error {
+		return c.walk(ctx, c.selection(), forward, func(p *part, targets []target) error {
+			targets = slices.DeleteFunc(targets, func(t target) bool {
+				i, known := c.indexes[t.Key]
+				return (known && c.found[i].IsDeferred()) || !t.overlaps(c.selector.Windows)
+			})
+			return f.delay(ctx, p, targets, func(targets []target) error { return c.samples(ctx, p, targets, add) })
 		})
 	})
+}
+
+// overlaps reports whether the target may have samples in a window.
+func (t *target) overlaps(w rawdata.Windows) bool {
+	return w.Overlap(t.spans[0].from, t.spans[len(t.spans)-1].to)
 }
 
 // inWindows returns the samples that lie in a window.

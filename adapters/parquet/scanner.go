@@ -14,6 +14,8 @@ const (
 	// scanBytes is the memory that DuckDB is given for each statement that may run at the same time.
 	scanBytes = 32 << 20
 	scansMax  = 16
+
+	codeMemory = "archive_memory"
 )
 
 // scanner runs statements in a DuckDB instance of its own, which can read only the cache's directory. The instance
@@ -46,7 +48,7 @@ func (s *scanner) scan(
 	case ctx.Err() != nil:
 		return fmt.Errorf("scan the archive's object %s: %w", o.Name, context.Cause(ctx))
 	case ok && e.IsOutOfMemory():
-		return o.failure(fault.Exhausted, "archive_memory", "cannot be scanned for lack of memory; try again", err)
+		return o.failure(fault.Exhausted, codeMemory, "cannot be scanned for lack of memory; try again", err)
 	}
 	return o.failure(fault.Unavailable, "archive_scan", "cannot be scanned on this node", err)
 }
@@ -71,7 +73,7 @@ func (s *scanner) run(ctx context.Context, statement string, args []any, use fun
 		return err
 	}
 	defer conn.Close()
-	return conn.Query(ctx, statement, args, use)
+	return conn.Stream(ctx, statement, args, use)
 }
 
 var errStopped = errors.New("DuckDB has been stopped")

@@ -11,6 +11,8 @@ import (
 const (
 	// candidatesBytesMax bounds the parsed series that a selection keeps for the next day.
 	candidatesBytesMax = 16 << 20
+	// allCandidatesBytesMax is shared equally by all walks, of which many may wait for the store.
+	allCandidatesBytesMax = 4 * candidatesBytesMax
 	// seriesBytes estimates the memory of a parsed series and of a query's state for it, without the key.
 	seriesBytes = 512
 )
@@ -24,6 +26,8 @@ type selection struct {
 	hidden   archive.Hidden
 
 	manifestsOnly bool // no series files are fetched ahead
+	newestOnly    bool // of each series only the newest finite sample is needed
+	exhaustive    bool // the walk is not expected to end early
 
 	needles        []string // what the key of each matching series contains
 	mask           mask
@@ -51,6 +55,13 @@ func maskOf(hidden archive.Hidden, name metric.Metric) mask {
 	return m
 }
 
+// touches reports whether samples of a day may be hidden.
+func (m mask) touches(day archive.Day) bool {
+	return !m.kept.covers(spanOf(day)) || slices.ContainsFunc(m.tombstones, func(t archive.Tombstone) bool {
+		return !spanOfRange(t.Range).and(spanOf(day)).isEmpty()
+	})
+}
+
 // candidate is a series that a selection has looked at.
 type candidate struct {
 	series  metric.Series
@@ -67,11 +78,17 @@ type target struct {
 
 func (r *reader) selection(name metric.Metric, matchers metric.Matchers, within span) *selection {
 	s := &selection{metrics: []string{name.String()}, matchers: matchers, within: within, hidden: r.view.Hidden}
+	s.mask = maskOf(s.hidden, name)
 	required, _ := matchers.AppendTags(nil)
 	for _, tag := range required {
 		s.needles = append(s.needles, string(metric.AppendTag(nil, tag)))
 	}
 	return s
+}
+
+// takesWhole reports whether all samples of a day count, for a selection of one metric.
+func (s *selection) takesWhole(day archive.Day) bool {
+	return s.within.covers(spanOf(day)) && !s.mask.touches(day)
 }
 
 // mayBeIn reports whether a part can have selected series.

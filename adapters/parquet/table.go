@@ -36,24 +36,32 @@ type table struct {
 type column interface {
 	// describe returns the column's schema and encoding.
 	describe() (schema.Node, []pq.WriterProperty)
+	// chooseEncoding sets the encoding for the buffered values.
+	chooseEncoding() error
 	// flush writes the values and forgets them.
 	flush(file.ColumnChunkWriter) error
 }
 
 func newTable(columns ...column) *table {
+	t := &table{columns: columns}
+	fields, properties := t.describe()
+	root := schema.MustGroup(schema.NewGroupNode("schema", pq.Repetitions.Required, fields, noFieldID))
+	t.writer = file.NewParquetWriter(&t.content, root, file.WithWriterProps(properties))
+	return t
+}
+
+func (t *table) describe() (schema.FieldList, *pq.WriterProperties) {
 	properties := []pq.WriterProperty{
 		pq.WithCompression(compress.Codecs.Zstd), pq.WithCompressionLevel(zstdLevel), pq.WithDataPageSize(pageBytesMax),
 		pq.WithBatchSize(groupRows), pq.WithDictionaryDefault(false), pq.WithStats(false),
+		pq.WithDictionaryPageSizeLimit(pageBytesMax),
 	}
 	var fields schema.FieldList
-	for _, c := range columns {
+	for _, c := range t.columns {
 		node, own := c.describe()
 		fields, properties = append(fields, node), append(properties, own...)
 	}
-	t := &table{columns: columns}
-	root := schema.MustGroup(schema.NewGroupNode("schema", pq.Repetitions.Required, fields, noFieldID))
-	t.writer = file.NewParquetWriter(&t.content, root, file.WithWriterProps(pq.NewWriterProperties(properties...)))
-	return t
+	return fields, pq.NewWriterProperties(properties...)
 }
 
 // room returns the number of rows that the current row group still takes.
@@ -69,6 +77,18 @@ func (t *table) added(rows int) error {
 }
 
 func (t *table) flush() error {
+	for _, c := range t.columns {
+		if err := c.chooseEncoding(); err != nil {
+			return err
+		}
+	}
+	// Each row group may have its own encodings. The library has no option for that, but reads these again for each.
+	_, properties := t.describe()
+	*t.writer.Properties() = *properties
+	return t.writeGroup()
+}
+
+func (t *table) writeGroup() error {
 	group := t.writer.AppendRowGroup()
 	for _, c := range t.columns {
 		w, err := group.NextColumn()
@@ -167,7 +187,6 @@ func timestamps(name string, repetition pq.Repetition) *numbers[int64] {
 	return c
 }
 
-// floats never have a dictionary, in which 0 and -0 would be one value.
 func floats(name string, repetition pq.Repetition) *numbers[float64] {
 	node := schema.NewFloat64Node(name, repetition, noFieldID)
 	return &numbers[float64]{node: node, encoding: pq.Encodings.ByteStreamSplit}
@@ -186,6 +205,9 @@ func (c *numbers[T]) addIf(defined bool, value T) {
 }
 
 func (c *numbers[T]) describe() (schema.Node, []pq.WriterProperty) {
+	if c.encoding == pq.Encodings.RLEDict {
+		return c.node, []pq.WriterProperty{pq.WithDictionaryFor(c.node.Name(), true)}
+	}
 	return c.node, []pq.WriterProperty{pq.WithEncodingFor(c.node.Name(), c.encoding)}
 }
 

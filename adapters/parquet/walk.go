@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 // lookaheadMax bounds the days whose indexes a query loads at the same time.
-const lookaheadMax = 8
+const lookaheadMax = 16
 
 type direction bool
 
@@ -22,8 +22,14 @@ const (
 // walk calls visit for each part that has selected pieces. The pieces of one series come in the order of their times,
 // or in the opposite one. The targets are valid until visit returns.
 func (r *reader) walk(ctx context.Context, s *selection, d direction, visit func(*part, []target) error) error {
+	days, err := r.selectDays(ctx, s)
+	if err != nil {
+		return err
+	}
 	var targets []target
-	return r.eachDay(ctx, s, d, func(v archive.Version) error {
+	r.walks.Add(1)
+	defer r.walks.Add(-1)
+	return r.withDays(days).eachDay(ctx, s, d, func(v archive.Version) error {
 		parts, err := r.parts(ctx, v, s)
 		if err != nil {
 			return err
@@ -42,6 +48,9 @@ func (r *reader) walk(ctx context.Context, s *selection, d direction, visit func
 			}
 			if targets, err = s.appendTargets(targets[:0], pieces); err != nil {
 				return p.Series.damaged(err)
+			}
+			if int64(s.candidateBytes)*r.walks.Load() > allCandidatesBytesMax {
+				s.candidates = nil
 			}
 			if len(targets) == 0 {
 				continue
@@ -70,7 +79,11 @@ func (r *reader) eachDay(ctx context.Context, s *selection, d direction, visit f
 	if d == backward {
 		slices.Reverse(days)
 	}
-	for n := 1; len(days) > 0 && !outside(days[0]); n = min(2*n, lookaheadMax) {
+	n := 1
+	if s.exhaustive {
+		n = lookaheadMax
+	}
+	for ; len(days) > 0 && !outside(days[0]); n = min(2*n, lookaheadMax) {
 		batch := days[:min(n, len(days))]
 		days = days[len(batch):]
 		errs := r.lookAhead(ctx, s, batch)
@@ -93,7 +106,7 @@ func (r *reader) eachDay(ctx context.Context, s *selection, d direction, visit f
 
 // lookAhead loads the manifests of days and, for one metric, the series of its first part.
 func (r *reader) lookAhead(ctx context.Context, s *selection, days []archive.Version) (errs [lookaheadMax]error) {
-	var wg sync.WaitGroup
+	var wg panics.Group
 	for i, v := range days {
 		if r.memo.get(memoKey{checksum: v.Checksum, metric: s.only()}) != nil {
 			continue
@@ -132,7 +145,6 @@ type excerpt struct {
 // excerpt returns an excerpt. These are remembered by themselves, because the manifests of a year may not fit into
 // memory.
 func (r *reader) excerpt(ctx context.Context, v archive.Version, name string) (excerpt, error) {
-	const stringBytes = 16
 	return remember(r.memo, memoKey{checksum: v.Checksum, metric: name}, func() (e excerpt, bytes int, err error) {
 		m, err := r.manifest(ctx, v)
 		if err != nil {

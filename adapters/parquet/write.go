@@ -47,6 +47,16 @@ func (a *Archive) WriteDay(
 	return archive.Version{}, false, err
 }
 
+// WriteProbe implements outbound.ArchiveFiles.
+func (a *Archive) WriteProbe(ctx context.Context, url, attempt string) (archive.Version, string, error) {
+	w, err := a.newDayWriter(url, archive.DayMin, attempt)
+	if err != nil {
+		return archive.Version{}, "", err
+	}
+	v, _, err := w.putManifest(ctx)
+	return v, manifestObject(v).Name, err
+}
+
 // dayWriter stores the parts of a day one by one, and then the manifest.
 type dayWriter struct {
 	archive  *Archive
@@ -171,10 +181,11 @@ func (a *Archive) checkEncoding(ctx context.Context, o object, content []byte, b
 		return err
 	}}
 	var decoded digest
+	var loaded columns
 	all := []target{{piece: &piece{samples: rows{0, b.samples.rows}}, spans: spans{allTime}}}
-	err := eachBatch(all, samplesOf, func(batch rows) error { return r.loadSamples(ctx, o, batch, &r.scratch) },
+	err := eachBatch(all, samplesOf, func(batch rows) error { return r.loadSamples(ctx, o, batch, &loaded) },
 		func(_ *target, lo, hi int) error {
-			decoded.add(r.scratch.times[lo:hi], r.scratch.values[lo:hi])
+			decoded.add(loaded.times[lo:hi], loaded.values[lo:hi])
 			return nil
 		})
 	if err == nil && decoded != b.digest {
@@ -214,6 +225,10 @@ func (w *dayWriter) finish(ctx context.Context) (archive.Version, bool, error) {
 	if err := w.endPart(ctx); err != nil || len(w.manifest.Parts) == 0 {
 		return archive.Version{}, false, err
 	}
+	return w.putManifest(ctx)
+}
+
+func (w *dayWriter) putManifest(ctx context.Context) (archive.Version, bool, error) {
 	content, err := json.Marshal(w.manifest)
 	if err != nil {
 		return archive.Version{}, false, err

@@ -34,6 +34,7 @@ func (r *reader) readJobFile(f File) error {
 	if err != nil {
 		return err
 	}
+	r.checkSecrets(f.Name+": ", f.Content)
 	jobs, _ := take(root, "scrape_configs")
 	for i := 0; i < len(root.Content); i += 2 {
 		key := root.Content[i]

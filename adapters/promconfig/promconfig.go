@@ -4,7 +4,6 @@ package promconfig
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -20,6 +19,7 @@ import (
 	_ "github.com/prometheus/prometheus/discovery/http" // for http_sd_configs
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -77,6 +77,10 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	jobs, _ := take(root, "scrape_configs")
 	alerting, _ := take(root, "alerting")
 	otlp, _ := take(root, "otlp")
+	if n := child(child(child(root, "storage"), "tsdb"), "retention"); n != nil {
+		r.skipf("line %d: storage.tsdb.retention deletes nothing here: use RETENTION and RETENTION_SIZE for a new "+
+			"cluster, or raftmetrics retention set", n.Line)
+	}
 	for _, section := range ignoredSections {
 		if n, line := take(root, section); n != nil {
 			r.skipf("line %d: %s has no effect here%s", line, section, ignoredReasons[section])
@@ -111,6 +115,7 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	c.ScrapeConfigFiles = nil // their jobs are in ScrapeConfigs
 	r.skipGlobals()
 	r.checkVariables(root)
+	r.checkSecrets("", content)
 	r.setup.Digest = digest(content, named)
 	return r.setup, nil
 }
@@ -161,6 +166,19 @@ func (r *reader) addRuleFile(f File) {
 		f = r.previous.RuleFiles[i]
 	}
 	r.setup.RuleFiles = append(r.setup.RuleFiles, f)
+	if yamllimit.Check(f.Content, yamllimit.ValuesMax) != nil {
+		return // Parsing the rules reports that.
+	}
+	if hint := yamlhint.FurtherDocument(f.Content); hint != "" {
+		r.fail(subject{part: target.PartFile}, "%s: %s", f.Name, hint)
+	}
+}
+
+// checkSecrets reports the secrets of a file that were meant to come from the environment.
+func (r *reader) checkSecrets(prefix string, content []byte) {
+	for _, hint := range yamlhint.Placeholders(content) {
+		r.skipf("%s%s", prefix, hint)
+	}
 }
 
 // checkFiles reports the paths and patterns that match no file. Only a plain path is a failure, since a pattern may
@@ -286,5 +304,3 @@ func digest(content []byte, named []File) string {
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:8])
 }
-
-var errTooLarge = errors.New("the file is too large once its aliases are expanded")

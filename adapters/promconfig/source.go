@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -90,7 +91,9 @@ func (s *Source) Named(content []byte) (paths []string) {
 			Rules []string `yaml:"rule_files"`
 			Jobs  []string `yaml:"scrape_config_files"`
 		}
-		_ = yaml.Unmarshal(content, &names) // Use reports the errors
+		if yamllimit.Check(content, yamllimit.ValuesMax) == nil { // Use reports the errors
+			_ = yaml.Unmarshal(content, &names)
+		}
 		s.mu.content, s.mu.names = append([]byte{}, content...), slices.Concat(names.Rules, names.Jobs)
 	}
 	for _, pattern := range s.mu.names {

@@ -10,29 +10,26 @@ import (
 	yaml2 "go.yaml.in/yaml/v2"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // node is a YAML node, with its line number.
 type node = yaml.Node
 
-// nodesMax bounds the size of a file after its aliases are expanded.
-const nodesMax = 1 << 20
-
 // parseTree returns the top-level mapping of a file, with aliases expanded. An empty file yields an empty mapping.
 func parseTree(content []byte) (*node, error) {
+	if err := yamllimit.Check(content, yamllimit.ValuesMax); err != nil {
+		return nil, err
+	}
 	var document node
 	if err := yaml.Unmarshal(content, &document); err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
+		return nil, explain(err, nil)
 	}
 	if len(document.Content) == 0 || isNull(document.Content[0]) {
 		return &node{Kind: yaml.MappingNode}, nil
 	}
-	left := nodesMax
-	root, err := expand(document.Content[0], &left)
-	if err != nil {
-		return nil, err
-	}
+	root := expand(document.Content[0])
 	if root.Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("line %d: the file does not consist of sections such as scrape_configs", root.Line)
 	}
@@ -40,26 +37,18 @@ func parseTree(content []byte) (*node, error) {
 }
 
 // expand returns a copy without anchors and comments.
-func expand(n *node, left *int) (*node, error) {
+func expand(n *node) *node {
 	for n.Kind == yaml.AliasNode {
 		n = n.Alias
-	}
-	*left--
-	if *left < 0 {
-		return nil, errTooLarge
 	}
 	whole := &node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line}
 	if isNull(n) && n.Value == "" { // In flow style it would be rendered as an empty string.
 		whole.Value = "null"
 	}
 	for _, part := range n.Content {
-		part, err := expand(part, left)
-		if err != nil {
-			return nil, err
-		}
-		whole.Content = append(whole.Content, part)
+		whole.Content = append(whole.Content, expand(part))
 	}
-	return whole, nil
+	return whole
 }
 
 func isNull(n *node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }

@@ -4,29 +4,31 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // accumulator implements chunkenc.Iterator over the running total of a delta series.
 type accumulator struct {
-	deltas   *iterator
-	from     millis // earlier samples only count towards the total
-	restarts bool   // see viewCounter
+	deltas *iterator
+	from   millis // earlier samples only count towards the total
 
 	kind  chunkenc.ValueType // of the current sample
 	value float64
 
-	sum       float64
-	histogram *histogram.FloatHistogram
-	sumKind   chunkenc.ValueType // which of the two is the total; ValNone before the first delta
-	last      millis             // the time of the latest delta
-	start     millis             // of the total, if it restarts
+	// Floats and histograms have a total each. The sum is compensated, so that it does not depend on how much of it
+	// comes from rollups.
+	sum       aggregate.Partial
+	histogram *histogram.FloatHistogram // nil before the first one
 }
 
-func newAccumulator(deltas *iterator, of *seriesSet) *accumulator {
-	return &accumulator{
-		deltas: deltas, from: of.from, restarts: of.view == viewCounter, last: of.deltaOrigin().UnixMilli() - 1,
+func newAccumulator(deltas *iterator, from millis) *accumulator {
+	deltas.keepsTies = true // It would round their sum.
+	a := &accumulator{deltas: deltas, from: from}
+	if h := deltas.series.history; h != nil {
+		a.sum = h.sum
 	}
+	return a
 }
 
 // Next implements chunkenc.Iterator.
@@ -39,9 +41,13 @@ func (a *accumulator) Next() chunkenc.ValueType {
 			a.addFloat(a.deltas.value)
 		default:
 			a.kind = chunkenc.ValFloatHistogram
+			if err := a.addEarlierHistograms(); err != nil {
+				a.deltas.continueWith(nil, nil, err)
+				continue
+			}
 			a.addHistogram(a.deltas.histogram)
 		}
-		if a.deltas.at >= a.from {
+		if a.deltas.at >= a.from && !a.deltas.tied {
 			return a.kind
 		}
 	}
@@ -50,55 +56,39 @@ func (a *accumulator) Next() chunkenc.ValueType {
 // addFloat adds a delta. Stale markers and other values that are not finite are passed on, and spoil no later total.
 func (a *accumulator) addFloat(delta float64) {
 	a.value = delta
-	if !metric.IsFinite(delta) {
-		return
+	if metric.IsFinite(delta) {
+		a.sum.Add(delta)
+		parts := a.sum.Parts()
+		a.value = parts.Sum + parts.Compensation
 	}
-	if !a.continues() {
-		a.restart()
+}
+
+// addEarlierHistograms begins the total of a series that was not known to have histograms.
+func (a *accumulator) addEarlierHistograms() error {
+	if a.histogram != nil || a.deltas.series.history == nil {
+		return nil
 	}
-	a.sum += delta
-	a.value, a.last = a.sum, a.deltas.at
+	earlier, release := a.deltas.series.readHistory()
+	defer release()
+	for earlier.Next() != chunkenc.ValNone {
+		if earlier.kind != chunkenc.ValFloat {
+			a.addHistogram(earlier.histogram)
+		}
+	}
+	return earlier.err
 }
 
 // addHistogram adds a delta. The total has the lowest resolution of all deltas.
 func (a *accumulator) addHistogram(delta *histogram.FloatHistogram) {
 	added := false
-	if a.continues() {
+	if a.histogram != nil {
 		_, _, _, err := a.histogram.Add(delta) // fails between exponential and custom buckets
 		added = err == nil
 	}
 	if !added {
-		a.restart()
 		a.histogram = delta.Copy()
 	}
-	a.histogram.CounterResetHint, a.last = histogram.UnknownCounterReset, a.deltas.at
-}
-
-// deltaStart returns when the interval of the current delta began: at the previous one, unless it says otherwise.
-func (a *accumulator) deltaStart() millis {
-	if start := a.deltas.start; start != 0 && start < a.deltas.at {
-		return max(start, a.last)
-	}
-	return a.last
-}
-
-// continues reports whether the current delta belongs to the total so far.
-func (a *accumulator) continues() bool {
-	if a.kind != a.sumKind || !a.restarts {
-		return a.kind == a.sumKind
-	}
-	// SDKs send nothing for an interval without measurements. A shorter distance is jitter.
-	start := a.deltaStart()
-	paused := start-a.last > (a.deltas.at-start)/2
-	return !paused && periodOf(a.deltas.at) == periodOf(a.last)
-}
-
-// restart begins a new total with the current delta.
-func (a *accumulator) restart() {
-	a.sum, a.sumKind = 0, a.kind
-	if a.restarts {
-		a.start = a.deltaStart()
-	}
+	a.histogram.CounterResetHint = histogram.UnknownCounterReset
 }
 
 // Seek implements chunkenc.Iterator. It reads every sample, since each counts.
@@ -128,7 +118,7 @@ func (a *accumulator) AtFloatHistogram(*histogram.FloatHistogram) (millis, *hist
 func (a *accumulator) AtT() millis { return a.deltas.at }
 
 // AtST implements chunkenc.Iterator.
-func (a *accumulator) AtST() millis { return a.start }
+func (a *accumulator) AtST() millis { return 0 }
 
 // Err implements chunkenc.Iterator.
 func (a *accumulator) Err() error { return a.deltas.err }

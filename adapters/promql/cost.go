@@ -2,6 +2,7 @@ package promql
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"strings"
 
@@ -16,7 +17,8 @@ import (
 )
 
 const (
-	// StatesMax bounds the total states of all regular expressions in a query, which the parser compiles.
+	// StatesMax bounds the total states of all regular expressions in a query, which the parser compiles. A query
+	// may have one more for each of its bytes, so that only counted repeats can exceed it.
 	StatesMax = 100_000
 	// stateBytes is the memory of a compiled state.
 	stateBytes = 200
@@ -227,13 +229,16 @@ func distinctValues(columns []rawdata.Column) int {
 }
 
 // patternStates returns the total states of the regex matchers in text, or ErrTooManyStates. It only tokenizes the
-// query.
+// query, and precedes all parsing, so it also checks the length.
 func patternStates(text string) (states int, err error) {
+	if len(text) > QueryBytesMax {
+		return 0, ErrQueryTooLong
+	}
 	lexer := parser.Lex(text)
 	pattern := false // the next string is a pattern
 	for item := (parser.Item{}); ; {
 		lexer.NextItem(&item)
-		if states > StatesMax {
+		if states > StatesMax+len(text) {
 			return states, ErrTooManyStates
 		}
 		if item.Typ == parser.EOF || item.Typ == parser.ERROR {
@@ -246,4 +251,29 @@ func patternStates(text string) (states int, err error) {
 		}
 		pattern = item.Typ == parser.EQL_REGEX || item.Typ == parser.NEQ_REGEX
 	}
+}
+
+// ReservePatterns charges the query budget, until ctx ends, for large patterns in selectors or queries that are about
+// to be parsed. Exec does that itself.
+func (e *Engine) ReservePatterns(ctx context.Context, texts ...string) error {
+	total := 0
+	for _, text := range texts {
+		states, err := patternStates(text)
+		if err != nil {
+			return err
+		}
+		total += states
+	}
+	if total <= StatesMax {
+		return nil
+	}
+	waiting, cancel := context.WithTimeout(ctx, e.options.Timeout)
+	defer cancel()
+	memory, release, err := e.queries.Reserve(waiting)
+	if err != nil {
+		return err
+	}
+	err = memory.Take(int64(total) * stateBytes)
+	context.AfterFunc(ctx, release)
+	return err
 }

@@ -3,10 +3,13 @@ package promql
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -19,20 +22,13 @@ type deltaView uint8
 const (
 	// viewTotal is the sum of all stored samples up to each sample.
 	viewTotal deltaView = iota
-	// viewCounter is a counter that restarts at each full hour and after each pause of the sender. The restarts have
-	// start timestamps, so that the engine loses nothing by them.
-	viewCounter
+	// viewIntervals is the deltas with the starts of their intervals, for the functions in deltarate.go.
+	viewIntervals
 	// viewRelative is the sum since the beginning of the read, for functions in which a constant cancels out.
 	viewRelative
 	// viewStored is the samples as they are stored.
 	viewStored
 )
-
-// counterPeriod is the longest time between two restarts of viewCounter, and bounds what it reads before a range.
-const counterPeriod millis = 60 * 60 * 1000
-
-// periodOf returns the beginning of the counterPeriod that contains at.
-func periodOf(at millis) millis { return at - (at%counterPeriod+counterPeriod)%counterPeriod }
 
 // deltaViewOf returns the view for the function around a selector.
 func (q *queryable) deltaViewOf(hints *storage.SelectHints) deltaView {
@@ -46,7 +42,7 @@ func (q *queryable) deltaViewOf(hints *storage.SelectHints) deltaView {
 	switch hints.Func {
 	case "rate", "increase", "irate":
 		if q.starts != startsUnavailable {
-			return viewCounter
+			return viewIntervals
 		}
 	case "delta", "idelta", "deriv", "changes", "resets":
 		return viewRelative
@@ -68,28 +64,57 @@ const (
 // errNeedsStarts ends an evaluation with startsOff, which is then repeated with startsOn.
 var errNeedsStarts = errors.New("the evaluation needs start timestamps")
 
-// deltaOrigin returns the time from which the delta series of the set are read.
-func (s *seriesSet) deltaOrigin() metric.Timestamp {
-	switch s.view {
-	case viewTotal:
-		return metric.TimestampMin
-	case viewCounter:
-		return micros(periodOf(s.from), 0)
-	default:
-		return micros(s.from, 0)
+// warnOfTotals reports a function that has another result for a delta series than its namesake in /aggregate.
+func (s *seriesSet) warnOfTotals(name metric.Metric) {
+	if s.view == viewTotal && s.ties == tiesAll {
+		s.querier.warnings.Add(fmt.Errorf(
+			"%w: metric %q is stored as deltas, and %s uses their running total; "+
+				"for the deltas themselves use sum_over_time, count_over_time or /aggregate",
+			annotations.PromQLWarning, name.String(), s.function))
 	}
 }
 
-// rereadDeltas replaces the samples of the delta series of a source, given by key, with all that their view needs.
-func (q *querier) rereadDeltas(ctx context.Context, of *source, keys []string, deltas map[string]*series) error {
-	if len(keys) == 0 || of.set.view == viewStored && !of.selector.Newest {
+// rereadDeltas gives the delta series of a source all that their view needs. deltas has them by key.
+func (q *querier) rereadDeltas(ctx context.Context, of *source, all []metric.Series, deltas map[string]*series) error {
+	if len(all) == 0 || of.set.view == viewStored && !of.selector.Newest {
 		return nil
 	}
-	if of.set.view == viewCounter && q.starts == startsOff {
+	if of.set.view == viewIntervals && q.starts == startsOff {
 		q.failure = errNeedsStarts
 		return errNeedsStarts
 	}
-	from, to := of.set.deltaOrigin(), of.selector.Range.To()
+	of.set.warnOfTotals(of.selector.Metric)
+	floats := slices.DeleteFunc(slices.Clone(all), func(s metric.Series) bool {
+		return of.set.view != viewTotal || deltas[s.Key()].hasHistograms
+	})
+	for some := range slices.Chunk(floats, batchSeriesMax) {
+		histories, err := q.historiesOf(ctx, of, some)
+		if err != nil {
+			return err
+		}
+		for key, h := range histories {
+			deltas[key].history = h
+		}
+	}
+	var inRange, whole []string
+	for _, s := range all {
+		if of.set.view == viewTotal && deltas[s.Key()].history == nil {
+			whole = append(whole, s.Key())
+		} else {
+			inRange = append(inRange, s.Key())
+		}
+	}
+	if err := q.rereadSince(ctx, of, micros(of.set.from, 0), inRange, deltas); err != nil {
+		return err
+	}
+	return q.rereadSince(ctx, of, metric.TimestampMin, whole, deltas)
+}
+
+// rereadSince replaces the samples of the delta series with the given keys by all from a time on.
+func (q *querier) rereadSince(
+	ctx context.Context, of *source, from metric.Timestamp, keys []string, deltas map[string]*series,
+) error {
+	to := of.selector.Range.To()
 	span, err := aggregate.NewTimeRange(&from, &to)
 	if err != nil {
 		return err
@@ -139,6 +164,11 @@ func (s *seriesSet) pairTwins() {
 		key = one.labels.Bytes(key)
 		if delta := deltas[string(key)]; delta != nil && !one.isDelta {
 			one.twin, delta.isTwin = delta, true
+			s.querier.warnings.Add(fmt.Errorf(
+				"%w: metric %q has a delta series and a plain one with the same labels, which PromQL merges into "+
+					"one sample a millisecond, whereas /aggregate and SQL count both; "+
+					`select one with {__temporality__="delta"} or {__temporality__=""}`,
+				annotations.PromQLWarning, one.labels.Get(model.MetricNameLabel)))
 		}
 	}
 }
@@ -157,11 +187,17 @@ func withoutDeltaTag(key string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	tags, err := metric.NewTags(slices.DeleteFunc(s.Tags().All(), isDeltaTag))
+	return keyWithout(s.Name(), s.Tags().All(), isDeltaTag)
+}
+
+// keyWithout returns the key of the series that has all tags but the dropped ones. It overwrites all.
+func keyWithout(name metric.Metric, all []metric.Tag, drop func(metric.Tag) bool) (string, error) {
+	tags, err := metric.NewTags(slices.DeleteFunc(all, drop))
 	if err != nil {
 		return "", err
 	}
-	if s, err = metric.NewSeries(s.Name(), tags); err != nil {
+	s, err := metric.NewSeries(name, tags)
+	if err != nil {
 		return "", err
 	}
 	return s.Key(), nil

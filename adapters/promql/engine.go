@@ -47,6 +47,8 @@ type Options struct {
 	Parser parser.Parser
 	// DisablePushdown leaves all computation to Prometheus' engine.
 	DisablePushdown bool
+	// Lookback is how far back selectors look for the newest sample, unless a query has its own.
+	Lookback time.Duration
 	// Timeout bounds a query whatever its context allows.
 	Timeout time.Duration
 	// MemoryBytesMax is the query memory budget of this node, which determines the size of a batch of samples.
@@ -59,6 +61,7 @@ func New(queries inbound.Queries, o Options) *Engine {
 		o.Parser = parser.NewParser(parser.Options{})
 	}
 	o.Timeout, o.MemoryBytesMax = cmp.Or(o.Timeout, timeoutDefault), cmp.Or(o.MemoryBytesMax, memoryBytesDefault)
+	o.Lookback = cmp.Or(o.Lookback, lookbackDefault)
 	p := boundedParser{o.Parser}
 	return &Engine{queries: queries, options: o, parser: p, engine: promql.NewEngine(promql.EngineOpts{
 		// The engine's own sample limit backs up the estimate in cost.go.
@@ -73,19 +76,19 @@ type Query struct {
 	Text        string
 	Start, End  time.Time
 	Step        time.Duration
-	Lookback    time.Duration // the lookback delta; 0 means lookbackDefault
+	Lookback    time.Duration // the lookback delta; 0 means that of the Options
 	Requirement consistency.Requirement
 }
 
 // Exec evaluates q. The caller must call the result's Close after reading it.
-func (e *Engine) Exec(ctx context.Context, q Query) (*Result, error) {
+func (e *Engine) Exec(ctx context.Context, q Query) (r *Result, err error) {
 	if q.Step > 0 && q.End.Sub(q.Start)/q.Step > StepsMax {
 		return nil, fault.Newf(fault.Invalid, "too_many_steps",
 			"exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query "+
 				"resolution (?step=XX)")
 	}
 	if q.Lookback == 0 {
-		q.Lookback = lookbackDefault
+		q.Lookback = e.options.Lookback
 	}
 	states, err := patternStates(q.Text)
 	if err != nil {
@@ -97,16 +100,20 @@ func (e *Engine) Exec(ctx context.Context, q Query) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer func() {
+		if r == nil { // also after a panic
+			release()
+		}
+	}()
 	x := execution{engine: e, query: q}
 	var o outcome
 	if err = memory.Take(int64(states) * stateBytes); err == nil {
 		o, err = x.run(ctx, memory)
 	}
 	if err != nil {
-		release()
 		return nil, err
 	}
-	r := &Result{Value: o.value, SamplesRead: x.samplesRead, close: func() { o.close(); release() }}
+	r = &Result{Value: o.value, SamplesRead: x.samplesRead, close: func() { o.close(); release() }}
 	r.Warnings, r.Infos = o.warnings.AsStrings(q.Text, warningsMax, warningsMax)
 	return r, nil
 }

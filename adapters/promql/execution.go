@@ -126,6 +126,9 @@ func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.Mem
 			x.needsStarts = true
 			return x.evaluate(ctx, t, memory)
 		}
+		if days, ok := errors.AsType[tooManyDaysError](err); ok {
+			return outcome{}, days
+		}
 		return outcome{}, classify(err)
 	}
 	return o, nil
@@ -160,6 +163,7 @@ func (x *execution) parse(
 // prepare computes the parts of a statement that are not left to the engine, and reserves the memory that the rest
 // needs regardless of what it selects.
 func (x *execution) prepare(ctx context.Context, t target, from *queryable, s *parser.EvalStmt) (err error) {
+	from.sliceStepsMin = sliceStepsMin(s)
 	pushdown := !x.engine.options.DisablePushdown
 	var subqueries promql.Matrix
 	if pushdown {

@@ -23,8 +23,9 @@ type series struct {
 	points        int64     // that the engine creates from it
 	hasHistograms bool
 	isDelta       bool
-	twin          *series // the delta series with the same labels, with which it is merged
-	isTwin        bool    // of another series
+	history       *history // of a delta series whose total begins before its samples
+	twin          *series  // the delta series with the same labels, with which it is merged
+	isTwin        bool     // of another series
 }
 
 // samples returns the approximate number of samples of a deferred series, and otherwise 0.
@@ -54,9 +55,13 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	}
 	set := s.source.set
 	it.hidesStart = set.querier.starts == startsOn
-	if s.isDelta && set.view != viewStored {
-		return newAccumulator(it, set)
+	if s.isDelta && set.view == viewIntervals {
+		return intervals{it}
 	}
+	if s.isDelta && set.view != viewStored {
+		return newAccumulator(it, set.from)
+	}
+	it.keepsTies = set.ties == tiesAll && s.twin == nil && !s.isTwin // merging twins would drop ties
 	// Samples before the range are only read to detect histogram resets.
 	for at, _, ok := it.peek(); ok && metric.Timestamp(at).UnixMilli() < set.from; at, _, ok = it.peek() {
 		it.Next()
@@ -66,7 +71,8 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 }
 
 // iterator implements chunkenc.Iterator over the columns of a series. Timestamps have microsecond precision here and
-// millisecond precision in Prometheus: the last sample of a millisecond wins.
+// millisecond precision in Prometheus. Unless keepsTies is set, the deltas of a millisecond are added up, and of other
+// samples the last one wins.
 type iterator struct {
 	payload.Position
 	series *series
@@ -74,6 +80,9 @@ type iterator struct {
 	err    error
 	// hidesStart keeps the result for this series from depending on whether the query also reads delta series.
 	hidesStart bool
+	keepsTies  bool // each float of a millisecond is a sample of its own
+	tied       bool // another sample of the current millisecond follows
+	warned     bool // of dropped samples
 
 	at      millis
 	value   float64
@@ -81,8 +90,9 @@ type iterator struct {
 	start   millis // the counter's start timestamp, or 0 if unknown
 	payload []byte
 
-	histogram    *histogram.FloatHistogram // of the sample, if it is one
-	intHistogram *histogram.Histogram      // its integer form, or nil for a float histogram
+	histogram    *histogram.FloatHistogram   // of the sample, if it is one
+	intHistogram *histogram.Histogram        // its integer form, if it has one
+	buffers      [2]histogram.FloatHistogram // for histogram and previous
 	previous     *histogram.FloatHistogram
 	previousAt   millis
 	hint         histogram.CounterResetHint
@@ -113,6 +123,7 @@ func (it *iterator) continueWith(columns []rawdata.Column, pages []span, err err
 // Next implements chunkenc.Iterator.
 func (it *iterator) Next() chunkenc.ValueType {
 	it.kind = chunkenc.ValNone
+	it.tied = false
 	for it.kind == chunkenc.ValNone { // repeats after the remains of a replaced payload
 		at, value, ok := it.peek()
 		if !ok {
@@ -120,11 +131,21 @@ func (it *iterator) Next() chunkenc.ValueType {
 		}
 		it.at, it.start = metric.Timestamp(at).UnixMilli(), 0
 		for next := (it.at + 1) * microsPerMilli; ok && at < next; {
+			part, first := metric.IsPayload(value)
+			if it.kind == chunkenc.ValFloat && it.keepsTies && !part {
+				it.tied = true
+				break
+			}
 			it.Index++
-			if value == value { // not a NaN
-				it.value, it.kind = value, chunkenc.ValFloat
-			} else {
-				it.readNaN(value)
+			switch {
+			case first:
+				it.readPayload(value)
+			case part:
+			case it.kind == chunkenc.ValNone:
+				it.value = value
+				it.kind = chunkenc.ValFloat
+			default:
+				it.mergeFloat(value)
 			}
 			at, value, ok = it.Peek()
 		}
@@ -132,16 +153,21 @@ func (it *iterator) Next() chunkenc.ValueType {
 	return it.kind
 }
 
-// readNaN reads a NaN, which is either a value or the start of a payload. A payload is read in full.
-func (it *iterator) readNaN(value float64) {
-	part, first := metric.IsPayload(value)
+// mergeFloat reads a float that follows another sample in its millisecond.
+func (it *iterator) mergeFloat(value float64) {
 	switch {
-	case !part:
-		it.value, it.kind = value, chunkenc.ValFloat
-		return
-	case !first:
-		return
+	case it.kind == chunkenc.ValFloat && metric.IsStale(it.value):
+	case it.kind == chunkenc.ValFloat && it.series.isDelta:
+		value += it.value
+	default:
+		it.warnDropped()
 	}
+	it.value = value
+	it.kind = chunkenc.ValFloat
+}
+
+// readPayload reads the payload that begins with value.
+func (it *iterator) readPayload(value float64) {
 	var ok bool
 	it.payload, ok = it.Read(it.payload[:0], value, it.at)
 	if ok {
@@ -165,8 +191,14 @@ func (it *iterator) Seek(at millis) chunkenc.ValueType {
 // At implements chunkenc.Iterator.
 func (it *iterator) At() (at millis, value float64) { return it.at, it.value }
 
-// AtT implements chunkenc.Iterator.
-func (it *iterator) AtT() millis { return it.at }
+// AtT implements chunkenc.Iterator. The engine stops filling a range at the first sample for which AtT reaches its end,
+// but takes the time of a float from At. All but the last sample of a millisecond therefore report the previous one.
+func (it *iterator) AtT() millis {
+	if it.tied {
+		return it.at - 1
+	}
+	return it.at
+}
 
 // AtST implements chunkenc.Iterator.
 func (it *iterator) AtST() millis {

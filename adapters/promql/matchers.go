@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -61,20 +62,17 @@ func (q *querier) selectSeries(ctx context.Context, matchers []*labels.Matcher) 
 		}
 		return s, nil // no other name can match
 	}
-	for _, m := range names {
-		if (m.Type == labels.MatchRegexp || m.Type == labels.MatchNotRegexp) && len(m.SetMatches()) == 0 {
-			if err := metric.CheckPattern("label "+m.Name, m.Value); err != nil {
-				return s, err
-			}
-		}
-	}
 	spec := metric.ListingSpec{Kind: metric.ListMetrics, Matchers: s.tags}
 	ofNames := make([]metric.Matcher, len(names))
 	for i, m := range names {
 		ofNames[i] = tagMatcher(m)
 	}
-	if which, err := metric.NewSelection(ofNames); err == nil { // otherwise they are matched below, within one listing
-		spec.Names = which
+	if spec.Names, err = metric.NewSelection(ofNames); err == nil {
+		fits = func(name string) bool { // faster for long lists
+			return spec.Names.MatchFunc(func(string) (string, bool) { return name, true })
+		}
+	} else if err := checkPatterns(names); err != nil { // They are matched below, within one listing.
+		return s, err
 	}
 	all, err := q.list(ctx, spec)
 	if err != nil {
@@ -97,6 +95,18 @@ func (q *querier) selectSeries(ctx context.Context, matchers []*labels.Matcher) 
 	return s, nil
 }
 
+// checkPatterns returns an error if Prometheus would be slow to apply one of the matchers.
+func checkPatterns(matchers []*labels.Matcher) error {
+	for _, m := range matchers {
+		if (m.Type == labels.MatchRegexp || m.Type == labels.MatchNotRegexp) && len(m.SetMatches()) == 0 {
+			if err := metric.CheckPattern("label "+m.Name, m.Value); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // tagMatcher converts a Prometheus matcher. Prometheus treats an empty label and a missing label alike; here only
 // patterns do.
 func tagMatcher(m *labels.Matcher) metric.Matcher {
@@ -117,11 +127,27 @@ func tagMatcher(m *labels.Matcher) metric.Matcher {
 	return withoutUnstorable(t, m)
 }
 
-// list returns the listed items: at most spec.Limit, or the maximum of a listing if that is 0.
-func (q *querier) list(ctx context.Context, spec metric.ListingSpec) (listed inbound.Listed, err error) {
-	if spec.Limit <= 0 || spec.Limit > metric.ListingMax {
-		spec.Limit = metric.ListingMax
+// list returns at most spec.Limit items, unless that is 0. Beyond metric.ListingMax it returns those that fit into
+// q.listBytesMax.
+func (q *querier) list(ctx context.Context, spec metric.ListingSpec) (inbound.Listed, error) {
+	wanted := min(cmp.Or(spec.Limit, metric.LongListingMax), metric.LongListingMax)
+	spec.Limit = min(wanted, metric.ListingMax)
+	listed, err := q.listOnce(ctx, spec)
+	if err != nil || !listed.Truncated || len(listed.Items) < metric.ListingMax {
+		return listed, err
 	}
+	spec.Limit = min(wanted, int(q.listBytesMax*metric.ListingMax/itemBytes(listed.Items)))
+	if spec.Limit <= metric.ListingMax {
+		return listed, nil
+	}
+	long, err := q.listOnce(ctx, spec)
+	if err == nil || ctx.Err() != nil {
+		return long, err
+	}
+	return listed, nil // marked as truncated: memory is short, or a node of format level 4 rejects the limit
+}
+
+func (q *querier) listOnce(ctx context.Context, spec metric.ListingSpec) (listed inbound.Listed, err error) {
 	spec.Since, spec.Before = q.since, q.before
 	listing, err := metric.NewListing(spec)
 	if err != nil {

@@ -19,13 +19,16 @@ import (
 
 // Names is a request for label names, label values or series. Each selector is a result of Selector; with none, all
 // series are selected. Series in which queries at or after Start would find nothing are omitted, as are series that
-// began after End; the zero time means no bound. At most Limit items are returned, or metric.ListingMax if Limit is 0.
+// began after End; the zero time means no bound. At most Limit items are returned, or as many as fit in memory.
 type Names struct {
 	Selectors   [][]*labels.Matcher
 	Start, End  time.Time
 	Limit       int
 	Requirement consistency.Requirement
 }
+
+// listingDivisor: a listing is truncated at 1/listingDivisor of the query memory. Collecting it takes more.
+const listingDivisor = 4
 
 // LabelNames returns the sorted label names of the selected series.
 func (e *Engine) LabelNames(ctx context.Context, n Names) (inbound.Listed, error) {
@@ -72,8 +75,9 @@ func (e *Engine) union(
 	n Names, list func(*querier, []*labels.Matcher) (inbound.Listed, error),
 ) (all inbound.Listed, err error) {
 	q := &querier{queryable: &queryable{queries: e.queries, requirement: n.Requirement}}
+	q.listBytesMax = e.options.MemoryBytesMax / listingDivisor
 	if !n.Start.IsZero() {
-		q.since = micros(n.Start.Add(-lookbackDefault).UnixMilli(), 0)
+		q.since = micros(n.Start.Add(-e.options.Lookback).UnixMilli(), 0)
 	}
 	if !n.End.IsZero() {
 		q.before = cmp.Or(micros(n.End.UnixMilli()+1, 0), 1) // Zero would be no bound.
@@ -95,16 +99,23 @@ func (e *Engine) union(
 	return all, nil
 }
 
-// add adds listed to all, which it keeps at about the maximum size of a listing.
+// add adds listed to all. It removes duplicates before it allocates more memory.
 func add(all *inbound.Listed, listed inbound.Listed) {
-	all.Items, all.Truncated = append(all.Items, listed.Items...), all.Truncated || listed.Truncated
-	if len(all.Items) < 2*metric.ListingMax {
-		return
+	if len(all.Items)+len(listed.Items) > cap(all.Items) {
+		distinct(all)
+		all.Items = slices.Grow(all.Items, len(all.Items)+len(listed.Items))
 	}
-	distinct(all)
-	if len(all.Items) > metric.ListingMax {
-		all.Items, all.Truncated = slices.Clip(all.Items[:metric.ListingMax]), true
+	all.Items = append(all.Items, listed.Items...)
+	all.Truncated = all.Truncated || listed.Truncated
+}
+
+// itemBytes returns the memory that items take.
+func itemBytes(items []string) (bytes int64) {
+	const headerBytes = 16
+	for _, item := range items {
+		bytes += int64(len(item)) + headerBytes
 	}
+	return bytes
 }
 
 // distinct sorts the items and removes duplicates.
@@ -147,12 +158,18 @@ func (q *querier) listEach(
 		return all, err
 	}
 	all.Truncated = s.truncated
+	bytes := int64(0)
 	for _, spec.Metric = range s.metrics {
+		if spec.Kind == metric.ListSeries && bytes > q.listBytesMax && len(all.Items) > metric.ListingMax {
+			all.Truncated = true
+			break
+		}
 		spec.Matchers = s.tags
 		listed, err := q.list(ctx, spec)
 		if err != nil {
 			return all, err
 		}
+		bytes += itemBytes(listed.Items)
 		add(&all, listed)
 	}
 	return all, nil

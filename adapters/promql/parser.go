@@ -10,6 +10,8 @@ import (
 )
 
 const (
+	// QueryBytesMax bounds the text of a query or selector, wherever it comes from.
+	QueryBytesMax = 1 << 20
 	// OperatorsMax bounds the operators, functions, brackets and parentheses of a query. Parsing takes time quadratic
 	// in their number, and ignores deadlines.
 	OperatorsMax = 1000
@@ -22,16 +24,20 @@ var ErrTooManyOperators = fault.Newf(fault.Invalid, "query_too_complex",
 	"the query has more than %d operators, functions, brackets and parentheses; split it", OperatorsMax).
 	WithDetail("limit", OperatorsMax)
 
+// ErrQueryTooLong is returned for a query that exceeds QueryBytesMax.
+var ErrQueryTooLong = fault.Newf(fault.Invalid, "query_too_complex",
+	"the query is longer than %d bytes; split it", QueryBytesMax).WithDetail("limit", QueryBytesMax)
+
 // boundedParser rejects queries that would take long to parse.
 type boundedParser struct{ parser.Parser }
 
 // ParseExpr implements parser.Parser.
 func (p boundedParser) ParseExpr(text string) (parser.Expr, error) {
-	if countOperators(text) > OperatorsMax {
-		return nil, ErrTooManyOperators
-	}
 	if _, err := patternStates(text); err != nil {
 		return nil, err
+	}
+	if countOperators(text) > OperatorsMax {
+		return nil, ErrTooManyOperators
 	}
 	return p.Parser.ParseExpr(text) //nolint:wrapcheck // a decorator
 }

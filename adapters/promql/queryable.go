@@ -31,13 +31,15 @@ type queryable struct {
 	cost         cost
 	memory       *outbound.MemoryScope
 	closers      []func()
+	// sliceStepsMin is 0 unless the evaluation may ask for slices of days, see days.go.
+	sliceStepsMin int64
 	// onGrid is true for the first matcher of each selector that reads nothing between the windows of its steps.
 	onGrid map[*labels.Matcher]bool
 	// pushed holds the results of the expressions that Pushdown replaced, keyed by the only matcher of the replacing
 	// selector.
 	pushed map[*labels.Matcher]*seriesSet
 
-	warnings    annotations.Annotations // of subqueries
+	warnings    annotations.Annotations // of subqueries and iterators
 	failure     error                   // of the first iterator that could not read its samples
 	samplesRead int64                   // locally and by Pushdown
 }
@@ -56,7 +58,7 @@ func (e *Engine) newQueryable(q Query, memory aggregate.MemoryBudget) *queryable
 // Queryable returns a storage.Queryable for another instance of Prometheus' engine, such as the one in its test suite.
 // It has the default lookback and no memory limit.
 func (e *Engine) Queryable() storage.Queryable {
-	return e.newQueryable(Query{Lookback: lookbackDefault}, nil)
+	return e.newQueryable(Query{Lookback: e.options.Lookback}, nil)
 }
 
 // take reserves memory until the evaluation is closed.
@@ -82,11 +84,13 @@ func (q *queryable) Querier(from, to millis) (storage.Querier, error) {
 // Select only records the request, and the first read fetches all of them together.
 type querier struct {
 	*queryable
-	from, to millis
-	since    metric.Timestamp // listings omit series without newer samples
-	before   metric.Timestamp // listings omit series without older samples
-	needed   *span            // listings may omit series without samples in it
-	pending  []*seriesSet
+	// listBytesMax is the memory for a listing of more than metric.ListingMax items.
+	listBytesMax int64
+	from, to     millis
+	since        metric.Timestamp // listings omit series without newer samples
+	before       metric.Timestamp // listings omit series without older samples
+	needed       *span            // listings may omit series without samples in it
+	pending      []*seriesSet
 
 	batch        []*series // the deferred series whose samples are in memory
 	batchMemory  *outbound.MemoryScope
@@ -110,6 +114,8 @@ func (q *querier) Select(
 	if hints != nil && (hints.Start != 0 || hints.End != 0) {
 		s.from, s.to = max(q.from, hints.Start), min(q.to, hints.End)
 		s.reads, s.view = readPatternOf(hints, q.lookback), q.deltaViewOf(hints)
+		s.function = hints.Func
+		s.ties = tiePolicyOf(hints)
 		s.reads.steps = max(s.reads.steps, q.steps) // with @ the engine reads one window, and copies its point
 		s.newest = hints.Range == 0 && hints.End-hints.Start < q.lookback
 		s.readsAtOnce = hints.Func == "timestamp" || hints.Func == "start_timestamp"
@@ -161,6 +167,9 @@ func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 		}
 	}
 	result, err := q.read(ctx, requests, q.batchSamples, q.memory)
+	if err == nil {
+		err = q.checkDays(requests, result)
+	}
 	if err != nil {
 		return err
 	}
@@ -168,14 +177,15 @@ func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 	window := 0.0 // the engine holds one at a time
 	for i, all := range result {
 		of := requests[i].source
-		var deltaKeys []string
+		var deltaSeries []metric.Series
 		deltas := map[string]*series{}
 		for _, found := range all {
 			summary := found.Summary()
 			s := &series{labels: labelsOf(&b, found.Series), isDelta: found.Series.Tags().IsDelta()}
 			s.setSamples(of, found)
 			if s.isDelta {
-				deltaKeys, deltas[found.Series.Key()] = append(deltaKeys, found.Series.Key()), s
+				deltaSeries = append(deltaSeries, found.Series)
+				deltas[found.Series.Key()] = s
 			}
 			s.points, window = of.set.reads.points(summary), max(window, of.set.reads.window(summary))
 			if err := q.take(q.cost.ofSeries(s.labels, s.points, s.columns)); err != nil {
@@ -186,7 +196,7 @@ func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 			}
 			of.set.series = append(of.set.series, s)
 		}
-		if err := q.rereadDeltas(ctx, of, deltaKeys, deltas); err != nil {
+		if err := q.rereadDeltas(ctx, of, deltaSeries, deltas); err != nil {
 			return err
 		}
 	}
@@ -275,6 +285,8 @@ type seriesSet struct {
 	reads    readPattern
 	windows  rawdata.Windows
 	view     deltaView
+	function string // around the selector
+	ties     tiePolicy
 	newest   bool // only the newest sample of each series is needed: a plain selector at one step
 	// readsAtOnce is set if the reader keeps the iterators of all series, so that no batch can be dropped.
 	readsAtOnce bool

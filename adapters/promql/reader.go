@@ -116,8 +116,8 @@ func (r *Reader) Newest(ctx context.Context, selectors [][]*labels.Matcher, at t
 		return r.Memory.Take(bytes)
 	}
 	for _, matchers := range selectors {
-		s := Selection{Matchers: matchers, From: at.Add(-lookbackDefault).UnixMilli() + 1, To: at.UnixMilli()}
-		if err := r.scan(ctx, s, lookbackDefault, keep); err != nil {
+		s := Selection{Matchers: matchers, From: at.Add(-r.engine.options.Lookback).UnixMilli() + 1, To: at.UnixMilli()}
+		if err := r.scan(ctx, s, r.engine.options.Lookback, keep); err != nil {
 			return nil, err
 		}
 	}
@@ -149,6 +149,7 @@ var matchTypes = map[prompb.LabelMatcher_Type]labels.MatchType{
 // Prometheus, a matcher that equals an external label selects the series without that label.
 func SelectionsOf(queries []*prompb.Query, external labels.Labels) ([]Selection, error) {
 	selections, states := make([]Selection, len(queries)), 0
+	patternBytes := 0
 	for i, q := range queries {
 		selections[i] = Selection{From: q.StartTimestampMs, To: q.EndTimestampMs}
 		for _, m := range q.Matchers {
@@ -159,10 +160,11 @@ func SelectionsOf(queries []*prompb.Query, external labels.Labels) ([]Selection,
 				return nil, fault.Newf(fault.Invalid, "invalid_selector", "matcher type %d is unknown", m.Type)
 			case kind == labels.MatchRegexp, kind == labels.MatchNotRegexp:
 				states += metric.PatternStates(text)
+				patternBytes += len(text)
 			case kind == labels.MatchEqual && text == external.Get(m.Name):
 				text = ""
 			}
-			if states > StatesMax {
+			if states > StatesMax+min(patternBytes, QueryBytesMax) {
 				return nil, ErrTooManyStates
 			}
 			matcher, err := labels.NewMatcher(kind, m.Name, text)

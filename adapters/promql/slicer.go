@@ -43,7 +43,11 @@ func (s *slicer) advance() {
 
 // retry adjusts the slice after a failure, and reports whether retrying may help.
 func (s *slicer) retry(err error) bool {
+	days, tooManyDays := errors.AsType[tooManyDaysError](err)
 	switch smaller := max(1, s.size/splitFactor); {
+	case tooManyDays:
+		s.size = days.steps
+		s.sizeMax = days.steps
 	case s.size > 1 && isTooLarge(err):
 		s.size, s.sizeMax = smaller, smaller
 	case s.size > 1 && codeOf(err) == "question_memory": // other queries hold the rest

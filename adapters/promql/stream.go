@@ -24,8 +24,11 @@ type source struct {
 // detected by comparison with the previous histogram.
 const histogramLead = 5 * 60 * 1000 * microsPerMilli
 
-// widen extends the source by histogramLead. It returns false if the source was already widened.
+// widen extends the source by histogramLead. It returns false if the source was already widened, or need not be.
 func (s *source) widen() bool {
+	if s.set.view == viewIntervals { // These functions ignore a reset before their first sample.
+		return false
+	}
 	from, to := max(metric.TimestampMin, micros(s.set.from, 0)-histogramLead), s.selector.Range.To()
 	span, err := aggregate.NewTimeRange(&from, &to)
 	if err != nil || span == s.selector.Range && !s.selector.Newest {

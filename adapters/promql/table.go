@@ -21,12 +21,12 @@ var errNoTable = fault.New(fault.Invalid, "invalid_statement", "the result of pr
 // Evaluate implements outbound.PromQLEvaluator.
 func (e *Engine) Evaluate(
 	ctx context.Context, q statement.PromQL, requirement consistency.Requirement, use outbound.ResultFunc,
-) (samplesRead int64, err error) {
+) (samplesRead int64, warnings []string, err error) {
 	result, err := e.Exec(ctx, Query{
 		Text: q.Text, Start: q.From.Time(), End: q.To.Time(), Step: q.Step, Requirement: requirement,
 	})
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	defer result.Close()
 	var matrix promql.Matrix
@@ -42,9 +42,9 @@ func (e *Engine) Evaluate(
 	case promql.Scalar:
 		matrix = promql.Matrix{{Floats: []promql.FPoint{{T: value.T, F: value.V}}}}
 	default:
-		return 0, errNoTable
+		return 0, nil, errNoTable
 	}
-	return result.SamplesRead, passSeries(matrix, use)
+	return result.SamplesRead, result.Warnings, passSeries(matrix, use)
 }
 
 // passSeries passes the series that have float points to use.

@@ -1,91 +1,20 @@
 package rpc
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Reads of the archive use the calls for shards, with a view in place of the shards.
 
-// ArchivePartials implements outbound.ArchiveQuerier on the remote node.
-func (c *Client) ArchivePartials(ctx context.Context, view archive.View, q aggregate.Query) (aggregate.Table, error) {
-	return c.partials(ctx, encodeView(view), q)
-}
-
-// ArchiveSamples implements outbound.ArchiveQuerier on the remote node.
-func (c *Client) ArchiveSamples(ctx context.Context, view archive.View, q rawdata.Query) (rawdata.Result, error) {
-	return c.samples(ctx, encodeView(view), q)
-}
-
-// ArchiveLatest implements outbound.ArchiveQuerier on the remote node.
-func (c *Client) ArchiveLatest(
-	ctx context.Context, view archive.View, name metric.Metric, matchers metric.Matchers,
-) (metric.Sample, bool, error) {
-	return c.latest(ctx, encodeView(view), name, matchers)
-}
-
-// ArchiveSeries implements outbound.ArchiveQuerier on the remote node.
-func (c *Client) ArchiveSeries(ctx context.Context, view archive.View, l metric.Listing) ([]string, error) {
-	return c.listSeries(ctx, encodeView(view), l)
-}
-
-// source is what shards and archive have in common; see outbound.ShardQuerier.
-type source interface {
-	Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (aggregate.Table, error)
-	Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error)
-	Latest(
-		ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers,
-	) (metric.Sample, bool, error)
-	ListSeries(ctx context.Context, read consistency.Read, l metric.Listing) ([]string, error)
-}
-
-// source returns what a request reads on this node.
-func (s *Server) source(m *workerpb.Read) (source, consistency.Read, error) {
-	if m.GetArchive() == nil {
-		read, err := decodeRead(m)
-		return s.local, read, err
-	}
-	view, err := decodeView(m.GetArchive())
-	return viewSource{s.local, view}, consistency.Read{}, err
-}
-
-// viewSource is the source for a view of the archive.
-type viewSource struct {
-	querier outbound.ArchiveQuerier
-	view    archive.View
-}
-
-func (v viewSource) Partials(ctx context.Context, _ consistency.Read, q aggregate.Query) (aggregate.Table, error) {
-	return v.querier.ArchivePartials(ctx, v.view, q)
-}
-
-func (v viewSource) Samples(ctx context.Context, _ consistency.Read, q rawdata.Query) (rawdata.Result, error) {
-	return v.querier.ArchiveSamples(ctx, v.view, q)
-}
-
-func (v viewSource) Latest(
-	ctx context.Context, _ consistency.Read, name metric.Metric, matchers metric.Matchers,
-) (metric.Sample, bool, error) {
-	return v.querier.ArchiveLatest(ctx, v.view, name, matchers)
-}
-
-func (v viewSource) ListSeries(ctx context.Context, _ consistency.Read, l metric.Listing) ([]string, error) {
-	return v.querier.ArchiveSeries(ctx, v.view, l)
-}
-
 func encodeView(view archive.View) *workerpb.Read {
-	m := &workerpb.ArchiveView{Url: view.URL}
-	for _, v := range view.Versions {
-		m.Versions = append(m.Versions,
-			&workerpb.ViewVersion{Day: int32(v.Day), Attempt: v.Attempt, Checksum: v.Checksum})
+	m := &workerpb.ArchiveView{
+		Url: view.URL, Optional: view.Optional,
+		Versions: encodeVersions(view.Versions), Months: encodeVersions(view.Months),
 	}
 	for _, t := range view.Hidden.Tombstones {
 		m.Tombstones = append(m.Tombstones, &workerpb.Selector{
@@ -104,11 +33,25 @@ func encodeView(view archive.View) *workerpb.Read {
 	return &workerpb.Read{Archive: m}
 }
 
-func decodeView(m *workerpb.ArchiveView) (archive.View, error) {
-	view := archive.View{URL: m.GetUrl()}
-	for _, v := range m.GetVersions() {
-		view.Versions = append(view.Versions,
+func encodeVersions(versions []archive.Version) (list []*workerpb.ViewVersion) {
+	for _, v := range versions {
+		list = append(list, &workerpb.ViewVersion{Day: int32(v.Day), Attempt: v.Attempt, Checksum: v.Checksum})
+	}
+	return list
+}
+
+func decodeVersions(list []*workerpb.ViewVersion) (versions []archive.Version) {
+	for _, v := range list {
+		versions = append(versions,
 			archive.Version{Day: archive.Day(v.GetDay()), Attempt: v.GetAttempt(), Checksum: v.GetChecksum()})
+	}
+	return versions
+}
+
+func decodeView(m *workerpb.ArchiveView) (archive.View, error) {
+	view := archive.View{
+		URL: m.GetUrl(), Optional: m.GetOptional(),
+		Versions: decodeVersions(m.GetVersions()), Months: decodeVersions(m.GetMonths()),
 	}
 	for _, t := range m.GetTombstones() {
 		q, err := decodeSelectors([]*workerpb.Selector{t})

@@ -13,7 +13,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 func TestReadsOfTheArchiveCarryTheirView(t *testing.T) {
@@ -21,7 +23,8 @@ func TestReadsOfTheArchiveCarryTheirView(t *testing.T) {
 	r, q := newRemote(t), testQuery(t)
 	client := r.peers(t).Client(r.id)
 	view := archive.View{
-		URL: "s3://bucket", Versions: []archive.Version{{Day: -3, Attempt: "a", Checksum: "00"}},
+		Months: []archive.Version{{Day: 31, Attempt: "m", Checksum: "c"}},
+		URL:    "s3://bucket", Versions: []archive.Version{{Day: -3, Attempt: "a", Checksum: "00"}},
 		Hidden: archive.Hidden{
 			Tombstones: []archive.Tombstone{{Metric: q.Metric(), Matchers: q.Matchers(), Range: q.Range()}},
 			Cutoffs:    []metric.Cutoffs{{Default: 5, Rules: []metric.CutoffRule{{Pattern: "a*", Before: -7}}}},
@@ -37,23 +40,45 @@ func TestReadsOfTheArchiveCarryTheirView(t *testing.T) {
 		Series: series, First: aggregate.Point{At: -1, Value: 2}, Last: aggregate.Point{At: 3, Value: 4},
 		Increase: aggregate.Compensated{High: 5, Low: 6},
 	}
-	r.EXPECT().ArchivePartials(gomock.Any(), view, gomock.Any()).
+	r.EXPECT().Read(gomock.Any(), reads.InDays(view), gomock.AssignableToTypeOf(reads.Partials{})).
 		Return(aggregate.Table{Edges: []aggregate.Edge{edge}}, nil)
-	r.EXPECT().ArchiveSamples(gomock.Any(), view, gomock.Any()).Return(rawdata.Result{{{Series: series}}}, nil)
-	r.EXPECT().ArchiveLatest(gomock.Any(), view, q.Metric(), gomock.Any())
-	r.EXPECT().ArchiveSeries(gomock.Any(), view, gomock.Any()).Return([]string{"cpu"}, nil)
+	r.EXPECT().
+		Read(gomock.Any(), reads.InDays(view), gomock.AssignableToTypeOf(reads.Samples{})).
+		Return(rawdata.Result{{{Series: series}}}, nil)
+	r.EXPECT().Read(gomock.Any(), reads.InDays(view), gomock.AssignableToTypeOf(reads.Latest{}))
+	r.EXPECT().
+		Read(gomock.Any(), reads.InDays(view), gomock.AssignableToTypeOf(reads.List{})).
+		Return([]string{"cpu"}, nil)
 
-	table, err := client.ArchivePartials(t.Context(), view, q)
+	table, err := outbound.Read(t.Context(), client, reads.InDays(view), reads.Partials{Query: q})
 	if err != nil || !reflect.DeepEqual(table.Edges, []aggregate.Edge{edge}) {
 		t.Errorf("edges %+v, %v, want %+v", table.Edges, err, edge)
 	}
-	if result, err := client.ArchiveSamples(t.Context(), view, samples); err != nil || len(result[0]) != 1 {
+	if result, err := outbound.Read(
+		t.Context(),
+		client,
+		reads.InDays(view),
+		reads.Samples{Query: samples},
+	); err != nil ||
+		len(result[0]) != 1 {
 		t.Errorf("samples %v, %v, want one series", result, err)
 	}
-	if _, found, err := client.ArchiveLatest(t.Context(), view, q.Metric(), q.Matchers()); err != nil || found {
-		t.Errorf("latest found %v, %v, want none", found, err)
+	if got, err := outbound.Read(
+		t.Context(),
+		client,
+		reads.InDays(view),
+		reads.Latest{Metric: q.Metric(), Matchers: q.Matchers()},
+	); err != nil ||
+		got.Found {
+		t.Errorf("latest found %v, %v, want none", got, err)
 	}
-	if items, err := client.ArchiveSeries(t.Context(), view, listing); err != nil || len(items) != 1 {
+	if items, err := outbound.Read(
+		t.Context(),
+		client,
+		reads.InDays(view),
+		reads.List{Listing: listing},
+	); err != nil ||
+		len(items) != 1 {
 		t.Errorf("items %v, %v, want one", items, err)
 	}
 }
@@ -68,14 +93,20 @@ func TestReadsOfShardsCarryTheBoundary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.EXPECT().Partials(gomock.Any(), read, gomock.Any()).DoAndReturn(
-		func(_ context.Context, _ consistency.Read, q aggregate.Query) (aggregate.Table, error) {
+	r.EXPECT().Read(gomock.Any(), reads.InShards(read), gomock.AssignableToTypeOf(reads.Partials{})).DoAndReturn(
+		func(_ context.Context, _ reads.Target, op reads.Op) (reads.Result, error) {
+			q, _ := op.(reads.Partials)
 			if q.Range() != wide || q.Window().IsZero() {
 				t.Errorf("range %v and window %v, want %v with a window", q.Range(), q.Window(), wide)
 			}
 			return aggregate.Table{}, consistency.ErrBoundaryMoved
 		})
-	_, err = r.peers(t).Client(r.id).Partials(t.Context(), read, testQuery(t).Within(wide))
+	_, err = outbound.Read(
+		t.Context(),
+		r.peers(t).Client(r.id),
+		reads.InShards(read),
+		reads.Partials{Query: testQuery(t).Within(wide)},
+	)
 	if !errors.Is(err, consistency.ErrBoundaryMoved) {
 		t.Errorf("%v, want %v", err, consistency.ErrBoundaryMoved)
 	}

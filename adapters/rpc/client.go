@@ -14,11 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -80,6 +77,7 @@ func (caller) Do(req *http.Request) (*http.Response, error) {
 	if !ok {
 		return nil, errNoConn
 	}
+	sendWorkload(req)
 	return open.RoundTrip(req)
 }
 
@@ -213,68 +211,6 @@ func isConclusive(f *fault.Error) bool {
 	default:
 		return false
 	}
-}
-
-// Partials implements outbound.ShardQuerier over the remote node's replicas.
-func (c *Client) Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (aggregate.Table, error) {
-	return c.partials(ctx, encodeRead(read), q)
-}
-
-func (c *Client) partials(ctx context.Context, read *workerpb.Read, q aggregate.Query) (aggregate.Table, error) {
-	response, _, err := call(ctx, c, c.rpc.Partials, &workerpb.PartialsRequest{Read: read, Query: encodeQuery(q)})
-	var table aggregate.Table
-	if err == nil {
-		table, err = decodeTable(response.GetTable(), q)
-	}
-	if err != nil {
-		return aggregate.Table{}, fmt.Errorf("partials of node %s: %w", c.node, err)
-	}
-	return table, nil
-}
-
-// Latest implements outbound.ShardQuerier over the remote node's replicas.
-func (c *Client) Latest(
-	ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers,
-) (metric.Sample, bool, error) {
-	return c.latest(ctx, encodeRead(read), name, matchers)
-}
-
-func (c *Client) latest(
-	ctx context.Context, read *workerpb.Read, name metric.Metric, matchers metric.Matchers,
-) (metric.Sample, bool, error) {
-	response, _, err := call(ctx, c, c.rpc.Latest, &workerpb.LatestRequest{
-		Read: read, Metric: name.String(), Matchers: encodeMatchers(matchers),
-	})
-	if err == nil && response.GetSample() == nil {
-		return metric.Sample{}, false, nil
-	}
-	var sample metric.Sample
-	if err == nil {
-		sample, err = decodeSample(response.GetSample())
-	}
-	if err != nil {
-		return metric.Sample{}, false, fmt.Errorf("latest of node %s: %w", c.node, err)
-	}
-	return sample, true, nil
-}
-
-// ListSeries implements outbound.ShardQuerier over the remote node's replicas.
-func (c *Client) ListSeries(ctx context.Context, read consistency.Read, l metric.Listing) ([]string, error) {
-	return c.listSeries(ctx, encodeRead(read), l)
-}
-
-func (c *Client) listSeries(ctx context.Context, read *workerpb.Read, l metric.Listing) ([]string, error) {
-	request := encodeListing(l)
-	request.Read = read
-	response, _, err := call(ctx, c, c.rpc.ListSeries, request)
-	var items []string
-	if err == nil {
-		items, err = decodeItems(response.GetItems(), l)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("series of node %s: %w", c.node, err)
-	}
-	return items, nil
 }
 
 // Report implements outbound.Node.

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
 )
 
 func testName(t rapid.TB) metric.Metric {
@@ -418,4 +419,27 @@ func FuzzDecode(f *testing.F) {
 			_, _ = decodeRead(&read)
 		}
 	})
+}
+
+func TestMutatedQueriesAndTables(t *testing.T) {
+	for seed := range 5 {
+		q := rapid.Custom(drawQuery).Example(seed)
+		table := rapid.Custom(func(t *rapid.T) aggregate.Table { return drawTable(t, q) }).Example(seed)
+		request, errRequest := proto.Marshal(encodeQuery(q))
+		response, errResponse := proto.Marshal(encodeTable(table, q.Detail()))
+		if errRequest != nil || errResponse != nil {
+			t.Fatal(errRequest, errResponse)
+		}
+		mutate.Run(t, 200, func(data []byte) {
+			if len(data) > len(response)+1024 {
+				return // The protobuf package copies a packed list each time its field is repeated.
+			}
+			if m := new(workerpb.Query); proto.Unmarshal(data, m) == nil {
+				_, _ = decodeQuery(m)
+			}
+			if m := new(workerpb.Table); proto.Unmarshal(data, m) == nil {
+				_, _ = decodeTable(m, q)
+			}
+		}, request, response)
+	}
 }

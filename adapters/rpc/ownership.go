@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
@@ -48,8 +49,10 @@ func (c *Client) Ownership(ctx context.Context, known []uint64) ([]ownership.Rel
 func encodeOwnership(r ownership.Relayed) *workerpb.OwnershipReport {
 	m := &workerpb.OwnershipReport{
 		Node: r.Node.String(), Current: r.Current, Legacy: r.Legacy, Settings: r.Settings, Rejected: r.Rejected,
+		DiskState: uint32(r.Disk.State), DiskPeakNanos: int64(r.Disk.Peak), FormatLevel: uint32(r.FormatLevel),
 		InventoryDigest: r.Inventory.Digest, Leads: make(map[uint32]uint64, len(r.Leads)), Files: uint32(r.Files),
-		DiskFull: r.DiskFull, Jobs: r.Jobs, RoutingFailure: r.RoutingFailure,
+		DiskFull: r.DiskFull, Jobs: r.Jobs, RoutingFailure: r.RoutingFailure, InFlight: r.InFlight,
+		FailingIntegrations: uint32(r.FailingIntegrations), RouterFailover: r.RouterFailover, Storing: r.Storing,
 	}
 	for _, ids := range r.Inventory.IDs {
 		m.Inventory = append(m.Inventory, &workerpb.TaskIDs{Ids: ids})
@@ -75,12 +78,18 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 	r.Current, r.Legacy, r.Settings, r.Rejected = m.GetCurrent(), m.GetLegacy(), m.GetSettings(), m.GetRejected()
 	r.Files, r.Inventory.Digest, r.DiskFull = int(m.GetFiles()), m.GetInventoryDigest(), m.GetDiskFull()
 	r.Jobs, r.RoutingFailure = m.GetJobs(), m.GetRoutingFailure()
+	r.FailingIntegrations = int(m.GetFailingIntegrations())
+	r.RouterFailover = m.GetRouterFailover()
+	r.Storing = m.GetStoring()
+	r.InFlight = m.GetInFlight()
 	for kind := range min(len(m.GetInventory()), len(r.Inventory.IDs)) {
 		r.Inventory.IDs[kind] = m.GetInventory()[kind].GetIds()
 	}
 	for receiver := range min(len(m.GetDelivery()), len(r.Delivery)) {
 		r.Delivery[receiver] = ownership.Delivery(m.GetDelivery()[receiver])
 	}
+	r.Disk = ownership.Disk{State: ownership.DiskState(m.GetDiskState()), Peak: time.Duration(m.GetDiskPeakNanos())}
+	r.FormatLevel = cluster.FormatLevel(m.GetFormatLevel())
 	r.Leads = make(map[shard.ID]uint64, len(m.GetLeads()))
 	for id, term := range m.GetLeads() {
 		r.Leads[shard.ID(id)] = term
@@ -97,8 +106,10 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 }
 
 // TestAlert implements workerpb.WorkerHandler. The timeouts of the receivers bound it.
-func (s *Server) TestAlert(ctx context.Context, _ *workerpb.TestAlertRequest) (*workerpb.TestAlertResponse, error) {
-	results, err := s.local.TestAlert(ctx)
+func (s *Server) TestAlert(ctx context.Context, req *workerpb.TestAlertRequest) (*workerpb.TestAlertResponse, error) {
+	results, err := s.local.TestAlert(ctx, notification.Test{
+		SkipDirect: req.GetSkipDirect(), SkipRouted: req.GetSkipRouted(), SkipIntegrations: req.GetSkipIntegrations(),
+	})
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -114,8 +125,10 @@ func (s *Server) TestAlert(ctx context.Context, _ *workerpb.TestAlertRequest) (*
 }
 
 // TestAlert implements outbound.Node.
-func (c *Client) TestAlert(ctx context.Context) (results []notification.Response, err error) {
-	response, _, err := call(ctx, c, c.rpc.TestAlert, &workerpb.TestAlertRequest{})
+func (c *Client) TestAlert(ctx context.Context, test notification.Test) (results []notification.Response, err error) {
+	response, _, err := call(ctx, c, c.rpc.TestAlert, &workerpb.TestAlertRequest{
+		SkipDirect: test.SkipDirect, SkipRouted: test.SkipRouted, SkipIntegrations: test.SkipIntegrations,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("test alert from node %s: %w", c.node, err)
 	}

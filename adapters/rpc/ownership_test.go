@@ -21,10 +21,13 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 		Inventory: ownership.Inventory{}.With(ownership.AlertingGroup, []uint64{1, 1 << 63}),
 		Status: ownership.Status{
 			Delivery: [ownership.Receivers]ownership.Delivery{ownership.Working, ownership.Failing},
+			Disk:     ownership.Disk{State: ownership.DiskFailed, Peak: 1 << 40}, FormatLevel: 5,
 			Settings: map[string]string{"OPTION": "digest"}, Files: 2, Rejected: true, DiskFull: true,
 			Jobs:           []string{"job"},
 			RoutingFailure: "a receiver fails",
 			Failures:       []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},
+
+			FailingIntegrations: 2, RouterFailover: true, Storing: true, InFlight: []uint64{7},
 		},
 	}}}
 	r.EXPECT().Ownership(gomock.Any(), []uint64{5}).Return(want, nil)
@@ -37,9 +40,10 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 func TestTestAlertOfAnotherNode(t *testing.T) {
 	r := newRemote(t)
 	rejected := fault.New(fault.Unprocessable, "webhook_refused", "it responded with 404")
-	r.EXPECT().TestAlert(gomock.Any()).
+	test := notification.Test{SkipDirect: true, SkipIntegrations: []string{"c"}}
+	r.EXPECT().TestAlert(gomock.Any(), test).
 		Return([]notification.Response{{Receiver: "a"}, {Receiver: "b", Err: rejected}}, nil)
-	got, err := r.peers(t).Client(r.id).TestAlert(t.Context())
+	got, err := r.peers(t).Client(r.id).TestAlert(t.Context(), test)
 	if err != nil || len(got) != 2 || got[0] != (notification.Response{Receiver: "a"}) {
 		t.Fatalf("TestAlert = %v, %v, want two results of which the first is a success", got, err)
 	}

@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 	"math"
 	"time"
 
@@ -13,8 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -26,39 +25,39 @@ const (
 	pushdownCellsMax = 4_000_000
 )
 
-// Pushdown implements outbound.ShardQuerier over the remote node's replicas. If the node does not support a function of
-// the query, as in an earlier release, the samples are fetched and the result is computed locally.
-func (c *Client) Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
+// pushdown fetches the samples and computes the result locally if the node does not support a function of the query, as
+// in an earlier release.
+func (c *Client) pushdown(ctx context.Context, read *workerpb.Read, q rangefunc.Query) (rangefunc.Result, error) {
 	response, _, err := call(ctx, c, c.rpc.Sweep, encodePushdown(read, q))
+	if kind := fault.KindOf(err); err != nil && read.GetArchive() != nil &&
+		(kind == fault.Invalid || kind == fault.Unsupported) {
+		return q.Rejected(), nil // Release 5060d31 expects shards. The samples of many days have to be streamed.
+	}
 	if err != nil && fault.KindOf(err) == fault.Unsupported {
 		return c.pushdownFallback(ctx, read, q)
 	}
-	var result rangefunc.Result
-	if err == nil {
-		result, err = decodePushdownTables(response.GetTables(), q)
-	}
 	if err != nil {
-		return nil, fmt.Errorf("pushdown on node %s: %w", c.node, err)
+		return nil, err
 	}
-	return result, nil
+	return decodePushdownTables(response.GetTables(), q)
 }
 
-// pushdownFallback is Pushdown for a query with a function that the node does not support. The node still computes the
+// pushdownFallback is pushdown for a query with a function that the node does not support. The node still computes the
 // other parts.
 func (c *Client) pushdownFallback(
-	ctx context.Context, read consistency.Read, q rangefunc.Query,
+	ctx context.Context, read *workerpb.Read, q rangefunc.Query,
 ) (result rangefunc.Result, _ error) {
 	if len(q.Parts()) == 1 {
 		memory := outbound.NewMemoryScope(q.MemoryBudget())
 		defer memory.Release()
-		samples, err := c.Samples(ctx, read, q.Samples().WithMemoryBudget(memory))
+		samples, err := c.samples(ctx, read, q.Samples().WithMemoryBudget(memory))
 		if err != nil {
 			return nil, err
 		}
 		return rangefunc.Compute(q, samples, func() error { return context.Cause(ctx) })
 	}
 	for i := range q.Parts() {
-		table, err := c.Pushdown(ctx, read, q.OnlyPart(i))
+		table, err := c.pushdown(ctx, read, q.OnlyPart(i))
 		if err != nil {
 			return nil, err
 		}
@@ -69,25 +68,16 @@ func (c *Client) pushdownFallback(
 
 // Sweep implements workerpb.WorkerHandler. It serves pushdown queries under the released name of the call.
 func (s *Server) Sweep(ctx context.Context, req *workerpb.SweepRequest) (*workerpb.SweepResponse, error) {
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
-	read, err := decodeRead(req.GetRead())
+	q, invalid := decodePushdown(req)
+	result, err := serveRead(ctx, s, req.GetRead(), reads.Pushdown{Query: q}, invalid)
 	if err != nil {
-		return nil, encodeFault(err)
-	}
-	q, err := decodePushdown(req)
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	result, err := s.local.Pushdown(ctx, read, q)
-	if err != nil {
-		return nil, encodeFault(err)
+		return nil, err
 	}
 	return &workerpb.SweepResponse{Tables: encodePushdownTables(result, q.Steps())}, nil
 }
 
-func encodePushdown(read consistency.Read, q rangefunc.Query) *workerpb.SweepRequest {
-	m := &workerpb.SweepRequest{Read: encodeRead(read), Step: q.Step(), Steps: uint32(q.Steps())}
+func encodePushdown(read *workerpb.Read, q rangefunc.Query) *workerpb.SweepRequest {
+	m := &workerpb.SweepRequest{Read: read, Step: q.Step(), Steps: uint32(q.Steps())}
 	for _, p := range q.Parts() {
 		m.Parts = append(m.Parts, &workerpb.SweepPart{
 			Metric: p.Metric.String(), Matchers: encodeMatchers(p.Matchers), Function: uint32(p.Function),

@@ -15,9 +15,10 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // countingConn counts the bytes written.
@@ -94,19 +95,28 @@ func BenchmarkPushdownDay(b *testing.B) {
 			b.Run(fmt.Sprintf("step=%v/groups=%v", step, groups), func(b *testing.B) {
 				r := newRemote(b)
 				sent := r.relay(b)
-				r.EXPECT().Samples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().
+				r.EXPECT().Read(gomock.Any(), gomock.Any(), gomock.AssignableToTypeOf(reads.Samples{})).AnyTimes().
 					Return(rawdata.Result{found}, nil)
-				r.EXPECT().Pushdown(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-					func(ctx context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
-						return rangefunc.Compute(q, rawdata.Result{found}, ctx.Err)
-					})
+				r.EXPECT().
+					Read(gomock.Any(), gomock.Any(), gomock.AssignableToTypeOf(reads.Pushdown{})).
+					AnyTimes().
+					DoAndReturn(
+						func(ctx context.Context, _ reads.Target, op reads.Op) (reads.Result, error) {
+							q, _ := op.(reads.Pushdown)
+							return rangefunc.Compute(q.Query, rawdata.Result{found}, ctx.Err)
+						})
 				peers := r.peers(b)
 				for b.Loop() {
 					var err error
 					if groups {
-						_, err = peers.Client(r.id).Pushdown(b.Context(), pushdownRead, q)
+						_, err = outbound.Read(b.Context(), peers.Client(r.id), pushdownRead, reads.Pushdown{Query: q})
 					} else {
-						_, err = peers.Client(r.id).Samples(b.Context(), pushdownRead, q.Samples())
+						_, err = outbound.Read(
+							b.Context(),
+							peers.Client(r.id),
+							pushdownRead,
+							reads.Samples{Query: q.Samples()},
+						)
 					}
 					if err != nil {
 						b.Fatal(err)

@@ -11,15 +11,18 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var pushdownRead = consistency.Read{Shards: []shard.ID{3, 1}}
+var pushdownRead = reads.InShards(consistency.Read{Shards: []shard.ID{3, 1}})
 
 func pushdownQuery(t *testing.T) rangefunc.Query {
 	t.Helper()
@@ -53,8 +56,9 @@ func TestPushdownGroupsRoundTrip(t *testing.T) {
 		}}},
 		{Rejected: true, SamplesRead: 7},
 	}
-	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).DoAndReturn(
-		func(_ context.Context, _ consistency.Read, got rangefunc.Query) (rangefunc.Result, error) {
+	r.EXPECT().Read(gomock.Any(), pushdownRead, gomock.AssignableToTypeOf(reads.Pushdown{})).DoAndReturn(
+		func(_ context.Context, _ reads.Target, op reads.Op) (reads.Result, error) {
+			got, _ := op.(reads.Pushdown)
 			same := cmp.Comparer(func(a, b metric.Matchers) bool { return cmp.Equal(a.List(), b.List()) })
 			name := cmp.Comparer(func(a, b metric.Metric) bool { return a == b })
 			if diff := cmp.Diff(q.Parts(), got.Parts(), same, name); diff != "" || got.Step() != 15_000 ||
@@ -63,28 +67,47 @@ func TestPushdownGroupsRoundTrip(t *testing.T) {
 			}
 			return want, nil
 		})
-	got, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q)
+	got, err := outbound.Read(t.Context(), r.peers(t).Client(r.id), pushdownRead, reads.Pushdown{Query: q})
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("error %v, %s", err, diff)
 	}
-	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Return(nil, rawdata.ErrTooMany)
-	if _, err := r.peers(t).Client(r.id).
-		Pushdown(t.Context(), pushdownRead, q); fault.From(err).Code() != "too_many_samples" {
+	r.EXPECT().
+		Read(gomock.Any(), pushdownRead, gomock.AssignableToTypeOf(reads.Pushdown{})).
+		Return(nil, rawdata.ErrTooMany)
+	if _, err := outbound.Read(
+		t.Context(),
+		r.peers(t).Client(r.id),
+		pushdownRead,
+		reads.Pushdown{Query: q},
+	); fault.From(err).
+		Code() !=
+		"too_many_samples" {
 		t.Errorf("error=%v, want too_many_samples", err)
 	}
 	many := rangefunc.Result{
 		{}, {}, {Groups: slices.Repeat([]*rangefunc.Group{{Counts: make([]uint32, 3)}}, 1_400_000)},
 	}
-	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Return(many, nil)
-	if _, err := r.peers(t).Client(r.id).
-		Pushdown(t.Context(), pushdownRead, q); fault.From(err).Code() != "too_many_samples" {
+	r.EXPECT().Read(gomock.Any(), pushdownRead, gomock.AssignableToTypeOf(reads.Pushdown{})).Return(many, nil)
+	if _, err := outbound.Read(
+		t.Context(),
+		r.peers(t).Client(r.id),
+		pushdownRead,
+		reads.Pushdown{Query: q},
+	); fault.From(err).
+		Code() !=
+		"too_many_samples" {
 		t.Errorf(
 			"more cells than a response may have: %v, want too_many_samples, at which the gateway takes fewer steps",
 			err,
 		)
 	}
-	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Return(want[:1], nil)
-	if _, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q); err == nil {
+	r.EXPECT().Read(gomock.Any(), pushdownRead, gomock.AssignableToTypeOf(reads.Pushdown{})).Return(want[:1], nil)
+	if _, err := outbound.Read(
+		t.Context(),
+		r.peers(t).Client(r.id),
+		pushdownRead,
+		reads.Pushdown{Query: q},
+	); err == nil {
 		t.Error("the result of another query was accepted")
 	}
 }
@@ -101,15 +124,18 @@ func TestPushdownFromAnOlderNode(t *testing.T) {
 		{Series: series, Columns: []rawdata.Column{rawdata.NewRegularColumn(-10_000, 10_000_000, []float64{1, 2, 4})}},
 	}
 	r := newRemote(t)
-	r.EXPECT().Pushdown(gomock.Any(), pushdownRead, gomock.Any()).Times(4).DoAndReturn(
-		func(_ context.Context, _ consistency.Read, q rangefunc.Query) (rangefunc.Result, error) {
+	r.EXPECT().Read(gomock.Any(), pushdownRead, gomock.AssignableToTypeOf(reads.Pushdown{})).Times(4).DoAndReturn(
+		func(_ context.Context, _ reads.Target, op reads.Op) (reads.Result, error) {
+			q, _ := op.(reads.Pushdown)
 			if q.Parts()[0].Aggregation == rangefunc.Sum {
 				return nil, fault.New(fault.Unsupported, "unknown_function", "new")
 			}
 			return rangefunc.Result{{}}, nil
 		})
-	r.EXPECT().Samples(gomock.Any(), pushdownRead, gomock.Any()).Return(rawdata.Result{found}, nil)
-	got, err := r.peers(t).Client(r.id).Pushdown(t.Context(), pushdownRead, q)
+	r.EXPECT().
+		Read(gomock.Any(), pushdownRead, gomock.AssignableToTypeOf(reads.Samples{})).
+		Return(rawdata.Result{found}, nil)
+	got, err := outbound.Read(t.Context(), r.peers(t).Client(r.id), pushdownRead, reads.Pushdown{Query: q})
 	if err != nil || len(got) != 3 || len(got[0].Groups) != 1 {
 		t.Fatalf("result %+v, error %v", got, err)
 	}
@@ -133,16 +159,33 @@ func TestDeferredSeriesRoundTrip(t *testing.T) {
 	}
 	want := rawdata.Summary{Samples: 5000, First: -3, Last: 1 << 50}
 	r := newRemote(t)
-	r.EXPECT().Samples(gomock.Any(), pushdownRead, gomock.Any()).DoAndReturn(
-		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Result, error) {
+	r.EXPECT().Read(gomock.Any(), pushdownRead, gomock.AssignableToTypeOf(reads.Samples{})).DoAndReturn(
+		func(_ context.Context, _ reads.Target, op reads.Op) (reads.Result, error) {
+			got, _ := op.(reads.Samples)
 			if s := got.Selectors()[0]; got.InlineMax() != 100 || s.Windows != selector.Windows ||
 				!slices.Equal(s.Keys, selector.Keys) {
 				t.Errorf("%+v with %d samples inline, want %+v with 100", s, got.InlineMax(), selector)
 			}
 			return rawdata.Result{{{Series: series, Deferred: want}}}, nil
 		})
-	got, err := r.peers(t).Client(r.id).Samples(t.Context(), pushdownRead, q.Deferring(100))
+	got, err := outbound.Read(
+		t.Context(),
+		r.peers(t).Client(r.id),
+		pushdownRead,
+		reads.Samples{Query: q.Deferring(100)},
+	)
 	if err != nil || len(got[0]) != 1 || got[0][0].Deferred != want {
 		t.Errorf("result %+v, %v, want one series deferred as %+v", got, err, want)
+	}
+}
+
+// TestArchivePushdownOnAnOlderNode has the response of release 5060d31, which ignores the days of the request.
+func TestArchivePushdownOnAnOlderNode(t *testing.T) {
+	r := newRemote(t)
+	days := reads.InDays(archive.View{URL: "/archive"})
+	r.EXPECT().Read(gomock.Any(), days, gomock.Any()).Return(nil, fault.Field("shards", "are 0", "1 to 256 shards"))
+	got, err := outbound.Read(t.Context(), r.peers(t).Client(r.id), days, reads.Pushdown{Query: pushdownQuery(t)})
+	if err != nil || len(got) != 3 || !got[2].Rejected {
+		t.Errorf("result %+v, %v, want all parts rejected", got, err)
 	}
 }

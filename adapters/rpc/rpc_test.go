@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -313,8 +314,9 @@ func TestPartials(t *testing.T) {
 	p := r.peers(t)
 	for _, requirement := range []consistency.Requirement{{}, consistency.Of(consistency.None), fresh} {
 		read := consistency.Read{Shards: []shard.ID{3, 1}, Requirement: requirement}
-		r.EXPECT().Partials(gomock.Any(), read, gomock.Any()).DoAndReturn(
-			func(_ context.Context, _ consistency.Read, got aggregate.Query) (aggregate.Table, error) {
+		r.EXPECT().Read(gomock.Any(), reads.InShards(read), gomock.AssignableToTypeOf(reads.Partials{})).DoAndReturn(
+			func(_ context.Context, _ reads.Target, op reads.Op) (reads.Result, error) {
+				got, _ := op.(reads.Partials)
 				if got.Metric() != q.Metric() || got.Range() != q.Range() ||
 					got.Window().Width() != q.Window().Width() ||
 					!cmp.Equal(got.GroupBy(), q.GroupBy()) || !cmp.Equal(got.Matchers().List(), q.Matchers().List()) {
@@ -322,7 +324,7 @@ func TestPartials(t *testing.T) {
 				}
 				return want, nil
 			})
-		got, err := p.Client(r.id).Partials(t.Context(), read, q)
+		got, err := outbound.Read(t.Context(), p.Client(r.id), reads.InShards(read), reads.Partials{Query: q})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -338,9 +340,9 @@ func TestReadErrors(t *testing.T) {
 	read := consistency.Read{Shards: []shard.ID{3}}
 	failed := fault.New(fault.Unavailable, "no_leader", "shards 3 have no leader").WithDetail("shards", []uint32{3}).
 		WithDetail("limit", 12).WithDetail("why", "x").WithRetryAfter(time.Second)
-	r.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).
+	r.EXPECT().Read(gomock.Any(), gomock.Any(), gomock.AssignableToTypeOf(reads.Partials{})).
 		Return(aggregate.Table{}, fmt.Errorf("read: %w", failed))
-	_, err := p.Client(r.id).Partials(t.Context(), read, testQuery(t))
+	_, err := outbound.Read(t.Context(), p.Client(r.id), reads.InShards(read), reads.Partials{Query: testQuery(t)})
 	f := fault.From(err)
 	if f.Kind() != fault.Unavailable || f.Code() != "no_leader" || f.Message() != failed.Message() ||
 		f.RetryAfter() != time.Second {
@@ -353,29 +355,55 @@ func TestReadErrors(t *testing.T) {
 		t.Errorf("details (-want +got):\n%s", diff)
 	}
 	// Query limit errors keep their identity.
-	r.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).
+	r.EXPECT().Read(gomock.Any(), gomock.Any(), gomock.AssignableToTypeOf(reads.Partials{})).
 		Return(aggregate.Table{}, aggregate.ErrTooManyGroups.WithDetail("limit", 1))
-	if _, err = p.Client(r.id).Partials(t.Context(), read, testQuery(t)); !errors.Is(err, aggregate.ErrTooManyGroups) {
+	if _, err = outbound.Read(
+		t.Context(),
+		p.Client(r.id),
+		reads.InShards(read),
+		reads.Partials{Query: testQuery(t)},
+	); !errors.Is(
+		err,
+		aggregate.ErrTooManyGroups,
+	) {
 		t.Errorf("err=%v, want too many groups", err)
 	}
 	// A request without shards is rejected before it reaches the querier.
-	if _, err = p.Client(r.id).Partials(t.Context(), consistency.Read{},
-		testQuery(t)); fault.KindOf(err) != fault.Invalid {
+	if _, err = outbound.Read(
+		t.Context(),
+		p.Client(r.id),
+		reads.InShards(consistency.Read{}),
+		reads.Partials{Query: testQuery(t)},
+	); fault.KindOf(
+		err,
+	) != fault.Invalid {
 		t.Errorf("err=%v, want invalid", err)
 	}
-	r.EXPECT().Latest(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
-		func(ctx context.Context, _ consistency.Read, _ metric.Metric, _ metric.Matchers) (metric.Sample, bool, error) {
+	r.EXPECT().Read(gomock.Any(), gomock.Any(), gomock.AssignableToTypeOf(reads.Latest{})).DoAndReturn(
+		func(ctx context.Context, _ reads.Target, _ reads.Op) (reads.Result, error) {
 			<-ctx.Done()
-			return metric.Sample{}, false, ctx.Err()
+			return reads.Newest{}, ctx.Err()
 		})
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, _, err = p.Client(r.id).Latest(ctx, read, testQuery(t).Metric(),
-		metric.Matchers{}); fault.KindOf(err) != fault.Timeout || !errors.Is(err, context.DeadlineExceeded) {
+	if _, err = outbound.Read(
+		ctx,
+		p.Client(r.id),
+		reads.InShards(read),
+		reads.Latest{Metric: testQuery(t).Metric()},
+	); fault.KindOf(err) != fault.Timeout ||
+		!errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("err=%v, want a timeout whose cause is the deadline", err)
 	}
 	r.stop()
-	if _, err = p.Client(r.id).Partials(t.Context(), read, testQuery(t)); fault.KindOf(err) != fault.Unavailable {
+	if _, err = outbound.Read(
+		t.Context(),
+		p.Client(r.id),
+		reads.InShards(read),
+		reads.Partials{Query: testQuery(t)},
+	); fault.KindOf(
+		err,
+	) != fault.Unavailable {
 		t.Errorf("err=%v, want unavailable", err)
 	}
 }
@@ -383,10 +411,16 @@ func TestReadErrors(t *testing.T) {
 func TestPanicFailsOnlyOneCall(t *testing.T) {
 	r := newRemote(t)
 	p := r.peers(t)
-	r.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
-		func(context.Context, consistency.Read, aggregate.Query) (aggregate.Table, error) { panic("a bug") })
-	if _, err := p.Client(r.id).Partials(t.Context(), consistency.Read{Shards: []shard.ID{1}},
-		testQuery(t)); fault.KindOf(err) != fault.Internal {
+	r.EXPECT().Read(gomock.Any(), gomock.Any(), gomock.AssignableToTypeOf(reads.Partials{})).DoAndReturn(
+		func(context.Context, reads.Target, reads.Op) (reads.Result, error) { panic("a bug") })
+	if _, err := outbound.Read(
+		t.Context(),
+		p.Client(r.id),
+		reads.InShards(consistency.Read{Shards: []shard.ID{1}}),
+		reads.Partials{Query: testQuery(t)},
+	); fault.KindOf(
+		err,
+	) != fault.Internal {
 		t.Errorf("err=%v, want internal", err)
 	}
 }
@@ -404,14 +438,31 @@ func TestLatest(t *testing.T) {
 		t.Fatal(err)
 	}
 	read := consistency.Read{Shards: []shard.ID{1}, Requirement: consistency.Of(consistency.None)}
-	r.EXPECT().Latest(gomock.Any(), read, q.Metric(), q.Matchers()).Return(want, true, nil)
-	got, found, err := p.Client(r.id).Latest(t.Context(), read, q.Metric(), q.Matchers())
-	if err != nil || !found || got.Series().Key() != series.Key() || got.Timestamp() != -5 || got.Value() != 75.5 {
-		t.Errorf("sample=%v %v, %v", got, found, err)
+	r.EXPECT().
+		Read(gomock.Any(), reads.InShards(read), reads.Latest{Metric: q.Metric(), Matchers: q.Matchers()}).
+		Return(reads.Newest{Sample: want, Found: true}, nil)
+	newest, err := outbound.Read(
+		t.Context(),
+		p.Client(r.id),
+		reads.InShards(read),
+		reads.Latest{Metric: q.Metric(), Matchers: q.Matchers()},
+	)
+	got := newest.Sample
+	if err != nil || !newest.Found || got.Series().Key() != series.Key() || got.Timestamp() != -5 ||
+		got.Value() != 75.5 {
+		t.Errorf("sample=%v %v, %v", got, newest.Found, err)
 	}
-	r.EXPECT().Latest(gomock.Any(), read, q.Metric(), q.Matchers()).Return(metric.Sample{}, false, nil)
-	if _, found, err = p.Client(r.id).Latest(t.Context(), read, q.Metric(), q.Matchers()); err != nil || found {
-		t.Errorf("found=%v, %v", found, err)
+	r.EXPECT().
+		Read(gomock.Any(), reads.InShards(read), reads.Latest{Metric: q.Metric(), Matchers: q.Matchers()}).
+		Return(reads.Newest{}, nil)
+	if newest, err = outbound.Read(
+		t.Context(),
+		p.Client(r.id),
+		reads.InShards(read),
+		reads.Latest{Metric: q.Metric(), Matchers: q.Matchers()},
+	); err != nil ||
+		newest.Found {
+		t.Errorf("found=%v, %v", newest.Found, err)
 	}
 }
 

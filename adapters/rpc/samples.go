@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 	"math"
 
 	"connectrpc.com/connect"
@@ -12,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 )
 
 const (
@@ -22,11 +21,6 @@ const (
 	// partSeriesMax bounds the series in one part.
 	partSeriesMax = 1 << 11
 )
-
-// Samples implements outbound.ShardQuerier over the remote node's replicas.
-func (c *Client) Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error) {
-	return c.samples(ctx, encodeRead(read), q)
-}
 
 func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Query) (rawdata.Result, error) {
 	request := &workerpb.SamplesRequest{Read: read, Selectors: encodeSelectors(q), InlineMax: uint32(q.InlineMax())}
@@ -50,7 +44,7 @@ func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Que
 	}
 	response, _, err := call(ctx, c, receive, request)
 	if err != nil {
-		return nil, fmt.Errorf("samples of node %s: %w", c.node, err)
+		return nil, err
 	}
 	return *response, nil
 }
@@ -59,19 +53,10 @@ func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Que
 func (s *Server) Samples(
 	ctx context.Context, req *workerpb.SamplesRequest, to *connect.ServerStream[workerpb.SamplesResponse],
 ) error {
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
-	from, read, err := s.source(req.GetRead())
+	q, invalid := decodeSelectors(req.GetSelectors())
+	result, err := serveRead(ctx, s, req.GetRead(), reads.Samples{Query: q.Deferring(int(req.GetInlineMax()))}, invalid)
 	if err != nil {
-		return encodeFault(err)
-	}
-	q, err := decodeSelectors(req.GetSelectors())
-	if err != nil {
-		return encodeFault(err)
-	}
-	result, err := from.Samples(ctx, read, q.Deferring(int(req.GetInlineMax())))
-	if err != nil {
-		return encodeFault(err)
+		return err
 	}
 	return sendSamples(result, to.Send)
 }

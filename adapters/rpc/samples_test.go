@@ -12,7 +12,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // pointsOf lists the samples of a series, ignoring their division into columns, which may change in transit.
@@ -62,15 +64,16 @@ func TestSamplesAreStreamedInParts(t *testing.T) {
 		t.Fatal(err)
 	}
 	read := consistency.Read{Shards: []shard.ID{3, 1}}
-	r.EXPECT().Samples(gomock.Any(), read, gomock.Any()).DoAndReturn(
-		func(_ context.Context, _ consistency.Read, got rawdata.Query) (rawdata.Result, error) {
+	r.EXPECT().Read(gomock.Any(), reads.InShards(read), gomock.AssignableToTypeOf(reads.Samples{})).DoAndReturn(
+		func(_ context.Context, _ reads.Target, op reads.Op) (reads.Result, error) {
+			got, _ := op.(reads.Samples)
 			if len(got.Selectors()) != 3 || got.Selectors()[1].Metric != cpu.Metric ||
 				got.Selectors()[1].Range != cpu.Range {
 				t.Errorf("selectors=%+v, want three times %+v", got.Selectors(), cpu)
 			}
 			return want, nil
 		})
-	got, err := r.peers(t).Client(r.id).Samples(t.Context(), read, q)
+	got, err := outbound.Read(t.Context(), r.peers(t).Client(r.id), reads.InShards(read), reads.Samples{Query: q})
 	if err != nil || len(got) != len(want) {
 		t.Fatalf("%d selectors, %v, want %d", len(got), err, len(want))
 	}
@@ -87,8 +90,17 @@ func TestSamplesAreStreamedInParts(t *testing.T) {
 			}
 		}
 	}
-	r.EXPECT().Samples(gomock.Any(), read, gomock.Any()).Return(nil, rawdata.ErrTooMany)
-	if _, err := r.peers(t).Client(r.id).Samples(t.Context(), read, q); fault.From(err).Code() != "too_many_samples" {
+	r.EXPECT().
+		Read(gomock.Any(), reads.InShards(read), gomock.AssignableToTypeOf(reads.Samples{})).
+		Return(nil, rawdata.ErrTooMany)
+	if _, err := outbound.Read(
+		t.Context(),
+		r.peers(t).Client(r.id),
+		reads.InShards(read),
+		reads.Samples{Query: q},
+	); fault.From(err).
+		Code() !=
+		"too_many_samples" {
 		t.Errorf("error=%v, want too_many_samples", err)
 	}
 }

@@ -24,7 +24,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -81,8 +80,8 @@ func NewServer(local outbound.Node, logger zerolog.Logger) *Server {
 		connect.WithReadMaxBytes(requestBytesMax), connect.WithSendMaxBytes(responseBytesMax),
 		connect.WithCompression("gzip", nil, nil), connect.WithRecover(s.recovered)))
 	s.http = &http.Server{
-		Handler: mux, Protocols: unencryptedHTTP2(), HTTP2: http2Config(), ReadHeaderTimeout: PeerSilenceMax,
-		ErrorLog: log.New(serverLog{logger}, "", 0),
+		Handler: receiveWorkload(mux), Protocols: unencryptedHTTP2(), HTTP2: http2Config(),
+		ReadHeaderTimeout: PeerSilenceMax, ErrorLog: log.New(serverLog{logger}, "", 0),
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			if c, ok := c.(*link.Conn); ok {
 				ctx = context.WithValue(ctx, peerKey{}, c.Peer())
@@ -139,71 +138,4 @@ func withDefaultTimeout(ctx context.Context) (context.Context, context.CancelFun
 		return ctx, func() {}
 	}
 	return context.WithTimeout(ctx, callMax)
-}
-
-// Partials implements workerpb.WorkerHandler.
-func (s *Server) Partials(ctx context.Context, req *workerpb.PartialsRequest) (*workerpb.PartialsResponse, error) {
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
-	from, read, err := s.source(req.GetRead())
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	q, err := decodeQuery(req.GetQuery())
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	table, err := from.Partials(ctx, read, q)
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	return &workerpb.PartialsResponse{Table: encodeTable(table, q.Detail())}, nil
-}
-
-// Latest implements workerpb.WorkerHandler.
-func (s *Server) Latest(ctx context.Context, req *workerpb.LatestRequest) (*workerpb.LatestResponse, error) {
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
-	from, read, err := s.source(req.GetRead())
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	name, err := metric.New(req.GetMetric())
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	matchers, err := decodeMatchers(req.GetMatchers())
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	sample, found, err := from.Latest(ctx, read, name, matchers)
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	response := &workerpb.LatestResponse{}
-	if found {
-		response.Sample = encodeSample(sample)
-	}
-	return response, nil
-}
-
-// ListSeries implements workerpb.WorkerHandler.
-func (s *Server) ListSeries(
-	ctx context.Context, req *workerpb.ListSeriesRequest,
-) (*workerpb.ListSeriesResponse, error) {
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
-	from, read, err := s.source(req.GetRead())
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	listing, err := decodeListing(req)
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	items, err := from.ListSeries(ctx, read, listing)
-	if err != nil {
-		return nil, encodeFault(err)
-	}
-	return &workerpb.ListSeriesResponse{Items: items}, nil
 }

@@ -162,7 +162,7 @@ func (l *loop) markInherited(ctx context.Context, series []labels.Labels) {
 	}
 	to := l.s.c.Storage.Appender(ctx, target.Slot{})
 	markStale(to, gone, l.firstAt)
-	l.s.running.Go(func() { l.commitMarkers(ctx, to) })
+	l.s.goMarkStale(func() { l.commitMarkers(ctx, to) })
 }
 
 // takeInherited returns the inherited series, if they have arrived and the loop has not used them.

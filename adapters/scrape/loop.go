@@ -79,9 +79,8 @@ func (l *loop) rediscover(f *activeTarget) {
 	}
 }
 
-// run scrapes until ctx ends. Its commits continue until store ends, even if another node owns the target by then.
-func (l *loop) run(ctx, store context.Context) {
-	defer close(l.ended)
+// followSchedule scrapes once in each slot until ctx ends.
+func (l *loop) followSchedule(ctx, store context.Context) {
 	defer l.memory.resize(0)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -110,6 +109,12 @@ func (l *loop) scrape(ctx, store context.Context) {
 	if !l.acquire(ctx) {
 		return
 	}
+	queued := false
+	defer func() {
+		if !queued {
+			l.release()
+		}
+	}()
 	began, now := time.Now(), l.s.now()
 	due := slotAt(l.hash, l.interval, now)
 	batch := l.s.rounds.join(due)
@@ -124,7 +129,6 @@ func (l *loop) scrape(ctx, store context.Context) {
 		}
 	}()
 	if ctx.Err() != nil { // another loop scrapes it now
-		l.release()
 		return
 	}
 	l.done = due
@@ -149,6 +153,7 @@ func (l *loop) scrape(ctx, store context.Context) {
 		c.rejected++
 	}
 	l.recordScrape(now, took, c, err)
+	queued = true
 	if batch.add(all) {
 		l.s.running.Go(func() { l.s.store(store, batch.gather(store, l.interval/2)) })
 	}
@@ -184,7 +189,10 @@ func (l *loop) fetch(ctx context.Context) (contentType string, bodyMemory BodyRe
 			return "", nil, err
 		}
 	}
-	contentType, bodyMemory, err = l.fetcher.fetch(ctx, l.body)
+	err = l.s.contain(l.url, func() (err error) {
+		contentType, bodyMemory, err = l.fetcher.fetch(ctx, l.body)
+		return err
+	})
 	if err != nil { // Its address may be that of a node by now.
 		l.fetcher = nil
 	}
@@ -225,7 +233,7 @@ func (l *loop) read(
 	a := &response{activeTarget: l.activeTarget, cache: l.cache, report: l.report, memory: &l.memory, to: to, at: at}
 	l.cache.begin()
 	if err = failed; err == nil && size > 0 {
-		err = a.read(l.body.Bytes(), contentType)
+		err = l.s.contain(l.url, func() error { return a.read(l.body.Bytes(), contentType) })
 	}
 	if err != nil {
 		a.undo()

@@ -45,7 +45,7 @@ func (s *Scraper) adoptOrphans(ctx context.Context) {
 	}
 	if len(adopted) > 0 {
 		now := s.now()
-		s.running.Go(func() { s.endSeries(ctx, adopted, now) })
+		s.goMarkStale(func() { s.endSeries(ctx, adopted, now) })
 	}
 }
 

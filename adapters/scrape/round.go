@@ -89,7 +89,7 @@ func (s *Scraper) store(ctx context.Context, all []pendingScrape) {
 		defer all[i].loop.release()
 	}
 	var whole []pendingScrape
-	for i, err := range s.c.Storage.CommitAll(appenders) {
+	for i, err := range s.commitAll(appenders) {
 		stored := (err == nil || ctx.Err() == nil) && all[i].loop.recordCommit(all[i].count, err)
 		switch {
 		case all[i].health == nil:
@@ -99,7 +99,7 @@ func (s *Scraper) store(ctx context.Context, all []pendingScrape) {
 			appenders[len(whole)], whole = all[i].health, append(whole, all[i])
 		}
 	}
-	for i, err := range s.c.Storage.CommitAll(appenders[:len(whole)]) {
+	for i, err := range s.commitAll(appenders[:len(whole)]) {
 		if err != nil && ctx.Err() == nil {
 			whole[i].loop.recordCommit(1, err)
 		}

@@ -219,7 +219,7 @@ func (s *Scraper) updateTargets(groups map[string][]*targetgroup.Group, discover
 	for name, j := range s.jobs {
 		report.DroppedCount[name] = 0 // as Prometheus lists jobs that drop nothing
 		before := len(s.targets)
-		j.invalid = findTargets(j, groups[name], s.targets, &report)
+		j.invalid = s.contain(name, func() error { return findTargets(j, groups[name], s.targets, &report) })
 		explained := j.invalid != nil || discoveries[name] != nil
 		if len(s.targets) == before && !explained && promconfig.WantsTargets(j.config.ServiceDiscoveryConfigs) {
 			empty = append(empty, name)

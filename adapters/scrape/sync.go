@@ -49,7 +49,7 @@ func (s *Scraper) sync(ctx, store context.Context) {
 		changed = true
 		switch {
 		case f == nil:
-			s.running.Go(func() { <-o.ended; o.endOfRunStaleness(ctx) })
+			s.goMarkStale(func() { <-o.ended; o.endOfRunStaleness(ctx) })
 		case s.owns(f):
 			former[key] = o.loop
 		}
@@ -77,7 +77,11 @@ func (s *Scraper) sync(ctx, store context.Context) {
 func (s *Scraper) startLoops(ctx, store context.Context, fresh []*activeTarget, former map[string]*loop) {
 	lookback := lookbackOf(fresh)
 	queryCtx, cancel := context.WithTimeout(ctx, lastScrapesTimeout)
-	recent, err := s.c.History.LastScrapes(queryCtx, s.now(), lookback)
+	var recent map[string]time.Time
+	err := s.contain("last scrapes", func() (err error) {
+		recent, err = s.c.History.LastScrapes(queryCtx, s.now(), lookback)
+		return err
+	})
 	cancel()
 	now := s.now()
 	var successors []*loop
@@ -106,7 +110,7 @@ func (s *Scraper) startLoops(ctx, store context.Context, fresh []*activeTarget, 
 		s.running.Go(func() { l.run(run, store) })
 	}
 	if len(successors) > 0 { // A scrape that begins now may have a timestamp up to jitterMax ago.
-		s.running.Go(func() { s.inherit(ctx, successors, now.Add(-jitterMax-time.Millisecond), lookback) })
+		s.goMarkStale(func() { s.inherit(ctx, successors, now.Add(-jitterMax-time.Millisecond), lookback) })
 	}
 }
 

@@ -2,7 +2,6 @@ package system
 
 import (
 	"context"
-	"runtime/debug"
 	"runtime/metrics"
 	"syscall"
 	"time"
@@ -47,8 +46,7 @@ func (r *Releaser) Run(ctx context.Context) error {
 		case <-r.timer.After(idleInterval):
 		}
 		if r.isDue(r.clock.Monotonic(), cpuTime(), unusedBytes()) {
-			debug.FreeOSMemory()
-			ReleaseForeignBytes()
+			ReleaseFreeBytes()
 		}
 	}
 }

@@ -63,9 +63,12 @@ const (
 	ArchiveBehind      Metric = "raftmetrics_archive_backlog"
 	ArchiveDamaged     Metric = "raftmetrics_archive_damaged"
 	ArchiveDeletions   Metric = "raftmetrics_archive_pending_deletions"
+	ArchivePinsOwed    Metric = "raftmetrics_archive_owed_pins"
+	ArchiveScrubFails  Metric = "raftmetrics_archive_scrub_failing"
 	ArchiveFailing     Metric = "raftmetrics_archive_failing"
 	ArchiveReadOnly    Metric = "raftmetrics_archive_read_only"
 	RetentionCutoffAge Metric = "raftmetrics_retention_cutoff_age_seconds"
+	RetentionSizeUsed  Metric = "raftmetrics_retention_size_used_ratio"
 	RetentionBehind    Metric = "raftmetrics_retention_behind_seconds"
 	BackupLastSuccess  Metric = "raftmetrics_backup_last_success_timestamp_seconds"
 	ShardSeriesLimit   Metric = "raftmetrics_shard_series_limit"
@@ -80,10 +83,13 @@ const (
 	MemtableLimit      Metric = "raftmetrics_storage_memtable_limit_bytes"
 	QueriesInFlight    Metric = "raftmetrics_queries_in_flight"
 	RulesMissing       Metric = "raftmetrics_rules_missing_evaluations"
+	RulesStalled       Metric = "raftmetrics_rules_stalled_groups"
+	RulesOutdated      Metric = "raftmetrics_rules_outdated_matchers"
 	Targets            Metric = "raftmetrics_targets"
 	ConfigFailures     Metric = "raftmetrics_prometheus_config_failures"
 	ScrapeDropped      Metric = "raftmetrics_scrape_samples_dropped_total"
 
+	DiskFailed           Metric = "raftmetrics_disk_failed"
 	LinksDown            Metric = "raftmetrics_links_down"
 	MonitoringUnassigned Metric = "raftmetrics_monitoring_unassigned_tasks"
 	MonitoringDiffers    Metric = "raftmetrics_monitoring_config_differs"
@@ -205,12 +211,17 @@ var definitions = map[Metric]definition{
 	ArchiveBehind:     {gauge, "Days that are due for the archive and not written yet.", nil, nil},
 	ArchiveDamaged:    {gauge, "Archived days with objects that were found missing or damaged.", nil, nil},
 	ArchiveDeletions:  {gauge, "Deletions whose samples are hidden, but still in the archive's files.", nil, nil},
+	ArchivePinsOwed:   {gauge, "Backups whose pins are not in the archive's store yet.", nil, nil},
+	ArchiveScrubFails: {gauge, "1 while this node scrubs the archive and cannot read a day.", nil, nil},
 	ArchiveFailing:    {gauge, "1 while the archive makes no progress because of an error.", nil, nil},
 	ArchiveReadOnly:   {gauge, "1 if the cluster has an archive and is not its writer.", nil, nil},
 	RetentionBehind: {
 		gauge,
 		"Seconds by which the retention time lags the cluster time after a clock jump or downtime; " +
 			"0 if retention is unlimited.", nil, nil,
+	},
+	RetentionSizeUsed: {
+		gauge, "Size of the data in the shard files relative to the retention size; 0 without one.", nil, nil,
 	},
 	RetentionCutoffAge: {
 		gauge, "Maximum sample age under the default retention, by the cluster time; 0 if retention is unlimited.",
@@ -243,8 +254,15 @@ var definitions = map[Metric]definition{
 	QueriesInFlight: {gauge, "Client queries running on this node.", nil, nil},
 
 	RulesMissing: {gauge, "Outstanding evaluations of the rule groups that this node evaluates.", nil, nil},
+	RulesStalled: {gauge, "Rule groups that this node fails to evaluate, or that have no owner.", nil, nil},
 	Targets:      {gauge, "Targets that this node scrapes, by health: up, down or unknown.", []string{"health"}, nil},
 
+	RulesOutdated: {gauge, "Matchers of rules that spell le or quantile differently from the series.", nil, nil},
+	DiskFailed: {
+		gauge, "1 if the disk of a live node has stalled or is much slower than the others, otherwise 0.",
+		[]string{"node"},
+		nil,
+	},
 	LinksDown:            {gauge, "Nodes that are up but unreachable from this node.", nil, nil},
 	MonitoringUnassigned: {gauge, "Configured targets, rule groups and heartbeats that no node can serve.", nil, nil},
 	MonitoringDiffers:    {gauge, "1 if nodes differ in PROMETHEUS_CONFIG or an ALERT_ option, otherwise 0.", nil, nil},

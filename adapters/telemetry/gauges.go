@@ -3,6 +3,7 @@ package telemetry
 import (
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -19,6 +20,19 @@ func (t *Telemetry) WatchDisk(reservedBytes int64, free func() *int64, usage fun
 	t.WatchEach(DataBytes, func(emit Emit) {
 		for part, bytes := range usage() {
 			emit(float64(bytes), part)
+		}
+	})
+}
+
+// WatchFailedDisks adds the gauge of the live nodes' disks. view must not block.
+func (t *Telemetry) WatchFailedDisks(view func() *ownership.View) {
+	t.WatchEach(DiskFailed, func(emit Emit) {
+		for _, r := range view().Live {
+			failed := 0.0
+			if r.Disk.State == ownership.DiskFailed {
+				failed = 1
+			}
+			emit(failed, r.Node.String())
 		}
 	})
 }

@@ -167,6 +167,9 @@ func (t *Telemetry) Watch(m Metric, read func() float64) {
 	t.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: string(m), Help: d.help}, read))
 }
 
+// Include exports the metrics of a library under their own names. Including them twice panics.
+func (t *Telemetry) Include(c prometheus.Collector) { t.registry.MustRegister(c) }
+
 // WatchTotal is like Watch for a counter, so the value of read must never decrease.
 func (t *Telemetry) WatchTotal(m Metric, read func() float64) {
 	d := lookUp(m, counter)

@@ -137,6 +137,8 @@ func (m *machine) command(ctx context.Context, index uint64, data []byte) (comma
 		return m.end(ctx, body)
 	case command.Bound:
 		return m.bound(ctx, body)
+	case command.Load:
+		return m.load(ctx, body)
 	default:
 	}
 	w := m.ledger.session(h.Session)
@@ -201,7 +203,7 @@ func (m *machine) body(
 		if f, err := command.DecodeFinish(body); err == nil {
 			return command.Outcome{Verdict: command.Applied}, m.ledger.finish(ctx, f)
 		}
-	case command.Register, command.Mark, command.Retain, command.RemoveEmpty, command.End, command.Bound:
+	case command.Register, command.Mark, command.Retain, command.RemoveEmpty, command.End, command.Bound, command.Load:
 		// These have no session.
 	}
 	return command.Outcome{Verdict: command.Malformed}, nil
@@ -227,7 +229,11 @@ func (m *machine) write(ctx context.Context, h command.Header, body []byte) (com
 			return command.Outcome{}, err
 		}
 	}
-	outcome, err := m.append(ctx, columns)
+	store := m.append
+	if columns.KeepValues && slices.ContainsFunc(columns.Values, metric.IsPendingDelta) {
+		store = m.appendDeltas
+	}
+	outcome, err := store(ctx, columns)
 	if err == nil && outcome.Verdict == command.Applied {
 		m.ledger.applied(identity)
 	}

@@ -72,7 +72,7 @@ func (r *rig) Append(_ context.Context, _ shard.ID, c outbound.Columns) error {
 	if !c.DropExpired && slices.ContainsFunc(c.Timestamps, func(at int64) bool { return at < r.cutoff }) {
 		return fmt.Errorf("append: %w", fault.New(fault.Unprocessable, "timestamp_expired", "too old"))
 	}
-	if r.boundary.Closed > 0 && slices.Min(c.Timestamps) < int64(r.boundary.Closed) {
+	if r.boundary.Closed > 0 && !c.FromArchive && slices.Min(c.Timestamps) < int64(r.boundary.Closed) {
 		return archive.ErrClosed
 	}
 	for i, s := range c.Series {
@@ -104,6 +104,8 @@ func (r *rig) Bound(_ context.Context, _ shard.ID, b archive.Boundary) error {
 	r.boundary = b
 	return r.broken
 }
+
+func (r *rig) Boundary(shard.ID) (archive.Boundary, bool) { return r.boundary, true }
 
 // EndSeries ends none.
 func (r *rig) EndSeries(context.Context, shard.ID, outbound.Ending) (int, error) { return 0, r.broken }

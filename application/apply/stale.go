@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// marker is the position of a stale marker: the index of its series in the keys of a write, and its time.
+// marker is the position of a stale marker or a delta: the index of its series in the keys of a write, and its time.
 type marker struct {
 	key uint32
 	at  metric.Timestamp

@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files again")
@@ -315,4 +316,12 @@ func TestPageGolden(t *testing.T) {
 		fmt.Fprintf(&got, "page %d: %s\n", p.Number, hex.EncodeToString(p.Data))
 	}
 	golden(t, "pages.v1.txt", got.String())
+}
+
+func TestMutatedState(t *testing.T) {
+	good := full(t).state()
+	mutate.Run(t, 100, func(machine []byte) {
+		state := outbound.AppliedState{LogTime: good.LogTime, Machine: machine}
+		_ = apply.New(apply.Options{}).Restore(t.Context(), 0, state)
+	}, good.Machine)
 }

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +50,19 @@ func (w *world) restored(id string) *world {
 
 func (w *world) set(req inbound.ArchiveRequest) { must(w.admin.Set(w.t.Context(), req)) }
 
+func (w *world) adopt(keep inbound.ArchiveSide) (inbound.ArchiveOutcome, error) {
+	return w.admin.Adopt(w.t.Context(), inbound.ArchiveCommand{Keep: keep})
+}
+
+func (w *world) reopen(first archive.Day) error {
+	return errOf(w.admin.Reopen(w.t.Context(), inbound.ArchiveCommand{Days: archive.Days{First: first}}))
+}
+
+// lose expects no samples from first until before end.
+func (w *world) lose(first, end archive.Day) {
+	w.want = slices.DeleteFunc(w.want, func(s sample) bool { return s.At >= first.Start() && s.At < end.Start() })
+}
+
 // record writes a sample, and reports whether its shard accepted it.
 func (w *world) record(key string, at metric.Timestamp) bool {
 	s := sample{key, at, float64(w.random.Uint32())}
@@ -66,7 +80,7 @@ func (w *world) remove(name string, first, end archive.Day, tags ...metric.Tag) 
 		Metric: must(metric.New(name)), Matchers: must(metric.NewMatchers(tags)),
 		Range: must(aggregate.NewTimeRange(&in.from, &in.to)),
 	}
-	queries := query.New(w.cluster.Blueprint().Shards, w, query.NewResultMemory(1<<30), w.cluster)
+	queries := query.New(w.cluster.Blueprint().Shards, w, query.NewResultMemory(1<<30, nil), w.cluster)
 	reply, err := Recorder{Recorder: w, Cluster: w, Queries: queries}.Delete(w.t.Context(), req)
 	if err == nil || fault.KindOf(err) == fault.NotFound {
 		w.want = without(w.want, archive.Hidden{Tombstones: deletionOf(req).Tombstones()})

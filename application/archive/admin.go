@@ -17,12 +17,15 @@ import (
 const verifyTurn = 5 * time.Second
 
 // Admin implements inbound.Archive, on any node.
-type Admin struct{ Config }
+type Admin struct {
+	Config
+	move move
+}
 
 var _ inbound.Archive = (*Admin)(nil)
 
 // NewAdmin returns the administration of the cluster's archive.
-func NewAdmin(c Config) *Admin { return &Admin{c} }
+func NewAdmin(c Config) *Admin { return &Admin{Config: c} }
 
 // Status implements inbound.Archive.
 func (a *Admin) Status(context.Context) (inbound.ArchiveStatus, error) { return a.Known(), nil }
@@ -47,6 +50,7 @@ func (a *Admin) fresh(ctx context.Context) (archive.State, error) {
 	if !a.Cluster.State().Enabled(cluster.Archive) {
 		return archive.State{}, ErrUpgradeNeeded
 	}
+	a.awaitTime(ctx)
 	err := a.Cluster.Fence(ctx)
 	return a.state(), err
 }
@@ -60,6 +64,9 @@ func (a *Admin) Set(ctx context.Context, req inbound.ArchiveRequest) (inbound.Ar
 	s, err := a.fresh(ctx)
 	if err != nil {
 		return inbound.ArchiveStatus{}, err
+	}
+	if req.Off && s.Enabled() && a.Cluster.State().Retention().Size != 0 {
+		return inbound.ArchiveStatus{}, errSizeLimited
 	}
 	c := archive.Configure{From: s.Settings, Step: s.Step}
 	if !req.Off {
@@ -94,7 +101,7 @@ func (a *Admin) prepare(ctx context.Context, s archive.State, req inbound.Archiv
 	case s.Enabled():
 		c.HeldSince = s.HeldSince
 	case !known:
-		return fault.New(fault.Unavailable, "time_unknown", "this node does not know the cluster time yet; try again")
+		return errTimeUnknown
 	default:
 		var err error
 		c.HeldSince, err = a.hold(ctx, c.To, now)
@@ -109,83 +116,49 @@ func (a *Admin) checkStore(ctx context.Context, o objects, s archive.State) erro
 		if err := o.Init(ctx); err != nil {
 			return err
 		}
-		_, err := o.generation(ctx)
+		return a.probeStore(ctx, o)
+	}
+	generation, err := o.generation(ctx)
+	if err == nil && generation < s.Generation {
+		err = o.errForeign("it lacks the writer's generation")
+	}
+	if err != nil {
+		return advised(err, "to move the archive, copy all its objects; "+lostStoreAdvice)
+	}
+	if err := a.checkComplete(ctx, o, s); err != nil {
 		return err
 	}
-	_, err := a.checkComplete(ctx, o, s)
-	return err
+	return a.checkCopy(ctx, o, s)
 }
 
-// checkComplete returns the store's generation, or an error unless it has every object of the state in its full size.
-func (a *Admin) checkComplete(ctx context.Context, o objects, s archive.State) (uint64, error) {
-	generation, err := o.generation(ctx)
-	if err != nil {
-		return 0, err
-	}
-	if generation < s.Generation {
-		return 0, o.errForeign("it lacks the writer's generation")
-	}
+// checkComplete returns an error unless the store has every object of the state in its full size.
+func (a *Admin) checkComplete(ctx context.Context, o objects, s archive.State) error {
 	sizes := map[string]int64{}
 	if err := o.List(ctx, daysPrefix, func(info outbound.ObjectInfo) error {
 		sizes[info.Name] = info.Bytes
 		return nil
 	}); err != nil {
-		return 0, err
+		return advised(err, lostStoreAdvice)
 	}
+	const advice = "days that raftmetrics archive verify has found damaged are not required"
 	for _, v := range s.Versions {
 		if slices.Contains(s.Damaged, v.Day) {
 			continue
 		}
 		manifest, err := a.Files.Manifest(ctx, o.URL(), v)
+		if isDamage(err) && o.URL() != s.URL {
+			return advised(errCopiedDay(o, v), advice)
+		}
 		if err != nil {
-			return 0, err
+			return advised(err, advice)
 		}
 		for _, object := range manifest.Objects {
 			if sizes[object.Name] != object.Bytes {
-				return 0, o.errForeign(object.Name + " is missing or incomplete")
+				return advised(o.errForeign(object.Name+" is missing or incomplete"), advice)
 			}
 		}
 	}
-	return generation, nil
-}
-
-// Adopt implements inbound.Archive.
-func (a *Admin) Adopt(ctx context.Context) (inbound.ArchiveStatus, error) {
-	s, err := a.fresh(ctx)
-	switch {
-	case err != nil:
-	case !s.Enabled():
-		err = archive.ErrNone
-	case s.Role == archive.Attaching:
-		err = fault.New(fault.Conflict, "archive_attaching",
-			"the cluster is not attached to its archive yet; the archive's status says why")
-	default:
-		err = a.adopt(ctx, s)
-	}
-	return a.Known(), err
-}
-
-func (a *Admin) adopt(ctx context.Context, s archive.State) error {
-	o, err := a.open(s.URL)
-	if err != nil {
-		return err
-	}
-	generation, err := a.checkComplete(ctx, o, s)
-	if err != nil || s.Role == archive.Writer && generation == s.Generation {
-		return err
-	}
-	// The fence comes first, so that the index which is pinned is the former writer's last.
-	if err := o.claim(ctx, generation+1, a.Cluster.State().Blueprint().ClusterID); err != nil {
-		return err
-	}
-	last, published, err := o.current(ctx)
-	if err == nil && published {
-		err = o.pin(ctx, last.State)
-	}
-	if err != nil {
-		return err
-	}
-	return a.step(ctx, s, archive.Step{Write: generation + 1})
+	return nil
 }
 
 // Verify implements inbound.Archive.

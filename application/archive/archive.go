@@ -40,10 +40,13 @@ type Shards interface {
 	Read(day archive.Day) outbound.SeriesSource
 }
 
-// Nodes are the live nodes of the cluster.
+// Nodes are the nodes of the cluster.
 type Nodes interface {
-	// ReadManifest returns once each has read the manifest with its own mounts and credentials.
+	// ReadManifest returns once each live node has read the manifest with its own mounts and credentials. It works on
+	// the meta group's leader.
 	ReadManifest(ctx context.Context, url string, v archive.Version) error
+	// ReadManifestOn is ReadManifest for the given nodes, live or not. It works on any node.
+	ReadManifestOn(ctx context.Context, nodes []cluster.NodeID, url string, v archive.Version) error
 }
 
 // Time is the retention time, see retention.Time.
@@ -60,8 +63,10 @@ type Config struct {
 	Initial  archive.Settings
 	Cluster  Cluster
 	Shards   Shards
+	Loader   Loader
 	Nodes    Nodes
 	Stores   outbound.ObjectStores
+	Prober   outbound.StoreProber
 	Files    outbound.ArchiveFiles
 	Time     Time
 	Replies  outbound.LeaderReplies
@@ -94,9 +99,7 @@ func (c *Config) noteDamage(ctx context.Context, s archive.State, v archive.Vers
 	return errors.Join(result, c.Cluster.ChangeArchive(ctx, archive.Change{Checked: &checked}))
 }
 
-func isDamage(err error) bool {
-	return hasCode(err, "archive_object_missing") || hasCode(err, "archive_object_damaged")
-}
+func isDamage(err error) bool { return outbound.IsArchiveDamage(err) }
 
 func hasCode(err error, code string) bool { return err != nil && fault.From(err).Code() == code }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 const (
@@ -31,7 +32,8 @@ const (
 type Archiver struct {
 	Config
 	memory
-	failed bool // the last pass did
+	failed    bool // the last pass did
+	loadBytes int
 }
 
 // memory is what a leader knows about one store.
@@ -42,10 +44,14 @@ type memory struct {
 	purge     *purge
 	expired   map[string]string // by attempt: the cut-offs of which the version has no samples
 	collected metric.Timestamp
+	months    monthsMemory
+
+	probed        bool
+	unconditional string // see archive.State
 }
 
 // NewArchiver returns an archiver; Run does its work.
-func NewArchiver(c Config) *Archiver { return &Archiver{Config: c} }
+func NewArchiver(c Config) *Archiver { return &Archiver{Config: c, loadBytes: loadBytesDefault} }
 
 // Run works until ctx ends.
 func (a *Archiver) Run(ctx context.Context) error {
@@ -74,10 +80,10 @@ func (a *Archiver) pause(ctx context.Context, wait time.Duration, seen archive.S
 	for {
 		changed := a.Cluster.Changed()
 		s := a.state()
-		if s.Revision != seen.Revision || len(s.Damaged) != len(seen.Damaged) {
+		if s.Revision != seen.Revision || len(s.Damaged) != len(seen.Damaged) || s.PinsOwed() > seen.PinsOwed() {
 			return
 		}
-		if _, leads := a.Time.RetentionTime(); !leads && (s.Enabled() || a.Initial.URL != "") {
+		if _, leads := a.Time.RetentionTime(); !leads && (s.Used() || a.Initial.URL != "") {
 			over = a.Timer.After(retryWait) // an election changes no state
 		}
 		select {
@@ -102,10 +108,20 @@ func (a *Archiver) Pass(ctx context.Context) (more bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, passMax)
 	defer cancel()
 	if !a.state().Enabled() {
-		return a.configure(ctx, now)
+		more, err = contain(func() (bool, error) { return a.configure(ctx, now) })
+		return more, errors.Join(err, a.bind(ctx, a.state().Boundary()))
 	}
-	more, err = a.work(ctx)
+	more, err = contain(func() (bool, error) { return a.work(ctx) })
 	return more, errors.Join(err, a.report(ctx, err))
+}
+
+// contain turns a panic of do into its error. Every step is safe to interrupt and to repeat.
+func contain(do func() (bool, error)) (more bool, err error) {
+	err = panics.Catch(func() (err error) {
+		more, err = do()
+		return err
+	})
+	return more, err
 }
 
 // task takes at most one step from a state, and reports whether there may be another.
@@ -117,24 +133,29 @@ func (a *Archiver) work(ctx context.Context) (more bool, err error) {
 		err = a.attach(ctx, a.state())
 		return err == nil, err
 	}
-	if err := a.checkWriter(ctx, a.state()); err != nil || a.state().Role != archive.Writer {
-		return false, errors.Join(errBound, err)
+	err = a.checkWriter(ctx, a.state())
+	role, tasks := a.state().Role, []task{a.reopen}
+	if err == nil && role == archive.Writer {
+		tasks = []task{
+			a.writeOwed, a.probe, a.closeDays, a.write, a.repair, a.expire, a.rewrite, a.reopen, a.publish,
+			a.deriveMonth, a.drop, a.takeOver, a.collectMonths, a.collect,
+		}
 	}
-	errs := []error{errBound}
-	for _, t := range []task{a.closeDays, a.write, a.repair, a.expire, a.rewrite, a.publish, a.drop, a.collect} {
-		left, err := a.repeat(ctx, t)
+	errs := []error{errBound, err}
+	for _, t := range tasks {
+		left, err := contain(func() (bool, error) { return a.repeat(ctx, role, t) })
 		more = more || left
 		errs = append(errs, err)
 	}
 	return more, errors.Join(errs...)
 }
 
-// repeat runs a task for one turn, and reports whether it has more to do.
-func (a *Archiver) repeat(ctx context.Context, t task) (bool, error) {
+// repeat runs a task for one turn while the cluster has a role, and reports whether it has more to do.
+func (a *Archiver) repeat(ctx context.Context, role archive.Role, t task) (bool, error) {
 	for end := a.Clock.Monotonic() + turn; a.Clock.Monotonic() < end; {
 		s := a.state()
 		now, leads := a.Time.RetentionTime()
-		if !leads || s.Role != archive.Writer || s.URL != a.url {
+		if !leads || s.Role != role || s.URL != a.url {
 			return false, nil
 		}
 		if more, err := t(ctx, s, now); err != nil || !more {
@@ -153,7 +174,9 @@ func (a *Archiver) report(ctx context.Context, err error) error {
 	}
 	first := err != nil && !a.failed
 	a.failed = err != nil
-	if first || trouble.Code == a.state().Trouble.Code {
+	shown := a.state().Trouble
+	// The message of a damage names the day to give up. Others may differ in each pass.
+	if first || trouble == shown || (trouble.Code == shown.Code && (!isDamage(err) || !a.state().Takeover.Pending())) {
 		return nil
 	}
 	return a.Cluster.ChangeArchive(ctx, archive.Change{Trouble: &trouble})

@@ -27,20 +27,23 @@ import (
 
 var lives = flag.Int("lives", 4, "number of seeds of TestAnyLife")
 
-// TestAnyLife has two leaders archive while clients write, delete and change the retention. Calls fail before and after
-// their effect, commands come again late, and clocks are set back. Queries always see each sample once.
+// TestAnyLife has two leaders archive while clients write, delete, reopen days and change the retention. Calls fail
+// before and after their effect, commands come again late, and clocks are set back. Queries see each sample once.
 func TestAnyLife(t *testing.T) {
 	for seed := range *lives {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			l := &life{world: withHistory(t)}
-			l.random = rand.New(rand.NewPCG(uint64(seed), 0))
-			l.leaders = []*Archiver{NewArchiver(l.config()), NewArchiver(l.config())}
-			l.intercept = l.disturb
-			for range 150 {
-				l.act()
-				l.checkVisible()
-			}
-			l.end()
+			synctest.Test(t, func(t *testing.T) {
+				l := &life{world: withHistory(t)}
+				l.random = rand.New(rand.NewPCG(uint64(seed), 0))
+				l.leaders = []*Archiver{NewArchiver(l.config()), NewArchiver(l.config())}
+				l.intercept = l.disturb
+				for range 150 {
+					l.act()
+					l.checkVisible()
+					l.checkMonthsAreCurrent()
+				}
+				l.end()
+			})
 		})
 	}
 }
@@ -82,7 +85,7 @@ func (l *life) act() {
 func (l *life) client() {
 	name, d := []string{"a", "b", "c"}[l.random.IntN(3)], archive.DayOf(l.now)
 	host := metric.Tag{Key: "host", Value: strconv.Itoa(l.random.IntN(3))}
-	switch l.random.IntN(12) {
+	switch l.random.IntN(15) {
 	case 0:
 		first := d - archive.Day(l.random.IntN(12))
 		end, tags := first+1+archive.Day(l.random.IntN(4)), []metric.Tag{host}[:l.random.IntN(2)]
@@ -98,9 +101,13 @@ func (l *life) client() {
 		l.wait(-3 * day)
 	case 3, 4, 5, 6:
 		l.wait(time.Duration(l.random.IntN(80)) * time.Hour)
+	case 7:
+		_ = l.reopen(d - archive.Day(l.random.IntN(14)))
+	case 8:
+		_, _ = l.admin.Set(l.t.Context(), inbound.ArchiveRequest{Start: true})
 	default:
-		for range 4 {
-			at := l.now - metric.Timestamp(l.random.Int64N((4 * day).Microseconds()))
+		for range 8 {
+			at := l.now - metric.Timestamp(l.random.Int64N((10 * day).Microseconds()))
 			if at >= l.cutoffs.Of(must(metric.New(name))) {
 				l.record(fmt.Sprintf("%s{host=%q}", name, host.Value), at)
 			}
@@ -115,11 +122,12 @@ func (l *life) end() {
 	if err := l.retain("0"); err != nil {
 		l.t.Fatal(err)
 	}
-	for range 3 {
+	for range 4 {
 		l.wait(40 * day)
 		l.settle()
 	}
 	s := must(meta.DecodeState(must(meta.EncodeState(l.cluster)))).Archive()
+	l.checkMonths()
 	objects, stored := 0, 0
 	for _, v := range s.Versions {
 		all, m, _ := l.samplesOf(url, v)
@@ -156,6 +164,23 @@ func TestRun(t *testing.T) {
 	})
 }
 
+func TestPanicFailsOnlyItsTask(t *testing.T) {
+	w := withHistory(t)
+	w.intercept = func(call string) error {
+		if call == "nodes" { // before a day is dropped
+			panic("bug")
+		}
+		return nil
+	}
+	wantCode(t, w.passes(), "panic")
+	if w.admin.FindFailing() == "" || len(w.objectsOf(today-3)) == 0 {
+		t.Errorf("problem %q, objects %q; want both", w.admin.FindFailing(), w.objectsOf(today-3))
+	}
+	w.intercept = nil
+	w.settle()
+	w.wantDays(today-2, today-5)
+}
+
 func TestNewClusterWaitsForImport(t *testing.T) {
 	for _, young := range []bool{true, false} {
 		w := newWorld(t, "first")
@@ -187,7 +212,7 @@ func TestRemovedArchiveStaysRemoved(t *testing.T) {
 	w.set(inbound.ArchiveRequest{Off: true})
 	w.settle()
 	wantCode(t, errOf(w.admin.Verify(t.Context(), archive.DayMin)), "no_archive")
-	wantCode(t, errOf(w.admin.Adopt(t.Context())), "no_archive")
+	wantCode(t, errOf(w.adopt(inbound.ClusterSide)), "no_archive")
 	wantCode(t, errOf(w.admin.Set(t.Context(), inbound.ArchiveRequest{URL: url, KeepLocal: day})), "invalid_argument")
 	w.set(inbound.ArchiveRequest{URL: url})
 	w.settle()
@@ -238,7 +263,7 @@ func TestTooManyDeletions(t *testing.T) {
 	}
 	wantCode(t, err, "archive_backlog")
 	w.checkVisible()
-	must(w.admin.Adopt(t.Context()))
+	must(w.adopt(inbound.ClusterSide))
 	w.settle()
 	must(w.remove("a", today-10, today, tags...))
 }

@@ -24,7 +24,7 @@ const (
 // The horizon is this generation's index that was current that long ago. A version that has counted since is either in
 // the horizon, or its attempt began later; an earlier attempt cannot be committed any more.
 func (a *Archiver) collect(ctx context.Context, s archive.State, now metric.Timestamp) (bool, error) {
-	if a.collected != 0 && max(now-a.collected, a.collected-now) < collectEvery {
+	if len(s.Owed) > 0 || (a.collected != 0 && max(now-a.collected, a.collected-now) < collectEvery) {
 		return false, nil
 	}
 	o, err := a.open(s.URL)
@@ -91,7 +91,7 @@ func (o objects) kept(
 ) (map[archive.Day]map[string]archive.Version, error) {
 	kept := map[archive.Day]map[string]archive.Version{}
 	add := func(s archive.State) {
-		for _, v := range s.Versions {
+		for _, v := range s.Needed() {
 			if kept[v.Day] == nil {
 				kept[v.Day] = map[string]archive.Version{}
 			}
@@ -135,6 +135,9 @@ func (a *Archiver) collectDay(
 	inherited := map[string]bool{}
 	for _, v := range kept {
 		manifest, err := a.Files.Manifest(ctx, s.URL, v)
+		if current, _ := s.Version(v.Day); isDamage(err) && v != current {
+			return nil // A pin outlives its lost version, of which the candidates may be all that is left.
+		}
 		if err != nil {
 			return err
 		}
@@ -151,12 +154,12 @@ func (a *Archiver) collectDay(
 	return a.remove(ctx, o, s, garbage)
 }
 
-// remove deletes objects if the cluster is still the writer.
+// remove deletes objects if the cluster is still the writer, and owes no pin.
 func (a *Archiver) remove(ctx context.Context, o objects, s archive.State, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	if err := a.checkWriter(ctx, s); err != nil || a.state().Role != archive.Writer {
+	if err := a.checkWriter(ctx, s); err != nil || a.state().Role != archive.Writer || len(a.state().Owed) > 0 {
 		return err
 	}
 	for _, name := range names {

@@ -14,6 +14,9 @@ import (
 
 // closeDays closes the days that are due: first on the gateways, which reject single samples, then on the shards.
 func (a *Archiver) closeDays(ctx context.Context, s archive.State, now metric.Timestamp) (bool, error) {
+	if s.Reopening != nil {
+		return false, nil
+	}
 	if s.Closed < s.Closing {
 		if err := a.bind(ctx, s.Boundary()); err != nil {
 			return false, err
@@ -23,6 +26,9 @@ func (a *Archiver) closeDays(ctx context.Context, s archive.State, now metric.Ti
 	due := olderThan(s.After, now)
 	if _, held := s.HeldUntil(now); held || due <= s.Closing {
 		return false, nil
+	}
+	if err := a.probeNodes(ctx, s); err != nil {
+		return false, err
 	}
 	return true, a.step(ctx, s, archive.Step{Closing: &due})
 }
@@ -87,8 +93,8 @@ func (a *Archiver) drop(ctx context.Context, s archive.State, now metric.Timesta
 	if err := a.bind(ctx, s.Boundary()); err != nil {
 		return false, err
 	}
-	end := min(s.Written, olderThan(s.KeepLocal, now))
-	if end <= s.Dropped {
+	end := a.dropEnd(s, now)
+	if end <= s.Dropped || s.Reopening != nil {
 		return false, nil
 	}
 	if due := s.Between(s.Dropped, end); len(due) > 0 {
@@ -107,12 +113,17 @@ func (a *Archiver) drop(ctx context.Context, s archive.State, now metric.Timesta
 	return true, a.commit(ctx, s, archive.Step{Dropped: &end})
 }
 
+// dropEnd returns the first day that is not due to be dropped.
+func (a *Archiver) dropEnd(s archive.State, now metric.Timestamp) archive.Day {
+	early := archive.DayOf(a.Cluster.State().Retention().Trimmed.DropBefore())
+	return min(s.Written, max(olderThan(s.KeepLocal, now), early, s.Takeover.End()))
+}
+
 func (a *Archiver) dropDay(
 	ctx context.Context, s archive.State, v archive.Version, now metric.Timestamp,
 ) (bool, error) {
 	// Until it is rewritten, the version has more samples than the shards.
-	if slices.ContainsFunc(s.Deletions, func(d archive.Deletion) bool { return d.Overlaps(v.Day) }) &&
-		!a.purge.hasCleaned(s, v) {
+	if a.awaitsPurge(s, v) {
 		return false, nil
 	}
 	if err := a.check(ctx, s, v); err != nil {

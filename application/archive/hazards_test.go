@@ -56,7 +56,7 @@ func TestEveryMetricIsArchived(t *testing.T) {
 
 func TestDamagedUpload(t *testing.T) {
 	w := withHistory(t)
-	w.on("create day=", "manifest done", func() { w.objects[w.objectsOf(today - 10)[1]] = []byte("other") })
+	w.on("create day=", ".json done", func() { w.objects[w.objectsOf(today - 10)[1]] = []byte("other") })
 	w.settle()
 
 	w.objects[w.objectsOf(today - 5)[1]] = []byte("decayed")
@@ -68,7 +68,7 @@ func TestDamagedUpload(t *testing.T) {
 func TestTwoLeadersWriteOneDay(t *testing.T) {
 	w := withHistory(t)
 	var won archive.Version
-	w.on("create day=", "manifest done", func() {
+	w.on("create day=", ".json done", func() {
 		must(NewArchiver(w.config()).Pass(t.Context()))
 		won = w.state().Versions[0]
 	})
@@ -135,7 +135,7 @@ func TestClocksSetBackShortenNoGrace(t *testing.T) {
 
 func TestDeletionWhileItsDayIsWritten(t *testing.T) {
 	w := withHistory(t)
-	w.on("create day=", "manifest done", func() { must(w.remove("a", today-10, today)) })
+	w.on("create day=", ".json done", func() { must(w.remove("a", today-10, today)) })
 	w.settle()
 	w.wantDays(today-2, today-5)
 	if all, _, _ := w.samplesOf(url, w.state().Versions[0]); len(all) != 1 || len(w.state().Deletions) > 0 {
@@ -197,13 +197,15 @@ func TestAdoptionFencesTheWriter(t *testing.T) {
 		t.Fatalf("the restored cluster has changed the store, or has open days: %+v", second.state())
 	}
 	first.wait(day)
-	first.on("create day=", "manifest done", func() { must(second.admin.Adopt(t.Context())) })
+	first.on("create day=", ".json done", func() { must(second.adopt(inbound.ClusterSide)) })
 	first.record("b", today.Start())
 	first.settle()
 	first.wantDays(today, today-3)
-	if first.admin.FindFenced() == "" || must(second.admin.Adopt(t.Context())).Generation != 2 {
+	if first.admin.FindFenced() == "" || must(second.adopt(inbound.ClusterSide)).Generation != 2 {
 		t.Fatalf("%+v and %+v", first.state(), second.state())
 	}
+	// The day that was complete, though in no index, is taken over.
+	second.want = slices.Clone(first.want)
 	must(second.remove("a", today-10, today))
 	for range 3 {
 		second.settle()
@@ -219,7 +221,7 @@ func TestAttachment(t *testing.T) {
 	w.record("own", (today - 3).Start())
 	w.set(inbound.ArchiveRequest{URL: url})
 	wantCode(t, w.passes(), "archive_overlaps")
-	wantCode(t, errOf(w.admin.Adopt(t.Context())), "archive_attaching")
+	wantCode(t, errOf(w.adopt("")), "archive_days_differ")
 	w.checkVisible()
 
 	must(w.remove("own", today-3, today))
@@ -295,7 +297,7 @@ func TestRestoredShardsDiffer(t *testing.T) {
 	w.record("b", (today - 5).Start())
 	w.record("c", (today - 4).Start()) // a day without a version
 	w.record("c", (today - 3).Start())
-	must(w.admin.Adopt(t.Context()))
+	must(w.adopt(inbound.ClusterSide))
 	w.wait(3 * day)
 	w.settle()
 	w.wantDays(today+1, today-2)
@@ -317,7 +319,7 @@ func TestCopyOfTheCluster(t *testing.T) {
 		if first.state().Role != archive.Writer || clone.admin.FindFenced() == "" {
 			t.Fatalf("roles %s and %s, want one writer", first.state().Role, clone.state().Role)
 		}
-		must(clone.admin.Adopt(t.Context()))
+		must(clone.adopt(inbound.ClusterSide))
 		for range 3 {
 			clone.settle()
 			clone.wait(15 * day)

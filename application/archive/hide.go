@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -10,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 )
 
 // Recorder extends deletions to the archive.
@@ -33,7 +35,10 @@ func (r Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inboun
 		return inbound.DeleteReply{}, err
 	}
 	s := r.Cluster.State().Archive()
-	if _, _, err := s.Apply(archive.Change{Delete: deletionOf(req)}); err != nil {
+	if !s.Enabled() {
+		return r.deleteWithout(ctx, req)
+	}
+	if _, _, err := s.Apply(archive.Change{Delete: deletionOf(req), Rewinds: s.Rewinds}); err != nil {
 		return inbound.DeleteReply{}, err // before anything is deleted
 	}
 	reply, known := r.countDropped(ctx, req, s.Dropped)
@@ -42,7 +47,7 @@ func (r Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inboun
 	if err != nil && !missing {
 		return local, err
 	}
-	if err := r.hide(ctx, req); err != nil {
+	if err := r.hide(ctx, req, s); err != nil {
 		return inbound.DeleteReply{}, err
 	}
 	if missing && !known {
@@ -60,22 +65,27 @@ func (r Recorder) deleteWithout(ctx context.Context, req inbound.DeleteRequest) 
 	if err != nil || req.Metric.IsClusterState() || !r.Cluster.State().Archive().Enabled() {
 		return reply, err
 	}
-	return reply, r.hide(ctx, req)
+	return reply, r.hide(ctx, req, r.Cluster.State().Archive())
 }
 
 func deletionOf(req inbound.DeleteRequest) *archive.Deletion {
 	return &archive.Deletion{Metrics: req.Metrics(), Matchers: req.Matchers, Range: req.Range}
 }
 
-func (r Recorder) hide(ctx context.Context, req inbound.DeleteRequest) error {
+// hide records the tombstone of a deletion that began in the state before.
+func (r Recorder) hide(ctx context.Context, req inbound.DeleteRequest, before archive.State) error {
 	if err := r.Cluster.Fence(ctx); err != nil {
 		return err
 	}
-	d, ok := r.Cluster.State().Archive().Covering(*deletionOf(req))
+	s := r.Cluster.State().Archive()
+	if s.Rewinds != before.Rewinds && req.Range.From() < before.Dropped.Start() {
+		return archive.ErrRewound // The shards may have got days in which they have not deleted.
+	}
+	d, ok := s.Covering(*deletionOf(req))
 	if !ok {
 		return nil
 	}
-	return r.Cluster.ChangeArchive(ctx, archive.Change{Delete: &d})
+	return r.Cluster.ChangeArchive(ctx, archive.Change{Delete: &d, Rewinds: s.Rewinds})
 }
 
 // deleteLocal deletes from the days that are not dropped, so that a shard which is behind counts no sample again.
@@ -107,12 +117,18 @@ func (r Recorder) countDropped(
 	if !counts { // only whether the metric exists
 		to = from
 	}
+	if deadline, has := ctx.Deadline(); has { // The deletion itself gets the other half.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	var archived optional.Archive
 	for _, name := range req.Metrics() {
-		n, err := r.count(ctx, aggregate.QuerySpec{Metric: name, Matchers: req.Matchers}, from, to)
+		n, err := r.count(archived.Allow(ctx), aggregate.QuerySpec{Metric: name, Matchers: req.Matchers}, from, to)
 		switch {
-		case fault.KindOf(err) == fault.NotFound:
+		case fault.KindOf(err) == fault.NotFound && archived.Omitted() == nil:
 			continue
-		case err != nil:
+		case err != nil || archived.Omitted() != nil:
 			return inbound.DeleteReply{Counted: !counts}, true
 		case !counts:
 			return reply, true

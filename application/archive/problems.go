@@ -5,19 +5,44 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // behindDaysMax is how many days may wait to be written: one does every day, for a while.
 const behindDaysMax = 1
 
+// The ways out that errors and problems name.
+const (
+	lostStoreAdvice = "if the store is lost, raftmetrics archive detach leaves it, and a new one then gets the days " +
+		"that the shards still have"
+	lostWriterAdvice = "if it still has the days, raftmetrics archive adopt repairs that; " + lostStoreAdvice
+	leaveAdvice      = "raftmetrics archive detach leaves it"
+)
+
+func damageAdvice(day archive.Day) string {
+	return "raftmetrics archive verify names the objects: put them back from a copy and run it again, or give up " +
+		"the day with raftmetrics archive forget " + day.String()
+}
+
+// advised adds a way out to the message of an error.
+func advised(err error, advice string) error {
+	f := fault.From(err)
+	return f.WithKindAndMessage(f.Kind(), f.Message()+"; "+advice)
+}
+
 // The methods in this file describe a problem for /health, or return "" if there is none. They return at once.
 
 // FindFailing reports that the archiver fails.
 func (a *Admin) FindFailing() string {
-	if t := a.state().Trouble; t.Code != "" {
-		return "the archive makes no progress, and the shards keep their days: " + t.Message
+	switch s := a.state(); {
+	case s.Trouble.Code == "":
+		return ""
+	case s.Reopening != nil:
+		return "the archive makes no progress in reopening days, which raftmetrics archive set --start cancels: " +
+			s.Trouble.Message
+	default:
+		return "the archive makes no progress, and the shards keep their days: " + s.Trouble.Message
 	}
-	return ""
 }
 
 // FindBehind reports that days wait to be written.
@@ -31,8 +56,8 @@ func (a *Admin) FindBehind() string {
 // FindDamaged reports days that failed their check.
 func (a *Admin) FindDamaged() string {
 	if days := a.state().Damaged; len(days) > 0 {
-		return fmt.Sprintf("objects of %d archived day(s) are missing or damaged, first of %s; "+
-			"raftmetrics archive verify names them: put them back from a copy, and run it again", len(days), days[0])
+		return fmt.Sprintf("objects of %d archived day(s) are missing or damaged, first of %s; %s",
+			len(days), days[0], damageAdvice(days[0]))
 	}
 	return ""
 }
@@ -41,7 +66,8 @@ func (a *Admin) FindDamaged() string {
 func (a *Admin) FindFenced() string {
 	if s := a.state(); s.Role == archive.Fenced {
 		return "another cluster has adopted the archive " + s.URL + ", or a copy of this one has written to it; " +
-			"this one reads its own days there and archives no more; raftmetrics archive adopt takes it back"
+			"this one reads its own days there and archives no more; raftmetrics archive adopt takes it back, " +
+			"and " + leaveAdvice
 	}
 	return ""
 }
@@ -49,8 +75,9 @@ func (a *Admin) FindFenced() string {
 // FindReadOnly reports that the cluster does not write its archive.
 func (a *Admin) FindReadOnly() string {
 	if s := a.state(); s.Role == archive.Reader {
-		return "this cluster only reads the archive " + s.URL + ", and archives nothing; " +
-			"raftmetrics archive adopt makes it the writer and fences the former one"
+		return "the archive " + s.URL + " was written by another cluster; this one only reads it, and archives " +
+			"nothing; if this cluster replaces that one, raftmetrics archive adopt makes it the writer and fences " +
+			"the other; if the URL is a mistake, " + leaveAdvice
 	}
 	return ""
 }

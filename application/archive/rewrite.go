@@ -13,18 +13,40 @@ import (
 // purge removes from all days what some deletions and former retention policies hide, so that they can be retired.
 // Those that come meanwhile wait for the next one.
 type purge struct {
-	deletions []archive.Deletion
-	cutoffs   []archive.Cutoffs
-	clean     map[string]bool // by attempt
+	deletions  []archive.Deletion
+	cutoffs    []archive.Cutoffs
+	clean      map[string]bool // by attempt
+	rewinds    uint64          // of the state; reopened days are no longer covered
+	generation uint64          // of the state
+	earlier    bool            // see earlierPurge
 }
 
 // newPurge returns nil if there is nothing to purge. The cut-offs of the current policy still rise; see expire.
 func newPurge(s archive.State, policy uint64) *purge {
+	if p := earlierPurge(s); len(p.deletions)+len(p.cutoffs) > 0 {
+		return p
+	}
 	former := slices.DeleteFunc(slices.Clone(s.Cutoffs), func(c archive.Cutoffs) bool { return c.Epoch == policy })
 	if len(former) == 0 && len(s.Deletions) == 0 {
 		return nil
 	}
-	return &purge{deletions: s.Deletions, cutoffs: former, clean: map[string]bool{}}
+	return &purge{
+		deletions: s.Deletions, cutoffs: former, clean: map[string]bool{}, rewinds: s.Rewinds, generation: s.Generation,
+	}
+}
+
+// earlierPurge has what is left of Takeover.Earlier. It is retired before the days that it covers are taken over.
+func earlierPurge(s archive.State) *purge {
+	earlier := s.Takeover.Earlier
+	return &purge{
+		deletions: slices.DeleteFunc(slices.Clone(s.Deletions), func(d archive.Deletion) bool {
+			return d.Revision > earlier.Deletions
+		}),
+		cutoffs: slices.DeleteFunc(slices.Clone(s.Cutoffs), func(c archive.Cutoffs) bool {
+			return !slices.ContainsFunc(earlier.Cutoffs, c.Equal)
+		}),
+		clean: map[string]bool{}, rewinds: s.Rewinds, generation: s.Generation, earlier: true,
+	}
 }
 
 func (p *purge) hiddenIn(day archive.Day) (h archive.Hidden) {
@@ -48,6 +70,12 @@ func (p *purge) hasCleaned(s archive.State, v archive.Version) bool {
 	})
 }
 
+// awaitsPurge reports whether a version may still have deleted samples.
+func (a *Archiver) awaitsPurge(s archive.State, v archive.Version) bool {
+	return slices.ContainsFunc(s.Deletions, func(d archive.Deletion) bool { return d.Overlaps(v.Day) }) &&
+		!a.purge.hasCleaned(s, v)
+}
+
 func (p *purge) retire() *archive.Retire {
 	r := &archive.Retire{Cutoffs: p.cutoffs}
 	if n := len(p.deletions); n > 0 {
@@ -58,12 +86,12 @@ func (p *purge) retire() *archive.Retire {
 
 // rewrite takes the next day of the purge, and at its end retires what it has removed.
 func (a *Archiver) rewrite(ctx context.Context, s archive.State, _ metric.Timestamp) (bool, error) {
-	if a.purge == nil {
+	if a.purge == nil || a.purge.rewinds != s.Rewinds || a.purge.generation != s.Generation {
 		if a.purge = newPurge(s, a.Cluster.State().Retention().Epoch); a.purge == nil {
 			return false, nil
 		}
 	}
-	p, blocked := a.purge, false
+	p, blocked := a.purge, s.Takeover.Pending() && !a.purge.earlier
 	for _, v := range s.Versions {
 		if p.clean[v.Attempt] {
 			continue
@@ -73,14 +101,14 @@ func (a *Archiver) rewrite(ctx context.Context, s archive.State, _ metric.Timest
 		case len(hidden.Tombstones)+len(hidden.Cutoffs) == 0:
 			p.clean[v.Attempt] = true
 		case slices.Contains(s.Damaged, v.Day):
-			blocked = true
+			blocked = blocked || !s.Takeover.Has(v.Day)
 		default:
 			attempt, err := a.rewriteDay(ctx, s, v, hidden)
 			p.clean[attempt] = err == nil
 			return true, err
 		}
 	}
-	if blocked { // by a day that /health names; later deletions need not wait for it
+	if blocked { // by a damaged day, or one to be taken over; later deletions need not wait for it
 		if next := newPurge(s, a.Cluster.State().Retention().Epoch); next == nil ||
 			next.retire().Deletions != p.retire().Deletions {
 			a.purge = next

@@ -1,27 +1,35 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 const (
-	// batchSamplesDefault and batchSeriesMax bound what one read returns.
+	// These bound what one read returns.
 	batchSamplesDefault = 1 << 20
 	batchSeriesMax      = 10_000
+	batchMetricsMax     = 256
+	batchBytesMax       = 32 << 20
+	// pageItemsDefault bounds the names or keys of one listing.
+	pageItemsDefault = 50_000
 	// readMax bounds one read.
 	readMax = 2 * time.Minute
 )
@@ -32,12 +40,13 @@ type Binder interface {
 	Bound(ctx context.Context, id shard.ID, b archive.Boundary) error
 }
 
-// ShardSource implements Shards. It holds a batch of samples and the series keys of one metric at a time.
+// ShardSource implements Shards. It holds two batches of samples, a page of names and a page of keys at most.
 type ShardSource struct {
 	Placement    shard.Map
-	Querier      outbound.ShardQuerier // of the shards alone
+	Querier      outbound.Reader // of the shards alone
 	Binder       Binder
 	BatchSamples int // 0: about a million
+	PageItems    int // 0: pageItemsDefault
 }
 
 // Bound implements Shards.
@@ -78,18 +87,16 @@ func (s ShardSource) First(ctx context.Context, first, end archive.Day) (archive
 
 // has reports whether there is a sample of any kind from first until before end.
 func (s ShardSource) has(ctx context.Context, first, end archive.Day) (bool, error) {
-	for names := (metrics{source: s, span: spanOf(first, end)}); ; {
-		name, err := names.next(ctx)
-		if err != nil || name.IsZero() {
-			return false, err
-		}
-		for _, id := range s.Placement.OfMetric(name) {
-			found, err := s.read(ctx, []shard.ID{id}, rawdata.Selector{Metric: name, Newest: true}, names.span, 0)
-			if err != nil || len(found) > 0 {
-				return err == nil, err
-			}
-		}
+	_, err := s.newReader(spanOf(first, end)).Next(ctx)
+	if errors.Is(err, io.EOF) {
+		return false, nil
 	}
+	return err == nil, err
+}
+
+// Read implements Shards.
+func (s ShardSource) Read(day archive.Day) outbound.SeriesSource {
+	return s.newReader(spanOf(day, day+1))
 }
 
 // span is a range of time with both ends.
@@ -97,173 +104,106 @@ type span struct{ from, to metric.Timestamp }
 
 func spanOf(first, end archive.Day) span { return span{first.Start(), end.Start() - 1} }
 
+// read returns the selected series in a span, ascending by key for each selector. Beyond inlineMax samples they are
+// deferred. Unless that is 0, the result is also limited to batchBytesMax.
 func (s ShardSource) read(
-	ctx context.Context, shards []shard.ID, selector rawdata.Selector, in span, inlineMax int,
-) ([]rawdata.Series, error) {
-	var errRange error
-	selector.Range, errRange = aggregate.NewTimeRange(&in.from, &in.to)
-	q, err := rawdata.NewQuery(selector)
-	if err = errors.Join(errRange, err); err != nil {
+	ctx context.Context, selectors []rawdata.Selector, in span, inlineMax int,
+) (rawdata.Result, error) {
+	times, err := aggregate.NewTimeRange(&in.from, &in.to)
+	if err != nil {
 		return nil, err
 	}
+	var shards []shard.ID
+	for i := range selectors {
+		selectors[i].Range = times
+		shards = append(shards, s.Placement.OfMetric(selectors[i].Metric)...)
+	}
+	slices.Sort(shards)
+	q, err := rawdata.NewQuery(selectors...)
+	if err != nil {
+		return nil, err
+	}
+	if inlineMax > 0 {
+		q = q.Deferring(inlineMax).WithMemoryBudget(&batchBudget{})
+	}
+	return s.samples(ctx, slices.Compact(shards), q)
+}
+
+func (s ShardSource) samples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, readMax)
 	defer cancel()
-	result, err := s.Querier.Samples(ctx, consistency.Read{Shards: shards}, q.Deferring(inlineMax))
+	target := reads.InShards(consistency.Read{Shards: shards})
+	result, err := outbound.Read(ctx, s.Querier, target, reads.Samples{Query: q})
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", selector.Metric, err)
+		f := outbound.FaultOf(err)
+		return nil, f.WithKindAndMessage(f.Kind(),
+			fmt.Sprintf("cannot read the metric %s from the shards: %s", q.Selectors()[0].Metric, f.Message()))
 	}
-	return result[0], nil
-}
-
-// metrics yields the metrics that may have samples in a span, ascending.
-type metrics struct {
-	source ShardSource
-	span   span
-	page   []string
-	after  string
-	last   bool // page is
-}
-
-// next returns the zero Metric at the end.
-func (m *metrics) next(ctx context.Context) (metric.Metric, error) {
-	for len(m.page) > 0 || !m.last {
-		if len(m.page) == 0 {
-			if err := m.list(ctx); err != nil {
-				return metric.Metric{}, err
-			}
-			continue
-		}
-		m.after, m.page = m.page[0], m.page[1:]
-		if name, err := metric.New(m.after); err != nil || !name.IsClusterState() {
-			return name, err
-		}
+	for _, list := range result {
+		slices.SortFunc(list, func(a, b rawdata.Series) int { return strings.Compare(a.Series.Key(), b.Series.Key()) })
 	}
-	return metric.Metric{}, nil
+	return result, nil
 }
 
-func (m *metrics) list(ctx context.Context) error {
-	l, err := metric.NewListing(metric.ListingSpec{
-		Kind: metric.ListMetrics, Since: m.span.from, Before: m.span.to + 1, Reserved: true, After: m.after,
-		Limit: batchSeriesMax,
-	})
+// batchBudget limits the memory of one read on this node.
+type batchBudget struct{ taken atomic.Int64 }
+
+// Take implements aggregate.MemoryBudget.
+func (b *batchBudget) Take(bytes int64) error {
+	if b.taken.Add(bytes) > batchBytesMax && bytes > 0 {
+		b.taken.Add(-bytes)
+		return query.ErrTableTooLarge
+	}
+	return nil
+}
+
+// isTooLarge reports whether a smaller read may succeed.
+func isTooLarge(err error) bool {
+	return errors.Is(err, query.ErrTableTooLarge) || errors.Is(err, query.ErrMemoryInUse)
+}
+
+// list returns a page of the metrics or series that may have samples in a span, and whether others may follow.
+func (s ShardSource) list(ctx context.Context, spec metric.ListingSpec, in span) (page []string, more bool, err error) {
+	spec.Since = in.from
+	spec.Before = in.to + 1
+	spec.Limit = cmp.Or(s.PageItems, pageItemsDefault)
+	l, err := metric.NewListing(spec)
 	if err != nil {
-		return err
+		return nil, false, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, readMax)
 	defer cancel()
-	m.page, err = m.source.Querier.ListSeries(ctx, consistency.Read{Shards: m.source.Placement.All()}, l)
-	m.last = err == nil && len(m.page) <= l.Limit()
-	return err
+	target := reads.InShards(consistency.Read{Shards: s.Placement.All()})
+	page, err = outbound.Read(ctx, s.Querier, target, reads.List{Listing: l})
+	return page, len(page) > l.Limit(), err
 }
 
-// Read implements Shards.
-func (s ShardSource) Read(day archive.Day) outbound.SeriesSource {
-	if s.BatchSamples == 0 {
-		s.BatchSamples = batchSamplesDefault
+// keys is list for the series of a metric after a key.
+func (s ShardSource) keys(
+	ctx context.Context, name metric.Metric, after string, in span,
+) (page []string, more bool, err error) {
+	page, more, err = s.list(ctx, metric.ListingSpec{Kind: metric.ListSeries, Metric: name, After: after}, in)
+	if err != nil || len(page) == 0 || page[0] > after {
+		return page, more, err
 	}
-	return &daySource{metrics: metrics{source: s, span: spanOf(day, day+1)}}
-}
-
-// daySource reads a day metric by metric: at once if it is small, and otherwise in batches of series.
-type daySource struct {
-	metrics
-	name    metric.Metric
-	batches []batch // of name
-	ready   []rawdata.Series
-}
-
-// batch is a read of series with ascending keys.
-type batch struct {
-	keys []string
-	span span
-}
-
-// Next implements outbound.SeriesSource.
-func (d *daySource) Next(ctx context.Context) (series rawdata.Series, err error) {
-	for len(d.ready) == 0 && err == nil {
-		if len(d.batches) > 0 {
-			err = d.readBatch(ctx)
-		} else {
-			err = d.beginMetric(ctx)
-		}
+	// A node of release 5060d31 has begun at the first key again. It returns all keys only with their samples deferred.
+	times, errRange := aggregate.NewTimeRange(&in.from, &in.to)
+	q, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Range: times})
+	if err = errors.Join(errRange, err); err != nil {
+		return nil, false, err
 	}
-	if err != nil {
-		return series, err
-	}
-	series, d.ready = d.ready[0], d.ready[1:]
-	return series, nil
-}
-
-func (d *daySource) beginMetric(ctx context.Context) (err error) {
-	if d.name, err = d.next(ctx); err != nil {
-		return err
-	}
-	if d.name.IsZero() {
-		return io.EOF
-	}
-	type entry struct {
-		key     string
-		samples int
-	}
-	var entries []entry
-	var whole []rawdata.Series
-	shards, fits := d.source.Placement.OfMetric(d.name), true
-	for _, id := range shards {
-		found, err := d.source.read(ctx, []shard.ID{id}, rawdata.Selector{Metric: d.name}, d.span,
-			max(d.source.BatchSamples/len(shards), 1))
+	page = nil
+	for _, id := range s.Placement.OfMetric(name) {
+		found, err := s.samples(ctx, []shard.ID{id}, q.Deferring(1))
 		if err != nil {
-			return err
+			return nil, false, err
 		}
-		for i := range found {
-			entries = append(entries, entry{strings.Clone(found[i].Series.Key()), found[i].Summary().Samples})
-			fits = fits && !found[i].IsDeferred() && len(entries) <= batchSeriesMax
-		}
-		if whole = append(whole, found...); !fits {
-			whole = nil
+		for _, series := range found[0] {
+			if key := series.Series.Key(); key > after {
+				page = append(page, strings.Clone(key))
+			}
 		}
 	}
-	if fits {
-		d.ready = sorted(whole)
-		return nil
-	}
-	slices.SortFunc(entries, func(a, b entry) int { return strings.Compare(a.key, b.key) })
-	samples := 0
-	for _, e := range entries {
-		n := len(d.batches)
-		samples += e.samples
-		if n == 0 || samples > d.source.BatchSamples || len(d.batches[n-1].keys) == batchSeriesMax {
-			d.batches, samples, n = append(d.batches, batch{span: d.span}), e.samples, n+1
-		}
-		d.batches[n-1].keys = append(d.batches[n-1].keys, e.key)
-	}
-	return nil
-}
-
-// readBatch reads the next batch, or halves it if it is too large.
-func (d *daySource) readBatch(ctx context.Context) error {
-	b, inlineMax := d.batches[0], d.source.BatchSamples
-	if b.span.from == b.span.to {
-		inlineMax = 0
-	}
-	found, err := d.source.read(ctx, d.source.Placement.OfMetric(d.name),
-		rawdata.Selector{Metric: d.name, Keys: b.keys}, b.span, inlineMax)
-	if err != nil {
-		return err
-	}
-	half, middle := len(b.keys)/2, b.span.from+(b.span.to-b.span.from)/2
-	switch {
-	case !slices.ContainsFunc(found, func(s rawdata.Series) bool { return s.IsDeferred() }):
-		d.ready, d.batches = sorted(found), d.batches[1:]
-	case half > 0:
-		d.batches = slices.Replace(d.batches, 0, 1, batch{b.keys[:half], b.span}, batch{b.keys[half:], b.span})
-	default:
-		d.batches = slices.Replace(d.batches, 0, 1,
-			batch{b.keys, span{b.span.from, middle}}, batch{b.keys, span{middle + 1, b.span.to}})
-	}
-	return nil
-}
-
-func sorted(list []rawdata.Series) []rawdata.Series {
-	slices.SortFunc(list, func(a, b rawdata.Series) int { return strings.Compare(a.Series.Key(), b.Series.Key()) })
-	return list
+	slices.Sort(page)
+	return page, false, nil
 }

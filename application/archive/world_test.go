@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -67,7 +68,6 @@ func (s sample) hiddenBy(h archive.Hidden) bool {
 // world is a cluster with its store. It implements every port of the package, in one goroutine: at each call another
 // party may act, and the call may fail before or after it has had its effect.
 type world struct {
-	outbound.ShardQuerier
 	inbound.Recorder
 	t         *testing.T
 	objects   map[string][]byte // by URL and name; shared by the clusters of a test
@@ -96,7 +96,7 @@ func newWorld(t *testing.T, id string) *world {
 		bounds: [2]archive.Boundary{archive.Unbounded(), archive.Unbounded()}, changed: make(chan struct{}),
 		cluster: must(cluster.NewState(
 			cluster.Blueprint{ClusterID: id, Shards: must(shard.NewMap(2, 2)), ReplicationFactor: 1},
-			[]cluster.Node{node}, cluster.Archive.Level())),
+			[]cluster.Node{node}, cluster.ArchiveEpochs.Level())),
 	}
 	w.archiver, w.admin = NewArchiver(w.config()), NewAdmin(w.config())
 	return w
@@ -105,8 +105,8 @@ func newWorld(t *testing.T, id string) *world {
 func (w *world) config() Config {
 	return Config{
 		Cluster: w, Nodes: w, Stores: w, Files: w, Time: w, Replies: w, Clock: w, Timer: w, Entropy: w.random,
-		Observer: w,
-		Shards:   ShardSource{Placement: w.cluster.Blueprint().Shards, Querier: w, Binder: w, BatchSamples: 20},
+		Observer: w, Prober: w, Loader: w,
+		Shards: ShardSource{Placement: w.cluster.Blueprint().Shards, Querier: w, Binder: w, BatchSamples: 20},
 	}
 }
 
@@ -132,7 +132,16 @@ func (w *world) Monotonic() time.Duration                { return 0 }
 func (w *world) After(d time.Duration) <-chan time.Time  { return time.After(d) }
 func (w *world) TaskFailed(_ string, err error)          { w.failures = append(w.failures, err) }
 
-func (w *world) ReadManifest(context.Context, string, archive.Version) error { return w.call("nodes") }
+func (w *world) ReadManifest(_ context.Context, _ string, v archive.Version) error {
+	if v.Checksum == "" {
+		return w.call("read probe")
+	}
+	return w.call("nodes")
+}
+
+func (w *world) ReadManifestOn(context.Context, []cluster.NodeID, string, archive.Version) error {
+	return w.call("all nodes")
+}
 
 func (w *world) ChangeArchive(_ context.Context, c archive.Change) error {
 	c = *must(meta.DecodeCommand(must(meta.EncodeCommand(meta.Command{Archive: &c})))).Archive
@@ -156,11 +165,43 @@ func (w *world) Bound(_ context.Context, id shard.ID, b archive.Boundary) error 
 	if err := w.call("bound"); err != nil {
 		return err
 	}
-	w.bounds[id] = w.bounds[id].Max(b)
+	w.bounds[id] = w.bounds[id].With(b)
 	w.local = slices.DeleteFunc(w.local, func(s sample) bool {
-		return s.At < w.bounds[id].Of(s.name()).Dropped && w.shardOf(s) == id
+		return s.At < w.bounds[id].Of(s.name()).Cutoff() && w.shardOf(s) == id
 	})
 	return w.call("bound done")
+}
+
+func (w *world) Load(_ context.Context, id shard.ID, at archive.Boundary, c outbound.Columns) error {
+	if err := w.call("load"); err != nil {
+		return err
+	}
+	b := &w.bounds[id]
+	if at.Epoch != b.Epoch || at.Load > b.Load {
+		return archive.ErrClosed
+	}
+	if at.Load == b.Load {
+		b.Load++
+		for i, key := range c.Series {
+			s := sample{c.Keys[key], metric.Timestamp(c.Timestamps[i]), c.Values[i]}
+			if s.At >= w.cutoffs.Of(s.name()) {
+				w.local = append(w.local, s)
+			}
+		}
+	}
+	return w.call("load done")
+}
+
+func (w *world) Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error) {
+	switch op := op.(type) {
+	case reads.Partials:
+		return w.Partials(ctx, target.Read, op.Query)
+	case reads.Samples:
+		return w.Samples(ctx, target.Read, op.Query)
+	case reads.List:
+		return w.ListSeries(ctx, target.Read, op.Listing)
+	}
+	return nil, reads.Unsupported(op)
 }
 
 func (w *world) ListSeries(_ context.Context, _ consistency.Read, l metric.Listing) ([]string, error) {
@@ -174,14 +215,28 @@ func (w *world) ListSeries(_ context.Context, _ consistency.Read, l metric.Listi
 }
 
 func (w *world) Samples(_ context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error) {
-	selector, found := q.Selectors()[0], map[string][]sample{}
+	var all rawdata.Result
+	budget := q.Budget()
+	for _, selector := range q.Selectors() {
+		found, err := w.selected(read, selector, budget)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found)
+	}
+	return all, w.call("samples done")
+}
+
+func (w *world) selected(
+	read consistency.Read, selector rawdata.Selector, budget *rawdata.Budget,
+) (result []rawdata.Series, _ error) {
+	found := map[string][]sample{}
 	for _, s := range w.local {
 		if selector.Range.Contains(s.At) && s.name() == selector.Metric && slices.Contains(read.Shards, w.shardOf(s)) &&
 			(selector.Keys == nil || slices.Contains(selector.Keys, s.Key)) {
 			found[s.Key] = append(found[s.Key], s)
 		}
 	}
-	result, budget := rawdata.Result{nil}, q.Budget()
 	for _, key := range slices.Backward(slices.Sorted(maps.Keys(found))) {
 		slices.SortStableFunc(found[key], func(a, b sample) int { return int(a.At - b.At) })
 		var times []int64
@@ -194,12 +249,9 @@ func (w *world) Samples(_ context.Context, read consistency.Read, q rawdata.Quer
 		if err := budget.Admit(&series); err != nil {
 			return nil, err
 		}
-		result[0] = append(result[0], series)
+		result = append(result, series)
 	}
-	if selector.Newest {
-		return result, nil
-	}
-	return result, w.call("samples done")
+	return result, nil
 }
 
 // Partials counts in shards and archive.
@@ -301,7 +353,7 @@ func (w *world) names(prefix string) (names []string) {
 func checksum(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
 
 func manifestName(v archive.Version) string {
-	return fmt.Sprintf("day=%s/%s/manifest", v.Day, v.Attempt)
+	return fmt.Sprintf("day=%s/%s/manifest.json", v.Day, v.Attempt)
 }
 
 func (w *world) WriteDay(
@@ -381,6 +433,32 @@ func (w *world) Manifest(_ context.Context, url string, v archive.Version) (m ar
 func (w *world) Verify(_ context.Context, url string, v archive.Version) error {
 	_, _, err := w.samplesOf(url, v)
 	return errors.Join(w.call("verify"), err)
+}
+
+func (w *world) VerifyObject(_ context.Context, url string, o archive.Object) error {
+	return errors.Join(w.call("verify "+o.Name), w.load(url, o.Name, o.Checksum, new([]sample)))
+}
+
+func (w *world) WriteProbe(ctx context.Context, url, attempt string) (archive.Version, string, error) {
+	name := fmt.Sprintf("day=%s/%s/probe", archive.DayMin, attempt)
+	return archive.Version{}, name, objects{store{w, url}}.create(ctx, name, []byte("{}"))
+}
+
+// ProbeConditions finds that the store /careless ignores them.
+func (w *world) ProbeConditions(_ context.Context, url string) (bool, error) {
+	return url != "/careless", w.call("conditions")
+}
+
+func (w *world) ReadDay(
+	_ context.Context, url string, v archive.Version, hidden archive.Hidden, visit outbound.SampleVisitor,
+) error {
+	all, _, err := w.samplesOf(url, v)
+	for _, s := range without(all, hidden) {
+		if err == nil {
+			err = visit(s.series(), []int64{int64(s.At)}, []float64{s.Value})
+		}
+	}
+	return err
 }
 
 func (w *world) Rewrite(

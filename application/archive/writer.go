@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// attach makes the cluster the writer of a store that has none, and otherwise a reader of its current index.
+// attach makes the cluster the writer of a store without days or another writer, and otherwise a reader.
 func (a *Archiver) attach(ctx context.Context, s archive.State) error {
 	o, err := a.open(s.URL)
 	if err != nil {
@@ -27,8 +27,15 @@ func (a *Archiver) attach(ctx context.Context, s archive.State) error {
 	if err != nil {
 		return err
 	}
-	if published && index.Written > archive.DayMin {
-		return a.attachReader(ctx, s, index.State)
+	if from := index.WithFormer(); published && from.Written > archive.DayMin {
+		return a.attachReader(ctx, s, from)
+	}
+	from, err := o.withUnindexed(ctx, index.State, s.Settings)
+	if err != nil {
+		return err
+	}
+	if len(from.Versions) > 0 {
+		return a.attachReader(ctx, s, from)
 	}
 	self := a.Cluster.State().Blueprint().ClusterID
 	if generation == 0 {
@@ -47,8 +54,8 @@ func (a *Archiver) attach(ctx context.Context, s archive.State) error {
 	return a.step(ctx, s, archive.Step{Write: generation})
 }
 
-// attachReader makes another cluster's days this one's past. The shards are searched before they are closed, because
-// that is final, and again afterwards.
+// attachReader makes another cluster's days this one's past. The shards are searched before they are closed,
+// and again afterwards.
 func (a *Archiver) attachReader(ctx context.Context, s, from archive.State) error {
 	if err := a.bind(ctx, s.Boundary()); err != nil {
 		return err
@@ -60,8 +67,12 @@ func (a *Archiver) attachReader(ctx context.Context, s, from archive.State) erro
 	case first < from.Written:
 		return fault.Newf(fault.Conflict, "archive_overlaps",
 			"%s holds another cluster's days before %s, and would hide this cluster's samples from %s on; "+
-				"choose an empty directory or prefix, or delete these samples", s.URL, from.Written, first)
+				"choose an empty directory or prefix, or combine both with raftmetrics archive adopt",
+			s.URL, from.Written, first)
 	case s.Closing < from.Written:
+		if err := a.probeReaders(ctx, s.URL, from.Versions); err != nil {
+			return err
+		}
 		return a.step(ctx, s, archive.Step{Closing: &from.Written})
 	}
 	return a.step(ctx, s, archive.Step{Attach: &from})
@@ -76,9 +87,9 @@ func (a *Archiver) checkWriter(ctx context.Context, s archive.State) error {
 	generation, err := o.generation(ctx)
 	switch {
 	case err != nil:
-		return err
+		return advised(err, lostStoreAdvice)
 	case generation < s.Generation:
-		return o.errForeign(fmt.Sprintf(writerName+" is missing", s.Generation))
+		return advised(o.errForeign(fmt.Sprintf(writerName+" is missing", s.Generation)), lostWriterAdvice)
 	case s.Role != archive.Writer:
 		return nil
 	case generation > s.Generation:
@@ -86,7 +97,10 @@ func (a *Archiver) checkWriter(ctx context.Context, s archive.State) error {
 	}
 	writer, err := o.writer(ctx, generation)
 	if err == nil && writer != a.Cluster.State().Blueprint().ClusterID {
-		return o.errForeign("its writer is the cluster " + writer)
+		err = o.errForeign("its writer is the cluster " + writer)
+	}
+	if fault.KindOf(err) == fault.Conflict {
+		return advised(err, lostWriterAdvice)
 	}
 	return err
 }
@@ -94,6 +108,9 @@ func (a *Archiver) checkWriter(ctx context.Context, s archive.State) error {
 // stepDown fences the cluster, after it has pinned its versions: its last index may lack some.
 func (a *Archiver) stepDown(ctx context.Context, o objects, s archive.State) error {
 	if err := o.pin(ctx, s); err != nil {
+		return err
+	}
+	if _, err := a.writeOwed(ctx, a.state(), 0); err != nil {
 		return err
 	}
 	return a.step(ctx, s, archive.Step{Fence: true})

@@ -28,6 +28,21 @@ func (a Archive) Verify(ctx context.Context, from archive.Day) (inbound.ArchiveV
 }
 
 // Adopt implements inbound.Archive.
-func (a Archive) Adopt(ctx context.Context) (inbound.ArchiveStatus, error) {
-	return guard(ctx, a.Next.Adopt)
+func (a Archive) Adopt(ctx context.Context, c inbound.ArchiveCommand) (inbound.ArchiveOutcome, error) {
+	return guard(ctx, func(ctx context.Context) (inbound.ArchiveOutcome, error) { return a.Next.Adopt(ctx, c) })
+}
+
+// Forget implements inbound.Archive.
+func (a Archive) Forget(ctx context.Context, c inbound.ArchiveCommand) (inbound.ArchiveOutcome, error) {
+	return guard(ctx, func(ctx context.Context) (inbound.ArchiveOutcome, error) { return a.Next.Forget(ctx, c) })
+}
+
+// Detach implements inbound.Archive.
+func (a Archive) Detach(ctx context.Context, c inbound.ArchiveCommand) (inbound.ArchiveOutcome, error) {
+	return guard(ctx, func(ctx context.Context) (inbound.ArchiveOutcome, error) { return a.Next.Detach(ctx, c) })
+}
+
+// Reopen implements inbound.Archive.
+func (a Archive) Reopen(ctx context.Context, c inbound.ArchiveCommand) (inbound.ArchiveOutcome, error) {
+	return guard(ctx, func(ctx context.Context) (inbound.ArchiveOutcome, error) { return a.Next.Reopen(ctx, c) })
 }

@@ -14,8 +14,11 @@ func TestArchiveRejectsRestrictedCallers(t *testing.T) {
 		_, errStatus := a.Status(ctx)
 		_, errSet := a.Set(ctx, inbound.ArchiveRequest{})
 		_, errVerify := a.Verify(ctx, 0)
-		_, errAdopt := a.Adopt(ctx)
-		for i, err := range []error{errStatus, errSet, errVerify, errAdopt} {
+		_, errAdopt := a.Adopt(ctx, inbound.ArchiveCommand{})
+		_, errForget := a.Forget(ctx, inbound.ArchiveCommand{})
+		_, errDetach := a.Detach(ctx, inbound.ArchiveCommand{})
+		_, errReopen := a.Reopen(ctx, inbound.ArchiveCommand{})
+		for i, err := range []error{errStatus, errSet, errVerify, errAdopt, errForget, errDetach, errReopen} {
 			if fault.KindOf(err) != fault.Forbidden {
 				t.Errorf("method %d: %v, want Forbidden", i, err)
 			}

@@ -7,9 +7,11 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -37,8 +39,9 @@ type Config struct {
 // Maker copies all shards of a running cluster, one after the other. It is safe for concurrent use, and makes one
 // backup at a time.
 type Maker struct {
-	c    Config
-	busy chan struct{}
+	c       Config
+	busy    chan struct{}
+	warning atomic.Pointer[fault.Error] // of the last backup
 }
 
 // NewMaker returns a Maker.
@@ -62,8 +65,16 @@ func (m *Maker) WriteScheduled(ctx context.Context, at time.Time, to io.Writer) 
 	return m.write(ctx, to, scheduledPin, at.Truncate(time.Second))
 }
 
-// ReleasePins implements Source.
-func (m *Maker) ReleasePins(ctx context.Context, kept Kept) error { return m.c.Pins.release(ctx, kept) }
+// ReleasePins implements Source. If the store has just failed, that is left to a later backup.
+func (m *Maker) ReleasePins(ctx context.Context, kept Kept) error {
+	switch warning := m.warning.Load(); {
+	case warning == nil:
+		return m.c.Pins.release(ctx, kept)
+	case warning.Code() == codeUnpinned:
+		return warning
+	}
+	return nil
+}
 
 // write writes a backup, and pins the archive under the kind and the time.
 func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Time) error {
@@ -84,6 +95,7 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 		Version: m.c.Version, ClusterID: state.Blueprint().ClusterID, TakenAt: m.c.Clock.Now().UTC(),
 		Placement: state.Blueprint().Shards, ReplicationFactor: state.Blueprint().ReplicationFactor,
 	}
+	rewinds := state.Archive().Rewinds
 	file := m.c.Format.NewWriter(to)
 	for _, id := range b.Placement.All() {
 		s, err := m.copyShard(ctx, id, file)
@@ -93,11 +105,16 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 		b.Shards = append(b.Shards, s)
 	}
 	state, err := m.finalState(ctx)
+	if err == nil && state.Archive().Rewinds != rewinds {
+		err = archive.ErrRewound // The snapshots may lack days that the state expects in the shards.
+	}
 	if err != nil {
 		return fmt.Errorf("read the archive's state: %w", err)
 	}
-	if err := m.c.Pins.pin(ctx, state, kind, at); err != nil {
-		return fmt.Errorf("pin the archive: %w", err)
+	warning := m.c.Pins.pin(ctx, state, kind, at)
+	m.warning.Store(warning)
+	if warning != nil {
+		b.Warning = warning.Message()
 	}
 	b.Archive = state.Archive()
 	b.Retention, b.Documents, b.Chunks = state.Retention(), state.ConfigObjects(), state.Enabled(cluster.Chunks)

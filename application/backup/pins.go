@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -33,15 +34,23 @@ type Pins struct {
 	View    outbound.ClusterView
 	Stores  outbound.ObjectStores
 	Replies outbound.LeaderReplies
+	Ledger  Ledger
 }
 
-// open returns the archive's store, or nil if the cluster may not write to it.
-func (p Pins) open(state *cluster.State) (outbound.ObjectStore, error) {
-	if state.Archive().Role != archive.Writer {
-		return nil, nil
-	}
-	return p.Stores.Open(state.Archive().URL)
+// Ledger replicates the pins that the cluster owes its archive.
+type Ledger interface {
+	// ChangeArchive returns once the change is committed.
+	ChangeArchive(ctx context.Context, c archive.Change) error
 }
+
+// pinWait is how long a backup waits for the archive's store.
+const pinWait = 3 * time.Second
+
+// The codes of the warnings of backups.
+const (
+	codePinOwed  = "pin_owed"
+	codeUnpinned = "backup_unpinned"
+)
 
 func (p Pins) prefix(kind string, state *cluster.State) string {
 	return kind + state.Blueprint().ClusterID + "-" + p.Self.String() + "-"
@@ -57,30 +66,66 @@ func pinTime(name string) (time.Time, bool) {
 	return at, err == nil
 }
 
-// pin stores the archive's state under the name of a backup that began at a time, and removes expired pins.
-func (p Pins) pin(ctx context.Context, state *cluster.State, kind string, at time.Time) error {
-	store, err := p.open(state)
-	if store == nil {
-		return err
+// pin keeps the archive's versions for a backup that began at a time. It returns a warning if the store lacks the pin.
+func (p Pins) pin(ctx context.Context, state *cluster.State, kind string, at time.Time) (warning *fault.Error) {
+	s := state.Archive()
+	if s.Role != archive.Writer {
+		return nil
 	}
 	// Manual pins age by the retention time, so that a wrong clock removes none.
+	var expired time.Time
 	if guarded, known := p.Replies.Times().Earliest(); known {
-		now := time.UnixMicro(int64(guarded))
-		if kind == manualPin && now.After(at) {
-			at = now
-		}
-		if err := expireManualPins(ctx, store, now.Add(-manualPinLife)); err != nil {
-			return err
+		expired = guarded.Time().Add(-manualPinLife)
+		if kind == manualPin && guarded.Time().After(at) {
+			at = guarded.Time()
 		}
 	}
-	content, err := archive.Index{State: state.Archive()}.Encode()
+	name := pinName(p.prefix(kind, state), at)
+	err := p.write(ctx, s, name, expired)
+	if err == nil {
+		return nil
+	}
+	cause := outbound.FaultOf(err).Message()
+	if err := p.owe(ctx, state, name); err != nil {
+		return fault.Newf(fault.Unavailable, codeUnpinned, "the backup is complete, but has no pin in the archive, "+
+			"so it loses archived days 14 days after they are rewritten; make another when the store is back: %s; %s",
+			cause, outbound.FaultOf(err).Message())
+	}
+	return fault.New(fault.Unavailable, codePinOwed, "the backup is complete, but its pin could not be written; "+
+		"the cluster writes it when the archive's store is back, and deletes nothing there until then: "+cause)
+}
+
+// write stores a pin, and removes the manual ones from before a time.
+func (p Pins) write(ctx context.Context, s archive.State, name string, expired time.Time) error {
+	ctx, cancel := context.WithTimeout(ctx, pinWait)
+	defer cancel()
+	store, err := p.Stores.Open(s.URL)
+	if err != nil {
+		return err
+	}
+	content, err := archive.Index{State: s}.Encode()
 	if err != nil {
 		return fmt.Errorf("encode the archive's state: %w", err)
 	}
-	return store.Create(ctx, pinName(p.prefix(kind, state), at), func(to io.Writer) error {
+	err = store.Create(ctx, name, func(to io.Writer) error {
 		_, err := to.Write(content)
 		return err
 	})
+	if err == nil {
+		_ = expireManualPins(ctx, store, expired) // The next backup continues.
+	}
+	return err
+}
+
+// owe leaves a pin to the archiver.
+func (p Pins) owe(ctx context.Context, state *cluster.State, name string) error {
+	if !state.Enabled(cluster.StoreNotes) {
+		return fault.New(fault.Conflict, "upgrade_needed", "pins are written later only after POST /cluster/upgrade")
+	}
+	ctx, cancel := context.WithTimeout(ctx, fenceMax)
+	defer cancel()
+	owed := archive.OwedPins{Names: []string{name}, Versions: state.Archive().Versions}
+	return p.Ledger.ChangeArchive(ctx, archive.Change{Owe: &owed})
 }
 
 // expireManualPins also removes those of former writers, which cannot do that any more.
@@ -104,8 +149,11 @@ type Kept struct {
 // backups may have been moved away, or be on a disk that is not mounted.
 func (p Pins) release(ctx context.Context, kept Kept) error {
 	state := p.View.State()
-	store, err := p.open(state)
-	if store == nil {
+	if state.Archive().Role != archive.Writer {
+		return nil
+	}
+	store, err := p.Stores.Open(state.Archive().URL)
+	if err != nil {
 		return err
 	}
 	prefix := p.prefix(scheduledPin, state)

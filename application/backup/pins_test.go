@@ -92,8 +92,13 @@ func newArchiving(t *testing.T) *archiving {
 				Retention: outbound.RetentionTime{At: metric.Timestamp(a.guarded.UnixMicro())},
 			}
 		})}
+		c.Pins.Ledger = a
 	})
 	return a
+}
+
+func (a *archiving) ChangeArchive(_ context.Context, c archive.Change) error {
+	return a.state.ChangeArchive(c)
 }
 
 func (a *archiving) step(t *testing.T, steps ...archive.Step) {
@@ -107,6 +112,19 @@ func (a *archiving) step(t *testing.T, steps ...archive.Step) {
 }
 
 // The node hears of a day that was dropped during the backup only through the fence.
+func TestReopeningFailsARunningBackup(t *testing.T) {
+	t.Parallel()
+	a := newArchiving(t)
+	a.fence = func() error {
+		a.state = a.state.Clone()
+		a.step(t, archive.Step{Rewind: &archive.Rewind{Phase: archive.Loaded, Day: archive.DayMin}})
+		return nil
+	}
+	if err := a.WriteBackup(t.Context(), io.Discard); !errors.Is(err, archive.ErrRewound) || a.file.finished != nil {
+		t.Errorf("WriteBackup=%v, finished=%v; want %v", err, a.file.finished, archive.ErrRewound)
+	}
+}
+
 func TestDayDroppedDuringBackupIsPinned(t *testing.T) {
 	t.Parallel()
 	a, end := newArchiving(t), archive.Day(11)
@@ -130,7 +148,7 @@ func TestDayDroppedDuringBackupIsPinned(t *testing.T) {
 	}
 }
 
-func TestBackupWithoutStateOrPinIsIncomplete(t *testing.T) {
+func TestBackupWithoutStateIsIncomplete(t *testing.T) {
 	t.Parallel()
 	a, down := newArchiving(t), errors.New("down")
 	f := func(want error) {
@@ -142,7 +160,6 @@ func TestBackupWithoutStateOrPinIsIncomplete(t *testing.T) {
 		}
 	}
 	a.store.down = down
-	f(down)
 	a.step(t, archive.Step{Fence: true}) // Only the writer uses the store.
 	f(nil)
 	a.fence = func() error { return down }
@@ -152,6 +169,33 @@ func TestBackupWithoutStateOrPinIsIncomplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	f(nil)
+}
+
+func TestBackupWithoutTheStore(t *testing.T) {
+	t.Parallel()
+	a := newArchiving(t)
+	f := func(wantWarning string, wantOwed int, wantProblem bool) {
+		t.Helper()
+		if err := a.WriteScheduled(t.Context(), time.Now(), io.Discard); err != nil {
+			t.Fatal(err)
+		}
+		warning := a.file.finished.Warning
+		if !strings.Contains(warning, wantWarning) || (warning == "") != (wantWarning == "") {
+			t.Errorf("the warning is %q, want %q", warning, wantWarning)
+		}
+		err := a.ReleasePins(t.Context(), backup.Kept{Count: 1})
+		if owed := a.state.Archive().PinsOwed(); owed != wantOwed || (err != nil) != wantProblem {
+			t.Errorf("%d pins are owed, ReleasePins=%v; want %d, failure %v", owed, err, wantOwed, wantProblem)
+		}
+	}
+	a.store.down = errors.New("down")
+	f("/cluster/upgrade", 0, true)
+	if err := a.state.SetFormatLevel(cluster.StoreNotes.Level()); err != nil {
+		t.Fatal(err)
+	}
+	f("the cluster writes it", 1, false)
+	a.store.down = nil
+	f("", 1, false)
 }
 
 func TestReleasePins(t *testing.T) {

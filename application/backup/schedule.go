@@ -27,7 +27,7 @@ const (
 type Source interface {
 	// WriteScheduled writes the backup that is stored as of at, and pins what it needs of the archive.
 	WriteScheduled(ctx context.Context, at time.Time, to io.Writer) error
-	// ReleasePins removes the pins of the backups that were pruned.
+	// ReleasePins removes the pins of the backups that were pruned. It fails if the last backup will never have one.
 	ReleasePins(ctx context.Context, kept Kept) error
 }
 
@@ -163,6 +163,9 @@ func (s *Schedule) ended(at time.Time, err error) {
 			reason = f.Message()
 		}
 		problem = "the last scheduled backup failed: " + reason
+		if fault.From(err).Code() == codeUnpinned {
+			problem = reason
+		}
 	}
 	s.mu.Lock()
 	s.mu.problem = problem

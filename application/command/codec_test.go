@@ -24,6 +24,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files again")
@@ -381,6 +382,7 @@ func TestAnyColumnsRoundTrip(t *testing.T) {
 		n := rapid.IntRange(1, 60).Draw(t, "samples")
 		unit := rapid.SampledFrom([]int64{1, 1000, 1_000_000}).Draw(t, "unit")
 		want := outbound.Columns{Keys: keys, Numbers: numbers, Replace: rapid.Bool().Draw(t, "replace")}
+		want.KeepTies = want.Replace && rapid.Bool().Draw(t, "ties")
 		for len(want.Series) < n {
 			series := uint32(rapid.IntRange(0, len(keys)-1).Draw(t, "series"))
 			at := rapid.Int64Range(int64(metric.TimestampMin), int64(metric.TimestampMax)).Draw(t, "at") / unit * unit
@@ -494,6 +496,8 @@ func decodeAny(name string, data []byte) error {
 		_, err = command.DecodeRetain(h, body)
 	case command.Bound:
 		_, err = command.DecodeBound(body)
+	case command.Load:
+		_, _, err = new(command.Decoder).Load(body)
 	case command.End:
 		_, err = command.DecodeEnd(body)
 	case command.Register, command.Mark, command.RemoveEmpty:
@@ -639,4 +643,23 @@ func FuzzDecode(f *testing.F) {
 			t.Fatalf("%+v %+v came back as %+v %+v, %v", identity, columns, gotIdentity, got, err)
 		}
 	})
+}
+
+func TestMutatedCommands(t *testing.T) {
+	_, valid := vectors()
+	mutate.Run(t, 100, func(data []byte) {
+		_, _ = command.DecodeOutcome(data)
+		_, _ = command.DecodeClaim(data)
+		h, body, err := command.DecodeHeader(data)
+		if err != nil {
+			return
+		}
+		_, _ = command.DecodeBegin(body)
+		_, _ = command.DecodeFinish(body)
+		_, _ = command.DecodeBound(body)
+		_, _ = command.DecodeEnd(body)
+		_, _ = command.DecodeDelete(h, body)
+		_, _ = command.DecodeRetain(h, body)
+		_, _, _ = new(command.Decoder).Write(h, body)
+	}, valid...)
 }

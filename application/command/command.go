@@ -62,6 +62,9 @@ const (
 	// DeleteSeries deletes samples of the matching series of some metrics, and does what RemoveEmpty does. Since format
 	// level 4.
 	DeleteSeries Kind = 12
+	// Load stores samples that return from the archive. The boundary numbers them, so it belongs to no session. Since
+	// format level 5.
+	Load Kind = 13
 )
 
 // Header precedes every command. A Register, a Mark and a Retain carry zeros but for the version.

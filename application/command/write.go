@@ -46,6 +46,9 @@ const (
 	// flagKeepValues is outbound.Columns.KeepValues, since format level 4. It comes with flagReplace and without an
 	// Opening, so it can share a bit.
 	flagKeepValues = flagWhole
+	// flagKeepTies is outbound.Columns.Replace with KeepTies, since format level 5. It comes without flagReplace, so
+	// it can share a bit.
+	flagKeepTies = flagSlot
 )
 
 // The head of a run. Its low bits are the encoding of the values.
@@ -89,6 +92,9 @@ func (f *Frame) EncodeOpening(o Opening, columns outbound.Columns) {
 
 // flagsOf returns the flags for columns.
 func flagsOf(columns outbound.Columns) byte {
+	if columns.KeepTies {
+		return flagKeepTies | flag(hasLimits(columns), flagLimits)
+	}
 	return flag(columns.Replace, flagReplace) | flag(hasLimits(columns),
 		flagLimits) | flag(!columns.Slot.IsZero(), flagSlot)
 }
@@ -229,12 +235,16 @@ func DecodeOpening(h Header, body []byte) (Opening, bool) {
 	return opening, !r.failed()
 }
 
-// origin reads the fields before the series of a Write, and sets Replace, KeepValues, Slot and Limits of c.
+// origin reads the fields before the series of a Write, and sets those of c that the flags stand for.
 func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening) {
 	flags := r.Byte()
 	c.KeepValues = flags&(flagKeepValues|flagReplace|flagOpening|flagIdentity) == flagKeepValues|flagReplace
 	if c.KeepValues {
 		flags &^= flagKeepValues
+	}
+	c.KeepTies = flags&(flagKeepTies|flagReplace) == flagKeepTies
+	if c.KeepTies {
+		flags ^= flagKeepTies | flagReplace
 	}
 	if flags&flagSlot != 0 && flags&^flagLimits != flagSlot|flagReplace ||
 		flags&flagIdentity != 0 && flags&flagOpening != 0 ||

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -90,6 +91,9 @@ func (s *Service) check(d inbound.SeriesDeletion) error {
 				selector.Metric)
 		case !whole && !s.config.Features.Enabled(cluster.DeleteByLabel):
 			return ingest.ErrDeleteByLabel
+		case (selector.Matchers.IsLong() || selector.Names.IsLong()) &&
+			!s.config.Features.Enabled(cluster.LongMatchers):
+			return cluster.ErrLongMatchers
 		}
 	}
 	return nil
@@ -101,7 +105,7 @@ func (s *Service) requestsOf(
 ) (requests []inbound.DeleteRequest, err error) {
 	names := []metric.Metric{selector.Metric}
 	if selector.Metric.IsZero() {
-		if names, err = s.metricsOf(ctx, selector, span); err != nil {
+		if names, err = s.resolve(ctx, selector, span); err != nil {
 			return nil, err
 		}
 	}
@@ -112,7 +116,7 @@ func (s *Service) requestsOf(
 	return requests, nil
 }
 
-// exemplarsOf returns the request that deletes the exemplars of the selected series, if there are any.
+// exemplarsOf returns the request that deletes the exemplars of the selected series, if there may be any.
 func (s *Service) exemplarsOf(
 	ctx context.Context, selector metric.Selector, span aggregate.TimeRange,
 ) ([]inbound.DeleteRequest, error) {
@@ -123,11 +127,30 @@ func (s *Service) exemplarsOf(
 	if err != nil {
 		return nil, err
 	}
-	found, err := s.metricsOf(ctx, about, span)
-	if err != nil || len(found) == 0 {
+	var archived optional.Archive
+	found, err := s.metricsOf(archived.Allow(ctx), about, span)
+	if err != nil || (len(found) == 0 && archived.Omitted() == nil) {
 		return nil, err
 	}
 	return s.requestsOf(ctx, about, span)
+}
+
+// resolve is metricsOf for a selector that may lack a name. Tombstones need names, which only the store has for
+// archived days.
+func (s *Service) resolve(
+	ctx context.Context, selector metric.Selector, span aggregate.TimeRange,
+) ([]metric.Metric, error) {
+	var archived optional.Archive
+	names, err := s.metricsOf(archived.Allow(ctx), selector, span)
+	switch cause := fault.From(archived.Omitted()); {
+	case err != nil || cause == nil:
+		return names, err
+	case !selector.Metric.IsZero():
+		return []metric.Metric{selector.Metric}, nil
+	default:
+		return nil, cause.WithKindAndMessage(cause.Kind(), "nothing was deleted, because the archived metrics cannot "+
+			"be listed; name the metrics, or start the range at a day that the shards have: "+cause.Message())
+	}
 }
 
 // metricsOf returns the metrics that have a selected series that reaches into span, ascending.

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
 
@@ -197,4 +198,24 @@ func TestPreviewCounts(t *testing.T) {
 			t.Errorf("Preview of the cluster's state: %v", err)
 		}
 	})
+}
+
+func TestDeletionWithoutTheStore(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, level, "m", metric.ExemplarsName)
+	r.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(ctx context.Context, _ inbound.ListRequest) (inbound.Listed, error) {
+			optional.Of(ctx).Omit(errDown)
+			return inbound.Listed{}, nil
+		})
+	r.working().queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).DoAndReturn(count)
+	if got, err := r.Preview(t.Context(), ofHost("m")); err != nil || fmt.Sprint(got) != "[{[{m 0 1}] false}]" {
+		t.Errorf("Preview=%v, %v; want a lower bound", got, err)
+	}
+	if _, err := r.Delete(t.Context(), ofHost("")); !errors.Is(err, errDown) || len(r.deleted) > 0 {
+		t.Errorf("without a name: %v and the requests %q, want none", err, r.deleted)
+	}
+	if _, err := r.Delete(t.Context(), ofHost("m")); err != nil || len(r.deleted) != 2 {
+		t.Errorf("%v and the requests %q, want those for samples and exemplars", err, r.deleted)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 )
 
 // countMax bounds how long a preview counts. It then reports what it has counted so far.
@@ -35,10 +36,12 @@ func (s *Service) Preview(ctx context.Context, d inbound.SeriesDeletion) ([]inbo
 func (s *Service) preview(
 	ctx context.Context, selector metric.Selector, span aggregate.TimeRange, p *inbound.DeletionPreview,
 ) error {
-	names, err := s.metricsOf(ctx, selector, span)
+	names, err := s.resolve(ctx, selector, span)
 	if err != nil {
 		return err
 	}
+	var archived optional.Archive
+	ctx = archived.Allow(ctx)
 	p.Exact = true
 	for _, name := range names {
 		one := metric.Selector{Metric: name, Matchers: selector.Matchers}
@@ -51,7 +54,7 @@ func (s *Service) preview(
 			return err
 		}
 		p.Metrics = append(p.Metrics, inbound.MetricPreview{Name: name, Series: len(series.Items), Samples: samples})
-		p.Exact = p.Exact && !series.Truncated
+		p.Exact = p.Exact && !series.Truncated && archived.Omitted() == nil
 	}
 	return nil
 }

@@ -56,10 +56,13 @@ func (i *Inspector) Checks() []Check {
 	return []Check{
 		{Code: "disk_full", Rejects: true, Find: i.Disk.findFull},
 		{Code: "disk_filling", Find: i.Disk.findFilling()},
+		{Code: "disk_failed", Find: i.ofMember((*Member).findFailedDisks)},
+		{Code: "disk_slow", After: ClusterAfter, Find: i.ofMember((*Member).findSlowDisks)},
 		{Code: "shards_unavailable", Rejects: true, Find: i.findImpeded},
 		{Code: "not_a_member", Rejects: true, Find: i.ofMember((*Member).findRejection)},
 		{Code: "replica_corrupt", After: ClusterAfter, Find: i.ofMember((*Member).findCorrupt)},
 		{Code: "log_shortened", Informational: true, Find: i.ofMember((*Member).findShortened)},
+		{Code: "log_tail_discarded", Informational: true, Find: i.ofMember((*Member).findDiscardedTail)},
 		{Code: "under_replicated", After: ClusterAfter, Find: i.ofMember((*Member).findUnderReplicated)},
 		{Code: "catching_up", After: ClusterAfter, Find: i.Reporter.findCatchingUp},
 		{Code: "copies_made", Informational: true, After: ClusterAfter, Find: i.ofMember((*Member).findCopying)},
@@ -80,6 +83,7 @@ func (i *Inspector) Checks() []Check {
 		{Code: "flush_failed", Find: i.ofMember((*Member).findFlushFailed)},
 		{Code: "merge_failed", Find: i.ofMember((*Member).findCompactionFailed)},
 		{Code: "backup_failed", Find: i.ofMember((*Member).findBackupFailed)},
+		{Code: "upgrade_pending", Informational: true, Find: i.ofMember((*Member).findUpgradePending)},
 		{Code: "mixed_versions", After: mixedVersionsAfter, Find: i.ofMember((*Member).findMixedVersions)},
 	}
 }
@@ -148,8 +152,8 @@ func (i *Inspector) findRejectedFile() string {
 	if len(reasons) == 0 {
 		return ""
 	}
-	return "a file cannot be used, so what it held before stays in use, also tokens that it has no longer; fix it: " +
-		strings.Join(reasons, "; ")
+	return "a file cannot be used, so its last valid content since this node started, if any, stays in use, " +
+		"including removed tokens; fix it: " + strings.Join(reasons, "; ")
 }
 
 func (i *Inspector) findExposedFile() string {

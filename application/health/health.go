@@ -80,6 +80,8 @@ type Reporter struct {
 		problems []inbound.Problem      // oldest first, each code once
 		catchUp  catchUp
 	}
+
+	diskFailed atomic.Bool // set by DiskMonitor
 }
 
 // New returns a reporter of a node that is starting.
@@ -231,7 +233,8 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 	}
 	serving := h.Status == inbound.Healthy || h.Status == inbound.Degraded
 	h.Rejects = h.Rejects || !serving
-	h.Ready = serving && rejection == "" && !bypassed && len(awaited) == 0 && (len(h.Impeded) < count || count == 0)
+	h.Ready = serving && rejection == "" && !bypassed && len(awaited) == 0 && (len(h.Impeded) < count || count == 0) &&
+		!r.diskFailed.Load()
 	return h
 }
 

@@ -51,6 +51,7 @@ type Member struct {
 	View        outbound.ClusterView
 	Cluster     Membership
 	Locator     outbound.Locator
+	Reports     NodeReports
 	Replicas    outbound.ReplicaStatus
 	Damage      Damage
 	Storage     Storage
@@ -68,6 +69,8 @@ type Member struct {
 	SeriesPerShard, SeriesPerMetric int
 	// AuxiliaryMetrics hold exemplars and metadata. They are never reported as being in the future.
 	AuxiliaryMetrics []string
+	// LogTailDiscarded is set if the Raft log ended in an unreadable record when the node started.
+	LogTailDiscarded bool
 }
 
 func (m *Member) findRejection() string { return NotAMember(m.Cluster.Rejection()) }
@@ -77,6 +80,15 @@ func (m *Member) findCorrupt() string {
 }
 
 func (m *Member) findShortened() string { return LogShortened(m.Damage.TailLost()) }
+
+func (m *Member) findDiscardedTail() string {
+	if !m.LogTailDiscarded {
+		return ""
+	}
+	return "the last record of the Raft log was unreadable when this node started, and was discarded; that is " +
+		"harmless if a crash or power cut interrupted its write, but if the disk damaged it, samples acknowledged " +
+		"just before the node ended may be lost: send them again if you can, and check the disk"
+}
 
 // isGrowing reports whether replicas are missing only because they are new: a node has joined or is leaving.
 func (m *Member) isGrowing() bool {
@@ -167,9 +179,9 @@ func (m *Member) findSeriesLimit() string {
 		}
 	}
 	if found := SeriesOfMetric(name, metricIn, ofMetric, m.SeriesPerMetric); found != "" {
-		return found
+		return m.withUpgradeHint(found)
 	}
-	return SeriesOfShard(full, ofShard, m.SeriesPerShard)
+	return m.withUpgradeHint(SeriesOfShard(full, ofShard, m.SeriesPerShard))
 }
 
 // findKeysFull looks for a shard that can't remember more idempotency keys.

@@ -26,7 +26,7 @@ func RulesBehind(groups []rule.GroupStatus) string {
 	switch {
 	case len(behind) > 0:
 		return fmt.Sprintf("the evaluation of rules is behind: %d evaluations are due, of %s; "+
-			"a longer interval or less expensive expressions help if it does not catch up",
+			"if it does not catch up and no other problem explains it, use a longer interval or cheaper expressions",
 			missing, first(behind))
 	case skipped > 0:
 		return fmt.Sprintf(
@@ -35,6 +35,18 @@ func RulesBehind(groups []rule.GroupStatus) string {
 		)
 	}
 	return ""
+}
+
+// RulesStalled names the rule groups that no node evaluates.
+func RulesStalled(stalls []target.SharedFailure) string {
+	if len(stalls) == 0 {
+		return ""
+	}
+	groups := make([]string, len(stalls))
+	for i, s := range stalls {
+		groups[i] = s.String()
+	}
+	return "rule groups are not evaluated, so they record nothing and their alerts may not be sent: " + first(groups)
 }
 
 // RulesFailing checks the last evaluation of each rule on this node.
@@ -51,6 +63,15 @@ func RulesFailing(groups []rule.GroupStatus) string {
 		return ""
 	}
 	return "rules fail, so they record nothing and their alerts do not change: " + first(failing)
+}
+
+// MatchersOutdated names the first of the matchers on le and quantile that were written for Prometheus 2.
+func MatchersOutdated(matchers []string) string {
+	if len(matchers) == 0 {
+		return ""
+	}
+	return "rules select the wrong series, so their alerts may never fire: " + first(matchers) +
+		"; raftmetrics rules check lists all"
 }
 
 // TargetsDown checks the targets that this node scrapes.

@@ -75,6 +75,24 @@ func SettingsDiffer(settings map[cluster.NodeID]map[string]string, options ...st
 		"; configure all alike, so that any of them can take over from another"
 }
 
+// OptionTrial is the key in ownership.Status.Settings of a node that is in trial mode.
+const OptionTrial = "ALERT_TRIAL"
+
+// TrialMode names the live nodes that send no notifications.
+func TrialMode(v *ownership.View) string {
+	var nodes []cluster.NodeID
+	for _, r := range v.Live {
+		if r.Settings[OptionTrial] != "" {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	if len(nodes) == 0 {
+		return ""
+	}
+	return "trial mode on " + nodeList(nodes) + ": notifications and heartbeats are logged and not sent; " +
+		"restart without " + OptionTrial + " to send them"
+}
+
 // LinksDown names the pairs of live nodes that cannot reach each other.
 func LinksDown(links []ownership.Link) string {
 	if len(links) == 0 {
@@ -110,6 +128,10 @@ func Rerouted(v *ownership.View) string {
 			return fmt.Sprintf("delivery to %v failed from %s, so alerting rules move to %s",
 				receiver, nodeList(failing), nodeList(working))
 		}
+	}
+	if bypassed := v.BypassedRouters(); len(bypassed) > 0 {
+		return fmt.Sprintf("routed notifications failed from %s, so another node routes; the log there has the error",
+			nodeList(bypassed))
 	}
 	return ""
 }

@@ -17,7 +17,8 @@ const (
 
 // WebhookBacklog reports notifications that have waited too long, on this node or on others.
 func WebhookBacklog(s notification.QueueStatus) string {
-	const advice = "they are sent as fast as it accepts them; group alerts with an Alertmanager, or silence them"
+	const advice = "if no other problem explains it, the webhook is too slow: " +
+		"group alerts with an Alertmanager, or silence them"
 	switch {
 	case s.OldestAge > backlogAgeMax:
 		return fmt.Sprintf("%d notifications wait for the webhook, the oldest for %v; %s",
@@ -40,6 +41,15 @@ func NotificationsDropped(s notification.QueueStatus) string {
 		"it has given up %d after a day, "+
 		"and %d of alerts with more than %d firings waiting; raftmetrics alerts shows what is firing now",
 		expired, overflowed, notification.FiringsMax)
+}
+
+// NotificationsDamaged reports the kinds of stored notification records that could not be decoded.
+func NotificationsDamaged(kinds []string) string {
+	if len(kinds) == 0 {
+		return ""
+	}
+	return "damaged notification records of " + first(kinds) + " were skipped, so a notification may be repeated or " +
+		"missing; raftmetrics alerts shows what is firing now, and raftmetrics verify compares the replicas"
 }
 
 // TemplateFails reports a webhook template that failed on a sample alert.

@@ -95,6 +95,12 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	if req.Special && r.options.Features != nil && !r.options.Features.Enabled(cluster.SpecialValues) {
 		return inbound.RecordReply{}, errLevel
 	}
+	if req.KeepTies {
+		var err error
+		if req, err = r.groupTies(req); err != nil {
+			return inbound.RecordReply{}, err
+		}
+	}
 	if err := r.enter(); err != nil {
 		return inbound.RecordReply{}, err
 	}

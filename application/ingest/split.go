@@ -243,6 +243,7 @@ func (w *Write) Prepare(shards shard.Map, numberer outbound.ShardWriter) {
 		parts[i].columns.Replace, parts[i].columns.Slot, parts[i].columns.Limits = w.request.Replace,
 			w.request.Slot, w.limits
 		parts[i].columns.KeepValues = w.keepValues
+		parts[i].columns.KeepTies = w.request.KeepTies
 		w.stores[i].reset(w, parts[i].shard, len(parts[i].columns.Values))
 		w.stores[i].part = uint32(i)
 		if i == 0 || w.settled {

@@ -30,6 +30,8 @@ const failuresMax = 32
 type Evaluator interface {
 	// Local returns, at once, the status of the groups in this node's configuration.
 	Local() []rule.GroupStatus
+	// Stalled returns, without blocking, the groups that this node fails to evaluate or knows no owner of.
+	Stalled() []rule.Stall
 }
 
 // Owners is the part of owners.Tracker that shows what all nodes report.
@@ -63,7 +65,7 @@ func (i *Inspector) Failures() (failures []target.Failure) {
 	return failures[:min(len(failures), failuresMax)]
 }
 
-// ClusterFailures returns the failures of all live nodes that report them.
+// ClusterFailures returns the failures of all live nodes that report them, without stalled groups.
 func (i *Inspector) ClusterFailures() (reports []target.NodeFailures) {
 	for _, r := range i.Owners.View().Live {
 		if r.Legacy {
@@ -72,6 +74,7 @@ func (i *Inspector) ClusterFailures() (reports []target.NodeFailures) {
 		if r.Node == i.Self {
 			r.Failures = i.Failures() // The report may be a second old.
 		}
+		r.Failures = slices.DeleteFunc(slices.Clone(r.Failures), isStall)
 		reports = append(reports, target.NodeFailures{
 			Node: r.Node.String(), Configured: r.Settings[OptionPrometheus] != "", Failures: r.Failures,
 			Jobs: r.Jobs, Alerting: r.Delivery[ownership.Alertmanagers] != ownership.Unconfigured,
@@ -106,6 +109,9 @@ func (i *Inspector) LinksDown() string { return health.LinksDown(i.Owners.View()
 // Rerouted finds nodes whose notifications other nodes deliver.
 func (i *Inspector) Rerouted() string { return health.Rerouted(i.Owners.View()) }
 
+// TrialMode finds the nodes that withhold notifications.
+func (i *Inspector) TrialMode() string { return health.TrialMode(i.Owners.View()) }
+
 // RoutingFails finds why routed notifications are not delivered.
 func (i *Inspector) RoutingFails() string { return health.RoutingFails(i.Owners.View()) }
 
@@ -125,7 +131,8 @@ func (i *Inspector) PrometheusDiffers() string {
 
 // ReceiversDiffer finds nodes with different options for notifications.
 func (i *Inspector) ReceiversDiffer() string {
-	return health.SettingsDiffer(i.settings(), OptionWebhook, OptionTemplate, OptionHeartbeat, OptionRouting)
+	return health.SettingsDiffer(i.settings(),
+		OptionWebhook, OptionTemplate, OptionHeartbeat, OptionRouting, health.OptionTrial)
 }
 
 // settings returns the digests of the options of the live nodes that report them.

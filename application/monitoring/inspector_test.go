@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"go.uber.org/mock/gomock"
@@ -20,11 +21,13 @@ import (
 // known is what the other use cases of a node know.
 type known struct {
 	groups []rule.GroupStatus
+	stalls []rule.Stall
 	live   []ownership.Report
 	heard  []outbound.HeardReport
 }
 
 func (k known) Local() []rule.GroupStatus { return k.groups }
+func (k known) Stalled() []rule.Stall     { return k.stalls }
 func (k known) View() *ownership.View {
 	return ownership.NewView(ownership.Reports{Live: k.live})
 }
@@ -60,6 +63,22 @@ func TestClusterFailuresHaveTheCurrentOnesOfThisNode(t *testing.T) {
 	}
 	if counts := i.FailuresByPart(); len(counts) != 4 || counts[target.PartJob] != 32 {
 		t.Errorf("FailuresByPart = %v, want all parts, and 32 of jobs", counts)
+	}
+}
+
+func TestStalledGroupIsAProblemOnEveryNode(t *testing.T) {
+	owner, _ := inspect(t, known{stalls: []rule.Stall{{Group: rule.Key{File: "f", Name: "g"}, Reason: "why"}}})
+	if got := owner.RulesStalled(); !strings.HasSuffix(got, "g in f: why (on a)") || owner.StalledGroups() != 1 {
+		t.Errorf("the owner reports %q and %v groups, want the one group", got, owner.StalledGroups())
+	}
+	peer := report(t, "b", monitoring.OptionPrometheus, "")
+	peer.Failures = append(owner.Stalls(), target.Failure{Part: target.PartJob})
+	other, _ := inspect(t, known{live: []ownership.Report{peer}})
+	if got := other.RulesStalled(); !strings.HasSuffix(got, "g in f: why (on b)") {
+		t.Errorf("another node reports %q, want only the group, with its owner", got)
+	}
+	if got := other.ClusterFailures()[0].Failures; len(got) != 1 || got[0].Part != target.PartJob {
+		t.Errorf("ClusterFailures = %v, want only the job", got)
 	}
 }
 

@@ -54,7 +54,7 @@ func (h *Host) Unreached(address string, unreached bool) {
 		return
 	}
 	advice := "other nodes can't reach node " + h.ID.String() + " at " + address +
-		"; set ADVERTISE_ADDR to an address that they can reach"
+		"; if this lasts, set ADVERTISE_ADDR to an address that they can reach"
 	h.Health.Raise(codeUnreachable, advice)
 	h.Observer.NodeUnreachable(advice)
 }

@@ -13,6 +13,7 @@ import (
 	runningqueries "github.com/raftmetrics/raftmetrics/application/query/running"
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -25,7 +26,7 @@ var _ outbound.Node = (*Local)(nil)
 // outbound.Peers. So a Local is created empty, and its fields are set before the node serves.
 type Local struct {
 	Querier
-	outbound.ArchiveQuerier
+	Scanner      outbound.Reader // of archived days
 	ArchiveFiles outbound.ArchiveFiles
 	Replication  Replication
 	Registrar    *ingest.Registrar
@@ -41,7 +42,7 @@ type Local struct {
 
 // Querier reads this node's replicas: query.Local.
 type Querier interface {
-	outbound.ShardQuerier
+	outbound.Reader
 	// CatchUp waits briefly until the replicas have applied all acknowledged writes.
 	CatchUp(ctx context.Context)
 }
@@ -68,6 +69,14 @@ type Snapshots interface {
 type Telemetry interface {
 	// Text returns them in Prometheus' text format.
 	Text() ([]byte, error)
+}
+
+// Read implements outbound.Node.
+func (l *Local) Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error) {
+	if target.Days != nil {
+		return l.Scanner.Read(ctx, target, op)
+	}
+	return l.Querier.Read(ctx, target, op)
 }
 
 // Propose implements outbound.Node.

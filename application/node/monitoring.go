@@ -3,11 +3,12 @@ package node
 import (
 	"context"
 	"slices"
+	"sync"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -39,8 +40,8 @@ type Scraper interface {
 type Notifier interface {
 	// Unsent describes the alerts that could not be sent.
 	Unsent() string
-	// TryNotifying is TestAlert of outbound.Node. It waits for the receivers.
-	TryNotifying(ctx context.Context) ([]notification.Response, error)
+	// TryNotifying sends a test alert to the webhook and the Alertmanagers, and waits for their responses.
+	TryNotifying(ctx context.Context) []notification.Response
 }
 
 // Feed has the alerts of the groups that this node evaluates: routing.Feed.
@@ -52,7 +53,7 @@ type Feed interface {
 // Router has the receivers of ALERTMANAGER_CONFIG: routing.Service.
 type Router interface {
 	// TestAlert sends a test alert to the receivers that it is routed to, and waits for their responses.
-	TestAlert(ctx context.Context) []notification.Response
+	TestAlert(ctx context.Context, skip []string) []notification.Response
 }
 
 // Alertmanagers are those of PROMETHEUS_CONFIG.
@@ -91,15 +92,20 @@ func (m *Monitoring) Ownership(_ context.Context, known []uint64) ([]ownership.R
 }
 
 // TestAlert implements outbound.Node.
-func (m *Monitoring) TestAlert(ctx context.Context) ([]notification.Response, error) {
-	routed := make(chan []notification.Response, 1)
-	go func() { routed <- m.Router.TestAlert(ctx) }() // so that a receiver that hangs takes no time from the others
-	responses, err := m.Notifier.TryNotifying(ctx)
-	responses = append(responses, <-routed...)
-	if len(responses) > 0 && fault.KindOf(err) == fault.Conflict {
-		return responses, nil // it has only routed receivers
+func (m *Monitoring) TestAlert(ctx context.Context, test notification.Test) ([]notification.Response, error) {
+	var direct, routed []notification.Response
+	var sends sync.WaitGroup // so that a receiver that hangs takes no time from the others
+	if !test.SkipDirect {
+		sends.Go(func() { direct = m.Notifier.TryNotifying(ctx) })
 	}
-	return responses, err
+	if !test.SkipRouted {
+		sends.Go(func() { routed = m.Router.TestAlert(ctx, test.SkipIntegrations) })
+	}
+	sends.Wait()
+	if len(direct)+len(routed) == 0 {
+		return nil, owners.ErrNoReceiver
+	}
+	return append(direct, routed...), nil
 }
 
 // Alerts implements outbound.Node.

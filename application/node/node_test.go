@@ -84,7 +84,7 @@ func TestHostReportsThatItIsUnreachable(t *testing.T) {
 	observer, reporter := outboundmock.NewMockObserver(gomock.NewController(t)), health.New(health.Node{},
 		states.Clock{})
 	host := &node.Host{ID: states.ID(t, "a"), Health: reporter, Observer: observer}
-	observer.EXPECT().NodeUnreachable(gomock.Regex("node a at a:80; set ADVERTISE_ADDR"))
+	observer.EXPECT().NodeUnreachable(gomock.Regex("node a at a:80; if this lasts, set ADVERTISE_ADDR"))
 	host.Unreached("a:80", true)
 	if got := reporter.Health(t.Context()).Problems; len(got) != 1 || got[0].Code != "unreachable" {
 		t.Errorf("problems %+v, want unreachable", got)
@@ -116,7 +116,10 @@ func TestFlushCatchesUpFirst(t *testing.T) {
 		replication.EXPECT().Fence(gomock.Any(), []shard.ID{3}),
 		flusher.EXPECT().Flush(gomock.Any()).Return(failure),
 	)
-	local := &node.Local{Querier: query.NewLocal(replication, nil, query.NewResultMemory(1<<20)), Maintainer: flusher}
+	local := &node.Local{
+		Querier:    query.NewLocal(replication, nil, query.NewResultMemory(1<<20, nil)),
+		Maintainer: flusher,
+	}
 	if err := local.Flush(t.Context()); !errors.Is(err, failure) {
 		t.Errorf("Flush=%v, want %v", err, failure)
 	}

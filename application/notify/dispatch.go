@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 )
 
@@ -142,6 +143,8 @@ func (q *queue) scanAlerts(g *group, now time.Duration) (needsSync bool) {
 		switch {
 		case a.recordDirty || !a.busy && a.needsEntryWrite(now):
 			needsSync = true
+		case sendable && now-g.takenAt < delivery.InFlightMax && q.c.InFlight.Has(a.inFlightKey()):
+			q.mu.nextScan = min(q.mu.nextScan, now+storeRetry) // The previous owner is waiting for a response.
 		case sendable && q.isDue(a.retry.at, now):
 			q.mu.ready = append(q.mu.ready, a)
 		}

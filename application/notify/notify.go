@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -23,11 +23,6 @@ const (
 	// testAlertDuration is when Alertmanagers resolve a test alert.
 	testAlertDuration = time.Minute
 )
-
-// ErrNoReceiver is the error of a test alert if no receiver is configured.
-var ErrNoReceiver = fault.New(fault.Conflict, "no_receiver",
-	"alerts are sent to nobody: set ALERTMANAGER_CONFIG or ALERT_WEBHOOK_URL, or name Alertmanagers in "+
-		"PROMETHEUS_CONFIG")
 
 // Config is what a Notifier needs.
 type Config struct {
@@ -44,8 +39,9 @@ type Config struct {
 	Times    outbound.LeaderReplies
 	Entropy  outbound.Entropy
 	Observer outbound.TaskObserver
+	InFlight *delivery.InFlight
 	// Handover is how long the webhook gets nothing about a group that this node has just taken over. Meanwhile the
-	// previous owner records what it has sent.
+	// previous owner records what it has sent, or reports it as in flight.
 	Handover time.Duration
 }
 
@@ -54,7 +50,7 @@ type Notifier struct {
 	c        Config
 	queue    *queue
 	janitor  *janitor
-	delivery [ownership.Receivers]deliveryState
+	delivery [ownership.Receivers]delivery.State
 	mu       struct {
 		sync.Mutex
 		sent map[rule.Key]map[string]time.Time // when Alertmanagers last got an alert, by group and alert ID
@@ -137,8 +133,8 @@ func (n *Notifier) takeDue(
 	return due
 }
 
-// TryNotifying sends a test alert from this node, as outbound.Node.TestAlert describes. It bypasses the queue.
-func (n *Notifier) TryNotifying(ctx context.Context) ([]notification.Response, error) {
+// TryNotifying sends a test alert from this node to the webhook and the Alertmanagers. It bypasses the queue.
+func (n *Notifier) TryNotifying(ctx context.Context) []notification.Response {
 	now := n.c.Clock.Now().UTC().Truncate(time.Millisecond)
 	identity := map[string]string{"alertname": "TestAlert", "severity": "none"}
 	test := notification.Notification{
@@ -150,10 +146,7 @@ func (n *Notifier) TryNotifying(ctx context.Context) ([]notification.Response, e
 	if n.c.Webhook != nil {
 		responses = append(responses, notification.Response{Receiver: "the webhook", Err: n.c.Webhook.Post(ctx, test)})
 	}
-	if len(responses) == 0 {
-		return nil, ErrNoReceiver
-	}
-	return responses, nil
+	return responses
 }
 
 // labelsOf returns the labels of an alert that is sent even if relabelling would drop it.

@@ -36,6 +36,7 @@ type group struct {
 	evaluated time.Time         // the newest evaluation
 	loaded    bool              // the ledger has been read since this node took the group over
 	stale     bool              // another node has written to the ledger since it was read
+	takenAt   time.Duration     // monotonic: when this node took the group over
 	syncing   bool
 	syncAt    time.Duration // monotonic: no sync starts earlier
 }
@@ -83,6 +84,9 @@ func (g *group) alert(id string) *alert {
 	return a
 }
 
+// inFlightKey identifies the alert in delivery.InFlight.
+func (a *alert) inFlightKey() string { return a.group.key.String() + a.id }
+
 // entryDirty reports whether the alert's progress differs from its ledger entry.
 func (a *alert) entryDirty() bool { return !a.backlog.Progress.Equal(a.entry.Progress) }
 
@@ -92,7 +96,8 @@ func (q *queue) observe(key rule.Key, at time.Time, current map[string]notificat
 	defer q.mu.Unlock()
 	g := q.mu.groups[key]
 	if g == nil {
-		g = &group{key: key, alerts: map[string]*alert{}, syncAt: q.c.Clock.Monotonic() + q.c.Handover}
+		now := q.c.Clock.Monotonic()
+		g = &group{key: key, alerts: map[string]*alert{}, takenAt: now, syncAt: now + q.c.Handover}
 		q.mu.groups[key] = g
 	}
 	g.evaluated = at

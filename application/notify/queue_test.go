@@ -81,6 +81,26 @@ func TestChangesDuringHandoverAreKept(t *testing.T) {
 	})
 }
 
+func TestNewOwnerWaitsForADeliveryInFlight(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.webhook.respondBy(func(notification.Notification) error {
+			time.Sleep(12 * time.Second)
+			return nil
+		})
+		w.fire("a")
+		w.evaluate(1)
+		w.webhook.respondWith(nil)
+		w.stop = func() {} // The previous owner keeps running.
+		w.failOver()
+		w.fire("b")
+		w.evaluate(3)
+		w.expect("b fires", "a fires")
+		w.resolve("a")
+		w.evaluate(1)
+		w.expect("a resolved")
+	})
+}
+
 func TestReturningGroupWaitsForHandover(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.handover = 7 * time.Second

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -20,7 +21,10 @@ var retryBackoff = backoff.Exponential{First: time.Second, Max: retryDelayMax}
 // send makes one attempt to deliver the next notification of a busy alert, and records a success in the ledger.
 func (q *queue) send(ctx context.Context, a *alert) {
 	defer q.release(a)
-	entries, err := q.checkLedger(ctx, a.entry)
+	entries, err := delivery.Check(
+		func() error { return q.c.Ledger.Probe(ctx, a.entry) },
+		func() ([]outbound.LedgerEntry, error) { return q.c.Ledger.Read(ctx, a.entry.LedgerKey) },
+	)
 	n, wait := q.prepare(a, entries, err)
 	for wait > 0 {
 		select {
@@ -33,20 +37,12 @@ func (q *queue) send(ctx context.Context, a *alert) {
 	if n == nil {
 		return
 	}
+	end := q.c.InFlight.Begin(a.inFlightKey())
+	defer end()
 	err = q.c.Webhook.Post(ctx, *n)
 	if entry, done := q.finish(a, err); done {
 		q.commit(ctx, a, entry)
 	}
-}
-
-// checkLedger returns what is stored in the place of an entry, since another node may have owned the group for a while
-// without this one noticing. It fails if a delivery could not be recorded now: a node that is cut off from a shard's
-// leader still reads the shard through other replicas, but the next owner would repeat whatever it sends.
-func (q *queue) checkLedger(ctx context.Context, e outbound.LedgerEntry) ([]outbound.LedgerEntry, error) {
-	if err := q.c.Ledger.Probe(ctx, e); fault.IsTransient(err) {
-		return nil, err
-	}
-	return q.c.Ledger.Read(ctx, e.LedgerKey)
 }
 
 // release ends a send.
@@ -61,7 +57,7 @@ func (q *queue) release(a *alert) {
 	q.signal()
 }
 
-// prepare returns the notification to send, given the result of checkLedger, or how long to wait before calling it
+// prepare returns the notification to send, given the result of delivery.Check, or how long to wait before calling it
 // again. It returns neither if the attempt is called off.
 func (q *queue) prepare(
 	a *alert, entries []outbound.LedgerEntry, checkErr error,

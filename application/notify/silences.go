@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -24,6 +25,7 @@ const (
 // Silences keeps the silences of the whole cluster. It is safe for concurrent use.
 type Silences struct {
 	documents outbound.Documents
+	features  outbound.Features
 	clock     outbound.Clock
 	entropy   outbound.Entropy
 	mu        struct {
@@ -40,8 +42,10 @@ type compiledSilence struct {
 }
 
 // NewSilences returns the silences that are stored in documents.
-func NewSilences(documents outbound.Documents, clock outbound.Clock, entropy outbound.Entropy) *Silences {
-	return &Silences{documents: documents, clock: clock, entropy: entropy}
+func NewSilences(
+	documents outbound.Documents, features outbound.Features, clock outbound.Clock, entropy outbound.Entropy,
+) *Silences {
+	return &Silences{documents: documents, features: features, clock: clock, entropy: entropy}
 }
 
 // Mute implements outbound.Silencer.
@@ -152,6 +156,9 @@ func (s *Silences) SetSilence(ctx context.Context, next silence.Silence) (string
 	next.UpdatedAt = now
 	if err := next.Validate(); err != nil {
 		return "", err
+	}
+	if slices.ContainsFunc(next.Matchers, silence.Matcher.IsLong) && !s.features.Enabled(cluster.LongMatchers) {
+		return "", cluster.ErrLongMatchers
 	}
 	if !found || !next.CanUpdate(&previous, now) {
 		next.ID = s.newID()

@@ -2,7 +2,9 @@ package notify_test
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/notify"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -62,7 +65,7 @@ func (o *one) Uint64() uint64 { o.n++; return o.n }
 func TestSilences(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		documents := &shelf{changed: make(chan struct{})}
-		s := notify.NewSilences(documents, clock{time.Now()}, &one{})
+		s := notify.NewSilences(documents, cluster.FormatLevel(4), clock{time.Now()}, &one{})
 		disk, other := map[string]string{"alertname": "DiskFull", "host": "a"}, map[string]string{"alertname": "Hot"}
 		now := time.Now().UTC()
 		first := silence.Silence{
@@ -125,7 +128,8 @@ func TestSilences(t *testing.T) {
 
 func TestWrongSilences(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := notify.NewSilences(&shelf{changed: make(chan struct{})}, clock{time.Now()}, &one{})
+		s := notify.NewSilences(&shelf{changed: make(chan struct{})}, cluster.FormatLevel(4),
+			clock{time.Now()}, &one{})
 		good := []silence.Matcher{{Name: "a", Value: "b"}}
 		for what, wrong := range map[string]silence.Silence{
 			"no matcher": {EndsAt: time.Now().Add(time.Hour)},
@@ -150,4 +154,17 @@ func TestWrongSilences(t *testing.T) {
 			t.Errorf("an unknown one is changed: %v", err)
 		}
 	})
+}
+
+func TestLongSilences(t *testing.T) {
+	long := silence.Silence{EndsAt: time.Now().Add(time.Hour), Matchers: []silence.Matcher{
+		{Name: "host", Value: strings.Repeat("a.lan|b.lan|c.lan|", 1000) + "d.lan", IsRegex: true},
+	}}
+	for level, want := range map[cluster.FormatLevel]error{4: cluster.ErrLongMatchers, 5: nil} {
+		s := notify.NewSilences(&shelf{changed: make(chan struct{})}, level, clock{time.Now()}, &one{})
+		_, err := s.SetSilence(t.Context(), long)
+		if muted := s.Mute(map[string]string{"host": "d.lan"}); !errors.Is(err, want) || muted != (want == nil) {
+			t.Errorf("level %d: %v, muted: %v, want %v", level, err, muted, want)
+		}
+	}
 }

@@ -105,7 +105,8 @@ func (g *group) isNewer(e outbound.LedgerEntry) bool {
 // adopt merges a stored entry and its record, which may be missing, into an alert.
 func (q *queue) adopt(a *alert, e outbound.LedgerEntry, stored outbound.NotificationRecord) {
 	var r record
-	if json.Unmarshal(stored.Value, &r) != nil {
+	if len(stored.Value) > 0 && json.Unmarshal(stored.Value, &r) != nil {
+		q.c.Store.ReportDamaged(recordKind(e.Group), stored)
 		r = record{} // The entry alone is enough to notify.
 	}
 	if a.latest.Identity == nil {

@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/notify"
+	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/application/notify/ledger"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/samplestore"
 )
@@ -47,7 +49,8 @@ type environment struct {
 	random   rand.PCG
 }
 
-func (e *environment) HasLeader() bool { return true }
+func (*environment) View() *ownership.View { return &ownership.View{} }
+func (e *environment) HasLeader() bool     { return true }
 func (e *environment) Times() outbound.Times {
 	return outbound.Times{
 		Cluster:   metric.Timestamp(time.Now().UnixMicro()),
@@ -80,7 +83,7 @@ func (e *environment) config() notify.Config {
 	c := clock{time.Now()}
 	return notify.Config{
 		Alertmanagers: &alertmanagers{}, Decorator: e, Silencer: e, Clock: c, Timer: c, Times: e, Entropy: e,
-		Observer: e,
+		Observer: e, InFlight: &delivery.InFlight{Owners: e, Clock: c},
 	}
 }
 
@@ -183,6 +186,7 @@ type world struct {
 	webhook  receiver
 	managers alertmanagers
 	handover time.Duration
+	inFlight *delivery.InFlight // shared, as if reports took no time
 	alerts   map[string]rule.Alert
 	node     *notify.Notifier
 	groups   *groups
@@ -196,6 +200,7 @@ func inWorld(t *testing.T, test func(*world)) {
 		w := &world{t: t, alerts: map[string]rule.Alert{}}
 		l := ledger.New(&w.samples, &w.samples, clock{})
 		w.ledger, w.store = l, l
+		w.inFlight = w.config().InFlight
 		w.failOver()
 		test(w)
 	})
@@ -215,6 +220,7 @@ func (w *world) failOver() {
 	c := w.config()
 	c.Alertmanagers, c.Webhook, c.Ledger, c.Store = &w.managers, &w.webhook, w.ledger, w.store
 	c.Groups, c.Handover = w.groups, w.handover
+	c.InFlight = w.inFlight
 	w.node, w.stop = start(w.t, c)
 }
 

@@ -5,20 +5,17 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
-	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var _ outbound.ShardQuerier = (*Local)(nil)
+var _ outbound.Reader = (*Local)(nil)
 
-// ComputingMax bounds the reads that run on this node's storage at once, and so their memory. Further reads wait
-// within their deadline.
+// ComputingMax bounds the concurrent reads of each workload.Class on this node's storage, and so their memory. Further
+// reads wait within their deadline.
 const ComputingMax = 16
 
 // Local reads the replicas on this node. It is safe for concurrent use and owns no goroutine.
@@ -26,86 +23,44 @@ type Local struct {
 	replicas  outbound.Replication
 	store     outbound.ShardReader
 	pool      *ResultMemory
-	computing chan struct{}
+	computing slots
 }
 
 // NewLocal returns a reader of this node's replicas. Tables for other nodes take memory of pool.
 func NewLocal(replicas outbound.Replication, store outbound.ShardReader, pool *ResultMemory) *Local {
-	return &Local{replicas: replicas, store: store, pool: pool, computing: make(chan struct{}, ComputingMax)}
+	return &Local{replicas: replicas, store: store, pool: pool, computing: newSlots(ComputingMax)}
 }
 
-// Partials implements outbound.ShardQuerier. In addition to its errors and those of storage it returns Timeout
+// Read implements outbound.Reader for shards. In addition to its errors and those of storage it returns Timeout
 // (query_timeout) and Canceled (query_canceled).
-func (l *Local) Partials(
-	ctx context.Context, read consistency.Read, q aggregate.Query,
-) (table aggregate.Table, err error) {
-	memory, release, err := l.pool.budget(ctx, q.MemoryBudget())
-	if err != nil {
-		return table, err
-	}
-	defer release()
-	q = q.WithMemoryBudget(memory)
-	err = l.run(ctx, read, func() (err error) {
-		table, err = l.store.Partials(ctx, read.Shards, q)
-		return err
-	})
-	return table, err
-}
-
-// Samples implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) Samples(
-	ctx context.Context, read consistency.Read, q rawdata.Query,
-) (result rawdata.Result, err error) {
-	memory, release, err := l.pool.budget(ctx, q.MemoryBudget())
+func (l *Local) Read(ctx context.Context, target reads.Target, op reads.Op) (result reads.Result, err error) {
+	op, release, err := l.pool.charge(ctx, op)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	q = q.WithMemoryBudget(memory)
-	err = l.run(ctx, read, func() (err error) {
-		result, err = l.store.ReadSamples(ctx, read.Shards, q)
+	err = l.run(ctx, target.Read, func() (err error) {
+		result, err = l.compute(ctx, target.Shards, op)
 		return err
 	})
 	return result, err
 }
 
-// Pushdown implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) Pushdown(
-	ctx context.Context, read consistency.Read, q rangefunc.Query,
-) (result rangefunc.Result, err error) {
-	memory, release, err := l.pool.budget(ctx, q.MemoryBudget())
-	if err != nil {
-		return nil, err
+func (l *Local) compute(ctx context.Context, shards []shard.ID, op reads.Op) (reads.Result, error) {
+	switch op := op.(type) {
+	case reads.Partials:
+		return l.store.Partials(ctx, shards, op.Query)
+	case reads.Samples:
+		return l.store.ReadSamples(ctx, shards, op.Query)
+	case reads.Pushdown:
+		return l.store.Pushdown(ctx, shards, op.Query)
+	case reads.Latest:
+		sample, found, err := l.store.Latest(ctx, shards, op.Metric, op.Matchers)
+		return reads.Newest{Sample: sample, Found: found}, err
+	case reads.List:
+		return l.store.ListSeries(ctx, shards, op.Listing)
 	}
-	defer release()
-	q = q.WithMemoryBudget(memory)
-	err = l.run(ctx, read, func() (err error) {
-		result, err = l.store.Pushdown(ctx, read.Shards, q)
-		return err
-	})
-	return result, err
-}
-
-// Latest implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) Latest(
-	ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers,
-) (sample metric.Sample, found bool, err error) {
-	err = l.run(ctx, read, func() (err error) {
-		sample, found, err = l.store.Latest(ctx, read.Shards, name, matchers)
-		return err
-	})
-	return sample, found, err
-}
-
-// ListSeries implements outbound.ShardQuerier, with the same errors as Partials.
-func (l *Local) ListSeries(
-	ctx context.Context, read consistency.Read, listing metric.Listing,
-) (items []string, err error) {
-	err = l.run(ctx, read, func() (err error) {
-		items, err = l.store.ListSeries(ctx, read.Shards, listing)
-		return err
-	})
-	return items, err
+	return nil, reads.Unsupported(op)
 }
 
 // catchUpMax bounds CatchUp.
@@ -134,8 +89,8 @@ func (l *Local) run(ctx context.Context, read consistency.Read, compute func() e
 		}
 	}
 	select {
-	case l.computing <- struct{}{}:
-		defer func() { <-l.computing }()
+	case l.computing.of(ctx) <- struct{}{}:
+		defer func() { <-l.computing.of(ctx) }()
 	case <-ctx.Done():
 		return classify(ctx, fmt.Errorf("wait for other queries: %w", context.Cause(ctx)))
 	}

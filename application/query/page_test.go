@@ -56,7 +56,7 @@ func newPagedStore(tb testing.TB) *pagedStore {
 	ctrl := gomock.NewController(tb)
 	replicas := hosting(ctrl, placement)
 	replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes().Return(nil)
-	pool := query.NewResultMemory(poolBytes)
+	pool := query.NewResultMemory(poolBytes, nil)
 	s.Service = query.New(placement, query.NewLocal(replicas, s.countedStore, pool), pool, cluster.LeadSteps.Level())
 	return s
 }

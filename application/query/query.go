@@ -1,7 +1,7 @@
 // Package query serves queries: the newest sample of a metric, aggregations over its samples, and listings of series.
 //
 // Service is the use case that clients call. For an aggregation it runs an aggregate.Search: each round needs one table
-// of partial results, which the service reads from all shards of the metric through outbound.ShardQuerier. Behind that
+// of partial results, which the service reads from all shards of the metric through outbound.Reader. Behind that
 // interface, package route sends the query to the nodes that hold the shards, and Local serves it from the replicas on
 // this node. Local first waits until the replicas are as fresh as the query requires.
 //
@@ -11,7 +11,6 @@ package query
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -20,10 +19,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 var _ inbound.Queries = (*Service)(nil)
@@ -32,7 +33,7 @@ var _ inbound.Queries = (*Service)(nil)
 const (
 	// DeadlineDefault bounds the time of a query whose context has no deadline.
 	DeadlineDefault = 30 * time.Second
-	// InFlightMax bounds the queries in progress; further ones get query_limit.
+	// InFlightMax bounds the queries in progress of each workload.Class; further ones get query_limit.
 	InFlightMax = 1024
 	// retryAfter is the pause that query_limit advises.
 	retryAfter = time.Second
@@ -56,22 +57,37 @@ var errCalendar = fault.New(fault.Unavailable, "format_level",
 // Service serves queries. It is safe for concurrent use and owns no goroutine.
 type Service struct {
 	placement shard.Map
-	shards    outbound.ShardQuerier
+	shards    outbound.Reader
 	pool      *ResultMemory
-	inFlight  chan struct{}
+	inFlight  slots
 	features  outbound.Features
+	class     workload.Class
 }
 
 // New returns a service over the shards of placement. shards reads them on whatever node they are. Results take their
 // memory from pool.
-func New(placement shard.Map, shards outbound.ShardQuerier, pool *ResultMemory, features outbound.Features) *Service {
+func New(placement shard.Map, shards outbound.Reader, pool *ResultMemory, features outbound.Features) *Service {
 	return &Service{
 		placement: placement, shards: shards, pool: pool, features: features,
-		inFlight: make(chan struct{}, InFlightMax),
+		inFlight: newSlots(InFlightMax),
 	}
 }
 
-// Aggregate implements inbound.Queries. In addition to the errors of outbound.ShardQuerier it returns
+// For returns a service whose queries use the memory and slots of a class, on all nodes that serve them.
+func (s *Service) For(class workload.Class) *Service {
+	other := *s
+	other.class = class
+	return &other
+}
+
+// Over returns a service that reads from shards, and shares the limits of s.
+func (s *Service) Over(shards outbound.Reader) *Service {
+	other := *s
+	other.shards = shards
+	return &other
+}
+
+// Aggregate implements inbound.Queries. In addition to the errors of outbound.Reader it returns
 // Exhausted (query_limit, question_memory), Unprocessable (question_too_large), Timeout (query_timeout) and
 // Canceled (query_canceled).
 func (s *Service) Aggregate(ctx context.Context, req inbound.AggregateRequest) (result aggregate.Result, err error) {
@@ -105,18 +121,18 @@ func (s *Service) compute(
 		}
 	}
 	search := aggregate.NewSearch(query)
-	if err := s.search(ctx, search, memory, s.readOf(req.Query.Metric(), req.Requirement)); err != nil {
+	if err := s.search(ctx, search, memory, req.Requirement); err != nil {
 		return aggregate.Result{}, err
 	}
 	if !search.Known() {
-		return aggregate.Result{}, NotFound(req.Query.Metric(), metric.Matchers{})
+		return aggregate.Result{}, notFound(req.Query.Metric(), metric.Matchers{})
 	}
 	return search.Result()
 }
 
 // search runs the rounds of a search. It stops after the first if the metric has no series.
 func (s *Service) search(
-	ctx context.Context, search *aggregate.Search, memory *reservation, read consistency.Read,
+	ctx context.Context, search *aggregate.Search, memory *reservation, need consistency.Requirement,
 ) error {
 	for {
 		if err := ctx.Err(); err != nil { // processing the last table may have taken long
@@ -126,7 +142,7 @@ func (s *Service) search(
 		if err != nil || !more {
 			return err
 		}
-		table, err := s.shards.Partials(ctx, read, q)
+		table, err := read(ctx, s, need, reads.Partials{Query: q})
 		if err != nil {
 			return err
 		}
@@ -144,13 +160,13 @@ func (s *Service) search(
 func (s *Service) Samples(
 	ctx context.Context, req inbound.SamplesRequest,
 ) (result rawdata.Result, release func(), err error) {
-	read := s.readOfAll(req.Query, req.Requirement)
 	err = s.run(ctx, func(ctx context.Context) error {
 		var memory aggregate.MemoryBudget
 		if memory, release, err = s.pool.budget(ctx, req.Query.MemoryBudget()); err != nil {
 			return err
 		}
-		if result, err = s.shards.Samples(ctx, read, req.Query.WithMemoryBudget(memory)); err != nil {
+		result, err = read(ctx, s, req.Requirement, reads.Samples{Query: req.Query.WithMemoryBudget(memory)})
+		if err != nil {
 			release()
 		}
 		return err
@@ -163,9 +179,8 @@ func (s *Service) Samples(
 
 // Pushdown implements inbound.Queries, with the same errors as Aggregate.
 func (s *Service) Pushdown(ctx context.Context, req inbound.PushdownRequest) (result rangefunc.Result, err error) {
-	read := s.readOfAll(req.Query.Samples(), req.Requirement)
 	err = s.run(ctx, func(ctx context.Context) (err error) {
-		result, err = s.shards.Pushdown(ctx, read, req.Query)
+		result, err = read(ctx, s, req.Requirement, reads.Pushdown{Query: req.Query})
 		return err
 	})
 	return result, err
@@ -173,30 +188,27 @@ func (s *Service) Pushdown(ctx context.Context, req inbound.PushdownRequest) (re
 
 // Reserve implements inbound.Queries.
 func (s *Service) Reserve(ctx context.Context) (memory aggregate.MemoryBudget, release func(), err error) {
-	return s.pool.budget(ctx, nil)
+	return s.pool.budget(workload.With(ctx, s.class), nil)
 }
 
 const (
 	// Listed items take about so many bytes while they are gathered from all shards.
 	listedSeriesBytes, listedNameBytes = 512, 64
 	// listingShare: a listing waits for at most 1/listingShare of the pool before it begins.
-	listingShare = 8
-	stringBytes  = 16 // size of a string header
+	listingShare     = 8
+	longListingShare = 2  // for more than metric.ListingMax items
+	stringBytes      = 16 // size of a string header
 )
 
 // ListSeries implements inbound.Queries, with the same errors as Aggregate.
 func (s *Service) ListSeries(ctx context.Context, req inbound.ListRequest) (listed inbound.Listed, err error) {
-	read := consistency.Read{Shards: s.placement.All(), Requirement: req.Requirement}
-	if name := req.Listing.Metric(); !name.IsZero() {
-		read = s.readOf(name, req.Requirement)
-	}
 	limit, each := req.Listing.Limit(), int64(listedNameBytes)
 	if req.Listing.Kind() == metric.ListSeries {
 		each = listedSeriesBytes
 	}
 	err = s.run(ctx, func(running context.Context) error {
 		list := func(memory aggregate.MemoryBudget) (err error) {
-			if listed.Items, err = s.shards.ListSeries(running, read, req.Listing); err != nil {
+			if listed.Items, err = read(running, s, req.Requirement, reads.List{Listing: req.Listing}); err != nil {
 				return err
 			}
 			return memory.Take(bytesOf(listed.Items))
@@ -204,7 +216,11 @@ func (s *Service) ListSeries(ctx context.Context, req inbound.ListRequest) (list
 		if req.Memory != nil {
 			return list(req.Memory)
 		}
-		memory, err := s.pool.openWith(running, min(each*int64(limit), s.pool.limit/listingShare))
+		share := int64(listingShare)
+		if limit > metric.ListingMax {
+			share = longListingShare
+		}
+		memory, err := s.pool.openWith(running, min(each*int64(limit), s.pool.limit/share))
 		if err != nil {
 			return err
 		}
@@ -235,62 +251,37 @@ func bytesOf(items []string) (bytes int64) {
 
 // Latest implements inbound.Queries, with the same errors as Aggregate.
 func (s *Service) Latest(ctx context.Context, req inbound.LatestRequest) (metric.Sample, error) {
-	var sample metric.Sample
-	var found bool
+	var newest reads.Newest
 	err := s.run(ctx, func(ctx context.Context) (err error) {
-		sample, found, err = s.shards.Latest(ctx, s.readOf(req.Metric, req.Requirement), req.Metric, req.Matchers)
+		newest, err = read(ctx, s, req.Requirement, reads.Latest{Metric: req.Metric, Matchers: req.Matchers})
 		return err
 	})
 	if err != nil {
 		return metric.Sample{}, err
 	}
-	if !found {
-		return metric.Sample{}, NotFound(req.Metric, req.Matchers)
+	if !newest.Found {
+		return metric.Sample{}, notFound(req.Metric, req.Matchers)
 	}
-	return sample, nil
+	return newest.Sample, nil
 }
 
-// readOf selects the shards that may have series of name.
-func (s *Service) readOf(name metric.Metric, need consistency.Requirement) consistency.Read {
-	return consistency.Read{Shards: s.placement.OfMetric(name), Requirement: need}
-}
-
-// readOfAll selects the shards that may have series of any selector.
-func (s *Service) readOfAll(q rawdata.Query, need consistency.Requirement) consistency.Read {
-	var shards []shard.ID
-	for _, selector := range q.Selectors() {
-		for _, id := range s.shardsOf(selector) {
-			if !slices.Contains(shards, id) {
-				shards = append(shards, id)
-			}
-		}
-	}
-	return consistency.Read{Shards: shards, Requirement: need}
-}
-
-// shardsOf returns the shards that may have series of a selector, possibly more than once.
-func (s *Service) shardsOf(selector rawdata.Selector) (shards []shard.ID) {
-	for _, key := range selector.Keys {
-		if series, err := metric.ParseSeriesKey(key); err == nil {
-			shards = append(shards, s.placement.Of(series))
-		}
-	}
-	if len(shards) == 0 {
-		return s.placement.OfMetric(selector.Metric)
-	}
-	return shards
+// read applies op to the shards that may have its series.
+func read[R any](ctx context.Context, s *Service, need consistency.Requirement, op reads.Of[R]) (R, error) {
+	target := reads.InShards(consistency.Read{Shards: reads.Shards(op, s.placement), Requirement: need})
+	return outbound.Read(ctx, s.shards, target, op)
 }
 
 // run calls read within the limits on time and on queries in progress.
 func (s *Service) run(ctx context.Context, read func(context.Context) error) error {
+	ctx = workload.With(ctx, s.class)
 	if _, ok := ctx.Deadline(); !ok { // mostly the caller has set one
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, DeadlineDefault)
 		defer cancel()
 	}
 	select {
-	case s.inFlight <- struct{}{}:
-		defer func() { <-s.inFlight }()
+	case s.inFlight.of(ctx) <- struct{}{}:
+		defer func() { <-s.inFlight.of(ctx) }()
 	default:
 		return ErrTooManyQueries
 	}
@@ -317,8 +308,8 @@ func classify(ctx context.Context, err error) error {
 	return fault.From(err)
 }
 
-// NotFound returns the error of a query about a metric without series, or without those that matchers select.
-func NotFound(name metric.Metric, matchers metric.Matchers) error {
+// notFound returns the error of a query about a metric without series, or without those that matchers select.
+func notFound(name metric.Metric, matchers metric.Matchers) error {
 	if matchers.IsZero() {
 		return fault.Newf(fault.NotFound, "metric_not_found",
 			"metric %q has no series; check the name, or record a sample of it first", name)

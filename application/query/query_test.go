@@ -22,6 +22,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -70,7 +71,7 @@ func newRig(t *testing.T) rig {
 		query:    q,
 		upgraded: new(true),
 	}
-	pool := query.NewResultMemory(poolBytes)
+	pool := query.NewResultMemory(poolBytes, nil)
 	r.local = query.NewLocal(r.replicas, r.store, pool)
 	r.Service = query.New(placement, r.local, pool, states.Gate(cluster.LeadSteps, func() bool { return *r.upgraded }))
 	return r
@@ -204,7 +205,7 @@ func TestFreshnessIsCheckedBeforeReading(t *testing.T) {
 func TestShardsThatAreNotHereAreForOtherNodes(t *testing.T) {
 	r := newRig(t)
 	read := consistency.Read{Shards: []shard.ID{r.shards[0], 8, 9}}
-	_, _, err := r.local.Latest(t.Context(), read, cpu(t), metric.Matchers{})
+	_, err := outbound.Read(t.Context(), r.local, reads.InShards(read), reads.Latest{Metric: cpu(t)})
 	wantFault(t, err, fault.Unavailable, "no_replica")
 	want := []fault.Detail{{Name: "shards", Value: []uint32{8, 9}}}
 	if diff := cmp.Diff(want, fault.From(err).Details()); diff != "" {
@@ -307,7 +308,7 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 
 // TestTooLargeNextToOtherQueries grows a query while a small one runs, as rules do all the time.
 func TestTooLargeNextToOtherQueries(t *testing.T) {
-	service := query.New(shard.Map{}, nil, query.NewResultMemory(16<<20), cluster.LeadSteps.Level())
+	service := query.New(shard.Map{}, nil, query.NewResultMemory(16<<20, nil), cluster.LeadSteps.Level())
 	var memory aggregate.MemoryBudget
 	for range 2 {
 		account, release, err := service.Reserve(t.Context())
@@ -521,14 +522,16 @@ func TestComputingIsBoundedAndWaitsInTurn(t *testing.T) {
 func TestDeadlineElsewhere(t *testing.T) {
 	f := func(elsewhere error, kind fault.Kind, code string) {
 		t.Helper()
-		shards := outboundmock.NewMockShardQuerier(gomock.NewController(t))
-		shards.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).Return(aggregate.Table{}, elsewhere)
+		shards := outboundmock.NewMockReader(gomock.NewController(t))
+		shards.EXPECT().
+			Read(gomock.Any(), gomock.Any(), gomock.AssignableToTypeOf(reads.Partials{})).
+			Return(aggregate.Table{}, elsewhere)
 		r := newRig(t)
 		placement, err := shard.NewMap(8, 2)
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.Service = query.New(placement, shards, query.NewResultMemory(poolBytes), cluster.LeadSteps.Level())
+		r.Service = query.New(placement, shards, query.NewResultMemory(poolBytes, nil), cluster.LeadSteps.Level())
 		_, err = r.aggregate(t.Context(), none)
 		wantFault(t, err, kind, code)
 	}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 const (
@@ -31,26 +33,38 @@ var (
 )
 
 // ResultMemory is the memory budget for the tables of all queries on a node, from when they are computed until their
-// results are sent. It is safe for concurrent use.
+// results are sent. Each workload.Class has a pool of its own. It is safe for concurrent use.
 type ResultMemory struct {
-	limit int64
-	mu    struct {
+	limit int64 // of each pool
+	pools [workload.Classes]pool
+}
+
+// pool is the memory of one workload.Class.
+type pool struct {
+	limit   int64
+	account aggregate.MemoryBudget // nil if all of limit is always available
+	mu      struct {
 		sync.Mutex
 		free  int64
 		freed chan struct{} // closed when free grows; nil when nobody waits
 	}
 }
 
-// NewResultMemory returns memory of so many bytes, of which nothing is taken.
-func NewResultMemory(bytes int64) *ResultMemory {
+// NewResultMemory returns memory of so many bytes for each class. Clients' queries are also charged to account, unless
+// that is nil.
+func NewResultMemory(bytes int64, account aggregate.MemoryBudget) *ResultMemory {
 	r := &ResultMemory{limit: bytes}
-	r.mu.free = bytes
+	for i := range r.pools {
+		r.pools[i].limit = bytes
+		r.pools[i].mu.free = bytes
+	}
+	r.pools[workload.Clients].account = account
 	return r
 }
 
-// reservation is one query's part of a ResultMemory.
+// reservation is one query's part of a pool.
 type reservation struct {
-	pool *ResultMemory
+	pool *pool
 	held int64 // both under the pool's lock
 	used int64
 }
@@ -71,6 +85,16 @@ func (r *ResultMemory) budget(
 	return memory, memory.close, nil
 }
 
+// charge returns op with a budget, if its kind takes one.
+func (r *ResultMemory) charge(ctx context.Context, op reads.Op) (_ reads.Op, release func(), err error) {
+	memory, takes := reads.MemoryOf(op)
+	if !takes {
+		return op, func() {}, nil
+	}
+	memory, release, err = r.budget(ctx, memory)
+	return reads.Charge(op, memory), release, err
+}
+
 // open returns an empty reservation, for which it waits a little. It must be closed.
 func (r *ResultMemory) open(ctx context.Context) (*reservation, error) {
 	return r.openWith(ctx, reservationBytesMin)
@@ -78,7 +102,7 @@ func (r *ResultMemory) open(ctx context.Context) (*reservation, error) {
 
 // openWith is open for a query that will need about so many bytes.
 func (r *ResultMemory) openWith(ctx context.Context, bytes int64) (*reservation, error) {
-	s := &reservation{pool: r}
+	s := &reservation{pool: &r.pools[workload.Of(ctx)]}
 	wait := s.grow(bytes)
 	if wait == nil {
 		return s, nil
@@ -104,9 +128,7 @@ func (s *reservation) grow(bytes int64) (wait <-chan struct{}) {
 	mu := &s.pool.mu
 	mu.Lock()
 	defer mu.Unlock()
-	if mu.free >= bytes {
-		mu.free -= bytes
-		s.held += bytes
+	if err := s.acquire(bytes); err == nil {
 		return nil
 	}
 	if mu.freed == nil {
@@ -124,11 +146,10 @@ func (s *reservation) Take(bytes int64) error {
 	switch {
 	case s.used+bytes > s.pool.limit, missing > mu.free && s.used+bytes > s.pool.limit-s.pool.limit/othersShare:
 		return ErrTableTooLarge.WithDetail("limit", s.pool.limit)
-	case missing > mu.free:
-		return ErrMemoryInUse
 	case missing > 0:
-		mu.free -= missing
-		s.held += missing
+		if err := s.acquire(missing); err != nil {
+			return err
+		}
 	}
 	s.used += bytes
 	if bytes < 0 {
@@ -162,12 +183,30 @@ func (s *reservation) close() {
 	s.release(s.held)
 }
 
+// acquire moves bytes from the pool to the reservation. The lock is held.
+func (s *reservation) acquire(bytes int64) error {
+	if bytes > s.pool.mu.free {
+		return ErrMemoryInUse
+	}
+	if s.pool.account != nil {
+		if err := s.pool.account.Take(bytes); err != nil {
+			return err
+		}
+	}
+	s.pool.mu.free -= bytes
+	s.held += bytes
+	return nil
+}
+
 // release gives bytes back, if they are any. The lock is held.
 func (s *reservation) release(bytes int64) {
 	if bytes <= 0 {
 		return
 	}
 	mu := &s.pool.mu
+	if s.pool.account != nil {
+		_ = s.pool.account.Take(-bytes) // releasing cannot fail
+	}
 	s.held -= bytes
 	mu.free += bytes
 	if mu.freed != nil {

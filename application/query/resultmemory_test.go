@@ -14,8 +14,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // TestTenLargeQueriesShareOneBudget runs ten queries that each need a third of the memory, and holds their results: as
@@ -105,7 +107,12 @@ func TestQueriesLargerThanTheBudgetAreRejected(t *testing.T) {
 	_, err := r.aggregate(t.Context(), none)
 	wantFault(t, err, fault.Unprocessable, "question_too_large")
 	// The tables that are computed for other nodes are bounded as well.
-	_, err = r.local.Partials(t.Context(), consistency.Read{Shards: r.shards, Requirement: none}, r.query)
+	_, err = outbound.Read(
+		t.Context(),
+		r.local,
+		reads.InShards(consistency.Read{Shards: r.shards, Requirement: none}),
+		reads.Partials{Query: r.query},
+	)
 	wantFault(t, err, fault.Unprocessable, "question_too_large")
 }
 

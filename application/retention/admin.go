@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -33,6 +34,8 @@ type PolicyStore interface {
 	Policy(ctx context.Context) (metric.RetentionPolicy, error)
 	// ReplacePolicy returns once the policy is replicated and this node knows it.
 	ReplacePolicy(ctx context.Context, policy metric.RetentionPolicy) error
+	// StoreConfirmed returns once later leaders will know the confirmed time.
+	StoreConfirmed(ctx context.Context, at metric.Timestamp) error
 }
 
 // AdminConfig configures an Admin.
@@ -45,6 +48,12 @@ type AdminConfig struct {
 	Timer     outbound.Timer
 	Queries   inbound.Queries
 	Selectors SelectorParser
+	// Self, View and Files serve the preview of a size limit. Files is nil if samples are stored in memory.
+	Self  cluster.NodeID
+	View  outbound.ClusterView
+	Files Files
+	// Flusher brings the samples in memory into Files, which the preview measures.
+	Flusher Flusher
 }
 
 // Admin is the part of inbound.Cluster that concerns retention. A change is in effect on all shards when it is
@@ -78,6 +87,9 @@ func (a *Admin) SetRetention(ctx context.Context, policy metric.RetentionPolicy)
 // Confirm implements inbound.Cluster.
 func (a *Admin) Confirm(ctx context.Context, clusterTime metric.Timestamp) error {
 	if err := a.config.Heartbeat.Confirm(ctx, clusterTime); err != nil {
+		return err
+	}
+	if err := a.config.Store.StoreConfirmed(ctx, clusterTime); err != nil {
 		return err
 	}
 	return a.apply(ctx)

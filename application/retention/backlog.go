@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/bytesize"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -19,6 +21,8 @@ const (
 	countMax = 10 * time.Second
 	// countsMax bounds the metrics that are counted at once.
 	countsMax = 4
+	// flushMax bounds the wait for the flush before an estimate.
+	flushMax = 5 * time.Second
 )
 
 var errTimeUnknown = fault.New(fault.Unavailable, "time_unknown",
@@ -31,7 +35,12 @@ func (a *Admin) Backlog(ctx context.Context) (inbound.RetentionBacklog, error) {
 		return b, err
 	}
 	policy := a.config.Policy.Retention()
-	return a.between(ctx, b, policy, policy.Cutoffs(b.RetentionTime), policy.Cutoffs(b.ClusterTime))
+	before := policy.Cutoffs(b.RetentionTime)
+	trimmed := a.estimateTrimmed(ctx, policy.Size, b.ClusterTime, &b)
+	if trimmed.ExpiredBefore() > policy.Trimmed.ExpiredBefore() {
+		policy.Trimmed = trimmed
+	}
+	return a.between(ctx, b, policy, before, policy.Cutoffs(b.ClusterTime))
 }
 
 // Expiring implements inbound.Cluster.
@@ -43,12 +52,39 @@ func (a *Admin) Expiring(ctx context.Context, policy metric.RetentionPolicy) (in
 	if err := a.checkPatterns(ctx, policy); err != nil {
 		return b, err
 	}
+	policy.Trimmed = a.estimateTrimmed(ctx, policy.Size, b.RetentionTime, &b)
 	after := policy.Cutoffs(b.RetentionTime)
 	never := metric.Cutoffs{Default: metric.TimestampMin, Rules: slices.Clone(after.Rules)}
 	for i := range never.Rules {
 		never.Rules[i].Before = metric.TimestampMin
 	}
 	return a.between(ctx, b, policy, never, after)
+}
+
+// estimateTrimmed returns the days that a size limit would expire. It takes this node's replicas as typical of those of
+// the node that has most, and marks b as partial if there are none, or if they cannot be flushed.
+func (a *Admin) estimateTrimmed(
+	ctx context.Context, limit bytesize.Size, now metric.Timestamp, b *inbound.RetentionBacklog,
+) metric.Trimmed {
+	if limit == 0 || a.config.Files == nil || a.config.View.State().Archive().Enabled() {
+		return metric.Trimmed{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, flushMax)
+	defer cancel()
+	flushed := a.config.Flusher.Flush(ctx) == nil
+	state, usage := a.config.View.State(), a.config.Files.Usage()
+	own, most := len(state.ShardsOn(a.config.Self)), 1
+	for _, n := range state.Nodes() {
+		most = max(most, len(state.ShardsOn(n.ID())))
+	}
+	b.Estimated = true
+	b.Partial = own == 0 || !flushed
+	excess := usage.Total() - limit/bytesize.Size(most)*bytesize.Size(own)
+	if excess <= 0 {
+		return metric.Trimmed{}
+	}
+	day, _ := usage.Covering(excess, archive.DayMin, trimEnd(now))
+	return metric.Trimmed{Before: day.Start()}
 }
 
 // times returns a backlog that has only its times.
@@ -88,7 +124,7 @@ func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inb
 	if err != nil {
 		return err
 	}
-	b.Partial = listed.Truncated
+	b.Partial = b.Partial || listed.Truncated
 	var (
 		mu    sync.Mutex
 		errs  []error

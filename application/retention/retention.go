@@ -6,8 +6,8 @@
 // them. From then on queries do not see older samples; compactions remove them from the files later.
 //
 // Admin shows and changes the policy, and returns once all shards follow it. Pruner removes series that have no samples
-// left. Package intake rejects samples that are too old. domain/metric has the policy and computes cut-offs;
-// adapters/storage applies them.
+// left, and Trimmer the oldest days of a node that is over the size limit. Package intake rejects samples that are too
+// old. domain/metric has the policy and computes cut-offs; adapters/storage applies them.
 package retention
 
 import (

@@ -97,6 +97,10 @@ func (s policyStore) ReplacePolicy(ctx context.Context, p metric.RetentionPolicy
 	return s.SetRetention(ctx, p)
 }
 
+func (s policyStore) StoreConfirmed(ctx context.Context, at metric.Timestamp) error {
+	return s.Confirm(ctx, at)
+}
+
 func (r *rig) After(d time.Duration) <-chan time.Time { return time.After(d) }
 
 func (r *rig) Uint64() uint64 { return 7 }

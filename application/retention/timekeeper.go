@@ -19,17 +19,20 @@ type Leader interface {
 // TimekeeperConfig configures a Timekeeper.
 type TimekeeperConfig struct {
 	Leader  Leader
+	Policy  Policy
 	Replies outbound.LeaderReplies
 	Clock   outbound.Clock
 }
 
 // Timekeeper has the retention time on the leader of the meta group, and adds it to the replies to heartbeats. A new
-// leader continues from the last reply that it got. It is safe for concurrent use.
+// leader continues from the last reply that it got, or from the replicated confirmation if that is later. It is safe
+// for concurrent use.
 type Timekeeper struct {
 	config TimekeeperConfig
 	mu     struct {
 		sync.Mutex
-		clock *Clock // nil unless this node leads
+		clock  *Clock           // nil unless this node leads
+		stored metric.Timestamp // the replicated confirmation that clock has followed
 	}
 }
 
@@ -62,6 +65,7 @@ func (t *Timekeeper) Young() bool {
 func (t *Timekeeper) advance(confirmed metric.Timestamp) (at outbound.RetentionTime, clocks metric.Timestamp) {
 	heard, leads := t.config.Leader.Clocks()
 	known, now := t.config.Replies.Times().Retention, t.config.Clock.Monotonic()
+	stored := t.config.Policy.Retention().Confirmed
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !leads {
@@ -69,8 +73,12 @@ func (t *Timekeeper) advance(confirmed metric.Timestamp) (at outbound.RetentionT
 		return at, 0
 	}
 	if t.mu.clock == nil {
-		t.mu.clock = NewClock(known, now)
+		t.mu.clock, t.mu.stored = NewClock(known, now), 0
 	}
+	if least := min(stored, heard.Now); stored != t.mu.stored && least > t.mu.clock.at {
+		t.mu.clock.Confirm(least)
+	}
+	t.mu.stored = stored
 	if confirmed != 0 && confirmed < heard.Now+micros(lookMax) {
 		t.mu.clock.Confirm(min(confirmed, heard.Now))
 	}

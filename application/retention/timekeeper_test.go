@@ -19,7 +19,9 @@ import (
 func TestTheLeaderKeepsTheRetentionTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		known, clocks, leads := outbound.RetentionTime{At: began}, began, true
+		state := newRig(metric.RetentionPolicy{})
 		k := retention.NewTimekeeper(retention.TimekeeperConfig{
+			Policy: state,
 			Leader: leader(func() (outbound.HeardClocks, bool) {
 				return outbound.HeardClocks{Now: clocks, Late: clocks}, leads
 			}),
@@ -59,6 +61,12 @@ func TestTheLeaderKeepsTheRetentionTime(t *testing.T) {
 		if !k.Young() {
 			t.Error("a new cluster is not young")
 		}
+		leads = false
+		want("a node that does not lead", outbound.NodeReport{}, 0)
+		leads, known.At, clocks, state.policy.Confirmed = true, began, began+2*day, began+day
+		want("a leader that missed a confirmation", outbound.NodeReport{}, began+day)
+		want("an earlier time is confirmed", outbound.NodeReport{Confirmed: began}, began)
+		want("before that is replicated", outbound.NodeReport{}, began)
 	})
 }
 

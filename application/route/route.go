@@ -18,12 +18,19 @@ import (
 // avoidFor is how long a node that did not respond is only used as a last resort.
 const avoidFor = 2 * time.Second
 
+// Disks shows which nodes have a failed disk.
+type Disks interface {
+	// DiskFailed reports, without blocking, whether the node's disk has stalled or is much slower than the others.
+	DiskFailed(node cluster.NodeID) bool
+}
+
 // Map tracks where shards are, from the cluster state, the leaders that the local replicas follow, and earlier
 // responses. It is safe for concurrent use.
 type Map struct {
 	self     cluster.NodeID
 	view     outbound.ClusterView
 	replicas outbound.ReplicaStatus
+	disks    Disks
 	clock    outbound.Clock
 	mu       struct {
 		sync.Mutex
@@ -34,16 +41,16 @@ type Map struct {
 
 // NewMap returns the map of the node self.
 func NewMap(
-	self cluster.NodeID, view outbound.ClusterView, replicas outbound.ReplicaStatus, clock outbound.Clock,
+	self cluster.NodeID, view outbound.ClusterView, replicas outbound.ReplicaStatus, disks Disks, clock outbound.Clock,
 ) *Map {
-	m := &Map{self: self, view: view, replicas: replicas, clock: clock}
+	m := &Map{self: self, view: view, replicas: replicas, disks: disks, clock: clock}
 	m.mu.leaders = map[shard.ID]cluster.NodeID{}
 	m.mu.avoid = map[cluster.NodeID]time.Duration{}
 	return m
 }
 
 // holders returns the nodes that may hold a replica of the shard: those in the placement first, recently unreachable
-// ones last.
+// ones and those with a failed disk last.
 func (m *Map) holders(id shard.ID) []cluster.NodeID {
 	state := m.view.State()
 	if state == nil || int(id) >= state.Blueprint().Shards.Count() {
@@ -63,7 +70,7 @@ func (m *Map) holders(id shard.ID) []cluster.NodeID {
 func (m *Map) penalty(node cluster.NodeID) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.mu.avoid[node] > m.clock.Monotonic() {
+	if m.mu.avoid[node] > m.clock.Monotonic() || m.disks.DiskFailed(node) {
 		return 1
 	}
 	return 0

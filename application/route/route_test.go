@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -32,11 +33,12 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // fakeCluster is a cluster of named nodes with scripted responses. The router runs on the node "here".
 type fakeCluster struct {
-	state   *cluster.State
-	here    []outbound.ShardStatus
-	mu      sync.Mutex
-	called  []string     // node of each request, in order of arrival
-	batches atomic.Int64 // calls of ProposeEach
+	state      *cluster.State
+	here       []outbound.ShardStatus
+	failedDisk string // a node
+	mu         sync.Mutex
+	called     []string     // node of each request, in order of arrival
+	batches    atomic.Int64 // calls of ProposeEach
 	// respond decides a node's response to a request for shards.
 	respond func(ctx context.Context, node string, shards []shard.ID) error
 }
@@ -79,9 +81,11 @@ func (w *fakeCluster) router(t *testing.T) (*route.Proposer, *route.Querier) {
 	t.Helper()
 	replicas := outboundmock.NewMockReplication(gomock.NewController(t))
 	replicas.EXPECT().Shard(gomock.Any()).DoAndReturn(w.Shard).AnyTimes()
-	m := route.NewMap(id(t, "here"), states.View(func() *cluster.State { return w.state }), replicas, w)
+	m := route.NewMap(id(t, "here"), states.View(func() *cluster.State { return w.state }), replicas, w, w)
 	return route.NewProposer(m, w), route.NewQuerier(m, w, w, w)
 }
+
+func (w *fakeCluster) DiskFailed(node cluster.NodeID) bool { return node.String() == w.failedDisk }
 
 func (w *fakeCluster) call(ctx context.Context, node string, shards []shard.ID) error {
 	w.mu.Lock()
@@ -129,8 +133,25 @@ type node struct {
 
 func (w *fakeCluster) At(id cluster.NodeID) outbound.Node { return node{w: w, name: id.String()} }
 
-func (n node) Partials(ctx context.Context, r consistency.Read, q aggregate.Query) (aggregate.Table, error) {
-	return n.w.table(ctx, n.name, r.Shards, q)
+func (n node) Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error) {
+	switch op := op.(type) {
+	case reads.Partials:
+		return n.w.table(ctx, n.name, target.Shards, op.Query)
+	case reads.Samples:
+		return n.w.samples(ctx, n.name, target.Shards)
+	case reads.Pushdown:
+		return n.w.pushdown(ctx, n.name, target.Shards)
+	case reads.Latest:
+		sample, found, err := n.w.sample(ctx, n.name, target.Shards, op.Metric)
+		return reads.Newest{Sample: sample, Found: found}, err
+	}
+	return n.w.series(ctx, n.name, target.Shards)
+}
+
+// partials reads the table of cpuQuery.
+func partials(ctx context.Context, t *testing.T, q *route.Querier, read consistency.Read) (aggregate.Table, error) {
+	t.Helper()
+	return outbound.Read(ctx, q, reads.InShards(read), reads.Partials{Query: cpuQuery(t)})
 }
 
 // samples responds with a column of as many samples as there are shards.
@@ -139,24 +160,10 @@ func (w *fakeCluster) samples(ctx context.Context, node string, shards []shard.I
 	return rawdata.Result{{{Columns: []rawdata.Column{column}}}}, w.call(ctx, node, shards)
 }
 
-func (n node) Samples(ctx context.Context, r consistency.Read, _ rawdata.Query) (rawdata.Result, error) {
-	return n.w.samples(ctx, n.name, r.Shards)
-}
-
 // pushdown responds with a value at one step, of as many series as there are shards.
 func (w *fakeCluster) pushdown(ctx context.Context, node string, shards []shard.ID) (rangefunc.Result, error) {
 	group := &rangefunc.Group{Counts: []uint32{uint32(len(shards))}}
 	return rangefunc.Result{{Groups: []*rangefunc.Group{group}}}, w.call(ctx, node, shards)
-}
-
-func (n node) Pushdown(ctx context.Context, r consistency.Read, _ rangefunc.Query) (rangefunc.Result, error) {
-	return n.w.pushdown(ctx, n.name, r.Shards)
-}
-
-func (n node) Latest(
-	ctx context.Context, r consistency.Read, name metric.Metric, _ metric.Matchers,
-) (metric.Sample, bool, error) {
-	return n.w.sample(ctx, n.name, r.Shards, name)
 }
 
 // series lists an item for each shard, so that a merged result has the shards served.
@@ -166,10 +173,6 @@ func (w *fakeCluster) series(ctx context.Context, node string, shards []shard.ID
 	}
 	slices.Sort(items)
 	return items, w.call(ctx, node, shards)
-}
-
-func (n node) ListSeries(ctx context.Context, r consistency.Read, _ metric.Listing) ([]string, error) {
-	return n.w.series(ctx, n.name, r.Shards)
 }
 
 func (n node) Propose(ctx context.Context, s shard.ID, _ []byte) ([]byte, error) {
@@ -251,7 +254,7 @@ func (w *fakeCluster) read() consistency.Read {
 func TestLocalReplicasServeAlone(t *testing.T) {
 	w := newFakeCluster(t, 8, 3, "here", "b", "c")
 	_, q := w.router(t)
-	table, err := q.Partials(t.Context(), w.read(), cpuQuery(t))
+	table, err := partials(t.Context(), t, q, w.read())
 	if err != nil || count(table) != 8 || !slices.Equal(w.called, []string{"here"}) {
 		t.Fatalf("%d shards from %v, error %v; want 8 from here alone", count(table), w.called, err)
 	}
@@ -272,16 +275,26 @@ func TestEveryShardIsServedOnceDespiteFailures(t *testing.T) {
 			w.respond = down(tc.dead...)
 			_, q := w.router(t)
 			for range 3 {
-				table, err := q.Partials(t.Context(), w.read(), cpuQuery(t))
+				table, err := partials(t.Context(), t, q, w.read())
 				if err != nil || count(table) != 16 {
 					t.Fatalf("%d shards, error %v; want 16", count(table), err)
 				}
 			}
-			latest, ok, err := q.Latest(t.Context(), w.read(), cpuQuery(t).Metric(), metric.Matchers{})
-			if err != nil || !ok || latest.Timestamp() != 15 {
-				t.Fatalf("latest %v %v %v, want the sample of shard 15", latest.Timestamp(), ok, err)
+			latest, err := outbound.Read(
+				t.Context(),
+				q,
+				reads.InShards(w.read()),
+				reads.Latest{Metric: cpuQuery(t).Metric()},
+			)
+			if err != nil || !latest.Found || latest.Sample.Timestamp() != 15 {
+				t.Fatalf("latest %v %v %v, want the sample of shard 15", latest.Sample.Timestamp(), latest.Found, err)
 			}
-			result, err := q.Samples(t.Context(), w.read(), rawdata.Query{})
+			result, err := outbound.Read(
+				t.Context(),
+				q,
+				reads.InShards(w.read()),
+				reads.Samples{Query: rawdata.Query{}},
+			)
 			read := 0
 			for _, series := range result[0] {
 				read += series.Len()
@@ -289,7 +302,7 @@ func TestEveryShardIsServedOnceDespiteFailures(t *testing.T) {
 			if err != nil || read != 16 {
 				t.Fatalf("samples of %d shards, error %v; want 16", read, err)
 			}
-			pushed, err := q.Pushdown(t.Context(), w.read(), countQuery(t))
+			pushed, err := outbound.Read(t.Context(), q, reads.InShards(w.read()), reads.Pushdown{Query: countQuery(t)})
 			if err != nil || len(pushed) != 1 || len(pushed[0].Groups) != 1 || pushed[0].Groups[0].Counts[0] != 16 {
 				t.Fatalf("swept %+v, error %v; want one group of 16 series", pushed, err)
 			}
@@ -304,7 +317,7 @@ func TestListingsOfNodesMakeOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	items, err := q.ListSeries(t.Context(), w.read(), l)
+	items, err := outbound.Read(t.Context(), q, reads.InShards(w.read()), reads.List{Listing: l})
 	want := []string{"s00", "s01", "s02", "s03", "s04", "s05", "s06", "s07", "s08", "s09", "s10"}
 	if err != nil || !slices.Equal(items, want) {
 		t.Errorf("items=%v, %v, want one more than the limit: %v", items, err, want)
@@ -317,7 +330,7 @@ func TestFailedNodeIsTriedLast(t *testing.T) {
 	_, q := w.router(t)
 	for i := range 2 {
 		w.called = nil
-		table, err := q.Partials(t.Context(), w.read(), cpuQuery(t))
+		table, err := partials(t.Context(), t, q, w.read())
 		if err != nil || count(table) != 4 {
 			t.Fatalf("%d shards, error %v", count(table), err)
 		}
@@ -327,13 +340,24 @@ func TestFailedNodeIsTriedLast(t *testing.T) {
 	}
 }
 
+func TestFailedDiskIsReadLast(t *testing.T) {
+	w := newFakeCluster(t, 2, 2, "here", "b")
+	w.failedDisk = "here"
+	w.respond = down("b")
+	_, q := w.router(t)
+	table, err := partials(t.Context(), t, q, w.read())
+	if err != nil || count(table) != 2 || !slices.Equal(w.called, []string{"b", "here"}) {
+		t.Errorf("%d shards after calls of %v, error %v; want 2 after b and here", count(table), w.called, err)
+	}
+}
+
 func TestLostShardsAreNamedInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFakeCluster(t, 6, 1, "here", "b", "c")
 		w.respond = down("b")
 		_, q := w.router(t)
 		start := time.Now()
-		_, err := q.Partials(t.Context(), w.read(), cpuQuery(t))
+		_, err := partials(t.Context(), t, q, w.read())
 		f := fault.From(err)
 		if f == nil || f.Code() != "no_replica" || len(f.Details()) != 1 {
 			t.Fatalf("error %v, want no_replica with its shards", err)
@@ -367,11 +391,11 @@ func TestReadIsStaleWithoutAFreshReplica(t *testing.T) {
 			return nil
 		}
 		_, q := w.router(t)
-		if table, err := q.Partials(t.Context(), read, cpuQuery(t)); err != nil || count(table) != 2 {
+		if table, err := partials(t.Context(), t, q, read); err != nil || count(table) != 2 {
 			t.Fatalf("%d shards, error %v; want both once they are fresh", count(table), err)
 		}
 		fresh = fresh.Add(time.Hour)
-		_, err = q.Partials(t.Context(), read, cpuQuery(t))
+		_, err = partials(t.Context(), t, q, read)
 		if f := fault.From(err); f == nil || f.Code() != "stale" || f.Kind() != fault.Timeout {
 			t.Fatalf("error %v, want stale", err)
 		}
@@ -382,7 +406,7 @@ func TestPermanentErrorEndsTheRead(t *testing.T) {
 	w := newFakeCluster(t, 16, 2, "here", "b", "c", "d")
 	w.respond = func(context.Context, string, []shard.ID) error { return aggregate.ErrTooManyGroups }
 	_, q := w.router(t)
-	if _, err := q.Partials(t.Context(), w.read(), cpuQuery(t)); !errors.Is(err, aggregate.ErrTooManyGroups) {
+	if _, err := partials(t.Context(), t, q, w.read()); !errors.Is(err, aggregate.ErrTooManyGroups) {
 		t.Fatalf("error %v, want too_many_groups", err)
 	}
 }
@@ -395,7 +419,7 @@ func TestAReaderThatLeavesStopsTheSearch(t *testing.T) {
 		return errDown
 	}
 	_, q := w.router(t)
-	if _, err := q.Partials(ctx, w.read(), cpuQuery(t)); err == nil {
+	if _, err := partials(ctx, t, q, w.read()); err == nil {
 		t.Fatal("a response for a reader that has left")
 	}
 }
@@ -408,7 +432,7 @@ func TestAReaderThatLeavesWhileAReplicaIsSoughtGetsItsOwnReason(t *testing.T) {
 		gone := errors.New("the reader left")
 		ctx, cancel := context.WithCancelCause(t.Context())
 		time.AfterFunc(150*time.Millisecond, func() { cancel(gone) })
-		if _, err := q.Partials(ctx, w.read(), cpuQuery(t)); !errors.Is(err, gone) ||
+		if _, err := partials(ctx, t, q, w.read()); !errors.Is(err, gone) ||
 			fault.KindOf(err) == fault.Unavailable {
 			t.Errorf("error %v, want only %v", err, gone)
 		}
@@ -426,7 +450,7 @@ func TestANodeThatStopsIsReplaced(t *testing.T) {
 		return nil
 	}
 	_, q := w.router(t)
-	if _, err := q.Partials(t.Context(), w.read(), cpuQuery(t)); err != nil || !stops.Load() {
+	if _, err := partials(t.Context(), t, q, w.read()); err != nil || !stops.Load() {
 		t.Errorf("error %v, though others have the shards", err)
 	}
 }
@@ -441,13 +465,12 @@ func TestTheSameErrorWinsEachTime(t *testing.T) {
 		return fault.New(fault.Unprocessable, "of_"+node, "too much")
 	}
 	_, q := w.router(t)
-	_, first := q.Partials(t.Context(), w.read(), cpuQuery(t))
+	_, first := partials(t.Context(), t, q, w.read())
 	if fault.KindOf(first) != fault.Unprocessable {
 		t.Fatalf("error %v, want one that lasts", first)
 	}
 	for range 100 {
-		if _, err := q.Partials(t.Context(), w.read(),
-			cpuQuery(t)); fault.From(err).Code() != fault.From(first).Code() {
+		if _, err := partials(t.Context(), t, q, w.read()); fault.From(err).Code() != fault.From(first).Code() {
 			t.Fatalf("error %v after %v", err, first)
 		}
 	}
@@ -574,7 +597,7 @@ func TestStaleReadNeedsNoOtherNode(t *testing.T) {
 	_, q := w.router(t)
 	read := w.read()
 	read.Requirement = consistency.Of(consistency.None)
-	if _, err := q.Partials(t.Context(), read, cpuQuery(t)); err != nil || !slices.Equal(w.called, []string{"here"}) {
+	if _, err := partials(t.Context(), t, q, read); err != nil || !slices.Equal(w.called, []string{"here"}) {
 		t.Fatalf("called %v, error %v; want here alone", w.called, err)
 	}
 }
@@ -587,7 +610,7 @@ func TestStaleReadSkipsEmptyReplica(t *testing.T) {
 	_, q := w.router(t)
 	read := w.read()
 	read.Requirement = consistency.Of(consistency.None)
-	if _, err := q.Partials(t.Context(), read, cpuQuery(t)); err != nil || len(w.called) == 0 ||
+	if _, err := partials(t.Context(), t, q, read); err != nil || len(w.called) == 0 ||
 		slices.Contains(w.called, "here") {
 		t.Fatalf("called %v, error %v; want another node", w.called, err)
 	}

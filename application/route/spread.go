@@ -9,8 +9,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 const (
@@ -21,31 +23,31 @@ const (
 	retryWait = 100 * time.Millisecond
 )
 
+// nodeCall reads shards on a node.
+type nodeCall func(context.Context, cluster.NodeID, consistency.Read) (reads.Result, error)
+
 // reply is one node's response to its part of a read.
-type reply[T any] struct {
+type reply struct {
 	node   cluster.NodeID
 	shards []shard.ID
-	value  T
+	value  reads.Result
 	err    error
 }
 
 // spread has every shard of read served by exactly one node and returns the results, in no particular order.
-func spread[T any](
-	ctx context.Context, q *Querier, read consistency.Read,
-	call func(context.Context, cluster.NodeID, consistency.Read) (T, error),
-) ([]T, error) {
+func (q *Querier) spread(ctx context.Context, read consistency.Read, call nodeCall) ([]reads.Result, error) {
 	var here error
 	if q.canServeAll(read) { // the usual case on one node, served on this goroutine
 		value, err := call(ctx, q.where.self, read)
 		if err == nil {
-			return []T{value}, nil
+			return []reads.Result{value}, nil
 		}
 		if ctx.Err() != nil || !canFailOver(err) {
 			return nil, err
 		}
 		here = err
 	}
-	var results []T
+	var results []reads.Result
 	deadline := q.clock.Monotonic() + searchTimeout
 	open, tried := slices.Clone(read.Shards), map[shard.ID][]cluster.NodeID{}
 	stale := map[shard.ID]bool{} // some node responded, but its replica was too old
@@ -102,7 +104,7 @@ func (q *Querier) canServeAll(read consistency.Read) bool {
 			return false
 		}
 	}
-	return true
+	return len(read.Shards) == 0 || !q.where.disks.DiskFailed(q.where.self)
 }
 
 // canServe reports whether the local replica of the shard can serve a read: it has applied entries, and knows a leader
@@ -113,37 +115,29 @@ func (q *Querier) canServe(id shard.ID, need consistency.Requirement) bool {
 }
 
 // queryAll queries all nodes for their shards concurrently and waits for all of them.
-func queryAll[T any](
-	ctx context.Context, parts []part, read consistency.Read,
-	call func(context.Context, cluster.NodeID, consistency.Read) (T, error),
-) []reply[T] {
-	replies := make([]reply[T], len(parts))
+func queryAll(ctx context.Context, parts []part, read consistency.Read, call nodeCall) []reply {
+	replies := make([]reply, len(parts))
 	run := func(i int) {
 		p, own := parts[i], read
 		own.Shards = p.shards
 		value, err := call(ctx, p.node, own)
-		replies[i] = reply[T]{node: p.node, shards: p.shards, value: value, err: err}
+		replies[i] = reply{node: p.node, shards: p.shards, value: value, err: err}
 	}
 	if len(parts) == 1 {
 		run(0)
 		return replies
 	}
-	done := make(chan struct{}, len(parts))
+	var calls panics.Group
 	for i := range parts {
-		go func() {
-			defer func() { done <- struct{}{} }()
-			run(i)
-		}()
+		calls.Go(func() { run(i) })
 	}
-	for range parts {
-		<-done
-	}
+	calls.Wait()
 	return replies
 }
 
 // fatalError returns the error that ends the read, if there is one: no other node can do better, or there is no time
 // left to try one.
-func fatalError[T any](ctx context.Context, replies []reply[T]) error {
+func fatalError(ctx context.Context, replies []reply) error {
 	var errs []error
 	for _, r := range replies {
 		if r.err != nil && (ctx.Err() != nil || !canFailOver(r.err)) {

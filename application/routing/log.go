@@ -33,7 +33,9 @@ type notificationLog struct {
 		sync.Mutex
 		slots    map[string]slot
 		next     *batch
-		writeErr error // of the last write
+		writeErr error         // of the last write
+		probeErr error         // of the last probe, if transient
+		probedAt time.Duration // monotonic time of probeErr
 	}
 }
 
@@ -44,11 +46,13 @@ type slot struct {
 	version metric.Timestamp // of the record in the store; 0 if there is none
 }
 
-// batch is the keys of one request. done and err are guarded by notificationLog.turn.
+// batch is the keys of one request. done and the errors are guarded by notificationLog.turn.
 type batch struct {
-	keys map[string]bool
-	done bool
-	err  error // of the read
+	keys     map[string]bool
+	probes   []string // those of the keys to probe
+	done     bool
+	err      error // of the read
+	probeErr error
 }
 
 func newNotificationLog(store outbound.NotificationStore, clock outbound.Clock) *notificationLog {
@@ -120,7 +124,7 @@ func (l *notificationLog) maintain(ctx context.Context) error {
 	}
 	l.mu.Unlock()
 	if len(keys) == 0 {
-		return nil
+		return l.probeFailure()
 	}
 	if err := l.reconcile(ctx, keys...); err != nil {
 		return err
@@ -148,6 +152,24 @@ func (l *notificationLog) reconcile(ctx context.Context, keys ...string) error {
 		b.keys[key] = true
 	}
 	l.mu.Unlock()
+	return l.await(ctx, b)
+}
+
+// probe returns why this node cannot write the record of a key, or nil.
+func (l *notificationLog) probe(ctx context.Context, key string) error {
+	l.mu.Lock()
+	b := l.mu.next
+	b.keys[key] = true
+	b.probes = append(b.probes, key)
+	l.mu.Unlock()
+	if err := l.await(ctx, b); err != nil {
+		return err
+	}
+	return b.probeErr
+}
+
+// await makes the request of a batch, unless another caller has made it. It returns the error of the read.
+func (l *notificationLog) await(ctx context.Context, b *batch) error {
 	select {
 	case l.turn <- struct{}{}:
 		defer func() { <-l.turn }()
@@ -163,12 +185,52 @@ func (l *notificationLog) reconcile(ctx context.Context, keys ...string) error {
 	// The request also serves other callers, so it outlives this one's cancellation.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
-	keys = slices.Collect(maps.Keys(b.keys))
+	keys := slices.Collect(maps.Keys(b.keys))
+	readAt := l.clock.Now()
 	b.done, b.err = true, l.read(ctx, keys...)
 	if b.err == nil {
 		l.write(ctx, keys)
+		b.probeErr = l.writeProbes(ctx, b.probes, readAt)
 	}
 	return b.err
+}
+
+// writeProbes writes deletions that have no effect: each is dated before the record that was read, and before any that
+// another node has written since.
+func (l *notificationLog) writeProbes(ctx context.Context, keys []string, readAt time.Time) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	records := make([]outbound.NotificationRecord, len(keys))
+	l.mu.Lock()
+	for i, key := range keys {
+		before := readAt
+		if version := l.mu.slots[key].version; version != 0 {
+			before = version.Time()
+		}
+		records[i].Key = key
+		records[i].AsOf = metric.Timestamp(before.Add(-maintenanceBackdate).UnixMicro())
+	}
+	l.mu.Unlock()
+	err := l.store.Save(ctx, logKind, records)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.probeErr = nil
+	if fault.IsTransient(err) {
+		l.mu.probeErr = err
+		l.mu.probedAt = l.clock.Monotonic()
+	}
+	return err
+}
+
+// probeFailure returns the error of a probe that is holding back a notification, or nil.
+func (l *notificationLog) probeFailure() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.clock.Monotonic()-l.mu.probedAt > 2*requestTimeout { // it is no longer retried
+		return nil
+	}
+	return l.mu.probeErr
 }
 
 // read merges the stored entries with these keys, or all of them, into memory. It skips a record that is no entry.
@@ -192,7 +254,11 @@ func (l *notificationLog) read(ctx context.Context, keys ...string) error {
 		absent[record.Key] = false
 		s := l.mu.slots[record.Key]
 		var stored routing.LogEntry
-		if record.Version == s.version || json.Unmarshal(record.Value, &stored) != nil {
+		if record.Version == s.version {
+			continue
+		}
+		if json.Unmarshal(record.Value, &stored) != nil {
+			l.store.ReportDamaged(logKind, record)
 			continue
 		}
 		s.version, s.unsaved = record.Version, s.entry.SentAt.After(stored.SentAt)

@@ -71,9 +71,11 @@ func (p *postedAlerts) load(ctx context.Context, keys ...string) (map[string]pos
 	alerts := make(map[string]postedAlert, len(records))
 	for _, record := range records {
 		a := postedAlert{record: record}
-		if json.Unmarshal(record.Value, &a.Alert) == nil && len(a.Labels) > 0 {
-			alerts[record.Key] = a
+		if json.Unmarshal(record.Value, &a.Alert) != nil || len(a.Labels) == 0 {
+			p.store.ReportDamaged(postedKind, record)
+			continue
 		}
+		alerts[record.Key] = a
 	}
 	return alerts, nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/application/notify/ledger"
 	routingservice "github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
@@ -48,6 +49,7 @@ type world struct {
 		nodeErr    error
 		beforeSave func() // is called once
 		events     []string
+		inFlight   []*delivery.InFlight // of all nodes
 		terms      map[string]outbound.RoutingTerm
 	}
 }
@@ -148,6 +150,11 @@ func (o owners) View() *ownership.View {
 	var report ownership.Report
 	report.Node, _ = cluster.NewNodeID(o.name)
 	o.w.locked(func() { report.Inventory = report.Inventory.With(ownership.AlertingGroup, o.w.mu.groups) })
+	o.w.locked(func() {
+		for _, f := range o.w.mu.inFlight {
+			report.InFlight = append(report.InFlight, f.IDs()...)
+		}
+	})
 	return ownership.NewView(ownership.Reports{Live: []ownership.Report{report}})
 }
 
@@ -179,10 +186,12 @@ func (w *world) start(name string) *routingservice.Service {
 			return dispatcher
 		}).AnyTimes()
 	c := clock{time.Now()}
+	inFlight := &delivery.InFlight{Owners: owners{w: w, name: name}, Clock: c}
+	w.locked(func() { w.mu.inFlight = append(w.mu.inFlight, inFlight) })
 	s := routingservice.New(routingservice.Config{
 		Node: name, Router: router, Store: w, Owners: owners{w: w, name: name}, Peers: peers, Silences: w,
-		Handover: handover,
-		Clock:    c, Timer: c, Observer: w,
+		Handover: handover, InFlight: inFlight,
+		Clock: c, Timer: c, Observer: w,
 	})
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.Run(w.t.Context()) })
@@ -208,22 +217,22 @@ func (w *world) expectEntry(node, want string) {
 	}
 }
 
-func TestNewRouterWaitsForAllGroups(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.mu.alerts = map[routing.Source][]string{1: {"Slow"}}
-		w.start("a")
-		w.expect(20 * time.Second)
-		w.locked(func() { w.mu.alerts[2] = []string{"Down"} })
-		w.expect(time.Second, "a starts Down Slow")
-	})
+func (w *world) expectLate(want ...routing.Source) {
+	w.t.Helper()
+	if got, err := w.term("a").Sync(w.t.Context()); err != nil || !slices.Equal(got, want) {
+		w.t.Errorf("Sync = %v, %v; want the late sources %v", got, err, want)
+	}
 }
 
 func TestWaitIsBounded(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.mu.alerts = map[routing.Source][]string{1: {"Slow"}}
 		s := w.start("a")
-		w.expect(handover + routing.WaitMax - time.Second)
-		w.expect(2*time.Second, "a starts Slow")
+		w.expect(handover+time.Second, "a starts Slow")
+		w.expect(routing.WaitMax - 2*time.Second)
+		w.expectLate(2)
+		w.expect(2 * time.Second)
+		w.expectLate()
 		w.locked(func() { w.mu.alerts[1] = []string{"Hot"} })
 		w.expect(time.Second, "a puts -Slow Hot")
 		if listed, err := s.AlertGroups(w.t.Context()); err != nil || listed.MissingSources != 1 {
@@ -233,19 +242,16 @@ func TestWaitIsBounded(t *testing.T) {
 	})
 }
 
-func TestFlushWaitsForAGroupThatFailsOver(t *testing.T) {
+func TestGroupThatFailsOverIsLate(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start("a")
 		w.expect(handover+time.Second, "a starts")
 		w.locked(func() { w.mu.alerts = map[routing.Source][]string{1: {"Slow"}} })
-		go func() {
-			if w.term("a").Sync(w.t.Context()) == nil {
-				w.note("a flushes", nil)
-			}
-		}()
-		w.expect(10 * time.Second)
+		w.expectLate(2)
+		w.expect(0, "a puts Slow")
 		w.locked(func() { w.mu.alerts[2] = []string{"Down"} })
-		w.expect(time.Second, "a puts Down Slow", "a flushes")
+		w.expectLate()
+		w.expect(0, "a puts Down")
 	})
 }
 
@@ -323,16 +329,30 @@ func TestReturningRouterForgetsWhatAnotherHasDeleted(t *testing.T) {
 	f(errors.New("no quorum"), 15*time.Minute)
 }
 
-func TestGroupsThatAreLateInTurns(t *testing.T) {
+func TestNewRouterWaitsForADeliveryInFlight(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start("a")
+		w.start("b")
 		w.expect(handover+time.Second, "a starts")
-		for _, source := range []routing.Source{1, 2} {
-			w.locked(func() { w.mu.alerts = map[routing.Source][]string{source: {"Down"}} })
-			w.expect(routing.WaitMax/2 - time.Second)
+		began := time.Now()
+		end := w.term("a").BeginAttempt("key")
+		defer w.term("a").BeginAttempt("hanging")()
+		time.AfterFunc(7*time.Second, func() {
+			w.term("a").Record(w.t.Context(), "key", sent("slow"))
+			end()
+		})
+		w.locked(func() { w.mu.owner = "b" })
+		w.expect(handover+time.Second, "a stops", "b starts")
+		f := func(key, want string, wantAt time.Duration) {
+			w.t.Helper()
+			got, err := w.term("b").LastSent(w.t.Context(), key)
+			if at := time.Since(began).Truncate(time.Second); err != nil || string(got.State) != want || at != wantAt {
+				w.t.Errorf("%s: %q, %v after %v; want %q after %v", key, got.State, err, at, want, wantAt)
+			}
 		}
-		w.locked(func() { w.mu.alerts = map[routing.Source][]string{1: {"Down"}} })
-		w.expect(3*time.Second, "a puts Down")
+		f("other", "", handover+time.Second)
+		f("key", "slow", 7*time.Second)
+		f("hanging", "", delivery.InFlightMax)
 	})
 }
 

@@ -3,11 +3,13 @@
 package routing
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/application/route"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
@@ -19,9 +21,6 @@ import (
 )
 
 var _ inbound.Routing = (*Service)(nil)
-
-// listWaitMax is how long a request for the alerts waits for rule groups that are moving to another node.
-const listWaitMax = 3 * time.Second
 
 // routerTask is owned by the leader of shard 0, unless another node is better able to route.
 var routerTask = ownership.Task{Kind: ownership.Router}
@@ -48,7 +47,10 @@ type Config struct {
 	Peers     outbound.Peers
 	Silences  Silences
 	Decorator outbound.AlertDecorator
-	// Handover is how long the previous router may take to finish and record its deliveries.
+	InFlight  *delivery.InFlight
+	// Log, unless nil, replaces Store for the notification log.
+	Log outbound.NotificationStore
+	// Handover is how long the previous router may take to stop sending, and to report what it has in flight.
 	Handover time.Duration
 	Clock    outbound.Clock // shows the cluster's time
 	Timer    outbound.Timer
@@ -62,15 +64,20 @@ type Service struct {
 	startedAt time.Time
 	posted    *postedAlerts
 	log       *notificationLog
+	lister    lister
+	failover  failover
 	running   atomic.Bool
+	exiting   atomic.Bool          // the node shuts down
 	term      atomic.Pointer[term] // nil while this node does not route
 }
 
 // New returns a service.
 func New(c Config) *Service {
 	return &Service{
-		c: c, startedAt: c.Clock.Now(), log: newNotificationLog(c.Store, c.Clock),
-		posted: &postedAlerts{self: c.Node, store: c.Store, clock: c.Clock},
+		c: c, startedAt: c.Clock.Now(), log: newNotificationLog(cmp.Or(c.Log, c.Store), c.Clock),
+		posted:   &postedAlerts{self: c.Node, store: c.Store, clock: c.Clock},
+		lister:   lister{turn: make(chan struct{}, 1)},
+		failover: failover{integrations: map[string]*delivery.State{}},
 	}
 }
 
@@ -98,32 +105,6 @@ func (s *Service) Receivers(context.Context) ([]routing.Receiver, error) {
 	return s.c.Router.Config().Receivers, nil
 }
 
-// AlertGroups implements inbound.Routing.
-func (s *Service) AlertGroups(ctx context.Context) (result inbound.AlertGroups, err error) {
-	began := s.c.Clock.Monotonic()
-	table := routing.NewTable(nil, began)
-	for {
-		if _, err := s.collect(ctx, table); err != nil {
-			return result, err
-		}
-		result.MissingSources = table.Missing(s.c.Owners.View())
-		if result.MissingSources == 0 || s.c.Clock.Monotonic()-began >= listWaitMax {
-			break
-		}
-		if !s.sleep(ctx, roundSpacing) {
-			return result, ctx.Err()
-		}
-	}
-	table.Changes(s.c.Clock.Now())
-	result.Groups, err = s.c.Router.Group(ctx, table.Firing())
-	for _, g := range result.Groups {
-		for i := range g.Alerts {
-			g.Alerts[i].SilencedBy = s.c.Silences.Matching(g.Alerts[i].Labels)
-		}
-	}
-	return result, err
-}
-
 // PostAlerts implements inbound.Routing.
 func (s *Service) PostAlerts(ctx context.Context, alerts []routing.Alert) error {
 	config := s.c.Router.Config()
@@ -148,7 +129,7 @@ func (s *Service) PostAlerts(ctx context.Context, alerts []routing.Alert) error 
 }
 
 // TestAlert sends a test alert from this node to the receivers that it is routed to, bypassing groups and silences.
-func (s *Service) TestAlert(ctx context.Context) []notification.Response {
+func (s *Service) TestAlert(ctx context.Context, skip []string) []notification.Response {
 	labels := map[string]string{"alertname": "TestAlert", "severity": "none"}
 	if decorated, keep := s.c.Decorator.Labels(labels); keep { // a test is to arrive even if relabeling drops it
 		labels = decorated
@@ -156,7 +137,7 @@ func (s *Service) TestAlert(ctx context.Context) []notification.Response {
 	return s.c.Router.Try(ctx, routing.Alert{
 		Labels: labels, StartsAt: s.c.Clock.Now(), GeneratorURL: s.c.Decorator.GeneratorURL("vector(1)"),
 		Annotations: map[string]string{"summary": "This is a test of notifications: nothing is wrong."},
-	})
+	}, skip...)
 }
 
 // collect updates a table with the alerts of all live nodes and the posted ones. It returns the errors of nodes by

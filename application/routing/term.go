@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
@@ -45,6 +45,9 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 	}
 	s.c.Owners.Offer(ownership.Router, []uint64{routerTask.ID})
+	var stopping sync.WaitGroup
+	defer stopping.Wait()
+	defer s.exiting.Store(true)
 	since := s.c.Clock.Monotonic() // when this node last was not the owner
 	ended := since                 // when its last term ended
 	for s.sleep(ctx, roundSpacing) {
@@ -55,11 +58,12 @@ func (s *Service) Run(ctx context.Context) error {
 				s.log.forget()
 			}
 		case now-since >= max(s.c.Handover, roundInterval):
-			t := &term{Service: s, wake: make(chan struct{}, 1)}
+			t := &term{Service: s, wake: make(chan struct{}, 1), began: now}
 			s.term.Store(t)
-			t.run(ctx)
-			s.term.Store(nil)
+			t.run(ctx, &stopping)
 			ended = s.c.Clock.Monotonic()
+			s.failover.keepFailure(s.Failure(), ended+2*s.c.Handover)
+			s.term.Store(nil)
 		}
 	}
 	return nil
@@ -72,14 +76,15 @@ func (s *Service) Failure() string {
 	}
 	t := s.term.Load()
 	if t == nil {
-		return ""
+		return s.failover.keptFailure(s.c.Clock.Monotonic())
 	}
 	t.mu.Lock()
 	dispatcher, err, lost := t.mu.dispatcher, t.mu.failure, t.mu.lost
 	t.mu.Unlock()
 	var reasons []string
 	if err != nil {
-		reasons = append(reasons, "the routing state cannot be read or stored: "+fault.From(err).Message())
+		cause, _, _ := strings.Cut(fault.From(err).Message(), "; ") // without the advice for clients
+		reasons = append(reasons, "the routing state cannot be read or stored: "+cause)
 	}
 	if lost != "" {
 		reasons = append(reasons, lost)
@@ -110,19 +115,22 @@ func (c DeliveryCheck) CheckDelivery(context.Context) error {
 // term is the time for which this node routes with one configuration.
 type term struct {
 	*Service
-	wake    chan struct{}
-	exiting atomic.Bool // the node shuts down
-	mu      struct {
+	wake  chan struct{}
+	began time.Duration // monotonic
+	mu    struct {
 		sync.Mutex
-		dispatcher outbound.Dispatcher // nil until enough alerts are known
-		synced     chan struct{}       // closed by the first complete round that starts later; nil if nobody waits
+		dispatcher outbound.Dispatcher // nil until the first round has ended
+		synced     chan struct{}       // closed by the first round that starts later; nil if nobody waits
 		failure    error               // of the store
 		lost       string              // why rule groups are not routed
+		stale      map[string]bool     // see routing.Table.Stale
+		late       []routing.Source    // as of the alerts that the dispatcher has
 	}
 }
 
-// run routes until ctx ends, another node takes over, or the configuration changes.
-func (t *term) run(ctx context.Context) {
+// run routes until ctx ends, another node takes over, or the configuration changes. Unless this node remains the
+// router, its last deliveries finish in stopping.
+func (t *term) run(ctx context.Context, stopping *sync.WaitGroup) {
 	generation := t.c.Router.Config().Generation
 	lasts := func() bool { return t.IsOwner() && t.c.Router.Config().Generation == generation }
 	notified, err := t.log.open(ctx)
@@ -135,55 +143,61 @@ func (t *term) run(ctx context.Context) {
 	table := routing.NewTable(notified, t.c.Clock.Monotonic())
 	var (
 		dispatcher outbound.Dispatcher
-		waiting    []chan struct{}
 		maintained = t.c.Clock.Monotonic() - postedMaintenanceInterval
 	)
 	for {
-		waiting = t.takeWaiters(waiting)
+		synced := t.takeWaiters()
 		failed, err := t.collect(ctx, table)
 		if ctx.Err() != nil || !lasts() {
 			break
 		}
 		t.setLost(table.Lost(t.c.Owners.View(), t.c.Clock.Monotonic()), failed)
-		if !table.MustWait(t.c.Owners.View(), t.c.Clock.Monotonic()) {
-			dispatcher = t.dispatch(dispatcher, table)
-			for _, synced := range waiting {
-				close(synced)
-			}
-			waiting = nil
+		dispatcher = t.dispatch(dispatcher, table)
+		t.setLate(table.Late(t.c.Owners.View(), t.c.Clock.Monotonic()))
+		if synced != nil {
+			close(synced)
 		}
 		if err == nil {
 			err = t.maintain(ctx, &maintained)
 		}
 		t.setFailure(ctx, err)
-		t.awaitNextRound(ctx, len(waiting) > 0)
+		t.awaitNextRound(ctx)
 	}
 	t.exiting.Store(ctx.Err() != nil)
-	if dispatcher != nil {
+	switch {
+	case dispatcher == nil:
+	case t.IsOwner():
 		dispatcher.Stop()
+	default:
+		stopping.Go(dispatcher.Stop)
 	}
 }
 
-// takeWaiters adds the callers of Sync that the round which starts now can serve.
-func (t *term) takeWaiters(waiting []chan struct{}) []chan struct{} {
+// takeWaiters returns the channel of the callers of Sync that the round which starts now can serve, or nil.
+func (t *term) takeWaiters() chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.mu.synced != nil {
-		waiting, t.mu.synced = append(waiting, t.mu.synced), nil
-	}
-	return waiting
+	synced := t.mu.synced
+	t.mu.synced = nil
+	return synced
+}
+
+func (t *term) setLate(late []routing.Source) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.mu.late = late
 }
 
 // dispatch passes the table's changes to the dispatcher, which it starts if it is nil.
 func (t *term) dispatch(dispatcher outbound.Dispatcher, table *routing.Table) outbound.Dispatcher {
+	stale := table.Stale(t.c.Clock.Monotonic())
+	t.mu.Lock()
+	t.mu.stale = stale
+	t.mu.Unlock()
 	changes := table.Changes(t.c.Clock.Now())
 	if dispatcher != nil {
 		dispatcher.Put(changes)
 		return dispatcher
-	}
-	if missing := table.Missing(t.c.Owners.View()); missing > 0 {
-		t.c.Observer.TaskFailed("wait for all alerts before routing",
-			fmt.Errorf("%d rule groups did not report in time", missing))
 	}
 	alerts := table.Firing()
 	for _, a := range changes {
@@ -241,8 +255,8 @@ func (t *term) setLost(groups int, failed map[string]string) {
 	}
 }
 
-func (t *term) awaitNextRound(ctx context.Context, urgent bool) {
-	if !t.sleep(ctx, roundSpacing) || urgent {
+func (t *term) awaitNextRound(ctx context.Context) {
+	if !t.sleep(ctx, roundSpacing) {
 		return
 	}
 	select {
@@ -253,7 +267,7 @@ func (t *term) awaitNextRound(ctx context.Context, urgent bool) {
 }
 
 // Sync implements outbound.RoutingTerm.
-func (t *term) Sync(ctx context.Context) error {
+func (t *term) Sync(ctx context.Context) ([]routing.Source, error) {
 	t.mu.Lock()
 	if t.mu.synced == nil {
 		t.mu.synced = make(chan struct{})
@@ -266,19 +280,57 @@ func (t *term) Sync(ctx context.Context) error {
 	}
 	select {
 	case <-synced:
-		return nil
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		return t.mu.late, nil
 	case <-ctx.Done():
-		return ctx.Err()
+		return nil, ctx.Err()
 	}
 }
 
 // IsOwner implements outbound.RoutingTerm.
 func (t *term) IsOwner() bool { return !t.exiting.Load() && t.c.Owners.Owns(routerTask) }
 
+// IsExiting implements outbound.RoutingTerm.
+func (t *term) IsExiting() bool { return t.exiting.Load() }
+
+// BeginAttempt implements outbound.RoutingTerm.
+func (t *term) BeginAttempt(key string) func() { return t.c.InFlight.Begin(key) }
+
+// IsStale implements outbound.RoutingTerm.
+func (t *term) IsStale(a *routing.Alert) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.mu.stale) > 0 && t.mu.stale[a.Key()]
+}
+
+// GroupKeyPrefix implements outbound.RoutingTerm.
+func (*term) GroupKeyPrefix() string { return "" }
+
 // LastSent implements outbound.RoutingTerm.
 func (t *term) LastSent(ctx context.Context, key string) (routing.LogEntry, error) {
+	for t.c.Clock.Monotonic()-t.began < delivery.InFlightMax && t.c.InFlight.Has(key) {
+		if !t.sleep(ctx, roundSpacing) {
+			return routing.LogEntry{}, ctx.Err()
+		}
+	}
+	return t.retry(ctx, func() (routing.LogEntry, error) { return t.log.get(ctx, key) })
+}
+
+// Confirm implements outbound.RoutingTerm.
+func (t *term) Confirm(ctx context.Context, key string) (routing.LogEntry, error) {
+	return t.retry(ctx, func() (routing.LogEntry, error) {
+		return delivery.Check(
+			func() error { return t.log.probe(ctx, key) },
+			func() (routing.LogEntry, error) { return t.log.get(ctx, key) },
+		)
+	})
+}
+
+// retry calls read until it succeeds or ctx ends.
+func (t *term) retry(ctx context.Context, read func() (routing.LogEntry, error)) (routing.LogEntry, error) {
 	for {
-		entry, err := t.log.get(ctx, key)
+		entry, err := read()
 		if err == nil {
 			return entry, nil
 		}

@@ -14,7 +14,16 @@ import (
 type early struct {
 	quietSince time.Duration          // monotonic: since when no notification was sent; 0 if nothing was due
 	alerts     map[string]rule.Alerts // by rule key: as last notified
-	sent       bool                   // the alerts are newer than the stored state
+	at         time.Time              // of their evaluation; zero unless they are newer than the stored state
+}
+
+// isSent reports whether the last notification was an early one.
+func (e early) isSent() bool { return !e.at.IsZero() }
+
+// supersedes reports whether a newer state than that of the given time was notified. One from the future does not
+// count: the clocks were set back since.
+func (e early) supersedes(at, now time.Time) bool {
+	return e.at.After(at) && !e.at.After(now.Add(aheadMax))
 }
 
 // saveSent stores the alerts of an early notification, so that the next owner of the group continues with them. If they
@@ -57,20 +66,22 @@ func (gr *groupRunner) restoreSent(ctx context.Context, s *State, now time.Time)
 		return s, err
 	}
 	sent := newest.Time().Truncate(time.Millisecond)
-	e := early{sent: true}
+	e := early{at: sent}
 	if e.alerts, _, err = gr.alertsAt(ctx, earlyTagsOf(gr.key), metric.Timestamp(sent.UnixMicro())); err != nil {
 		return nil, err
 	}
 	if !sent.After(s.last) {
 		return e.reconcile(s, sent), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, ruleMax)
-	defer cancel()
+	var indexes []int
 	for i, key := range gr.plan.keys {
-		if err := gr.restoreAnnotations(ctx, gr.plan, i, e.alerts[key], sent); err != nil {
-			return nil, err
+		if len(e.alerts[key]) > 0 {
+			indexes = append(indexes, i)
 		}
 	}
+	gr.reevaluate(ctx, gr.plan, indexes, func(ctx context.Context, i int) error {
+		return gr.restoreAnnotations(ctx, gr.plan, i, e.alerts[gr.plan.keys[i]], sent)
+	})
 	gr.early = e
 	return s, nil
 }
@@ -91,4 +102,23 @@ func (e early) reconcile(s *State, by time.Time) *State {
 		settled.alerts[key] = alerts
 	}
 	return &settled
+}
+
+// carryOver returns a copy of s with the alerts that only early notifications have seen. If the evaluations in which
+// they began are skipped, they would otherwise be pending again, which receivers take for a resolution.
+func (e early) carryOver(s *State) *State {
+	merged := *s
+	merged.alerts = map[string]rule.Alerts{}
+	maps.Copy(merged.alerts, s.alerts)
+	for key, sent := range e.alerts {
+		alerts := rule.Alerts{}
+		maps.Copy(alerts, s.alerts[key])
+		for id, a := range sent {
+			if _, known := alerts[id]; a.ActiveAt.After(s.last) && (!known || alerts[id].State == rule.Inactive) {
+				alerts[id] = a
+			}
+		}
+		merged.alerts[key] = alerts
+	}
+	return &merged
 }

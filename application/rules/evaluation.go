@@ -1,26 +1,39 @@
 package rules
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"maps"
-	"sync"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 // State is what the next evaluation of a group needs from the previous one. It is immutable.
 type State struct {
-	last    time.Time
-	alerts  map[string]rule.Alerts // by rule key
-	series  map[string]seriesSet   // by rule key: the series that it wrote
-	heavy   map[string]bool        // rules that exceeded their time or memory
-	noInput map[string]time.Time   // by rule key: the last evaluation without input, see holdAlerts
-	streak  map[string]time.Time   // by rule key: since when scrape gaps affect it, see holder.held
-	down    downtime
+	last      time.Time
+	alerts    map[string]rule.Alerts // by rule key
+	series    map[string]seriesSet   // by rule key: the series that it wrote
+	suspended map[string]*suspension // by rule key
+	noInput   map[string]time.Time   // by rule key: the last evaluation without input, see holdAlerts
+	streak    map[string]time.Time   // by rule key: since when scrape gaps affect it, see holder.held
+	down      downtime
+	// failedAt passes the failures of a takeover to the first evaluation, which need not retry them as long.
+	failedAt map[errorClass]time.Duration
+}
+
+// writes reports whether a rule of the group writes the series with this key.
+func (s *State) writes(key string) bool {
+	for _, set := range s.series {
+		if _, found := set[key]; found {
+			return true
+		}
+	}
+	return false
 }
 
 // seriesSet is a set of series, indexed by series key.
@@ -35,6 +48,9 @@ type evaluation struct {
 	after  *State
 	began  time.Duration // monotonic
 	rules  []rule.Status
+
+	progress *progress
+	failedAt map[errorClass]time.Duration // monotonic: when a rule first failed, since the last outage
 
 	stage    int                  // index of the next stage
 	outcomes []outcome            // of that stage's rules, as far as they are final
@@ -51,19 +67,21 @@ func (e *Evaluator) Evaluate(
 	if before == nil {
 		before = &State{}
 	}
-	v := e.newEvaluation(newPlan(g, e.config.Engine), before, at)
+	v := e.newEvaluation(newPlan(g, e.config.Engine), before, at, &progress{})
 	err = v.run(ctx)
 	return v.after, v.rules, err
 }
 
-func (e *Evaluator) newEvaluation(p *plan, before *State, at time.Time) *evaluation {
+func (e *Evaluator) newEvaluation(p *plan, before *State, at time.Time, tracker *progress) *evaluation {
+	failedAt := map[errorClass]time.Duration{}
+	maps.Copy(failedAt, before.failedAt)
 	return &evaluation{
 		Evaluator: e, plan: p, before: before, began: e.config.Clock.Monotonic(), written: seriesSet{},
-		rules: make([]rule.Status, len(p.keys)),
+		rules: make([]rule.Status, len(p.keys)), progress: tracker, failedAt: failedAt,
 		after: &State{
-			last: at, alerts: map[string]rule.Alerts{}, series: map[string]seriesSet{}, heavy: map[string]bool{},
-			noInput: map[string]time.Time{},
-			streak:  map[string]time.Time{}, down: e.downtimeAt(&p.group, before, at),
+			last: at, alerts: map[string]rule.Alerts{}, series: map[string]seriesSet{},
+			noInput: map[string]time.Time{}, suspended: map[string]*suspension{},
+			streak: map[string]time.Time{}, down: e.downtimeAt(&p.group, before, at),
 		},
 	}
 }
@@ -78,6 +96,9 @@ func (v *evaluation) run(ctx context.Context) error {
 			return v.journal(ctx)
 		}
 		if err := v.evalStage(ctx); err != nil {
+			if classOf(err) == classOutage {
+				clear(v.failedAt)
+			}
 			return err
 		}
 		v.stage, v.outcomes = v.stage+1, nil
@@ -86,13 +107,15 @@ func (v *evaluation) run(ctx context.Context) error {
 
 // outcome is the result of evaluating one rule.
 type outcome struct {
-	samples []rule.Sample
-	alerts  rule.Alerts
-	noInput time.Time
-	streak  time.Time
-	err     error
-	took    time.Duration
-	final   bool // the rule is not retried
+	samples    []rule.Sample
+	alerts     rule.Alerts
+	noInput    time.Time
+	streak     time.Time
+	err        error
+	suspension *suspension   // if the rule remains suspended
+	began      time.Duration // monotonic
+	took       time.Duration
+	final      bool // the rule is not retried
 }
 
 // evalStage evaluates the rules of the next stage, except those whose outcome is already final.
@@ -106,17 +129,22 @@ func (v *evaluation) evalStage(ctx context.Context) error {
 	}
 	holder := v.newHolder(&v.plan.group, v.after.last, v.after.down)
 	v.forEach(ctx, len(v.outcomes), func(i int) {
-		if o := &v.outcomes[i]; !o.final {
-			*o = v.evalRule(ctx, first+i, holder)
+		if v.outcomes[i].final {
+			return
+		}
+		o := v.evalRule(ctx, first+i, holder)
+		if o.final {
+			v.progress.advance(v.config.Clock.Monotonic())
+		}
+		if o.final || ctx.Err() == nil { // The end of the step is not the rule's error.
+			v.outcomes[i] = o
 		}
 	})
-	if err := ctx.Err(); err != nil {
+	if errors.Is(ctx.Err(), context.Canceled) {
 		return context.Cause(ctx)
 	}
-	for _, o := range v.outcomes {
-		if !o.final {
-			return o.err
-		}
+	if err := cmp.Or(v.attributeErrors(ctx), context.Cause(ctx)); err != nil {
+		return err
 	}
 	if err := v.preferStored(ctx, first, v.outcomes); err != nil {
 		return err
@@ -130,18 +158,27 @@ func (v *evaluation) evalStage(ctx context.Context) error {
 	return nil
 }
 
-// forEach calls do for 0 to n-1, concurrently up to the node's limit.
+// forEach calls do for 0 to n-1. One call can always run, so no group waits for another. Further ones run concurrently
+// while shared slots are free.
 func (e *Evaluator) forEach(ctx context.Context, n int, do func(i int)) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
+	var calls panics.Group
+	defer calls.Wait()
+	own := make(chan struct{}, 1)
 	for i := range n {
+		slot := own
+		shared := e.slots
+		if len(own) == 0 {
+			shared = nil
+		}
 		select {
 		case <-ctx.Done():
 			return
-		case e.slots <- struct{}{}:
+		case own <- struct{}{}:
+		case shared <- struct{}{}:
+			slot = shared
 		}
-		wg.Go(func() {
-			defer func() { <-e.slots }()
+		calls.Go(func() {
+			defer func() { <-slot }()
 			do(i)
 		})
 	}
@@ -149,34 +186,36 @@ func (e *Evaluator) forEach(ctx context.Context, n int, do func(i int)) {
 
 // evalRule evaluates the rule with index i.
 func (v *evaluation) evalRule(ctx context.Context, i int, holder *holder) outcome {
-	g, r, key := &v.plan.group, &v.plan.group.Rules[i], v.plan.keys[i]
-	o := outcome{alerts: v.before.alerts[key]}
-	began := v.config.Clock.Monotonic()
-	own, cancel := context.WithTimeout(ctx, ruleMax)
-	defer cancel()
-	if r.Record != "" {
-		o.samples, o.err = v.config.Engine.Record(own, g, r, v.after.last)
-		if n := len(o.samples); g.Limit > 0 && n > g.Limit {
-			o.samples, o.err = nil, fault.Newf(fault.Unprocessable, "rule_results",
-				"exceeded limit of %d with %d series", g.Limit, n)
+	g := &v.plan.group
+	o := outcome{alerts: v.before.alerts[v.plan.keys[i]], began: v.config.Clock.Monotonic()}
+	o.err = v.attempt(ctx, v.plan, i, func(ctx context.Context) (err error) {
+		var result queryResult
+		result, o.suspension, err = v.queryOrTry(ctx, i)
+		switch n := len(result.samples); {
+		case err != nil:
+			return err
+		case g.Rules[i].Record == "":
+			return v.advanceAlerts(ctx, i, result.alerts, holder, &o)
+		case g.Limit > 0 && n > g.Limit:
+			return fault.Newf(fault.Unprocessable, "rule_results", "exceeded limit of %d with %d series", g.Limit, n)
 		}
-	} else {
-		o.err = v.evalAlert(own, i, holder, &o)
+		o.samples = result.samples
+		return nil
+	})
+	o.took = v.config.Clock.Monotonic() - o.began
+	o.final = classOf(o.err) == classFinal
+	if o.suspension != nil {
+		o.took = o.suspension.took
+		o.final = true
 	}
-	o.took = v.config.Clock.Monotonic() - began
-	o.final = !isRetryable(o.err) ||
-		isHeavy(o.err) && ctx.Err() == nil && (v.before.heavy[key] || v.config.Clock.Monotonic()-v.began > heavyMax)
 	return o
 }
 
-// evalAlert evaluates the alerting rule with index i. It replaces the alerts in o, which are those of the previous
-// evaluation.
-func (v *evaluation) evalAlert(ctx context.Context, i int, holder *holder, o *outcome) error {
+// advanceAlerts applies what the alerting rule with index i has found. It replaces the alerts in o, which are those of
+// the previous evaluation.
+func (v *evaluation) advanceAlerts(ctx context.Context, i int, found rule.Alerts, holder *holder, o *outcome) error {
 	g, r, at := &v.plan.group, &v.plan.group.Rules[i], v.after.last
-	found, err := v.config.Engine.Alert(ctx, g, r, at)
-	if err != nil {
-		return err
-	}
+	var err error
 	hold := rule.Hold{Elapsed: at.Sub(v.before.last)}
 	hold.Alerts, o.streak, err = holder.held(ctx, r, rule.Unsettled(o.alerts, found), v.before.streak[v.plan.keys[i]])
 	if err != nil {
@@ -188,14 +227,6 @@ func (v *evaluation) evalAlert(ctx context.Context, i int, holder *holder, o *ou
 	o.alerts, err = r.AdvanceExcept(hold, o.alerts, found, at, g.Limit)
 	return err
 }
-
-const (
-	// ruleMax is the timeout for one rule.
-	ruleMax = 20 * time.Second
-	// heavyMax is how long a rule that exceeds its time or memory is retried. In the next evaluation it is tried only
-	// once.
-	heavyMax = 30 * time.Second
-)
 
 // recoveryMax is how long after an outage clients may take to send all of their samples again.
 const recoveryMax = 2 * time.Minute
@@ -225,23 +256,9 @@ func (v *evaluation) holdAlerts(ctx context.Context, i int, found, held rule.Ale
 		}
 	}
 	if !noInput.IsZero() && at.Sub(noInput) <= recoveryMax {
+		// The client of an alert that has begun since is back.
+		maps.DeleteFunc(missing, func(_ string, a rule.Alert) bool { return a.ActiveAt.After(noInput) })
 		maps.Copy(found, missing)
 	}
 	return noInput, nil
-}
-
-// isRetryable reports whether an evaluation that failed with err must be repeated. That includes a full disk: the
-// results are stored once there is space again, and notifications do not wait for them.
-func isRetryable(err error) bool {
-	if err == nil {
-		return false
-	}
-	known := outbound.FaultOf(err)
-	return fault.IsTransient(known) || known.Kind() == fault.DiskFull
-}
-
-// isHeavy reports whether an error may be caused by the cost of the rule, or by other load.
-func isHeavy(err error) bool {
-	kind := outbound.FaultOf(err).Kind()
-	return kind == fault.Timeout || kind == fault.Exhausted
 }

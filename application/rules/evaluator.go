@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -22,19 +23,27 @@ const (
 	pollInterval = 250 * time.Millisecond
 	// retryMax bounds the backoff between two attempts of a failing evaluation.
 	retryMax = 2 * time.Second
+	// panicDelay is the pause before a group that panicked starts over.
+	panicDelay = 10 * time.Second
 	// catchUpMax is how far back missed evaluations are caught up. Older ones are skipped.
 	catchUpMax = 24 * time.Hour
-	// concurrentMax bounds the number of rules that a node evaluates at once.
-	concurrentMax = 4
+	// sharedSlots is how many rules a node evaluates at once in addition to one of each group.
+	sharedSlots = 3
 	// stepMax bounds the time until a node checks again whether it owns the group. Progress made until then is kept.
 	stepMax = time.Minute
-	// slowMax is how far a group may fall behind if its evaluations take longer than its interval. paceLength is the
-	// number of evaluations over which their duration is averaged.
+	// slowMax is how far a group without alerts may fall behind if its evaluations take longer than its interval.
+	// paceLength is the number of evaluations over which their duration is averaged.
 	slowMax    = 5 * time.Minute
 	paceLength = 8
 	// aheadMax is how far evaluations may be ahead of the cluster time, which may step back a little.
 	aheadMax = time.Minute
 )
+
+// Leaders knows the leaders of shards.
+type Leaders interface {
+	// Leader returns, without blocking, the leader of a shard, or the zero ID if this node knows of none.
+	Leader(id shard.ID) cluster.NodeID
+}
 
 // Config holds the dependencies of an Evaluator.
 type Config struct {
@@ -43,6 +52,7 @@ type Config struct {
 	Engine    outbound.RuleEngine
 	Shards    shard.Map
 	Ownership outbound.Ownership // may be nil unless Run is called
+	Leaders   Leaders            // nil: every shard has a leader
 	Recorder  inbound.Recorder
 	Queries   inbound.Queries
 	Notifier  outbound.Notifier
@@ -54,7 +64,8 @@ type Config struct {
 // Evaluator evaluates the groups that this node owns. Run it on every node.
 type Evaluator struct {
 	config Config
-	slots  chan struct{} // semaphore of the rules being evaluated
+	slots  chan struct{} // semaphore of the shared slots
+	trials chan *trial
 	mu     struct {
 		sync.Mutex
 		runners map[string]*groupRunner // by group key
@@ -64,7 +75,7 @@ type Evaluator struct {
 
 // New returns an evaluator.
 func New(c Config) *Evaluator {
-	e := &Evaluator{config: c, slots: make(chan struct{}, concurrentMax)}
+	e := &Evaluator{config: c, slots: make(chan struct{}, sharedSlots), trials: make(chan *trial, trialQueueMax)}
 	e.mu.runners = map[string]*groupRunner{}
 	return e
 }
@@ -73,6 +84,9 @@ func New(c Config) *Evaluator {
 func (e *Evaluator) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	for range trialsMax {
+		wg.Go(func() { e.runTrials(ctx) })
+	}
 	for {
 		groups, changed := e.config.Registry.Groups()
 		added := e.sync(groups)
@@ -101,11 +115,7 @@ func (e *Evaluator) sync(groups []rule.Group) (added []*groupRunner) {
 			continue
 		}
 		if !known {
-			var err error
-			if gr, err = newGroupRunner(e, g.Key()); err != nil {
-				e.config.Observer.TaskFailed("evaluate the rule group "+key+", whose name cannot be stored", err)
-				continue
-			}
+			gr = newGroupRunner(e, g.Key())
 			e.mu.runners[key] = gr
 			added = append(added, gr)
 		}

@@ -54,7 +54,7 @@ func (h *holder) held(
 	held, next := rule.Alerts{}, time.Time{}
 	for _, in := range h.inputs(r) {
 		sources, err := h.sourcesOf(ctx, in)
-		if isRetryable(err) && !isHeavy(err) {
+		if classOf(err) == classOutage {
 			return nil, time.Time{}, err
 		}
 		if err != nil { // A false alert is better than none.

@@ -12,13 +12,15 @@ import (
 // time.
 const quietMax = time.Minute
 
-// notify sends the alerts of the latest evaluation to the notifier, unless it is superseded: by one that is due, or by
-// that of another node which took over while this one was stalled. After an error it must be called again.
+// notify sends the alerts of the latest evaluation to the notifier, unless it is superseded: by one that is due, by
+// an early notification, or by that of another node which took over while this one was stalled. After an error it must
+// be called again.
 func (gr *groupRunner) notify(ctx context.Context) error {
 	done := gr.unnotified
 	now := gr.config.Clock.Now()
 	inFuture := done.after.last.After(now.Add(aheadMax)) // the clock was wrong; takeOver evaluates the group again
-	if inFuture || !hasAlerts(&done.plan.group) || done.plan.group.Due(done.after.last, now) > 0 && !gr.isSlow() {
+	catchingUp := done.plan.group.Due(done.after.last, now) > 0 && !gr.isSlow()
+	if inFuture || catchingUp || gr.early.supersedes(done.after.last, now) || !hasAlerts(&done.plan.group) {
 		gr.unnotified = nil
 		return nil
 	}
@@ -30,7 +32,7 @@ func (gr *groupRunner) notify(ctx context.Context) error {
 	if newest.After(done.after.last) {
 		return nil
 	}
-	if gr.early.sent {
+	if gr.early.isSent() {
 		gr.state = gr.early.reconcile(gr.state, now)
 	}
 	gr.early = early{}
@@ -70,34 +72,39 @@ func (gr *groupRunner) notifyEarly(ctx context.Context, now time.Time) {
 	}
 	if gr.early.quietSince == 0 {
 		gr.early.quietSince = clock
-		if !gr.early.sent {
+		if !gr.early.isSent() {
 			gr.early.alerts = gr.state.alerts
 		}
 	}
-	if clock-gr.early.quietSince < quietMax {
+	at := g.Slot(now)
+	if clock-gr.early.quietSince < quietMax || gr.early.supersedes(at, now) {
 		return
 	}
 	gr.early.quietSince = clock
 	own, cancel := context.WithTimeout(ctx, stepMax/2) // leaves time for the overdue evaluations
 	defer cancel()
-	at := g.Slot(now)
 	alerts := make([]rule.Alerts, len(g.Rules))
 	for i, key := range gr.plan.keys {
 		alerts[i] = maps.Clone(gr.early.alerts[key])
-		if !gr.early.sent { // it is unknown whether they have been active throughout
+		if !gr.early.isSent() { // it is unknown whether they have been active throughout
 			maps.DeleteFunc(alerts[i], func(_ string, a rule.Alert) bool { return a.State == rule.Pending })
 		}
 	}
 	holder := gr.newHolder(g, at, downtime{from: gr.state.last, until: now})
 	gr.forEach(own, len(g.Rules), func(i int) {
-		if g.Rules[i].Alert != "" {
-			alerts[i] = gr.evalNow(own, &g.Rules[i], alerts[i], at, holder)
+		if g.Rules[i].Alert == "" || gr.state.suspensionOf(gr.plan, i) != nil {
+			return
 		}
+		_ = gr.attempt(own, gr.plan, i, func(ctx context.Context) error { // It logs a panic.
+			alerts[i] = gr.evalNow(ctx, &g.Rules[i], alerts[i], at, holder)
+			return nil
+		})
 	})
 	if newest, err := gr.lastEvaluation(ctx, gr.key, now); err != nil || newest.After(gr.state.last) {
 		return // another node may own the group by now
 	}
-	gr.early.alerts, gr.early.sent = map[string]rule.Alerts{}, true
+	gr.early.alerts = map[string]rule.Alerts{}
+	gr.early.at = at
 	for i, key := range gr.plan.keys {
 		gr.early.alerts[key] = alerts[i]
 	}
@@ -109,8 +116,6 @@ func (gr *groupRunner) notifyEarly(ctx context.Context, now time.Time) {
 func (gr *groupRunner) evalNow(
 	ctx context.Context, r *rule.Rule, before rule.Alerts, at time.Time, holder *holder,
 ) rule.Alerts {
-	ctx, cancel := context.WithTimeout(ctx, ruleMax)
-	defer cancel()
 	found, err := gr.config.Engine.Alert(ctx, &gr.plan.group, r, at)
 	if err != nil {
 		return before // the regular evaluation will report the error

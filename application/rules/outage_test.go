@@ -99,3 +99,53 @@ func TestOutageResolvesNoAlert(t *testing.T) {
 	f("ends while samples come late", 5*time.Minute, 10*time.Minute, 10*time.Minute)
 	f("ends in the outage, unseen", outage+scrapes, 10*time.Minute, outage+2*time.Minute)
 }
+
+// events is an engine whose rule finds each event for one evaluation, and otherwise has no input.
+type events struct {
+	engine
+	names map[int64]string // by Unix time
+}
+
+// Alert implements outbound.RuleEngine.
+func (e events) Alert(_ context.Context, _ *rule.Group, _ *rule.Rule, at time.Time) (rule.Alerts, error) {
+	labels := map[string]string{"event": e.names[at.Unix()]}
+	if labels["event"] == "" {
+		return rule.Alerts{}, nil
+	}
+	return rule.Alerts{rule.LabelsKey(labels): {Labels: labels}}, nil
+}
+
+// HasNoInput implements outbound.RuleEngine.
+func (e events) HasNoInput(_ context.Context, _ *rule.Group, _ *rule.Rule, at time.Time) (bool, error) {
+	return e.names[at.Unix()] == "", nil
+}
+
+func TestAlertThatBeginsAfterAnOutageIsNotHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := rule.Group{File: "f", Name: "g", Interval: 10 * time.Second, Rules: []rule.Rule{{Alert: "Event"}}}
+		begin := g.Next(time.Now())
+		w := &world{series: map[string]metric.Series{}, samples: map[string]map[metric.Timestamp]float64{}}
+		n := &node{world: w, began: begin}
+		e := rules.New(rules.Config{
+			Registry: rules.NewRegistry(), Ownership: n, Recorder: n, Queries: n, Clock: n, Timer: n,
+			Engine: events{engine{n}, map[int64]string{begin.Unix(): "before", begin.Unix() + 80: "after"}},
+		})
+		time.Sleep(time.Minute)
+		var state *rules.State
+		got := map[string]bool{}
+		for at := begin; at.Sub(begin) <= 90*time.Second; at = at.Add(g.Interval) {
+			time.Sleep(time.Until(at))
+			after, found, err := e.Evaluate(t.Context(), g, state, at)
+			if err != nil {
+				t.Fatal(err)
+			}
+			state = after
+			for _, a := range found[0].Alerts {
+				got[a.Labels["event"]] = a.State == rule.Firing
+			}
+		}
+		if len(got) != 2 || !got["before"] || got["after"] {
+			t.Errorf("firing: %v, want only the alert from before the outage", got)
+		}
+	})
+}

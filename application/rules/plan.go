@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 // plan is the order of evaluation of a group's rules.
@@ -24,7 +25,7 @@ func newPlan(g rule.Group, engine outbound.RuleEngine) *plan {
 	var written []string // metrics written in the current stage
 	for i := range g.Rules {
 		r := &g.Rules[i]
-		reads, known := engine.Reads(r)
+		reads, known := readsOf(engine, r)
 		if len(written) > 0 &&
 			(!known || slices.ContainsFunc(reads, func(name string) bool { return slices.Contains(written, name) })) {
 			p.stages, written = append(p.stages, i), nil
@@ -44,8 +45,17 @@ func newPlan(g rule.Group, engine outbound.RuleEngine) *plan {
 			continue
 		}
 		later[r.Record] = true
-		reads, known := engine.Reads(r)
+		reads, known := readsOf(engine, r)
 		p.looksBack[i] = !known || slices.ContainsFunc(reads, func(name string) bool { return later[name] })
 	}
 	return p
+}
+
+// readsOf is the engine's Reads. A rule whose analysis panics may read anything; its evaluation reports the error.
+func readsOf(engine outbound.RuleEngine, r *rule.Rule) (metrics []string, known bool) {
+	_ = panics.Catch(func() error {
+		metrics, known = engine.Reads(r)
+		return nil
+	})
+	return metrics, known
 }

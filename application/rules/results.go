@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -20,8 +21,9 @@ func (v *evaluation) apply(i int, o outcome) {
 	key := v.plan.keys[i]
 	v.after.alerts[key], v.after.series[key], v.after.noInput[key] = o.alerts, seriesSet{}, o.noInput
 	v.after.streak[key] = o.streak
-	if isRetryable(o.err) {
-		v.after.heavy[key] = true
+	if classOf(o.err) != classFinal {
+		v.after.suspended[key] = cmp.Or(o.suspension,
+			&suspension{expression: v.plan.group.Rules[i].Expression, err: o.err, took: o.took})
 	}
 	v.rules[i] = rule.Status{
 		Rule: v.plan.group.Rules[i], State: o.alerts.State(), LastEvaluation: v.after.last, Took: o.took,
@@ -73,13 +75,21 @@ func (v *evaluation) preferStored(ctx context.Context, first int, outcomes []out
 	if len(selectors) == 0 {
 		return nil
 	}
-	return v.selectSeries(ctx, selectors, func(i int, s rawdata.Series) {
+	err = v.selectSeries(ctx, selectors, func(i int, s rawdata.Series) {
 		samples := outcomes[of[i]].samples
 		k := slices.IndexFunc(samples, func(r rule.Sample) bool { return r.Series.Key() == s.Series.Key() })
 		if values := valuesOf(s); k >= 0 && !metric.IsStale(values[0]) {
 			samples[k].Values = values
 		}
 	})
+	if err == nil || classOf(err) != classFinal {
+		return err
+	}
+	for _, i := range of { // A retry would hold up the other rules forever.
+		outcomes[i].samples = nil
+		outcomes[i].err = err
+	}
+	return nil
 }
 
 // add adds a sample of a user-visible series, which is marked stale when the rule stops writing it.

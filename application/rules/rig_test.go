@@ -15,10 +15,12 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
@@ -52,6 +54,7 @@ type rig struct {
 
 	start                    sync.Once
 	notOwner, unsynchronized atomic.Bool
+	leaderless               atomic.Bool
 	mu                       sync.Mutex
 	writes                   []inbound.RecordRequest
 	stored                   []rawdata.Series // of one sample each
@@ -71,7 +74,7 @@ func inRig(t *testing.T, test func(r *rig)) {
 		r.Evaluator = rules.New(rules.Config{
 			Node: "n", Registry: r.registry, Engine: engine, Shards: states.New(t, "n").Blueprint().Shards,
 			Ownership: owners, Recorder: recorder, Queries: queries, Notifier: notifier, Observer: observer,
-			Clock: r, Timer: r,
+			Clock: r, Timer: r, Leaders: r,
 		})
 		r.engine.Inputs(anything).DoAndReturn(func(*rule.Rule) []rule.Input { return r.inputs }).AnyTimes()
 		r.engine.Reads(anything).
@@ -87,6 +90,14 @@ func inRig(t *testing.T, test func(r *rig)) {
 
 // IsSynchronized implements outbound.ClusterClock.
 func (r *rig) IsSynchronized() bool { return !r.unsynchronized.Load() }
+
+// Leader implements rules.Leaders.
+func (r *rig) Leader(shard.ID) cluster.NodeID {
+	if r.leaderless.Load() {
+		return cluster.NodeID{}
+	}
+	return states.ID(r.t, "n")
+}
 
 func (r *rig) read(_ context.Context, req inbound.SamplesRequest) (result rawdata.Result, release func(), err error) {
 	r.mu.Lock()

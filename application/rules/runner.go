@@ -2,13 +2,16 @@ package rules
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"sync"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 // groupRunner evaluates one group whenever this node owns it.
@@ -23,11 +26,13 @@ type groupRunner struct {
 		status  rule.GroupStatus
 	}
 
-	shard shard.ID // the shard of the journal series
+	shard    shard.ID // the shard of the journal series
+	invalid  error    // why there can be no such series
+	progress progress
 
 	// The remaining fields belong to the goroutine of run.
 	plan       *plan
-	state      *State      // nil: another node evaluates the group
+	state      *State      // nil: another node evaluates the group, or it was removed
 	current    *evaluation // the evaluation in progress
 	unnotified *evaluation // finished, but its alerts are not notified yet
 	early      early
@@ -39,14 +44,15 @@ type groupRunner struct {
 	pace     time.Duration // average duration of the evaluations that needed no retry
 }
 
-func newGroupRunner(e *Evaluator, key rule.Key) (*groupRunner, error) {
-	journal, err := journalOf(key)
-	if err != nil {
-		return nil, err
-	}
-	gr := &groupRunner{Evaluator: e, key: key, shard: e.config.Shards.Of(journal)}
+func newGroupRunner(e *Evaluator, key rule.Key) *groupRunner {
+	gr := &groupRunner{Evaluator: e, key: key}
 	gr.mu.changed = make(chan struct{}, 1)
-	return gr, nil
+	if journal, err := journalOf(key); err != nil {
+		gr.invalid = fault.New(fault.Invalid, "group_name", "its name cannot be stored: "+reasonOf(err))
+	} else {
+		gr.shard = e.config.Shards.Of(journal)
+	}
+	return gr
 }
 
 // update sets the definition of the group. A nil g removes the group.
@@ -73,19 +79,11 @@ func (gr *groupRunner) update(g *rule.Group) {
 // run evaluates the group until ctx ends, or until the group is removed and its series are marked stale.
 func (gr *groupRunner) run(ctx context.Context) {
 	for {
-		gr.mu.Lock()
-		next := gr.mu.plan
-		gr.mu.Unlock()
-		gr.switchPlan(next)
-		wait, err := gr.step(ctx)
+		wait := gr.runStep(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		wait = gr.backoff(wait, err)
-		if gr.failures == 1 {
-			gr.config.Observer.TaskFailed("evaluate the rule group "+gr.key.String(), err)
-		}
-		if gr.plan == nil && gr.state == nil && gr.retire(gr) {
+		if gr.plan == nil && len(gr.stale) == 0 && gr.retire(gr) {
 			return
 		}
 		if wait <= 0 {
@@ -100,14 +98,48 @@ func (gr *groupRunner) run(ctx context.Context) {
 	}
 }
 
-// backoff returns how long to wait after a step. The wait grows with consecutive failures.
-func (gr *groupRunner) backoff(wait time.Duration, err error) time.Duration {
-	if err == nil {
+// runStep runs a step and reports its failure. It returns the time until the next one.
+func (gr *groupRunner) runStep(ctx context.Context) (wait time.Duration) {
+	gr.mu.Lock()
+	next := gr.mu.plan
+	gr.mu.Unlock()
+	gr.progress.begin(gr.config.Clock.Monotonic())
+	err := panics.Catch(func() (err error) {
+		gr.switchPlan(next)
+		wait, err = gr.step(ctx)
+		return err
+	})
+	gr.progress.end(err)
+	if err == nil || ctx.Err() != nil || errors.Is(err, errNoOwner) || errors.Is(err, errUnsynchronized) {
 		gr.failures = 0
 		return wait
 	}
 	gr.failures++
-	return backoff.Exponential{First: pollInterval, Max: retryMax}.Delay(gr.failures)
+	panicked := errors.Is(err, panics.ErrPanic)
+	if gr.failures == 1 || panicked {
+		gr.config.Observer.TaskFailed("evaluate the rule group "+gr.key.String(), err)
+	}
+	if panicked {
+		gr.reset()
+		return panicDelay
+	}
+	return retryDelay(gr.failures)
+}
+
+// retryDelay returns how long to wait after consecutive failures.
+func retryDelay(failures int) time.Duration {
+	return backoff.Exponential{First: pollInterval, Max: retryMax}.Delay(failures)
+}
+
+// reset discards the state of the group. The next evaluation on this node begins with a takeover.
+func (gr *groupRunner) reset() {
+	gr.state = nil
+	gr.current = nil
+	gr.unnotified = nil
+	gr.early = early{}
+	gr.stale = nil
+	gr.skipped = 0
+	gr.publish(nil)
 }
 
 // switchPlan continues with another definition of the group.
@@ -119,6 +151,9 @@ func (gr *groupRunner) switchPlan(next *plan) {
 	if gr.state != nil {
 		gr.scheduleStale(next)
 	}
+	if next == nil { // If the group is restored, it continues from the journal, as after a failover.
+		gr.state = nil
+	}
 	gr.plan = next
 	gr.publish(nil)
 }
@@ -126,20 +161,25 @@ func (gr *groupRunner) switchPlan(next *plan) {
 // step does the work that is due, and returns the time until the next step.
 func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error) {
 	if !gr.owns() {
-		if gr.state != nil || gr.current != nil {
-			gr.state, gr.current, gr.unnotified, gr.early, gr.stale, gr.skipped = nil, nil, nil, early{}, nil, 0
-			gr.publish(nil)
+		if gr.state != nil || len(gr.stale) > 0 {
+			gr.reset()
+		}
+		if gr.config.Leaders != nil && gr.config.Leaders.Leader(gr.shard).IsZero() {
+			return pollInterval, errNoOwner
 		}
 		return pollInterval, nil
 	}
+	if gr.invalid != nil {
+		return 0, gr.invalid
+	}
 	if !gr.config.Clock.IsSynchronized() {
-		return pollInterval, nil
+		return pollInterval, errUnsynchronized
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepMax)
 	defer cancel()
 	now := gr.config.Clock.Now()
-	if err := gr.markStale(ctx, now); err != nil || gr.plan == nil {
-		return pollInterval, err
+	if gr.plan == nil {
+		return pollInterval, gr.markStale(ctx, now)
 	}
 	if gr.state == nil || gr.state.last.After(now.Add(aheadMax)) { // the latter after the clocks were set back
 		failover := gr.state == nil
@@ -148,6 +188,7 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 		if err != nil {
 			return 0, err
 		}
+		gr.progress.advance(gr.config.Clock.Monotonic())
 		// The previous owner may not have delivered the alerts, and the next evaluation may be far off.
 		// The router also needs to know that there are none.
 		if failover && gr.state.alerts != nil {
@@ -160,15 +201,19 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 		}
 	}
 	gr.notifyEarly(ctx, now)
+	if err := gr.markStale(ctx, now); err != nil {
+		return 0, err
+	}
 	if gr.current == nil {
 		due := gr.due(now)
 		if due.After(now) {
 			return min(pollInterval, due.Sub(now)), nil
 		}
-		gr.current, gr.retried = gr.newEvaluation(gr.plan, gr.state, due), false
+		gr.current = gr.newEvaluation(gr.plan, gr.state, due, &gr.progress)
+		gr.retried = false
 	}
 	if err := gr.current.run(ctx); err != nil {
-		gr.retried = true
+		gr.retried = gr.retried || ctx.Err() == nil // A long evaluation takes several steps.
 		return 0, err
 	}
 	done := gr.current
@@ -207,10 +252,17 @@ func (gr *groupRunner) due(now time.Time) time.Time {
 	g := &gr.plan.group
 	next := g.Next(gr.state.last)
 	first := g.Next(now.Add(-catchUpMax))
-	if gr.isSlow() && now.Sub(next) > slowMax {
+	lagMax := slowMax
+	if hasAlerts(g) {
+		lagMax = quietMax
+	}
+	if gr.isSlow() && now.Sub(next) > lagMax {
 		first = g.Slot(now)
 	}
 	if first.After(next) {
+		if gr.early.isSent() && !first.Before(gr.early.at) {
+			gr.state = gr.early.carryOver(gr.state)
+		}
 		gr.skipped += int(first.Sub(next) / g.Interval)
 		return first
 	}

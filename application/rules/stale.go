@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -33,9 +34,8 @@ func (gr *groupRunner) scheduleStale(next *plan) {
 	p := staleBatch{
 		last: sampleTime, end: sampleTime.Add(g.Interval), series: seriesSet{}, due: gr.state.last.Add(3 * g.Interval),
 	}
-	after := &State{
-		last: gr.state.last, alerts: gr.state.alerts, series: map[string]seriesSet{}, noInput: gr.state.noInput,
-	}
+	after := *gr.state
+	after.series = map[string]seriesSet{}
 	for key, set := range gr.state.series {
 		if kept[key] {
 			after.series[key] = set
@@ -43,27 +43,32 @@ func (gr *groupRunner) scheduleStale(next *plan) {
 		}
 		maps.Copy(p.series, set)
 	}
-	gr.state = after
+	gr.state = &after
 	if len(p.series) > 0 {
 		gr.stale = append(gr.stale, p)
 	}
 }
 
-// markStale writes the stale markers that are due. The state of a removed group is dropped after the last of them.
+// markStale writes the stale markers that are due.
 func (gr *groupRunner) markStale(ctx context.Context, now time.Time) error {
 	for len(gr.stale) > 0 && !now.Before(gr.stale[0].due) {
-		if err := gr.writeStale(ctx, gr.stale[0], now); err != nil {
+		err := gr.writeStale(ctx, gr.stale[0], now)
+		if classOf(err) == classOutage {
 			return err
 		}
+		if err != nil && ctx.Err() == nil { // The series expire with the lookback, and the remaining rules go on.
+			gr.config.Observer.TaskFailed("mark the series of removed rules of "+gr.key.String()+" stale", err)
+		}
 		gr.stale = gr.stale[1:]
-	}
-	if gr.plan == nil && len(gr.stale) == 0 {
-		gr.state = nil
 	}
 	return nil
 }
 
 func (gr *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Time) error {
+	ended := make(map[string]bool, len(p.series))
+	for key := range p.series {
+		ended[key] = gr.state == nil || !gr.state.writes(key) // its rule may have been restored
+	}
 	names := map[metric.Metric]bool{}
 	var selectors []rawdata.Selector
 	from, to := metric.Timestamp(p.last.UnixMicro()+1), metric.Timestamp(now.UnixMicro())
@@ -78,12 +83,15 @@ func (gr *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Ti
 		}
 	}
 	if err := gr.selectSeries(ctx, selectors, func(_ int, s rawdata.Series) {
-		delete(p.series, s.Series.Key())
+		ended[s.Series.Key()] = false
 	}); err != nil {
 		return err
 	}
 	var batch []metric.Observation
-	for _, series := range p.series {
+	for key, series := range p.series {
+		if !ended[key] {
+			continue
+		}
 		o, err := metric.NewRawObservationAt(series, metric.Timestamp(p.end.UnixMicro()), metric.StaleMarker)
 		if err != nil {
 			return err
@@ -101,5 +109,21 @@ func (gr *groupRunner) writeStale(ctx context.Context, p staleBatch, now time.Ti
 	if isFormatLevel(err) {
 		return nil // they expire with the lookback
 	}
+	return err
+}
+
+// dropEndedAlerts deletes the alerts whose series were marked stale after a time, as when their group was removed. A
+// rule that fails keeps its alerts, so it would otherwise raise them again when the group is restored.
+func (e *Evaluator) dropEndedAlerts(ctx context.Context, alerts rule.Alerts, after time.Time) error {
+	ended := map[string]bool{}
+	from := metric.Timestamp(after.UnixMicro() + 1)
+	err := e.read(ctx, nil, forStateName, true, from, metric.TimestampMax, func(s rawdata.Series) {
+		values := valuesOf(s)
+		ended[s.Series.Key()] = metric.IsStale(values[len(values)-1])
+	})
+	maps.DeleteFunc(alerts, func(_ string, a rule.Alert) bool {
+		series, invalid := newSeries(forStateName, a.Labels)
+		return invalid == nil && ended[series.Key()]
+	})
 	return err
 }

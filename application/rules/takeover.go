@@ -2,7 +2,7 @@ package rules
 
 import (
 	"context"
-	"errors"
+	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -124,29 +124,68 @@ func (e *Evaluator) resume(ctx context.Context, p *plan, last time.Time) (*State
 		metric.Timestamp(last.UnixMicro())); err != nil {
 		return nil, err
 	}
-	errs := make([]error, len(p.keys))
 	sets := make([]seriesSet, len(p.keys))
+	var alerting, recording []int
 	for i, key := range p.keys {
 		sets[i] = alertSeries(s.alerts[key])
-	}
-	bounded, cancel := context.WithTimeout(ctx, resumeMax)
-	defer cancel()
-	e.forEach(bounded, len(p.keys), func(i int) {
-		own, cancel := context.WithTimeout(bounded, ruleMax)
-		defer cancel()
-		if p.group.Rules[i].Record != "" {
-			sets[i], errs[i] = e.recordedSeries(own, p, i, last)
+		if p.group.Rules[i].Record == "" {
+			alerting = append(alerting, i)
 		} else {
-			errs[i] = e.restoreAnnotations(own, p, i, s.alerts[p.keys[i]], last)
+			recording = append(recording, i)
 		}
+	}
+	began := e.config.Clock.Monotonic()
+	errs := e.reevaluate(ctx, p, slices.Concat(alerting, recording), func(ctx context.Context, i int) (err error) {
+		if p.group.Rules[i].Record == "" {
+			return e.restoreAnnotations(ctx, p, i, s.alerts[p.keys[i]], last)
+		}
+		sets[i], err = e.recordedSeries(ctx, p, i, last)
+		return err
 	})
-	if err := errors.Join(append(errs, ctx.Err())...); err != nil {
+	if err := ctx.Err(); err != nil {
 		return nil, err
+	}
+	for k, i := range alerting {
+		if errs[k] == nil {
+			continue
+		}
+		err := e.dropEndedAlerts(ctx, s.alerts[p.keys[i]], last.Add(-p.group.QueryOffset))
+		if classOf(err) == classOutage { // After another error the alerts stay: a false one is better than none.
+			return nil, err
+		}
+	}
+	if slices.ContainsFunc(errs, func(err error) bool { return classOf(err) == classRule }) {
+		s.failedAt = map[errorClass]time.Duration{classRule: began}
 	}
 	for i, key := range p.keys {
 		s.series[key] = sets[i]
 	}
 	return s, nil
+}
+
+// reevaluate calls do for the rules with these indexes, in this order, and retries it for retryPeriod. It returns the
+// errors that remain, none of which fails a takeover.
+func (e *Evaluator) reevaluate(
+	ctx context.Context, p *plan, indexes []int, do func(ctx context.Context, i int) error,
+) []error {
+	ctx, cancel := context.WithTimeout(ctx, resumeMax)
+	defer cancel()
+	end := e.config.Clock.Monotonic() + retryPeriod
+	errs := make([]error, len(indexes))
+	e.forEach(ctx, len(indexes), func(k int) {
+		for failures := 1; ; failures++ {
+			errs[k] = e.attempt(ctx, p, indexes[k], func(ctx context.Context) error { return do(ctx, indexes[k]) })
+			if classOf(errs[k]) == classFinal || e.config.Clock.Monotonic() >= end {
+				return
+			}
+			select {
+			case <-ctx.Done():
+				return
+			case <-e.config.Timer.After(retryDelay(failures)):
+			}
+		}
+	})
+	return errs
 }
 
 // alertsAt returns the alerts that were stored at a timestamp, and when rules last had no input, by rule key.
@@ -172,10 +211,7 @@ func (e *Evaluator) recordedSeries(ctx context.Context, p *plan, i int, last tim
 	for _, r := range found {
 		set[r.Series.Key()] = r.Series.Attach(&inbound.SeriesMemo{})
 	}
-	if isRetryable(err) && !isHeavy(err) {
-		return nil, err
-	}
-	return set, nil
+	return set, err
 }
 
 // alertSeries returns the series of ALERTS and ALERTS_FOR_STATE that were written for alerts.
@@ -210,7 +246,7 @@ func (e *Evaluator) restoreAnnotations(ctx context.Context, p *plan, i int, aler
 		for _, at := range times {
 			if _, evaluated := found[at]; !evaluated {
 				then, err := e.config.Engine.Alert(ctx, &p.group, &p.group.Rules[i], at)
-				if isRetryable(err) && !isHeavy(err) {
+				if classOf(err) != classFinal {
 					return err
 				}
 				found[at] = then

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // TestTakeoverRestoresAllOrNothing fails the queries of a node that takes over a group whose alert resolves meanwhile.
@@ -79,4 +80,32 @@ func TestAlertOnAlerts(t *testing.T) {
 			t.Error("the labels of the alert were not stored")
 		}
 	})
+}
+
+func TestFailingRuleRevivesNoEndedAlert(t *testing.T) {
+	f := func(newest float64, want int) {
+		inRig(t, func(r *rig) {
+			g := groupOf(rule.Rule{Alert: "A"})
+			last := time.Now()
+			r.acceptWrites()
+			r.engine.Alert(anything, anything, anything, anything).DoAndReturn(active)
+			r.evaluate(g, nil)
+			for _, o := range r.writes[0].Observations {
+				r.store(o.Series().Key(), last, float64(last.UnixMicro()))
+			}
+			r.store(`ALERTS_FOR_STATE{alertname="A"}`, last.Add(g.Interval), newest)
+			time.Sleep(time.Hour)
+			r.engine.Alert(anything, anything, anything, last).Return(nil, errTooSlow).AnyTimes()
+			state, err := r.Resume(r.t.Context(), g, last)
+			if err != nil {
+				r.t.Fatal(err)
+			}
+			r.engine.Alert(anything, anything, anything, anything).Return(nil, errPermanent)
+			if _, status := r.evaluate(g, state); len(status[0].Alerts) != want {
+				r.t.Errorf("after the sample %v the alerts are %v, want %d", newest, status[0].Alerts, want)
+			}
+		})
+	}
+	f(1, 1)
+	f(metric.StaleMarker, 0)
 }

@@ -139,12 +139,16 @@ func (c Config) ListenAddr() string {
 
 // Listen opens the port.
 func (c Config) Listen(ctx context.Context) (net.Listener, error) {
+	return listen(ctx, c.ListenAddr(), "--port or PORT")
+}
+
+func listen(ctx context.Context, address, option string) (net.Listener, error) {
 	var how net.ListenConfig
-	listener, err := how.Listen(ctx, "tcp", c.ListenAddr())
+	listener, err := how.Listen(ctx, "tcp", address)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, fault.Newf(fault.Conflict, "port_in_use",
-			"another program listens on %s, perhaps a second raftmetrics; stop it, or choose another port with "+
-				"--port or PORT", c.ListenAddr())
+			"another program listens on %s, perhaps a second raftmetrics; stop it, or choose another port with %s",
+			address, option)
 	}
 	return listener, err
 }

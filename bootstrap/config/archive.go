@@ -20,6 +20,11 @@ func completeArchive(c *Config) (err error) {
 	if err != nil || s.KeepLocal < s.After {
 		return invalid("ArchiveKeepLocal", strconv.Quote(c.ArchiveKeepLocal))
 	}
+	if c.ArchiveScrub != "off" {
+		if c.ScrubPeriod, err = archive.ParseAge("ARCHIVE_SCRUB", c.ArchiveScrub); err != nil {
+			return invalid("ArchiveScrub", strconv.Quote(c.ArchiveScrub))
+		}
+	}
 	if c.ArchiveCache < archiveCacheMin {
 		return invalid("ArchiveCache", c.ArchiveCache.String())
 	}

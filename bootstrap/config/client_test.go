@@ -40,7 +40,7 @@ func TestLocalTokensAreNotSentElsewhere(t *testing.T) {
 	f("db-1:8080", "", single, "")
 	f("db-1:8080", "", map[string]string{"AUTH_TOKEN": "given-token"}, "given-token") // docs/commands.md
 	f("db-1:8080", "", nil, access.DevelopmentToken)
-	// docs/operations.md
+	// docs/operations/deploy.md
 	f("", "", map[string]string{
 		"AUTH_TOKEN": "given-token", "CLUSTER_SECRET": "a-secret-of-nodes", "NODE_ROLE": "control",
 		"CONTROL_HOSTS": "localhost:8081",

@@ -124,7 +124,7 @@ func (c Config) Settings() cluster.Settings {
 
 // WarnOfRetention logs a warning when RETENTION differs from the cluster's retention, which applies.
 func (c Config) WarnOfRetention(logger zerolog.Logger, state *cluster.State) {
-	if kept := state.Retention(); c.IsSet("RETENTION") && !c.RetentionPolicy.Equal(kept) {
+	if kept := state.Retention(); c.IsSet("RETENTION") && c.RetentionPolicy.String() != kept.String() {
 		logger.Warn().Stringer("configured", c.RetentionPolicy).Stringer("cluster", kept).
 			Msg("RETENTION differs from the cluster's retention, which applies; " +
 				"change that with PUT /cluster/retention")

@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/bytesize"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -45,6 +46,8 @@ type Config struct {
 	TLSCertFile       string        `env:"TLS_CERT_FILE" expect:"a PEM file with the certificate, and TLS_KEY_FILE with its key" help:"file with the certificate of the HTTP API; with it, clients must use https; read again when it changes"`
 	TLSKeyFile        string        `env:"TLS_KEY_FILE" expect:"a PEM file with the key of the certificate, and TLS_CERT_FILE with the certificate" help:"file with the key of TLS_CERT_FILE"`
 	TLSClientCAFile   string        `env:"TLS_CLIENT_CA_FILE" expect:"a PEM file with certificates of authorities, and TLS_CERT_FILE" help:"file with the authorities that sign the certificates of clients; with it, clients need a certificate as well as a token"`
+	PostgresPort      string        `env:"POSTGRES_PORT" expect:"a number from 0 to 65535" help:"TCP port for read-only SQL over PostgreSQL's protocol, such as 5432, with a token as password; 0: any free port; default: off"`
+	PostgresPlaintext bool          `env:"POSTGRES_PLAINTEXT" envDefault:"false" expect:"true or false" help:"true: POSTGRES_PORT accepts tokens without TLS from other addresses than loopback"`
 	AdvertiseAddr     string        `env:"ADVERTISE_ADDR" expect:"host:port" help:"address at which other nodes reach this one; default: the one in the control node's WORKER_HOSTS or CONTROL_HOSTS, else this host's name and PORT"`
 	WorkerHosts       []string      `env:"WORKER_HOSTS" expect:"a comma list of host:port" help:"workers that a control node adds to its cluster, host:port,host:port; without a port it is 8080"`
 	ControlHosts      []string      `env:"CONTROL_HOSTS" expect:"a comma list of host:port" help:"the other control nodes, as in WORKER_HOSTS"`
@@ -57,6 +60,7 @@ type Config struct {
 	RepairAfter       time.Duration `env:"REPAIR_AFTER" envDefault:"5m" expect:"a duration of at least 10s, such as 5m" help:"how long a node may be unreachable before its replicas are recreated on other nodes"`
 	LogRetention      ByteSize      `env:"RAFT_LOG_RETENTION_LIMIT" envDefault:"1GiB" expect:"a size such as 4GiB, or 0" help:"maximum size of the flushed Raft log entries that a node keeps for replicas that are absent or catching up, divided among its shards; a replica that has missed more needs a snapshot of the shard"`
 	Retention         string        `env:"RETENTION" expect:"a whole number of hours, days, weeks or years such as 30d, or 0; optionally followed by rules for metrics such as 30d,debug_*=7d" help:"how long samples are kept, such as 30d; rules for metrics may follow, such as 30d,debug_*=7d, and the first one that matches applies; used when the cluster is created, later changed by PUT /cluster/retention; default: forever"`
+	RetentionSize     ByteSize      `env:"RETENTION_SIZE" expect:"a size of at least 1MiB such as 100GiB, with STORAGE=duckdb, or 0" help:"maximum size of the data in each node's shard files, about half of its disk; beyond it the oldest days expire, or with an archive leave the shards early, but never the last two; used when the cluster is created, later changed by raftmetrics retention set --size; default: no limit"`
 	FutureMax         time.Duration `env:"FUTURE_MAX" envDefault:"0" expect:"a duration such as 24h, or 0" help:"samples whose timestamps are further ahead of the cluster's clock are rejected, such as 24h; 0: none"`
 	SeriesPerShard    int           `env:"SERIES_PER_SHARD_MAX" envDefault:"1000000" expect:"a number from 1 to 100000000" help:"maximum number of active series in a shard, about 200 bytes of memory each; further series are rejected, active ones are not; the same on all nodes"`
 	SeriesPerMetric   int           `env:"SERIES_PER_METRIC_MAX" expect:"a number from 1 to 100000000" help:"maximum number of active series of one metric in a shard, so that one metric cannot use up all; the same on all nodes; default: SERIES_PER_SHARD_MAX"`
@@ -67,14 +71,17 @@ type Config struct {
 	MemtableMemory    ByteSize      `env:"MEMTABLE_MEMORY_LIMIT" expect:"a size of at least 1MiB, such as 256MiB" help:"maximum memory of recent samples that are not flushed yet; when it is full, writes wait and are then rejected with 429, or 503 where agents would drop them; default: an eighth of the machine's or container's, of which 256MiB or 512 bytes a series are used, whichever is more"`
 	FlushEvery        time.Duration `env:"FLUSH_EVERY" envDefault:"1h" expect:"a duration of at least 1s, such as 5m" help:"how long samples wait at most in memory and in the Raft log before they are written to the shard files; shorter: less is lost with a damaged log; longer: less work"`
 	QueryCacheMemory  ByteSize      `env:"QUERY_CACHE_MEMORY_LIMIT" expect:"a size such as 256MiB, or 0" help:"maximum memory of the cache of samples for queries, a quarter of which is for the newest ones; 0: no cache; default: an eighth of the machine's or container's, at most 1GiB"`
-	QueryMemory       ByteSize      `env:"QUERY_MEMORY_LIMIT" expect:"a size of at least 16MiB, such as 1GiB" help:"maximum memory that the queries on a node hold at once: results, groups and batches of samples; a query that needs more by itself gets 422; default: an eighth of the machine's or container's, at most 512MiB"`
+	QueryMemory       ByteSize      `env:"QUERY_MEMORY_LIMIT" expect:"a size of at least 16MiB, such as 1GiB" help:"maximum memory that clients' queries on a node hold at once: results, groups and batches of samples; rules have as much of their own; a query that needs more by itself gets 422; default: an eighth of the machine's or container's, at most 512MiB"`
 	QueryTimeout      time.Duration `env:"QUERY_TIMEOUT" envDefault:"30s" expect:"a duration from 1s to 1h, such as 2m" help:"maximum time of a query, in PromQL, SQL or the native API"`
+	QueryLookback     time.Duration `env:"QUERY_LOOKBACK" envDefault:"5m" expect:"a duration of at least 1s, such as 15m" help:"how far back PromQL looks for the newest sample of a series in queries, rules and federation, as Prometheus' --query.lookback-delta; the same on all nodes"`
 	PromQLPushdown    bool          `env:"PROMQL_PUSHDOWN" envDefault:"true" expect:"true or false" help:"false: Prometheus' engine alone evaluates PromQL, from samples that are streamed to it; slower, but useful to rule out a bug in pushdown"`
+	SQLIsolation      bool          `env:"SQL_PROCESS_PER_STATEMENT" envDefault:"false" expect:"true or false" help:"true: each SQL statement gets a new sandboxed process; slower, but it isolates people who share a token from each other; false: the statements of one token reuse a process for up to a minute"`
 	DuckDBThreads     int           `env:"DUCKDB_THREADS" envDefault:"0" expect:"a number of at least 0" help:"threads that read for one query, of which at most 128 are used; 0: one for each CPU"`
 	RecoverWithoutLog bool          `env:"RECOVER_WITHOUT_LOG" envDefault:"false" expect:"true or false" help:"true: a single node whose Raft log is lost or corrupt starts with the data in its shard files; acknowledged samples that were only in the log are lost"`
 	ArchiveURL        string        `env:"ARCHIVE_URL" expect:"an absolute path or s3://bucket/prefix" help:"where old days are archived as Parquet: an existing directory that all nodes share, or s3://bucket/prefix; used if the cluster never had an archive, later changed by raftmetrics archive set; default: no archive"`
 	ArchiveAfter      string        `env:"ARCHIVE_AFTER" envDefault:"7d" expect:"a whole number of hours, days, weeks or years, such as 7d" help:"age at which a day is closed to late samples and written to the archive; used together with ARCHIVE_URL"`
 	ArchiveKeepLocal  string        `env:"ARCHIVE_KEEP_LOCAL" envDefault:"30d" expect:"an age such as 30d, at least ARCHIVE_AFTER" help:"age at which an archived day leaves the shards, and is queried in the archive; used together with ARCHIVE_URL"`
+	ArchiveScrub      string        `env:"ARCHIVE_SCRUB" envDefault:"30d" expect:"a whole number of hours, days, weeks or years, such as 90d, or off" help:"time in which every day that has left the shards is read back from the archive and verified, at up to 4 MiB/s"`
 	ArchiveCache      ByteSize      `env:"ARCHIVE_CACHE" envDefault:"2GiB" expect:"a size of at least 64MiB, such as 8GiB" help:"disk space for archived files that this node keeps for queries"`
 	BackupDir         string        `env:"BACKUP_DIR" expect:"a directory that can be created and written, or s3://bucket/prefix" help:"directory or s3://bucket/prefix for scheduled backups of the whole cluster; set it on one node, or on more for more copies; default: no backups"`
 	BackupEvery       time.Duration `env:"BACKUP_EVERY" envDefault:"24h" expect:"a duration of at least 1m, such as 24h" help:"time between two scheduled backups"`
@@ -91,16 +98,20 @@ type Config struct {
 	AlertWebhook      secret        `env:"ALERT_WEBHOOK_URL" expect:"http://host/path or https://host/path" help:"address that gets a POST request for each alert that fires and each that has ended, such as a chat service's; the same on all nodes"`
 	AlertTemplate     string        `env:"ALERT_WEBHOOK_TEMPLATE" expect:"a readable file" help:"file with a template, as of Alertmanager, that writes the requests of ALERT_WEBHOOK_URL; read again when it changes; default: JSON in the form of Alertmanager's webhooks"`
 	AlertHeartbeat    secret        `env:"ALERT_HEARTBEAT_URL" expect:"http://host/path or https://host/path" help:"address that gets a GET request each minute while rules are evaluated and notifications go out, for a service that raises the alarm when these stop; the same on all nodes"`
+	AlertLastResort   bool          `env:"ALERT_LAST_RESORT" envDefault:"true" expect:"true or false" help:"false: a node that has been unable to store or to evaluate rules for a minute does not send the built-in alert RaftMetricsMonitoringDown"`
+	AlertTrial        bool          `env:"ALERT_TRIAL" envDefault:"false" expect:"true or false" help:"true: trial mode, in which alerts are evaluated and routed, but notifications and heartbeats are logged instead of sent; the same on all nodes"`
 	ExternalURL       string        `env:"EXTERNAL_URL" expect:"http://host/path or https://host/path" help:"address at which people reach this cluster, for links in notifications; default: http:// or https:// with this node's address"`
 	LogLevel          string        `env:"LOG_LEVEL" envDefault:"info" expect:"debug, info, warn or error" help:"lowest level to log: debug, info, warn or error"`
 	LogFormat         string        `env:"LOG_FORMAT" envDefault:"auto" expect:"auto, json or text" help:"format of log lines on standard error: json, text, or auto: text on a terminal, json elsewhere"`
 	SlowQuery         time.Duration `env:"SLOW_QUERY" envDefault:"1s" expect:"a duration such as 1s, or 0" help:"requests that take longer are logged, queries with their parameters; 0: none"`
 
-	RetentionPolicy metric.RetentionPolicy // RETENTION, parsed
+	RetentionPolicy metric.RetentionPolicy // RETENTION and RETENTION_SIZE, parsed
+	ScrubPeriod     time.Duration          // ARCHIVE_SCRUB; 0 if it is off
 	ArchiveSettings archive.Settings       // the options of the archive; zero without ARCHIVE_URL
 	Features        promconfig.Features    // ENABLE_FEATURE, parsed
 	BackupBucket    outbound.ObjectStore   // BACKUP_DIR, if it is a URL
 	ShardMap        int                    // version of the shard map of a cluster that this node founds; 0: the newest
+	Memory          MemoryPlan             // derived from the machine and the memory options
 	Disk            outbound.DiskGauge     // set by tests; nil: the disk of DATA_DIR
 	Development     bool                   // no token was configured
 	Welcome         bool                   // a welcome text replaces the log lines of an ordinary start
@@ -114,6 +125,9 @@ type Config struct {
 
 // FileOption is the option that names the configuration file. It is not in Config, because the file cannot contain it.
 const FileOption = "CONFIG_FILE"
+
+// ByteSize is the type of options that are sizes.
+type ByteSize = bytesize.Size
 
 // secret is a string that is never logged.
 type secret string
@@ -213,6 +227,10 @@ func complete(c *Config) error {
 	if c.RetentionPolicy, err = metric.ParseRetentionPolicy("RETENTION", c.Retention); err != nil {
 		return invalid("Retention", strconv.Quote(c.Retention))
 	}
+	c.RetentionPolicy.Size = c.RetentionSize
+	if c.RetentionSize != 0 && (c.RetentionSize < metric.RetentionSizeMin || c.Storage == StorageMemory) {
+		return invalid("RetentionSize", c.RetentionSize.String())
+	}
 	c.Features, err = promconfig.ParseFeatures(c.EnableFeature)
 	if err != nil {
 		return err
@@ -240,11 +258,14 @@ func complete(c *Config) error {
 	if c.QueryTimeout < time.Second || c.QueryTimeout > time.Hour {
 		return invalid("QueryTimeout", c.QueryTimeout.String())
 	}
+	if c.QueryLookback < time.Second {
+		return invalid("QueryLookback", c.QueryLookback.String())
+	}
 	if c.SlowQuery < 0 {
 		return invalid("SlowQuery", c.SlowQuery.String())
 	}
 	return errors.Join(checkSeries(c), completeMemory(c), completeAccess(c), checkBackups(c), checkNotifying(c),
-		completeArchive(c))
+		completeArchive(c), completePostgres(c))
 }
 
 // Placement returns the shard map of a cluster that this node founds.
@@ -279,7 +300,7 @@ func checkSeries(c *Config) error {
 func (c Config) PromQLOptions() promql.Options {
 	return promql.Options{
 		Parser: c.Features.Parser(), DisablePushdown: !c.PromQLPushdown,
-		Timeout: c.QueryTimeout, MemoryBytesMax: int64(c.QueryMemory),
+		Timeout: c.QueryTimeout, MemoryBytesMax: int64(c.QueryMemory), Lookback: c.QueryLookback,
 	}
 }
 

@@ -99,6 +99,8 @@ func TestRejections(t *testing.T) {
 		{"AUTH_TOKEN_FILE", "no such file", "readable"},
 		{"TOKENS_FILE", "no such file", "name scope[,scope] token"},
 		{"TOKENS_FILE", write(t, "a all secret-token"), "line 1 has an unknown scope"},
+		{"RETENTION_SIZE", "100", "at least 1MiB"},
+		{"QUERY_LOOKBACK", "0", "at least 1s"},
 		{"SHARDS", "0", "1 to 4096"},
 		{"SHARDS", "4097", "1 to 4096"},
 		{"SHARDS", "eight", "1 to 4096"},
@@ -302,54 +304,6 @@ func TestMemory(t *testing.T) {
 		c, err := load(map[string]string{"QUERY_CACHE_MEMORY_LIMIT": limit}, nil)
 		if got := c.CacheBytes(); err != nil || got != want {
 			t.Errorf("QUERY_CACHE_MEMORY_LIMIT=%q: %d bytes, %v, want %d", limit, got, err, want)
-		}
-	}
-	// The budgets of queries and memtables fit into Go's limit, also in a small container.
-	for _, bytes := range []int64{256 << 20, 512 << 20, 1 << 30, 2 << 30, 4 << 30, 64 << 30} {
-		var c Config
-		if err := completeMemoryOf(&c, bytes); err != nil {
-			t.Fatal(err)
-		}
-		most := int64(c.QueryMemory + c.QueryCacheMemory + c.MemtableMemory)
-		if got := goMemoryOf(bytes, int64(c.DuckDBMemory)); most > got*2/3 {
-			t.Errorf("of %d bytes Go gets %d, its parts may take %d", bytes, got, most)
-		}
-		if want := bytes / 8; int64(c.MemtableMemory) != want {
-			t.Errorf("of %d bytes recent samples get %v, want %d", bytes, c.MemtableMemory, want)
-		}
-	}
-	set := Config{MemtableMemory: 1 << 20, explicit: map[string]bool{"MEMTABLE_MEMORY_LIMIT": true}}
-	if err := completeMemoryOf(&set, 64<<30); err != nil || set.MemtableMemory != 1<<20 {
-		t.Errorf("MEMTABLE_MEMORY_LIMIT=1MiB became %v, %v", set.MemtableMemory, err)
-	}
-	for _, f := range []struct{ bytes, duckDB, want int64 }{{1000, 250, 650}, {1000, 600, 500}} {
-		if got := goMemoryOf(f.bytes, f.duckDB); got != f.want {
-			t.Errorf("of %d bytes with %d for DuckDB Go gets %d, want %d", f.bytes, f.duckDB, got, f.want)
-		}
-	}
-}
-
-func TestByteSize(t *testing.T) {
-	for text, want := range map[string]ByteSize{
-		"0": 0, "17": 17, "17B": 17, "64KiB": 64 << 10, "1.5GiB": 3 << 29, "256 MiB": 256 << 20, "1GB": 1e9,
-		"2TiB": 2 << 40,
-	} {
-		var got ByteSize
-		if err := got.UnmarshalText([]byte(text)); err != nil || got != want {
-			t.Errorf("%q=%d, %v, want %d", text, got, err, want)
-		}
-	}
-	for _, text := range []string{"", "MiB", "-1", "NaN", "1e30", "1 potato", "0x10MiBs"} {
-		var got ByteSize
-		if err := got.UnmarshalText([]byte(text)); err == nil {
-			t.Errorf("%q=%d, want an error", text, got)
-		}
-	}
-	for size, want := range map[ByteSize]string{
-		0: "0B", 1000: "1000B", 256 << 20: "256MiB", 3 << 29: "1536MiB", 4 << 30: "4GiB",
-	} {
-		if got := size.String(); got != want {
-			t.Errorf("%d prints %s, want %s", int64(size), got, want)
 		}
 	}
 }

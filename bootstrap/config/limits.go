@@ -10,6 +10,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/format/remoteread"
 	"github.com/raftmetrics/raftmetrics/adapters/format/remotewrite"
+	"github.com/raftmetrics/raftmetrics/adapters/format/rulegroups"
+	"github.com/raftmetrics/raftmetrics/adapters/format/sqlrows"
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
@@ -24,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
 	"github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -52,6 +56,10 @@ var writeLimits = []limit{
 	{"metric names and tags of one write", ByteSize(ingest.KeyBytesMax), ingest.ErrTooLarge},
 	{"symbols of a remote write", remotewrite.SymbolsMax, remotewrite.ErrTooManySymbols},
 	{"data points and attributes of a resource in a body of OTLP", otlp.PartsMax, otlp.ErrTooManyParts},
+	{"bucket counts and bounds of such a resource", otlp.NumbersMax, otlp.ErrTooManyParts},
+	{"data points in a body of OTLP", otlp.PointsMax, otlp.ErrTooManyParts},
+	{"labels of all samples in a body of OTLP", ByteSize(otlp.LabelBytesMax), otlp.ErrTooManyLabels},
+	{"buckets of a histogram in OTLP", otlp.BucketsMax, otlp.ErrTooManyBuckets},
 	{"a metric name, bytes", metric.NameBytesMax, errArgument},
 	{"tags of a series", metric.TagsMax, errArgument},
 	{"a tag key, bytes", metric.TagKeyBytesMax, errArgument},
@@ -61,6 +69,8 @@ var writeLimits = []limit{
 	{"rule files and other config objects of the cluster, compressed", ByteSize(
 		cluster.ConfigObjectsBytesMax,
 	), cluster.ErrConfigObjectsFull},
+	{"rules and groups of a rule file", rulegroups.RulesMax, errRules},
+	{"keys, list items, commas and brackets of a YAML file", yamllimit.IndicatorsMax, errRules},
 	{"alerts posted to /api/v2/alerts that fire at once", routing.PostedAlertsMax, routing.ErrTooManyAlerts},
 	{"active series of a shard, " +
 		"unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
@@ -69,6 +79,7 @@ var writeLimits = []limit{
 	{"selectors of a deletion", inbound.DeletionSelectorsMax, errArgument},
 	{"metrics that such a selector matches", metric.ListingMax, deletion.ErrTooManyMetrics},
 	{"deletions that the archive's files do not reflect yet", ByteSize(archive.DeletionsBytesMax), archive.ErrBacklog},
+	{"pins that wait for the archive's store, plus the days that they name", archive.OwedMax, archive.ErrOwed},
 	{"days in the archive", archive.DaysMax, archive.ErrFull},
 	{"writes in flight on a node", ingest.WritesMaxDefault, ingest.ErrTooManyWrites},
 	{"request bodies in memory on a node", ByteSize(httpapi.BodyBytesInFlightMaxDefault), admission.ErrTooManyBytes},
@@ -92,8 +103,12 @@ var queryLimits = []limit{
 	{"its response unless it is streamed, uncompressed", ByteSize(
 		remoteread.SamplesBytesMax,
 	), remoteread.ErrTooManySamples},
+	{"a PromQL query, also in a rule or in SQL", ByteSize(promql.QueryBytesMax), promql.ErrQueryTooLong},
 	{"operators, functions and brackets of a PromQL query", promql.OperatorsMax, promql.ErrTooManyOperators},
 	{"a statement in SQL", ByteSize(statement.TextBytesMax), errArgument},
+	{"parameters of a statement", statement.ParametersMax, errArgument},
+	{"their values in total", ByteSize(statement.ParameterBytesMax), errArgument},
+	{"a row of a result over the PostgreSQL protocol", ByteSize(sqlrows.RowBytesMax), sqlrows.ErrRowTooLarge},
 	{"tables of a statement", statement.TablesMax, errArgument},
 	{"tags of a metric that is such a table, " +
 		"or is requested as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
@@ -102,19 +117,20 @@ var queryLimits = []limit{
 	{"memory of the processes of all statements: three eighths of all, at most", ByteSize(
 		process.ResidentFactor * statementMemoryMax,
 	), statement.ErrTooLarge},
-	{"states of all patterns of a PromQL query", promql.StatesMax, promql.ErrTooManyStates},
+	{"states of all patterns of a PromQL query, beyond one for each byte", promql.StatesMax, promql.ErrTooManyStates},
 	{"metrics of a query", httpapi.MetricsMax, errArgument},
 	{"functions of a query", aggregate.AggregationsMax, errArgument},
 	{"tag conditions of a query", metric.MatchersMax, errArgument},
 	{"values of a condition", metric.MatcherValuesMax, errArgument},
 	{"a condition's pattern, bytes", metric.PatternBytesMax, errArgument},
-	{"a condition's pattern, states", metric.PatternStatesMax, errArgument},
-	{"items of a listing", metric.ListingMax, errArgument},
+	{"a condition's pattern, states besides lists of values", metric.PatternStatesMax, errArgument},
+	{"a matcher of a silence", ByteSize(silence.MatcherBytesMax), errArgument},
+	{"items of a listing in the native API", metric.ListingMax, errArgument},
 	{"time for a query (QUERY_TIMEOUT)", httpapi.QueryTimeoutDefault, query.ErrTimeout},
 	{"memory that a query holds at once (QUERY_MEMORY_LIMIT): an eighth of all, at most", ByteSize(
 		queryMemoryMax,
 	), query.ErrTableTooLarge},
-	{"the same of all queries on a node", ByteSize(queryMemoryMax), query.ErrMemoryInUse},
+	{"the same of all clients' queries on a node", ByteSize(queryMemoryMax), query.ErrMemoryInUse},
 	{"queries in flight on a node", query.InFlightMax, query.ErrTooManyQueries},
 	{"requests in flight on a node", httpapi.RequestsInFlightMaxDefault, admission.ErrTooManyRequests},
 	{"client connections to a node, fewer with a low limit of open files; " +
@@ -131,3 +147,6 @@ func Limits() (list []cli.Limit) {
 	}
 	return list
 }
+
+// errRules has the kind and code of the error for an invalid rule file.
+var errRules = fault.New(fault.Invalid, "invalid_rules", "")

@@ -17,6 +17,7 @@ import (
 var unlisted = map[string]string{
 	"rule_slow":               "the interval of the rule's group",
 	"record_too_large":        "the stored state of a notification, which no client writes",
+	"delta_not_replaced":      "a mistake in a correction",
 	"rule_labels":             "a mistake in a rule",
 	"rule_anchored":           "a rule that cannot be backfilled",
 	"rule_expression":         "a mistake in a rule",

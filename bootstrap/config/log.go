@@ -29,7 +29,7 @@ func (c Config) MarshalZerologObject(e *zerolog.Event) {
 		Str("data_dir", c.DataDir).
 		Int("shards", c.Shards).
 		Int("metric_spread", c.MetricSpread).
-		Stringer("retention", c.RetentionPolicy).
+		Stringer("retention", c.RetentionPolicy).Stringer("retention_size", c.RetentionSize).
 		Stringer("query_cache_memory_limit", c.QueryCacheMemory).
 		Str("storage", c.Storage).
 		Stringer("duckdb_memory_limit", c.DuckDBMemory).

@@ -10,15 +10,8 @@ import (
 )
 
 const (
-	duckDBMemoryBytesMax = 4 << 30 // of the default only
-	queryCacheBytesMax   = 1 << 30 // of the default only
-	memtableTargetBytes  = 256 << 20
-	memtableBytesMin     = 16 << 20 // of the default only
-	queryMemoryMax       = 512 << 20
-	queryMemoryMin       = 16 << 20
-	statementMemoryMax   = 1 << 30
-	statementMemoryMin   = 64 << 20 // DuckDB does not work with less
-	memoryBytesUnknown   = 4 << 30  // assumed when the machine's memory cannot be read
+	memtableTargetBytes = 256 << 20
+	memoryBytesUnknown  = 4 << 30 // assumed when the machine's memory cannot be read
 	// shardsAdvised is how many shards one node holds well: creating 4,096 shard files took 211 s and 1.7 GB.
 	shardsAdvised = 512
 	// duckDBThreadsMax caps DUCKDB_THREADS. More threads than CPUs slow each other down.
@@ -29,36 +22,23 @@ const (
 	endedPerShardMax = 1_000_000_000
 )
 
-// MemoryBytes returns the memory of the machine or container.
-func MemoryBytes() int64 {
-	if bytes, ok := system.MemoryBytes(os.DirFS("/")); ok {
-		return bytes
-	}
-	return memoryBytesUnknown
-}
-
+// completeMemory makes the memory plan, and sets the unset limits from it.
 func completeMemory(c *Config) error {
-	return completeMemoryOf(c, MemoryBytes())
-}
-
-// completeMemoryOf sets the unset limits to fractions of the machine's memory.
-func completeMemoryOf(c *Config, bytes int64) error {
-	if c.DuckDBMemory == 0 {
-		c.DuckDBMemory = ByteSize(max(64<<20, min(bytes/4, duckDBMemoryBytesMax)))
+	machine, known := system.MemoryBytes(os.DirFS("/"))
+	if known {
+		c.Memory = c.planMemory(machine)
+	} else {
+		c.Memory = c.planMemory(memoryBytesUnknown)
+		c.Memory.GoLimit = 0
 	}
-	if !c.explicit["QUERY_CACHE_MEMORY_LIMIT"] {
-		c.QueryCacheMemory = ByteSize(min(bytes/8, queryCacheBytesMax))
-	}
-	if !c.explicit["QUERY_MEMORY_LIMIT"] {
-		c.QueryMemory = ByteSize(max(queryMemoryMin, min(bytes/8, queryMemoryMax)))
-	}
+	c.DuckDBMemory = ByteSize(c.Memory.DuckDB.Limit)
+	c.QueryCacheMemory = ByteSize(c.Memory.QueryCache.Limit)
+	c.QueryMemory = ByteSize(c.Memory.Queries.Limit)
+	c.MemtableMemory = ByteSize(c.Memory.Memtables.Limit)
 	if c.QueryMemory < queryMemoryMin {
 		return invalid("QueryMemory", c.QueryMemory.String())
 	}
-	if !c.explicit["MEMTABLE_MEMORY_LIMIT"] {
-		c.MemtableMemory = ByteSize(max(memtableBytesMin, bytes/8))
-	}
-	if c.DuckDBMemory < 64<<20 {
+	if c.DuckDBMemory < duckDBMemoryMin {
 		return invalid("DuckDBMemory", c.DuckDBMemory.String())
 	}
 	if c.MemtableMemory < 1<<20 {
@@ -84,15 +64,6 @@ func (c Config) MemtableTarget() int64 {
 	return min(int64(c.MemtableMemory), memtableTargetBytes)
 }
 
-// SeriesCacheMemory returns the bound of the cache in which writes find their series: a twelfth of the machine's or
-// container's memory.
-func SeriesCacheMemory(bytes int64) int64 { return bytes / 12 }
-
-// StatementMemory returns DuckDB's memory limit for one SQL statement: an eighth of the machine's or container's.
-func StatementMemory(bytes int64) int64 {
-	return max(statementMemoryMin, min(bytes/8, statementMemoryMax))
-}
-
 // WarnOfSizes logs a warning for options that are far too high to be useful.
 func (c Config) WarnOfSizes(logger zerolog.Logger) {
 	if c.Shards > shardsAdvised {
@@ -112,16 +83,3 @@ func (c Config) Threads() int {
 	}
 	return runtime.GOMAXPROCS(0)
 }
-
-// GoMemory returns Go's soft memory limit: the memory of the machine or container minus DuckDB's, which Go does not
-// see. Near the limit Go collects garbage more often, before the container kills the process. It is 0 if the memory is
-// unknown.
-func (c Config) GoMemory() int64 {
-	bytes, ok := system.MemoryBytes(os.DirFS("/"))
-	if !ok {
-		return 0
-	}
-	return goMemoryOf(bytes, int64(c.DuckDBMemory))
-}
-
-func goMemoryOf(bytes, duckDB int64) int64 { return max(bytes/2, bytes/10*9-duckDB) }

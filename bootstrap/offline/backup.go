@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/backupfile"
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -84,6 +85,9 @@ func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlag
 	})
 	if err != nil {
 		return err
+	}
+	if made.Warning != "" {
+		cmd.PrintErrln("Warning:", show.Plain(made.Warning))
 	}
 	if path == standardStream {
 		return describe(cmd.ErrOrStderr(), "standard output", made)

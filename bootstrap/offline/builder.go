@@ -77,6 +77,7 @@ func (b *nodeBuilder) found(kept inherited) error {
 	if b.state, err = meta.DecodeState(membership.Founding); err != nil {
 		return err
 	}
+	kept.retention.Size = 0 // This node has all shards, so the limit of one among many would expire what it restores.
 	// A policy is always set, even one that keeps everything: it replaces the cut-offs that the shards bring with them.
 	if err := b.state.SetRetention(kept.retention); err != nil {
 		return err

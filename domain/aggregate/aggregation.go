@@ -26,7 +26,8 @@ const (
 	Stddev
 	// Increase is the growth of counters: the sum of the steps between adjacent samples of a series. A step belongs to
 	// the window of its later sample, and the first one may begin before the range, so that adjacent windows and ranges
-	// add up. A decrease is a counter reset to zero; the step is then the new value.
+	// add up. A decrease is a counter reset to zero; the step is then the new value. In a delta series each sample
+	// is a step, also for Rate and Delta.
 	Increase
 	// Rate is Increase per second: divided by the window's width or, without windows, by the time between the series'
 	// last sample and the one before the range or, if there is none, the first. The rate of a group is the sum over its

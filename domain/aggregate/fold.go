@@ -38,6 +38,9 @@ type Fold struct {
 	// For the current cell: the value before the first step, and the sum of the values before counter resets.
 	base   float64
 	resets Compensated
+	// The samples of a delta series are its steps. deltas is their sum in the current cell.
+	isDelta bool
+	deltas  Compensated
 }
 
 // Fold returns a fold of series, which the query selects. It returns ErrTooManyGroups over the
@@ -74,6 +77,7 @@ func (b *Builder) beginFold(tags metric.Tags) (*Fold, error) {
 		b.lastGroup = group
 	}
 	b.fold = Fold{group: group, where: b.query.where, detail: b.query.detail &^ modifiers, active: true}
+	b.fold.isDelta = b.query.HasSteps() && tags.IsDelta()
 	return &b.fold, nil
 }
 
@@ -150,7 +154,11 @@ func (f *Fold) AddAll(times []int64, values []float64) error {
 // follow updates the ordered details with the next samples of the series in the cell.
 func (f *Fold) follow(times []int64, values []float64) {
 	f.enterCell(metric.Timestamp(times[0]), values[0])
-	if f.detail&DetailSteps != 0 {
+	if f.isDelta {
+		for _, v := range values {
+			f.deltas.add(v, 0)
+		}
+	} else if f.detail&DetailSteps != 0 {
 		before := f.value
 		for _, v := range values {
 			if v < before {
@@ -250,7 +258,11 @@ func (f *Fold) leave() error {
 			x.Ends.Last = last
 		}
 	}
-	if f.detail&DetailSteps != 0 {
+	if f.isDelta {
+		x.Steps.merge(Steps{Increase: f.deltas, Delta: f.deltas})
+		f.grown.Add(f.deltas)
+		f.deltas = Compensated{}
+	} else if f.detail&DetailSteps != 0 {
 		x.Steps.step(f.base, f.value, f.resets, &f.grown)
 		f.resets = Compensated{}
 	}
@@ -261,7 +273,9 @@ func (f *Fold) leave() error {
 func (f *Fold) addDetail(at metric.Timestamp, value float64) {
 	if f.detail&ordered != 0 {
 		f.enterCell(at, value)
-		if value < f.value {
+		if f.isDelta {
+			f.deltas.add(value, 0)
+		} else if value < f.value {
 			f.resets.add(f.value, 0)
 		}
 		f.lastAt, f.value = at, value
@@ -280,6 +294,9 @@ func (f *Fold) enterCell(at metric.Timestamp, value float64) {
 	f.inside = true
 	if !f.some { // no step leads to it
 		f.some, f.firstAt, f.firstValue, f.value = true, at, value, value
+		if f.isDelta { // it happened before firstAt, so it is no part of the slope
+			f.grown.add(-value, 0)
+		}
 	}
 	f.base = f.value
 	if f.detail&DetailEnds == 0 {

@@ -99,6 +99,10 @@ func (j *Joiner) extend(e Edge) error {
 
 // step adds the step between two adjacent samples of a series.
 func (j *Joiner) step(s *joined, from, to Point) error {
+	if s.Series.Tags().IsDelta() { // the step is the sample itself, which its cell already has
+		s.Increase.add(to.Value, 0)
+		return nil
+	}
 	steps, err := j.stepsAt(s, to.At)
 	if err != nil {
 		return err
@@ -154,7 +158,7 @@ func commonTags(series []*joined) (matchers []metric.Matcher) {
 			value, _ := s.Series.Tags().Get(key)
 			values[value] = true
 		}
-		if !values[""] && len(values) <= metric.MatcherValuesMax {
+		if !values[""] && len(values) <= metric.ShortValuesMax {
 			matchers = append(matchers,
 				metric.Matcher{Key: key, Op: metric.MatchAnyOf, Values: slices.Sorted(maps.Keys(values))})
 		}

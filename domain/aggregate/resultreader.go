@@ -85,6 +85,13 @@ func (r *ResultReader) NextWindow() bool {
 // aggregations.
 func (r *ResultReader) Ends() Ends { return *r.group.Cells[r.cell-1].Partial.more.Ends }
 
+// SumError returns what rounding took from the window's Sum, for callers that add up windows or groups. The window must
+// have samples, and Sum must be among the aggregations.
+func (r *ResultReader) SumError() float64 {
+	_, lost := r.group.Cells[r.cell-1].Partial.scaledSum(1)
+	return lost
+}
+
 // evaluate computes the values of the next cell. finish has already checked that this succeeds.
 func (r *ResultReader) evaluate(c *Cell) {
 	r.cell++

@@ -4,6 +4,8 @@ import (
 	"math"
 	"sort"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Shift is a time zone transition: the instant from which a new UTC offset applies.
@@ -31,11 +33,18 @@ func NewZone(location *time.Location) Zone {
 	last := time.Unix(zoneLast, 0)
 	for at := time.Unix(zoneFirst, 0).In(location); len(z.shifts) < ShiftsMax; {
 		_, offset := at.Zone()
-		z.shifts = append(z.shifts, Shift{At: at.UnixMicro(), Offset: int64(offset) * microsPerSecond})
-		_, at = at.ZoneBounds()
-		if at.IsZero() || at.After(last) {
+		shift := Shift{At: at.UnixMicro(), Offset: int64(offset) * microsPerSecond}
+		if n := len(z.shifts); n == 0 || z.shifts[n-1].Offset != shift.Offset {
+			z.shifts = append(z.shifts, shift)
+		}
+		_, end := at.ZoneBounds()
+		if end.IsZero() || end.After(last) {
 			break
 		}
+		if !end.After(at) { // where a zone follows a rule, Go ends each year after 365 days, also a leap year
+			end = at.Add(24 * time.Hour)
+		}
+		at = end
 	}
 	if len(z.shifts) == 1 && z.shifts[0].Offset == 0 {
 		z.shifts = nil // UTC by one of its names
@@ -45,6 +54,12 @@ func NewZone(location *time.Location) Zone {
 
 // String returns the name that the zone was loaded with.
 func (z Zone) String() string { return z.name }
+
+// Time returns an instant with the zone's offset, in whole minutes as RFC 3339 requires.
+func (z *Zone) Time(at metric.Timestamp) time.Time {
+	offset := time.Duration(z.local(int64(at))-int64(at)) * time.Microsecond
+	return at.Time().In(time.FixedZone("", int(math.Ceil(offset.Minutes()))*60))
+}
 
 // index returns the index of the shift in effect at t.
 func (z *Zone) index(t int64) int {

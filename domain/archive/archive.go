@@ -3,6 +3,7 @@
 package archive
 
 import (
+	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -32,11 +33,27 @@ func (d Day) Start() metric.Timestamp { return metric.Timestamp(int64(d) * dayMi
 // String returns the date, such as 2026-12-01.
 func (d Day) String() string { return time.UnixMicro(int64(d.Start())).UTC().Format(time.DateOnly) }
 
-// Boundary tells a shard how far the archive reaches. Both times only rise, and Dropped is never after Closed. Each is
-// the start of a day, or metric.TimestampMin.
+// Days is a range of days, with both ends.
+type Days struct {
+	First Day `json:"first"`
+	Last  Day `json:"last"`
+}
+
+// Contains reports whether a day is in the range.
+func (d Days) Contains(day Day) bool { return d.First <= day && day <= d.Last }
+
+func (d Days) removeFrom(list []Version) []Version {
+	return slices.DeleteFunc(slices.Clone(list), func(v Version) bool { return d.Contains(v.Day) })
+}
+
+// Boundary tells a shard how far the archive reaches. Dropped is never after Closed. Each is the start of a day, or
+// metric.TimestampMin.
 type Boundary struct {
 	Closed  metric.Timestamp // older samples are rejected
 	Dropped metric.Timestamp // older samples are deleted from the shard; queries read them from the archive
+	Epoch   uint64           // within one, both times only rise
+	// Load, unless 0, is the number of the next batch of the day before Dropped, which returns from the archive.
+	Load uint64
 }
 
 // Version is one complete copy of a day. Its manifest has the checksums of all other objects.
@@ -85,5 +102,7 @@ type Hidden struct {
 type View struct {
 	URL      string
 	Versions []Version // ascending by day
+	Months   []Version // of monthly files, which may cover other days and versions, or be gone
 	Hidden   Hidden
+	Optional bool // the reader can do without these days, and does not wait for a store that stalls
 }

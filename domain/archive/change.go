@@ -25,6 +25,8 @@ var (
 	ErrNone = fault.New(fault.Conflict, "no_archive", "the cluster has no archive; give it the URL of one first")
 	ErrFull = fault.Newf(fault.Unprocessable, "archive_full",
 		"the archive has %d days, the most it can have; shorten the retention", DaysMax)
+	ErrRewound = fault.New(fault.Unavailable, "archive_reopened",
+		"days of the archive were reopened meanwhile; try again")
 	ErrBacklog = fault.New(fault.Exhausted, "archive_backlog",
 		"too many deletions or changes of the retention wait for archived days to be rewritten; try again when "+
 			"the archive's status shows fewer. A read-only archive is not rewritten until it is adopted")
@@ -37,10 +39,19 @@ type Change struct {
 	// Delete hides samples. Its range has to end with the days that were closed when the shards had deleted them, so
 	// that a late repetition hides nothing that was written since.
 	Delete *Deletion `json:"delete,omitempty"`
+	// Rewinds accompanies Delete: it is that of the state in which its range was limited.
+	Rewinds uint64 `json:"rewinds,omitempty"`
 	// Expire hides what the shards have expired in the closed days.
 	Expire  *Cutoffs `json:"expire,omitempty"`
 	Checked *Checked `json:"checked,omitempty"`
 	Trouble *Trouble `json:"trouble,omitempty"`
+
+	Owe           *OwedPins `json:"owe,omitempty"`
+	Pinned        []string  `json:"pinned,omitempty"` // the names of owed pins that the store has now
+	Unconditional *string   `json:"unconditional,omitempty"`
+
+	Derived *Derived `json:"derived,omitempty"`
+	Discard *Month   `json:"discard,omitempty"` // its objects are missing or damaged
 }
 
 // Configure replaces the settings From by To. A zero To removes an archive that has closed nothing.
@@ -67,6 +78,8 @@ func (s State) Apply(c Change) (_ State, changed bool, err error) {
 	case c.Step != nil:
 		next, err := s.step(*c.Step)
 		return next, err == nil, err
+	case c.Delete != nil && c.Rewinds != s.Rewinds:
+		return s, false, ErrRewound
 	case c.Delete != nil:
 		return s.delete(*c.Delete)
 	case c.Expire != nil:
@@ -77,6 +90,20 @@ func (s State) Apply(c Change) (_ State, changed bool, err error) {
 			return s, false, nil
 		}
 		return s.withDamage(v.Day, c.Checked.Damaged), true, nil
+	case c.Owe != nil:
+		return s.owe(*c.Owe)
+	case c.Pinned != nil:
+		return s.pinned(c.Pinned), true, nil
+	case c.Unconditional != nil:
+		s.Unconditional = *c.Unconditional
+		return s, true, nil
+	case c.Derived != nil:
+		return s.derived(*c.Derived)
+	case c.Discard != nil:
+		if !slices.Contains(s.Months, *c.Discard) {
+			return s, false, nil
+		}
+		return s.withoutMonths(c.Discard.Day.Month()), true, nil
 	case c.Trouble != nil:
 		changed, s.Trouble = s.Trouble != *c.Trouble, *c.Trouble
 		return s, changed, nil
@@ -93,9 +120,15 @@ func (s State) configure(c Configure) (State, bool, error) {
 		return s, false, ErrChanged
 	case c.To == Settings{} && s.Closing > DayMin:
 		return s, false, fault.New(fault.Conflict, "archive_in_use",
-			"the archive cannot be removed, because days were closed for it; to close no more, raise their age")
+			"the archive cannot be removed, because days were closed for it; to close no more, raise their age; "+
+				"raftmetrics archive detach leaves it, and gives up the days that only the archive has")
 	case c.To == Settings{}:
-		return State{Revision: s.Revision + 1, Step: s.Step + 1}, true, nil
+		if s.Reopening != nil {
+			s = s.withoutReopening()
+		}
+		return State{
+			Revision: s.Revision + 1, Step: s.Step + 1, Epoch: s.Epoch, Rewinds: s.Rewinds, Unpurged: s.Unpurged,
+		}, true, nil
 	}
 	if err := c.To.Check(); err != nil {
 		return s, false, err
@@ -108,7 +141,14 @@ func (s State) configure(c Configure) (State, bool, error) {
 		s.Trouble = Trouble{}
 		if s.Written == DayMin {
 			s.Role, s.Generation = Attaching, 0
+			s.Former, s.Takeover = nil, Takeover{}
+		} else {
+			s.Unpurged = s.unpurgedElsewhere(c.To.URL) // That store holds this archive now.
 		}
+	}
+	if c.HeldSince == 0 && s.Reopening != nil {
+		s = s.withoutReopening()
+		s.Step++
 	}
 	s.Settings, s.HeldSince = c.To, c.HeldSince
 	s.Revision++
@@ -138,8 +178,13 @@ func (s State) delete(d Deletion) (State, bool, error) {
 	return s, true, nil
 }
 
+// limited returns cut-offs limited to the closed days.
+func (s State) limited(c Cutoffs) Cutoffs {
+	return c.Map(func(before metric.Timestamp) metric.Timestamp { return min(before, s.Closed.Start()) })
+}
+
 func (s State) expire(c Cutoffs) (State, bool, error) {
-	c = c.Map(func(before metric.Timestamp) metric.Timestamp { return min(before, s.Closed.Start()) })
+	c = s.limited(c)
 	if metric.Cutoffs(c).Newest() == metric.TimestampMin {
 		return s, false, nil
 	}

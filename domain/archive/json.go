@@ -3,6 +3,7 @@ package archive
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -27,13 +28,19 @@ type indexRecord struct {
 // Encode returns the content of the index's object.
 func (x Index) Encode() ([]byte, error) {
 	x.Trouble = Trouble{}
+	x.Owed, x.Unpurged, x.Months = nil, nil, nil
+	x.Versions, x.Former = append(slices.Clip(x.Versions), x.Former...), nil // readers of the files need both
 	return json.Marshal(indexRecord{Format: indexFormat, Index: x})
 }
 
 // DecodeIndex reads what Index.Encode returned.
 func DecodeIndex(data []byte) (Index, error) {
 	var r indexRecord
-	if err := errors.Join(json.Unmarshal(data, &r), r.Check()); err != nil || r.Format != indexFormat {
+	err := json.Unmarshal(data, &r)
+	if i, _ := r.find(r.Written); r.Rewinds > 0 && i < len(r.Versions) {
+		r.Versions, r.Former = r.Versions[:i:i], r.Versions[i:]
+	}
+	if err := errors.Join(err, r.Check()); err != nil || r.Format != indexFormat {
 		return Index{}, fault.Newf(fault.Unavailable, "archive_index_invalid",
 			"not an index of an archive in format %d", indexFormat).WithCause(err)
 	}

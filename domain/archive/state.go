@@ -86,10 +86,11 @@ type State struct {
 	Generation uint64 `json:"generation"` // of the writer whose versions these are
 	Revision   uint64 `json:"revision"`   // grows with each change that an Index shows
 	Step       uint64 `json:"step"`       // see Step
-	// HeldSince, unless 0, is when the archive was configured on a cluster that may still import its history.
+	// HeldSince, unless 0, is when the archive was configured on a cluster that may still import its history, or
+	// when days were reopened.
 	HeldSince metric.Timestamp `json:"held_since,omitempty"`
 
-	// Each of these is the first day to which it does not apply yet. They only rise, and none is after the one above.
+	// Each of these is the first day to which it does not apply yet. None is after the one above.
 	Closing Day `json:"closing_before"` // gateways reject samples
 	Closed  Day `json:"closed_before"`  // all shards reject samples
 	Written Day `json:"written_before"` // days that had samples have a version
@@ -100,17 +101,37 @@ type State struct {
 	Cutoffs   []Cutoffs  `json:"cutoffs,omitempty"`
 	Damaged   []Day      `json:"damaged,omitempty"` // whose versions failed their last check; ascending
 	Trouble   Trouble    `json:"trouble,omitzero"`
+
+	Owed []OwedPins `json:"owed_pins,omitempty"`
+	// Unconditional is the URL of a store that was found to ignore conditional writes.
+	Unconditional string `json:"unconditional,omitempty"`
+
+	// Since format level 5.
+	Epoch     uint64    `json:"epoch,omitempty"`     // of the Boundary
+	Rewinds   uint64    `json:"rewinds,omitempty"`   // how often Dropped or Closed has fallen
+	Reopening *Day      `json:"reopening,omitempty"` // the first of the days that are about to be opened
+	Former    []Version `json:"former,omitempty"`    // of reopened days, from Written on; ascending
+	Takeover  Takeover  `json:"takeover,omitzero"`
+	Months    []Month   `json:"months,omitempty"`
+
+	Unpurged []Unpurged `json:"unpurged,omitempty"` // of detached archives, the latest first
 }
 
 // Enabled reports whether the cluster has an archive.
 func (s State) Enabled() bool { return s.URL != "" }
 
+// Used reports whether the cluster has an archive, or its shards have the epoch of a detached one.
+func (s State) Used() bool { return s.Enabled() || s.Epoch > 0 }
+
+// Needed returns all versions that the state refers to.
+func (s State) Needed() []Version { return slices.Concat(s.Versions, s.Former, s.Takeover.Versions) }
+
 // Boundary returns what the shards have to apply. Its Dropped is where queries switch from archive to shards.
 func (s State) Boundary() Boundary {
 	if !s.Enabled() {
-		return Unbounded()
+		return Boundary{Closed: metric.TimestampMin, Dropped: metric.TimestampMin, Epoch: s.Epoch}
 	}
-	return Boundary{Closed: s.Closing.Start(), Dropped: s.Dropped.Start()}
+	return Boundary{Closed: s.Closing.Start(), Dropped: s.Dropped.Start(), Epoch: s.Epoch}
 }
 
 // Version returns the version of a day, if it has one.
@@ -136,6 +157,9 @@ func (s State) find(day Day) (int, bool) {
 // View returns the dropped days, with what is hidden in the given metrics, or in all if none is given.
 func (s State) View(names ...metric.Metric) View {
 	view := View{URL: s.URL, Versions: s.Between(DayMin, s.Dropped)}
+	for _, m := range s.Months {
+		view.Months = append(view.Months, m.Version)
+	}
 	for _, c := range s.Cutoffs {
 		view.Hidden.Cutoffs = append(view.Hidden.Cutoffs, metric.Cutoffs(c))
 	}
@@ -170,6 +194,7 @@ func (s State) Detached() State {
 	if s.Enabled() && s.Role != Attaching {
 		s.Role = Reader
 	}
+	s.Owed = nil
 	s.Trouble, s.Cutoffs = Trouble{}, slices.Clone(s.Cutoffs)
 	for i := range s.Cutoffs {
 		s.Cutoffs[i].Epoch = 0 // of no policy of the new cluster

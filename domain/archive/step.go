@@ -16,7 +16,7 @@ type Step struct {
 	Attach *State `json:"attach,omitempty"` // the store has this index of another cluster
 	Fence  bool   `json:"fence,omitempty"`  // the store has a later generation
 
-	Closing *Day `json:"closing,omitempty"`
+	Closing *Day `json:"closing,omitempty"` // since format level 5, it may accompany Write
 	Closed  *Day `json:"closed,omitempty"`
 	Written *Day `json:"written,omitempty"` // the days up to this one have no samples
 	Dropped *Day `json:"dropped,omitempty"`
@@ -24,6 +24,13 @@ type Step struct {
 	Commit *Version `json:"commit,omitempty"` // no earlier day is left to write
 	Remove *Day     `json:"remove,omitempty"` // has no samples left
 	Retire *Retire  `json:"retire,omitempty"`
+
+	// Since format level 5.
+	Takeover *Takeover `json:"takeover,omitempty"` // accompanies Write
+	Taken    bool      `json:"taken,omitempty"`    // accompanies Commit or Remove of the first day of State.Takeover
+	Rewind   *Rewind   `json:"rewind,omitempty"`
+	Forget   *Days     `json:"forget,omitempty"` // the dropped ones are given up
+	Detach   bool      `json:"detach,omitempty"` // all dropped days are given up, and the archive is removed
 }
 
 // Retire names what no version needs to hide any more.
@@ -45,6 +52,21 @@ func (s State) step(c Step) (State, error) {
 	switch {
 	case c.Write > s.Generation:
 		next.Role, next.Generation = Writer, c.Write
+		next = next.takingOver(c.Takeover)
+		if c.Closing != nil {
+			next.Closing = max(next.Closing, *c.Closing)
+		}
+		next.Unpurged = s.unpurgedElsewhere(s.URL)
+	case c.Rewind != nil:
+		if !s.allows(*c.Rewind) {
+			return s, ErrChanged
+		}
+		next = next.rewind(*c.Rewind)
+	case c.Forget != nil:
+		next = next.forget(*c.Forget)
+	case c.Detach:
+		next = State{Revision: next.Revision, Step: next.Step, Epoch: s.Epoch + epochsPerStep, Rewinds: s.Rewinds + 1}
+		next.Unpurged = s.unpurgedAfterDetach()
 	case c.Closing != nil && (s.Role == Writer || s.Role == Attaching):
 		next.Closing = max(s.Closing, *c.Closing)
 	case c.Attach != nil && s.Role == Attaching:
@@ -53,6 +75,8 @@ func (s State) step(c Step) (State, error) {
 		next.Closed, next.Written, next.Dropped = max(s.Closed, from.Written), from.Written, from.Written
 		next.Versions, next.Deletions, next.Cutoffs = from.Versions, from.Deletions, from.Cutoffs
 		next.Revision = max(next.Revision, from.Revision)
+		next = next.WithUnpurged(s)
+		next.Unpurged = s.unpurgedElsewhere(s.URL)
 	case s.Role != Writer:
 		return s, ErrReadOnly
 	default:
@@ -93,10 +117,26 @@ func (s State) advance(c Step) State {
 			return slices.ContainsFunc(c.Retire.Cutoffs, old.Equal)
 		})
 	}
+	if c.Taken && s.Takeover.Pending() {
+		s.Takeover = s.Takeover.without(Days{First: DayMin, Last: s.Takeover.Versions[0].Day})
+	}
+	s.Former = Days{First: DayMin, Last: s.Written - 1}.removeFrom(s.Former)
+	return s
+}
+
+// forget gives up dropped days. Of one that is still to be taken over, the cluster's own version stays.
+func (s State) forget(days Days) State {
+	for _, v := range s.Between(days.First, min(days.Last+1, s.Dropped)) {
+		if !s.Takeover.Has(v.Day) {
+			s = s.without(v.Day)
+		}
+	}
+	s.Takeover = s.Takeover.without(days)
+	s.Trouble = Trouble{} // It may advise this command, and a repetition would give up the cluster's version too.
 	return s
 }
 
 func (s State) without(day Day) State {
 	s.Versions = slices.DeleteFunc(slices.Clone(s.Versions), func(v Version) bool { return v.Day == day })
-	return s.withDamage(day, false)
+	return s.withDamage(day, false).withoutMonths(Days{First: day, Last: day})
 }

@@ -25,13 +25,14 @@ func (s *State) ChangeArchive(c archive.Change) error {
 	if changed {
 		s.archive = next
 		s.epoch++
+		s.resetTrimmed()
 	}
 	return err
 }
 
 // InheritArchive gives a restored cluster the archive of its predecessor, read-only.
 func (s *State) InheritArchive(from archive.State) error {
-	if !from.Enabled() {
+	if !from.Used() {
 		return nil
 	}
 	if !s.Enabled(Archive) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // AddNode adds a member. Later moves place replicas on it.
@@ -217,17 +216,4 @@ func (s *State) at(group RaftGroup, epoch uint64) (*Placement, error) {
 			p.Epoch, epoch)
 	}
 	return p, nil
-}
-
-// SetRetention replaces the retention policy. Setting the same policy again changes nothing.
-func (s *State) SetRetention(p metric.RetentionPolicy) error {
-	if err := p.Check("retention"); err != nil {
-		return err
-	}
-	if s.retention.Epoch == 0 || !s.retention.Equal(p) {
-		// The rules are copied, because clones of the state share them.
-		s.epoch++
-		s.retention = metric.RetentionPolicy{Epoch: s.epoch, Default: p.Default, Rules: slices.Clone(p.Rules)}
-	}
-	return nil
 }

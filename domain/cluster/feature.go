@@ -1,5 +1,7 @@
 package cluster
 
+import "github.com/raftmetrics/raftmetrics/domain/fault"
+
 // Feature is a stored or replicated format that nodes of an earlier release cannot read. It is used only from its
 // format level on.
 type Feature uint8
@@ -47,6 +49,24 @@ const (
 	DeleteByLabel
 	// DeltaSeries lets OTLP store delta series, which PromQL of earlier releases would take for totals.
 	DeltaSeries
+	// KeepTies lets a write replace stored samples with several of the same series and timestamp.
+	KeepTies
+	// StoreNotes lets the archive's state hold owed pins, and what a probe has found out about the store.
+	StoreNotes
+	// MonthlyFiles lets the archive have monthly files, which earlier releases would keep after a deletion.
+	MonthlyFiles
+	// DeltaIDs lets a millisecond of a delta series hold several deltas, which shards tell apart by metric.DeltaID.
+	DeltaIDs
+	// RetentionSize lets the retention policy have a size limit.
+	RetentionSize
+	// ConfirmedTime lets the cluster state hold the time that an operator has confirmed for retention.
+	ConfirmedTime
+	// LongMatchers lets deletions and silences hold matchers with long lists of values.
+	LongMatchers
+	// ArchiveEpochs lets the archive's boundary move back, and its state give up days and take them over.
+	ArchiveEpochs
+	// RecordChunks lets shard files hold histograms and deltas in chunks of records.
+	RecordChunks
 )
 
 var featureLevels = [...]FormatLevel{
@@ -57,7 +77,20 @@ var featureLevels = [...]FormatLevel{
 
 	KeepValues: 4, ExtendedSeries: 4, ExperimentalRules: 4, LogBlobs: 4, EqualRoles: 4, LeaderNumbers: 4,
 	EndedSeries: 4, Archive: 4, DeleteByLabel: 4, DeltaSeries: 4,
+
+	StoreNotes: 5, MonthlyFiles: 5,
+
+	KeepTies: 5,
+	DeltaIDs: 5, RecordChunks: 5,
+
+	RetentionSize: 5, LongMatchers: 5, ConfirmedTime: 5,
+	ArchiveEpochs: 5,
 }
+
+// ErrLongMatchers rejects a deletion or silence that needs LongMatchers.
+var ErrLongMatchers = fault.New(fault.Conflict, "upgrade_needed",
+	"a matcher of this length needs format level 5; split it, or upgrade the cluster once all nodes run "+
+		"this version")
 
 // Level returns the lowest format level that has the feature.
 func (f Feature) Level() FormatLevel { return featureLevels[f] }

@@ -18,12 +18,14 @@ const (
 	ListTagValues ListingKind = 4 // values of the tag Key
 	RankMetrics   ListingKind = 5 // metrics by their number of active series, as Ranked strings
 	RankTags      ListingKind = 6 // tag keys by their highest cardinality in one shard, as Ranked strings
-	RankTagValues ListingKind = 7 // values of the tag Key by their number of active series of Metric, as Ranked strings
+	RankTagValues ListingKind = 7 // values of the tag Key by their number of active series, as Ranked strings
 )
 
 const (
 	// ListingMax bounds the items of one listing.
 	ListingMax = 100_000
+	// LongListingMax replaces it for callers that derive their limit from a memory budget.
+	LongListingMax = 100_000_000
 	// ListingDefault is the default number of items in a listing.
 	ListingDefault = 1000
 )
@@ -60,6 +62,7 @@ type ListingSpec struct {
 	Before Timestamp
 	Limit  int // 0: ListingDefault
 	// Reserved includes metrics with reserved names, and After omits those up to this name. Both need format level 4.
+	// Among the series of one Metric, After omits those up to this key; nodes of release 5060d31 ignore that.
 	Reserved bool
 	After    string
 	// Active omits the series that have ended, so that neither their index nor the archive is read.
@@ -70,9 +73,6 @@ type ListingSpec struct {
 func NewListing(spec ListingSpec) (Listing, error) {
 	if spec.Kind < ListSeries || spec.Kind > RankTagValues {
 		return Listing{}, fault.Field("kind", "is unknown", "a kind of listing that this release knows")
-	}
-	if spec.Kind == RankTagValues && spec.Metric.IsZero() {
-		return Listing{}, fault.Field("metric", "is missing", "the metric whose tag values to rank")
 	}
 	if (spec.Kind == ListTagValues || spec.Kind == RankTagValues) != (spec.Key != "") {
 		return Listing{}, fault.Field("key", "does not go with the kind",
@@ -92,8 +92,8 @@ func NewListing(spec ListingSpec) (Listing, error) {
 	if spec.Limit == 0 {
 		spec.Limit = ListingDefault
 	}
-	if spec.Limit < 1 || spec.Limit > ListingMax {
-		return Listing{}, fault.Field("limit", "is "+strconv.Itoa(spec.Limit), "1 to "+strconv.Itoa(ListingMax))
+	if spec.Limit < 1 || spec.Limit > LongListingMax {
+		return Listing{}, fault.Field("limit", "is "+strconv.Itoa(spec.Limit), "1 to "+strconv.Itoa(LongListingMax))
 	}
 	return Listing{
 		kind: spec.Kind, metric: spec.Metric, names: spec.Names, matchers: spec.Matchers, key: spec.Key,
@@ -159,7 +159,7 @@ func (l Listing) Covers(name Metric) bool {
 // Reserved reports whether a listing of all metrics includes those with reserved names.
 func (l Listing) Reserved() bool { return l.reserved }
 
-// After returns the name up to which a listing of all metrics omits them.
+// After returns the name up to which a listing omits metrics, or the key up to which it omits the series of one.
 func (l Listing) After() string { return l.after }
 
 // Active reports whether the listing omits ended series. Rankings always do.

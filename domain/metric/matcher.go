@@ -30,12 +30,14 @@ const (
 	// MatchersMax bounds the matchers of one selection.
 	MatchersMax = 64
 	// MatcherValuesMax bounds the values of one matcher.
-	MatcherValuesMax = 10_000
+	MatcherValuesMax = 100_000
+	// ShortValuesMax bounds the values of a matcher that is not long: see IsLong.
+	ShortValuesMax = 10_000
 	// PatternBytesMax bounds a pattern, in bytes. Patterns that only list values have MatcherValuesMax instead.
-	PatternBytesMax = 10_000
-	// PatternStatesMax bounds the states of a compiled pattern, with repeats expanded, because each byte of a value may
-	// be compared with all of them. Only a pattern with counted repeats can exceed it.
-	PatternStatesMax = PatternBytesMax
+	PatternBytesMax = 1 << 20
+	// PatternStatesMax bounds the states of a compiled pattern, with repeats expanded, that a byte of a value may be
+	// compared with. A list of values adds few: see PreparePattern.
+	PatternStatesMax = 10_000
 )
 
 // Matcher is one condition on the tag Key.
@@ -145,14 +147,11 @@ func compilePattern(m Matcher) (compiled, error) {
 	if len(m.Values) != 1 {
 		return compiled{}, fault.Field(m.Field, "is not one pattern", "one RE2 pattern")
 	}
-	if n := len(m.Values[0]); n > PatternBytesMax {
-		return compiled{}, fault.Field(m.Field, "is a pattern of "+strconv.Itoa(n)+" bytes",
-			"at most "+strconv.Itoa(PatternBytesMax)+", or literal values separated by |")
-	}
-	if err := CheckPattern(m.Field, m.Values[0]); err != nil {
+	prepared, err := PreparePattern(m.Field, m.Values[0])
+	if err != nil {
 		return compiled{}, err
 	}
-	pattern, err := regexp.Compile(`\A(?s:` + m.Values[0] + `)\z`)
+	pattern, err := regexp.Compile(`\A(?s:` + prepared + `)\z`)
 	if err != nil {
 		return compiled{}, fault.Field(m.Field, "is not an RE2 pattern", "a pattern such as web-.*").WithCause(err)
 	}
@@ -251,6 +250,13 @@ func (c *compiled) contains(value string) bool {
 	}
 	_, found := slices.BinarySearch(c.Values, value)
 	return found
+}
+
+// IsLong reports whether a matcher exceeds what nodes of format level 4 accept.
+func (m Matchers) IsLong() bool {
+	return slices.ContainsFunc(m.list, func(c compiled) bool {
+		return len(c.Values) > ShortValuesMax || (c.pattern != nil && IsLongPattern(c.Values[0]))
+	})
 }
 
 // IsZero reports whether m selects every series.

@@ -45,6 +45,9 @@ func IsFinite(value float64) bool { return value-value == 0 }
 // AppendPayload appends the values that carry data, which has at most PayloadBytesMax bytes.
 func AppendPayload(values []float64, data []byte) []float64 {
 	values = append(values, math.Float64frombits(payloadFirst|uint64(len(data))))
+	for ; len(data) >= 8; data = data[payloadStep:] {
+		values = append(values, math.Float64frombits(payloadMore|binary.LittleEndian.Uint64(data)&^payloadMask))
+	}
 	for len(data) > 0 {
 		var word [8]byte
 		data = data[copy(word[:payloadStep], data):]
@@ -62,9 +65,8 @@ func IsPayload(value float64) (part, first bool) {
 // PayloadLen returns the number of bytes of the payload whose first value is value.
 func PayloadLen(value float64) int { return int(math.Float64bits(value) &^ payloadMask) }
 
-// AppendPayloadPart appends to data the bytes in value, up to length in all.
+// AppendPayloadPart appends to data the bytes in value, up to length in all. It may overwrite spare capacity.
 func AppendPayloadPart(data []byte, value float64, length int) []byte {
-	var word [8]byte
-	binary.LittleEndian.PutUint64(word[:], math.Float64bits(value))
-	return append(data, word[:max(0, min(payloadStep, length-len(data)))]...)
+	end := len(data) + max(0, min(payloadStep, length-len(data)))
+	return binary.LittleEndian.AppendUint64(data, math.Float64bits(value))[:end]
 }

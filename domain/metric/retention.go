@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/bytesize"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -15,6 +16,9 @@ const RetentionRulesMax = 100
 
 // RetentionPatternBytesMax bounds the pattern of a rule.
 const RetentionPatternBytesMax = 255
+
+// RetentionSizeMin is the least size limit. A smaller number probably lacks its unit.
+const RetentionSizeMin bytesize.Size = 1 << 20
 
 // RetentionRule sets the retention period of the metrics that match Pattern.
 type RetentionRule struct {
@@ -33,6 +37,35 @@ type RetentionPolicy struct {
 	Epoch   uint64
 	Default time.Duration // whole hours; 0: forever
 	Rules   []RetentionRule
+	// Size limits the data in the shard files of each node; 0: no limit.
+	Size bytesize.Size
+	// Trimmed is how far Size has taken effect. It starts again with each epoch.
+	Trimmed Trimmed
+	// Confirmed is the time that an operator last confirmed, or 0. It outlasts epochs.
+	Confirmed Timestamp
+}
+
+// Trimmed says which days have to leave the shards because of a size limit. The zero value has none.
+type Trimmed struct {
+	Before Timestamp `json:"before"` // the start of a day
+	// Archived means that the days stay in the archive. Otherwise they expire, for all metrics.
+	Archived bool `json:"archived,omitempty"`
+}
+
+// ExpiredBefore returns the time before which samples have expired, or TimestampMin.
+func (t Trimmed) ExpiredBefore() Timestamp {
+	if t.Archived || t.Before == 0 {
+		return TimestampMin
+	}
+	return t.Before
+}
+
+// DropBefore returns the time before which archived days leave the shards whatever their age, or TimestampMin.
+func (t Trimmed) DropBefore() Timestamp {
+	if !t.Archived {
+		return TimestampMin
+	}
+	return t.Before
 }
 
 const retentionForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, " +
@@ -94,11 +127,14 @@ func parseRetention(text string) (time.Duration, error) {
 // retentionMax keeps the arithmetic of cut-offs inside time.Duration: 100 years.
 const retentionMax = 36525 * 24 * time.Hour
 
-// Check rejects a policy that ParseRetentionPolicy could not have returned.
+// Check rejects a policy with invalid rules, periods or size.
 func (p RetentionPolicy) Check(field string) error {
 	if len(p.Rules) > RetentionRulesMax {
 		return fault.Field(field, "has "+strconv.Itoa(len(p.Rules))+" rules",
 			"at most "+strconv.Itoa(RetentionRulesMax))
+	}
+	if p.Size != 0 && p.Size < RetentionSizeMin {
+		return fault.Field("size", "is "+p.Size.String(), "at least "+RetentionSizeMin.String()+", or 0 for no limit")
 	}
 	keeps := []time.Duration{p.Default}
 	for _, r := range p.Rules {
@@ -120,9 +156,10 @@ func (p RetentionPolicy) Check(field string) error {
 
 // Cutoffs returns the policy's cut-offs at now, rounded down to whole hours so that each hour expires as a unit.
 func (p RetentionPolicy) Cutoffs(now Timestamp) Cutoffs {
-	c := Cutoffs{Epoch: p.Epoch, Default: cutoffOf(now, p.Default)}
+	least := p.Trimmed.ExpiredBefore()
+	c := Cutoffs{Epoch: p.Epoch, Default: max(least, cutoffOf(now, p.Default))}
 	for _, r := range p.Rules {
-		c.Rules = append(c.Rules, CutoffRule{Pattern: r.Pattern, Before: cutoffOf(now, r.Keep)})
+		c.Rules = append(c.Rules, CutoffRule{Pattern: r.Pattern, Before: max(least, cutoffOf(now, r.Keep))})
 	}
 	return c
 }

@@ -32,7 +32,7 @@ func FormatRetention(keep time.Duration) string {
 	return strconv.FormatInt(hours, 10) + "h"
 }
 
-// String formats the policy for ParseRetentionPolicy, provided that no pattern contains a comma; "0" keeps everything.
+// String formats the periods for ParseRetentionPolicy, provided that no pattern contains a comma; "0" keeps everything.
 func (p RetentionPolicy) String() string {
 	parts := []string{FormatRetention(p.Default)}
 	for _, r := range p.Rules {
@@ -41,13 +41,13 @@ func (p RetentionPolicy) String() string {
 	return strings.Join(parts, ",")
 }
 
-// Equal reports whether both have the same default and the same rules in the same order, ignoring Epoch.
+// Equal reports whether both have the same default, size and rules in the same order. It ignores the other fields.
 func (p RetentionPolicy) Equal(q RetentionPolicy) bool {
-	return p.Default == q.Default && slices.Equal(p.Rules, q.Rules)
+	return p.Default == q.Default && p.Size == q.Size && slices.Equal(p.Rules, q.Rules)
 }
 
 // IsZero reports whether the policy keeps everything and has no rules.
-func (p RetentionPolicy) IsZero() bool { return p.Default == 0 && len(p.Rules) == 0 }
+func (p RetentionPolicy) IsZero() bool { return p.Default == 0 && p.Size == 0 && len(p.Rules) == 0 }
 
 // Of returns the retention period of a metric; 0 means forever.
 func (p RetentionPolicy) Of(name Metric) time.Duration {

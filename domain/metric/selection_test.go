@@ -150,6 +150,6 @@ func TestPatternsAreBounded(t *testing.T) {
 	f("(("+strings.Repeat("a{10}", 11)+"){10}){10}", false)
 	for _, part := range []string{"a", "a*", ".?", "a|", "[ab]", "(a)", "(?:a|b)+", "k", "ž", "^", "|", `\\pL`} {
 		// a pattern without counted repeats is never too large
-		f(strings.Repeat(part, metric.PatternBytesMax/len(part)), true)
+		f(strings.Repeat(part, metric.PatternStatesMax/len(part)), true)
 	}
 }

@@ -40,12 +40,24 @@ type Status struct {
 	Rejected bool
 	// DiskFull is set when the node rejects writes, so its scrapes and the results of its rules are lost.
 	DiskFull bool
+	// Disk is how quickly the node writes its Raft log.
+	Disk Disk
+	// FormatLevel is the highest one that the node supports, or 0 up to release 5060d31.
+	FormatLevel cluster.FormatLevel
 	// Jobs has the names of the scrape jobs in use, as in target.Failure.
 	Jobs []string
 	// Failures are the parts of the Prometheus configuration that do not work on the node.
 	Failures []target.Failure
 	// RoutingFailure is why the node does not deliver the routed notifications that it should, or "".
 	RoutingFailure string
+	// FailingIntegrations counts the integrations to which the node has recently failed to deliver as the router.
+	FailingIntegrations int
+	// RouterFailover is set if the node considers FailingIntegrations in choosing the router. Release 5060d31 does not.
+	RouterFailover bool
+	// Storing is set if the node has receivers, and has recently proved that it can write to every shard.
+	Storing bool
+	// InFlight has the IDs of the notifications that the node has sent and not yet recorded.
+	InFlight []uint64
 }
 
 // Report is what a node publishes about its ability to own tasks. It is immutable.

@@ -18,6 +18,9 @@ type Reports struct {
 	Unknown int
 }
 
+// Members returns the number of nodes in the cluster.
+func (r Reports) Members() int { return len(r.Live) + len(r.Down) + r.Unknown }
+
 // View determines ownership for one set of reports. It is immutable.
 type View struct {
 	Reports
@@ -35,6 +38,8 @@ type node struct {
 	seed    uint64 // for rendezvous hashing
 	cuts    int    // its links that are down
 	blocked bool   // it is cut off from the leader of a shard, so some of its writes fail
+
+	failingIntegrations int // 0 unless all nodes consider them
 }
 
 // NewView returns the view of these reports, which must not be modified afterwards.
@@ -55,6 +60,7 @@ func NewView(reports Reports) *View {
 			v.addLinkIfCut(&v.nodes[k], &v.nodes[i])
 		}
 	}
+	v.rankRouters()
 	return v
 }
 
@@ -145,6 +151,8 @@ func compare(t Task, leader cluster.NodeID, a, b *node) int {
 		falseFirst(a.blocked, b.blocked),
 		falseFirst(a.losesResults(t), b.losesResults(t)),
 		cmp.Compare(a.receivers(t, Failing), b.receivers(t, Failing)),
+		cmp.Compare(a.routingFailures(t), b.routingFailures(t)),
+		falseFirst(a.Disk.State == DiskFailed, b.Disk.State == DiskFailed),
 		falseFirst(a.Rejected, b.Rejected),
 		cmp.Compare(b.files(t), a.files(t)),
 		cmp.Compare(a.cuts, b.cuts),

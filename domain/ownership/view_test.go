@@ -49,6 +49,8 @@ func report(description string) ownership.Report {
 			r.Inventory = r.Inventory.With(target.Kind, nil).With(ownership.FailingTarget, []uint64{target.ID})
 		case "full":
 			r.DiskFull = true
+		case "stalled":
+			r.Disk.State = ownership.DiskFailed
 		case "rejected":
 			r.Rejected = true
 		case "leads":
@@ -93,6 +95,8 @@ func TestOwner(t *testing.T) {
 	f("a", "a", "b", "a", "b template")
 	f("a", "b", "b", "a rejected", "b")
 	f("a", "b", "b", "a full", "b")
+	f("a", "b", "b", "a stalled", "b")
+	f("a", "a", "a", "a stalled", "b empty")
 	f("a", "b", "b", "a empty", "b noca")
 	f("a", "b", "a", "a noca", "b")
 	f("a", "b", "a", "a full", "b mute")

@@ -57,8 +57,13 @@ func Compute(q Query, samples rawdata.Result, ended func() error) (Result, error
 // Add adds a series of a part, with all its samples. Each series may be added once. It retains only the strings of the
 // tags. A long computation stops early if ended returns an error, and returns that error.
 func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) error {
+	b.tables[part].SamplesRead += int64(rawdata.LenOf(s.Columns))
+	return b.add(part, s, Steps{Next: b.query.steps}, scratch, ended)
+}
+
+// add adds the values of a series at some steps, for whose ranges it has all samples.
+func (b *Builder) add(part int, s Series, steps Steps, scratch *Scratch, ended func() error) error {
 	t, p := &b.tables[part], &b.query.parts[part]
-	t.SamplesRead += int64(rawdata.LenOf(s.Columns))
 	w := &scratch.window
 	if t.Rejected || s.Tags.IsDelta() || !w.load(s.Columns, p.Function) {
 		t.reject()
@@ -71,7 +76,7 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 			f = SumOverTime
 		}
 	}
-	first, row, err := w.evaluate(&b.query, p, f, ended)
+	first, row, err := w.evaluate(&b.query, p, f, steps, ended)
 	if errors.Is(err, errNotFinite) {
 		t.reject()
 		return nil
@@ -86,16 +91,25 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 		return nil
 	}
 	b.tags = p.appendTags(b.tags[:0], s.Tags)
-	g := b.find(t, b.tags)
+	g, err := b.group(part, b.tags)
+	if err == nil {
+		g.add(first, row, p.Aggregation)
+	}
+	return err
+}
+
+// group returns the group of a part with these tags, which it creates if necessary.
+func (b *Builder) group(part int, tags []metric.Tag) (*Group, error) {
+	t := &b.tables[part]
+	g := b.find(t, tags)
 	if g == nil {
 		if err := b.query.ReserveGroups(part, 1); err != nil {
-			return err
+			return nil, err
 		}
-		g = p.NewGroup(slices.Clone(b.tags), b.query.steps)
+		g = b.query.parts[part].NewGroup(slices.Clone(tags), b.query.steps)
 		b.insert(t, g)
 	}
-	g.add(first, row, p.Aggregation)
-	return nil
+	return g, nil
 }
 
 // IsRejected reports whether a part is rejected, so that its remaining series need not be read.
@@ -105,19 +119,9 @@ func (b *Builder) IsRejected(part int) bool { return b.tables[part].Rejected }
 func (b *Builder) Merge(other Result) {
 	for i := range other {
 		t := &b.tables[i]
-		t.SamplesRead += other[i].SamplesRead
-		if other[i].Rejected {
-			t.reject()
-		}
-		if len(other[i].Groups) > 0 {
-			t.requireMetadata(other[i].Metadata)
-		}
-		if t.Rejected {
-			continue
-		}
-		for _, o := range other[i].Groups {
+		for _, o := range t.admit(other[i]) {
 			if g := b.find(t, o.Tags); g != nil {
-				g.merge(o, b.query.parts[i].Aggregation)
+				g.merge(0, o, b.query.parts[i].Aggregation)
 			} else {
 				b.insert(t, o)
 			}
@@ -146,6 +150,21 @@ func (b *Builder) insert(t *table, g *Group) {
 		t.index = map[string]*Group{}
 	}
 	t.index[string(b.key)], t.Groups = g, append(t.Groups, g)
+}
+
+// admit takes over all of another table but its groups, and returns those that remain to be merged.
+func (t *table) admit(other Table) []*Group {
+	t.SamplesRead += other.SamplesRead
+	if other.Rejected {
+		t.reject()
+	}
+	if len(other.Groups) > 0 {
+		t.requireMetadata(other.Metadata)
+	}
+	if t.Rejected {
+		return nil
+	}
+	return other.Groups
 }
 
 // requireMetadata rejects the table if a new series differs from the previous ones in type or unit. Series that differ

@@ -35,9 +35,13 @@ type Scratch struct{ window window }
 
 // evaluate returns the function's values at the steps from first on, with NaN where there is none. It omits the steps
 // before and after the lifetime of the series. The values are valid until the next call.
-func (w *window) evaluate(q *Query, part *Part, f Function, ended func() error) (first int, row []float64, err error) {
+func (w *window) evaluate(
+	q *Query, part *Part, f Function, steps Steps, ended func() error,
+) (first int, row []float64, err error) {
 	w.part, w.function, w.width, w.first, w.next = part, f, part.Range.Milliseconds(), 0, 0
 	first, next := w.liveSteps(q)
+	first = max(first, steps.First)
+	next = max(first, min(next, steps.Next))
 	w.slide.reset(q.step >= w.width || q.steps == 1)
 	w.events.find(w.values, f)
 	w.row = slices.Grow(w.row[:0], next-first)[:next-first]

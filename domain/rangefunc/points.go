@@ -7,7 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// points are the samples of a series as PromQL sees them: of several in one millisecond only the last one counts.
+// points are the samples of a series as PromQL sees them.
 type points struct {
 	times  []int64 // microseconds since 1970, ascending; may be the memory of a column
 	values []float64
@@ -17,7 +17,7 @@ type points struct {
 }
 
 // load replaces p with the samples in columns, without stale markers unless f needs them. It returns false if they have
-// values that only the PromQL engine can handle.
+// values that only the PromQL engine can handle, or if f would have to drop some, of which only the engine warns.
 func (p *points) load(columns []rawdata.Column, f Function) bool {
 	p.gather(columns)
 	i := nextSpecial(p.times, p.values, 0)
@@ -33,7 +33,10 @@ func (p *points) load(columns []rawdata.Column, f Function) bool {
 			return false
 		}
 		shadowed := i+1 < len(p.times) && millis(p.times[i+1]) == millis(p.times[i])
-		if shadowed || v != v && f != Newest {
+		if shadowed && f.needsDistinctTimes() {
+			return false
+		}
+		if (shadowed && f == LastOverTime) || (v != v && f != Newest) {
 			times, values, first = append(times, p.times[first:i]...), append(values, p.values[first:i]...), i+1
 		}
 	}

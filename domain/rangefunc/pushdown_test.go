@@ -208,8 +208,7 @@ func TestSpecialValuesAreRejected(t *testing.T) {
 	}
 }
 
-// TestLastSampleOfMillisecondWins checks that samples in one millisecond are deduplicated as for the PromQL engine.
-func TestLastSampleOfMillisecondWins(t *testing.T) {
+func TestEverySampleOfAMillisecondCounts(t *testing.T) {
 	s := seriesOf(t, "m")
 	s.Columns = []rawdata.Column{
 		rawdata.NewColumn([]int64{-2500, -1001, -1000, -1}, []float64{1, 2, 3, 4}),
@@ -218,8 +217,8 @@ func TestLastSampleOfMillisecondWins(t *testing.T) {
 	q := newQuery(t, 1, 4,
 		rangefunc.Part{Function: rangefunc.SumOverTime, Range: time.Millisecond, First: -3, Aggregation: rangefunc.Sum})
 	result, err := rangefunc.Compute(q, rawdata.Result{{s}}, never)
-	if got := fmt.Sprint(valuesOf(t, q, result, 0)); err != nil || got != "map[[]:[1 2 5 6]]" {
-		t.Errorf("%s, %v, want 1, 2, 5 and 6", got, err)
+	if got := fmt.Sprint(valuesOf(t, q, result, 0)); err != nil || got != "map[[]:[1 2 12 6]]" {
+		t.Errorf("%s, %v, want 1, 2, 12 and 6", got, err)
 	}
 }
 

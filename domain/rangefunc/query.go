@@ -49,6 +49,16 @@ const (
 // KeepsName reports whether PromQL keeps the metric name, type and unit in the function's result.
 func (f Function) KeepsName() bool { return f == Newest || f == LastOverTime }
 
+// needsDistinctTimes reports whether the function takes only one sample of each millisecond.
+func (f Function) needsDistinctTimes() bool {
+	switch f {
+	case Rate, Increase, Delta, IRate, IDelta, Changes, Resets, Deriv, PredictLinear:
+		return true
+	default:
+		return false
+	}
+}
+
 // Aggregation combines the values of several series. The numbers are part of the wire format: only append to them.
 type Aggregation uint8
 

@@ -3,7 +3,7 @@ package rangefunc
 import "time"
 
 // Rollup summarizes all samples of a series in one hour. They are finite, none is -0, and no two are in the same
-// millisecond, so PromQL sees each of them.
+// millisecond.
 type Rollup struct {
 	Start    int64 // microseconds since 1970
 	Count    int64

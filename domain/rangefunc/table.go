@@ -2,6 +2,7 @@ package rangefunc
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -9,6 +10,9 @@ import (
 
 // Result has the table of each part of a query.
 type Result []Table
+
+// Rejected returns the result that leaves all parts of q to PromQL's engine.
+func (q Query) Rejected() Result { return slices.Repeat(Result{{Rejected: true}}, len(q.parts)) }
 
 // Table has the groups of a part, in no particular order.
 type Table struct {
@@ -110,22 +114,23 @@ func (g *Group) set(i int, v float64) {
 	}
 }
 
-// merge adds the group of another node.
-func (g *Group) merge(o *Group, a Aggregation) {
-	for i, n := range o.Counts {
+// merge adds the group of another node, whose steps begin at offset.
+func (g *Group) merge(offset int, o *Group, a Aggregation) {
+	for k, n := range o.Counts {
 		if n == 0 {
 			continue
 		}
+		i := offset + k
 		first := g.Counts[i] == 0
 		g.Counts[i] += n
 		switch {
 		case g.Sums != nil && first:
-			g.Sums[i] = o.Sums[i]
+			g.Sums[i] = o.Sums[k]
 		case g.Sums != nil:
-			g.Sums[i].Add(o.Sums[i])
+			g.Sums[i].Add(o.Sums[k])
 		case g.Extremes == nil:
-		case first, a == Min && o.Extremes[i] < g.Extremes[i], a == Max && o.Extremes[i] > g.Extremes[i]:
-			g.Extremes[i] = o.Extremes[i]
+		case first, a == Min && o.Extremes[k] < g.Extremes[i], a == Max && o.Extremes[k] > g.Extremes[i]:
+			g.Extremes[i] = o.Extremes[k]
 		}
 	}
 }

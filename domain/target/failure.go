@@ -17,12 +17,14 @@ const (
 	PartFile     Part = "file"
 	// PartStoredRules are the rule files that were set over the API. Every node has them.
 	PartStoredRules Part = "stored_rules"
+	// PartRuleGroup is a rule group that is loaded but not evaluated.
+	PartRuleGroup Part = "rule_group"
 )
 
 // Failure is a part of a node's Prometheus configuration that does not work on that node.
 type Failure struct {
 	Part   Part
-	Name   string // of a job; empty for other parts
+	Name   string // of a job or rule group; empty for other parts
 	Reason string // names the job, Alertmanager or file; see ErrorText
 }
 

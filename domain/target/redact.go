@@ -19,6 +19,10 @@ var (
 	// password matches from the start of a URL's authority, or of a quoted address, to the end of its password. Errors
 	// quote URLs that do not parse, so the password may contain any character unless it looks like a port.
 	password = regexp.MustCompile(`((?:://|")[^\s/:"\[]*:)(?:[^\s/?#"]*|\d*[^\d\s/?#"].*?)(@|%40)`)
+	// dialedPassword matches the errors of package net for a host that still has its credentials, as Docker's does.
+	dialedPassword = regexp.MustCompile(`\b((?:lookup|address|tcp) [^\s/:"]*:)[^\s/]*@`)
+	// unknownAnchor matches YAML's error for an unquoted password that begins with an asterisk.
+	unknownAnchor = regexp.MustCompile(`(unknown anchor) '.*'`)
 	// passwordPart matches the errors of net/url that repeat a part of a password.
 	passwordPart = regexp.MustCompile(`(invalid (?:port|URL escape|character)) "(?:[^"\\]|\\.)*"`)
 	// cutPassword matches the error of net/url for a password with a #, before which it cuts the URL.
@@ -81,7 +85,9 @@ func RedactLabels(labels map[string]string) map[string]string {
 // ErrorText returns an error message that is safe to show: redacted, valid UTF-8, and at most about ErrorBytesMax long.
 // A longer one loses its middle, since errors that quote their input give the reason at either end.
 func ErrorText(text string) string {
-	return strings.ToValidUTF8(shorten(Redact(shorten(text, redactedBytesMax)), ErrorBytesMax), "\uFFFD")
+	text = unknownAnchor.ReplaceAllString(shorten(text, redactedBytesMax), "$1")
+	text = dialedPassword.ReplaceAllString(text, "${1}"+hidden+"@")
+	return strings.ToValidUTF8(shorten(Redact(text), ErrorBytesMax), "\uFFFD")
 }
 
 func shorten(text string, bytesMax int) string {

@@ -73,3 +73,16 @@ func TestErrorTextIsBounded(t *testing.T) {
 		t.Errorf("%d bytes: %q", len(got), got)
 	}
 }
+
+func TestErrorsHidePasswordsOutsideURLs(t *testing.T) {
+	for text, want := range map[string]string{
+		"lookup me:hunter2@host: no such host":         "lookup me:xxxxx@host: no such host",
+		"address me:hunter2@host:1: too many colons":   "address me:xxxxx@host:1: too many colons",
+		"yaml: unknown anchor 'hunter2' referenced":    "yaml: unknown anchor referenced",
+		"dial tcp 127.0.0.1:1: connect: denied to a@b": "dial tcp 127.0.0.1:1: connect: denied to a@b",
+	} {
+		if got := target.ErrorText(text); got != want {
+			t.Errorf("ErrorText(%s)=%s, want %s", text, got, want)
+		}
+	}
+}

@@ -119,6 +119,8 @@ type RetentionBacklog struct {
 	Unmatched []string
 	// Partial reports that there was no time to count all samples: there are more.
 	Partial bool
+	// Estimated reports that a size limit applies, which may take more or fewer days than Spans has.
+	Estimated bool
 }
 
 // BacklogSpan is a part of a RetentionBacklog. Samples of exemplars and metadata go too, but are not counted.

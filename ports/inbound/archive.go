@@ -37,6 +37,48 @@ type ArchiveVerification struct {
 	Next    archive.Day
 }
 
+// ArchiveSide names one of the two versions that a day may have at an adoption.
+type ArchiveSide string
+
+// The sides.
+const (
+	ClusterSide ArchiveSide = "cluster"
+	StoreSide   ArchiveSide = "store"
+)
+
+// ArchiveCommand has the arguments of the commands that change which days an archive has.
+type ArchiveCommand struct {
+	Days   archive.Days // for Forget; Reopen takes the first
+	Keep   ArchiveSide  // for Adopt; may be empty
+	DryRun bool         // change nothing, and list the affected days
+}
+
+// DayEffect is what a command does to a day.
+type DayEffect string
+
+// The effects.
+const (
+	DayLost       DayEffect = "lost"
+	DayLoaded     DayEffect = "loaded" // into the shards
+	DayTakenOver  DayEffect = "taken_over"
+	DayDiffers    DayEffect = "differs"    // between cluster and store
+	DayUnreadable DayEffect = "unreadable" // in the store, and so not taken over
+)
+
+// AffectedDay is a line of a command's preview. A count is nil if it is not known.
+type AffectedDay struct {
+	Day            archive.Day
+	Effect         DayEffect
+	StoreSamples   *int64
+	ClusterSamples *int64 // only with DayDiffers
+}
+
+// ArchiveOutcome is the result of an ArchiveCommand.
+type ArchiveOutcome struct {
+	ArchiveStatus
+	Affected []AffectedDay // ascending; only of a dry run
+}
+
 // Archive shows and changes the cluster's archive, on every node. All methods but Status return Conflict
 // (upgrade_needed) below its format level, and Unavailable without a leader of the meta group or without the store.
 type Archive interface {
@@ -47,6 +89,14 @@ type Archive interface {
 	Set(ctx context.Context, req ArchiveRequest) (ArchiveStatus, error)
 	// Verify reads days back, from a day on and for some seconds, and records which are damaged.
 	Verify(ctx context.Context, from archive.Day) (ArchiveVerification, error)
-	// Adopt makes this cluster the archive's writer, and fences the former one. It is idempotent.
-	Adopt(ctx context.Context) (ArchiveStatus, error)
+	// Adopt makes this cluster the archive's writer, and fences the former one. It is idempotent. Days that only the
+	// store has are then taken over in the background. Without Keep it returns Conflict (archive_days_differ) if
+	// cluster and store differ in a day.
+	Adopt(ctx context.Context, c ArchiveCommand) (ArchiveOutcome, error)
+	// Forget gives up those of the days that only the archive has. It needs no store.
+	Forget(ctx context.Context, c ArchiveCommand) (ArchiveOutcome, error)
+	// Detach removes the archive, gives up the days that only it has, and opens all days. It needs no store.
+	Detach(ctx context.Context, c ArchiveCommand) (ArchiveOutcome, error)
+	// Reopen begins to open a day and all later ones. The status has Reopening until they are open.
+	Reopen(ctx context.Context, c ArchiveCommand) (ArchiveOutcome, error)
 }

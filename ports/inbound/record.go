@@ -28,6 +28,9 @@ type RecordRequest struct {
 	Observations []metric.Observation // 1 to metric.BatchSamplesMax
 	Idempotency  *Idempotency         // nil: a retry by the client counts as a new write
 	Replace      bool                 // replace samples with the same series and timestamp, see outbound.Columns
+	// KeepTies limits Replace to stored samples: all Observations are kept, also with the same series and timestamp.
+	// Each needs a timestamp. It excludes Slot, Special and Rejections.
+	KeepTies bool
 	// Slot identifies the scrape that the samples are from. It requires Replace and excludes Idempotency. Samples that
 	// are dropped as duplicates of the slot count as stored. Callers set it only once the whole cluster can read it.
 	Slot target.Slot

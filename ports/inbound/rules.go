@@ -39,6 +39,18 @@ type BackfillReply struct {
 	Complete bool
 	Next     metric.Timestamp // if incomplete: everything before is stored, so resume from here
 	Later    []BackfillStart  // rules that begin later than requested
+	Leftover []Leftover       // ascending by series; at most LeftoversMax
+}
+
+// LeftoversMax bounds the series that a backfill reports as left over.
+const LeftoversMax = 100
+
+// Leftover is the stored samples of a series at a rule's timestamps that its backfill did not reproduce. They are kept,
+// because they may be another writer's, or all that remains of deleted input.
+type Leftover struct {
+	Series   metric.Series
+	Samples  int
+	From, To metric.Timestamp // of the first and the last
 }
 
 // BackfillStart is a rule whose backfill begins later, because earlier samples that it reads have expired.

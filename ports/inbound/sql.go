@@ -13,6 +13,8 @@ import (
 type StatementRequest struct {
 	Statement   statement.Statement
 	Requirement consistency.Requirement
+	// Warn is told why the result may not be what the statement means, before it is written. It may be nil.
+	Warn func(warnings []string)
 }
 
 // Statements runs SQL statements.

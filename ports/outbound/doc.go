@@ -1,5 +1,5 @@
 // Package outbound declares what use cases call: storage, replication, other nodes, the clock. Adapters implement most
-// of these interfaces. A few, such as ShardQuerier, are implemented by use cases too, because a node makes the same
+// of these interfaces. A few, such as Reader, are implemented by use cases too, because a node makes the same
 // calls to other nodes as to itself.
 //
 // Where to look:
@@ -20,4 +20,4 @@
 // error's kind and, in brackets, its code.
 package outbound
 
-//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound AlertRouter,BackfillEngine,BatchProposer,Clock,ClockWitness,DiskGauge,Dispatcher,Documents,Entropy,GroupController,Heartbeat,HeartbeatReceiver,Locator,MemberProber,MetaGroup,Node,NotificationLedger,NotificationStore,Notifier,ObjectStore,ObjectStores,Observer,Ownership,Peers,Proposer,Recruiter,ReplicaManager,Replication,RuleEngine,RuleObserver,RuleParser,Scraper,ShardKeeper,ShardQuerier,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore,Webhook
+//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound AlertRouter,BackfillEngine,BatchProposer,Clock,ClockWitness,DiskGauge,Dispatcher,Documents,Entropy,GroupController,Heartbeat,HeartbeatReceiver,Locator,MemberProber,MetaGroup,Node,NotificationLedger,NotificationStore,Notifier,ObjectStore,ObjectStores,Observer,Ownership,Peers,Proposer,Reader,Recruiter,ReplicaManager,Replication,RuleEngine,RuleObserver,RuleParser,Scraper,ShardKeeper,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore,Webhook

@@ -108,8 +108,10 @@ type NotificationRecord struct {
 // while it is needed.
 type NotificationStore interface {
 	// Load returns the records of a kind that have the keys, or all of the kind if there are no keys. It is
-	// linearizable.
+	// linearizable. It skips damaged records, and reports them to the operator.
 	Load(ctx context.Context, kind string, keys ...string) ([]NotificationRecord, error)
+	// ReportDamaged reports a loaded record whose value cannot be decoded, without blocking.
+	ReportDamaged(kind string, record NotificationRecord)
 	// Save stores records, each of which has the newest Version that the caller knows, and sets their new Versions.
 	// After an error any of them may be stored. It skips a record of more than 256 KiB after compression, whose
 	// Version stays, and returns TooLarge (record_too_large) once the others are stored.

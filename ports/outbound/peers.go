@@ -4,18 +4,14 @@ import (
 	"context"
 	"io"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
-	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
-	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -36,8 +32,7 @@ type Peers interface {
 // member of the cluster.
 type Node interface {
 	BatchProposer
-	ShardQuerier
-	ArchiveQuerier
+	Reader
 
 	// Flush returns once everything that was acknowledged before the call is on disk in the node's replicas, and fully
 	// compacted. A replica that cannot catch up within a second flushes what it has applied.
@@ -80,34 +75,30 @@ type Node interface {
 	// Ownership returns the node's own report and the newest ones that it has of other members. An inventory whose
 	// digest is in known comes without its IDs. A node whose version has no reports yields one that is marked Legacy.
 	Ownership(ctx context.Context, known []uint64) ([]ownership.Relayed, error)
-	// TestAlert sends a test alert from the node to each of its receivers, and returns their responses. It returns
-	// Conflict (no_receiver) if the node has none.
-	TestAlert(ctx context.Context) ([]notification.Response, error)
+	// TestAlert sends a test alert from the node to the selected receivers, and returns their responses. It returns
+	// Conflict (no_receiver) if there is none. A node of release 5060d31 sends to all of its receivers.
+	TestAlert(ctx context.Context, test notification.Test) ([]notification.Response, error)
 	// Alerts returns the newest alerts of the rule groups that the node evaluates, and fails if its version has no
 	// router. A snapshot whose digest is in known comes without its alerts.
 	Alerts(ctx context.Context, known []uint64) ([]routing.Snapshot, error)
 }
 
-// ShardQuerier reads given shards. One node of the cluster offers it to the others for its own replicas, and the
-// gateway for the shards of the whole cluster.
-type ShardQuerier interface {
-	// Partials returns the merged table of the samples that q selects in all of the shards. It never returns a
-	// part of them: it returns Unavailable (no_leader, no_replica), with the detail shards, if some cannot be
-	// read, and Timeout (stale) if some cannot be read fresh enough. See also consistency.Read.CompleteFrom.
-	Partials(ctx context.Context, read consistency.Read, q aggregate.Query) (aggregate.Table, error)
-	// Samples returns the samples that q selects in all of the shards, see ShardReader. Its errors are those of
-	// Partials.
-	Samples(ctx context.Context, read consistency.Read, q rawdata.Query) (rawdata.Result, error)
-	// Pushdown returns the result of q for the series in all of the shards. Its errors are those of Samples.
-	Pushdown(ctx context.Context, read consistency.Read, q rangefunc.Query) (rangefunc.Result, error)
-	// Latest returns the newest selected sample of the metric in all of the shards, and whether there is one. Ties
-	// are decided as in inbound.Queries. Its errors are those of Partials.
-	Latest(
-		ctx context.Context, read consistency.Read, name metric.Metric, matchers metric.Matchers,
-	) (metric.Sample, bool, error)
-	// ListSeries returns the items in all of the shards that l selects, as ShardReader does: one more than the limit if
-	// there are more. Its errors are those of Partials.
-	ListSeries(ctx context.Context, read consistency.Read, l metric.Listing) ([]string, error)
+// Reader serves reads of all kinds. A Node reads its own replicas or any archived days; the readers of a gateway take
+// shards of the whole cluster.
+type Reader interface {
+	// Read returns the result of op for the whole target, as ShardReader or ArchiveReader define it, and never a part
+	// of that. It returns Unavailable (no_leader, no_replica), with the detail shards, if some cannot be read, and
+	// Timeout (stale) if some cannot be read fresh enough. See also consistency.Read.CompleteFrom.
+	Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error)
+}
+
+// Read is Reader.Read with a typed result.
+func Read[R any](ctx context.Context, from Reader, target reads.Target, op reads.Of[R]) (none R, _ error) {
+	result, err := from.Read(ctx, target, op)
+	if err != nil {
+		return none, err
+	}
+	return op.Typed(result), nil
 }
 
 // ReplicaDigest is a hash of a replica's samples as of one entry of its log. Replicas that hold the same samples

@@ -20,6 +20,9 @@ type StatementEngine interface {
 
 // TableSource has the tables of one statement. Its methods, and those of its scans, are called one at a time.
 type TableSource interface {
+	// Warn tells the client why the result may not be what the statement means. It is called before the first write of
+	// the result, and is the only method that may overlap with the others.
+	Warn(warnings []string)
 	// Metrics returns the names of all metrics, ascending.
 	Metrics(ctx context.Context) ([]string, error)
 	// TagKeys returns the keys of the tags that the metric's series have, ascending, and whether the metric exists.
@@ -32,7 +35,7 @@ type TableSource interface {
 	// the result.
 	Aggregate(ctx context.Context, query aggregate.Request) (aggregate.Result, error)
 	// PromQL passes each series of a query's result to use, as PromQLEvaluator does.
-	PromQL(ctx context.Context, query statement.PromQL, use ResultFunc) error
+	PromQL(ctx context.Context, query statement.PromQL, use ResultFunc) (warnings []string, err error)
 }
 
 // SampleScan reads any number of samples in pages of bounded size.
@@ -53,5 +56,5 @@ type PromQLEvaluator interface {
 	// use. A scalar is a series without labels. It reads only what the permission in ctx allows.
 	Evaluate(
 		ctx context.Context, query statement.PromQL, need consistency.Requirement, use ResultFunc,
-	) (samplesRead int64, err error)
+	) (samplesRead int64, warnings []string, err error)
 }

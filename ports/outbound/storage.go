@@ -59,6 +59,9 @@ type Columns struct {
 	// Replace makes each sample replace all earlier samples in the log with the same series and timestamp,
 	// including earlier ones in these columns. Influx and Prometheus promise this to their clients.
 	Replace bool
+	// KeepTies is the exception to Replace that a sample replaces nothing if the one just before it in these columns
+	// has the same series and timestamp. It excludes KeepValues and Slot.
+	KeepTies bool
 	// KeepValues is the exception to Replace that a stale marker replaces no value. The state machine drops such
 	// markers; storage ignores it.
 	KeepValues bool
@@ -68,6 +71,8 @@ type Columns struct {
 	// DropExpired drops the samples before their metric's cut-off and stores the rest, where Append would reject the
 	// columns as a whole. It is for writes that were acknowledged on that condition.
 	DropExpired bool
+	// FromArchive admits samples of closed days, see archive.Boundary.Load.
+	FromArchive bool
 	// Limits bound the series of the shard. They come with the samples, so every replica applies the same ones.
 	Limits SeriesLimits
 }
@@ -171,8 +176,8 @@ type ShardWriter interface {
 	// replace older ones, whether they are higher or lower. Within one epoch cut-offs only rise. Cut-offs of an older
 	// epoch are ignored.
 	Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoffs) error
-	// Bound raises the boundary of the archive; neither of its times ever falls. Later samples before Closed are
-	// rejected, see Append. Dropped is a further cut-off, whatever Retain sets. Both spare the cluster's own metrics.
+	// Bound moves the boundary of the archive, see archive.Boundary.With. Later samples before Closed are
+	// rejected, see Append. Cutoff is a further cut-off, whatever Retain sets. Both spare the cluster's own metrics.
 	Bound(ctx context.Context, id shard.ID, b archive.Boundary) error
 	// RemoveEmptySeries removes all series of a shard that have no samples, because these were deleted or have
 	// expired, and returns how many. It gives the same result on every replica. Calls must be serial with Append. It

@@ -162,6 +162,7 @@ func forbidden(from, to string) (reason string, ok bool) {
 		case inside && under(rel, "bootstrap"):
 			return "wiring points inward", true
 		case inside && under(rel, sharedAdapters...):
+		case from == "adapters/postgres" && rel == "adapters/httpapi/access": // both ports have the same tokens
 		case inside && under(rel, "adapters") && adapterFamily(rel) != adapterFamily(from):
 			return "an adapter imports only its own family and the shared adapters", true
 		}

@@ -21,7 +21,13 @@ import (
 var cardinalityShapes = []struct {
 	name    string
 	measure func(ctx context.Context, o options, folder string, out io.Writer) error
-}{{"series", measureSeries}, {"churn", measureChurn}, {"six", measureSix}}
+}{
+	{"series", measureSeries},
+	{"churn", measureChurn},
+	{"six", measureSix},
+	{"pressure", measurePressure},
+	{"soak", measureSoak},
+}
 
 const (
 	// warmUpScrapes follow the first one before series count as known.

@@ -3,7 +3,8 @@
 //
 // Without -shapes it measures one node and three with hosts that report ten metrics every ten seconds (package
 // workload, engine.go). With -shapes it measures what Prometheus sends (package scrape, shapes.go), queries over a
-// month of that (package month, month.go), or many series (cardinality.go). docs/performance.md has the results.
+// month of that (package month, month.go), a year with an archive (package aged, aged.go), or many series
+// (cardinality.go). docs/performance.md has the results.
 package main
 
 import (
@@ -74,7 +75,8 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 5, "rounds of each query, of which the median counts")
 	flag.IntVar(&o.loads, "loads", 1, "fresh loads of each system, of which the median counts")
 	flag.StringVar(&o.chosen, "ask", "",
-		"queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; empty: all")
+		"queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; "+
+			"of the shape aged, the part archive or payloads; empty: all")
 	flag.StringVar(&o.shapes, "shapes", "",
 		"measure these shapes of data instead: all, or a comma list of "+shapeNames())
 	flag.Float64Var(&o.scale, "scale", 1, "how many times the metrics the shapes have")

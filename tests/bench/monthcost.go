@@ -22,10 +22,11 @@ const (
 
 // queryCost is what a query took of one system.
 type queryCost struct {
-	first, repeated time.Duration // CPU time of the first run, and the mean of the following ones
-	latency         time.Duration // the median of the following runs
-	memory          int64         // the most resident bytes seen, with those of child processes
-	rejected        string        // the response, if a run was rejected
+	first, repeated time.Duration   // CPU time of the first run, and the mean of the following ones
+	nodes           []time.Duration // the part of first of each node, without child processes
+	latency         time.Duration   // the median of the following runs
+	memory          int64           // the most resident bytes seen, with those of child processes
+	rejected        string          // the response, if a run was rejected
 	wrong           error
 }
 
@@ -53,6 +54,7 @@ func (s *system) measureQuery(ctx context.Context, q month.Query, want month.Res
 	var latencies []time.Duration
 	for run := 0; run <= rounds && cost.valid(); run++ {
 		highest := watchHighest(ctx, memoryPoll, s.residentWithChildren)
+		nodes := s.cpuOfEach()
 		cpu, began := s.cpuWithChildren(), time.Now()
 		response, err := client.Do(ctx, q.Method, q.Path, q.Body, linesHeaders...)
 		latency := time.Since(began)
@@ -65,6 +67,9 @@ func (s *system) measureQuery(ctx context.Context, q month.Query, want month.Res
 		}
 		if used := s.cpuWithChildren() - cpu; run == 0 {
 			cost.first = used
+			for i, now := range s.cpuOfEach() {
+				cost.nodes = append(cost.nodes, now-nodes[i])
+			}
 		} else {
 			cost.repeated += used / time.Duration(rounds)
 			latencies = append(latencies, latency)
@@ -81,6 +86,13 @@ func (s *system) measureQuery(ctx context.Context, q month.Query, want month.Res
 	}
 	cost.latency = middle(latencies)
 	return cost, nil
+}
+
+func (s *system) cpuOfEach() (all []time.Duration) {
+	for _, pid := range s.pids {
+		all = append(all, node.CPUOf(pid))
+	}
+	return all
 }
 
 // cpuWithChildren is cpu with the CPU time of the processes that run statements in SQL, also of those that have ended.

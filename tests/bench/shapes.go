@@ -50,7 +50,7 @@ func (o options) chosenShapes() (chosen []scrape.Shape, err error) {
 
 // otherShapes returns the names of the shapes that are not in scrape.Shapes.
 func otherShapes() []string {
-	names := []string{monthShape}
+	names := []string{monthShape, agedShape}
 	for _, s := range cardinalityShapes {
 		names = append(names, s.name)
 	}
@@ -74,6 +74,9 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 	}
 	if err == nil && (o.shapes == "all" || slices.Contains(strings.Split(o.shapes, ","), monthShape)) {
 		err = measureMonth(ctx, o, folder, out)
+	}
+	if err == nil && (o.shapes == "all" || slices.Contains(strings.Split(o.shapes, ","), agedShape)) {
+		err = measureAged(ctx, o, folder, out)
 	}
 	for _, s := range cardinalityShapes {
 		if err == nil && slices.Contains(strings.Split(o.shapes, ","), s.name) {

@@ -155,9 +155,9 @@ func (s *system) awaitIdle(ctx context.Context) error {
 // startNode starts one node with its data in folder. It listens on IPv4 as the peer does, because the CPU cost of IPv6
 // differs, notably where Docker filters IPv4.
 func startNode(ctx context.Context, o options, folder string) (*system, error) {
-	p, err := o.launch(ctx, o.binary, folder, append(slices.Concat(o.environment, o.settings), "DATA_DIR="+folder,
-		"PORT=0", "LOG_LEVEL=warn", "BIND_ADDR=127.0.0.1", "AUTH_TOKEN="+node.Token, fmt.Sprintf("SHARDS=%d", shards)),
-		nil)
+	settings := slices.Concat([]string{fmt.Sprintf("SHARDS=%d", shards)}, o.environment, o.settings)
+	p, err := o.launch(ctx, o.binary, folder, append(settings, "DATA_DIR="+folder,
+		"PORT=0", "LOG_LEVEL=warn", "BIND_ADDR=127.0.0.1", "AUTH_TOKEN="+node.Token), nil)
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 type alertmanager struct {
 	address  string
 	requests atomic.Int64
+	paged    atomic.Bool // it got the page of last resort, which requests does not count
 	// started is when all groups had started. An alert that was pending by then may lack most of its period, and
 	// resolve during the first failover before it is sent.
 	started time.Time
@@ -47,7 +48,6 @@ func newAlertmanager(t *testing.T) *alertmanager {
 	am := &alertmanager{}
 	am.mu.groups = map[string][]*notified{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		am.requests.Add(1)
 		var alerts []struct {
 			Labels           map[string]string
 			StartsAt, EndsAt time.Time
@@ -56,6 +56,11 @@ func newAlertmanager(t *testing.T) *alertmanager {
 			w.WriteHeader(http.StatusBadRequest)
 			return
 		}
+		if len(alerts) == 1 && alerts[0].Labels["alertname"] == "RaftMetricsMonitoringDown" {
+			am.paged.Store(true)
+			return
+		}
+		am.requests.Add(1)
 		for _, a := range alerts {
 			am.take(a.Labels["group"], a.StartsAt, a.EndsAt, time.Now())
 		}

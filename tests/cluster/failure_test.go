@@ -115,27 +115,12 @@ func TestKills(t *testing.T) {
 	}
 	f := form(t, 2)
 	l := load(t, f)
-	var worst, all []time.Duration
+	var worst []time.Duration
 	for round := range kills {
-		n := f.Nodes[round%len(f.Nodes)]
-		began := time.Now()
-		n.Kill()
-		if _, err := l.AwaitEach(t.Context(), recoveryMax); err != nil {
-			t.Fatalf("kill %d, of %s: %v", round, n.Name, err)
-		}
-		gaps := l.Gaps(began, time.Now())
-		worst = append(worst, fleet.Worst(gaps).Length)
-		for _, g := range gaps {
-			all = append(all, g.Length)
-		}
-		must(t, n.Restart(t.Context()))
-		awaitWhole(t, f)
+		worst = append(worst, failOver(t, f, l, round))
 	}
 	slices.Sort(worst)
-	slices.Sort(all)
-	t.Logf("%d kills: gap of the worst shard a kill: median %v, worst %v; of all shards: median %v", kills,
-		worst[len(worst)/2].Round(time.Millisecond), worst[len(worst)-1].Round(time.Millisecond),
-		all[len(all)/2].Round(time.Millisecond))
+	t.Logf("gaps of the slowest shard: %v", worst)
 	if got := worst[len(worst)/2]; got > gapMedianMax {
 		t.Errorf("median gap %v, want at most %v", got, gapMedianMax)
 	}
@@ -143,6 +128,36 @@ func TestKills(t *testing.T) {
 		t.Errorf("worst gap %v, want at most %v", got, gapWorstMax)
 	}
 	settle(t, f, l)
+}
+
+// BenchmarkFailover measures how long the slowest shard takes no writes after a node is killed.
+func BenchmarkFailover(b *testing.B) {
+	f := form(b, 2)
+	l := load(b, f)
+	var gaps []time.Duration
+	for b.Loop() {
+		gaps = append(gaps, failOver(b, f, l, len(gaps)))
+	}
+	settle(b, f, l)
+	slices.Sort(gaps)
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(gaps[len(gaps)/2].Seconds(), "median-s")
+	b.ReportMetric(gaps[len(gaps)-1].Seconds(), "worst-s")
+}
+
+// failOver kills and restarts the round's node, and returns the gap of the slowest shard.
+func failOver(tb testing.TB, f *fleet.Fleet, l *fleet.Load, round int) time.Duration {
+	tb.Helper()
+	n := f.Nodes[round%len(f.Nodes)]
+	began := time.Now()
+	n.Kill()
+	if _, err := l.AwaitEach(tb.Context(), recoveryMax); err != nil {
+		tb.Fatalf("kill %d, of %s: %v", round, n.Name, err)
+	}
+	gap := fleet.Worst(l.Gaps(began, time.Now())).Length
+	must(tb, n.Restart(tb.Context()))
+	awaitWhole(tb, f)
+	return gap
 }
 
 // TestRollingRestart restarts every node gracefully. Clients that use ready nodes see no failure and hardly a pause.

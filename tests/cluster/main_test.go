@@ -37,6 +37,7 @@ var (
 	gapMedianMax   = 2500 * time.Millisecond
 	gapWorstMax    = 5 * time.Second
 	gracefulGapMax = 500 * time.Millisecond // during a graceful shutdown
+	diskGapMax     = 10 * time.Second       // after a disk has stalled
 	recoveryMax    = 15 * time.Second
 	rejectionMax   = 5 * time.Second
 	returnMax      = 5 * time.Second
@@ -50,6 +51,7 @@ func TestMain(m *testing.M) {
 	if !*longFlag {
 		for _, limit := range []*time.Duration{
 			&gapMedianMax, &gapWorstMax, &gracefulGapMax, &recoveryMax, &rejectionMax, &returnMax, &silenceMax,
+			&diskGapMax,
 		} {
 			*limit *= busySlack
 		}
@@ -58,46 +60,46 @@ func TestMain(m *testing.M) {
 }
 
 // prepare returns a stopped fleet with small memory limits.
-func prepare(t *testing.T, workers int, environment ...string) *fleet.Fleet {
-	t.Helper()
-	f, err := fleet.New(t.Context(), fleet.Options{
-		Binary: nodetest.Binary(), Folder: t.TempDir(), Workers: workers,
+func prepare(tb testing.TB, workers int, environment ...string) *fleet.Fleet {
+	tb.Helper()
+	f, err := fleet.New(tb.Context(), fleet.Options{
+		Binary: nodetest.Binary(), Folder: tb.TempDir(), Workers: workers,
 		Environment: append([]string{"STORAGE=" + *storageFlag, "DUCKDB_MEMORY_LIMIT=256MiB", "DUCKDB_THREADS=1"},
 			environment...),
 	})
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if t.Failed() {
+	tb.Cleanup(func() {
+		if tb.Failed() {
 			var logs strings.Builder
 			f.Logs(&logs)
-			t.Logf("the nodes' logs:\n%s", logs.String())
+			tb.Logf("the nodes' logs:\n%s", logs.String())
 		}
 		if err := f.Close(); err != nil {
-			t.Error(err)
+			tb.Error(err)
 		}
 	})
 	return f
 }
 
 // form returns a running, fully replicated cluster.
-func form(t *testing.T, workers int, environment ...string) *fleet.Fleet {
-	t.Helper()
-	f := prepare(t, workers, environment...)
-	if err := f.Start(t.Context()); err != nil {
-		t.Fatal(err)
+func form(tb testing.TB, workers int, environment ...string) *fleet.Fleet {
+	tb.Helper()
+	f := prepare(tb, workers, environment...)
+	if err := f.Start(tb.Context()); err != nil {
+		tb.Fatal(err)
 	}
-	t.Logf("formed, and whole %v after every node was ready", awaitWhole(t, f).Round(time.Millisecond))
+	tb.Logf("formed, and whole %v after every node was ready", awaitWhole(tb, f).Round(time.Millisecond))
 	return f
 }
 
 // awaitWhole waits until the nodes report a fully replicated cluster, and returns how long that took. Only the meta
 // group's leader knows immediately.
-func awaitWhole(t *testing.T, f *fleet.Fleet) time.Duration {
-	t.Helper()
+func awaitWhole(tb testing.TB, f *fleet.Fleet) time.Duration {
+	tb.Helper()
 	began := time.Now()
-	if err := fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
+	if err := fleet.Await(tb.Context(), healMax, func(ctx context.Context) error {
 		var errs []error
 		for _, n := range f.Nodes {
 			if n.Process == nil {
@@ -114,59 +116,59 @@ func awaitWhole(t *testing.T, f *fleet.Fleet) time.Duration {
 		}
 		return errors.Join(errs...)
 	}); err != nil {
-		t.Fatalf("the cluster is not whole: %v", err)
+		tb.Fatalf("the cluster is not whole: %v", err)
 	}
 	return time.Since(began)
 }
 
 // load starts eight writers.
-func load(t *testing.T, f *fleet.Fleet) *fleet.Load {
-	t.Helper()
+func load(tb testing.TB, f *fleet.Fleet) *fleet.Load {
+	tb.Helper()
 	l, err := f.StartLoad(context.Background(),
 		fleet.LoadOptions{Shards: shards, Spread: spread, Writers: 8, Pace: pace, Tag: "w"})
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(l.Abandon)
-	if _, err := l.AwaitEach(t.Context(), startMax); err != nil {
-		t.Fatal(err)
+	tb.Cleanup(l.Abandon)
+	if _, err := l.AwaitEach(tb.Context(), startMax); err != nil {
+		tb.Fatal(err)
 	}
 	return l
 }
 
 // settle stops the load and checks through every node that what was acknowledged is stored once and
 // nothing else is, and that all replicas are equal.
-func settle(t *testing.T, f *fleet.Fleet, l *fleet.Load) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), healMax)
+func settle(tb testing.TB, f *fleet.Fleet, l *fleet.Load) {
+	tb.Helper()
+	ctx, cancel := context.WithTimeout(tb.Context(), healMax)
 	defer cancel()
 	if err := l.Stop(ctx); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	for _, n := range f.Nodes {
 		if n.Process == nil {
 			continue
 		}
 		if err := l.Check(ctx, n); err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 	}
-	awaitWhole(t, f)
-	verify(t, f.Nodes[0])
-	t.Logf("%d samples acknowledged, each stored once, all replicas equal", l.Acked())
+	awaitWhole(tb, f)
+	verify(tb, f.Nodes[0])
+	tb.Logf("%d samples acknowledged, each stored once, all replicas equal", l.Acked())
 }
 
 // verify has a node compare all replicas. It retries while some do not respond, since nodes may have just restarted.
-func verify(t *testing.T, n *fleet.Node) {
-	t.Helper()
-	if err := fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
+func verify(tb testing.TB, n *fleet.Node) {
+	tb.Helper()
+	if err := fleet.Await(tb.Context(), healMax, func(ctx context.Context) error {
 		err := n.Verify(ctx)
 		if err != nil && !errors.Is(err, fleet.ErrMissing) {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 		return err
 	}); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 }
 
@@ -179,9 +181,9 @@ func wait(t *testing.T, d time.Duration) {
 }
 
 // must fails the test at an error.
-func must(t *testing.T, err error) {
-	t.Helper()
+func must(tb testing.TB, err error) {
+	tb.Helper()
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 }

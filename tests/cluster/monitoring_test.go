@@ -20,6 +20,7 @@ import (
 // after one was killed.
 func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 	nodetest.Long(t)
+	t.Parallel()
 	exporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, "load 7\n")
 	}))
@@ -87,6 +88,7 @@ func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 // that is killed is down, until the file is gone.
 func TestClusterScrapesItself(t *testing.T) {
 	nodetest.Long(t)
+	t.Parallel()
 	f := form(t, 2)
 	through := f.Node("c1").Client
 	expect := func(want string) {

@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// grow starts the first node alone, and then grows it into a cluster as docs/operations.md describes. It returns when
+// grow starts the first node alone, then grows it into a cluster as in docs/operations/membership.md. It returns when
 // the first node had restarted.
 func (m *monitored) grow() (restarted time.Time) {
 	t, first := m.t, m.Nodes[0]

@@ -64,6 +64,7 @@ type routedFleet struct {
 		sync.Mutex
 		messages []routedMessage
 		reject   bool
+		blocked  string // the ExternalURL of a node whose messages are rejected
 	}
 }
 
@@ -76,7 +77,7 @@ func newRoutedFleet(t *testing.T) *routedFleet {
 		err := json.NewDecoder(r.Body).Decode(&m)
 		f.inbox.Lock()
 		defer f.inbox.Unlock()
-		if err != nil || f.inbox.reject {
+		if err != nil || f.inbox.reject || m.ExternalURL == f.inbox.blocked {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
@@ -192,6 +193,7 @@ func (f *routedFleet) tally(incidents int, faults []injectedFault) (sum routingT
 // TestRoutingUnderFaults kills, pauses or cuts off a node every 20 seconds, mostly the router. Each incident must be
 // notified once with all of its alerts, and resolved once.
 func TestRoutingUnderFaults(t *testing.T) {
+	t.Parallel()
 	f, incidents := newRoutedFleet(t), *incidentsFlag
 	seed := *seedFlag
 	if seed == 0 {
@@ -253,6 +255,7 @@ func TestRoutingUnderFaults(t *testing.T) {
 
 // TestPostedAlertSurvivesFailover also checks that every node reports a failing receiver, without its secret.
 func TestPostedAlertSurvivesFailover(t *testing.T) {
+	t.Parallel()
 	f := newRoutedFleet(t)
 	const alert = `[{"labels":{"alertname":"Down","incident":"posted"},"endsAt":"%s"}]`
 	f.setRejecting(true)

@@ -204,6 +204,9 @@ func TestRulesAfterAnOutage(t *testing.T) {
 	if sent := am.requests.Load() - before; sent > 0 {
 		t.Errorf("the node that was left sent %d requests", sent)
 	}
+	if paged := am.paged.Load(); paged != (outage > time.Minute) {
+		t.Errorf("the page of last resort was sent: %v, after an outage of %v", paged, outage)
+	}
 	for _, n := range w.Nodes[1:] {
 		must(t, n.Restart(t.Context()))
 	}

@@ -26,6 +26,7 @@ var statementsFlag = flag.Int("statements", 4, "random statements of TestRandomS
 // pushdown and from the selection of samples, so DuckDB computes the second result from all samples. -seed repeats a
 // run.
 func TestRandomSQL(t *testing.T) { //nolint:tparallel // one cluster at a time
+	nodetest.Long(t)
 	t.Parallel()
 	seed := cmp.Or(*seedFlag, rand.Uint64())
 	t.Logf("-seed %d", seed)
@@ -70,7 +71,7 @@ func compareSQL(t *testing.T, seed uint64, clients ...*node.Client) {
 		for i := range *statementsFlag {
 			c := clients[i%len(clients)]
 			text, pushable := g.statement()
-			plain := strings.ReplaceAll(text, "$table", "m")
+			plain := strings.ReplaceAll(text, "$table", oneOf(g, "m", "public.m"))
 			got, want := arrowRows(t, c, plain), arrowRows(t, c, strings.ReplaceAll(text, "$table", "(FROM m) AS m"))
 			if !slices.Equal(got, want) {
 				t.Errorf("%s: %s\n%.2000q, want\n%.2000q", storage, plain, got, want)
@@ -230,6 +231,7 @@ func (g *sqlGenerator) key() string {
 		"time_bucket(INTERVAL '"+oneOf(g, "90 s", "7 minutes", "1 hour", "5 hours", "3 days", "2 months")+"', "+at+")",
 		at+"::DATE", oneOf(g, "hour", "isodow", "dayname")+"("+at+")", "extract(day FROM "+at+")",
 		"strftime("+at+", '%m-%d %H')",
+		"floor(extract(epoch FROM "+at+") / "+oneOf(g, "300", "420", "3600", "604800")+")",
 	), "value > 30", "epoch(time)::BIGINT // 5000", "time_bucket(INTERVAL 1 HOUR, time, INTERVAL 7 MINUTE)")
 }
 

@@ -69,7 +69,7 @@ func (u *user) draw(search, mode string) (chart drawnChart) {
 		}
 		return {window: query.windowOf(chart), promql: query.expand(chart), failure: result.results[0].failure?.message,
 			values: result.data.lines.flatMap(({values}) => values.filter((value) => value !== null)),
-			warnings: result.data.warnings};
+			warnings: result.results[0].warnings};
 	})(%q, %q).catch((e) => ({failure: e.stack})).then((r) => { window.drawn = JSON.stringify(r); }), 0)`,
 		search, mode))
 	u.must(err)
@@ -211,14 +211,15 @@ func constantsAreFlat(t *testing.T, u *user) {
 
 func tabsAgree(t *testing.T, u *user) {
 	t.Helper()
+	wholeMinutes := fmt.Sprintf("from=%d&to=-2m", time.Now().Add(-17*time.Minute).Truncate(time.Minute).Unix())
 	for _, mode := range []string{"promql", "sql"} {
 		u.wantFlat("span=1d&metric=hourly&agg=series_sum", mode, 120, 0)
 		u.wantFlat("span=15m&metric=minutely_total&agg=series_rate&by=instance", mode, 1, 0.01)
 		u.wantFlat("span=15m&metric=minutely_total&agg=increase", mode, 180, 2)
-		u.wantFlat("span=15m&to=-2m&metric=minutely&filter=instance!%3Dh2&agg=max&by=job", mode, 90, 0)
+		u.wantFlat(wholeMinutes+"&metric=minutely&filter=instance!%3Dh2&agg=max&by=job", mode, 90, 0)
 	}
 	u.visit("#/explore?metric=minutely&agg=series_sum&span=15m")
-	u.see("sum of minutely", "120")
+	u.see("current total across series of minutely", "120")
 	u.await("[...document.querySelectorAll('pre')].at(-1).textContent.includes('step=60')")
 	command, err := browser.Evaluate[string](u.page, "[...document.querySelectorAll('pre')].at(-1).textContent")
 	u.must(err)
@@ -241,7 +242,7 @@ func oldLinksKeepFigures(t *testing.T, u *user) {
 		t.Errorf("PromQL without variables has steps of %s, want 10s", window)
 	}
 	u.visit("#/explore?metric=orders&agg=sum")
-	u.see("sum over time of orders")
+	u.see("sum of orders")
 }
 
 func spacingIsShared(t *testing.T, u *user) {

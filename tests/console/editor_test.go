@@ -84,7 +84,7 @@ func typesAndHelp(t *testing.T, u *user) {
 	u.visit("#/targets") // Explore reads the names of the metrics when it opens
 	u.see("1 up")
 	u.visit("#/explore")
-	u.see("avg of up by job")
+	u.see("average across series of up by job")
 	u.write("[name=metric]", "jobs_d")
 	u.see("counter · Jobs that <b>ended.")
 	u.press(kb.ArrowDown + kb.Enter)

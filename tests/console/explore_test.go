@@ -15,21 +15,21 @@ import (
 func exploreWithTheKeyboard(t *testing.T, u *user) {
 	t.Helper()
 	u.visit("#/explore")
-	u.see("avg of demo_cpu_utilization")
+	u.see("average across series of demo_cpu_utilization")
 
 	u.write("[name=metric]", "net")
 	u.await("document.querySelector('#choices-metric li')?.textContent === 'demo_network_in'")
 	u.press(kb.ArrowDown + kb.Enter)
-	u.see("avg of demo_network_in")
+	u.see("average across series of demo_network_in")
 
 	u.write("[name=metric]", "demo_cpu")
 	u.await("document.querySelectorAll('#choices-metric li').length === 1")
 	u.press(kb.ArrowDown + kb.Enter)
-	u.see("avg of demo_cpu_utilization")
+	u.see("average across series of demo_cpu_utilization")
 	u.write("[name=by]", "inst")
 	u.await("document.querySelector('#choices-by li')?.textContent === 'instance'")
 	u.press(kb.ArrowDown + kb.Enter)
-	u.see("avg of demo_cpu_utilization by instance", "4 lines", "5f5533", "24ae8d")
+	u.see("average across series of demo_cpu_utilization by instance", "4 lines", "5f5533", "24ae8d")
 
 	u.write("[name=filter]", "instance=")
 	u.await("document.querySelector('#choices-filter li')?.textContent === '24ae8d'")
@@ -81,7 +81,7 @@ func exploreWithTheMouse(t *testing.T, u *user) {
 	u.await("document.querySelectorAll('.values tbody tr').length === 4 && document.querySelector('.chart').hidden")
 
 	u.click("PromQL")
-	u.see("sum by (instance) (sum_over_time(demo_cpu_utilization[$__interval])) /", "4 lines")
+	u.see("sum by (instance) (sum_over_time(demo_cpu_utilization[$__window])) /", "4 lines")
 	u.write("[name=promql]", "max(demo_disk")
 	u.await("document.querySelector('#choices-promql li')?.textContent === 'demo_disk_write_bytesmetric'")
 	u.press(kb.ArrowDown + kb.Enter + ")" + kb.Enter)

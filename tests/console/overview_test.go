@@ -42,6 +42,13 @@ func TestAnEmptyStoreLeadsToTheFirstChart(t *testing.T) {
 	u.see("Nothing is firing", "Alerts notify nobody")
 }
 
+func TestTrialModeIsShown(t *testing.T) {
+	u := open(t, serve(t, "ALERT_TRIAL=true").URL)
+	u.await("document.querySelector('#health').textContent === 'trial mode'")
+	u.visit("#/alerts")
+	u.see("notifications and heartbeats are logged and not sent")
+}
+
 func TestTokenPrompt(t *testing.T) {
 	p := serve(t, "AUTH_TOKEN=another-token-4711")
 	u := open(t, p.URL)

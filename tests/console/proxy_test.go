@@ -33,17 +33,17 @@ const otherLocations = `
   location = /metrics/moved { return 307 /login; }
   location / { proxy_pass %[2]s; }`
 
-// startNginx runs the configuration of docs/operations.md on address, with further locations.
+// startNginx runs the configuration of docs/operations/deploy.md on address, with further locations.
 func startNginx(t *testing.T, binary, address, nodeURL, locations string) {
 	t.Helper()
-	document, err := os.ReadFile("../../docs/operations.md")
+	document, err := os.ReadFile("../../docs/operations/deploy.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	block := regexp.MustCompile("(?s)```nginx\n(.*?)```").FindSubmatch(document)
 	if block == nil || !strings.Contains(string(block[1]), "listen 80;") ||
 		!strings.Contains(string(block[1]), "127.0.0.1:8080") {
-		t.Fatalf("docs/operations.md has no configuration with the addresses that this test replaces: %q", block)
+		t.Fatalf("docs/operations/deploy.md has no configuration with the addresses to replace: %q", block)
 	}
 	config := strings.NewReplacer("listen 80;", "listen "+address+";"+locations,
 		"127.0.0.1:8080", strings.TrimPrefix(nodeURL, "http://")).Replace(string(block[1]))

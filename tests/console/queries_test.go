@@ -30,6 +30,8 @@ func TestModules(t *testing.T) {
 	u.run("typed times are those of the API", typedTimes)
 	u.run("each function of PromQL has help", helpForFunctions)
 	u.run("thresholds", thresholds)
+	u.run("windows are those of the API", windowBounds)
+	u.run("tables keep cents", tableNumbers)
 	u.run("axes", axes)
 	u.run("units", inferredUnits)
 	u.run("names of series", seriesNames)
@@ -87,11 +89,11 @@ func TestSeveralQueriesInOneChart(t *testing.T) {
 	u.click("Add a query")
 	u.write("[name=metric-2]", "memory_bytes")
 	u.press(kb.Enter)
-	u.see("avg of load by host (all samples), avg of memory_bytes", "3 lines", "avg of load: a", "3 GiB")
+	u.see("avg of load by host, average across series of memory_bytes", "3 lines", "avg of load: a", "3 GiB")
 	u.click("Add a query")
 	u.write("[name=metric-3]", "orders_total")
 	u.press(kb.Enter)
-	u.see("rate of orders_total", "4 lines", "1/s")
+	u.see("PromQL rate of orders_total", "4 lines", "1/s")
 
 	// What is downloaded has all lines, and nothing that a spreadsheet runs.
 	u.await(
@@ -103,12 +105,13 @@ func TestSeveralQueriesInOneChart(t *testing.T) {
 	saved, err := browser.Evaluate[string](u.page, "window.saved")
 	u.must(err)
 	if lines := strings.Split(saved, "\r\n"); len(lines) < 7 ||
-		lines[0] != "time,avg of load: =b,avg of load: a,avg of memory_bytes,rate of orders_total" {
+		lines[0] != "time,avg of load: =b,avg of load: a,"+
+			"average across series of memory_bytes,PromQL rate of orders_total" {
 		t.Errorf("saved is %.400q", saved)
 	}
 
 	u.click("Remove query 1")
-	u.see("avg of memory_bytes, rate of orders_total", "2 lines")
+	u.see("average across series of memory_bytes, PromQL rate of orders_total", "2 lines")
 	u.visit("#/explore?metric=load&also=" + "metric%3Dnosuch")
 	u.see("1 line", "There is no metric nosuch")
 	u.expected = []string{"status of 404"}

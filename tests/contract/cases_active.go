@@ -39,8 +39,12 @@ func testActiveListings(t env) {
 		f(metric.ListingSpec{Kind: metric.ListTagKeys, Metric: m}, "h", "n")
 		f(metric.ListingSpec{Kind: metric.ListTagValues, Key: "h"}, "a", "b", "c")
 		f(metric.ListingSpec{Kind: metric.ListTagValues, Key: "h", Metric: m}, "a", "b")
+		for _, after := range []string{`m{h="a",n="8"}`, `m{h="b",n="98"}`, `m{h="old",only="old"}`} { // in pages
+			s.checkList(metric.ListingSpec{Kind: metric.ListSeries, Metric: m, After: after, Limit: 5}, all, 0)
+		}
 		f(metric.ListingSpec{Kind: metric.RankMetrics, Metric: m}, "100\tm")
 		f(metric.ListingSpec{Kind: metric.RankTagValues, Key: "h", Metric: m}, "75\tb", "25\ta")
+		f(metric.ListingSpec{Kind: metric.RankTagValues, Key: "h"}, "75\tb", "25\ta", "1\tc")
 		f(metric.ListingSpec{Kind: metric.RankTagValues, Key: "h", Metric: nameOf(t, "unknown")})
 	}
 	check()

@@ -30,7 +30,7 @@ func (s *subject) checkBoundary(id shard.ID, want archive.Boundary) {
 	}
 }
 
-// testBound closes and drops days, between changes of the retention.
+// testBound closes, drops and reopens days, between changes of the retention.
 func testBound(t env) {
 	const day, none = 24 * hour, int64(metric.TimestampMin)
 	a, b, n := seriesOf(t, `m{h="a"}`), seriesOf(t, `m{h="b"}`), seriesOf(t, "n")
@@ -52,5 +52,11 @@ func testBound(t env) {
 		step(cutoffsAt(4, none, none))
 		step(operation{remove: true})
 		bound(3*day, 2*day)
+		end := metric.Timestamp(2 * day)
+		step(operation{bound: &archive.Boundary{Closed: end, Dropped: end, Epoch: 2, Load: 1}})
+		step(operation{bound: &archive.Boundary{Epoch: 3}}) // revives nothing
+		write(sample{a, day, 10}, sample{b, 1, 11})
+		bound(3*day, 3*day) // comes late
+		step(operation{bound: &archive.Boundary{Closed: end, Dropped: end, Epoch: 3}})
 	})
 }

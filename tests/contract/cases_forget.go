@@ -29,10 +29,8 @@ type script struct {
 	index uint64
 }
 
-// costly lists the modes of runScript that -short skips. Other modes cover the same, less often.
-var costly = []string{"merged and restarted", "flushed by threes"}
-
 // runScript runs operations several times: with their samples in memory, flushed, compacted, and after restarts.
+// With -short it runs them once, with samples both in memory and in files.
 func runScript(t env, operations func(step func(operation))) {
 	for name, settle := range map[string]func(*script){
 		"in memory": func(*script) {},
@@ -68,7 +66,7 @@ func runScript(t env, operations func(step func(operation))) {
 			}
 		},
 	} {
-		if testing.Short() && slices.Contains(costly, name) {
+		if testing.Short() && name != "in turn" {
 			continue
 		}
 		t.Run(name, func(sub *testing.T) {

@@ -167,6 +167,7 @@ func (d *differential) appendBatch(r *rapid.T, replace bool, draw func() sample)
 			continue
 		}
 		o := operation{samples: batch, replace: replace, drop: rapid.Bool().Draw(r, "drop")}
+		o.ties = replace && !o.drop && rapid.Bool().Draw(r, "ties")
 		d.write(shard.ID(id), o, d.shards[id].content().rejects(o))
 		d.shards[id].note(o)
 	}

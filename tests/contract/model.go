@@ -15,6 +15,7 @@ import (
 type operation struct {
 	samples []sample
 	replace bool // the samples replace
+	ties    bool // but not their predecessor in samples
 	drop    bool // samples before a cut-off are dropped
 	delete  *outbound.Deletion
 	retain  *metric.Cutoffs
@@ -56,9 +57,9 @@ func (c *content) apply(o operation) {
 				o.delete.Range.Contains(metric.Timestamp(s.at))
 		})
 	case o.bound != nil:
-		c.boundary = c.boundary.Max(*o.bound)
+		c.boundary = c.boundary.With(*o.bound)
 		c.samples = slices.DeleteFunc(c.samples, func(s sample) bool {
-			return s.at < int64(c.boundary.Dropped) && !s.series.IsClusterState()
+			return s.at < int64(c.boundary.Cutoff()) && !s.series.IsClusterState()
 		})
 	case o.retain != nil:
 		if o.retain.Epoch < c.epoch() {
@@ -70,14 +71,15 @@ func (c *content) apply(o operation) {
 		c.cutoffs = append(c.cutoffs, *o.retain)
 		c.samples = slices.DeleteFunc(c.samples, c.expired)
 	case !c.rejects(o):
-		for _, s := range o.samples {
+		for i, s := range o.samples {
+			tie := i > 0 && o.samples[i-1].at == s.at && o.samples[i-1].series.Key() == s.series.Key()
 			delete(c.ended, s.series.Key())
 			if c.numbers[s.series.Key()] == 0 {
 				c.last++
 				c.numbers[s.series.Key()] = c.last
 			}
 			if !c.expired(s) {
-				c.add(s, o.replace)
+				c.add(s, o.replace && !(o.ties && tie))
 			}
 		}
 	}
@@ -206,7 +208,9 @@ func list(l metric.Listing, samples []sample) []string {
 		}
 		switch l.Kind() {
 		case metric.ListSeries:
-			all = append(all, s.series.Key())
+			if l.Metric().IsZero() || s.series.Key() > l.After() {
+				all = append(all, s.series.Key())
+			}
 		case metric.ListMetrics:
 			all = append(all, s.series.Name().String())
 		case metric.ListTagKeys:

@@ -19,7 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// manifest is what this test needs of the objects in deploy/kubernetes.yaml.
+// manifest is what this test needs of the objects in deploy/kubernetes*.yaml.
 type manifest struct {
 	Data  map[string]string
 	Rules []struct{ Resources, Verbs []string }
@@ -29,7 +29,9 @@ func readManifest(t *testing.T) (m manifest) {
 	t.Helper()
 	text, err := os.ReadFile("../../deploy/kubernetes.yaml")
 	must(t, err)
-	for decoder := yaml.NewDecoder(strings.NewReader(string(text))); ; {
+	config, err := os.ReadFile("../../deploy/kubernetes-config.yaml")
+	must(t, err)
+	for decoder := yaml.NewDecoder(strings.NewReader(string(text) + "---\n" + string(config))); ; {
 		err := decoder.Decode(&m) // Each object adds its fields.
 		if errors.Is(err, io.EOF) {
 			return m
@@ -54,7 +56,7 @@ alerting:
         - role: endpoints
 `
 
-// TestDeployedConfiguration runs the configuration of deploy/kubernetes.yaml under its RBAC rules, and finds an
+// TestDeployedConfiguration runs the configuration of deploy/kubernetes*.yaml under its RBAC rules, and finds an
 // Alertmanager in the same way.
 func TestDeployedConfiguration(t *testing.T) {
 	t.Parallel()

@@ -23,6 +23,8 @@ import (
 // imageFlag saves the minutes of a build while one works on this test.
 var imageFlag = flag.String("image", "", "the image to test, which stays; built and removed at the end when empty")
 
+var buildCacheFlag = flag.String("build-cache", "", "a Go build cache for the image's build to start from")
+
 const (
 	engineMax  = 20 * time.Second // for the engine to report its version
 	buildMax   = 25 * time.Minute // on two slow, busy CPUs

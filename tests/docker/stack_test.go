@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -72,6 +73,10 @@ func newStack(ctx context.Context, t *testing.T, compose []string) *stack {
 // with what it left of the build stage.
 func (s *stack) build(ctx context.Context, t *testing.T) {
 	t.Helper()
+	build := []string{"docker", "build", "--tag", s.image, "."}
+	if *buildCacheFlag != "" {
+		build = append(build, "--build-arg", "BUILD_IMAGE="+s.cachedBuildImage(ctx, t))
+	}
 	before := s.stages(ctx, t)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeMax)
@@ -88,7 +93,7 @@ func (s *stack) build(ctx context.Context, t *testing.T) {
 	ctx, cancel := context.WithTimeout(ctx, buildMax)
 	defer cancel()
 	began := time.Now()
-	if _, err := s.run(ctx, "docker", "build", "--tag", s.image, "."); err != nil {
+	if _, err := s.run(ctx, build...); err != nil {
 		t.Fatal(err)
 	}
 	bytes, err := s.run(ctx, "docker", "image", "inspect", "--format", "{{.Size}}", s.image)
@@ -96,6 +101,28 @@ func (s *stack) build(ctx context.Context, t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("built an image of %s bytes in %v", bytes, time.Since(began).Round(time.Second))
+}
+
+// cachedBuildImage returns the Dockerfile's build image with a copy of the build cache. Entries that do not match its
+// compilers are ignored, which only costs time.
+func (s *stack) cachedBuildImage(ctx context.Context, t *testing.T) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(ctx, buildMax)
+	defer cancel()
+	image, file := s.project+"-build", filepath.Join(t.TempDir(), "Dockerfile")
+	const steps = "FROM golang:1.26-bookworm\nENV GOCACHE=/gocache\nCOPY . /gocache\n"
+	if err := os.WriteFile(file, []byte(steps), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.run(ctx, "docker", "build", "--tag", image, "--file", file, *buildCacheFlag); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeMax)
+		defer cancel()
+		s.try(ctx, t, "docker", "image", "rm", image)
+	})
+	return image
 }
 
 // stages lists what builds left of their build stage.

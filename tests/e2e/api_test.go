@@ -11,6 +11,7 @@ import (
 )
 
 func TestDocumentedExamples(t *testing.T) {
+	t.Parallel()
 	p := start(t, t.TempDir(), "NODE_ID=worker-1")
 	c := connect(t, p)
 
@@ -60,6 +61,7 @@ func TestDocumentedExamples(t *testing.T) {
 }
 
 func TestWriteForms(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, t.TempDir()))
 	var zipped bytes.Buffer
 	w := gzip.NewWriter(&zipped)
@@ -103,6 +105,7 @@ func TestWriteForms(t *testing.T) {
 }
 
 func TestWindowsAreFilled(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, t.TempDir()))
 	do(t, c, 201, "POST", "/metrics", `[
 		{"metric_name":"w","value":1,"timestamp":"2026-01-05T00:30:00Z"},
@@ -133,6 +136,7 @@ func TestWindowsAreFilled(t *testing.T) {
 }
 
 func TestErrorsAreJSON(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, t.TempDir()))
 	shape := regexp.MustCompile(`^\{"error":\{"code":"[a-z_]+","message":".+\}\}\s*$`)
 	for _, e := range []struct {
@@ -174,6 +178,7 @@ func TestErrorsAreJSON(t *testing.T) {
 }
 
 func TestLevels(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, t.TempDir()))
 	do(t, c, 201, "POST", "/metrics", `{"metric_name":"m","value":1}`)
 	for query, want := range map[string]string{
@@ -190,6 +195,7 @@ func TestLevels(t *testing.T) {
 }
 
 func TestReadinessNeedsNoToken(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, t.TempDir()))
 	for _, path := range []string{"/livez", "/readyz"} {
 		if a := do(t, c, 200, "GET", path, "", "Authorization", ""); len(strings.Fields(a.Body)) != 1 {
@@ -202,6 +208,7 @@ func TestReadinessNeedsNoToken(t *testing.T) {
 }
 
 func TestOwnToken(t *testing.T) {
+	t.Parallel()
 	p := start(t, t.TempDir(), "AUTH_TOKEN=my-own-token", "BIND_ADDR=127.0.0.1")
 	c := connect(t, p)
 	do(t, c, 401, http.MethodGet, "/health", "") // the development token does not count any more
@@ -212,6 +219,7 @@ func TestOwnToken(t *testing.T) {
 }
 
 func TestDefaultTimestampIsTheTimeOfReceipt(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, t.TempDir()))
 	before := time.Now().Add(-time.Millisecond)
 	do(t, c, 201, "POST", "/metrics", `{"metric_name":"now","value":1}`)

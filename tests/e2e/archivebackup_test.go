@@ -111,7 +111,7 @@ func loseAllNodes(t *testing.T, s3 *s3test.Server, folder string, environment []
 		t.Logf("%s, %s: %s", who, role, do(t, c, http.StatusOK, http.MethodGet, total, "").Body)
 	}
 	second, adopter := open("placed")
-	do(t, adopter, http.StatusOK, http.MethodPost, "/cluster/archive/adopt", "")
+	do(t, adopter, http.StatusOK, http.MethodPost, "/cluster/archive/adopt?keep=cluster", "")
 	first, original := open("original")
 	check("the adopter", adopter, archive.Writer, archiveQuery, want)
 	check("the original", original, archive.Fenced, archiveQuery, wantDeleted)
@@ -178,6 +178,7 @@ type archiveStatus struct {
 	Role             archive.Role `json:"role"`
 	WrittenBefore    string       `json:"written_before"`
 	DroppedBefore    string       `json:"dropped_before"`
+	DaysBehind       int          `json:"days_behind"`
 	PendingDeletions int          `json:"pending_deletions"`
 }
 

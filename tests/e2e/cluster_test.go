@@ -20,6 +20,7 @@ type verification struct {
 }
 
 func TestASingleNodeIsAClusterOfOne(t *testing.T) {
+	t.Parallel()
 	p := start(t, t.TempDir(), "NODE_ID=alone", "SHARDS=4", "METRIC_SPREAD=4")
 	c := connect(t, p)
 	verify := func() (v verification) {
@@ -71,6 +72,7 @@ func TestASingleNodeIsAClusterOfOne(t *testing.T) {
 }
 
 func TestFreshness(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, t.TempDir()))
 	do(t, c, 201, "POST", "/metrics", `{"metric_name":"m","value":1}`)
 	for query, want := range map[string]string{

@@ -49,6 +49,7 @@ func expectData(t *testing.T, c *node.Client, path, want string, parameters ...s
 }
 
 func TestCornersOfPrometheusAPI(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, t.TempDir(), "SHARDS=1", "ENABLE_FEATURE=exemplar-storage,promql-experimental-functions"))
 	seconds := func(after int64) string { return strconv.FormatInt(cornerTime+after, 10) }
 	number := func(after int64, value float64) prompb.TimeSeries {

@@ -128,6 +128,7 @@ func (w *writer) checkOperation(op int, got node.Aggregations) error {
 // TestKill kills the server with SIGKILL amid writes, again and again: what was acknowledged is there
 // after each restart, exactly once.
 func TestKill(t *testing.T) {
+	t.Parallel()
 	kills := *killsFlag
 	if testing.Short() {
 		kills = min(kills, 3)

@@ -21,6 +21,7 @@ const grafana = "../../deploy/grafana/"
 // TestDashboards runs every expression of Grafana's dashboards on a node that has what they are about: its own metrics,
 // and those of a real node exporter. None may be without a number.
 func TestDashboards(t *testing.T) {
+	t.Parallel()
 	hosts, err := os.ReadFile("testdata/node_exporter.txt") // recorded from version 1.5.0
 	if err != nil {
 		t.Fatal(err)

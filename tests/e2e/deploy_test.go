@@ -26,6 +26,7 @@ const demoWritten = "count(min by (job) (up) == 1)"
 // use it. One node stands for the three of the containers.
 func TestDemoPrometheus(t *testing.T) {
 	nodetest.Long(t)
+	t.Parallel()
 	promtool := tool.Find(t, "promtool", "prometheus")
 	nodetest.NeedPrometheus(t)
 	ctx, cancel := context.WithTimeout(t.Context(), prometheusDurationMax)
@@ -80,6 +81,7 @@ type collector struct {
 // TestCollectorSnippet sends metrics as an OpenTelemetry Collector does with deploy/otel-collector.yml: to its address,
 // with its headers, and compressed.
 func TestCollectorSnippet(t *testing.T) {
+	t.Parallel()
 	file, err := os.Open("../../deploy/otel-collector.yml")
 	if err != nil {
 		t.Fatal(err)

@@ -19,38 +19,40 @@ import (
 func TestExamples(t *testing.T) {
 	t.Run("README", func(t *testing.T) { typeExamples(t, "README.md", 3) })
 	t.Run("API", func(t *testing.T) { typeExamples(t, "docs/api.md", 30) })
+	t.Run("Events", func(t *testing.T) { typeExamples(t, "docs/events.md", 10) })
 	t.Run("Commands", func(t *testing.T) { nodetest.Long(t); typeExamples(t, "docs/commands.md", 9) })
 	t.Run("Operation", typeOperation)
 	t.Run("Access", typeAccess)
 	t.Run("Alerts", typeAlerts)
-	t.Run("From Prometheus", typeMoving)
 	t.Run("Archive", typeArchive)
 }
 
-// typedDocuments are those whose examples TestExamples types.
+// typedDocuments are those whose examples TestExamples and TestMigration type.
 var typedDocuments = []string{
 	"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/archive.md", "docs/commands.md",
-	"docs/operations.md", "docs/prometheus.md",
+	"docs/events.md", "docs/migration.md", "docs/operations.md",
 }
 
 // TestAllExamplesAreRun finds documents with examples that no test runs.
 func TestAllExamplesAreRun(t *testing.T) {
 	root := filepath.Join("..", "..")
-	inDocs, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
-	if err != nil {
-		t.Fatal(err)
+	var paths, typed []string
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md"} {
+		matches, err := filepath.Glob(filepath.Join(root, pattern))
+		if err != nil {
+			t.Fatal(err)
+		}
+		paths = append(paths, matches...)
 	}
-	atTop, err := filepath.Glob(filepath.Join(root, "*.md"))
-	if err != nil {
-		t.Fatal(err)
+	for _, file := range typedDocuments {
+		typed = append(typed, documentPages(t, file)...)
 	}
-	for _, path := range slices.Concat(atTop, inDocs) {
+	for _, path := range paths {
 		name, err := filepath.Rel(root, path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if found := readExamples(t, name, 0); len(found) > 0 &&
-			!slices.Contains(typedDocuments, filepath.ToSlash(name)) {
+		if found := readExamples(t, name, 0); len(found) > 0 && !slices.Contains(typed, filepath.ToSlash(name)) {
 			t.Errorf("no test types the examples of %s, such as %s", name, found[0].typed)
 		}
 	}
@@ -66,14 +68,35 @@ type example struct {
 // elsewhere are commands that other tests run, or that need programs or machines which a test has not.
 var elsewhere = regexp.MustCompile(`^(make|docker-compose|kubectl|amtool|raftmetrics prove) | --watch `)
 
-// readExamples returns the examples of a document that are to be typed.
-func readExamples(t *testing.T, file string, atLeast int) []example {
+func readPage(t *testing.T, file string) string {
 	t.Helper()
-	document, err := os.ReadFile(filepath.Join("..", "..", file))
+	content, err := os.ReadFile(filepath.Join("..", "..", file))
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := slices.DeleteFunc(examples(string(document)), func(e example) bool {
+	return string(content)
+}
+
+// documentPages returns file and, if it is the index of a folder with the same name, the pages in its table, in order.
+func documentPages(t *testing.T, file string) []string {
+	t.Helper()
+	folder := strings.TrimSuffix(file, ".md")
+	row := regexp.MustCompile(`(?m)^\| \[[^]]+\]\(` + regexp.QuoteMeta(filepath.Base(folder)) + `(/[\w-]+\.md)\)`)
+	files := []string{file}
+	for _, match := range row.FindAllStringSubmatch(readPage(t, file), -1) {
+		files = append(files, folder+match[1])
+	}
+	return files
+}
+
+// readExamples returns the examples that are to be typed, from all pages of a document.
+func readExamples(t *testing.T, file string, atLeast int) []example {
+	t.Helper()
+	var found []example
+	for _, page := range documentPages(t, file) {
+		found = append(found, examples(readPage(t, page))...)
+	}
+	found = slices.DeleteFunc(found, func(e example) bool {
 		return elsewhere.MatchString(e.typed)
 	})
 	if len(found) < atLeast {

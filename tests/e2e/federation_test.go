@@ -85,6 +85,7 @@ func writeHistory(t *testing.T, c *node.Client, last time.Time) {
 // that reads from it. Prometheus 2 reads samples, and Prometheus 3 streamed chunks.
 func TestPrometheusFederatesAndReads(t *testing.T) {
 	nodetest.Long(t)
+	t.Parallel()
 	nodetest.NeedPrometheus(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

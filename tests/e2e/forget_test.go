@@ -37,6 +37,7 @@ var storyBase = time.Date(2026, 3, 1, 22, 0, 0, 0, time.UTC) // windows of a day
 // TestForget writes, overwrites and deletes, with kills, flushes and compactions in between, and compares every result
 // with what was acknowledged.
 func TestForget(t *testing.T) {
+	t.Parallel()
 	steps, seed := *forgetSteps, *forgetSeed
 	if testing.Short() {
 		steps = min(steps, 20)
@@ -246,6 +247,7 @@ func (s *story) checkLatest(metric, host string, h history) {
 // TestRetention changes an unlimited retention to two days, and to an hour for some metrics. Older samples are deleted,
 // before and after a kill, and do not return when the retention is extended.
 func TestRetention(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	p := start(t, folder, "SHARDS=4")
 	c := connect(t, p)

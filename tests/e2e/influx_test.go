@@ -61,6 +61,7 @@ func influxImport(t *testing.T, client string, p *node.Process, path, password s
 
 // TestInfluxImport loads a file with a client of InfluxDB, and then another edition of it, which replaces.
 func TestInfluxImport(t *testing.T) {
+	t.Parallel()
 	client := tool.Find(t, "influx", "influxdb-client")
 	p := start(t, t.TempDir())
 	c := connect(t, p)

@@ -30,6 +30,7 @@ func runToEnd(t *testing.T, environment []string, args ...string) (code int, out
 }
 
 func TestRejectedStarts(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "config")
 	if err := os.WriteFile(file, []byte("COLOUR=red\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -60,6 +61,7 @@ func TestRejectedStarts(t *testing.T) {
 }
 
 func TestClusterRecordIsKept(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	stop(t, start(t, folder, "SHARDS=4"))
 	code, output := runToEnd(t, []string{"DATA_DIR=" + folder, "PORT=0", "SHARDS=8"})
@@ -70,6 +72,7 @@ func TestClusterRecordIsKept(t *testing.T) {
 }
 
 func TestDataDirIsLocked(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	p := start(t, folder)
 	code, output := runToEnd(t, []string{"DATA_DIR=" + folder, "PORT=0"})
@@ -80,6 +83,7 @@ func TestDataDirIsLocked(t *testing.T) {
 }
 
 func TestTakenPort(t *testing.T) {
+	t.Parallel()
 	p := start(t, t.TempDir())
 	port := p.URL[strings.LastIndexByte(p.URL, ':')+1:]
 	code, output := runToEnd(t, []string{"DATA_DIR=" + t.TempDir(), "PORT=" + port})
@@ -89,6 +93,7 @@ func TestTakenPort(t *testing.T) {
 }
 
 func TestCommands(t *testing.T) {
+	t.Parallel()
 	p := start(t, t.TempDir())
 	port := p.URL[strings.LastIndexByte(p.URL, ':')+1:]
 	if code, output := runToEnd(t, []string{"PORT=" + port}, "health"); code != 0 ||
@@ -115,6 +120,7 @@ func TestCommands(t *testing.T) {
 // TestStopLosesNothing shuts down during writes. Every request gets a response, and the next start finds everything
 // flushed, with nothing to replay.
 func TestStopLosesNothing(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	p := start(t, folder)
 	c := p.NewClient(2)
@@ -154,6 +160,7 @@ func TestStopLosesNothing(t *testing.T) {
 }
 
 func TestIdempotencyKeyOverRestart(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	p := start(t, folder)
 	const body = `[{"metric_name":"k","value":1},{"metric_name":"k","value":2,"tags":{"a":"b"}},{"metric_name":"l","value":3}]`
@@ -179,6 +186,7 @@ func TestIdempotencyKeyOverRestart(t *testing.T) {
 }
 
 func TestSingleSampleReplyOverRestart(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	p := start(t, folder)
 	const body = `{"metric_name":"k","value":1}` // its timestamp is the time of receipt
@@ -191,6 +199,7 @@ func TestSingleSampleReplyOverRestart(t *testing.T) {
 }
 
 func TestMemoryStorage(t *testing.T) {
+	t.Parallel()
 	folder := filepath.Join(t.TempDir(), "unused")
 	p := start(t, folder, "STORAGE=memory")
 	c := connect(t, p)
@@ -204,6 +213,7 @@ func TestMemoryStorage(t *testing.T) {
 
 // TestLostLog deletes the log with acknowledged samples. The server must fail to start instead of starting empty.
 func TestLostLog(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	p := start(t, folder)
 	do(t, connect(t, p), 201, "POST", "/metrics", `{"metric_name":"m","value":1}`)
@@ -219,6 +229,7 @@ func TestLostLog(t *testing.T) {
 
 // TestLostShardFiles takes away flushed samples, whose entries the log may have dropped already.
 func TestLostShardFiles(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	p := start(t, folder, "SHARDS=1")
 	c := connect(t, p)

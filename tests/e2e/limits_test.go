@@ -9,6 +9,7 @@ import (
 
 // TestLimitsAreThoseOfHelp exceeds limits. Each response must have a status and code that --help lists.
 func TestLimitsAreThoseOfHelp(t *testing.T) {
+	t.Parallel()
 	exit, help := runToEnd(t, nil, "serve", "--help")
 	_, help, found := strings.Cut(help, "\nLimits")
 	if exit != 0 || !found {

@@ -53,6 +53,7 @@ func (s *summary) check(t *testing.T, what string, got node.Aggregations) {
 
 func TestNAB(t *testing.T) {
 	nodetest.Long(t)
+	t.Parallel()
 	series, err := nab.Load(filepath.Join("..", "..", "adapters", "cli", "demodata"))
 	if err != nil {
 		t.Fatal(err)

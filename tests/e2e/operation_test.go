@@ -53,8 +53,8 @@ func (m *machine) serve(t *testing.T, e example) *node.Process {
 	return p
 }
 
-// typeOperation starts the processes of the cluster in docs/operations.md and has it live through the rest of that
-// document: a fourth node joins, another one leaves, and in the end all nodes are killed.
+// typeOperation starts the processes of the cluster in docs/operations/deploy.md and runs the other pages of that
+// folder on it: a fourth node joins, another one leaves, and in the end all nodes are killed.
 func typeOperation(t *testing.T) {
 	nodetest.Long(t)
 	var servers, alive, afterwards, alike []example

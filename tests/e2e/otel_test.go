@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetricgrpc"
@@ -24,6 +23,7 @@ import (
 // TestOpenTelemetryWrites has OpenTelemetry's own SDK write an instrument of each kind, over both transports and with
 // both temporalities. PromQL reads the same from all.
 func TestOpenTelemetryWrites(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "prometheus.yml")
 	if err := os.WriteFile(file, []byte("otlp: {promote_resource_attributes: [host.name]}"), 0o600); err != nil {
 		t.Fatal(err)
@@ -97,7 +97,6 @@ func measure(t *testing.T, exporter metric.Exporter, selector metric.Temporality
 		if i%half < half-1 {
 			continue
 		}
-		time.Sleep(time.Millisecond) // a series has one sample a millisecond
 		var data metricdata.ResourceMetrics
 		err := errors.Join(reader.Collect(ctx, &data), exporter.Export(ctx, &data), exporter.Export(ctx, &data))
 		if err != nil { // including what was rejected

@@ -100,6 +100,7 @@ func prom(t *testing.T, c *node.Client, query string) []node.PromSeries {
 // has.
 func TestPrometheusWrites(t *testing.T) {
 	nodetest.Long(t)
+	t.Parallel()
 	nodetest.NeedPrometheus(t)
 	ctx, cancel := context.WithTimeout(t.Context(), prometheusDurationMax)
 	defer cancel()

@@ -14,6 +14,7 @@ import (
 // TestPromtoolQueries runs each of promtool's query types against a node. promtool has no token option, so the token is
 // sent as a password.
 func TestPromtoolQueries(t *testing.T) {
+	t.Parallel()
 	promtool := tool.Find(t, "promtool", "prometheus")
 	p := start(t, t.TempDir())
 	do(t, connect(t, p), 204, "POST", "/write?precision=s",

@@ -11,6 +11,7 @@ import (
 
 // TestHangupReloads turns on the log of requests with SIGHUP, which must not end the server.
 func TestHangupReloads(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "options")
 	write := func(content string) {
 		t.Helper()

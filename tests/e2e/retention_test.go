@@ -14,6 +14,7 @@ import (
 // TestRetentionLengthened changes the retention from a day to unlimited. After the response, older samples are accepted
 // by every protocol, and expired samples stay deleted across kills, flushes and compactions.
 func TestRetentionLengthened(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	p := start(t, folder, "SHARDS=2")
 	c := connect(t, p)
@@ -98,6 +99,7 @@ func TestRetentionLengthened(t *testing.T) {
 
 // TestRetryAfterCutoff checks that a retry gets the original response even if its samples have expired since.
 func TestRetryAfterCutoff(t *testing.T) {
+	t.Parallel()
 	c := connect(t, start(t, t.TempDir()))
 	at := time.Now().Add(-48 * time.Hour).UTC().Format(time.RFC3339)
 	one := fmt.Sprintf(`{"metric_name":"a","value":1,"timestamp":%q}`, at)

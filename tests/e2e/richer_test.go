@@ -17,6 +17,7 @@ import (
 // TestRicherQueries runs the API's advanced aggregations over real metrics, before and after flushes and compactions,
 // and compares the results with naive computations.
 func TestRicherQueries(t *testing.T) {
+	t.Parallel()
 	loaded, err := nab.Load(filepath.Join("..", "..", "adapters", "cli", "demodata"))
 	if err != nil {
 		t.Fatal(err)

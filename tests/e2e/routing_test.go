@@ -142,6 +142,7 @@ func withoutVersionDifferences(messages []string) []string {
 // TestRoutingAgreesWithAlertmanager gives both the same file, silence and alerts, and compares what arrives.
 func TestRoutingAgreesWithAlertmanager(t *testing.T) {
 	nodetest.Long(t)
+	t.Parallel()
 	theirs, ours := newInbox(t), newInbox(t)
 	alertmanager := startAlertmanager(t, writeRoutingConfig(t, theirs))
 	raftmetrics := connect(t, start(t, t.TempDir(),
@@ -195,6 +196,7 @@ func TestRoutingAgreesWithAlertmanager(t *testing.T) {
 // TestAmtool runs each of amtool's commands that talks to a server.
 func TestAmtool(t *testing.T) {
 	nodetest.Long(t)
+	t.Parallel()
 	binary, in := tool.Find(t, "amtool", "prometheus-alertmanager"), newInbox(t)
 	p := start(t, t.TempDir(), "ALERTMANAGER_CONFIG="+writeRoutingConfig(t, in))
 	credentials := filepath.Join(t.TempDir(), "http.yml")
@@ -249,6 +251,7 @@ func TestAmtool(t *testing.T) {
 // a rule disappears.
 func TestRoutingReloadsAndRestarts(t *testing.T) {
 	nodetest.Long(t)
+	t.Parallel()
 	in, data := newInbox(t), t.TempDir()
 	path := writeRoutingConfig(t, in)
 	valid, err := os.ReadFile(path)

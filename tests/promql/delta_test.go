@@ -121,25 +121,29 @@ func deltaQuery(text string, from, to, step int64) adapter.Query {
 	}
 }
 
-var deltaQueries = []string{
-	"n_total", "h", "sum(n_total)", "count(n_total)", "n_total - n_total offset 30m", "rate(n_total[5m])",
-	"sum by (of) (increase(n_total[10m]))", "increase(n_total[15m] offset 5m)", "irate(n_total[5m])", "rate(h[5m])",
-	"histogram_count(increase(h[10m]))", "idelta(n_total[5m])", "changes(n_total[5m])", "resets(n_total[90m])",
-	"max_over_time(n_total[5m])", "rate(sum(n_total)[10m:1m])", "max_over_time(rate(n_total[5m])[10m:2m])",
-	"timestamp(n_total)",
+// totalQueries have the same response for deltas as for their totals.
+var totalQueries = []string{
+	"n_total", "h", "sum(n_total)", "count(n_total)", "n_total - n_total offset 30m", "irate(n_total[5m])",
+	"idelta(n_total[5m])", "changes(n_total[5m])", "resets(n_total[90m])", "last_over_time(n_total[5m])",
+	"rate(sum(n_total)[10m:1m])", "timestamp(n_total)",
 }
 
-// TestDeltasReadLikeTotals compares with the same data in cumulative series. The windows begin at least ten minutes
-// after a full hour: before that, rate knows that the counter has just restarted, and extrapolates less.
+var deltaQueries = append([]string{
+	"rate(n_total[5m])", "sum by (of) (increase(n_total[10m]))", "increase(n_total[15m] offset 5m)", "rate(h[5m])",
+	"histogram_count(increase(h[10m]))", "max_over_time(n_total[5m])", "max_over_time(rate(n_total[5m])[10m:2m])",
+	"sum_over_time(n_total[5m])",
+}, totalQueries...)
+
+// TestDeltasReadLikeTotals compares with the same data in cumulative series.
 func TestDeltasReadLikeTotals(t *testing.T) {
 	t.Parallel()
 	all, deltas, totals := randomDeltas(t, 0), deltaStore(t), deltaStore(t)
 	storeDeltas(t, deltas, all...)
 	storeTotals(t, totals, all...)
 	got, want := adapter.New(deltas, adapter.Options{}), adapter.New(totals, adapter.Options{})
-	for _, text := range deltaQueries {
+	for _, text := range totalQueries {
 		for _, q := range []adapter.Query{
-			deltaQuery(text, hour+30*minute, 2*hour+4*minute, 47_000), // the last windows contain a restart
+			deltaQuery(text, 40*minute, 2*hour+20*minute, 47_000),
 			deltaQuery(text, 2*hour+40*minute, 2*hour+40*minute, 0),
 		} {
 			if compareResponses(t, q, want, got) == 0 {
@@ -149,24 +153,85 @@ func TestDeltasReadLikeTotals(t *testing.T) {
 	}
 }
 
-// TestDeltasAfterAFullHour bounds the result of windows that begin right after a restart of the counter.
-func TestDeltasAfterAFullHour(t *testing.T) {
+// TestConsecutiveDeltasAreExact checks that each delta of a window counts, also the first.
+func TestConsecutiveDeltasAreExact(t *testing.T) {
 	t.Parallel()
-	all, deltas, totals := randomDeltas(t, 0), deltaStore(t), deltaStore(t)
-	storeDeltas(t, deltas, all...)
-	storeTotals(t, totals, all...)
-	points := func(s *store, text string) map[string]float64 {
-		q := deltaQuery(text, hour, 2*hour+10*minute, 13_000)
-		return execQuery(t.Context(), adapter.New(s, adapter.Options{}), q).points
+	all := randomDeltas(t, 0)
+	s := deltaStore(t)
+	storeDeltas(t, s, all...)
+	f := func(text, name string, width int64) {
+		t.Helper()
+		const step = 47_000
+		want := response{points: map[string]float64{}}
+		for at := int64(0); at <= 2*hour; at += step {
+			for _, d := range all {
+				if d.name == name && d.at > at-width && d.at <= at {
+					want.points[fmt.Sprintf("{of=%q} %d", d.of, deltaEpoch+at)] += d.value
+				}
+			}
+		}
+		q := deltaQuery(text, 0, 2*hour, step)
+		compare(t, q, execQuery(t.Context(), adapter.New(s, adapter.Options{}), q), want)
 	}
-	got, most := points(deltas, "increase(n_total[5m])"), points(totals, "increase(n_total[5m])")
-	least := points(totals, "max_over_time(n_total[5m]) - min_over_time(n_total[5m])")
-	if len(got) == 0 || len(got) != len(most) {
-		t.Fatalf("%d points, want %d", len(got), len(most))
+	f("increase(n_total[5m])", "n_total", 5*minute)
+	f("increase(n_total[150s])", "n_total", 150_000)
+	f("rate(n_total[5m]) * 300", "n_total", 5*minute)
+	f("histogram_count(increase(h[1h]))", "h", hour)
+	f("histogram_sum(rate(h[5m])) * 100", "h", 5*minute)
+}
+
+// TestDeltaWarnings covers the results that differ from those of /aggregate, and the forms that do not.
+func TestDeltaWarnings(t *testing.T) {
+	t.Parallel()
+	s := deltaStore(t)
+	storeDeltas(t, s, delta{"d", "a", 0, minute, 2}, delta{"d", "a", minute, 2 * minute, 4},
+		delta{"both", "a", 0, minute, 5})
+	storeTotals(t, s, delta{"both", "a", 0, minute, 5})
+	f := func(text string, want float64, warnings ...string) {
+		t.Helper()
+		r := execQuery(t.Context(), adapter.New(s, adapter.Options{}), deltaQuery(text, 3*minute, 3*minute, 0))
+		got := slices.Collect(maps.Values(r.points))
+		if !slices.Equal(got, []float64{want}) || !slices.EqualFunc(r.remarks, warnings, strings.Contains) {
+			t.Errorf("%s: %v and %q (%v), want %v and %q", text, got, r.remarks, r.err, want, warnings)
+		}
 	}
-	for key, value := range got {
-		if low, found := least[key]; !found || value < low || value > most[key] && !near(value, most[key]) {
-			t.Errorf("%s: %v, want %v to %v", key, value, least[key], most[key])
+	f("min_over_time(d[5m])", 2, "running total")
+	f("avg_over_time(d[5m])", 4, "running total")
+	f("max(max_over_time(d[5m]))", 6, "running total")
+	f("quantile_over_time(1, d[5m])", 6, "running total")
+	f("sum_over_time(d[5m]) / count_over_time(d[5m])", 3)
+	f("sum_over_time(both[5m])", 5, "same labels")
+	f(`sum_over_time(both{__temporality__="delta"}[5m]) + sum_over_time(both{__temporality__=""}[5m])`, 10)
+}
+
+// TestSparseDeltasAreExact checks every window over intervals that are empty, short, or separated by pauses.
+func TestSparseDeltasAreExact(t *testing.T) {
+	t.Parallel()
+	t.Logf("seed %d", *firstSeed)
+	r := rand.New(rand.NewPCG(*firstSeed, 3))
+	for _, length := range []int64{0, 5, minute} {
+		var all []delta
+		for at := int64(minute); at < 2*hour; at += 2*length + 1 + r.Int64N(6*minute) {
+			value := float64(1 + r.IntN(9))
+			all = append(all, delta{"n_total", "a", at - length, at, value}, delta{"h", "a", at - length, at, value})
+		}
+		s := deltaStore(t)
+		storeDeltas(t, s, all...)
+		const step = 13_000
+		want := response{points: map[string]float64{}}
+		for at := int64(0); at <= 2*hour; at += step {
+			for _, d := range all {
+				if d.name == "h" && d.at > at-5*minute && d.at <= at {
+					want.points[fmt.Sprint(`{of="a"} `, deltaEpoch+at)] += d.value
+				}
+			}
+		}
+		for _, text := range []string{
+			"increase(n_total[5m])", "rate(n_total[5m]) * 300", "histogram_count(increase(h[5m]))",
+			"histogram_sum(rate(h[5m])) * 100",
+		} {
+			q := deltaQuery(text, 0, 2*hour, step)
+			compare(t, q, execQuery(t.Context(), adapter.New(s, adapter.Options{}), q), want)
 		}
 	}
 }
@@ -263,7 +328,7 @@ func TestDeltasDoNotDependOnTheRead(t *testing.T) {
 	storeDeltas(t, s, randomDeltas(t, 0.3)...)
 	whole := adapter.New(s, adapter.Options{})
 	const from, to, step = 3 * minute, 3 * hour, 7*minute + 13_000
-	for _, text := range append(deltaQueries, "sum_over_time(n_total[5m])") {
+	for _, text := range deltaQueries {
 		q := deltaQuery(text, from, to, step)
 		want := execQuery(t.Context(), whole, q)
 		if len(want.points) == 0 {
@@ -295,6 +360,7 @@ func TestDeltaCases(t *testing.T) {
 	storeDeltas(t, s, delta{"rare_total", "a", 0, minute, 2}, delta{"rare_total", "a", 20 * minute, 21 * minute, 1},
 		delta{"odd_total", "a", 0, minute, 1}, delta{"odd_total", "a", minute, 2 * minute, math.NaN()},
 		delta{"odd_total", "a", 2 * minute, 3 * minute, 1}, delta{"odd_total", "a", 0, 4 * minute, metric.StaleMarker})
+	storeDeltas(t, s, delta{"new_total", "a", 0, minute, 1}, delta{"new_total", "a", minute, 2 * minute, 100})
 	var switched, untimed []delta
 	for at := int64(minute); at <= 20*minute; at += minute {
 		switched = append(switched, delta{"switched_total", "a", at - minute, at, 60})
@@ -322,6 +388,13 @@ func TestDeltaCases(t *testing.T) {
 	f("increase(rare_total[5m])", 23, 1)
 	f("sum_over_time(rare_total[1h])", 40, 3)
 	f("rare_total", 23, 3)
+	f("increase(new_total[2m])", 2, 101)
+	f("increase(new_total[110s])", 2, 101)
+	f("increase(rare_total[30s])", 21, 1)
+	f("rate(rare_total[30s])", 21, 1.0/60)
+	f("increase(rare_total[5m] anchored)", 23, 1)
+	f("rate(switched_total[150s] smoothed)", 17, 1)
+	f("rate(switched_total[150s])", 17, 1)
 	f("odd_total", 3, 2)
 	f("odd_total", 4)
 	f("rate(switched_total[5m])", 12, 1)

@@ -15,6 +15,7 @@ import (
 	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -56,7 +57,7 @@ func openStore(tb testing.TB) *store {
 func openCaching(tb testing.TB, cacheBytes int64) *store {
 	tb.Helper()
 	files, err := duckdb.New(duckdb.Options{
-		Directory: tb.TempDir(), Cluster: "c", Features: cluster.Chunks.Level(), CacheBytesMax: cacheBytes,
+		Directory: tb.TempDir(), Cluster: "c", Features: cluster.RecordChunks.Level(), CacheBytesMax: cacheBytes,
 	})
 	if err != nil {
 		tb.Fatal(err)
@@ -85,6 +86,26 @@ func open(tb testing.TB, data outbound.Storage, closeIt func() error) *store {
 func (s *store) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 	response, err := s.data.ReadSamples(ctx, s.shards.All(), req.Query)
 	return response, func() {}, err
+}
+
+// Aggregate implements inbound.Queries.
+func (s *store) Aggregate(ctx context.Context, req inbound.AggregateRequest) (none aggregate.Result, _ error) {
+	for search := aggregate.NewSearch(req.Request); ; {
+		q, more, err := search.Next()
+		if err != nil {
+			return none, err
+		}
+		if !more {
+			return search.Result()
+		}
+		table, err := s.data.Partials(ctx, s.shards.All(), q)
+		if err == nil {
+			err = search.Take(table)
+		}
+		if err != nil {
+			return none, err
+		}
+	}
 }
 
 // ListSeries implements inbound.Queries. Like the archive, it omits the series that the caller does not need.

@@ -36,3 +36,14 @@ var allowed = []permitted{
 	{"078e8c6", "POST /api/v1/otlp/v1/metrics", "body.partialSuccess", "deltas are stored, not rejected"},
 	{"078e8c6", "$ ls", listsDeltas, "so their metric is listed"},
 }
+
+// corrected lists the wrong results that a release returned for its stored data, with the right ones, by request.
+var corrected = map[string][]string{
+	// 5060d31 read deltas as totals. Their increase is their sum.
+	"GET /aggregate?window=1s&group_by=host&agg=count,sum,min,max,first,last,increase&metric=visits_total": {
+		"body.groups[0].windows[0].aggregations.increase was 0, is 3",
+		"body.groups[0].windows[1].aggregations.increase was 1, is 4",
+		"body.groups[0].windows[3].aggregations.increase was 1, is 4",
+		"body.groups[0].windows[5].aggregations.increase was 1, is 4",
+	},
+}

@@ -73,7 +73,7 @@ func (a response) rejected() bool {
 var momentary = []string{
 	"applied", "clock_offset_ms", "commit", "digests", "disk_free_bytes", "duration_ms", "epoch", "format_level",
 	"goVersion", "index", "lag",
-	"last_heard_ms", "samples_read", "slowest_ms", "term", "total_ms", "version",
+	"last_heard_ms", "samples_per_second", "samples_read", "slowest_ms", "term", "total_ms", "version",
 	// These depend on the machine, or on the defaults of Prometheus' packages.
 	"CWD", "GODEBUG", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "goroutineCount", "hostname", "yaml",
 }

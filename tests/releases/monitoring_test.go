@@ -62,6 +62,8 @@ type monitoring struct {
 	Rules string // the text of the rule file
 	// Undelivered is the notification that the webhook had rejected. All others were delivered or silenced.
 	Undelivered notification
+	// Unrouted is the same for the receiver of routingFile. It is nil for releases without routing.
+	Unrouted *notification
 }
 
 // notification is what identifies a request to the webhook.
@@ -107,11 +109,6 @@ func startWebhook(t *testing.T, rejected string) *webhook {
 	return hook
 }
 
-// environment returns the configuration of a node that notifies the webhook.
-func (h *webhook) environment() []string {
-	return append([]string{"ALERT_WEBHOOK_URL=" + h.url}, memberEnvironment...)
-}
-
 func (h *webhook) received() []notification {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -132,12 +129,15 @@ func (h *webhook) await(t *testing.T, alert string, count int) (found []notifica
 }
 
 // storeMonitoring waits until the release has sent the notifications of storedRules, and writes monitoringFile.
-func storeMonitoring(t *testing.T, folder string, hook *webhook) {
+func storeMonitoring(t *testing.T, folder string, deps *services) {
 	t.Helper()
-	hook.await(t, "Delivered", 1)
+	deps.hook.await(t, "Delivered", 1)
 	// The third attempt comes seconds after the first, so the other delivery has been stored by then.
-	attempts := hook.await(t, "Undelivered", 3)
-	text, err := json.MarshalIndent(monitoring{Rules: storedRules, Undelivered: attempts[0]}, "", "  ")
+	attempts := deps.hook.await(t, "Undelivered", 3)
+	deps.routed.await(t, "Delivered", 1)
+	routed := deps.routed.await(t, "Undelivered", 4)
+	recording := monitoring{Rules: storedRules, Undelivered: attempts[0], Unrouted: &routed[0]}
+	text, err := json.MarshalIndent(recording, "", "  ")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(folder, monitoringFile), append(text, '\n'), 0o600))
 }
@@ -156,7 +156,7 @@ func loadMonitoring(t *testing.T, folder string) (m *monitoring) {
 
 // awaitResumed waits until a node shows the release's alerts and has sent the notification that the release could
 // not deliver. By then it has evaluated the rules and decided which of their alerts need a notification.
-func (m *monitoring) awaitResumed(t *testing.T, s *server, hook *webhook) {
+func (m *monitoring) awaitResumed(t *testing.T, s *server, deps *services) {
 	t.Helper()
 	c := node.NewClient(s.url, 1)
 	defer c.Close()
@@ -172,13 +172,19 @@ func (m *monitoring) awaitResumed(t *testing.T, s *server, hook *webhook) {
 		}
 		return err
 	}))
-	hook.await(t, m.Undelivered.Alert, 1)
+	deps.hook.await(t, m.Undelivered.Alert, 1)
+	if m.Unrouted != nil {
+		deps.routed.await(t, m.Unrouted.Alert, 1)
+	}
 }
 
 // checkNotified checks that the undelivered notification was the only one, and that it was sent once.
-func (m *monitoring) checkNotified(t *testing.T, hook *webhook) {
+func (m *monitoring) checkNotified(t *testing.T, deps *services) {
 	t.Helper()
-	if got, want := hook.received(), []notification{m.Undelivered}; !slices.Equal(got, want) {
+	if got, want := deps.hook.received(), []notification{m.Undelivered}; !slices.Equal(got, want) {
 		t.Errorf("the webhook received %+v, want %+v", got, want)
+	}
+	if got := deps.routed.received(); m.Unrouted != nil && !slices.Equal(got, []notification{*m.Unrouted}) {
+		t.Errorf("the receiver got %+v, want %+v", got, *m.Unrouted)
 	}
 }

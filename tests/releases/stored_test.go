@@ -40,6 +40,12 @@ const (
 	exchangesFile = "exchanges.txt" // idempotent writes, and queries for all stored data
 )
 
+// Times of samples: in a day that the release archives, and in one that stays in the shards.
+const (
+	archivedMillis = 631188000_000
+	localMillis    = 1764237600_000
+)
+
 // expiryMax bounds the wait until a release forgets what has expired.
 const expiryMax = 2 * time.Minute
 
@@ -60,6 +66,8 @@ const flushed = `POST /metrics
 {"metric_name":"room","value":1.7976931348623157e308,"timestamp":"2025-11-27T10:00:01Z","tags":{"host":"b"}},
 {"metric_name":"room","value":5e-324,"timestamp":"1969-12-31T23:59:59.999999Z","tags":{"host":"b"}},
 {"metric_name":"room","value":9007199254740991,"timestamp":"2025-11-27T10:00:02Z"},
+{"metric_name":"room","value":0.1,"timestamp":"1990-01-01T10:00:00Z","tags":{"host":"a"}},
+{"metric_name":"room","value":0.2,"timestamp":"1990-01-01T10:00:00Z","tags":{"host":"a"}},
 {"metric_name":"gone","value":1,"timestamp":"2025-11-27T10:00:00Z"},
 {"metric_name":"partly","value":1,"timestamp":"2025-11-27T10:00:00Z"},
 {"metric_name":"partly","value":2,"timestamp":"2025-11-27T10:01:00Z"},
@@ -133,12 +141,11 @@ func TestStored(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", file, err)
 		}
-		monitored := loadMonitoring(t, folder)
 		t.Run(filepath.Base(folder), func(t *testing.T) {
 			t.Parallel()
 			data := filepath.Join(t.TempDir(), "data")
 			must(t, decompress(filepath.Join(folder, storedData), func(r io.Reader) error { return unpack(r, data) }))
-			checkStored(t, data, recorded, monitored)
+			checkStored(t, folder, data, recorded)
 		})
 		backup := filepath.Join(folder, storedBackup)
 		if _, err := os.Stat(backup); errors.Is(err, os.ErrNotExist) {
@@ -155,82 +162,99 @@ func TestStored(t *testing.T) {
 			}
 			restored, err := parse(revision.ReplaceAllString(string(text), `"revision":"<number>"`))
 			must(t, err)
-			checkStored(t, data, restored, monitored)
+			checkStored(t, folder, data, restored)
 		})
 	}
 }
 
 // checkStored starts the program twice on a directory, because the second start reads what the first wrote: in the
 // release's forms, and in the newest ones after the upgrade.
-func checkStored(t *testing.T, data string, recorded []exchange, monitored *monitoring) {
+func checkStored(t *testing.T, folder, data string, recorded []exchange) {
 	t.Helper()
-	hook := startWebhook(t, "")
+	monitored := loadMonitoring(t, folder)
+	deps := startServices(t, serviceOptions{routing: monitored != nil && monitored.Unrouted != nil})
+	deps.loadArchive(t, folder)
 	for range 2 {
-		s := startOn(t, data, hook.environment()...)
+		s := startOn(t, data, deps.environment...)
 		if monitored != nil {
-			monitored.awaitResumed(t, s, hook)
+			monitored.awaitResumed(t, s, deps)
 		}
-		check := func(when string) {
-			t.Helper()
-			now, err := s.execAll(t.Context(), recorded)
-			must(t, err)
-			for i, was := range recorded {
-				compare(was.response, now[i].response, func(place, difference string) {
-					t.Errorf("%s: %s\n%s %s", when, was.request, place, difference)
-				})
-			}
-		}
-		check("after the start")
+		s.expectRecorded(t, recorded, "after the start")
 		for _, request := range []string{"POST /cluster/upgrade", "POST /cluster/flush"} {
 			if a, err := s.exec(t.Context(), request); err != nil || a.status >= http.StatusMultipleChoices {
 				t.Fatalf("%s: %+v, %v", request, a, err)
 			}
 		}
-		check("after the upgrade")
-		if code, err := s.process.Stop(); err != nil || code != 0 {
-			t.Fatalf("stop: %d, %v; its log:\n%s", code, err, s.process.Log())
-		}
+		s.expectRecorded(t, recorded, "after the upgrade")
+		s.stop(t)
 	}
 	if monitored != nil {
-		monitored.checkNotified(t, hook)
+		monitored.checkNotified(t, deps)
 	}
-	checkEnded(t, data, recorded, monitored, hook)
+	checkEnded(t, data, recorded, monitored, deps)
+}
+
+// expectRecorded repeats the recorded requests, whose responses must differ only where they were corrected.
+func (s *server) expectRecorded(t *testing.T, recorded []exchange, when string) {
+	t.Helper()
+	now, err := s.execAll(t.Context(), recorded)
+	must(t, err)
+	for i, was := range recorded {
+		var differences []string
+		compare(was.response, now[i].response, func(place, difference string) {
+			differences = append(differences, place+" "+difference)
+		})
+		if want := corrected[was.request]; !slices.Equal(differences, want) {
+			t.Errorf("%s: %s\ndiffers in %q, want %q", when, was.request, differences, want)
+		}
+	}
 }
 
 // checkEnded ends the release's series by a write to full shards. All responses still hold when the series are on disk,
 // and when the repeated writes among the requests have made some of them return.
-func checkEnded(t *testing.T, data string, recorded []exchange, monitored *monitoring, hook *webhook) {
+func checkEnded(t *testing.T, data string, recorded []exchange, monitored *monitoring, deps *services) {
 	t.Helper()
-	s := startOn(t, data, append(hook.environment(), "SERIES_PER_SHARD_MAX=1")...)
+	endSeries(t, data, deps)
+	for range 2 {
+		s := startOn(t, data, deps.environment...)
+		if monitored != nil {
+			monitored.awaitResumed(t, s, deps)
+		}
+		s.expectRecorded(t, recorded, "ended")
+		s.expectEnded(t)
+		s.stop(t)
+	}
+}
+
+// endSeries ends the idle series in a data directory by a write to full shards.
+func endSeries(t *testing.T, data string, deps *services) {
+	t.Helper()
+	s := startOn(t, data, append(deps.environment, "SERIES_PER_SHARD_MAX=1")...)
 	filler := []byte("POST /write")
 	for i := range 16 {
-		filler = fmt.Appendf(filler, "\nfiller,n=%d value=1", i)
+		filler = fmt.Appendf(filler, "\nfiller,n=%d value=1 %d", i, time.Now().UnixNano())
 	}
 	for _, request := range []string{string(filler), "DELETE /metrics/filler"} { // Most or all of it is rejected.
 		_, err := s.exec(t.Context(), request)
 		must(t, err)
 	}
-	for range 2 {
-		if code, err := s.process.Stop(); err != nil || code != 0 {
-			t.Fatalf("stop: %d, %v; its log:\n%s", code, err, s.process.Log())
-		}
-		s = startOn(t, data, hook.environment()...)
-		if monitored != nil {
-			monitored.awaitResumed(t, s, hook)
-		}
-		now, err := s.execAll(t.Context(), recorded)
-		must(t, err)
-		for i, was := range recorded {
-			compare(was.response, now[i].response, func(place, difference string) {
-				t.Errorf("ended: %s\n%s %s", was.request, place, difference)
-			})
-		}
-		c := node.NewClient(s.url, 1)
-		own, err := c.Do(t.Context(), http.MethodGet, "/metrics", "")
-		c.Close()
-		if err != nil || !someEnded.MatchString(own.Body) {
-			t.Fatalf("no series has ended: %d, %v", own.Status, err)
-		}
+	s.stop(t)
+}
+
+func (s *server) stop(t *testing.T) {
+	t.Helper()
+	if code, err := s.process.Stop(); err != nil || code != 0 {
+		t.Fatalf("stop: %d, %v; its log:\n%s", code, err, s.process.Log())
+	}
+}
+
+func (s *server) expectEnded(t *testing.T) {
+	t.Helper()
+	c := node.NewClient(s.url, 1)
+	defer c.Close()
+	own, err := c.Do(t.Context(), http.MethodGet, "/metrics", "")
+	if err != nil || !someEnded.MatchString(own.Body) {
+		t.Fatalf("no series has ended: %d, %v", own.Status, err)
 	}
 }
 
@@ -241,15 +265,15 @@ func store(t *testing.T, folder string) {
 	t.Helper()
 	must(t, os.MkdirAll(folder, 0o700))
 	data := filepath.Join(t.TempDir(), "data")
-	hook := startWebhook(t, "Undelivered")
-	s := startOn(t, data, hook.environment()...)
+	deps := startServices(t, serviceOptions{rejected: "Undelivered", routing: true})
+	s := startOn(t, data, deps.environment...)
 	var kept []string
 	record := func(request string) {
 		t.Helper()
 		a, err := s.exec(t.Context(), request)
 		must(t, err)
 		repeatable := strings.HasPrefix(request, "GET ") || strings.Contains(request, "\nIdempotency-Key: ") ||
-			strings.Contains(request, "\n"+binaryMark)
+			strings.Contains(request, "\n"+binaryMark) || strings.HasPrefix(request, "POST /v1/metrics")
 		switch {
 		case a.absent:
 			t.Logf("skipped, because the release does not have it: %.50q", request)
@@ -259,17 +283,30 @@ func store(t *testing.T, folder string) {
 			kept = append(kept, exchange{request, a}.String())
 		}
 	}
-	record(remoteWrite(t))
-	for request := range strings.SplitSeq(flushed+"\n\n"+logged, "\n\n") {
+	record(remoteWrite(t, archivedMillis))
+	record(deltas(archivedMillis))
+	kept = nil // A closed day accepts no retry.
+	record(remoteWrite(t, localMillis))
+	record(deltas(localMillis))
+	for request := range strings.SplitSeq(flushed, "\n\n") {
+		record(request)
+	}
+	deps.archiveDays(t, s)
+	s.stop(t)
+	endSeries(t, data, deps)
+	s = startOn(t, data, deps.environment...)
+	record(deltas(localMillis + 120_000))
+	for request := range strings.SplitSeq(logged, "\n\n") {
 		record(request)
 	}
 	for _, request := range monitoringWrites {
 		record(request)
 	}
-	storeMonitoring(t, folder, hook)
+	storeMonitoring(t, folder, deps)
 	c := node.NewClient(s.url, 1)
 	defer c.Close()
 	awaitExpiry(t, c)
+	s.expectEnded(t)
 	for _, path := range queries(t, c) {
 		record("GET " + path)
 	}
@@ -283,6 +320,7 @@ func store(t *testing.T, folder string) {
 		}))
 	}
 	s.process.Kill()
+	deps.saveArchive(t, folder)
 	must(t, compress(filepath.Join(folder, storedData), func(w io.Writer) error {
 		archive := tar.NewWriter(w)
 		return errors.Join(archive.AddFS(os.DirFS(data)), archive.Close())
@@ -313,6 +351,7 @@ func queries(t *testing.T, c *node.Client) []string {
 		"/series", "/cluster/retention", "/api/v1/metadata",
 		"/api/v1/query?time=" + now + "&query=" + everything + url.QueryEscape("[99y]"),
 		"/api/v1/query_exemplars?start=0&end=1764240000&query=" + everything,
+		"/api/v1/query?time=1764237840&query=" + url.QueryEscape("increase(visits_total[4m])"),
 	}
 	for _, name := range stored.Metrics {
 		selection := "metric=" + name
@@ -327,9 +366,8 @@ func queries(t *testing.T, c *node.Client) []string {
 
 // remoteWrite returns a write of Prometheus with values that are no finite numbers, a native histogram of each kind, an
 // exemplar and metadata. Sent again it changes nothing.
-func remoteWrite(t *testing.T) string {
+func remoteWrite(t *testing.T, at int64) string {
 	t.Helper()
-	const at = 1764237600_000
 	series := func(name string) prompb.TimeSeries {
 		return prompb.TimeSeries{Labels: []prompb.Label{{Name: "__name__", Value: name}, {Name: "host", Value: "a"}}}
 	}
@@ -356,6 +394,17 @@ func remoteWrite(t *testing.T) string {
 	must(t, err)
 	return "POST /api/v1/write\nContent-Type: application/x-protobuf\nContent-Encoding: snappy\n" +
 		binaryMark + base64.StdEncoding.EncodeToString(snappy.Encode(nil, plain))
+}
+
+// deltas returns an OTLP write of two consecutive minutes of a delta counter. Sent again it changes nothing.
+func deltas(startMillis int64) string {
+	point := func(minute int64) string {
+		start := (startMillis + minute*60_000) * 1e6
+		return fmt.Sprintf(`{"startTimeUnixNano":"%d","timeUnixNano":"%d","asDouble":%d}`, start, start+60e9, minute+3)
+	}
+	return "POST /v1/metrics\nContent-Type: application/json\n" +
+		`{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":"visits","sum":{"aggregationTemporality":1,` +
+		`"isMonotonic":true,"dataPoints":[` + point(0) + "," + point(1) + "]}}]}]}]}"
 }
 
 func must(t *testing.T, err error) {

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -169,8 +170,10 @@ func pause(ctx context.Context, d time.Duration) error {
 // The retention policy in the server's JSON format.
 type (
 	retentionResponse struct {
-		Default string          `json:"default"`
-		Rules   []retentionRule `json:"rules"`
+		Default    string          `json:"default"`
+		Rules      []retentionRule `json:"rules"`
+		Size       string          `json:"size,omitempty"`
+		SizeCutoff string          `json:"size_cutoff,omitempty"`
 	}
 	retentionRule struct {
 		Metric string `json:"metric"`
@@ -180,14 +183,18 @@ type (
 
 func (c *factory) retention() *cobra.Command {
 	get := c.tableCommand(&cobra.Command{Use: "show", Short: "show how long samples are kept"}, runShowRetention)
+	var size string
 	set := c.tableCommand(&cobra.Command{
-		Use: "set KEEP [PATTERN=KEEP...]", Short: "set how long samples are kept",
+		Use: "set [KEEP] [PATTERN=KEEP...]", Short: "set how long samples are kept",
 		Long: "KEEP is hours, days, weeks or years, such as 30d, or 0 for unlimited retention. " +
 			"Rules for metrics may follow,\n" +
 			"such as 'debug_*=7d'; the first match applies. Samples that the new policy expires are " +
 			"deleted at once:\n" +
 			"the command shows how many, and in a terminal it prompts for confirmation.",
-	}, runSetRetention)
+	}, func(ctx context.Context, s *session) error { return runSetRetention(ctx, s, size) })
+	set.Flags().StringVar(&size, "size", "",
+		"`limit` for the data of each node, such as 100GiB, beyond which the oldest days expire; 0: none; "+
+			"default: unchanged")
 	c.addYesFlag(set)
 	confirm := c.clientCommand(&cobra.Command{
 		Use: "confirm", Short: "confirm that the cluster's clocks are right, and delete the expired samples",
@@ -215,17 +222,36 @@ func retentionTable(r retentionResponse) *show.Table {
 		}
 		t.Add(rule.Metric, rule.Keep)
 	}
+	if r.Size != "" {
+		kept := "at most " + r.Size + " a node"
+		if r.SizeCutoff != "" {
+			kept += ", now from " + r.SizeCutoff
+		}
+		t.Add("all together", kept)
+	}
 	return t
 }
 
-func runSetRetention(ctx context.Context, s *session) error {
-	policy := retentionResponse{Default: s.args[0], Rules: []retentionRule{}}
-	for _, rule := range s.args[1:] {
+func runSetRetention(ctx context.Context, s *session, size string) error {
+	if len(s.args) == 0 && size == "" {
+		return fault.Field("KEEP", "is missing", "a period such as 30d, or --size")
+	}
+	rules := []retentionRule{}
+	for _, rule := range s.args[min(1, len(s.args)):] {
 		cut := strings.LastIndexByte(rule, '=')
 		if cut < 0 {
 			return fault.Field("the rule", "is "+rule, "PATTERN=KEEP, such as debug_*=7d")
 		}
-		policy.Rules = append(policy.Rules, retentionRule{Metric: rule[:cut], Keep: rule[cut+1:]})
+		rules = append(rules, retentionRule{Metric: rule[:cut], Keep: rule[cut+1:]})
+	}
+	policy, err := fetchJSON[retentionResponse](ctx, s, client.Request{Path: "/cluster/retention"})
+	if err != nil {
+		return err
+	}
+	policy.Size = cmp.Or(size, policy.Size)
+	if len(s.args) > 0 {
+		policy.Default = s.args[0]
+		policy.Rules = rules
 	}
 	body, err := json.Marshal(policy)
 	if err != nil {
@@ -252,6 +278,10 @@ func (s *session) previewRetention(ctx context.Context, policy []byte) error {
 		return err
 	case err != nil: // including servers of earlier versions
 		s.notef("The number of samples that would expire is unknown: %v", err)
+	case b.Estimated:
+		s.notef("The size limit deletes the oldest days of all metrics whenever a node exceeds it. "+
+			"By an estimate, %s would expire now, or when a new cluster's grace period ends.",
+			countOf(b.Samples, b.Exact))
 	case b.Samples == 0 && b.Exact:
 		s.notef("No sample would expire.")
 		return nil
@@ -282,6 +312,7 @@ type backlogResponse struct {
 	RetentionTime string `json:"retention_time"`
 	Samples       int
 	Exact         bool
+	Estimated     bool
 	Spans         []struct {
 		Metric, Keep, From, To string
 		Samples                int
@@ -302,6 +333,9 @@ func runConfirmRetention(ctx context.Context, s *session) error {
 	count := "are"
 	if !b.Exact {
 		count = "are at least"
+	}
+	if b.Estimated {
+		count += ", by an estimate for the size limit,"
 	}
 	if err := s.outf("The cluster's clocks show %s. Samples are deleted as if it were %s.\nIf the clocks are right, "+
 		"these are deleted permanently; they %s %s:",

@@ -86,5 +86,5 @@ func TestTestAlert(t *testing.T) {
 	}}
 	f.expect("alerts test -o csv", 0, "receiver,answer\nthe webhook,took the alert", request)
 	f.results[request] = `{"receivers":[{"receiver":"the webhook","accepted":false,"error":"it responded with 404"}]}`
-	f.expect("alerts test -o csv", 1, "a receiver did not accept the alert", request)
+	f.expect("alerts test -o csv", 1, "a real alert would not reach every receiver", request)
 }

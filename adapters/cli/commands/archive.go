@@ -40,6 +40,8 @@ type archiveResponse struct {
 	DaysBehind       int `json:"days_behind"`
 	PendingDeletions int `json:"pending_deletions"`
 	Damaged          []string
+	Reopening        string
+	DaysToTakeOver   int `json:"days_to_take_over"`
 	Problem          struct{ Message string }
 }
 
@@ -58,6 +60,8 @@ func (a archiveResponse) table() *show.Table {
 		{"days", a.Days},
 		{"days behind", a.DaysBehind},
 		{"deletions to rewrite", a.PendingDeletions},
+		{"reopening from", a.Reopening},
+		{"days to take over", a.DaysToTakeOver},
 		{"damaged", strings.Join(a.Damaged, ", ")},
 		{"problem", a.Problem.Message},
 	} {
@@ -70,7 +74,7 @@ func (a archiveResponse) table() *show.Table {
 
 func (c *factory) archive() *cobra.Command {
 	status := c.tableCommand(&cobra.Command{Use: "status", Short: "show how far the archive reaches"},
-		func(ctx context.Context, s *session) error { return s.printArchive(ctx, http.MethodGet, "", nil) })
+		func(ctx context.Context, s *session) error { return s.printArchive(ctx, http.MethodGet, nil) })
 	verify := c.clientCommand(&cobra.Command{
 		Use: "verify", Short: "read all archived days back; exit code 0 if they match their checksums",
 	}, runArchiveVerify)
@@ -86,25 +90,13 @@ func (c *factory) archive() *cobra.Command {
 	set.Flags().BoolVar(&settings.Start, "start", false, "close days now, without waiting for history to be imported")
 	c.addYesFlag(set)
 
-	adopt := c.tableCommand(&cobra.Command{
-		Use: "adopt", Short: "make this cluster the writer of its archive, and fence the former writer",
-	}, func(ctx context.Context, s *session) error {
-		s.notef("The former writer will archive no more days. Days that it wrote and this cluster does not know stay " +
-			"in the store, but are not queried here.")
-		if err := s.confirm(ctx, "Adopt the archive?"); err != nil {
-			return err
-		}
-		return s.printArchive(ctx, http.MethodPost, "/adopt", nil)
-	})
-	c.addYesFlag(adopt)
-
-	cmd := &cobra.Command{Use: "archive", Short: "show, configure and verify the archive of old days"}
-	cmd.AddCommand(status, set, verify, adopt)
+	cmd := &cobra.Command{Use: "archive", Short: "show, configure, verify and repair the archive of old days"}
+	cmd.AddCommand(status, set, verify, c.archiveReopen(), c.archiveAdopt(), c.archiveForget(), c.archiveDetach())
 	return cmd
 }
 
-func (s *session) printArchive(ctx context.Context, method, path string, body []byte) error {
-	_, err := fetchAndPrint(ctx, s, client.Request{Method: method, Path: archivePath + path, Body: body},
+func (s *session) printArchive(ctx context.Context, method string, body []byte) error {
+	_, err := fetchAndPrint(ctx, s, client.Request{Method: method, Path: archivePath, Body: body},
 		archiveResponse.table)
 	return err
 }
@@ -117,14 +109,14 @@ func runArchiveSet(ctx context.Context, s *session, settings archiveSettings) er
 	case archiveSettings{}:
 		return fault.Field("URL", "is missing", "it, --after, --keep-local or --start")
 	case archiveSettings{URL: "off"}:
-		return s.printArchive(ctx, http.MethodDelete, "", nil)
+		return s.printArchive(ctx, http.MethodDelete, nil)
 	}
 	old, err := fetchJSON[archiveResponse](ctx, s, client.Request{Path: archivePath})
 	if err != nil {
 		return err
 	}
 	if old.URL == "" || settings.After != "" || settings.Start {
-		s.notef("Days older than %s will be closed for good: samples, imports and backfills for them are rejected.",
+		s.notef("Days older than %s will be closed: samples, imports and backfills for them need archive reopen.",
 			cmp.Or(settings.After, old.After, metric.FormatRetention(archive.AfterDefault)))
 		if err := s.confirmIfTerminal(ctx, "Continue?"); err != nil {
 			return err
@@ -134,7 +126,14 @@ func runArchiveSet(ctx context.Context, s *session, settings archiveSettings) er
 	if err != nil {
 		return err
 	}
-	return s.printArchive(ctx, http.MethodPut, "", body)
+	for {
+		err := s.printArchive(ctx, http.MethodPut, body)
+		if err == nil || fault.From(err).Code() != "archive_move_unfinished" {
+			return err
+		}
+		progress, _, _ := strings.Cut(fault.From(err).Message(), ";")
+		s.notef("%s", progress)
+	}
 }
 
 func runArchiveVerify(ctx context.Context, s *session) error {

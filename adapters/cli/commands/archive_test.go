@@ -25,7 +25,14 @@ func TestArchive(t *testing.T) {
 		`GET /cluster/archive; PUT /cluster/archive {"url":"/a","keep_local":"9d","start":true}`)
 	check("archive set", 2, "", "")
 	check("archive set off", 0, "none", "DELETE /cluster/archive")
-	check("archive adopt", 2, "", "")
-	check("archive adopt --yes", 0, "writer", "POST /cluster/archive/adopt")
+	const adopt = "POST /cluster/archive/adopt?"
+	check("archive adopt", 2, "", adopt+"dry_run=true&timeout=15m")
+	f.results["POST /cluster/archive/adopt"] = `{"affected":[{"day":"2026-11-30","effect":"differs"}]}`
+	check("archive adopt --yes", 2, "", adopt+"dry_run=true&timeout=15m")
+	check("archive adopt --yes --keep store", 0, "writer",
+		adopt+"dry_run=true&keep=store&timeout=15m; "+adopt+"keep=store&timeout=15m; GET /cluster/archive")
+	f.results["POST /cluster/archive/forget"] = `{"affected":[{"day":"2026-11-30","effect":"lost"}]}`
+	check("archive forget 2026-11-29..2026-11-30 --dry-run -o table", 0, "unknown",
+		"POST /cluster/archive/forget?dry_run=true&from=2026-11-29&to=2026-11-30")
 	check("archive verify", 1, "2026-11-30: x is missing", "POST /cluster/archive/verify")
 }

@@ -46,7 +46,7 @@ func All(connect Connector, decoders Decoders, alerts []byte) []*cobra.Command {
 	}
 	cluster := []*cobra.Command{
 		c.status(), c.showAlerts(), c.monitor(), c.targets(), c.rules(), c.node(), c.retention(), c.queries(),
-		c.archive(), c.verify(), c.flush(), c.rebalance(),
+		c.archive(), c.verify(), c.flush(), c.rebalance(), c.compareCommand(),
 	}
 	for _, cmd := range data {
 		cmd.GroupID = Data

@@ -120,7 +120,7 @@ func TestQuery(t *testing.T) {
 	const request = "GET /aggregate?agg=avg%2Cp99&from=-1h&group_by=host&metric=cpu&tag.az=x&tag.az=y&where=value%3E90"
 	const line = "query cpu --agg avg,p99 --by host --since 1h --where >90 --tag az=x --tag az=y"
 	f.expect(line, 0, f.results["GET /aggregate"], request)
-	f.expect(line+" -o table", 0, "HOST     AVG  P99\na      1.235    -\nb     123457    2", request)
+	f.expect(line+" -o table", 0, "HOST       AVG  P99\na      1.23456    -\nb     123456.7    2", request)
 	f.expect(line+" -o csv", 0, "host,avg,p99\na,1.23456,\nb,123456.7,2", request)
 	f.results["GET /aggregate"] = `{"windows":[{"start":"2026-01-02T03:00:00Z","aggregations":{"avg":1,"min":1,"max":1,"count":1}}]}`
 	f.expect("query cpu --window 1h --from 2026-01-02 -o csv", 0,
@@ -139,7 +139,7 @@ func TestQuery(t *testing.T) {
 
 func TestSQL(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"POST /sql": "host,mean\na,1.23456\n,2\n"}}
-	f.expect("sql TABLE/**/cpu -o table", 0, "HOST   MEAN\na     1.235\n-         2",
+	f.expect("sql TABLE/**/cpu -o table", 0, "HOST     MEAN\na     1.23456\n-           2",
 		"POST /sql?format=csv TABLE/**/cpu")
 	f.expect("sql TABLE/**/cpu -o parquet", 0, f.results["POST /sql"], "POST /sql?format=parquet TABLE/**/cpu")
 	f.expect("sql TABLE/**/cpu -o arrow", 0, f.results["POST /sql"], "POST /sql?format=arrow TABLE/**/cpu")
@@ -247,8 +247,11 @@ func TestLists(t *testing.T) {
 	f.expect("ls series --limit 2 -o csv", 0, "metric,az,host\ncpu,,a\ncpu,x,", "GET /series?limit=2&list=series")
 	f.results["GET /series/top"] = `{"metrics":[{"metric_name":"cpu","series":7}]}`
 	f.expect("ls --top -o table", 0, "METRIC  SERIES\ncpu          7", "GET /series/top?by=metric")
+	f.results["GET /series/top"] = `{"values":[{"value":"node","series":7}],"exact":true}`
+	f.expect("ls --top --key job -o csv", 0, "value,series\nnode,7", "GET /series/top?by=value&key=job")
 	f.results["GET /series/top"] = `{"tags":[{"tag":"host","values":50,"exact":true,"values_per_shard":7}]}`
 	f.expect("ls tags --top -o csv", 0, "tag,values_per_shard,values\nhost,7,50", "GET /series/top?by=tag")
+	f.expect("ls --top --from -1h", 2, "does not go with --top")
 	f.expect("ls nodes", 2, "metrics, tags or series")
 	f.expect("ls series --top", 2, "metrics or tags")
 	f.expect("ls --top --metric cpu", 2, "ls tags --top --metric NAME")
@@ -312,14 +315,24 @@ func TestAdministration(t *testing.T) {
 			`such path"}}`: "The number of samples that would expire is unknown",
 	} {
 		f.results[preview] = response
-		f.expect("retention set 30d debug_*=7d -o table", 0, "METRICS     KEPT FOR\nall others  30d", preview+policy,
-			"PUT /cluster/retention"+policy)
+		f.expect("retention set 30d debug_*=7d -o table", 0, "METRICS     KEPT FOR\nall others  30d",
+			"GET /cluster/retention", preview+policy, "PUT /cluster/retention"+policy)
 		if _, _, errs := f.run("retention", "set", "30d", "debug_*=7d", "--yes"); !strings.HasPrefix(errs, want) {
 			t.Errorf("%s: says %q, want %q", response, errs, want)
 		}
 	}
 	f.results[preview] = `400 {"error":{"code":"invalid_argument","message":"default: is 30"}}`
-	f.expect("retention set 30", 2, "default: is 30", preview+` {"default":"30","rules":[]}`)
+	f.expect("retention set 30", 2, "default: is 30", "GET /cluster/retention", preview+` {"default":"30","rules":[]}`)
+	f.results["GET /cluster/retention"] = `{"default":"9d","rules":[],"size":"1GiB"}`
+	f.results[preview] = `{"estimated":true}`
+	for args, body := range map[string]string{
+		"30d":         ` {"default":"30d","rules":[],"size":"1GiB"}`,
+		"--size 2GiB": ` {"default":"9d","rules":[],"size":"2GiB"}`,
+	} {
+		f.expect("retention set "+args, 0, `{"default":"30d","rules":[]}`,
+			"GET /cluster/retention", preview+body, "PUT /cluster/retention"+body)
+	}
+	f.expect("retention set", 2, "KEEP")
 	f.expect("retention set 30d debug", 2, "PATTERN=KEEP")
 	const backlog, span = "/cluster/retention/confirm", `"cluster_time":"2026-03-04T05:06:07Z"`
 	f.results["GET "+backlog] = `{` + span +
@@ -359,7 +372,7 @@ func TestExport(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"GET /samples": "{}\n", "GET /series": `{"metrics":["a","b"],"series":[{"metric_name":"a"}]}`,
 	}}
-	const known = "GET /series?limit=1&metric=a"
+	const known = "GET /series?list=metrics&metric=a"
 	f.expect("export a --since 7d", 0, "{}", known, "GET /samples?from=-7d&metric=a")
 	f.expect("export a --since 2025", 0, "{}", known, "GET /samples?from=2025&metric=a")
 	f.expect("export a -o csv", 0, "{}", known, "GET /samples?format=csv&metric=a")
@@ -376,7 +389,13 @@ func TestExport(t *testing.T) {
 		"timestamp,value,host\n2026-01-02T03:04:05Z,-1,'=1+1\n2026-01-02T03:04:05Z,2,\"a,b\"",
 		known, "GET /samples?format=csv&metric=a")
 	f.results["GET /series"] = `{"series":[]}`
-	f.expect("export nosuch", 1, `no metric is called "nosuch"`, "GET /series?limit=1&metric=nosuch")
+	f.expect("export nosuch", 1, `no metric is called "nosuch"`, "GET /series?list=metrics&metric=nosuch")
+	const recent = "GET /series?from=-1h&limit=100000&list=metrics"
+	f.expect("export --all --since 1h", 0, "", recent)
+	f.results["GET /series"] = `400 {"error":{"code":"invalid_argument","message":"unknown parameter"}}`
+	if f.run("export", "--all", "--since", "1h"); len(f.requests) != 2 || strings.Contains(f.requests[1], "from") {
+		t.Errorf("requested %q, want a second listing without a start", f.requests)
+	}
 }
 
 // TestExportPaginates exports more samples and metrics than fit into one response.

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -16,22 +17,18 @@ import (
 // ServerDecoders returns the decoders of the HTTP API, so that import reads samples as the server does.
 func ServerDecoders() Decoders {
 	return Decoders{
-		Rules: func(file string, text []byte) (groups, rules int, err error) {
+		Rules: func(file string, text []byte) (_ []rule.Group, err error) {
 			// Only the server knows which features it has enabled.
 			parser := rulefile.Parser{
 				Enabled: promconfig.Features{ExperimentalFunctions: true}, Cluster: cluster.ExperimentalRules.Level(),
 			}
 			if text, err = parser.Unwrap(file, text); err != nil {
-				return 0, 0, err
+				return nil, err
 			}
 			if err := parser.Check(file, text); err != nil {
-				return 0, 0, err
+				return nil, err
 			}
-			found, err := parser.Parse(file, text)
-			for _, g := range found {
-				rules += len(g.Rules)
-			}
-			return len(found), rules, err
+			return parser.Parse(file, text)
 		},
 		JSON: func() (samplefile.Decoder, error) {
 			cache, err := seriescache.New(seriescache.Config{})

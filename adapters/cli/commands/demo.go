@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/demodata"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 const (
@@ -52,9 +54,17 @@ func (o *demoOptions) run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	stored, err := s.loadDemo(ctx, series, now.Truncate(time.Minute))
+	var closed closedDays
+	stored, err := s.loadDemo(ctx, series, now.Truncate(time.Minute), &closed)
 	if err != nil {
 		return err
+	}
+	if err := closed.err(); err != nil {
+		if !o.live {
+			return cmp.Or(s.outf("Stored %s.", plural(stored, "sample")), err)
+		}
+		s.notef("Stored %s; %v", plural(stored, "sample"), err)
+		return cmp.Or(s.liveDemo(ctx, series), err)
 	}
 	server := ""
 	if named := s.flags.Server; named != "" {
@@ -74,9 +84,6 @@ func (o *demoOptions) run(ctx context.Context, s *session) error {
 	}
 	if !o.live {
 		return nil
-	}
-	if err := s.outf("Writing a sample for each server every second; Ctrl-C stops."); err != nil {
-		return err
 	}
 	return s.liveDemo(ctx, series)
 }
@@ -99,7 +106,9 @@ func (s *session) removeDemo(ctx context.Context, series []demodata.Series) erro
 }
 
 // loadDemo stores all series, shifted to end at the same time. It skips batches that are outside the retention.
-func (s *session) loadDemo(ctx context.Context, series []demodata.Series, end time.Time) (stored int, err error) {
+func (s *session) loadDemo(
+	ctx context.Context, series []demodata.Series, end time.Time, closed *closedDays,
+) (stored int, err error) {
 	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
 	for _, one := range series {
@@ -112,7 +121,12 @@ func (s *session) loadDemo(ctx context.Context, series []demodata.Series, end ti
 			for i, point := range points {
 				batch[i] = demoSample(one, point.Value, point.At.Add(shift))
 			}
-			err := s.store(ctx, batch)
+			for again := true; again; again = closed.learn(err) {
+				for len(points) > 0 && closed.skip(metric.Timestamp(points[0].At.Add(shift).UnixMicro())) {
+					points, batch = points[1:], batch[1:]
+				}
+				err = s.store(ctx, batch)
+			}
 			if e := fault.From(err); e != nil && e.Code() == "timestamp_expired" {
 				continue
 			}
@@ -138,6 +152,9 @@ func demoSample(of demodata.Series, value float64, at time.Time) sample {
 }
 
 func (s *session) store(ctx context.Context, samples []sample) error {
+	if len(samples) == 0 {
+		return nil
+	}
 	body, err := json.Marshal(samples)
 	if err != nil {
 		return err
@@ -148,6 +165,9 @@ func (s *session) store(ctx context.Context, samples []sample) error {
 
 // liveDemo replays the series, one sample per livePeriod, until ctx ends.
 func (s *session) liveDemo(ctx context.Context, series []demodata.Series) error {
+	if err := s.outf("Writing a sample for each server every second; Ctrl-C stops."); err != nil {
+		return err
+	}
 	for i := 0; pause(ctx, livePeriod) == nil; i++ {
 		batch := make([]sample, len(series))
 		for k, one := range series {

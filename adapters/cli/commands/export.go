@@ -19,7 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-type exportOptions struct{ all, spreadsheet bool }
+type exportOptions struct{ all, spreadsheet, shortBounds bool }
 
 func (c *factory) export() *cobra.Command {
 	var o exportOptions
@@ -27,11 +27,13 @@ func (c *factory) export() *cobra.Command {
 		Use: "export [METRIC]", Short: "print raw samples", ValidArgsFunction: c.completeMetrics(),
 		Long: "`raftmetrics import` reads the output. --from and --to select a time range.",
 	}
-	cmd.Flags().BoolVar(&o.all, "all", false, "export all metrics, as ndjson")
+	cmd.Flags().BoolVar(&o.all, "all", false, "export all metrics, as ndjson or openmetrics")
+	cmd.Flags().BoolVar(&o.shortBounds, "short-bounds", false,
+		`with -o openmetrics: write le="1.0" and quantile="1.0" as "1", for Prometheus 2`)
 	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
-	c.addOutputFlag(cmd, "output `format`: ndjson, csv or parquet; default: ndjson",
-		formatNDJSON, formatCSV, formatParquet)
+	c.addOutputFlag(cmd, "output `format`: ndjson, csv, parquet or openmetrics; default: ndjson",
+		formatNDJSON, formatCSV, formatParquet, formatOpenMetrics)
 	c.addFilterFlags(cmd)
 	return c.clientCommand(cmd, o.run)
 }
@@ -48,9 +50,11 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	switch {
 	case o.all == (len(s.args) > 0):
 		return fault.Field("the argument", "is missing, or given with --all", "the name of a metric, or --all")
-	case o.all && given && format != formatNDJSON:
+	case o.all && given && format != formatNDJSON && format != formatOpenMetrics:
 		return fault.Field("--output", "is "+format+" with --all",
-			"ndjson, because the other formats lack metric names")
+			"ndjson or openmetrics, because the other formats lack metric names")
+	case o.shortBounds && format != formatOpenMetrics:
+		return fault.Field("--short-bounds", "is given without -o openmetrics", "both")
 	case format == formatParquet && cli.IsTerminal(s.stdout):
 		return fault.Field("--output", "is parquet in a terminal", "a file: raftmetrics export … -o parquet > FILE")
 	}
@@ -67,7 +71,7 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	}
 	names := s.args
 	if o.all {
-		names, err = s.allMetricNames(ctx)
+		names, err = s.allMetricNames(ctx, query.Get("from"))
 	} else {
 		err = s.checkMetric(ctx, names[0])
 	}
@@ -80,6 +84,10 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	}
 	p := cli.NewProgress(progress, -1)
 	defer p.End()
+	if format == formatOpenMetrics {
+		e := &openMetricsExport{session: s, options: o, out: bufio.NewWriter(samples), progress: p}
+		return e.run(ctx, names)
+	}
 	for _, name := range names {
 		p.Step("export %s", name)
 		query.Set("metric", name)
@@ -90,11 +98,11 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	return nil
 }
 
-// checkMetric returns an error if the metric does not exist.
+// checkMetric returns an error if the metric does not exist. It needs no archive for one that the shards have.
 func (s *session) checkMetric(ctx context.Context, name string) error {
 	found, err := fetchJSON[listing](ctx, s,
-		client.Request{Path: "/series", Query: url.Values{"metric": {name}, "limit": {"1"}}})
-	if err == nil && len(found.Series) == 0 {
+		client.Request{Path: "/series", Query: url.Values{"metric": {name}, "list": {"metrics"}}})
+	if err == nil && len(found.Metrics) == 0 {
 		err = fault.Newf(fault.NotFound, "metric_not_found", "no metric is called %q; `%s ls` lists them",
 			name, cli.Name())
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -25,16 +26,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplejson"
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // decoders are the same as the program's.
 var decoders = Decoders{
-	Rules: func(file string, text []byte) (groups, rules int, err error) {
+	Rules: func(file string, text []byte) ([]rule.Group, error) {
 		if bytes.HasPrefix(text, []byte("wrong")) {
-			return 0, 0, errors.New(file + ": line 1 is wrong")
+			return nil, errors.New(file + ": line 1 is wrong")
 		}
-		return 1, 3, nil
+		return []rule.Group{{Name: "g", Rules: []rule.Rule{{}, {}, {Alert: "Slow", Expression: string(text)}}}}, nil
 	},
 	JSON: func() (samplefile.Decoder, error) {
 		cache, err := seriescache.New(seriescache.Config{})
@@ -70,6 +72,9 @@ func write(t *testing.T, name, content string) string {
 
 // store is an in-memory server for the requests of an import.
 type store struct {
+	closedBefore string // a date
+	archiveDown  bool   // listings without a start fail
+
 	mu struct {
 		sync.Mutex
 		samples []metric.Sample
@@ -93,11 +98,21 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	selected := slices.DeleteFunc(slices.Clone(s.mu.samples), func(one metric.Sample) bool {
+		if host, _ := one.Series().Tags().Get("host"); q.Has("tag.host") && host != q.Get("tag.host") {
+			return true
+		}
 		return q.Has("metric") && one.Series().Name().String() != q.Get("metric") || one.Timestamp() < from ||
 			one.Timestamp() > to
 	})
 	switch r.Method + " " + r.URL.Path {
+	case "GET " + archivePath:
+		_ = json.NewEncoder(w).Encode(map[string]any{"closed_before": s.closedBefore, "dropped_before": s.closedBefore})
 	case "GET /series":
+		if s.archiveDown && !q.Has("from") {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			_, _ = io.WriteString(w, `{"error":{"code":"object_store","message":"it is down"}}`)
+			return
+		}
 		names := map[string]bool{}
 		for _, one := range selected {
 			names[one.Series().Name().String()] = true
@@ -113,10 +128,18 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		slices.SortStableFunc(selected, func(a, b metric.Sample) int {
 			return cmp.Compare(a.Timestamp(), b.Timestamp())
 		})
-		done, _ := strconv.Atoi(q.Get("cursor")[strings.IndexByte(q.Get("cursor"), '_')+1:])
+		// A cursor is a timestamp, and how many of its samples were returned.
+		firstAt := func(at metric.Timestamp) int {
+			return slices.IndexFunc(selected, func(one metric.Sample) bool { return one.Timestamp() >= at })
+		}
+		done := 0
+		if _, err := fmt.Sscanf(strings.Replace(q.Get("cursor"), "_", " ", 1), "%d %d", &from, &done); err == nil {
+			done += firstAt(from)
+		}
 		limit, _ := strconv.Atoi(q.Get("limit"))
-		if end := done + limit; end < len(selected) { // the samples do not change meanwhile
-			w.Header()["X-RaftMetrics-Next"] = []string{fmt.Sprintf("%d_%d", selected[end].Timestamp(), end)}
+		if end := done + limit; end < len(selected) {
+			at := selected[end].Timestamp()
+			w.Header()["X-RaftMetrics-Next"] = []string{fmt.Sprintf("%d_%d", at, end-firstAt(at))}
 			selected = selected[:end]
 		}
 		text, form := []byte(nil), jsonEncoding()
@@ -142,12 +165,30 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		if !before && !known {
 			s.mu.keys[key] = string(body)
+			if q.Has("replace") {
+				s.erase(body)
+			}
 			s.record(body, r.URL.Path == "/write")
 		}
 		if before || after {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	}
+}
+
+// erase deletes the samples at the series and timestamps of a JSON body.
+func (s *store) erase(body []byte) {
+	decode, _ := decoders.JSON()
+	for line := range bytes.Lines(body) {
+		read, _, _ := decode(line)
+		s.eraseAt(read[0].At(1))
+	}
+}
+
+func (s *store) eraseAt(one metric.Sample) {
+	s.mu.samples = slices.DeleteFunc(s.mu.samples, func(had metric.Sample) bool {
+		return had.Series().Key() == one.Series().Key() && had.Timestamp() == one.Timestamp()
+	})
 }
 
 func (s *store) record(body []byte, replace bool) {
@@ -159,9 +200,7 @@ func (s *store) record(body []byte, replace bool) {
 		read, _, _ := decode(line)
 		one := read[0].At(1)
 		if replace {
-			s.mu.samples = slices.DeleteFunc(s.mu.samples, func(had metric.Sample) bool {
-				return had.Series().Key() == one.Series().Key() && had.Timestamp() == one.Timestamp()
-			})
+			s.eraseAt(one)
 		}
 		s.mu.samples = append(s.mu.samples, one)
 	}
@@ -219,8 +258,13 @@ func TestImport(t *testing.T) {
 	f(two+"1767323048,3,\n", "--metric m", "stored 1 of 3 samples of m in 2 series; 2 were stored already;",
 		`m@1767323046=2 m@1767323048=3 m{host="a"}@1767323045=1.5`)
 	f("timestamp,value\n1767323046,4\n", "--metric m --replace",
-		"other values than those that were stored at their times: 1",
+		"stored 1 sample of m in 1 series; replacing 1 stored sample",
 		`m@1767323046=4 m@1767323048=3 m{host="a"}@1767323045=1.5`)
+	s = newStore()
+	const phone, stored = "timestamp,value,host\n1767323045,", `m{host="+x"}@1767323045=1`
+	f(phone+"1,+x\n", "--metric m", "stored 1", stored)
+	f(phone+"2,+x\n", "--metric m --replace --dry-run", "replacing 1 stored sample", stored)
+	f(phone+"2,'+x\n", "--metric m --replace", "export --spreadsheet", stored)
 	s = newStore()
 	for _, again := range []string{"", "", "--again"} {
 		stored := "m@1767323045=1 m@1767323045=1"
@@ -302,4 +346,76 @@ func TestImportsAddUp(t *testing.T) {
 			r.Fatalf("exit code %d %s\n got %s\nwant %s", code, out, s.text(), want.text())
 		}
 	})
+}
+
+// TestReplaceTouchesOnlyWhatDiffers imports random events over others. Each timestamp of the file then has the file's
+// rows, all others keep theirs, and the report counts what changed.
+func TestReplaceTouchesOnlyWhatDiffers(t *testing.T) {
+	was := importLimits
+	defer func() { importLimits = was }()
+	events := rapid.MapOfN(rapid.IntRange(0, 9), rapid.SliceOfN(rapid.IntRange(0, 1), 1, 3), 1, 10)
+	rapid.Check(t, func(r *rapid.T) {
+		importLimits.batch = rapid.IntRange(1, 9).Draw(r, "batch")
+		importLimits.page = rapid.IntRange(1, 9).Draw(r, "page")
+		importLimits.segment = rapid.IntRange(1, 20).Draw(r, "segment")
+		run := func(s *store, values map[int][]int, flag string) string {
+			var rows []string
+			for _, key := range slices.Sorted(maps.Keys(values)) {
+				slices.Sort(values[key])
+				for _, value := range values[key] {
+					rows = append(rows, fmt.Sprintf("%d,%d,h%d\n", 1767323045+key/2, value, key%2))
+				}
+			}
+			file := "timestamp,value,host\n" + strings.Join(rapid.Permutation(rows).Draw(r, "order"), "")
+			code, out := s.run(t, file, "--metric", "m", flag)
+			if code != 0 {
+				r.Fatal(out)
+			}
+			return out
+		}
+		model := events.Draw(r, "stored")
+		edited := events.Draw(r, "file")
+		got, want := newStore(), newStore()
+		run(got, model, "--again")
+		report := run(got, edited, "--replace")
+		written, replaced := 0, 0
+		for key, values := range edited {
+			if !slices.Equal(values, model[key]) {
+				written += len(values)
+				replaced += len(model[key])
+			}
+			model[key] = values
+		}
+		run(want, model, "--again")
+		if got.text() != want.text() || !strings.HasPrefix(report, fmt.Sprintf("stored %d ", written)) ||
+			strings.Contains(report, fmt.Sprintf("replacing %d ", replaced)) != (replaced > 0) {
+			r.Fatalf("%swant %d stored, %d replaced\n got %s\nwant %s",
+				report, written, replaced, got.text(), want.text())
+		}
+		got.mu.posts = 0
+		if run(got, edited, "--replace"); got.mu.posts > 0 {
+			r.Fatalf("the same import again made %d writes, want none", got.mu.posts)
+		}
+	})
+}
+
+func TestDryRunKnowsClosedDays(t *testing.T) {
+	const unchanged = "timestamp,value\n1767323045,1\n"
+	s := newStore()
+	s.run(t, unchanged+"1767323046,2\n", "--metric=m")
+	s.closedBefore = "2026-01-03"
+	code, out := s.run(t, unchanged+"1767323046,3\n1767523046,4\n", "--metric=m", "--replace", "--dry-run")
+	if code != 0 || strings.Contains(out, "replacing") || !strings.Contains(out, "would store 1 of 3") ||
+		!strings.Contains(out, "not stored: 1 sample") {
+		t.Errorf("exit code %d\n%swant one row stored, and one rejected", code, out)
+	}
+}
+
+func TestImportNeedsNoArchive(t *testing.T) {
+	s := newStore()
+	s.closedBefore, s.archiveDown = "2026-01-01", true
+	code, out := s.run(t, "timestamp,value\n1767323045,1\n", "--metric=m")
+	if code != 0 || s.text() != "m@1767323045=1" || strings.Contains(out, "unknown") {
+		t.Errorf("exit code %d\n%sstored %q, want the sample and no warning", code, out, s.text())
+	}
 }

@@ -32,6 +32,15 @@ type comparison struct {
 	stored  []uint64       // one bit per sample of the file; nil if none is stored
 	same    int            // number of bits set
 	differs int            // other samples whose series has a different value at their time
+
+	replacement *replacement // nil if the file's samples are added to the stored ones
+	replaced    int          // stored samples that the file's replace
+}
+
+// mark notes that a sample is stored.
+func (c *comparison) mark(index int) {
+	c.stored[index/64] |= 1 << (index % 64)
+	c.same++
 }
 
 // has reports whether a sample is stored.
@@ -64,9 +73,9 @@ type segment struct {
 }
 
 // compare fetches the stored samples of the file's metrics and time range, and looks up each sample of the file in
-// them. Duplicates match as often as they are stored.
-func (s *session) compare(ctx context.Context, in *input, found *survey) (*comparison, error) {
-	c := &comparison{}
+// them. Duplicates match as often as they are stored. r is nil unless the file replaces samples.
+func (s *session) compare(ctx context.Context, in *input, found *survey, r *replacement) (*comparison, error) {
+	c := &comparison{replacement: r}
 	var err error
 	if c.before, err = s.countEach(ctx, found); err != nil {
 		return nil, err
@@ -108,7 +117,11 @@ func (s *session) compare(ctx context.Context, in *input, found *survey) (*compa
 
 // countEach returns the number of stored samples per metric in the file's time range, omitting metrics without any.
 func (s *session) countEach(ctx context.Context, found *survey) (map[string]int, error) {
-	names, err := s.metricNames(ctx)
+	from := metric.TimestampMax
+	for _, of := range found.metrics {
+		from = min(from, of.from)
+	}
+	names, err := s.metricNamesFrom(ctx, from.String())
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +187,10 @@ func (s *session) page(
 	return next, until, err
 }
 
-// match marks the samples of the file that are in p.
+// rowIterator visits rows of a file, with their index and sampleKey.
+type rowIterator func(visit func(index int, one samplefile.Sample, key uint64) error) error
+
+// match marks the samples of the file that are in p, and empties p.
 func (c *comparison) match(ctx context.Context, in *input, found *survey, p *segment) error {
 	if len(p.samples) == 0 {
 		return nil
@@ -183,35 +199,76 @@ func (c *comparison) match(ctx context.Context, in *input, found *survey, p *seg
 		c.stored = make([]uint64, found.samples/64+1)
 	}
 	slices.SortFunc(p.samples, storedSample.compare)
-	met := make([]uint64, len(p.samples)/64+1) // which of them were matched
-	err := in.each(func(index int, one samplefile.Sample) error {
-		at := one.At(0)
-		span, within := p.spans[at.Series().Name().String()]
-		if !within || at.Timestamp() < span[0] || at.Timestamp() >= span[1] || found.isExpired(at) {
-			return nil
-		}
-		moment, other := sampleKey(at), false
-		i, _ := slices.BinarySearchFunc(p.samples, moment, func(h storedSample, moment uint64) int {
-			return cmp.Compare(h.key, moment)
+	defer func() {
+		p.samples = p.samples[:0]
+		clear(p.spans)
+	}()
+	// The rows at whose series and timestamp p has samples.
+	rows := func(visit func(int, samplefile.Sample, uint64) error) error {
+		return in.each(func(index int, one samplefile.Sample) error {
+			at := one.At(0)
+			span, within := p.spans[at.Series().Name().String()]
+			if !within || at.Timestamp() < span[0] || at.Timestamp() >= span[1] || found.isExpired(at) {
+				return nil
+			}
+			key := sampleKey(at)
+			if _, stored := firstWithKey(p.samples, key); !stored || ctx.Err() != nil {
+				return ctx.Err()
+			}
+			return visit(index, one, key)
 		})
-		for ; i < len(p.samples) && p.samples[i].key == moment; i++ {
+	}
+	if c.replacement != nil {
+		return c.replacement.match(ctx, c, rows, p)
+	}
+	return c.matchValues(in.earlier, rows, p)
+}
+
+// matchValues marks one row for each sample of p with its key and value, unless an earlier row accounts for it.
+func (c *comparison) matchValues(earlier, rows rowIterator, p *segment) error {
+	met := make([]uint64, len(p.samples)/64+1) // which of them were matched
+	claim := func(one samplefile.Sample, key uint64) (same, other bool) {
+		for i, _ := firstWithKey(p.samples, key); i < len(p.samples) && p.samples[i].key == key; i++ {
 			if met[i/64]&(1<<(i%64)) != 0 {
 				continue
 			}
-			if p.samples[i].value == at.Value() {
+			if p.samples[i].value == one.At(0).Value() {
 				met[i/64] |= 1 << (i % 64)
-				c.stored[index/64] |= 1 << (index % 64)
-				c.same++
-				return nil
+				return true, false
 			}
 			other = true
 		}
-		if other {
+		return false, other
+	}
+	if err := earlier(func(_ int, one samplefile.Sample, key uint64) error {
+		claim(one, key)
+		return nil
+	}); err != nil {
+		return err
+	}
+	return rows(func(index int, one samplefile.Sample, key uint64) error {
+		if same, other := claim(one, key); same {
+			c.mark(index)
+		} else if other {
 			c.differs++
 		}
-		return ctx.Err()
+		return nil
 	})
-	p.samples = p.samples[:0]
-	clear(p.spans)
-	return err
+}
+
+// firstWithKey searches samples that are sorted by key.
+func firstWithKey(samples []storedSample, key uint64) (index int, found bool) {
+	return slices.BinarySearchFunc(samples, key, func(s storedSample, key uint64) int {
+		return cmp.Compare(s.key, key)
+	})
+}
+
+// withKey returns the samples that have a key, of samples that are sorted by key.
+func withKey(samples []storedSample, key uint64) []storedSample {
+	start, _ := firstWithKey(samples, key)
+	end := start
+	for end < len(samples) && samples[end].key == key {
+		end++
+	}
+	return samples[start:end]
 }

@@ -11,11 +11,13 @@ import (
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 	"github.com/raftmetrics/raftmetrics/adapters/format/promtsdb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -35,22 +37,16 @@ const (
 
 // importHistory imports a Prometheus data directory, oldest part first, so that the server need not search for samples
 // to replace. Samples replace those with the same series and timestamp, so the import is idempotent.
-func (s *session) importHistory(ctx context.Context, path string, dryRun bool) (err error) {
+func (s *session) importHistory(ctx context.Context, path string, o *importOptions) (err error) {
 	h := &historyImporter{
-		session: s, dryRun: dryRun, cutoffs: s.cutoffs(ctx), from: math.MinInt64, to: math.MaxInt64,
+		session: s, dryRun: o.dryRun, cutoffs: s.cutoffs(ctx),
 		series: map[uint64]bool{}, metrics: map[string]bool{},
 	}
-	for _, bound := range []struct {
-		flag, value string
-		at          *int64
-	}{{"from", s.flags.from, &h.from}, {"to", s.flags.to, &h.to}} {
-		if bound.value != "" {
-			at, err := s.parseTime(ctx, bound.flag, bound.value)
-			if err != nil {
-				return err
-			}
-			*bound.at = at.Time().UnixMilli()
-		}
+	if h.relabeler, err = o.newRelabeler(path, o.file.Tags); err != nil {
+		return err
+	}
+	if h.from, h.to, err = s.rangeMillis(ctx, math.MinInt64, math.MaxInt64); err != nil {
+		return err
 	}
 	parts, err := promtsdb.Open(path)
 	if err != nil {
@@ -70,13 +66,17 @@ func (s *session) importHistory(ctx context.Context, path string, dryRun bool) (
 	for i, p := range wanted {
 		progress.Step("import %s, part %d of %d", p.Name(), i+1, len(wanted))
 		err := h.store(ctx, p, progress)
+		if errors.Is(err, promtsdb.ErrDownsampled) {
+			h.downsampled++
+			continue
+		}
 		if err != nil && fault.From(err).Code() == promtsdb.Damaged {
 			damaged = append(damaged, err)
 			continue
 		}
 		if err != nil {
 			progress.End()
-			if at := p.Begin(); i > 0 && at != math.MinInt64 && !dryRun {
+			if at := p.Begin(); i > 0 && at != math.MinInt64 && !o.dryRun {
 				s.notef("older samples are stored; resume the import with --from %s",
 					time.UnixMilli(at).UTC().Format(time.RFC3339Nano))
 			}
@@ -92,6 +92,12 @@ func (s *session) importHistory(ctx context.Context, path string, dryRun bool) (
 
 // report prints a summary of the import.
 func (h *historyImporter) report() error {
+	if h.downsampled > 0 {
+		h.notef("skipped %s of Thanos; only raw samples are imported", plural(h.downsampled, "downsampled block"))
+	}
+	if h.oldBounds {
+		h.notef(`some series have bounds such as le="1", which scrapes store as "1.0"; see --normalize-bounds`)
+	}
 	verb, left := "stored", ""
 	if h.dryRun {
 		verb = "would store"
@@ -121,6 +127,10 @@ type historyImporter struct {
 	cutoffs  metric.Cutoffs
 	from, to int64 // Unix milliseconds
 
+	relabeler   *relabeler
+	oldBounds   bool // some are stored in a spelling that scrapes do not continue
+	downsampled int  // blocks
+
 	batch   []prompb.TimeSeries
 	weight  int             // of the batch
 	series  map[uint64]bool // by hash
@@ -146,6 +156,13 @@ func (h *historyImporter) store(ctx context.Context, p promtsdb.Part, progress *
 		h.batch, h.weight = nil, 0
 	}
 	err := p.Each(sending, func(one promtsdb.Series) error {
+		set := one.Labels.Map()
+		addLabels(set, one.External)
+		h.relabeler.apply(set)
+		one.Labels = labels.FromMap(set)
+		if changed := bounds.Normalize(set); changed {
+			h.oldBounds = true
+		}
 		h.add(one)
 		if h.weight >= historyBatch {
 			flush()

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -48,25 +49,30 @@ func (s *session) storeFile(ctx context.Context, in *input, o *importOptions) (e
 			return err
 		}
 	}
-	out, first := &sender{session: s, encoding: jsonEncoding()}, &comparison{}
-	replacing := in.Format == samplefile.FormatInflux || o.replace
-	if replacing {
+	found.closed.before = s.closedBefore(ctx)
+	out, first := &sender{session: s, encoding: jsonEncoding(), closed: &found.closed, stream: in.stream}, &comparison{}
+	in.earlier = o.earlierRows(ctx, s, found)
+	lineProtocol := in.Format == samplefile.FormatInflux
+	if lineProtocol {
 		out.encoding = replacingEncoding(in.influx)
 	}
 	switch {
-	case in.stream || o.again || replacing:
-		if replacing && !in.stream {
-			first, err = s.compare(ctx, in, found)
+	case lineProtocol && !in.stream:
+		out.run = rand.Text()
+		first, err = s.compare(ctx, in, found, &replacement{lastWins: true})
+		if err == nil && first.same+found.expired < found.samples {
+			err = out.send(ctx, in, first, found)
 		}
-		if !in.stream || o.again {
+	case o.replace:
+		first, err = s.storeReplacing(ctx, in, out, found)
+	case in.stream || o.again:
+		if o.again {
 			out.run = rand.Text()
 		}
-		if err == nil && (in.stream || first.same+found.expired < found.samples) {
-			// all of them, because a later line may replace an earlier one
-			err = out.send(ctx, in, &comparison{}, found)
-		}
+		err = out.send(ctx, in, first, found)
 	default:
 		first, err = s.storeMissing(ctx, in, out, found)
+		o.imported = append(o.imported, importedFile{path: in.path, metrics: found.metrics, series: found.series})
 	}
 	in.progress.End()
 	if err != nil {
@@ -75,7 +81,10 @@ func (s *session) storeFile(ctx context.Context, in *input, o *importOptions) (e
 		}
 		return err
 	}
-	return s.outf("stored %s", found.summary(in.Notes(), first))
+	if in.stream && !o.again {
+		s.notef("identical input within an hour is stored only once, even if it was deleted since; see --again")
+	}
+	return cmp.Or(s.outf("stored %s", found.summary(in.Notes(), first)), found.closed.err())
 }
 
 // storeMissing stores the missing samples, and returns the comparison from before the import.
@@ -83,7 +92,7 @@ func (s *session) storeMissing(
 	ctx context.Context, in *input, out *sender, found *survey,
 ) (first *comparison, err error) {
 	for round := range roundsMax {
-		known, err := s.compare(ctx, in, found)
+		known, err := s.compare(ctx, in, found, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -93,6 +102,7 @@ func (s *session) storeMissing(
 		if known.same+found.expired >= found.samples {
 			return first, nil
 		}
+		found.closed.skipped = 0 // They are still missing, and so counted again.
 		out.stored, out.probe = 0, &probe{
 			before: known.before, spans: found.metrics, sent: map[string]int{}, always: round > 0,
 		}
@@ -124,7 +134,6 @@ type probe struct {
 	before map[string]int
 	spans  map[string]*span
 	sent   map[string]int // samples per metric
-	metric string         // a metric in the request
 	always bool           // also verify the requests after the first
 }
 
@@ -136,12 +145,16 @@ const seriesLimitKeysMax = 50
 
 // isStored reports whether the samples of the probe are stored.
 func (s *sender) isStored(ctx context.Context) (bool, error) {
-	of := s.probe.spans[s.probe.metric]
-	count, err := s.countSamples(ctx, s.probe.metric, url.Values{"from": {of.from.String()}, "to": {of.to.String()}})
+	if len(s.absent) == 0 {
+		return true, nil
+	}
+	name := s.absent[len(s.absent)-1].metric
+	of := s.probe.spans[name]
+	count, err := s.countSamples(ctx, name, url.Values{"from": {of.from.String()}, "to": {of.to.String()}})
 	if fault.KindOf(err) == fault.NotFound {
 		err = nil
 	}
-	return count >= s.probe.before[s.probe.metric]+s.probe.sent[s.probe.metric], err
+	return count >= s.probe.before[name]+s.probe.sent[name], err
 }
 
 // sender batches samples into requests. The same file always produces the same requests.
@@ -150,24 +163,36 @@ type sender struct {
 	encoding encoding
 	run      string // makes the keys differ from those of other runs
 	probe    *probe // nil once the server is known to store the requests
+	closed   *closedDays
+	stream   bool // no later round finds what is missing
 	stored   int
-	position int    // index in the file of the request's first sample
-	body     []byte // all samples of the request
-	missing  []byte // those that are not stored yet
-	absent   int    // how many are not stored
-	lines    []int  // line numbers of the request's samples
+	position int            // index in the file of the request's first sample
+	body     []byte         // all samples of the request
+	missing  []byte         // those that are not stored yet
+	absent   []absentSample // those in missing
+	lines    []int          // line numbers of the request's samples
+}
+
+// absentSample describes a sample in a request.
+type absentSample struct {
+	metric string // only for a probe
+	at     metric.Timestamp
+	bytes  int
 }
 
 // send sends the samples of a file that are not stored yet.
 func (s *sender) send(ctx context.Context, in *input, known *comparison, found *survey) error {
-	s.position, s.body, s.missing, s.absent, s.lines = 0, nil, nil, 0, nil
+	s.position, s.body, s.missing, s.absent, s.lines = 0, nil, nil, nil, nil
 	in.counted = true
 	defer func() { in.counted = false }()
 	err := in.each(func(index int, one samplefile.Sample) error {
 		if in.stream {
 			found.add(one.At(metric.TimestampMax))
 		}
-		return s.add(ctx, one, known.has(index) || found.isExpired(one.At(metric.TimestampMax)))
+		if err := s.add(one, known.has(index) || found.isExpired(one.At(metric.TimestampMax))); err != nil {
+			return err
+		}
+		return s.flushIfFull(ctx)
 	})
 	if err != nil {
 		return err
@@ -175,7 +200,7 @@ func (s *sender) send(ctx context.Context, in *input, known *comparison, found *
 	return s.flush(ctx)
 }
 
-func (s *sender) add(ctx context.Context, one samplefile.Sample, stored bool) error {
+func (s *sender) add(one samplefile.Sample, stored bool) error {
 	before := len(s.body)
 	body, err := s.encoding.add(s.body, one.Observation)
 	if err != nil {
@@ -184,13 +209,18 @@ func (s *sender) add(ctx context.Context, one samplefile.Sample, stored bool) er
 	s.body, s.lines = body, append(s.lines, one.Line)
 	if !stored {
 		s.missing = append(s.missing, body[before:]...)
-		s.absent++
+		absent := absentSample{at: one.At(metric.TimestampMax).Timestamp(), bytes: len(body) - before}
 		if s.probe != nil {
-			s.probe.metric = one.Series().Name().String()
-			s.probe.sent[s.probe.metric]++
+			absent.metric = one.Series().Name().String()
+			s.probe.sent[absent.metric]++
 		}
+		s.absent = append(s.absent, absent)
 	}
-	if len(s.lines) == importLimits.batch || len(s.body) >= batchBytesMax {
+	return nil
+}
+
+func (s *sender) flushIfFull(ctx context.Context) error {
+	if len(s.lines) >= importLimits.batch || len(s.body) >= batchBytesMax {
 		return s.flush(ctx)
 	}
 	return nil
@@ -198,7 +228,7 @@ func (s *sender) add(ctx context.Context, one samplefile.Sample, stored bool) er
 
 // flush sends the missing samples of the current batch.
 func (s *sender) flush(ctx context.Context) error {
-	if s.absent > 0 {
+	if len(s.absent) > 0 {
 		err := s.post(ctx, s.run)
 		for keys := 1; s.probe != nil && (err == nil || isSeriesLimit(err) && keys <= seriesLimitKeysMax); keys++ {
 			stored := false
@@ -223,10 +253,10 @@ func (s *sender) flush(ctx context.Context) error {
 			return fault.New(fault.KindOf(err), fault.From(err).Code(),
 				"lines "+strconv.Itoa(s.lines[0])+" to "+strconv.Itoa(s.lines[len(s.lines)-1])+": "+err.Error())
 		}
-		s.stored += s.absent
+		s.stored += len(s.absent)
 	}
 	s.position += len(s.lines)
-	s.body, s.missing, s.absent, s.lines = s.body[:0], s.missing[:0], 0, s.lines[:0]
+	s.body, s.missing, s.absent, s.lines = s.body[:0], s.missing[:0], s.absent[:0], s.lines[:0]
 	return nil
 }
 
@@ -234,18 +264,47 @@ func (s *sender) flush(ctx context.Context) error {
 // stored ones. Another import of the same file therefore uses the same key, however much was stored when it began, and
 // the server stores nothing twice.
 func (s *sender) post(ctx context.Context, run string) error {
+	if s.skipClosed(); len(s.absent) == 0 {
+		return nil
+	}
 	digest := sha256.Sum256(append(strconv.AppendInt([]byte(run), int64(s.position), 10), s.body...))
 	r := s.encoding.Request
 	r.Body, r.Key = s.missing, "import-"+hex.EncodeToString(digest[:])
 	err := s.sendBatch(ctx, r)
-	if isReused(err) && s.absent < len(s.lines) { // another import has sent all of them, or is about to
+	if isReused(err) && s.stream && len(s.absent) == len(s.lines) {
+		return errPartlyImported
+	}
+	if isReused(err) && len(s.absent) < len(s.lines) { // another import has sent all of them, or is about to
 		r.Body = s.body
 		err = s.sendBatch(ctx, r)
+	}
+	// The server holds the key of a rejected request for that body. Another key is safe only if no later import uses
+	// the first, which would store the open days again.
+	if s.run != "" && s.closed.learn(err) {
+		return s.post(ctx, rand.Text())
 	}
 	if isReused(err) { // the next round finds what is missing
 		return nil
 	}
 	return err
+}
+
+var errPartlyImported = fault.New(fault.Conflict, "import_partial",
+	"a part of this input was imported within the last hour; import it from a file, which stores only what is missing")
+
+// skipClosed removes the samples of closed days from the request.
+func (s *sender) skipClosed() {
+	absent, rest := s.absent, s.missing
+	s.absent, s.missing = s.absent[:0], s.missing[:0]
+	for _, one := range absent {
+		if !s.closed.skip(one.at) {
+			s.absent = append(s.absent, one)
+			s.missing = append(s.missing, rest[:one.bytes]...)
+		} else if s.probe != nil {
+			s.probe.sent[one.metric]--
+		}
+		rest = rest[one.bytes:]
+	}
 }
 
 // isSeriesLimit reports whether the server rejected a series because of its limit. It also does so for a repeated

@@ -30,6 +30,9 @@ type survey struct {
 	known   map[metric.Series]*span // the series handles seen in a pass
 	cutoffs metric.Cutoffs          // older samples can't be stored
 	expired int                     // number of such samples
+	closed  closedDays
+	// escaped is the first tag that looks as export --spreadsheet writes a formula.
+	escaped struct{ metric, key, value string }
 }
 
 // span is the time range of a metric's samples.
@@ -53,6 +56,9 @@ func (s *session) cutoffs(ctx context.Context) metric.Cutoffs {
 		}
 		if read, err := metric.ParseRetentionPolicy("retention", strings.Join(rules, ",")); err == nil {
 			policy = read
+		}
+		if before, err := metric.ParseTimestamp("size_cutoff", response.SizeCutoff); err == nil {
+			policy.Trimmed.Before = before
 		}
 	}
 	return policy.Cutoffs(metric.Timestamp(now.UnixMicro()))
@@ -90,7 +96,14 @@ func (s *survey) addSeries(one metric.Sample) *span {
 		s.series[series.KeyHash()] = true
 	}
 	for i := range series.Tags().Len() {
-		s.tags[series.Tags().At(i).Key] = true
+		tag := series.Tags().At(i)
+		s.tags[tag.Key] = true
+		plain, quoted := strings.CutPrefix(tag.Value, "'")
+		if quoted && s.escaped.key == "" && show.SpreadsheetCell(plain) == tag.Value {
+			s.escaped.metric = name
+			s.escaped.key = tag.Key
+			s.escaped.value = tag.Value
+		}
 	}
 	if len(s.known) >= seriesCountedMax/10 {
 		clear(s.known)
@@ -102,8 +115,8 @@ func (s *survey) addSeries(one metric.Sample) *span {
 // summary describes the contents of the file and what was skipped.
 func (s *survey) summary(notes samplefile.Notes, known *comparison) string {
 	parts := []string{plural(s.samples, "sample")}
-	if known.same+s.expired > 0 {
-		parts[0] = strconv.Itoa(s.samples-known.same-s.expired) + " of " + parts[0]
+	if unsent := known.same + s.expired + s.closed.skipped; unsent > 0 {
+		parts[0] = strconv.Itoa(s.samples-unsent) + " of " + parts[0]
 	}
 	if s.samples > 0 {
 		series := pluralOf(len(s.series), "series", "series")
@@ -116,7 +129,11 @@ func (s *survey) summary(notes samplefile.Notes, known *comparison) string {
 		parts = append(parts, strconv.Itoa(known.same)+" were stored already")
 	}
 	if known.differs > 0 {
-		parts = append(parts, "other values than those that were stored at their times: "+strconv.Itoa(known.differs))
+		parts = append(parts, "other values than those that were stored at their times: "+strconv.Itoa(known.differs)+
+			" (both count; --replace keeps only the file's)")
+	}
+	if known.replaced > 0 && s.closed.skipped == 0 {
+		parts = append(parts, "replacing "+plural(known.replaced, "stored sample"))
 	}
 	if len(s.tags) > 0 {
 		parts = append(parts, "tags: "+abbreviate(sortedKeys(s.tags)))
@@ -160,8 +177,16 @@ func abbreviate(names []string) string {
 }
 
 // showFile prints the first samples of a file as parsed, and a summary.
-func (s *session) showFile(ctx context.Context, in *input) error {
+func (s *session) showFile(ctx context.Context, in *input, o *importOptions) error {
 	t, found := &show.Table{Columns: []string{"line", "time", "metric", "value", "tags"}}, newSurvey(s.cutoffs(ctx))
+	found.closed.before = s.closedBefore(ctx)
+	known := &comparison{}
+	countClosed := func(index int, one samplefile.Sample) error {
+		if at := one.At(metric.TimestampMax); !known.has(index) && !found.isExpired(at) {
+			found.closed.skip(at.Timestamp())
+		}
+		return ctx.Err()
+	}
 	err := in.each(func(index int, one samplefile.Sample) error {
 		at := one.At(in.modified)
 		found.add(at)
@@ -177,7 +202,7 @@ func (s *session) showFile(ctx context.Context, in *input) error {
 			t.Add(one.Line, time, at.Series().Name().String(), strconv.FormatFloat(at.Value(), 'g', -1, 64),
 				strings.Join(tags, ","))
 		}
-		return nil
+		return countClosed(index, one)
 	})
 	if err != nil {
 		return err
@@ -185,5 +210,21 @@ func (s *session) showFile(ctx context.Context, in *input) error {
 	if err := t.Text(s.stdout); err != nil {
 		return err
 	}
-	return s.outf("would store %s", found.summary(in.Notes(), &comparison{}))
+	if o.replace {
+		known, err = s.compare(ctx, in, found, &replacement{lastWins: in.Format == samplefile.FormatInflux})
+		if err != nil {
+			s.notef("cannot tell what would be replaced: %v", err)
+			known = &comparison{}
+		}
+	}
+	if known.same > 0 && found.closed.skipped > 0 { // Rows that are stored already are not rejected.
+		found.closed.skipped = 0
+		if err := in.each(countClosed); err != nil {
+			return err
+		}
+	}
+	if err := found.closed.err(); err != nil {
+		s.notef("the import would report: %v", err)
+	}
+	return s.outf("would store %s", found.summary(in.Notes(), known))
 }

@@ -32,14 +32,31 @@ type listing struct {
 
 // metricNames returns the names of the first listedMax metrics.
 func (s *session) metricNames(ctx context.Context) ([]string, error) {
-	found, err := fetchJSON[listing](ctx, s,
-		client.Request{Path: "/series", Query: url.Values{"list": {"metrics"}, "limit": {strconv.Itoa(listedMax)}}})
+	return s.metricNamesFrom(ctx, "")
+}
+
+// metricNamesFrom may omit the metrics that end before a time, so that recent days need no archive.
+func (s *session) metricNamesFrom(ctx context.Context, from string) ([]string, error) {
+	found, err := s.listFrom(ctx, url.Values{"list": {"metrics"}, "limit": {strconv.Itoa(listedMax)}}, from)
 	return found.Metrics, err
 }
 
-// allMetricNames returns the names of all metrics, however many there are.
-func (s *session) allMetricNames(ctx context.Context) ([]string, error) {
-	names, err := s.metricNames(ctx)
+// listFrom adds a start, unless it is empty, to a listing. Servers of earlier releases list all time instead.
+func (s *session) listFrom(ctx context.Context, query url.Values, from string) (listing, error) {
+	if from != "" {
+		query.Set("from", from)
+		found, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: query})
+		if fault.KindOf(err) != fault.Invalid {
+			return found, err
+		}
+		query.Del("from")
+	}
+	return fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: query})
+}
+
+// allMetricNames is metricNamesFrom for any number of metrics.
+func (s *session) allMetricNames(ctx context.Context, from string) ([]string, error) {
+	names, err := s.metricNamesFrom(ctx, from)
 	for more := len(names) >= listedMax; more && err == nil; {
 		last := names[len(names)-1]
 		selector := "{__name__=~" + strconv.Quote(patternAfter(last)) + "}"
@@ -80,16 +97,33 @@ func patternAfter(name string) string {
 	return pattern + ".+" + end
 }
 
-// tagsOf returns a metric's tag keys, if the metric exists.
+// tagsOf returns a metric's tag keys, if the metric exists. If the archive fails or is slow, the shards' days count.
 func (s *session) tagsOf(ctx context.Context, name string) (keys []string, stored bool) {
-	series, err := fetchJSON[listing](ctx, s,
-		client.Request{Path: "/series", Query: url.Values{"metric": {name}, "limit": {"1"}}})
-	if err != nil || len(series.Series) == 0 {
-		return nil, false // a command that needs the server reports its absence later
+	brief, cancel := context.WithTimeout(ctx, previewWait)
+	defer cancel()
+	keys, stored, err := s.tagsFrom(brief, name, "")
+	if err == nil || (brief.Err() == nil && !isArchiveFailure(err)) {
+		return keys, stored // a command that needs the server reports its absence later
 	}
-	found, err := fetchJSON[listing](ctx, s,
-		client.Request{Path: "/series", Query: url.Values{"list": {"tag_keys"}, "metric": {name}}})
-	return found.TagKeys, err == nil
+	status, _ := fetchJSON[archiveResponse](ctx, s, client.Request{Path: archivePath}) // or else all time again
+	if keys, stored, err = s.tagsFrom(ctx, name, status.DroppedBefore); err != nil {
+		s.warn([]string{"the stored tags of " + name + " are unknown, so only the file decides which columns are tags"})
+	}
+	return keys, stored
+}
+
+func isArchiveFailure(err error) bool {
+	code := fault.From(err).Code()
+	return code == "object_store" || strings.HasPrefix(code, "archive_")
+}
+
+func (s *session) tagsFrom(ctx context.Context, name, from string) (keys []string, stored bool, err error) {
+	found, err := s.listFrom(ctx, url.Values{"metric": {name}, "limit": {"1"}}, from)
+	if err != nil || len(found.Series) == 0 {
+		return nil, false, err
+	}
+	found, err = s.listFrom(ctx, url.Values{"list": {"tag_keys"}, "metric": {name}}, from)
+	return found.TagKeys, err == nil, err
 }
 
 // completeTagKeys completes tag keys, restricted to the metric in the first argument if there is one.
@@ -145,8 +179,10 @@ func (c *factory) list() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&o.metric, "metric", "", "only the tags or series of the metric with this `name`")
 	cmd.Flags().String("key", "", "list the values of the tag with this `key`")
-	cmd.Flags().BoolVar(&o.top, "top", false, "list the metrics with the most series, or the tags with the most values")
+	cmd.Flags().BoolVar(&o.top, "top", false,
+		"list the metrics or the values of --key with the most series, or the tags with the most values")
 	cmd.Flags().StringVar(&o.limit, "limit", "", "maximum `number` of results; default: 1000, or 20 with --top")
+	cmd.Flags().StringVar(&c.flags.from, "from", "", "only what has samples from this `time` on, such as -7d")
 	cli.CompleteFlag(cmd, "metric", c.completeMetrics())
 	cli.CompleteFlag(cmd, "key", c.completeTagKeys())
 	return c.tableCommand(cmd, o.run)
@@ -160,11 +196,21 @@ func (o *listOptions) run(ctx context.Context, s *session) error {
 	if what != "metrics" && what != "tags" && what != "series" {
 		return fault.Field("the argument", "is "+strconv.Quote(what), "metrics, tags or series")
 	}
+	if o.top && s.isSet("from") {
+		return fault.Field("--from", "does not go with --top, which counts active series", "one of them")
+	}
 	if o.top {
 		return o.listTop(ctx, s, what)
 	}
 	query := url.Values{}
 	s.forward(query, "metric", "limit", "key")
+	if s.isSet("from") {
+		at, err := s.parseTime(ctx, "from", s.flags.from)
+		if err != nil {
+			return err
+		}
+		query.Set("from", at.String())
+	}
 	list := map[string]string{"metrics": "metrics", "tags": "tag_keys", "series": "series"}[what]
 	if query.Has("key") {
 		list = "tag_values"

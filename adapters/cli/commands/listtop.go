@@ -21,6 +21,8 @@ const topDefault = 20
 func (o *listOptions) listTop(ctx context.Context, s *session, what string) error {
 	ofMetric := s.isSet("metric")
 	switch {
+	case s.isSet("key"):
+		return listTopValues(ctx, s)
 	case what == "series":
 		return fault.Field("--top", "is given for series", "metrics or tags")
 	case ofMetric && what == "tags":
@@ -57,6 +59,30 @@ func (o *listOptions) listTop(ctx context.Context, s *session, what string) erro
 		t := &show.Table{Columns: []string{"metric", "series"}}
 		for _, m := range r.Metrics {
 			t.Add(m.Name, m.Series)
+		}
+		return t
+	})
+	return err
+}
+
+// listTopValues prints the values of a tag with the most series.
+func listTopValues(ctx context.Context, s *session) error {
+	query := url.Values{"by": {"value"}}
+	s.forward(query, "key", "metric", "limit")
+	type ranking struct {
+		Values []struct {
+			Value  string
+			Series int
+		}
+		Exact bool
+	}
+	_, err := fetchAndPrint(ctx, s, client.Request{Path: "/series/top", Query: query}, func(r ranking) *show.Table {
+		t := &show.Table{Columns: []string{"value", "series"}}
+		for _, v := range r.Values {
+			t.Add(v.Value, v.Series)
+		}
+		if !r.Exact {
+			s.notef("The tag has so many values that these counts are lower bounds.")
 		}
 		return t
 	})

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
@@ -29,22 +30,49 @@ type deletionPreview struct {
 	}
 }
 
+// previewWait bounds the queries of a preview that may wait for the archive's store, which deletions do not need.
+const previewWait = 3 * time.Second
+
+// dryRun returns the preview of a deletion with one selector.
+func (s *session) dryRun(ctx context.Context, req client.Request) (*deletionPreview, error) {
+	req.Query = maps.Clone(req.Query)
+	req.Query.Set("dry_run", "true")
+	response, err := fetchJSON[deletionPreview](ctx, s, req)
+	if err != nil {
+		return nil, err
+	}
+	preview := cmp.Or(response.Data, &response)
+	if len(preview.Selectors) != 1 {
+		return nil, fault.New(fault.Internal, "bad_response",
+			"the server's response is not the preview of a deletion")
+	}
+	return preview, nil
+}
+
+// countForDeletion counts the samples of a metric. If the query fails or is slow, a dry run counts what it can.
+func (s *session) countForDeletion(ctx context.Context, name string, times url.Values) (n int, exact bool, err error) {
+	brief, cancel := context.WithTimeout(ctx, previewWait)
+	defer cancel()
+	n, err = s.countSamples(brief, name, times)
+	if err == nil || fault.KindOf(err).IsPermanent() {
+		return n, true, err
+	}
+	preview, err := s.dryRun(ctx, metricDeletion(name, times))
+	if err != nil {
+		return 0, false, err
+	}
+	return preview.Selectors[0].Samples, preview.Selectors[0].Exact, nil
+}
+
 // removeSeries deletes the series that --tag selects, in the range that times has as from and to.
 func (s *session) removeSeries(ctx context.Context, times url.Values) error {
 	req, err := s.seriesDeletion(times)
 	if err != nil {
 		return err
 	}
-	dryRun := req
-	dryRun.Query = maps.Clone(req.Query)
-	dryRun.Query.Set("dry_run", "true")
-	response, err := fetchJSON[deletionPreview](ctx, s, dryRun)
+	preview, err := s.dryRun(ctx, req)
 	if err != nil {
 		return err
-	}
-	preview := cmp.Or(response.Data, &response)
-	if len(preview.Selectors) != 1 {
-		return fault.New(fault.Internal, "bad_response", "the server's response is not the preview of a deletion")
 	}
 	found := preview.Selectors[0]
 	selector := show.Plain(found.Selector)

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -73,16 +77,21 @@ func (c *factory) checkRules(cmd *cobra.Command, paths []string) error {
 	var errs []error
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
-		groups, rules := 0, 0
+		var groups []rule.Group
 		if err == nil {
-			groups, rules, err = c.decoders.Rules(path, text)
+			groups, err = c.decoders.Rules(path, text)
 		}
 		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
+		warnOfMatchers(cmd.ErrOrStderr(), path, groups)
+		rules := 0
+		for _, g := range groups {
+			rules += len(g.Rules)
+		}
 		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s: %s in %s\n", path, plural(rules, "rule"),
-			plural(groups, "group")); err != nil {
+			plural(len(groups), "group")); err != nil {
 			return err
 		}
 	}
@@ -90,6 +99,18 @@ func (c *factory) checkRules(cmd *cobra.Command, paths []string) error {
 		return fault.New(fault.Unprocessable, "invalid_rules", err.Error())
 	}
 	return nil
+}
+
+// warnOfMatchers names the outdated matchers on le and quantile. They are no errors, since they may be meant for series
+// that are not scraped.
+func warnOfMatchers(out io.Writer, path string, groups []rule.Group) {
+	for _, g := range groups {
+		for _, r := range g.Rules {
+			for _, o := range bounds.FindOutdated(r.Expression) {
+				_, _ = fmt.Fprintf(out, "%s: warning: group %q, rule %q: %s\n", path, g.Name, r.Record+r.Alert, o)
+			}
+		}
+	}
 }
 
 func rulesPath(name string) string { return "/rules/" + url.PathEscape(name) }
@@ -105,9 +126,11 @@ func (c *factory) setRules(ctx context.Context, s *session, history string) (err
 	if err != nil {
 		return err
 	}
-	if _, _, err := c.decoders.Rules(path, text); err != nil {
+	groups, err := c.decoders.Rules(path, text)
+	if err != nil {
 		return fault.New(fault.Unprocessable, "invalid_rules", err.Error())
 	}
+	warnOfMatchers(s.stderr, path, groups)
 	f, err := fetchJSON[ruleFile](ctx, s,
 		client.Request{Method: http.MethodPut, Path: rulesPath(name), Body: text, ContentType: "application/yaml"})
 	if err != nil {
@@ -126,6 +149,7 @@ type backfillResponse struct {
 	Complete bool
 	Next     string
 	Later    []struct{ Group, Record, From string }
+	Leftover []leftover
 }
 
 // samplesIn returns the number of samples that an error refers to.
@@ -146,6 +170,9 @@ func (s *session) backfill(ctx context.Context, name, history string) error {
 	query := url.Values{"from": {"-" + history}, "timeout": {backfillTimeout}}
 	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
+	var closed closedDays
+	var skipped error
+	left := leftovers{}
 	for samples := 0; ; {
 		response, err := fetchJSON[backfillResponse](ctx, s,
 			client.Request{Method: http.MethodPost, Path: rulesPath(name) + "/evaluate", Query: query})
@@ -159,16 +186,26 @@ func (s *session) backfill(ctx context.Context, name, history string) error {
 			}
 			query.Set("overwrite", others)
 			continue
+		case closed.learn(err):
+			from, err := s.parseTime(ctx, "history", "-"+history)
+			if err != nil {
+				return err
+			}
+			skipped = archive.ClosedError("not backfilled: the time", from, *closed.before)
+			query.Set("from", closed.before.String())
+			continue
 		case err != nil:
 			return fmt.Errorf("backfill from %s (it is safe to repeat the command): %w", query.Get("from"), err)
 		}
 		samples += response.Samples
+		left.add(response.Leftover)
 		if response.Complete {
 			p.End()
 			for _, l := range response.Later {
 				s.notef("%s begins at %s: earlier samples that it reads have expired", l.Record, l.From)
 			}
-			return s.outf("backfilled %s", plural(samples, "sample"))
+			left.report(s)
+			return cmp.Or(s.outf("backfilled %s", plural(samples, "sample")), skipped)
 		}
 		p.Step("backfilled up to %s", response.Next)
 		query.Set("from", response.Next)

@@ -3,6 +3,7 @@ package commands
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -30,5 +31,13 @@ func TestRules(t *testing.T) {
 	f.results["POST /rules/a%2Fb/evaluate"] = `409 {"error":{"code":"samples_of_others","message":"others","samples":7}}`
 	f.expect("rules set a/b "+good+" --history 30d", 2, "--yes: is missing", "PUT /rules/a%2Fb groups: []",
 		"POST /rules/a%2Fb/evaluate?from=-30d&timeout=5s")
+	f.results["POST /rules/a%2Fb/evaluate"] = `{"complete":true,"leftover":[
+		{"record":"mv:h","tags":{"c":"it's"},"samples":1,"from":"A","to":"B"},
+		{"record":"mv:h","tags":{"c":"it's"},"samples":2,"from":"C","to":"D"}]}`
+	const removal = `raftmetrics rm 'mv:h' --tag 'c=it'\''s' --from A --to D  # 3 results`
+	code, _, stderr := f.run("rules", "set", "a/b", good, "--history=1d")
+	if code != 0 || !strings.Contains(stderr, removal) {
+		t.Errorf("exit code %d\n%swant %s", code, stderr, removal)
+	}
 	f.expect("rules rm a/b", 0, "removed a/b; its recorded samples are kept", "DELETE /rules/a%2Fb")
 }

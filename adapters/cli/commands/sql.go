@@ -58,6 +58,7 @@ func runSQL(ctx context.Context, s *session) error {
 	}
 	_, err := s.Do(ctx, client.Request{
 		Method: http.MethodPost, Path: "/sql", Query: query, Body: text, ContentType: "application/sql",
+		Header: func(h http.Header) { s.warn(h.Values("X-RaftMetrics-Warning")) },
 	}, use)
 	return err
 }
@@ -76,8 +77,8 @@ func (s *session) printCSVAsTable(from io.Reader) error {
 		cells := make([]any, len(row))
 		for i, text := range row {
 			cells[i] = text
-			if number, err := strconv.ParseFloat(text, 64); err == nil {
-				cells[i] = number
+			if _, err := strconv.ParseFloat(text, 64); err == nil {
+				cells[i] = show.Numeral(text)
 			} else if text == "" {
 				cells[i] = nil
 			}

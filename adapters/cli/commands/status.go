@@ -104,6 +104,9 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 	if c.Retention.Default != "0" {
 		keeps = "samples are kept for " + c.Retention.Default
 	}
+	if c.Retention.Size != "" {
+		keeps += ", up to " + c.Retention.Size + " a node"
+	}
 	if err := s.outf("%s   %s, %s with %s, %s\n", strings.ToUpper(h.Status),
 		nodes, plural(len(c.Shards), "shard"), pluralOf(replicas, "replica", "replicas"), keeps); err != nil {
 		return err

@@ -33,7 +33,7 @@ func runTestAlert(ctx context.Context, s *session) error {
 	}
 	for _, r := range response.Receivers {
 		if !r.Accepted {
-			return fault.New(fault.Unavailable, "alert_refused", "a receiver did not accept the alert")
+			return fault.New(fault.Unavailable, "alert_refused", "a real alert would not reach every receiver")
 		}
 	}
 	return nil

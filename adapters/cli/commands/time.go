@@ -32,3 +32,20 @@ func (s *session) parseTime(ctx context.Context, flag, value string) (at metric.
 	}
 	return aggregate.ParseTime("--"+flag, value, now, flag == "to")
 }
+
+// rangeMillis returns --from and --to in Unix milliseconds, or else the given defaults.
+func (s *session) rangeMillis(ctx context.Context, from, to int64) (_, _ int64, _ error) {
+	for _, bound := range []struct {
+		flag, value string
+		at          *int64
+	}{{"from", s.flags.from, &from}, {"to", s.flags.to, &to}} {
+		if bound.value != "" {
+			at, err := s.parseTime(ctx, bound.flag, bound.value)
+			if err != nil {
+				return 0, 0, err
+			}
+			*bound.at = at.Time().UnixMilli()
+		}
+	}
+	return from, to, nil
+}

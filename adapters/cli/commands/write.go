@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -25,15 +26,24 @@ type sample struct {
 	Tags      map[string]string `json:"tags,omitempty"`
 }
 
-func (c *factory) write() *cobra.Command {
-	var timestamp string
-	cmd := &cobra.Command{Use: "write METRIC=VALUE [TAG=VALUE...]", Short: "store one sample"}
-	cmd.Flags().StringVar(&timestamp, "time", "",
-		"`time` of the sample, such as 2025-11-27T10:30:00Z or -1h; default: now")
-	return c.clientCommand(cmd, func(ctx context.Context, s *session) error { return runWrite(ctx, s, timestamp) })
+type writeOptions struct {
+	timestamp string
+	replace   bool
 }
 
-func runWrite(ctx context.Context, s *session, timestamp string) error {
+func (c *factory) write() *cobra.Command {
+	var o writeOptions
+	cmd := &cobra.Command{Use: "write METRIC=VALUE [TAG=VALUE...]", Short: "store one sample"}
+	cmd.Flags().StringVar(&o.timestamp, "time", "",
+		"`time` of the sample, such as 2025-11-27T10:30:00Z or -1h; default: now")
+	cmd.Flags().BoolVar(&o.replace, "replace", false, "replace all stored samples of the series at --time")
+	return c.clientCommand(cmd, o.run)
+}
+
+func (o *writeOptions) run(ctx context.Context, s *session) error {
+	if o.replace && !s.isSet("time") {
+		return fault.Field("--time", "is missing", "the time of the samples to replace")
+	}
 	name, value, err := assignment(s.args[0], strings.LastIndexByte)
 	if err != nil {
 		return err
@@ -43,7 +53,7 @@ func runWrite(ctx context.Context, s *session, timestamp string) error {
 	}
 	one := sample{Metric: name, Value: json.Number(value), Tags: map[string]string{}}
 	if s.isSet("time") {
-		at, err := s.parseTime(ctx, "time", timestamp)
+		at, err := s.parseTime(ctx, "time", o.timestamp)
 		if err != nil {
 			return err
 		}
@@ -63,7 +73,11 @@ func runWrite(ctx context.Context, s *session, timestamp string) error {
 	if err != nil {
 		return fault.Field("the value", "is "+strconv.Quote(value), "a finite number, as in cpu_usage=75.5")
 	}
-	if _, err := s.Fetch(ctx, client.Request{Method: http.MethodPost, Path: "/metrics", Body: body}); err != nil {
+	req := client.Request{Method: http.MethodPost, Path: "/metrics", Body: body}
+	if o.replace {
+		req.Query = replacingQuery()
+	}
+	if _, err := s.Fetch(ctx, req); err != nil {
 		return err
 	}
 	return s.outf("stored %s", strings.Join(s.args, " "))
@@ -109,22 +123,24 @@ func runRemove(ctx context.Context, s *session) error {
 		return s.removeSeries(ctx, query)
 	}
 	name := s.args[0]
-	count, err := s.countSamples(ctx, name, query)
+	count, exact, err := s.countForDeletion(ctx, name, query)
 	if err != nil {
 		return err
 	}
-	if count == 0 && len(query) > 0 {
+	if count == 0 && exact && len(query) > 0 {
 		return s.outf("%s has no samples in that range, %s; nothing was deleted", name, rangeText(query))
 	}
 	from, to := query.Get("from"), query.Get("to")
-	if from == "" {
-		from = s.oldest(ctx, name, query)
+	brief, cancel := context.WithTimeout(ctx, previewWait)
+	defer cancel()
+	if from == "" && exact {
+		from = s.oldest(brief, name, query)
 	}
-	if to == "" {
-		to = s.newest(ctx, name)
+	if to == "" && exact {
+		to = s.newest(brief, name)
 	}
-	span := "from " + from + " to " + to
-	s.notef("%s has %s %s.", name, plural(count, "sample"), span)
+	span := "from " + cmp.Or(from, "the oldest") + " to " + cmp.Or(to, "the newest")
+	s.notef("%s has %s %s.", name, countOf(count, exact), span)
 	if err := s.confirm(ctx, "Delete them? This cannot be undone."); err != nil {
 		return err
 	}

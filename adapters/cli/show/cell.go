@@ -1,6 +1,7 @@
 package show
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -37,6 +38,22 @@ func Number(v float64) string {
 	return text
 }
 
+// Numeral is a number that is already formatted.
+type Numeral string
+
+// exactNumber formats a value with the 15 digits that a float64 preserves of any decimal, so 0.1 + 0.2 is 0.3. Values
+// too large to keep their cents that way get all digits.
+func exactNumber(v float64) string {
+	abs := math.Abs(v)
+	if abs != 0 && (abs < 1e-6 || abs >= 1e21) {
+		return strconv.FormatFloat(v, 'g', 15, 64)
+	}
+	if abs < 1e13 {
+		v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'e', 14, 64), 64) // cannot fail
+	}
+	return strconv.FormatFloat(v, 'f', -1, 64)
+}
+
 // timeLayout is the format of times in tables.
 const timeLayout = "2006-01-02 15:04:05"
 
@@ -46,7 +63,7 @@ func textCell(cell any) string {
 	case nil:
 		return "-"
 	case float64:
-		return Number(c)
+		return exactNumber(c)
 	case time.Time:
 		return c.UTC().Format(timeLayout)
 	case time.Duration:
@@ -69,7 +86,7 @@ func Plain(text string) string {
 }
 
 // csvCell formats a cell for CSV. Durations are in milliseconds.
-func csvCell(cell any) string {
+func (t *Table) csvCell(cell any) string {
 	switch c := cell.(type) {
 	case nil:
 		return ""
@@ -78,7 +95,11 @@ func csvCell(cell any) string {
 	case Bytes:
 		return strconv.FormatInt(int64(c), 10)
 	case time.Time:
-		return c.UTC().Format(time.RFC3339Nano)
+		local := c.In(cmp.Or(t.Zone, time.UTC))
+		if _, offset := local.Zone(); offset%60 != 0 { // RFC 3339 cannot express some historical offsets
+			local = c.UTC()
+		}
+		return local.Format(time.RFC3339Nano)
 	case time.Duration:
 		return strconv.FormatInt(c.Milliseconds(), 10)
 	}

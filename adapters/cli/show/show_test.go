@@ -108,3 +108,14 @@ func TestMultiLineStringsStayInTheirRow(t *testing.T) {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }
+
+func TestTablesKeepCents(t *testing.T) {
+	for v, want := range map[float64]string{
+		123456.78: "123456.78", -1635840.55: "-1635840.55", 0.30000000000000004: "0.3", 0.00142: "0.00142", 0: "0",
+		12345678901234.56: "12345678901234.56", 1<<53 - 1: "9007199254740991", 1e-9: "1e-09", math.Inf(1): "+Inf",
+	} {
+		if got := textCell(v); got != want {
+			t.Errorf("%v is shown as %s, want %s", v, got, want)
+		}
+	}
+}

@@ -12,12 +12,12 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// Table is a result in rows. A cell is a string, a number, Bytes, a time.Time or time.Duration, or nil for an unknown
-// value.
+// Table is a result in rows. A cell is a string, a number, a Numeral, Bytes, a time.Time or time.Duration, or nil for
+// an unknown value.
 type Table struct {
 	Columns []string
 	Rows    [][]any
-	Zone    *time.Location // for Text; nil: UTC
+	Zone    *time.Location // of times; nil: UTC
 }
 
 // Add appends a row.
@@ -61,7 +61,7 @@ func (t *Table) CSV(out io.Writer) error {
 		return err
 	}
 	for _, row := range t.Rows {
-		if err := w.Write(cells(row, csvCell)); err != nil {
+		if err := w.Write(cells(row, t.csvCell)); err != nil {
 			return err
 		}
 	}
@@ -75,7 +75,7 @@ func (t *Table) isNumeric(column int) bool {
 	for _, row := range t.Rows {
 		switch row[column].(type) {
 		case nil:
-		case int, int64, uint64, float64, Bytes:
+		case int, int64, uint64, float64, Numeral, Bytes:
 			some = true
 		default:
 			return false

@@ -7,7 +7,6 @@
 package appender
 
 import (
-	"cmp"
 	"math"
 	"time"
 
@@ -73,6 +72,7 @@ type Batch struct {
 	rejected       Counts
 	rejectedByUnit map[int32]int // rejected floats and histograms, per unit
 	rejection      error
+	warning        error
 }
 
 // exemplarCursor is the position of a series' next exemplar, if it has the same timestamp as the previous one.
@@ -128,6 +128,9 @@ func (b *Batch) Stored() Counts { return b.stored }
 // Rejected returns the number of permanently rejected items, and the reason for the first.
 func (b *Batch) Rejected() (Counts, error) { return b.rejected, b.rejection }
 
+// Warning returns what the recorder reported without rejecting anything, or nil.
+func (b *Batch) Warning() error { return b.warning }
+
 // SetUnit assigns the following items to one unit, such as an OTLP data point. Units are numbered from 1.
 func (b *Batch) SetUnit(unit int32) { b.unit = unit }
 
@@ -157,12 +160,6 @@ func (b *Batch) reject(kind Kind, unit int32, reason error) {
 // unknown.
 func (b *Batch) Number(series metric.Series, at int64, value float64, start int64) error {
 	b.values = payload.AppendValue(b.values[:0], value, start)
-	return b.add(Number, series, at, 0)
-}
-
-// Delta adds a float sample of a delta series, which covers the time since start, or 0 if that is unknown.
-func (b *Batch) Delta(series metric.Series, at int64, value float64, start int64) error {
-	b.values = payload.AppendDelta(b.values[:0], value, at-cmp.Or(start, at))
 	return b.add(Number, series, at, 0)
 }
 
@@ -245,6 +242,9 @@ func (b *Batch) Flush() error {
 	}
 	for _, kind := range b.kinds {
 		b.stored[kind]++
+	}
+	if len(rejections.Observations) == 0 && b.warning == nil {
+		b.warning = rejections.First
 	}
 	lost := map[int32]struct{}{}
 	for _, i := range rejections.Observations {

@@ -3,11 +3,11 @@ package appender
 import (
 	"cmp"
 	"maps"
-	"sync"
 
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 // sharedSamplesMax bounds a write that appenders share. Larger writes bring no further savings.
@@ -35,7 +35,11 @@ func (a *Appendable) CommitAll(appenders []storage.AppenderV2) []error {
 	parallel(len(groups), func(n int) {
 		g := groups[n]
 		if len(g.members) > 1 {
-			results, err := a.commitShared(g.members)
+			var results []error
+			err := panics.Catch(func() (err error) {
+				results, err = a.commitShared(g.members)
+				return err
+			})
 			if err == nil || isTransient(err) { // any other error may be caused by one member
 				for k, p := range g.members {
 					*g.errs[k] = cmp.Or(err, results[k])
@@ -44,14 +48,14 @@ func (a *Appendable) CommitAll(appenders []storage.AppenderV2) []error {
 				return
 			}
 		}
-		parallel(len(g.members), func(k int) { *g.errs[k] = g.members[k].Commit() })
+		parallel(len(g.members), func(k int) { *g.errs[k] = panics.Catch(g.members[k].Commit) })
 	})
 	return errs
 }
 
 // parallel calls do concurrently for each index below count, and waits for all calls.
 func parallel(count int, do func(int)) {
-	var others sync.WaitGroup
+	var others panics.Group
 	for n := 1; n < count; n++ {
 		others.Go(func() { do(n) })
 	}

@@ -61,6 +61,9 @@ func newGroup(prefix []byte) (*group, error) {
 	}
 	var tags []metric.Tag
 	for end < len(prefix) {
+		if len(tags) == metric.TagsMax {
+			return nil, seriescache.ErrTooManyTags
+		}
 		rest := prefix[end+1:]
 		length := delimiter(rest, ',')
 		equals := delimiter(rest[:length], '=')

@@ -14,17 +14,18 @@ import (
 const trackedMax = 200_000
 
 var errReplaced = fault.New(fault.Invalid, "resource_collision",
-	"a data point was replaced by one of another resource with the same labels and time")
+	"a data point was replaced by another one with the same labels and time")
 
 var hashSeed = maphash.MakeSeed()
 
 // collisions finds the data points of a request that fall into a series of another resource. A resource may appear
 // several times, since collectors batch consecutive exports and retries: that is a collision only if a value is lost.
 type collisions struct {
-	enabled  bool
-	resource origin
-	series   map[uint64]uint64 // by the hash of a series: the attributes of its first resource
-	points   map[slot]occupant
+	enabled        bool
+	withinResource bool // replacing invalid text may have made the labels of two data points equal
+	resource       origin
+	series         map[uint64]uint64 // by the hash of a series: the attributes of its first resource
+	points         map[slot]occupant
 
 	count   int
 	example string // the metric of the first
@@ -38,9 +39,10 @@ type origin struct {
 
 // arrival is a data point with its unit in the batch.
 type arrival struct {
-	at     int64
-	amount float64
-	unit   int32
+	at      int64
+	amount  float64
+	unit    int32
+	isDelta bool // it replaces nothing
 }
 
 // slot is a time in a series. It holds one data point.
@@ -82,7 +84,11 @@ func (c *collisions) add(name string, labels []label, p arrival) (replaced int32
 	}
 	now := occupant{c.resource, math.Float64bits(p.amount), p.unit}
 	before, taken := c.points[slot{series, p.at}]
-	if taken && before.index != now.index && (before.attributes != now.attributes || before.amount != now.amount) {
+	distinct := before.attributes != now.attributes || before.amount != now.amount
+	if before.index == now.index {
+		distinct = c.withinResource
+	}
+	if taken && distinct && !p.isDelta {
 		replaced = before.unit
 	}
 	first, known := c.series[series]

@@ -24,6 +24,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 const (
@@ -52,6 +53,14 @@ type Options struct {
 	Translation config.OTLPConfig
 	// Deltas accepts data points with delta temporality.
 	Deltas bool
+	// Memory is charged with the decoded messages. It may be nil.
+	Memory Memory
+}
+
+// Memory is the budget for decoding.
+type Memory interface {
+	// Borrow takes bytes until release is called, or returns an error without blocking.
+	Borrow(bytes int64) (release func(), err error)
 }
 
 // Decoder decodes requests. It is reusable, but not safe for concurrent use.
@@ -62,16 +71,22 @@ type Decoder struct {
 	units      otlptranslator.UnitNamer
 	names      otlptranslator.LabelNamer
 	collisions collisions
-	identity   []label // job and instance, sorted
-	promoted   []label // of the resource, sorted; attributes of a data point take precedence
-	fixed      []label // identity and those of the scope, sorted; they take precedence over attributes
-	isDelta    bool    // the current metric
-	start      int64   // of the current data point, in milliseconds
-	labels     []label // of the current data point
-	buf        []byte  // scratch
-	first, end int64   // time range of a resource's data points, in milliseconds
-	now        int64   // request time in milliseconds, for data points without a timestamp
-	points     int32   // data points so far
+	identity   []label        // job and instance, sorted
+	promoted   []label        // of the resource, sorted; attributes of a data point take precedence
+	fixed      []label        // identity and those of the scope, sorted; they take precedence over attributes
+	isDelta    bool           // the current metric
+	stream     digest         // of the current metric with its scope and resource
+	id         metric.DeltaID // of the current data point, if it is a delta
+	start      int64          // of the current data point, in milliseconds
+	labels     []label        // of the current data point
+	buf        []byte         // scratch
+	first, end int64          // time range of a resource's data points, in milliseconds
+	now        time.Time      // of the request, for data points without a timestamp
+	points     int32          // data points so far
+	labelBytes int64          // of the request so far, see LabelBytesMax
+	repaired   bool           // the request had invalid text
+	replaced   digest         // of that text
+	ambiguous  bool           // the text in stream may have been repaired
 }
 
 // NewDecoder returns a decoder that adds to batch, with Prometheus' default translation.
@@ -95,15 +110,27 @@ func (d *Decoder) Configure(o Options) {
 
 // Decode adds the contents of body to the batch and flushes it. now is when the request arrived. Batch.RejectedUnits
 // returns the number of data points that cannot be stored. An error of kind Invalid means that the body is malformed;
-// the data before the defect may be stored. Other errors come from Batch.Flush.
+// the data before the defect may be stored. Other errors come from Options.Memory and Batch.Flush. Decode may modify
+// body.
 func (d *Decoder) Decode(body []byte, asJSON bool, now time.Time) error {
-	resources, err := split(body, asJSON)
-	d.collisions = collisions{enabled: len(resources) > 1}
+	var scan scanner
+	resources, err := scan.split(body, asJSON)
+	d.repaired = scan.repaired
+	d.replaced = scan.replaced
+	d.labelBytes = 0
+	d.collisions = collisions{enabled: len(resources) > 1 || scan.repaired, withinResource: scan.repaired}
 	defer d.collisions.release()
 	if err != nil {
 		return err
 	}
-	d.points, d.now = 0, now.UnixMilli()
+	if d.options.Memory != nil {
+		release, err := d.options.Memory.Borrow(scan.decodingBytes())
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
+	d.points, d.now = 0, now
 	for _, data := range resources { // one at a time: a decoded message is far larger than its encoding
 		r, err := unmarshal(data, asJSON)
 		if err == nil {
@@ -116,14 +143,24 @@ func (d *Decoder) Decode(body []byte, asJSON bool, now time.Time) error {
 	return d.batch.Flush()
 }
 
+// Repaired reports whether the last request had text that is not UTF-8, which was replaced by question marks.
+func (d *Decoder) Repaired() bool { return d.repaired }
+
 func (d *Decoder) addResource(r *metrics.ResourceMetrics) error {
 	attributes := r.GetResource().GetAttributes()
 	d.setResource(attributes)
 	d.collisions.nextResource(attributes)
 	d.first, d.end = math.MaxInt64, math.MinInt64
+	ofResource := digest(0).attributes(attributes)
+	inResource := d.mayBeRepaired(attributes)
 	for _, scope := range r.GetScopeMetrics() {
 		d.setScope(scope)
+		about := scope.GetScope()
+		ofScope := ofResource.scope(about)
+		inScope := d.mayBeRepaired(about.GetAttributes(), about.GetName(), about.GetVersion())
 		for _, m := range scope.GetMetrics() {
+			d.stream = ofScope.text(m.GetName()).text(m.GetUnit())
+			d.ambiguous = inResource || inScope || d.mayBeRepaired(nil, m.GetName(), m.GetUnit())
 			if err := d.addMetric(m); err != nil {
 				return err
 			}
@@ -177,6 +214,22 @@ func (d *Decoder) addTargetInfo(attributes []*common.KeyValue) error {
 	})
 }
 
+// metricName translates the name of a metric.
+func (d *Decoder) metricName(about otlptranslator.Metric) (string, error) {
+	if len(about.Name)+len(about.Unit) > metric.SeriesKeyBytesMax {
+		return "", errSeriesTooLong
+	}
+	name, err := d.metrics.Build(about)
+	if err != nil {
+		return "", fault.Wrap(err, fault.Invalid, "invalid_metric_name", err.Error())
+	}
+	if name == "" {
+		return "", errNoName
+	}
+	_, err = metric.New(name) // once, rather than for each data point
+	return name, err
+}
+
 // addMetric adds the data points of a metric, and its metadata.
 func (d *Decoder) addMetric(m *metrics.Metric) error {
 	about := otlptranslator.Metric{Name: m.GetName(), Unit: m.GetUnit()}
@@ -206,13 +259,10 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 		d.batch.Reject(appender.Metadata, errUnknownType)
 		return nil
 	}
-	name, err := d.metrics.Build(about)
+	name, err := d.metricName(about)
 	d.isDelta = temporality == metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_DELTA
 	switch {
 	case err != nil:
-		err = fault.Wrap(err, fault.Invalid, "invalid_metric_name", err.Error())
-	case name == "":
-		err = errNoName
 	case d.isDelta && !d.options.Deltas:
 		err = errDelta
 	case !d.isDelta && temporality != cumulative:

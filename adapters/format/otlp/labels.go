@@ -25,7 +25,45 @@ const (
 	serviceInstance  = "service.instance.id"
 )
 
+// LabelBytesMax bounds the labels of all samples and exemplars of a request. A body names them once for a resource or a
+// histogram, so its own size does not bound the work.
+const LabelBytesMax = 4 << 30
+
+// ErrTooManyLabels rejects the data points of a request beyond LabelBytesMax.
+var ErrTooManyLabels = fault.New(fault.TooLarge, ErrTooManyParts.Code(),
+	"the labels of all samples in the body exceed 4 GiB; send them in parts")
+
+var errSeriesTooLong = fault.Field("attributes", "are too many or too long",
+	"at most 500, of 128 KiB together with the metric name")
+
 type label struct{ name, value string }
+
+func compareLabels(a, b label) int { return cmp.Compare(a.name, b.name) }
+
+// hasLabel reports whether sorted labels contain a name.
+func hasLabel(sorted []label, name string) bool {
+	_, found := slices.BinarySearchFunc(sorted, label{name: name}, compareLabels)
+	return found
+}
+
+// chargeLabels checks the size of a series with the current labels, and counts it towards LabelBytesMax.
+func (d *Decoder) chargeLabels(name string) error {
+	if d.labelBytes > LabelBytesMax {
+		return ErrTooManyLabels
+	}
+	const overheadBytes = 32 // of a label in memory
+	size := len(name)
+	tags := 0
+	for _, l := range d.labels {
+		size += len(l.name) + len(l.value)
+		tags += min(1, len(l.value))
+	}
+	d.labelBytes += int64(min(size, metric.SeriesKeyBytesMax) + overheadBytes*len(d.labels))
+	if size > metric.SeriesKeyBytesMax || tags > metric.TagsMax {
+		return errSeriesTooLong
+	}
+	return nil
+}
 
 // setResource sets the labels that all data points of a resource get: job, instance, and the promoted attributes.
 func (d *Decoder) setResource(attributes []*common.KeyValue) {
@@ -90,10 +128,7 @@ func sortedLabels(values map[string]string) (sorted []label) {
 
 // isFixed reports whether the resource or the scope determines the label with this name.
 func (d *Decoder) isFixed(name string) bool {
-	_, found := slices.BinarySearchFunc(d.fixed, name, func(l label, name string) int {
-		return cmp.Compare(l.name, name)
-	})
-	return found || d.isDelta && name == metric.TemporalityTag
+	return hasLabel(d.fixed, name) || (d.isDelta && name == metric.TemporalityTag)
 }
 
 func valueOf(attributes []*common.KeyValue, key string) (string, bool) {
@@ -107,6 +142,9 @@ func valueOf(attributes []*common.KeyValue, key string) (string, bool) {
 
 // setLabels converts attributes to labels. If several map to the same name, their values are joined in key order.
 func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
+	if d.labelBytes > LabelBytesMax {
+		return ErrTooManyLabels
+	}
 	attributes = slices.Clone(attributes)
 	slices.SortStableFunc(attributes, func(a, b *common.KeyValue) int { return cmp.Compare(a.GetKey(), b.GetKey()) })
 	d.labels = d.labels[:0]
@@ -118,17 +156,12 @@ func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 		if name == model.MetricNameLabel || d.isFixed(name) {
 			continue
 		}
-		value := stringOf(a.GetValue())
-		if i := slices.IndexFunc(d.labels, func(l label) bool { return l.name == name && l.value != "" }); i >= 0 {
-			d.labels[i].value += ";" + value
-		} else {
-			d.labels = append(d.labels, label{name, value})
-		}
+		d.labels = append(d.labels, label{name, stringOf(a.GetValue())})
 	}
+	d.labels = joinLabels(d.labels)
 	own := d.labels
 	for _, l := range d.promoted {
-		isSet := func(other label) bool { return other.name == l.name && other.value != "" }
-		if !d.isFixed(l.name) && !slices.ContainsFunc(own, isSet) {
+		if !d.isFixed(l.name) && !hasLabel(own, l.name) {
 			d.labels = append(d.labels, l)
 		}
 	}
@@ -137,6 +170,24 @@ func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 		d.labels = append(d.labels, label{metric.TemporalityTag, metric.TemporalityDelta})
 	}
 	return nil
+}
+
+// joinLabels sorts labels in place, drops the empty ones, and joins the values of those with the same name.
+func joinLabels(labels []label) []label {
+	slices.SortStableFunc(labels, compareLabels)
+	joined := labels[:0]
+	for i := 0; i < len(labels); i++ {
+		l := labels[i]
+		if l.value == "" {
+			continue
+		}
+		values := []string{l.value}
+		for ; i+1 < len(labels) && labels[i+1].name == l.name; i++ {
+			values = append(values, labels[i+1].value)
+		}
+		joined = append(joined, label{l.name, strings.Join(values, ";")})
+	}
+	return joined
 }
 
 // truncatedBytes is how much of a long value, such as the command line of a Java process, is kept.
@@ -153,6 +204,9 @@ func (d *Decoder) truncateLabels() {
 
 // series returns the series of a metric with the current labels and the additional ones.
 func (d *Decoder) series(name string, more ...label) (metric.Series, error) {
+	if err := d.chargeLabels(name); err != nil {
+		return metric.Series{}, err
+	}
 	d.buf = appender.AppendLabel(d.buf[:0], model.MetricNameLabel, name)
 	for _, l := range d.labels {
 		if !slices.ContainsFunc(more, func(other label) bool { return other.name == l.name }) {
@@ -187,17 +241,22 @@ func stringOf(v *common.AnyValue) string {
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(jsonValueOf(v)); err != nil {
+	if err := encoder.Encode(jsonValueOf(v, new(metric.SeriesKeyBytesMax))); err != nil {
 		return ""
 	}
 	return strings.TrimSuffix(text.String(), "\n")
 }
 
-// jsonValueOf converts a value for encoding/json.
-func jsonValueOf(v *common.AnyValue) any {
+// jsonValueOf converts a value for encoding/json. It keeps only left bytes of all strings, which escaping may multiply.
+func jsonValueOf(v *common.AnyValue, left *int) any {
+	clip := func(text string) string {
+		text = text[:min(len(text), *left)]
+		*left -= len(text)
+		return text
+	}
 	switch value := v.GetValue().(type) {
 	case *common.AnyValue_StringValue:
-		return value.StringValue
+		return clip(value.StringValue)
 	case *common.AnyValue_BoolValue:
 		return value.BoolValue
 	case *common.AnyValue_IntValue:
@@ -209,13 +268,13 @@ func jsonValueOf(v *common.AnyValue) any {
 	case *common.AnyValue_ArrayValue:
 		list := []any{}
 		for _, item := range value.ArrayValue.GetValues() {
-			list = append(list, jsonValueOf(item))
+			list = append(list, jsonValueOf(item, left))
 		}
 		return list
 	case *common.AnyValue_KvlistValue:
 		fields := map[string]any{}
 		for _, item := range value.KvlistValue.GetValues() {
-			fields[item.GetKey()] = jsonValueOf(item.GetValue())
+			fields[clip(item.GetKey())] = jsonValueOf(item.GetValue(), left)
 		}
 		return fields
 	}

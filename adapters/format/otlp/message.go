@@ -1,7 +1,6 @@
 package otlp
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
@@ -12,7 +11,6 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -20,17 +18,20 @@ import (
 const (
 	// PartsMax bounds the nested messages in a resource, each of which takes memory however short it is.
 	PartsMax = 1_000_000
-	// resourcesMax bounds the resources in a body. jsonPartsMax bounds all objects in a JSON body, whose resources are
-	// counted only after parsing.
+	// NumbersMax bounds the bucket counts and bounds in a resource. In JSON all other values count too.
+	NumbersMax = 8 * PartsMax
+	// PointsMax bounds the data points in a body. In JSON all other objects count too.
+	PointsMax = 4 * PartsMax
+	// resourcesMax bounds the resources in a body.
 	resourcesMax = PartsMax
-	jsonPartsMax = 4 * PartsMax
 	// depthMax bounds the nesting of messages. Attributes may contain lists of lists.
 	depthMax = 100
 )
 
-// ErrTooManyParts is returned for a resource with more than PartsMax messages.
+// ErrTooManyParts is returned for a body that exceeds one of these limits.
 var ErrTooManyParts = fault.Newf(fault.TooLarge, "too_many_parts",
-	"a resource in the body has more than %d data points and attributes; send them in parts", PartsMax).
+	"a resource in the body has more than %d data points and attributes or %d buckets, "+
+		"or the body has more than %d data points; send them in parts", PartsMax, NumbersMax, PointsMax).
 	WithDetail("limit", PartsMax)
 
 var errMalformed = fault.New(fault.Invalid, "invalid_metrics",
@@ -38,44 +39,34 @@ var errMalformed = fault.New(fault.Invalid, "invalid_metrics",
 
 // split returns each resource of a body as an encoded ResourceMetrics, and checks how much memory decoding it will
 // take.
-func split(body []byte, asJSON bool) (resources [][]byte, err error) {
+func (s *scanner) split(body []byte, asJSON bool) ([][]byte, error) {
 	if asJSON {
-		resources, err = splitJSON(body)
-	} else {
-		resources, err = splitMessage(body)
+		if err := s.json(body); err != nil {
+			return nil, err
+		}
+		return splitJSON(body)
 	}
+	resources, err := splitMessage(body)
 	if err != nil {
 		return nil, err
 	}
 	of := (&metrics.ResourceMetrics{}).ProtoReflect().Descriptor()
 	for _, data := range resources {
-		left := PartsMax
-		switch {
-		case asJSON:
-			left -= bytes.Count(data, []byte("{"))
-		case !countParts(of, data, &left, depthMax) && left > 0:
-			return nil, errMalformed
-		}
-		if left <= 0 {
-			return nil, ErrTooManyParts
+		s.endResource()
+		if err := s.message(of, data, 0); err != nil {
+			return nil, err
 		}
 	}
 	return resources, nil
 }
 
 func splitJSON(body []byte) (resources [][]byte, err error) {
-	if bytes.Count(body, []byte("{")) > jsonPartsMax {
-		return nil, ErrTooManyParts
-	}
 	var request struct {
 		Camel []json.RawMessage `json:"resourceMetrics"`
 		Snake []json.RawMessage `json:"resource_metrics"`
 	}
 	if err := json.Unmarshal(body, &request); err != nil {
 		return nil, errMalformed.WithCause(err)
-	}
-	if len(request.Camel)+len(request.Snake) > resourcesMax {
-		return nil, ErrTooManyParts
 	}
 	for _, data := range append(request.Camel, request.Snake...) {
 		resources = append(resources, data)
@@ -118,33 +109,6 @@ func unmarshal(data []byte, asJSON bool) (*metrics.ResourceMetrics, error) {
 		return nil, errMalformed.WithCause(err)
 	}
 	return r, nil
-}
-
-// countParts subtracts the number of nested messages from left. It returns false if there are too many or they are
-// malformed.
-func countParts(of protoreflect.MessageDescriptor, data []byte, left *int, depth int) bool {
-	for len(data) > 0 {
-		number, kind, n := protowire.ConsumeTag(data)
-		if n < 0 {
-			return false
-		}
-		value := data[n:]
-		size := protowire.ConsumeFieldValue(number, kind, value)
-		if size < 0 {
-			return false
-		}
-		data = value[size:]
-		field := of.Fields().ByNumber(number)
-		if kind != protowire.BytesType || field == nil || field.Message() == nil {
-			continue
-		}
-		*left--
-		part, _ := protowire.ConsumeBytes(value)
-		if *left <= 0 || depth == 0 || !countParts(field.Message(), part, left, depth-1) {
-			return false
-		}
-	}
-	return true
 }
 
 // hexOf returns an ID in hexadecimal. OTLP's JSON uses hexadecimal where protobuf JSON normally uses base64, so the

@@ -7,12 +7,20 @@ import (
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // zeroThreshold is the width of the zero bucket of an exponential histogram.
 const zeroThreshold = 1e-128
+
+// BucketsMax bounds the buckets of a histogram. The empty ones of an exponential histogram do not count.
+const BucketsMax = 1 << 16
+
+// ErrTooManyBuckets rejects a data point that exceeds BucketsMax.
+var ErrTooManyBuckets = fault.Newf(fault.Invalid, payload.ErrTooLarge.Code(),
+	"a histogram has more than %d buckets", BucketsMax)
 
 // errScale rejects histograms that are coarser than native histograms allow.
 var errScale = fault.Newf(fault.Invalid, "histogram_scale", "an exponential histogram has a scale below %d",
@@ -52,6 +60,9 @@ func (d *Decoder) addNative(name string, p point, h *histogram.Histogram, exempl
 		return nil
 	}
 	series, err := d.series(name)
+	if max(len(h.PositiveBuckets)+len(h.NegativeBuckets), len(h.CustomValues)) > BucketsMax {
+		err = ErrTooManyBuckets
+	}
 	if err != nil {
 		d.batch.Reject(appender.Histogram, err)
 		return nil
@@ -59,22 +70,38 @@ func (d *Decoder) addNative(name string, p point, h *histogram.Histogram, exempl
 	if metric.IsStale(valueOrStale(p, 0)) {
 		h = &histogram.Histogram{Sum: metric.StaleMarker, Count: value.StaleNaN}
 	}
-	message := writev2.FromIntHistogram(d.start, at, h.Compact(0))
-	if err := d.batch.Histogram(series, &message); err != nil {
+	message := writev2.FromIntHistogram(d.start, at, h)
+	if d.isDelta && !metric.IsStale(h.Sum) {
+		err = d.addDelta(series, appender.Delta{At: at, Histogram: &message})
+	} else {
+		err = d.batch.Histogram(series, &message)
+	}
+	if err != nil {
 		return err
 	}
 	return d.addExemplars(series, exemplars)
 }
 
-// buckets converts the counts of the buckets from index first on to Prometheus' delta encoding.
+// buckets converts the counts of the buckets from index first on to Prometheus' delta encoding, without the empty ones.
+// It stops once there are more than BucketsMax.
 func buckets(first int32, counts []uint64) (spans []histogram.Span, deltas []int64) {
-	if len(counts) == 0 {
-		return nil, nil
-	}
 	before := int64(0)
+	gap := first
 	for _, count := range counts {
+		if count == 0 {
+			gap++
+			continue
+		}
+		if len(deltas) > BucketsMax {
+			break
+		}
+		if gap != 0 || len(spans) == 0 {
+			spans = append(spans, histogram.Span{Offset: gap})
+			gap = 0
+		}
+		spans[len(spans)-1].Length++
 		deltas = append(deltas, int64(count)-before)
 		before = int64(count)
 	}
-	return []histogram.Span{{Offset: first, Length: uint32(len(counts))}}, deltas
+	return spans, deltas
 }

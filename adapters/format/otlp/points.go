@@ -34,7 +34,7 @@ type point interface {
 // timeOf returns the timestamp of p. SDKs always set it; if another client did not, the request time is used.
 func (d *Decoder) timeOf(p point) int64 {
 	if p.GetTimeUnixNano() == 0 {
-		return d.now
+		return d.now.UnixMilli()
 	}
 	return int64(p.GetTimeUnixNano()) / nanosPerMilli
 }
@@ -59,6 +59,9 @@ func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok 
 	d.nextPoint()
 	at, d.start = d.timeOf(p), int64(p.GetStartTimeUnixNano())/nanosPerMilli
 	err := d.setLabels(p.GetAttributes())
+	if err == nil {
+		err = d.chargeLabels(name)
+	}
 	if err == nil && d.isDelta && !metric.IsFinite(amountOf(p)) && !metric.IsStale(valueOrStale(p, 0)) {
 		err = errDeltaValue
 	}
@@ -66,7 +69,10 @@ func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok 
 		d.batch.Reject(kind, err)
 		return at, false
 	}
-	if replaced := d.collisions.add(name, d.labels, arrival{at, amountOf(p), d.points}); replaced != 0 {
+	if d.isDelta {
+		d.id = d.deltaID(p)
+	}
+	if replaced := d.collisions.add(name, d.labels, arrival{at, amountOf(p), d.points, d.isDelta}); replaced != 0 {
 		d.batch.SetUnit(replaced)
 		d.batch.Reject(kind, errReplaced)
 		d.batch.SetUnit(d.points)
@@ -135,8 +141,8 @@ func (d *Decoder) addSample(name string, at int64, number float64, exemplars []*
 		d.batch.Reject(appender.Number, err)
 		return nil
 	}
-	if d.isDelta {
-		err = d.batch.Delta(series, at, number, d.start)
+	if d.isDelta && !metric.IsStale(number) {
+		err = d.addDelta(series, appender.Delta{At: at, Value: number})
 	} else {
 		err = d.batch.Number(series, at, number, 0)
 	}
@@ -167,6 +173,11 @@ func (d *Decoder) addNumber(name string, p *metrics.NumberDataPoint, sum *metric
 
 // addHistogram adds a histogram with explicit bounds as the series of a classic Prometheus histogram.
 func (d *Decoder) addHistogram(name string, p *metrics.HistogramDataPoint) error {
+	if len(p.GetExplicitBounds()) > BucketsMax {
+		d.nextPoint()
+		d.batch.Reject(appender.Number, ErrTooManyBuckets)
+		return nil
+	}
 	at, ok := d.begin(name+"_count", p, appender.Number)
 	if !ok {
 		return nil
@@ -232,6 +243,10 @@ func exemplarValue(e *metrics.Exemplar) float64 {
 
 func (d *Decoder) addExemplars(series metric.Series, exemplars []*metrics.Exemplar) error {
 	for _, e := range exemplars {
+		if err := d.chargeLabels(""); err != nil {
+			d.batch.Reject(appender.Exemplar, err)
+			continue
+		}
 		message := prompb.Exemplar{Value: exemplarValue(e), Timestamp: int64(e.GetTimeUnixNano()) / nanosPerMilli}
 		runes := 0
 		add := func(name, value string) {

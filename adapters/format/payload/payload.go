@@ -33,8 +33,8 @@ var ErrTooLarge = fault.New(fault.Invalid, "payload_too_large", "a histogram, ex
 
 // The first byte of a payload is its type.
 const (
-	// payloadHistogram is the Histogram message of remote write 2.0, without its timestamp.
-	payloadHistogram = 'h'
+	// TypeHistogram is the Histogram message of remote write 2.0, without its timestamp.
+	TypeHistogram = 'h'
 	// payloadStart holds the preceding value and, as a varint, the start timestamp of its counter. If the preceding
 	// value differs, it was replaced by one without a start timestamp and the payload is obsolete.
 	payloadStart = 's'
@@ -73,7 +73,7 @@ func AppendHistogram(values []float64, h *writev2.Histogram) ([]float64, error) 
 	if err != nil {
 		return values, fault.Wrap(err, fault.Invalid, "invalid_histogram", "a histogram is not valid: "+err.Error())
 	}
-	return appendMessage(values, payloadHistogram, &timeless)
+	return appendMessage(values, TypeHistogram, &timeless)
 }
 
 // isTooFine reports whether a schema has a higher resolution than Prometheus' engine supports.
@@ -88,7 +88,8 @@ func AppendValue(values []float64, number float64, start int64) []float64 {
 	if start == 0 || metric.IsStale(number) {
 		return values
 	}
-	data := binary.LittleEndian.AppendUint64([]byte{payloadStart}, math.Float64bits(number))
+	data := append(make([]byte, 0, 1+8+binary.MaxVarintLen64), payloadStart)
+	data = binary.LittleEndian.AppendUint64(data, math.Float64bits(number))
 	return metric.AppendPayload(values, binary.AppendVarint(data, start))
 }
 
@@ -102,13 +103,14 @@ func DecodeStart(data []byte, value float64) (start int64, ok bool) {
 	return start, true
 }
 
-// AppendDelta appends the stored values of a delta that covers length milliseconds; 0 or less means unknown.
+// AppendDelta appends the stored values of a delta that covers length milliseconds; 0 or less means an instant.
 func AppendDelta(values []float64, number float64, length int64) []float64 {
 	values = append(values, metric.Canonical(number))
 	if length <= 0 || metric.IsStale(number) {
 		return values
 	}
-	return metric.AppendPayload(values, binary.AppendVarint([]byte{payloadInterval}, length))
+	data := append(make([]byte, 0, 1+binary.MaxVarintLen64), payloadInterval)
+	return metric.AppendPayload(values, binary.AppendVarint(data, length))
 }
 
 // DecodeInterval returns the milliseconds that the preceding delta covers, or false if data is another payload.
@@ -125,8 +127,11 @@ func EndsInHistogram(columns []rawdata.Column) bool {
 	var next float64 // the value after the current one
 	for _, c := range slices.Backward(columns) {
 		for _, value := range slices.Backward(c.Values()) {
+			if _, isID := metric.DeltaIDOf(value); isID {
+				continue
+			}
 			if part, first := metric.IsPayload(value); first || !part {
-				return first && metric.AppendPayloadPart(nil, next, 1)[0] == payloadHistogram
+				return first && metric.AppendPayloadPart(nil, next, 1)[0] == TypeHistogram
 			}
 			next = value
 		}
@@ -136,7 +141,7 @@ func EndsInHistogram(columns []rawdata.Column) bool {
 
 // DecodeHistogram returns the histogram in a payload, without its timestamp, or false if data is another payload.
 func DecodeHistogram(data []byte) (h writev2.Histogram, ok bool) {
-	return h, len(data) > 0 && data[0] == payloadHistogram && h.Unmarshal(data[1:]) == nil
+	return h, len(data) > 0 && data[0] == TypeHistogram && h.Unmarshal(data[1:]) == nil
 }
 
 // marshaler is a message that can be stored as a payload.

@@ -3,7 +3,9 @@ package promtsdb
 import (
 	"context"
 	"errors"
+	"maps"
 	"path/filepath"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
@@ -29,6 +31,10 @@ type block struct {
 			Parents []struct {
 				ID string `json:"ulid"`
 			}
+		}
+		Thanos struct {
+			Labels     map[string]string
+			Downsample struct{ Resolution int64 }
 		}
 	}
 	index   *fileutil.MmapFile
@@ -90,6 +96,9 @@ type callbackError struct{ error }
 
 // Each implements Part.
 func (b *block) Each(ctx context.Context, use func(Series) error, read func(int64)) (err error) {
+	if b.meta.Thanos.Downsample.Resolution > 0 {
+		return ErrDownsampled
+	}
 	defer func() {
 		if found := recover(); found != nil { // Prometheus' packages trust the lengths in files
 			err = damaged(b, found)
@@ -122,6 +131,8 @@ func (b *block) each(ctx context.Context, use func(Series) error, read func(int6
 		metas   []chunks.Meta
 		values  chunkenc.Iterator
 	)
+	// Mimir and Cortex keep the names of ingesters and shards here, which are no part of a series.
+	maps.DeleteFunc(b.meta.Thanos.Labels, func(name, _ string) bool { return strings.HasPrefix(name, "__") })
 	for all.Next() {
 		if err := r.Series(all.At(), &builder, &metas); err != nil {
 			return err
@@ -130,7 +141,7 @@ func (b *block) each(ctx context.Context, use func(Series) error, read func(int6
 		if err != nil {
 			return err
 		}
-		s := Series{Labels: builder.Labels()}
+		s := Series{Labels: builder.Labels(), External: b.meta.Thanos.Labels}
 		for i, m := range metas {
 			chunk, _, err := b.chunks.ChunkOrIterable(m)
 			if err != nil {

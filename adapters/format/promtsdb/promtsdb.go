@@ -34,11 +34,16 @@ const (
 	openAttemptsMax = 5
 )
 
+// ErrDownsampled is the error of Part.Each for a Thanos block that has aggregates instead of samples.
+var ErrDownsampled = errors.New("the block is downsampled")
+
 // Series holds some of the samples of a series. The receiver owns it.
 type Series struct {
 	Labels     labels.Labels
 	Samples    []prompb.Sample
 	Histograms []prompb.Histogram
+	// External has the external labels of a Thanos block. All its series share the map.
+	External map[string]string
 }
 
 // Cut keeps the samples between from and to, inclusive, and returns their number.

@@ -125,8 +125,9 @@ func unexpectedEOF(err error) error {
 func (r *recordReader) decompress(flags byte) (_ []byte, err error) {
 	switch {
 	case flags&flagSnappy != 0:
+		const ratioMax = 22 // three bytes of snappy copy at most 64
 		size, err := snappy.DecodedLen(r.compressed)
-		if err != nil || size > recordBytesMax {
+		if err != nil || size > min(recordBytesMax, ratioMax*len(r.compressed)) {
 			return nil, errRecord
 		}
 		r.plain, err = snappy.Decode(r.plain[:cap(r.plain)], r.compressed)

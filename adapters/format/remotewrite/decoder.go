@@ -11,10 +11,15 @@ import (
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
+
+// payloadBytesMax bounds a histogram or an exemplar before it is decoded. It is far above payload.BytesMax, because a
+// histogram shrinks when its resolution is reduced.
+const payloadBytesMax = 256 << 10
 
 // Version is a version of the protocol.
 type Version uint8
@@ -106,6 +111,10 @@ func (d *Decoder) sample(series metric.Series, data []byte) error {
 
 // histogram adds a Histogram message. Version 2 only adds a field to that of version 1.
 func (d *Decoder) histogram(series metric.Series, data []byte) error {
+	if len(data) > payloadBytesMax {
+		d.batch.Reject(appender.Histogram, payload.ErrTooLarge)
+		return nil
+	}
 	var h writev2.Histogram
 	if err := h.Unmarshal(data); err != nil {
 		return errMalformed.WithCause(err)

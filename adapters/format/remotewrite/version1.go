@@ -1,9 +1,12 @@
 package remotewrite
 
 import (
+	"errors"
+
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -77,10 +80,14 @@ func (d *Decoder) series1(known metric.Series, data, labels []byte) (err error) 
 	if !known.IsZero() {
 		return d.values1(known, values)
 	}
-	if d.labels, err = appendLabels1(d.labels[:0], data); err != nil {
+	var series metric.Series
+	d.labels, err = appendLabels1(d.labels[:0], data)
+	if err == nil {
+		series, err = d.batch.Cache().ParseSeries(d.labels, nil)
+	}
+	if errors.Is(err, errMalformed) {
 		return err
 	}
-	series, err := d.batch.Cache().ParseSeries(d.labels, nil)
 	if err != nil {
 		return d.rejectSeries(data, [3]int{2, 4, 3}, err)
 	}
@@ -146,6 +153,10 @@ func (d *Decoder) values1(series metric.Series, data []byte) error {
 		case 2:
 			err = d.sample(series, m.bytes)
 		case 3:
+			if len(m.bytes) > payloadBytesMax {
+				d.batch.Reject(appender.Exemplar, payload.ErrTooLarge)
+				continue
+			}
 			var e prompb.Exemplar
 			if e.Unmarshal(m.bytes) != nil {
 				return errMalformed
@@ -180,6 +191,9 @@ func appendLabels1(labels, data []byte) ([]byte, error) {
 		}
 		if label.failed {
 			return labels, errMalformed
+		}
+		if len(labels)+len(name)+len(value) > labelsBytesMax {
+			return labels, errLabels
 		}
 		labels = appender.AppendLabel(labels, name, value)
 	}

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -19,6 +20,8 @@ const (
 	symbolsKeptMax = 20_000
 	// labelsBytesMax bounds the labels of a series or an exemplar, which may refer to the same long symbol repeatedly.
 	labelsBytesMax = 2 * metric.SeriesKeyBytesMax
+	// referencesMax follows from that: a label has two references, and counts as at least one byte.
+	referencesMax = 2 * labelsBytesMax
 )
 
 // ErrTooManySymbols is returned for a request with more than SymbolsMax symbols.
@@ -67,7 +70,7 @@ func (d *Decoder) series2(data []byte) error {
 	d.refs = d.refs[:0]
 	m := message{rest: data}
 	for m.next() {
-		if m.number == 1 {
+		if m.number == 1 && len(d.refs) <= referencesMax {
 			if err := d.references(&m); err != nil {
 				return err
 			}
@@ -88,6 +91,10 @@ func (d *Decoder) series2(data []byte) error {
 		case 3:
 			err = d.histogram(series, m.bytes)
 		case 4:
+			if len(m.bytes) > payloadBytesMax {
+				d.batch.Reject(appender.Exemplar, payload.ErrTooLarge)
+				continue
+			}
 			var e writev2.Exemplar
 			if e.Unmarshal(m.bytes) != nil {
 				return errMalformed
@@ -109,7 +116,7 @@ func (d *Decoder) references(m *message) error {
 		d.refs = append(d.refs, uint32(m.bits))
 		return nil
 	}
-	for packed := m.bytes; len(packed) > 0; {
+	for packed := m.bytes; len(packed) > 0 && len(d.refs) <= referencesMax; {
 		ref, n := protowire.ConsumeVarint(packed)
 		if n < 0 {
 			return errMalformed
@@ -121,6 +128,9 @@ func (d *Decoder) references(m *message) error {
 
 // eachLabel calls use for each label that refs refer to.
 func (d *Decoder) eachLabel(refs []uint32, use func(name, value []byte)) error {
+	if len(refs) > referencesMax {
+		return errLabels
+	}
 	if len(refs)%2 != 0 {
 		return errReference
 	}

@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -24,6 +25,12 @@ const FileBytesMax = 8 << 20
 // ErrTooLarge is returned for a file that exceeds FileBytesMax.
 var ErrTooLarge = fault.Newf(fault.TooLarge, "body_too_large", "the rule file exceeds %d bytes; split it",
 	FileBytesMax).WithDetail("limit", FileBytesMax)
+
+// RulesMax bounds the rules and groups of a new file.
+const RulesMax = 50_000
+
+// CheckSize returns an error if text is too costly to decode. Call it first on every text that is not stored already.
+func CheckSize(text []byte) error { return yamllimit.Check(text, 1+RulesMax) }
 
 // Group is a group as a Prometheus rule file has it.
 type Group = rulefmt.RuleGroup

@@ -33,7 +33,6 @@ func invalid(format string, args ...any) error {
 var binaries = []struct{ magic, advice string }{
 	{"PK\x03\x04", "is a spreadsheet or an archive; save the sheet as CSV, or unpack it"},
 	{"\xd0\xcf\x11\xe0", "is a spreadsheet in an old format; save the sheet as CSV"},
-	{"PAR1", "is Parquet; write it as CSV first, as DuckDB does: COPY 'FILE' TO 'FILE.csv'"},
 	{"%PDF", "is a PDF; expected text"},
 	{"SQLite format 3", "is a database; expected text"},
 }

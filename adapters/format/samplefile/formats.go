@@ -18,6 +18,7 @@ const (
 	FormatJSON       = "ndjson"
 	FormatInflux     = "influx"
 	FormatPrometheus = "prometheus"
+	FormatParquet    = "parquet"
 )
 
 // Decoder decodes the samples of a line or an object, as the server does. skipped is the number of string fields that

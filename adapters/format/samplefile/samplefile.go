@@ -1,5 +1,5 @@
 // Package samplefile reads samples from files as programs and people save them: tables in any common dialect, line
-// protocol, Prometheus' text format, and JSON.
+// protocol, Prometheus' text format, JSON, and Parquet exports.
 //
 // Open detects the format of a file from its content. A File can be read several times, each time from the start.
 // encoding.go and lines.go are common to all formats. A table is read in three steps: layout.go detects the separator
@@ -13,6 +13,8 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -69,6 +71,9 @@ type File struct {
 	open     func() (io.ReadCloser, error)
 	opened   io.ReadCloser
 	encoding textEncoding
+
+	// ConstantTags are those of Options.Tags that are key=value and name no column. The caller adds them.
+	ConstantTags []string
 }
 
 // Open analyzes a file. open is called once for each pass over it.
@@ -93,6 +98,7 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 		o.Format = detectFormat(o.Name, head)
 	}
 	f.Format = o.Format
+	o.Tags, f.ConstantTags = splitTags(o, head)
 	switch o.Format {
 	case FormatTable:
 		f.reader, err = newTable(head, f.text, o)
@@ -116,6 +122,25 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 		err = fault.Field("--format", "is "+quote(o.Format), "ndjson, csv, influx or prometheus")
 	}
 	return f, err
+}
+
+// splitTags tells the names of columns, which may contain = as well, from constant tags.
+func splitTags(o Options, head string) (columns, constants []string) {
+	isColumn := func(tag string) bool {
+		if o.Format == FormatTable {
+			l, err := layoutOf(head, slices.Concat(o.Times, o.Values, o.Tags))
+			return err == nil && columnOf(l.header, tag) >= 0
+		}
+		return o.Format == FormatJSON && areRecords(head) && strings.Contains(head, `"`+tag+`"`)
+	}
+	for _, tag := range o.Tags {
+		if strings.Contains(tag, "=") && !isColumn(tag) {
+			constants = append(constants, tag)
+		} else {
+			columns = append(columns, tag)
+		}
+	}
+	return columns, constants
 }
 
 // Stream analyzes the head of an input that can be read only once, and assumes that the rest has the same format.
@@ -185,6 +210,10 @@ func cellError(column, text string, line int, expected string) error {
 
 // Restart rewinds to the first sample.
 func (f *File) Restart() error {
+	if f.Format == FormatParquet { // not text, and stays open
+		f.restart(nil)
+		return nil
+	}
 	text, err := f.text()
 	if err == nil {
 		f.restart(text)

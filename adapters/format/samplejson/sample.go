@@ -3,6 +3,7 @@ package samplejson
 import (
 	"strconv"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -278,6 +279,9 @@ func (d *Decoder) tags(f *fields) (list []metric.Tag, problem, err error) {
 		return nil, nil, nil
 	}
 	for {
+		if len(list) == metric.TagsMax {
+			return nil, seriescache.ErrTooManyTags, nil
+		}
 		key, problem, err := d.tagString(&s, "tags key")
 		if problem != nil || err != nil {
 			return nil, problem, err

@@ -1,9 +1,11 @@
 // Package yamlhint names the causes of YAML errors that are hard to see in an editor: tabs, no-break spaces and the
 // fences of Markdown. They come with text that is copied from web pages and chats, and parsers only report the effect.
+// It also finds what parsers accept without the intended effect: further documents, and variables in secrets.
 package yamlhint
 
 import (
 	"fmt"
+	"iter"
 	"regexp"
 	"strconv"
 	"strings"
@@ -21,7 +23,7 @@ var (
 	prose       = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|(?:^|\s)#.*`)
 	blockHeader = regexp.MustCompile(`[:-] +[|>][0-9+-]* *$`)
 	indentTab   = regexp.MustCompile(`^[ -]*\t`)
-	lineEnd     = regexp.MustCompile(`\r\n?|\n`)
+	lineEnd     = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 	// tokenError matches what parsers report at a tab or a fence.
 	tokenError = regexp.MustCompile(`(?:line (\d+): )?found (?:character that cannot start any token|a tab character)`)
 )
@@ -48,7 +50,7 @@ func invalidToken(message string, content []byte) string {
 		return ""
 	}
 	first, _ := strconv.Atoi(match[1]) // Parsers name this line or an earlier one, and omit line 1.
-	for i, line := range lineEnd.Split(string(content), -1) {
+	for i, line := range lines(content) {
 		switch number := i + 1; {
 		case number < first:
 		case indentTab.MatchString(line):
@@ -63,8 +65,11 @@ func invalidToken(message string, content []byte) string {
 // Spaces describes the first Unicode space that stands where a plain one is meant, or returns "". A file with such
 // spaces is often valid YAML with other fields than it seems to have.
 func Spaces(content []byte) string {
+	if utf8.RuneCount(content) == len(content) {
+		return ""
+	}
 	block := -1 // the indentation of the line that began the current block scalar
-	for i, line := range lineEnd.Split(string(content), -1) {
+	for i, line := range lines(content) {
 		indent := len(line) - len(strings.TrimLeft(line, " "))
 		if block >= 0 && (indent > block || indent == len(line)) {
 			continue
@@ -85,6 +90,19 @@ func Spaces(content []byte) string {
 		}
 	}
 	return ""
+}
+
+// lines yields the lines that are not empty, with their indexes.
+func lines(content []byte) iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		i := 0
+		for line := range strings.SplitSeq(lineEnd.Replace(string(content)), "\n") {
+			if line != "" && !yield(i, line) {
+				return
+			}
+			i++
+		}
+	}
 }
 
 func nameOf(space rune) string {

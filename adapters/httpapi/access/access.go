@@ -45,6 +45,7 @@ func IsPublic(token string) bool { return slices.Contains(developmentTokens, tok
 // Caller is the sender of a request, identified by its token. The zero Caller has no token.
 type Caller struct {
 	name   string
+	key    string
 	scopes [Admin + 1]bool
 	public bool
 
@@ -58,6 +59,16 @@ type Caller struct {
 
 // Name returns the name of the token, for logs.
 func (c Caller) Name() string { return c.name }
+
+// Key identifies the token together with what it allows: it changes with the token's line in the file. It is derived
+// from the token, so it must not be logged.
+func (c Caller) Key() string { return c.key }
+
+// keyOf returns the Key of the token that this text defines.
+func keyOf(definition string) string {
+	sum := sha256.Sum256([]byte(definition))
+	return string(sum[:])
+}
 
 // IsPublic reports whether the caller uses a documented token.
 func (c Caller) IsPublic() bool { return c.public }
@@ -163,7 +174,7 @@ func (t *Tokens) AddAdmin(name, token string) {
 	}
 	for _, s := range same {
 		t.mu.fixed[sha256.Sum256([]byte(s))] = Caller{
-			name: name, scopes: [Admin + 1]bool{Admin: true}, public: IsPublic(s),
+			name: name, key: keyOf(s), scopes: [Admin + 1]bool{Admin: true}, public: IsPublic(s),
 		}
 	}
 }

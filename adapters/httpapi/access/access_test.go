@@ -140,3 +140,24 @@ func TestLineEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyFollowsTheLineOfAToken(t *testing.T) {
+	key := func(file, token string) string {
+		tokens := NewTokens()
+		err := tokens.Replace([]byte(file))
+		c, found := tokens.Find(token, time.Now)
+		if err != nil || !found {
+			t.Fatalf("%s: found=%v, %v", file, found, err)
+		}
+		return c.Key()
+	}
+	const line = "a read first-token"
+	first := key(line, "first-token")
+	if key("b read other-token\n"+line, "first-token") != first {
+		t.Error("another token's line changed the key")
+	}
+	if key("a read other-token", "other-token") == first ||
+		key(`a read{team="a"} first-token`, "first-token") == first {
+		t.Error("another token or pattern has the same key")
+	}
+}

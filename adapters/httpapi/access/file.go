@@ -87,6 +87,7 @@ func eachLine(text []byte, use func(c Caller, token string, d digest) error) err
 		c, token, d, err := parseLine(rest)
 		if err == nil {
 			c.line = number
+			c.key = keyOf(rest)
 			err = use(c, token, d)
 		}
 		if err != nil {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 )
 
 const (
@@ -18,16 +20,17 @@ const (
 // and never waits for it, so bodies cannot deadlock. If the budget is exhausted, stalled bodies are evicted, and if
 // that is not enough, the body that needs more is rejected.
 type Bodies struct {
-	mu struct {
+	account aggregate.MemoryBudget
+	mu      struct {
 		sync.Mutex
 		free     int64
 		arriving map[*Reservation]struct{}
 	}
 }
 
-// NewBodies returns a budget of size bytes.
-func NewBodies(size int64) *Bodies {
-	budget := &Bodies{}
+// NewBodies returns a budget of size bytes. Bodies are also charged to account, unless that is nil.
+func NewBodies(size int64, account aggregate.MemoryBudget) *Bodies {
+	budget := &Bodies{account: account}
 	budget.mu.free, budget.mu.arriving = size, map[*Reservation]struct{}{}
 	return budget
 }
@@ -66,6 +69,10 @@ func (s *Reservation) Reach(size int64) (int64, bool) {
 		s.release()
 		return 0, false
 	}
+	if err := s.budget.charge(more); err != nil {
+		s.release()
+		return 0, false
+	}
 	s.budget.mu.free -= more
 	s.held += more
 	return s.held, true
@@ -85,6 +92,19 @@ func (s *Reservation) Close() {
 	s.budget.mu.Lock()
 	defer s.budget.mu.Unlock()
 	s.release()
+}
+
+// Borrow charges the account with the memory for decoding a body, until release is called.
+func (budget *Bodies) Borrow(bytes int64) (release func(), err error) {
+	charge := func(bytes int64) error {
+		budget.mu.Lock()
+		defer budget.mu.Unlock()
+		return budget.charge(bytes)
+	}
+	if err := charge(bytes); err != nil {
+		return nil, err
+	}
+	return func() { _ = charge(-bytes) }, nil
 }
 
 // EvictStalled evicts the body that has been stalled longest, and reports whether there was one.
@@ -122,6 +142,20 @@ func (budget *Bodies) makeFree(size int64) bool {
 	return true
 }
 
+// charge takes bytes from the account, and evicts stalled bodies if that has too few. The caller holds the lock.
+func (budget *Bodies) charge(bytes int64) error {
+	if budget.account == nil || bytes == 0 {
+		return nil
+	}
+	if err := budget.account.Take(bytes); err == nil {
+		return nil
+	}
+	for _, s := range budget.stalled() {
+		s.evict()
+	}
+	return budget.account.Take(bytes)
+}
+
 // stalled returns the stalled bodies, the longest stalled first. The caller holds the lock.
 func (budget *Bodies) stalled() (stalled []*Reservation) {
 	for s := range budget.mu.arriving {
@@ -144,6 +178,7 @@ func (s *Reservation) evict() {
 // release frees the reservation permanently. The caller holds the lock.
 func (s *Reservation) release() {
 	delete(s.budget.mu.arriving, s)
+	_ = s.budget.charge(-s.held) // releasing cannot fail
 	s.budget.mu.free += s.held
 	s.held, s.released = 0, true
 }

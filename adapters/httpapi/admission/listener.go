@@ -27,6 +27,7 @@ type Listener struct {
 	connectionsMax int
 	began          time.Time
 	serving        atomic.Int64 // connections with a request in flight
+	headers        headerBudget
 	mu             struct {
 		sync.Mutex
 		open map[*limitedConn]struct{}
@@ -37,6 +38,7 @@ type Listener struct {
 func LimitConnections(listener net.Listener, connectionsMax int) *Listener {
 	l := &Listener{Listener: listener, connectionsMax: connectionsMax, began: time.Now()}
 	l.mu.open = map[*limitedConn]struct{}{}
+	l.headers.mu.large = map[*limitedConn]int64{}
 	return l
 }
 
@@ -87,6 +89,7 @@ func (l *Listener) add(c *limitedConn) (idlest *limitedConn) {
 }
 
 func (l *Listener) remove(c *limitedConn) {
+	l.headers.release(c)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.mu.open, c)
@@ -100,6 +103,10 @@ func (l *Listener) ConnState(conn net.Conn, state http.ConnState) {
 	c, ok := conn.(*limitedConn)
 	if !ok {
 		return
+	}
+	c.active.Store(state == http.StateActive || state == http.StateHijacked)
+	if state == http.StateIdle {
+		l.headers.release(c)
 	}
 	if state == http.StateActive { // a request has arrived
 		c.used.Store(true)
@@ -133,12 +140,18 @@ type limitedConn struct {
 	idleSince atomic.Int64 // on the clock of Listener.now
 	used      atomic.Bool  // a request has arrived
 	requests  atomic.Int64 // in flight; HTTP/2 has several
+	active    atomic.Bool  // with HTTP/1: the headers have been read
+	meter     headerMeter
+	charged   atomic.Int64 // see headerBudget
 }
 
 // Read implements net.Conn. It closes a connection whose first request is late: after looking for the preface of HTTP/2
 // in vain, net/http would wait a second time, and serve the request with a canceled context.
 func (c *limitedConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
+	if largest := c.listener.headers.charge(c, c.meter.cost(p[:n], c.active.Load())); largest != nil {
+		largest.drop()
+	}
 	if err != nil && !c.used.Load() && errors.Is(err, os.ErrDeadlineExceeded) {
 		c.drop()
 	}
@@ -189,6 +202,7 @@ func MarkServing(ctx context.Context) (done func(), ok bool) {
 	if !limited {
 		return func() {}, true
 	}
+	c.listener.headers.release(c)
 	ok = c.requests.Add(1) > 1 || c.listener.serving.Add(1) <= int64(c.listener.connectionsMax)
 	return func() {
 		c.idleSince.Store(c.listener.now())

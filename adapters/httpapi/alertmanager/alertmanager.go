@@ -3,6 +3,7 @@ package alertmanager
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"runtime"
@@ -127,6 +128,9 @@ func (a *API) decodeBody(x *response.Exchange, r *http.Request, bytesMax int64, 
 	text, err := io.ReadAll(body)
 	if err == nil {
 		err = json.Unmarshal(text, into)
+		if errors.Is(err, errTooManyPosted) {
+			return err
+		}
 	}
 	if err != nil {
 		return fault.Wrap(err, fault.Invalid, "invalid_json", message)
@@ -137,10 +141,17 @@ func (a *API) decodeBody(x *response.Exchange, r *http.Request, bytesMax int64, 
 // formatTime formats a time as Alertmanager does.
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z07:00") }
 
+// timeLayouts are those that Alertmanager accepts. Seconds may have a fraction, and a time without an offset is in UTC.
+var timeLayouts = []string{
+	time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05", "2006-01-02T15:04Z", "2006-01-02T15:04",
+	time.DateTime, time.DateOnly,
+}
+
 func parseTime(field, text string) (time.Time, error) {
-	at, err := time.Parse(time.RFC3339Nano, text)
-	if err != nil {
-		return at, fault.Field(field, "is not a valid time", "a time such as 2025-11-27T10:30:00Z")
+	for _, layout := range timeLayouts {
+		if at, err := time.Parse(layout, text); err == nil {
+			return at.UTC().Truncate(time.Millisecond), nil
+		}
 	}
-	return at.UTC().Truncate(time.Millisecond), nil
+	return time.Time{}, fault.Field(field, "is not a valid time", "a time such as 2025-11-27T10:30:00Z")
 }

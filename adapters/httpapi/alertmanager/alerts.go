@@ -169,7 +169,7 @@ func (a *API) listGroups(x *response.Exchange, r *http.Request, _ map[string]str
 }
 
 func (a *API) postAlerts(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	var posted []postedAlertJSON
+	var posted postedAlertsJSON
 	err := a.decodeBody(x, r, alertsBytesMax, &posted,
 		"the body is not a list of alerts; send an array of objects with labels, of at most 4 MiB")
 	if err != nil {

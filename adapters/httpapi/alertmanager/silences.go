@@ -9,7 +9,7 @@ import (
 )
 
 // silenceBytesMax bounds the body of a silence.
-const silenceBytesMax = 128 << 10
+const silenceBytesMax = 1 << 20
 
 type (
 	silenceJSON struct {

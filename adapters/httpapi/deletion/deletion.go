@@ -10,7 +10,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -62,9 +61,9 @@ func Run(
 		audited = audited[:auditBytesMax] + "..."
 	}
 	x.Changes("match", audited)
-	dryRun, given := p.Get(DryRun)
-	if given && dryRun != "true" && dryRun != "false" {
-		return nil, fault.Field(DryRun, "is "+strconv.Quote(dryRun), "true or false")
+	dryRun, err := p.Bool(DryRun)
+	if err != nil {
+		return nil, err
 	}
 	timeout, err := p.Timeout()
 	if err != nil {
@@ -72,8 +71,8 @@ func Run(
 	}
 	ctx, cancel := admission.Bounded(r, timeout, TimeoutMax)
 	defer cancel()
-	if dryRun == "true" {
-		x.Changes(DryRun, dryRun)
+	if dryRun {
+		x.Changes(DryRun, "true")
 		counted, err := deletions.Preview(ctx, d)
 		if err != nil {
 			return nil, err

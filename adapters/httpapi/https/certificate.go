@@ -49,6 +49,9 @@ func (c *Certificate) Replace(f Files) error {
 	return nil
 }
 
+// Config returns a copy of the current configuration, for a server of another protocol.
+func (c *Certificate) Config() *tls.Config { return c.current.Load().Clone() }
+
 // Expiry returns when the certificate expires.
 func (c *Certificate) Expiry() time.Time { return c.current.Load().Certificates[0].Leaf.NotAfter }
 

@@ -289,6 +289,15 @@ func (p Params) TimeRange() (aggregate.TimeRange, error) {
 	return aggregate.NewTimeRange(from, to)
 }
 
+// Bool returns a parameter that is true or false. It is false by default.
+func (p Params) Bool(name string) (bool, error) {
+	text, given := p.Get(name)
+	if given && text != "true" && text != "false" {
+		return false, fault.Field(name, "is "+strconv.Quote(text), "true or false")
+	}
+	return text == "true", nil
+}
+
 // PositiveInt returns the integer from 1 to limit in parameter name, or 0 if the parameter is missing.
 func (p Params) PositiveInt(name string, limit int) (int, error) {
 	text, given := p.Get(name)

@@ -70,6 +70,12 @@ func (a *API) export(r *http.Request, b *admission.Body, contentType string) ([]
 	if rejection := rejectionOf(w.batch); rejection != nil {
 		messages = append(messages, rejection.Message())
 	}
+	if warning := w.batch.Warning(); warning != nil {
+		messages = append(messages, warning.Error())
+	}
+	if w.otlp.Repaired() {
+		messages = append(messages, `text that is not valid UTF-8 was stored with "?" in place of each invalid byte`)
+	}
 	if count, message := w.otlp.Collisions(); count > 0 {
 		a.config.Collided(count)
 		messages = append(messages, message)
@@ -79,6 +85,7 @@ func (a *API) export(r *http.Request, b *admission.Body, contentType string) ([]
 
 func (a *API) otlpOptions() otlp.Options {
 	o := otlp.Options{
+		Memory:      a.config.Bodies,
 		Translation: config.DefaultOTLPConfig,
 		Deltas:      a.ports.Features == nil || a.ports.Features.Enabled(cluster.DeltaSeries),
 	}

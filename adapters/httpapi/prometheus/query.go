@@ -32,7 +32,7 @@ func (a *API) formParams(x *response.Exchange, r *http.Request) (params.Params, 
 	if err := a.config.Bodies.ReadForm(x, r, FormBytesMax); err != nil {
 		return params.Params{}, err
 	}
-	return params.FromForm(r.Form), nil
+	return params.FromForm(r.Form), a.promql.ReservePatterns(r.Context(), r.Form["match[]"]...)
 }
 
 // queryParams returns the parameters that describe a query, as a query string. It omits unknown ones, which may be
@@ -97,7 +97,7 @@ func parseLimit(p params.Params, name string) (int, error) {
 	if err != nil {
 		return 0, fault.Field(name, "is "+strconv.Quote(text), "a whole number; 0 is no limit")
 	}
-	return int(min(max(n, 0), metric.ListingMax)), nil
+	return int(min(max(n, 0), metric.LongListingMax)), nil
 }
 
 // query serves a PromQL instant query.
@@ -271,6 +271,9 @@ func (a *API) format(x *response.Exchange, r *http.Request, _ map[string]string)
 		return err
 	}
 	text, _ := p.Get("query")
+	if err := a.promql.ReservePatterns(r.Context(), text); err != nil {
+		return err
+	}
 	if text, err = a.promql.Format(text); err != nil {
 		return err
 	}

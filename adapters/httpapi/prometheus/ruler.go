@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/rulegroups"
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
@@ -25,7 +26,8 @@ const mimirPrefix = "/prometheus"
 
 // WithoutPrefix returns the path that serves a request below Mimir's prefix, or false if path is not below it.
 func WithoutPrefix(path string) (string, bool) {
-	rest, found := strings.CutPrefix(path, mimirPrefix)
+	rest, found := strings.CutPrefix(path, mimirPrefix+"/")
+	rest = "/" + strings.TrimLeft(rest, "/")
 	return rest, found && (strings.HasPrefix(rest, "/api/v1/") || strings.HasPrefix(rest, "/config/v1/"))
 }
 
@@ -127,6 +129,11 @@ func (a *API) postGroup(ctx context.Context, x *response.Exchange, r *http.Reque
 	if err != nil {
 		return err
 	}
+	release, err := a.config.Bodies.Borrow(yamllimit.DecodingBytes(text))
+	if err != nil {
+		return err
+	}
+	defer release()
 	group, err := a.ports.Rules.SetGroup(ctx, path.namespace, text)
 	if err == nil {
 		x.Changes("group", group)

@@ -53,7 +53,6 @@ var statusOfCode = map[string]int{
 // messageHints extends error messages with API-specific advice, which the use cases cannot give.
 var messageHints = map[string]string{
 	"timestamp_expired":   " with PUT /cluster/retention",
-	"timestamp_archived":  ` by raising "after" with PUT /cluster/archive`,
 	"timestamp_in_future": ", or allow them with the option FUTURE_MAX",
 	"retention_unseen":    "; GET /cluster/retention shows the current one",
 	"too_many_columns":    "; GET /samples has NDJSON, too",

@@ -29,6 +29,7 @@ type Route struct {
 	Open    bool              // needs no token and does not count as a request in flight
 	Dialect *response.Dialect // nil for native API clients
 	Influx  bool              // also called by InfluxDB clients, with their authentication schemes
+	Tabular bool              // read by spreadsheets and the like, which send a password only after a Basic challenge
 	Quiet   bool              // polled every few seconds, so responses are logged at debug level
 	Probe   bool              // a health check, exempt from the token's concurrency limit
 }
@@ -52,6 +53,15 @@ func Delete(scope access.Scope, handler Endpoint) Operations {
 // Both returns operations for a read that clients may send as GET, or as POST with the parameters in the body.
 func Both(scope access.Scope, handler Endpoint) Operations {
 	return Get(scope, handler).Post(scope, handler)
+}
+
+// Find returns the operation that serves a method.
+func (o Operations) Find(method string) (Operation, bool) {
+	if method == http.MethodHead {
+		method = http.MethodGet
+	}
+	op, found := o[method]
+	return op, found
 }
 
 // Post adds POST.

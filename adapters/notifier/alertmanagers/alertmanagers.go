@@ -19,6 +19,9 @@ var _ outbound.Alertmanagers = (*Sender)(nil)
 // Sender sends notifications to a changing set of Alertmanagers. It is safe for concurrent use. The zero Sender has
 // none.
 type Sender struct {
+	// Trial logs notifications instead of sending them. Set it before the first call.
+	Trial bool
+
 	mu struct {
 		sync.Mutex
 		loops   map[string]*runningLoop // by URL
@@ -57,6 +60,7 @@ func (s *Sender) Use(servers []Server) {
 			delete(left, key)
 			continue
 		}
+		server.trial = s.Trial
 		l := &sendLoop{server: server, queue: newQueue()}
 		if before != nil {
 			l.queue = before.queue

@@ -208,3 +208,34 @@ func TestNothingIsKeptWithoutConfiguration(t *testing.T) {
 		t.Errorf("an Alertmanager got %s", body)
 	}
 }
+
+// accepting is an Alertmanager that accepts everything.
+type accepting struct{}
+
+func (accepting) RoundTrip(*http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+}
+
+func TestOnlyChangesAreLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		var s alertmanagers.Sender
+		s.Use([]alertmanagers.Server{{
+			URL: &url.URL{Scheme: "http", Host: "am"}, Client: &http.Client{Transport: accepting{}},
+			Timeout: time.Second, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		}})
+		for _, n := range []notification.Notification{one("a", false), one("a", true)} {
+			for range 10 {
+				n.Until = time.Now().Add(4 * time.Minute)
+				s.Send([]notification.Notification{n})
+				time.Sleep(time.Minute)
+			}
+		}
+		s.Stop()
+		for _, want := range []string{"alerts=a firing=1 resolved=0", "alerts=a firing=0 resolved=1"} {
+			if strings.Count(log.String(), want) != 1 {
+				t.Errorf("the log is %q, want %q once", &log, want)
+			}
+		}
+	})
+}

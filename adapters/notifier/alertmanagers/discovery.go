@@ -44,7 +44,7 @@ func (s *Sender) Run(ctx context.Context, source *promconfig.Source, logger *slo
 	defer discoveries.Close()
 	for ctx.Err() == nil {
 		changed := source.Changed()
-		s.applySetup(ctx, source.Current(), discoveries, changed)
+		s.applySetup(ctx, source.Current(), discoveries, changed, logger)
 	}
 	return nil
 }
@@ -52,10 +52,11 @@ func (s *Sender) Run(ctx context.Context, source *promconfig.Source, logger *slo
 // applySetup sends to the Alertmanagers of one setup, until ctx ends or changed is closed.
 func (s *Sender) applySetup(
 	ctx context.Context, current *promconfig.Setup, discoveries *finder.Finder, changed <-chan struct{},
+	logger *slog.Logger,
 ) {
 	sets, where := []*serverSet{}, map[string]discovery.Configs{}
 	for i, c := range current.Config.AlertingConfig.AlertmanagerConfigs {
-		one := &serverSet{name: fmt.Sprintf("entry %d of alertmanagers", i+1), config: c}
+		one := &serverSet{name: fmt.Sprintf("entry %d of alertmanagers", i+1), config: c, logger: logger}
 		sets, where[one.name] = append(sets, one), c.ServiceDiscoveryConfigs
 	}
 	discoveries.Use(ctx, where)
@@ -98,6 +99,7 @@ func (s *Sender) applySetup(
 type serverSet struct {
 	name   string
 	config *config.AlertmanagerConfig
+	logger *slog.Logger
 	client *http.Client // nil until it can be built
 }
 
@@ -117,7 +119,7 @@ func (s *serverSet) servers(groups []*targetgroup.Group) (servers []Server, fail
 			if address != nil {
 				servers = append(servers, Server{
 					URL: address, Client: s.client, Timeout: time.Duration(s.config.Timeout),
-					Relabel: relabeling(s.config.AlertRelabelConfigs),
+					Relabel: relabeling(s.config.AlertRelabelConfigs), Logger: s.logger,
 				})
 			}
 		}

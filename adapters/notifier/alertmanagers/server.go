@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"sync/atomic"
@@ -33,7 +34,9 @@ type Server struct {
 	URL     *url.URL // of its alerts endpoint
 	Client  *http.Client
 	Timeout time.Duration
-	Relabel Relabel // nil if labels are sent unchanged
+	Relabel Relabel      // nil if labels are sent unchanged
+	Logger  *slog.Logger // of deliveries; may be nil
+	trial   bool
 }
 
 // Name returns its display name, without secrets.
@@ -73,7 +76,7 @@ func (s Server) alerts(notifications []notification.Notification) []alert {
 // post sends notifications in one request.
 func (s Server) post(ctx context.Context, notifications []notification.Notification) error {
 	list := s.alerts(notifications)
-	if len(list) == 0 {
+	if len(list) == 0 || s.trial {
 		return nil
 	}
 	body, err := json.Marshal(list)
@@ -123,6 +126,7 @@ type sendLoop struct {
 // run sends until ctx ends.
 func (l *sendLoop) run(ctx context.Context) {
 	failures := 0
+	delivered := deliveryLog{validUntil: map[string]time.Time{}}
 	for {
 		batch := l.queue.next(time.Now())
 		if len(batch) == 0 {
@@ -142,6 +146,7 @@ func (l *sendLoop) run(ctx context.Context) {
 		}
 		if err == nil {
 			l.failure.Store(nil)
+			delivered.add(ctx, l.server, batch)
 		} else {
 			l.failure.Store(&err)
 		}

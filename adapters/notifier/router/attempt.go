@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -12,12 +15,13 @@ import (
 	"github.com/prometheus/alertmanager/notify"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 const (
 	// overdueAfter is when an attempt without a response counts as a failure, although it continues.
 	overdueAfter = 10 * time.Second
+	// hangingAfter is when it also counts against this node. A failover repeats what a slow receiver is processing.
+	hangingAfter = 30 * time.Second
 	// abandonedMax is the number of abandoned attempts, each with a connection, at which an integration gets no new
 	// one.
 	abandonedMax = 32
@@ -26,17 +30,21 @@ const (
 // attempt is one call of an integration.
 type attempt struct {
 	name        string
+	receiver    string
+	config      *loadedConfig
+	logger      *slog.Logger
 	integration *notify.Integration
 	abandoned   *atomic.Int64 // the integration's attempts that have outlived their context
 	onOverdue   func(notify.NotifyVerdict)
+	onHanging   func(notify.NotifyVerdict)
 	// onLateSuccess is called if the attempt succeeds after run has given it up.
 	onLateSuccess func()
 }
 
-func (c *loadedConfig) newAttempt(receiver string, integration *notify.Integration) *attempt {
+func (c *loadedConfig) newAttempt(receiver string, integration *notify.Integration, logger *slog.Logger) *attempt {
 	a := &attempt{
-		name: describe(receiver, integration), integration: integration,
-		onOverdue: func(notify.NotifyVerdict) {}, onLateSuccess: func() {},
+		name: describe(receiver, integration), receiver: receiver, integration: integration, config: c, logger: logger,
+		onOverdue: func(notify.NotifyVerdict) {}, onHanging: func(notify.NotifyVerdict) {}, onLateSuccess: func() {},
 	}
 	count, _ := c.abandoned.LoadOrStore(a.name, new(atomic.Int64))
 	a.abandoned, _ = count.(*atomic.Int64)
@@ -52,12 +60,15 @@ func (a *attempt) run(ctx context.Context, alerts ...*alert.Alert) notify.Notify
 	done := make(chan notify.NotifyVerdict, 1)
 	go func() { done <- a.send(ctx, alerts) }()
 	overdue := time.After(overdueAfter)
+	hanging := time.After(hangingAfter)
 	for {
 		select {
 		case verdict := <-done:
 			return verdict
 		case <-overdue:
 			a.onOverdue(notify.Retry(0, fmt.Errorf("no response within %v", overdueAfter), notify.DefaultReason))
+		case <-hanging:
+			a.onHanging(notify.Retry(0, fmt.Errorf("no response within %v", hangingAfter), notify.DefaultReason))
 		case <-ctx.Done():
 			a.abandoned.Add(1)
 			go func() {
@@ -79,41 +90,58 @@ func (a *attempt) send(ctx context.Context, alerts []*alert.Alert) (verdict noti
 				notify.DefaultReason)
 		}
 	}()
+	if a.config.trial {
+		a.log(ctx, "notification withheld", alerts)
+		return notify.Success()
+	}
 	verdict = a.integration.Notify(ctx, alerts...)
 	switch {
 	case verdict.Err() == nil:
+		a.log(ctx, "notification delivered", alerts)
 		return verdict
 	case verdict.ShouldRetry():
-		return notify.Retry(verdict.Delay(), errors.New(redact(verdict.Err())), verdict.Reason())
+		return notify.Retry(verdict.Delay(), a.redactError(ctx, verdict.Err(), alerts), verdict.Reason())
 	}
-	return notify.Unrecoverable(errors.New(redact(verdict.Err())), verdict.Reason())
+	return notify.Unrecoverable(a.redactError(ctx, verdict.Err(), alerts), verdict.Reason())
 }
 
 func describe(receiver string, integration *notify.Integration) string {
 	return fmt.Sprintf("%s of the receiver %q", integration, receiver)
 }
 
+// deliveryError returns the error of an attempt, without the receiver's reason, or nil.
 func deliveryError(integration string, verdict notify.NotifyVerdict) error {
-	if verdict.Err() == nil {
+	err := verdict.Err()
+	if err == nil {
 		return nil
 	}
-	return fault.Newf(fault.Unavailable, "receiver_fails", "%s failed: %v", integration, verdict.Err())
+	text := err.Error()
+	if redacted, ok := errors.AsType[*redactedError](err); ok {
+		text = redacted.summary
+	}
+	return receiverError(integration, text, verdict)
 }
 
-var (
-	// urlPath matches a URL with its path, which is the secret of most chat services.
-	urlPath = regexp.MustCompile(`(://[^/\s"]*)/[^\s"]+`)
-	// responseBody matches where Alertmanager's errors quote a response. That may echo a secret, and those that come
-	// from files or templates are not known here.
-	responseBody = regexp.MustCompile(`(?s)(?:unexpected status code \d+|response from Slack|JSON response)(:? .*)`)
-	// errorCode matches a body that is only a code, such as Slack's channel_not_found.
-	errorCode = regexp.MustCompile(`^: [a-z]+(_[a-z]+)+\s*$`)
-)
-
-func redact(err error) string {
-	text := err.Error()
-	if at := responseBody.FindStringSubmatchIndex(text); at != nil && !errorCode.MatchString(text[at[2]:]) {
-		text = text[:at[2]]
+func receiverError(integration, text string, verdict notify.NotifyVerdict) error {
+	kind := fault.Unavailable
+	if verdict.Reason() == notify.RateLimitedReason {
+		kind = fault.Exhausted
 	}
-	return urlPath.ReplaceAllString(target.ErrorText(text), "$1/…")
+	return fault.Newf(kind, "receiver_fails", "%s failed: %s", integration, text).WithRetryAfter(verdict.Delay())
+}
+
+// log logs what has become of a notification.
+func (a *attempt) log(ctx context.Context, message string, alerts []*alert.Alert) {
+	resolved := 0
+	names := map[string]bool{}
+	for _, one := range alerts {
+		names[one.Name()] = true
+		if one.Resolved() {
+			resolved++
+		}
+	}
+	group, _ := notify.GroupKey(ctx)
+	a.logger.InfoContext(ctx, message, "receiver", a.receiver, "integration", a.integration.String(),
+		"group", group, "alerts", strings.Join(slices.Sorted(maps.Keys(names)), ","),
+		"firing", len(alerts)-resolved, "resolved", resolved)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/alertmanager/alert"
 	"github.com/prometheus/alertmanager/notify"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -19,20 +20,40 @@ import (
 // stuckRig is a term with an integration that, like e-mail, ignores its context. It runs in virtual time.
 type stuckRig struct {
 	outbound.Clock
-	release        chan struct{}
-	deposed        atomic.Bool
-	calls, records atomic.Int64
+	release                    chan struct{}
+	deposed, exiting, inFlight atomic.Bool
+	calls, records             atomic.Int64
+	failed                     atomic.Int64
 }
 
 func (*stuckRig) Now() time.Time                                     { return time.Now() }
 func (*stuckRig) Mute(map[string]string) bool                        { return false }
-func (*stuckRig) Sync(context.Context) error                         { return nil }
+func (*stuckRig) Sync(context.Context) ([]routing.Source, error)     { return nil, nil }
+func (r *stuckRig) IsExiting() bool                                  { return r.exiting.Load() }
 func (*stuckRig) SendResolved() bool                                 { return true }
 func (r *stuckRig) IsOwner() bool                                    { return !r.deposed.Load() }
 func (r *stuckRig) Record(context.Context, string, routing.LogEntry) { r.records.Add(1) }
 
+func (r *stuckRig) BeginAttempt(string) func() {
+	r.inFlight.Store(true)
+	return func() { r.inFlight.Store(false) }
+}
+
 func (*stuckRig) LastSent(context.Context, string) (routing.LogEntry, error) {
 	return routing.LogEntry{}, nil
+}
+
+func (r *stuckRig) Confirm(ctx context.Context, key string) (routing.LogEntry, error) {
+	return r.LastSent(ctx, key)
+}
+
+func (*stuckRig) IsStale(*routing.Alert) bool { return false }
+func (*stuckRig) GroupKeyPrefix() string      { return "" }
+
+func (r *stuckRig) Attempted(result notification.Response) {
+	if result.Err != nil {
+		r.failed.Add(1)
+	}
 }
 
 func (r *stuckRig) Notify(context.Context, ...*alert.Alert) (success notify.NotifyVerdict) {
@@ -48,6 +69,7 @@ func whileStuck(t *testing.T, test func(t *testing.T, r *stuckRig, d outbound.Di
 		r, c := &stuckRig{release: make(chan struct{})}, newLoadedConfig(defaultConfig().file)
 		c.integrations["default"] = []notify.Integration{notify.NewIntegration(r, r, "email", 0, "default")}
 		router := &Router{Source: &Source{}, Silencer: r, Clock: r, Logger: slog.New(slog.DiscardHandler)}
+		router.Metrics = NewMetrics()
 		router.Source.current.Store(c)
 		d := router.Start(r,
 			[]routing.Alert{{Labels: map[string]string{"alertname": "Down"}, StartsAt: time.Unix(1, 0)}})
@@ -66,6 +88,11 @@ func TestHangingReceiverIsShownAndBounded(t *testing.T) {
 		if got := d.Failures(); len(got) != 1 {
 			t.Errorf("the failures are %v, want one", got)
 		}
+		slow := r.failed.Load()
+		time.Sleep(hangingAfter)
+		if hanging := r.failed.Load(); slow != 0 || hanging != 1 {
+			t.Errorf("%d failures count against the node while slow and %d when hanging, want 0 and 1", slow, hanging)
+		}
 		time.Sleep(4 * time.Hour)
 		if calls := r.calls.Load(); calls != abandonedMax || len(d.Failures()) != 1 {
 			t.Errorf("%d attempts hang, with the failures %v; want %d and one", calls, d.Failures(), abandonedMax)
@@ -80,23 +107,28 @@ func TestHangingReceiverIsShownAndBounded(t *testing.T) {
 }
 
 func TestSlowDeliveryIsRecordedDespiteStop(t *testing.T) {
-	f := func(deposed bool, takes, wantStop time.Duration) {
+	f := func(exiting bool, takes, wantStop time.Duration) {
 		whileStuck(t, func(t *testing.T, r *stuckRig, d outbound.Dispatcher) {
 			t.Helper()
-			r.deposed.Store(deposed)
+			r.deposed.Store(true)
+			r.exiting.Store(exiting)
+			before := r.inFlight.Load()
 			began := time.Now()
 			time.AfterFunc(takes, func() { close(r.release) })
 			d.Stop()
 			took := time.Since(began)
+			if after := r.inFlight.Load(); !before || after {
+				t.Errorf("in flight: %v before Stop and %v after it, want only before", before, after)
+			}
 			time.Sleep(takes)
 			if took != wantStop || r.records.Load() != 1 {
 				t.Errorf("Stop took %v, with %d records; want %v and one", took, r.records.Load(), wantStop)
 			}
 		})
 	}
-	f(false, 5*time.Second, 5*time.Second)
-	f(false, time.Minute, reloadGrace)
-	f(true, 5*time.Second, stopGrace)
+	f(false, 7*time.Second, 7*time.Second)
+	f(false, time.Minute, attemptGrace)
+	f(true, 7*time.Second, exitGrace)
 }
 
 func TestRedactDropsResponseBodies(t *testing.T) {
@@ -104,6 +136,7 @@ func TestRedactDropsResponseBodies(t *testing.T) {
 		"unexpected status code 404: <pre>\nCannot POST /hooks/s3cret": "unexpected status code 404",
 		"received an error response from Slack: s3cret":                "received an error response from Slack",
 		"unexpected status code 404: channel_not_found":                "unexpected status code 404: channel_not_found",
+		"yaml: unknown anchor 's3cret' referenced":                     "yaml: unknown anchor referenced",
 	} {
 		if got := redact(errors.New(text)); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/alertmanager/config/receiver"
 	"github.com/prometheus/alertmanager/dispatch"
 	"github.com/prometheus/alertmanager/featurecontrol"
+	"github.com/prometheus/alertmanager/inhibit"
 	"github.com/prometheus/alertmanager/matcher/compat"
 	"github.com/prometheus/alertmanager/notify"
 	"github.com/prometheus/alertmanager/template"
@@ -23,6 +24,7 @@ import (
 	"go.yaml.in/yaml/v2"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 )
 
@@ -30,11 +32,14 @@ import (
 type loadedConfig struct {
 	file         *config.Config
 	route        *dispatch.Route
+	inhibitRules []*inhibit.InhibitRule
 	templates    *template.Template
 	intervals    *timeinterval.Intervener
 	integrations map[string][]notify.Integration // by receiver; only those that a route uses
 	public       routing.Config
 	digest       string
+	placeholders string // describes the secrets with ${NAME}
+	trial        bool
 	abandoned    sync.Map // an *atomic.Int64 for each integration, by its description
 }
 
@@ -60,9 +65,13 @@ func newLoadedConfig(file *config.Config) *loadedConfig {
 	for _, i := range file.TimeIntervals {
 		intervals[i.Name] = i.TimeIntervals
 	}
+	var inhibitRules []*inhibit.InhibitRule
+	for _, r := range file.InhibitRules {
+		inhibitRules = append(inhibitRules, inhibit.NewInhibitRule(r))
+	}
 	return &loadedConfig{
 		file: file, route: dispatch.NewRoute(file.Route, nil), intervals: timeinterval.NewIntervener(intervals),
-		integrations: map[string][]notify.Integration{}, public: publicPart(file),
+		integrations: map[string][]notify.Integration{}, public: publicPart(file), inhibitRules: inhibitRules,
 	}
 }
 
@@ -74,12 +83,20 @@ func loadConfig(path string, externalURL *url.URL, logger *slog.Logger) (_ *load
 		}
 	}()
 	useDefaultMatcherSyntax()
+	content, _ := os.ReadFile(path) // LoadFile reports the error
+	if err := yamllimit.Check(content, yamllimit.ValuesMax); err != nil {
+		return nil, err
+	}
+	placeholders := strings.Join(yamlhint.Placeholders(content), "; ")
 	file, err := config.LoadFile(path)
+	if err != nil && placeholders != "" {
+		err = fmt.Errorf("%w; %s", err, placeholders)
+	}
 	if err != nil {
-		content, _ := os.ReadFile(path) // only for the hint
 		return nil, yamlhint.Add(err, content)
 	}
 	c := newLoadedConfig(file)
+	c.placeholders = placeholders
 	c.templates, err = template.FromGlobs(file.Templates)
 	if err != nil {
 		return nil, fmt.Errorf("parse templates: %w", err)
@@ -136,6 +153,9 @@ func moduleVersion() string {
 // TemplateFiles returns the files that match the section templates of an alertmanager.yml at path with this content.
 // Errors are left to Source.Load.
 func TemplateFiles(path string, content []byte) (paths []string) {
+	if yamllimit.Check(content, yamllimit.ValuesMax) != nil {
+		return nil
+	}
 	var file struct{ Templates []string }
 	_ = yaml.Unmarshal(content, &file)
 	for _, pattern := range file.Templates {

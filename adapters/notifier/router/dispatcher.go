@@ -12,10 +12,8 @@ import (
 	"time"
 
 	"github.com/prometheus/alertmanager/alert"
-	"github.com/prometheus/alertmanager/featurecontrol"
 	"github.com/prometheus/alertmanager/labelset"
 	"github.com/prometheus/alertmanager/notify"
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/common/model"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
@@ -26,9 +24,9 @@ import (
 const (
 	// stopGrace is how long Stop lets deliveries finish. A cancelled one may have arrived, and would be repeated.
 	stopGrace = 2 * time.Second
-	// reloadGrace is how long it waits for attempts while this node stays the router, and no other one is about to
-	// start.
-	reloadGrace      = 15 * time.Second
+	// attemptGrace is how long it waits for responses, and exitGrace how long if the node is shutting down.
+	attemptGrace     = 15 * time.Second
+	exitGrace        = 5 * time.Second
 	stopPollInterval = 100 * time.Millisecond
 	// failureExpiry is how long a failure counts if its group is not flushed again.
 	failureExpiry = time.Hour
@@ -74,14 +72,14 @@ func (r *Router) Start(term outbound.RoutingTerm, alerts []routing.Alert) outbou
 	d := &dispatcher{Router: r, term: term, receivers: notify.RoutingStage{}, started: time.Now()}
 	d.mu.groups, d.mu.failures = map[groupID]map[model.Fingerprint]member{}, map[groupID]map[string]failure{}
 	d.engine = newEngine(c, d.index(c, alerts, d.started), r.Logger)
-	metrics := notify.NewMetrics(prometheus.NewRegistry(), featurecontrol.NoopFlags{})
+	metrics := r.Metrics.stages
 	silenced := notify.MuteFunc(func(_ context.Context, labels labelset.LabelSet) bool {
 		return r.Silencer.Mute(fromLabelSet(labels.LabelSet))
 	})
 	for name, integrations := range c.integrations {
 		var fanout notify.FanoutStage
 		for i := range integrations {
-			fanout = append(fanout, &integrationStage{d, name, &integrations[i], metrics})
+			fanout = append(fanout, &integrationStage{d, name, &integrations[i]})
 		}
 		d.receivers[name] = notify.MultiStage{
 			notify.NewMuteStage(d.engine.inhibitor, metrics), notify.StageFunc(allowPut),
@@ -138,25 +136,27 @@ func allowPut(ctx context.Context, _ *slog.Logger, alerts ...*alert.Alert) (cont
 	return ctx, alerts, nil
 }
 
-// flush is the first stage of the pipeline. It waits until all alerts are known, and passes the group on as it is then.
+// flush is the first stage of the pipeline. It waits for the sources that matter, and passes the group on.
 func (d *dispatcher) flush(
 	ctx context.Context, logger *slog.Logger, captured ...*alert.Alert,
 ) (context.Context, []*alert.Alert, error) {
 	deadline, _ := ctx.Deadline()
 	timeout := time.Until(deadline) - syncAllowance
-	if err := d.term.Sync(ctx); err != nil {
+	var id groupID
+	id.receiver, _ = notify.ReceiverName(ctx)
+	id.key, _ = notify.GroupKey(ctx)
+	due, err := d.awaitSources(ctx, id)
+	if err != nil {
 		return ctx, nil, err
 	}
 	sending, cancel := context.WithTimeout(ctx, max(timeout, notify.MinTimeout))
 	defer cancel()
-	var id groupID
-	id.receiver, _ = notify.ReceiverName(ctx)
-	id.key, _ = notify.GroupKey(ctx)
 	d.putting.RLock()
 	unlock := sync.OnceFunc(d.putting.RUnlock)
 	defer unlock()
 	sending = context.WithValue(sending, allowPutKey{}, unlock)
 	members := d.members(id)
+	restoreDue(members, due)
 	alerts := make(alert.AlertSlice, 0, len(members))
 	for _, m := range members {
 		if !m.flushed {
@@ -281,14 +281,15 @@ func (d *dispatcher) Stop() {
 
 // awaitDeliveries returns when finished is closed or the grace period is over.
 func (d *dispatcher) awaitDeliveries(finished <-chan struct{}) {
-	deadline := time.Now().Add(reloadGrace)
+	began := time.Now()
 	for wait := stopGrace; ; wait = stopPollInterval {
 		select {
 		case <-finished:
 			return
 		case <-time.After(wait):
 		}
-		if d.attempts.Load() == 0 || !d.term.IsOwner() || !time.Now().Before(deadline) {
+		waited := time.Since(began)
+		if d.attempts.Load() == 0 || waited >= attemptGrace || (d.term.IsExiting() && waited >= exitGrace) {
 			return
 		}
 	}

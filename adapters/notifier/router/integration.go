@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 )
 
@@ -41,7 +42,6 @@ type integrationStage struct {
 	*dispatcher
 	receiver    string
 	integration *notify.Integration
-	metrics     *notify.Metrics
 }
 
 // Exec implements notify.Stage.
@@ -60,9 +60,14 @@ func (s *integrationStage) Exec(
 		GroupName: s.receiver, Integration: s.integration.Name(), Idx: uint32(s.integration.Index()),
 	}
 	ctx, alerts, err = notify.NewDedupStage(s.integration, log, to).
-		Exec(ctx, logger, s.dropRepeatedEnds(alerts, log)...)
+		Exec(ctx, logger, s.dropRepeatedEnds(ctx, alerts, log)...)
 	if err != nil || len(alerts) == 0 {
 		return ctx, nil, err
+	}
+	due := s.dropStaleRepeats(ctx, alerts)
+	if len(due) == 0 {
+		s.extend(ctx, key, last)
+		return ctx, nil, nil
 	}
 	if !s.beginDelivery() {
 		<-ctx.Done() // by Stop, which makes the dispatcher log no error
@@ -81,6 +86,8 @@ func (s *integrationStage) Exec(
 		return s.record(ctx, key, log, alerts, sentAt)
 	}
 	guarded := &guardedNotifier{stage: s, group: groupID{s.receiver, group}, key: key, last: last.SentAt}
+	guarded.endAttempt = func() {}
+	defer func() { guarded.endAttempt() }()
 	guarded.onLateSuccess = func() {
 		if s.Clock.Now().Sub(sentAt) >= resolvedKept { // a newer entry may have come and expired
 			return
@@ -90,17 +97,48 @@ func (s *integrationStage) Exec(
 		}
 	}
 	sender := notify.NewIntegration(guarded, s.integration, s.integration.Name(), s.integration.Index(), s.receiver)
-	retry := notify.NewRetryStage(sender, s.receiver, s.metrics, eventrecorder.NopRecorder())
-	if _, _, err := retry.Exec(ctx, logger, alerts...); err != nil {
+	retry := notify.NewRetryStage(sender, s.receiver, s.Metrics.stages, eventrecorder.NopRecorder())
+	sending := notify.WithGroupKey(ctx, s.term.GroupKeyPrefix()+group)
+	if _, _, err := retry.Exec(sending, logger, due...); err != nil {
 		return ctx, nil, err
 	}
 	return ctx, alerts, record()
 }
 
-// dropRepeatedEnds drops the alerts that resolved before this dispatcher started, unless the integration believes that
-// they fire: it has been told of their end, or was never told of them.
-func (s *integrationStage) dropRepeatedEnds(alerts []*alert.Alert, log *entryLog) []*alert.Alert {
-	isOldEnd := func(a *alert.Alert) bool { return a.Resolved() && a.UpdatedAt.Equal(s.started) }
+// dropStaleRepeats drops the alerts that nobody evaluates from a notification that only repeats the last one, so that a
+// dead man's switch notices. It returns nothing if no firing alert is left.
+func (s *integrationStage) dropStaleRepeats(ctx context.Context, alerts []*alert.Alert) []*alert.Alert {
+	if reason, _ := notify.NotificationReason(ctx); reason != notify.ReasonRepeatIntervalElapsed {
+		return alerts
+	}
+	members, _ := ctx.Value(membersKey{}).(map[model.Fingerprint]member)
+	alerts = slices.DeleteFunc(slices.Clone(alerts), func(a *alert.Alert) bool {
+		return s.term.IsStale(new(members[a.Fingerprint()].original))
+	})
+	if !slices.ContainsFunc(alerts, func(a *alert.Alert) bool { return !a.Resolved() }) {
+		return nil
+	}
+	return alerts
+}
+
+// extend keeps an entry that no repeat renews. If it expired, its alerts would be sent as new ones.
+func (s *integrationStage) extend(ctx context.Context, key string, entry routing.LogEntry) {
+	now := s.Clock.Now()
+	if entry.ExpiresAt.Sub(now) > firingKept/2 {
+		return
+	}
+	entry.SentAt = entry.SentAt.Add(time.Microsecond)
+	entry.ExpiresAt = now.Add(firingKept)
+	s.term.Record(ctx, key, entry)
+}
+
+// dropRepeatedEnds drops the alerts that resolved before this dispatcher heard from their source, unless the
+// integration believes that they fire: it has been told of their end, or was never told of them.
+func (s *integrationStage) dropRepeatedEnds(ctx context.Context, alerts []*alert.Alert, log *entryLog) []*alert.Alert {
+	members, _ := ctx.Value(membersKey{}).(map[model.Fingerprint]member)
+	isOldEnd := func(a *alert.Alert) bool {
+		return a.Resolved() && (a.UpdatedAt.Equal(s.started) || members[a.Fingerprint()].original.Inherited)
+	}
 	if !slices.ContainsFunc(alerts, isOldEnd) || len(log.last.Firing) < len(log.entry.GetFiringAlerts()) {
 		return alerts
 	}
@@ -185,32 +223,39 @@ type guardedNotifier struct {
 	group         groupID
 	key           string
 	last          time.Time // SentAt of the entry against which the flush was deduplicated
-	retries       bool
 	onLateSuccess func()
+	endAttempt    func() // of the last one; a success ends when it is recorded
 }
 
 // Notify implements notify.Notifier.
 func (g *guardedNotifier) Notify(ctx context.Context, alerts ...*alert.Alert) notify.NotifyVerdict {
 	s := g.stage
-	if g.retries { // the process may have been paused since, and another node may have sent
-		last, err := s.term.LastSent(ctx, g.key)
-		if err != nil {
-			return notify.Retry(0, err, notify.DefaultReason)
-		}
-		if last.SentAt.After(g.last) {
-			return notify.Unrecoverable(errors.New("another node has notified of the group"), notify.DefaultReason)
-		}
+	last, err := s.term.Confirm(ctx, g.key)
+	if err != nil { // Alerts on failing receivers ignore this reason.
+		return notify.Retry(0, err, notify.ContextCanceledReason)
 	}
-	g.retries = true
+	if last.SentAt.After(g.last) {
+		return notify.Unrecoverable(errors.New("another node has notified of the group"), notify.ContextCanceledReason)
+	}
 	s.attempts.Add(1)
 	defer s.attempts.Add(-1)
 	if !s.maySend() {
-		return notify.Retry(0, errNotOwner, notify.DefaultReason)
+		return notify.Retry(0, errNotOwner, notify.ContextCanceledReason)
 	}
-	a := s.engine.config.newAttempt(s.receiver, s.integration)
-	report := func(verdict notify.NotifyVerdict) { s.setFailure(g.group, a.name, deliveryError(a.name, verdict)) }
-	a.onOverdue, a.onLateSuccess = report, g.onLateSuccess
+	a := s.engine.config.newAttempt(s.receiver, s.integration, s.Logger)
+	show := func(verdict notify.NotifyVerdict) { s.setFailure(g.group, a.name, deliveryError(a.name, verdict)) }
+	report := func(verdict notify.NotifyVerdict) {
+		show(verdict)
+		s.term.Attempted(notification.Response{Receiver: a.name, Err: deliveryError(a.name, verdict)})
+	}
+	a.onOverdue = show
+	a.onHanging = report
+	a.onLateSuccess = g.onLateSuccess
+	g.endAttempt = s.term.BeginAttempt(g.key)
 	verdict := a.run(ctx, alerts...)
+	if verdict.Err() != nil {
+		g.endAttempt()
+	}
 	if !errors.Is(ctx.Err(), context.Canceled) {
 		report(verdict)
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -28,6 +30,9 @@ var _ outbound.AlertRouter = (*Router)(nil)
 
 // Source is an alertmanager.yml on disk. The zero Source has none. It is safe for concurrent use.
 type Source struct {
+	// Trial logs notifications instead of sending them. Set it before Load.
+	Trial bool
+
 	current    atomic.Pointer[loadedConfig]
 	generation atomic.Uint64
 }
@@ -44,6 +49,7 @@ func (s *Source) Load(path, digest, externalURL string, logger *slog.Logger) err
 		return errors.New(path + ": " + redact(err))
 	}
 	c.public.Generation, c.digest = s.generation.Add(1), digest
+	c.trial = s.Trial
 	s.current.Store(c)
 	return nil
 }
@@ -52,6 +58,14 @@ func (s *Source) Load(path, digest, externalURL string, logger *slog.Logger) err
 func (s *Source) Digest() string {
 	if c := s.current.Load(); c != nil {
 		return c.digest
+	}
+	return ""
+}
+
+// FindPlaceholders describes the secrets in use that were meant to come from the environment, or returns "".
+func (s *Source) FindPlaceholders() string {
+	if c := s.current.Load(); c != nil && c.placeholders != "" {
+		return "receivers of ALERTMANAGER_CONFIG may reject notifications: " + target.ErrorText(c.placeholders)
 	}
 	return ""
 }
@@ -68,8 +82,9 @@ type Router struct {
 	Source   *Source
 	Silencer outbound.Silencer
 	// Clock shows the cluster's time, by which repeat_interval and time intervals go.
-	Clock  outbound.Clock
-	Logger *slog.Logger
+	Clock   outbound.Clock
+	Logger  *slog.Logger
+	Metrics Metrics
 }
 
 // Config implements outbound.AlertRouter.
@@ -114,7 +129,7 @@ func (r *Router) Group(ctx context.Context, alerts []routing.Alert) ([]routing.G
 }
 
 // Try implements outbound.AlertRouter.
-func (r *Router) Try(ctx context.Context, a routing.Alert) []notification.Response {
+func (r *Router) Try(ctx context.Context, a routing.Alert, skip ...string) []notification.Response {
 	ctx, cancel := context.WithTimeout(ctx, notify.MinTimeout)
 	defer cancel()
 	c, test := r.Source.config(), toAlertmanager(a, time.Now())
@@ -131,10 +146,15 @@ func (r *Router) Try(ctx context.Context, a routing.Alert) []notification.Respon
 			notify.ReasonFirstNotification)
 		for _, integration := range c.integrations[name] {
 			response := &notification.Response{Receiver: describe(name, &integration)}
+			if slices.Contains(skip, response.Receiver) {
+				continue
+			}
 			responses = append(responses, response)
 			attempts.Go(func() {
-				verdict := c.newAttempt(name, &integration).run(notify.WithNflogStore(ctx, nflog.NewStore(nil)), test)
-				response.Err = deliveryError(response.Receiver, verdict)
+				ctx := notify.WithNflogStore(ctx, nflog.NewStore(nil))
+				if verdict := c.newAttempt(name, &integration, r.Logger).run(ctx, test); verdict.Err() != nil {
+					response.Err = receiverError(response.Receiver, verdict.Err().Error(), verdict)
+				}
 			})
 		}
 	}

@@ -3,6 +3,7 @@ package router_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -19,6 +20,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/router"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -41,7 +43,11 @@ type rig struct {
 	deposed  atomic.Bool
 	skew     atomic.Int64 // of the cluster's time
 	log      sync.Map
-	onSync   atomic.Pointer[func()] // is called once
+	onSync   atomic.Pointer[func()]                // is called once
+	cutOff   atomic.Bool                           // it could not record a delivery
+	stale    sync.Map                              // by alertname
+	result   atomic.Pointer[notification.Response] // of the last attempt
+	groupKey atomic.Pointer[string]                // of the last message
 }
 
 func newRig(t *testing.T, config string) *rig {
@@ -49,7 +55,8 @@ func newRig(t *testing.T, config string) *rig {
 	r := &rig{t: t, path: filepath.Join(t.TempDir(), "alertmanager.yml"), messages: make(chan string, 100)}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		var body struct {
-			Alerts []struct {
+			GroupKey string
+			Alerts   []struct {
 				Status string
 				Labels map[string]string
 			}
@@ -57,6 +64,7 @@ func newRig(t *testing.T, config string) *rig {
 		if err := json.NewDecoder(request.Body).Decode(&body); err != nil {
 			t.Error(err)
 		}
+		r.groupKey.Store(&body.GroupKey)
 		counts := map[string]int{}
 		for _, a := range body.Alerts {
 			counts[a.Status+" "+a.Labels["alertname"]]++
@@ -68,6 +76,7 @@ func newRig(t *testing.T, config string) *rig {
 	}))
 	t.Cleanup(server.Close)
 	r.Router = &router.Router{Source: &router.Source{}, Silencer: r, Clock: r, Logger: slog.New(slog.DiscardHandler)}
+	r.Metrics = router.NewMetrics()
 	if err := r.load(strings.ReplaceAll(config, "SERVER", server.URL)); err != nil {
 		t.Fatal(err)
 	}
@@ -86,12 +95,15 @@ func (r *rig) Monotonic() time.Duration           { return 0 }
 func (r *rig) Mute(labels map[string]string) bool { return labels["alertname"] == "Silenced" }
 func (r *rig) IsOwner() bool                      { return !r.deposed.Load() }
 
-func (r *rig) Sync(context.Context) error {
+func (*rig) IsExiting() bool            { return false }
+func (*rig) BeginAttempt(string) func() { return func() {} }
+
+func (r *rig) Sync(context.Context) ([]routing.Source, error) {
 	r.flushes.Add(1)
 	if do := r.onSync.Swap(nil); do != nil {
 		(*do)()
 	}
-	return nil
+	return nil, nil
 }
 
 func (r *rig) Record(_ context.Context, key string, entry routing.LogEntry) { r.log.Store(key, entry) }
@@ -100,6 +112,21 @@ func (r *rig) LastSent(_ context.Context, key string) (routing.LogEntry, error) 
 	stored, _ := r.log.Load(key)
 	entry, _ := stored.(routing.LogEntry)
 	return entry, nil
+}
+
+func (r *rig) Confirm(ctx context.Context, key string) (routing.LogEntry, error) {
+	if r.cutOff.Load() {
+		return routing.LogEntry{}, errors.New("no leader")
+	}
+	return r.LastSent(ctx, key)
+}
+
+func (r *rig) GroupKeyPrefix() string                 { return "prefix:" }
+func (r *rig) Attempted(result notification.Response) { r.result.Store(&result) }
+
+func (r *rig) IsStale(a *routing.Alert) bool {
+	_, stale := r.stale.Load(a.Labels["alertname"])
+	return stale
 }
 
 func (r *rig) start(alerts ...routing.Alert) outbound.Dispatcher {
@@ -307,4 +334,14 @@ func TestFailureBelongsToItsGroup(t *testing.T) {
 	}
 	d.Put(resolve(down...))
 	r.await("the end of the failure", func() bool { return len(d.Failures()) == 0 })
+}
+
+func TestInheritedEndIsNotRepeated(t *testing.T) {
+	r := newRig(t, hookConfig)
+	down := firing("Down", 2)
+	d := r.start(down[0])
+	r.expect("[firing Down:1]")
+	down[1].Inherited = true
+	d.Put(resolve(down[1]))
+	r.expectNothing()
 }

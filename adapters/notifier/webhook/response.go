@@ -2,18 +2,15 @@ package webhook
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
-	"html"
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/notifier/secrets"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -23,8 +20,6 @@ const (
 	excerptBytesMax  = 200
 	// retryAfterMax bounds the pause that a receiver may ask for.
 	retryAfterMax = time.Hour
-	// secretBytesMin is the length from which a part of the URL may be a secret.
-	secretBytesMin = 6
 )
 
 // transportError returns the error for a request that got no response, without the URL.
@@ -83,34 +78,9 @@ func retryAfter(h http.Header) time.Duration {
 	return min(max(until.Sub(now), 0), retryAfterMax)
 }
 
-// redact removes the parts of the URL that may be secrets from a string, in the forms in which a receiver may echo
-// them: as they were sent, decoded, or encoded again for a URL, JSON or HTML.
+// redact removes the parts of the URL that may be secrets from a string.
 func (w *Webhook) redact(text string) string {
-	parts := slices.Concat(strings.Split(w.url.Path, "/"), strings.Split(w.url.EscapedPath(), "/"))
-	for pair := range strings.SplitSeq(w.url.RawQuery, "&") {
-		value := pair[strings.IndexByte(pair, '=')+1:]
-		decoded, _ := url.QueryUnescape(value) // empty after an error
-		parts = append(parts, value, decoded)
-	}
-	user := w.url.User.Username()
-	password, _ := w.url.User.Password()
-	parts = slices.DeleteFunc(append(parts, user), func(part string) bool { return len(part) < secretBytesMin })
-	if w.url.User != nil {
-		parts = append(parts, base64.StdEncoding.EncodeToString([]byte(user+":"+password)))
-	}
-	if password != "" {
-		parts = append(parts, password)
-	}
-	var forms []string
-	for _, part := range parts {
-		quoted, _ := json.Marshal(part) // never fails
-		forms = append(forms, part, url.QueryEscape(part), url.PathEscape(part), html.EscapeString(part),
-			string(quoted[1:len(quoted)-1]), strings.ReplaceAll(part, "/", `\/`))
-	}
-	slices.SortFunc(forms, func(a, b string) int { return len(b) - len(a) }) // One secret may contain another.
-	var pairs []string
-	for _, form := range forms {
-		pairs = append(pairs, form, "(hidden)")
-	}
-	return strings.NewReplacer(pairs...).Replace(text)
+	var set secrets.Set
+	set.AddURL(w.url)
+	return set.Hide(text)
 }

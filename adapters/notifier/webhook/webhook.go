@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"sync/atomic"
@@ -26,8 +27,10 @@ const requestTimeout = 10 * time.Second
 
 // Options are the settings of a Webhook besides its URL.
 type Options struct {
-	ExternalURL string // of the console, for links
-	Templated   bool   // nothing is sent until UseTemplate has succeeded
+	ExternalURL string       // of the console, for links
+	Templated   bool         // nothing is sent until UseTemplate has succeeded
+	Logger      *slog.Logger // gets each delivery; may be nil
+	Trial       bool         // requests are logged instead of sent
 }
 
 // Webhook is a receiver of notifications. It is safe for concurrent use.
@@ -43,6 +46,9 @@ func New(address string, options Options) (*Webhook, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fault.Field("address", "cannot be used", "http://host/path or https://host/path")
+	}
+	if options.Logger == nil {
+		options.Logger = slog.New(slog.DiscardHandler)
 	}
 	// Following a redirect would lose the body.
 	keepResponse := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
@@ -78,11 +84,28 @@ func (w *Webhook) Post(ctx context.Context, n notification.Notification) error {
 	if !json.Valid(body) {
 		header.Set("Content-Type", "text/plain; charset=utf-8")
 	}
-	return w.do(ctx, http.MethodPost, header, body)
+	message := "notification withheld"
+	if !w.options.Trial {
+		message = "notification delivered"
+		if err := w.do(ctx, http.MethodPost, header, body); err != nil {
+			return err
+		}
+	}
+	status := "resolved"
+	if n.Fires() {
+		status = "firing"
+	}
+	w.options.Logger.InfoContext(ctx, message, "receiver", w.name(), "status", status,
+		"alert", notification.AlertID(n.Labels), "key", n.Key())
+	return nil
 }
 
 // Ping implements outbound.HeartbeatReceiver.
 func (w *Webhook) Ping(ctx context.Context) error {
+	if w.options.Trial {
+		w.options.Logger.InfoContext(ctx, "heartbeat withheld", "receiver", w.name())
+		return nil
+	}
 	return w.do(ctx, http.MethodGet, http.Header{}, nil)
 }
 

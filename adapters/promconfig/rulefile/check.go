@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -16,7 +17,7 @@ import (
 // Check returns an error if a rule file contains something that could never be evaluated; expressions validates the
 // expressions. It is for new files only: stored files must keep loading, so that their other rules run.
 func Check(name string, text []byte, expressions parser.Parser) error {
-	if err := checkTemplateSizes(text); err != nil {
+	if err := checkSizes(text); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	groups, err := parse(name, text, Defaults{}, expressions)
@@ -68,14 +69,20 @@ func checkRecord(r *rule.Rule) error {
 	return err
 }
 
-// checkTemplateSizes rejects templates that could overflow the stack of their parser.
-func checkTemplateSizes(text []byte) error {
+// checkSizes rejects templates that could overflow the stack of their parser, and too many copies of group labels.
+func checkSizes(text []byte) error {
 	var file rulefmt.RuleGroups
 	_ = yaml.Unmarshal(text, &file) // Prometheus' parser reports the errors, with their lines.
+	copies := 0
 	for _, g := range file.Groups {
+		copies += len(g.Labels) * len(g.Rules)
+		if copies > yamllimit.ValuesMax {
+			return fmt.Errorf("group %q: the file is too large once each rule has the labels of its group", g.Name)
+		}
+		largeInGroup := hasLargeTemplate(g.Labels)
 		for i, r := range g.Rules {
 			if r.Alert != "" &&
-				(hasLargeTemplate(g.Labels) || hasLargeTemplate(r.Labels) || hasLargeTemplate(r.Annotations)) {
+				(largeInGroup || hasLargeTemplate(r.Labels) || hasLargeTemplate(r.Annotations)) {
 				return fmt.Errorf("group %q, rule %d: a template has more than %d actions",
 					g.Name, i+1, rule.TemplateActionsMax)
 			}

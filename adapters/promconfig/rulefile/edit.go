@@ -12,6 +12,9 @@ import (
 
 // Unwrap implements outbound.RuleParser.
 func (p Parser) Unwrap(name string, content []byte) ([]byte, error) {
+	if err := rulegroups.CheckSize(content); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
 	if !rulegroups.IsWrapped(content) {
 		return content, nil
 	}
@@ -40,6 +43,9 @@ var position = regexp.MustCompile(`(?:\d+:\d+: )+((?i)group)`)
 
 // WithGroup implements outbound.RuleParser.
 func (p Parser) WithGroup(name string, content, group []byte) (edited []byte, groupName string, err error) {
+	if err := rulegroups.CheckSize(group); err != nil {
+		return nil, "", fmt.Errorf("%s: %w", name, err)
+	}
 	g, err := rulegroups.DecodeGroup(group)
 	if err != nil {
 		return nil, "", fmt.Errorf("%s: %w", name, err)

@@ -2,7 +2,6 @@
 package rulefile
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,12 +13,15 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/rulefmt"
 	"github.com/prometheus/prometheus/promql/parser"
-	"go.yaml.in/yaml/v3"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/rulegroups"
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
+
+// mistakesMax bounds the mistakes that an error names.
+const mistakesMax = 100
 
 // Defaults apply to groups that do not override them.
 type Defaults struct {
@@ -31,6 +33,9 @@ type Defaults struct {
 // Parse returns the groups of a rule file, in order, with name as their File. An error names the file and the line of
 // each mistake.
 func Parse(name string, text []byte, d Defaults) ([]rule.Group, error) {
+	if err := rulegroups.CheckSize(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
 	return parse(name, text, d, d.Features.Parser())
 }
 
@@ -40,6 +45,7 @@ func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]r
 	}
 	file, errs := rulefmt.Parse(text, false, model.UTF8Validation, expressions, slog.New(slog.DiscardHandler))
 	if len(errs) > 0 {
+		errs = errs[:min(len(errs), mistakesMax)]
 		// The parser decodes a file twice and reports each mistake twice, differing only in the case of a type name.
 		errs = slices.CompactFunc(errs, func(a, b error) bool { return strings.EqualFold(a.Error(), b.Error()) })
 		for i, err := range errs {
@@ -75,17 +81,14 @@ func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]r
 }
 
 // ParseWhole is Parse for files that users check or upload. It also rejects what Prometheus ignores with a warning:
-// YAML documents after the first.
+// YAML documents after the first. It has no size limits, so that stored files keep loading.
 func ParseWhole(name string, text []byte, enabled promconfig.Features) ([]rule.Group, error) {
-	groups, err := Parse(name, text, Defaults{Features: enabled})
+	groups, err := parse(name, text, Defaults{}, enabled.Parser())
 	if err != nil {
 		return nil, err
 	}
-	var first, second yaml.Node
-	d := yaml.NewDecoder(bytes.NewReader(text))
-	if d.Decode(&first) == nil && d.Decode(&second) == nil && second.Content[0].Tag != "!!null" {
-		return nil, fmt.Errorf("%s: line %d: only the rules before --- count; have one list of groups",
-			name, second.Content[0].Line)
+	if hint := yamlhint.FurtherDocument(text); hint != "" {
+		return nil, fmt.Errorf("%s: %s", name, hint)
 	}
 	return groups, nil
 }

@@ -1,6 +1,7 @@
 package ruleengine
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -18,8 +19,8 @@ import (
 
 var _ outbound.BackfillEngine = (*Engine)(nil)
 
-// lookback is the lookback delta of selectors, as in the PromQL engine.
-const lookback = 5 * time.Minute
+// lookbackDefault is the default of Config.Lookback, as in the PromQL engine.
+const lookbackDefault = 5 * time.Minute
 
 // errAnchored rejects expressions whose results depend on the start or end of the range.
 var errAnchored = fault.New(fault.Unprocessable, "rule_anchored",
@@ -51,7 +52,7 @@ func (e *Engine) Lookback(r *rule.Rule) (time.Duration, error) {
 	const at = 1 << 50 // milliseconds
 	when := time.UnixMilli(at)
 	earliest, _ := promql.FindMinMaxTime(&parser.EvalStmt{
-		Expr: expression, Start: when, End: when, LookbackDelta: lookback,
+		Expr: expression, Start: when, End: when, LookbackDelta: cmp.Or(e.config.Lookback, lookbackDefault),
 	})
 	return max(0, time.Duration(at-earliest)*time.Millisecond), nil
 }

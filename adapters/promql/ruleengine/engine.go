@@ -26,7 +26,9 @@ var _ outbound.RuleEngine = (*Engine)(nil)
 // Config holds the dependencies of an Engine.
 type Config struct {
 	Querier Querier
-	// TextBytesMax bounds the memory for long labels and annotations of all alerts. It is raised to textMemoryMin.
+	// Lookback is the lookback delta of the Querier.
+	Lookback time.Duration
+	// TextBytesMax bounds the memory for long labels and annotations of all alerts. It is raised to TextMemoryMin.
 	TextBytesMax int
 	// ExternalURL is $externalURL in templates. It may be nil.
 	ExternalURL *url.URL
@@ -51,7 +53,7 @@ type Engine struct {
 func New(c Config) *Engine {
 	return &Engine{
 		config: c, parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true}),
-		textBudget: &textMemory{bytesMax: max(c.TextBytesMax, textMemoryMin)},
+		textBudget: &textMemory{bytesMax: max(c.TextBytesMax, TextMemoryMin)},
 	}
 }
 

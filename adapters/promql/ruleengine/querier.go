@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 // queryMax is the timeout of a query. The evaluator's timeout for a rule is shorter.
@@ -44,6 +45,11 @@ func (q *trackedQuerier) Vector(ctx context.Context, expression string, at time.
 		ID: "rule-" + strconv.FormatInt(q.lastID.Add(1), 10), Route: "rule", Span: at.Format(time.RFC3339),
 		Text: strings.ToValidUTF8(expression[:min(len(expression), running.TextBytesMax)], ""),
 	})
-	result, samplesRead, err := q.Engine.Vector(ctx, expression, at)
+	var result prom.Vector
+	var samplesRead int64
+	err := panics.Catch(func() (err error) { // or the query would be listed forever
+		result, samplesRead, err = q.Engine.Vector(ctx, expression, at)
+		return err
+	})
 	return result, done(samplesRead, err)
 }

@@ -23,8 +23,8 @@ const (
 	errorBytesMax = 1 << 10
 	// alertBytesFree is how much expanded text each alert may have, regardless of other alerts.
 	alertBytesFree = 2 << 10
-	// textMemoryMin is the minimum budget, shared by all rules, for text beyond that.
-	textMemoryMin = 64 << 20
+	// TextMemoryMin is the minimum budget, shared by all rules, for text beyond that.
+	TextMemoryMin = 64 << 20
 	// usageGracePeriod is how long a rule's text stays accounted after its next evaluation was due. After that, the
 	// rule may have been removed.
 	usageGracePeriod = time.Minute

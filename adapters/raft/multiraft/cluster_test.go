@@ -57,6 +57,7 @@ type testCluster struct {
 
 	retentionBudget uint64
 	diskShort       bool
+	failedDisks     []uint64
 	snapshotBytes   uint64
 	snapshots       map[string]snapshotOfMember
 }
@@ -111,6 +112,7 @@ func (c *testCluster) start(m *member) {
 		Group: testGroup, Log: m.log, Recovery: rec, ReadNonce: m.id<<32 + uint64(c.now), Limits: c.limits,
 		RetentionBudget: func() uint64 { return c.retentionBudget },
 		DiskShort:       func() bool { return c.diskShort },
+		DiskFailed:      func(id uint64) bool { return slices.Contains(c.failedDisks, id) },
 	})
 	if err != nil {
 		c.t.Fatal(err)

@@ -94,6 +94,8 @@ type Config struct {
 	RetainedBytesMax func() uint64
 	// DiskShort reports, at once, whether the disk has no room for such entries. Nil means never.
 	DiskShort func() bool
+	// DiskFailed reports, without blocking, whether the disk of a replica's node counts as failed. Nil means never.
+	DiskFailed func(id GroupID, replica uint64) bool
 	// Pace is called before a shard's follower that is catching up applies more entries. It may block, which delays no
 	// other Raft group, and must return when ctx ends. It may be nil.
 	Pace func(ctx context.Context)
@@ -149,6 +151,9 @@ func (c *Config) validate() error {
 	}
 	if c.RetainedBytesMax == nil {
 		c.RetainedBytesMax = func() uint64 { return 0 }
+	}
+	if c.DiskFailed == nil {
+		c.DiskFailed = func(GroupID, uint64) bool { return false }
 	}
 	if c.Observer == nil {
 		c.Observer = nopObserver{}

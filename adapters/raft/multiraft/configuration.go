@@ -31,7 +31,7 @@ func (r *Replica) Configuration() (cluster.Configuration, bool) {
 			ID:       cluster.ReplicaID(id),
 			Learner:  kind == raft.ProgressTypeLearner,
 			CaughtUp: p.State == tracker.StateReplicate && p.Match+caughtUpLagMax >= r.commit,
-			Active:   r.isActive(id),
+			Active:   r.isAvailable(id),
 		})
 	})
 	return c, true

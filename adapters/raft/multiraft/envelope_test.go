@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
@@ -77,4 +78,9 @@ func FuzzEnvelope(f *testing.F) {
 			t.Fatalf("%x reads as %v %q, then as %v %q, %v", data, logTime, commands, again, same, err)
 		}
 	})
+}
+
+func TestMutatedEnvelopes(t *testing.T) {
+	valid := appendEnvelope(nil, time.Hour, [][]byte{{}, []byte("bc")})
+	mutate.Run(t, 100, func(data []byte) { _, _, _ = parseEnvelope(data) }, valid)
 }

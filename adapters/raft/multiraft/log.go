@@ -20,7 +20,7 @@ type Log interface {
 	// Write stores all writes in one atomic batch, in order; a Raft group may occur more than once. The batch is
 	// durable when Write returns. A power loss before that leaves all of it or nothing. Write must not retain or modify
 	// the slices and entries. An error is fatal for the process: the content of the disk is unknown, and no write is
-	// retried.
+	// retried. Without any writes it changes nothing, but still syncs the disk.
 	Write(writes []LogWrite) error
 }
 

@@ -10,8 +10,10 @@ import (
 // logWriter batches the pending writes of all Raft groups into one durable log write (group commit), and acknowledges
 // them in order.
 type logWriter struct {
-	node *Node
-	wake chan struct{}
+	node   *Node
+	wake   chan struct{}
+	probes chan struct{}
+	meter  latencyMeter
 
 	writing sync.Mutex // held during a write
 	mu      struct {
@@ -27,6 +29,7 @@ type logItem struct {
 
 func (l *logWriter) init(n *Node) {
 	l.node = n
+	l.probes = make(chan struct{}, 1)
 	l.wake = make(chan struct{}, 1)
 }
 
@@ -59,6 +62,12 @@ func (l *logWriter) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-l.probes:
+			if err := l.probe(); err != nil {
+				l.node.fail(err)
+				return
+			}
+			continue
 		case <-l.wake:
 		}
 		runtime.Gosched() // let goroutines that are about to propose a write's other shards run first
@@ -90,6 +99,9 @@ func (l *logWriter) writeBatch(items []logItem, writes []LogWrite) (int, []LogWr
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	n, writes := l.merge(items, writes)
+	if len(writes) == 0 {
+		return n, writes, nil
+	}
 	return n, writes, l.write(writes)
 }
 
@@ -100,7 +112,7 @@ func (l *logWriter) writeNow(writes []LogWrite, what string) error {
 	if len(writes) == 0 {
 		return nil
 	}
-	if err := l.node.cfg.Log.Write(writes); err != nil {
+	if err := l.write(writes); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
@@ -125,16 +137,8 @@ func (l *logWriter) merge(items []logItem, writes []LogWrite) (n int, _ []LogWri
 	return n, writes
 }
 
+// write makes one timed log write; without writes that is a probe. The caller holds l.writing.
 func (l *logWriter) write(writes []LogWrite) error {
-	if len(writes) == 0 {
-		return nil
-	}
-	clock := l.node.cfg.Clock
-	start := clock.Monotonic()
-	if err := l.node.cfg.Log.Write(writes); err != nil {
-		return fmt.Errorf("write log: %w", err)
-	}
-	took := clock.Monotonic() - start
 	entries, bytes := 0, 0
 	for i := range writes {
 		entries += len(writes[i].Entries)
@@ -142,6 +146,23 @@ func (l *logWriter) write(writes []LogWrite) error {
 			bytes += len(e.GetData())
 		}
 	}
-	l.node.cfg.Observer.LogWritten(len(writes), entries, bytes, took)
+	clock := l.node.cfg.Clock
+	start := clock.Monotonic()
+	l.meter.begin(start, bytes)
+	err := l.node.cfg.Log.Write(writes)
+	end := clock.Monotonic()
+	l.meter.end(end)
+	if err != nil {
+		return fmt.Errorf("write log: %w", err)
+	}
+	if len(writes) > 0 {
+		l.node.cfg.Observer.LogWritten(len(writes), entries, bytes, end-start)
+	}
 	return nil
+}
+
+func (l *logWriter) probe() error {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	return l.write(nil)
 }

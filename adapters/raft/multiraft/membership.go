@@ -139,7 +139,7 @@ func (r *Replica) isMembershipKnown() bool {
 	voters, known, lagging := 0, 0, false
 	r.node.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
 		has := id == r.id || p.Match >= r.confKnown.Index
-		lagging = lagging || !has && r.isActive(id)
+		lagging = lagging || (!has && r.isAvailable(id))
 		if kind == raft.ProgressTypePeer {
 			voters++
 			if has {

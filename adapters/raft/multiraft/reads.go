@@ -62,6 +62,10 @@ func (r *Replica) read(e Read, out *Effects) {
 		out.Reads = append(out.Reads, ReadReady{Ticket: e.Ticket, Err: errReadsFull})
 		return
 	}
+	if r.isResigning() {
+		out.Reads = append(out.Reads, ReadReady{Ticket: e.Ticket, Err: errDiskFailed})
+		return
+	}
 	q.count++
 	q.waiting = append(q.waiting, waitingRead{ticket: e.Ticket, deadline: e.Deadline})
 }
@@ -170,13 +174,14 @@ func (r *Replica) tickReads(ticks int, out *Effects) {
 	}
 	clear(q.requested[len(pending):])
 	q.requested = pending
+	resigning := r.isResigning() // its reads fail over to other replicas
 	leaderless := r.leader == raft.None && r.now-r.leaderAge >= r.limits.LeaderWaitMax
-	q.waiting = r.rejectLate(q.waiting, leaderless, out)
+	q.waiting = r.rejectLate(q.waiting, leaderless || resigning, out)
 	for i := range q.requested {
-		q.requested[i].reads = r.rejectLate(q.requested[i].reads, false, out)
+		q.requested[i].reads = r.rejectLate(q.requested[i].reads, resigning, out)
 	}
 	for i := range q.indexed {
-		q.indexed[i].reads = r.rejectLate(q.indexed[i].reads, false, out)
+		q.indexed[i].reads = r.rejectLate(q.indexed[i].reads, resigning, out)
 	}
 }
 

@@ -86,6 +86,7 @@ func (r *Replica) emitAppend(m *raftpb.Message, out *Effects) {
 		r.takeHardState(a)
 	}
 	r.view.append(a.Write.Entries)
+	r.unsyncedResponses += len(a.responses)
 	out.Appends = append(out.Appends, a)
 }
 
@@ -97,6 +98,7 @@ func (r *Replica) takeHardState(a *Append) {
 
 // appended delivers the messages that waited for a write: to raft itself, or to other replicas.
 func (r *Replica) appended(a *Append, out *Effects) {
+	r.unsyncedResponses -= len(a.responses)
 	if a.install != nil {
 		a.install.responses = a.responses
 		a.install.started = true

@@ -37,8 +37,10 @@ type ReplicaConfig struct {
 	RetentionBudget func() uint64
 	// DiskShort suspends RetentionBudget, and the retention for a replica that needs a snapshot. Nil means never.
 	DiskShort func() bool
-	Limits    Limits
-	Logger    raft.Logger // nil: none
+	// DiskFailed reports whether the disk of a replica's node counts as failed. Nil means never.
+	DiskFailed func(replica uint64) bool
+	Limits     Limits
+	Logger     raft.Logger // nil: none
 }
 
 // AppliedPoint is the position of a state machine in the log.
@@ -108,6 +110,9 @@ type Replica struct {
 	retired   *Append // set once the log is known to have lost its tail; see retire
 	diverged  bool    // see markDiverged
 
+	diskFailed        func(replica uint64) bool
+	unsyncedResponses int // in the Appends that are not durable yet
+
 	abstaining int // ticks left; see abstainIfFormerLeader
 }
 
@@ -132,6 +137,9 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	if c.DiskShort == nil {
 		c.DiskShort = func() bool { return false }
 	}
+	if c.DiskFailed == nil {
+		c.DiskFailed = func(uint64) bool { return false }
+	}
 	confState, err := unmarshalConfState(rec.Applied.Membership)
 	if err != nil {
 		return nil, err
@@ -139,7 +147,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r := &Replica{
 		group: c.Group, id: rec.Stored.Identity.ReplicaID, limits: c.Limits, confState: confState,
 		term: rec.Stored.HardState.GetTerm(), commit: rec.Stored.HardState.GetCommit(), applied: rec.Applied.Index,
-		lastContact: map[uint64]time.Duration{},
+		lastContact: map[uint64]time.Duration{}, diskFailed: c.DiskFailed,
 	}
 	r.confIndex = rec.Applied.Index
 	r.logTime.seen = rec.Applied.LogTime
@@ -287,6 +295,9 @@ func (r *Replica) tick(count int, out *Effects) {
 	r.tickReads(count, out)
 	r.retrySnapshots(count)
 	r.tickRetention(count, out)
+	if r.isResigning() {
+		r.resign()
+	}
 }
 
 // receive processes a message of another replica. It drops messages for an earlier replica of this node.
@@ -321,7 +332,13 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 		if m.GetCommit() > r.view.last+caughtUpLagMax {
 			r.fallBehind()
 		}
-		r.step(m)
+		if r.unsyncedResponses < unsyncedResponsesMax {
+			r.step(m)
+		}
+	case raftpb.MsgTimeoutNow:
+		if !r.isResigning() { // the leader may not know of the failed disk
+			r.step(m)
+		}
 	case raftpb.MsgHeartbeat:
 		r.learnNeeded(m)
 		r.step(m)

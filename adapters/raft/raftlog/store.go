@@ -78,6 +78,8 @@ type Store struct {
 		groups map[multiraft.GroupID]multiraft.LogState // of the Raft groups that were loaded or written
 		sizes  map[multiraft.GroupID]sizeIndex          // of the same
 	}
+
+	tailDiscarded bool
 }
 
 var _ multiraft.Log = (*Store)(nil)
@@ -116,8 +118,12 @@ func Open(opts Options) (*Store, error) {
 
 // open opens an existing store. The caller has locked it.
 func (s *Store) open(opts Options) (err error) {
-	if err := checkFiles(opts.FS, opts.Dir); err != nil {
+	s.tailDiscarded, err = checkFiles(opts.FS, opts.Dir)
+	if err != nil {
 		return asFault(err)
+	}
+	if s.tailDiscarded {
+		opts.Log.Warn().Msg("the last record of the Raft log is unreadable and is discarded")
 	}
 	options := s.pebbleOptions(opts)
 	options.ErrorIfNotExists = true
@@ -209,6 +215,10 @@ func (s *Store) pebbleOptions(opts Options) *pebble.Options {
 	}
 	return options
 }
+
+// TailDiscarded reports whether Open dropped an unreadable last record: a torn write, or a synced one that the disk has
+// damaged.
+func (s *Store) TailDiscarded() bool { return s.tailDiscarded }
 
 // Close closes the store. No other call may be running.
 func (s *Store) Close() error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -88,6 +89,8 @@ type chunkRules struct {
 	ends func(c chunk) bool
 	// proves reports whether c, found after unreadable bytes at offset torn, proves that these were on disk.
 	proves func(c chunk, torn int64) bool
+	// remains reports whether the unreadable bytes b are what is left of a chunk of this file.
+	remains func(b []byte) bool
 	// padBytes is the maximum padding that a writer leaves at the end of a block.
 	padBytes int
 }
@@ -97,6 +100,7 @@ func logRules(number uint32) chunkRules {
 		belongs:  func(c chunk) bool { return c.kind > chunkKindLegacyLast && c.log == number },
 		ends:     func(c chunk) bool { return c.kind > chunkKindLegacyLast && c.log == number+1 },
 		proves:   func(c chunk, torn int64) bool { return c.synced > uint64(torn) },
+		remains:  func(b []byte) bool { return isDamagedChunk(b, number) },
 		padBytes: chunkHeaderSyncedBytes,
 	}
 }
@@ -106,55 +110,92 @@ func manifestRules() chunkRules {
 		belongs:  func(c chunk) bool { return c.kind <= chunkKindLegacyLast },
 		ends:     func(chunk) bool { return false },
 		proves:   func(c chunk, _ int64) bool { return c.kind == 1 || c.kind == 2 }, // starts a record
+		remains:  func([]byte) bool { return false },
 		padBytes: chunkHeaderBytes,
 	}
 }
 
-// checkChunks reads r to its end. It returns the offset of the first corruption, and whether there is one.
-func checkChunks(r io.Reader, rules chunkRules) (offset int64, found bool, err error) {
+// isDamagedChunk distinguishes an unreadable chunk of a log from what normally follows the last one: zeros, the clean
+// end, or the previous content of a reused file. Either its kind and log number are intact, or only they are damaged.
+func isDamagedChunk(b []byte, number uint32) bool {
+	if len(b) < chunkHeaderRecycledBytes {
+		return false
+	}
+	numbered := binary.LittleEndian.Uint32(b[7:]) == number
+	repaired := slices.Clone(b)
+	binary.LittleEndian.PutUint32(repaired[7:], number)
+	for kind := byte(chunkKindRecycledLast + 1); kind <= chunkKindSyncedLast; kind++ {
+		repaired[6] = kind
+		if _, ok := readChunk(repaired); ok || (numbered && b[6] == kind) {
+			return true
+		}
+	}
+	return false
+}
+
+// damage is what the bytes after the readable part of a file mean, in ascending severity.
+type damage uint8
+
+const (
+	noDamage   damage = iota
+	tornRecord        // a record is unreadable, and may never have been synced
+	corruption        // a record is unreadable that was synced
+)
+
+// checkChunks reads r to its end. It returns the damage that it found, and its offset.
+func checkChunks(r io.Reader, rules chunkRules) (offset int64, found damage, err error) {
 	block := make([]byte, chunkBlockBytes)
 	torn := int64(-1) // offset of the first unreadable chunk
 	for start := int64(0); ; start += chunkBlockBytes {
 		n, err := io.ReadFull(r, block)
 		if errors.Is(err, io.EOF) {
-			return 0, false, nil
+			return torn, found, nil
 		}
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
-			return 0, false, err
+			return 0, noDamage, err
 		}
 		off := 0
 		for torn < 0 && off < n {
 			c, ok := readChunk(block[off:n])
 			switch {
 			case ok && rules.ends(c):
-				return 0, false, nil
+				return 0, noDamage, nil
 			case ok && rules.belongs(c):
 				off += c.bytes
 			case n == chunkBlockBytes && n-off < rules.padBytes && allZero(block[off:n]):
 				off = n
 			default:
 				torn = start + int64(off)
+				if rules.remains(block[off:n]) {
+					found = tornRecord
+				}
 			}
 		}
-		if torn >= 0 && provesCorruption(block[off:n], rules, torn) {
-			return torn, true, nil
+		if torn >= 0 {
+			found = max(found, provenDamage(block[off:n], rules, torn))
+		}
+		if found == corruption {
+			return torn, found, nil
 		}
 	}
 }
 
-// provesCorruption looks for a chunk that proves corruption at every offset of b, because after a corrupt length it is
+// provenDamage looks for a chunk that proves damage at every offset of b, because after a corrupt length it is
 // unknown where the next chunk starts.
-func provesCorruption(b []byte, rules chunkRules, torn int64) bool {
+func provenDamage(b []byte, rules chunkRules, torn int64) (found damage) {
 	for off := 0; off+chunkHeaderBytes <= len(b); off++ {
 		kind := b[off+6]
 		if kind == 0 || kind > chunkKindSyncedLast {
 			continue
 		}
-		if c, ok := readChunk(b[off:]); ok && rules.belongs(c) && rules.proves(c, torn) {
-			return true
+		if c, ok := readChunk(b[off:]); ok && rules.belongs(c) {
+			if rules.proves(c, torn) {
+				return corruption
+			}
+			found = tornRecord
 		}
 	}
-	return false
+	return found
 }
 
 func allZero(b []byte) bool {
@@ -167,45 +208,45 @@ func allZero(b []byte) bool {
 }
 
 // checkFiles returns an error of kind Corrupt when the newest write-ahead log or the manifest in dir is missing, or
-// corrupt before its tail.
-func checkFiles(fs vfs.FS, dir string) error {
+// corrupt before its tail. tornTail reports that the log ends in an unreadable record.
+func checkFiles(fs vfs.FS, dir string) (tornTail bool, err error) {
 	newest, err := newestLog(fs, dir)
 	if err != nil {
-		return err
+		return false, err
 	}
 	db, err := pebble.Peek(dir, fs)
 	if err != nil {
-		return fmt.Errorf("find the manifest in %s: %w", dir, err)
+		return false, fmt.Errorf("find the manifest in %s: %w", dir, err)
 	}
 	if !db.Exists || newest < 0 {
-		return corruptf("the manifest or the write-ahead log is missing")
+		return false, corruptf("the manifest or the write-ahead log is missing")
 	}
 	recorded, err := atomicfs.ReadMarker(fs, dir, newestLogMarker)
 	if err != nil {
-		return fmt.Errorf("find the newest log in %s: %w", dir, err)
+		return false, fmt.Errorf("find the newest log in %s: %w", dir, err)
 	}
 	if n, err := strconv.ParseInt(recorded, 10, 64); recorded != "" && (err != nil || n > newest) {
-		return corruptf("the newest write-ahead log, number %s, is missing", recorded)
+		return false, corruptf("the newest write-ahead log, number %s, is missing", recorded)
 	}
 	name := fs.PathJoin(dir, fmt.Sprintf("%06d", newest)+logSuffix)
-	if err := checkFile(fs, name, logRules(uint32(newest))); err != nil {
-		return err
+	if _, err := checkFile(fs, db.ManifestFilename, manifestRules()); err != nil {
+		return false, err
 	}
-	return checkFile(fs, db.ManifestFilename, manifestRules())
+	return checkFile(fs, name, logRules(uint32(newest)))
 }
 
-func checkFile(fs vfs.FS, name string, rules chunkRules) (err error) {
+func checkFile(fs vfs.FS, name string, rules chunkRules) (tornTail bool, err error) {
 	f, err := fs.Open(name, vfs.SequentialReadsOption)
 	if err != nil {
-		return fmt.Errorf("open %s: %w", name, err)
+		return false, fmt.Errorf("open %s: %w", name, err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	offset, found, err := checkChunks(f, rules)
 	if err != nil {
-		return fmt.Errorf("read %s: %w", name, err)
+		return false, fmt.Errorf("read %s: %w", name, err)
 	}
-	if found {
-		return corruptf("%s is corrupt at byte %d, before its tail", fs.PathBase(name), offset)
+	if found == corruption {
+		return false, corruptf("%s is corrupt at byte %d, before its tail", fs.PathBase(name), offset)
 	}
-	return nil
+	return found == tornRecord, nil
 }

@@ -42,6 +42,11 @@ func (s *Store) Write(writes []multiraft.LogWrite) (err error) {
 		}
 		staged[w.Group] = state
 	}
+	if len(writes) == 0 { // Pebble does not sync an empty batch
+		if err := batch.Set(appendKey(nil, storeGroup, kindLayout), encodeLayout(layoutVersion), nil); err != nil {
+			return err
+		}
+	}
 	if batch.Empty() {
 		return nil
 	}

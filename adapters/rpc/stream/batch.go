@@ -47,7 +47,7 @@ func appendMessage(b []byte, group uint64, m *raftpb.Message) ([]byte, error) {
 }
 
 // decodeBatch passes each message of a batch's payload to receive and returns their number. It skips node-local message
-// types, which raft would mistake for its own.
+// types, which raft would mistake for its own, and negative ones, on which it would panic.
 func decodeBatch(payload []byte, receive func(group uint64, m *raftpb.Message)) (int, error) {
 	count := 0
 	for len(payload) > 0 {
@@ -65,7 +65,7 @@ func decodeBatch(payload []byte, receive func(group uint64, m *raftpb.Message)) 
 			return count, fmt.Errorf("decode batch: message: %w", frame.ErrInvalid)
 		}
 		payload = payload[n+int(size):]
-		if raft.IsLocalMsg(m.GetType()) || raft.IsLocalMsgTarget(m.GetFrom()) {
+		if m.GetType() < 0 || raft.IsLocalMsg(m.GetType()) || raft.IsLocalMsgTarget(m.GetFrom()) {
 			continue
 		}
 		count++

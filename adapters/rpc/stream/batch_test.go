@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
+	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
 )
 
 func sampleBatch(tb testing.TB) []byte {
@@ -43,6 +44,7 @@ func TestBatchRoundTrip(t *testing.T) {
 
 func TestLocalMessagesAreSkipped(t *testing.T) {
 	for _, m := range []*raftpb.Message{
+		{Type: raftpb.MessageType(-1).Enum(), From: proto.Uint64(1)},
 		{Type: raftpb.MsgHup.Enum(), From: proto.Uint64(1)},
 		{Type: raftpb.MsgStorageAppendResp.Enum(), From: proto.Uint64(1)},
 		{Type: raftpb.MsgApp.Enum(), From: proto.Uint64(1<<64 - 1)},
@@ -91,4 +93,13 @@ func TestSizeAtMostBoundsTheLargestNumbers(t *testing.T) {
 		m.Entries = append(m.Entries,
 			&raftpb.Entry{Type: raftpb.EntryConfChangeV2.Enum(), Term: most, Index: most, Data: data[:1<<15]})
 	}
+}
+
+func TestMutatedBatches(t *testing.T) {
+	framed := append(frame.Begin(nil, frame.RaftMessages), sampleBatch(t)...)
+	frame.Seal(framed)
+	mutate.Run(t, 200, func(input []byte) {
+		_, _, _ = frame.NewReader(bytes.NewReader(input), raftLimits).Next()
+		_, _ = decodeBatch(input, ignore)
+	}, framed, sampleBatch(t))
 }

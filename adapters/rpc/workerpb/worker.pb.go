@@ -294,6 +294,8 @@ type ArchiveView struct {
 	Versions      []*ViewVersion         `protobuf:"bytes,2,rep,name=versions,proto3" json:"versions,omitempty"`
 	Tombstones    []*Selector            `protobuf:"bytes,3,rep,name=tombstones,proto3" json:"tombstones,omitempty"`
 	Cutoffs       []*ViewCutoffs         `protobuf:"bytes,4,rep,name=cutoffs,proto3" json:"cutoffs,omitempty"`
+	Optional      bool                   `protobuf:"varint,5,opt,name=optional,proto3" json:"optional,omitempty"` // nodes of release 5060d31 ignore it
+	Months        []*ViewVersion         `protobuf:"bytes,6,rep,name=months,proto3" json:"months,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -352,6 +354,20 @@ func (x *ArchiveView) GetTombstones() []*Selector {
 func (x *ArchiveView) GetCutoffs() []*ViewCutoffs {
 	if x != nil {
 		return x.Cutoffs
+	}
+	return nil
+}
+
+func (x *ArchiveView) GetOptional() bool {
+	if x != nil {
+		return x.Optional
+	}
+	return false
+}
+
+func (x *ArchiveView) GetMonths() []*ViewVersion {
+	if x != nil {
+		return x.Months
 	}
 	return nil
 }
@@ -4777,24 +4793,31 @@ func (x *OwnershipResponse) GetReports() []*OwnershipReport {
 
 // OwnershipReport is ownership.Relayed.
 type OwnershipReport struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	Node            string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	Current         bool                   `protobuf:"varint,2,opt,name=current,proto3" json:"current,omitempty"`
-	Legacy          bool                   `protobuf:"varint,3,opt,name=legacy,proto3" json:"legacy,omitempty"`
-	Delivery        []uint32               `protobuf:"varint,4,rep,packed,name=delivery,proto3" json:"delivery,omitempty"` // ownership.Delivery, indexed by ownership.Receiver
-	Settings        map[string]string      `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Rejected        bool                   `protobuf:"varint,6,opt,name=rejected,proto3" json:"rejected,omitempty"`
-	InventoryDigest uint64                 `protobuf:"fixed64,7,opt,name=inventory_digest,json=inventoryDigest,proto3" json:"inventory_digest,omitempty"`
-	Inventory       []*TaskIDs             `protobuf:"bytes,8,rep,name=inventory,proto3" json:"inventory,omitempty"`                                                                     // indexed by ownership.Kind; without IDs if the caller knows the digest
-	Leads           map[uint32]uint64      `protobuf:"bytes,9,rep,name=leads,proto3" json:"leads,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // terms by shard
-	Cut             []string               `protobuf:"bytes,10,rep,name=cut,proto3" json:"cut,omitempty"`
-	Files           uint32                 `protobuf:"varint,11,opt,name=files,proto3" json:"files,omitempty"`
-	Failures        []*ConfigFailure       `protobuf:"bytes,12,rep,name=failures,proto3" json:"failures,omitempty"`
-	DiskFull        bool                   `protobuf:"varint,13,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
-	Jobs            []string               `protobuf:"bytes,14,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	RoutingFailure  string                 `protobuf:"bytes,15,opt,name=routing_failure,json=routingFailure,proto3" json:"routing_failure,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Node                string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Current             bool                   `protobuf:"varint,2,opt,name=current,proto3" json:"current,omitempty"`
+	Legacy              bool                   `protobuf:"varint,3,opt,name=legacy,proto3" json:"legacy,omitempty"`
+	Delivery            []uint32               `protobuf:"varint,4,rep,packed,name=delivery,proto3" json:"delivery,omitempty"` // ownership.Delivery, indexed by ownership.Receiver
+	Settings            map[string]string      `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Rejected            bool                   `protobuf:"varint,6,opt,name=rejected,proto3" json:"rejected,omitempty"`
+	InventoryDigest     uint64                 `protobuf:"fixed64,7,opt,name=inventory_digest,json=inventoryDigest,proto3" json:"inventory_digest,omitempty"`
+	Inventory           []*TaskIDs             `protobuf:"bytes,8,rep,name=inventory,proto3" json:"inventory,omitempty"`                                                                     // indexed by ownership.Kind; without IDs if the caller knows the digest
+	Leads               map[uint32]uint64      `protobuf:"bytes,9,rep,name=leads,proto3" json:"leads,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // terms by shard
+	Cut                 []string               `protobuf:"bytes,10,rep,name=cut,proto3" json:"cut,omitempty"`
+	Files               uint32                 `protobuf:"varint,11,opt,name=files,proto3" json:"files,omitempty"`
+	Failures            []*ConfigFailure       `protobuf:"bytes,12,rep,name=failures,proto3" json:"failures,omitempty"`
+	DiskFull            bool                   `protobuf:"varint,13,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
+	DiskState           uint32                 `protobuf:"varint,20,opt,name=disk_state,json=diskState,proto3" json:"disk_state,omitempty"` // ownership.DiskState
+	DiskPeakNanos       int64                  `protobuf:"varint,21,opt,name=disk_peak_nanos,json=diskPeakNanos,proto3" json:"disk_peak_nanos,omitempty"`
+	FormatLevel         uint32                 `protobuf:"varint,22,opt,name=format_level,json=formatLevel,proto3" json:"format_level,omitempty"`
+	Jobs                []string               `protobuf:"bytes,14,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	RoutingFailure      string                 `protobuf:"bytes,15,opt,name=routing_failure,json=routingFailure,proto3" json:"routing_failure,omitempty"`
+	FailingIntegrations uint32                 `protobuf:"varint,16,opt,name=failing_integrations,json=failingIntegrations,proto3" json:"failing_integrations,omitempty"`
+	RouterFailover      bool                   `protobuf:"varint,17,opt,name=router_failover,json=routerFailover,proto3" json:"router_failover,omitempty"`
+	Storing             bool                   `protobuf:"varint,18,opt,name=storing,proto3" json:"storing,omitempty"`
+	InFlight            []uint64               `protobuf:"fixed64,19,rep,packed,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *OwnershipReport) Reset() {
@@ -4918,6 +4941,27 @@ func (x *OwnershipReport) GetDiskFull() bool {
 	return false
 }
 
+func (x *OwnershipReport) GetDiskState() uint32 {
+	if x != nil {
+		return x.DiskState
+	}
+	return 0
+}
+
+func (x *OwnershipReport) GetDiskPeakNanos() int64 {
+	if x != nil {
+		return x.DiskPeakNanos
+	}
+	return 0
+}
+
+func (x *OwnershipReport) GetFormatLevel() uint32 {
+	if x != nil {
+		return x.FormatLevel
+	}
+	return 0
+}
+
 func (x *OwnershipReport) GetJobs() []string {
 	if x != nil {
 		return x.Jobs
@@ -4930,6 +4974,34 @@ func (x *OwnershipReport) GetRoutingFailure() string {
 		return x.RoutingFailure
 	}
 	return ""
+}
+
+func (x *OwnershipReport) GetFailingIntegrations() uint32 {
+	if x != nil {
+		return x.FailingIntegrations
+	}
+	return 0
+}
+
+func (x *OwnershipReport) GetRouterFailover() bool {
+	if x != nil {
+		return x.RouterFailover
+	}
+	return false
+}
+
+func (x *OwnershipReport) GetStoring() bool {
+	if x != nil {
+		return x.Storing
+	}
+	return false
+}
+
+func (x *OwnershipReport) GetInFlight() []uint64 {
+	if x != nil {
+		return x.InFlight
+	}
+	return nil
 }
 
 // ConfigFailure is target.Failure.
@@ -5037,10 +5109,14 @@ func (x *TaskIDs) GetIds() []uint64 {
 	return nil
 }
 
+// TestAlertRequest is notification.Test. Release 5060d31 ignores its fields.
 type TestAlertRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	SkipDirect       bool                   `protobuf:"varint,1,opt,name=skip_direct,json=skipDirect,proto3" json:"skip_direct,omitempty"`
+	SkipRouted       bool                   `protobuf:"varint,2,opt,name=skip_routed,json=skipRouted,proto3" json:"skip_routed,omitempty"`
+	SkipIntegrations []string               `protobuf:"bytes,3,rep,name=skip_integrations,json=skipIntegrations,proto3" json:"skip_integrations,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *TestAlertRequest) Reset() {
@@ -5071,6 +5147,27 @@ func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use TestAlertRequest.ProtoReflect.Descriptor instead.
 func (*TestAlertRequest) Descriptor() ([]byte, []int) {
 	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *TestAlertRequest) GetSkipDirect() bool {
+	if x != nil {
+		return x.SkipDirect
+	}
+	return false
+}
+
+func (x *TestAlertRequest) GetSkipRouted() bool {
+	if x != nil {
+		return x.SkipRouted
+	}
+	return false
+}
+
+func (x *TestAlertRequest) GetSkipIntegrations() []string {
+	if x != nil {
+		return x.SkipIntegrations
+	}
+	return nil
 }
 
 type TestAlertResponse struct {
@@ -5528,14 +5625,16 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x13freshness_max_nanos\x18\x03 \x01(\x03R\x11freshnessMaxNanos\x12(\n" +
 	"\rcomplete_from\x18\x04 \x01(\x12H\x00R\fcompleteFrom\x88\x01\x01\x12<\n" +
 	"\aarchive\x18\x05 \x01(\v2\".raftmetrics.worker.v1.ArchiveViewR\aarchiveB\x10\n" +
-	"\x0e_complete_from\"\xde\x01\n" +
+	"\x0e_complete_from\"\xb6\x02\n" +
 	"\vArchiveView\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12>\n" +
 	"\bversions\x18\x02 \x03(\v2\".raftmetrics.worker.v1.ViewVersionR\bversions\x12?\n" +
 	"\n" +
 	"tombstones\x18\x03 \x03(\v2\x1f.raftmetrics.worker.v1.SelectorR\n" +
 	"tombstones\x12<\n" +
-	"\acutoffs\x18\x04 \x03(\v2\".raftmetrics.worker.v1.ViewCutoffsR\acutoffs\"U\n" +
+	"\acutoffs\x18\x04 \x03(\v2\".raftmetrics.worker.v1.ViewCutoffsR\acutoffs\x12\x1a\n" +
+	"\boptional\x18\x05 \x01(\bR\boptional\x12:\n" +
+	"\x06months\x18\x06 \x03(\v2\".raftmetrics.worker.v1.ViewVersionR\x06months\"U\n" +
 	"\vViewVersion\x12\x10\n" +
 	"\x03day\x18\x01 \x01(\x11R\x03day\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\tR\aattempt\x12\x1a\n" +
@@ -5939,7 +6038,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x10OwnershipRequest\x12\x14\n" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xce\x05\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xcb\a\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
@@ -5954,9 +6053,17 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	" \x03(\tR\x03cut\x12\x14\n" +
 	"\x05files\x18\v \x01(\rR\x05files\x12@\n" +
 	"\bfailures\x18\f \x03(\v2$.raftmetrics.worker.v1.ConfigFailureR\bfailures\x12\x1b\n" +
-	"\tdisk_full\x18\r \x01(\bR\bdiskFull\x12\x12\n" +
+	"\tdisk_full\x18\r \x01(\bR\bdiskFull\x12\x1d\n" +
+	"\n" +
+	"disk_state\x18\x14 \x01(\rR\tdiskState\x12&\n" +
+	"\x0fdisk_peak_nanos\x18\x15 \x01(\x03R\rdiskPeakNanos\x12!\n" +
+	"\fformat_level\x18\x16 \x01(\rR\vformatLevel\x12\x12\n" +
 	"\x04jobs\x18\x0e \x03(\tR\x04jobs\x12'\n" +
-	"\x0frouting_failure\x18\x0f \x01(\tR\x0eroutingFailure\x1a;\n" +
+	"\x0frouting_failure\x18\x0f \x01(\tR\x0eroutingFailure\x121\n" +
+	"\x14failing_integrations\x18\x10 \x01(\rR\x13failingIntegrations\x12'\n" +
+	"\x0frouter_failover\x18\x11 \x01(\bR\x0erouterFailover\x12\x18\n" +
+	"\astoring\x18\x12 \x01(\bR\astoring\x12\x1b\n" +
+	"\tin_flight\x18\x13 \x03(\x06R\binFlight\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
@@ -5969,8 +6076,13 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x1b\n" +
 	"\aTaskIDs\x12\x10\n" +
-	"\x03ids\x18\x01 \x03(\x06R\x03ids\"\x12\n" +
-	"\x10TestAlertRequest\"U\n" +
+	"\x03ids\x18\x01 \x03(\x06R\x03ids\"\x81\x01\n" +
+	"\x10TestAlertRequest\x12\x1f\n" +
+	"\vskip_direct\x18\x01 \x01(\bR\n" +
+	"skipDirect\x12\x1f\n" +
+	"\vskip_routed\x18\x02 \x01(\bR\n" +
+	"skipRouted\x12+\n" +
+	"\x11skip_integrations\x18\x03 \x03(\tR\x10skipIntegrations\"U\n" +
 	"\x11TestAlertResponse\x12@\n" +
 	"\aresults\x18\x01 \x03(\v2&.raftmetrics.worker.v1.TestAlertResultR\aresults\"e\n" +
 	"\x0fTestAlertResult\x12\x1a\n" +
@@ -6151,111 +6263,112 @@ var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	5,  // 3: raftmetrics.worker.v1.ArchiveView.versions:type_name -> raftmetrics.worker.v1.ViewVersion
 	18, // 4: raftmetrics.worker.v1.ArchiveView.tombstones:type_name -> raftmetrics.worker.v1.Selector
 	8,  // 5: raftmetrics.worker.v1.ArchiveView.cutoffs:type_name -> raftmetrics.worker.v1.ViewCutoffs
-	5,  // 6: raftmetrics.worker.v1.ReadManifestRequest.version:type_name -> raftmetrics.worker.v1.ViewVersion
-	9,  // 7: raftmetrics.worker.v1.Query.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	12, // 8: raftmetrics.worker.v1.Query.narrowing:type_name -> raftmetrics.worker.v1.Narrowing
-	11, // 9: raftmetrics.worker.v1.Query.calendar:type_name -> raftmetrics.worker.v1.Calendar
-	3,  // 10: raftmetrics.worker.v1.PartialsRequest.read:type_name -> raftmetrics.worker.v1.Read
-	10, // 11: raftmetrics.worker.v1.PartialsRequest.query:type_name -> raftmetrics.worker.v1.Query
-	15, // 12: raftmetrics.worker.v1.PartialsResponse.table:type_name -> raftmetrics.worker.v1.Table
-	17, // 13: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
-	16, // 14: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
-	9,  // 15: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	3,  // 16: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	18, // 17: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
-	21, // 18: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
-	22, // 19: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
-	3,  // 20: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
-	24, // 21: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
-	9,  // 22: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	26, // 23: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
-	27, // 24: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
-	3,  // 25: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,  // 26: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	9,  // 27: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
-	3,  // 28: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,  // 29: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	32, // 30: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
-	37, // 31: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
-	33, // 32: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	36, // 33: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
-	35, // 34: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
-	43, // 35: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
-	33, // 36: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	33, // 37: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	52, // 38: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
-	52, // 39: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
-	53, // 40: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
-	58, // 41: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
-	59, // 42: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	79, // 43: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	80, // 44: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
-	60, // 45: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	81, // 46: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	82, // 47: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
-	63, // 48: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
-	64, // 49: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	83, // 50: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	84, // 51: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	85, // 52: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	86, // 53: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	67, // 54: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	87, // 55: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	69, // 56: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	88, // 57: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	68, // 58: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
-	72, // 59: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
-	1,  // 60: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	77, // 61: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
-	78, // 62: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
-	89, // 63: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	90, // 64: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	91, // 65: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
-	13, // 66: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	19, // 67: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	23, // 68: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	30, // 69: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	28, // 70: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	34, // 71: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	39, // 72: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	41, // 73: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	44, // 74: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	46, // 75: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	48, // 76: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	50, // 77: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	6,  // 78: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
-	54, // 79: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	56, // 80: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	61, // 81: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	73, // 82: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	65, // 83: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	70, // 84: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	75, // 85: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
-	14, // 86: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	20, // 87: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	25, // 88: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	31, // 89: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	29, // 90: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	38, // 91: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	40, // 92: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	42, // 93: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	45, // 94: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	47, // 95: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	49, // 96: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	51, // 97: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	7,  // 98: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
-	55, // 99: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	57, // 100: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	62, // 101: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	74, // 102: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	66, // 103: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	71, // 104: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	76, // 105: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
-	86, // [86:106] is the sub-list for method output_type
-	66, // [66:86] is the sub-list for method input_type
-	66, // [66:66] is the sub-list for extension type_name
-	66, // [66:66] is the sub-list for extension extendee
-	0,  // [0:66] is the sub-list for field type_name
+	5,  // 6: raftmetrics.worker.v1.ArchiveView.months:type_name -> raftmetrics.worker.v1.ViewVersion
+	5,  // 7: raftmetrics.worker.v1.ReadManifestRequest.version:type_name -> raftmetrics.worker.v1.ViewVersion
+	9,  // 8: raftmetrics.worker.v1.Query.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	12, // 9: raftmetrics.worker.v1.Query.narrowing:type_name -> raftmetrics.worker.v1.Narrowing
+	11, // 10: raftmetrics.worker.v1.Query.calendar:type_name -> raftmetrics.worker.v1.Calendar
+	3,  // 11: raftmetrics.worker.v1.PartialsRequest.read:type_name -> raftmetrics.worker.v1.Read
+	10, // 12: raftmetrics.worker.v1.PartialsRequest.query:type_name -> raftmetrics.worker.v1.Query
+	15, // 13: raftmetrics.worker.v1.PartialsResponse.table:type_name -> raftmetrics.worker.v1.Table
+	17, // 14: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
+	16, // 15: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
+	9,  // 16: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	3,  // 17: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	18, // 18: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
+	21, // 19: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
+	22, // 20: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
+	3,  // 21: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
+	24, // 22: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
+	9,  // 23: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	26, // 24: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
+	27, // 25: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
+	3,  // 26: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,  // 27: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	9,  // 28: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
+	3,  // 29: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,  // 30: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	32, // 31: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
+	37, // 32: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
+	33, // 33: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	36, // 34: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
+	35, // 35: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
+	43, // 36: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
+	33, // 37: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	33, // 38: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	52, // 39: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
+	52, // 40: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
+	53, // 41: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
+	58, // 42: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
+	59, // 43: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
+	79, // 44: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	80, // 45: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	60, // 46: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
+	81, // 47: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	82, // 48: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	63, // 49: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
+	64, // 50: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
+	83, // 51: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	84, // 52: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	85, // 53: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	86, // 54: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	67, // 55: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
+	87, // 56: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	69, // 57: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
+	88, // 58: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	68, // 59: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
+	72, // 60: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,  // 61: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	77, // 62: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
+	78, // 63: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
+	89, // 64: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	90, // 65: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	91, // 66: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	13, // 67: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	19, // 68: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	23, // 69: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	30, // 70: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	28, // 71: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	34, // 72: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	39, // 73: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	41, // 74: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	44, // 75: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	46, // 76: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	48, // 77: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	50, // 78: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	6,  // 79: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
+	54, // 80: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	56, // 81: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	61, // 82: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	73, // 83: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	65, // 84: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	70, // 85: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	75, // 86: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	14, // 87: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	20, // 88: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	25, // 89: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	31, // 90: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	29, // 91: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	38, // 92: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	40, // 93: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	42, // 94: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	45, // 95: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	47, // 96: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	49, // 97: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	51, // 98: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	7,  // 99: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
+	55, // 100: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	57, // 101: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	62, // 102: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	74, // 103: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	66, // 104: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	71, // 105: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	76, // 106: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	87, // [87:107] is the sub-list for method output_type
+	67, // [67:87] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }

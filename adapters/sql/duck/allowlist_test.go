@@ -1,6 +1,7 @@
 package duck
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -228,5 +229,26 @@ func TestFunctionsAreClassified(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, opaque); diff != "" {
 		t.Errorf("opaque (-want +got):\n%s", diff)
+	}
+}
+
+// TestMacrosOfClocksAreKnown looks for built-in macros that would read DuckDB's own clock.
+func TestMacrosOfClocksAreKnown(t *testing.T) {
+	pattern := quoteString(`(?i)\b(` + strings.Join(slices.Collect(maps.Keys(clocks)), "|") + `)\b`)
+	from := "duckdb_functions() WHERE regexp_matches(concat(function_name, ' ', macro_definition), " + pattern + ")"
+	for _, name := range openForTest(t).lines(t, "function_name", from) {
+		if !mayReadClock.MatchString(name) {
+			t.Errorf("%q reads the clock; add it to mayReadClock", name)
+		}
+	}
+}
+
+func TestSettingsAreLocked(t *testing.T) {
+	i := openForTest(t)
+	const want = "128.0 MiB||false|false"
+	got, _, err := i.query(`SELECT concat_ws('|', current_setting('memory_limit'), current_setting('temp_directory'),
+		current_setting('autoload_known_extensions'), current_setting('enable_external_access'))`)
+	if got != want || err != nil || i.exec("SET memory_limit = '1GB'") == nil {
+		t.Errorf("%s, %v, want %s without a way to change it", got, err, want)
 	}
 }

@@ -4,9 +4,7 @@ package duck
 #include <stdint.h>
 #include <stdlib.h>
 
-// DuckDB's functions for Arrow. Its Go binding has them under a build tag only, and streaming results not at all. All
-// handles are pointers.
-int duckdb_execute_prepared_streaming(void *statement, void *result);
+// DuckDB's functions for Arrow, which its Go binding has under a build tag only. All handles are pointers.
 void duckdb_connection_get_arrow_options(void *connection, void **options);
 void duckdb_destroy_arrow_options(void **options);
 void *duckdb_to_arrow_schema(void *options, void **types, char **names, uint64_t columns, void *schema);
@@ -15,9 +13,7 @@ void *duckdb_data_chunk_to_arrow(void *options, void *chunk, void *array);
 import "C"
 
 import (
-	"errors"
 	"io"
-	"os"
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -28,49 +24,19 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// writeArrow writes the result of a statement that parse accepted to a file, as an Arrow IPC stream. It holds one data
-// chunk at a time.
-func (i *instance) writeArrow(text, output string) error {
-	var prepared mapping.PreparedStatement
-	defer mapping.DestroyPrepare(&prepared)
-	if mapping.Prepare(i.conn, text, &prepared) == mapping.StateError {
-		return engineError(text, mapping.PrepareError(prepared))
-	}
-	var result mapping.Result
-	defer mapping.DestroyResult(&result)
-	if C.duckdb_execute_prepared_streaming(prepared.Ptr, unsafe.Pointer(&result)) != C.int(mapping.StateSuccess) {
-		return engineError(text, mapping.ResultError(&result))
-	}
-	file, err := os.OpenFile(output, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	return errors.Join(i.writeBatches(text, &result, file), file.Close())
-}
-
-// writeBatches writes a record batch for each data chunk of a result.
-func (i *instance) writeBatches(text string, result *mapping.Result, to io.Writer) error {
+// writeArrow writes a result as an Arrow IPC stream, with a record batch for each data chunk.
+func (i *instance) writeArrow(result *streamedResult, to io.Writer) error {
 	var options unsafe.Pointer
 	C.duckdb_connection_get_arrow_options(i.conn.Ptr, &options)
 	defer C.duckdb_destroy_arrow_options(&options)
-	schema, err := arrowSchema(options, result)
+	schema, err := arrowSchema(options, result.Result)
 	if err != nil {
 		return err
 	}
 	w := ipc.NewWriter(to, ipc.WithSchema(schema))
-	for {
-		chunk := mapping.FetchChunk(*result)
-		if chunk.Ptr == nil {
-			break
-		}
-		err := writeBatch(w, options, schema, chunk)
-		mapping.DestroyDataChunk(&chunk)
-		if err != nil {
-			return err
-		}
-	}
-	if message := mapping.ResultError(result); message != "" {
-		return engineError(text, message) // no end-of-stream marker, so readers see the truncation
+	err = result.each(func(chunk mapping.DataChunk) error { return writeBatch(w, options, schema, chunk) })
+	if err != nil {
+		return err // no end-of-stream marker, so readers see the truncation
 	}
 	return w.Close()
 }

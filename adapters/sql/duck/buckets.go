@@ -2,6 +2,7 @@ package duck
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -56,6 +57,8 @@ func (p *pushdown) bucketOf(n node) (argument node, width int64) {
 	name, arguments := strings.ToLower(n.text("function_name")), nodes(n.list("children"))
 	switch {
 	case n.text("class") != "FUNCTION" || !isPlainCall(n):
+	case len(arguments) == 1 && name == "floor":
+		return p.epochBucketOf(arguments[0])
 	case len(arguments) == 1:
 		return arguments[0], units[name]
 	case len(arguments) != 2:
@@ -69,6 +72,29 @@ func (p *pushdown) bucketOf(n node) (argument node, width int64) {
 		}
 	}
 	return nil, 0
+}
+
+// epochBucketOf is bucketOf for the argument of floor in floor(extract(epoch FROM time) / seconds), which Grafana
+// writes. The seconds must be whole: a division by 0.1 is rounded, and may put the start of a window into the one before.
+func (p *pushdown) epochBucketOf(quotient node) (argument node, width int64) {
+	isCall := func(n node, name string, arguments int) bool {
+		return sameName(n.text("function_name"), name) && isPlainCall(n) && len(n.list("children")) == arguments
+	}
+	switch epoch := quotient.item("children", 0); {
+	case !isCall(quotient, "/", 2) && !isCall(quotient, "//", 2):
+		return nil, 0
+	case isCall(epoch, "epoch", 1):
+		argument = epoch.item("children", 0)
+	case isCall(epoch, "date_part", 2) && sameName(stringOf(epoch.item("children", 0)), "epoch"):
+		argument = epoch.item("children", 1)
+	default:
+		return nil, 0
+	}
+	seconds, known := p.constants.number(quotient.item("children", 1))
+	if !known || seconds < 1 || seconds > math.MaxInt32 || seconds != math.Trunc(seconds) {
+		return nil, 0
+	}
+	return argument, gcd(int64(seconds)*second, day)
 }
 
 // alignedInZones reports whether each window that has partials is also a window in the local time of each zone. The

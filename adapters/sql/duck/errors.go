@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
@@ -35,6 +36,8 @@ func engineError(sql, text string) *fault.Error {
 	switch {
 	case r.Type == "Out of Memory", strings.Contains(r.Message, "std::bad_alloc"):
 		return statement.ErrTooLarge
+	case r.Message == aggregate.ErrOverflow.Error():
+		return aggregate.ErrOverflow
 	case r.Subtype == "MISSING_ENTRY" && r.Entry == "Table":
 		return noMetric(r.Name, r.Position)
 	case r.Type == "Permission":

@@ -64,8 +64,13 @@ func (r *run) explain(keywords string) error {
 	if keywords == explainAnalyze {
 		key = "analyzed_plan"
 	}
+	return r.returnSteps(append(steps, step{key, plan}))
+}
+
+// returnSteps replaces the statement by one that returns steps.
+func (r *run) returnSteps(steps []step) error {
 	var rows [][]string
-	for _, s := range append(steps, step{key, plan}) {
+	for _, s := range steps {
 		rows = append(rows, []string{s.key, s.value})
 	}
 	function, err := r.register("steps", stringTable([]string{"explain_key", "explain_value"}, rows))
@@ -76,7 +81,9 @@ func (r *run) explain(keywords string) error {
 func partialsStep(a *wire.Aggregate, rows int64) step {
 	measures := []string{"min"}
 	for _, m := range a.Measures {
-		measures = append(measures, string(m))
+		if m != wire.SumError {
+			measures = append(measures, string(m))
+		}
 	}
 	text := "The nodes computed " + strings.Join(measures, ", ") + " of " + describeSelect(a.Select)
 	if a.Comparison != 0 {

@@ -5,10 +5,13 @@
 //
 //  1. parse has DuckDB parse the statement, and rejects anything but a single SELECT (parse.go).
 //  2. rejectCalls rejects functions that do more than compute values (allowlist.go, functions.txt).
-//  3. makeTables creates a view for each metric that the statement names (run.go).
-//  4. rewrite pushes aggregations down to the nodes where possible (pushdown.go, rewrite.go).
-//  5. selects finds the times and tags that the rest of the statement may need (select.go).
-//  6. The statement runs and scans the samples page by page (table.go, scan.go). Its result is written to a file.
+//  3. makeTables creates a view for each metric that the statement names (run.go), and bind replaces parameters by
+//     constants (parameters.go).
+//  4. trace finds the sums of doubles and the local times in DuckDB's plan (lineage.go, origin.go).
+//  5. rewrite pushes aggregations down to the nodes where possible (pushdown.go, rewrite.go), and compensates the
+//     remaining sums (sums.go). Before that, AT TIME ZONE becomes local_time where it means that (localtime.go).
+//  6. selects finds the times and tags that the rest of the statement may need (select.go).
+//  7. The statement runs and scans the samples page by page (table.go, scan.go). Its result is written to a file.
 //
 // Use it in a separate process, as package process does: DuckDB does not account for all of its memory, and some
 // functions do not stop when they are interrupted. ../DESIGN.md has the reasons.
@@ -16,6 +19,7 @@ package duck
 
 import (
 	"errors"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -41,9 +45,15 @@ var clocks = map[string]string{
 	"today":                 "DATE", "current_date": "DATE",
 }
 
+// mayReadClock matches the names of clocks, and of the macros that call them.
+var mayReadClock = regexp.MustCompile(`(?i)now|today|current_|transaction_|ago|promql|pg_\w+_time`)
+
 // setClock makes all clock functions return the same time, both when samples are selected and when the statement runs.
 // Macros take precedence over functions of the same name.
-func (i *instance) setClock(now time.Time) error {
+func (i *instance) setClock(sql string, now time.Time) error {
+	if !mayReadClock.MatchString(sql) {
+		return nil
+	}
 	text := quoteString(now.UTC().Format("2006-01-02 15:04:05.999999+00"))
 	for name, of := range clocks {
 		if err := i.exec("CREATE MACRO " + quoteName(name) + "() AS CAST(CAST(" + text + " AS TIMESTAMPTZ) AS " + of +
@@ -54,25 +64,28 @@ func (i *instance) setClock(now time.Time) error {
 	return nil
 }
 
-// localTime defines a macro that converts a UTC time to the local time of a zone.
-const localTime = "CREATE MACRO local_time(moment, zone) AS CAST(moment AS TIMESTAMP) AT TIME ZONE 'UTC' AT " +
-	"TIME ZONE zone"
+// config returns the options with which an instance opens. Nothing is written to disk: without a temporary directory a
+// statement that needs more memory fails.
+func (o Options) config() map[string]string {
+	return map[string]string{
+		"threads":                      "1", // until startWorkers
+		"memory_limit":                 strconv.FormatInt(o.MemoryBytesMax, 10) + "B",
+		"temp_directory":               "",
+		"autoinstall_known_extensions": "false",
+		"autoload_known_extensions":    "false",
+		"allow_community_extensions":   "false",
+	}
+}
 
-// settings returns the statements that restrict an instance. Nothing is written to disk: without a temporary directory
-// a statement that needs more memory fails.
+// settings returns the statements that set the remaining options, which need an open instance or a certain order.
 func (o Options) settings() []string {
 	return []string{
-		"SET threads = " + strconv.Itoa(o.Threads),
-		"SET memory_limit = " + quoteString(strconv.FormatInt(o.MemoryBytesMax, 10)+"B"),
-		"SET temp_directory = ''",
 		"SET TimeZone = 'UTC'",
 		"SET errors_as_json = true",
-		"SET autoinstall_known_extensions = false",
-		"SET autoload_known_extensions = false",
-		"SET allow_community_extensions = false",
 		"SET allow_persistent_secrets = false",
 		"SET allowed_paths = [" + quoteString(o.Output) + "]",
 		"SET enable_external_access = false",
+		"SET allowed_configs = ['threads', 'default_null_order']",
 		"SET lock_configuration = true",
 	}
 }
@@ -89,6 +102,11 @@ func open(o Options) (*instance, error) {
 	if mapping.CreateConfig(&config) == mapping.StateError {
 		return nil, errors.New("no configuration object")
 	}
+	for name, value := range o.config() {
+		if mapping.SetConfig(config, name, value) == mapping.StateError {
+			return nil, errors.New("configure duckdb: " + name)
+		}
+	}
 	i := &instance{}
 	var message string
 	if mapping.OpenExt("", &i.db, config, &message) == mapping.StateError {
@@ -104,7 +122,7 @@ func open(o Options) (*instance, error) {
 			return nil, err
 		}
 	}
-	if err := errors.Join(i.exec(localTime), i.registerTimeCasts()); err != nil {
+	if err := errors.Join(i.exec(localTime), i.registerTimeCasts(), i.registerSums()); err != nil {
 		i.close()
 		return nil, err
 	}

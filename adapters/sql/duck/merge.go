@@ -18,7 +18,8 @@ var aggregateFunctions = setOf(`any_value approx_count_distinct approx_quantile 
 	kurtosis_pop lag last last_value lead list listagg mad max max_by mean median min min_by mode nth_value ntile
 	percent_rank product quantile quantile_cont quantile_disc rank rank_dense regr_avgx regr_avgy regr_count
 	regr_intercept regr_r2 regr_slope regr_sxx regr_sxy regr_syy reservoir_quantile row_number sem skewness stddev
-	stddev_pop stddev_samp string_agg sum sum_no_overflow sumkahan var_pop var_samp variance`)
+	stddev_pop stddev_samp string_agg sum sum_no_overflow sumkahan var_pop var_samp variance
+	compensated_avg compensated_merge compensated_sum`)
 
 // opaque are the functions that are volatile, and the macros that hide such a function or an aggregate.
 var opaque = setOf(`current_connection_id current_query current_query_id current_transaction_id currval error
@@ -43,8 +44,8 @@ var measureColumn = regexp.MustCompile(measurePrefix + `(\w+)`)
 // partial is its minimum, so min(value) is unchanged.
 var merged = map[string]string{
 	"count_star()":         "CAST(coalesce(sum(partial_count), 0) AS BIGINT)",
-	"sum(value)":           "fsum(partial_sum)",
-	"avg(value)":           "fsum(partial_sum) / sum(partial_count)",
+	"sum(value)":           compensatedMerge + "(partial_sum, partial_sum_error)",
+	"avg(value)":           compensatedMerge + "(partial_sum, partial_sum_error) / sum(partial_count)",
 	"min(value)":           "min(value)",
 	"max(value)":           "max(partial_max)",
 	"min(time)":            "min(partial_first_time)",

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,6 +31,24 @@ func (n node) list(name string) []any {
 	return list
 }
 
+// item returns an element of a list, or nil.
+func (n node) item(name string, i int) node {
+	if list := nodes(n.list(name)); i < len(list) {
+		return list[i]
+	}
+	return nil
+}
+
+// number returns an index or an offset, or -1 if there is none.
+func (n node) number(name string) int {
+	text, _ := n[name].(json.Number)
+	number, err := strconv.Atoi(string(text))
+	if err != nil {
+		return -1
+	}
+	return number
+}
+
 // each calls visit for every direct child of n, including those in lists.
 func (n node) each(visit func(node)) {
 	for _, value := range n {
@@ -43,6 +62,16 @@ func (n node) walk(visit func(node)) {
 	for _, part := range slices.Sorted(maps.Keys(n)) {
 		eachIn(n[part], func(child node) { child.walk(visit) })
 	}
+}
+
+// find returns those of n and its descendants that match.
+func (n node) find(matches func(node) bool) (found []node) {
+	n.walk(func(part node) {
+		if matches(part) {
+			found = append(found, part)
+		}
+	})
+	return found
 }
 
 // has reports whether n or a descendant has one of the types.
@@ -99,9 +128,9 @@ func eachIn(value any, visit func(node)) {
 
 var errMultipleStatements = fault.New(fault.Invalid, CodeInvalid, "there are several statements; send one at a time")
 
-// parse returns the syntax tree of text, which must be a single SELECT statement.
-func (i *instance) parse(text string) (node, error) {
-	serialized, some, err := i.query("SELECT json_serialize_sql(" + quoteString(text) + ")::VARCHAR")
+// queryTree returns the result of a call that serializes a statement as JSON.
+func (i *instance) queryTree(call string) (node, error) {
+	serialized, some, err := i.query("SELECT " + call + "::VARCHAR")
 	if err != nil {
 		return nil, err
 	}
@@ -111,12 +140,19 @@ func (i *instance) parse(text string) (node, error) {
 	decoder := json.NewDecoder(strings.NewReader(serialized))
 	decoder.UseNumber() // some do not fit a float64
 	var parsed node
-	if err := decoder.Decode(&parsed); err != nil {
+	err = decoder.Decode(&parsed)
+	return parsed, err
+}
+
+// parse returns the syntax tree of text, which must be a single SELECT statement.
+func (i *instance) parse(text string) (node, error) {
+	parsed, err := i.queryTree("json_serialize_sql(" + quoteString(text) + ")")
+	if err != nil {
 		return nil, err
 	}
 	if failed, _ := parsed["error"].(bool); failed {
 		if parsed.text("error_type") == "not implemented" {
-			return nil, fault.New(fault.Invalid, CodeInvalid, "this is not a SELECT statement; only those are allowed")
+			return nil, notSelect(text)
 		}
 		return nil, at(fault.New(fault.Invalid, CodeInvalid, parsed.text("error_message")), parsed.text(position))
 	}
@@ -127,6 +163,22 @@ func (i *instance) parse(text string) (node, error) {
 		return parsed, nil
 	}
 	return nil, errMultipleStatements
+}
+
+var pivotKeyword = regexp.MustCompile(`(?i)\bPIVOT(_WIDER)?\b`)
+
+// notSelect returns the error for a statement that DuckDB does not parse to a SELECT. A PIVOT without a list of values
+// is one of them: it first creates a type for the values.
+func notSelect(text string) error {
+	if pivotKeyword.MatchString(text) {
+		return fault.New(
+			fault.Invalid,
+			CodeInvalid,
+			"only SELECT is allowed, and PIVOT with a list of the values that "+
+				"become columns: PIVOT cpu ON host IN ('a', 'b') USING avg(value) GROUP BY time",
+		)
+	}
+	return fault.New(fault.Invalid, CodeInvalid, "this is not a SELECT statement; only those are allowed")
 }
 
 // trimTerminator returns a statement without its semicolon and any comments after it, so that it can be a subquery.
@@ -152,8 +204,7 @@ const position = "position"
 
 // locate sets the position of n and its descendants. DuckDB reports byte offsets, which characters maps to positions.
 func locate(n node, characters []int) {
-	location, _ := n["query_location"].(json.Number)
-	if bytes, err := strconv.Atoi(string(location)); err == nil && bytes < len(characters) {
+	if bytes := n.number("query_location"); bytes >= 0 && bytes < len(characters) {
 		n[position] = strconv.Itoa(characters[bytes])
 	}
 	n.each(func(child node) { locate(child, characters) })

@@ -23,22 +23,41 @@ const promQLMacro = `CREATE MACRO promql
 	(query, "from", "to", step) AS TABLE
 		(FROM promql_range(query::VARCHAR, "from"::TIMESTAMP, "to"::TIMESTAMP, step::VARCHAR::INTERVAL))`
 
-// preparePromQL defines promql() and evaluates its calls, if the statement has any.
-func (r *run) preparePromQL(parsed node) error {
-	isPromQL := func(c call) bool { return c.listEntry == listEntry{kindTable, "promql"} }
-	if !slices.ContainsFunc(calls(parsed, kindValue), isPromQL) {
+// promQLCalls returns the calls of promql() in a statement.
+func promQLCalls(parsed node) []node {
+	return parsed.find(func(n node) bool {
+		return n.text("type") == typeTableFunction && sameName(n.child("function").text("function_name"), "promql")
+	})
+}
+
+// definePromQL defines promql(), if the statement calls it. A call with parameters cannot be evaluated for the format
+// Schema, which then describes the statement as if all results were empty.
+func (r *run) definePromQL(parsed node, format statement.Format) error {
+	found := promQLCalls(parsed)
+	if len(found) == 0 {
 		return nil
+	}
+	bind := r.bindPromQL
+	hasParameter := func(call node) bool { return len(call.find(isParameter)) > 0 }
+	if format == statement.Schema && slices.ContainsFunc(found, hasParameter) {
+		empty := heldTable(columnsOf(nil), nil)
+		r.results[statement.PromQL{}] = empty
+		bind = func([]mapping.Value) (*table, error) { return empty, nil }
 	}
 	all := []mapping.Type{mapping.TypeVarchar, mapping.TypeTimestamp, mapping.TypeTimestamp, mapping.TypeInterval}
 	for name, parameters := range map[string][]mapping.Type{"promql_instant": all[:2], "promql_range": all} {
-		if err := r.define(name, &tableFunction{run: r, parameters: parameters, bind: r.bindPromQL}); err != nil {
+		if err := r.define(name, &tableFunction{run: r, parameters: parameters, bind: bind}); err != nil {
 			return err
 		}
 	}
-	if err := r.db.exec(promQLMacro); err != nil {
-		return err
+	return r.db.exec(promQLMacro)
+}
+
+// evaluatePromQL evaluates the calls of promql().
+func (r *run) evaluatePromQL(parsed node) error {
+	if len(promQLCalls(parsed)) > 0 {
+		_ = r.widenEmptyResults() // running the statement reports the error
 	}
-	r.widenEmptyResults()
 	return r.failure()
 }
 
@@ -53,6 +72,9 @@ func (r *run) bindPromQL(arguments []mapping.Value) (*table, error) {
 		return nil, err
 	}
 	r.hold(response.Series)
+	for _, warning := range response.Warnings {
+		r.warn(warning)
+	}
 	labels := map[string]bool{}
 	for _, s := range response.Series {
 		for pair := range slices.Chunk(s.Tags, 2) {
@@ -73,16 +95,16 @@ var missingColumn = regexp.MustCompile(
 	`^(?:Referenced column "(.+?)" not found|.* have a column named "(.+?)"|Column "(.+?)" does not exist on)`)
 
 // widenEmptyResults gives PromQL results without series the columns that the statement expects of them. They have no
-// labels, and a statement that works must not fail when its query finds nothing.
-func (r *run) widenEmptyResults() {
+// labels, and a statement that works must not fail when its query finds nothing. It returns the error that remains.
+func (r *run) widenEmptyResults() (err error) {
 	for range statement.TagsMax {
-		_, err := r.db.describe(r.sql)
+		_, err = r.db.describe(r.sql)
 		if err == nil {
-			return
+			return nil
 		}
 		found := missingColumn.FindStringSubmatch(fault.From(err).Message())
 		if found == nil {
-			return // running the statement reports the error
+			break
 		}
 		name, widened := strings.Join(found[1:], ""), false
 		for _, t := range r.results {
@@ -91,9 +113,10 @@ func (r *run) widenEmptyResults() {
 			}
 		}
 		if !widened {
-			return
+			break
 		}
 	}
+	return err
 }
 
 // promQLOf checks the arguments of promql(): the query, one time or two, and with two a step.

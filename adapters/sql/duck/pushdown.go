@@ -15,6 +15,7 @@ import (
 type pushdown struct {
 	constants *constants
 	columns   []column        // of the metric
+	from      node            // the metric in the FROM clause
 	table     string          // the name or alias of the metric in the SELECT
 	aliases   map[string]bool // of the select list, in lower case
 
@@ -37,7 +38,7 @@ const (
 // planPushdown examines a SELECT whose FROM clause is a metric with these columns.
 func planPushdown(query node, columns []column, c *constants) *pushdown {
 	from := query.child("from_table")
-	p := &pushdown{constants: c, columns: columns, table: from.text("alias"), aliases: map[string]bool{}}
+	p := &pushdown{constants: c, columns: columns, from: from, table: from.text("alias"), aliases: map[string]bool{}}
 	if p.table == "" {
 		p.table = from.text("table_name")
 	}
@@ -45,8 +46,8 @@ func planPushdown(query node, columns []column, c *constants) *pushdown {
 		p.aliases[strings.ToLower(item.text("alias"))] = true
 	}
 	if query["sample"] != nil || from["sample"] != nil || from["at_clause"] != nil ||
-		len(from.list("column_name_alias")) > 0 || from.text("schema_name") != "" {
-		p.reject("the table is sampled, qualified, or has its columns renamed")
+		len(from.list("column_name_alias")) > 0 || !inMetricSchema(from) {
+		p.reject("the table is sampled, is in another schema, or has its columns renamed")
 	}
 	p.visit(query["select_list"], columnsFirst)
 	p.visit(query["group_expressions"], columnsFirst)
@@ -242,7 +243,7 @@ func (p *pushdown) groupBy(tag string) {
 
 // columnOf returns the column of the metric that an expression refers to.
 func (p *pushdown) columnOf(n node) (column, bool) {
-	path := n.list("column_names")
+	path := columnPath(n, p.from)
 	if len(path) == 2 && sameName(fmt.Sprint(path[0]), p.table) {
 		path = path[1:]
 	}

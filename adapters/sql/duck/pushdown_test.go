@@ -11,7 +11,7 @@ import (
 // TestPushdownRequests checks the requests for partials. Package tests/cluster compares the results.
 func TestPushdownRequests(t *testing.T) {
 	for text, want := range map[string]string{
-		"SELECT count(*), avg(value) FROM cpu":                            "[count sum] by [] every 0",
+		"SELECT count(*), avg(value) FROM cpu":                            "[count sum sum_error] by [] every 0",
 		"SELECT DISTINCT zone FROM cpu WHERE host LIKE 'a%'":              "[] by [zone host] every 0",
 		"SELECT count(DISTINCT host), min(value) FROM cpu":                "[] by [host] every 0",
 		"SELECT host, last(value ORDER BY time) FROM cpu GROUP BY 1":      "[last last_time] by [host] every 0",
@@ -23,6 +23,13 @@ func TestPushdownRequests(t *testing.T) {
 		"SELECT time_bucket('14m', time) AS time FROM cpu GROUP BY 1 ORDER BY time": "[] by [] every 120000000",
 		"SELECT max(value) AS value FROM cpu HAVING value > 1":                      "[max] by [] every 0",
 		"SELECT count(*) FROM cpu WHERE 1e0 < value AND time >= current_date - 1":   "[count] by [] every 0 > 1",
+
+		`SELECT "public".cpu.host, max(cpu.value) FROM "public".cpu GROUP BY 1`: "[max] by [host] every 0",
+		"SELECT max(memory.main.cpu.value) FROM memory.main.cpu":                "[max] by [] every 0",
+
+		// Grafana's $__timeGroup, without and with TimescaleDB
+		`SELECT floor(extract(epoch from "time")/300)*300 AS "time" FROM cpu GROUP BY 1`: "[] by [] every 300000000",
+		`SELECT time_bucket('300.000s',"time") AS "time" FROM cpu GROUP BY 1`:            "[] by [] every 300000000",
 	} {
 		s := newSource()
 		got, err := run(t, s, "EXPLAIN "+text, statement.CSV)
@@ -54,6 +61,9 @@ func TestBoundsAreTimestamps(t *testing.T) {
 func TestPushdownObstacles(t *testing.T) {
 	for _, text := range []string{
 		"SELECT host FROM cpu",
+		"SELECT DISTINCT floor(epoch(time) / 1.1) FROM cpu",
+		"SELECT DISTINCT floor(epoch(time) / -60) FROM cpu",
+		"SELECT DISTINCT ceil(epoch(time) / 60) FROM cpu",
 		"SELECT median(value) FROM cpu",
 		"SELECT sum(value * value), count(zone) FROM cpu",
 		"SELECT sum(DISTINCT value) FROM cpu",

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -54,7 +56,7 @@ func (r *renderer) name(expression node) (string, error) {
 // expression returns the SQL of an expression.
 func (r *renderer) expression(expression node) (string, error) {
 	expression = expression.clone()
-	if err := r.castDoubles(expression); err != nil {
+	if err := r.castConstants(expression); err != nil {
 		return "", err
 	}
 	return r.name(expression)
@@ -63,7 +65,7 @@ func (r *renderer) expression(expression node) (string, error) {
 // statement returns the SQL of a statement, and a map from positions in it to positions in the client's statement.
 // DuckDB does not reproduce every tree, so the SQL is parsed again and compared. It modifies parsed.
 func (r *renderer) statement(parsed node) (sql string, positions map[string]string, err error) {
-	if err := r.castDoubles(parsed); err != nil {
+	if err := r.castConstants(parsed); err != nil {
 		return "", nil, err
 	}
 	if sql, err = r.deserialize(parsed); err != nil {
@@ -75,7 +77,7 @@ func (r *renderer) statement(parsed node) (sql string, positions map[string]stri
 	}
 	locate(again, charactersOf(sql))
 	positions = map[string]string{}
-	if !sameTree(map[string]any(again), map[string]any(parsed), positions) {
+	if !sameTree(normalize(again), normalize(parsed.clone()), positions) {
 		return "", nil, errNotRendered
 	}
 	return sql, positions, nil
@@ -90,20 +92,66 @@ func (r *renderer) deserialize(parsed node) (string, error) {
 	return sql, err
 }
 
-// castDoubles replaces constants such as 1e3 by casts. DuckDB would write 1000.0, which is a DECIMAL.
-func (r *renderer) castDoubles(n node) (err error) {
+// castConstants replaces constants by casts where DuckDB would write something else: 1e3 as 1000.0, which is a DECIMAL,
+// 1. as an integer, and the constant of IS TRUE as a cast.
+func (r *renderer) castConstants(n node) (err error) {
 	n.walk(func(part node) {
 		value := part.child("value")
-		if err != nil || part.text("class") != "CONSTANT" || value.child("type").text("id") != "DOUBLE" {
+		if err != nil || part.text("class") != "CONSTANT" {
+			return
+		}
+		kind := value.child("type").text("id")
+		switch digits := value.child("type").child("type_info"); {
+		case kind == "DECIMAL" && digits.number("scale") == 0 && value.child("value") == nil:
+			kind = fmt.Sprintf("DECIMAL(%d, 0)", digits.number("width"))
+		case kind != "DOUBLE" && kind != "BOOLEAN":
 			return
 		}
 		var cast node
 		if cast, err = r.parseExpression("CAST(" + quoteString(fmt.Sprint(value["value"])) +
-			" AS DOUBLE)"); err == nil {
+			" AS " + kind + ")"); err == nil {
 			part.replaceWith(cast)
 		}
 	})
 	return err
+}
+
+// normalize removes the differences between a tree and that of its SQL that do not change the meaning. It modifies
+// parsed, which can then only be compared.
+func normalize(parsed node) map[string]any {
+	parsed.walk(func(n node) {
+		// Each rendering wraps VALUES in another subquery.
+		for n.text("alias") == "valueslist" && n.child("subquery").child("node").child("from_table") != nil {
+			inner := n.child("subquery").child("node").child("from_table")
+			if inner.text("alias") != "valueslist" {
+				break
+			}
+			n.replaceWith(inner)
+		}
+		if len(n.list("group_sets")) > 1 {
+			sortGroups(n)
+		}
+	})
+	return parsed
+}
+
+// sortGroups makes grouping sets independent of the order of their expressions, which changes when DuckDB writes ROLLUP
+// or CUBE as GROUPING SETS.
+func sortGroups(query node) {
+	groups := nodes(query.list("group_expressions"))
+	for i, group := range groups {
+		var memberships []any
+		for _, set := range query.list("group_sets") {
+			indexes, _ := set.([]any)
+			memberships = append(memberships, slices.Contains(indexes, any(json.Number(strconv.Itoa(i)))))
+		}
+		group["group_sets"] = fmt.Sprint(memberships)
+	}
+	slices.SortStableFunc(groups, func(a, b node) int { return strings.Compare(spelling(a), spelling(b)) })
+	for i, group := range groups {
+		query.list("group_expressions")[i] = map[string]any(group)
+	}
+	query["group_sets"] = len(query.list("group_sets"))
 }
 
 // sameTree reports whether two trees are equal, ignoring positions and this package's own annotations. It records the

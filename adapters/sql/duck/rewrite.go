@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
@@ -12,26 +14,38 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// rewrite replaces SHOW TABLES, the SELECTs that can read partial aggregates instead of samples, and time bounds that
-// are slow to compare. It returns the tree of the statement to run, and sets its SQL.
+// rewrite replaces table lists, the SELECTs that can read partial aggregates instead of samples, sums of doubles, and
+// time bounds that are slow to compare. It returns the tree of the statement to run, and sets its SQL.
 func (r *run) rewrite(original node) (node, error) {
 	parsed := original.clone()
 	candidates, lists, bounds := r.candidates(parsed), tableLists(parsed), r.zonedBounds(parsed)
-	if len(candidates)+len(lists)+len(bounds) == 0 {
+	sums := r.lineage.marked(parsed.find(isSum))
+	if len(candidates)+len(lists)+len(bounds)+len(sums) == 0 {
 		return original, nil
 	}
 	want, err := r.db.describe(r.sql) // errors refer to the client's SQL, and precede any work on the nodes
 	if err != nil {
+		return nil, r.withClientPosition(err, "")
+	}
+	if err := r.keepNames(parsed, isSum); err != nil {
 		return nil, err
 	}
-	for _, item := range lists {
-		if err := r.listTables(item); err != nil {
+	for _, list := range lists {
+		if err := r.listTables(parsed, list); err != nil {
 			return nil, err
 		}
 	}
 	steps := r.steps
 	for _, c := range candidates {
 		if err := r.pushDown(c.query, c.plan); err != nil {
+			return nil, err
+		}
+	}
+	for _, call := range sums {
+		if !isSum(call) { // pushed down
+			continue
+		}
+		if err := r.compensate(call); err != nil {
 			return nil, err
 		}
 	}
@@ -45,7 +59,9 @@ func (r *run) rewrite(original node) (node, error) {
 	case err == nil:
 		return parsed, nil
 	case len(lists) > 0:
-		return nil, fault.Wrap(err, fault.Invalid, CodeInvalid, "SHOW TABLES cannot be a part of this statement")
+		return nil, fault.Wrap(err, fault.Invalid, CodeInvalid, "a list of tables cannot be a part of this statement")
+	case len(sums) > 0:
+		r.warn(warningInexact)
 	}
 	r.steps = steps
 	for _, c := range candidates {
@@ -110,7 +126,7 @@ func (r *run) pushDown(query node, p *pushdown) error {
 		return err
 	}
 	r.steps = append(r.steps, partialsStep(&p.request, partials.rows))
-	if err := r.nameColumns(query); err != nil {
+	if err := r.nameColumns(nodes(query.list("select_list"))); err != nil {
 		return err
 	}
 	for _, m := range p.merges {
@@ -118,9 +134,9 @@ func (r *run) pushDown(query node, p *pushdown) error {
 			return err
 		}
 	}
-	from := query.child("from_table")
-	from["alias"] = p.table
-	return r.readFrom(from, function+"()")
+	unqualifyColumns(query, p.from)
+	p.from["alias"] = p.table
+	return r.readFrom(p.from, function+"()")
 }
 
 // partialColumns returns the columns of the table of partials.
@@ -138,9 +154,24 @@ func (p *pushdown) partialColumns() []column {
 	return columns
 }
 
-// nameColumns gives the columns of a SELECT their current names as aliases, so that the rewrite preserves them.
-func (r *run) nameColumns(query node) (err error) {
-	for _, item := range nodes(query.list("select_list")) {
+// keepNames names the columns that contain an expression that may change.
+func (r *run) keepNames(parsed node, changes func(node) bool) error {
+	var items []node
+	parsed.walk(func(n node) {
+		items = append(items, nodes(n.list("select_list"))...)
+		if aggregates := n.list("aggregates"); len(aggregates) > 1 { // PIVOT names its columns after these
+			items = append(items, nodes(aggregates)...)
+		}
+	})
+	expands := func(n node) bool { return n["columns"] == true } // COLUMNS(…) keeps the names of its columns
+	return r.nameColumns(slices.DeleteFunc(items, func(item node) bool {
+		return len(item.find(changes)) == 0 || item.text("class") == "STAR" || len(item.find(expands)) > 0
+	}))
+}
+
+// nameColumns gives columns their current names as aliases, so that the rewrite preserves them.
+func (r *run) nameColumns(items []node) (err error) {
+	for _, item := range items {
 		if item.text("alias") == "" && item.text("class") != typeColumn {
 			if item["alias"], err = r.renderer.name(item); err != nil {
 				return err
@@ -194,7 +225,15 @@ func (r *run) adopt(parsed node, want []column) error {
 	if !slices.EqualFunc(got, want, func(a, b column) bool { return a.kind == b.kind }) {
 		return errColumnsChanged
 	}
-	if !slices.Equal(got, want) { // DuckDB formats some expressions differently in names than in SQL
+	r.setSQL(sql, positions, got, want)
+	return nil
+}
+
+// setSQL sets the statement that runs, and renames its columns from got to want. DuckDB formats some expressions
+// differently in names than in SQL.
+func (r *run) setSQL(sql string, positions map[string]string, got, want []column) {
+	r.wrapper = ""
+	if !slices.EqualFunc(got, want, func(a, b column) bool { return a.name == b.name }) {
 		names := make([]string, len(want))
 		for i := range want {
 			names[i] = fmt.Sprintf("#%d AS %s", i+1, quoteName(want[i].name))
@@ -203,5 +242,33 @@ func (r *run) adopt(parsed node, want []column) error {
 		sql = r.wrapper + sql + ")"
 	}
 	r.sql, r.positions = sql, positions
-	return nil
+}
+
+// replace makes a changed tree the statement that runs, for changes that it cannot run without. It returns the tree of
+// the new SQL.
+func (r *run) replace(changed node) (node, error) {
+	sql, positions, err := r.renderer.statement(changed)
+	if err != nil {
+		return nil, fault.Wrap(err, fault.Invalid, CodeInvalid,
+			"the statement has syntax that cannot be combined with parameters or translated; write it in another way")
+	}
+	r.setSQL(sql, positions, nil, nil)
+	return r.parseAgain()
+}
+
+// parseAgain returns the tree of r.sql, with the positions of the client's statement.
+func (r *run) parseAgain() (node, error) {
+	parsed, err := r.db.parse(r.sql)
+	if err != nil {
+		return nil, err
+	}
+	locate(parsed, charactersOf(r.sql))
+	wrapper := utf8.RuneCountInString(r.wrapper)
+	parsed.walk(func(n node) {
+		if at, err := strconv.Atoi(n.text(position)); err == nil {
+			n[position] = r.positions[strconv.Itoa(at-wrapper)]
+		}
+	})
+	nameTables(parsed)
+	return parsed, nil
 }

@@ -2,7 +2,10 @@ package duck
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
@@ -48,6 +51,11 @@ type run struct {
 	db        *Database
 	renderer  *renderer
 	constants *constants
+	lineage   *lineage
+	warnings  []string
+
+	dialect    statement.Dialect
+	parameters []statement.Parameter // as they were bound
 
 	sql       string            // that DuckDB runs
 	wrapper   string            // prefix of sql that restores the column names, if any
@@ -75,7 +83,7 @@ func (d *Database) Run(start wire.Start, source Source) error {
 	r := &run{
 		db: d, renderer: &renderer{instance: d.instance, templates: map[string]node{}},
 		columns: map[string][]column{}, tables: map[string]*table{}, results: map[statement.PromQL]*table{},
-		obstacles: map[string]string{},
+		obstacles: map[string]string{}, dialect: start.Dialect,
 	}
 	r.source.Source = source
 	r.heldBytesLeft.Store(HeldBytesMax(d.options.MemoryBytesMax))
@@ -86,31 +94,74 @@ func (d *Database) Run(start wire.Start, source Source) error {
 	return err
 }
 
+// parse returns the tree of a statement that calls only allowed functions, and sets r.sql.
+func (r *run) parse(text string, start wire.Start) (node, error) {
+	if r.dialect == statement.PostgreSQL {
+		return r.parsePostgres(text, start)
+	}
+	parsed, err := r.db.parse(text)
+	if err != nil {
+		return nil, err
+	}
+	locate(parsed, charactersOf(text))
+	r.sql = r.db.trimTerminator(text)
+	return parsed, r.db.rejectCalls(parsed)
+}
+
+// prepare creates what a statement refers to, and binds its parameters. It returns the tree, and sets r.sql.
+func (r *run) prepare(text string, start wire.Start) (node, error) {
+	parsed, err := r.parse(text, start)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.db.setClock(r.sql, start.Now); err != nil {
+		return nil, err
+	}
+	if err := r.makeTables(parsed); err != nil {
+		return nil, err
+	}
+	if err := r.definePromQL(parsed, start.Format); err != nil {
+		return nil, err
+	}
+	if start.Format == statement.Schema {
+		return r.bindExamples(parsed, start.Parameters)
+	}
+	return r.bind(parsed, start.Parameters)
+}
+
 func (r *run) execute(start wire.Start) error {
 	text, explain := cutExplain(start.Text)
-	parsed, err := r.db.parse(text)
+	parsed, err := r.prepare(text, start)
 	if err != nil {
 		return err
 	}
-	locate(parsed, charactersOf(text))
-	if err := r.db.rejectCalls(parsed); err != nil {
+	if err := r.evaluatePromQL(parsed); err != nil {
 		return err
 	}
-	r.sql = r.db.trimTerminator(text)
-	if err := r.db.setClock(start.Now); err != nil {
-		return err
-	}
-	if err := r.makeTables(parsed); err != nil {
-		return err
-	}
-	if err := r.preparePromQL(parsed); err != nil {
-		return err
+	if r.dialect == statement.PostgreSQL {
+		if parsed, err = r.divideIntegers(parsed); err != nil {
+			return err
+		}
 	}
 	r.constants = newConstants(r.renderer, parsed, r.columns)
+	r.trace(parsed)
+	parsed = r.rewriteAtTimeZone(parsed)
+	if start.Format == statement.Schema { // the remaining steps read samples, and keep the columns
+		if explain != "" {
+			if err := r.returnSteps(nil); err != nil {
+				return err
+			}
+		}
+		return r.writeTyped(start.Format)
+	}
 	if parsed, err = r.rewrite(parsed); err != nil {
 		return err
 	}
 	if err := r.selectSamples(parsed); err != nil {
+		return err
+	}
+	r.warnOfTies(parsed)
+	if err := r.startWorkers(); err != nil {
 		return err
 	}
 	if explain != "" {
@@ -118,24 +169,105 @@ func (r *run) execute(start wire.Start) error {
 			return err
 		}
 	}
-	if start.Format == statement.Arrow {
-		return r.withClientPosition(r.db.writeArrow(r.sql, r.db.options.Output), "")
+	return r.writeResult(parsed, start.Format)
+}
+
+// parallelBytesMin is the size of partials and PromQL results from which several threads process them.
+const parallelBytesMin = 1 << 20
+
+// startWorkers adds threads if the statement has enough rows for them. Each has its own hash tables, and DuckDB spins
+// while it waits for them, which costs more than a small statement itself.
+func (r *run) startWorkers() error {
+	held := HeldBytesMax(r.db.options.MemoryBytesMax) - r.heldBytesLeft.Load()
+	if !r.scansSamples() && held < parallelBytesMin {
+		return nil
+	}
+	return r.db.exec("SET threads = " + strconv.Itoa(r.db.options.Threads))
+}
+
+func (r *run) scansSamples() bool {
+	for _, t := range r.tables {
+		if t.scanned {
+			return true
+		}
+	}
+	return false
+}
+
+// writeResult sends the warnings, and runs r.sql.
+func (r *run) writeResult(parsed node, format statement.Format) (err error) {
+	if format == statement.Rows {
+		return r.writeTyped(format)
+	}
+	var selectList string
+	if format == statement.JSON || format == statement.CSV { // timestamps of the other formats have no zone
+		if selectList, err = r.formatLocalTimes(); err != nil {
+			return err
+		}
+	}
+	if err := r.sendWarnings(); err != nil {
+		return err
+	}
+	if format == statement.Arrow {
+		return r.withClientPosition(r.db.stream(r.sql, r.db.writeArrow), "")
 	}
 	before, after := "COPY (", "\n)"
 	if parsed.top().child("from_table").text("type") == typeShow { // COPY accepts DESCRIBE only as a subquery
-		before, after = "COPY (FROM (", "\n))"
+		selectList = "*"
 	}
-	after += " TO " + quoteString(r.db.options.Output) + " (" + options[start.Format] + ")"
+	if selectList != "" {
+		before += "SELECT " + selectList + " FROM ("
+		after += ")"
+	}
+	after += " TO " + quoteString(r.db.options.Output) + " (" + r.copyOptions(format) + ")"
 	return r.withClientPosition(r.db.exec(before+r.sql+after), before)
+}
+
+// copyOptions returns the options of COPY. A Parquet result of one metric names the tags whose columns are renamed, so
+// that an import can restore them.
+func (r *run) copyOptions(format statement.Format) string {
+	var renamed []string
+	for _, columns := range r.columns {
+		for _, c := range columns {
+			if c.tag != "" && c.tag != c.name {
+				renamed = append(renamed, quoteString(statement.RenamedTagPrefix+c.name)+": "+quoteString(c.tag))
+			}
+		}
+	}
+	if format != statement.Parquet || len(r.columns) != 1 || len(renamed) == 0 {
+		return options[format]
+	}
+	return options[format] + ", KV_METADATA {" + strings.Join(renamed, ", ") + "}"
+}
+
+// Warnings become HTTP headers, for which proxies have small buffers.
+const (
+	warningsMax          = 5
+	warningCharactersMax = 400
+)
+
+// warn tells the client that the result may not be what the statement means.
+func (r *run) warn(warning string) {
+	warning = fmt.Sprintf("%.*s", warningCharactersMax, warning)
+	if len(r.warnings) < warningsMax && !slices.Contains(r.warnings, warning) {
+		r.warnings = append(r.warnings, warning)
+	}
+}
+
+func (r *run) sendWarnings() (err error) {
+	if len(r.warnings) > 0 {
+		_, err = r.do(wire.Request{Warnings: r.warnings})
+	}
+	return err
 }
 
 // withClientPosition maps the position of an error in r.sql, which was prefixed with before, to the client's statement.
 func (r *run) withClientPosition(err error, before string) error {
 	e := (*fault.Error)(nil)
-	if !errors.As(err, &e) || PositionOf(e) <= len(before) {
+	if !errors.As(err, &e) || PositionOf(e) <= utf8.RuneCountInString(before) {
 		return err
 	}
-	position := strconv.Itoa(PositionOf(e) - len(before) - utf8.RuneCountInString(r.wrapper) - 1)
+	position := strconv.Itoa(PositionOf(e) - utf8.RuneCountInString(before+r.wrapper) - 1)
 	if r.positions != nil {
 		position = r.positions[position]
 	}
@@ -205,7 +337,7 @@ func (r *run) makeTables(parsed node) error {
 		if err != nil {
 			return err
 		}
-		if err := r.db.exec("CREATE VIEW " + quoteName(name) + " AS FROM " + function + "()"); err != nil {
+		if err := r.db.createViews(parsed, name, function); err != nil {
 			return err
 		}
 	}

@@ -30,7 +30,7 @@ func TestMetricsAreTables(t *testing.T) {
 		"SELECT 'é;' AS text; -- the end; really":                           "text\né;\n",
 		"SELECT sum(count) AS n FROM histogram(cpu, value, bin_count := 2)": "n\n5\n",
 		"SELECT local_time(max(time) + INTERVAL 200 DAY, 'Europe/Rome') AS t, local_time(TIMESTAMPTZ '1970-01-01 " +
-			"00:00:00+00', 'Asia/Kolkata') AS z FROM cpu": "t,z\n1970-07-20T02:00:02.000000Z,1970-01-01T05:30:00.000000Z\n",
+			"00:00:00+00', 'Asia/Kolkata') AS z FROM cpu": "t,z\n1970-07-20T02:00:02.000000,1970-01-01T05:30:00.000000\n",
 		"SELECT count(*) AS n FROM cpu WHERE time >= " +
 			"'1970-01-01T02:00:01+02:00'": "n\n3\n",
 		"SELECT count(*) AS n FROM cpu c WHERE c.time BETWEEN '1969-12-31 23:30:00-0030' AND " +
@@ -195,6 +195,8 @@ func TestReadsOnlyNeededSamples(t *testing.T) {
 			"WHERE host = 'a')": {{Metric: "cpu", From: from, To: to, Tags: a}},
 		"SELECT value FROM cpu WHERE host = 'a' UNION ALL SELECT " +
 			"value FROM cpu": all,
+		"SELECT value FROM cpu WHERE host = 'a' AND time > '1970-01-01' " +
+			"USING SAMPLE 2 ROWS": all,
 		"SELECT value FROM cpu TABLESAMPLE reservoir(1) " +
 			"WHERE host = 'a'": all,
 		"SELECT value FROM cpu POSITIONAL JOIN (SELECT 1 AS one) " +

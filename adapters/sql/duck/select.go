@@ -27,6 +27,7 @@ func selects(parsed node, columns map[string][]column, c *constants) map[string]
 
 // reference is a table in a FROM clause.
 type reference struct {
+	table       node
 	name, alias string
 	filtered    bool // a row that the WHERE clause rejects affects nothing else
 	read        wire.Select
@@ -36,7 +37,7 @@ type reference struct {
 func (s *selection) visit(n node) {
 	switch n.text("type") {
 	case typeSelect:
-		references := s.from(n.child("from_table"), true)
+		references := s.from(n.child("from_table"), n["sample"] == nil) // USING SAMPLE precedes WHERE
 		s.where(n.child("where_clause"), references)
 		for _, r := range references {
 			s.add(r.read)
@@ -74,7 +75,7 @@ func (s *selection) from(n node, filtered bool) []*reference {
 	case typeTable:
 		n["seen"] = true
 		name := n.text("table_name")
-		r := &reference{name: name, alias: n.text("alias"), read: everything(name)}
+		r := &reference{table: n, name: name, alias: n.text("alias"), read: everything(name)}
 		if r.alias == "" {
 			r.alias = name
 		}
@@ -153,12 +154,12 @@ func (s *selection) compare(comparison string, left node, references []*referenc
 	if _, known := mirrored[comparison]; !known || left.text("type") != typeColumn {
 		return
 	}
-	path := left.list("column_names")
-	if len(path) == 0 || len(path) > 2 {
-		return
-	}
-	name, _ := path[len(path)-1].(string)
 	for _, r := range references {
+		path := columnPath(left, r.table)
+		if len(path) == 0 || len(path) > 2 {
+			continue
+		}
+		name, _ := path[len(path)-1].(string)
 		if len(path) == 2 {
 			if alias, _ := path[0].(string); !strings.EqualFold(alias, r.alias) {
 				continue

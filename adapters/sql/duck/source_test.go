@@ -25,15 +25,21 @@ type source struct {
 	paged  bool // each series is a page
 	now    time.Time
 
+	dialect statement.Dialect
+
 	read       []wire.Select // without repetitions
 	aggregates []wire.Aggregate
 	queries    []statement.PromQL
 	open       map[int]int // the next page of each scan
 	pages      int
+	described  []string // metrics whose columns were requested
+	warnings   []string
 }
 
 func (s *source) Do(request wire.Request) (r wire.Response, err error) {
 	switch {
+	case request.Warnings != nil:
+		s.warnings = request.Warnings
 	case request.Metrics:
 		r.Names = slices.Sorted(maps.Keys(s.tables))
 	case request.Count != nil:
@@ -48,6 +54,7 @@ func (s *source) Do(request wire.Request) (r wire.Response, err error) {
 	case request.Page != nil:
 		r.Series, r.More = s.page(*request.Page)
 	}
+	s.described = append(s.described, request.Columns...)
 	for _, name := range request.Columns {
 		keys := map[string]bool{}
 		for _, one := range s.tables[name] {
@@ -96,7 +103,7 @@ func newSource() *source {
 	}}
 }
 
-func run(t *testing.T, s *source, text string, format statement.Format) (string, error) {
+func run(t *testing.T, s *source, text string, format statement.Format, p ...statement.Parameter) (string, error) {
 	t.Helper()
 	out := filepath.Join(t.TempDir(), "result")
 	db, err := duck.Open(duck.Options{MemoryBytesMax: 128 << 20, Threads: 2, Output: out})
@@ -104,7 +111,7 @@ func run(t *testing.T, s *source, text string, format statement.Format) (string,
 		t.Fatal(err)
 	}
 	defer db.Close()
-	err = db.Run(wire.Start{Text: text, Format: format, Now: s.now}, s)
+	err = db.Run(wire.Start{Text: text, Format: format, Now: s.now, Parameters: p, Dialect: s.dialect}, s)
 	result, _ := os.ReadFile(out) // missing after an error
 	return string(result), err
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Command is the argument that makes the program run as the child process for one statement.
+// Command is the argument that makes the program run as a child process for statements.
 const Command = "run-statement"
 
 // requestsFD is the file descriptor for messages to the node. Standard output carries the result.
@@ -21,7 +21,7 @@ const requestsFD = 3
 // IsChild reports whether the program was started by an Engine.
 func IsChild(args []string) bool { return len(args) == 1 && args[0] == Command }
 
-// RunChild sandboxes the process, opens DuckDB, waits for a statement and runs it. It returns the exit code.
+// RunChild sandboxes the process, and runs statements until the node ends it. It returns the exit code.
 func RunChild() int {
 	requests := os.NewFile(requestsFD, "requests")
 	if requests == nil {
@@ -37,23 +37,33 @@ func RunChild() int {
 		return failed(err)
 	}
 	missing := confine()
-	// The database is not closed: exiting frees it faster.
+	for {
+		outcome, err := c.runStatement(setup)
+		if err != nil {
+			return failed(err)
+		}
+		outcome.SandboxMissing = missing
+		if err := c.to.Send(wire.Request{Done: outcome}); err != nil {
+			return failed(err)
+		}
+	}
+}
+
+// runStatement opens a new DuckDB instance, waits for a statement and runs it. Once the instance is closed, nothing of
+// the statement can write or send any more.
+func (c *child) runStatement(setup wire.Setup) (*wire.Outcome, error) {
 	db, err := duck.Open(duck.Options{
 		MemoryBytesMax: setup.MemoryBytesMax, Threads: setup.Threads, Output: "/dev/stdout",
 	})
 	if err != nil {
-		return failed(err)
+		return nil, err
 	}
+	defer db.Close()
 	var start wire.Start
 	if err := c.from.Receive(&start); err != nil {
-		return failed(err)
+		return nil, err
 	}
-	outcome := outcomeOf(db.Run(start, c))
-	outcome.SandboxMissing = missing
-	if err := c.to.Send(wire.Request{Done: outcome}); err != nil {
-		return failed(err)
-	}
-	return 0
+	return outcomeOf(db.Run(start, c)), nil
 }
 
 func failed(err error) int {

@@ -1,7 +1,8 @@
-// Package process runs each statement in a separate process, which the node can kill at any time. The process requests
+// Package process runs statements in separate processes, which the node can kill at any time. A process requests
 // the tables that the statement names, and the kernel bounds its memory, so a statement can neither exhaust the node's
-// memory nor crash it. Before it sees the statement, the process sandboxes itself against files, the network, other
-// processes and new privileges (confine_linux.go), so that a bug in DuckDB exposes nothing.
+// memory nor crash it. Before it sees a statement, the process sandboxes itself against files, the network, other
+// processes and new privileges (confine_linux.go), so that a bug in DuckDB exposes nothing. It runs one statement at a
+// time, and only those of one caller (pool.go).
 //
 // The process is the node's own binary, started with Command as its argument: its main function must call RunChild when
 // IsChild returns true.
@@ -19,6 +20,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -32,13 +34,17 @@ const overheadBytes = 512 << 20
 // pageBytes is the memory for the pages of scans in a process. Most have 16 MiB, but an export is a single page.
 const pageBytes = 320 << 20
 
-// spareIdleMax is how long a spare process waits for a statement. A node that receives no SQL has no such process.
-const spareIdleMax = time.Hour
-
 // Options configure an Engine.
 type Options struct {
 	// MemoryBytesMax bounds DuckDB's memory for one statement. All other limits on memory are multiples of it.
 	MemoryBytesMax int64
+	// Account is charged with the memory of the running processes. It may be nil.
+	Account aggregate.MemoryBudget
+	// IdleBytesMax bounds the processes that wait for their caller's next statement, each of which counts as
+	// IdleProcessBytesMax. With 0, each statement has a process of its own.
+	IdleBytesMax int64
+	// IdleAccount is charged with their memory, and they end when it cannot cover them. It may be nil.
+	IdleAccount aggregate.MemoryBudget
 	// Threads is the number of worker threads of a statement.
 	Threads int
 	// Now returns the time for now() in statements. Nil means the system clock.
@@ -52,139 +58,71 @@ type Options struct {
 // Engine starts the processes. It is safe for concurrent use.
 type Engine struct {
 	options  Options
-	warn     sync.Once     // about an incomplete sandbox
-	wanted   chan struct{} // signals to Run that a statement has begun
-	resident atomic.Int64  // bytes of all processes that run a statement
-	mu       struct {
-		sync.Mutex
-		spare *sandbox // started for the next statement; nil if there is none
-	}
+	warn     sync.Once    // about an incomplete sandbox
+	resident atomic.Int64 // bytes of all processes that run a statement
+	pool     *pool
 }
 
-// New returns an engine that re-executes this program for each statement.
+// New returns an engine that re-executes this program to run statements.
 func New(o Options) *Engine {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &Engine{options: o, wanted: make(chan struct{}, 1)}
+	setup := wire.Setup{
+		Threads: o.Threads, MemoryBytesMax: o.MemoryBytesMax,
+		ProcessBytesMax: o.MemoryBytesMax + duck.HeldBytesMax(o.MemoryBytesMax) + pageBytes + overheadBytes,
+	}
+	return &Engine{options: o, pool: newPool(setup, o.IdleBytesMax, o.IdleAccount)}
 }
 
-// Run keeps a spare process ready while statements keep arriving, until ctx ends. Without it, each statement waits for
-// its process to start.
+// Run maintains the processes that wait for statements, and ends them when ctx ends.
 func (e *Engine) Run(ctx context.Context) error {
-	defer e.discardSpare()
-	var idle <-chan time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-idle:
-			e.discardSpare()
-		case <-e.wanted:
-			idle = time.After(spareIdleMax)
-			e.startSpare()
-		}
-	}
-}
-
-// startSpare starts a spare process, unless there is one. Statements wait for it, which is no slower than starting
-// their own.
-func (e *Engine) startSpare() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.mu.spare == nil {
-		e.mu.spare, _ = startSandbox(e.setup()) // the next statement tries again, and returns the error
-	}
-}
-
-// takeSpare returns the spare process, or nil.
-func (e *Engine) takeSpare() *sandbox {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	spare := e.mu.spare
-	e.mu.spare = nil
-	return spare
-}
-
-func (e *Engine) discardSpare() {
-	if spare := e.takeSpare(); spare != nil {
-		spare.discard()
-	}
-}
-
-func (e *Engine) setup() wire.Setup {
-	memory := e.options.MemoryBytesMax
-	return wire.Setup{
-		Threads: e.options.Threads, MemoryBytesMax: memory,
-		ProcessBytesMax: memory + duck.HeldBytesMax(memory) + pageBytes + overheadBytes,
-	}
+	e.pool.run(ctx)
+	return nil
 }
 
 // begin returns a process that has been sent the statement.
-func (e *Engine) begin(s statement.Statement) (*sandbox, error) {
-	start := wire.Start{Text: s.Text(), Format: s.Format(), Now: e.options.Now()}
-	spare := e.takeSpare()
-	select {
-	case e.wanted <- struct{}{}:
-	default:
+func (e *Engine) begin(ctx context.Context, s statement.Statement) (*sandbox, error) {
+	o := s.Options()
+	start := wire.Start{
+		Text: s.Text(), Format: s.Format(), Now: e.options.Now(), Dialect: o.Dialect, Parameters: o.Parameters,
 	}
-	if spare != nil {
-		if err := spare.messages.Send(start); err == nil {
-			return spare, nil
+	if waiting := e.pool.take(o.Caller); waiting != nil {
+		if err := waiting.begin(ctx, o.Caller, start); err == nil {
+			return waiting, nil
 		}
-		spare.discard() // it exited while idle, for example under memory pressure
+		_ = waiting.end() // it exited while idle, for example under memory pressure
 	}
-	process, err := startSandbox(e.setup())
+	process, err := startSandbox(e.pool.setup)
 	if err == nil {
-		_ = process.messages.Send(start) // the session detects if the process has exited
+		_ = process.begin(ctx, o.Caller, start) // the session detects if the process has exited
 	}
 	return process, err
 }
 
-// RunStatement implements outbound.StatementEngine. The process has exited when it returns.
+// RunStatement implements outbound.StatementEngine. The process is idle or has exited when it returns.
 func (e *Engine) RunStatement(
 	ctx context.Context, s statement.Statement, source outbound.TableSource, to io.Writer,
 ) error {
-	process, err := e.begin(s)
+	process, err := e.begin(ctx, s)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(ctx, process.kill)()
 	if s.Format() == statement.JSON {
 		to = &finiteJSON{to: to}
 	}
-	var tasks sync.WaitGroup
-	watching, stopWatching := context.WithCancel(ctx)
-	tasks.Go(func() {
-		defer stopWatching() // the result ends with the process
-		if _, err := io.Copy(to, process.result); err != nil {
-			cancel(err)
-		}
-	})
-	tasks.Go(func() {
-		if err := e.watchMemory(watching, process.cmd.Process.Pid); err != nil {
-			cancel(err)
-		}
-	})
-	c := &session{
-		from: wire.NewReader(process.requests), to: process.messages, source: source,
-		scans: map[int]outbound.SampleScan{},
-	}
-	outcome, err := c.run(ctx)
+	outcome, err := e.serve(ctx, process, source, to)
 	if err != nil {
-		process.kill()
-	}
-	tasks.Wait()
-	ended := process.wait()
-	switch {
-	case ctx.Err() != nil:
-		return context.Cause(ctx)
-	case errors.Is(err, errExited):
-		return e.died(ended, &process.stderr)
-	case err != nil:
+		ended := process.end()
+		if errors.Is(err, errExited) {
+			return e.died(ended, &process.stderr)
+		}
 		return err
+	}
+	if process.isReusableAfter(outcome) {
+		e.pool.put(process)
+	} else {
+		_ = process.end() // reports that it was killed
 	}
 	if len(outcome.SandboxMissing) > 0 {
 		e.warn.Do(func() { e.options.SandboxIncomplete(outcome.SandboxMissing) })
@@ -192,7 +130,48 @@ func (e *Engine) RunStatement(
 	if outcome.Failed {
 		return failure(outcome)
 	}
-	return ended
+	return nil
+}
+
+// serve serves the requests of a process, copies its result and watches its memory, until its statement has ended.
+func (e *Engine) serve(
+	ctx context.Context, process *sandbox, source outbound.TableSource, to io.Writer,
+) (*wire.Outcome, error) {
+	result := resultPipe{process.result}
+	if err := result.begin(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	keepAlive := context.AfterFunc(ctx, process.kill)
+	c := &session{from: process.requests, to: process.messages, source: source, scans: map[int]outbound.SampleScan{}}
+	var tasks sync.WaitGroup
+	watching, stopWatching := context.WithCancel(ctx)
+	tasks.Go(func() {
+		defer stopWatching() // the result ends with the statement
+		if err := c.copyResult(to, result); err != nil {
+			cancel(err)
+		}
+	})
+	tasks.Go(func() {
+		var err error
+		if process.peakBytes, err = e.watchMemory(watching, process.cmd.Process.Pid); err != nil {
+			cancel(err)
+		}
+	})
+	outcome, err := c.run(ctx)
+	if err == nil {
+		err = result.finish()
+	}
+	if err != nil {
+		process.kill()
+	}
+	tasks.Wait()
+	keepAlive()
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	return outcome, err
 }
 
 // errDied is returned for a statement whose process exited without reporting an outcome.

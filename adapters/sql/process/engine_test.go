@@ -95,13 +95,18 @@ var errNoQuorum = fault.New(fault.Unavailable, "no_quorum", "a shard has no quor
 // TestAggregationsFallBackToScans runs one statement over partials, and over samples when the partials exceed a limit.
 func TestAggregationsFallBackToScans(t *testing.T) {
 	const text = `SELECT time_bucket('4s', time) AS t, count(*), avg(value)::DOUBLE / 1e1, arg_min(value, time) AS first
-		FROM cpu WHERE time > '1970-01-01' AND value <> 5 GROUP BY ALL ORDER BY t`
+		FROM public.cpu WHERE public.cpu.time > '1970-01-01' AND value <> 5 GROUP BY ALL ORDER BY t`
 	const want = `t,count_star(),"(CAST(avg(""value"") AS ""DOUBLE"") / 10.0)",first
 1970-01-01T00:00:00.000000Z,4,0.25,2.0
 1970-01-01T00:00:04.000000Z,2,0.4,4.0
 1970-01-01T00:00:08.000000Z,2,0.6,6.0
 `
 	for _, s := range []source{{scanFailure: errNoQuorum}, {aggregateFailure: aggregate.ErrTooManyCells}} {
+		s.warn = func(warnings []string) {
+			if (len(warnings) > 0) != (s.aggregateFailure != nil) {
+				t.Errorf("%q, want a warning of ties only from the scan", warnings)
+			}
+		}
 		if got, err := run(t.Context(), t, s, text, statement.CSV); got != want || err != nil {
 			t.Errorf("%+v:\n%s%v, want\n%s", s, got, err, want)
 		}
@@ -185,23 +190,45 @@ func TestProcessEndsWithItsNode(t *testing.T) {
 	}
 }
 
-// BenchmarkSmallStatement measures the fixed cost of a statement: its process.
+// BenchmarkSmallStatement measures the fixed cost of a statement in the sandbox, with and without a new process.
 func BenchmarkSmallStatement(b *testing.B) {
-	s, err := statement.New("SELECT host, avg(value) AS mean FROM cpu GROUP BY host", statement.JSON)
-	if err != nil {
-		b.Fatal(err)
+	for name, text := range map[string]string{
+		"constant": "SELECT 1", "pushdown": "SELECT host, count(*) AS n, avg(value) AS mean FROM cpu GROUP BY host",
+	} {
+		b.Run(name+"/new", func(b *testing.B) { benchmarkStatement(b, text, "") })
+		b.Run(name+"/reused", func(b *testing.B) { benchmarkStatement(b, text, "caller") })
 	}
-	e := process.New(process.Options{MemoryBytesMax: 128 << 20, Threads: 2, Failed: func(err error) {
-		b.Error(err)
-	}, SandboxIncomplete: func(missing []string) { b.Log(missing) }})
+}
+
+func benchmarkStatement(b *testing.B, text, caller string) {
+	b.Helper()
+	s, errText := statement.New(text, statement.JSON)
+	s, errOptions := s.With(statement.Options{Caller: caller})
+	e := process.New(process.Options{
+		MemoryBytesMax: 128 << 20, Threads: 2, IdleBytesMax: process.IdleProcessBytesMax,
+		Failed: func(err error) { b.Error(err) }, SandboxIncomplete: func(missing []string) { b.Log(missing) },
+	})
+	var before, after syscall.Rusage
+	err := errors.Join(errText, errOptions, syscall.Getrusage(syscall.RUSAGE_CHILDREN, &before))
 	for b.Loop() {
 		if err := e.RunStatement(b.Context(), s, source{}, io.Discard); err != nil {
 			b.Fatal(err)
 		}
 	}
-	var used syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_CHILDREN, &used); err != nil {
+	stopped, stop := context.WithCancel(b.Context())
+	stop() // only the time of processes that have ended is reported
+	if err := errors.Join(err, e.Run(stopped), syscall.Getrusage(syscall.RUSAGE_CHILDREN, &after)); err != nil {
 		b.Fatal(err)
 	}
-	b.ReportMetric(float64(used.Utime.Nano()+used.Stime.Nano())/1e6/float64(b.N), "cpu-ms/op")
+	used := after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano()
+	b.ReportMetric(float64(used)/1e6/float64(b.N), "cpu-ms/op")
+}
+
+func TestWarningsOfPromQLReachTheClient(t *testing.T) {
+	var got []string
+	s := source{results: 1, warnings: []string{"samples were dropped"}, warn: func(w []string) { got = w }}
+	_, err := run(t.Context(), t, s, "FROM promql('a') UNION ALL FROM promql('b')", statement.CSV)
+	if err != nil || len(got) != 1 || got[0] != s.warnings[0] {
+		t.Errorf("%q, %v, want %q", got, err, s.warnings)
+	}
 }

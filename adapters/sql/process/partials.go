@@ -17,12 +17,8 @@ import (
 var aggregations = map[wire.Measure]aggregate.Aggregation{
 	wire.Count: aggregate.Count, wire.Sum: aggregate.Sum, wire.Max: aggregate.Max,
 	wire.First: aggregate.First, wire.Last: aggregate.Last, wire.FirstTime: aggregate.First,
-	wire.LastTime: aggregate.Last,
+	wire.LastTime: aggregate.Last, wire.SumError: aggregate.Sum,
 }
-
-// sumMax bounds a partial sum, so that DuckDB can add up all of them. Its compensated sum would turn an overflow into
-// NaN, where the sum of the samples is infinite.
-const sumMax = math.MaxFloat64 / aggregate.CellsMax
 
 // sendPartials sends the partial aggregates that a process requests, or returns the limit that they exceed.
 func (c *session) sendPartials(
@@ -46,11 +42,9 @@ func (c *session) sendPartials(
 	defer result.Release()
 	b := newPartialsBuilder(a, query)
 	for r := result.Read(); r.NextGroup(); {
-		group, fits := b.group(r)
+		group := b.group(r)
 		bytesMax -= group.Bytes()
 		switch {
-		case !fits:
-			return aggregate.ErrOverflow.Code(), nil
 		case bytesMax < 0:
 			return statement.ErrTooLarge.Code(), nil
 		case group.Columns[0].Len() == 0: // the only group of a query without samples
@@ -114,8 +108,8 @@ func newPartialsBuilder(a *wire.Aggregate, query aggregate.Request) *partialsBui
 	return b
 }
 
-// group returns the rows of the reader's group. fits is false if a sum exceeds sumMax.
-func (b *partialsBuilder) group(r *aggregate.ResultReader) (_ wire.Series, fits bool) {
+// group returns the rows of the reader's group.
+func (b *partialsBuilder) group(r *aggregate.ResultReader) wire.Series {
 	b.times, b.minimums = b.times[:0], b.minimums[:0]
 	for i := range b.measures {
 		b.measures[i] = b.measures[i][:0]
@@ -124,19 +118,20 @@ func (b *partialsBuilder) group(r *aggregate.ResultReader) (_ wire.Series, fits 
 		at := int64(min(max(r.Start, b.span.From()), b.span.To()))
 		b.times, b.minimums = append(b.times, at), append(b.minimums, r.Values[0].Number)
 		for i, m := range b.request.Measures {
-			number := r.Values[b.places[i]].Number
-			bits := math.Float64bits(number)
-			switch {
-			case m == wire.FirstTime:
+			var bits uint64
+			switch m {
+			case wire.FirstTime:
 				bits = uint64(r.Ends().First.At)
-			case m == wire.LastTime:
+			case wire.LastTime:
 				bits = uint64(r.Ends().Last.At)
-			case m == wire.Sum && math.Abs(number) > sumMax:
-				return wire.Series{}, false
+			case wire.SumError:
+				bits = math.Float64bits(r.SumError())
+			default:
+				bits = math.Float64bits(r.Values[b.places[i]].Number)
 			}
 			b.measures[i] = append(b.measures[i], bits)
 		}
 	}
 	columns := []rawdata.Column{rawdata.NewColumn(b.times, b.minimums)}
-	return wire.Series{Tags: flatten(r.Tags), Columns: columns, Measures: b.measures}, true
+	return wire.Series{Tags: flatten(r.Tags), Columns: columns, Measures: b.measures}
 }

@@ -2,6 +2,7 @@ package process
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // waitAfterKill bounds the wait for the pipes of an exited process.
@@ -17,13 +19,19 @@ const waitAfterKill = 5 * time.Second
 // stderrBytesMax bounds how much of a process's standard error is kept.
 const stderrBytesMax = 4 << 10
 
-// sandbox is a process for one statement. Its owner must call wait.
+// sandbox is a process that runs statements. Its owner must call end.
 type sandbox struct {
-	cmd      *exec.Cmd
-	messages *wire.Writer
-	requests *os.File
-	result   *os.File
-	stderr   prefixBuffer
+	cmd         *exec.Cmd
+	messages    *wire.Writer
+	requests    *wire.Reader
+	requestPipe *os.File
+	result      *os.File
+	stderr      prefixBuffer
+
+	caller    string    // of its statements
+	expires   time.Time // from when it gets no more of them; zero before the first
+	peakBytes int64     // during the last one
+	idleBytes int64     // charged to the account of the pool
 }
 
 // startSandbox starts a process, which prepares for a statement in the background.
@@ -32,7 +40,7 @@ func startSandbox(setup wire.Setup) (_ *sandbox, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the program for a statement: %w", err)
 	}
-	//nolint:gosec,noctx // this program itself, and a spare process outlives its caller
+	//nolint:gosec,noctx // this program itself, and the process outlives the statement
 	s := &sandbox{cmd: exec.Command(program, Command)}
 	if err := s.start(); err != nil {
 		s.closePipes()
@@ -45,7 +53,7 @@ func startSandbox(setup wire.Setup) (_ *sandbox, err error) {
 func (s *sandbox) start() (err error) {
 	var requests, result *os.File // the write ends, which the process inherits
 	defer func() { _, _ = requests.Close(), result.Close() }()
-	if s.requests, requests, err = os.Pipe(); err != nil {
+	if s.requestPipe, requests, err = os.Pipe(); err != nil {
 		return err
 	}
 	if s.result, result, err = os.Pipe(); err != nil {
@@ -59,25 +67,38 @@ func (s *sandbox) start() (err error) {
 		return err
 	}
 	s.messages = wire.NewWriter(messages)
+	s.requests = wire.NewReader(s.requestPipe)
 	return s.cmd.Start()
+}
+
+// begin sends a statement. The first one assigns the process to its caller.
+func (s *sandbox) begin(ctx context.Context, caller string, start wire.Start) error {
+	if s.expires.IsZero() {
+		s.caller = caller
+		s.expires = time.Now().Add(reuseMax)
+	}
+	defer context.AfterFunc(ctx, s.kill)() // a long statement does not fit into the pipe
+	return s.messages.Send(start)
+}
+
+// isReusableAfter reports whether the process may run another statement. Only a mistake in the last one is a harmless
+// failure.
+func (s *sandbox) isReusableAfter(o *wire.Outcome) bool {
+	harmless := !o.Failed || o.Kind == fault.Invalid || o.Kind == fault.NotFound
+	return harmless && s.caller != "" && s.peakBytes <= IdleProcessBytesMax
 }
 
 // kill kills the process, unless it has already exited.
 func (s *sandbox) kill() { _ = s.cmd.Process.Kill() }
 
-// wait waits for the process to exit, and returns an error unless its exit code is 0.
-func (s *sandbox) wait() error {
+// end kills the process unless it has exited, and returns how it ended.
+func (s *sandbox) end() error {
 	defer s.closePipes()
+	s.kill()
 	return s.cmd.Wait()
 }
 
-// discard kills a process that has no statement.
-func (s *sandbox) discard() {
-	s.kill()
-	_ = s.wait() // reports that it was killed
-}
-
-func (s *sandbox) closePipes() { _ = errors.Join(s.requests.Close(), s.result.Close()) } // read-only
+func (s *sandbox) closePipes() { _ = errors.Join(s.requestPipe.Close(), s.result.Close()) } // read-only
 
 // prefixBuffer keeps the first bytes written to it.
 type prefixBuffer struct{ text []byte }

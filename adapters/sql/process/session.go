@@ -1,9 +1,13 @@
 package process
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -26,6 +30,8 @@ type session struct {
 	to     *wire.Writer
 	source outbound.TableSource
 	scans  map[int]outbound.SampleScan
+
+	warnings atomic.Pointer[[]string]
 }
 
 // run serves requests until the statement has ended, and returns its outcome. Its errors are errExited and those of
@@ -49,9 +55,22 @@ func (c *session) run(ctx context.Context) (*wire.Outcome, error) {
 	}
 }
 
+// copyResult reports the warnings once the result begins, and copies it. It runs concurrently with run.
+func (c *session) copyResult(to io.Writer, from io.Reader) error {
+	result := bufio.NewReader(from)
+	_, err := result.Peek(1) // after an error there is nothing to warn of, and Copy encounters it again
+	if err == nil {
+		c.source.Warn(*cmp.Or(c.warnings.Load(), new([]string)))
+	}
+	_, err = io.Copy(to, result)
+	return err
+}
+
 // serve sends the series of a response, and returns the rest of it.
 func (c *session) serve(ctx context.Context, r *wire.Request) (response wire.Trailer, err error) {
 	switch {
+	case r.Warnings != nil:
+		c.warnings.Store(&r.Warnings)
 	case r.Metrics:
 		response.Names, err = c.source.Metrics(ctx)
 	case r.Count != nil:
@@ -63,7 +82,7 @@ func (c *session) serve(ctx context.Context, r *wire.Request) (response wire.Tra
 	case r.Aggregate != nil:
 		response.Declined, err = c.sendPartials(ctx, r.Aggregate, r.BytesMax)
 	case r.PromQL != nil:
-		err = c.sendPromQL(ctx, *r.PromQL, r.BytesMax)
+		response.Warnings, err = c.sendPromQL(ctx, *r.PromQL, r.BytesMax)
 	default:
 		response.Tables, err = c.tables(ctx, r.Columns)
 	}
@@ -112,7 +131,7 @@ func (c *session) sendPage(ctx context.Context, page wire.Page) (more bool, err 
 	return more, err
 }
 
-func (c *session) sendPromQL(ctx context.Context, query statement.PromQL, bytesLeft int64) error {
+func (c *session) sendPromQL(ctx context.Context, query statement.PromQL, bytesLeft int64) ([]string, error) {
 	return c.source.PromQL(ctx, query, func(labels []metric.Tag, points rawdata.Column) error {
 		s := &wire.Series{Tags: flatten(labels), Columns: []rawdata.Column{points}}
 		bytesLeft -= s.Bytes()

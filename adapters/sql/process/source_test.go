@@ -14,7 +14,9 @@ import (
 type source struct {
 	outbound.TableSource
 	scanFailure, aggregateFailure error
-	results                       int // series of 10,000 points that PromQL returns
+	results                       int      // series of 10,000 points that PromQL returns
+	warnings                      []string // of PromQL
+	warn                          func([]string)
 }
 
 func cpuSeries() (series []rawdata.Series) {
@@ -84,12 +86,18 @@ func (s source) Aggregate(_ context.Context, query aggregate.Request) (none aggr
 	return search.Result()
 }
 
-func (s source) PromQL(_ context.Context, _ statement.PromQL, use outbound.ResultFunc) error {
+func (s source) PromQL(_ context.Context, _ statement.PromQL, use outbound.ResultFunc) ([]string, error) {
 	points := rawdata.NewRegularColumn(0, 1e6, make([]float64, 10_000))
 	for range s.results {
 		if err := use([]metric.Tag{{Key: "job", Value: "node"}}, points); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return s.warnings, nil
+}
+
+func (s source) Warn(warnings []string) {
+	if s.warn != nil {
+		s.warn(warnings)
+	}
 }

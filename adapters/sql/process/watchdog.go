@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -15,27 +16,41 @@ const (
 )
 
 // watchMemory returns statement.ErrTooLarge once all processes together exceed their limit and this one uses more than
-// half of it. It returns nil when ctx ends.
+// half of it, and the error of Options.Account if that cannot cover the process. Otherwise it runs until ctx ends.
 //
 // DuckDB does not account for all of its memory, such as the values that median() keeps. The limit that the kernel
 // enforces on a process includes address space that is never used, so it is too high to protect a small container.
-func (e *Engine) watchMemory(ctx context.Context, pid int) error {
+func (e *Engine) watchMemory(ctx context.Context, pid int) (peakBytes int64, err error) {
 	limit := ResidentFactor * e.options.MemoryBytesMax
 	var own int64
-	defer func() { e.resident.Add(-own) }()
+	defer func() {
+		e.resident.Add(-own)
+		_ = charge(e.options.Account, -own) // releasing cannot fail
+	}()
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			return nil
+			return peakBytes, nil
 		case <-ticker.C:
 		}
 		now := residentBytes(pid)
+		if err := charge(e.options.Account, now-own); err != nil {
+			return peakBytes, err
+		}
 		all := e.resident.Add(now - own)
 		own = now
+		peakBytes = max(peakBytes, now)
 		if all > limit && own > limit/2 {
-			return statement.ErrTooLarge
+			return peakBytes, statement.ErrTooLarge
 		}
 	}
+}
+
+func charge(account aggregate.MemoryBudget, bytes int64) error {
+	if account == nil {
+		return nil
+	}
+	return account.Take(bytes)
 }

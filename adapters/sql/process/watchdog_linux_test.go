@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -28,10 +29,21 @@ func TestWatchdogEndsLargestStatement(t *testing.T) {
 			others := e.resident.Add(int64(c.others * own))
 			ctx, cancel := context.WithTimeout(t.Context(), 5*watchInterval+time.Millisecond)
 			defer cancel()
-			if err := e.watchMemory(ctx, os.Getpid()); !errors.Is(err, c.want) || e.resident.Load() != others {
+			if _, err := e.watchMemory(ctx, os.Getpid()); !errors.Is(err, c.want) || e.resident.Load() != others {
 				t.Errorf("%s: %v with %d bytes left counted, want %v and %d", name, err, e.resident.Load(), c.want,
 					others)
 			}
 		})
 	}
+}
+
+func TestWatchdogEndsStatementThatCannotBorrow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := New(Options{MemoryBytesMax: 1 << 40, Account: system.NewLender(1<<10, nil).Account(0)})
+		ctx, cancel := context.WithTimeout(t.Context(), 5*watchInterval)
+		defer cancel()
+		if _, err := e.watchMemory(ctx, os.Getpid()); !errors.Is(err, system.ErrMemoryShort) {
+			t.Errorf("%v, want %v", err, system.ErrMemoryShort)
+		}
+	})
 }

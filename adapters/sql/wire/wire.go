@@ -1,7 +1,7 @@
-// Package wire defines the messages between a node and the process that runs a statement for it. Both are the same
+// Package wire defines the messages between a node and the process that runs statements for it. Both are the same
 // binary, so the format may change with every version.
 //
-// The node sends Setup and, once there is a statement, Start. From then on the process sends one Request at a time and
+// The node sends Setup once, and Start for each statement. From then on the process sends one Request at a time and
 // receives a Response, until it sends Request.Done.
 package wire
 
@@ -26,6 +26,9 @@ type Start struct {
 	Text   string
 	Format statement.Format
 	Now    time.Time // for now() and the like
+
+	Dialect    statement.Dialect
+	Parameters []statement.Parameter
 }
 
 // Request is a message from the process. One of the fields before BytesMax is set.
@@ -37,6 +40,7 @@ type Request struct {
 	CloseScan int               // ends the scan with this number before its last page
 	Aggregate *Aggregate        // partial aggregates, in Response.Series, unless Response.Declined is set
 	PromQL    *statement.PromQL // the result, in Response.Series
+	Warnings  []string          // for the client; sent at most once, before the result begins
 	Done      *Outcome          // gets no response
 
 	// BytesMax bounds the series returned for Aggregate and PromQL, as Series.Bytes counts them.
@@ -54,8 +58,9 @@ type Trailer struct {
 	Names    []string
 	Tables   []Table
 	Count    int64
-	More     bool   // the scan has more pages
-	Declined string // the code of a limit that the aggregation exceeds; the series are incomplete then
+	Warnings []string // of PromQL
+	More     bool     // the scan has more pages
+	Declined string   // the code of a limit that the aggregation exceeds; the series are incomplete then
 }
 
 // Outcome is how a statement ended.
@@ -112,6 +117,7 @@ type Measure string
 const (
 	Count     Measure = "count"
 	Sum       Measure = "sum"
+	SumError  Measure = "sum_error" // the exact sum minus Sum
 	Max       Measure = "max"
 	First     Measure = "first"
 	Last      Measure = "last"

@@ -15,6 +15,8 @@
 //	exceptions                 to the end: uvarint 2 × index, then an 8-byte value; or 2 × index + 1 to repeat that value
 //
 // A duration is a varint of 4 × n + e, and means n × 1000^e microseconds. testdata/chunks.golden pins the format.
+//
+// Histograms and deltas have a second kind of chunk, which decodes to the same samples; see records.go.
 package chunk
 
 import (
@@ -25,7 +27,7 @@ import (
 )
 
 const (
-	// SamplesMax bounds the samples of a chunk.
+	// SamplesMax bounds the samples of a chunk, except for one of records.
 	SamplesMax = 1024
 	// fullBytes is the size of groups and exceptions at which a chunk is cut. DuckDB reads 2,048 adjacent chunks to
 	// return one, so chunks must be small, but each has about 24 bytes of overhead.
@@ -43,6 +45,9 @@ type Head struct {
 
 // Encoder encodes chunks. It reuses its buffers between calls.
 type Encoder struct {
+	// Records allows chunks of records, which releases before format level 5 cannot read.
+	Records bool
+
 	numbers                       numbers
 	times, values                 sequence
 	timeResiduals, valueResiduals []int64
@@ -53,13 +58,23 @@ type Encoder struct {
 // metric.Timestamps.
 func (e *Encoder) Chunks(times []int64, values []float64) iter.Seq2[Head, []byte] {
 	return func(yield func(Head, []byte) bool) {
-		for from := 0; from < len(times); from += SamplesMax {
-			to := min(from+SamplesMax, len(times))
-			if !e.encode(times[from:to], values[from:to], yield) {
-				return
-			}
+		if e.Records && slices.ContainsFunc(values, isPayload) {
+			e.encodeRecords(Samples{times, values}, yield)
+		} else {
+			e.encodeSamples(Samples{times, values}, yield)
 		}
 	}
+}
+
+// encodeSamples yields chunks of samples, and returns false if yield does.
+func (e *Encoder) encodeSamples(s Samples, yield func(Head, []byte) bool) bool {
+	for from := 0; from < s.Len(); from += SamplesMax {
+		to := min(from+SamplesMax, s.Len())
+		if !e.encode(s.Times[from:to], s.Values[from:to], yield) {
+			return false
+		}
+	}
+	return true
 }
 
 // encode yields chunks that have the same digits, steps and factors.
@@ -128,6 +143,10 @@ func Cut(list []byte) (data, rest []byte) {
 // HeadOf returns the head of a chunk.
 func HeadOf(data []byte) (Head, error) {
 	r := newReader(data)
+	if isRecords(data) {
+		h := r.recordsHead()
+		return h, r.err()
+	}
 	h, _ := r.head()
 	return h, r.err()
 }

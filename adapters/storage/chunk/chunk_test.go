@@ -1,7 +1,9 @@
 package chunk_test
 
 import (
+	"bytes"
 	"encoding/hex"
+	"errors"
 	"flag"
 	"fmt"
 	"math"
@@ -15,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
 )
 
 var (
@@ -128,13 +131,20 @@ func TestSizes(t *testing.T) {
 
 // TestGolden decodes chunks as they are stored in files.
 func TestGolden(t *testing.T) {
-	const file = "testdata/chunks.golden"
+	var all []chunk.Samples
+	for i := range kinds {
+		all = append(all, series(rand.New(rand.NewPCG(1, 2)), i%len(clocks), i, 1+i*7))
+	}
+	checkGolden(t, "testdata/chunks.golden", &chunk.Encoder{}, all)
+}
+
+func checkGolden(t *testing.T, file string, e *chunk.Encoder, all []chunk.Samples) {
+	t.Helper()
 	var want chunk.Samples
 	var text strings.Builder
-	for i := range kinds {
-		s := series(rand.New(rand.NewPCG(1, 2)), i%len(clocks), i, 1+i*7)
+	for _, s := range all {
 		want.Append(s)
-		for _, data := range chunksOf(&chunk.Encoder{}, s) {
+		for _, data := range chunksOf(e, s) {
 			fmt.Fprintf(&text, "%x\n", data)
 		}
 	}
@@ -163,10 +173,13 @@ func TestGolden(t *testing.T) {
 func TestWindowsKeepTheirSamples(t *testing.T) {
 	t.Logf("-seed %d", *seed)
 	r := rand.New(rand.NewPCG(*seed, 1))
-	var e chunk.Encoder
+	e := chunk.Encoder{Records: true}
 	decoded, all := 0, 0
 	for range 1000 {
 		s := series(r, r.IntN(len(clocks)), r.IntN(len(kinds)), 2+r.IntN(2000))
+		if r.IntN(4) == 0 {
+			s = randomPoints(r)
+		}
 		slices.Sort(s.Times)
 		step := 2 + (s.Times[s.Len()-1]-s.Times[0])/(1+r.Int64N(20))
 		windows := rawdata.Windows{Start: s.Times[r.IntN(s.Len())], Step: step, Width: 1 + r.Int64N(1+step/4)}
@@ -231,5 +244,27 @@ func BenchmarkChunks(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+func TestMutatedChunks(t *testing.T) {
+	var valid [][]byte
+	for i := range kinds {
+		valid = append(valid, chunksOf(&chunk.Encoder{}, series(rand.New(rand.NewPCG(1, 2)), i%len(clocks), i, 40))[0])
+	}
+	mutate.Run(t, 100, func(data []byte) { _ = new(chunk.Samples).Decode(data) }, valid...)
+}
+
+// TestOverlongVarintAnywhere also hits the base of a group, after which the fast path has nothing left to read.
+func TestOverlongVarintAnywhere(t *testing.T) {
+	overlong := bytes.Repeat([]byte{0x9c}, 400)
+	for i := range kinds {
+		data := chunksOf(&chunk.Encoder{}, series(rand.New(rand.NewPCG(1, 2)), i%len(clocks), i, 40))[0]
+		for at := range data {
+			var s chunk.Samples
+			if err := s.Decode(append(data[:at:at], overlong...)); err != nil && !errors.Is(err, chunk.ErrMalformed) {
+				t.Errorf("kind %d, byte %d: %v, want %v", i, at, err, chunk.ErrMalformed)
+			}
+		}
 	}
 }

@@ -15,6 +15,12 @@ func (s *Samples) Decode(data []byte) error {
 // AppendChunk appends the samples of a chunk, skipping groups that lie between windows. Values are delta-encoded, so a
 // skipped group still has to be summed if a later group is needed.
 func (s *Samples) AppendChunk(data []byte, windows rawdata.Windows) error {
+	if isRecords(data) {
+		c, _ := recordCodecs.Get().(*records)
+		err := c.decode(s, data, windows)
+		recordCodecs.Put(c)
+		return err
+	}
 	r := newReader(data)
 	h, times := r.head()
 	digits, number := r.Byte(), r.Varint()

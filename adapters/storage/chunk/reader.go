@@ -30,6 +30,20 @@ func (r *reader) bytes(n int) []byte {
 	return r.Take(n)
 }
 
+func (r *reader) fixed() int64 { return int64(binary.LittleEndian.Uint64(r.bytes(8))) }
+
+// nested returns a reader of the bytes that follow their length.
+func (r *reader) nested() reader { return newReader(r.Take(int(r.Uvarint()))) }
+
+// skipTag consumes the next byte if it is tag, and reports whether it was.
+func (r *reader) skipTag(tag byte) bool {
+	found := len(r.Rest) > 0 && r.Rest[0] == tag
+	if found {
+		r.Byte()
+	}
+	return found
+}
+
 var thousands = [4]int64{1, 1e3, 1e6, 1e9}
 
 func (r *reader) duration() int64 {

@@ -139,6 +139,9 @@ func (s sequence) readValues(r *reader, last int64, digits uint8, values []float
 	}
 	// The common case is a single loop, in which the CPU decodes the next number while it divides the previous one.
 	base, width := r.layout(r.Byte())
+	if r.Err() != nil {
+		return last
+	}
 	data, mask, at := r.Rest, uint64(1)<<width-1, uint(0)
 	step, scale := s.step+s.factor*base, tens[digits]
 	for i := range values {

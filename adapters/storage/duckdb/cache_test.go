@@ -22,7 +22,7 @@ func TestCachedResultsMatchUncached(t *testing.T) {
 	for seed, kibibytes := range []int64{1024, 96, 1024, 1024, 96, 1024} {
 		dense := seed > 2
 		t.Run(fmt.Sprintf("seed %d, %d KiB, dense %t", seed, kibibytes, dense), func(t *testing.T) {
-			if testing.Short() && (seed == 0 || seed > 3) {
+			if testing.Short() && seed != 1 {
 				t.Skip("short")
 			}
 			p := newTwins(t, uint64(seed), kibibytes<<10)

@@ -2,8 +2,10 @@ package duckdb_test
 
 import (
 	"bytes"
+	"maps"
+	"math"
 	"math/rand/v2"
-	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
@@ -21,6 +23,7 @@ import (
 // that holds runs of both forms. Digests and samples must match the memory adapter's, both from the cache and from the
 // file.
 func TestLongSeriesInBothForms(t *testing.T) {
+	long(t)
 	t.Logf("-digest-seed=%d", *digestSeed)
 	r := rand.New(rand.NewPCG(*digestSeed, 2))
 	round := 0
@@ -56,6 +59,7 @@ func TestLongSeriesInBothForms(t *testing.T) {
 // TestSeriesLargerThanAPart compacts, replaces and digests a series that is read window by window, between two small
 // ones.
 func TestSeriesLargerThanAPart(t *testing.T) {
+	long(t)
 	const half = 1_100_000
 	p := newPair(t)
 	for first := range int64(2) {
@@ -106,7 +110,11 @@ func (p *pair) compare(from int64) {
 		}
 		return found
 	}
-	if !reflect.DeepEqual(read(p.duck), read(p.memory)) {
+	sameValue := func(a, b float64) bool { return a == b || math.Float64bits(a) == math.Float64bits(b) }
+	same := func(a, b chunk.Samples) bool {
+		return slices.Equal(a.Times, b.Times) && slices.EqualFunc(a.Values, b.Values, sameValue)
+	}
+	if !maps.EqualFunc(read(p.duck), read(p.memory), same) {
 		p.t.Fatalf("the samples from %d on differ from those in memory", from)
 	}
 }

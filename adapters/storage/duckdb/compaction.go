@@ -80,9 +80,8 @@ func (c compactionPlan) isEmpty() bool {
 // planCompaction returns the next step. Expired days are dropped first, since they need no compaction. The file is
 // rewritten either last, since compaction frees most of its space, or during compaction; see shouldCompactByRewrite.
 func (s *Store) planCompaction(r *replica, all bool) compactionPlan {
-	runs, durable := r.runList(), int64(r.table.Durable())
-	if slices.ContainsFunc(runs, func(x shardfile.Run) bool { return x.Gen > durable }) {
-		// A flush failed after its commit. Readers ignore its runs, and would ignore any run compacted with them.
+	runs := r.runList()
+	if r.hasFailedFlush(runs) {
 		return compactionPlan{}
 	}
 	if expired, cutoffs := r.expiries(runs); len(expired) > 0 {
@@ -96,6 +95,13 @@ func (s *Store) planCompaction(r *replica, all bool) compactionPlan {
 		return compactionPlan{compactions: compactions, rewrite: true}
 	}
 	return compactionPlan{compactions: shardfile.FirstStep(compactions)}
+}
+
+// hasFailedFlush reports whether a flush failed after its commit. Readers ignore its runs, and would ignore any run
+// compacted with them.
+func (r *replica) hasFailedFlush(runs []shardfile.Run) bool {
+	durable := int64(r.table.Durable())
+	return slices.ContainsFunc(runs, func(x shardfile.Run) bool { return x.Gen > durable })
 }
 
 // expiries returns the days before cut-offs that can be dropped. Cut-offs that are not durable must wait: after a

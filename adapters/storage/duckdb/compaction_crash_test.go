@@ -84,16 +84,14 @@ func compactedColumns(index uint64) outbound.Columns {
 // TestKilledCompacting repeatedly kills a process that writes, deletes and compacts in one directory, at random
 // moments. Everything it reported as durable must be stored exactly once, with correct rollups.
 func TestKilledCompacting(t *testing.T) {
+	long(t)
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	rewritten := false
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
 	const roundsMax = 60 // On a busy machine a process may be killed before its first compaction ends.
-	rounds := 12
-	if testing.Short() {
-		rounds = 3
-	}
+	const rounds = 12
 	for round := 0; round < rounds || !rewritten && round < roundsMax; round++ {
 		reported := killed(t, []string{compactorDirectory, inPlaceDirectory}[random.IntN(2)], n.options.Directory,
 			1+random.IntN(5), time.Duration(random.IntN(150_000))*time.Microsecond)

@@ -53,6 +53,7 @@ func runsOf(t *testing.T, s *duckdb.Store) (runs, rows int64) {
 // TestCompactionKeepsContent flushes, replaces, deletes and compacts at random, in place and into new files. It
 // compares digests with the memory adapter, and rollups with samples.
 func TestCompactionKeepsContent(t *testing.T) {
+	long(t)
 	t.Run("in place", func(t *testing.T) { compactionKeepsContent(t, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) })
 	t.Run("rewrite", func(t *testing.T) { compactionKeepsContent(t, duckdb.Options{}.WithRewriteFrom(1)) })
 	t.Run("plain", func(t *testing.T) {
@@ -142,6 +143,7 @@ func (p *pair) delete(t *testing.T, r *rand.Rand) {
 // TestCompactionIntoNewFiles repeatedly compacts most of a file, which rewrites it, while queries run. Each query must
 // see everything flushed before it began exactly once, and nothing written after it ended.
 func TestCompactionIntoNewFiles(t *testing.T) {
+	long(t)
 	n := newNode(t, duckdb.Options{}.WithRewriteFrom(1))
 	s := start(t, n)
 	open(t, s, 0)
@@ -190,6 +192,7 @@ func TestCompactionIntoNewFiles(t *testing.T) {
 // TestCompactionIsTiered flushes many runs of one size. Each row must be compacted only a few times, and few runs may
 // remain.
 func TestCompactionIsTiered(t *testing.T) {
+	long(t)
 	s := start(t, newNode(t, duckdb.Options{}))
 	open(t, s, 0)
 	const flushes, samples = 40, 500
@@ -334,6 +337,7 @@ func TestRetentionDropsWindows(t *testing.T) {
 // TestSpaceIsReclaimed deletes most of a file and compacts while queries run. The file must shrink, and its remaining
 // samples must survive a restart.
 func TestSpaceIsReclaimed(t *testing.T) {
+	long(t)
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)
@@ -430,6 +434,7 @@ func sizeOfFiles(t *testing.T, n *node) (bytes int64) {
 // TestNewFilesKeepTheOrder compacts a window with many runs into a new file. The rows of another window are copied and
 // must keep their order, since it decides which of several samples with one timestamp is the newest.
 func TestNewFilesKeepTheOrder(t *testing.T) {
+	long(t)
 	s := start(t, newNode(t, duckdb.Options{}.WithRewriteFrom(1)))
 	open(t, s, 0)
 	const large, small, flushes = 700_000, 60_000, 14

@@ -51,6 +51,14 @@ func (n *node) Crash() error {
 	return errors.Join(copied, n.store.Close())
 }
 
+// long skips a test under -short.
+func long(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("takes long: run make test-long")
+	}
+}
+
 // TestContract runs the suite with a cache that must evict blocks and, without -short, with a large one, with none, and
 // with files of the format that the last release writes.
 func TestContract(t *testing.T) {
@@ -59,7 +67,7 @@ func TestContract(t *testing.T) {
 		"plain": {CacheBytesMax: -1, Features: cluster.Chunks.Level() - 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if testing.Short() && options.CacheBytesMax != 0 {
+			if testing.Short() && name != "tiny cache" {
 				t.Skip("short")
 			}
 			contract.Run(t, func(tb testing.TB, o contract.Options) contract.Node {

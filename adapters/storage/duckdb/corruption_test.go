@@ -223,6 +223,7 @@ func TestCrashLoopWhileOpening(t *testing.T) {
 // TestDamagedFile flips single bits of a file: either opening or reading it returns Corrupt, or the bit is harmless.
 // The other shard and the instance are never affected.
 func TestDamagedFile(t *testing.T) {
+	long(t)
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -24,10 +25,11 @@ func goldenFile(format int) string {
 }
 
 const (
-	goldenFormatOldest = 3
-	goldenFormatPlain  = 4
-	goldenFormat       = 6
-	goldenFormatEnded  = 7
+	goldenFormatOldest  = 3
+	goldenFormatPlain   = 4
+	goldenFormat        = 6
+	goldenFormatEnded   = 7
+	goldenFormatRecords = 8
 )
 
 // TestGoldenFile opens stored files, reads them and continues to write: data directories of these formats must stay
@@ -36,7 +38,7 @@ func TestGoldenFile(t *testing.T) {
 	if *rewrite {
 		rewriteGoldenFile(t)
 	}
-	for _, format := range []int{goldenFormatOldest, goldenFormatPlain, goldenFormat} {
+	for _, format := range []int{goldenFormatOldest, goldenFormatPlain, goldenFormat, goldenFormatRecords} {
 		t.Run(strconv.Itoa(format), func(t *testing.T) { readGoldenFile(t, format) })
 	}
 }
@@ -69,7 +71,7 @@ func readGoldenFile(t *testing.T, format int) {
 	checkRollups(t, s, 0)
 	compactFully(t, s, true)
 	if rows, now := numberOf(t, s, "SELECT count(*) FROM file.points"), formatOf(t, s); rows != 0 ||
-		now != goldenFormat {
+		now != int64(max(format, goldenFormat)) {
 		t.Errorf("compaction has left %d rows of the old form, in format %d", rows, now)
 	}
 	if count, sum, err := totals(t, s, 0); count != 30 || sum != 10*5+10*7+10*9 || err != nil {
@@ -79,7 +81,7 @@ func readGoldenFile(t *testing.T, format int) {
 
 func rewriteGoldenFile(t *testing.T) {
 	t.Helper()
-	n := newNode(t, duckdb.Options{})
+	n := newNode(t, duckdb.Options{Features: cluster.RecordChunks.Level()})
 	s := start(t, n)
 	open(t, s, 0)
 	fill(t, s, 0, 3, 10, 5)
@@ -92,7 +94,7 @@ func rewriteGoldenFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop(t, n)
-	storeGoldenFile(t, goldenFormat, shardFile(n, 0, "1.duckdb"))
+	storeGoldenFile(t, goldenFormatRecords, shardFile(n, 0, "1.duckdb"))
 }
 
 func storeGoldenFile(t *testing.T, format int, path string) {

@@ -419,6 +419,7 @@ func installs(directory string) error {
 // TestKilledInstalling kills an installing process at random moments: the last snapshot that it reported as installed
 // is there completely, or a later one.
 func TestKilledInstalling(t *testing.T) {
+	long(t)
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))

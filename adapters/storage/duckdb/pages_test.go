@@ -41,6 +41,7 @@ func turnOver(tb testing.TB, s *duckdb.Store, rounds, perRound, kept int) (pages
 
 // TestPageSpaceIsReused checks that later pages reuse the space of expired ones.
 func TestPageSpaceIsReused(t *testing.T) {
+	long(t)
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)

@@ -60,7 +60,7 @@ func minutely(fromHour, toHour int64, value func() float64) outbound.Columns {
 	return c
 }
 
-// TestRollupsMatchSamplesExactly has hours whose rollups differ from what PromQL sees: with two samples in one
+// TestRollupsMatchSamplesExactly has hours whose rollups PromQL does not use: with two samples in one
 // millisecond, also in different runs or in the memtable, with stale markers, zeros of both signs and deletions.
 func TestRollupsMatchSamplesExactly(t *testing.T) {
 	t.Logf("-digest-seed=%d", *digestSeed)

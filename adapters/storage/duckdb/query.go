@@ -101,6 +101,23 @@ func (s *Store) CacheUse() (hits, misses uint64, bytes int64) {
 	return hits, misses, bytes + recent
 }
 
+// ReclaimableBytes returns the size of the cache without the newest chunks.
+func (s *Store) ReclaimableBytes() int64 {
+	_, _, bytes := s.reader.CacheUse()
+	return bytes
+}
+
+// Reclaim empties that part of the cache, and DuckDB's unless a statement is running.
+func (s *Store) Reclaim(ctx context.Context) {
+	running, end, err := s.begin(ctx)
+	if err != nil {
+		return // closed
+	}
+	defer end()
+	s.reader.ClearCache()
+	s.shrink(running)
+}
+
 // Latest implements outbound.ShardReader. The newest samples are in memory, except of series that have ended.
 func (s *Store) Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers,
 ) (sample metric.Sample, found bool, err error) {

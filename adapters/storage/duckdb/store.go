@@ -89,8 +89,7 @@ type Options struct {
 	// OnlyReplica means that no other node has a replica of these shards. A file is then opened however often the
 	// process has died while opening it, since the file may be intact and the process may have run out of memory.
 	OnlyReplica bool
-	// Features decides the format: with cluster.Chunks, flushes and compactions convert files to
-	// shardfile.FormatChunks. nil: none.
+	// Features decides the format to which flushes and compactions convert files. nil: none.
 	Features outbound.Features
 	// Shrunk is called after DuckDB has freed a lot of memory, which its allocator would otherwise retain. It may be
 	// nil.
@@ -138,6 +137,9 @@ func (o Options) withDefaults() Options {
 
 // format returns the newest format that files may currently use.
 func (o Options) format() shardfile.Format {
+	if o.Features.Enabled(cluster.RecordChunks) {
+		return shardfile.FormatRecords
+	}
 	if o.Features.Enabled(cluster.Chunks) {
 		return shardfile.FormatChunks
 	}

@@ -26,7 +26,7 @@ func (t *Table) withoutExpired(plan *catalog.Plan, columns outbound.Columns) (ou
 				last, cutoff = key, t.mu.catalog.PlannedCutoff(plan, key)
 				closed = int64(t.mu.retention.Boundary().Of(t.mu.catalog.PlannedName(plan, key)).Closed)
 			}
-			if at < closed {
+			if at < closed && !columns.FromArchive {
 				return columns, archive.ErrClosed
 			}
 			expired = at < cutoff
@@ -74,7 +74,7 @@ func (t *Table) appendLocked(ids []catalog.SeriesID, columns outbound.Columns) {
 			t.scratch.newest[key] = Point{At: times[len(times)-1], Value: values[len(values)-1]}
 			c.single = true
 		default:
-			t.replaceLocked(ids, key, times, values)
+			t.replaceLocked(ids, key, times, values, columns.KeepTies)
 		}
 		at = end
 	}
@@ -121,21 +121,22 @@ func (t *Table) isPlainLocked(ids []catalog.SeriesID, key uint32, times []int64)
 // replaceLocked appends a run of replacing samples one by one. A sample later than all of its series replaces nothing.
 // One that equals the newest is skipped if that is the only one of its time. The others are marked, and resolved when
 // they are read.
-func (t *Table) replaceLocked(ids []catalog.SeriesID, key uint32, times []int64, values []float64) {
+func (t *Table) replaceLocked(ids []catalog.SeriesID, key uint32, times []int64, values []float64, keepTies bool) {
 	g := t.mu.active
 	newest := &t.scratch.newest[key]
 	for i := range times {
 		p := Point{At: times[i], Value: values[i]}
 		c := t.columnLocked(ids, key)
-		if c.single && p.Equal(c.newest) {
+		replaces := !keepTies || i == 0 || times[i-1] != p.At
+		if replaces && c.single && p.Equal(c.newest) {
 			continue
 		}
-		if p.At <= newest.At {
+		if replaces && p.At <= newest.At {
 			g.bytes += c.mark(Replaces)
 		}
 		g.bytes += c.append(p)
 		if p.At >= c.newest.At {
-			c.single = true
+			c.single = replaces
 		}
 		g.samples++
 		if p.At >= newest.At {

@@ -181,7 +181,7 @@ func (t *Table) Retain(ctx context.Context, cutoffs metric.Cutoffs) error {
 	return t.retain(ctx, t.mu.retention.With(cutoffs)) // without the lock, as in Append
 }
 
-// Bound raises the boundary of the archive as outbound.ShardWriter describes. It fails like Retain.
+// Bound moves the boundary of the archive as outbound.ShardWriter describes. It fails like Retain.
 func (t *Table) Bound(ctx context.Context, b archive.Boundary) error {
 	return t.retain(ctx, t.mu.retention.withBoundary(b))
 }

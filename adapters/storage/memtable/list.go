@@ -20,6 +20,9 @@ func ListOf(ctx context.Context, shards []shard.ID, open func(
 		return rankOf(ctx, shards, open, l)
 	}
 	items := newItems(l.ItemsMax())
+	if l.Kind() == metric.ListSeries && !l.Metric().IsZero() {
+		items.after = l.After()
+	}
 	for _, id := range shards {
 		table, err := open(id)
 		if err != nil {
@@ -356,6 +359,7 @@ type items struct {
 	seen  map[string]struct{} // candidates that many series have
 	bound string              // if full: strings from here on are not needed
 	full  bool
+	after string // unless empty: nor are strings up to this one
 	parts catalog.Parts
 	key   []byte
 }
@@ -367,7 +371,7 @@ func (i *items) addOf(list catalog.List, id catalog.SeriesID, l metric.Listing) 
 	switch l.Kind() {
 	case metric.ListSeries:
 		i.key = list.AppendKey(i.key[:0], id)
-		if !i.full || string(i.key) < i.bound { // Allocate only keys that may be needed.
+		if string(i.key) > i.after && (!i.full || string(i.key) < i.bound) { // Allocate only keys that may be needed.
 			i.add(string(i.key))
 		}
 	case metric.ListMetrics:
@@ -395,7 +399,7 @@ func (i *items) addDeduplicated(text string) {
 
 // needs reports whether addDeduplicated would keep a string.
 func (i *items) needs(text string) bool {
-	if i.full && text >= i.bound {
+	if (i.full && text >= i.bound) || (i.after != "" && text <= i.after) {
 		return false // the common case with many strings; avoids the map
 	}
 	_, again := i.seen[text]

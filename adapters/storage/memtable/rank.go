@@ -48,17 +48,30 @@ func (t *Table) rank(ctx context.Context, l metric.Listing) ([]metric.Ranked, er
 // rankValues counts the selected active series by their value of the listing's tag. To bound its memory, it
 // drops the rarest values once there are too many to return, which makes the counts lower bounds.
 func (t *Table) rankValues(ctx context.Context, l metric.Listing) ([]metric.Ranked, error) {
-	s, err := t.selectSeries(ctx, l.Metric(), l.Matchers())
+	counts := map[string]int{}
+	list, all := t.liveMetrics(l.Metric())
+	for _, m := range all {
+		if name := list.Name(m.id); l.Covers(name) {
+			if err := t.countValues(ctx, l, name, counts); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return rankedOf(counts), nil
+}
+
+// countValues adds the series of one metric to the counts of rankValues.
+func (t *Table) countValues(ctx context.Context, l metric.Listing, name metric.Metric, counts map[string]int) error {
+	s, err := t.selectSeries(ctx, name, l.Matchers())
 	if err != nil {
-		return nil, err
+		return err
 	}
 	t.mu.RUnlock()
 	r := lister{table: t, listing: l}
-	counts := map[string]int{}
 	var parts catalog.Parts
 	for ids := range slices.Chunk(s.ids, seriesPerLock) {
 		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
 		for _, id := range r.liveOf(ids) {
 			if value, ok := s.list.Tags(id, &parts).Get(l.Key()); ok {
@@ -74,7 +87,7 @@ func (t *Table) rankValues(ctx context.Context, l metric.Listing) ([]metric.Rank
 			}
 		}
 	}
-	return rankedOf(counts), nil
+	return nil
 }
 
 func rankedOf(counts map[string]int) []metric.Ranked {

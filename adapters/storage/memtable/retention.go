@@ -16,7 +16,7 @@ import (
 // logs of release 301cb36 have cut-offs without an epoch. There every policy adds a layer, until a later one
 // has greater cut-offs everywhere, and a metric's cut-off is the greatest of all layers.
 //
-// The boundary of the archive is independent of epochs. Its time Dropped is a further cut-off.
+// The boundary of the archive has epochs of its own, and gives a further cut-off.
 type Retention struct {
 	epoch    uint64
 	layers   []metric.Cutoffs
@@ -34,7 +34,7 @@ func (r Retention) Equal(o Retention) bool { return bytes.Equal(r.Encode(), o.En
 
 // Of returns the cut-off of a metric. Samples before it have expired.
 func (r Retention) Of(name metric.Metric) metric.Timestamp {
-	at := r.Boundary().Of(name).Dropped
+	at := r.Boundary().Of(name).Cutoff()
 	for _, l := range r.layers {
 		at = max(at, l.Of(name))
 	}
@@ -43,7 +43,7 @@ func (r Retention) Of(name metric.Metric) metric.Timestamp {
 
 // Newest returns the latest cut-off that any metric may have.
 func (r Retention) Newest() metric.Timestamp {
-	at := r.Boundary().Dropped
+	at := r.Boundary().Cutoff()
 	for _, l := range r.layers {
 		at = max(at, l.Newest())
 	}
@@ -95,9 +95,9 @@ func (r Retention) Boundary() archive.Boundary {
 	return *r.boundary
 }
 
-// withBoundary returns r with its boundary raised to b.
+// withBoundary returns r after the boundary b.
 func (r Retention) withBoundary(b archive.Boundary) Retention {
-	b = b.Max(r.Boundary())
+	b = b.With(r.Boundary())
 	if b != r.Boundary() {
 		r.boundary = &b
 	}
@@ -129,6 +129,7 @@ const (
 	retentionVersionFirst    = 1
 	retentionVersionEpoch    = 2
 	retentionVersionBoundary = 3 // since format level 4
+	retentionVersionRewound  = 4 // since format level 5
 )
 
 // Encode returns r for adapters to store; nil for the zero Retention:
@@ -136,6 +137,7 @@ const (
 //	version  1 byte
 //	epoch  8 bytes, from version 2 on
 //	closed, dropped  8 bytes each, from version 3 on
+//	epoch and load of the boundary  8 bytes each, from version 4 on
 //	number of layers  4 bytes, then each: default cut-off  8 bytes, number of rules  4 bytes, then each:
 //	  cut-off  8 bytes, 2 bytes of length, the pattern
 //
@@ -150,6 +152,11 @@ func (r Retention) Encode() []byte {
 		b = binary.BigEndian.AppendUint64([]byte{retentionVersionBoundary}, r.epoch)
 		b = binary.BigEndian.AppendUint64(b, uint64(r.boundary.Closed))
 		b = binary.BigEndian.AppendUint64(b, uint64(r.boundary.Dropped))
+		if r.boundary.Epoch > 0 {
+			b[0] = retentionVersionRewound
+			b = binary.BigEndian.AppendUint64(b, r.boundary.Epoch)
+			b = binary.BigEndian.AppendUint64(b, r.boundary.Load)
+		}
 	case r.epoch > 0:
 		b = binary.BigEndian.AppendUint64([]byte{retentionVersionEpoch}, r.epoch)
 	}
@@ -180,9 +187,13 @@ func DecodeRetention(b []byte) (Retention, error) {
 	case retentionVersionFirst:
 	case retentionVersionEpoch:
 		r.epoch = d.number(8)
-	case retentionVersionBoundary:
+	case retentionVersionBoundary, retentionVersionRewound:
 		r.epoch = d.number(8)
 		r.boundary = &archive.Boundary{Closed: metric.Timestamp(d.number(8)), Dropped: metric.Timestamp(d.number(8))}
+		if version == retentionVersionRewound {
+			r.boundary.Epoch = d.number(8)
+			r.boundary.Load = d.number(8)
+		}
 	default:
 		return Retention{}, errRetention
 	}

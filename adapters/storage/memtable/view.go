@@ -226,7 +226,7 @@ func (v *View) fold(b *aggregate.Builder, id catalog.SeriesID, parts *catalog.Pa
 	switch {
 	case v.query.NeedsSeries():
 		return b.Fold(v.list.Series(id))
-	case len(v.query.GroupBy()) == 0:
+	case len(v.query.GroupBy()) == 0 && !v.query.HasSteps(): // steps depend on the tag of delta series
 		return b.FoldTags(metric.Tags{})
 	}
 	return b.FoldTags(v.list.Tags(id, parts))

@@ -26,6 +26,7 @@ func catchUp(
 		if err != nil {
 			return state, fmt.Errorf("the shards have dropped days that only the archive's index lists: %w", err)
 		}
+		published = published.Reconciled(shards)
 		if dropped > published.Written {
 			return state, fault.Newf(fault.Corrupt, "archive_behind",
 				"the shards have dropped the days before %v, but the archive at %s lists only those before %v",

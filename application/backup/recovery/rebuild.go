@@ -27,7 +27,7 @@ func (b *rebuilding) rebuild(ctx context.Context, from *salvage, r recovered) er
 			return err
 		}
 	}
-	if r.choice.Log == nil && !from.state.Archive().Enabled() {
+	if r.choice.Log == nil && !from.state.Archive().Used() {
 		return nil
 	}
 	if b.storage == nil {

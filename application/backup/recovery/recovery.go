@@ -93,14 +93,18 @@ func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
 		}
 		p.Count(r.from.chosenBytes(one))
 	}
-	if state := r.from.state.Archive(); state.Enabled() {
+	state := r.from.state.Archive().Reconciled(b.boundary)
+	if state.Enabled() {
 		if slices.ContainsFunc(r.plan, func(one recovered) bool { return !one.found }) {
+			state = state.WithFormer()
 			state.Dropped = state.Written // only the archive has these days whole
 		}
-		state, err := catchUp(ctx, r.Stores, state, b.boundary)
-		if err != nil {
+		var err error
+		if state, err = catchUp(ctx, r.Stores, state, b.boundary); err != nil {
 			return err
 		}
+	}
+	if state.Used() {
 		if err := to.InheritArchive(state); err != nil {
 			return err
 		}

@@ -20,7 +20,11 @@ func (s *Service) Policy(context.Context) (metric.RetentionPolicy, error) {
 
 // ReplacePolicy replaces how long samples are kept.
 func (s *Service) ReplacePolicy(ctx context.Context, policy metric.RetentionPolicy) error {
-	if err := policy.Check("retention"); err != nil {
+	current, err := s.state()
+	if err != nil {
+		return err
+	}
+	if err := current.CheckRetention(policy); err != nil {
 		return err
 	}
 	if err := s.propose(ctx, meta.Command{Retention: &policy}); err != nil {
@@ -29,4 +33,18 @@ func (s *Service) ReplacePolicy(ctx context.Context, policy metric.RetentionPoli
 	return s.awaitView(ctx, func(state *cluster.State) bool { return state.Retention().Equal(policy) },
 		fault.New(fault.Unavailable, "retention_unseen",
 			"the retention was changed, but this node has not received the change yet, or it was changed again"))
+}
+
+// Trim replicates a step of the size limit.
+func (s *Service) Trim(ctx context.Context, t cluster.Trim) error {
+	return s.propose(ctx, meta.Command{Trim: &t})
+}
+
+// StoreConfirmed replicates a confirmed time, if all members can read it.
+func (s *Service) StoreConfirmed(ctx context.Context, at metric.Timestamp) error {
+	state, err := s.state()
+	if err != nil || !state.Enabled(cluster.ConfirmedTime) {
+		return err
+	}
+	return s.propose(ctx, meta.Command{Confirmed: at})
 }

@@ -25,7 +25,7 @@ var _ outbound.ClusterClock = (*Clock)(nil)
 
 // Clock is a node's clock, corrected by the cluster time once the node knows it. All code that timestamps or selects
 // samples by the current time uses it, so that a node with a wrong clock agrees with the others. Once the cluster time
-// is known, it takes a lock only once a second. It is safe for concurrent use.
+// is known, a right clock takes a lock only once a second. It is safe for concurrent use.
 type Clock struct {
 	outbound.Clock
 	Replies outbound.LeaderReplies
@@ -47,6 +47,10 @@ func (c *Clock) Now() time.Time {
 	now, passed := c.Clock.Now(), c.Clock.Monotonic()
 	last := c.last.Load()
 	if last == nil || passed-last.at >= compareInterval || distance(offsetOf(now, passed), last.offset) > clockTrusted {
+		last = c.compare(last, now, passed)
+	}
+	// If all clocks were set forward, the correction ends as soon as the cluster time has followed them.
+	if last.behind < 0 && distance(c.Replies.Times().Cluster, metric.Timestamp(now.UnixMicro())) < -last.behind/2 {
 		last = c.compare(last, now, passed)
 	}
 	if last.behind == 0 {

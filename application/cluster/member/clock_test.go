@@ -62,6 +62,10 @@ func TestClockIsSetRight(t *testing.T) {
 		h.own, h.cluster = was.Add(2*time.Second), was.Add(2*time.Second)
 		f("set right again", h.own)
 	}
+	h.own = h.own.Add(48 * time.Hour)
+	f("all clocks have jumped", h.cluster)
+	h.cluster = h.own
+	f("the cluster time has followed", h.own)
 	h.looks = 0
 	for range 1000 {
 		h.pass(100 * time.Microsecond)

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -32,10 +33,12 @@ const (
 	transferRetryWait = 50 * time.Millisecond
 )
 
-// Links shows which nodes cannot reach each other.
-type Links interface {
+// Nodes shows how fit the nodes are to lead.
+type Nodes interface {
 	// Cuts returns the number of live nodes from which a node is cut off. It must not block.
 	Cuts(id cluster.NodeID) int
+	// DiskState returns the state of a node's disk. It must not block.
+	DiskState(id cluster.NodeID) ownership.DiskState
 }
 
 // Leadership changes the configuration of the Raft groups that this node leads, step by step, until it matches their
@@ -45,7 +48,7 @@ type Links interface {
 type Leadership struct {
 	view     *meta.View
 	control  outbound.GroupController
-	links    Links
+	nodes    Nodes
 	timer    outbound.Timer
 	observer outbound.TaskObserver
 	// consecutive rounds in which this node led the settled Raft group; only Round uses it
@@ -62,11 +65,11 @@ type Leadership struct {
 
 // NewLeadership returns a Leadership that begins with Run.
 func NewLeadership(
-	view *meta.View, control outbound.GroupController, links Links, timer outbound.Timer,
+	view *meta.View, control outbound.GroupController, nodes Nodes, timer outbound.Timer,
 	observer outbound.TaskObserver,
 ) *Leadership {
 	l := &Leadership{
-		view: view, control: control, links: links, timer: timer, observer: observer,
+		view: view, control: control, nodes: nodes, timer: timer, observer: observer,
 		rounds: map[cluster.RaftGroup]int{}, backoff: map[cluster.RaftGroup]int{}, stopping: make(chan struct{}),
 	}
 	l.mu.settled = map[cluster.RaftGroup]uint64{}
@@ -205,6 +208,12 @@ func (l *Leadership) transferStep(state *cluster.State, group cluster.RaftGroup,
 	if !ok || preferred.ID == c.Leader {
 		return cluster.Step{}
 	}
+	// Balance is not worth an election that may have to wait for a slow disk. A leader whose disk has failed resigns
+	// by itself.
+	leader, _ := state.Placement(group).Locate(c.Leader)
+	if max(l.nodes.DiskState(leader), l.nodes.DiskState(preferred.Node)) != ownership.DiskHealthy {
+		return cluster.Step{}
+	}
 	return cluster.Step{Kind: cluster.StepTransfer, Replica: preferred.ID}
 }
 
@@ -215,13 +224,13 @@ func (l *Leadership) handoverStep(
 ) (_ cluster.Step, due bool) {
 	p := state.Placement(group)
 	leader, _ := p.Locate(c.Leader)
-	cuts := l.links.Cuts(leader)
+	cuts := l.nodes.Cuts(leader)
 	if cuts == 0 {
 		return cluster.Step{}, false
 	}
 	eligible := l.eligible(p, c)
 	better := slices.DeleteFunc(slices.Clone(p.Replicas), func(r cluster.Replica) bool {
-		return !eligible(r.Node) || l.links.Cuts(r.Node) >= cuts
+		return !eligible(r.Node) || l.nodes.Cuts(r.Node) >= cuts
 	})
 	if len(better) == 0 {
 		return cluster.Step{}, false
@@ -236,7 +245,7 @@ func (l *Leadership) eligible(p cluster.Placement, c cluster.Configuration) func
 	for _, r := range p.Replicas {
 		canLead := func(m cluster.Member) bool { return m.ID == r.ID && !m.Learner && m.Active && m.CaughtUp }
 		if slices.ContainsFunc(c.Members, canLead) {
-			cuts[r.Node] = l.links.Cuts(r.Node)
+			cuts[r.Node] = l.nodes.Cuts(r.Node)
 			fewest = min(fewest, cuts[r.Node])
 		}
 	}

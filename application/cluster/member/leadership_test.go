@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/member"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
@@ -91,7 +92,7 @@ func TestCutOffLeaderHandsOver(t *testing.T) {
 		r, _ := state.Shard(0).On(states.ID(t, name))
 		return r.ID
 	}
-	f := func(leader string, cuts states.Cuts, rounds int, want ...string) {
+	f := func(leader string, cuts member.Nodes, rounds int, want ...string) {
 		t.Helper()
 		configuration := cluster.Configuration{Leader: replica(leader)}
 		for _, r := range state.Shard(0).Replicas {
@@ -111,9 +112,23 @@ func TestCutOffLeaderHandsOver(t *testing.T) {
 		}
 	}
 	cut := states.Cuts{"a": 1, "b": 1}
-	f("a", cut, 1, "c")      // immediately
-	f("b", cut, 6, "c", "c") // and again if it still leads
-	f("c", cut, 50)          // the preferred leader does not get it back
-	f("c", nil, 20, "a")     // until the link is restored
+	f("a", cut, 1, "c")            // immediately
+	f("b", cut, 6, "c", "c")       // and again if it still leads
+	f("c", cut, 50)                // the preferred leader does not get it back
+	f("c", states.Cuts{}, 20, "a") // until the link is restored
 	f("a", states.Cuts{"a": 1, "b": 1, "c": 1}, 50)
+	f("c", slowDisk{node: "a"}, 50) // a slow disk suspends balancing
+	f("c", slowDisk{node: "c"}, 50)
+}
+
+// slowDisk is a cluster without cut links in which one disk is slow.
+type slowDisk struct{ node string }
+
+func (slowDisk) Cuts(cluster.NodeID) int { return 0 }
+
+func (s slowDisk) DiskState(id cluster.NodeID) ownership.DiskState {
+	if id.String() == s.node {
+		return ownership.DiskSlow
+	}
+	return ownership.DiskHealthy
 }

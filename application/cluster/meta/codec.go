@@ -71,7 +71,7 @@ func EncodeState(s *cluster.State) ([]byte, error) {
 	for _, n := range r.Nodes {
 		record.Nodes = append(record.Nodes, nodeToRecord(n))
 	}
-	if r.Retention.Epoch > 0 || !r.Retention.IsZero() {
+	if r.Retention.Epoch > 0 || !r.Retention.IsZero() || r.Retention.Confirmed != 0 {
 		record.Retention = retentionToRecord(r.Retention)
 	}
 	if r.Keys.Epoch > 0 {

@@ -24,6 +24,10 @@ type Command struct {
 	Settle *SettleCommand // record that a Raft group has reached its placement
 	// Retention replaces the whole retention policy, whatever it was. The last command in the log wins.
 	Retention *metric.RetentionPolicy
+	// Trim moves the cut-off of the size limit.
+	Trim *cluster.Trim
+	// Confirmed is a time that an operator has confirmed for retention.
+	Confirmed metric.Timestamp
 	// FormatLevel switches on the formats of a level.
 	FormatLevel cluster.FormatLevel
 	// NextKey begins to change the key that the nodes share.
@@ -58,6 +62,8 @@ type commandRecord struct {
 	Move        *cluster.Move       `json:"move,omitempty"`
 	Settle      *SettleCommand      `json:"settle,omitempty"`
 	Retention   *retentionRecord    `json:"retention,omitempty"`
+	Trim        *cluster.Trim       `json:"trim,omitempty"`
+	Confirmed   metric.Timestamp    `json:"confirmed,omitempty"`
 	FormatLevel cluster.FormatLevel `json:"format_level,omitempty"`
 	NextKey     []byte              `json:"next_key,omitempty"`
 	KeyChanged  uint64              `json:"key_changed,omitempty"`
@@ -69,9 +75,9 @@ type commandRecord struct {
 // EncodeCommand encodes a command.
 func EncodeCommand(c Command) ([]byte, error) {
 	r := commandRecord{
-		Format: commandFormat, Drain: c.Drain, Remove: c.Remove, Move: c.Move, Settle: c.Settle,
+		Format: commandFormat, Drain: c.Drain, Remove: c.Remove, Move: c.Move, Settle: c.Settle, Trim: c.Trim,
 		NextKey: keyToBytes(c.NextKey), KeyChanged: c.KeyChanged, FormatLevel: c.FormatLevel, Archive: c.Archive,
-		Document: (*documentRecord)(c.Document), NoDocument: (*documentRecord)(c.NoDocument),
+		Document: (*documentRecord)(c.Document), NoDocument: (*documentRecord)(c.NoDocument), Confirmed: c.Confirmed,
 	}
 	if c.Join != nil {
 		n := nodeToRecord(*c.Join)
@@ -100,7 +106,7 @@ func DecodeCommand(data []byte) (Command, error) {
 	}
 	c := Command{
 		Drain: r.Drain, Remove: r.Remove, Move: r.Move, Settle: r.Settle, NextKey: next, KeyChanged: r.KeyChanged,
-		FormatLevel: r.FormatLevel, Archive: r.Archive,
+		FormatLevel: r.FormatLevel, Archive: r.Archive, Trim: r.Trim, Confirmed: r.Confirmed,
 		Document: (*cluster.ConfigObject)(r.Document), NoDocument: (*cluster.ConfigObject)(r.NoDocument),
 	}
 	if r.Join != nil {
@@ -138,6 +144,11 @@ func (c Command) apply(s *cluster.State) error {
 		return s.Settle(c.Settle.Group, c.Settle.Epoch)
 	case c.Retention != nil:
 		return s.SetRetention(*c.Retention)
+	case c.Trim != nil:
+		return s.Trim(*c.Trim)
+	case c.Confirmed != 0:
+		s.ConfirmTime(c.Confirmed)
+		return nil
 	case c.Archive != nil:
 		return s.ChangeArchive(*c.Archive)
 	case c.FormatLevel != 0:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/bytesize"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -13,6 +14,9 @@ type retentionRecord struct {
 	Epoch        uint64                `json:"epoch,omitempty"`
 	DefaultHours int64                 `json:"default_hours,omitempty"` // 0: forever
 	Rules        []retentionRuleRecord `json:"rules,omitempty"`
+	SizeBytes    int64                 `json:"size_bytes,omitempty"`
+	Trimmed      metric.Trimmed        `json:"trimmed,omitzero"`
+	Confirmed    metric.Timestamp      `json:"confirmed,omitempty"`
 }
 
 type retentionRuleRecord struct {
@@ -21,7 +25,10 @@ type retentionRuleRecord struct {
 }
 
 func retentionToRecord(p metric.RetentionPolicy) *retentionRecord {
-	r := &retentionRecord{Epoch: p.Epoch, DefaultHours: int64(p.Default / time.Hour)}
+	r := &retentionRecord{
+		Epoch: p.Epoch, DefaultHours: int64(p.Default / time.Hour), SizeBytes: int64(p.Size), Trimmed: p.Trimmed,
+		Confirmed: p.Confirmed,
+	}
 	for _, rule := range p.Rules {
 		r.Rules = append(r.Rules, retentionRuleRecord{Metric: rule.Pattern, Hours: int64(rule.Keep / time.Hour)})
 	}
@@ -38,7 +45,9 @@ func (r *retentionRecord) policy() (metric.RetentionPolicy, error) {
 	if err != nil {
 		return p, err
 	}
-	p.Epoch, p.Default = r.Epoch, keep
+	p = metric.RetentionPolicy{
+		Epoch: r.Epoch, Default: keep, Size: bytesize.Size(r.SizeBytes), Trimmed: r.Trimmed, Confirmed: r.Confirmed,
+	}
 	for _, rule := range r.Rules {
 		if keep, err = hours(rule.Hours); err != nil {
 			return p, err

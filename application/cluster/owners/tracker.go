@@ -77,6 +77,9 @@ func (t *Tracker) View() *ownership.View { return t.view.Load() }
 // Cuts returns the number of live nodes from which a node is cut off.
 func (t *Tracker) Cuts(id cluster.NodeID) int { return t.View().Cuts(id) }
 
+// DiskState returns the state of a node's disk.
+func (t *Tracker) DiskState(id cluster.NodeID) ownership.DiskState { return t.View().DiskState(id) }
+
 // Offer implements outbound.Ownership.
 func (t *Tracker) Offer(kind ownership.Kind, ids []uint64) {
 	now := t.c.Clock.Monotonic()
@@ -97,15 +100,12 @@ func (t *Tracker) Owns(task ownership.Task) bool {
 	return view.Owner(task, t.leader(view, task.Home(t.shards))) == t.c.Self
 }
 
+// Leader returns the leader of a shard as this node knows it, or the zero ID. Without one, its tasks have no owner.
+func (t *Tracker) Leader(id shard.ID) cluster.NodeID { return t.leader(t.View(), id) }
+
 // Unassigned implements outbound.Ownership.
 func (t *Tracker) Unassigned(kind ownership.Kind) bool {
 	return slices.ContainsFunc(t.View().Gaps(), func(g ownership.Gap) bool { return g.Tasks[kind] > 0 })
-}
-
-// Senders returns the nodes through which an alert would go out, the preferred one first.
-func (t *Tracker) Senders() []cluster.NodeID {
-	view := t.View()
-	return view.Senders(t.leader(view, 0))
 }
 
 // leader returns the leader of a shard, or the zero ID. The local replica learns of a failover before any report does.

@@ -3,6 +3,7 @@ package owners_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -37,17 +38,21 @@ type world struct {
 	sentIDs int
 	// tested has the nodes that sent a test alert.
 	tested []string
+	// routed has the nodes that sent it to an integration, such as "a:chat".
+	routed   []string
+	storeErr error
 }
 
 // node is a member with everything that its tracker sees.
 type node struct {
 	*owners.Tracker
-	w       *world
-	name    string
-	stop    func()
-	legacy  bool
-	webhook ownership.Delivery
-	rejects bool // the webhook, when this node calls it
+	w           *world
+	name        string
+	stop        func()
+	legacy      bool
+	webhook     ownership.Delivery
+	rejects     bool   // the webhook, when this node calls it
+	unreachable string // a routed integration
 }
 
 // inWorld runs do in a world whose nodes have polled each other. Those named in holders have the group.
@@ -118,6 +123,7 @@ func (n *node) Status() (s ownership.Status) {
 	n.w.mu.Lock()
 	defer n.w.mu.Unlock()
 	s.Delivery[ownership.Webhook] = n.webhook
+	s.RouterFailover = true
 	return s
 }
 
@@ -169,10 +175,26 @@ func (l link) Ownership(ctx context.Context, known []uint64) (reports []ownershi
 	return reports, nil
 }
 
-func (l link) TestAlert(context.Context) ([]notification.Response, error) {
+func (w *world) CheckWrites(context.Context) error { return w.storeErr }
+
+func (l link) TestAlert(_ context.Context, test notification.Test) (results []notification.Response, _ error) {
 	w := l.from.w
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if test.SkipDirect {
+		for _, name := range []string{"chat", "pager"} {
+			if slices.Contains(test.SkipIntegrations, name) {
+				continue
+			}
+			w.routed = append(w.routed, l.to+":"+name)
+			result := notification.Response{Receiver: name}
+			if w.nodes[l.to].unreachable == name {
+				result.Err = errors.New("not from " + l.to)
+			}
+			results = append(results, result)
+		}
+		return results, nil
+	}
 	w.tested = append(w.tested, l.to)
 	switch to := w.nodes[l.to]; {
 	case to.webhook == ownership.Unconfigured:
@@ -268,7 +290,7 @@ func TestTestAlertTakesThePathOfAlerts(t *testing.T) {
 		f := func(change func(), wantPath, wantErrors string) {
 			t.Helper()
 			w.after(3*time.Second, func() { w.tested = nil; change() })
-			results, err := w.nodes["b"].TryNotifying(t.Context())
+			results, err := owners.Tester{Tracker: w.nodes["b"].Tracker, Store: w}.TryNotifying(t.Context())
 			for _, a := range results {
 				err = errors.Join(err, a.Err)
 			}
@@ -287,6 +309,27 @@ func TestTestAlertTakesThePathOfAlerts(t *testing.T) {
 		f(func() { w.nodes["a"].webhook = ownership.Unconfigured }, "c a", "refused c")
 		w.nodes["b"].Offer(group.Kind, []uint64{2})
 		f(func() { w.nodes["c"].webhook = ownership.Unconfigured }, "b", "not configured on a, c")
+	})
+}
+
+func TestTestAlertTakesThePathOfRoutedAlerts(t *testing.T) {
+	inWorld(t, "b", func(w *world) {
+		w.nodes["a"].Offer(ownership.Router, []uint64{0})
+		w.nodes["c"].Offer(ownership.Router, []uint64{0})
+		f := func(change func(), wantPath, wantFailures string) {
+			t.Helper()
+			w.after(3*time.Second, func() { w.routed = nil; change() })
+			results, err := owners.Tester{Tracker: w.nodes["b"].Tracker, Store: w}.TryNotifying(t.Context())
+			failures := slices.DeleteFunc(results, func(r notification.Response) bool { return r.Err == nil })
+			if err != nil || strings.Join(w.routed, " ") != wantPath || fmt.Sprint(failures) != wantFailures {
+				t.Errorf("sent by %v with %v, %v; want %s with %s", w.routed, failures, err, wantPath, wantFailures)
+			}
+		}
+		f(func() {}, "a:chat a:pager", "[]")
+		f(func() { w.storeErr = errors.New("no quorum") }, "a:chat a:pager", "[{the cluster no quorum}]")
+		w.storeErr = nil
+		f(func() { w.nodes["a"].unreachable = "pager" }, "a:chat a:pager c:pager", "[]")
+		f(func() { w.nodes["c"].unreachable = "pager" }, "a:chat a:pager c:pager", "[{pager not from a}]")
 	})
 }
 

@@ -34,7 +34,11 @@ func Archived(source ArchiveSource) Check {
 				samples := r.show()
 				subject := fmt.Sprintf("%d of %d samples (sample %d of %s at %s) are", len(r.Indexes),
 					len(r.Observations), samples[0].Index, samples[0].Metric, samples[0].Timestamp)
-				return archive.ClosedError(subject, closed).WithDetail("samples", samples)
+				oldest := closed
+				for _, i := range r.Indexes {
+					oldest = min(oldest, r.Observations[i].At(closed).Timestamp())
+				}
+				return archive.ClosedError(subject, oldest, closed).WithDetail("samples", samples)
 			},
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"go.uber.org/mock/gomock"
 
@@ -49,5 +50,17 @@ func TestSamplesOfClosedDaysAreRejected(t *testing.T) {
 	next.EXPECT().Record(gomock.Any(), gomock.Any()).Return(stored, nil)
 	if reply, err := recorder.Record(t.Context(), retry); err != nil || reply != stored {
 		t.Errorf("a retry got %v, %v, want its first response", reply, err)
+	}
+}
+
+func TestUntimedSamplesPassWhileTheTimeIsUnknown(t *testing.T) {
+	t.Parallel()
+	next := inboundmock.NewMockRecorder(gomock.NewController(t))
+	n := &node{unknown: true}
+	recorder := n.filter(next, intake.Ahead(time.Hour, n), intake.Archived(closedBefore(10)))
+	req := inbound.RecordRequest{Observations: []metric.Observation{observation(t, "cpu", nil)}}
+	next.EXPECT().Record(gomock.Any(), req).Return(inbound.RecordReply{Stored: 1}, nil)
+	if reply, err := recorder.Record(t.Context(), req); err != nil || reply.Stored != 1 {
+		t.Errorf("%v, %v, want the sample stored", reply, err)
 	}
 }

@@ -40,10 +40,15 @@ func Expired(source PolicySource) Check {
 					)
 				}
 				first := samples[0]
+				kept := "for " + first.Retention
+				name := r.Observations[first.Index].Series().Name()
+				if before := policy.Trimmed.ExpiredBefore(); before == cutoffs.Of(name) {
+					kept = "from " + before.String() + " on by the size limit of " + policy.Size.String()
+				}
 				return fault.Newf(fault.Unprocessable, codeExpired,
-					"%d of %d samples are older than what is kept (sample %d of %s at %s, kept for %s); "+
+					"%d of %d samples are older than what is kept (sample %d of %s at %s, kept %s); "+
 						"send newer ones, or change the retention",
-					len(r.Indexes), len(r.Observations), first.Index, first.Metric, first.Timestamp, first.Retention).
+					len(r.Indexes), len(r.Observations), first.Index, first.Metric, first.Timestamp, kept).
 					WithDetail("samples", samples)
 			},
 		}

@@ -6,6 +6,7 @@
 package intake
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -100,9 +101,9 @@ func (f *Filter) Record(ctx context.Context, req inbound.RecordRequest) (inbound
 		f.config.Witness.Look(req.Observations, now)
 	}
 	rejections := f.check(req.Observations, now)
-	if slices.ContainsFunc(rejections, rejection.isExpired) {
-		// The policy known here may be a second old, and samples be kept longer since. Where that cannot be found out
-		// what is known decides.
+	if slices.ContainsFunc(rejections, rejection.isExpired) || slices.ContainsFunc(rejections, rejection.isArchived) {
+		// The state known here may be a second old, and samples be kept longer or days reopened since. Where that
+		// cannot be found out what is known decides.
 		_ = f.config.Heartbeat.Refresh(ctx)
 		rejections = f.check(req.Observations, f.config.Heartbeat.Times())
 	}
@@ -148,9 +149,11 @@ func (f *Filter) check(observations []metric.Observation, now outbound.Times) (r
 	if len(rules) == 0 {
 		return nil
 	}
+	// A sample without a timestamp is never too old, also while the cluster time is unknown.
+	arrival := cmp.Or(now.Cluster, metric.TimestampMax)
 	var rejected [][]int // by rule
 	for i := range observations {
-		at := observations[i].At(now.Cluster).Timestamp()
+		at := observations[i].At(arrival).Timestamp()
 		if at >= from && at < until {
 			continue
 		}

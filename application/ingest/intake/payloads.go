@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 )
 
 // WholePayloads is a recorder whose deletions do not cut through a payload, such as a native histogram. A payload
@@ -27,7 +28,8 @@ func (w WholePayloads) Delete(ctx context.Context, req inbound.DeleteRequest) (i
 	if err != nil {
 		return inbound.DeleteReply{}, err
 	}
-	to, err := w.endOfParts(ctx, req, req.Range.To())
+	var archived optional.Archive // Without the store the range ends as given.
+	to, err := w.endOfParts(archived.Allow(ctx), req, req.Range.To())
 	if err != nil {
 		return inbound.DeleteReply{}, err
 	}
@@ -46,7 +48,6 @@ func (w WholePayloads) Delete(ctx context.Context, req inbound.DeleteRequest) (i
 func (w WholePayloads) endOfParts(
 	ctx context.Context, req inbound.DeleteRequest, at metric.Timestamp,
 ) (metric.Timestamp, error) {
-	const microsPerMilli = 1000
 	limit := metric.Timestamp(at.UnixMilli()*microsPerMilli + microsPerMilli - 1)
 	if at == limit {
 		return at, nil

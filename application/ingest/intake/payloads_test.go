@@ -2,6 +2,7 @@ package intake_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"go.uber.org/mock/gomock"
@@ -12,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
 
@@ -24,7 +26,11 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 		rawdata.NewRegularColumn(2002, 1, []float64{7}),
 	}
 	var readErr error
-	read := func(_ context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+	errStore := fault.New(fault.Unavailable, "object_store", "")
+	read := func(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+		if errors.Is(readErr, errStore) && optional.Of(ctx) != nil {
+			return rawdata.Result{nil}, func() {}, nil
+		}
 		span, result := req.Query.Selectors()[0].Range, rawdata.Result{nil}
 		for _, c := range stored {
 			for i := range c.Len() {
@@ -67,6 +73,10 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 	readErr = rawdata.ErrTooMany
 	if err := f(0, 1000, 0, 1000); err != nil {
 		t.Errorf("with too many samples to read: %v, want the deletion as it was requested", err)
+	}
+	readErr = errStore
+	if f(0, 1000, 0, 1000) != nil || f(1001, 1999) == nil {
+		t.Error("want that only a deletion which may cut an earlier payload needs the store")
 	}
 	readErr = fault.New(fault.Unavailable, "no_quorum", "")
 	if f(0, 1000) == nil || f(1001, 1999) == nil {

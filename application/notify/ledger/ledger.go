@@ -30,11 +30,12 @@ const (
 	requestTimeout = 10 * time.Second
 )
 
-// Ledger implements outbound.NotificationLedger and outbound.NotificationStore. It has no state of its own.
+// Ledger implements outbound.NotificationLedger and outbound.NotificationStore. It is safe for concurrent use.
 type Ledger struct {
 	recorder inbound.Recorder
 	queries  inbound.Queries
 	clock    outbound.Clock
+	damage   damage
 }
 
 // New returns a ledger in the store that recorder writes and queries read.

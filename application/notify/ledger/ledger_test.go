@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/mock/gomock"
@@ -26,6 +28,8 @@ func newLedger(t *testing.T) *ledger.Ledger {
 	store, now := &samplestore.Store{}, time.Unix(1_700_000_000, 0)
 	clock := outboundmock.NewMockClock(gomock.NewController(t))
 	clock.EXPECT().Now().DoAndReturn(func() time.Time { now = now.Add(-time.Second); return now }).AnyTimes()
+	began := time.Now()
+	clock.EXPECT().Monotonic().DoAndReturn(func() time.Duration { return time.Since(began) }).AnyTimes()
 	return ledger.New(store, store, clock)
 }
 
@@ -86,6 +90,9 @@ func TestRecordsRoundTrip(t *testing.T) {
 				records[0].Version)
 		}
 	}
+	if got := l.DamagedKinds(); len(got) != 0 {
+		t.Errorf("DamagedKinds=%v, want none", got)
+	}
 }
 
 func TestOversizedRecordCostsNoOther(t *testing.T) {
@@ -101,15 +108,24 @@ func TestOversizedRecordCostsNoOther(t *testing.T) {
 	}
 }
 
-func TestPartlyDeletedRecordIsSkipped(t *testing.T) {
-	l, records := newLedger(t), []outbound.NotificationRecord{{Key: "k", Value: randomBytes(100)}}
-	if err := l.Save(t.Context(), "kind", records); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.DeleteBefore(t.Context(), metric.NotificationStoreName, records[0].Version-5); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := l.Load(t.Context(), "kind"); err != nil || len(got) != 0 {
-		t.Errorf("Load=%v, %v; want nothing", got, err)
+func TestDamagedRecordIsSkippedAndReportedForAnHour(t *testing.T) {
+	for _, wordsLeft := range []metric.Timestamp{5, 0} {
+		synctest.Test(t, func(t *testing.T) {
+			l, records := newLedger(t), []outbound.NotificationRecord{{Key: "k", Value: randomBytes(100)}}
+			if err := l.Save(t.Context(), "kind", records); err != nil {
+				t.Fatal(err)
+			}
+			err := l.DeleteBefore(t.Context(), metric.NotificationStoreName, records[0].Version-wordsLeft)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, want := range [][]string{{"kind"}, {"kind"}, nil} {
+				got, err := l.Load(t.Context(), "kind")
+				if damaged := l.DamagedKinds(); err != nil || len(got) != 0 || !slices.Equal(damaged, want) {
+					t.Errorf("Load=%v, %v, with damage in %v; want nothing, and %v", got, err, damaged, want)
+				}
+				time.Sleep(30 * time.Minute)
+			}
+		})
 	}
 }

@@ -52,7 +52,7 @@ func recordTags(kind, key string) []metric.Tag {
 	return []metric.Tag{{Key: kindTag, Value: kind}, {Key: keyTag, Value: key}}
 }
 
-// Load implements outbound.NotificationStore. It skips a record of which retention has deleted a part.
+// Load implements outbound.NotificationStore.
 func (l *Ledger) Load(ctx context.Context, kind string, keys ...string) ([]outbound.NotificationRecord, error) {
 	trailers, err := l.trailers(ctx, kind, keys)
 	if err != nil {
@@ -67,14 +67,18 @@ func (l *Ledger) Load(ctx context.Context, kind string, keys ...string) ([]outbo
 				return nil, err
 			}
 		}
-		err = l.query(ctx, selectors, func(i int, series rawdata.Series) {
-			if value, ok := part[i].decode(series); ok {
-				records = append(records,
-					outbound.NotificationRecord{Key: part[i].key, Value: value, Version: part[i].version})
-			}
-		})
+		values := make([][]byte, len(part))
+		err = l.query(ctx, selectors, func(i int, series rawdata.Series) { values[i] = part[i].decode(series) })
 		if err != nil {
 			return nil, err
+		}
+		for i, t := range part {
+			record := outbound.NotificationRecord{Key: t.key, Value: values[i], Version: t.version}
+			if record.Value == nil {
+				l.ReportDamaged(kind, record)
+				continue
+			}
+			records = append(records, record)
 		}
 	}
 	return records, nil
@@ -82,7 +86,11 @@ func (l *Ledger) Load(ctx context.Context, kind string, keys ...string) ([]outbo
 
 // trailers returns the trailers of the records that Load is asked for.
 func (l *Ledger) trailers(ctx context.Context, kind string, keys []string) (trailers []trailer, err error) {
-	selector, err := selectNewest(metric.NotificationStoreName, []metric.Tag{{Key: kindTag, Value: kind}})
+	tags := []metric.Tag{{Key: kindTag, Value: kind}}
+	if len(keys) == 1 {
+		tags = recordTags(kind, keys[0])
+	}
+	selector, err := selectNewest(metric.NotificationStoreName, tags)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +102,11 @@ func (l *Ledger) trailers(ctx context.Context, kind string, keys []string) (trai
 		key, _ := series.Series.Tags().Get(keyTag)
 		at, value := lastSample(series)
 		length := int(int64(value) >> 32)
-		if length > 0 && length <= recordBytesMax && (len(keys) == 0 || wanted[key]) {
+		switch {
+		case value == 0, len(keys) > 0 && !wanted[key]:
+		case length <= 0, length > recordBytesMax:
+			l.ReportDamaged(kind, outbound.NotificationRecord{Key: key, Version: at})
+		default:
 			trailers = append(trailers, trailer{key, series.Series.Key(), at, length, uint32(int64(value))})
 		}
 	})
@@ -112,8 +124,8 @@ func (t trailer) selectWords(kind string) (rawdata.Selector, error) {
 	return selector, err
 }
 
-// decode returns the value in the words before the trailer, or false if they do not match it.
-func (t trailer) decode(words rawdata.Series) ([]byte, bool) {
+// decode returns the value in the words before the trailer, or nil if they do not match it.
+func (t trailer) decode(words rawdata.Series) []byte {
 	var data []byte
 	for _, column := range words.Columns {
 		for _, word := range column.Values() {
@@ -121,10 +133,13 @@ func (t trailer) decode(words rawdata.Series) ([]byte, bool) {
 		}
 	}
 	if len(data) < t.length || crc32.ChecksumIEEE(data[:t.length]) != t.checksum {
-		return nil, false
+		return nil
 	}
 	value, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(data[:t.length])), valueBytesMax))
-	return value, err == nil
+	if err != nil {
+		return nil
+	}
+	return value
 }
 
 // Save implements outbound.NotificationStore. No record is split over two writes.

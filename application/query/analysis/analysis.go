@@ -45,9 +45,9 @@ func New(reader inbound.Queries, promQL outbound.PromQLEvaluator, engine outboun
 func (s *Service) RunStatement(
 	ctx context.Context, req inbound.StatementRequest, to io.Writer,
 ) (samplesRead int64, err error) {
-	t := &tables{reader: s.reader, promQL: s.promQL, need: req.Requirement, pageSamples: pageSamples}
+	t := &tables{reader: s.reader, promQL: s.promQL, need: req.Requirement, pageSamples: pageSamples, warn: req.Warn}
 	err = s.run(ctx, req.Statement, t, to)
-	return t.samplesRead, err
+	return t.samplesRead, t.explain(err)
 }
 
 // WriteSamples implements inbound.Statements, with the same errors as RunStatement.

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
@@ -55,8 +56,8 @@ type evaluator struct{}
 
 func (evaluator) Evaluate(
 	context.Context, statement.PromQL, consistency.Requirement, outbound.ResultFunc,
-) (int64, error) {
-	return 3, nil
+) (int64, []string, error) {
+	return 3, nil, nil
 }
 
 func request(t *testing.T) inbound.StatementRequest {
@@ -87,7 +88,8 @@ func TestTables(t *testing.T) {
 		if names, err := source.Metrics(ctx); !slices.Equal(names, []string{"cpu", "plain"}) || err != nil {
 			t.Errorf("%q %v, want both metrics", names, err)
 		}
-		return source.PromQL(ctx, statement.PromQL{Text: "up"}, nil)
+		_, failed := source.PromQL(ctx, statement.PromQL{Text: "up"}, nil)
+		return failed
 	}
 	n, err := analysis.New(r, evaluator{}, engine(use)).RunStatement(t.Context(), request(t), io.Discard)
 	if n != 3 || err != nil {
@@ -190,4 +192,35 @@ func TestReadErrorsReachTheClient(t *testing.T) {
 	if fault.KindOf(err) != fault.Unavailable || fault.From(err).Code() != "no_leader" {
 		t.Errorf("RunStatement=%v, want no_leader", err)
 	}
+}
+
+var errStore = fault.New(fault.Unavailable, outbound.CodeObjectStore, "the store is down")
+
+// withoutStore is a reader whose listings omit the archive.
+type withoutStore struct{ reader }
+
+func (w withoutStore) ListSeries(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
+	optional.Of(ctx).Omit(errStore)
+	return w.reader.ListSeries(ctx, req)
+}
+
+func TestStatementWithoutTheStore(t *testing.T) {
+	f := func(result, want error) {
+		t.Helper()
+		var warnings []string
+		req := request(t)
+		req.Warn = func(w []string) { warnings = w }
+		use := func(ctx context.Context, source outbound.TableSource, _ io.Writer) error {
+			_, err := source.Metrics(ctx)
+			source.Warn(nil)
+			return errors.Join(err, result)
+		}
+		_, err := analysis.New(withoutStore{}, nil, engine(use)).RunStatement(t.Context(), req, io.Discard)
+		if !errors.Is(err, want) || len(warnings) != 1 {
+			t.Errorf("%v with the warnings %q, want %v with one", err, warnings, want)
+		}
+	}
+	f(nil, nil)
+	f(statement.ErrTooLarge, statement.ErrTooLarge)
+	f(fault.New(fault.Invalid, "invalid_statement", "no such column"), errStore)
 }

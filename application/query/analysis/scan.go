@@ -176,7 +176,7 @@ func (s *scan) splitBySeries(ctx context.Context, selector rawdata.Selector, n i
 		return nil, err
 	}
 	splits := []metric.Matcher{{Key: key, Op: metric.MatchPattern, Values: []string{""}}} // series without the tag
-	for some := range slices.Chunk(values, min(max(1, len(values)/n), metric.MatcherValuesMax)) {
+	for some := range slices.Chunk(values, min(max(1, len(values)/n), metric.ShortValuesMax)) {
 		splits = append(splits, metric.Matcher{Key: key, Op: metric.MatchAnyOf, Values: some})
 	}
 	for _, split := range splits {

@@ -3,6 +3,7 @@ package analysis
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -11,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -29,6 +31,29 @@ type tables struct {
 	need        consistency.Requirement
 	pageSamples int64 // that a page of a scan should have at most
 	samplesRead int64
+	warn        func(warnings []string) // may be nil
+	schema      optional.Archive        // of tables and columns, which are listed for all time
+}
+
+// Warn implements outbound.TableSource.
+func (t *tables) Warn(warnings []string) {
+	if cause := t.schema.Omitted(); cause != nil {
+		warnings = append(slices.Clip(warnings), partialSchema+fault.From(cause).Message())
+	}
+	if t.warn != nil && len(warnings) > 0 {
+		t.warn(warnings)
+	}
+}
+
+const partialSchema = "metrics and tags that only archived days have may be missing: "
+
+// explain returns the error of a statement. One that seems wrong may name what only omitted days have.
+func (t *tables) explain(err error) error {
+	cause := fault.From(t.schema.Omitted())
+	if kind := fault.KindOf(err); cause == nil || (kind != fault.Invalid && kind != fault.NotFound) {
+		return err
+	}
+	return cause.WithKindAndMessage(cause.Kind(), fault.From(err).Message()+"; "+partialSchema+cause.Message())
 }
 
 // Metrics implements outbound.TableSource.
@@ -56,7 +81,7 @@ func (t *tables) TagKeys(ctx context.Context, name metric.Metric) (keys []string
 }
 
 func (t *tables) list(ctx context.Context, spec metric.ListingSpec) (inbound.Listed, error) {
-	return t.listFor(ctx, spec, aggregate.AllTime())
+	return t.listFor(t.schema.Allow(ctx), spec, aggregate.AllTime())
 }
 
 // listFor is list for a caller that reads only the samples in a range.
@@ -129,10 +154,10 @@ func (t *tables) Aggregate(ctx context.Context, query aggregate.Request) (aggreg
 }
 
 // PromQL implements outbound.TableSource.
-func (t *tables) PromQL(ctx context.Context, query statement.PromQL, use outbound.ResultFunc) error {
-	read, err := t.promQL.Evaluate(ctx, query, t.need, use)
+func (t *tables) PromQL(ctx context.Context, query statement.PromQL, use outbound.ResultFunc) ([]string, error) {
+	read, warnings, err := t.promQL.Evaluate(ctx, query, t.need, use)
 	t.samplesRead += read
-	return err
+	return warnings, err
 }
 
 // given is a table of samples that were read already, whatever its name. It can only be scanned.
@@ -169,6 +194,9 @@ func (given) Aggregate(context.Context, aggregate.Request) (aggregate.Result, er
 }
 
 // PromQL implements outbound.TableSource.
-func (given) PromQL(context.Context, statement.PromQL, outbound.ResultFunc) error {
-	return errors.ErrUnsupported
+func (given) PromQL(context.Context, statement.PromQL, outbound.ResultFunc) ([]string, error) {
+	return nil, errors.ErrUnsupported
 }
+
+// Warn implements outbound.TableSource. A plain scan has no warnings.
+func (given) Warn([]string) {}

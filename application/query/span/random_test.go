@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -34,8 +35,8 @@ func TestQueriesDoNotNotice(t *testing.T) {
 		whole, divided := serviceOf(localOf(storeOf(t.Context(), samples))), serviceOf(w.querier())
 		for range 12 {
 			w.known = known
-			ask := rapid.OneOf(anyAggregate, anyAggregate, anyAggregate, anySamples, anyLatest, anyListing, anyExport).
-				Draw(r, "query")
+			ask := rapid.OneOf(anyAggregate, anyAggregate, anyAggregate, anySamples, anyLatest, anyListing, anyExport,
+				anyPushdown, anyPushdown).Draw(r, "query")
 			if diff := cmp.Diff(ask(t.Context(), whole), ask(t.Context(), divided)); diff != "" {
 				r.Fatalf("-undivided +divided:\n%s", diff)
 			}
@@ -53,7 +54,10 @@ var (
 		return day.Start() + metric.Timestamp(offset.Microseconds())
 	})
 	anySample = rapid.Custom(func(r *rapid.T) sample {
-		keys := []string{`m{h="a",z="1"}`, `m{h="b",z="1"}`, `m{h="c"}`, "m", `n{h="a"}`, metric.JournalName}
+		keys := []string{
+			`m{h="a",z="1"}`, `m{h="b",z="1"}`, `m{h="c"}`, "m", `n{h="a"}`, metric.JournalName,
+			`m{__temporality__="delta",h="a"}`,
+		}
 		values := []float64{0, 1, 2, 3, 5, 8, 13, -4, 100, metric.StaleMarker}
 		return sample{
 			key: rapid.SampledFrom(keys).Draw(r, "series"), at: anyTime.Draw(r, "at"),
@@ -199,5 +203,37 @@ var anyExport = rapid.Custom(func(r *rapid.T) check {
 			lines = append(lines, textOf(series))
 		}
 		return append(lines, fmt.Sprint(page.More, page.Next, page.Skip))
+	}
+})
+
+var anyPart = rapid.Custom(func(r *rapid.T) rangefunc.Part {
+	functions := []rangefunc.Function{rangefunc.Newest, rangefunc.SumOverTime, rangefunc.CountOverTime}
+	ranges := []time.Duration{time.Millisecond, 2 * time.Millisecond, time.Hour, 24 * time.Hour, 200 * time.Hour}
+	return rangefunc.Part{
+		Metric: anyMetric.Draw(r, "metric"), Matchers: must(metric.NewMatchers([]metric.Tag{{Key: "z", Value: "1"}})),
+		Function: rapid.SampledFrom(functions).Draw(r, "function"), Range: rapid.SampledFrom(ranges).Draw(r, "range"),
+		Aggregation: rangefunc.Aggregation(rapid.IntRange(1, int(rangefunc.Count)).Draw(r, "aggregation")),
+		First:       anyTime.Draw(r, "first").UnixMilli(), Without: rapid.Bool().Draw(r, "without"),
+	}
+})
+
+var anyPushdown = rapid.Custom(func(r *rapid.T) check {
+	parts := rapid.SliceOfN(anyPart, 1, 3).Draw(r, "parts")
+	for _, name := range []string{"n", metric.JournalName} {
+		twin := parts[0]
+		twin.Metric = must(metric.New(name))
+		twin.Matchers = metric.Matchers{}
+		parts = append(parts, twin)
+	}
+	step := rapid.SampledFrom([]int64{1, 12, 24, 130}).Draw(r, "hours") * time.Hour.Milliseconds()
+	q := must(rangefunc.NewQuery(step, rapid.SampledFrom([]int{50, 3, 1}).Draw(r, "steps"), parts...))
+	return func(ctx context.Context, s *query.Service) (lines []string) {
+		for i, table := range must(s.Pushdown(ctx, inbound.PushdownRequest{Query: q})) {
+			for _, g := range table.Groups {
+				lines = append(lines, fmt.Sprint(i, *g))
+			}
+		}
+		slices.Sort(lines)
+		return lines
 	}
 })

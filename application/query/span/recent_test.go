@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -25,12 +26,28 @@ func TestListingsForRecentQueriesSpareTheArchive(t *testing.T) {
 		"does the metric exist": must(all.Within(metric.Part{}, name)),
 		"which metrics to read": all.Needing(since(10).From(), metric.TimestampMax),
 	} {
-		if got, err := w.querier().ListSeries(t.Context(), linearizable, l); !slices.Equal(got, []string{"m"}) {
+		if got, err := outbound.Read(
+			t.Context(),
+			w.querier(),
+			linearizable,
+			reads.List{Listing: l},
+		); !slices.Equal(
+			got,
+			[]string{"m"},
+		) {
 			t.Errorf("%s: %q, %v", purpose, got, err)
 		}
 	}
 	older := all.Needing(since(10).From()-1, metric.TimestampMax)
-	if _, err := w.querier().ListSeries(t.Context(), linearizable, older); !errors.Is(err, errReached) {
+	if _, err := outbound.Read(
+		t.Context(),
+		w.querier(),
+		linearizable,
+		reads.List{Listing: older},
+	); !errors.Is(
+		err,
+		errReached,
+	) {
 		t.Errorf("%v, want %v", err, errReached)
 	}
 }
@@ -68,7 +85,14 @@ func TestSeriesOfManyPiecesAreChargedOnce(t *testing.T) {
 	}
 	w := newWorld(t.Context(), samples, archived, 4)
 	q := samplesSince(0).WithMemoryBudget(outbound.NewLimitedMemoryScope(unlimited{}, bytesMax))
-	if got, err := w.querier().Samples(t.Context(), linearizable, q); got.Len() != len(samples) {
+	if got, err := outbound.Read(
+		t.Context(),
+		w.querier(),
+		linearizable,
+		reads.Samples{Query: q},
+	); got.Len() != len(
+		samples,
+	) {
 		t.Errorf("%d samples and %v, want %d", got.Len(), err, len(samples))
 	}
 }

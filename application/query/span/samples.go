@@ -3,54 +3,11 @@ package span
 import (
 	"context"
 
-	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
-	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
-
-// Pushdown implements outbound.ShardQuerier. It rejects all parts if one reaches into the archive, since a range may
-// then lie on several nodes. The caller reads the samples instead.
-func (q *Querier) Pushdown(
-	ctx context.Context, read consistency.Read, query rangefunc.Query,
-) (rangefunc.Result, error) {
-	from := earliest(query.Samples())
-	return run(ctx, q, read, func(a *attempt) (rangefunc.Result, error) {
-		if from >= a.boundary.Dropped {
-			return a.Shards.Pushdown(ctx, a.shardsFrom(from), query)
-		}
-		result := make(rangefunc.Result, len(query.Parts()))
-		for i := range result {
-			result[i].Rejected = true
-		}
-		return result, nil
-	})
-}
-
-// earliest returns the first time that q reads of the metrics that are archived.
-func earliest(q rawdata.Query) metric.Timestamp {
-	from := metric.TimestampMax
-	for _, s := range q.Selectors() {
-		if !s.Metric.IsClusterState() {
-			from = min(from, s.Range.From())
-		}
-	}
-	return from
-}
-
-// Samples implements outbound.ShardQuerier. If the query defers series, its inline limit is divided among the shards
-// and the pieces of the archive.
-func (q *Querier) Samples(ctx context.Context, read consistency.Read, query rawdata.Query) (rawdata.Result, error) {
-	from := earliest(query)
-	return run(ctx, q, read, func(a *attempt) (rawdata.Result, error) {
-		if from >= a.boundary.Dropped {
-			return a.Shards.Samples(ctx, a.shardsFrom(from), query)
-		}
-		return a.samples(ctx, query)
-	})
-}
 
 // side has the selectors of a query that read on one side of the boundary.
 type side struct {
@@ -86,6 +43,7 @@ func (a *attempt) split(q rawdata.Query) (archived, local side, days selection) 
 	return archived, local, days
 }
 
+// samples divides the inline limit of q among the shards and the pieces of the archive.
 func (a *attempt) samples(ctx context.Context, q rawdata.Query) (rawdata.Result, error) {
 	archived, local, days := a.split(q)
 	view, err := a.archived(ctx, days)
@@ -95,10 +53,6 @@ func (a *attempt) samples(ctx context.Context, q rawdata.Query) (rawdata.Result,
 	pieces := a.divide(view, consecutive)
 	shares := len(pieces) + 1
 	// Each result has all series again, so its memory is released once it is joined.
-	type charged struct {
-		result rawdata.Result
-		memory *outbound.MemoryScope
-	}
 	all := outbound.NewMemoryScope(q.MemoryBudget())
 	defer all.Release()
 	var recent rawdata.Result
@@ -107,7 +61,7 @@ func (a *attempt) samples(ctx context.Context, q rawdata.Query) (rawdata.Result,
 		if err != nil {
 			return nil, err
 		}
-		recent, err = a.Shards.Samples(ctx, a.shardsFrom(metric.TimestampMin), part.WithMemoryBudget(all))
+		recent, err = readShards(ctx, a, reads.Samples{Query: part.WithMemoryBudget(all)})
 		if err != nil {
 			return nil, err
 		}
@@ -117,17 +71,13 @@ func (a *attempt) samples(ctx context.Context, q rawdata.Query) (rawdata.Result,
 		return nil, err
 	}
 	joiner := rawdata.NewJoiner(q)
-	call := func(ctx context.Context, node outbound.ArchiveQuerier, view archive.View) (charged, error) {
-		memory := outbound.NewMemoryScope(all)
-		result, err := node.ArchiveSamples(ctx, view, part.WithMemoryBudget(memory))
-		if err != nil {
-			memory.Release()
+	err = scan(ctx, a, pieces, reads.Samples{Query: part.WithMemoryBudget(all)}, func(result rawdata.Result) error {
+		for _, found := range result {
+			for i := range found {
+				found[i].Archived = true
+			}
 		}
-		return charged{result, memory}, err
-	}
-	err = scan(ctx, a, pieces, call, func(c charged) error {
-		c.memory.Release()
-		return joiner.Add(c.result, archived.indexes)
+		return joiner.Add(result, archived.indexes)
 	})
 	if err == nil {
 		all.Release()

@@ -12,10 +12,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var _ outbound.ShardQuerier = (*Querier)(nil)
+var _ outbound.Reader = (*Querier)(nil)
 
 // View is this node's copy of the cluster state: meta.View. All methods return at once.
 type View interface {
@@ -31,11 +33,13 @@ type Leader interface {
 	Fence(ctx context.Context) error
 	// Silent reports, at once, whether a node is unreachable.
 	Silent(id cluster.NodeID) bool
+	// ChangeArchive changes the state of the archive.
+	ChangeArchive(ctx context.Context, c archive.Change) error
 }
 
 // Config configures a Querier.
 type Config struct {
-	Shards outbound.ShardQuerier // of the whole cluster
+	Shards outbound.Reader // of the whole cluster
 	Peers  outbound.Peers
 	View   View
 	Leader Leader
@@ -71,10 +75,14 @@ type attempt struct {
 	fenced   bool
 }
 
-// run calls try until no shard has dropped more than its boundary says.
-func run[T any](ctx context.Context, q *Querier, read consistency.Read, try func(*attempt) (T, error)) (T, error) {
+// Read implements outbound.Reader for shards. It starts over until no shard has dropped more than its boundary says.
+func (q *Querier) Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error) {
 	for n := 1; ; n++ {
-		result, err := try(&attempt{Config: q.config, read: read, boundary: q.config.View.Archive().Boundary()})
+		a := &attempt{Config: q.config, read: target.Read, boundary: q.config.View.Archive().Boundary()}
+		result, err := a.run(ctx, op)
+		if partials, ok := op.(reads.Partials); ok && err == nil {
+			result, err = a.withKnown(ctx, partials.Metric(), partials.Typed(result))
+		}
 		if !errors.Is(err, consistency.ErrBoundaryMoved) {
 			return result, err
 		}
@@ -87,11 +95,48 @@ func run[T any](ctx context.Context, q *Querier, read consistency.Read, try func
 	}
 }
 
-// shardsFrom returns the read of the shards, for samples from a time on.
-func (a *attempt) shardsFrom(from metric.Timestamp) consistency.Read {
+// run leaves a read to the shards unless it reaches into the archive. Results of consecutive times have the same
+// series, so each kind is joined in its own way.
+func (a *attempt) run(ctx context.Context, op reads.Op) (reads.Result, error) {
+	if from := earliest(op); from >= a.boundary.Dropped {
+		return a.Shards.Read(ctx, a.shardsFrom(from), op)
+	}
+	switch op := op.(type) {
+	case reads.Partials:
+		return a.partials(ctx, op.Query)
+	case reads.Samples:
+		return a.samples(ctx, op.Query)
+	case reads.Pushdown:
+		return a.pushdown(ctx, op.Query)
+	case reads.Latest:
+		return a.latest(ctx, op)
+	case reads.List:
+		return a.list(ctx, op.Listing)
+	}
+	return nil, reads.Unsupported(op)
+}
+
+// earliest returns the first time that op reads of the metrics that are archived.
+func earliest(op reads.Op) metric.Timestamp {
+	from := metric.TimestampMax
+	for _, extent := range op.Extents() {
+		if !extent.Metric.IsClusterState() {
+			from = min(from, extent.From)
+		}
+	}
+	return from
+}
+
+// shardsFrom returns the shards as the target for samples from a time on.
+func (a *attempt) shardsFrom(from metric.Timestamp) reads.Target {
 	read := a.read
 	read.CompleteFrom = new(max(from, a.boundary.Dropped))
-	return read
+	return reads.InShards(read)
+}
+
+// readShards applies op to the shards, which must have all samples after the boundary.
+func readShards[R any](ctx context.Context, a *attempt, op reads.Of[R]) (R, error) {
+	return outbound.Read(ctx, a.Shards, a.shardsFrom(metric.TimestampMin), op)
 }
 
 // hasArchive reports whether days may have been dropped, now or a moment ago.
@@ -117,7 +162,14 @@ func (a *attempt) archived(ctx context.Context, s selection) (archive.View, erro
 		a.fenced = true
 	}
 	state := a.View.Archive()
+	if state.Epoch != a.boundary.Epoch && (!state.Enabled() || state.Written.Start() <= s.to) {
+		return archive.View{}, consistency.ErrBoundaryMoved // The days were reopened, and may have changed.
+	}
 	view := state.View(s.metrics...)
 	view.Versions = state.Between(archive.DayOf(s.from), archive.DayOf(s.to)+1)
+	if omissions := optional.Of(ctx); omissions != nil {
+		view.Optional = true
+		view.Versions = withoutDamaged(view.Versions, state, omissions)
+	}
 	return view, nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -26,7 +27,7 @@ import (
 
 var (
 	name         = must(metric.New("m"))
-	linearizable = consistency.Read{Shards: onlyShard}
+	linearizable = reads.InShards(consistency.Read{Shards: onlyShard})
 )
 
 // daily returns a world with one sample of m on each day, of which 10 are dropped.
@@ -55,17 +56,19 @@ func TestRecentQueriesNeedNeitherLeaderNorArchive(t *testing.T) {
 	peers := outboundmock.NewMockPeers(gomock.NewController(t))
 	q := span.New(span.Config{Shards: localOf(w.shard), Peers: peers, View: w, Leader: w})
 	w.known = 9 // The gateway lags, but not about these days.
-	if got := must(q.Samples(t.Context(), linearizable, samplesSince(11))).Len(); got != 9 {
+	if got := must(
+		outbound.Read(t.Context(), q, linearizable, reads.Samples{Query: samplesSince(11)}),
+	).Len(); got != 9 {
 		t.Errorf("%d samples, want 9", got)
 	}
 	w.known = 10
 	steps := aggregate.QuerySpec{Metric: name, Range: since(11), Detail: aggregate.DetailSteps | aggregate.DetailLead}
-	table := must(q.Partials(t.Context(), linearizable, must(aggregate.NewQuery(steps))))
+	table := must(outbound.Read(t.Context(), q, linearizable, reads.Partials{Query: must(aggregate.NewQuery(steps))}))
 	if got := table.Groups[0].Cells[0].Partial.Details().Steps.Increase.High; got != 9 {
 		t.Errorf("increase %v, want 9", got)
 	}
-	if _, found, err := q.Latest(t.Context(), linearizable, name, metric.Matchers{}); !found || err != nil {
-		t.Errorf("Latest found %v, %v", found, err)
+	if got, err := outbound.Read(t.Context(), q, linearizable, reads.Latest{Metric: name}); !got.Found || err != nil {
+		t.Errorf("Latest found %v, %v", got, err)
 	}
 	if w.fetched != 0 {
 		t.Errorf("the state was fetched %d times, want never", w.fetched)
@@ -76,12 +79,20 @@ func TestTheArchiveIsReadWithAFreshState(t *testing.T) {
 	t.Parallel()
 	w := daily(t, 3)
 	w.noLeader = errors.New("no leader")
-	if _, err := w.querier().Samples(t.Context(), linearizable, samplesSince(0)); fault.From(err).Code() !=
+	if _, err := outbound.Read(
+		t.Context(),
+		w.querier(),
+		linearizable,
+		reads.Samples{Query: samplesSince(0)},
+	); fault.From(err).
+		Code() !=
 		"archive_state" {
 		t.Errorf("a linearizable read without a leader: %v, want archive_state", err)
 	}
 	stale := consistency.Read{Shards: onlyShard, Requirement: consistency.Of(consistency.None)}
-	if got := must(w.querier().Samples(t.Context(), stale, samplesSince(0))).Len(); got != days {
+	if got := must(
+		outbound.Read(t.Context(), w.querier(), reads.InShards(stale), reads.Samples{Query: samplesSince(0)}),
+	).Len(); got != days {
 		t.Errorf("%d samples with level none, want %d", got, days)
 	}
 }
@@ -105,8 +116,35 @@ func TestADropDuringTheReadIsCaught(t *testing.T) {
 		w.drop(t.Context(), 15)
 	}}
 	q := span.New(span.Config{Shards: localOf(store), Peers: w, View: w, Leader: w})
-	if got := must(q.Samples(t.Context(), linearizable, samplesSince(12))).Len(); got != 8 {
+	if got := must(
+		outbound.Read(t.Context(), q, linearizable, reads.Samples{Query: samplesSince(12)}),
+	).Len(); got != 8 {
 		t.Errorf("%d samples, want 8", got)
+	}
+}
+
+// reopening is a view that learns at its first fence that all days are open again.
+type reopening struct{ *world }
+
+func (r reopening) Archive() archive.State {
+	s := r.world.Archive()
+	if r.fetched > 0 {
+		s = archive.State{Settings: s.Settings, Epoch: 2, Written: archive.DayMin, Dropped: archive.DayMin}
+	}
+	return s
+}
+
+func TestReopenedDayIsNotReadInTheArchive(t *testing.T) {
+	t.Parallel()
+	w := daily(t, 1)
+	shards := storeOf(t.Context(), append(w.samples, w.samples[0]))
+	q := span.New(span.Config{Shards: localOf(shards), Peers: w, View: reopening{w}, Leader: w})
+	if got := must(
+		outbound.Read(t.Context(), q, linearizable, reads.Samples{Query: samplesSince(0)}),
+	).Len(); got != len(
+		w.samples,
+	)+1 {
+		t.Errorf("%d samples, want %d and the late one", got, len(w.samples))
 	}
 }
 
@@ -114,7 +152,7 @@ func TestAShardAheadOfTheStateIsAnError(t *testing.T) {
 	t.Parallel()
 	w := daily(t, 1)
 	w.drop(t.Context(), 15)
-	_, err := w.querier().Samples(t.Context(), linearizable, samplesSince(12))
+	_, err := outbound.Read(t.Context(), w.querier(), linearizable, reads.Samples{Query: samplesSince(12)})
 	if fault.KindOf(err) != fault.Unavailable {
 		t.Errorf("%v, want Unavailable", err)
 	}
@@ -134,22 +172,26 @@ func scanSamples(t *testing.T, w *world, errs ...error) (*scans, error) {
 	for i, id := range w.nodes {
 		node := outboundmock.NewMockNode(ctrl)
 		peers.EXPECT().At(id).Return(node).AnyTimes()
-		node.EXPECT().ArchiveSamples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-			func(_ context.Context, view archive.View, _ rawdata.Query) (rawdata.Result, error) {
-				if i < len(errs) {
-					return nil, errs[i]
-				}
-				s.Lock()
-				defer s.Unlock()
-				for _, v := range view.Versions {
-					s.days[id], s.hidden = append(s.days[id], v.Day), view.Hidden
-				}
-				slices.Sort(s.days[id])
-				return make(rawdata.Result, 1), nil
-			})
+		node.EXPECT().
+			Read(gomock.Any(), gomock.Any(), gomock.AssignableToTypeOf(reads.Samples{})).
+			AnyTimes().
+			DoAndReturn(
+				func(_ context.Context, target reads.Target, _ reads.Op) (reads.Result, error) {
+					view := target.Days
+					if i < len(errs) {
+						return nil, errs[i]
+					}
+					s.Lock()
+					defer s.Unlock()
+					for _, v := range view.Versions {
+						s.days[id], s.hidden = append(s.days[id], v.Day), view.Hidden
+					}
+					slices.Sort(s.days[id])
+					return make(rawdata.Result, 1), nil
+				})
 	}
 	q := span.New(span.Config{Shards: localOf(w.shard), Peers: peers, View: w, Leader: w})
-	_, err := q.Samples(t.Context(), linearizable, samplesSince(0))
+	_, err := outbound.Read(t.Context(), q, linearizable, reads.Samples{Query: samplesSince(0)})
 	return s, err
 }
 
@@ -198,20 +240,55 @@ func TestScansGetTheirTombstones(t *testing.T) {
 	}
 }
 
-func TestPushdownEndsAtTheBoundary(t *testing.T) {
+// deferring is a store that defers all series if it may.
+type deferring struct{ outbound.ShardReader }
+
+func (d deferring) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error) {
+	return d.ShardReader.ReadSamples(ctx, shards, q.Deferring(min(q.InlineMax(), 1)))
+}
+
+func TestRangesAcrossTheBoundary(t *testing.T) {
 	t.Parallel()
-	w := daily(t, 1)
-	f := func(day archive.Day, wantRejected bool) {
-		t.Helper()
-		q := must(rangefunc.NewQuery(0, 1, rangefunc.Part{
-			Metric: name, Function: rangefunc.Newest, Aggregation: rangefunc.Sum, Range: time.Minute,
-			First: int64((firstDay + day).Start()) / 1000,
-		}))
-		got := must(w.querier().Pushdown(t.Context(), linearizable, q))[0]
-		if got.Rejected != wantRejected || (len(got.Groups) == 0) != wantRejected {
-			t.Errorf("day %d: %+v, want rejected %v", day, got, wantRejected)
-		}
+	boundary := since(10).From()
+	samples := []sample{{`m{short="1"}`, boundary, 1}}
+	for i := range metric.Timestamp(100) {
+		samples = append(samples, sample{"m", boundary - 50 + i, 1}, sample{`m{new="1"}`, boundary + i, 1})
 	}
-	f(10, true)
-	f(11, false)
+	w := newWorld(t.Context(), samples, 10, 1)
+	reader := span.New(span.Config{Shards: localOf(deferring{w.shard}), Peers: w, View: w, Leader: w})
+	q := must(rangefunc.NewQuery(0, 1, rangefunc.Part{
+		Metric: name, Function: rangefunc.CountOverTime, Aggregation: rangefunc.Sum, Range: time.Minute,
+		First: boundary.UnixMilli(),
+	}))
+	got := must(outbound.Read(t.Context(), reader, linearizable, reads.Pushdown{Query: q}))[0]
+	if sum := got.Groups[0].Sums[0].High; sum != float64(len(samples)) {
+		t.Errorf("counted %v samples, want %d", sum, len(samples))
+	}
+	q = q.WithMemoryBudget(outbound.NewLimitedMemoryScope(outbound.NewMemoryScope(nil), 3000))
+	if got := must(outbound.Read(t.Context(), reader, linearizable, reads.Pushdown{Query: q}))[0]; !got.Rejected {
+		t.Errorf("without memory for a batch: %+v, want it rejected", got)
+	}
+}
+
+// Each node has several runs of days, and the counter is reset within and between them.
+func TestCounterStepsAcrossNodes(t *testing.T) {
+	t.Parallel()
+	const archived = 100
+	var samples []sample
+	for day := range archive.Day(archived) {
+		samples = append(samples, sample{"m", since(day).From(), float64(1 + day%7)})
+	}
+	q := must(aggregate.NewQuery(aggregate.QuerySpec{Metric: name, Range: since(0), Detail: aggregate.DetailSteps}))
+	table, err := outbound.Read(
+		t.Context(),
+		newWorld(t.Context(), samples, archived, 3).querier(),
+		linearizable,
+		reads.Partials{Query: q},
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := table.Groups[0].Cells[0].Partial.Details().Steps.Increase.High; got != archived-1 {
+		t.Errorf("increase %v, want %d", got, archived-1)
+	}
 }

@@ -12,7 +12,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 const (
@@ -28,6 +31,7 @@ const (
 type piece struct {
 	view  archive.View
 	nodes []cluster.NodeID // in the order in which they are tried
+	op    reads.Op
 }
 
 // order says how the days of a view may be divided.
@@ -36,14 +40,18 @@ type order uint8
 const (
 	anyOrder    order = iota // a piece has all days of a node
 	consecutive              // a piece has no day of another one between its days, and pieces ascend
+	monthly                  // as anyOrder, but a month that has monthly files is not divided
 )
 
 // divide assigns the days of a view to nodes.
 func (a *attempt) divide(view archive.View, how order) (pieces []piece) {
 	var nodes []cluster.NodeID
+	var last archive.Day // that goes to nodes
 	for i, v := range view.Versions {
-		if i == 0 || blockOf(v.Day) != blockOf(view.Versions[i-1].Day) {
-			nodes = a.rank(blockOf(v.Day))
+		if i == 0 || v.Day > last {
+			var block uint32
+			block, last = blockOf(v.Day, view, how)
+			nodes = a.rank(block)
 		}
 		first := 0
 		if how == consecutive {
@@ -52,7 +60,9 @@ func (a *attempt) divide(view archive.View, how order) (pieces []piece) {
 		k := slices.IndexFunc(pieces[first:], func(p piece) bool { return p.nodes[0] == nodes[0] })
 		if k < 0 {
 			k = len(pieces) - first
-			pieces = append(pieces, piece{view: archive.View{URL: view.URL, Hidden: view.Hidden}, nodes: nodes})
+			empty := view
+			empty.Versions = nil
+			pieces = append(pieces, piece{view: empty, nodes: nodes})
 		}
 		p := &pieces[first+k]
 		p.view.Versions = append(p.view.Versions, v)
@@ -60,7 +70,15 @@ func (a *attempt) divide(view archive.View, how order) (pieces []piece) {
 	return pieces
 }
 
-func blockOf(day archive.Day) uint32 { return uint32(day) / blockDays }
+// blockOf returns the block by which a day is assigned, and a day up to which the next ones have the same.
+func blockOf(day archive.Day, view archive.View, how order) (block uint32, last archive.Day) {
+	month := day.Month()
+	if how == monthly &&
+		slices.ContainsFunc(view.Months, func(m archive.Version) bool { return m.Day == month.First }) {
+		return uint32(month.First) / blockDays, month.Last
+	}
+	return uint32(day) / blockDays, min(month.Last, day+archive.Day(blockDays-1-uint32(day)%blockDays))
+}
 
 // rank returns the nodes for a block by rendezvous hashing, unreachable ones last.
 func (a *attempt) rank(block uint32) []cluster.NodeID {
@@ -76,23 +94,38 @@ func (a *attempt) rank(block uint32) []cluster.NodeID {
 	return nodes[:min(len(nodes), nodesTriedMax)]
 }
 
-// scanCall reads a view on a node.
-type scanCall[T any] func(context.Context, outbound.ArchiveQuerier, archive.View) (T, error)
+// scan applies op to all pieces, see scanEach.
+func scan[R any](ctx context.Context, a *attempt, pieces []piece, op reads.Of[R], take func(R) error) error {
+	for i := range pieces {
+		pieces[i].op = op
+	}
+	return a.scanEach(ctx, pieces, func(_ int, result reads.Result) error { return take(op.Typed(result)) })
+}
 
-// scan reads pieces in parallel, and passes their results to take in the same order.
-func scan[T any](ctx context.Context, a *attempt, pieces []piece, call scanCall[T], take func(T) error) error {
+// scanEach reads pieces in parallel, and passes their indexes and results to take in order. Their memory is released by
+// then, so take charges what it keeps. It omits optional pieces that cannot be read now.
+func (a *attempt) scanEach(ctx context.Context, pieces []piece, take func(int, reads.Result) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	for wave := range slices.Chunk(pieces, piecesMax) {
-		results := make([]T, len(wave))
+	for start := 0; start < len(pieces); start += piecesMax {
+		wave := pieces[start:min(start+piecesMax, len(pieces))]
+		results := make([]reads.Result, len(wave))
+		memory := make([]*outbound.MemoryScope, len(wave))
+		omitted := make([]bool, len(wave))
 		var first sync.Once
 		var failure error
-		var wg sync.WaitGroup
+		var wg panics.Group
 		for i := range wave {
+			budget, _ := reads.MemoryOf(wave[i].op)
+			memory[i] = outbound.NewMemoryScope(budget)
+			defer memory[i].Release()
 			wg.Go(func() {
 				var err error
-				results[i], err = scanPiece(ctx, a.Peers, wave[i], call)
-				if err != nil {
+				results[i], err = a.scanPiece(ctx, wave[i], memory[i])
+				omitted[i] = wave[i].view.Optional && fault.IsTransient(err) && ctx.Err() == nil
+				if omitted[i] {
+					optional.Of(ctx).Omit(err)
+				} else if err != nil {
 					first.Do(func() { failure = err })
 					cancel(err)
 				}
@@ -102,8 +135,12 @@ func scan[T any](ctx context.Context, a *attempt, pieces []piece, call scanCall[
 		if failure != nil {
 			return failure
 		}
-		for _, result := range results {
-			if err := take(result); err != nil {
+		for i, result := range results {
+			if omitted[i] {
+				continue
+			}
+			memory[i].Release()
+			if err := take(start+i, result); err != nil {
 				return err
 			}
 		}
@@ -112,15 +149,17 @@ func scan[T any](ctx context.Context, a *attempt, pieces []piece, call scanCall[
 }
 
 // scanPiece fails over from node to node. An error about the archive is more telling than one about a node.
-func scanPiece[T any](ctx context.Context, peers outbound.Peers, p piece, call scanCall[T]) (result T, err error) {
+func (a *attempt) scanPiece(ctx context.Context, p piece, memory *outbound.MemoryScope) (reads.Result, error) {
 	var failure error
 	for _, node := range p.nodes {
-		result, err = call(ctx, peers.At(node), p.view)
+		result, err := a.Peers.At(node).Read(ctx, reads.InDays(p.view), reads.Charge(p.op, memory))
 		if err == nil {
 			return result, nil
 		}
+		memory.Release()
+		a.markDamage(ctx, p.view, err)
 		if !canFailOver(err) && ctx.Err() == nil {
-			return result, err
+			return nil, err
 		}
 		if failure == nil || isAboutNode(failure) {
 			failure = err
@@ -129,7 +168,7 @@ func scanPiece[T any](ctx context.Context, peers outbound.Peers, p piece, call s
 			break
 		}
 	}
-	return result, fmt.Errorf("read archived days from %v on: %w", p.view.Versions[0].Day, failure)
+	return nil, fmt.Errorf("read archived days from %v on: %w", p.view.Versions[0].Day, failure)
 }
 
 // canFailOver reports whether another node may do better: it may have the objects in its cache, or reach the store.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/query"
@@ -13,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -53,11 +55,11 @@ func (replicas) Shard(shard.ID) (outbound.ShardStatus, bool) { return outbound.S
 func (replicas) Fence(context.Context, []shard.ID) error     { return nil }
 
 func localOf(store outbound.ShardReader) *query.Local {
-	return query.NewLocal(replicas{}, store, query.NewResultMemory(1<<30))
+	return query.NewLocal(replicas{}, store, query.NewResultMemory(1<<30, nil))
 }
 
-func serviceOf(shards outbound.ShardQuerier) *query.Service {
-	return query.New(must(shard.NewMap(1, 1)), shards, query.NewResultMemory(1<<30), cluster.Archive.Level())
+func serviceOf(shards outbound.Reader) *query.Service {
+	return query.New(must(shard.NewMap(1, 1)), shards, query.NewResultMemory(1<<30, nil), cluster.Archive.Level())
 }
 
 // world is a cluster of one shard whose first days are archived. Days are counted from firstDay.
@@ -69,6 +71,7 @@ type world struct {
 	nodes     []cluster.NodeID
 	silent    []cluster.NodeID
 	deletions []archive.Deletion
+	damaged   []archive.Day
 	noLeader  error
 	fetched   int // calls of Fence
 }
@@ -103,7 +106,7 @@ func (w *world) Silent(id cluster.NodeID) bool { return slices.Contains(w.silent
 func (w *world) Archive() archive.State {
 	state := archive.State{
 		Settings: archive.Settings{URL: "/archive"}, Closing: firstDay + days,
-		Dropped: archive.DayOf(boundaryAt(w.known).Dropped), Deletions: w.deletions,
+		Dropped: archive.DayOf(boundaryAt(w.known).Dropped), Deletions: w.deletions, Damaged: w.damaged,
 	}
 	for day := firstDay - 1; day <= firstDay+w.known; day++ { // The last one is written, but not dropped.
 		state.Versions = append(state.Versions, archive.Version{Day: day})
@@ -124,11 +127,23 @@ func (w *world) At(cluster.NodeID) outbound.Node {
 	return struct {
 		others
 		*query.Scanner
-	}{Scanner: query.NewScanner(files(w.samples), query.NewResultMemory(1<<30))}
+	}{Scanner: query.NewScanner(files(w.samples), query.NewResultMemory(1<<30, nil), never{})}
 }
+
+func (w *world) ChangeArchive(_ context.Context, c archive.Change) error {
+	w.damaged = append(w.damaged, c.Checked.Version.Day)
+	return nil
+}
+
+// never is a timer that does not fire.
+type never struct{ outbound.Timer }
+
+func (never) After(time.Duration) <-chan time.Time { return nil }
 
 // files is an archive that puts the samples of each view into a store.
 type files []sample
+
+func (files) Stalled(string) time.Duration { return 0 }
 
 func (f files) of(ctx context.Context, view archive.View) *memory.Store {
 	return storeOf(ctx, slices.DeleteFunc(slices.Clone(f), func(s sample) bool {
@@ -152,4 +167,8 @@ func (f files) ArchiveLatest(
 
 func (f files) ArchiveSeries(ctx context.Context, view archive.View, l metric.Listing) ([]string, error) {
 	return f.of(ctx, view).ListSeries(ctx, onlyShard, l)
+}
+
+func (f files) ArchivePushdown(ctx context.Context, view archive.View, q rangefunc.Query) (rangefunc.Result, error) {
+	return f.of(ctx, view).Pushdown(ctx, onlyShard, q)
 }

@@ -8,6 +8,7 @@ package backfill
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/rules"
@@ -58,7 +59,7 @@ type Backfiller struct {
 // New returns a backfiller.
 func New(c Config) *Backfiller { return &Backfiller{config: c, busy: make(chan struct{}, 1)} }
 
-// Backfill implements the method of inbound.Rules.
+// Backfill implements the method of inbound.Rules. It stores the open days, and then returns an error for closed ones.
 func (b *Backfiller) Backfill(ctx context.Context, req inbound.BackfillRequest) (inbound.BackfillReply, error) {
 	select {
 	case b.busy <- struct{}{}:
@@ -70,15 +71,25 @@ func (b *Backfiller) Backfill(ctx context.Context, req inbound.BackfillRequest) 
 	if err != nil {
 		return inbound.BackfillReply{}, err
 	}
-	if closed := b.config.View.State().Archive().Boundary().Closed; req.From < closed {
-		return inbound.BackfillReply{}, archive.ClosedError("the backfill begins", closed)
-	}
+	closed := b.config.View.State().Archive().Boundary().Closed
 	to := min(req.To, metric.Timestamp(b.config.Clock.Now().UnixMicro()))
-	r := &run{Backfiller: b, jobs: jobs, from: req.From, to: to}
+	r := &run{Backfiller: b, jobs: jobs, from: max(req.From, closed), to: to, leftover: leftovers{}}
+	if req.From < closed && to < closed {
+		return inbound.BackfillReply{}, archive.ClosedError("the backfill lies", req.From, closed)
+	}
 	if err := r.rejectForeign(ctx, req.Overwrite); err != nil {
 		return inbound.BackfillReply{}, err
 	}
-	return r.all(ctx, req.Watch)
+	reply, err := r.all(ctx, req.Watch)
+	if err != nil || req.From >= closed {
+		return reply, err
+	}
+	subject := fmt.Sprintf("the backfill has stored %d samples up to %s, but nothing", reply.Samples, reply.Next)
+	partial := archive.ClosedError(subject, req.From, closed).WithDetail("stored", reply.Samples)
+	if !reply.Complete {
+		partial = partial.WithDetail("next", reply.Next.String())
+	}
+	return reply, partial
 }
 
 // run is one backfill.
@@ -87,6 +98,7 @@ type run struct {
 	jobs     []*job
 	from, to metric.Timestamp
 	samples  int
+	leftover leftovers
 }
 
 // all processes slices until the range is complete or ctx reaches its deadline.
@@ -137,7 +149,7 @@ func (r *run) all(
 
 // reply reports that the range is backfilled up to, but excluding, next.
 func (r *run) reply(next metric.Timestamp) inbound.BackfillReply {
-	reply := inbound.BackfillReply{Samples: r.samples, Next: next, Complete: next > r.to}
+	reply := inbound.BackfillReply{Samples: r.samples, Next: next, Complete: next > r.to, Leftover: r.leftover.sorted()}
 	for _, j := range r.jobs {
 		if j.from > r.from {
 			reply.Later = append(reply.Later,
@@ -166,6 +178,9 @@ func (r *run) slice(ctx context.Context, at, end metric.Timestamp) error {
 			return err
 		}
 		stored += n
+	}
+	if err := r.findLeftovers(ctx, at, end); err != nil {
+		return err
 	}
 	for _, j := range r.jobs { // only now, so that a failed slice is retried from the previous state
 		j.open = j.next

@@ -170,6 +170,7 @@ func TestForeignSamplesMustBeConfirmed(t *testing.T) {
 				return req.Selector.Range.From() == stamp(next) && req.Skip == 3
 			})).Return(inbound.Page{Series: page(next.UnixMicro())}, func() {}, nil)
 			if accepted {
+				r.noForeign()
 				r.expectRange(anything, anything)
 			}
 			req := request(start, time.Now())
@@ -327,13 +328,61 @@ func TestClosedDaysAreNotBackfilled(t *testing.T) {
 	t.Parallel()
 	g, at := oneRule()
 	r, state := newRig(t, g), states.New(t, "a")
-	closed := archive.State{Settings: archive.Settings{URL: "/archive"}, Closing: archive.DayOf(stamp(at))}
+	closed := archive.State{Settings: archive.Settings{URL: "/archive"}, Closing: archive.DayOf(stamp(at)) - 1}
 	if err := errors.Join(state.SetFormatLevel(cluster.Archive.Level()), state.InheritArchive(closed)); err != nil {
 		t.Fatal(err)
 	}
 	r.config.View = meta.NewView(state)
-	_, err := backfill.New(r.config).Backfill(t.Context(), request(at.Add(-48*time.Hour), at))
-	if !errors.Is(err, archive.ErrClosed) {
-		t.Errorf("%v, want %v", err, archive.ErrClosed)
+	start := closed.Closing.Start().Time().Add(at.Sub(at.Truncate(time.Minute))) // the first evaluation
+	end := start.Add(time.Minute)
+	f := func(to time.Time, wantSamples int) {
+		t.Helper()
+		reply, err := r.backfill(request(start.Add(-48*time.Hour), to))
+		if !errors.Is(err, archive.ErrClosed) || reply.Samples != wantSamples {
+			t.Errorf("%+v, %v; want %d samples and %v", reply, err, wantSamples, archive.ErrClosed)
+		}
 	}
+	f(start.Add(-time.Hour), 0)
+	r.noForeign()
+	r.expectRange(start, end).DoAndReturn(r.resultAt(start, end))
+	r.logWrites(start)
+	f(end, 2)
+}
+
+// TestLeftoversAreReported has stored results at the minutes 0 to 5.
+func TestLeftoversAreReported(t *testing.T) {
+	f := func(reproducedByRule [][]int, others []rule.Rule, want ...int) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			g, start := oneRule()
+			g.Rules = slices.Repeat(g.Rules, len(reproducedByRule))
+			minute := func(n int) time.Time { return start.Add(time.Duration(n) * time.Minute) }
+			r := newRig(t, g)
+			r.config.Registry.Set("files", []rule.Group{g, {File: "other", Interval: time.Second, Rules: others}})
+			column := rawdata.NewRegularColumn(start.UnixMicro(), 60e6, make([]float64, 6))
+			page := inbound.Page{Series: []rawdata.Series{{Series: r.output(), Columns: []rawdata.Column{column}}}}
+			r.queries.SamplesPage(anything, anything).Return(page, func() {}, nil).Times(2)
+			for _, minutes := range reproducedByRule {
+				var times []time.Time
+				for _, n := range minutes {
+					times = append(times, minute(n))
+				}
+				r.expectRange(start, minute(5)).DoAndReturn(r.resultAt(times...))
+			}
+			r.logWrites(start)
+			reply, err := r.backfill(request(start, minute(5)))
+			var got []int
+			for _, l := range reply.Leftover {
+				got = append(got, l.Samples, int((l.From-stamp(start))/60e6), int((l.To-stamp(start))/60e6))
+			}
+			if err != nil || !slices.Equal(got, want) {
+				t.Errorf("%v, %v: count, first and last are %v (%v), want %v", reproducedByRule, others, got, err, want)
+			}
+		})
+	}
+	f([][]int{{}}, nil, 6, 0, 5)
+	f([][]int{{0, 1, 5}}, nil, 3, 2, 4)
+	f([][]int{{0, 1, 5}, {2, 3, 4}}, nil)
+	f([][]int{{}}, []rule.Rule{{Record: "a"}})
+	f([][]int{{}}, []rule.Rule{{Record: "a", Labels: map[string]string{"k": "v"}}}, 6, 0, 5)
 }

@@ -20,12 +20,15 @@ type job struct {
 
 	open map[string]metric.Series // the series in the last evaluation of the previous slice
 	next map[string]metric.Series // the same for the current slice
+
+	produced map[string][]span // the results of the current slice, by series
 }
 
 // record stores the results of the rule in [at, end), with stale markers for series that end, and returns the number of
 // samples.
 func (j *job) record(ctx context.Context, b *Backfiller, at, end metric.Timestamp) (stored int, err error) {
 	j.next = j.open
+	j.produced = map[string][]span{}
 	first, last := j.group.Next((at - 1).Time()), j.group.Slot((end - 1).Time())
 	if last.Before(first) {
 		return 0, nil
@@ -39,6 +42,7 @@ func (j *job) record(ctx context.Context, b *Backfiller, at, end metric.Timestam
 			return nil
 		}
 		key := c.Series.Key()
+		j.produced[key] = spansOf(c.Points, j.group.Interval)
 		c.Series = c.Series.Attach(&inbound.SeriesMemo{})
 		continued[key] = c.Points[0].At == began
 		if c.Points[len(c.Points)-1].At == ended {

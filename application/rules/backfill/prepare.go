@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
 )
 
 // expiryAhead is how early a sample counts as expired, because it must still exist when the slice is stored.
@@ -117,11 +118,17 @@ const pageSamples = 1_000_000
 
 // countForeign counts the samples of a metric at timestamps at which no group writes it.
 func (r *run) countForeign(ctx context.Context, name string) (foreign int64, err error) {
-	of, err := metric.New(name)
-	if err != nil {
-		return 0, err
-	}
-	var groups []*rule.Group
+	groups := r.groupsRecording(name)
+	err = r.eachStored(ctx, name, r.from, r.to, func(_ metric.Series, at metric.Timestamp) {
+		if !slices.ContainsFunc(groups, func(g *rule.Group) bool { return g.WritesAt(at) }) {
+			foreign++
+		}
+	})
+	return foreign, err
+}
+
+// groupsRecording returns the groups that record a metric, some of them repeatedly.
+func (r *run) groupsRecording(name string) (groups []*rule.Group) {
 	for _, j := range r.jobs {
 		if j.rule.Record == name {
 			groups = append(groups, j.group)
@@ -133,31 +140,40 @@ func (r *run) countForeign(ctx context.Context, name string) (foreign int64, err
 			groups = append(groups, &g)
 		}
 	}
-	from, skip := r.from, 0
-	for {
-		times, err := aggregate.NewTimeRange(&from, &r.to)
+	return groups
+}
+
+// eachStored visits the finite samples of a metric in [from, to], those of a series in order.
+func (r *run) eachStored(
+	ctx context.Context, name string, from, to metric.Timestamp, visit func(metric.Series, metric.Timestamp),
+) error {
+	of, err := metric.New(name)
+	if err != nil {
+		return err
+	}
+	// Backfills cover only open days, so the archive would only be asked whether a new metric exists.
+	ctx = new(optional.Archive).Allow(ctx)
+	for skip := 0; ; {
+		times, err := aggregate.NewTimeRange(&from, &to)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		page, release, err := r.config.Queries.SamplesPage(ctx, inbound.PageRequest{
 			Selector: rawdata.Selector{Metric: of, Range: times}, Skip: skip, Limit: pageSamples,
 		})
 		if err != nil {
-			return 0, err
+			return err
 		}
 		for i := range page.Series {
 			for _, c := range page.Series[i].Columns {
 				for k := range c.Len() {
-					at := metric.Timestamp(c.At(k))
-					if !slices.ContainsFunc(groups, func(g *rule.Group) bool { return g.WritesAt(at) }) {
-						foreign++
-					}
+					visit(page.Series[i].Series, metric.Timestamp(c.At(k)))
 				}
 			}
 		}
 		release()
 		if !page.More {
-			return foreign, nil
+			return nil
 		}
 		from, skip = page.Next, page.Skip
 	}

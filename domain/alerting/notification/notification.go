@@ -49,6 +49,13 @@ type Response struct {
 	Err      error  // nil if it accepted the notification
 }
 
+// Test selects the receivers of a test alert. The zero value selects all.
+type Test struct {
+	SkipDirect       bool     // the webhook and external Alertmanagers
+	SkipRouted       bool     // the receivers of the routing configuration
+	SkipIntegrations []string // some of the latter, named as in Response
+}
+
 // alertIDBytesMax bounds an alert ID, which is the value of a tag.
 const alertIDBytesMax = 3 << 10
 

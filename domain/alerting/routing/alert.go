@@ -23,6 +23,9 @@ type Source uint64
 // Posted is the source of the alerts that other programs send to the API.
 const Posted Source = 0
 
+// Unknown stands for the rule groups of nodes that have not said which ones they have.
+const Unknown = ^Source(0)
+
 // Alert is a firing or resolved alert. Its maps are shared and must not be modified. Its JSON form is stored.
 type Alert struct {
 	Source Source            `json:"source,omitempty"`
@@ -37,6 +40,8 @@ type Alert struct {
 	// UpdatedAt is when the source last confirmed the alert, and ValidUntil is how long that confirmation holds.
 	UpdatedAt  time.Time `json:"updatedAt,omitzero"`
 	ValidUntil time.Time `json:"validUntil,omitzero"`
+	// Inherited marks an end in the first report of its source, which a previous router may have sent.
+	Inherited bool `json:"-"`
 }
 
 // Key returns a string that is equal for alerts with equal labels, which are the same alert.

@@ -13,30 +13,32 @@ const (
 	WaitMax = 30 * time.Second
 	// aheadMax is how far a snapshot may be ahead of the cluster's time before it counts as that of a wrong clock.
 	aheadMax = time.Minute
+	// paceMax bounds the time between two evaluations that is expected of a group that is slower than its interval.
+	paceMax = 5 * time.Minute
 )
 
 // Table merges the snapshots of all sources. A source that stops reporting keeps its last alerts until it is certain
 // that it was removed. A Table is not safe for concurrent use.
 type Table struct {
 	sources map[Source]*source
-	// created and released, when MustWait last returned false, are monotonic times.
-	created, released time.Duration
-	firing            map[string]Alert // by key, as of the last call of Changes
-	changed           bool
-	started           bool // Changes has been called
+	created time.Duration    // monotonic
+	firing  map[string]Alert // by key, as of the last call of Changes
+	changed bool
 }
 
 type source struct {
 	Snapshot
 	current bool          // it reported on time in the last update
+	merged  bool          // Changes has seen one of its reports
 	since   time.Duration // monotonic time at which it was last current, or became known
+	// advanced is the monotonic time at which its newest evaluation arrived, and pace how long after the previous one.
+	advanced, pace time.Duration
 }
 
 // NewTable returns a table that starts with the alerts that receivers believe to be firing.
 func NewTable(notified []Alert, monotonic time.Duration) *Table {
 	t := &Table{
-		sources: map[Source]*source{}, created: monotonic, released: monotonic, firing: map[string]Alert{},
-		changed: true,
+		sources: map[Source]*source{}, created: monotonic, firing: map[string]Alert{}, changed: true,
 	}
 	for _, a := range notified {
 		key := a.Key()
@@ -94,7 +96,7 @@ func (t *Table) Update(snapshots []Snapshot, view *ownership.View, now time.Time
 			} else {
 				t.changed = true
 			}
-			s.Snapshot = next
+			s.advance(next, monotonic)
 		}
 		s.current = reported && (id == Posted || !s.isOverdue(now))
 		if s.current {
@@ -104,6 +106,46 @@ func (t *Table) Update(snapshots []Snapshot, view *ownership.View, now time.Time
 		if !reported && isRemoved(id, view) && (s.Interval == 0 || monotonic-s.since >= WaitMax) {
 			delete(t.sources, id)
 			t.changed = true
+		}
+	}
+}
+
+func (s *source) advance(next Snapshot, monotonic time.Duration) {
+	switch {
+	case s.Interval == 0: // its first report
+		s.advanced = monotonic
+	case next.At.After(s.At):
+		s.pace = min(monotonic-s.advanced, paceMax)
+		s.advanced = monotonic
+	}
+	s.Snapshot = next
+}
+
+// isEvaluated reports whether the source is on time, or is slower than its interval but keeps its pace.
+func (s *source) isEvaluated(monotonic time.Duration) bool {
+	return s.Source == Posted || s.current || monotonic-s.advanced < 2*s.pace
+}
+
+// Stale returns the keys of the firing alerts that come only from rule groups that nobody evaluates.
+func (t *Table) Stale(monotonic time.Duration) map[string]bool {
+	stale := map[string]bool{}
+	for _, s := range t.sources {
+		if !s.isEvaluated(monotonic) {
+			s.eachFiring(func(key string) { stale[key] = true })
+		}
+	}
+	for _, s := range t.sources {
+		if len(stale) > 0 && s.isEvaluated(monotonic) {
+			s.eachFiring(func(key string) { delete(stale, key) })
+		}
+	}
+	return stale
+}
+
+func (s *source) eachFiring(visit func(key string)) {
+	for i := range s.Alerts {
+		if s.Alerts[i].IsFiring() {
+			visit(s.Alerts[i].Key())
 		}
 	}
 }
@@ -136,24 +178,23 @@ func (t *Table) Lost(view *ownership.View, monotonic time.Duration) (count int) 
 	return count
 }
 
-// MustWait reports whether notifications have to wait: a missing source may have an alert that inhibits others or
-// belongs to their group. Each source is waited for at most WaitMax, and so are nodes whose groups are unknown. Sources
-// that are late in turns do not extend one wait beyond that either.
-func (t *Table) MustWait(view *ownership.View, monotonic time.Duration) bool {
-	wait := view.Unknown > 0 && monotonic-t.created < WaitMax
+// Late returns the sources that have been missing for less than WaitMax. Notifications that they could change wait for
+// them.
+func (t *Table) Late(view *ownership.View, monotonic time.Duration) (late []Source) {
+	if view.Unknown > 0 && monotonic-t.created < WaitMax {
+		late = append(late, Unknown)
+	}
 	for id, s := range t.sources {
-		wait = wait || !s.current && monotonic-s.since < WaitMax && !isRemoved(id, view)
+		if !s.current && monotonic-s.since < WaitMax && !isRemoved(id, view) {
+			late = append(late, id)
+		}
 	}
-	if wait && monotonic-t.released < WaitMax {
-		return true
-	}
-	t.released = monotonic
-	return false
+	return late
 }
 
 // Changes returns the alerts that have started, changed or resolved since the last call. An alert that several sources
-// have fires while one of them says so. One that has disappeared is resolved as of now. The first call also returns
-// the other resolved alerts of the snapshots, since the initial alerts can be incomplete.
+// have fires while one of them says so. One that has disappeared is resolved as of now. It also returns the other
+// resolved alerts of a source's first report, since the initial alerts can be incomplete.
 func (t *Table) Changes(now time.Time) (changes []Alert) {
 	if !t.changed {
 		return nil
@@ -163,6 +204,7 @@ func (t *Table) Changes(now time.Time) (changes []Alert) {
 		for _, a := range t.sources[id].Alerts {
 			key := a.Key()
 			if !a.IsFiring() {
+				a.Inherited = t.isFirstReport(id)
 				resolved[key] = a
 			} else if other, found := firing[key]; !found || a.StartsAt.Before(other.StartsAt) {
 				firing[key] = a
@@ -182,18 +224,28 @@ func (t *Table) Changes(now time.Time) (changes []Alert) {
 			a = end
 		} else {
 			a.ResolvedAt = now
+			a.Inherited = t.isFirstReport(a.Source)
 		}
 		changes = append(changes, a)
 	}
 	for key, a := range resolved {
 		_, fires := firing[key]
-		if _, fired := t.firing[key]; !t.started && !fires && !fired {
+		if _, fired := t.firing[key]; a.Inherited && !fires && !fired {
 			changes = append(changes, a)
 		}
 	}
-	t.firing, t.changed, t.started = firing, false, true
+	for _, s := range t.sources {
+		s.merged = s.Interval != 0
+	}
+	t.firing = firing
+	t.changed = false
 	return changes
 }
 
+func (t *Table) isFirstReport(id Source) bool { return t.sources[id] != nil && !t.sources[id].merged }
+
 // Firing returns the alerts that fired at the last call of Changes.
 func (t *Table) Firing() []Alert { return slices.Collect(maps.Values(t.firing)) }
+
+// Alert returns the one of Firing that has a key.
+func (t *Table) Alert(key string) Alert { return t.firing[key] }

@@ -22,7 +22,8 @@ func TestTableChoosesSnapshots(t *testing.T) {
 		t.Helper()
 		table.Update(append(snapshots, routing.NewSnapshot(routing.Posted, now, time.Second, nil)), view, now, 0)
 		table.Changes(now)
-		if firing, wait := len(table.Firing()), table.MustWait(view, 0); firing != wantFiring || wait != wantWait {
+		wait := len(table.Late(view, 0)) > 0
+		if firing := len(table.Firing()); firing != wantFiring || wait != wantWait {
 			t.Errorf("%s: %d fire, wait: %v; want %d, %v", what, firing, wait, wantFiring, wantWait)
 		}
 	}
@@ -36,7 +37,7 @@ func TestTableChoosesSnapshots(t *testing.T) {
 	f("caught up", 1, false, at(0, down))
 	view.Unknown = 1
 	f("a member is unknown", 1, true, at(0, down))
-	if table.MustWait(view, routing.WaitMax) {
+	if len(table.Late(view, routing.WaitMax)) > 0 {
 		t.Error("the wait for an unknown member is not bounded")
 	}
 }
@@ -57,5 +58,44 @@ func TestNewTableResolves(t *testing.T) {
 	table.Update([]routing.Snapshot{routing.NewSnapshot(1, now, time.Minute, []routing.Alert{unlisted})}, view, now, 0)
 	if got := table.Changes(now); len(got) != 0 {
 		t.Errorf("got %+v again", got)
+	}
+}
+
+func TestSlowGroupsAndPostedAlertsAreNotStale(t *testing.T) {
+	began := time.Unix(1e9, 0)
+	view := ownership.NewView(ownership.Reports{Unknown: 1})
+	slow := routing.Alert{Source: 1, Labels: map[string]string{"alertname": "Slow"}}
+	table := routing.NewTable([]routing.Alert{{Labels: map[string]string{"alertname": "Posted"}}}, 0)
+	f := func(now, evaluated time.Duration, want int) {
+		t.Helper()
+		snapshot := routing.NewSnapshot(1, began.Add(evaluated), time.Second, []routing.Alert{slow})
+		table.Update([]routing.Snapshot{snapshot}, view, began.Add(now), now)
+		if got := table.Stale(now); len(got) != want {
+			t.Errorf("after %v: %v are stale, want %d", now, got, want)
+		}
+	}
+	f(0, 0, 0)
+	f(time.Minute, time.Second, 0)
+	f(2*time.Minute, time.Second, 0)
+	f(3*time.Minute, time.Second, 1)
+}
+
+func TestEndsOfALateFirstReportAreInherited(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	view := ownership.NewView(ownership.Reports{Unknown: 1})
+	gone := routing.Alert{Source: 1, Labels: map[string]string{"alertname": "Gone"}}
+	down := routing.Alert{Source: 1, Labels: map[string]string{"alertname": "Down"}}
+	unlisted := routing.Alert{Source: 1, Labels: map[string]string{"alertname": "Unlisted"}, ResolvedAt: now}
+	table := routing.NewTable([]routing.Alert{gone, down}, 0)
+	table.Changes(now)
+	report := func(alerts ...routing.Alert) []routing.Alert {
+		table.Update([]routing.Snapshot{routing.NewSnapshot(1, now, time.Minute, alerts)}, view, now, 0)
+		return table.Changes(now)
+	}
+	if got := report(down, unlisted); len(got) != 2 || !got[0].Inherited || !got[1].Inherited {
+		t.Errorf("got %+v, want two inherited ends", got)
+	}
+	if got := report(unlisted); len(got) != 1 || got[0].Inherited {
+		t.Errorf("got %+v, want one new end", got)
 	}
 }

@@ -14,8 +14,10 @@ import (
 const (
 	// MatchersMax bounds the matchers of a silence.
 	MatchersMax = 64
-	// TextBytesMax bounds each matcher, the author, the comment, and the annotations of a silence.
-	TextBytesMax = 4 << 10
+	// MatcherBytesMax bounds each matcher.
+	MatcherBytesMax = 512 << 10
+	// TextBytesMax bounds the author, the comment, and the annotations of a silence.
+	TextBytesMax = 64 << 10
 )
 
 // Matcher is a condition on a label. A missing label has the empty value. Its JSON form is stored.
@@ -25,15 +27,19 @@ type Matcher struct {
 	Negated     bool `json:"Unlike"`
 }
 
+// IsLong reports whether nodes of format level 4 may be unable to compile m.
+func (m Matcher) IsLong() bool { return m.IsRegex && metric.IsLongPattern(m.Value) }
+
 // Compile returns a function that reports whether a label value satisfies m.
 func (m Matcher) Compile() (func(string) bool, error) {
 	if !m.IsRegex {
 		return func(value string) bool { return (value == m.Value) != m.Negated }, nil
 	}
-	if err := metric.CheckPattern("matchers", m.Value); err != nil {
+	prepared, err := metric.PreparePattern("matchers", m.Value)
+	if err != nil {
 		return nil, err
 	}
-	pattern, err := regexp.Compile("^(?:" + m.Value + ")$")
+	pattern, err := regexp.Compile("^(?:" + prepared + ")$")
 	if err != nil {
 		return nil, fault.Field("matchers", "have an invalid pattern for "+m.Name, "a regular expression")
 	}
@@ -80,8 +86,8 @@ func (s *Silence) Validate() error {
 	}
 	selective := false
 	for _, m := range s.Matchers {
-		if m.Name == "" || len(m.Name)+len(m.Value) > TextBytesMax {
-			return fault.Field("matchers", "have an empty name or are too long", "a label name, and at most 4096 bytes")
+		if m.Name == "" || len(m.Name)+len(m.Value) > MatcherBytesMax {
+			return fault.Field("matchers", "have an empty name or are too long", "a label name, and at most 512 KiB")
 		}
 		matches, err := m.Compile()
 		if err != nil {
@@ -97,9 +103,9 @@ func (s *Silence) Validate() error {
 	case !selective:
 		return fault.Field("matchers", "all match the empty string", "at least one that does not")
 	case len(s.CreatedBy) > TextBytesMax || len(s.Comment) > TextBytesMax:
-		return fault.Field("comment", "is too long", "at most 4096 bytes")
+		return fault.Field("comment", "is too long", "at most 64 KiB")
 	case annotationBytes > TextBytesMax:
-		return fault.Field("annotations", "are too long", "at most 4096 bytes")
+		return fault.Field("annotations", "are too long", "at most 64 KiB")
 	case !s.StartsAt.Before(s.EndsAt):
 		return fault.Field("endsAt", "is not after startsAt", "a later time")
 	}

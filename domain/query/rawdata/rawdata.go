@@ -60,6 +60,8 @@ type Series struct {
 	Columns []Column // ascending: each begins after the end of the one before, or at the same time
 	// Deferred replaces Columns if the series did not fit into the result; see Query.Deferring.
 	Deferred Summary
+	// Archived is set by the gateway if the samples begin in the archive, where reading them costs whole files.
+	Archived bool
 }
 
 // IsDeferred reports whether the samples of the series still have to be read.

@@ -26,3 +26,7 @@ func TagColumns(found []rawdata.Series) ([]string, error) {
 	}
 	return slices.Sorted(maps.Keys(distinct)), nil
 }
+
+// RenamedTagPrefix and the name of a column are a key in the metadata of a Parquet result. Its value is the key of the
+// tag, which the column could not have as its name.
+const RenamedTagPrefix = "raftmetrics.tag."

@@ -27,6 +27,8 @@ const (
 	CSV     Format = 2 // with a line of column names
 	Parquet Format = 3
 	Arrow   Format = 4 // the stream of its IPC format
+	Rows    Format = 5 // a Description, and rows of typed values
+	Schema  Format = 6 // only the Description; the statement does not run
 )
 
 // ErrTooLarge is returned for a statement that exceeds its memory limit.
@@ -35,8 +37,9 @@ var ErrTooLarge = fault.New(fault.Unprocessable, "statement_too_large",
 
 // Statement is one read-only SQL statement. Build it with New.
 type Statement struct {
-	text   string
-	format Format
+	text    string
+	format  Format
+	options Options
 }
 
 // New checks the length and the characters of text, not its grammar.
@@ -47,10 +50,18 @@ func New(text string, format Format) (Statement, error) {
 	case len(text) > TextBytesMax:
 		return Statement{}, fault.Field("statement", "has more than "+strconv.Itoa(TextBytesMax)+" bytes",
 			"a shorter one")
-	case !utf8.ValidString(text), strings.ContainsRune(text, 0):
-		return Statement{}, fault.Field("statement", "is not text", "UTF-8 without null characters")
+	}
+	if err := checkCharacters("statement", text); err != nil {
+		return Statement{}, err
 	}
 	return Statement{text: text, format: format}, nil
+}
+
+func checkCharacters(field, text string) error {
+	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
+		return fault.Field(field, "is not text", "UTF-8 without null characters")
+	}
+	return nil
 }
 
 // Text returns the statement as it was given.

@@ -17,16 +17,13 @@ import (
 // evaluationMax bounds the evaluation of one query by Prometheus' engine.
 const evaluationMax = 30 * time.Minute
 
-// evaluate returns what Prometheus' engine computes from the generated series. A step of 0 means an instant query.
-func (d *Data) evaluate(ctx context.Context, expr string, start, end time.Time, step time.Duration) (Result, error) {
+// evaluate returns what Prometheus' engine computes from a source. A step of 0 means an instant query.
+func evaluate(
+	ctx context.Context, source storage.Queryable, expr string, start, end time.Time, step time.Duration,
+) (Result, error) {
 	engine := promql.NewEngine(promql.EngineOpts{
 		MaxSamples: math.MaxInt32, Timeout: evaluationMax, Parser: parser.NewParser(parser.Options{}),
 	})
-	source := &storage.MockQueryable{MockQuerier: &storage.MockQuerier{
-		SelectMockFunction: func(_ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-			return &seriesSet{left: d.matching(matchers), scrapes: d.scrapes}
-		},
-	}}
 	var query promql.Query
 	var err error
 	if step == 0 {
@@ -53,6 +50,15 @@ func (d *Data) evaluate(ctx context.Context, expr string, start, end time.Time, 
 		}
 	}
 	return result, evaluated.Err
+}
+
+// source returns the generated series for Prometheus' engine.
+func (d *Data) source() storage.Queryable {
+	return &storage.MockQueryable{MockQuerier: &storage.MockQuerier{
+		SelectMockFunction: func(_ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+			return &seriesSet{left: d.matching(matchers), scrapes: d.scrapes}
+		},
+	}}
 }
 
 // seriesSet is a storage.SeriesSet of generated series.

@@ -62,10 +62,15 @@ func (g grouping) expect(ctx context.Context, d *Data) (Result, error) {
 	return result, ctx.Err()
 }
 
+// Add adds to a column of a group, on the day that begins at a Unix time; 0 without days.
+func (r Result) Add(column, group string, day int64, value float64) {
+	r[keyOf(column+" of "+group, day)] += value
+}
+
 func (r Result) addGroup(name string, day int64, columns node.Aggregations) {
 	for column, value := range columns {
 		if value != nil {
-			r[keyOf(column+" of "+name, day)] = *value
+			r.Add(column, name, day, *value)
 		}
 	}
 }
@@ -98,7 +103,12 @@ func (g grouping) parseRows(body string) (Result, error) {
 	return result, nil
 }
 
-// parseAggregate reads the response of GET /aggregate.
+// ParseAggregate returns a parser for responses of GET /aggregate that are grouped by a tag.
+func ParseAggregate(by string) func(string) (Result, error) { return grouping{by: by}.parseAggregate }
+
+// ParseRows returns a parser for responses of POST /sql that are grouped by a column.
+func ParseRows(by string) func(string) (Result, error) { return grouping{by: by}.parseRows }
+
 func (g grouping) parseAggregate(body string) (Result, error) {
 	var response struct {
 		Groups []struct {

@@ -43,7 +43,7 @@ func TestExpectedResultsAgreeWithWhatIsSent(t *testing.T) {
 	for _, name := range []string{
 		"up", "node_load1", "node_cpu_seconds_total", "http_request_duration_seconds_bucket",
 	} {
-		got, err := d.evaluate(t.Context(), "sum(sum_over_time("+name+"[80m]))", End, End, 0)
+		got, err := evaluate(t.Context(), d.source(), "sum(sum_over_time("+name+"[80m]))", End, End, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/prometheus/prometheus/storage"
 )
 
 // Query is a request with the means to verify its response.
@@ -73,6 +75,10 @@ func (d *Data) Queries() (all []Query) {
 	roots := grouping{selector: `node_cpu_seconds_total{mode=~"system|user"}`, by: "instance", apply: math.Sqrt}
 	const columns = "count(*) AS count, avg(%[1]s) AS avg, max(%[1]s) AS max"
 	return append(all,
+		Query{
+			Name: "sql-constant", Method: http.MethodPost, Path: "/sql", Body: "SELECT 1", Parse: grouping{}.parseRows,
+			Expect: func(context.Context) (Result, error) { return Result{keyOf("1 of ", 0): 1}, nil },
+		},
 		d.aggregate("aggregate-by-mode", byMode),
 		d.sql("sql-by-mode", "aggregate-by-mode", byMode,
 			fmt.Sprintf("SELECT mode, "+columns+" FROM node_cpu_seconds_total GROUP BY mode", "value")),
@@ -86,11 +92,16 @@ func (d *Data) Queries() (all []Query) {
 
 // promQL returns a query whose range, if it has one, is aligned with its step, as Grafana's are.
 func (d *Data) promQL(name, expr string, step time.Duration) Query {
-	unix := func(t time.Time) string { return strconv.FormatInt(t.Unix(), 10) }
 	start, end := End.Add(step-d.span).Truncate(step), End.Truncate(step)
 	if start.After(end) {
 		start = end
 	}
+	return PromQL(d.source(), name, expr, start, end, step)
+}
+
+// PromQL returns a query whose result must be that of Prometheus' engine over a source.
+func PromQL(source storage.Queryable, name, expr string, start, end time.Time, step time.Duration) Query {
+	unix := func(t time.Time) string { return strconv.FormatInt(t.Unix(), 10) }
 	path := "/api/v1/query?" + url.Values{"query": {expr}, "time": {unix(end)}}.Encode()
 	if step > 0 {
 		path = "/api/v1/query_range?" + url.Values{
@@ -99,7 +110,7 @@ func (d *Data) promQL(name, expr string, step time.Duration) Query {
 	}
 	return Query{
 		Name: name, Method: http.MethodGet, Path: path + "&nocache=1", PromQL: true, Parse: parsePromQL,
-		Expect: func(ctx context.Context) (Result, error) { return d.evaluate(ctx, expr, start, end, step) },
+		Expect: func(ctx context.Context) (Result, error) { return evaluate(ctx, source, expr, start, end, step) },
 	}
 }
 
@@ -109,7 +120,7 @@ func (d *Data) aggregate(name string, g grouping) Query {
 		parameters.Set("window", "1d")
 	}
 	return Query{
-		Name: name, Method: http.MethodGet, Path: "/aggregate?" + parameters.Encode(), Parse: g.parseAggregate,
+		Name: name, Method: http.MethodGet, Path: "/aggregate?" + parameters.Encode(), Parse: ParseAggregate(g.by),
 		Expect: func(ctx context.Context) (Result, error) { return g.expect(ctx, d) },
 	}
 }

@@ -20,6 +20,7 @@ import (
 // TestRemovedNodeOpensNothing uses the directory of a node that was removed: under its own name, an invented one and
 // that of a member.
 func TestRemovedNodeOpensNothing(t *testing.T) {
+	t.Parallel()
 	f := form(t, 2)
 	control := f.Nodes[0]
 	removed, err := f.AddWorker(t.Context(), "w3")
@@ -48,6 +49,7 @@ func TestRemovedNodeOpensNothing(t *testing.T) {
 // TestOldCopyOpensNothingAfterAKeyChange uses a copy of the directory of a present member, made before the cluster's
 // key was changed. The change happens under load, of which no request fails.
 func TestOldCopyOpensNothingAfterAKeyChange(t *testing.T) {
+	t.Parallel()
 	f := form(t, 2)
 	control := f.Nodes[0]
 	stolen := copyRecords(t, f.Node("w1"))

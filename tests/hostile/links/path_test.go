@@ -68,6 +68,7 @@ const switching = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUp
 // TestManInTheMiddle puts somebody between a control node and the worker that it names. He ends TLS on both sides and
 // passes on what the ends say.
 func TestManInTheMiddle(t *testing.T) {
+	t.Parallel()
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	must(t, err)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
@@ -103,6 +104,7 @@ func TestManInTheMiddle(t *testing.T) {
 // TestRecordingIsWorthless records the founding of a cluster. It has no secret in clear, also for somebody who knows
 // the token, and sending it again opens nothing.
 func TestRecordingIsWorthless(t *testing.T) {
+	t.Parallel()
 	f := prepare(t, 1)
 	control, worker := f.Nodes[0], f.Node("w1")
 	var mu sync.Mutex

@@ -13,6 +13,7 @@ import (
 // TestSecretChangesNodeByNode restarts the nodes in turn with another CLUSTER_SECRET, under load and without a failed
 // request. Afterwards a node with the old secret is rejected, and one with the new secret joins.
 func TestSecretChangesNodeByNode(t *testing.T) {
+	t.Parallel()
 	const former, next = "CLUSTER_SECRET=former-secret-of-the-nodes", "CLUSTER_SECRET=next-secret-of-the-nodes"
 	f := form(t, 2, former)
 	load, err := f.StartLoad(context.Background(),

@@ -34,6 +34,7 @@ func TestTokenBringsNoNodeIn(t *testing.T) {
 // TestStrangerGetsNoWaitingWorker has a control node of a stranger, who holds the token, name a worker that waits for
 // its own cluster.
 func TestStrangerGetsNoWaitingWorker(t *testing.T) {
+	t.Parallel()
 	f := prepare(t, 1)
 	worker, stranger := f.Node("w1"), f.Nodes[0]
 	stranger.Environment = append(stranger.Environment, "CLUSTER_SECRET=") // it has AUTH_TOKEN
@@ -46,6 +47,7 @@ func TestStrangerGetsNoWaitingWorker(t *testing.T) {
 // TestRequestsFindNoPorts tries to add addresses that are not nodes. A closed port and another server must produce the
 // same response.
 func TestRequestsFindNoPorts(t *testing.T) {
+	t.Parallel()
 	f := form(t, 1)
 	closed, err := fleet.FreeAddress(t.Context(), "127.0.0.1")
 	must(t, err)

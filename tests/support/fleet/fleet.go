@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -72,6 +73,7 @@ type Node struct {
 	Environment []string
 	Binary      string        // the server to start, "" for the fleet's
 	Process     *node.Process // nil while it does not run
+	Disk        *Disk         // set it before the start to delay the node's fsyncs
 
 	fleet *Fleet
 	mu    struct {
@@ -86,8 +88,9 @@ func New(ctx context.Context, o Options) (*Fleet, error) {
 	f.mu.processes = map[int]string{}
 	f.Network = newNetwork(func(source, target net.Addr) string {
 		f.mu.Lock()
-		defer f.mu.Unlock()
-		return owner(source, target, f.mu.processes)
+		processes := maps.Clone(f.mu.processes)
+		f.mu.Unlock() // On a busy machine, connections that queue here time out, and their retries queue too.
+		return owner(source, target, processes)
 	})
 	control, err := f.add(ctx, "c1", "control")
 	if err != nil {
@@ -281,7 +284,14 @@ func (n *Node) Launch(ctx context.Context) error {
 	}
 	environment = append(append(environment, n.fleet.options.Environment...), n.Environment...)
 	// The process outlives ctx, which may be a test's: Close kills it.
-	n.Process, err = node.Spawn(context.WithoutCancel(ctx), cmp.Or(n.Binary, n.fleet.options.Binary), environment)
+	start := func() (*node.Process, error) {
+		return node.Spawn(context.WithoutCancel(ctx), cmp.Or(n.Binary, n.fleet.options.Binary), environment)
+	}
+	if n.Disk == nil {
+		n.Process, err = start()
+	} else {
+		n.Process, err = n.Disk.spawn(start)
+	}
 	if err != nil {
 		return err
 	}

@@ -37,6 +37,17 @@ type Response struct {
 	Body   string
 }
 
+// StatusError is a response with an unexpected status.
+type StatusError struct {
+	Response
+
+	Request string // the method and the path
+}
+
+func (e *StatusError) Error() string {
+	return fmt.Sprintf("%s returned %d: %s", e.Request, e.Status, e.Body)
+}
+
 // NewClient returns a client of p that keeps up to connections open.
 func (p *Process) NewClient(connections int) *Client { return NewClient(p.URL, connections) }
 
@@ -98,7 +109,7 @@ func (c *Client) Get(ctx context.Context, path string, value any, query ...strin
 		return err
 	}
 	if a.Status != http.StatusOK {
-		return fmt.Errorf("GET %s returned %d: %s", path, a.Status, a.Body)
+		return &StatusError{Request: "GET " + path, Response: a}
 	}
 	return json.Unmarshal([]byte(a.Body), value)
 }

@@ -92,7 +92,7 @@ func (p *Process) AwaitReady(ctx context.Context) error {
 		return fmt.Errorf("the server logged no address: %w", ctx.Err())
 	}
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	for {
+	for began := time.Now(); ; {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.URL+"/readyz", http.NoBody)
 		if err != nil {
 			return err
@@ -108,9 +108,16 @@ func (p *Process) AwaitReady(ctx context.Context) error {
 			return fmt.Errorf("the server ended before it was ready: %w", errors.Join(p.err, errors.New("not ready")))
 		case <-ctx.Done():
 			return fmt.Errorf("the server did not get ready: %w", ctx.Err())
-		case <-time.After(pollInterval):
+		case <-time.After(pollInterval + time.Since(began)/50): // Frequent polls slow a long start down.
 		}
 	}
+}
+
+// PostgresAddress returns where a server that has started with POSTGRES_PORT listens for it.
+func (p *Process) PostgresAddress() string {
+	p.log.mu.Lock()
+	defer p.log.mu.Unlock()
+	return p.log.mu.postgres
 }
 
 // PID returns the process's id.
@@ -163,9 +170,10 @@ type logTail struct {
 
 	mu struct {
 		sync.Mutex
-		kept  []byte
-		line  []byte
-		found bool
+		kept     []byte
+		line     []byte
+		found    bool
+		postgres string
 	}
 }
 
@@ -189,7 +197,11 @@ func (l *logTail) Write(p []byte) (int, error) {
 			return len(p), nil
 		}
 		var entry struct{ Message, Address string }
-		if json.Unmarshal(line, &entry) == nil && entry.Message == "listening" {
+		_ = json.Unmarshal(line, &entry) // other lines have no message
+		if entry.Message == "listening for postgres clients" {
+			l.mu.postgres = entry.Address
+		}
+		if entry.Message == "listening" {
 			l.mu.found, l.mu.line = true, nil
 			l.address <- entry.Address
 			return len(p), nil

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Op is a kind of request.
@@ -36,12 +37,18 @@ const (
 	SlowDown      Effect = "503"            // responds 503 SlowDown
 	Denied        Effect = "403"            // responds 403 AccessDenied, which is not retried
 	ErrorIn200    Effect = "error in 200"   // responds 200 with an error as the body, as Complete may
+	Slow          Effect = "slow"           // responds after slowDelay
 	Hang          Effect = "hang"           // never responds
 	CutRequest    Effect = "cut request"    // closes the connection in the middle of the request's body
 	LoseResponse  Effect = "lose response"  // executes the request, and closes the connection without a response
 	CutResponse   Effect = "cut response"   // closes the connection in the middle of the response's body
 	StallResponse Effect = "stall response" // sends half of the response's body, and then nothing
+
+	RefuseConditions Effect = "refuse conditions" // responds 501 NotImplemented to a request with If-None-Match
+	IgnoreConditions Effect = "ignore conditions" // executes the request without its If-None-Match
 )
+
+const slowDelay = 200 * time.Millisecond
 
 // Fault hits the requests that match it.
 type Fault struct {
@@ -114,6 +121,18 @@ func (s *Server) serveWithFaults(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusForbidden, "AccessDenied")
 	case ErrorIn200:
 		writeError(w, http.StatusOK, "InternalError")
+	case RefuseConditions:
+		if r.Header.Get("If-None-Match") != "" {
+			writeError(w, http.StatusNotImplemented, "NotImplemented")
+			return
+		}
+		s.serve(w, r, op, key)
+	case IgnoreConditions:
+		r.Header.Del("If-None-Match")
+		s.serve(w, r, op, key)
+	case Slow:
+		time.Sleep(slowDelay)
+		s.serve(w, r, op, key)
 	case Hang:
 		s.hang(r)
 	case CutRequest:

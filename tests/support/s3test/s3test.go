@@ -140,6 +140,21 @@ func (s *Server) SetObject(key string, content []byte) {
 	}
 }
 
+// Copy copies the objects below one prefix that another lacks. It skips those that are deleted meanwhile.
+func (s *Server) Copy(from, to string) {
+	s.t.Helper()
+	for _, key := range s.Keys(from) {
+		target := to + strings.TrimPrefix(key, from)
+		if _, err := s.backend.HeadObject(Bucket, target); err == nil {
+			continue
+		}
+		if object, err := s.backend.GetObject(Bucket, key, nil); err == nil {
+			content, _ := io.ReadAll(object.Contents) // from memory
+			s.SetObject(target, content)
+		}
+	}
+}
+
 // RemoveObject removes an object.
 func (s *Server) RemoveObject(key string) {
 	s.t.Helper()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
@@ -58,5 +59,8 @@ func (Clock) After(d time.Duration) <-chan time.Time { return time.After(d) }
 // Cuts has the number of cut links of each node, by name.
 type Cuts map[string]int
 
-// Cuts implements member.Links.
+// Cuts implements member.Nodes.
 func (c Cuts) Cuts(id cluster.NodeID) int { return c[id.String()] }
+
+// DiskState implements member.Nodes.
+func (Cuts) DiskState(cluster.NodeID) ownership.DiskState { return ownership.DiskHealthy }

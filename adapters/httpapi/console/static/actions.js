@@ -32,9 +32,12 @@ const tasks = [
   {
     label: "Retention", brief: "How long samples are kept", title: "How long samples are kept", run: "Change it",
     text: "Older samples are deleted permanently, within a minute or two. 0 keeps everything. " +
-      "The first rule whose pattern matches a metric decides.",
+      "The first rule whose pattern matches a metric decides. Beyond the size, the oldest days of all metrics go.",
     path: "/cluster/retention", method: "PUT", load: loadPolicy,
-    fields: { default: ["All metrics", "30d"], rules: ["Rules, one a line", "debug_* 7d"] },
+    fields: {
+      default: ["All metrics", "30d"], rules: ["Rules, one a line", "debug_* 7d"],
+      size: ["Size on each node, or 0", "100GiB"],
+    },
     done: () => "All shards keep samples that long now.",
   },
   {
@@ -100,7 +103,7 @@ async function open(task) {
 function control(name, example) {
   if (name === "rules") return el("textarea", { name, rows: 4, placeholder: example });
   if (name === "node") return el("select", { name, required: true });
-  return el("input", { name, placeholder: example, required: true });
+  return el("input", { name, placeholder: example, required: name !== "size" });
 }
 
 async function loadNodes(inputs) {
@@ -111,6 +114,7 @@ async function loadNodes(inputs) {
 async function loadPolicy(inputs) {
   const policy = await request("/cluster/retention");
   inputs.default.value = policy.default;
+  inputs.size.value = policy.size ?? "0";
   inputs.rules.value = policy.rules.map((rule) => `${rule.metric} ${rule.keep}`).join("\n");
 }
 

@@ -6,6 +6,7 @@ import { el, update } from "./dom.js";
 import { duration, units } from "./format.js";
 import { names } from "./legend.js";
 import { align, seriesOf } from "./lines.js";
+import { isTruncation } from "./omitted.js";
 import { patch } from "./inplace.js";
 
 const linesMax = 10;
@@ -77,8 +78,8 @@ export class AlertChart {
     const path = url("/api/v1/query_range",
       [["query", this.query], ["start", from / 1000], ["end", to / 1000], ["step", step], ["limit", linesRead]]);
     try {
-      const { data } = await request(path, { signal: this.signal });
-      this.#loaded = { result: data.result, from, to };
+      const { data, warnings = [] } = await request(path, { signal: this.signal });
+      this.#loaded = { result: data.result, warnings: warnings.filter((text) => !isTruncation(text)), from, to };
       this.#drawn = "";
     } catch (failure) {
       this.#loaded = null;
@@ -88,7 +89,7 @@ export class AlertChart {
   }
 
   #draw() {
-    const { result, from, to } = this.#loaded;
+    const { result, warnings, from, to } = this.#loaded;
     const alerting = result.filter(({ metric }) => this.alerts.some((alert) => belongsTo(metric, alert)));
     const chosen = (alerting.length > 0 ? alerting : result).slice(0, linesMax);
     const data = align(seriesOf({ data: { result: chosen } }, { mode: "promql" }));
@@ -99,7 +100,7 @@ export class AlertChart {
     const total = `${result.length}${result.length === linesRead ? " or more" : ""}`;
     const others = alerting.length === 0 ? ", not those of these alerts" : "";
     patch(this.note, result.length > chosen.length && `${chosen.length} of ${total} series${others} · `,
-      el("a", { href: this.#address() }, "Explore it"));
+      warnings.map((text) => `${text} · `), el("a", { href: this.#address() }, "Explore it"));
   }
 }
 

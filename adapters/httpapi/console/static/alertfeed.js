@@ -11,7 +11,8 @@ const hostsSeconds = 60;
 const problemsAtFirst = 3;
 
 // The problems in /health that keep alerts from firing or from being delivered.
-const alertingProblems = /^(routing_fails|notifications_\w+|file_refused|template_fails|monitoring_unassigned)$/;
+const alertingProblems =
+  /^(matchers_outdated|routing_fails|notifications_\w+|file_refused|template_fails|monitoring_unassigned)$/;
 
 export class AlertFeed {
   alerts = null; // as of loadAlerts, like the next four; null until they are known
@@ -25,6 +26,7 @@ export class AlertFeed {
   hosts = new Set(); // the instances that the Hosts dashboard has
   #alertProblems = [];
   #healthProblems = [];
+  #trial = [];
   #listeners = new Set();
   #signal;
   #started = 0; // the number of polls
@@ -59,6 +61,8 @@ export class AlertFeed {
     this.silencesFailure = silences.reason ?? null;
     if (silences.value) this.silences = new Map(silences.value.map((silence) => [silence.id, silence]));
     this.#healthProblems = (report.value?.problems ?? []).filter(({ code }) => alertingProblems.test(code))
+      .map(({ message }) => message).filter(Boolean);
+    this.#trial = (report.value?.problems ?? []).filter(({ code }) => code === "trial_mode")
       .map(({ message }) => message).filter(Boolean);
     if (loaded.reason) {
       const age = this.alerts === null ? "" : ` This page shows the alerts of ${moment(this.#loadedAt)}.`;
@@ -98,7 +102,7 @@ export class AlertFeed {
   }
 
   problemList() {
-    const items = this.problems.map((text) => el("p", { class: "problem" }, text));
+    const items = [...this.#trial, ...this.problems].map((text) => el("p", { class: "problem" }, text));
     const more = items.splice(problemsAtFirst);
     return [...items, more.length > 0 && el("details", {}, el("summary", {}, `${more.length} more`), more)];
   }

@@ -5,6 +5,7 @@ import { el } from "./dom.js";
 import { duration, moment, number, units } from "./format.js";
 import { matchersOf, writeMatchers } from "./matchers.js";
 import { firstClick } from "./silenceform.js";
+import { isTrial } from "./status.js";
 import { writer } from "./zone.js";
 
 const runbookNames = ["runbook_url", "runbook", "playbook_url", "playbook"];
@@ -116,7 +117,7 @@ export function destinations(alerts, feed) {
   }
   const subject = lost === alerts.length ? "reaches" : `${lost.toLocaleString("en")} of them: reaches`;
   return el("span", { class: "soft destinations", "data-key": "destinations" },
-    names.size > 0 && el("span", {}, `to ${[...names].sort().join(", ")}`),
+    names.size > 0 && el("span", {}, `${isTrial() ? "would go " : ""}to ${[...names].sort().join(", ")}`),
     lost > 0 && el("span", { class: "unrouted" }, `${subject} no receiver (${[...reasons].sort().join("; ")})`));
 }
 

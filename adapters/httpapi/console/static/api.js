@@ -34,6 +34,7 @@ export function url(path, parameters = []) {
 // request returns the decoded response, or null if it has no body. A string body is sent as it is, any other as JSON.
 // It throws a RequestError unless the status is a success or equals also, and prompts for a token after a 401.
 // deadline is in seconds. With raw, a successful response is not decoded: the result is { text, headers }.
+// reviver is that of JSON.parse. The rows of /sql get their header's warnings as a property, like a result of PromQL.
 export async function request(path, options = {}) {
   const { signal, also, raw = false, deadline = deadlineOf(path) } = options;
   const expiry = AbortSignal.timeout(deadline * 1000);
@@ -50,7 +51,10 @@ export async function request(path, options = {}) {
   if (!response.ok && response.status !== also) throw failureOf(response, text);
   if (raw) return { text, headers: response.headers };
   try {
-    return text === "" ? null : JSON.parse(text);
+    const result = text === "" ? null : JSON.parse(text, options.reviver);
+    const warning = Array.isArray(result) && response.headers.get("X-RaftMetrics-Warning");
+    if (warning) result.warnings = [warning];
+    return result;
   } catch {
     throw failureOf(response, text);
   }

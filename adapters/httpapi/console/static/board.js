@@ -10,7 +10,7 @@ import { moves, read } from "./query.js";
 import { sameChart } from "./saved.js";
 import { canRefresh, timeRange, zoomed } from "./times.js";
 import { chosenIn } from "./variables.js";
-import { zoneName } from "./zone.js";
+import { preferredZone, useZone, zoneName } from "./zone.js";
 
 const timeOf = ({ span, from, to }) => ({ span, from, to });
 const sameTime = (a, b) => a.span === b.span && a.from === b.from && a.to === b.to;
@@ -70,6 +70,7 @@ export class Board {
     this.turn.abort();
     this.turn = new AbortController();
     const { signal } = this.turn;
+    useZone(this.panels.find(({ zone }) => zone !== null)?.zone ?? preferredZone());
     const saved = this.panels.map((panel) => timeOf(panel.template));
     const inURL = timeOf(read(parameters.toString()));
     this.parameters = parameters;

@@ -5,7 +5,7 @@ import { moment } from "./format.js";
 import { valueNear } from "./lines.js";
 import { lineMark, lineStyle, palette, slotsOf } from "./palette.js";
 import { Plot, fillDot, stroke } from "./plot.js";
-import { withUnit } from "./unit.js";
+import { inTable } from "./unit.js";
 
 export const noLines = { times: [], lines: [] };
 
@@ -56,7 +56,7 @@ export class Chart {
 
   // write writes a value of a line, a little more exactly than its axis does.
   write(line, value) {
-    return withUnit(value, line.unit, Math.max(4, (this.plot?.axis(line).digits ?? 0) + 1));
+    return inTable(value, line.unit, Math.max(4, (this.plot?.axis(line).digits ?? 0) + 1));
   }
 
   isHidden(line) {
@@ -133,12 +133,11 @@ export class Chart {
     const near = this.height === undefined || rows.length < 2 ? null : rows.reduce((a, b) => (distance(b) < distance(a) ? b : a));
     const rowsMax = Math.max(3, Math.floor(this.root.clientHeight / 19) - 3); // of more rows those around the near one are shown
     const first = Math.max(0, Math.min(rows.length - rowsMax, rows.indexOf(near) - (rowsMax >> 1)));
-    const isLast = ({ values }) => values.findLastIndex((value) => value !== null) === this.cursor;
-    const growing = rows.some(({ line }) => line.unfinished && isLast(line));
+    const isPartial = rows.some(({ line }) => line.partial?.includes(time));
     const entry = (row) => el("div", { class: row === near ? "near" : null },
       lineMark(el("i", { class: "mark" }), row.style), el("span", {}, row.line.name),
       el("b", {}, this.write(row.line, row.value)));
-    const heading = el("strong", {}, moment(time), growing && el("span", {}, " so far"));
+    const heading = el("strong", {}, moment(time), isPartial && el("span", {}, " (partial)"));
     this.tip.replaceChildren(heading, ...rows.slice(first, first + rowsMax).map(entry));
     if (rows.length === 0) this.tip.append(el("div", {}, "no samples"));
     if (rows.length > rowsMax) this.tip.append(el("div", {}, `${rows.length - rowsMax} more`));

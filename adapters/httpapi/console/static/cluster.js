@@ -60,9 +60,10 @@ export function clusterFacts({ nodes, shards }) {
 function settingFacts({ nodes, retention }) {
   const versions = new Set(nodes.map((node) => node.version).filter(Boolean));
   const rules = retention.rules?.length > 0 ? ", with exceptions" : "";
+  const size = retention.size ? `, up to ${retention.size} a node` : "";
   return [
     [versions.size > 1 ? "Versions" : "Version", [...versions].join(", ") || "–"],
-    ["Retention", (retention.default === "0" ? "forever" : retention.default) + rules],
+    ["Retention", (retention.default === "0" ? "forever" : retention.default) + rules + size],
   ];
 }
 

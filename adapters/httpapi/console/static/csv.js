@@ -1,6 +1,8 @@
 // Downloads the values of a chart as a CSV file.
 
 import { el, escapeControls } from "./dom.js";
+import { isNumber } from "./sqlrows.js";
+import { isoInZone } from "./zone.js";
 
 // csvButton downloads what data() returns: the lines of a chart, or the rows of an SQL result.
 export function csvButton(data, title) {
@@ -14,9 +16,9 @@ export function csvButton(data, title) {
   return el("button", { type: "button", class: "quiet", onclick: save }, "Save as CSV");
 }
 
-// ofLines has a row for each time with a value, in UTC, and a column for each line.
+// ofLines has a row for each time with a value, in the zone in use, and a column for each line.
 function ofLines({ times, lines }) {
-  const rows = times.map((time, i) => [new Date(time).toISOString(), ...lines.map(({ values }) => values[i])]);
+  const rows = times.map((time, i) => [isoInZone(time), ...lines.map(({ allValues }) => allValues[i])]);
   return [["time", ...lines.map(({ fullName }) => fullName)], ...rows.filter(([, ...values]) => values.some((value) => value !== null))];
 }
 
@@ -30,7 +32,7 @@ const line = (cells) => `${cells.map(cell).join(",")}\r\n`;
 // cell quotes a string, and prefixes ' to anything that a spreadsheet would run as a formula.
 function cell(value) {
   if (value === null || value === undefined) return "";
-  if (typeof value === "number") return String(value);
+  if (isNumber(value)) return String(value);
   const text = escapeControls((typeof value === "object" ? JSON.stringify(value) : String(value)).replace(/^[=+\-@\t\r]/, "'$&"));
   return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

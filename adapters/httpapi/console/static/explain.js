@@ -8,14 +8,14 @@ import { missing } from "./missing.js";
 import { address, expand, hasInput, iso, queries } from "./query.js";
 
 // explain returns a paragraph for each query of a chart that needs one. It marks parse errors in the form's editors.
-export async function explain(chart, { all, results, rows }, { form, suggestions, signal }) {
+export async function explain(chart, { all, results }, { form, suggestions, signal }) {
   const parts = queries(chart).flatMap((query, part) => (hasInput(query) ? part : []));
   const texts = await Promise.all(all.map(async (query, i) => {
     const { failure, series } = results[i];
     const prefix = all.length > 1 && `Query ${parts[i] + 1}: `;
     const problem = (...content) => el("p", { class: "problem" }, prefix, ...content);
-    const found = series?.filter(({ points, undrawn }) => undrawn > 0 || points.some(([, value]) => value !== null)) ??
-      rows.filter((row) => row.query === i);
+    const found = chart.view !== "" ? series :
+      series.filter(({ points, undrawn }) => undrawn > 0 || points.some(([, value]) => value !== null));
     const isSuspect = found.length === 0 || (query.mode === "form" && query.by !== "" && found.length === 1);
     if (query.mode !== "sql" && (failure === undefined ? isSuspect : failure.status === 404)) {
       const reason = await missing(query, suggestions).catch(() => ""); // a guess at the cause may fail

@@ -1,6 +1,7 @@
 // The Explore page: a form, the result as a chart, a table or single values, and the equivalent curl commands.
 
 import { curl } from "./api.js";
+import { needsSingleDeltas } from "./caveats.js";
 import { csvButton } from "./csv.js";
 import { copyButton, el, every, keepFocus } from "./dom.js";
 import { explain } from "./explain.js";
@@ -64,13 +65,15 @@ class Explorer {
     this.note = el("p", { class: "note" });
     this.tabs = el("div", { class: "tabs", role: "group", "aria-label": "View" });
     this.problems = el("div", { class: "explanations", role: "alert" });
+    this.warnings = el("div", { class: "explanations warnings", role: "status" });
     this.alertLinks = el("div", { class: "row wrap" });
     this.command = el("code");
+    this.csv = csvButton(() => this.view.exported(), () => (this.incomplete ? "part of " : "") + inWords(this.query));
     this.result = el("div", { class: "result" },
       el("section", { class: "view" }, el("div", { class: "result-head" }, this.title, this.note, this.tabs),
-        this.problems, this.lines.root, this.instant.root),
+        this.warnings, this.problems, this.lines.root, this.instant.root),
       el("div", { class: "row result-actions" }, this.lines.values, this.alertLinks,
-        saveChartButton(() => this.query), csvButton(() => this.view.exported(), () => inWords(this.query))),
+        saveChartButton(() => this.query), this.csv),
       el("details", { open: true }, el("summary", {}, "The same from a shell"),
         el("div", { class: "row" }, el("pre", {}, this.command), copyButton(() => this.command.textContent))));
     main.append(this.form, this.result);
@@ -119,6 +122,7 @@ class Explorer {
     const { query } = this;
     this.result.hidden = !queries(query).some(hasInput);
     this.result.classList.add("loading"); // dimmed, because it still shows another query
+    this.csv.disabled = true;
     this.title.replaceChildren(el("span", { title: inWords(query) }, inWords(query)));
     this.note.replaceChildren("Loading…");
     const tab = ([view, label]) =>
@@ -129,28 +133,41 @@ class Explorer {
   }
 
   // fillDerived shows what depends on the window, which can change once the spacing of the samples is known.
-  fillDerived(requests) {
+  // untranslatable says for each query whether PromQL would compute something else.
+  fillDerived(requests, untranslatable = []) {
     const all = queries(this.query).filter(hasInput);
     patch(this.command, requests.map((one) => curl(one.path, one)).join("\n"));
     const link = (query, i) => query.mode !== "sql" &&
       el("a", { href: newRuleAddress(expand(query)) }, all.length === 1 ? "Alert on this" : `Alert on query ${i + 1}`);
-    patch(this.alertLinks, all.map(link));
+    const advice = ({ metric }) => el("span", { class: "soft" }, `To alert on ${metric}, choose sum, count or avg`);
+    patch(this.alertLinks, all.map((query, i) => (untranslatable[i] ? advice(query) : link(query, i))));
     updateForm(this.form, this.query);
+  }
+
+  showOutcome(outcome) {
+    const { results } = outcome;
+    this.view.show(this.query, outcome);
+    this.incomplete = results.some(({ incomplete }) => incomplete);
+    this.csv.disabled = false;
+    patch(this.warnings, results.flatMap(({ warnings }, i) =>
+      warnings.map((text) => el("p", { class: "alarm" }, results.length > 1 && `Query ${i + 1}: `, text))));
   }
 
   async load() {
     const { query, view, suggestions, turn: { signal } } = this;
     const began = performance.now();
-    const outcome = await view.run(query, signal);
+    const checks = queries(query).filter(hasInput)
+      .map((one) => needsSingleDeltas(one, signal).catch(() => false)); // the rule's preview warns, too
+    const [outcome, ...untranslatable] = await Promise.all([view.run(query, signal), ...checks]);
     if (signal.aborted) return;
     const took = `${Math.round(performance.now() - began)}\u00a0ms`;
-    this.fillDerived(outcome.results.flatMap(({ requests }) => requests));
+    this.fillDerived(outcome.results.flatMap(({ requests }) => requests), untranslatable);
     const responses = outcome.results.flatMap(({ response }) => response ?? []);
     const succeeded = outcome.results.some(({ failure }) => failure === undefined);
-    if (succeeded || this.shown !== query) view.show(query, outcome); // else it keeps this query's last result
+    if (succeeded || this.shown !== query) this.showOutcome(outcome); // else it keeps this query's last result
     this.shown = query;
     this.result.classList.remove("loading");
-    const remarks = responses.flatMap((response) => [...(response.warnings ?? []), ...(response.infos ?? [])]);
+    const remarks = responses.flatMap((response) => response.infos ?? []);
     const facts = succeeded ? [...view.facts(query, outcome), took, remarks[0]] : [];
     this.note.replaceChildren(el("span", { title: remarks.join("\n") }, facts.filter(Boolean).join(" · ")));
     const problems = await explain(query, outcome, { form: this.form, suggestions, signal });

@@ -8,7 +8,7 @@ import {
   address, another, functionFor, functions, hasInput, parseFilter, queries, queriesMax, together,
 } from "./query.js";
 import { automaticWindow, times } from "./times.js";
-import { promqlOf, sqlOf } from "./translate.js";
+import { translatedView, translation } from "./translate.js";
 import { unitChoices } from "./unit.js";
 
 const modes = { form: "Form", promql: "PromQL", sql: "SQL" };
@@ -102,10 +102,11 @@ function languageTabs(chart, i) {
   return Object.entries(modes).map(tab);
 }
 
-// inMode switches the query language, starting from the form's query unless that editor already has content.
+// inMode switches the query language, starting from the form's query unless that editor has the user's own text.
 function inMode(query, mode) {
-  if (mode === "form" || query[mode] !== "" || query.metric === "") return { ...query, mode };
-  return { ...query, mode, [mode]: mode === "sql" ? sqlOf(query) : promqlOf(query) };
+  const next = translatedView(query) === undefined ? { ...query, mode } : { ...query, mode, [query.mode]: "" };
+  if (mode === "form" || next[mode] !== "" || query.metric === "") return next;
+  return { ...next, [mode]: translation(query, mode) };
 }
 
 function choice(query, suggestions, open, called) {
@@ -178,7 +179,7 @@ function text(query, suggestions, go, called) {
     if (!windowLeft && input.value.trim() !== initial) run();
   });
   return [
-    part("expression", mode === "sql" ? "Statement, with $from, $to and $window of above" : "Expression", editor),
+    part("expression", mode === "sql" ? "Statement, with $from, $to, $window and $bucket" : "Expression", editor),
     el("button", { type: "button", class: "run", onclick: run, title: mode === "sql" ? "Ctrl+Enter" : "Enter" }, "Run"),
   ];
 }

@@ -4,17 +4,17 @@
 
 const aggregations = "AGGREGATIONS p50 p90 p95 p99".split(" "); // filled in by the server
 
+// No label may be the name of an aggregation, which promises the result of /aggregate.
 const labels = {
-  series_avg: "avg", series_sum: "sum", min: "min", max: "max", series_count: "count", series_rate: "rate",
-  increase: "increase", delta: "delta",
-  sum: "sum over time", avg: "avg of samples", count: "count of samples", rate: "rate per window",
+  series_avg: "average across series", series_sum: "current total across series", series_count: "number of series",
+  series_rate: "PromQL rate",
 };
 
 // labelOf returns what the form and titles call a function.
 export const labelOf = (agg) => labels[agg] ?? agg;
 
 // functions are the choices of the form, as [value, label].
-export const functions = [...new Set([...Object.keys(labels), ...aggregations])].map((agg) => [agg, labelOf(agg)]);
+export const functions = [...aggregations, ...Object.keys(labels)].map((agg) => [agg, labelOf(agg)]);
 
 // functionFor returns the function that a new query of a metric starts with: the rate for counters.
 export const functionFor = (metric) => (metric.endsWith("_total") ? "series_rate" : "series_avg");
@@ -25,8 +25,18 @@ export const isAcrossSeries = ({ mode, agg }) => mode === "form" && agg.startsWi
 // isAggregate reports whether a query runs on /aggregate.
 export const isAggregate = (query) => query.mode === "form" && !isAcrossSeries(query);
 
+// followsWindows reports whether a query has a value for each window of /aggregate, dated by the window's start.
+export function followsWindows({ mode, promql }) {
+  return mode === "form" || (mode === "promql" && /\$\{?__window/.test(promql));
+}
+
+// coversRange reports whether the table of a query covers the whole time range, and not only its end.
+export const coversRange = (query) => followsWindows(query) && !isAcrossSeries(query);
+
 // addsOverTime reports whether a query's value for a window grows until that window ends.
 export function addsOverTime(query) {
-  if (query.mode === "promql") return /\b(sum|count)_over_time\b/.test(query.promql) && !query.promql.includes(" / ");
-  return query.mode === "form" && ["sum", "count", "increase", "delta"].includes(query.agg);
+  if (query.mode === "form") return ["sum", "count", "increase", "delta"].includes(query.agg);
+  if (query.mode === "sql") return /\b(sum|count)\(/i.test(query.sql);
+  const adds = followsWindows(query) ? /\b((sum|count)_over_time|increase|delta)\b/ : /\b(sum|count)_over_time\b/;
+  return adds.test(query.promql) && /\$\{?__(interval|window)/.test(query.promql) && !query.promql.includes(" / ");
 }

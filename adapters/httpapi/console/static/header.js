@@ -1,6 +1,6 @@
 // The counts on the tabs, and the header's badge that sums them up.
 
-import { isForbidden, status } from "./status.js";
+import { isForbidden, isTrial, status } from "./status.js";
 
 const unknown = { kind: "poor", count: "?" };
 const format = (count) => count.toLocaleString("en");
@@ -51,6 +51,7 @@ export function showStatus(badge, tabs) {
     tabs[name].title = finding?.text ?? "";
     return finding;
   });
+  if (isTrial()) found.unshift({ kind: "poor", text: "trial mode" });
   const [kind, text] = verdict(found.filter(Boolean));
   badge.className = `state ${kind}`;
   if (badge.textContent !== text) badge.textContent = text; // screen readers announce each change

@@ -1,14 +1,14 @@
 // The tables below the chart: a row for each line, with what is drawn of it, and all values.
 
 import { el, keepFocus } from "./dom.js";
-import { moment, number } from "./format.js";
+import { moment } from "./format.js";
 import { lineMark } from "./palette.js";
-import { withUnit } from "./unit.js";
+import { inTable } from "./unit.js";
 
 const rowsAtFirst = 200;
 const namesAtOnce = 6;
 const rowMost = 38; // characters of a name and its values that fit in one row on a phone
-const columns = { name: "Series", min: "Min", max: "Max", avg: "Avg", last: "Last" };
+const columns = { name: "Series", min: "Lowest", max: "Highest", avg: "Mean of points", last: "Latest" };
 const numbers = Object.keys(columns).slice(1);
 
 // legend returns a sortable table whose rows show, hide and emphasise their lines. If there are very many, only the
@@ -41,16 +41,13 @@ export function legend(data, chart) {
   return el("div", {}, notes(data), keepScroll(el("div", { class: "legend-rows" }, table, more), chart));
 }
 
-// notes returns the warnings about the lines, and the labels that their names omit: once, or once for each query.
-function notes({ lines, warnings = [] }) {
+// notes returns the labels that the names of the lines omit: once, or once for each query.
+function notes({ lines }) {
   const bySource = new Map(lines.map(({ source, shared }) => [source, shared]));
   const alike = new Set(bySource.values()).size === 1;
   const subject = (source) => (alike ? (lines.length === 1 ? "Labels" : "All series") : source);
   const shared = [...bySource].flatMap(([source, labels]) => (labels ? `${subject(source)}: ${labels}` : []));
-  return [
-    ...warnings.map((text) => el("p", { class: "legend-note problem" }, text)),
-    ...[...new Set(shared)].map((text) => el("p", { class: "legend-note" }, text)),
-  ];
+  return [...new Set(shared)].map((text) => el("p", { class: "legend-note" }, text));
 }
 
 // keepScroll gives a list the scroll position of the one that it replaces, once it is in the page.
@@ -111,22 +108,10 @@ const linesInValues = 100;
 // values is a table of every window, the newest first. It has the first lines when there are very many.
 export function values({ times, lines: all }) {
   const lines = all.slice(0, linesInValues);
+  const row = (time, i) => el("tr", {},
+    el("th", { scope: "row" }, moment(time), lines.some(({ partial }) => partial.includes(time)) && " (partial)"),
+    lines.map((line) => el("td", {}, inTable(line.allValues[i], line.unit, 6))));
   const table = el("table", {}, el("thead", {}, el("tr", {}, ["Time", ...lines.map((line) => line.name)].map((name) => el("th", { scope: "col" }, name)))),
-    el("tbody", {}, times.map((time, i) => el("tr", {}, el("th", { scope: "row" }, moment(time)), lines.map((line) => el("td", {}, withUnit(line.values[i], line.unit, 6))))).reverse()));
+    el("tbody", {}, times.map(row).reverse()));
   return lines.length === all.length ? table : el("div", {}, el("p", { class: "soft" }, `The first ${linesInValues} of ${all.length} series. The CSV file has all.`), table);
-}
-
-const rowsShown = 2000;
-
-// rowsTable shows the rows of an SQL result in their order, or only the first if there are very many.
-export function rowsTable(rows) {
-  const columns = Object.keys(rows[0] ?? {});
-  const table = el("table", {}, el("thead", {}, el("tr", {}, columns.map((name) => el("th", { scope: "col" }, name)))),
-    el("tbody", {}, rows.slice(0, rowsShown).map((row) => el("tr", {}, columns.map((name) => el("td", {}, plain(row[name])))))));
-  return rows.length <= rowsShown ? table : el("div", {}, el("p", { class: "soft" }, `The first ${rowsShown} of ${rows.length} rows.`), table);
-}
-
-function plain(value) {
-  if (typeof value === "number") return number(value, 8);
-  return value === null ? "–" : typeof value === "object" ? JSON.stringify(value) : String(value);
 }

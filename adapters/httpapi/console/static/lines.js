@@ -1,16 +1,19 @@
 // Converts query results to the lines of a chart: { times, lines: [{ name, key, labels, values, reach }] }, with null
 // where a time has no value. key is derived from the labels, so it is stable across results. For PromQL, undrawn counts
 // the values that are infinite, NaN or histograms. reach is the usual interval between values in milliseconds, so that
-// a series sampled every five minutes has no gaps in a chart by seconds.
+// a series sampled every five minutes has no gaps in a chart by seconds. allValues also has the values that are not
+// drawn because their times are in a series' omit.
 
 import { isAggregate } from "./functions.js";
 import { named } from "./naming.js";
+import { isNumber } from "./sqlrows.js";
+import { whenShown } from "./zone.js";
 
 // seriesOf converts a response of /aggregate, /api/v1/query_range or /sql to a list of { key, labels, points } with
-// the names of named, and with no point later than to.
-export function seriesOf(response, query, to = Infinity) {
+// the names of named.
+export function seriesOf(response, query) {
   if (query.mode === "sql") return named(ofRows(response), query);
-  if (!isAggregate(query)) return named(ofMatrix(response.data.result, to), query);
+  if (!isAggregate(query)) return named(ofMatrix(response.data.result), query);
   const groups = response.groups ?? [{ tags: {}, windows: response.windows }];
   return named(groups.map(({ tags, windows }) => ({
     labels: tags,
@@ -28,9 +31,9 @@ export function greatest(series, count) {
   return series.filter((one) => kept.has(one));
 }
 
-function ofMatrix(result, to) {
+function ofMatrix(result) {
   return result.map(({ metric: { __name__: metric, ...labels }, values = [], histograms = [] }) => {
-    const all = values.map(([time, value]) => [Math.min(to, Math.round(time * 1000)), Number(value)]);
+    const all = values.map(([time, value]) => [Math.round(time * 1000), Number(value)]);
     const points = all.filter(([, value]) => Number.isFinite(value));
     return { metric, labels, key: keyOf(labels), points, undrawn: all.length - points.length + histograms.length };
   });
@@ -38,21 +41,26 @@ function ofMatrix(result, to) {
 
 const isTime = (value) => typeof value === "string" && /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d/.test(value);
 
+// timeOf takes a time without an offset, as from local_time(), for one of the zone in use, so it is shown as written.
+const timeOf = (text) => (/T[\d:.]+$/.test(text) ? whenShown(Date.parse(`${text}Z`)) : Date.parse(text));
+
 // ofRows makes a series for each numeric column and each combination of strings. The first time column gives the
 // times; without one there is nothing to draw, unless untimed gives a time for all rows.
 export function ofRows(rows, untimed) {
   const columns = Object.keys(rows[0] ?? {});
   const has = (test) => columns.filter((c) => rows.some((row) => test(row[c])));
   const [time] = has(isTime);
-  const numbers = has((value) => typeof value === "number");
+  const numbers = has(isNumber);
   const strings = has((value) => typeof value === "string" && !isTime(value));
   const series = new Map();
-  for (const row of time === undefined && untimed === undefined ? [] : rows) {
+  for (const row of rows) {
+    const at = isTime(row[time]) ? timeOf(row[time]) : untimed;
+    if (at === undefined) continue;
     const labels = Object.fromEntries(strings.map((c) => [c, row[c] ?? ""]));
     for (const column of numbers) {
       const key = keyOf(labels, numbers.length > 1 ? column : "");
       if (!series.has(key)) series.set(key, { metric: column, labels, key, points: [] });
-      series.get(key).points.push([time === undefined ? untimed : Date.parse(row[time]), row[column]]);
+      series.get(key).points.push([at, row[column] === null ? null : Number(row[column])]);
     }
   }
   return [...series.values()];
@@ -67,10 +75,12 @@ export function align(series) {
     seen.set(key, (seen.get(key) ?? 0) + 1);
     return seen.get(key) === 1 ? key : `${key} ${seen.get(key)}`;
   };
-  return { times, lines: series.map(({ key, points, ...rest }) => {
-    const values = new Array(times.length).fill(null);
-    for (const [time, value] of points) values[position.get(time)] = value;
-    return { ...rest, key: unique(key), values, reach: usualStep(times.filter((_, i) => values[i] !== null)) };
+  return { times, lines: series.map(({ key, points, omit = [], ...rest }) => {
+    const allValues = new Array(times.length).fill(null);
+    for (const [time, value] of points) allValues[position.get(time)] = value;
+    const values = omit.length === 0 ? allValues : allValues.map((v, i) => (omit.includes(times[i]) ? null : v));
+    const reach = usualStep(times.filter((_, i) => values[i] !== null));
+    return { ...rest, key: unique(key), values, allValues, reach };
   }) };
 }
 
@@ -79,9 +89,10 @@ function usualStep(times) {
   return steps.length === 0 ? 0 : steps[steps.length >> 1];
 }
 
-// valueNear returns the value of a line at time i, or the nearest that still belongs to it; null in a gap.
-export function valueNear({ values, reach }, times, i) {
-  const near = (j) => j >= 0 && j < times.length && Math.abs(times[j] - times[i]) <= reach / 2;
+// valueNear returns the value of a line at time i, or the nearest that still belongs to it; null in a gap. An empty
+// window never gets the value of another.
+export function valueNear({ values, reach, width = reach }, times, i) {
+  const near = (j) => j >= 0 && j < times.length && Math.abs(times[j] - times[i]) <= Math.min(reach, width) / 2;
   for (let distance = 0; near(i - distance) || near(i + distance); distance++) {
     const [before, after] = [i - distance, i + distance].map((j) => (near(j) ? values[j] : null));
     if (before !== null || after !== null) return before ?? after;

@@ -56,7 +56,7 @@ export async function metricList(main, parameters, signal) {
     note.textContent = top === null ? metrics : `${metrics} · ${counted(active, "active series", top.exact)}`;
   };
   main.append(el("div", { class: "beside" },
-    catalog(all, { parameters, label, summarize }, signal), top !== null && rankings(top, signal)));
+    catalog(all, { parameters, label, summarize }, signal), top !== null && rankings(top, label ?? "job", signal)));
 }
 
 // catalog is the table with its search field. The search, the order and the page are kept in the address.
@@ -109,7 +109,12 @@ function catalog(all, { parameters, label, summarize }, signal) {
     note, pages.element);
 }
 
-function rankings(top, signal) {
+function rankings(top, label, signal) {
+  const largest = el("div", { class: "note" }, "…");
+  request(url("/series/top", [["by", "value"], ["key", label], ["limit", topShown]]), { signal }).then(
+    ({ values, exact }) => (values.length === 0 ? largest.replaceChildren("No active series has this label.")
+      : largest.replaceWith(bars(values.map(({ value, series }) => ({ name: value, value: series, exact }))))),
+    (failure) => largest.replaceChildren(failure.message));
   const labels = el("div", { class: "note" }, "…");
   request(`/api/v1/status/tsdb?limit=${2 * topShown}`, { signal }).then(
     ({ data }) => labels.replaceWith(topBars(data.labelValueCountByLabelName.map(({ name, value }) =>
@@ -120,6 +125,7 @@ function rankings(top, signal) {
   return el("aside", {},
     el("h2", {}, "Most series"), topBars(metrics),
     el("h2", {}, "Labels with the most values"), labels,
+    el("h2", {}, `Series by ${label}`), largest,
     el("p", { class: "soft" }, "These count active series. A label with a value for each user or request creates " +
       "a series for each, and is what fills memory first."));
 }

@@ -3,12 +3,15 @@
 import { Chart } from "./chart.js";
 import { el, keepFocus } from "./dom.js";
 import { moment } from "./format.js";
-import { names, rowsTable } from "./legend.js";
-import { address, hasInput, inWords, isLog, iso, linesMax, queries, range, read, shortly } from "./query.js";
+import { names } from "./legend.js";
+import { address, calendar, hasInput, inWords, isLog, iso, queries, range, read, shortly } from "./query.js";
+import { isRelative } from "./range.js";
 import { runInstant, runQueries } from "./run.js";
+import { rowsTable } from "./sqlrows.js";
 import { statTiles } from "./stat.js";
 import { instantTable } from "./table.js";
 import { fillChart, fillTitle, undefinedIn } from "./variables.js";
+import { zoneName } from "./zone.js";
 
 const collator = new Intl.Collator(undefined, { numeric: true });
 
@@ -18,6 +21,10 @@ export class Panel {
     this.saved = saved;
     this.template = read(saved.questions);
     this.view = ["stat", "table"].includes(this.template.view) ? this.template.view : "lines";
+    // Days and months are what such a panel is about, so it keeps them in any time range, and in their zone.
+    this.window = this.template.window in calendar ? this.template.window : "auto";
+    const zone = new URLSearchParams(saved.questions).get("zone");
+    this.zone = this.window === "auto" || zone === "local" ? null : zone;
     this.cost = Math.max(1, queries(this.template).filter(hasInput).length);
     this.tableState = {};
     this.link = el("a");
@@ -44,7 +51,7 @@ export class Panel {
   // select sets what the next load shows: the values of the variables, and the time range unless time is null, which
   // keeps the saved one. Until then the panel is dimmed.
   select(chosen, time) {
-    const chart = time === null ? this.template : { ...this.template, ...time, window: "auto" };
+    const chart = time === null ? this.template : { ...this.template, ...time, window: this.window };
     this.chosen = chosen;
     this.query = chart;
     this.failure = null;
@@ -54,7 +61,7 @@ export class Panel {
       this.failure = failure;
     }
     this.link.textContent = fillTitle(this.saved.title, chosen) || inWords(this.query);
-    this.link.href = address({ ...this.query, zone: read("").zone });
+    this.link.href = address({ ...this.query, zone: this.zone ?? read("").zone });
     this.root.classList.add("outdated");
   }
 
@@ -68,7 +75,7 @@ export class Panel {
 
   // load runs the queries over a range in milliseconds. Failures are shown, not thrown, and replace the previous data.
   async load({ from, to }, signal) {
-    const query = { ...this.query, from: iso(from), to: iso(to) };
+    const query = { ...this.query, from: iso(from), to: iso(to), relative: isRelative(this.query) };
     try {
       if (this.failure !== null) throw this.failure;
       const result = await (this.view === "lines" ? runQueries : runInstant)(query, signal);
@@ -95,7 +102,7 @@ export class Panel {
   showLines(query, { data, rows, span }) {
     if (!data.lines.some(({ values }) => values.some((value) => value !== null))) {
       const hasRows = rows?.length > 0; // of an SQL query without a time column
-      this.fill(hasRows ? rowsTable(rows) : null, false);
+      this.fill(hasRows ? rowsTable(rows, { unit: query.unit, state: this.tableState }) : null, false);
       return hasRows;
     }
     const label = `${this.link.textContent}, ${data.lines.length} lines. Arrow keys read the values; the title leads ` +
@@ -108,7 +115,11 @@ export class Panel {
     return true;
   }
 
-  showValues({ all, rows }) {
+  showValues({ all, rows, sqlRows }) {
+    if (sqlRows?.length > 0) {
+      this.fill(rowsTable(sqlRows, { unit: all[0].unit, state: this.tableState }), false);
+      return true;
+    }
     // Unless a query orders them, series come in any order, and would change places with each refresh.
     const ordered = all.some(({ mode, promql }) => mode !== "promql" || /\b(sort\w*|topk|bottomk)\b/.test(promql));
     if (!ordered) rows.sort((a, b) => a.query - b.query || collator.compare(a.name, b.name));
@@ -119,10 +130,13 @@ export class Panel {
     return rows.length > 0;
   }
 
-  // explain shows failures and the node's warnings, or that there is no data.
-  explain({ all, results }, hasData) {
+  // explain shows failures and warnings, or that there is no data.
+  explain({ results }, hasData) {
     const failures = new Set(results.flatMap(({ failure }) => failure?.message ?? []));
-    const warnings = new Set(results.flatMap((result, i) => warningsOf(result, all?.[i])));
+    const warnings = new Set(results.flatMap((result) => result.warnings ?? []));
+    if (this.zone !== null && this.zone !== zoneName()) {
+      warnings.add(`The windows are those of ${zoneName()}. The title leads to those of ${this.zone}.`);
+    }
     if (this.content.scrollHeight > this.content.clientHeight + 20) warnings.add("Scroll for more rows.");
     const unknown = undefinedIn(this.template, this.chosen);
     if (!hasData && unknown.length > 0) warnings.add(`This dashboard has no variable ${unknown.join(" or ")}.`);
@@ -141,15 +155,6 @@ export class Panel {
     this.crosshair.hidden = this.chart.cursor !== null || !(x >= plot.left && x <= plot.right);
     Object.assign(this.crosshair.style, { left: `${x}px`, top: `${plot.top}px`, height: `${plot.height}px` });
   }
-}
-
-// warningsOf returns the node's warnings about a result, or says that only some of its series are drawn.
-function warningsOf({ response, series = [] }, query) {
-  const warnings = response?.warnings ?? [];
-  if (series.length === 0 || series.length < linesMax(query)) return warnings;
-  const others = warnings.filter((text) => !text.includes("truncated"));
-  if (others.length === warnings.length) return [...warnings, `Only the top ${series.length} series are drawn.`];
-  return [...others, `Too many series: ${series.length} are drawn, and others may be higher. Narrow the query.`];
 }
 
 const inFlightMax = 4; // queries; more would wait for the browser's six connections and delay the rest of the page

@@ -97,8 +97,8 @@ export class Plot {
     for (const time of ticks) pen.fillText(tick(time, step), Math.min(this.x(time), this.right - 18), this.top + this.height + 11);
   }
 
-  // drawLine leaves a gap where values are missing, and draws a lone one as a dot. The way to a value that is still
-  // growing is pale, so that it does not look like a drop.
+  // drawLine leaves a gap where values are missing, and draws a lone one as a dot. The way to a sum over a partial
+  // window is pale, so that it does not look like a drop.
   drawLine(pen, index, width) {
     const { times, lines } = this.data;
     const line = lines[index];
@@ -113,7 +113,8 @@ export class Plot {
     pen.setLineDash(dash);
     pen.beginPath();
     const gap = 2.01 * line.reach; // a value that came a little late is none
-    const growing = line.unfinished ? line.values.findLastIndex((value) => value !== null) : -1;
+    const isPale = (i) => line.additive && line.partial.includes(times[i]);
+    let pale = false;
     const dots = [];
     let last = -1; // the time before that has a value
     let drawn = true; // whether that is part of a line
@@ -122,9 +123,10 @@ export class Plot {
       if (line.values[i] === null) continue;
       const joined = last >= 0 && times[i] - times[last] <= gap;
       if (!joined) dot();
-      if (joined && i === growing) {
+      if (joined && pale !== Boolean(isPale(last) || isPale(i))) {
         pen.stroke();
-        pen.globalAlpha = 0.3;
+        pale = !pale;
+        pen.globalAlpha = pale ? 0.3 : 1;
         pen.beginPath();
         pen.moveTo(this.x(times[last]), this.y(line.values[last], line));
       }

@@ -9,6 +9,7 @@ import { names } from "./legend.js";
 import { oneLine } from "./lexer.js";
 import { align, seriesOf } from "./lines.js";
 import { missing } from "./missing.js";
+import { isTruncation } from "./omitted.js";
 import { identity, replay, seriesMax } from "./replay.js";
 import { selectorsIn } from "./selector.js";
 import { fired, timeline } from "./timeline.js";
@@ -83,7 +84,7 @@ export class Preview {
 
   draw({ past, unmatched, values, range }) {
     const { rule, group } = this;
-    const notes = [...unmatched, ...(past === null ? [] : caveats(rule, group, past, range))];
+    const notes = [...unmatched, ...values.warnings, ...(past === null ? [] : caveats(rule, group, past, range))];
     this.say(...verdict(past, values, unmatched, failureOf(rule, group, past, values)),
       ...notes.map((text) => el("p", { class: "alarm" }, text)));
     if (values.result.length === 0 && !past?.series.length) return;
@@ -118,8 +119,9 @@ async function valuesOf(expr, { alerting }, { interval }, { from, to }, signal) 
   const start = to - Math.floor((to - from) / step) * step;
   const parameters = [["start", start / 1000], ["end", to / 1000], ["step", `${step}ms`], ["limit", seriesMax + 1]];
   const read = async (query, reading) => {
-    const { data } = await request(url("/api/v1/query_range", [["query", query], ...parameters]), { signal });
-    return { result: data.result, compared, threshold, reading, below: operator === "<" };
+    const response = await request(url("/api/v1/query_range", [["query", query], ...parameters]), { signal });
+    const warnings = response.warnings?.filter((text) => !isTruncation(text)) ?? [];
+    return { result: response.data.result, warnings, compared, threshold, reading, below: operator === "<" };
   };
   const sampled = () => read(compared, `A value every ${duration(step)}`);
   if (!extreme) return sampled();

@@ -12,7 +12,7 @@ import { preferredZone } from "./zone.js";
 // Pages import all that concerns a query from here.
 export { functionFor, functions } from "./functions.js";
 export { fixed, iso, moves, range, spans } from "./range.js";
-export { expand, instantRequest, linesMax, linesRead, request, requests } from "./request.js";
+export { expand, instantRequest, linesMax, requests } from "./request.js";
 export { parseFilter } from "./selector.js";
 export { spacingOf } from "./spacing.js";
 export { calendar, widthOf, windowOf, windows, zoneOf } from "./windows.js";
@@ -77,11 +77,11 @@ export function inWords(chart) {
 
 function words(query) {
   if (query.mode !== "form") return shortly(query);
-  return `${shortly(query)}${query.by === "" ? "" : ` by ${query.by}`}${query.agg === "avg" ? " (all samples)" : ""}`;
+  return `${shortly(query)}${query.by === "" ? "" : ` by ${query.by}`}`;
 }
 
 // shortly names a query where its lines are named, too.
 export function shortly(query) {
   if (query.mode === "promql") return oneLine(query.promql);
-  return query.mode === "sql" ? "SQL" : `${query.agg === "avg" ? "avg" : labelOf(query.agg)} of ${query.metric}`;
+  return query.mode === "sql" ? "SQL" : `${labelOf(query.agg)} of ${query.metric}`;
 }

@@ -8,13 +8,16 @@ export const spans = ["15m", "1h", "6h", "1d", "7d", "30d"];
 
 // range returns the time range in milliseconds since 1970. Without a fixed one it ends now.
 export function range({ from, to, span }) {
-  const at = now();
+  const at = Math.floor(now());
   const end = to === "" ? at : readMoment(to, at, true);
   return { from: from === "" ? end - milliseconds(span) : readMoment(from, at), to: end };
 }
 
 // moves reports whether the time range is relative to now.
 export const moves = ({ from, to }) => [from, to].every((text) => text === "" || isMoving(text));
+
+// isRelative reports whether a query has no fixed start.
+export const isRelative = (query) => query.relative ?? moves({ from: query.from, to: "" });
 
 export const iso = (ms) => new Date(ms).toISOString().replace(".000Z", "Z");
 

@@ -1,30 +1,52 @@
 // The HTTP requests that run a query.
 
 import { now, url } from "./api.js";
-import { addsOverTime, isAggregate } from "./functions.js";
-import { iso, range } from "./range.js";
+import { isLocal, monthsIn, runsOf, windowAt } from "./calendar.js";
+import { addsOverTime, coversRange, followsWindows, isAcrossSeries, isAggregate } from "./functions.js";
+import { iso, isRelative, range } from "./range.js";
 import { parseFilter } from "./selector.js";
-import { promqlOf } from "./translate.js";
-import { beginOf, calendar, fillVariables, widthOf, windowOf, zoneOf } from "./windows.js";
+import { spacingOf } from "./spacing.js";
+import { keepDigits } from "./sqlrows.js";
+import { literal, promqlOf } from "./translate.js";
+import { fillVariables, widthOf, windowOf, zoneOf } from "./windows.js";
+import { zoneName } from "./zone.js";
 
 const usualLines = { form: 20, promql: 100, sql: Infinity };
 const allLines = 10_000; // the most that a node returns
-export const linesRead = 1000; // of PromQL, whose results are unordered, to find the highest among them
+const linesRead = 1000; // of PromQL, whose results are unordered, to find the highest among them
 
-// linesMax returns how many lines a query may have. Of more, the greatest are drawn.
-export const linesMax = ({ top, mode }) => (top === "all" ? allLines : Number(top) || usualLines[mode]);
+// linesMax returns how many lines or rows a query may have. Of more, the greatest are shown.
+export const linesMax = ({ top, mode, view }) => Number(top) || (top === "all" || view ? allLines : usualLines[mode]);
 
 // expand returns the PromQL of a query, or of the form's equivalent, with its variables filled in.
-export const expand = (query) => fillVariables(query.mode === "form" ? promqlOf(query) : query.promql, query);
-
-// requests returns the path, method and body of each request for the chart of a query.
-export function requests(query) {
-  if (query.mode === "sql") return [sqlRequest(query)];
-  return isAggregate(query) ? [aggregateRequest(query)] : rangeRequests(query);
+export function expand(query, widths) {
+  return fillVariables(query.mode === "form" ? promqlOf(query) : query.promql, query, widths);
 }
 
-// request returns the first of requests, which has all values but perhaps the last.
-export const request = (query) => requests(query)[0];
+// expandInstant is like expand for a table, whose only window is the time range.
+export function expandInstant(query) {
+  const { from, to } = range(query);
+  const { start, end } = windowAt(to, windowOf(query));
+  return expand(query, { step: end - start, covered: to - from + 1 });
+}
+
+// chartRange returns the time range that the chart of a query reads. A relative start such as -7d would cut the first
+// window at an arbitrary time, so it moves to that window's start.
+export function chartRange(query) {
+  const { from, to } = range(query);
+  return { from: isRelative(query) && followsWindows(query) ? windowAt(from, windowOf(query)).start : from, to };
+}
+
+// requests returns the path, method and body of each request for the chart of a query, or none if it has too many
+// windows. The values in the response to a request with an offset are dated that many milliseconds earlier.
+export function requests(query) {
+  if (query.mode === "sql") return [sqlRequest(query)];
+  if (isAggregate(query)) return [aggregateRequest(query)];
+  return followsWindows(query) ? windowRequests(query) : stepRequests(query);
+}
+
+// isoEnd writes the end of a range. Samples have microseconds, so a day does not end with 23:59:59.999.
+const isoEnd = (to) => iso(to).replace(":59.999Z", ":59.999999Z");
 
 // instantRequest returns the request for one value of each series: at the end of the time range, or over all of it for
 // an aggregation of samples.
@@ -32,67 +54,84 @@ export function instantRequest(query) {
   if (query.mode === "sql") return sqlRequest(query);
   const { from, to } = range(query);
   if (isAggregate(query)) {
-    return { path: url("/aggregate", [...selection(query, query.agg), ["from", iso(from)], ["to", iso(to)]]) };
+    return { path: url("/aggregate", [...selection(query, query.agg), ["from", iso(from)], ["to", isoEnd(to)]]) };
   }
-  return { path: url("/api/v1/query", [["query", expand(query)], ["time", iso(endOf(query))], ["limit", allLines]]) };
+  const parameters = [["query", expandInstant(query)], ["time", iso(endOf(query))], ["limit", allLines]];
+  return { path: url("/api/v1/query", parameters) };
 }
 
 // endOf returns the last time at which PromQL is evaluated. In the future some series have aged out of the lookback
 // and others have not, so sums and rates would drop.
-function endOf(query) {
+export function endOf(query) {
   const { from, to } = range(query);
-  return from < now() ? Math.min(to, now()) : to;
+  return from < now() && !coversRange(query) ? Math.min(to, Math.floor(now())) : to;
 }
 
-// rangeRequests evaluates at multiples of the step, so that a refresh changes no earlier value, and once more at the
-// end of the range.
-function rangeRequests(query) {
-  const { from, to } = range(query);
-  const step = widthOf(windowOf(query));
-  const promql = expand(query);
+function rangeRequest(query, promql, { start, end, step }) {
   const limit = Math.max(linesMax(query), linesRead);
-  const between = (start, end) => ({
-    path: url("/api/v1/query_range",
-      [["query", promql], ["start", iso(start)], ["end", iso(end)], ["step", step / 1000], ["limit", limit]]),
+  return { path: url("/api/v1/query_range",
+    [["query", promql], ["start", iso(start)], ["end", iso(end)], ["step", step / 1000], ["limit", limit]]) };
+}
+
+// windowRequests evaluates at the last millisecond of each window, where a range of PromQL holds exactly its samples.
+function windowRequests(query) {
+  const { interval, regular } = spacingOf(query);
+  const least = isAcrossSeries(query) && regular ? Math.ceil(1.5 * interval) : 0; // to have a sample of each series
+  const runs = runsOf({ from: chartRange(query).from, to: endOf(query) }, windowOf(query));
+  return runs.map(({ start, count, width: step, covered, offset }) => {
+    const promql = expand(query, { step, covered: Math.min(step, Math.max(covered, least)) });
+    const times = { start: start + offset, end: start + offset + (count - 1) * step, step };
+    return { ...rangeRequest(query, promql, times), offset };
   });
-  const start = Math.floor(from / step) * step;
-  // A window that ends with the range would overlap the one before, and count its samples twice.
-  if (addsOverTime(query)) return [between(start, Math.ceil(to / step) * step)];
+}
+
+// stepRequests evaluates at multiples of the step, so that a refresh changes no earlier value, and once more at the
+// end of the range.
+function stepRequests(query) {
+  const step = widthOf(windowOf(query));
   const end = endOf(query);
-  const anchored = /@\s*(start|end)\b/.test(promql); // would mean another time in a request of its own
-  return end % step === 0 || anchored ? [between(start, end)] : [between(start, end), between(end, end)];
+  const steps = rangeRequest(query, expand(query), { start: Math.floor(range(query).from / step) * step, end, step });
+  const anchored = /@\s*(start|end)\b/.test(query.promql); // would mean another time in a request of its own
+  if (end % step === 0 || anchored) return [steps];
+  // A whole step would overlap the one before, and count its samples twice.
+  const last = expand(query, { step: addsOverTime(query) ? end % step : step });
+  return [steps, rangeRequest(query, last, { start: end, end, step })];
 }
 
 function aggregateRequest(query) {
-  const { from, to } = range(query);
+  const { from, to } = chartRange(query);
   const window = windowOf(query);
-  // Whole windows only, or the first would have fewer samples than the others.
-  const start = window in calendar ? beginOf(from, window) : Math.floor(from / widthOf(window)) * widthOf(window);
   return { path: url("/aggregate", [
     ...selection(query, [...new Set([query.agg, "count"])].join(",")), // count shows which windows lack series
-    ["window", window], ["timezone", zoneOf(query)], ["fill", "null"], ["from", iso(start)], ["to", iso(to)],
+    ["window", window], ["timezone", zoneOf(query)], ["fill", "null"], ["from", iso(from)], ["to", isoEnd(to)],
   ]) };
 }
 
 const emptyPattern = "^$"; // since url omits empty values
 const prefixes = { "=": "tag.", "!=": "not.", "=~": "match." };
 
-// selection returns the parameters of /aggregate that do not concern time.
-function selection(query, agg) {
-  const filters = query.filters.map(parseFilter).map(({ key, comparison, value }) => {
+// filterParameters returns the form's filters as parameters of the native API.
+export function filterParameters(query) {
+  return query.filters.map(parseFilter).map(({ key, comparison, value }) => {
     if (value !== "" || comparison === "=~") return [prefixes[comparison] + key, value || emptyPattern];
     return [`match.${key}`, comparison === "=" ? emptyPattern : ".+"]; // without the label, and with it
   });
-  const groups = query.by === "" ? [] : [["group_by", query.by], ["top", linesMax(query)]];
-  return [["metric", query.metric], ["agg", agg], ...filters, ...groups];
 }
 
-// sqlRequest fills in $from, $to and $window, and the variables of PromQL for promql().
+// selection returns the parameters of /aggregate that do not concern time.
+function selection(query, agg) {
+  const groups = query.by === "" ? [] : [["group_by", query.by], ["top", linesMax(query)]];
+  return [["metric", query.metric], ["agg", agg], ...filterParameters(query), ...groups];
+}
+
+// sqlRequest fills in $from, $to, $window and $bucket, and the variables of PromQL for promql().
 function sqlRequest(query) {
   const { from, to } = range(query);
-  const step = widthOf(windowOf(query));
-  const time = (ms) => `TIMESTAMP '${iso(ms).replace("T", " ").replace("Z", "")}'`;
-  const values = { from: time(Math.floor(from / step) * step), to: time(to), window: `INTERVAL ${step / 1000} SECOND` };
-  const body = fillVariables(query.sql, query).replace(/\$(from|to|window)\b/g, (_, name) => values[name]);
-  return { path: "/sql", method: "POST", body };
+  const window = windowOf(query);
+  const timestamp = (text) => `TIMESTAMP '${text.replace("T", " ").replace("Z", "")}'`;
+  const width = `INTERVAL ${window in monthsIn ? `${monthsIn[window]} MONTH` : `${widthOf(window) / 1000} SECOND`}`;
+  const bucket = `time_bucket(${width}, ${isLocal(window) ? `local_time(time, ${literal(zoneName())})` : "time"})`;
+  const values = { from: timestamp(iso(from)), to: timestamp(isoEnd(to)), window: width, bucket };
+  const body = fillVariables(query.sql, query).replace(/\$(from|to|window|bucket)\b/g, (_, name) => values[name]);
+  return { path: "/sql", method: "POST", body, reviver: keepDigits };
 }

@@ -14,6 +14,7 @@ import {
 import { Suggestions } from "./suggest.js";
 
 const defaultPlace = { file: "console", group: "default" };
+const typingPause = 300; // milliseconds after which the preview follows the threshold
 
 // Unsaved changes by address. They outlast a visit to another page, and the reload after entering another token.
 const drafts = new Map();
@@ -34,7 +35,12 @@ class Editor {
       event.preventDefault();
       this.save();
     };
-    this.form = el("form", { class: "rule-form", onsubmit, oninput: () => this.keep(), onchange: () => this.commit() });
+    const oninput = ({ target }) => {
+      this.keep();
+      clearTimeout(this.typing);
+      if (target.name === "threshold") this.typing = setTimeout(() => this.showPreview(), typingPause);
+    };
+    this.form = el("form", { class: "rule-form", onsubmit, oninput, onchange: () => this.commit() });
     root.append(el("div", { class: "rule-editor" }, this.form, this.preview.root));
   }
 

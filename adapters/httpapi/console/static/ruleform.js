@@ -57,10 +57,10 @@ export function definitionFields(rule, { suggestions, onRun }) {
     name.placeholder = recording ? "job:requests:rate5m" : "HighLoad";
     for (const part of [timing, texts]) Object.assign(part, { hidden: recording, disabled: recording });
     severityField.hidden = recording && severity.value === "";
-    threshold.hidden = recording || !needsThreshold(expr.value);
+    threshold.setVisible(!recording && needsThreshold(expr.value));
   }
   function read() {
-    const common = { [kind.value]: valueOf(name), expr: valueOf(expr), labels: labels.read() };
+    const common = { [kind.value]: valueOf(name), expr: threshold.read(), labels: labels.read() };
     if (kind.value === "record") return common;
     return { ...common, for: valueOf(pendingFor), keep_firing_for: valueOf(keepFiringFor),
       annotations: annotations.read() };
@@ -70,18 +70,28 @@ export function definitionFields(rule, { suggestions, onRun }) {
   expr.dispatchEvent(new Event("change")); // repaints the editor
   adapt();
   const root = [el("div", { class: "columns" }, field("Name", name), field("Type", kind)), field("Expression", editor),
-    threshold, timing,
+    threshold.root, timing,
     el("fieldset", {}, el("legend", {}, "Labels"), severityField,
       datalist("severities", ["critical", "warning", "info"]), labels.root), texts];
   return { root, editor, read };
 }
 
+// thresholdFields returns { root, setVisible(visible), read() }. read returns the expression, with the threshold if one
+// is visible.
 function thresholdFields(expr, onAdd) {
   const operator = el("select", { name: "operator" }, options(operators));
   const value = el("input", { name: "threshold", type: "number", step: "any", onkeydown: addOnEnter });
+  function read() {
+    return root.hidden || value.value === "" ? valueOf(expr) : withThreshold(expr.value, operator.value, value.value);
+  }
+  function setVisible(visible) {
+    root.hidden = !visible;
+    value.disabled = !visible;
+  }
   function add() {
     if (value.value === "") return value.focus();
-    expr.value = withThreshold(expr.value, operator.value, value.value);
+    expr.value = read();
+    value.value = "";
     expr.dispatchEvent(new Event("input", { bubbles: true }));
     expr.form.elements.for.focus(); // these fields are hidden now
     onAdd();
@@ -91,10 +101,11 @@ function thresholdFields(expr, onAdd) {
     event.preventDefault();
     add();
   }
-  return el("div", { class: "threshold" },
-    el("p", {}, "This expression has no comparison, so each of its series would fire all the time."),
+  const root = el("div", { class: "threshold" },
+    el("p", {}, "This expression has no comparison. Without a threshold each of its series fires all the time."),
     el("div", { class: "row" }, field("Fire when it is", operator), field("Threshold", value),
       el("button", { type: "button", class: "quiet", onclick: add }, "Add threshold")));
+  return { root, setVisible, read };
 }
 
 // pairFields edits the labels or annotations in values: those named in known with these controls, and the others in

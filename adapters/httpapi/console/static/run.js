@@ -1,81 +1,105 @@
 // Runs the queries of a chart and turns their results into lines, or into one value for each series.
 
 import { now, request } from "./api.js";
-import { duration } from "./format.js";
+import { partialWindows, runsMax, windowsMax } from "./calendar.js";
+import { caveatsOf } from "./caveats.js";
 import { addsOverTime, isAggregate } from "./functions.js";
 import { align, greatest, ofRows, seriesOf } from "./lines.js";
 import { named } from "./naming.js";
+import { isTruncation, omissionOf } from "./omitted.js";
+import { counted } from "./pager.js";
 import { hasInput, instantRequest, linesMax, queries, range, requests, shortly, widthOf, windowOf } from "./query.js";
+import { chartRange } from "./request.js";
 import { measureSpacing, spacingOf } from "./spacing.js";
 import { unitOf } from "./unit.js";
+import { hasWindows } from "./windows.js";
 
-// runQueries runs all queries of a chart concurrently. It returns the queries (all), the requests, the response or
-// failure and the series of each (results), the lines with warnings about them (data) and their time range (span). For
-// a single SQL query, rows has the response, which may yield no lines.
+// runQueries runs all queries of a chart concurrently. It returns the queries (all), what run returns for each
+// (results), the lines (data) and their time range (span). For a single SQL query, rows has the response, which may
+// yield no lines.
 export async function runQueries(chart, signal) {
   const all = queries(chart).filter(hasInput);
-  const results = await Promise.all(all.map(async (query, i) => {
-    const result = await run(query, requests, signal);
-    const series = result.failure === undefined ? linesOf(result.response, query) : [];
-    return { ...result, series: all.length === 1 ? series : series.map((one) => ofSeveral(one, query, i)) };
-  }));
-  const warnings = [...new Set(results.flatMap(({ warning }) => warning ?? []))];
-  const data = { ...align(results.flatMap(({ series }) => series)), warnings };
-  const rows = all.length === 1 && all[0].mode === "sql" ? results[0].response ?? null : null;
+  const results = await Promise.all(all.map((query) => run(query, requests, linesOf, signal)));
+  const data = align(results.flatMap(({ series }, i) =>
+    (all.length === 1 ? series : series.map((one) => ofSeveral(one, all[i], i)))));
+  const rows = sqlRowsOf(all, results);
   const span = rows === null || all[0].sql.includes("$from") ? range(chart) : spanOf(data, chart);
   return { all, results, data, rows, span };
 }
 
 // runInstant is like runQueries for instantRequest. Each of rows has the labels, name, value and unit of a series, and
 // the index of its query in all and results. A value is a number, a string or a native histogram. A range vector has a
-// row for each sample, with its time.
+// row for each sample, with its time. For the table of a single SQL query, sqlRows has the response.
 export async function runInstant(chart, signal) {
   const all = queries(chart).filter(hasInput);
-  const results = await Promise.all(all.map((query) => run(query, () => [instantRequest(query)], signal)));
-  const rows = results.flatMap(({ response, failure }, i) => {
-    const series = failure === undefined ? named(valuesOf(response, all[i]), all[i]) : [];
+  const results = await Promise.all(all.map((query) => run(query, () => [instantRequest(query)], instantOf, signal)));
+  const rows = results.flatMap(({ series }, i) => {
     const unit = unitOf(all[i]);
     return series.flatMap(({ labels, metric, name, samples }) => {
-      const withName = metric === undefined || all[i].mode === "sql" ? labels : { __name__: metric, ...labels };
+      const withName = metric === undefined ? labels : { __name__: metric, ...labels };
       return samples.map((sample) => ({ labels: withName, name, ...sample, unit, query: i }));
     });
   });
-  return { all, results, rows };
+  return { all, results, rows, sqlRows: chart.view === "table" ? sqlRowsOf(all, results) : null };
 }
 
-// run sends the requests that requestsOf makes once the spacing of the samples is known.
-async function run(query, requestsOf, signal) {
+const sqlRowsOf = (all, results) => (all.length === 1 && all[0].mode === "sql" ? results[0].response ?? null : null);
+
+// run sends the requests that requestsOf makes once the spacing of the samples is known. It returns them, the response
+// or failure, the series that convert finds in it, the warnings, and whether series are missing (incomplete).
+async function run(query, requestsOf, convert, signal) {
   const unmeasured = await measureSpacing(query);
   const sent = requestsOf(query);
   try {
-    const [response, last] = await Promise.all(sent.map((one) => request(one.path, { ...one, signal })));
-    if (last !== undefined) append(response, last);
-    return { requests: sent, response, warning: warningOf(query, unmeasured) };
+    const [response, caveats] = await Promise.all([
+      send(sent, signal),
+      caveatsOf(query, signal).catch(({ message }) => [`This function may not suit the samples: ${message}`]),
+    ]);
+    const { series, received, collapsed } = convert(response, query);
+    const { warnings: ofNode = [] } = response;
+    const truncated = ofNode.some(isTruncation);
+    const omission = await omissionOf(query, { shown: series.length, received, truncated }, signal);
+    const warnings = [
+      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, omission,
+      collapsed > 0 && `This view omits ${counted(collapsed, "value")} of the statement. Table has all rows.`,
+      unmeasured && `The window may be too short for the samples: ${unmeasured.message}`,
+    ].filter(Boolean);
+    return { requests: sent, response, series, warnings, incomplete: omission !== undefined };
   } catch (failure) {
-    return { requests: sent, failure };
+    return { requests: sent, failure, series: [], warnings: [] };
   }
+}
+
+// send returns the responses to the requests of one query as one.
+async function send(sent, signal) {
+  if (sent.length === 0) {
+    throw new Error(`There are more than ${counted(windowsMax, "window")}, or ${runsMax} changes of their length. ` +
+      "Choose a longer window or a shorter time range.");
+  }
+  const responses = await Promise.all(sent.map(async (one) => {
+    const response = await request(one.path, { ...one, signal });
+    for (const { values = [] } of one.offset === undefined ? [] : response.data.result) {
+      for (const point of values) point[0] -= one.offset / 1000;
+    }
+    return response;
+  }));
+  return responses.reduce(append);
 }
 
 // append adds the values and warnings of a later range query to a response. A truncated one gets no further series.
 function append(response, later) {
   const { result } = response.data;
   const byLabels = new Map(result.map((series) => [JSON.stringify(series.metric), series]));
-  const truncated = response.warnings?.some((text) => text.includes("truncated"));
-  response.warnings = [...new Set([...(response.warnings ?? []), ...(later.warnings ?? [])])];
+  const truncated = response.warnings?.some(isTruncation);
+  for (const kind of ["warnings", "infos"]) {
+    response[kind] = [...new Set([...(response[kind] ?? []), ...(later[kind] ?? [])])];
+  }
   for (const series of later.data.result) {
     const earlier = byLabels.get(JSON.stringify(series.metric));
     if (earlier !== undefined) earlier.values = [...(earlier.values ?? []), ...(series.values ?? [])];
     else if (!truncated) result.push(series);
   }
-}
-
-function warningOf(query, unmeasured) {
-  if (unmeasured !== undefined) return `The window may be too short for the samples: ${unmeasured.message}`;
-  const { interval, regular } = spacingOf(query);
-  const tooShort = isAggregate(query) && (regular || query.agg === "rate") && widthOf(windowOf(query)) < interval;
-  if (!tooShort) return undefined;
-  const effect = query.agg === "rate" ? "rates look too high" : "a value may cover only some of the series";
-  return `The samples are ${duration(interval)} apart. In shorter windows ${effect}.`;
+  return response;
 }
 
 // spanOf returns the time range of the lines, for a statement that chose its own.
@@ -83,35 +107,44 @@ function spanOf({ times }, chart) {
   return times.length === 0 ? range(chart) : { from: times[0], to: Math.max(times.at(-1), times[0] + 1000) };
 }
 
-// linesOf returns the series to draw. A series is unfinished if its last value is still growing.
+// linesOf returns the series to draw, how many were received, and how many values share their series and time with
+// another (collapsed). Each series has the times whose values cover only a part of their window (partial), and says
+// whether that makes them smaller (additive). width is that of the windows, if there are any.
 function linesOf(response, query) {
-  const { to } = range(query);
-  const width = widthOf(windowOf(query));
-  const unit = unitOf(query);
-  const openSince = Math.min(to, now()) - (isAggregate(query) ? width : to % width);
-  return greatest(seriesOf(response, query, to), linesMax(query)).map((series) => {
-    const points = isAggregate(query) ? comparable(series.points, query, openSince) : series.points;
-    const [last] = points.findLast(([, value]) => value !== null) ?? [];
-    return { ...series, points, unit, unfinished: addsOverTime(query) && last > openSince };
-  });
+  const all = seriesOf(response, query);
+  const width = hasWindows(query) ? widthOf(windowOf(query)) : undefined;
+  const common = { unit: unitOf(query), width, partial: partialTimes(query, all), additive: addsOverTime(query) };
+  const series = greatest(all, linesMax(query)).map((one) =>
+    ({ ...one, ...common, omit: isAggregate(query) ? incomparable(one.points, query, common.partial) : [] }));
+  const repeated = ({ points }) => points.length - new Map(points).size;
+  const collapsed = query.mode === "sql" ? series.reduce((sum, one) => sum + repeated(one), 0) : 0;
+  return { series, received: all.length, collapsed };
 }
 
-// comparable blanks the windows at the ends of an aggregate whose values differ only because they are incomplete: one
-// that some series have no sample in yet, for a mean one in which some have one more of only a few, and for a rate the
-// open one, which is divided by its whole width.
-function comparable(points, query, openSince) {
+function partialTimes(query, series) {
+  const { from, to } = chartRange(query);
+  const window = windowOf(query);
+  if (hasWindows(query)) return partialWindows({ from, to: from < now() ? Math.min(to, now()) : to }, window);
+  if (query.mode === "sql" || !addsOverTime(query)) return [];
+  const lastTimes = new Set(series.flatMap(({ points }) => points.at(-1)?.[0] ?? []));
+  return [...lastTimes].filter((time) => time % widthOf(window) !== 0);
+}
+
+// incomparable returns those of the partial windows of an aggregate that would look like a change in a chart: one that
+// some series have no sample in, for a mean one in which some have one more of only a few, and for a rate any, since it
+// is divided by its whole width.
+function incomparable(points, query, partial) {
   const filled = points.filter(([, value, count]) => value !== null && count > 0);
-  if (filled.length < 2 || addsOverTime(query)) return points;
+  if (filled.length < 2 || addsOverTime(query)) return [];
   const { interval, regular } = spacingOf(query);
   const share = Math.min(1, interval / widthOf(windowOf(query))); // of a window's samples: one of each series
   const isLopsided = ([, , count], [, , usual]) => {
     const each = count / Math.round(usual * share);
     return regular && (each < 1 || (query.agg === "avg" && count < usual && each < 4 && !Number.isInteger(each)));
   };
-  const incomplete = [[filled[0], filled[1]], [filled.at(-1), filled.at(-2)]]
-    .filter(([end, next]) => isLopsided(end, next) || (query.agg === "rate" && end[0] > openSince))
-    .map(([end]) => end);
-  return points.map((point) => (incomplete.includes(point) ? [point[0], null] : point));
+  return [[filled[0], filled[1]], [filled.at(-1), filled.at(-2)]]
+    .filter(([end, next]) => partial.includes(end[0]) && (query.agg === "rate" || isLopsided(end, next)))
+    .map(([[time]]) => time);
 }
 
 // ofSeveral makes a series' names say which of several queries it belongs to, unless a template names it.
@@ -129,16 +162,25 @@ function ofSeveral(series, query, index) {
 
 const valueOf = ([, value]) => (typeof value === "string" ? Number(value.replace("Inf", "Infinity")) : value);
 
+// instantOf is like linesOf for the response to an instantRequest.
+function instantOf(response, query) {
+  const series = named(valuesOf(response, query), query);
+  const collapsed = series.reduce((sum, { samples, points = samples }) => sum + points.length - samples.length, 0);
+  return { series, received: series.length, collapsed };
+}
+
 // valuesOf converts the response to an instantRequest to a list of { labels, metric, samples: [{ value, time }] }.
 function valuesOf(response, query) {
   if (query.mode === "sql") {
     const newest = (points) => points.reduce((a, b) => (b[0] >= a[0] ? b : a));
-    return ofRows(response, 0).map((series) => ({ ...series, samples: [{ value: newest(series.points)[1] }] }));
+    const samplesOf = (points) => (query.view === "stat" ? [{ value: newest(points)[1] }] :
+      points.map(([time, value]) => ({ value, time: time ?? undefined })));
+    return ofRows(response, null).map((series) => ({ ...series, samples: samplesOf(series.points) }));
   }
   if (isAggregate(query)) {
-    const groups = response.groups ?? [response];
-    return groups.filter(({ aggregations }) => aggregations[query.agg] !== null)
-      .map(({ tags = {}, aggregations }) => ({ labels: tags, samples: [{ value: aggregations[query.agg] }] }));
+    const groups = response.groups ?? (response.aggregations[query.agg] === null ? [] : [response]);
+    return groups.map(({ tags = {}, aggregations }) =>
+      ({ labels: tags, samples: [{ value: aggregations[query.agg] }] }));
   }
   const { resultType, result } = response.data;
   if (resultType === "string") return [{ labels: {}, samples: [{ value: result[1] }] }];

@@ -23,9 +23,17 @@ export const anyOf = (values) => [...new Set(values)].map((v) => v.replace(/[\\^
 
 const keywords = /^(inf|nan|atan2|bool|on|ignoring|group_left|group_right)$/i; // which PromQL rejects as metric names
 
+// conditionsOf parses the form's filters into conditions that must all hold. As in the native API, host=a together with
+// host=b selects both hosts.
+export function conditionsOf(filters) {
+  const alternatives = Map.groupBy(filters.map(parseFilter), (f) => (f.comparison === "=" && f.value ? f.key : f));
+  return [...alternatives.values()].map((all) =>
+    (all.length === 1 ? all[0] : { key: all[0].key, comparison: "=~", value: anyOf(all.map(({ value }) => value)) }));
+}
+
 // selectorOf returns the selector of the form's metric and filters.
 export function selectorOf({ metric, filters }) {
-  const matchers = filters.map(parseFilter).map(matcher);
+  const matchers = conditionsOf(filters).map(matcher);
   const plain = /^[a-zA-Z_:][\w:]*$/.test(metric) && !keywords.test(metric);
   if (!plain) matchers.unshift(`__name__=${JSON.stringify(metric)}`);
   return `${plain ? metric : ""}${matchers.length > 0 ? `{${matchers.join(",")}}` : ""}`;

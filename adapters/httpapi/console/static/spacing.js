@@ -21,14 +21,14 @@ const deadline = 20; // seconds; no chart can cancel a request that others share
 const maxAge = { found: 5 * units.m, missing: 10 * units.s };
 const cachedMax = 1000;
 
-const unknown = { interval: 0, regular: false, jitter: false };
+const unknown = { interval: 0, regular: false, jitter: false, notCounter: false };
 const cache = new Map(); // { spacing, failure, expires, done } by keyOf
 
 // selectorsOf returns the selectors whose spacing affects a query. PromQL and SQL without variables run as written.
 function selectorsOf(query) {
   if (query.mode === "form") return query.metric === "" ? [] : [selectorOf(query)];
   const text = query[query.mode];
-  if (!/\$(window|\{?__(rate_)?interval)/.test(text)) return [];
+  if (!/\$(window|bucket|\{?__(window|(rate_)?interval))/.test(text)) return [];
   return [...new Set(query.mode === "sql" ? selectorsInSQL(text) : selectorsIn(text))].slice(0, selectorsMax);
 }
 
@@ -40,7 +40,8 @@ function keyOf(selector, query) {
 }
 
 // spacingOf returns what measureSpacing has found for a query: the interval in milliseconds, which is 0 if unknown,
-// whether samples come on a schedule (regular), and whether their times deviate from it (jitter).
+// whether samples come on a schedule (regular), whether their times deviate from it (jitter), and whether their values
+// do not look like those of a counter (notCounter).
 export function spacingOf(query) {
   return widest(selectorsOf(query).map((selector) => cache.get(keyOf(selector, query))?.spacing ?? unknown));
 }
@@ -144,29 +145,35 @@ function covering(series) {
   return `{${matchers.join(",")}}`;
 }
 
-// gapsOf returns the id of each series and the milliseconds between its samples.
+// gapsOf returns the id of each series and the gaps between its samples: their length (ms), and the value's change.
 async function gapsOf(series, lookback, to) {
   const query = `${covering(series)}[${lookback}]`;
   const { result } = await get("/api/v1/query", { query, time: iso(to), limit: seriesRead ** 2 });
   return result.map(({ metric, values, histograms }) => {
-    const times = (values ?? histograms).map(([time]) => Math.round(time * 1000));
-    return [idOf(metric), times.slice(1).map((time, i) => time - times[i]).filter((gap) => gap > 0)];
+    const points = (values ?? histograms).map(([time, value]) => [Math.round(time * 1000), Number(value)]);
+    const gaps = points.slice(1).map(([time, value], i) => ({ ms: time - points[i][0], change: value - points[i][1] }));
+    return [idOf(metric), gaps.filter(({ ms }) => ms > 0)];
   });
 }
 
 const tolerance = 0.3; // of the interval, by which a gap of a regular series may deviate
 const scrapeIntervalMax = 5 * units.m; // up to which two samples are taken for the start of a schedule
 const regularShare = 0.75; // of the gaps that are within the tolerance
+const resetShare = 0.2; // of the gaps, in which a counter may fall
 
 // spacingOfGaps returns the spacing of one series. A missed scrape is neither jitter nor a longer interval, and nor is
 // a single shift, as after a restart.
-function spacingOfGaps(gaps) {
+function spacingOfGaps(steps) {
+  const gaps = steps.map(({ ms }) => ms);
   const median = gaps.toSorted((a, b) => a - b)[gaps.length >> 1];
   const usual = gaps.filter((gap) => Math.abs(gap - median) <= tolerance * median);
   const mean = usual.reduce((sum, gap) => sum + gap) / usual.length;
+  const regular = (gaps.length >= 3 || mean <= scrapeIntervalMax) && usual.length >= regularShare * gaps.length;
+  const fallsOften = steps.filter(({ change }) => change < 0).length > Math.max(1, resetShare * steps.length);
   return {
     interval: rounded(mean),
-    regular: (gaps.length >= 3 || mean <= scrapeIntervalMax) && usual.length >= regularShare * gaps.length,
+    regular,
+    notCounter: fallsOften || (!regular && steps.every(({ change }) => change <= 0)),
     jitter: gaps.filter((gap) => gap % rounded(mean) !== 0).length > 1,
   };
 }
@@ -184,5 +191,6 @@ function widest(spacings) {
   if (known.length === 0) return unknown;
   const interval = Math.max(...known.map((spacing) => spacing.interval));
   const jitter = known.some((spacing) => spacing.jitter || interval % spacing.interval !== 0);
-  return { interval, regular: known.every(({ regular }) => regular), jitter };
+  const notCounter = known.some((spacing) => spacing.notCounter);
+  return { interval, regular: known.every(({ regular }) => regular), jitter, notCounter };
 }

@@ -76,3 +76,6 @@ async function ownTargets(options) {
   });
   return { jobs, missing_nodes: [] };
 }
+
+// isTrial reports whether some node logs its notifications instead of sending them.
+export const isTrial = () => status.health.value?.problems?.some(({ code }) => code === "trial_mode") ?? false;

@@ -159,7 +159,8 @@ function selectedMetric(tokens) {
 
 const ranges = asText(["1m", "5m", "15m", "1h", "1d"]).concat(
   { text: "$__rate_interval", note: "long enough for a rate at any zoom" },
-  { text: "$__interval", note: "the window of the chart" },
+  { text: "$__interval", note: "the step of the chart" },
+  { text: "$__window", note: "calendar windows, as in the form" },
   { text: "$__range", note: "the whole time range" });
 
 const inSQL = [

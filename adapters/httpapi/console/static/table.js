@@ -2,7 +2,8 @@
 
 import { el } from "./dom.js";
 import { moment, number, tags } from "./format.js";
-import { withUnit } from "./unit.js";
+import { inTable } from "./unit.js";
+import { isoInZone } from "./zone.js";
 
 const pageRows = 200;
 const collator = new Intl.Collator(undefined, { numeric: true });
@@ -16,6 +17,13 @@ export function instantTable(rows, { columns = [], state = {} } = {}) {
   const { differing, shared } = splitLabels(records);
   if (!isRanked(rows)) records.sort(byLabels(differing));
   const fields = [...differing.map(labelField), ...timeFields(records), ...valueFields(rows, columns)];
+  const table = sortableTable(records, fields, state);
+  if (Object.keys(shared).length > 0) table.prepend(el("p", { class: "soft" }, `All rows: ${tags(shared)}`));
+  return table;
+}
+
+// sortableTable shows records a page at a time, with a column for each field.
+export function sortableTable(records, fields, state) {
   const heads = fields.map((field) => el("th", { scope: "col", class: field.numeric ? null : "text" },
     el("button", { type: "button", class: "plain", name: `sort ${field.id}`, title: field.title,
       onclick: () => sortBy(field) }, field.title)));
@@ -50,7 +58,6 @@ export function instantTable(rows, { columns = [], state = {} } = {}) {
 
   fill();
   return el("div", { class: "instant" },
-    Object.keys(shared).length > 0 && el("p", { class: "soft" }, `All rows: ${tags(shared)}`),
     el("div", { class: "scroll" },
       el("table", { tabindex: "-1", "aria-label": "Values" }, el("thead", {}, el("tr", {}, heads)), body)),
     more);
@@ -108,7 +115,7 @@ function labelField(name) {
 function timeFields(records) {
   if (records.every(({ time }) => time === undefined)) return [];
   const written = (write) => ({ time }) => (time === undefined ? null : write(time));
-  const plain = written((time) => new Date(time).toISOString());
+  const plain = written(isoInZone);
   return [{ id: "time", title: "Time", numeric: true, key: ({ time }) => time, show: written(moment), plain }];
 }
 
@@ -162,7 +169,7 @@ export function valueText({ value, unit }, digits) {
   if (typeof value === "string") return value;
   if (isHistogram(value)) return `count ${number(Number(value.count))}, sum ${number(Number(value.sum))}`;
   if (typeof value === "number" && !Number.isFinite(value)) return String(value).replace("Infinity", "Inf");
-  return withUnit(value, unit, digits);
+  return inTable(value, unit, digits);
 }
 
 const brackets = ["(]", "[)", "()", "[]"]; // by the boundary rule of a bucket

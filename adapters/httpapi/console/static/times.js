@@ -7,6 +7,7 @@ import { milliseconds, moment } from "./format.js";
 import { isAggregate } from "./functions.js";
 import { isMoving, readMoment, writeMoment } from "./moments.js";
 import { calendar, fixed, iso, linesMax, moves, queries, range, spans, windowOf, windows } from "./query.js";
+import { hasWindows } from "./windows.js";
 import { localZone, preferZone, useZone, zoneName, zones } from "./zone.js";
 
 // timeRange returns the presets and the fields From, To and Refresh for a chart's { span, from, to, refresh }. Each
@@ -43,15 +44,15 @@ export function zoomed(chart, from, to) {
 
 // times returns the time range with the other fields that the queries of a chart share.
 export function times(chart, go) {
-  const hasForm = queries(chart).some((query) => query.mode === "form");
-  const widths = new Set([...windows, ...(hasForm ? Object.keys(calendar) : [])]);
+  const widths = new Set([...windows, ...(queries(chart).some(hasWindows) ? Object.keys(calendar) : [])]);
   const usualTop = chart.mode === "sql" ? "as queried" : `top ${linesMax({ ...chart, top: "" })}`;
   const tops = ["5", "10", "20", "50", "100", "500"].map((n) => [n, `top ${n}`]);
+  const choices = chart.view === "" ? [["", usualTop], ...tops, "all"] : [["", "all"], ...tops];
   const hasTop = chart.view === "" || queries(chart).some(isAggregate);
   return timeRange(chart, go, [
     zone(chart, go),
     select(chart, "window", "Window", [["auto", automaticWindow(chart)], ...widths], go),
-    hasTop && select(chart, "top", "Lines", [["", usualTop], ...tops, "all"], go),
+    hasTop && select(chart, "top", "Lines", choices, go),
     chart.view === "" && select(chart, "axis", "Axis", [["", "linear"], "log"], go),
   ]);
 }

@@ -2,7 +2,8 @@
 // the window, so it stays right when the time range changes.
 
 import { units } from "./format.js";
-import { groupLabels, parseFilter, quoteLabel, selectorOf } from "./selector.js";
+import { isAcrossSeries } from "./functions.js";
+import { conditionsOf, groupLabels, quoteLabel, selectorOf } from "./selector.js";
 import { spacingOf } from "./spacing.js";
 import { promDuration, widthOf, windowOf } from "./windows.js";
 
@@ -15,7 +16,8 @@ export function promqlOf(query) {
   const selector = selectorOf(query);
   const labels = groupLabels(query).map(quoteLabel).join(", ");
   const across = (operator, inner) => `${operator}${labels === "" ? "" : ` by (${labels}) `}(${inner})`;
-  const overWindow = (name) => `${name}(${selector}[$__interval])`;
+  const window = query.view && isAcrossSeries(query) ? "$__interval" : "$__window"; // a table has their last value
+  const overWindow = (name) => `${name}(${selector}[${window}])`;
   const perSecond = (name) => across("sum", `${name}(${selector}[$__rate_interval])`);
   const { interval, regular } = spacingOf(query);
   const width = widthOf(windowOf(query));
@@ -25,11 +27,12 @@ export function promqlOf(query) {
     case "series_count": return across("count", current(query));
     case "series_avg":
       if (wide && width > lookback) return across("avg", overWindow("avg_over_time"));
-      if (regular || interval === 0) return across("avg", current(query));
+      if ((regular || interval === 0) && width <= Math.max(lookback, interval)) return across("avg", current(query));
       return across("avg", `${overWindow("avg_over_time")} or ${current(query)}`); // one event does not stand for all
-    case "series_rate": case "rate": return perSecond("rate");
-    case "increase": case "delta": // which need two samples in their range
-      if (wide) return across("sum", overWindow(agg));
+    case "series_rate": return perSecond("rate");
+    case "rate": case "increase": case "delta": // which need two samples in their range
+      if (wide || query.view) return across("sum", overWindow(agg));
+      if (agg === "rate") return perSecond("rate");
       return `${perSecond(agg === "delta" ? "deriv" : "rate")} * $__interval_ms / 1000`;
     case "avg":
       return `${across("sum", overWindow("sum_over_time"))} / ${across("sum", overWindow("count_over_time"))}`;
@@ -37,7 +40,7 @@ export function promqlOf(query) {
     case "min": case "max": return across(agg, overWindow(`${agg}_over_time`));
     default:
       if (quantileOf(agg) === null) return overWindow(`${agg}_over_time`);
-      return `quantile_over_time(${quantileOf(agg)}, ${selector}[$__interval])`;
+      return `quantile_over_time(${quantileOf(agg)}, ${selector}[$__window])`;
   }
 }
 
@@ -45,8 +48,10 @@ export function promqlOf(query) {
 // series at its stale marker; but it misses samples that are far apart, or that come in bursts between two steps.
 function current(query) {
   const { interval, regular } = spacingOf(query);
-  const needed = regular ? 1.5 * interval : Math.max(4 * interval, widthOf(windowOf(query)));
-  return needed <= lookback ? selectorOf(query) : `last_over_time(${selectorOf(query)}[${promDuration(needed)}])`;
+  const width = widthOf(windowOf(query));
+  const needed = regular ? 1.5 * interval : Math.max(4 * interval, width);
+  if (needed <= lookback) return selectorOf(query);
+  return `last_over_time(${selectorOf(query)}[${needed === width ? "$__interval" : promDuration(needed)}])`;
 }
 
 // quantileOf returns 0.95 for p95, and null for other functions.
@@ -65,20 +70,33 @@ export function sqlOf(query) {
   const { metric, agg, filters } = query;
   const quantile = quantileOf(agg);
   const value = quantile === null ? inSQL[agg] : `quantile_disc(value, ${quantile})`;
-  const labels = groupLabels(query).map(name);
+  const labels = groupLabels(query).map(column);
   if (value === undefined) {
-    return `SELECT ${["time", ...labels, `value AS ${agg.replace("series_", "")}`].join(", ")}
-FROM promql(${literal(promqlOf(query))}, $from, $to, $window)
-ORDER BY time`;
+    const columns = [...labels, `value AS ${agg}`].join(", ");
+    const promql = literal(promqlOf(query).replaceAll("$__window", query.view ? "$__range" : "$__interval"));
+    if (query.view) return `SELECT ${columns}\nFROM promql(${promql}, $to)`;
+    return `SELECT time, ${columns}\nFROM promql(${promql}, $from, $to, $window)\nORDER BY time`;
   }
-  const conditions = ["time BETWEEN $from AND $to", ...filters.map(parseFilter).map(condition)];
-  return `SELECT ${["time_bucket($window, time) AS start", ...labels, `${value} AS ${name(agg)}`].join(", ")}
+  const conditions = ["time BETWEEN $from AND $to", ...conditionsOf(filters).map(condition)];
+  return `SELECT ${[...(query.view ? [] : ["$bucket AS start"]), ...labels, `${value} AS ${name(agg)}`].join(", ")}
 FROM ${name(metric)}
 WHERE ${conditions.join("\n  AND ")}
-GROUP BY ALL ORDER BY start`;
+GROUP BY ALL ORDER BY ALL`;
 }
 
-const literal = (text) => `'${text.replaceAll("'", "''")}'`;
+// translation returns the form's query in the language mode.
+export const translation = (query, mode) => (mode === "sql" ? sqlOf : promqlOf)({ ...query, mode: "form" });
+
+// translatedView returns the view for which the text of a query is the form's translation, if it is one.
+export function translatedView(query) {
+  if (query.mode === "form" || query.metric === "") return undefined;
+  return [query.view, "", "table"].find((view) => translation({ ...query, view }, query.mode) === query[query.mode]);
+}
+
+// column returns the column of a tag.
+const column = (key) => name(/^(time|value)$/i.test(key) ? `tag_${key}` : key);
+
+export const literal = (text) => `'${text.replaceAll("'", "''")}'`;
 
 const reserved = /^(all|and|any|as|asc|both|case|cast|check|column|create|default|desc|distinct|do|else|end|except|false|fetch|for|from|grant|group|having|in|into|limit|not|null|offset|on|only|or|order|select|some|table|then|to|true|union|unique|user|using|when|where|window|with)$/i;
 
@@ -90,7 +108,7 @@ export function name(text) {
 // condition compares as the form does, to which a label that is not set is an empty one.
 function condition({ key, comparison, value }) {
   const text = literal(value);
-  if (comparison === "=~") return `regexp_full_match(coalesce(${name(key)}, ''), ${text})`;
-  if (value === "") return `${name(key)} IS ${comparison === "=" ? "" : "NOT "}NULL`;
-  return `${name(key)} ${comparison === "=" ? "=" : "IS DISTINCT FROM"} ${text}`;
+  if (comparison === "=~") return `regexp_full_match(coalesce(${column(key)}, ''), ${text})`;
+  if (value === "") return `${column(key)} IS ${comparison === "=" ? "" : "NOT "}NULL`;
+  return `${column(key)} ${comparison === "=" ? "=" : "IS DISTINCT FROM"} ${text}`;
 }

@@ -34,6 +34,16 @@ export function withUnit(value, unit, digits = 4) {
   return (known[unit] ?? known.number).write(value, digits);
 }
 
+// inTable is like withUnit, but a number without a unit may be money: it keeps its whole part and at least two
+// decimals, and all of them if it has no more than four.
+export function inTable(value, unit, digits = 4) {
+  const size = Math.abs(value);
+  const isPlain = (known[unit] ?? known.number).write === number;
+  if (!isPlain || !(size >= 1 && size <= Number.MAX_SAFE_INTEGER)) return withUnit(value, unit, digits);
+  const isShort = size < 1e10 && Number(value.toPrecision(15)) === Number(value.toFixed(4));
+  return String(Number(value.toFixed(isShort ? 4 : Math.max(2, digits - 1 - Math.floor(Math.log10(size))))));
+}
+
 const spans = [[day, "d"], [3600, "h"], [60, "min"], [1, "s"], [1e-3, "ms"], [1e-6, "µs"], [1e-9, "ns"]];
 
 // isDate reports whether a value is a Unix time between the years 2001 and 2286. So many seconds are no duration, and

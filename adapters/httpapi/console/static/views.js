@@ -4,13 +4,13 @@
 import { Chart, noLines } from "./chart.js";
 import { announce, el, keepFocus } from "./dom.js";
 import { moment, number } from "./format.js";
-import { isAggregate } from "./functions.js";
-import { legend, rowsTable, values } from "./legend.js";
+import { coversRange, isAggregate } from "./functions.js";
+import { legend, values } from "./legend.js";
 import { counted } from "./pager.js";
-import {
-  instantRequest, inWords, isLog, linesMax, linesRead, range, requests, shortly, windowOf, zoneOf,
-} from "./query.js";
+import { instantRequest, inWords, isLog, requests, shortly, windowOf, zoneOf } from "./query.js";
+import { endOf } from "./request.js";
 import { runInstant, runQueries } from "./run.js";
+import { rowsTable } from "./sqlrows.js";
 import { statTiles } from "./stat.js";
 import { instantTable, plainRows } from "./table.js";
 import { zoneName } from "./zone.js";
@@ -20,6 +20,7 @@ export class LinesView {
   run = runQueries;
   #data = noLines;
   #rows = null; // of an SQL statement
+  #table = {}; // their order and the number shown
 
   constructor({ onZoom }) {
     this.chart = new Chart({ onZoom, onBack: () => history.back() });
@@ -61,19 +62,21 @@ export class LinesView {
 
   #fillValues() {
     if (!this.values.open) return;
-    this.values.lastChild.replaceChildren(this.#rows === null ? values(this.#data) : rowsTable(this.#rows));
+    const table = this.#rows === null ? values(this.#data) : rowsTable(this.#rows, { unit: "", state: this.#table });
+    this.values.lastChild.replaceChildren(table);
   }
 
-  facts(chart, { all, results, rows, data: { lines } }) {
-    const isLimited = all.some((query, i) => query.mode !== "sql" && results[i].series.length === linesMax(query));
-    const truncated = results.some(({ response }) => response?.warnings?.some((text) => text.includes("truncated")));
-    const which = isLimited ? `, the highest${truncated ? ` of the first ${number(linesRead)}` : ""}` : "";
+  facts(chart, { all, rows, data: { times, lines } }) {
+    const partial = new Set(lines.flatMap((line) => line.partial));
+    const ends = [times.length > 1 && partial.has(times[0]) && "first", partial.has(times.at(-1)) && "last"];
     const zone = zoneOf(chart) === "" ? "" : ` in ${zoneOf(chart)}`;
     const undrawn = lines.reduce((sum, line) => sum + (line.undrawn ?? 0), 0);
     const each = [...new Set(all.map(windowOf))].join(" or ");
     return [
-      (lines.length > 0 || rows === null) && counted(lines.length, "line") + which,
+      (lines.length > 0 || rows === null) && counted(lines.length, "line"),
       rows === null ? `a value each ${each}${zone}` : counted(rows.length, "row"),
+      all.every(isAggregate) && "all samples",
+      ends.some(Boolean) && `${ends.filter(Boolean).join(" and ")} window partial`,
       undrawn > 0 && `${number(undrawn)} values are not finite numbers`,
     ];
   }
@@ -88,6 +91,7 @@ export class InstantView {
   run = runInstant;
   root = el("div");
   #rows = [];
+  #sqlRows = null;
   #columns = [];
   #table = {}; // its order and the number of rows shown
   #chart;
@@ -96,32 +100,32 @@ export class InstantView {
     this.root.hidden = !visible;
   }
 
-  show(chart, { all, results, rows }) {
+  show(chart, { all, results, rows, sqlRows }) {
     if (chart !== this.#chart) delete this.#table.shown;
     this.#chart = chart;
     this.#rows = rows;
+    this.#sqlRows = sqlRows;
     this.#columns = all.length === 1 ? [] : all.map(shortly);
     const failed = results.every(({ failure }) => failure !== undefined);
     keepFocus(this.root, () => this.root.replaceChildren(failed ? "" : this.#content(chart)));
   }
 
   #content(chart) {
+    if (this.#sqlRows !== null) return rowsTable(this.#sqlRows, { unit: chart.unit, state: this.#table });
     if (chart.view === "table") return instantTable(this.#rows, { columns: this.#columns, state: this.#table });
     const named = (row) => ({ ...row, name: `${this.#columns[row.query]}: ${row.name}` });
     return statTiles(this.#columns.length === 0 ? this.#rows : this.#rows.map(named));
   }
 
-  facts(chart, { all, rows }) {
-    const when = (query) => (isAggregate(query) ? "over the time range" : `at ${moment(range(chart).to)}`);
-    const isLimited = (query, i) =>
-      isAggregate(query) && query.by !== "" && rows.filter((row) => row.query === i).length === linesMax(query);
+  facts(chart, { all, rows, sqlRows }) {
+    const when = (query) => (coversRange(query) ? "over the time range" : `at ${moment(endOf(query))}`);
     return [
-      counted(rows.length, "value") + (all.some(isLimited) ? ", the highest" : ""),
+      sqlRows === null ? counted(rows.length, "value") : counted(sqlRows.length, "row"),
       ...new Set(all.filter((query) => query.mode !== "sql").map(when)),
     ];
   }
 
   exported() {
-    return plainRows(this.#rows, this.#columns);
+    return this.#sqlRows ?? plainRows(this.#rows, this.#columns);
   }
 }

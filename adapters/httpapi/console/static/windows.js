@@ -1,10 +1,11 @@
 // The window of a query, which is also the step of its chart, and the variables that depend on it.
 
+import { isLocal, monthsIn } from "./calendar.js";
 import { milliseconds, units } from "./format.js";
-import { isAggregate } from "./functions.js";
+import { followsWindows, isAggregate } from "./functions.js";
 import { range } from "./range.js";
 import { spacingOf } from "./spacing.js";
-import { shownAt, whenShown, zoneName } from "./zone.js";
+import { zoneName } from "./zone.js";
 
 export const windows = "1s 5s 10s 15s 30s 1m 2m 5m 10m 15m 30m 1h 2h 6h 12h 1d 1w".split(" ");
 // calendar are the windows that follow the calendar of the time zone in use, as the axis does, with their usual days.
@@ -15,9 +16,10 @@ const pointsMin = 60; // below which a chart is not smoothed more than it must b
 const assumedInterval = units.m; // Prometheus' default scrape interval
 
 // windowOf returns the window to query: the selected one, or the smallest that gives few enough points and suits the
-// spacing of the samples. Only the form supports months and years.
+// spacing of the samples. PromQL at fixed steps has no months and years.
 export function windowOf(query) {
-  if (query.window !== "auto" && (query.mode === "form" || windows.includes(query.window))) return query.window;
+  const isListed = windows.includes(query.window) || (query.window in monthsIn && hasWindows(query));
+  if (query.window !== "auto" && (followsWindows(query) || isListed)) return query.window;
   const { from, to } = range(query);
   const spacing = spacingOf(query);
   const isRate = isAggregate(query) && query.agg === "rate"; // in a shorter window a step looks like a greater rate
@@ -26,10 +28,16 @@ export function windowOf(query) {
   return windows.find((w) => milliseconds(w) >= least && fits(milliseconds(w))) ?? windows.at(-1);
 }
 
+// hasWindows reports whether the values of a query belong to windows, and not to instants.
+export function hasWindows(query) {
+  return query.mode === "sql" ? /\$bucket\b|time_bucket\(\s*\$window/i.test(query.sql) : followsWindows(query);
+}
+
 // cutsWindows reports whether a query puts each sample into exactly one window. The others look back from each step as
 // far as they need.
 function cutsWindows(query) {
-  return query.mode === "form" ? isAggregate(query) : /\$\{?__interval|time_bucket/i.test(query[query.mode]);
+  if (query.mode === "form") return isAggregate(query);
+  return /\$\{?__(interval|window)|(\$|time_)bucket/i.test(query[query.mode]);
 }
 
 // isEven reports whether windows of a width hold about equally many samples of each series. Unless the samples keep
@@ -45,15 +53,7 @@ export const widthOf = (window) => (window in calendar ? calendar[window] * unit
 
 // zoneOf returns the time zone of a query's windows, "" for UTC.
 export function zoneOf(query) {
-  return isAggregate(query) && windowOf(query) in calendar && zoneName() !== "UTC" ? zoneName() : "";
-}
-
-// beginOf returns when the day, week, month or year of ms began in the zone in use.
-export function beginOf(ms, window) {
-  const at = new Date(shownAt(ms));
-  const monday = at.getUTCDate() - ((at.getUTCDay() + 6) % 7);
-  const day = { "1d": at.getUTCDate(), "1w": monday }[window] ?? 1;
-  return whenShown(Date.UTC(at.getUTCFullYear(), window === "1y" ? 0 : at.getUTCMonth(), day));
+  return followsWindows(query) && isLocal(windowOf(query)) ? zoneName() : "";
 }
 
 // promDuration writes milliseconds as PromQL does, rounded up to seconds: 75s, 5m.
@@ -65,13 +65,18 @@ export function promDuration(ms) {
 
 // fillVariables replaces Grafana's variables for time in text. $__rate_interval is defined as there: long enough for
 // four samples, and for consecutive steps to overlap by one, so that no increase is missed.
-export function fillVariables(text, query) {
+// $__window is the part of a step that is covered by the time range.
+export function fillVariables(text, query, { step = widthOf(windowOf(query)), covered = step } = {}) {
   const { from, to } = range(query);
-  const step = widthOf(windowOf(query));
   const interval = spacingOf(query).interval || assumedInterval;
-  const values = { interval: step, rate_interval: Math.max(step + interval, 4 * interval), range: to - from };
-  return text.replace(/\$(\{)?__(rate_interval|interval|range)(_ms|_s)?\b(\})?/g, (_, open, name, unit, close = "") => {
-    const value = { _ms: Math.round(values[name]), _s: Math.round(values[name] / units.s) }[unit];
-    return `${value ?? promDuration(values[name])}${open === undefined ? close : ""}`;
+  const values = {
+    interval: step, rate_interval: Math.max(step + interval, 4 * interval), range: to - from, window: covered,
+  };
+  const variable = /\$(\{)?__(rate_interval|interval|range|window)(_ms|_s)?\b(\})?/g;
+  return text.replace(variable, (_, open, name, unit, close = "") => {
+    const ms = values[name];
+    const isExact = ["window", "interval"].includes(name) && ms % units.s !== 0;
+    const value = { _ms: Math.round(ms), _s: isExact ? ms / units.s : Math.round(ms / units.s) }[unit];
+    return `${value ?? (isExact ? `${ms}ms` : promDuration(ms))}${open === undefined ? close : ""}`;
   });
 }

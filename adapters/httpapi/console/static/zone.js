@@ -47,6 +47,14 @@ export function shownAt(ms) {
   return Date.UTC(part.year, part.month - 1, part.day, part.hour, part.minute, part.second) + (((ms % second) + second) % second);
 }
 
+// isoInZone writes a time as RFC 3339, with the offset of the zone in use.
+export function isoInZone(ms) {
+  const minute = 60e3;
+  const offset = Math.round((shownAt(ms) - ms) / minute) * minute;
+  const suffix = (offset < 0 ? "-" : "+") + new Date(Math.abs(offset)).toISOString().slice(11, 16);
+  return new Date(ms + offset).toISOString().replace("Z", offset === 0 ? "Z" : suffix);
+}
+
 // whenShown returns when clocks show that, the first time if they do twice.
 export function whenShown(shown) {
   const day = 86400e3;

@@ -98,6 +98,13 @@ func (c *Cache) Stats() Stats {
 	return s
 }
 
+// Clear evicts all blocks.
+func (c *Cache) Clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.evictFor(c.bytesMax - c.mu.reading)
+}
+
 // Get returns the block of key if it is valid and has data about ids, ascending; otherwise nil. It evicts an outdated
 // block.
 func Get[T Content](c *Cache, key Key, ids []catalog.SeriesID, validity func(Version) Validity) *Block[T] {

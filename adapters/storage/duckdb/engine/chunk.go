@@ -21,6 +21,15 @@ func (c DataChunk) Int64s(column int) []int64 { return data[int64](c.chunk, colu
 // Float64s returns a DOUBLE column. It is valid as long as the chunk.
 func (c DataChunk) Float64s(column int) []float64 { return data[float64](c.chunk, column, c.rows) }
 
+// Int128 is a HUGEINT: High times 2^64, plus Low.
+type Int128 struct {
+	Low  uint64
+	High int64
+}
+
+// Int128s returns a HUGEINT column. It is valid as long as the chunk.
+func (c DataChunk) Int128s(column int) []Int128 { return data[Int128](c.chunk, column, c.rows) }
+
 // StringAt returns a copy of one value of a VARCHAR or BLOB column.
 func (c DataChunk) StringAt(column, row int) string { return string(c.Blobs(column)[row].Bytes()) }
 

@@ -100,7 +100,7 @@ func (i *Instance) configure(o Options) error {
 			return err
 		}
 	}
-	return nil
+	return c.registerClassify()
 }
 
 // shrunkBytes is what Shrink leaves of the buffer pool.

@@ -64,8 +64,9 @@ func (c *Conn) prepare(text string) (statement mapping.PreparedStatement, done f
 	return statement, func() {}, nil
 }
 
-// Query runs a statement with parameters, each an int64, float64, string, []byte or []int64. It calls use, which may be
-// nil, for each data chunk of the result; a data chunk is valid until use returns. An error from use stops the query.
+// Query runs a statement with parameters, each an int64, float64, string, []byte, []int64 or []string. It calls use,
+// which may be nil, for each data chunk of the result; a data chunk is valid until use returns. An error from use stops
+// the query.
 func (c *Conn) Query(ctx context.Context, text string, args []any, use func(DataChunk) error) error {
 	var result mapping.Result
 	defer mapping.DestroyResult(&result)
@@ -134,7 +135,9 @@ func bind(statement mapping.PreparedStatement, args []any) error {
 		case []byte:
 			state = mapping.BindBlob(statement, index, v)
 		case []int64:
-			state = bindList(statement, index, v)
+			state = bindList(statement, index, mapping.TypeBigInt, v, mapping.CreateInt64)
+		case []string:
+			state = bindList(statement, index, mapping.TypeVarchar, v, mapping.CreateVarchar)
 		}
 		if state == mapping.StateError {
 			return newError(mapping.ErrorTypeInvalid,
@@ -144,19 +147,21 @@ func bind(statement mapping.PreparedStatement, args []any) error {
 	return nil
 }
 
-func bindList(statement mapping.PreparedStatement, index mapping.IdxT, numbers []int64) mapping.State {
-	bigint := mapping.CreateLogicalType(mapping.TypeBigInt)
-	defer mapping.DestroyLogicalType(&bigint)
-	values := make([]mapping.Value, len(numbers))
-	for i, n := range numbers {
-		values[i] = mapping.CreateInt64(n)
+func bindList[T any](
+	statement mapping.PreparedStatement, index mapping.IdxT, of mapping.Type, items []T, create func(T) mapping.Value,
+) mapping.State {
+	itemType := mapping.CreateLogicalType(of)
+	defer mapping.DestroyLogicalType(&itemType)
+	values := make([]mapping.Value, len(items))
+	for i, item := range items {
+		values[i] = create(item)
 	}
 	defer func() {
 		for i := range values {
 			mapping.DestroyValue(&values[i])
 		}
 	}()
-	list := mapping.CreateListValue(bigint, values)
+	list := mapping.CreateListValue(itemType, values)
 	defer mapping.DestroyValue(&list)
 	return mapping.BindValue(statement, index, list)
 }

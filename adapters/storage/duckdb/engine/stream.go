@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/cgo"
+	"slices"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 	"github.com/duckdb/duckdb-go/v2/mapping"
@@ -12,6 +14,14 @@ import (
 // Stream is Query for results of any size: DuckDB produces rows as use consumes them, so the result is never in memory
 // as a whole. An error may follow some rows. use must not use the connection.
 func (c *Conn) Stream(ctx context.Context, text string, args []any, use func(DataChunk) error) error {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if _, is := arg.(Classifier); is {
+			handle := cgo.NewHandle(arg)
+			defer handle.Delete()
+			args[i] = int64(handle)
+		}
+	}
 	err := c.stream(ctx, text, args, use)
 	if err == nil {
 		return nil

@@ -28,7 +28,7 @@ type Distributor struct {
 	target    *duckdb.Store
 	parts     []outbound.Columns // by shard of the target
 	ended     int                // series of the sources so far
-	boundary  archive.Boundary   // the highest of the sources so far
+	boundary  archive.Boundary   // the latest of the sources so far
 }
 
 // NewDistributor creates the shards of placement in a new data directory, as options say. The samples come from shards
@@ -73,7 +73,7 @@ func (d *Distributor) Add(ctx context.Context, id shard.ID, data io.Reader) (err
 	}
 	d.ended += source.CountSeries(id).Ended
 	boundary, _ := source.Boundary(id)
-	d.boundary = d.boundary.Max(boundary)
+	d.boundary = d.boundary.With(boundary)
 	return source.ReadShard(ctx, id, func(c outbound.Columns) error { return d.distribute(ctx, c) })
 }
 

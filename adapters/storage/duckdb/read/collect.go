@@ -123,6 +123,9 @@ func (c *sampleCollector) addChunks(
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if c.to.isDone(c.selector) {
+		return nil
+	}
 	if c.to.defers(stored.Samples) {
 		if recent, _ := p.view.Points(id, &c.points); len(recent) > 0 {
 			stored.Add(rawdata.Summary{Samples: len(recent), First: recent[0].At, Last: recent[len(recent)-1].At})

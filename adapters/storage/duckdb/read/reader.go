@@ -79,6 +79,9 @@ func (s *Reader) CacheUse() (hits, misses uint64, bytes int64) {
 	return stats.Hits + s.recentHits.Load(), stats.Misses, stats.Bytes
 }
 
+// ClearCache empties the cache.
+func (s *Reader) ClearCache() { s.cache.Clear() }
+
 // ErrRewritten is returned by a query during which rows were removed.
 var ErrRewritten = fault.New(fault.Unavailable, "shard_rewritten",
 	"stored samples were rewritten meanwhile; try again").

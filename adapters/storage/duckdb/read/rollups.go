@@ -16,7 +16,7 @@ import (
 
 // PromQL must get exactly what its engine would compute from samples. An hourly rollup therefore replaces the samples
 // only if it is plain (shardfile.PlainSQL) and the only data of its series in that hour: another row, or the memtable,
-// may have a sample in the same millisecond or a non-finite one. All other hours are read as samples.
+// may have further samples, also non-finite ones. All other hours are read as samples.
 
 // rollupRowsMax bounds the rollups that a scan holds at once, unless one series has more.
 const rollupRowsMax = 1 << 16

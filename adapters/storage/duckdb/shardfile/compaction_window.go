@@ -55,7 +55,7 @@ func (e *eraser) writeCompacted(database string, runs []Run) error {
 	}
 	like := runs[len(runs)-1]
 	like.Form, like.Rollups = e.format.form(), e.rollupsOf(runs, series)
-	w := newRunWriter(e.ctx, e.conn, database)
+	w := newRunWriter(e.ctx, e.conn, database, e.format)
 	err = w.begin(like)
 	for i := 0; i < len(parts) && err == nil; i++ {
 		err = parts[i].InOrder(e.ctx, w.add)

@@ -97,7 +97,7 @@ func (e *eraser) deleteSeries(left []remainder) error {
 
 // rewrite writes the samples of left that are not being removed.
 func (e *eraser) rewrite(left []remainder) (err error) {
-	w := newRunWriter(e.ctx, e.conn, e.database)
+	w := newRunWriter(e.ctx, e.conn, e.database, e.format)
 	defer func() { _, err = w.close(err) }()
 	var sorter Sorter
 	var kept chunk.Samples

@@ -25,7 +25,7 @@ func writeSamples(
 		Hours:   e.format < FormatChunks || isHourly(extent),
 		Minutes: int64(extent.Samples) >= minutesDensityMin*extent.SeriesMinutes,
 	}
-	w := newRunWriter(e.ctx, e.conn, e.database)
+	w := newRunWriter(e.ctx, e.conn, e.database, e.format)
 	o := newWindowSplitter(w, last.Series(), layoutOf(extent, last.Retention(), e.runs, time.Now().UnixMicro()))
 	o.unchanged, o.run = unchanged, Run{Gen: int64(last.Last()), Form: e.format.form(), Rollups: by}
 	o.observed = make([]newest, 0, extent.Series)

@@ -34,6 +34,8 @@ const (
 	FormatChunks Format = 6
 	// FormatEnded has the index of ended series. A file gets it with its first ended series.
 	FormatEnded Format = 7
+	// FormatRecords may have chunks of records. Files get it once all members read it.
+	FormatRecords Format = 8
 )
 
 // form returns the form in which new runs are written.
@@ -158,10 +160,10 @@ func CheckIdentity(ctx context.Context, c *engine.Conn, database, cluster string
 	switch {
 	case err != nil:
 		return 0, err
-	case format != formatWithoutPages && format != FormatPlain && format != FormatChunks && format != FormatEnded:
+	case format != formatWithoutPages && format != FormatPlain && (format < FormatChunks || format > FormatRecords):
 		return 0, fault.Newf(fault.Conflict, "format_unknown",
-			"the file of shard %d has format %d, this version reads %d, %d, %d and %d; use the version that wrote it",
-			id, format, formatWithoutPages, FormatPlain, FormatChunks, FormatEnded)
+			"the file of shard %d has format %d, this version reads %d, %d and %d to %d; use the version that wrote it",
+			id, format, formatWithoutPages, FormatPlain, FormatChunks, FormatRecords)
 	case of != cluster || number != int64(id):
 		return 0, fault.Newf(fault.Conflict, "foreign_data",
 			"the file of shard %d belongs to shard %d of cluster %q; use the data directory of this cluster",

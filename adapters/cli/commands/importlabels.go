@@ -1,0 +1,108 @@
+package commands
+
+import (
+	"path/filepath"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// relabeler changes the tags of imported series.
+type relabeler struct {
+	constants       map[string]string
+	normalizeBounds bool
+	cached          map[metric.Series]metric.Series
+}
+
+// newRelabeler returns the relabeler of a file or directory. It ignores the tags that are not key=value.
+func (o *importOptions) newRelabeler(path string, tags []string) (*relabeler, error) {
+	r := &relabeler{
+		constants: map[string]string{}, normalizeBounds: o.normalizeBounds, cached: map[metric.Series]metric.Series{},
+	}
+	for _, tag := range tags {
+		key, value, found := strings.Cut(tag, "=")
+		if !found {
+			continue
+		}
+		value = strings.ReplaceAll(value, "{file}", fileStem(path))
+		if key == "" || key == metric.NameKey || value == "" || r.constants[key] != "" {
+			return nil, fault.Field("--tag", "is "+tag, "key=value, once for each key")
+		}
+		r.constants[key] = value
+	}
+	return r, nil
+}
+
+// fileStem returns the value of {file}.
+func fileStem(path string) string {
+	name := strings.TrimSuffix(strings.TrimSuffix(filepath.Base(path), ".gz"), ".zst")
+	return strings.TrimSuffix(name, filepath.Ext(name))
+}
+
+// addLabels adds labels to a set. As in a scrape, a conflicting label of the series gets the prefix exported_, so that
+// no series are merged.
+func addLabels(set, added map[string]string) {
+	for _, key := range sortedKeys(added) {
+		if own := set[key]; own != "" && own != added[key] {
+			free := key
+			for set[free] != "" {
+				free = "exported_" + free
+			}
+			set[free] = own
+		}
+		set[key] = added[key]
+	}
+}
+
+func (r *relabeler) apply(set map[string]string) {
+	addLabels(set, r.constants)
+	if r.normalizeBounds {
+		bounds.Normalize(set)
+	}
+}
+
+// observation returns a sample of a file with its final tags.
+func (r *relabeler) observation(one metric.Observation) (metric.Observation, error) {
+	if len(r.constants) == 0 && !r.normalizeBounds {
+		return one, nil
+	}
+	series, err := r.series(one.Series())
+	if err != nil {
+		return one, err
+	}
+	at := one.At(0)
+	if !one.Timed() {
+		return metric.NewObservation(series, at.Value())
+	}
+	return metric.NewObservationAt(series, at.Timestamp(), at.Value())
+}
+
+func (r *relabeler) series(original metric.Series) (metric.Series, error) {
+	if series, known := r.cached[original]; known {
+		return series, nil
+	}
+	set := map[string]string{}
+	for _, tag := range original.Tags().All() {
+		set[tag.Key] = tag.Value
+	}
+	r.apply(set)
+	list := make([]metric.Tag, 0, len(set))
+	for key, value := range set {
+		list = append(list, metric.Tag{Key: key, Value: value})
+	}
+	tags, err := metric.NewTags(list)
+	if err != nil {
+		return original, err
+	}
+	series, err := metric.NewSeries(original.Name(), tags)
+	if err != nil {
+		return original, err
+	}
+	if len(r.cached) >= seriesCountedMax/10 {
+		clear(r.cached)
+	}
+	r.cached[original] = series
+	return series, nil
+}

@@ -1,0 +1,61 @@
+// @ts-check
+// The rows of an SQL result, and their table. Both keep each value as the node wrote it.
+
+import { el } from "./dom.js";
+import { sortableTable } from "./table.js";
+import { inTable } from "./unit.js";
+
+/** A BIGINT or DECIMAL that has more digits than a number holds. */
+export class LongNumber extends Number {
+  /** @param {string} digits */
+  constructor(digits) {
+    super(digits);
+    this.digits = digits;
+  }
+
+  toString() {
+    return this.digits;
+  }
+}
+
+/**
+ * keepDigits is a reviver for JSON.parse.
+ * @param {string} _key
+ * @param {unknown} value
+ * @param {{source?: string}} [context]
+ */
+export function keepDigits(_key, value, context) {
+  const source = context?.source ?? "";
+  const isLong = typeof value === "number" && /^-?[\d.]{16,}$/.test(source);
+  return isLong && source.replace(/\.0*$/, "") !== String(value) ? new LongNumber(source) : value;
+}
+
+/** @param {unknown} value */
+export const isNumber = (value) => typeof value === "number" || value instanceof LongNumber;
+
+/**
+ * rowsTable shows rows in their order. Numbers are rounded only if the user has chosen a unit.
+ * @param {Row[]} rows
+ * @param {{unit: string, state: object}} options state is that of sortableTable
+ */
+export function rowsTable(rows, { unit, state }) {
+  if (rows.length === 0) return el("p", { class: "soft" }, "The statement returns no rows.");
+  const fields = Object.keys(rows[0]).map((name) => {
+    /** @param {Row} row */
+    const key = (row) => row[name];
+    /** @param {Row} row */
+    const show = (row) => textOf(row[name], unit);
+    return { id: name, title: name, numeric: rows.some((row) => isNumber(row[name])), key, show, plain: key };
+  });
+  return sortableTable(rows, fields, state);
+}
+
+/**
+ * @param {unknown} value
+ * @param {string} unit
+ */
+function textOf(value, unit) {
+  if (isNumber(value)) return unit === "" ? String(value) : inTable(Number(value), unit, 6);
+  if (value === null) return "–";
+  return typeof value === "object" ? JSON.stringify(value) : String(value);
+}

@@ -1,0 +1,30 @@
+// The types that the JSDoc comments of several modules share. Times are in milliseconds since 1970.
+
+/** One query with the settings of its chart, as query.js reads them from the URL. */
+interface Query {
+  mode: "form" | "promql" | "sql";
+  metric: string;
+  agg: string;
+  by: string;
+  filters: string[];
+  promql: string;
+  sql: string;
+  unit: string;
+  span: string;
+  from: string;
+  to: string;
+  window: string;
+  top: string;
+  view: string;
+  /** Set by a dashboard that has resolved a relative start into from. */
+  relative?: boolean;
+}
+
+/** A time range that includes both ends. */
+interface TimeRange {
+  from: number;
+  to: number;
+}
+
+/** A row of an SQL result. */
+type Row = Record<string, unknown>;

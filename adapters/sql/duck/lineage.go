@@ -1,0 +1,205 @@
+package duck
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// lineage holds what only DuckDB's binder knows of a statement: the types that its calls receive, and where the values
+// of its columns come from.
+type lineage struct {
+	result []origin     // of the statement's columns
+	calls  map[int]bool // by byte offset: whether a call of sum, avg or AT TIME ZONE must be replaced
+	summed map[int]bool // the offsets of doubles that are arguments of sum or avg
+	mixed  bool         // one call stands for several, as with COLUMNS(*), and only some must be replaced
+
+	tables     map[int][]origin  // the columns of the plan's operators, by table index
+	correlated []origin          // the outer columns that the current subquery reads
+	generators map[string]origin // table functions with constant arguments, by generatorKey
+	parameter  origin            // of the current lambda
+}
+
+const warningNoPlan = "this statement could not be analyzed: sum and avg may have rounding errors, local times may " +
+	"end in Z, and AT TIME ZONE may shift the wrong way; use fsum, favg and strftime(local_time(time, 'zone'), format)"
+
+// planPrefix makes a statement the input of a table function. There its plan refers to columns by table index and keeps
+// their offsets in the text. The spaces keep these apart from offsets in the definitions of macros.
+var planPrefix = strings.Repeat(" ", 4096) + "FROM summary((SELECT 1 FROM ("
+
+// plan returns the bound, unoptimized plan of a statement.
+func (i *instance) plan(sql string) (node, error) {
+	found, err := i.queryTree("json_serialize_plan(" + quoteString(planPrefix+sql+"\n)))") + ", optimize := false)")
+	if err != nil {
+		return nil, err
+	}
+	plan := found.item("plans", 0).item("children", 0).item("children", 0).item("children", 0)
+	if plan == nil {
+		return nil, errors.New(found.text("error_message"))
+	}
+	return plan, nil
+}
+
+// trace sets the lineage of r.sql, whose tree is parsed, if anything depends on it.
+func (r *run) trace(parsed node) {
+	r.lineage = newLineage()
+	if len(parsed.find(isSum))+len(parsed.find(convertsZone)) == 0 {
+		return
+	}
+	if len(parsed.find(comparesLocalWithOffset)) > 0 {
+		r.warn(warningLocalBound)
+	}
+	plan, err := r.db.plan(r.sql)
+	if err != nil { // if the statement is invalid, running it reports why
+		r.warn(warningNoPlan)
+		return
+	}
+	parsed.walk(func(n node) {
+		if call := n.child("function"); len(call.find(convertsZone)) > 0 {
+			r.traceGenerator(call)
+		}
+	})
+	r.lineage.result = r.lineage.operator(plan)
+	if r.lineage.mixed {
+		r.warn("a function over COLUMNS has arguments of different kinds, so sums may have rounding errors and " +
+			"AT TIME ZONE may shift the wrong way; call it for each column")
+	}
+}
+
+func newLineage() *lineage {
+	return &lineage{
+		calls: map[int]bool{}, summed: map[int]bool{}, tables: map[int][]origin{}, generators: map[string]origin{},
+	}
+}
+
+// traceGenerator records the origin of a call of range, generate_series or unnest in FROM. A plan has only the values
+// of constant arguments, so the call is planned again as an expression. That fails for all other calls.
+func (r *run) traceGenerator(call node) {
+	sql, err := r.renderer.expression(call)
+	if err != nil {
+		return
+	}
+	plan, err := r.db.plan("SELECT " + sql + " FROM " + sql)
+	if err != nil {
+		return
+	}
+	for _, get := range plan.find(func(n node) bool { return n.text("type") == "LOGICAL_GET" }) {
+		r.lineage.generators[generatorKey(get)] = originAt(newLineage().operator(plan), 0)
+	}
+}
+
+func generatorKey(get node) string { return fmt.Sprint(get["name"], get["parameters"]) }
+
+// operator records the columns that an operator of the plan and its inputs define, and returns those of a query.
+func (l *lineage) operator(op node) []origin {
+	inputs := l.inputs(op)
+	var columns []origin
+	if len(inputs) > 0 {
+		columns = inputs[len(inputs)-1]
+	}
+	l.expressions([]any{op["conditions"], op["condition"]})
+	values := l.expressions(op["expressions"])
+	switch op.text("type") {
+	case "LOGICAL_PROJECTION":
+		columns = values
+	case "LOGICAL_GET":
+		columns = l.tableFunction(op, columns)
+	case "LOGICAL_CTE_REF":
+		columns = l.tables[op.number("cte_index")]
+	case "LOGICAL_DELIM_GET":
+		columns = l.correlated
+	case "LOGICAL_UNION", "LOGICAL_RECURSIVE_CTE":
+		columns = union(inputs)
+	case "LOGICAL_EXCEPT", "LOGICAL_INTERSECT":
+		columns = inputs[0]
+	case "LOGICAL_EXPRESSION_GET":
+		columns = union(slices.Collect(slices.Chunk(values, max(1, len(op.list("expr_types"))))))
+	case "LOGICAL_AGGREGATE_AND_GROUP_BY":
+		l.tables[op.number("group_index")] = l.expressions(op["groups"])
+		l.tables[op.number("aggregate_index")] = values
+	case "LOGICAL_WINDOW":
+		l.tables[op.number("window_index")] = values
+	case "LOGICAL_UNNEST":
+		l.tables[op.number("unnest_index")] = values
+	case "LOGICAL_PIVOT": // its input has the groups, a list for each aggregate, and a list of names
+		pivot := op.child("bound_pivot")
+		groups := pivot.number("group_count")
+		aggregates := slices.Repeat(columns[groups:len(columns)-1], len(pivot.list("pivot_values")))
+		l.tables[op.number("pivot_index")] = slices.Concat(columns[:groups], aggregates)
+	}
+	l.tables[op.number("table_index")] = columns
+	return columns
+}
+
+// inputs traces the children of an operator. In CTEs and correlated subqueries the second child reads the first.
+func (l *lineage) inputs(op node) (inputs [][]origin) {
+	outer := l.correlated
+	for i, child := range nodes(op.list("children")) {
+		if i == 1 && strings.HasSuffix(op.text("type"), "_CTE") {
+			l.tables[op.number("table_index")] = inputs[0]
+		}
+		if i == 1 && op.text("type") == "LOGICAL_DELIM_JOIN" {
+			l.correlated = l.expressions(op["duplicate_eliminated_columns"])
+		}
+		inputs = append(inputs, l.operator(child))
+	}
+	l.correlated = outer
+	return inputs
+}
+
+// tableFunction returns the columns that a plan reads from a table function.
+func (l *lineage) tableFunction(get node, arguments []origin) (columns []origin) {
+	name := get.text("name")
+	hasSamples := strings.HasPrefix(name, "samples_") || strings.HasPrefix(name, "promql_")
+	for _, c := range nodes(get.list("column_indexes")) {
+		from := originAt(arguments, 0) | l.generators[generatorKey(get)]
+		if hasSamples && c.number("index") == 0 {
+			from = fromUTC
+		}
+		columns = append(columns, from)
+	}
+	return columns
+}
+
+// mark records whether the call from which an expression of the plan was bound must be replaced.
+func (l *lineage) mark(expression node, replace bool) {
+	offset := expression.number("query_location") - len(planPrefix)
+	if offset < 0 {
+		return
+	}
+	if before, seen := l.calls[offset]; seen && before != replace {
+		l.mixed = true
+		replace = false
+	}
+	l.calls[offset] = replace
+}
+
+// marked returns those calls of the statement that must be replaced. DuckDB binds an expression only once if GROUP BY
+// or ORDER BY repeats it, so a call that is not in the plan follows those that are written like it. A sum whose
+// offset the binder dropped is recognized by its argument.
+func (l *lineage) marked(calls []node) []node {
+	bySpelling := map[string]bool{}
+	for _, call := range calls {
+		argument := call.item("children", 0).number("query_location")
+		if l.calls[call.number("query_location")] || (isSum(call) && l.summed[argument]) {
+			bySpelling[spelling(call)] = true
+		}
+	}
+	return slices.DeleteFunc(calls, func(call node) bool {
+		if replace, bound := l.calls[call.number("query_location")]; bound {
+			return !replace
+		}
+		return !bySpelling[spelling(call)]
+	})
+}
+
+// spelling identifies an expression regardless of its position, aliases, table names and case.
+func spelling(expression node) string {
+	var parts []any
+	expression.walk(func(n node) {
+		path := n.list("column_names")
+		parts = append(parts, n.text("type"), n["id"], n["function_name"], n["value"], path[max(0, len(path)-1):])
+	})
+	return strings.ToLower(fmt.Sprint(parts))
+}

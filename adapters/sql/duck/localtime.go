@@ -1,0 +1,119 @@
+package duck
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/duckdb/duckdb-go/v2/mapping"
+)
+
+// localTime defines a macro that converts a UTC time to the local time of a zone.
+const localTime = "CREATE MACRO local_time(moment, zone) AS CAST(moment AS TIMESTAMP) AT TIME ZONE 'UTC' AT " +
+	"TIME ZONE zone"
+
+// atTimeZone is the function to which DuckDB parses AT TIME ZONE. Its first argument is the zone.
+const atTimeZone = "timezone"
+
+const (
+	warningAtTimeZone = "AT TIME ZONE reads a UTC time as a local one in this statement, and so shifts it the wrong " +
+		"way; write local_time(time, 'zone')"
+	warningMixedTimes = "a column is computed from both UTC and local times, and is written without Z; convert all " +
+		"of them with local_time(time, 'zone')"
+	warningLocalBound = "a local time is compared with a time that has an offset, and so is read as UTC; compare " +
+		"the column time with it, or omit the offset"
+)
+
+func isAtTimeZone(n node) bool { return strings.EqualFold(n.text("function_name"), atTimeZone) }
+
+func convertsZone(n node) bool {
+	return isAtTimeZone(n) || strings.EqualFold(n.text("function_name"), "local_time")
+}
+
+// comparesLocalWithOffset reports whether n compares a local time with a string that has a UTC offset.
+func comparesLocalWithOffset(n node) bool {
+	if class := n.text("class"); class != "COMPARISON" && class != "BETWEEN" {
+		return false
+	}
+	local, offset := false, false
+	for _, name := range []string{"left", "right", "input", "lower", "upper"} {
+		operand := n.child(name)
+		if operand.text("class") == "CAST" {
+			operand = operand.child("child")
+		}
+		local = local || len(operand.find(convertsZone)) == 1 // a second conversion leads back to an instant
+		offset = offset || offsetEnd.MatchString(operand.child("value").text("value"))
+	}
+	return local && offset
+}
+
+// rewriteAtTimeZone makes AT TIME ZONE convert the time of a sample to the zone. DuckDB would convert it from the zone,
+// because the column is a TIMESTAMP. It returns the tree of the statement to run, and sets its SQL and lineage.
+func (r *run) rewriteAtTimeZone(original node) node {
+	parsed := original.clone()
+	conversions := r.lineage.marked(parsed.find(isAtTimeZone))
+	if len(conversions) == 0 {
+		return original
+	}
+	parsed, err := r.adoptLocalTimes(parsed, conversions)
+	if err != nil {
+		r.warn(warningAtTimeZone)
+		return original
+	}
+	r.trace(parsed)
+	return parsed
+}
+
+// adoptLocalTimes replaces conversions by local_time, and returns the tree of the new SQL with the client's positions.
+func (r *run) adoptLocalTimes(parsed node, conversions []node) (node, error) {
+	if err := r.keepNames(parsed, isAtTimeZone); err != nil {
+		return nil, err
+	}
+	for _, call := range conversions {
+		call["function_name"] = "local_time"
+		slices.Reverse(call.list("children"))
+	}
+	sql, positions, err := r.renderer.statement(parsed)
+	if err != nil {
+		return nil, err
+	}
+	want, errOriginal := r.db.describe(r.sql)
+	got, err := r.db.describe(sql)
+	if err := errors.Join(errOriginal, err); err != nil {
+		return nil, err
+	}
+	r.setSQL(sql, positions, got, want)
+	return r.parseAgain()
+}
+
+// holdsLocalTimes reports whether a column of the result has local times, and warns if it also has others.
+func (r *run) holdsLocalTimes(column int, kind mapping.Type) bool {
+	from := originAt(r.lineage.result, column)
+	local := from.isLocal() && (kind == mapping.TypeTimestamp || kind == mapping.TypeTimestampTZ)
+	if local && from&fromUTC != 0 {
+		r.warn(warningMixedTimes)
+	}
+	return local
+}
+
+// formatLocalTimes returns a select list over the result that formats its local times, or "" if it has none. COPY has
+// one format for all timestamps, which ends in Z.
+func (r *run) formatLocalTimes() (string, error) {
+	if !slices.ContainsFunc(r.lineage.result, origin.isLocal) {
+		return "", nil
+	}
+	columns, err := r.db.describe(r.sql)
+	if err != nil {
+		return "", r.withClientPosition(err, "")
+	}
+	items := make([]string, len(columns))
+	for i, c := range columns {
+		value := fmt.Sprint("#", i+1)
+		if r.holdsLocalTimes(i, c.kind) {
+			value = "strftime(" + value + ", " + quoteString(strings.TrimSuffix(timestamps, "Z")) + ")"
+		}
+		items[i] = value + " AS " + quoteName(c.name)
+	}
+	return strings.Join(items, ", "), nil
+}

@@ -1,0 +1,162 @@
+package duck
+
+import (
+	"cmp"
+	"strings"
+)
+
+// origin is the set of things that a value of a plan is computed from.
+type origin uint8
+
+const (
+	fromUTC   origin = 1 << iota // the time of a sample, or another instant
+	fromLocal                    // a local time
+	// Only the results of sum and avg themselves have one of these.
+	sumOfDoubles
+	sumOfExactType
+)
+
+func (o origin) isLocal() bool { return o&fromLocal != 0 }
+
+func originAt(columns []origin, i int) origin {
+	if i < 0 || i >= len(columns) {
+		return 0
+	}
+	return columns[i]
+}
+
+// union combines rows of origins column by column.
+func union(rows [][]origin) (columns []origin) {
+	for _, row := range rows {
+		for i, o := range row {
+			if i == len(columns) {
+				columns = append(columns, 0)
+			}
+			columns[i] |= o
+		}
+	}
+	return columns
+}
+
+const typeInstant = "TIMESTAMP WITH TIME ZONE"
+
+func typeOf(expression node) string { return expression.child("return_type").text("id") }
+
+// expressions returns the origins of the expressions in a node or a list of nodes.
+func (l *lineage) expressions(value any) (origins []origin) {
+	eachIn(value, func(n node) { origins = append(origins, l.expression(n)) })
+	return origins
+}
+
+// expression returns the origin of an expression of the plan, and marks the calls in it.
+func (l *lineage) expression(n node) (from origin) {
+	switch class := n.text("expression_class"); {
+	case class == "BOUND_COLUMN_REF":
+		from = l.column(n)
+	case class == "BOUND_REF":
+		from = l.parameter
+	case class == "BOUND_AGGREGATE", class == "BOUND_WINDOW":
+		from = l.aggregate(n)
+	case isConversion(n):
+		from = l.conversion(n)
+	default:
+		from = l.operands(n)
+	}
+	switch kind := typeOf(n); {
+	case kind == "BOOLEAN":
+		return 0
+	case kind == typeInstant:
+		return cmp.Or(from, fromUTC)
+	case kind == "DATE", kind == "VARCHAR", n.text("name") == "make_timestamp" && len(n.list("children")) > 1:
+		return from &^ fromUTC // calendar fields, which AT TIME ZONE places in a zone
+	}
+	return from
+}
+
+// column returns the origin of a column reference. The reference to an aggregate has the position of its call.
+func (l *lineage) column(reference node) origin {
+	binding := reference.child("binding")
+	from := originAt(l.tables[binding.number("table_index")], binding.number("column_index"))
+	if from&(sumOfDoubles|sumOfExactType) != 0 {
+		l.mark(reference, from&sumOfDoubles != 0)
+	}
+	return from & (fromUTC | fromLocal)
+}
+
+// aggregate returns the origin of an aggregate or window function, whose values come from its first argument.
+func (l *lineage) aggregate(call node) origin {
+	for part, value := range call {
+		if part != "children" {
+			l.expressions(value)
+		}
+	}
+	from := originAt(l.expressions(call["children"]), 0)
+	switch {
+	case compensatedName(call.text("name")) == "":
+		return from
+	case typeOf(call.item("children", 0)) == "DOUBLE",
+		call.item("children", 0).child("value").child("type").text("id") == "DOUBLE":
+		l.summed[call.item("children", 0).number("query_location")-len(planPrefix)] = true
+		return from | sumOfDoubles
+	}
+	return from | sumOfExactType
+}
+
+// operands returns the origin of any other expression. Times take precedence over other operands: a UTC time minus a
+// number of local hours is a UTC time.
+func (l *lineage) operands(n node) origin {
+	var times, others origin
+	for part, value := range n {
+		if part == "function_data" {
+			continue
+		}
+		eachIn(value, func(operand node) {
+			kind := cmp.Or(typeOf(operand), typeOf(operand.child("then_expr")))
+			if strings.HasPrefix(kind, "TIMESTAMP") || kind == "DATE" {
+				times |= l.expression(operand)
+			} else {
+				others |= l.expression(operand)
+			}
+		})
+	}
+	from := cmp.Or(times, others)
+	if lambda := n.child("function_data").child("lambda_expr"); lambda != nil {
+		outer := l.parameter
+		l.parameter = from
+		from = cmp.Or(l.expression(lambda), from)
+		l.parameter = outer
+	}
+	return from
+}
+
+func isConversion(n node) bool { return n.text("name") == atTimeZone && len(n.list("children")) == 2 }
+
+var utcNames = setOf("utc uct gmt gmt0 gmt+0 gmt-0 utc+0 utc-0 greenwich universal zulu")
+
+// hasZoneUTC reports whether an expression is AT TIME ZONE 'UTC'.
+func hasZoneUTC(n node) bool {
+	zone := strings.ToLower(n.item("children", 0).child("value").text("value"))
+	return isConversion(n) && utcNames[strings.TrimPrefix(zone, "etc/")]
+}
+
+// conversion returns the origin of AT TIME ZONE, which turns a TIMESTAMP into an instant and an instant into a local
+// time.
+func (l *lineage) conversion(call node) origin {
+	input := call.item("children", 1)
+	if typeOf(call) == typeInstant {
+		from := l.expression(input)
+		l.mark(call, from == fromUTC && !hasZoneUTC(call))
+		return fromUTC
+	}
+	l.mark(call, false)
+	if isConversion(input) { // two in a row name both zones, and mean what they say
+		l.mark(input, false)
+		l.operands(input)
+	} else {
+		l.expression(input)
+	}
+	if hasZoneUTC(call) && !hasZoneUTC(input) { // local_time(time, 'UTC') is as local as with any other zone
+		return fromUTC
+	}
+	return fromLocal
+}

@@ -1,0 +1,210 @@
+package duck
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+// parsePostgres returns the tree of a statement in PostgreSQL's dialect, translated except for its divisions, and sets
+// r.sql. It rejects the calls that statements may not make.
+func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
+	tokens := tokenList(slices.Collect(pgsql.Tokens(text)))
+	for i := range tokens {
+		if tokens.has(i, "SIMILAR", "TO") { // DuckDB would read its pattern as a regular expression
+			return nil, fault.New(fault.Unsupported, CodeInvalid, "SIMILAR TO is not supported; use LIKE or ~")
+		}
+	}
+	if err := r.db.defineIdentity(tokens); err != nil {
+		return nil, err
+	}
+	if err := r.db.exec("SET default_null_order = 'nulls_last_on_asc_first_on_desc'"); err != nil {
+		return nil, err
+	}
+	r.sql, r.positions = translateSyntax(text, withoutCatalogSyntax(tokens))
+	parsed, err := r.parseAgain()
+	if err != nil {
+		return nil, r.withClientPosition(err, "")
+	}
+	original := parsed.clone()
+	t := &translation{run: r, start: start, withNames: map[string]bool{}}
+	parsed.walk(func(n node) {
+		for _, clause := range nodes(n.child("cte_map").list("map")) {
+			t.withNames[strings.ToLower(clause.text("key"))] = true
+		}
+	})
+	if err := t.foldEmpty(parsed); err != nil {
+		return nil, err
+	}
+	if err := t.expressions(parsed); err != nil {
+		return nil, err
+	}
+	if err := r.db.rejectCalls(parsed); err != nil {
+		return nil, err
+	}
+	if err := t.catalog(parsed); err != nil {
+		return nil, err
+	}
+	if reflect.DeepEqual(parsed, original) {
+		return parsed, nil
+	}
+	return r.replace(parsed)
+}
+
+// translation is the state of translating a tree from PostgreSQL's dialect.
+type translation struct {
+	*run
+	start     wire.Start
+	withNames map[string]bool // which hide catalog tables
+	metrics   string          // the result of catalogMetrics, once it is needed
+}
+
+// postgresOwner is the name of the user, and postgresDatabase that of the database, whatever the client has sent.
+const (
+	postgresOwner    = "'raftmetrics'"
+	postgresDatabase = "'memory'"
+)
+
+// defineIdentity defines those functions for the user and the schema that a statement names. They are macros because
+// they may be written without brackets, and DuckDB then gives precedence to a column.
+func (i *instance) defineIdentity(tokens tokenList) error {
+	for name, value := range map[string]string{
+		"current_schema": "'public'", "current_user": postgresOwner, "session_user": postgresOwner,
+		"current_role": postgresOwner, "user": postgresOwner,
+	} {
+		if !slices.ContainsFunc(tokens, func(t pgsql.Token) bool { return t.Is(name) }) {
+			continue
+		}
+		if err := i.exec("CREATE MACRO " + quoteName(name) + "() AS " + value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// postgresFunctions are the expressions that replace calls and operators. $n is an argument.
+var postgresFunctions = map[string]string{
+	"~*":  "regexp_matches($1, $2, 'is')",
+	"!~*": "NOT regexp_matches($1, $2, 'is')",
+
+	"array_lower":         "CASE WHEN len($1) > 0 THEN 1 END",
+	"array_upper":         "nullif(len($1), 0)",
+	"current_schemas":     "CASE WHEN $1 THEN ['pg_catalog', 'public'] ELSE ['public'] END",
+	"current_setting":     "coalesce(" + postgresSetting + ", error('unrecognized configuration parameter ' || $1))",
+	"format_type":         postgresTypeName,
+	"parse_ident":         `list_transform(regexp_extract_all($1, '"[^"]*"|[^."]+'), lambda _p: trim(_p, '"'))`,
+	"pg_encoding_to_char": "'UTF8'",
+	"pg_get_expr":         "NULL::TEXT",
+	"pg_get_userbyid":     postgresOwner,
+	"pg_size_pretty":      "format_bytes($1)",
+	"pg_table_size":       "NULL::BIGINT",
+	"quote_ident": `CASE WHEN regexp_full_match($1, '[a-z_][a-z0-9_]*') AND NOT list_contains(
+		(SELECT list(keyword_name) FROM duckdb_keywords() WHERE keyword_category IN ('reserved', 'type_function')), $1)
+		THEN $1 ELSE '"' || replace($1, '"', '""') || '"' END`,
+	"version": "'PostgreSQL " + pgsql.Version + " (RaftMetrics)'",
+}
+
+// postgresLikes replace the LIKE operators, in which a backslash escapes the next character.
+var postgresLikes = map[string]string{
+	"~~": "like_escape", "!~~": "not_like_escape", "~~*": "ilike_escape", "!~~*": "not_ilike_escape",
+}
+
+// replacementOf returns the SQL that replaces an expression, and its arguments, or "" if it stays.
+func (t *translation) replacementOf(n node) (sql string, arguments []node) {
+	name, arguments := strings.ToLower(n.text("function_name")), nodes(n.list("children"))
+	switch userType := n.child("cast_type").child("type_info").text("name"); {
+	case userType == "regclass" && stringOf(n.child("child")) != "":
+		return tableOID(`trim(regexp_replace($1, '^"?public"?\.', ''), '"')`), []node{n.child("child")}
+	case userType == "regclass":
+		return "(SELECT _n FROM pg_class _c(_o, _n) WHERE _o = $1)", []node{n.child("child")}
+	case userType == "regtype" && stringOf(n.child("child")) == "":
+		return postgresTypeName, []node{n.child("child")}
+	case n.text("class") != "FUNCTION" || !isPlainCall(n):
+		return "", nil
+	case name == "current_setting" && len(arguments) > 1: // missing_ok
+		return postgresSetting, arguments
+	case name == "regexp_full_match" && t.isTilde(n):
+		return "regexp_matches($1, $2, 's')", arguments
+	case postgresLikes[name] != "" && len(arguments) == 2 &&
+		(arguments[1].text("class") != "CONSTANT" || strings.Contains(stringOf(arguments[1]), `\`)):
+		return postgresLikes[name] + `($1, $2, '\')`, arguments
+	case name == "date_part" && len(arguments) == 2 && sameName(stringOf(arguments[0]), "second"):
+		return "date_part('microsecond', $2) / 1e6", arguments
+	case name == "date_part" && len(arguments) == 2 && arguments[0].text("class") == "CONSTANT" &&
+		!sameName(stringOf(arguments[0]), "epoch"):
+		return "date_part($1, $2)::DOUBLE", arguments // so that dividing it keeps the fraction
+	}
+	return postgresFunctions[name], arguments
+}
+
+// isTilde reports whether a call of regexp_full_match was written as the operator ~ or !~. The call in !~ has no
+// location of its own.
+func (t *translation) isTilde(call node) bool {
+	at := call.number("query_location")
+	return at < 0 || at >= len(t.sql) || t.sql[at] == '~'
+}
+
+// expressions translates the expressions of a statement, innermost first.
+func (t *translation) expressions(parsed node) error {
+	changes := func(n node) bool {
+		sql, _ := t.replacementOf(n)
+		return sql != ""
+	}
+	if err := t.keepNames(parsed, changes); err != nil {
+		return err
+	}
+	for _, item := range parsed.find(func(n node) bool { return n.text("type") == typeTableFunction }) {
+		if err := t.tableFunction(item); err != nil {
+			return err
+		}
+	}
+	for _, n := range slices.Backward(parsed.find(changes)) {
+		replacement, err := t.substitute(t.replacementOf(n))
+		if err != nil {
+			return err
+		}
+		replacement[position] = n.text(position)
+		n.replaceWith(replacement)
+	}
+	return nil
+}
+
+// substitute returns the tree of an expression, with arguments in place of its parameters.
+func (t *translation) substitute(sql string, arguments []node) (node, error) {
+	expression, err := t.renderer.parseExpression(sql)
+	if err != nil {
+		return nil, err
+	}
+	for _, parameter := range expression.find(isParameter) {
+		number := parameterNumber(parameter)
+		if number > len(arguments) {
+			return nil, fault.New(fault.Invalid, CodeInvalid, "a function is called with too few arguments")
+		}
+		parameter.replaceWith(arguments[number-1].clone())
+	}
+	return expression, nil
+}
+
+// tableFunction translates a function in FROM. In PostgreSQL it may be a scalar function, and its alias also names its
+// only column.
+func (t *translation) tableFunction(item node) error {
+	call := item.child("function")
+	switch name := call.text("function_name"); {
+	case name == "string_to_array", postgresFunctions[name] != "":
+		wrapped, err := t.substitute("unnest([$1])", []node{call})
+		if err != nil {
+			return err
+		}
+		call.replaceWith(wrapped)
+	case name != "generate_series" && name != "unnest":
+		return nil
+	}
+	if item.text("alias") != "" && len(item.list("column_name_alias")) == 0 {
+		item["column_name_alias"] = []any{item["alias"]}
+	}
+	return nil
+}

@@ -1,0 +1,140 @@
+package duck
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+)
+
+// catalogName returns the name under which postgresTables or emptyTables may have an item of a FROM clause. As in
+// PostgreSQL, a metric with such a name needs the schema public.
+func (t *translation) catalogName(item node) string {
+	name, schema := strings.ToLower(item.text("table_name")), strings.ToLower(item.text("schema_name"))
+	switch {
+	case item.text("type") != typeTable, strings.Contains(name, "."), schema == "" && t.withNames[name]:
+		return ""
+	case schema != "":
+		return schema + "." + name
+	}
+	return name
+}
+
+func aliasOf(table node) string { return cmp.Or(table.text("alias"), table.text("table_name")) }
+
+// catalog replaces the catalog tables of a statement by subqueries over the caller's metrics.
+func (t *translation) catalog(parsed node) error {
+	if err := t.narrowColumns(parsed); err != nil {
+		return err
+	}
+	for _, item := range parsed.find(func(n node) bool { return postgresTables[t.catalogName(n)] != "" }) {
+		only, _ := item[onlyMetrics].([]string)
+		sql, err := t.withFunctions(postgresTables[t.catalogName(item)], only)
+		if err != nil {
+			return err
+		}
+		original := item.clone()
+		unqualifyColumns(parsed, original)
+		if err := t.readFrom(item, "("+sql+")"); err != nil {
+			return err
+		}
+		item["alias"] = aliasOf(original)
+		item["column_name_alias"] = original["column_name_alias"]
+		item["sample"] = original["sample"]
+	}
+	return nil
+}
+
+// withFunctions fills in the placeholders of a catalog table. only is the argument of catalogColumns.
+func (t *translation) withFunctions(sql string, only []string) (_ string, err error) {
+	if strings.Contains(sql, fromColumns) {
+		if t.start.Format == statement.Schema {
+			only = []string{}
+		}
+		function, err := t.catalogColumns(only)
+		return strings.ReplaceAll(sql, fromColumns, function), err
+	}
+	if t.metrics == "" && strings.Contains(sql, fromMetrics) {
+		t.metrics, err = t.catalogMetrics()
+	}
+	return strings.ReplaceAll(sql, fromMetrics, t.metrics), err
+}
+
+// requiredItems returns the items of a FROM clause that have a part in each of its rows, and the join conditions that
+// each row satisfies.
+func requiredItems(from node) (items, conditions []node) {
+	switch kind := from.text("join_type"); {
+	case from.text("type") != "JOIN":
+		return []node{from}, nil
+	case from.text("ref_type") != "REGULAR" && from.text("ref_type") != "CROSS":
+	case kind == "LEFT":
+		return requiredItems(from.child("left"))
+	case kind == "INNER":
+		left, onLeft := requiredItems(from.child("left"))
+		right, onRight := requiredItems(from.child("right"))
+		return append(left, right...), slices.Concat(onLeft, onRight, conjuncts(from.child("condition")))
+	}
+	return nil, nil
+}
+
+// conjuncts returns the conditions that AND combines.
+func conjuncts(condition node) (all []node) {
+	if condition != nil && condition.text("type") != "CONJUNCTION_AND" {
+		return []node{condition}
+	}
+	for _, part := range nodes(condition.list("children")) {
+		all = append(all, conjuncts(part)...)
+	}
+	return all
+}
+
+// foldEmpty replaces each SELECT that has no rows because of emptyTables by one that only names its columns. Clients'
+// queries for indexes, constraints and the like use many functions and types that DuckDB lacks.
+func (t *translation) foldEmpty(parsed node) error {
+	isStar := func(item node) bool { return item.text("class") == "STAR" }
+	for _, query := range slices.Backward(parsed.find(t.isEmpty)) {
+		items := nodes(query.list("select_list"))
+		if slices.ContainsFunc(items, isStar) {
+			continue
+		}
+		folded, err := t.renderer.template("SELECT " + joined(items, func(item node) string {
+			name := cmp.Or(item.text("alias"), lastName(item), item.text("function_name"), "?column?")
+			return "NULL AS " + quoteName(name)
+		}) + " WHERE false")
+		if err != nil {
+			return err
+		}
+		query.replaceWith(folded.top())
+	}
+	return nil
+}
+
+// lastName returns the column that a reference names, or "" for other expressions.
+func lastName(reference node) (name string) {
+	if path := reference.list("column_names"); len(path) > 0 {
+		name, _ = path[len(path)-1].(string)
+	}
+	return name
+}
+
+func (t *translation) isEmpty(query node) bool {
+	if query.text("type") != typeSelect {
+		return false
+	}
+	items, _ := requiredItems(query.child("from_table"))
+	return slices.ContainsFunc(items, func(item node) bool {
+		return emptyTables[t.catalogName(item)] || t.isEmpty(item.child("subquery").child("node"))
+	}) && !slices.ContainsFunc(nodes(query.list("select_list")), hasAggregate)
+}
+
+var catalogAggregates = setOf("count count_star sum avg min max array_agg list string_agg bool_and bool_or")
+
+// hasAggregate reports whether an expression has a value even without rows.
+func hasAggregate(n node) bool {
+	found := catalogAggregates[n.text("function_name")]
+	if n.text("class") != "SUBQUERY" {
+		n.each(func(child node) { found = found || hasAggregate(child) })
+	}
+	return found
+}

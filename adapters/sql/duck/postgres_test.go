@@ -1,0 +1,86 @@
+package duck_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+)
+
+// checkPostgres checks the rows of a statement in PostgreSQL's dialect, and returns what it has requested.
+func checkPostgres(t *testing.T, text, want string, parameters ...statement.Parameter) *source {
+	t.Helper()
+	s := newSource()
+	s.dialect = statement.PostgreSQL
+	got, err := run(t, s, text, statement.CSV, parameters...)
+	if _, rows, _ := strings.Cut(got, "\n"); strings.TrimSpace(rows) != want || err != nil || s.warnings != nil {
+		t.Errorf("%s\n%s%v %v, want\n%s", text, got, err, s.warnings, want)
+	}
+	return s
+}
+
+func TestPostgresDialect(t *testing.T) {
+	f := func(text, want string) {
+		t.Helper()
+		checkPostgres(t, text, want)
+	}
+	const differences = "SELECT 'web-1' ~ '^web' a, 7/2 b, 0.12345::numeric c, 16777217::float d"
+	f(differences, "true,3,0.12345,16777217.0")
+	if got, err := run(t, newSource(), differences, statement.CSV); got != "a,b,c,d\nfalse,3.5,0.123,16777216.0\n" {
+		t.Errorf("DuckDB's dialect: %s%v", got, err)
+	}
+	f(`SELECT 'ab' !~ 'b', 'Ab' ~* '^a', 'Ab' !~* 'B', E'a\nb' ~ 'a.b' AS x, ('ab' ~ 'a')::text ~ 'ru', ~1`,
+		"false,true,false,true,true,-2")
+	f("SELECT regexp_full_match('ab', 'a'), NOT regexp_full_match('ab', 'a')", "false,true")
+	f("SELECT 'ab' OPERATOR(pg_catalog.~) 'b' COLLATE pg_catalog.default, 1::pg_catalog.text", "true,1")
+	f("SELECT 'pg_catalog.x::float ~ 7/2' AS float, $$::numeric$$ /* ' */", "pg_catalog.x::float ~ 7/2,::numeric")
+	f("SELECT CAST(16777217 AS float), numeric '0.12345', 0.12345::numeric(9, 2), 16777217::real",
+		"16777217.0,0.12345,0.12,16777216.0")
+
+	f(`SELECT 'a_b' LIKE 'a\_b', 'axb' NOT LIKE 'a\_b', 'A%' ILIKE 'a' || '\%', 'Ab' NOT ILIKE 'a\%'`,
+		"true,true,true,true")
+	f("SELECT coalesce(x, 0) FROM (VALUES (1), (NULL)) t(x) ORDER BY x DESC", "0\n1")
+	f("SELECT extract(second FROM timestamp '2026-01-01 00:00:01.5')", "1.5")
+	f("SELECT -7/2, 7/2/2, 7/2.0, 7::float/2, INTERVAL '1 hour'/2, fdiv(-7, 2)", "-3,1,3.5,3.5,00:30:00,-4.0")
+	f("SELECT count(*)/2, sum(value)/5, sum(1)/2, count(*)::float/2, avg(value/4) FROM cpu", "2,3.2,2.5,2.5,0.8")
+	f("SELECT value::int/4, count(*) FROM cpu GROUP BY value::int/4 ORDER BY value::int/4 LIMIT 3/2", "0,3")
+	f("WITH q AS (SELECT count(*)/1 AS n FROM mem) SELECT n/2, (SELECT n/2), rank() OVER ()/2 FROM q", "1,1,0")
+	f("SELECT max(extract(second FROM time))/4 FROM cpu", "0.5")
+	f("SELECT count(*)/2 FROM promql('mem')", "1")
+	f("SELECT current_schema, current_user, current_setting('timezone'), current_setting('x', true)",
+		"public,raftmetrics,UTC,")
+	f("SELECT i, s[2] FROM generate_series(1, 7/4) i, string_to_array('a,b', ',') s", "1,b")
+}
+
+func TestPostgresDialectKeepsPushdown(t *testing.T) {
+	s := checkPostgres(t, "SELECT extract(hour FROM time), count(*)/2, round(avg(value)::numeric, 1) FROM cpu "+
+		"WHERE host ~ '^a' GROUP BY 1", "0.0,1,2.0")
+	if len(s.aggregates) != 1 {
+		t.Errorf("requested the aggregates %v, want one", s.aggregates)
+	}
+}
+
+// TestPostgresCatalog also checks whose columns a statement requests, since each metric costs a query.
+func TestPostgresCatalog(t *testing.T) {
+	f := func(text, want, described string, parameters ...statement.Parameter) {
+		t.Helper()
+		if got := strings.Join(checkPostgres(t, text, want, parameters...).described, " "); got != described {
+			t.Errorf("%s requested the columns of %q, want %q", text, got, described)
+		}
+	}
+	f("SELECT oid::regclass FROM pg_catalog.pg_class ORDER BY 1", "cpu\nhttp.time\nmem", "")
+	f("SELECT attname, atttypid::regtype FROM pg_attribute WHERE attrelid = 'public.mem'::regclass ORDER BY attnum",
+		"time,timestamp with time zone\nvalue,double precision\nhost,text", "mem")
+	f("SELECT attname FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid WHERE relname ~ '^h' AND attnum = 3",
+		"tag_Time", "http.time")
+	f("SELECT count(*) FROM information_schema.columns WHERE upper(table_name) = $1", "4", "cpu",
+		statement.Parameter{Text: "CPU"})
+	f("SELECT count(*) FROM information_schema.columns WHERE table_name = 'nope'", "0", "")
+	const all = "cpu http.time mem"
+	f("SELECT count(*) FROM information_schema.columns WHERE table_name = 'mem' OR column_name = 'zone'", "4", all)
+	f("SELECT count(*) FROM pg_class c, pg_attribute a WHERE c.relname = 'mem'", "11", all)
+	f("SELECT count(*) FROM pg_class c LEFT JOIN pg_attribute ON attrelid = c.oid WHERE attrelid IS NULL", "0", all)
+	f("SELECT unknown(i.x), attname FROM pg_index i, pg_attribute", "", "")
+	f("SELECT count(*) FROM pg_description", "0", "")
+	f("WITH pg_index AS (SELECT 1 AS x) SELECT x FROM pg_index", "1", "pg_index")
+}

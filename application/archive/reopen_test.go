@@ -1,0 +1,139 @@
+package archive
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// wantPreview compares the affected days, each as its age, effect and counts.
+func wantPreview(t *testing.T, o inbound.ArchiveOutcome, want string) {
+	t.Helper()
+	var days []string
+	for _, d := range o.Affected {
+		text := fmt.Appendf(nil, "%d %s", today-d.Day, d.Effect)
+		for _, n := range []*int64{d.StoreSamples, d.ClusterSamples} {
+			if n != nil {
+				text = fmt.Append(text, " ", *n)
+			}
+		}
+		days = append(days, string(text))
+	}
+	if got := strings.Join(days, ", "); got != want {
+		t.Errorf("preview %q, want %q", got, want)
+	}
+}
+
+func TestDeletedMetricIsImportedAgain(t *testing.T) {
+	w := archived(t)
+	w.late = nil
+	must(w.remove("b", today-20, today))
+	deletion := w.late[0]
+	dryRun := inbound.ArchiveCommand{Days: archive.Days{First: today - 7}, DryRun: true}
+	wantPreview(t, must(w.admin.Reopen(t.Context(), dryRun)), "7 loaded 3, 6 loaded 3")
+	must(0, w.reopen(today-7))
+	w.intercept = func(string) error { w.checkVisible(); return nil }
+	w.settle()
+	if !w.record("b", (today-7).Start()) || w.record("b", (today-7).Start()-1) {
+		t.Fatalf("other days than the named ones are open: %+v", w.state())
+	}
+	w.wait(2 * day)
+	w.settle()
+	w.wantDays(today, today-3)
+	wantCode(t, w.cluster.ChangeArchive(deletion), "archive_reopened")
+}
+
+func TestInterruptedLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, cancels := range []bool{false, true} {
+			w := archived(t)
+			local := len(w.local)
+			must(0, w.reopen(today-30))
+			w.fail("load done")
+			wantCode(t, w.passes(), errInjected.Code())
+			w.checkVisible()
+			if got := w.admin.FindFailing(); !strings.Contains(got, "--start") {
+				t.Errorf("problem %q, want the way out", got)
+			}
+			w.intercept = nil
+			if cancels {
+				w.set(inbound.ArchiveRequest{Start: true})
+			} else {
+				local = len(w.want)
+			}
+			if w.settle(); len(w.local) != local {
+				t.Errorf("the shards have %d samples, want %d", len(w.local), local)
+			}
+		}
+	})
+}
+
+func TestLargeDayIsLoadedInBatches(t *testing.T) {
+	w := withHistory(t)
+	for i := range 40 {
+		w.record(fmt.Sprintf("wide{n=%q}", strings.Repeat("x", 1+i)), (today - 6).Start())
+	}
+	w.settle()
+	w.archiver.loadBytes = 100
+	must(0, w.reopen(today-6))
+	loads := 0
+	w.intercept = func(call string) error {
+		if call == "load" {
+			loads++
+		}
+		return nil
+	}
+	if w.settle(); loads < 10 {
+		t.Errorf("%d batches, want many", loads)
+	}
+}
+
+func TestDeletionWhileItsDayIsLoaded(t *testing.T) {
+	w := archived(t)
+	must(0, w.reopen(today-6))
+	w.on("load done", "", func() { must(w.remove("a", today-6, today)) })
+	w.settle()
+	w.wantDays(today-6, today-6)
+
+	must(0, w.reopen(today-8))
+	w.on("delete done", "", func() { must(0, w.passes()) })
+	wantCode(t, errOf(w.remove("b", today-8, today)), "archive_reopened")
+	must(w.remove("b", today-8, today))
+	w.settle()
+}
+
+func TestReopenedDaysStayInTheStore(t *testing.T) {
+	first := archived(t)
+	must(0, first.reopen(today-8))
+	first.set(inbound.ArchiveRequest{After: 100 * day, KeepLocal: 100 * day})
+	for range 3 {
+		first.settle()
+		first.wait(15 * day)
+	}
+	w := newWorld(t, "second")
+	w.objects, w.want = first.objects, first.want
+	w.lose(today-2, today)
+	w.set(inbound.ArchiveRequest{URL: url})
+	w.settle()
+}
+
+func TestReaderLeavesWithAllDays(t *testing.T) {
+	w := archived(t).restored("second")
+	must(0, w.reopen(archive.DayMin))
+	w.settle()
+	must(w.admin.Detach(t.Context(), inbound.ArchiveCommand{}))
+	w.settle()
+}
+
+func TestReopeningNeedsItsFormatLevel(t *testing.T) {
+	w := newWorld(t, "first")
+	w.cluster = must(cluster.NewState(w.cluster.Blueprint(), w.cluster.Nodes(), cluster.Archive.Level()))
+	wantCode(t, w.reopen(today), "no_archive")
+	w.set(inbound.ArchiveRequest{URL: url})
+	wantCode(t, w.reopen(today), "upgrade_needed")
+}

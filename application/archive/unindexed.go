@@ -1,0 +1,88 @@
+package archive
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// manifestSuffix ends the name of the object that an attempt writes last.
+const manifestSuffix = "/manifest.json"
+
+// storedState returns the last readable index, with the later days that the store has. Their indexes may be lost.
+func (p *adoption) storedState(ctx context.Context) (archive.State, error) {
+	index, err := p.store.lastReadable(ctx)
+	if err != nil || p.own.Role == archive.Writer { // A writer's state has all days that count.
+		return index, err
+	}
+	return p.store.withUnindexed(ctx, index, p.own.Settings)
+}
+
+// withUnindexed adds the store's later days to an index, which may be the zero State.
+func (o objects) withUnindexed(ctx context.Context, index archive.State, own archive.Settings) (archive.State, error) {
+	s := index.WithFormer()
+	if !index.Enabled() {
+		s = archive.State{
+			Settings: own, Role: archive.Writer,
+			Closing: archive.DayMin, Closed: archive.DayMin, Written: archive.DayMin, Dropped: archive.DayMin,
+		}
+	}
+	attempts, err := o.attemptsAfter(ctx, s)
+	if err != nil || len(attempts) == 0 {
+		return index, err
+	}
+	for _, day := range slices.Sorted(maps.Keys(attempts)) {
+		v := archive.Version{Day: day, Attempt: attempts[day]}
+		if v.Checksum, err = o.checksum(ctx, daysPrefix+day.String()+"/"+v.Attempt+manifestSuffix); err != nil {
+			return index, err
+		}
+		s.Versions = append(s.Versions, v)
+		s.Generation = max(s.Generation, orderOf(v.Attempt)[0])
+		s.Written = day + 1
+	}
+	s.Closed = max(s.Closed, s.Written)
+	s.Closing = max(s.Closing, s.Written)
+	return s, nil
+}
+
+// attemptsAfter returns the last complete attempt of each day that was first written after a state.
+func (o objects) attemptsAfter(ctx context.Context, s archive.State) (map[archive.Day]string, error) {
+	last := map[archive.Day]string{}
+	err := o.List(ctx, daysPrefix, func(info outbound.ObjectInfo) error {
+		day, attempt, before := began(info.Name, s)
+		isManifest := strings.HasSuffix(info.Name, manifestSuffix) && day != archive.DayMin // or else a probe
+		if isManifest && !before && day >= s.Written && slices.Compare(orderOf(attempt), orderOf(last[day])) > 0 {
+			last[day] = attempt
+		}
+		return nil
+	})
+	return last, err
+}
+
+// orderOf returns the numbers in the name of an attempt, the generation first, or nil for another name.
+func orderOf(attempt string) []uint64 {
+	var generation, step, unique uint64
+	if _, err := fmt.Sscanf(attempt, attemptName, &generation, &step, &unique); err != nil {
+		return nil
+	}
+	return []uint64{generation, step, unique}
+}
+
+func (o objects) checksum(ctx context.Context, name string) (string, error) {
+	r, err := o.Open(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	defer r.Close() //nolint:errcheck // only read
+	hash := sha256.New()
+	_, err = io.Copy(hash, r)
+	return hex.EncodeToString(hash.Sum(nil)), err
+}

@@ -1,0 +1,156 @@
+package retention_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/retention"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/bytesize"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
+)
+
+const today archive.Day = 20_000
+
+// sized is a node with 1 MiB for each of the last ten days. A cut-off frees space after a fence, a flush and a vacuum.
+type sized struct {
+	outbound.ClusterView
+	outbound.Heartbeat
+	outbound.Replication
+	state                      *cluster.State
+	times                      outbound.Times
+	usage, inMemory            archive.Usage
+	proposed, applied, flushed metric.Timestamp
+	flushErr                   error
+	flushes                    int
+}
+
+func newSized(t *testing.T, limit bytesize.Size) *sized {
+	t.Helper()
+	n := &sized{state: states.New(t, "a")}
+	n.times = outbound.Times{Cluster: today.Start() + 1, Retention: outbound.RetentionTime{At: today.Start() + 1}}
+	err := errors.Join(n.state.SetFormatLevel(5), n.state.SetRetention(metric.RetentionPolicy{Size: limit}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for day := today - 9; day <= today; day++ {
+		n.usage = append(n.usage, archive.UsageSpan{First: day, End: day + 1, Bytes: 1 << 20})
+	}
+	return n
+}
+
+func (n *sized) State() *cluster.State                          { return n.state.Clone() }
+func (n *sized) Times() outbound.Times                          { return n.times }
+func (*sized) Refresh(context.Context) error                    { return nil }
+func (*sized) Shards() []outbound.ShardStatus                   { return []outbound.ShardStatus{{}} }
+func (n *sized) Usage() archive.Usage                           { return n.usage }
+func (*sized) Boundary(shard.ID) (archive.Boundary, bool)       { return archive.Unbounded(), true }
+func (*sized) TaskFailed(string, error)                         {}
+func (*sized) DaysTrimmed(_ metric.Trimmed, _, _ bytesize.Size) {}
+func (n *sized) Trim(_ context.Context, t cluster.Trim) error   { return n.state.Trim(t) }
+
+func (n *sized) Retain(_ context.Context, _ shard.ID, c metric.Cutoffs) error {
+	n.proposed = c.Default
+	return nil
+}
+
+func (n *sized) Fence(context.Context, []shard.ID) error {
+	n.applied = n.proposed
+	return nil
+}
+
+func (n *sized) Flush(context.Context) error {
+	n.flushes++
+	if n.flushes > 1 && n.flushErr != nil {
+		return n.flushErr
+	}
+	n.flushed = n.applied
+	n.usage, n.inMemory = append(n.usage, n.inMemory...), nil
+	return nil
+}
+
+func (n *sized) Vacuum(context.Context) error {
+	n.usage = slices.DeleteFunc(n.usage, func(s archive.UsageSpan) bool { return s.End.Start() <= n.flushed })
+	return nil
+}
+
+func TestTrimmer(t *testing.T) {
+	f := func(name string, limit bytesize.Size, prepare func(*sized), wantFirst archive.Day, wantProblem string) {
+		synctest.Test(t, func(t *testing.T) {
+			n := newSized(t, limit)
+			prepare(n)
+			trimmer := retention.NewTrimmer(retention.TrimmerConfig{
+				Option: 1 << 20, View: n, Heartbeat: n, Store: n, Proposer: n, Replicas: n, Flusher: n, Files: n,
+				Timer: &rig{}, Observer: n,
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			err := trimmer.Run(ctx)
+			first, problem := archive.DayOf(n.state.Retention().Trimmed.Before), trimmer.FindExceeded()
+			if err != nil || first != wantFirst || n.flushes > 10 {
+				t.Errorf("%s: keeps from %v after %d flushes, %v, want %v", name, first, n.flushes, err, wantFirst)
+			}
+			if !strings.Contains(problem, wantProblem) || (problem == "") != (wantProblem == "") {
+				t.Errorf("%s: problem %q, want %q", name, problem, wantProblem)
+			}
+			if ignored := trimmer.FindIgnored(); (ignored == "") != (limit == 1<<20) {
+				t.Errorf("%s: the option is reported as %q", name, ignored)
+			}
+		})
+	}
+	plain := func(*sized) {}
+	f("only the option", 0, plain, 0, "")
+	f("at the limit", 10<<20, plain, 0, "")
+	f("over the limit", 6<<20, plain, today-5, "")
+	f("sparse years", 6<<20, func(n *sized) {
+		n.usage = append(n.usage, archive.UsageSpan{First: 100, End: today - 9, Bytes: 50_000})
+	}, today-5, "")
+	f("too small", 1<<20, plain, today-2, "last two days")
+	f("clock ahead", 1<<20, func(n *sized) { n.times.Cluster = (today + 100).Start() }, today-2, "last two days")
+	f("new cluster", 1<<20, func(n *sized) { n.times.Retention.Young = true }, 0, "retention confirm")
+	f("nothing is freed", 1<<20, func(n *sized) { n.flushErr = errors.New("broken") }, today-8, "freeing space fails")
+	f("nothing is archived", 1<<20, func(n *sized) {
+		settings := archive.Settings{URL: "/archive", After: 24 * time.Hour, KeepLocal: 24 * time.Hour}
+		if err := n.state.ChangeArchive(archive.Change{Configure: &archive.Configure{To: settings}}); err != nil {
+			t.Error(err)
+		}
+	}, 0, "not archived yet")
+}
+
+func TestPreviewOfASize(t *testing.T) {
+	n, queries := newSized(t, 0), inboundmock.NewMockQueries(gomock.NewController(t))
+	queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Listed{}, nil)
+	n.usage, n.inMemory = nil, n.usage
+	current := &rig{}
+	admin := retention.NewAdmin(retention.AdminConfig{
+		Policy: current, Heartbeat: n, Queries: queries, Self: states.ID(t, "a"), View: n, Files: n, Flusher: n,
+	})
+	for limit, want := range map[bytesize.Size]archive.Day{6 << 20: today - 5, 1 << 20: today - 2} {
+		b, err := admin.Expiring(t.Context(), metric.RetentionPolicy{Size: limit})
+		if err != nil || !b.Estimated || len(b.Spans) != 1 || b.Spans[0].To != want.Start() {
+			t.Errorf("%v: %+v, %v, want an estimate until %v", limit, b, err, want)
+		}
+		current.policy.Size = limit
+		b, err = admin.Backlog(t.Context())
+		if err != nil || !b.Estimated || len(b.Spans) != 1 || b.Spans[0].To != want.Start() {
+			t.Errorf("%v: backlog %+v, %v, want an estimate until %v", limit, b, err, want)
+		}
+	}
+	n.flushErr = errors.New("broken")
+	if b, err := admin.Backlog(t.Context()); err != nil || !b.Partial {
+		t.Errorf("without a flush: %+v, %v, want a partial backlog", b, err)
+	}
+}

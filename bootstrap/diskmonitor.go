@@ -1,0 +1,21 @@
+package bootstrap
+
+import (
+	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+)
+
+// buildDiskMonitor builds the task that detects a slow disk on this node.
+func (m *member) buildDiskMonitor() {
+	n := m.node
+	m.diskMonitor = &health.DiskMonitor{
+		Self: n.self().ID(), Log: m.replication, Space: n.disk, Reports: m.owners, Reporter: n.health,
+		Clock: n.clock, Timer: n.clock,
+	}
+}
+
+// DiskFailed implements route.Disks by the tracker, which is built after the replicas and routes that need this.
+func (m *member) DiskFailed(id cluster.NodeID) bool {
+	return m.owners.DiskState(id) == ownership.DiskFailed
+}

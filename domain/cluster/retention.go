@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// CheckRetention returns an error for a policy that is invalid, or that some members could not read.
+func (s *State) CheckRetention(p metric.RetentionPolicy) error {
+	if p.Size != 0 && !s.Enabled(RetentionSize) {
+		return fault.New(fault.Conflict, "upgrade_needed",
+			"a retention size needs format level 5; once all nodes run this version, upgrade the cluster")
+	}
+	return p.Check("retention")
+}
+
+// SetRetention replaces the retention policy. Setting the same policy again changes nothing.
+func (s *State) SetRetention(p metric.RetentionPolicy) error {
+	if err := s.CheckRetention(p); err != nil {
+		return err
+	}
+	if s.retention.Epoch == 0 || !s.retention.Equal(p) {
+		s.beginRetention(p)
+	}
+	return nil
+}
+
+// beginRetention puts a policy in force with a new epoch. The rules are copied, because clones of the state share them.
+func (s *State) beginRetention(p metric.RetentionPolicy) {
+	s.epoch++
+	s.retention = metric.RetentionPolicy{
+		Epoch: s.epoch, Default: p.Default, Rules: slices.Clone(p.Rules), Size: p.Size,
+		Confirmed: s.retention.Confirmed,
+	}
+}
+
+// ConfirmTime records the time that an operator has confirmed.
+func (s *State) ConfirmTime(at metric.Timestamp) {
+	s.epoch++
+	s.retention.Confirmed = at
+}
+
+// Trim is a node's decision that further days have to leave the shards, because it is over the size limit.
+type Trim struct {
+	Epoch uint64         `json:"epoch"` // of the policy
+	From  metric.Trimmed `json:"from"`  // what the node had freed when it measured
+	To    metric.Trimmed `json:"to"`
+}
+
+// ErrTrimOutdated rejects a Trim that was decided on another state. Several nodes reach the limit together.
+var ErrTrimOutdated = fault.New(fault.Conflict, "trim_outdated", "the retention has changed since the node measured")
+
+// Trim applies t.
+func (s *State) Trim(t Trim) error {
+	if t.Epoch != s.retention.Epoch || t.From != s.retention.Trimmed || t.To.Archived != s.archive.Enabled() {
+		return ErrTrimOutdated
+	}
+	s.epoch++
+	s.retention.Trimmed = t.To
+	return nil
+}
+
+// resetTrimmed starts the size limit again when the cluster gains or loses an archive, so that its cut-off expires
+// nothing there.
+func (s *State) resetTrimmed() {
+	if t := s.retention.Trimmed; t != (metric.Trimmed{}) && t.Archived != s.archive.Enabled() {
+		s.beginRetention(s.retention)
+	}
+}

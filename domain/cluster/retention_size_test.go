@@ -1,0 +1,45 @@
+package cluster_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+func TestTrim(t *testing.T) {
+	policy := metric.RetentionPolicy{Size: 1 << 30, Rules: []metric.RetentionRule{{Pattern: "forever"}}}
+	if err := foundRoles(t, 4, 1, 1, 1, 0).SetRetention(policy); fault.KindOf(err) != fault.Conflict {
+		t.Errorf("at format level 4: %v, want a conflict", err)
+	}
+	s := foundRoles(t, 5, 1, 1, 1, 0)
+	if err := s.SetRetention(policy); err != nil {
+		t.Fatal(err)
+	}
+	epoch, day := s.Retention().Epoch, metric.Trimmed{Before: archive.Day(10).Start()}
+	f := func(name string, err, want error, cutoff metric.Timestamp) {
+		t.Helper()
+		got := s.Retention().Cutoffs(0)
+		if !errors.Is(err, want) || got.Default != cutoff || got.Rules[0].Before != cutoff {
+			t.Errorf("%s: %v, %+v, want %v, %v", name, err, got, want, cutoff)
+		}
+	}
+	const none = metric.TimestampMin
+	f("former policy", s.Trim(cluster.Trim{Epoch: epoch - 1, To: day}), cluster.ErrTrimOutdated, none)
+	f("first node", s.Trim(cluster.Trim{Epoch: epoch, To: day}), nil, day.Before)
+	f("second node", s.Trim(cluster.Trim{Epoch: epoch, To: day}), cluster.ErrTrimOutdated, day.Before)
+	f("same policy", s.SetRetention(policy), nil, day.Before)
+	settings := archive.Settings{URL: "/archive", After: 24 * time.Hour, KeepLocal: 24 * time.Hour}
+	f("new archive", s.ChangeArchive(archive.Change{Configure: &archive.Configure{To: settings}}), nil, none)
+	epoch = s.Retention().Epoch
+	f("expiry with an archive", s.Trim(cluster.Trim{Epoch: epoch, To: day}), cluster.ErrTrimOutdated, none)
+	day.Archived = true
+	f("early drop", s.Trim(cluster.Trim{Epoch: epoch, To: day}), nil, none)
+	if got := s.Retention().Trimmed.DropBefore(); got != day.Before {
+		t.Errorf("DropBefore=%v, want %v", got, day.Before)
+	}
+}

@@ -1,0 +1,259 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+)
+
+// site is a node with an archive in a directory, and hourly samples of the metric m.
+type site struct {
+	t       *testing.T
+	folder  string
+	today   archive.Day
+	process *node.Process
+	client  *node.Client
+	second  *node.Process
+}
+
+func newSite(t *testing.T) *site {
+	t.Helper()
+	if time.Until(time.Now().Truncate(24*time.Hour).Add(24*time.Hour)) < 5*time.Minute {
+		t.Skip("further days become due at midnight")
+	}
+	s := &site{t: t, folder: t.TempDir(), today: archive.DayOf(metric.Timestamp(time.Now().UnixMicro()))}
+	s.check(os.Mkdir(s.path("store"), 0o700))
+	s.check(os.Mkdir(s.path("new"), 0o700))
+	s.start("data")
+	return s
+}
+
+func (s *site) check(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *site) path(name string) string { return filepath.Join(s.folder, name) }
+
+// start returns once the node knows the cluster time.
+func (s *site) start(directory string, environment ...string) {
+	s.process = start(s.t, s.path(directory), append(environment, "SHARDS=2", "DUCKDB_THREADS=1")...)
+	s.client = connect(s.t, s.process)
+	s.check(fleet.Await(s.t.Context(), time.Minute, func(ctx context.Context) error {
+		r, err := s.client.Do(ctx, http.MethodGet, "/cluster/retention/confirm", "")
+		if err == nil && strings.Contains(r.Body, "time_unknown") {
+			err = errors.New(r.Body)
+		}
+		return err
+	}))
+}
+
+// hours formats the Unix time of each hour, from the day that was first days ago until before the day end days ago.
+func (s *site) hours(format string, first, end archive.Day) string {
+	var lines strings.Builder
+	for at := (s.today - first).Start() / 1e6; at < (s.today-end).Start()/1e6; at += 3600 {
+		fmt.Fprintf(&lines, format+"\n", int64(at))
+	}
+	return lines.String()
+}
+
+func (s *site) write(first, end archive.Day) {
+	do(s.t, s.client, http.StatusNoContent, http.MethodPost, "/write?precision=s", s.hours("m value=1 %d", first, end))
+}
+
+func (s *site) awaitDrop(age archive.Day) {
+	s.t.Helper()
+	awaitArchive(s.t, s.client, "the drop", func(a archiveStatus) bool {
+		return a.Role == archive.Writer && a.DroppedBefore >= (s.today-age).String() && a.DaysBehind == 0
+	})
+}
+
+// count returns the number of a metric's samples, or "error". With first, monthly files cannot stand in for a lost day.
+func (s *site) count(name string) string {
+	var result struct{ Aggregations struct{ Count int } }
+	r, err := s.client.Do(s.t.Context(), http.MethodGet, "/aggregate?agg=count,first&metric="+name, "")
+	if err != nil || r.Status != http.StatusOK || json.Unmarshal([]byte(r.Body), &result) != nil {
+		return "error"
+	}
+	return strconv.Itoa(result.Aggregations.Count)
+}
+
+// run runs a command with the placeholders of the documentation, and returns its output.
+func (s *site) run(wantCode int, line, stdin string) string {
+	s.t.Helper()
+	if s.second != nil {
+		line = strings.ReplaceAll(line, "SECOND", s.second.URL)
+	}
+	line, file, redirected := strings.Cut(strings.NewReplacer("NEW_URL", s.path("new"), "URL", s.path("store"),
+		"DAY", (s.today-40).String(), "METRIC", "m").Replace(line), " > ")
+	if strings.HasPrefix(line, "archive") {
+		line += " --yes"
+	}
+	var stdout, stderr bytes.Buffer
+	ctx, cancel := context.WithTimeout(s.t.Context(), 2*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, nodetest.Binary(), strings.Fields(line)...)
+	cmd.Dir, cmd.Env = s.folder, []string{"RAFTMETRICS_SERVER=" + s.process.URL, "AUTH_TOKEN=" + node.Token}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
+	if err := cmd.Run(); cmd.ProcessState.ExitCode() != wantCode {
+		s.t.Fatalf("%s: %v, want exit code %d\n%s%s", line, err, wantCode, &stdout, &stderr)
+	}
+	if redirected {
+		s.check(os.WriteFile(s.path(file), stdout.Bytes(), 0o600))
+	}
+	return stdout.String() + stderr.String()
+}
+
+// lose removes files while the node is down, and its cache.
+func (s *site) lose(names ...string) {
+	s.process.Kill()
+	for _, name := range append(names, "data/archive-cache") {
+		s.check(os.RemoveAll(s.path(name)))
+	}
+	s.start("data")
+}
+
+const wrongURL = "A new cluster has another's URL"
+
+var accidents = map[string]func(*site){
+	"A day is lost":     func(s *site) { s.lose("store/day=" + (s.today - 40).String()) },
+	"The store is lost": func(s *site) { s.lose("store") },
+
+	"The store has lost `writers/` or `index/`": func(s *site) { s.lose("store/writers", "store/index") },
+
+	"The cluster is lost, and its backup is older than the archive": func(s *site) { s.process.Kill() },
+	wrongURL: func(s *site) {
+		s.process.Kill()
+		s.start("other", "ARCHIVE_URL="+s.path("store"))
+		awaitArchive(s.t, s.client, "the attachment", func(a archiveStatus) bool { return a.Role == archive.Reader })
+	},
+	"The archive was detached by mistake": func(s *site) { s.run(0, "archive detach", "") },
+	"A metric was deleted a month ago": func(s *site) {
+		s.run(0, "rm m --yes --to "+((s.today-30).Start()-1).String(), "")
+	},
+}
+
+// TestAccidents runs the table of that name in docs/archive.md.
+func TestAccidents(t *testing.T) {
+	nodetest.Long(t)
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/archive.md")
+	rows := regexp.MustCompile(`(?m)^\| (.+) \| (.+) \| (\d+) \| (\w+) \| (\d+) \|$`).
+		FindAllStringSubmatch(string(page), -1)
+	if err != nil || len(rows) != len(accidents) {
+		t.Fatalf("%d rows, %v; want %d", len(rows), err, len(accidents))
+	}
+	for _, row := range rows {
+		t.Run(row[1], func(t *testing.T) {
+			t.Parallel()
+			got := newSite(t).survive(row[1], strings.Split(row[2], ", "))
+			if t.Log("samples:", got); !slices.Equal(got, row[3:]) {
+				t.Errorf("want %v", row[3:])
+			}
+		})
+	}
+}
+
+// survive returns the samples before an accident, after it, and after the steps.
+func (s *site) survive(accident string, steps []string) (counts []string) {
+	s.write(40, 30)
+	s.run(0, "archive set URL --after 33d --keep-local 35d", "")
+	s.awaitDrop(35)
+	s.run(0, "backup create BACKUP", "")
+	s.write(30, 0)
+	s.run(0, "archive set --after 7d --keep-local 30d", "")
+	s.awaitDrop(30)
+	if accident == wrongURL {
+		s.start("other")
+		s.write(1, 0)
+	}
+	counts = append(counts, s.count("m"))
+	accidents[accident](s)
+	counts = append(counts, s.count("m"))
+	for _, step := range steps {
+		switch step {
+		case "start a node there":
+			s.start("DIR")
+		case "start a second node there":
+			s.second = start(s.t, s.path("DIR"))
+			connect(s.t, s.second)
+		default:
+			s.run(0, strings.Trim(step, "`"), "")
+		}
+	}
+	counts = append(counts, s.count("m"))
+	s.run(0, "archive set --after 5d --keep-local 5d --start", "")
+	s.awaitDrop(5)
+	if got := s.count("m"); got != counts[2] {
+		s.t.Errorf("%s samples after further days were archived, want %s", got, counts[2])
+	}
+	return counts
+}
+
+// TestLateData runs the commands that write history while a part of it is closed, and again after it was reopened.
+func TestLateData(t *testing.T) {
+	nodetest.Long(t)
+	t.Parallel()
+	s := newSite(t)
+	s.write(10, 0)
+	s.run(0, "archive set URL --after 3d --keep-local 5d", "")
+	s.awaitDrop(5)
+	table := "time,value\n" + s.hours("%d,2", 10, 0)
+	for name, content := range map[string]string{
+		"t.csv": table, "l.lp": s.hours("lines value=1 %d", 10, 0),
+		"r.yml": "groups: [{name: g, interval: 1h, rules: [{record: doubled, expr: '2 * last_over_time(m[1h])'}]}]",
+	} {
+		s.check(os.WriteFile(s.path(name), []byte(content), 0o600))
+	}
+	f := func(wantCode int, wantOut, wantCount string) {
+		t.Helper()
+		for line, selected := range map[string]string{
+			"import t.csv --metric rows":        "rows",
+			"import l.lp":                       "lines",
+			"import t.csv --metric m --replace": "m&where=value>1",
+			"rules set r r.yml --history 11d":   "doubled&to=" + (s.today.Start() - 1).String(),
+		} {
+			if out, got := s.run(wantCode, line, ""), s.count(selected); got != wantCount ||
+				!strings.Contains(out, wantOut) {
+				t.Errorf("%s: %s samples, want %s and %q in: %s", line, got, wantCount, wantOut, out)
+			}
+		}
+		if out := s.run(wantCode, "demo", ""); s.count("demo_request_count") == "error" {
+			t.Errorf("demo has stored nothing: %s", out)
+		}
+		// A stream cannot be compared, so it must not be stored again.
+		if out := s.run(1, "import - --metric piped", table); s.count("piped") != "72" {
+			t.Errorf("%s samples of a stream, want 72: %s", s.count("piped"), out)
+		}
+	}
+	f(1, "raftmetrics archive reopen 2", "72")
+	f(1, "raftmetrics archive reopen 2", "72")
+	s.run(0, "archive reopen DAY", "")
+	f(0, "", "240")
+	s.lose()
+	s.run(0, "archive set --start", "")
+	s.awaitDrop(5)
+	if all, corrected := s.count("m"), s.count("m&where=value>1"); all != "240" || corrected != all {
+		t.Errorf("%s of %s samples are corrected, want all of 240", corrected, all)
+	}
+}

@@ -1,0 +1,88 @@
+package model
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
+)
+
+// pinDuration is how long the archive keeps the objects of a backup.
+const pinDuration = 90 * day
+
+// backup is the last backup, and the samples that it must hold.
+type backup struct {
+	file    string
+	at      time.Time
+	samples oracle.Model
+}
+
+func (w *world) createBackup() error {
+	return w.change(local, func(ctx context.Context, c *node.Client) error {
+		b := backup{file: filepath.Join(w.dir, w.unique("backup")), at: w.now(), samples: oracle.Model{}}
+		if err := command("backup", "create", b.file)(ctx, c); err != nil {
+			return err
+		}
+		for kind, samples := range w.samples {
+			b.samples[kind] = slices.Clone(samples)
+		}
+		previous := w.backup.file
+		w.backup = b
+		return os.RemoveAll(previous)
+	})
+}
+
+func (w *world) restore(dir string, args ...string) error {
+	args = append([]string{"backup", "restore", w.backup.file, "--data-dir", dir}, args...)
+	return command(args...)(w.ctx, w.Nodes[0].Client)
+}
+
+// restoreBeside starts a node from the last backup, whatever has happened since, and compares all its samples.
+func (w *world) restoreBeside() error {
+	if w.backup.file == "" || w.isDown(theStore) || w.now().Sub(w.backup.at) >= pinDuration {
+		return errSkip
+	}
+	dir, shards := filepath.Join(w.dir, w.unique("restored")), pick(w, "1", "2", "2", "3")
+	w.notef("%s shards", shards)
+	if err := w.restore(dir, "--shards", shards); err != nil {
+		return err
+	}
+	restored, err := node.Start(w.ctx, nodetest.Binary(), dir, w.options...)
+	if err != nil {
+		return err
+	}
+	defer restored.Kill()
+	client := restored.NewClient(1)
+	defer client.Close()
+	return w.await(0, func(ctx context.Context, _ *node.Client) error {
+		for _, kind := range allKinds {
+			if err := compareSamples(w.backup.samples, w.everything(kind))(ctx, client); err != nil {
+				return fmt.Errorf("the restored node: %w", err)
+			}
+		}
+		return nil
+	})
+}
+
+// restoreInstead loses all nodes after a backup. The run goes on with the restored cluster, which adopts the archive.
+func (w *world) restoreInstead() error {
+	if w.isUpgrading() {
+		return errSkip
+	}
+	if err := inOrder(w.heal, w.checkMonitoring, w.createBackup); err != nil {
+		return err
+	}
+	for _, n := range w.Nodes {
+		w.wipe(n)
+	}
+	if err := w.restore(w.Nodes[0].Dir, "--node-id", w.Nodes[0].Name); err != nil {
+		return err
+	}
+	return inOrder(w.heal, w.adoptArchive, w.healAndAudit)
+}

@@ -1,0 +1,239 @@
+package model
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
+)
+
+// The parts that have faults, besides nodes, which go by their names. A part has one fault at a time.
+const theStore, theReceiver, theRules, theClients = "store", "receiver", "rules", "clients"
+
+// fault is a fault in progress.
+type fault struct {
+	part     string
+	down     bool     // the part does no work at all
+	mute     bool     // the node does not respond to clients either
+	problems []string // /health must show one of these codes
+	end      func()
+
+	name  string
+	since time.Time
+}
+
+// begin records a fault. Most are followed by the next step without delay; some last until they are reported.
+func (w *world) begin(f fault) error {
+	f.name = w.step.name
+	f.since = time.Now()
+	w.faults = append(w.faults, f)
+	if !w.oneIn(3) {
+		return nil
+	}
+	w.notef("(lasts)")
+	return w.endure(f)
+}
+
+func (w *world) faultOf(part string) (f fault) {
+	if i := slices.IndexFunc(w.faults, func(f fault) bool { return f.part == part }); i >= 0 {
+		return w.faults[i]
+	}
+	return f
+}
+
+func (w *world) isFaulty(part string) bool { return w.faultOf(part).part != "" }
+
+func (w *world) isDown(part string) bool { return w.faultOf(part).down }
+
+func (w *world) faultNames() (names []string) {
+	for _, f := range w.faults {
+		names = append(names, f.name+":"+f.part)
+	}
+	return names
+}
+
+func (w *world) nodesWithout(has func(part string) bool) []*fleet.Node {
+	return slices.DeleteFunc(slices.Clone(w.Nodes), func(n *fleet.Node) bool { return has(n.Name) })
+}
+
+func (w *world) soundNodes() []*fleet.Node { return w.nodesWithout(w.isFaulty) }
+
+func (w *world) mayLackQuorum() bool { return len(w.soundNodes()) < max(1, len(w.Nodes)-1) }
+
+func (w *world) lacksQuorum() bool { return 2*len(w.nodesWithout(w.isDown)) < len(w.Nodes) }
+
+// onNode returns the step that breaks a node, sometimes while another is broken.
+func onNode(inject func(*world, *fleet.Node) fault) func(*world) error {
+	return func(w *world) error {
+		n := pick(w, w.Nodes...)
+		if w.oneIn(2) || w.isFaulty(n.Name) {
+			if err := w.healNodes(); err != nil {
+				return err
+			}
+		}
+		w.notef("%s", n.Name)
+		w.disruptions = append(w.disruptions, time.Now())
+		f := inject(w, n)
+		f.part = n.Name
+		return w.begin(f)
+	}
+}
+
+var unreachable = []string{"nodes_silent"}
+
+// kill strikes a moment later, amid the next steps.
+func kill(w *world, n *fleet.Node) fault {
+	w.doomed[n] = true
+	timer := time.AfterFunc(w.durationUpTo(50*time.Millisecond), n.Process.Kill)
+	return fault{down: true, mute: true, problems: unreachable, end: func() {
+		timer.Stop()
+		w.kill(n)
+	}}
+}
+
+func (w *world) killAll() error {
+	if err := w.healNodes(); err != nil {
+		return err
+	}
+	for _, n := range w.Nodes {
+		w.kill(n)
+	}
+	return w.healNodes()
+}
+
+func pause(_ *world, n *fleet.Node) fault {
+	signal := func(s syscall.Signal) { _ = n.Process.Signal(s) } // checkProcesses finds one that has exited
+	signal(syscall.SIGSTOP)
+	return fault{down: true, mute: true, problems: unreachable, end: func() { signal(syscall.SIGCONT) }}
+}
+
+func cutNode(w *world, n *fleet.Node) fault {
+	pick(w, w.Isolate, w.CutOff)(n)
+	return fault{down: true, problems: unreachable, end: w.Network.Restore}
+}
+
+func cutLink(w *world, n *fleet.Node) fault {
+	other := pick(w, w.Others(n)...)
+	w.notef("to %s", other.Name)
+	pick(w, w.Network.Cut, w.Network.Freeze, w.Network.FreezeLink)(n.Name, other.Name)
+	return fault{problems: []string{"link_down"}, end: w.Network.Restore}
+}
+
+func delayDisk(delay time.Duration) func(*world, *fleet.Node) fault {
+	return func(_ *world, n *fleet.Node) fault {
+		n.Disk.SetDelay(delay)
+		return fault{
+			down: delay == fleet.Stalled, problems: []string{"disk_failed", "disk_slow"},
+			end: func() { n.Disk.SetDelay(0) },
+		}
+	}
+}
+
+// failDisk makes fsync fail, upon which a node must stop rather than acknowledge anything.
+func failDisk(w *world, n *fleet.Node) fault {
+	w.doomed[n] = true
+	n.Disk.SetFailing(true)
+	return fault{down: true, mute: true, problems: unreachable, end: func() {
+		w.kill(n)
+		n.Disk.SetFailing(false)
+	}}
+}
+
+// onStore returns the step that gives all requests to the store one of some effects.
+func onStore(effects ...s3test.Effect) func(*world) error {
+	return func(w *world) error {
+		if w.isFaulty(theStore) || w.archive.prefix == "" {
+			return errSkip
+		}
+		effect := pick(w, effects...)
+		w.notef("%s", effect)
+		f := fault{part: theStore, down: effect != s3test.Slow, end: w.store.Heal}
+		if effect == s3test.Denied { // Other failures take minutes of retries.
+			f.problems = []string{"archive_failing"}
+		}
+		w.store.Inject(s3test.Fault{Effect: effect})
+		if w.oneIn(2) {
+			must(w.t, w.removeCaches()) // which would hide the fault from queries
+		}
+		return w.begin(f)
+	}
+}
+
+// disturbStore fails a few requests, some after they have taken effect.
+func (w *world) disturbStore() error {
+	if w.isFaulty(theStore) {
+		return errSkip
+	}
+	f := s3test.Fault{
+		Effect: pick(w, s3test.LoseResponse, s3test.CutRequest, s3test.CutResponse, s3test.SlowDown),
+		Op:     pick(w, s3test.Any, s3test.Put, s3test.Get), After: w.rand.IntN(8), Times: 1 + w.rand.IntN(6),
+	}
+	w.notef("%+v", f)
+	w.store.Inject(f)
+	return w.begin(fault{part: theStore, end: w.store.Heal})
+}
+
+func onReceiver(mode int32) func(*world) error {
+	return func(w *world) error {
+		if w.isFaulty(theReceiver) || len(w.channels()) == 0 {
+			return errSkip
+		}
+		w.inbox.mode.Store(mode)
+		f := fault{part: theReceiver, down: mode != receiverSlow, end: func() { w.inbox.mode.Store(receiverWorks) }}
+		if f.down && len(w.presentRules()) > 0 {
+			f.problems = []string{"notifications_fail", "notifications_backlog", "routing_fails"}
+		}
+		return w.begin(f)
+	}
+}
+
+// onRule returns the step that adds a bad rule to a group.
+func onRule(expr string) func(*world) error {
+	return func(w *world) error {
+		if w.isFaulty(theRules) || w.mayLackQuorum() || len(w.presentRules()) == 0 {
+			return errSkip
+		}
+		i := pick(w, w.presentRules()...)
+		w.rules[i].bad = expr
+		if err := w.putRules(i); err != nil {
+			return err
+		}
+		return w.begin(fault{part: theRules, problems: []string{"rules_failing", "rules_behind"}, end: func() {}})
+	}
+}
+
+// hangClients opens connections that stop amid a header, amid a write, or before they read the response. In the end
+// they are closed, and no part of the write may be stored.
+func (w *world) hangClients() error {
+	if w.isFaulty(theClients) || w.mayLackQuorum() {
+		return errSkip
+	}
+	const header = " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + node.Token + "\r\n"
+	var connections []net.Conn
+	closeAll := func() {
+		for _, c := range connections {
+			_ = c.Close()
+		}
+	}
+	w.t.Cleanup(closeAll)
+	for range 12 {
+		c, err := net.Dial("tcp", w.gateway().Address)
+		if err != nil {
+			return err
+		}
+		connections = append(connections, c)
+		if _, err := fmt.Fprint(c, pick(w,
+			"GET /health"+header,
+			"POST /write"+header+"Content-Length: 1000000\r\n\r\ntemperature,host=a value=1\n",
+			"GET /api/v1/query_range?query=vector(1)&start=0&end=10000&step=1"+header+"\r\n",
+		)); err != nil {
+			return err
+		}
+	}
+	return w.begin(fault{part: theClients, end: closeAll})
+}

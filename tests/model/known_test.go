@@ -1,0 +1,8 @@
+package model
+
+// fixedSinceRelease lists the steps that the last release lacks or gets wrong. They wait until no node runs it.
+var fixedSinceRelease = []string{
+	"read-sql-url",
+	"read-promql", "read-sql", "read-sql-scan", "read-cli", "import-replace", "rules-remove", "rule-slow",
+	"disk-slow", "disk-hangs", "store-hangs", "store-fails", "restart-faulty", "read-postgres",
+}

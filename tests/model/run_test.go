@@ -1,0 +1,121 @@
+package model
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	errSkip  = errors.New("the step does not apply")
+	errCrash = errors.New("a node crashed")
+)
+
+// run executes a script, and then settles. It returns "" or the kind of its first finding: "crash" or a step's name.
+func run(t *testing.T, s script, total *tally) (first string) {
+	t.Helper()
+	w := newWorld(t, s, total)
+	must(t, w.start(w.Nodes...))
+	must(t, w.awaitWhole())
+	must(t, w.await(0, w.readLevel))
+	done := script{features: s.features}
+	defer func() {
+		total.addRun(time.Since(w.began))
+		t.Logf("%d steps with %v; %v", len(done.steps), s.features, w.growth)
+	}()
+	var failed []string
+	for i, st := range slices.Concat(s.steps, []step{{name: "settle"}}) {
+		isLate := (s.drawn && total.isOver()) || time.Since(w.began) > runMax
+		if (isLate && i < len(s.steps)) || slices.Contains(failed, st.name) {
+			continue
+		}
+		err := w.execute(&st)
+		if errors.Is(err, errSkip) {
+			continue
+		}
+		done.steps = append(done.steps, st)
+		total.count(st.name)
+		if err == nil {
+			continue
+		}
+		if errors.Is(err, errCrash) {
+			st.name = "crash"
+		}
+		first = cmp.Or(first, st.name)
+		failed = append(failed, st.name)
+		w.report(done, fmt.Errorf("%s: %w", st.name, err))
+		w.step = &step{}
+		// After a failed operation, the model does not know what has changed.
+		isOperation := slices.ContainsFunc(operations, func(r row) bool { return r.name == st.name })
+		if !*continueFlag || isOperation || w.healAndAudit() != nil {
+			break
+		}
+	}
+	return first
+}
+
+// execute takes a step, and notes in it what it did.
+func (w *world) execute(st *step) error {
+	r := rowNamed(st.name)
+	lacks := func(feature string) bool { return !w.has(feature) }
+	if slices.ContainsFunc(strings.Fields(r.needs), lacks) ||
+		(w.runsRelease() && slices.Contains(fixedSinceRelease, r.name)) {
+		return errSkip
+	}
+	w.step = st
+	w.rand = stream(st.seed, st.name)
+	w.turn = w.rand.IntN(12)
+	st.note = time.Now().UTC().Format("15:04:05.0")
+	err := r.do(w)
+	w.growth.sample(w)
+	return cmp.Or(w.checkProcesses(), w.checkNotifications(), err)
+}
+
+// checkProcesses finds nodes that have exited or logged a panic.
+func (w *world) checkProcesses() error {
+	for _, n := range w.Nodes {
+		if n.Process == nil || w.doomed[n] {
+			continue
+		}
+		log := n.Process.Log()
+		if at := strings.Index(log, "panic"); at >= 0 {
+			return fmt.Errorf("%w: %s logs %.1500s", errCrash, n.Name, log[at:])
+		}
+		select {
+		case <-n.Process.Exited():
+			return fmt.Errorf("%w: %s has exited after %s", errCrash, n.Name, log[max(0, len(log)-1500):])
+		default:
+		}
+	}
+	return nil
+}
+
+func (w *world) report(done script, finding error) {
+	w.t.Errorf("finding after %.1f minutes, with the faults %v: %.3000v",
+		time.Since(w.total.began).Minutes(), w.faultNames(), finding)
+	if *logsFlag == "" {
+		var logs strings.Builder
+		w.Logs(&logs)
+		w.t.Logf("%s\nreplay this with -script FILE, and add -shorten:\n%s", &logs, done)
+		return
+	}
+	dir := filepath.Join(*logsFlag, fmt.Sprint(filepath.Base(w.t.Name()), "-", len(done.steps)))
+	files := map[string]string{"script": done.String(), "notifications": fmt.Sprint(w.inbox.received())}
+	for _, n := range w.Nodes {
+		files[n.Name+".log"] = w.pastLogs[n]
+		if n.Process != nil {
+			files[n.Name+".log"] += n.Process.Log()
+		}
+	}
+	must(w.t, os.MkdirAll(dir, 0o700))
+	for name, content := range files {
+		must(w.t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+	}
+	w.t.Logf("replay it with -script %s, and add -shorten", filepath.Join(dir, "script"))
+}
