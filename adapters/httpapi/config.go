@@ -20,7 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Limits of the API. docs/operations.md and --help document them.
+// Limits of the API. docs/configuration.md and --help document them.
 const (
 	// HeaderBytesMax bounds a request's line and headers. Grafana sends all values of a variable in the URL.
 	HeaderBytesMax = 1 << 20
