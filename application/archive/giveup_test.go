@@ -99,3 +99,43 @@ func TestDetachRevivesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletionsReachInactiveVersions(t *testing.T) {
+	actions := map[string]func(w *world){
+		"delete": func(w *world) {
+			must(w.remove("a", today-9, today-3))
+			must(w.remove("b", today-8, today-4))
+		},
+		"reopen": func(w *world) { must(0, w.reopen(today-8)); w.settle() },
+		"import": func(w *world) { w.record("b", (today - 7).Start()) },
+		"start":  func(w *world) { w.set(inbound.ArchiveRequest{Start: true}); w.settle() },
+		"fence":  func(w *world) { must(w.restored("second").adopt("")); w.settle() },
+		"detach": func(w *world) { must(w.admin.Detach(t.Context(), inbound.ArchiveCommand{})) },
+		"other":  func(w *world) { w.set(inbound.ArchiveRequest{URL: "/other"}); must(0, w.passes()) },
+		"set":    func(w *world) { w.set(inbound.ArchiveRequest{URL: url}) },
+		"adopt":  func(w *world) { must(w.adopt("")) },
+		"race": func(w *world) {
+			w.on("create writers/", "", func() { must(w.remove("b", today-8, today)) })
+			wantCode(w.t, errOf(w.adopt("")), "archive_changed")
+		},
+	}
+	for _, script := range []string{
+		"detach delete set adopt",
+		"detach set delete adopt",
+		"detach set race adopt",
+		"detach set adopt delete",
+		"detach other delete detach set adopt",
+		"reopen delete detach set adopt",
+		"reopen detach delete set adopt",
+		"reopen delete import start detach set adopt",
+		"fence delete reopen detach set adopt",
+	} {
+		t.Run(script, func(t *testing.T) {
+			w := archived(t)
+			for action := range strings.FieldsSeq(script) {
+				actions[action](w)
+			}
+			w.settle()
+		})
+	}
+}

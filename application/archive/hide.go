@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -58,14 +59,25 @@ func (r Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inboun
 	return reply, nil
 }
 
-// deleteWithout deletes where this node knows of no archive, and so needs no leader of the meta group. If one has been
-// configured meanwhile and this node does not know it, the counts differ before the drop.
+// deleteWithout deletes where this node knows of no archive, and needs the meta group's leader only for the days of a
+// detached one. If one has been configured meanwhile and this node does not know it, the counts differ before the drop.
 func (r Recorder) deleteWithout(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
 	reply, err := r.Recorder.Delete(ctx, req)
-	if err != nil || req.Metric.IsClusterState() || !r.Cluster.State().Archive().Enabled() {
+	if (err != nil && fault.KindOf(err) != fault.NotFound) || req.Metric.IsZero() || req.Metric.IsClusterState() {
 		return reply, err
 	}
-	return reply, r.hide(ctx, req, r.Cluster.State().Archive())
+	s := r.Cluster.State().Archive()
+	if _, needed := inactiveChange(s, req); !needed && !s.Enabled() {
+		return reply, err
+	}
+	return reply, cmp.Or(r.hide(ctx, req, s), err)
+}
+
+// inactiveChange returns the change that extends a deletion to the inactive versions, and whether it has an effect.
+func inactiveChange(s archive.State, req inbound.DeleteRequest) (archive.Change, bool) {
+	c := archive.Change{DeleteInactive: deletionOf(req), Rewinds: s.Rewinds}
+	_, changed, _ := s.Apply(c) // It fails only in a state with other Rewinds.
+	return c, changed
 }
 
 func deletionOf(req inbound.DeleteRequest) *archive.Deletion {
@@ -80,6 +92,15 @@ func (r Recorder) hide(ctx context.Context, req inbound.DeleteRequest, before ar
 	s := r.Cluster.State().Archive()
 	if s.Rewinds != before.Rewinds && req.Range.From() < before.Dropped.Start() {
 		return archive.ErrRewound // The shards may have got days in which they have not deleted.
+	}
+	// Inactive versions come first, so that the tombstone covers those that become active meanwhile.
+	if c, needed := inactiveChange(s, req); needed {
+		if err := r.Cluster.ChangeArchive(ctx, c); err != nil {
+			return err
+		}
+		if s = r.Cluster.State().Archive(); s.Rewinds != c.Rewinds {
+			return archive.ErrRewound
+		}
 	}
 	d, ok := s.Covering(*deletionOf(req))
 	if !ok {

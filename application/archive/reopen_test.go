@@ -113,6 +113,7 @@ func TestReopenedDaysStayInTheStore(t *testing.T) {
 	first.set(inbound.ArchiveRequest{After: 100 * day, KeepLocal: 100 * day})
 	for range 3 {
 		first.settle()
+		must(first.remove("b", today-7, today-5))
 		first.wait(15 * day)
 	}
 	w := newWorld(t, "second")

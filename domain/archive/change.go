@@ -3,7 +3,6 @@ package archive
 import (
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -39,7 +38,9 @@ type Change struct {
 	// Delete hides samples. Its range has to end with the days that were closed when the shards had deleted them, so
 	// that a late repetition hides nothing that was written since.
 	Delete *Deletion `json:"delete,omitempty"`
-	// Rewinds accompanies Delete: it is that of the state in which its range was limited.
+	// DeleteInactive hides samples in the versions that queries do not read now. There are none below format level 5.
+	DeleteInactive *Deletion `json:"delete_inactive,omitempty"`
+	// Rewinds accompanies both: it is that of the state after the shards had deleted.
 	Rewinds uint64 `json:"rewinds,omitempty"`
 	// Expire hides what the shards have expired in the closed days.
 	Expire  *Cutoffs `json:"expire,omitempty"`
@@ -73,6 +74,11 @@ func (s State) Apply(c Change) (_ State, changed bool, err error) {
 	switch {
 	case c.Configure != nil:
 		return s.configure(*c.Configure)
+	case c.DeleteInactive != nil && c.Rewinds != s.Rewinds:
+		return s, false, ErrRewound
+	case c.DeleteInactive != nil:
+		s, changed = s.deleteInactive(*c.DeleteInactive)
+		return s, changed, nil
 	case !s.Enabled():
 		return s, false, ErrNone
 	case c.Step != nil:
@@ -84,6 +90,13 @@ func (s State) Apply(c Change) (_ State, changed bool, err error) {
 		return s.delete(*c.Delete)
 	case c.Expire != nil:
 		return s.expire(*c.Expire)
+	}
+	return s.note(c)
+}
+
+// note applies the changes that do not affect which samples count.
+func (s State) note(c Change) (_ State, changed bool, err error) {
+	switch {
 	case c.Checked != nil:
 		v, _ := s.Version(c.Checked.Version.Day)
 		if v != c.Checked.Version || slices.Contains(s.Damaged, v.Day) == c.Checked.Damaged {
@@ -141,7 +154,7 @@ func (s State) configure(c Configure) (State, bool, error) {
 		s.Trouble = Trouble{}
 		if s.Written == DayMin {
 			s.Role, s.Generation = Attaching, 0
-			s.Former, s.Takeover = nil, Takeover{}
+			s.Former, s.FormerDeletions, s.Takeover = nil, nil, Takeover{}
 		} else {
 			s.Unpurged = s.unpurgedElsewhere(c.To.URL) // That store holds this archive now.
 		}
@@ -157,10 +170,8 @@ func (s State) configure(c Configure) (State, bool, error) {
 
 // Covering returns the deletion limited to the closed days, or false if it reaches none.
 func (s State) Covering(d Deletion) (Deletion, bool) {
-	from, to := d.Range.From(), min(d.Range.To(), s.Closed.Start()-1)
-	var err error
-	d.Range, err = aggregate.NewTimeRange(&from, &to)
-	return d, err == nil && s.Enabled()
+	d, ok := d.within(DayMin, s.Closed)
+	return d, ok && s.Enabled()
 }
 
 func (s State) delete(d Deletion) (State, bool, error) {

@@ -78,13 +78,10 @@ func (s State) open(first Day) State {
 	s.Closed = min(s.Closed, first)
 	s.Written = min(s.Written, first)
 	s.Damaged = slices.DeleteFunc(slices.Clone(s.Damaged), func(d Day) bool { return d >= first })
-	deletions, cutoffs := s.Deletions, s.Cutoffs
-	s.Deletions, s.Cutoffs = nil, nil
-	for _, d := range deletions {
-		if d, ok := s.Covering(d); ok {
-			s.Deletions = append(s.Deletions, d)
-		}
-	}
+	s.FormerDeletions = deletionsWithin(slices.Concat(s.FormerDeletions, s.Deletions), s.Written, s.formerEnd())
+	s.Deletions = deletionsWithin(s.Deletions, DayMin, s.Closed)
+	cutoffs := s.Cutoffs
+	s.Cutoffs = nil
 	for _, c := range cutoffs {
 		s.Cutoffs = append(s.Cutoffs, s.limited(c))
 	}
@@ -93,11 +90,13 @@ func (s State) open(first Day) State {
 
 // WithFormer returns the state for a cluster whose shards lack the reopened days: their former versions count again.
 func (s State) WithFormer() State {
-	if n := len(s.Former); n > 0 {
-		s.Written = s.Former[n-1].Day + 1
+	if len(s.Former) > 0 {
+		s.Written = s.formerEnd()
 		s.Closed = max(s.Closed, s.Written)
 		s.Closing = max(s.Closing, s.Written)
 		s.Versions, s.Former = slices.Concat(s.Versions, s.Former), nil
+		s = s.hiding(s.FormerDeletions)
+		s.FormerDeletions = nil
 	}
 	return s
 }

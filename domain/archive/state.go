@@ -114,7 +114,8 @@ type State struct {
 	Takeover  Takeover  `json:"takeover,omitzero"`
 	Months    []Month   `json:"months,omitempty"`
 
-	Unpurged []Unpurged `json:"unpurged,omitempty"` // of detached archives, the latest first
+	FormerDeletions []Deletion `json:"former_deletions,omitempty"` // hide samples only in Former
+	Unpurged        []Unpurged `json:"unpurged,omitempty"`         // of detached archives, the latest first
 }
 
 // Enabled reports whether the cluster has an archive.

@@ -121,6 +121,7 @@ func (s State) advance(c Step) State {
 		s.Takeover = s.Takeover.without(Days{First: DayMin, Last: s.Takeover.Versions[0].Day})
 	}
 	s.Former = Days{First: DayMin, Last: s.Written - 1}.removeFrom(s.Former)
+	s.FormerDeletions = deletionsWithin(s.FormerDeletions, s.Written, s.formerEnd())
 	return s
 }
 

@@ -1,0 +1,86 @@
+package archive
+
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// Inactive versions are those that queries do not read now, but may later: the former versions of reopened days, those
+// that are to be taken over, and those of detached archives. Their days may be open, so they have their own deletions.
+
+// deleteInactive hides samples in the inactive versions. Beyond DeletionsBytesMax it records nothing, because a store
+// that is gone for good must not block deletions.
+func (s State) deleteInactive(d Deletion) (State, bool) {
+	next := s
+	next.FormerDeletions = withDeletion(s.FormerDeletions, d, s.Written, s.formerEnd())
+	next.Takeover.Deletions = withDeletion(s.Takeover.Deletions, d, s.Closed, s.Takeover.End())
+	next.Unpurged = slices.Clone(s.Unpurged)
+	for i, u := range s.Unpurged {
+		next.Unpurged[i].Deletions = withDeletion(u.Deletions, d, DayMin, u.End)
+		if u.URL == s.URL {
+			next.Step++ // A running adoption has planned without this deletion.
+		}
+	}
+	all := next.inactiveDeletions()
+	if len(all) == len(s.inactiveDeletions()) || encodedBytes(all) > DeletionsBytesMax {
+		return s, false
+	}
+	next.Revision++
+	return next, true
+}
+
+func (s State) inactiveDeletions() []Deletion {
+	all := slices.Concat(s.FormerDeletions, s.Takeover.Deletions)
+	for _, u := range s.Unpurged {
+		all = append(all, u.Deletions...)
+	}
+	return all
+}
+
+// formerEnd returns the day after the last former version, or DayMin.
+func (s State) formerEnd() Day { return Takeover{Versions: s.Former}.End() }
+
+// withDeletion adds the part of a deletion from first until before end to a list that lacks it.
+func withDeletion(list []Deletion, d Deletion, first, end Day) []Deletion {
+	if d, ok := d.within(first, end); ok && !slices.ContainsFunc(list, d.selectsSame) {
+		return append(slices.Clip(list), d)
+	}
+	return list
+}
+
+// deletionsWithin returns the parts of deletions from first until before end.
+func deletionsWithin(list []Deletion, first, end Day) (parts []Deletion) {
+	for _, d := range list {
+		if d, ok := d.within(first, end); ok {
+			parts = append(parts, d)
+		}
+	}
+	return parts
+}
+
+// within returns the deletion limited to the days from first until before end, or false if it reaches none.
+func (d Deletion) within(first, end Day) (Deletion, bool) {
+	from, to := max(d.Range.From(), first.Start()), min(d.Range.To(), end.Start()-1)
+	var err error
+	d.Range, err = aggregate.NewTimeRange(&from, &to)
+	return d, err == nil
+}
+
+func (d Deletion) selectsSame(o Deletion) bool {
+	return d.Range == o.Range && slices.Equal(d.Metrics, o.Metrics) &&
+		slices.EqualFunc(d.Matchers.List(), o.Matchers.List(), func(a, b metric.Matcher) bool {
+			return a.Key == b.Key && a.Op == b.Op && slices.Equal(a.Values, b.Values)
+		})
+}
+
+// hiding returns the state with further deletions, limited to the closed days.
+func (s State) hiding(list []Deletion) State {
+	added := deletionsWithin(list, DayMin, s.Closed)
+	for i := range added {
+		added[i].Revision = s.Revision
+	}
+	s.Deletions = append(slices.Clip(s.Deletions), added...)
+	return s
+}
