@@ -58,10 +58,8 @@ func (a *Admin) adopt(ctx context.Context, s archive.State, c inbound.ArchiveCom
 	if err := plan.update(ctx); err != nil {
 		return nil, err
 	}
-	if plan.index.Enabled() && !plan.isOwnPast() {
-		if err := o.pin(ctx, plan.index); err != nil {
-			return nil, err
-		}
+	if err := plan.pin(ctx); err != nil {
+		return nil, err
 	}
 	if plan.takeover.Pending() {
 		step.Takeover = &plan.takeover
@@ -93,15 +91,29 @@ type adoption struct {
 	own     archive.State
 	command inbound.ArchiveCommand
 
-	index    archive.State
-	takeover archive.Takeover
-	affected []inbound.AffectedDay
-	closing  archive.Day // The next index must not lack a day of the last, so these are archived whatever their age.
+	published archive.State // the last readable index
+	index     archive.State // the same with later versions
+	takeover  archive.Takeover
+	affected  []inbound.AffectedDay
+	closing   archive.Day // The next index must not lack a day of the last, so these are archived at any age.
 }
 
 // isOwnPast reports whether the cluster has published the index itself, and has been the writer since.
 func (p *adoption) isOwnPast() bool {
 	return p.own.Role == archive.Writer && p.index.Generation == p.own.Generation && !diverges(p.index, p.own)
+}
+
+// pin keeps the former writer's versions.
+func (p *adoption) pin(ctx context.Context) error {
+	if !p.index.Enabled() || p.isOwnPast() {
+		return nil
+	}
+	if p.published.Enabled() && !slices.Equal(p.published.Versions, p.index.Versions) {
+		if err := p.store.pin(ctx, p.published); err != nil {
+			return err
+		}
+	}
+	return p.store.pin(ctx, p.index)
 }
 
 // update reads the index, and decides again if that has changed.

@@ -148,6 +148,34 @@ func TestAdoptionFindsDaysWithoutIndex(t *testing.T) {
 	}
 }
 
+func TestAdoptionFindsVersionsAfterTheLastIndex(t *testing.T) {
+	for _, indexIsOpen := range []bool{false, true} {
+		first := archived(t)
+		w := first.restored("second")
+		surviving := w.names(url + "/index/")
+		must(0, first.reopen(today-12))
+		first.settle()
+		must(first.remove("a", today-7, today-6))
+		if first.settle(); indexIsOpen {
+			surviving = w.names(url + "/index/")
+		}
+		first.record("a", (today - 7).Start())
+		first.record("b", (today - 12).Start())
+		first.set(inbound.ArchiveRequest{Start: true})
+		first.settle()
+		for _, name := range w.names(url + "/index/")[len(surviving):] {
+			delete(w.objects, name)
+		}
+		damaged, _ := first.state().Version(today - 9) // The indexed version of this day still counts.
+		delete(w.objects, url+"/"+manifestName(damaged)+"-a")
+		wantPreview(t, must(w.admin.Adopt(t.Context(), inbound.ArchiveCommand{DryRun: true})),
+			"12 taken_over 1, 7 differs 2 3")
+		w.want = first.want
+		must(w.adopt(inbound.StoreSide))
+		w.settle()
+	}
+}
+
 func TestAttachmentFindsDaysWithoutIndex(t *testing.T) {
 	for _, isNew := range []bool{true, false} {
 		w := archived(t)

@@ -17,18 +17,21 @@ import (
 // manifestSuffix ends the name of the object that an attempt writes last.
 const manifestSuffix = "/manifest.json"
 
-// storedState returns the last readable index, with the later days that the store has. Their indexes may be lost.
+// storedState returns the last readable index, with the later versions that the store has. Their indexes may be lost.
 func (p *adoption) storedState(ctx context.Context) (archive.State, error) {
 	index, err := p.store.lastReadable(ctx)
+	p.published = index
 	if err != nil || p.own.Role == archive.Writer { // A writer's state has all days that count.
 		return index, err
 	}
-	return p.store.withUnindexed(ctx, index, p.own.Settings)
+	return p.withUnindexed(ctx, p.store, index, p.own.Settings)
 }
 
-// withUnindexed adds the store's later days to an index, which may be the zero State.
-func (o objects) withUnindexed(ctx context.Context, index archive.State, own archive.Settings) (archive.State, error) {
-	s := index.WithFormer()
+// withUnindexed adds the store's later versions to an index, which may be the zero State.
+func (c *Config) withUnindexed(
+	ctx context.Context, o objects, index archive.State, own archive.Settings,
+) (archive.State, error) {
+	s := index
 	if !index.Enabled() {
 		s = archive.State{
 			Settings: own, Role: archive.Writer,
@@ -39,27 +42,33 @@ func (o objects) withUnindexed(ctx context.Context, index archive.State, own arc
 	if err != nil || len(attempts) == 0 {
 		return index, err
 	}
+	var newer []archive.Version
+	indexed := s.WithFormer()
 	for _, day := range slices.Sorted(maps.Keys(attempts)) {
 		v := archive.Version{Day: day, Attempt: attempts[day]}
 		if v.Checksum, err = o.checksum(ctx, daysPrefix+day.String()+"/"+v.Attempt+manifestSuffix); err != nil {
 			return index, err
 		}
-		s.Versions = append(s.Versions, v)
+		if _, replaces := indexed.Version(day); replaces {
+			if err := c.Files.Verify(ctx, own.URL, v); isDamage(err) {
+				continue // Its writer would not have committed it either.
+			} else if err != nil {
+				return index, err
+			}
+		}
+		newer = append(newer, v)
 		s.Generation = max(s.Generation, orderOf(v.Attempt)[0])
-		s.Written = day + 1
 	}
-	s.Closed = max(s.Closed, s.Written)
-	s.Closing = max(s.Closing, s.Written)
-	return s, nil
+	return s.WithNewer(newer), nil
 }
 
-// attemptsAfter returns the last complete attempt of each day that was first written after a state.
+// attemptsAfter returns the last complete attempt of each day that was written after a state.
 func (o objects) attemptsAfter(ctx context.Context, s archive.State) (map[archive.Day]string, error) {
 	last := map[archive.Day]string{}
 	err := o.List(ctx, daysPrefix, func(info outbound.ObjectInfo) error {
 		day, attempt, before := began(info.Name, s)
 		isManifest := strings.HasSuffix(info.Name, manifestSuffix) && day != archive.DayMin // or else a probe
-		if isManifest && !before && day >= s.Written && slices.Compare(orderOf(attempt), orderOf(last[day])) > 0 {
+		if isManifest && !before && slices.Compare(orderOf(attempt), orderOf(last[day])) > 0 {
 			last[day] = attempt
 		}
 		return nil

@@ -30,7 +30,7 @@ func (a *Archiver) attach(ctx context.Context, s archive.State) error {
 	if from := index.WithFormer(); published && from.Written > archive.DayMin {
 		return a.attachReader(ctx, s, from)
 	}
-	from, err := o.withUnindexed(ctx, index.State, s.Settings)
+	from, err := a.withUnindexed(ctx, o, index.State, s.Settings)
 	if err != nil {
 		return err
 	}

@@ -52,6 +52,23 @@ func (s State) takingOver(t *Takeover) State {
 	return s
 }
 
+// WithNewer is WithFormer for an index, with versions that were written after it.
+func (s State) WithNewer(versions []Version) State {
+	for _, v := range versions { // It may have samples that were imported after these deletions.
+		s.FormerDeletions = slices.Concat(
+			deletionsWithin(s.FormerDeletions, DayMin, v.Day),
+			deletionsWithin(s.FormerDeletions, v.Day+1, s.formerEnd()),
+		)
+	}
+	s = s.WithFormer()
+	for _, v := range versions {
+		s = s.advance(Step{Commit: &v})
+	}
+	s.Closed = max(s.Closed, s.Written)
+	s.Closing = max(s.Closing, s.Written)
+	return s
+}
+
 // Offered returns all that the state has for a cluster that adopts its archive.
 func (s State) Offered() Takeover {
 	s = s.WithFormer()
