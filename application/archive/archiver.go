@@ -174,9 +174,7 @@ func (a *Archiver) report(ctx context.Context, err error) error {
 	}
 	first := err != nil && !a.failed
 	a.failed = err != nil
-	shown := a.state().Trouble
-	// The message of a damage names the day to give up. Others may differ in each pass.
-	if first || trouble == shown || (trouble.Code == shown.Code && (!isDamage(err) || !a.state().Takeover.Pending())) {
+	if first || trouble == a.state().Trouble {
 		return nil
 	}
 	return a.Cluster.ChangeArchive(ctx, archive.Change{Trouble: &trouble})

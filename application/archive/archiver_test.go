@@ -164,6 +164,22 @@ func TestRun(t *testing.T) {
 	})
 }
 
+func TestProblemHasTheLatestCause(t *testing.T) {
+	w := archived(t)
+	for _, cause := range []string{"connection refused", "access denied"} {
+		w.intercept = func(call string) error {
+			if call == "list done" {
+				return fault.New(fault.Unavailable, outbound.CodeObjectStore, cause)
+			}
+			return nil
+		}
+		wantCode(t, w.passes(), outbound.CodeObjectStore)
+		if got := w.admin.FindFailing(); !strings.Contains(got, cause) {
+			t.Errorf("problem %q, want %q", got, cause)
+		}
+	}
+}
+
 func TestPanicFailsOnlyItsTask(t *testing.T) {
 	w := withHistory(t)
 	w.intercept = func(call string) error {
