@@ -63,7 +63,7 @@ func (a *Archiver) loadDay(ctx context.Context, s archive.State, v archive.Versi
 	visit := func(series metric.Series, times []int64, values []float64) error {
 		id := placement.Of(series)
 		for b := &batches[id]; len(times) > 0; {
-			// A series stays in one batch if it fits: queries may take its newest sample as their lead.
+			// A series stays in one batch if it fits, so that no flush cuts its chunks.
 			full := b.bytes >= a.loadBytes && b.Keys[len(b.Keys)-1] != series.Key()
 			if full || len(b.Values) == metric.BatchSamplesMax {
 				if err := a.send(ctx, id, b); err != nil {

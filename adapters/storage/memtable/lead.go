@@ -89,7 +89,10 @@ func (t *Table) viewBefore(ctx context.Context, v *View) (*View, error) {
 	if s.evicted.Count > 0 {
 		s.ids, s.all = catalog.Union(s.ids, v.ids), catalog.Union(s.all, v.ids)
 	}
-	return t.viewLocked(v.query.Earlier(), s), nil
+	past := t.viewLocked(v.query.Earlier(), s)
+	// A day that is being loaded from the archive may still lack its newest samples.
+	past.from = max(past.from, int64(t.mu.retention.Boundary().Of(v.query.Metric()).Dropped))
+	return past, nil
 }
 
 // withoutLead returns those of ids, which it does not change, whose lead is not known.

@@ -148,6 +148,27 @@ func TestReopenedDayIsNotReadInTheArchive(t *testing.T) {
 	}
 }
 
+func TestPartlyLoadedDayGivesNoLead(t *testing.T) {
+	t.Parallel()
+	loaded := since(9).From()
+	w := newWorld(t.Context(), []sample{{"m", loaded, 1}, {"m", loaded + 1, 5}, {"m", since(10).From(), 7}}, 10, 1)
+	w.drop(t.Context(), 10)
+	loading := boundaryAt(10)
+	loading.Epoch = 2
+	loading.Load = 1
+	must(0, w.shard.Bound(t.Context(), 0, loading))
+	must(0, w.shard.Append(t.Context(), 0, outbound.Columns{
+		Keys: []string{"m"}, Series: []uint32{0}, Timestamps: []int64{int64(loaded)}, Values: []float64{1},
+		FromArchive: true,
+	}))
+	spec := aggregate.QuerySpec{Metric: name, Range: since(10), Detail: aggregate.DetailSteps | aggregate.DetailLead}
+	op := reads.Partials{Query: must(aggregate.NewQuery(spec))}
+	table := must(outbound.Read(t.Context(), w.querier(), linearizable, op))
+	if got := table.Groups[0].Cells[0].Partial.Details().Steps.Increase.High; got != 2 {
+		t.Errorf("increase %v, want 2", got)
+	}
+}
+
 func TestAShardAheadOfTheStateIsAnError(t *testing.T) {
 	t.Parallel()
 	w := daily(t, 1)
