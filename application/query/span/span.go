@@ -52,8 +52,9 @@ type Querier struct{ config Config }
 // New returns a querier.
 func New(c Config) *Querier { return &Querier{config: c} }
 
-// attemptsMax bounds how often a read starts over because days were dropped meanwhile.
-const attemptsMax = 4
+// futileMax bounds the attempts of a read that shards reject although the state's boundary has not moved. While it does
+// move, as with a backlog of days to drop, only the read's deadline limits them.
+const futileMax = 4
 
 var errState = fault.New(fault.Unavailable, "archive_state",
 	"the query reaches into the archive, whose current state this node cannot get from the cluster's leader; "+
@@ -77,22 +78,41 @@ type attempt struct {
 
 // Read implements outbound.Reader for shards. It starts over until no shard has dropped more than its boundary says.
 func (q *Querier) Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error) {
-	for n := 1; ; n++ {
-		a := &attempt{Config: q.config, read: target.Read, boundary: q.config.View.Archive().Boundary()}
-		result, err := a.run(ctx, op)
-		if partials, ok := op.(reads.Partials); ok && err == nil {
-			result, err = a.withKnown(ctx, partials.Metric(), partials.Typed(result))
-		}
+	a := &attempt{Config: q.config, read: target.Read, boundary: q.config.View.Archive().Boundary()}
+	for futile := 0; futile < futileMax; {
+		result, err := a.try(ctx, op)
 		if !errors.Is(err, consistency.ErrBoundaryMoved) {
 			return result, err
 		}
-		if n < attemptsMax {
-			err = q.config.Leader.Fence(ctx)
+		if err := a.Leader.Fence(ctx); err != nil {
+			return nil, stateError(ctx, err)
 		}
-		if err != nil {
-			return result, stateError(ctx, err)
+		a.fenced = true
+		current := a.View.Archive().Boundary()
+		if current == a.boundary {
+			futile++
 		}
+		a.boundary = current
 	}
+	return nil, stateError(ctx, consistency.ErrBoundaryMoved)
+}
+
+// try reads with the attempt's boundary. If that has moved, it returns the memory that it took.
+func (a *attempt) try(ctx context.Context, op reads.Op) (result reads.Result, err error) {
+	if budget, _ := reads.MemoryOf(op); budget != nil && a.hasArchive() {
+		memory := outbound.NewMemoryScope(budget)
+		op = reads.Charge(op, memory)
+		defer func() {
+			if errors.Is(err, consistency.ErrBoundaryMoved) {
+				memory.Release()
+			}
+		}()
+	}
+	result, err = a.run(ctx, op)
+	if partials, ok := op.(reads.Partials); ok && err == nil {
+		return a.withKnown(ctx, partials.Metric(), partials.Typed(result))
+	}
+	return result, err
 }
 
 // run leaves a read to the shards unless it reaches into the archive. Results of consecutive times have the same
@@ -134,9 +154,9 @@ func (a *attempt) shardsFrom(from metric.Timestamp) reads.Target {
 	return reads.InShards(read)
 }
 
-// readShards applies op to the shards, which must have all samples after the boundary.
+// readShards applies op to the shards, which must have all its samples after the boundary.
 func readShards[R any](ctx context.Context, a *attempt, op reads.Of[R]) (R, error) {
-	return outbound.Read(ctx, a.Shards, a.shardsFrom(metric.TimestampMin), op)
+	return outbound.Read(ctx, a.Shards, a.shardsFrom(earliest(op)), op)
 }
 
 // hasArchive reports whether days may have been dropped, now or a moment ago.

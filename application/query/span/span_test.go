@@ -123,6 +123,30 @@ func TestADropDuringTheReadIsCaught(t *testing.T) {
 	}
 }
 
+func TestPushdownOutlastsABacklogOfDrops(t *testing.T) {
+	t.Parallel()
+	w := daily(t, 1)
+	store := dropping{w.shard, func() {
+		w.dropped = min(w.dropped+1, days-2)
+		w.drop(t.Context(), w.dropped)
+	}}
+	reader := span.New(span.Config{Shards: localOf(store), Peers: w, View: w, Leader: w})
+	q := must(rangefunc.NewQuery((24 * time.Hour).Milliseconds(), days, rangefunc.Part{
+		Metric: name, Function: rangefunc.CountOverTime, Aggregation: rangefunc.Sum, Range: time.Hour,
+		First: firstDay.Start().UnixMilli(),
+	}))
+	q = q.WithMemoryBudget(outbound.NewLimitedMemoryScope(outbound.NewMemoryScope(nil), 6000)) // for one attempt
+	got, err := outbound.Read(t.Context(), reader, linearizable, reads.Pushdown{Query: q})
+	if err != nil || got[0].Rejected {
+		t.Fatalf("%+v, %v; want a result", got, err)
+	}
+	for day, sum := range got[0].Groups[0].Sums {
+		if sum.High != 1 {
+			t.Errorf("day %d has %v samples, want 1", day, sum.High)
+		}
+	}
+}
+
 // reopening is a view that learns at its first fence that all days are open again.
 type reopening struct{ *world }
 
