@@ -35,6 +35,7 @@ type (
 	archiveVerificationJSON struct {
 		Days    int              `json:"days"`
 		Damaged []damagedDayJSON `json:"damaged"`
+		Months  []string         `json:"discarded_months,omitempty"`
 		Next    string           `json:"next,omitempty"`
 	}
 	damagedDayJSON struct {
@@ -145,7 +146,7 @@ func (s *Server) postArchiveVerify(x *response.Exchange, r *http.Request, _ map[
 	if err != nil {
 		return err
 	}
-	j := archiveVerificationJSON{Days: v.Days, Damaged: []damagedDayJSON{}}
+	j := archiveVerificationJSON{Days: v.Days, Damaged: []damagedDayJSON{}, Months: v.DiscardedMonths}
 	for _, d := range v.Damaged {
 		j.Damaged = append(j.Damaged, damagedDayJSON(d))
 	}

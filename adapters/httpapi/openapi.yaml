@@ -1277,6 +1277,10 @@ paths:
                       type: object
                       required: [day, reason]
                       properties: {day: {type: string, format: date}, reason: {type: string}}
+                  discarded_months:
+                    type: array
+                    description: Months whose derived files were missing or damaged. The writer derives them again
+                    items: {type: string}
                   next: {type: string, format: date, description: The value of from for the days that are left}
         default: {$ref: "#/components/responses/Error"}
   /cluster/retention/preview:

@@ -11,6 +11,7 @@ package parquet
 
 import (
 	"cmp"
+	"sync"
 	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -52,6 +53,8 @@ type Archive struct {
 	limits  partLimits
 	stalls  stalls
 	walks   atomic.Int64 // in progress
+
+	damagedMonths sync.Map // a set of archive.Version, see TakeMonthDamage
 }
 
 // New returns an Archive, without any I/O.

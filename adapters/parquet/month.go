@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -73,11 +74,12 @@ func (r *reader) eachMonth(within *span, settle func(month) (daySet, error)) ([]
 // monthly is monthly files, with the days that a query reads of their month.
 type monthly struct {
 	*monthManifest
+	version archive.Version
 	days    month
 	covered daySet // those of which the files have the query's version
 }
 
-// eachMonthly is eachMonth for the months that have monthly files. Missing or damaged ones settle nothing, so settle
+// eachMonthly is eachMonth for the months that have monthly files. Unreadable ones settle nothing, so settle
 // must have no effect if it fails.
 func (r *reader) eachMonthly(
 	ctx context.Context, within *span, settle func(monthly) (daySet, error),
@@ -87,11 +89,24 @@ func (r *reader) eachMonthly(
 		if m.covered != 0 {
 			settled, err = settle(m)
 		}
-		if outbound.IsArchiveDamage(err) || isOutOfMemory(err) {
-			return 0, nil
+		switch {
+		case err == nil:
+			return settled & m.covered, nil
+		case fault.From(err).Code() == outbound.CodeObjectDamaged:
+			r.damagedMonths.Store(m.version, nil)
+		case fault.From(err).Code() == outbound.CodeObjectStore:
+			r.view.Months = nil // A store that is down would take its time for each of them.
+		case !outbound.IsArchiveDamage(err) && !isOutOfMemory(err):
+			return 0, err
 		}
-		return settled & m.covered, err
+		return 0, nil
 	})
+}
+
+// TakeMonthDamage implements outbound.ArchiveFiles.
+func (a *Archive) TakeMonthDamage(v archive.Version) bool {
+	_, found := a.damagedMonths.LoadAndDelete(v)
+	return found
 }
 
 func (r *reader) monthly(ctx context.Context, days month) (m monthly, err error) {
@@ -100,7 +115,8 @@ func (r *reader) monthly(ctx context.Context, days month) (m monthly, err error)
 	if i < 0 || len(days) < archive.MonthDaysMin {
 		return m, nil
 	}
-	o := monthObject(r.view.Months[i])
+	m.version = r.view.Months[i]
+	o := monthObject(m.version)
 	m.monthManifest, err = parsed(
 		ctx,
 		r,

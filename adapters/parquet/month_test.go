@@ -101,6 +101,43 @@ func TestMonthlyFilesSpareTheDays(t *testing.T) {
 	)
 }
 
+func TestUnreadableMonthlyFilesLeaveTheDays(t *testing.T) {
+	t.Parallel()
+	f, ctx := newFixture(t, Options{}), t.Context()
+	for day := someDay; day < someDay+3; day++ {
+		f.write(t, day, sourceOf(regular(`m{pod="p"}`, day, 4)))
+	}
+	f.derive(t, "first")
+	query := func(wantDamage bool) {
+		t.Helper()
+		f.chill(t)
+		count := f.groups(ctx, aggregate.QuerySpec{Metric: named("m")})[0].Cells[0].Partial.Count()
+		pods := f.list(ctx, metric.ListingSpec{Kind: metric.ListTagValues, Key: "pod"})
+		if damage := f.TakeMonthDamage(f.view.Months[0]); count != 12 || len(pods) != 1 || damage != wantDamage {
+			t.Errorf("%d samples of %q, damage %v; want 12 of p, %v", count, pods, damage, wantDamage)
+		}
+	}
+	for _, suffix := range []string{".parquet", ".json"} {
+		affected := func(name string) bool {
+			return strings.HasPrefix(name, archive.MonthsPrefix) && strings.HasSuffix(name, suffix)
+		}
+		f.store.opening = func(_ context.Context, name string) error {
+			if affected(name) {
+				return os.ErrPermission
+			}
+			return nil
+		}
+		query(false)
+		f.store.opening = nil
+		for name, content := range f.store.objects {
+			if affected(name) {
+				content[0]++
+			}
+		}
+		query(true)
+	}
+}
+
 // DuckDB would take these keys for paths, and misses S with this pattern.
 func TestOddTagsAreSelected(t *testing.T) {
 	t.Parallel()

@@ -95,7 +95,7 @@ func (o object) unreadable(ctx context.Context, cause error) error {
 }
 
 func (o object) damaged(cause error) error {
-	return o.failure(fault.Unavailable, "archive_object_damaged", "is damaged"+damageAdvice, cause)
+	return o.failure(fault.Unavailable, outbound.CodeObjectDamaged, "is damaged"+damageAdvice, cause)
 }
 
 func (o object) failure(kind fault.Kind, code, problem string, cause error) error {

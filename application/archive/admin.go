@@ -181,6 +181,9 @@ func (a *Admin) Verify(ctx context.Context, from archive.Day) (result inbound.Ar
 		} else if err != nil {
 			return result, err
 		}
+		if err := a.verifyMonth(ctx, v.Day, &result); err != nil {
+			return result, err
+		}
 		result.Days++
 	}
 	return result, nil

@@ -80,7 +80,8 @@ func (a *Archiver) pause(ctx context.Context, wait time.Duration, seen archive.S
 	for {
 		changed := a.Cluster.Changed()
 		s := a.state()
-		if s.Revision != seen.Revision || len(s.Damaged) != len(seen.Damaged) || s.PinsOwed() > seen.PinsOwed() {
+		if s.Revision != seen.Revision || len(s.Damaged) != len(seen.Damaged) || s.PinsOwed() > seen.PinsOwed() ||
+			len(s.Months) < len(seen.Months) {
 			return
 		}
 		if _, leads := a.Time.RetentionTime(); !leads && (s.Used() || a.Initial.URL != "") {
@@ -102,8 +103,8 @@ func (a *Archiver) Pass(ctx context.Context) (more bool, err error) {
 	if s := a.state(); !leads || s.URL != a.url {
 		a.memory = memory{url: s.URL, expired: map[string]string{}}
 	}
-	if !leads {
-		return false, nil
+	if err := a.discardDamaged(ctx); err != nil || !leads {
+		return false, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, passMax)
 	defer cancel()

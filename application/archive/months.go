@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -78,7 +80,7 @@ func (a *Archiver) collectMonths(ctx context.Context, s archive.State, now metri
 		}
 	}
 	for _, month := range lost {
-		if err := a.Cluster.ChangeArchive(ctx, archive.Change{Discard: &month}); err != nil {
+		if err := a.discard(ctx, month); err != nil {
 			return false, err
 		}
 	}
@@ -88,6 +90,37 @@ func (a *Archiver) collectMonths(ctx context.Context, s archive.State, now metri
 	m.stored = s.Months
 	m.tidy = len(a.state().Owed) == 0 // or else nothing was removed
 	return len(lost) > 0, nil
+}
+
+// discard gives up monthly files, so that the writer derives them again.
+func (c *Config) discard(ctx context.Context, m archive.Month) error {
+	c.Observer.TaskFailed("read the archive's monthly files",
+		fmt.Errorf("objects of %s are missing or damaged; the archive's writer derives them again", m.Prefix()))
+	return c.Cluster.ChangeArchive(ctx, archive.Change{Discard: &m})
+}
+
+// discardDamaged discards the monthly files that this node's queries have found damaged.
+func (a *Archiver) discardDamaged(ctx context.Context) (err error) {
+	for _, m := range a.state().Months {
+		if a.Files.TakeMonthDamage(m.Version) {
+			try, cancel := context.WithTimeout(ctx, readMax)
+			err = errors.Join(err, a.discard(try, m))
+			cancel()
+		}
+	}
+	return err
+}
+
+// verifyMonth reads back the monthly files that end with a day, if any, and discards them if they are missing or
+// damaged. Other errors are left to the check of the days, which does not depend on these files.
+func (a *Admin) verifyMonth(ctx context.Context, last archive.Day, result *inbound.ArchiveVerification) error {
+	s := a.state()
+	i := slices.IndexFunc(s.Months, func(m archive.Month) bool { return m.Last == last })
+	if i < 0 || !isDamage(a.Files.VerifyMonth(ctx, s.URL, s.Months[i])) {
+		return nil
+	}
+	result.DiscardedMonths = append(result.DiscardedMonths, s.Months[i].Name())
+	return a.discard(ctx, s.Months[i])
 }
 
 // removeUnnamedMonths deletes the monthly files that the state does not name, and returns the months that the store

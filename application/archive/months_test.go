@@ -34,6 +34,8 @@ func (w *world) VerifyMonth(_ context.Context, url string, m archive.Month) erro
 	return w.load(url, m.Prefix()+"days", m.Checksum, new([]archive.Version))
 }
 
+func (w *world) TakeMonthDamage(v archive.Version) bool { return v == w.badMonth }
+
 func (w *world) monthlyObjects() []string { return w.names(w.state().URL + "/" + archive.MonthsPrefix) }
 
 // checkMonthsAreCurrent checks that the state names no monthly files of other versions than its own.
@@ -79,6 +81,22 @@ func TestMonthlyFilesAreReplaced(t *testing.T) {
 		"missing": func(w *world, _ archive.Day, object string) {
 			delete(w.objects, object)
 			w.archiver = NewArchiver(w.config())
+		},
+		"verified": func(w *world, _ archive.Day, object string) {
+			w.objects[object][0]++
+			got := must(w.admin.Verify(t.Context(), archive.DayMin))
+			if len(got.DiscardedMonths) != 1 || len(got.Damaged) > 0 {
+				w.t.Errorf("%+v, want one month and no day", got)
+			}
+		},
+		"queried on a follower": func(w *world, _ archive.Day, object string) {
+			w.objects[object][0]++
+			w.badMonth = w.state().Months[0].Version
+			w.follower = true
+			if w.settle(); len(w.failures) != 1 {
+				w.t.Errorf("logged %v, want the month", w.failures)
+			}
+			w.follower = false
 		},
 		"damaged": func(w *world, _ archive.Day, object string) {
 			w.objects[object][0]++

@@ -82,6 +82,7 @@ type world struct {
 	follower  bool
 	random    *rand.Rand
 	failures  []error
+	badMonth  archive.Version // that a query has found damaged
 	late      []archive.Change
 	intercept func(call string) error // before each call, and after it with the suffix " done"
 	archiver  *Archiver

@@ -34,9 +34,12 @@ type Month struct {
 	Bytes   int64 `json:"bytes"` // of all objects
 }
 
+// Name returns the calendar month, such as 2026-12.
+func (m Month) Name() string { return m.Day.Start().Time().UTC().Format("2006-01") }
+
 // Prefix returns what the names of the month's objects begin with.
 func (m Month) Prefix() string {
-	return MonthsPrefix + m.Day.Start().Time().UTC().Format("2006-01") + "/" + m.Attempt + "/"
+	return MonthsPrefix + m.Name() + "/" + m.Attempt + "/"
 }
 
 // MonthsPrefix begins the names of all monthly files.

@@ -35,6 +35,8 @@ type ArchiveVerification struct {
 	Damaged []DamagedDay
 	More    bool // the days from Next on are left
 	Next    archive.Day
+	// DiscardedMonths, such as 2026-12, had missing or damaged monthly files. No sample is lost with those.
+	DiscardedMonths []string
 }
 
 // ArchiveSide names one of the two versions that a day may have at an adoption.

@@ -62,6 +62,9 @@ type ArchiveFiles interface {
 	WriteMonth(ctx context.Context, url string, days []archive.Version, attempt string) (archive.Month, error)
 	// VerifyMonth is Verify for monthly files.
 	VerifyMonth(ctx context.Context, url string, m archive.Month) error
+	// TakeMonthDamage reports, without blocking, whether a query on this node has found these monthly files damaged
+	// since the last call. Missing ones do not count: this node alone may lack the mount.
+	TakeMonthDamage(v archive.Version) bool
 	// WriteProbe stores a version without samples, and returns it with the name of its only object, the manifest.
 	WriteProbe(ctx context.Context, url, attempt string) (_ archive.Version, object string, _ error)
 }
@@ -76,10 +79,13 @@ func DamagedVersion(err error, versions []archive.Version) (archive.Version, boo
 	return archive.Version{}, false
 }
 
+// CodeObjectDamaged is the code of an error about an archive's object that has other bytes than were written.
+const CodeObjectDamaged = "archive_object_damaged"
+
 // IsArchiveDamage reports whether an error of ArchiveFiles or ArchiveReader is about a missing or damaged object.
 func IsArchiveDamage(err error) bool {
 	f := fault.From(err)
-	return f != nil && (f.Code() == "archive_object_missing" || f.Code() == "archive_object_damaged")
+	return f != nil && (f.Code() == "archive_object_missing" || f.Code() == CodeObjectDamaged)
 }
 
 // StallAfter is the time without progress after which a store counts as stalled.

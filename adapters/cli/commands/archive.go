@@ -140,6 +140,7 @@ func runArchiveVerify(ctx context.Context, s *session) error {
 	type verification struct {
 		Days    int
 		Damaged []struct{ Day, Reason string }
+		Months  []string `json:"discarded_months"`
 		Next    string
 	}
 	p := cli.NewProgress(s.stderr, -1)
@@ -156,6 +157,9 @@ func runArchiveVerify(ctx context.Context, s *session) error {
 			if err := s.outf("%s: %s", d.Day, d.Reason); err != nil {
 				return err
 			}
+		}
+		for _, month := range v.Months {
+			s.notef("The monthly files of %s are missing or damaged; the archive's writer derives them again.", month)
 		}
 		if v.Next == "" {
 			break
