@@ -60,7 +60,7 @@ test: ## run the quick tests, including one for each guarantee
 		./tests/releases $(QUICK)
 
 # The packages that make test leaves out, or whose tests do less with -short.
-LONG = ./tests/e2e ./tests/console ./adapters/storage/duckdb ./tests/hostile ./tests/hostile/links ./tests/promql ./tests/discovery ./tests/postgres ./adapters/parquet ./adapters/promconfig/plugins ./adapters/storage/memory ./tests/wire ./tests/cluster
+LONG = ./tests/e2e ./tests/console ./adapters/storage/duckdb ./tests/hostile ./tests/hostile/links ./tests/promql ./tests/discovery ./tests/postgres ./adapters/parquet ./adapters/promconfig/plugins ./adapters/storage/memory ./tests/wire ./bootstrap ./tests/cluster
 .PHONY: test-long
 test-long: ## run everything that make test skips or shortens, except containers and upgrades
 	$(GO) test -vet=off -p 3 -parallel 3 -timeout 30m $(filter-out ./tests/cluster,$(LONG))

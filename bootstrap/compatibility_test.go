@@ -23,7 +23,10 @@ func TestRequestsOfOtherPrograms(t *testing.T) {
 		}
 		return text
 	}
-	const series = 110_000
+	series := 110_000
+	if testing.Short() { // with the race detector, listing that many would time out
+		series = 13_000
+	}
 	var hosts, lines []string
 	for i := range series {
 		hosts = append(hosts, fmt.Sprintf("web-%d.lan", i))
@@ -37,7 +40,7 @@ func TestRequestsOfOtherPrograms(t *testing.T) {
 		}
 		f("GET", "//api/v1/query?query="+url.QueryEscape(`count(m1{host=~"`+variable+`"})`), "", `"11999"`)
 		f("GET", "/prometheus//api/v1/labels?match[]="+url.QueryEscape(`{host=~"`+variable+`"}`), "", `"job"`)
-		f("GET", "/series/top?by=value&key=job", "", `{"series":110000,"value":"a"}`)
+		f("GET", "/series/top?by=value&key=job", "", fmt.Sprintf(`{"series":%d,"value":"a"}`, series))
 		for _, selector := range []string{`{job="a"}`, `{__name__=~"m.*"}`} {
 			text := f("GET", "/api/v1/series?match[]="+url.QueryEscape(selector), "", "")
 			if got := strings.Count(text, "__name__"); got != series || strings.Contains(text, "warnings") {
