@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -269,4 +270,34 @@ func samplesOf(t *testing.T, c *node.Client, at time.Time) map[string][][2]any {
 		samples[strings.Replace(fmt.Sprint(s.Metric), "le:1.0", "le:1", 1)] = s.Values
 	}
 	return samples
+}
+
+// TestOwnExportImportsUnchanged goes to Prometheus and returns, with events that Prometheus cannot hold.
+func TestOwnExportImportsUnchanged(t *testing.T) {
+	t.Parallel()
+	tool.Find(t, "promtool", "prometheus")
+	p := start(t, t.TempDir())
+	c := connect(t, p)
+	for i, seconds := range []string{"00", "00", "01.000250", "02.000100", "02.000200"} {
+		do(t, c, http.StatusCreated, http.MethodPost, "/metrics", fmt.Sprintf(
+			`{"metric_name":"orders","tags":{"shop":"a.(b"},"value":%d,"timestamp":"2026-01-01T00:00:%sZ"}`, i, seconds,
+		))
+	}
+	samples := func() string {
+		return do(t, c, http.StatusOK, http.MethodGet, "/samples?metric=orders&format=csv", "").Body
+	}
+	before := samples()
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", `"$0" export --all -o openmetrics | grep -v EOF > history.om
+printf 'orders{shop="a.(b"} 77 1767225609\n# EOF\n' >> history.om
+promtool tsdb create-blocks-from openmetrics history.om data
+"$0" import data`, nodetest.Binary())
+	cmd.Dir = t.TempDir()
+	cmd.Env = append(cmd.Environ(), "RAFTMETRICS_SERVER="+p.URL, "AUTH_TOKEN="+node.Token)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s%v", out, err)
+	}
+	added, kept := strings.CutPrefix(samples(), before)
+	if !kept || strings.Count(added, "\n") != 1 || !strings.Contains(added, ",77,") {
+		t.Errorf("got\n%swant one sample more than\n%s", samples(), before)
+	}
 }

@@ -94,11 +94,12 @@ func (c *Client) Fetch(ctx context.Context, r Request) (response []byte, err err
 // Do sends a request, passes the response body to use, and returns the status. For an error status it returns a fault
 // with the server's message instead. The fault is of kind Invalid if the request was invalid.
 func (c *Client) Do(ctx context.Context, r Request, use func(io.Reader) error) (status int, err error) {
-	status, err = c.try(ctx, r, use)
+	first := *c.token.Load()
+	status, err = c.try(ctx, r, first, use)
 	if scope := missingScope(err); scope != "" && c.server.TokenFor != nil {
-		if token := c.server.TokenFor(scope); token != "" && token != *c.token.Load() {
+		if token := c.server.TokenFor(scope); token != "" && token != first {
 			c.token.Store(&token)
-			return c.try(ctx, r, use)
+			return c.try(ctx, r, token, use)
 		}
 	}
 	return status, err
@@ -119,9 +120,9 @@ func missingScope(err error) string {
 	return ""
 }
 
-// try sends the request once, with the current token.
-func (c *Client) try(ctx context.Context, r Request, use func(io.Reader) error) (status int, err error) {
-	req, err := c.request(ctx, r)
+// try sends the request once.
+func (c *Client) try(ctx context.Context, r Request, token string, use func(io.Reader) error) (status int, err error) {
+	req, err := c.request(ctx, r, token)
 	if err != nil {
 		return 0, err
 	}
@@ -149,7 +150,7 @@ func (c *Client) try(ctx context.Context, r Request, use func(io.Reader) error) 
 	return resp.StatusCode, use(resp.Body)
 }
 
-func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) {
+func (c *Client) request(ctx context.Context, r Request, token string) (*http.Request, error) {
 	if r.Method == "" {
 		r.Method = http.MethodGet
 	}
@@ -161,7 +162,7 @@ func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) 
 	if err != nil {
 		return nil, fault.Field("--server", "is "+strconv.Quote(c.server.URL), "a URL such as http://localhost:8080")
 	}
-	if token := *c.token.Load(); token != "" {
+	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	if len(r.Body) > 0 {

@@ -98,6 +98,9 @@ func (h *historyImporter) report() error {
 	if h.oldBounds {
 		h.notef(`some series have bounds such as le="1", which scrapes store as "1.0"; see --normalize-bounds`)
 	}
+	if h.mu.unread != nil {
+		h.notef("samples were written without checking whether the server has them: %v", h.mu.unread)
+	}
 	verb, left := "stored", ""
 	if h.dryRun {
 		verb = "would store"
@@ -142,6 +145,7 @@ type historyImporter struct {
 		sync.Mutex
 		rejected int
 		reason   error
+		unread   error // why a batch could not be compared with the stored samples
 	}
 }
 
@@ -200,11 +204,20 @@ func (h *historyImporter) add(one promtsdb.Series) {
 
 // send sends a batch, and counts the samples that the server rejects permanently.
 func (h *historyImporter) send(ctx context.Context, batch []prompb.TimeSeries) error {
+	if err := h.dropStored(ctx, batch); err != nil { // an import needs only the write scope
+		h.mu.Lock()
+		h.mu.unread = err
+		h.mu.Unlock()
+	}
+	batch = slices.DeleteFunc(batch, func(s prompb.TimeSeries) bool { return len(s.Samples)+len(s.Histograms) == 0 })
+	if len(batch) == 0 {
+		return nil
+	}
 	body, err := (&prompb.WriteRequest{Timeseries: batch}).Marshal()
 	if err != nil {
 		return err
 	}
-	err = h.sendBatch(ctx, client.Request{
+	_, err = h.sendBatch(ctx, client.Request{
 		Method: http.MethodPost, Path: "/api/v1/write", Body: snappy.Encode(nil, body),
 		ContentType: "application/x-protobuf", Encoding: "snappy",
 	})

@@ -46,6 +46,8 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		_, _ = io.WriteString(w, `{"default":"0","rules":[{"metric":"short","keep":"1h"}]}`)
 	case "/health":
 		_, _ = io.WriteString(w, `{"time":"1970-01-01T08:00:00Z"}`)
+	case "/api/v1/query":
+		w.WriteHeader(http.StatusForbidden) // as for a token that may only write
 	case "/api/v1/write":
 		r.mu.count++
 		packed, _ := io.ReadAll(request.Body)

@@ -270,13 +270,13 @@ func (s *sender) post(ctx context.Context, run string) error {
 	digest := sha256.Sum256(append(strconv.AppendInt([]byte(run), int64(s.position), 10), s.body...))
 	r := s.encoding.Request
 	r.Body, r.Key = s.missing, "import-"+hex.EncodeToString(digest[:])
-	err := s.sendBatch(ctx, r)
+	_, err := s.sendBatch(ctx, r)
 	if isReused(err) && s.stream && len(s.absent) == len(s.lines) {
 		return errPartlyImported
 	}
 	if isReused(err) && len(s.absent) < len(s.lines) { // another import has sent all of them, or is about to
 		r.Body = s.body
-		err = s.sendBatch(ctx, r)
+		_, err = s.sendBatch(ctx, r)
 	}
 	// The server holds the key of a rejected request for that body. Another key is safe only if no later import uses
 	// the first, which would store the open days again.
@@ -323,20 +323,20 @@ type encoding struct {
 }
 
 // sendBatch retries a request while the server is busy. Its idempotency key makes that safe.
-func (s *session) sendBatch(ctx context.Context, r client.Request) error {
+func (s *session) sendBatch(ctx context.Context, r client.Request) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
-		_, err := s.Fetch(ctx, r)
+		response, err := s.Fetch(ctx, r)
 		kind := fault.KindOf(err)
 		if err == nil || attempt == attemptsMax || kind != fault.Exhausted && kind != fault.Unavailable &&
 			kind != fault.Timeout {
-			return err
+			return response, err
 		}
 		wait := fault.From(err).RetryAfter()
 		if wait == 0 {
 			wait = retryDefault
 		}
 		if pause(ctx, wait) != nil {
-			return err
+			return nil, err
 		}
 	}
 }
