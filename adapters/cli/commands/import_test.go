@@ -409,6 +409,9 @@ func TestDryRunKnowsClosedDays(t *testing.T) {
 		!strings.Contains(out, "not stored: 1 sample") {
 		t.Errorf("exit code %d\n%swant one row stored, and one rejected", code, out)
 	}
+	if code, out := s.run(t, unchanged, "--metric=m", "--dry-run"); code != 0 || strings.Contains(out, "not stored") {
+		t.Errorf("exit code %d\n%swant no rejection of a row that is stored already", code, out)
+	}
 }
 
 func TestImportNeedsNoArchive(t *testing.T) {

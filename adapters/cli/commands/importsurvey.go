@@ -216,6 +216,12 @@ func (s *session) showFile(ctx context.Context, in *input, o *importOptions) err
 			s.notef("cannot tell what would be replaced: %v", err)
 			known = &comparison{}
 		}
+	} else if found.closed.skipped > 0 && !in.stream && !o.again {
+		in.earlier = o.earlierRows(ctx, s, found)
+		if known, err = s.compare(ctx, in, found, nil); err != nil {
+			s.notef("cannot tell what is stored already: %v", err)
+			known = &comparison{}
+		}
 	}
 	if known.same > 0 && found.closed.skipped > 0 { // Rows that are stored already are not rejected.
 		found.closed.skipped = 0
