@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -39,7 +41,14 @@ func (d *Documents) Fence(ctx context.Context) error {
 	if !state.Enabled(cluster.Documents) {
 		return nil // there are none
 	}
-	return d.change(ctx, meta.Command{FormatLevel: state.FormatLevel()})
+	noop := meta.Command{FormatLevel: state.FormatLevel()}
+	window, cancel := context.WithTimeout(ctx, lead.ProposalMax)
+	defer cancel()
+	err = d.change(ctx, noop)
+	if errors.Is(err, errInDoubt) && window.Err() == nil { // not a timeout, so the leader has changed
+		return d.change(ctx, noop)
+	}
+	return err
 }
 
 // change proposes a command and waits until this node knows the state after it.

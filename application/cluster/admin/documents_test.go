@@ -3,7 +3,10 @@ package admin_test
 import (
 	"testing"
 
+	"go.uber.org/mock/gomock"
+
 	"github.com/raftmetrics/raftmetrics/application/cluster/admin"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -19,6 +22,22 @@ func TestDocumentsBeforeTheUpgrade(t *testing.T) {
 		t.Errorf("Delete=%v, want upgrade_needed", err)
 	}
 	if err := documents.Fence(t.Context()); err != nil {
+		t.Errorf("Fence=%v", err)
+	}
+}
+
+func TestFenceOutlastsALeaderChange(t *testing.T) {
+	s, view, node := service(t)
+	next := view.State().Clone()
+	if err := next.SetFormatLevel(cluster.Documents.Level()); err != nil {
+		t.Fatal(err)
+	}
+	view.Update(next)
+	gomock.InOrder(
+		node.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return(nil, outbound.ErrAmbiguous),
+		node.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return(applied, nil),
+	)
+	if err := admin.NewDocuments(s, nil).Fence(t.Context()); err != nil {
 		t.Errorf("Fence=%v", err)
 	}
 }
