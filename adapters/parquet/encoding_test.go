@@ -55,10 +55,10 @@ func TestEachGroupHasItsSmallestEncoding(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "values.parquet")
 	check(t, os.WriteFile(path, content, 0o600))
 	db := must(sql.Open("duckdb", ""))
-	defer db.Close()
+	defer func() { _ = db.Close() }()
 	rows, err := db.QueryContext(t.Context(), "SELECT value FROM read_parquet($1)", path)
 	check(t, err)
-	defer rows.Close()
+	defer func() { _ = rows.Close() }()
 	var got []uint64
 	for rows.Next() {
 		var v float64

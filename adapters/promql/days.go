@@ -13,7 +13,7 @@ import (
 
 // A slice also reads one range and the rest of a day before it, so it is several times as long as both.
 const (
-	sliceLengthMin = 4 * 24 * time.Hour
+	shortestSlice  = 4 * 24 * time.Hour
 	sliceRangesMin = 4
 )
 
@@ -41,7 +41,7 @@ func sliceStepsMin(s *parser.EvalStmt) int64 {
 	if repeats {
 		return 0
 	}
-	return max(1, max(sliceLengthMin.Milliseconds(), sliceRangesMin*longest.Milliseconds())/s.Interval.Milliseconds())
+	return max(1, max(shortestSlice.Milliseconds(), sliceRangesMin*longest.Milliseconds())/s.Interval.Milliseconds())
 }
 
 // checkDays returns a tooManyDaysError if the first read of an evaluation shows that it should be sliced.

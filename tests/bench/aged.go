@@ -31,8 +31,9 @@ type agedTrial struct {
 // is an error; a rejected query has no figure.
 func measureAged(ctx context.Context, o options, folder string, out io.Writer) error {
 	span := cmp.Or(o.span, aged.Span)
-	if span < aged.SpanMin || !slices.Contains([]string{"", "archive", "payloads"}, o.chosen) {
-		return fmt.Errorf("the shape aged needs a -span of at least %v, and for -ask archive or payloads", aged.SpanMin)
+	if span < aged.ShortestSpan || !slices.Contains([]string{"", "archive", "payloads"}, o.chosen) {
+		return fmt.Errorf("the shape aged needs a -span of at least %v, and for -ask archive or payloads",
+			aged.ShortestSpan)
 	}
 	now := time.Now()
 	t := &agedTrial{

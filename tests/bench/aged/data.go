@@ -11,8 +11,10 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// Span is the default age of the oldest samples, and SpanMin the least one of which a tenth has an archived day.
-	Span, SpanMin = 365 * day, 30 * day
+	// Span is the default age of the oldest samples.
+	Span = 365 * day
+	// ShortestSpan is the least span of which a tenth has an archived day.
+	ShortestSpan = 30 * day
 )
 
 // The metrics, all counters. The figures are those of scale 1, which changes the ones with a star.
