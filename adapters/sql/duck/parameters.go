@@ -137,3 +137,19 @@ func (r *run) inferTypes(parsed node, declared []statement.Parameter) []statemen
 	}
 	return all
 }
+
+// substitute returns the tree of an expression, with arguments in place of its parameters.
+func (r *run) substitute(sql string, arguments []node) (node, error) {
+	expression, err := r.renderer.parseExpression(sql)
+	if err != nil {
+		return nil, err
+	}
+	for _, parameter := range expression.find(isParameter) {
+		number := parameterNumber(parameter)
+		if number > len(arguments) {
+			return nil, fault.New(fault.Invalid, CodeInvalid, "a function is called with too few arguments")
+		}
+		parameter.replaceWith(arguments[number-1].clone())
+	}
+	return expression, nil
+}

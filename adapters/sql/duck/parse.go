@@ -160,7 +160,7 @@ func (i *instance) parse(text string) (node, error) {
 	case 0:
 		return nil, fault.New(fault.Invalid, CodeInvalid, "there is no statement; send a SELECT")
 	case 1:
-		return parsed, nil
+		return parsed, rejectDroppedOffsets(text, parsed)
 	}
 	return nil, errMultipleStatements
 }
@@ -171,12 +171,9 @@ var pivotKeyword = regexp.MustCompile(`(?i)\bPIVOT(_WIDER)?\b`)
 // is one of them: it first creates a type for the values.
 func notSelect(text string) error {
 	if pivotKeyword.MatchString(text) {
-		return fault.New(
-			fault.Invalid,
-			CodeInvalid,
-			"only SELECT is allowed, and PIVOT with a list of the values that "+
-				"become columns: PIVOT cpu ON host IN ('a', 'b') USING avg(value) GROUP BY time",
-		)
+		const message = "only SELECT is allowed, and PIVOT with a list of the values that become columns: " +
+			"PIVOT cpu ON host IN ('a', 'b') USING avg(value) GROUP BY time"
+		return fault.New(fault.Invalid, CodeInvalid, message)
 	}
 	return fault.New(fault.Invalid, CodeInvalid, "this is not a SELECT statement; only those are allowed")
 }
@@ -251,4 +248,15 @@ func tableNames(parsed node) (names []string, err error) {
 		}
 	}
 	return names, nil
+}
+
+// withNames returns the names that the WITH clauses of a statement define, in lower case. They may hide tables.
+func withNames(parsed node) map[string]bool {
+	names := map[string]bool{}
+	parsed.walk(func(n node) {
+		for _, clause := range nodes(n.child("cte_map").list("map")) {
+			names[strings.ToLower(clause.text("key"))] = true
+		}
+	})
+	return names
 }

@@ -31,17 +31,16 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 		return nil, r.withClientPosition(err, "")
 	}
 	original := parsed.clone()
-	t := &translation{run: r, start: start, withNames: map[string]bool{}}
-	parsed.walk(func(n node) {
-		for _, clause := range nodes(n.child("cte_map").list("map")) {
-			t.withNames[strings.ToLower(clause.text("key"))] = true
-		}
-	})
+	t := &translation{run: r, start: start, withNames: withNames(parsed)}
 	if err := t.foldEmpty(parsed); err != nil {
 		return nil, err
 	}
 	if err := t.expressions(parsed); err != nil {
 		return nil, err
+	}
+	if len(parsed.find(unnestsString)) > 0 {
+		return nil, fault.New(fault.Unsupported, CodeInvalid,
+			"an array cannot be a parameter or a string; write IN ($1, $2) or ARRAY['a', 'b']")
 	}
 	if err := r.db.rejectCalls(parsed); err != nil {
 		return nil, err
@@ -132,13 +131,35 @@ func (t *translation) replacementOf(n node) (sql string, arguments []node) {
 	case postgresLikes[name] != "" && len(arguments) == 2 &&
 		(arguments[1].text("class") != "CONSTANT" || strings.Contains(stringOf(arguments[1]), `\`)):
 		return postgresLikes[name] + `($1, $2, '\')`, arguments
-	case name == "date_part" && len(arguments) == 2 && sameName(stringOf(arguments[0]), "second"):
-		return "date_part('microsecond', $2) / 1e6", arguments
-	case name == "date_part" && len(arguments) == 2 && arguments[0].text("class") == "CONSTANT" &&
-		!sameName(stringOf(arguments[0]), "epoch"):
-		return "date_part($1, $2)::DOUBLE", arguments // so that dividing it keeps the fraction
+	case name == "date_part" && len(arguments) == 2 && n[wholeOperand] == nil:
+		return extraction(stringOf(arguments[0])), arguments
+	case name == "unnest" && len(arguments) == 1 && stringOf(arguments[0]) == emptyArray: // ANY and ALL
+		return "unnest([])", nil
 	}
 	return postgresFunctions[name], arguments
+}
+
+// emptyArray is how drivers write an empty list, for which ARRAY[] would need a type.
+const emptyArray = "{}"
+
+// wholeOperand is the key that marks the operands of //, which truncates only integers.
+const wholeOperand = "whole_operand"
+
+// extraction returns the SQL that replaces the extract of a unit, or "" if it stays.
+func extraction(unit string) string {
+	switch strings.ToLower(unit) {
+	case "", "epoch", "julian", "jd":
+		return ""
+	case "second", "seconds", "sec", "secs", "s":
+		return "date_part('microsecond', $2) / 1e6"
+	}
+	return "date_part($1, $2)::HUGEINT" // a numeric for clients: it has no decimals, but / keeps the fraction
+}
+
+// unnestsString reports whether n reads a string or a parameter as an array, as ANY($1) does.
+func unnestsString(n node) bool {
+	array := n.item("children", 0)
+	return n.text("function_name") == "unnest" && (isParameter(array) || stringOf(array) != "")
 }
 
 // isTilde reports whether a call of regexp_full_match was written as the operator ~ or !~. The call in !~ has no
@@ -150,6 +171,14 @@ func (t *translation) isTilde(call node) bool {
 
 // expressions translates the expressions of a statement, innermost first.
 func (t *translation) expressions(parsed node) error {
+	for _, division := range parsed.find(func(n node) bool { return n.text("function_name") == "//" }) {
+		division.each(func(operand node) { operand[wholeOperand] = true })
+	}
+	for _, cast := range parsed.find(func(n node) bool { return n.child("cast_type").text("id") == "LIST" }) {
+		if stringOf(cast.child("child")) == emptyArray {
+			cast.child("child").child("value")["value"] = "[]"
+		}
+	}
 	changes := func(n node) bool {
 		sql, _ := t.replacementOf(n)
 		return sql != ""
@@ -171,22 +200,6 @@ func (t *translation) expressions(parsed node) error {
 		n.replaceWith(replacement)
 	}
 	return nil
-}
-
-// substitute returns the tree of an expression, with arguments in place of its parameters.
-func (t *translation) substitute(sql string, arguments []node) (node, error) {
-	expression, err := t.renderer.parseExpression(sql)
-	if err != nil {
-		return nil, err
-	}
-	for _, parameter := range expression.find(isParameter) {
-		number := parameterNumber(parameter)
-		if number > len(arguments) {
-			return nil, fault.New(fault.Invalid, CodeInvalid, "a function is called with too few arguments")
-		}
-		parameter.replaceWith(arguments[number-1].clone())
-	}
-	return expression, nil
 }
 
 // tableFunction translates a function in FROM. In PostgreSQL it may be a scalar function, and its alias also names its

@@ -6,7 +6,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// integerTypes lacks HUGEINT, the type of a sum, which clients see as numeric.
+// integerTypes lacks HUGEINT, the type of a sum or an extract, which clients see as numeric.
 var integerTypes = setOf("TINYINT SMALLINT INTEGER BIGINT UTINYINT USMALLINT UINTEGER")
 
 // isInteger reports whether a constant, a cast or an expression of a plan is an integer.

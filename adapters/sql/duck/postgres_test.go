@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -54,7 +55,7 @@ func TestPostgresDialect(t *testing.T) {
 
 func TestPostgresDialectKeepsPushdown(t *testing.T) {
 	s := checkPostgres(t, "SELECT extract(hour FROM time), count(*)/2, round(avg(value)::numeric, 1) FROM cpu "+
-		"WHERE host ~ '^a' GROUP BY 1", "0.0,1,2.0")
+		"WHERE host ~ '^a' GROUP BY 1", "0,1,2.0")
 	if len(s.aggregates) != 1 {
 		t.Errorf("requested the aggregates %v, want one", s.aggregates)
 	}
@@ -83,4 +84,23 @@ func TestPostgresCatalog(t *testing.T) {
 	f("SELECT unknown(i.x), attname FROM pg_index i, pg_attribute", "", "")
 	f("SELECT count(*) FROM pg_description", "0", "")
 	f("WITH pg_index AS (SELECT 1 AS x) SELECT x FROM pg_index", "1", "pg_index")
+}
+
+func TestPostgresExtractIsWhole(t *testing.T) {
+	checkPostgres(t, `SELECT extract(year FROM t)::text, extract(minute FROM t) // 15, extract(second FROM t) // 10,
+		extract(minute FROM t) / 8, extract(minute FROM t)::int / 8, extract(day FROM t) * INTERVAL '1 hour',
+		extract(julian FROM t) % 1 > 0 FROM (SELECT timestamp '2026-01-02 00:20:35.5' AS t)`,
+		"2026,1,3,2.5,2,02:00:00,true")
+	checkPostgres(t, "SELECT y || '', y // 100, y / 100 FROM (SELECT max(extract(year FROM time)) AS y FROM mem)",
+		"1970,19,19.7")
+}
+
+func TestPostgresArrays(t *testing.T) {
+	checkPostgres(t, "SELECT host = ANY('{}'), time <> ALL('{}'), host = ANY('{}'::text[]), host = ANY(ARRAY['a']) "+
+		"FROM mem LIMIT 1", "false,true,false,true")
+	s := newSource()
+	s.dialect = statement.PostgreSQL
+	if _, err := run(t, s, "FROM mem WHERE host = ANY($1)", statement.Schema); fault.KindOf(err) != fault.Unsupported {
+		t.Errorf("an array parameter: %v, want Unsupported", err)
+	}
 }

@@ -92,12 +92,8 @@ func TestTypedRows(t *testing.T) {
 		t.Errorf("%v, want\n%v", got, want)
 	}
 
-	got = runTyped(
-		t,
-		newSource(),
-		"SELECT if(range % 7 > 0, range, NULL) FROM range(5000) ORDER BY -range",
-		statement.Rows,
-	)
+	const descending = "SELECT if(range % 7 > 0, range, NULL) FROM range(5000) ORDER BY -range"
+	got = runTyped(t, newSource(), descending, statement.Rows)
 	var values []string
 	for n := 4999; n >= 0; n-- {
 		values = append(values, strconv.Itoa(n))

@@ -154,6 +154,9 @@ func (r *run) execute(start wire.Start) error {
 		}
 		return r.writeTyped(start.Format)
 	}
+	if parsed, err = r.typeLiterals(parsed); err != nil {
+		return err
+	}
 	if parsed, err = r.rewrite(parsed); err != nil {
 		return err
 	}

@@ -1,8 +1,10 @@
 package duck
 
 /*
+#include <stdint.h>
+
 // DuckDB's Go binding has no streaming results.
-int duckdb_execute_prepared_streaming(void *statement, void *result);
+int32_t duckdb_execute_prepared_streaming(void *statement, void *result);
 */
 import "C"
 
@@ -30,7 +32,7 @@ func (d *Database) stream(sql string, write func(*streamedResult, io.Writer) err
 	}
 	var result mapping.Result
 	defer mapping.DestroyResult(&result)
-	if C.duckdb_execute_prepared_streaming(prepared.Ptr, unsafe.Pointer(&result)) != C.int(mapping.StateSuccess) {
+	if C.duckdb_execute_prepared_streaming(prepared.Ptr, unsafe.Pointer(&result)) != C.int32_t(mapping.StateSuccess) {
 		return engineError(sql, mapping.ResultError(&result))
 	}
 	file, err := os.OpenFile(d.options.Output, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)

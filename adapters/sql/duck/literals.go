@@ -1,0 +1,92 @@
+package duck
+
+import "slices"
+
+const warningUntyped = "a literal in PIVOT, in a row, or in lag or lead may be compared as a string or lose its UTC " +
+	"offset in this statement; write times in UTC, as '2025-10-26 00:00:00'"
+
+// typeLiterals makes literals mean what they do in a plain comparison, where DuckDB would compare them as strings or
+// bypass the casts of offset.go. It returns the tree of the statement to run, and sets its SQL and lineage.
+func (r *run) typeLiterals(original node) (node, error) {
+	if !original.has(typePivot) && len(original.find(needsCasts)) == 0 {
+		return original, nil
+	}
+	want, err := r.db.describe(r.sql)
+	if err != nil {
+		return nil, r.withClientPosition(err, "")
+	}
+	parsed := original.clone()
+	if err := r.typePivots(parsed); err != nil {
+		return nil, err
+	}
+	if err := r.keepNames(parsed, needsCasts); err != nil {
+		return nil, err
+	}
+	for _, n := range slices.Backward(parsed.find(needsCasts)) {
+		for _, c := range missingCasts(n) {
+			cast, err := r.substitute("cast_to_type($1, $2)", []node{c.value, c.like})
+			if err != nil {
+				return nil, err
+			}
+			cast.item("children", 0)["alias"] = ""
+			cast.item("children", 1)["alias"] = ""
+			c.value.replaceWith(cast)
+		}
+	}
+	if adopted := r.adopt(parsed, want) == nil; !adopted {
+		r.warn(warningUntyped)
+		return original, nil
+	}
+	if parsed, err = r.parseAgain(); err == nil {
+		r.trace(parsed)
+	}
+	return parsed, err
+}
+
+// missingCast is an expression that must get the type of another.
+type missingCast struct{ value, like node }
+
+func needsCasts(n node) bool { return len(missingCasts(n)) > 0 }
+
+func isVariable(n node) bool { return n != nil && n.text("class") != "CONSTANT" }
+
+// missingCasts returns the casts that the operands of an expression need.
+func missingCasts(n node) []missingCast {
+	switch n.text("type") {
+	case "WINDOW_LAG", "WINDOW_LEAD":
+		value, like := n.child("default_expr"), n.item("children", 0)
+		if isVariable(like) && (isVariable(value) || stringOf(value) != "") {
+			return []missingCast{{value: value, like: like}}
+		}
+	case "COMPARE_IN", "COMPARE_NOT_IN":
+		return fieldCasts(nodes(n.list("children")))
+	case "COMPARE_EQUAL", "COMPARE_NOTEQUAL", "COMPARE_DISTINCT_FROM", "COMPARE_NOT_DISTINCT_FROM":
+		return fieldCasts([]node{n.child("left"), n.child("right")})
+	}
+	return nil
+}
+
+// fieldCasts returns the casts for the string literals in rows, structs or lists that are compared with each other.
+func fieldCasts(operands []node) (casts []missingCast) {
+	fields := map[any][]node{}
+	for _, operand := range operands {
+		for i, field := range nodes(operand.list("children")) {
+			switch operand.text("function_name") {
+			case "row":
+				fields[i] = append(fields[i], field)
+			case "struct_pack", "list_value": // the elements of a list have no names, and share one type
+				fields[field.text("alias")] = append(fields[field.text("alias")], field)
+			}
+		}
+	}
+	for _, compared := range fields {
+		casts = append(casts, fieldCasts(compared)...)
+		like := slices.IndexFunc(compared, isVariable)
+		for _, field := range compared {
+			if like >= 0 && stringOf(field) != "" {
+				casts = append(casts, missingCast{value: field, like: compared[like]})
+			}
+		}
+	}
+	return casts
+}

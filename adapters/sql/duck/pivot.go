@@ -1,0 +1,151 @@
+package duck
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+const typePivot = "PIVOT"
+
+// isPivotColumn reports whether n is one "expressions IN (entries)" of a PIVOT.
+func isPivotColumn(n node) bool { return len(n.list("pivot_expressions")) > 0 }
+
+// typePivots respells the values of each PIVOT as DuckDB prints those of its expressions, since it compares the two as
+// strings.
+func (r *run) typePivots(parsed node) error {
+	pivots := parsed.find(isPivotColumn)
+	if len(pivots) == 0 {
+		return nil
+	}
+	types, err := r.pivotTypes(parsed.clone())
+	if err != nil {
+		r.warn(warningUntyped)
+	}
+	for i, kinds := range types {
+		if cmp.Or(kinds...) == "" {
+			continue
+		}
+		for _, entry := range nodes(pivots[i].list("entries")) {
+			if err := r.respell(entry, kinds); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// pivotTypes returns the scalarType of the expressions of each pivot column. To find them in the plan, it wraps each in
+// a struct with a unique field name.
+func (r *run) pivotTypes(probe node) (types [][]string, err error) {
+	fields := map[string]*string{}
+	for _, pivot := range probe.find(isPivotColumn) {
+		expressions := nodes(pivot.list("pivot_expressions"))
+		kinds := make([]string, len(expressions))
+		types = append(types, kinds)
+		for i, expression := range expressions {
+			field := fmt.Sprint("_pivot_type_", len(fields))
+			fields[field] = &kinds[i]
+			wrapped, err := r.substitute("struct_pack("+field+" := $1)", []node{expression})
+			if err != nil {
+				return nil, err
+			}
+			expression.replaceWith(wrapped)
+		}
+	}
+	sql, _, err := r.renderer.statement(probe)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := r.db.plan(sql)
+	plan.walk(func(n node) {
+		if kind := fields[n.text("first")]; kind != nil {
+			*kind = scalarType(n.child("second"))
+		}
+	})
+	return types, err
+}
+
+// scalarType returns the SQL for a type of a plan, or "" for strings and nested types.
+func scalarType(kind node) string {
+	switch id, details := kind.text("id"), kind.child("type_info"); {
+	case id == "DECIMAL":
+		return fmt.Sprintf("DECIMAL(%d, %d)", details.number("width"), details.number("scale"))
+	case id == "TIMESTAMP_SEC":
+		return "TIMESTAMP_S"
+	case id == "VARCHAR", id == "NULL", details != nil:
+		return ""
+	default:
+		return id
+	}
+}
+
+// respell converts the values of an entry to these types, unless that rounds them. Its column keeps its name.
+func (r *run) respell(entry node, kinds []string) error {
+	var names []string
+	values := entry.list("values")
+	for i := range min(len(values), len(kinds)) {
+		literal, err := r.renderer.parseExpression("''")
+		if err != nil {
+			return err
+		}
+		respelled := literal.child("value")
+		literal["value"] = values[i]
+		sql, err := r.renderer.expression(literal)
+		if err != nil {
+			return err
+		}
+		name, _, err := r.db.query("SELECT coalesce((" + sql + ")::VARCHAR, 'NULL')")
+		if err != nil {
+			return err
+		}
+		names = append(names, name)
+		if kinds[i] == "" {
+			continue
+		}
+		cast := "CAST(" + sql + " AS " + kinds[i] + ")"
+		text, equal, err := r.db.query("SELECT " + cast + "::VARCHAR WHERE " + cast + " = " + sql)
+		if err != nil {
+			return fault.New(fault.Invalid, CodeInvalid, "a value of PIVOT: "+fault.From(err).Message())
+		}
+		if equal {
+			respelled["value"] = text
+			values[i] = map[string]any(respelled)
+		}
+	}
+	entry["alias"] = cmp.Or(entry.text("alias"), strings.Join(names, "_"))
+	return nil
+}
+
+var zonelessTypes = setOf("TIMESTAMP TIMESTAMP_S TIMESTAMP_SEC TIMESTAMP_MS DATE TIME")
+
+// rejectDroppedOffsets rejects a value of PIVOT such as TIMESTAMP '…+02:00'. DuckDB's parser evaluates its cast and
+// ignores the offset, so the string is in the text but not in the tree.
+func rejectDroppedOffsets(text string, parsed node) error {
+	if !pivotKeyword.MatchString(text) {
+		return nil
+	}
+	kept, evaluated := map[string]int{}, false
+	parsed.walk(func(n node) {
+		kept[n.text("value")]++
+		evaluated = evaluated || zonelessTypes[n.child("type").text("id")]
+	})
+	for token := range pgsql.Tokens(text) {
+		literal := strings.Trim(token.Text, "Ee'$")
+		kept[literal]--
+		if !evaluated || kept[literal] >= 0 || !offsetEnd.MatchString(literal) {
+			continue
+		}
+		written, _ := defaultCast(literal, mapping.TypeTime)
+		if utc, err := parseTime(literal, mapping.TypeTime); err == nil && utc != written {
+			return fault.Newf(fault.Invalid, CodeInvalid,
+				"PIVOT ignores the UTC offset in a value with a type; write only the string %s", quoteString(literal))
+		}
+	}
+	return nil
+}
