@@ -31,10 +31,10 @@ var (
 		false AS temporary FROM %s() GROUP BY table_name ORDER BY table_name)`}
 	informationListings = map[string]*listing{
 		"tables": {sql: `(FROM information_schema.tables WHERE false UNION ALL BY NAME
-			SELECT 'memory' AS table_catalog, 'main' AS table_schema, table_name, 'BASE TABLE' AS table_type,
+			SELECT 'memory' AS table_catalog, $schema AS table_schema, table_name, 'BASE TABLE' AS table_type,
 			'NO' AS is_insertable_into, 'NO' AS is_typed FROM %s())`},
 		"columns": {columns: true, sql: `(FROM information_schema.columns WHERE false UNION ALL BY NAME
-			SELECT 'memory' AS table_catalog, 'main' AS table_schema, table_name, column_name, data_type,
+			SELECT 'memory' AS table_catalog, $schema AS table_schema, table_name, column_name, data_type,
 			ordinal_position::INTEGER AS ordinal_position, 'YES' AS is_nullable FROM %s())`},
 	}
 )
@@ -90,7 +90,8 @@ func (r *run) listTables(parsed node, list tableList) (err error) {
 		return err
 	}
 	original := item.clone()
-	if err := r.readFrom(item, fmt.Sprintf(replacement.sql, function)); err != nil {
+	sql := strings.ReplaceAll(fmt.Sprintf(replacement.sql, function), "$schema", quoteString(listedSchema(parsed)))
+	if err := r.readFrom(item, sql); err != nil {
 		return err
 	}
 	if original.text("type") == typeTable {
@@ -100,6 +101,23 @@ func (r *run) listTables(parsed node, list tableList) (err error) {
 		item["sample"] = original["sample"]
 	}
 	return nil
+}
+
+// listedSchema returns the schema in which information_schema lists the metrics. It has two names, and listing both
+// would show each metric twice, so it is main unless the statement compares table_schema with 'public'.
+func listedSchema(parsed node) string {
+	schema := "main"
+	parsed.walk(func(n node) {
+		var hasColumn, hasPublic bool
+		n.each(func(operand node) {
+			hasColumn = hasColumn || sameName(lastName(operand), "table_schema")
+			hasPublic = hasPublic || stringOf(operand) == schemaPublic
+		})
+		if hasColumn && hasPublic && n.text("class") != "" {
+			schema = schemaPublic
+		}
+	})
+	return schema
 }
 
 // catalogMetrics returns the name of a table function that has the table_name of each metric.

@@ -19,6 +19,10 @@ func TestInformationSchemaListsMetrics(t *testing.T) {
 		"n,column_name,data_type\n1,time,TIMESTAMP\n2,value,DOUBLE\n3,host,VARCHAR")
 	expectCSV(t, s, "SELECT table_name, table_type FROM information_schema.tables JOIN information_schema.columns "+
 		"USING (table_name) WHERE column_name = 'zone'", "table_name,table_type\ncpu,BASE TABLE")
+	for _, condition := range []string{"= 'public'", "= 'main'", "IN ('main', 'public')"} {
+		expectCSV(t, s, "SELECT count(*) AS n FROM information_schema.tables JOIN information_schema.columns c "+
+			"USING (table_schema, table_name) WHERE column_name = 'time' AND c.table_schema "+condition, "n\n4")
+	}
 	if len(s.aggregates)+s.pages > 0 {
 		t.Errorf("%+v, want no read of the metric that is called tables", s)
 	}
