@@ -72,6 +72,8 @@ func TestLocalWorkWhileTheStoreHangs(t *testing.T) {
 	if !strings.Contains(r.Body, "3") || !strings.Contains(r.Header.Get("X-RaftMetrics-Warning"), s3.URL("a")) {
 		t.Errorf("SQL: %+v, want 3 and a warning", r)
 	}
+	f(http.StatusOK, http.MethodGet, "/sql?q=SELECT+sum(value)+FROM+m+WHERE+time::DATE='"+today.String()+"'", "", "3")
+	f(http.StatusOK, http.MethodGet, "/sql?q=FROM+information_schema.columns+WHERE+table_schema='public'", "", "host")
 	f(http.StatusGatewayTimeout, http.MethodGet, archiveQuery+"&timeout=4s", "", s3.URL("a"))
 	f(http.StatusOK, http.MethodGet, "/api/v1/labels?start="+today.Start().String(), "", "host")
 	f(http.StatusOK, http.MethodGet, "/samples?metric=m&format=csv&limit=9&from="+today.Start().String(), "", "host")

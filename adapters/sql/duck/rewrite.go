@@ -78,19 +78,14 @@ type candidate struct {
 
 // candidates returns the SELECTs of a statement that can read partials, and records why others cannot.
 func (r *run) candidates(parsed node) (found []candidate) {
-	var own []string // names from WITH clauses, which may hide metrics
-	parsed.walk(func(n node) {
-		for _, clause := range nodes(n.child("cte_map").list("map")) {
-			own = append(own, clause.text("key"))
-		}
-	})
+	own := withNames(parsed)
 	if parsed.top().child("from_table").text("show_type") == "DESCRIBE" { // reads no rows
 		return nil
 	}
 	parsed.walk(func(n node) {
 		from := n.child("from_table")
 		name := from.text("table_name")
-		hidden := slices.ContainsFunc(own, func(o string) bool { return strings.EqualFold(o, name) })
+		hidden := own[strings.ToLower(name)]
 		if n.text("type") != typeSelect || from.text("type") != typeTable || r.columns[name] == nil || hidden {
 			return
 		}
