@@ -60,7 +60,7 @@ func failure(state, format string, args ...any) error {
 var (
 	errStarting           = failure(cannotConnectNow, "the node is starting; /health says what it waits for")
 	errStopping           = failure(adminShutdown, "the server is stopping; try another node")
-	errTooManyConnections = failure(tooManyConnections, "all connections are running statements; try again shortly")
+	errTooManyConnections = failure(tooManyConnections, "no connection is free for this token; try again shortly")
 	errEvicted            = failure(idleSessionTimeout, "this idle connection was closed for a new one; connect again")
 	errIdle               = failure(idleSessionTimeout, "this connection was idle for too long; connect again")
 	// Drivers recognize this message, and prepare the statement again.

@@ -78,7 +78,7 @@ type Server struct {
 	rejections zerolog.Logger
 	mu         struct {
 		sync.Mutex
-		sessions map[*session]phase
+		sessions map[*session]seat
 	}
 }
 
@@ -90,11 +90,17 @@ const (
 	loggedIn  phase = true
 )
 
+// seat is how a connection is counted.
+type seat struct {
+	phase phase
+	owner string // the name of its token; "" before the login
+}
+
 // New returns a server that rejects logins until SetPorts is called.
 func New(config Config) *Server {
 	s := &Server{config: config}
 	s.rejections = config.Logger.Sample(&zerolog.BurstSampler{Burst: rejectionsLoggedMax, Period: time.Minute})
-	s.mu.sessions = map[*session]phase{}
+	s.mu.sessions = map[*session]seat{}
 	return s
 }
 
@@ -126,30 +132,41 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	}
 }
 
-// admit counts a connection in a phase. At the limit it ends the one that has been idle longest, if any is.
+// admit counts a connection in a phase. At the limit it ends an idle one, if one may give way.
 func (s *Server) admit(c *session, in phase) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var idlest *session
-	count, oldest := 0, time.Now()
-	for other, its := range s.mu.sessions {
-		if its != in {
-			continue
-		}
-		count++
-		if since := other.idleSince.Load(); since != nil && !since.After(oldest) {
-			idlest, oldest = other, *since
+	wanted := seat{phase: in, owner: c.caller.Name()}
+	total, counts := 0, map[seat]int{wanted: 1}
+	for _, its := range s.mu.sessions {
+		if its.phase == in {
+			total++
+			counts[its]++
 		}
 	}
-	if count >= s.config.ConnectionsMax {
-		if idlest == nil {
+	if total >= s.config.ConnectionsMax {
+		evicted := s.evictable(wanted, counts)
+		if evicted == nil {
 			return errTooManyConnections
 		}
-		idlest.end(errEvicted)
-		delete(s.mu.sessions, idlest)
+		evicted.end(errEvicted)
+		delete(s.mu.sessions, evicted)
 	}
-	s.mu.sessions[c] = in
+	s.mu.sessions[c] = wanted
 	return nil
+}
+
+// evictable returns the longest idle connection of the token that has the most, or nil. A token never displaces one
+// that has fewer connections. The caller holds s.mu.
+func (s *Server) evictable(wanted seat, counts map[seat]int) (found *session) {
+	most, oldest := counts[wanted], time.Now()
+	for other, its := range s.mu.sessions {
+		since := other.idleSince.Load()
+		if since != nil && (counts[its] > most || (counts[its] == most && !since.After(oldest))) {
+			found, most, oldest = other, counts[its], *since
+		}
+	}
+	return found
 }
 
 func (s *Server) remove(c *session) {

@@ -126,3 +126,18 @@ func TestConnectionLimit(t *testing.T) {
 	idle.expect("57P05 closed")
 	r.expectLogin(tooManyConnections, token, "sslmode=disable")
 }
+
+func TestTokenWithMostConnectionsGivesWay(t *testing.T) {
+	r := newRig(t, func(c *Config) { c.ConnectionsMax = 4 })
+	r.setTokens("ada read " + token + "\nbob read token-of-bob\neve read token-of-eve")
+	bob, err := r.dial("token-of-bob", "sslmode=disable")
+	must(t, err)
+	for range 6 {
+		r.connect()
+	}
+	r.expectLogin("", "token-of-eve", "sslmode=disable")
+	r.hang()
+	r.hang()
+	r.expectLogin(tooManyConnections, token, "sslmode=disable")
+	bob.query("rows 0", "rows: (SELECT 0) I")
+}
