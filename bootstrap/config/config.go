@@ -46,7 +46,7 @@ type Config struct {
 	TLSCertFile       string        `env:"TLS_CERT_FILE" expect:"a PEM file with the certificate, and TLS_KEY_FILE with its key" help:"file with the certificate of the HTTP API; with it, clients must use https; read again when it changes"`
 	TLSKeyFile        string        `env:"TLS_KEY_FILE" expect:"a PEM file with the key of the certificate, and TLS_CERT_FILE with the certificate" help:"file with the key of TLS_CERT_FILE"`
 	TLSClientCAFile   string        `env:"TLS_CLIENT_CA_FILE" expect:"a PEM file with certificates of authorities, and TLS_CERT_FILE" help:"file with the authorities that sign the certificates of clients; with it, clients need a certificate as well as a token"`
-	PostgresPort      string        `env:"POSTGRES_PORT" expect:"a number from 0 to 65535" help:"TCP port for read-only SQL over PostgreSQL's protocol, such as 5432, with a token as password; 0: any free port; default: off"`
+	PostgresPort      string        `env:"POSTGRES_PORT" expect:"a number from 0 to 65535, or off" help:"TCP port for read-only SQL over PostgreSQL's protocol, such as 5432, with a token as password; 0: any free port; default: off"`
 	PostgresPlaintext bool          `env:"POSTGRES_PLAINTEXT" envDefault:"false" expect:"true or false" help:"true: POSTGRES_PORT accepts tokens without TLS from other addresses than loopback"`
 	AdvertiseAddr     string        `env:"ADVERTISE_ADDR" expect:"host:port" help:"address at which other nodes reach this one; default: the one in the control node's WORKER_HOSTS or CONTROL_HOSTS, else this host's name and PORT"`
 	WorkerHosts       []string      `env:"WORKER_HOSTS" expect:"a comma list of host:port" help:"workers that a control node adds to its cluster, host:port,host:port; without a port it is 8080"`

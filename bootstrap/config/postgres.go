@@ -10,8 +10,8 @@ import (
 )
 
 func completePostgres(c *Config) error {
-	// Kubernetes sets the variable like this in all pods of a namespace that has a service called postgres.
-	if strings.HasPrefix(c.PostgresPort, "tcp://") {
+	// Kubernetes sets the variable to a URL in all pods of a namespace that has a service called postgres.
+	if strings.HasPrefix(c.PostgresPort, "tcp://") || c.PostgresPort == "off" {
 		c.PostgresPort = ""
 	}
 	if _, err := strconv.ParseUint(c.PostgresPort, 10, 16); err != nil && c.PostgresPort != "" {

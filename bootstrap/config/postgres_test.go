@@ -19,6 +19,7 @@ func TestPostgresPort(t *testing.T) {
 		}
 	}
 	f("", 1000, 0)
+	f("off", 1000, 0)
 	f("tcp://192.0.2.1:5432", 1000, 0)
 	f("5432", 600, 200)
 	if _, err := load(map[string]string{"POSTGRES_PORT": "65536"}, nil); err == nil {
