@@ -58,6 +58,7 @@ func TestGoldenSQL(t *testing.T) {
 	get("/sql?q=SELECT+1+AS+n", "Authorization", basic(token), "Sec-Fetch-Site", "cross-site")
 	get("/sql?q=SELECT+1+AS+n&format=json")
 	get("/sql")
+	get("/sql?q=SELECT+1;")
 	failure = fault.New(fault.Invalid, "invalid_statement", "m").WithDetail("position", 3)
 	f("/sql", text)
 	failure = statement.ErrTooLarge

@@ -133,7 +133,7 @@ func isKnown(known []string, name string) bool {
 // parseParam reads name=value.
 func parseParam(pair string) (p param, err error) {
 	if strings.IndexByte(pair, ';') >= 0 {
-		return p, errQueryString
+		return p, errSemicolon
 	}
 	p.name, p.value, _ = strings.Cut(pair, "=")
 	if strings.ContainsAny(pair, "%+") {
@@ -149,6 +149,9 @@ func parseParam(pair string) (p param, err error) {
 
 var errQueryString = fault.New(fault.Invalid, "invalid_query_string",
 	"the query string is malformed; expected name=value joined by &, with other characters as %XX")
+
+var errSemicolon = fault.New(fault.Invalid, errQueryString.Code(),
+	"the query string has a semicolon; write it as %3B in a value, and join parameters by &")
 
 // matcherOf returns the operator and tag key of a tag parameter. For other parameters op is 0.
 func matcherOf(name string) (op metric.MatcherOp, key string) {
