@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/spool"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
@@ -72,8 +73,10 @@ func (m *member) buildRequests(placement shard.Map) {
 				Msg("this system lacks a part of the sandbox for SQL statements; DuckDB's own limits hold")
 		},
 	})
-	m.analysis = analysis.New(m.authorizedQueries, promql.New(m.authorizedQueries, n.config.PromQLOptions()),
-		m.sandboxes)
+	evaluator := promql.New(m.authorizedQueries, n.config.PromQLOptions())
+	m.analysis = spool.New(analysis.New(m.authorizedQueries, evaluator, m.sandboxes), spool.Options{
+		Slots: analysis.RunningMax, BytesMax: plan.Results.Limit, Account: n.lender.Account(plan.Results.Share),
+	})
 }
 
 // leaderPort implements span.Leader by parts that are built after the queries.

@@ -27,7 +27,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/application/notify"
 	"github.com/raftmetrics/raftmetrics/application/query"
-	"github.com/raftmetrics/raftmetrics/application/query/analysis"
 	"github.com/raftmetrics/raftmetrics/application/query/running"
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/application/route"
@@ -70,7 +69,7 @@ type member struct {
 	queries           *query.Service
 	authorizedQueries inbound.Queries
 	sandboxes         *process.Engine
-	analysis          *analysis.Service
+	analysis          inbound.Statements
 	admin             *admin.Service
 	documents         *admin.Documents
 	ruleFiles         *rulefiles.Service

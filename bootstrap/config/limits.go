@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/parquet"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/spool"
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/deletion"
@@ -114,6 +115,7 @@ var queryLimits = []limit{
 		"or is requested as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
 	{"statements that run at once on a node; further ones wait", analysis.RunningMax, analysis.ErrTimeout},
 	{"memory of a statement: an eighth of all, at most", ByteSize(statementMemoryMax), statement.ErrTooLarge},
+	{"its unread result: 1/64 of all, at most", ByteSize(resultsMemoryMax / spool.ResultDivisor), spool.ErrSlowClient},
 	{"memory of the processes of all statements: three eighths of all, at most", ByteSize(
 		process.ResidentFactor * statementMemoryMax,
 	), statement.ErrTooLarge},

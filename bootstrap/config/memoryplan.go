@@ -20,6 +20,7 @@ const (
 	queryMemoryMin     = 16 << 20
 	queryMemoryMax     = 512 << 20
 	statementMemoryMax = 1 << 30
+	resultsMemoryMax   = 256 << 20
 	idleSandboxesMin   = 2 * process.IdleProcessBytesMax
 	idleSandboxesMax   = 8 * process.IdleProcessBytesMax
 )
@@ -42,7 +43,7 @@ type MemoryPlan struct {
 	// These give up their cached data when memory is short.
 	QueryCache, Archive, IdleSandboxes Budget
 	// These exceed their shares only with the consent of a system.Lender.
-	Queries, Statements, Sessions, RequestBodies, ScrapeBodies Budget
+	Queries, Statements, Results, Sessions, RequestBodies, ScrapeBodies Budget
 
 	// Headroom is for the program's code, and for what is allocated between two measurements.
 	Headroom int64
@@ -80,6 +81,7 @@ func (c Config) planMemory(machine int64) MemoryPlan {
 			Limit: httpapi.BodyBytesInFlightMaxDefault,
 		},
 		ScrapeBodies: budget(32, fraction(4, 0, httpapi.BodyBytesInFlightMaxDefault)),
+		Results:      budget(1024, fraction(16, 0, resultsMemoryMax)),
 		Sessions:     budget(512, fraction(8, 0, queryMemoryMax)),
 		Headroom:     machine / 10,
 	}

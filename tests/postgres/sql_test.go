@@ -100,17 +100,14 @@ func TestGrafanaStatements(t *testing.T) {
 	}
 }
 
-func TestCancelFreesTheSlotOfAClientThatDoesNotRead(t *testing.T) {
+func TestClientsThatDoNotReadHoldNoSlot(t *testing.T) {
 	s := start(t)
-	var stalled []*pgconn.PgConn
 	for range analysis.RunningMax {
 		conn := s.connect(t, node.Token).PgConn()
 		if !conn.Exec(context.WithoutCancel(t.Context()), "SELECT repeat('x', 9999) FROM range(9999999)").NextResult() {
 			t.Fatal("the result does not begin")
 		}
-		stalled = append(stalled, conn)
 	}
-	must(t, stalled[0].CancelRequest(t.Context()))
 	conn := s.connect(t, node.Token)
 	_, err := conn.Exec(t.Context(), "SET statement_timeout = '2min'; SELECT 1")
 	must(t, err)
