@@ -141,6 +141,9 @@ func (i *instance) queryTree(call string) (node, error) {
 	decoder.UseNumber() // some do not fit a float64
 	var parsed node
 	err = decoder.Decode(&parsed)
+	if err != nil && strings.Contains(serialized, "Infinity}") { // DuckDB writes that for 1e999, and JSON lacks it
+		return nil, fault.New(fault.Invalid, CodeInvalid, "a number is too large; for infinity write 'inf'::DOUBLE")
+	}
 	return parsed, err
 }
 

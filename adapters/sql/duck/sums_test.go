@@ -119,3 +119,12 @@ func TestWarnings(t *testing.T) {
 		}
 	}
 }
+
+func TestOverflowingLiteralIsNamed(t *testing.T) {
+	for _, text := range []string{"SELECT 1e999", "FROM mem WHERE value > -1e999"} {
+		_, err := run(t, newSource(), text, statement.JSON)
+		if err == nil || !strings.Contains(err.Error(), "too large") {
+			t.Errorf("%s: %v, want an error that names the cause", text, err)
+		}
+	}
+}
