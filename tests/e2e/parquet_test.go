@@ -47,6 +47,9 @@ func TestParquetExportIsImported(t *testing.T) {
 	f("", "--metric", file)
 	f(export[:len(export)/2], "is damaged", "-", "--metric", "copy")
 	f(get("/sql?format=parquet&q=SELECT+value,time+FROM+m"), "not an export", "-", "--metric", "copy")
+	f(get("/sql?format=parquet&q=SELECT+local_time(time,'Asia/Tokyo')+AS+time,value+FROM+m"),
+		"has local times", "-", "--metric", "copy")
+	f(get("/sql?format=parquet&q=SELECT+time,value,'m'+AS+__name__+FROM+m"), "is no tag", "-", "--metric", "copy")
 	// Two row groups, with a sample at the beginning of the first and the end of the second.
 	f(get("/sql?format=parquet&q=SELECT+make_timestamp(1764239400000000-range)+AS+time,"+
 		"if(range+IN+(0,199999),1e0,NULL)+AS+value+FROM+range(200000)"), "stored 2 samples", "-", "--metric", "sparse")

@@ -61,14 +61,19 @@ func tagKeysOf(export *file.Reader) (keys []string, err error) {
 		values.Path() != "value" || values.PhysicalType() != parquet.Types.Double {
 		return nil, errNoExport
 	}
+	metadata := export.MetaData().KeyValueMetadata()
+	if metadata.FindValue(statement.LocalTimesKey) != nil {
+		return nil, invalid("the file has local times without a zone; select time instead of local_time()")
+	}
 	for i := 2; i < columns.NumColumns(); i++ {
 		if !columns.Column(i).LogicalType().Equals(schema.StringLogicalType{}) {
 			return nil, errNoExport
 		}
 		key := columns.Column(i).Path()
-		if original := export.MetaData().
-			KeyValueMetadata().
-			FindValue(statement.RenamedTagPrefix + key); original != nil {
+		if key == metric.NameKey {
+			return nil, invalid("the column %s is no tag; select one metric without it, as by EXCLUDE (%[1]s)", key)
+		}
+		if original := metadata.FindValue(statement.RenamedTagPrefix + key); original != nil {
 			key = *original
 		}
 		keys = append(keys, key)

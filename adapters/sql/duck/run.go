@@ -227,20 +227,23 @@ func (r *run) writeResult(parsed node, format statement.Format) (err error) {
 }
 
 // copyOptions returns the options of COPY. A Parquet result of one metric names the tags whose columns are renamed, so
-// that an import can restore them.
+// that an import can restore them. Any Parquet result says whether it has local times, which an import would shift.
 func (r *run) copyOptions(format statement.Format) string {
-	var renamed []string
+	var metadata []string
 	for _, columns := range r.columns {
 		for _, c := range columns {
-			if c.tag != "" && c.tag != c.name {
-				renamed = append(renamed, quoteString(statement.RenamedTagPrefix+c.name)+": "+quoteString(c.tag))
+			if len(r.columns) == 1 && c.tag != "" && c.tag != c.name {
+				metadata = append(metadata, quoteString(statement.RenamedTagPrefix+c.name)+": "+quoteString(c.tag))
 			}
 		}
 	}
-	if format != statement.Parquet || len(r.columns) != 1 || len(renamed) == 0 {
+	if originAt(r.lineage.result, 0).isLocal() {
+		metadata = append(metadata, quoteString(statement.LocalTimesKey)+": 'true'")
+	}
+	if format != statement.Parquet || len(metadata) == 0 {
 		return options[format]
 	}
-	return options[format] + ", KV_METADATA {" + strings.Join(renamed, ", ") + "}"
+	return options[format] + ", KV_METADATA {" + strings.Join(metadata, ", ") + "}"
 }
 
 // Warnings become HTTP headers, for which proxies have small buffers.

@@ -30,3 +30,6 @@ func TagColumns(found []rawdata.Series) ([]string, error) {
 // RenamedTagPrefix and the name of a column are a key in the metadata of a Parquet result. Its value is the key of the
 // tag, which the column could not have as its name.
 const RenamedTagPrefix = "raftmetrics.tag."
+
+// LocalTimesKey is in the metadata of a Parquet result whose first column is derived from local times.
+const LocalTimesKey = "raftmetrics.local_times"
