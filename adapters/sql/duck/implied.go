@@ -1,119 +1,125 @@
 package duck
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
-	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 )
 
-// This file finds the time bounds that a statement only implies. Without them it would read every day, and so need the
-// archive for a result about recent ones.
+// impliedBounds has the times of each table that can affect a statement's result. Without them a statement would read
+// every day, and so need the archive for a result about recent ones. DuckDB's optimizer moves conditions through
+// subqueries, WITH clauses, groups and unions, so the bounds are read from the filters of its plan.
+type impliedBounds struct {
+	scans map[string][]*period // by the table function of a metric
+	links []link
+}
 
-const (
-	// alternativesMax bounds the values of IN and the operands of OR whose times are evaluated, by a query each.
-	alternativesMax = 100
-	// zoneOffsetMax exceeds the offset of any time zone.
-	zoneOffsetMax = 16 * hour
-)
+// link says that a join drops the rows of one table unless they match the time of another.
+type link struct{ from, to *period }
 
-// anyOf limits the times of each table to the range that covers all alternatives.
-func (s *selection) anyOf(alternatives []node, references []*reference, apply func(node, []*reference)) {
-	if len(alternatives) > alternativesMax {
+// obscuringOptimizers turn IN into a join, and drop columns from the output of filters and joins.
+const obscuringOptimizers = "in_clause,column_lifetime"
+
+// findBounds sets the implied bounds of r.sql, whose tree is parsed.
+func (r *run) findBounds(parsed node) error {
+	filters := func(n node) bool { return n["where_clause"] != nil || n["having"] != nil || n["condition"] != nil }
+	if len(r.tables) == 0 || len(parsed.find(filters)) == 0 {
+		return nil
+	}
+	if err := r.db.exec("SET disabled_optimizers = " + quoteString(obscuringOptimizers)); err != nil {
+		return err
+	}
+	// Without a plan there are no bounds. If the statement is invalid, running it reports why.
+	plan, _ := r.db.queryTree("json_serialize_plan(" + quoteString(r.sql) + ", optimize := true)")
+	r.implied.scans = map[string][]*period{}
+	for _, t := range r.tables {
+		r.implied.scans[t.function] = nil
+	}
+	r.implied.operator(plan.item("plans", 0))
+	r.implied.followLinks()
+	return r.db.exec("SET disabled_optimizers = ''")
+}
+
+// limit omits the times that no scan of a table needs.
+func (b *impliedBounds) limit(read *wire.Select, t *table) {
+	if len(b.scans[t.function]) == 0 {
 		return
 	}
-	for _, r := range references {
-		from, to := int64(metric.TimestampMax), int64(metric.TimestampMin)
-		for _, alternative := range alternatives {
-			one := *r
-			one.read = everything(r.name)
-			apply(alternative, []*reference{&one})
-			from, to = min(from, one.read.From), max(to, one.read.To)
+	needed := never
+	for _, scan := range b.scans[t.function] {
+		needed = needed.or(*scan)
+	}
+	read.From, read.To = max(read.From, needed.from), min(read.To, needed.to)
+}
+
+// operator examines a subtree of the plan. It returns its columns, or nil if a filter on them says nothing about the
+// samples that are needed, as above a LIMIT or a window function.
+func (b *impliedBounds) operator(op node) (columns row) {
+	inputs := make([]row, max(1, len(op.list("children"))))
+	for i, child := range nodes(op.list("children")) {
+		inputs[i] = b.operator(child)
+	}
+	switch op.text("type") {
+	case "LOGICAL_GET":
+		return b.table(op)
+	case "LOGICAL_PROJECTION":
+		for _, expression := range nodes(op.list("expressions")) {
+			columns = append(columns, inputs[0].estimate(expression))
 		}
-		r.limit(from, to)
-	}
-}
-
-func (r *reference) limit(from, to int64) {
-	r.read.From, r.read.To = max(r.read.From, from), min(r.read.To, to)
-}
-
-// unwrapTime returns what an expression truncates or converts to a zone, and by how much it can be later than that.
-func unwrapTime(n node) (inner node, aheadMax int64) {
-	switch name := strings.ToLower(n.text("function_name")); {
-	case slices.Contains([]string{"DATE", "TIMESTAMP", typeInstant}, n.child("cast_type").text("id")):
-		return unwrapTime(n.child("child"))
-	case len(n.list("children")) != 2 || !isPlainCall(n):
-	case name == "date_trunc", name == "datetrunc", name == "time_bucket":
-		return unwrapTime(n.item("children", 1))
-	case name == "local_time":
-		inner, aheadMax = unwrapTime(n.item("children", 0))
-		return inner, aheadMax + zoneOffsetMax
-	}
-	return n, 0
-}
-
-// compareTime applies a comparison of the time column, or of an expression that unwrapTime reduces to it.
-func (s *selection) compareTime(r *reference, comparison string, left, right node) {
-	at, known := s.constants.instant(right)
-	switch {
-	case !known:
-	case left.text("type") == typeColumn:
-		limitTime(&r.read, comparison, at)
-	case !strings.HasPrefix(comparison, "COMPARE_LESSTHAN") && at.floor >= 0:
-		_, aheadMax := unwrapTime(left)
-		midnight := at.floor - at.floor%day // a string that is compared with a date loses its time of day
-		r.read.From = max(r.read.From, midnight-aheadMax)
-	}
-}
-
-// link says that the rows of one table matter only at the times of another.
-type link struct{ from, to *reference }
-
-// join applies the condition of a join to the tables whose rows it drops if they have no match.
-func (s *selection) join(n node, left, right []*reference) {
-	all := slices.Concat(left, right)
-	dropped := map[string][]*reference{"INNER": all, "LEFT": right, "RIGHT": left}[n.text("join_type")]
-	if n.text("ref_type") != "REGULAR" {
-		return
-	}
-	s.where(n.child("condition"), dropped)
-	for _, from := range all {
-		for _, to := range dropped {
-			if from != to && s.isMetric(from) && s.isMetric(to) && s.equatesTimes(n, from, to) {
-				s.links = append(s.links, link{from: from, to: to})
+	case "LOGICAL_FILTER":
+		for _, c := range inputs[0] {
+			if c.scan != nil {
+				*c.scan = c.scan.and(filter{row: inputs[0], scan: c.scan}.allOf(op.list("expressions")))
 			}
 		}
+		return inputs[0]
+	case "LOGICAL_COMPARISON_JOIN":
+		return b.join(op, inputs[0], inputs[1])
 	}
+	return columns
 }
 
-func (s *selection) isMetric(r *reference) bool {
-	return r.filtered && s.columns[r.name] != nil && !s.withNames[strings.ToLower(r.name)]
-}
-
-// equatesTimes reports whether a join matches only rows in which two of its tables have the same time.
-func (s *selection) equatesTimes(join node, a, b *reference) bool {
-	isTime := func(name any) bool { return sameName(fmt.Sprint(name), columnTime) }
-	if slices.ContainsFunc(join.list("using_columns"), isTime) {
-		return join.child("left").text("type") == typeTable && join.child("right").text("type") == typeTable
+func (b *impliedBounds) table(get node) row {
+	others, isMetric := b.scans[get.text("name")]
+	if !isMetric {
+		return nil
 	}
-	isTimeOf := func(n node, r *reference) bool {
-		return len(n.list("column_names")) > 1 && s.columnOf(n, r).name == columnTime
-	}
-	return slices.ContainsFunc(conjuncts(join.child("condition")), func(c node) bool {
-		x, y := c.child("left"), c.child("right")
-		return c.text("type") == "COMPARE_EQUAL" &&
-			((isTimeOf(x, a) && isTimeOf(y, b)) || (isTimeOf(x, b) && isTimeOf(y, a)))
-	})
-}
-
-// followLinks passes time bounds along the links of a FROM clause, and forgets these.
-func (s *selection) followLinks() {
-	for range s.links {
-		for _, l := range s.links {
-			l.to.limit(l.from.read.From, l.from.read.To)
+	scan := always
+	b.scans[get.text("name")] = append(others, &scan)
+	columns := make(row, len(get.list("column_indexes")))
+	for i, c := range nodes(get.list("column_indexes")) {
+		if c.number("index") == 0 {
+			columns[i] = estimate{scan: &scan, unit: 1}
 		}
 	}
-	s.links = nil
+	return columns
+}
+
+// join links equal times. DuckDB does so only for bounds on the plain column, which now() - INTERVAL 1 DAY is not.
+func (b *impliedBounds) join(op node, left, right row) row {
+	kind := op.text("join_type")
+	if !slices.Contains([]string{"INNER", "LEFT", "RIGHT"}, kind) || len(left) == 0 || len(right) == 0 {
+		return nil
+	}
+	for _, c := range nodes(op.list("conditions")) {
+		x, y := left.estimate(c.child("left")), right.estimate(c.child("right"))
+		if c.text("comparison") != "COMPARE_EQUAL" || !x.isExact() || !y.isExact() {
+			continue
+		}
+		if kind != "RIGHT" {
+			b.links = append(b.links, link{from: x.scan, to: y.scan})
+		}
+		if kind != "LEFT" {
+			b.links = append(b.links, link{from: y.scan, to: x.scan})
+		}
+	}
+	return slices.Concat(left, right)
+}
+
+func (b *impliedBounds) followLinks() {
+	for range b.links {
+		for _, l := range b.links {
+			*l.to = l.to.and(*l.from)
+		}
+	}
 }

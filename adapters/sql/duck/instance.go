@@ -10,7 +10,7 @@
 //  4. trace finds the sums of doubles and the local times in DuckDB's plan (lineage.go, origin.go).
 //  5. rewrite pushes aggregations down to the nodes where possible (pushdown.go, rewrite.go), and compensates the
 //     remaining sums (sums.go). Before that, AT TIME ZONE becomes local_time where it means that (localtime.go).
-//  6. selects finds the times and tags that the rest of the statement may need (select.go).
+//  6. selects finds the times and tags that the rest of the statement may need (select.go, implied.go).
 //  7. The statement runs and scans the samples page by page (table.go, scan.go). Its result is written to a file.
 //
 // Use it in a separate process, as package process does: DuckDB does not account for all of its memory, and some
@@ -85,7 +85,7 @@ func (o Options) settings() []string {
 		"SET allow_persistent_secrets = false",
 		"SET allowed_paths = [" + quoteString(o.Output) + "]",
 		"SET enable_external_access = false",
-		"SET allowed_configs = ['threads', 'default_null_order']",
+		"SET allowed_configs = ['threads', 'default_null_order', 'disabled_optimizers']",
 		"SET lock_configuration = true",
 	}
 }

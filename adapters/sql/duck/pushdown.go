@@ -142,17 +142,8 @@ func (p *pushdown) visitCondition(n node) {
 		applied := p.compare(left, kind, right)
 		if !applied {
 			p.visitExpression(n, columnsFirst)
-			p.limitStart(n)
 		}
 	}
-}
-
-// limitStart omits the samples that are too early to satisfy a condition on buckets.
-func (p *pushdown) limitStart(condition node) {
-	s := &selection{constants: p.constants, columns: map[string][]column{p.request.Select.Metric: p.columns}}
-	references := s.from(p.from.clone(), true)
-	s.where(condition, references)
-	p.request.Select.From = max(p.request.Select.From, references[0].read.From)
 }
 
 // comparisons are those that the nodes can apply to values.

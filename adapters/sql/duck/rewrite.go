@@ -101,6 +101,7 @@ func (r *run) candidates(parsed node) (found []candidate) {
 
 // pushDown has the nodes compute the partials of a SELECT and makes it read these, unless they exceed a limit.
 func (r *run) pushDown(query node, p *pushdown) error {
+	r.implied.limit(&p.request.Select, r.tables[p.request.Select.Metric])
 	response, err := r.do(wire.Request{Aggregate: &p.request, BytesMax: r.heldBytesLeft.Load()})
 	if err != nil {
 		return err

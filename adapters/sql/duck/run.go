@@ -63,7 +63,8 @@ type run struct {
 
 	columns   map[string][]column // of the metrics that the statement names
 	tables    map[string]*table   // their samples
-	functions int                 // how many were registered
+	implied   impliedBounds
+	functions int // how many were registered
 	results   map[statement.PromQL]*table
 
 	steps     []step            // what the nodes computed, for EXPLAIN
@@ -155,6 +156,9 @@ func (r *run) execute(start wire.Start) error {
 		return r.writeTyped(start.Format)
 	}
 	if parsed, err = r.typeLiterals(parsed); err != nil {
+		return err
+	}
+	if err := r.findBounds(parsed); err != nil {
 		return err
 	}
 	if parsed, err = r.rewrite(parsed); err != nil {
@@ -343,6 +347,7 @@ func (r *run) makeTables(parsed node) error {
 		if err != nil {
 			return err
 		}
+		r.tables[name].function = function
 		if err := r.db.createViews(parsed, name, function); err != nil {
 			return err
 		}
@@ -359,6 +364,7 @@ func (r *run) selectSamples(parsed node) error {
 		if t == nil {
 			continue
 		}
+		r.implied.limit(selected, t)
 		t.selected, t.scanned = *selected, true
 		if joins {
 			counted, err := r.do(wire.Request{Count: selected})

@@ -1,7 +1,6 @@
 package duck
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -11,19 +10,17 @@ import (
 )
 
 // selection determines an upper bound on the samples that a statement needs. DuckDB applies all conditions itself, so
-// it suffices that no sample is missing. Only the conditions that a SELECT puts on tables in its own FROM clause are
-// used.
+// it suffices that no sample is missing. Only the conditions that a SELECT puts on tables in its own FROM clause
+// are used.
 type selection struct {
 	constants *constants
 	columns   map[string][]column     // of each table
 	selects   map[string]*wire.Select // of each table, once it was seen
-	withNames map[string]bool         // which hide metrics
-	links     []link                  // of the current FROM clause
 }
 
 // selects returns what to read of each of the tables.
 func selects(parsed node, columns map[string][]column, c *constants) map[string]*wire.Select {
-	s := &selection{constants: c, columns: columns, selects: map[string]*wire.Select{}, withNames: withNames(parsed)}
+	s := &selection{constants: c, columns: columns, selects: map[string]*wire.Select{}}
 	s.visit(parsed)
 	return s.selects
 }
@@ -42,7 +39,6 @@ func (s *selection) visit(n node) {
 	case typeSelect:
 		references := s.from(n.child("from_table"), n["sample"] == nil) // USING SAMPLE precedes WHERE
 		s.where(n.child("where_clause"), references)
-		s.followLinks()
 		for _, r := range references {
 			s.add(r.read)
 		}
@@ -99,8 +95,12 @@ func (s *selection) from(n node, filtered bool) []*reference {
 			left, right = false, false
 		}
 		onLeft, onRight := s.from(n.child("left"), left), s.from(n.child("right"), right)
-		s.join(n, onLeft, onRight)
-		return append(onLeft, onRight...)
+		all := slices.Concat(onLeft, onRight)
+		if n.text("ref_type") == "REGULAR" {
+			droppedUnlessMatched := map[string][]*reference{"INNER": all, "LEFT": onRight, "RIGHT": onLeft}
+			s.where(n.child("condition"), droppedUnlessMatched[n.text("join_type")])
+		}
+		return all
 	}
 	return nil
 }
@@ -113,8 +113,6 @@ func (s *selection) where(n node, references []*reference) {
 			condition, _ := one.(map[string]any)
 			s.where(condition, references)
 		}
-	case "CONJUNCTION_OR":
-		s.anyOf(nodes(n.list("children")), references, s.where)
 	case "COMPARE_BETWEEN":
 		s.compare("COMPARE_GREATERTHANOREQUALTO", n.child("input"), references, n.child("lower"))
 		s.compare("COMPARE_LESSTHANOREQUALTO", n.child("input"), references, n.child("upper"))
@@ -125,7 +123,11 @@ func (s *selection) where(n node, references []*reference) {
 		}
 	default:
 		left, right := n.child("left"), n.child("right")
-		s.compare(mirrored[n.text("type")], right, references, left)
+		if left.text("type") != typeColumn {
+			left, right = right, left
+			s.compare(mirrored[n.text("type")], left, references, right)
+			return
+		}
 		s.compare(n.text("type"), left, references, right)
 	}
 }
@@ -155,35 +157,33 @@ var mirrored = map[string]string{
 // compare applies a comparison of a column with one of several values to the tables that have the column. If several
 // have it, a join has made them equal; otherwise DuckDB rejects the name as ambiguous.
 func (s *selection) compare(comparison string, left node, references []*reference, values ...node) {
-	if _, known := mirrored[comparison]; !known {
+	if _, known := mirrored[comparison]; !known || left.text("type") != typeColumn {
 		return
 	}
-	unwrapped, _ := unwrapTime(left)
 	for _, r := range references {
-		switch tag := s.columnOf(left, r).tag; {
-		case !r.filtered:
-		case s.columnOf(unwrapped, r).name == columnTime:
-			s.anyOf(values, []*reference{r}, func(value node, one []*reference) {
-				s.compareTime(one[0], comparison, left, value)
-			})
-		case tag != "" && comparison == "COMPARE_EQUAL":
-			matchTag(&r.read, tag, values)
+		path := columnPath(left, r.table)
+		if len(path) == 0 || len(path) > 2 {
+			continue
+		}
+		name, _ := path[len(path)-1].(string)
+		if len(path) == 2 {
+			if alias, _ := path[0].(string); !strings.EqualFold(alias, r.alias) {
+				continue
+			}
+		}
+		at := slices.IndexFunc(s.columns[r.name], func(c column) bool { return strings.EqualFold(c.name, name) })
+		if at < 0 || !r.filtered {
+			continue
+		}
+		switch c := s.columns[r.name][at]; {
+		case c.name == columnTime && len(values) == 1:
+			if instant, known := s.constants.instant(values[0]); known {
+				limitTime(&r.read, comparison, instant)
+			}
+		case c.tag != "" && comparison == "COMPARE_EQUAL":
+			matchTag(&r.read, c.tag, values)
 		}
 	}
-}
-
-// columnOf returns the column of a table that an expression names, or the zero column.
-func (s *selection) columnOf(n node, r *reference) column {
-	path := columnPath(n, r.table)
-	if len(path) == 2 && strings.EqualFold(fmt.Sprint(path[0]), r.alias) {
-		path = path[1:]
-	}
-	for _, c := range s.columns[r.name] {
-		if len(path) == 1 && strings.EqualFold(c.name, fmt.Sprint(path[0])) {
-			return c
-		}
-	}
-	return column{}
 }
 
 // limitTime applies a comparison of the time column.

@@ -47,6 +47,7 @@ func columnsOf(tagKeys []string) []column {
 // table is what a table function returns: the samples of a metric, or rows that the statement holds.
 type table struct {
 	columns  []column
+	function string      // its name, for a metric
 	rows     int64       // for DuckDB's planner; 0: unknown
 	selected wire.Select // the samples, unless held is set
 	scanned  bool        // the statement reads them
