@@ -56,7 +56,7 @@ func (m *member) buildRouting(mon *monitor) {
 		c.Handover = owners.Handover
 	}
 	if n.config.AlertTrial {
-		c.Log = trial.Store{Next: c.Store}
+		c.TrialLog = trial.Store{Next: c.Store}
 	}
 	mon.routing = routing.New(c)
 }

@@ -109,6 +109,24 @@ func (l *notificationLog) put(ctx context.Context, key string, entry routing.Log
 	_ = l.reconcile(ctx, key) // maintain retries
 }
 
+// markRepeatsDue sets RepeatDue in all stored entries.
+func (l *notificationLog) markRepeatsDue(ctx context.Context) error {
+	if _, err := l.open(ctx); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	for key, s := range l.mu.slots {
+		if !s.entry.RepeatDue {
+			s.entry.RepeatDue = true
+			s.entry.SentAt = s.entry.SentAt.Add(time.Microsecond)
+			s.unsaved = true
+			l.mu.slots[key] = s
+		}
+	}
+	l.mu.Unlock()
+	return l.maintain(ctx)
+}
+
 // maintain stores the entries whose write has failed, renews old ones, and deletes expired ones.
 func (l *notificationLog) maintain(ctx context.Context) error {
 	var keys []string

@@ -15,8 +15,10 @@ import (
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/application/notify/ledger"
+	"github.com/raftmetrics/raftmetrics/application/notify/trial"
 	routingservice "github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -45,6 +47,7 @@ type world struct {
 		generation uint64
 		groups     []uint64                    // that are configured
 		alerts     map[routing.Source][]string // of the groups that report
+		settings   map[string]string           // that all nodes report
 		writeErr   error
 		nodeErr    error
 		beforeSave func() // is called once
@@ -151,6 +154,7 @@ func (o owners) View() *ownership.View {
 	report.Node, _ = cluster.NewNodeID(o.name)
 	o.w.locked(func() { report.Inventory = report.Inventory.With(ownership.AlertingGroup, o.w.mu.groups) })
 	o.w.locked(func() {
+		report.Settings = o.w.mu.settings
 		for _, f := range o.w.mu.inFlight {
 			report.InFlight = append(report.InFlight, f.IDs()...)
 		}
@@ -158,7 +162,7 @@ func (o owners) View() *ownership.View {
 	return ownership.NewView(ownership.Reports{Live: []ownership.Report{report}})
 }
 
-// start runs a node until the test ends.
+// start runs a node until the test ends. The node named "trial" is in trial mode.
 func (w *world) start(name string) *routingservice.Service {
 	ctrl, anything := gomock.NewController(w.t), gomock.Any()
 	node, peers := outboundmock.NewMockNode(ctrl), outboundmock.NewMockPeers(ctrl)
@@ -188,11 +192,15 @@ func (w *world) start(name string) *routingservice.Service {
 	c := clock{time.Now()}
 	inFlight := &delivery.InFlight{Owners: owners{w: w, name: name}, Clock: c}
 	w.locked(func() { w.mu.inFlight = append(w.mu.inFlight, inFlight) })
-	s := routingservice.New(routingservice.Config{
+	config := routingservice.Config{
 		Node: name, Router: router, Store: w, Owners: owners{w: w, name: name}, Peers: peers, Silences: w,
 		Handover: handover, InFlight: inFlight,
 		Clock: c, Timer: c, Observer: w,
-	})
+	}
+	if name == "trial" {
+		config.TrialLog = trial.Store{Next: w}
+	}
+	s := routingservice.New(config)
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.Run(w.t.Context()) })
 	w.t.Cleanup(running.Wait)
@@ -552,5 +560,27 @@ func TestLateRecordOfTheSameRouter(t *testing.T) {
 		w.term("a").Record(w.t.Context(), "key", sent("new"))
 		w.term("a").Record(w.t.Context(), "key", late)
 		w.expectEntry("a", "new")
+	})
+}
+
+func TestTrialOfAllNodesMakesRepeatsDue(t *testing.T) {
+	inWorld(t, func(w *world) {
+		f := func(want bool) {
+			w.t.Helper()
+			got, err := w.term("a").LastSent(w.t.Context(), "key")
+			if err != nil || got.RepeatDue != want || len(got.Firing) != 1 {
+				w.t.Errorf("LastSent=%+v, %v, want one alert and RepeatDue=%v", got, err, want)
+			}
+		}
+		w.start("a")
+		w.start("trial")
+		w.expect(handover+time.Second, "a starts")
+		w.term("a").Record(w.t.Context(), "key", sent("first", alert(1, "Down")))
+		w.locked(func() { w.mu.owner = "trial" })
+		w.expect(time.Minute, "a stops", "trial starts")
+		f(false)
+		w.locked(func() { w.mu.settings = map[string]string{health.OptionTrial: "true"} })
+		w.expect(2 * time.Second)
+		f(true)
 	})
 }

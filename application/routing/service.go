@@ -48,8 +48,8 @@ type Config struct {
 	Silences  Silences
 	Decorator outbound.AlertDecorator
 	InFlight  *delivery.InFlight
-	// Log, unless nil, replaces Store for the notification log.
-	Log outbound.NotificationStore
+	// TrialLog replaces Store for the notification log in trial mode, and is otherwise nil.
+	TrialLog outbound.NotificationStore
 	// Handover is how long the previous router may take to stop sending, and to report what it has in flight.
 	Handover time.Duration
 	Clock    outbound.Clock // shows the cluster's time
@@ -74,7 +74,7 @@ type Service struct {
 // New returns a service.
 func New(c Config) *Service {
 	return &Service{
-		c: c, startedAt: c.Clock.Now(), log: newNotificationLog(cmp.Or(c.Log, c.Store), c.Clock),
+		c: c, startedAt: c.Clock.Now(), log: newNotificationLog(cmp.Or(c.TrialLog, c.Store), c.Clock),
 		posted:   &postedAlerts{self: c.Node, store: c.Store, clock: c.Clock},
 		lister:   lister{turn: make(chan struct{}, 1)},
 		failover: failover{integrations: map[string]*delivery.State{}},

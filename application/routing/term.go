@@ -117,7 +117,9 @@ type term struct {
 	*Service
 	wake  chan struct{}
 	began time.Duration // monotonic
-	mu    struct {
+	// trialRecorded is set once recordTrial has succeeded. Only run's goroutine uses it.
+	trialRecorded bool
+	mu            struct {
 		sync.Mutex
 		dispatcher outbound.Dispatcher // nil until the first round has ended
 		synced     chan struct{}       // closed by the first round that starts later; nil if nobody waits
@@ -217,6 +219,9 @@ func (t *term) maintain(ctx context.Context, maintained *time.Duration) error {
 	if err := t.log.maintain(ctx); err != nil {
 		return err
 	}
+	if err := t.recordTrial(ctx); err != nil {
+		return err
+	}
 	now := t.c.Clock.Monotonic()
 	if now-*maintained < postedMaintenanceInterval {
 		return nil
@@ -226,6 +231,18 @@ func (t *term) maintain(ctx context.Context, maintained *time.Duration) error {
 	}
 	*maintained = now
 	return nil
+}
+
+// recordTrial makes the first router after a trial repeat what was sent before it, since another Alertmanager may have
+// resolved those alerts at their receivers. It waits until no node sends, so that a rolling restart repeats only once.
+func (t *term) recordTrial(ctx context.Context) error {
+	sends := func(r ownership.Report) bool { return r.Settings[health.OptionTrial] == "" }
+	if t.c.TrialLog == nil || t.trialRecorded || slices.ContainsFunc(t.c.Owners.View().Live, sends) {
+		return nil
+	}
+	err := newNotificationLog(t.c.Store, t.c.Clock).markRepeatsDue(ctx)
+	t.trialRecorded = err == nil
+	return err
 }
 
 func (t *term) setFailure(ctx context.Context, err error) {

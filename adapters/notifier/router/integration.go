@@ -186,6 +186,8 @@ func newEntryLog(last routing.LogEntry) *entryLog {
 	l := &entryLog{last: last, entry: &nflogpb.Entry{}}
 	if len(last.State) == 0 || proto.Unmarshal(last.State, l.entry) != nil {
 		l.entry = nil
+	} else if last.RepeatDue {
+		l.entry.Timestamp = timestamppb.New(time.Time{})
 	}
 	return l
 }

@@ -345,3 +345,18 @@ func TestInheritedEndIsNotRepeated(t *testing.T) {
 	d.Put(resolve(down[1]))
 	r.expectNothing()
 }
+
+func TestDueRepeatIsSentOnce(t *testing.T) {
+	r, down := newRig(t, hookConfig), firing("Down", 1)
+	d := r.start(down...)
+	r.expect("[firing Down:1]")
+	d.Stop()
+	for key, stored := range r.log.Range {
+		entry, _ := stored.(routing.LogEntry)
+		entry.RepeatDue = true
+		r.log.Store(key, entry)
+	}
+	r.start(down...)
+	r.expect("[firing Down:1]")
+	r.expectNothing()
+}

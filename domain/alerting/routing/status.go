@@ -51,4 +51,6 @@ type LogEntry struct {
 	// Firing lets the next router resolve alerts that disappear while no node routes. Huge groups are stored without
 	// it.
 	Firing []Alert `json:"firing,omitempty"`
+	// RepeatDue ends the repeat_interval early.
+	RepeatDue bool `json:"repeatDue,omitempty"`
 }
