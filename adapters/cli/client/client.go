@@ -96,7 +96,7 @@ func (c *Client) Fetch(ctx context.Context, r Request) (response []byte, err err
 func (c *Client) Do(ctx context.Context, r Request, use func(io.Reader) error) (status int, err error) {
 	first := *c.token.Load()
 	status, err = c.try(ctx, r, first, use)
-	if scope := missingScope(err); scope != "" && c.server.TokenFor != nil {
+	if scope := MissingScope(err); scope != "" && c.server.TokenFor != nil {
 		if token := c.server.TokenFor(scope); token != "" && token != first {
 			c.token.Store(&token)
 			return c.try(ctx, r, token, use)
@@ -108,7 +108,8 @@ func (c *Client) Do(ctx context.Context, r Request, use func(io.Reader) error) (
 // detailScope is the error detail with the scope that the token lacks.
 const detailScope = "scope"
 
-func missingScope(err error) string {
+// MissingScope returns the scope for lack of which the server rejected a request, or "".
+func MissingScope(err error) string {
 	if err == nil || fault.KindOf(err) != fault.Forbidden {
 		return ""
 	}

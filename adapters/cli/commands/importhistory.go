@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"net/http"
 	"slices"
@@ -204,10 +205,12 @@ func (h *historyImporter) add(one promtsdb.Series) {
 
 // send sends a batch, and counts the samples that the server rejects permanently.
 func (h *historyImporter) send(ctx context.Context, batch []prompb.TimeSeries) error {
-	if err := h.dropStored(ctx, batch); err != nil { // an import needs only the write scope
+	if err := h.dropStored(ctx, batch); client.MissingScope(err) != "" { // an import needs only the write scope
 		h.mu.Lock()
 		h.mu.unread = err
 		h.mu.Unlock()
+	} else if err != nil {
+		return fmt.Errorf("check which samples the server has: %w", err)
 	}
 	batch = slices.DeleteFunc(batch, func(s prompb.TimeSeries) bool { return len(s.Samples)+len(s.Histograms) == 0 })
 	if len(batch) == 0 {

@@ -28,7 +28,8 @@ import (
 
 // receiver accepts remote write requests and records the value of each series and timestamp.
 type receiver struct {
-	mu struct {
+	read http.HandlerFunc // if nil, the token may only write
+	mu   struct {
 		sync.Mutex
 		stored  map[string]uint64
 		respond func(request int) string // the error to respond with, if not empty
@@ -47,7 +48,11 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	case "/health":
 		_, _ = io.WriteString(w, `{"time":"1970-01-01T08:00:00Z"}`)
 	case "/api/v1/query":
-		w.WriteHeader(http.StatusForbidden) // as for a token that may only write
+		if r.read == nil {
+			http.Error(w, `{"errorType":"forbidden","error":"no","scope":"read"}`, http.StatusForbidden)
+			return
+		}
+		r.read(w, request)
 	case "/api/v1/write":
 		r.mu.count++
 		packed, _ := io.ReadAll(request.Body)
@@ -196,4 +201,27 @@ func TestImportOfManySeries(t *testing.T) {
 	if r.mu.labels > 10<<20 {
 		t.Errorf("a request has labels of %d bytes", r.mu.labels)
 	}
+}
+
+func TestImportAfterFailedRead(t *testing.T) {
+	path := dataDirectory(t)
+	f := func(failing string, status, samples int) {
+		t.Helper()
+		r := &receiver{read: func(w http.ResponseWriter, request *http.Request) {
+			if strings.Contains(request.FormValue("query"), failing) {
+				w.WriteHeader(status)
+				return
+			}
+			_, _ = io.WriteString(w, `{"data":{"result":[
+				{"metric":{"__name__":"short","host":"a"},"values":[[27000,"27000000"]]}]}}`)
+		}}
+		r.mu.stored, r.mu.respond = map[string]uint64{}, func(int) string { return "" }
+		if code, out, stored := r.run(t, path); len(stored) != samples || (code == 0) != (samples > 0) {
+			t.Errorf("status %d: exit code %d, %d samples, want %d\n%s", status, code, len(stored), samples, out)
+		}
+	}
+	f("long", http.StatusInternalServerError, 0)
+	f("long", http.StatusForbidden, 0)                   // by a proxy
+	f("long", http.StatusOK, 0)                          // truncated
+	f("long|short", http.StatusUnprocessableEntity, 539) // too large
 }

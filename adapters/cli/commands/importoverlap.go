@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // overlapSeriesMax is the number of series that one query of dropStored selects.
@@ -27,11 +28,17 @@ const overlapSeriesMax = 500
 // replace or duplicate the original events.
 func (s *session) dropStored(ctx context.Context, batch []prompb.TimeSeries) error {
 	var builder labels.ScratchBuilder
-	for chunk := range slices.Chunk(batch, overlapSeriesMax) {
+	for size := overlapSeriesMax; len(batch) > 0; {
+		chunk := batch[:min(size, len(batch))]
 		stored, err := s.fetchStored(ctx, chunk)
 		if err != nil {
-			return err
+			if len(chunk) == 1 || isBusy(err) || fault.KindOf(err) == fault.Forbidden {
+				return err
+			}
+			size = len(chunk) / 2 // The query or its result may exceed a limit.
+			continue
 		}
+		batch = batch[len(chunk):]
 		for i := range chunk {
 			values := stored[chunk[i].ToLabels(&builder, nil).String()]
 			chunk[i].Samples = slices.DeleteFunc(chunk[i].Samples, func(one prompb.Sample) bool {

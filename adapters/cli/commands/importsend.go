@@ -32,6 +32,36 @@ const (
 // roundsMax bounds how often an import checks for missing samples.
 const roundsMax = 4
 
+// importMode is how a file's rows are compared with the stored samples.
+type importMode int
+
+const (
+	importMissing   importMode = iota // add the rows that are not stored
+	importAll                         // add all rows, without a comparison
+	importReplacing                   // the rows of a series and timestamp replace its samples
+	importLastWins                    // the last of those rows does, as in line protocol
+)
+
+func (o *importOptions) modeOf(in *input) importMode {
+	switch {
+	case in.Format == samplefile.FormatInflux && !in.stream:
+		return importLastWins
+	case o.replace:
+		return importReplacing
+	case in.stream || o.again:
+		return importAll
+	}
+	return importMissing
+}
+
+// replacement returns the argument of a compare that sends nothing.
+func (m importMode) replacement() *replacement {
+	if m == importMissing {
+		return nil
+	}
+	return &replacement{lastWins: m == importLastWins}
+}
+
 // storeFile stores the samples of a file that the server does not have yet. It parses the whole file first, so that an
 // error on the last line does not leave a partial import.
 //
@@ -52,25 +82,24 @@ func (s *session) storeFile(ctx context.Context, in *input, o *importOptions) (e
 	found.closed.before = s.closedBefore(ctx)
 	out, first := &sender{session: s, encoding: jsonEncoding(), closed: &found.closed, stream: in.stream}, &comparison{}
 	in.earlier = o.earlierRows(ctx, s, found)
-	lineProtocol := in.Format == samplefile.FormatInflux
-	if lineProtocol {
+	if in.Format == samplefile.FormatInflux {
 		out.encoding = replacingEncoding(in.influx)
 	}
-	switch {
-	case lineProtocol && !in.stream:
+	switch mode := o.modeOf(in); mode {
+	case importLastWins:
 		out.run = rand.Text()
-		first, err = s.compare(ctx, in, found, &replacement{lastWins: true})
+		first, err = s.compare(ctx, in, found, mode.replacement())
 		if err == nil && first.same+found.expired < found.samples {
 			err = out.send(ctx, in, first, found)
 		}
-	case o.replace:
+	case importReplacing:
 		first, err = s.storeReplacing(ctx, in, out, found)
-	case in.stream || o.again:
+	case importAll:
 		if o.again {
 			out.run = rand.Text()
 		}
 		err = out.send(ctx, in, first, found)
-	default:
+	case importMissing:
 		first, err = s.storeMissing(ctx, in, out, found)
 		o.imported = append(o.imported, importedFile{path: in.path, metrics: found.metrics, series: found.series})
 	}
@@ -322,13 +351,17 @@ type encoding struct {
 	add func(body []byte, one metric.Observation) ([]byte, error)
 }
 
+// isBusy reports whether sendBatch retries after an error.
+func isBusy(err error) bool {
+	kind := fault.KindOf(err)
+	return kind == fault.Exhausted || kind == fault.Unavailable || kind == fault.Timeout
+}
+
 // sendBatch retries a request while the server is busy. Its idempotency key makes that safe.
 func (s *session) sendBatch(ctx context.Context, r client.Request) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
 		response, err := s.Fetch(ctx, r)
-		kind := fault.KindOf(err)
-		if err == nil || attempt == attemptsMax || kind != fault.Exhausted && kind != fault.Unavailable &&
-			kind != fault.Timeout {
+		if err == nil || attempt == attemptsMax || !isBusy(err) {
 			return response, err
 		}
 		wait := fault.From(err).RetryAfter()

@@ -210,15 +210,9 @@ func (s *session) showFile(ctx context.Context, in *input, o *importOptions) err
 	if err := t.Text(s.stdout); err != nil {
 		return err
 	}
-	if o.replace {
-		known, err = s.compare(ctx, in, found, &replacement{lastWins: in.Format == samplefile.FormatInflux})
-		if err != nil {
-			s.notef("cannot tell what would be replaced: %v", err)
-			known = &comparison{}
-		}
-	} else if found.closed.skipped > 0 && !in.stream && !o.again {
+	if mode := o.modeOf(in); mode != importAll && (o.replace || found.closed.skipped > 0) {
 		in.earlier = o.earlierRows(ctx, s, found)
-		if known, err = s.compare(ctx, in, found, nil); err != nil {
+		if known, err = s.compare(ctx, in, found, mode.replacement()); err != nil {
 			s.notef("cannot tell what is stored already: %v", err)
 			known = &comparison{}
 		}
