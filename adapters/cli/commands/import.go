@@ -40,6 +40,7 @@ type importOptions struct {
 	decimalComma, decimalPoint bool
 	dryRun, replace, again     bool
 	normalizeBounds            bool
+	untyped                    map[jobMetric]bool
 	imported                   []importedFile
 }
 

@@ -107,6 +107,8 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.Method + " " + r.URL.Path {
 	case "GET " + archivePath:
 		_ = json.NewEncoder(w).Encode(map[string]any{"closed_before": s.closedBefore, "dropped_before": s.closedBefore})
+	case "GET /api/v1/targets":
+		_, _ = io.WriteString(w, `{"data":{"activeTargets":[]}}`)
 	case "GET /series":
 		if s.archiveDown && !q.Has("from") {
 			w.WriteHeader(http.StatusServiceUnavailable)

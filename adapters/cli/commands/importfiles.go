@@ -15,6 +15,11 @@ import (
 )
 
 func (o *importOptions) run(ctx context.Context, s *session) error {
+	if o.normalizeBounds {
+		if err := o.loadUntyped(ctx, s); err != nil {
+			return err
+		}
+	}
 	if len(s.args) == 1 {
 		return o.importPath(ctx, s, s.args[0])
 	}

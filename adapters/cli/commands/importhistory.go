@@ -163,10 +163,10 @@ func (h *historyImporter) store(ctx context.Context, p promtsdb.Part, progress *
 	err := p.Each(sending, func(one promtsdb.Series) error {
 		set := one.Labels.Map()
 		addLabels(set, one.External)
-		h.relabeler.apply(set)
+		h.relabeler.apply(set[model.MetricNameLabel], set)
 		one.Labels = labels.FromMap(set)
-		if changed := bounds.Normalize(set); changed {
-			h.oldBounds = true
+		if !h.relabeler.normalizeBounds && !h.oldBounds {
+			h.oldBounds = bounds.Normalize(set)
 		}
 		h.add(one)
 		if h.weight >= historyBatch {

@@ -47,7 +47,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		_, _ = io.WriteString(w, `{"default":"0","rules":[{"metric":"short","keep":"1h"}]}`)
 	case "/health":
 		_, _ = io.WriteString(w, `{"time":"1970-01-01T08:00:00Z"}`)
-	case "/api/v1/query":
+	case "/api/v1/query", "/api/v1/targets":
 		if r.read == nil {
 			http.Error(w, `{"errorType":"forbidden","error":"no","scope":"read"}`, http.StatusForbidden)
 			return
@@ -224,4 +224,36 @@ func TestImportAfterFailedRead(t *testing.T) {
 	f("long", http.StatusForbidden, 0)                   // by a proxy
 	f("long", http.StatusOK, 0)                          // truncated
 	f("long|short", http.StatusUnprocessableEntity, 539) // too large
+}
+
+func TestImportKeepsBoundsOfUntypedMetrics(t *testing.T) {
+	db, err := tsdb.Open(t.TempDir(), nil, nil, tsdb.DefaultOptions(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := db.Appender(t.Context())
+	for _, job := range []string{"typed", "untyped", "ended"} {
+		if _, err := a.Append(0, labels.FromStrings("__name__", "m", "job", job, "le", "1"), 0, 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(a.Commit(), db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	f := func(pool string, want ...string) {
+		t.Helper()
+		r := &receiver{read: func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = fmt.Fprintf(w, `{"data":{"activeTargets":[{"scrapePool":%q}],"result":[
+				{"metric":{"__name__":"m","job":"typed","le":"1"}},
+				{"metric":{"__name__":"m","job":"typed","le":"1.0"}},
+				{"metric":{"__name__":"m","job":"untyped","le":"1"}}]}}`, pool)
+		}}
+		r.mu.stored, r.mu.respond = map[string]uint64{}, func(int) string { return "" }
+		_, out, stored := r.run(t, db.Dir(), "--normalize-bounds")
+		if !slices.EqualFunc(sortedKeys(stored), want, strings.Contains) {
+			t.Errorf("stored %q, want %q\n%s", sortedKeys(stored), want, out)
+		}
+	}
+	f("federate", "le 1.0 ", "le 1.0 ", "le 1 ")
+	f("raftmetrics", "le 1.0 ", "le 1.0 ", "le 1.0 ")
 }

@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/prometheus/common/model"
+
 	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -13,13 +15,15 @@ import (
 type relabeler struct {
 	constants       map[string]string
 	normalizeBounds bool
+	untyped         map[jobMetric]bool
 	cached          map[metric.Series]metric.Series
 }
 
 // newRelabeler returns the relabeler of a file or directory. It ignores the tags that are not key=value.
 func (o *importOptions) newRelabeler(path string, tags []string) (*relabeler, error) {
 	r := &relabeler{
-		constants: map[string]string{}, normalizeBounds: o.normalizeBounds, cached: map[metric.Series]metric.Series{},
+		constants: map[string]string{}, normalizeBounds: o.normalizeBounds, untyped: o.untyped,
+		cached: map[metric.Series]metric.Series{},
 	}
 	for _, tag := range tags {
 		key, value, found := strings.Cut(tag, "=")
@@ -56,9 +60,9 @@ func addLabels(set, added map[string]string) {
 	}
 }
 
-func (r *relabeler) apply(set map[string]string) {
+func (r *relabeler) apply(name string, set map[string]string) {
 	addLabels(set, r.constants)
-	if r.normalizeBounds {
+	if r.normalizeBounds && !r.untyped[jobMetric{job: set[model.JobLabel], name: name}] {
 		bounds.Normalize(set)
 	}
 }
@@ -87,7 +91,7 @@ func (r *relabeler) series(original metric.Series) (metric.Series, error) {
 	for _, tag := range original.Tags().All() {
 		set[tag.Key] = tag.Value
 	}
-	r.apply(set)
+	r.apply(original.Name().String(), set)
 	list := make([]metric.Tag, 0, len(set))
 	for key, value := range set {
 		list = append(list, metric.Tag{Key: key, Value: value})
