@@ -34,5 +34,14 @@ func responsesJSONOf(responses []notification.Response) responsesJSON {
 
 // postTestAlert sends a test alert to all receivers.
 func (s *Server) postTestAlert(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return serveAdmin(x, r, s.ports.Notifications.TryNotifying, responsesJSONOf)
+	ctx, cancel, err := adminContextWithDefault(x, r, testAlertTimeout)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	responses, err := s.ports.Notifications.TryNotifying(ctx)
+	if err != nil {
+		return err
+	}
+	return x.SendValue(r, http.StatusOK, responsesJSONOf(responses))
 }

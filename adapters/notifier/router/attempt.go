@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/prometheus/alertmanager/alert"
+	"github.com/prometheus/alertmanager/nflog"
 	"github.com/prometheus/alertmanager/notify"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -22,6 +23,8 @@ const (
 	overdueAfter = 10 * time.Second
 	// hangingAfter is when it also counts against this node. A failover repeats what a slow receiver is processing.
 	hangingAfter = 30 * time.Second
+	// testWaitMax bounds the wait for a test alert. By then a router with a successor has given up a real one.
+	testWaitMax = 50 * time.Second
 	// abandonedMax is the number of abandoned attempts, each with a connection, at which an integration gets no new
 	// one.
 	abandonedMax = 32
@@ -80,6 +83,29 @@ func (a *attempt) run(ctx context.Context, alerts ...*alert.Alert) notify.Notify
 			return notify.Retry(0, fmt.Errorf("no response: %w", ctx.Err()), notify.DefaultReason)
 		}
 	}
+}
+
+// sendTimeout returns how long a flush waits for its receivers.
+func sendTimeout(groupInterval time.Duration) time.Duration {
+	return max(groupInterval, notify.MinTimeout)
+}
+
+// try sends a test alert. Its error includes the receiver's reason.
+func (a *attempt) try(ctx context.Context, groupInterval time.Duration, test *alert.Alert) error {
+	began := time.Now()
+	timeout := sendTimeout(groupInterval)
+	ctx, cancel := context.WithTimeout(notify.WithNflogStore(ctx, nflog.NewStore(nil)), min(timeout, testWaitMax))
+	defer cancel()
+	verdict := a.run(ctx, test)
+	if verdict.Err() == nil {
+		return nil
+	}
+	text := verdict.Err().Error()
+	if ctx.Err() != nil {
+		waited := time.Since(began).Round(time.Second)
+		text = fmt.Sprintf("no response within %v; a real alert waits up to %v", waited, timeout)
+	}
+	return receiverError(a.name, text, verdict)
 }
 
 // send calls the integration, survives its panic, and redacts its error.

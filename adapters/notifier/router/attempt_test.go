@@ -3,7 +3,9 @@ package router
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -142,4 +144,24 @@ func TestRedactDropsResponseBodies(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+}
+
+func TestTryWaitsAsARealAlertDoes(t *testing.T) {
+	f := func(groupInterval, takes time.Duration, want string) {
+		synctest.Test(t, func(t *testing.T) {
+			r, c := &stuckRig{release: make(chan struct{})}, newLoadedConfig(defaultConfig().file)
+			c.route.RouteOpts.GroupInterval = groupInterval
+			c.integrations["default"] = []notify.Integration{notify.NewIntegration(r, r, "email", 0, "default")}
+			router := &Router{Source: &Source{}, Logger: slog.New(slog.DiscardHandler)}
+			router.Source.current.Store(c)
+			time.AfterFunc(takes, func() { close(r.release) })
+			if got := fmt.Sprint(router.Try(t.Context(), routing.Alert{})[0].Err); !strings.Contains(got, want) {
+				t.Errorf("got %s, want %s", got, want)
+			}
+			<-r.release
+		})
+	}
+	f(5*time.Minute, 40*time.Second, "<nil>")
+	f(time.Second, 40*time.Second, "no response within 10s")
+	f(5*time.Minute, time.Hour, "no response within 50s; a real alert waits up to 5m0s")
 }

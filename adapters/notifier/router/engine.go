@@ -62,7 +62,7 @@ func newEngine(c *loadedConfig, alerts []*alert.Alert, logger *slog.Logger) *eng
 // start loads the initial alerts. From a time on, the dispatcher flushes groups into the pipeline.
 func (e *engine) start(pipeline notify.Stage, from time.Time) {
 	timeout := func(groupInterval time.Duration) time.Duration {
-		return max(groupInterval, notify.MinTimeout) + syncAllowance
+		return sendTimeout(groupInterval) + syncAllowance
 	}
 	e.dispatcher = dispatch.NewDispatcher(&e.toDispatcher, e.config.route, pipeline, e.config.intervals, timeout,
 		maintenanceInterval, nil, e.logger, eventrecorder.NopRecorder(), nil, e.config.templates)

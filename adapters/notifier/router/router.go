@@ -16,7 +16,6 @@ import (
 	"github.com/prometheus/alertmanager/alert"
 	"github.com/prometheus/alertmanager/dispatch"
 	"github.com/prometheus/alertmanager/marker"
-	"github.com/prometheus/alertmanager/nflog"
 	"github.com/prometheus/alertmanager/notify"
 	"github.com/prometheus/common/model"
 
@@ -130,8 +129,6 @@ func (r *Router) Group(ctx context.Context, alerts []routing.Alert) ([]routing.G
 
 // Try implements outbound.AlertRouter.
 func (r *Router) Try(ctx context.Context, a routing.Alert, skip ...string) []notification.Response {
-	ctx, cancel := context.WithTimeout(ctx, notify.MinTimeout)
-	defer cancel()
 	c, test := r.Source.config(), toAlertmanager(a, time.Now())
 	var (
 		attempts  sync.WaitGroup
@@ -151,10 +148,7 @@ func (r *Router) Try(ctx context.Context, a routing.Alert, skip ...string) []not
 			}
 			responses = append(responses, response)
 			attempts.Go(func() {
-				ctx := notify.WithNflogStore(ctx, nflog.NewStore(nil))
-				if verdict := c.newAttempt(name, &integration, r.Logger).run(ctx, test); verdict.Err() != nil {
-					response.Err = receiverError(response.Receiver, verdict.Err().Error(), verdict)
-				}
+				response.Err = c.newAttempt(name, &integration, r.Logger).try(ctx, route.RouteOpts.GroupInterval, test)
 			})
 		}
 	}
