@@ -24,6 +24,7 @@ const (
 
 // checks returns the conditions that /health lists as problems: those of application/health, and those of monitoring.
 func (n *Node) checks() []health.Check {
+	const rerouted = "notifications_rerouted"
 	return slices.Concat(n.inspector.Checks(), n.archiveChecks(), []health.Check{
 		{Code: "retention_size", After: oversizeAfter, Find: n.ofMember(
 			func(m *member) string { return m.trimmer.FindExceeded() },
@@ -48,16 +49,18 @@ func (n *Node) checks() []health.Check {
 		{Code: "prometheus_differs", After: setupAfter, Find: n.inspect((*monitoring.Inspector).PrometheusDiffers)},
 		{Code: "receivers_differ", After: setupAfter, Find: n.inspect((*monitoring.Inspector).ReceiversDiffer)},
 		{Code: "monitoring_unassigned", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).Unassigned)},
-		{Code: "notifications_rerouted", After: notifyAfter, Informational: true, Find: n.inspect(
+		{Code: rerouted, After: notifyAfter, Informational: true, Find: n.inspect(
 			(*monitoring.Inspector).Rerouted,
 		)},
-		{Code: "notifications_fail", After: notifyAfter, Find: n.ofMember((*member).findUnnotified)},
+		{Code: "notifications_fail", After: notifyAfter, Follows: rerouted, Find: n.ofMember((*member).findUnnotified)},
 		{Code: "notifications_backlog", Find: n.ofQueue(health.WebhookBacklog)},
 		{Code: "notifications_dropped", Find: n.ofQueue(health.NotificationsDropped)},
 		{Code: "notifications_damaged", Find: n.ofMember((*member).findDamagedNotifications)},
 		{Code: "template_fails", Informational: true, Find: n.findTemplateFails},
 		{Code: "routing_placeholder", Informational: true, Find: n.routes.FindPlaceholders},
-		{Code: "routing_fails", After: notifyAfter, Find: n.inspect((*monitoring.Inspector).RoutingFails)},
+		{Code: "routing_fails", After: notifyAfter, Follows: rerouted, Find: n.inspect(
+			(*monitoring.Inspector).RoutingFails,
+		)},
 		{Code: "heartbeat_fails", After: downAfter, Find: n.ofMember((*member).findHeartbeatFails)},
 	})
 }

@@ -381,3 +381,28 @@ func (h here) Shards() (all []outbound.ShardStatus) {
 	}
 	return all
 }
+
+func TestProblemFollowsAnotherWithoutAGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		during := func(from, to float64) func() string {
+			return func() string {
+				if at := time.Since(began).Seconds(); at >= from && at < to {
+					return "found"
+				}
+				return ""
+			}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var got []string
+		health.New(health.Node{}, wall{began: began}).Watch(ctx, wall{}, []health.Check{
+			{Code: "moved", After: 10 * time.Second, Find: during(0, 20)},
+			{Code: "brief", After: 10 * time.Second, Follows: "moved", Find: during(12, 15)},
+			{Code: "fails", After: 10 * time.Second, Follows: "moved", Find: during(20, 40)},
+		}, func(p inbound.Problem, _ bool) { got = append(got, fmt.Sprint(p.Code, " ", time.Since(began))) })
+		if want := []string{"moved 10s", "moved 20s", "fails 20s", "fails 40s"}; !slices.Equal(got, want) {
+			t.Errorf("got the changes %q, want %q", got, want)
+		}
+	})
+}

@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -17,8 +18,23 @@ type Check struct {
 	Rejects       bool          // requests are rejected while it lasts
 	Informational bool          // it may be intended
 	After         time.Duration // how long it must last before it is a problem
+	// Follows is the code of an earlier check. If that condition turns into this one, its time counts towards After.
+	Follows string
 	// Find returns at once what is wrong and what to do, or "".
 	Find func() string
+}
+
+// since returns when a condition that is found now began, given those of the previous and of the current round.
+func (c Check) since(previous, current map[string]time.Duration, now time.Duration) time.Duration {
+	since, known := previous[c.Code]
+	if !known {
+		since = now
+	}
+	earlier, was := previous[c.Follows]
+	if _, lasts := current[c.Follows]; was && !lasts {
+		return min(since, earlier)
+	}
+	return since
 }
 
 // Watch raises and clears problems as checks find them, until ctx ends or the node stops: what is found then says
@@ -29,6 +45,7 @@ func (r *Reporter) Watch(
 	found := map[string]time.Duration{} // by code, the monotonic time since when a check finds something
 	for r.phase.Load() != phaseStopping {
 		now := r.clock.Monotonic()
+		before := maps.Clone(found)
 		for _, c := range checks {
 			message := c.Find()
 			if message == "" {
@@ -38,9 +55,7 @@ func (r *Reporter) Watch(
 				}
 				continue
 			}
-			if _, known := found[c.Code]; !known {
-				found[c.Code] = now
-			}
+			found[c.Code] = c.since(before, found, now)
 			if now-found[c.Code] < c.After {
 				continue
 			}
