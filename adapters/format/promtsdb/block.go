@@ -3,7 +3,9 @@ package promtsdb
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -41,6 +43,16 @@ type block struct {
 	chunks  *chunks.Reader
 	deleted tombstones.Reader
 	failure error // why it could not be opened
+}
+
+// exists reports whether the path is a block, even a damaged one, or a symbolic link to one.
+func (b *block) exists() bool {
+	if info, err := os.Stat(b.path); (err == nil && !info.IsDir()) || len(b.Name()) != idLength {
+		return false
+	}
+	_, metaErr := os.Stat(filepath.Join(b.path, metaFile))
+	_, chunksErr := os.Stat(filepath.Join(b.path, "chunks"))
+	return !errors.Is(metaErr, fs.ErrNotExist) || chunksErr == nil
 }
 
 // open opens the files. The index is not parsed until Each, because the indexes of all blocks would take a lot of

@@ -122,11 +122,11 @@ func open(path string, last bool) (parts []Part, err error) {
 	replaced := map[string]bool{}
 	var blocks []*block
 	for _, e := range entries {
-		text, err := os.ReadFile(filepath.Join(path, e.Name(), metaFile))
-		if len(e.Name()) != idLength || errors.Is(err, fs.ErrNotExist) || !e.IsDir() {
-			continue // unfinished, or something else
-		}
 		b := &block{path: filepath.Join(path, e.Name())}
+		text, err := os.ReadFile(filepath.Join(b.path, metaFile))
+		if !b.exists() {
+			continue // unfinished, just deleted, or something else
+		}
 		if err == nil {
 			err = json.Unmarshal(text, &b.meta)
 		}

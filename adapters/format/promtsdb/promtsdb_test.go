@@ -2,6 +2,7 @@ package promtsdb
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"math"
@@ -260,7 +261,7 @@ func TestDamagedParts(t *testing.T) { //nolint:tparallel // its parts damage the
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"index", "chunks"} {
+	for _, name := range []string{"index", "chunks", metaFile} {
 		path := filepath.Join(filepath.Dir(files[0]), name)
 		if err := os.Rename(path, path+".away"); err != nil {
 			t.Fatal(err)
@@ -326,6 +327,19 @@ func TestWALCoversDamagedBlock(t *testing.T) {
 	}
 	if err := Close(parts); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestLinkedBlock(t *testing.T) {
+	t.Parallel()
+	db := serve(t, func(*tsdb.Options) {})
+	linked, path := db.Blocks()[0].Dir(), t.TempDir()
+	if err := errors.Join(db.Close(), os.Symlink(linked, filepath.Join(path, filepath.Base(linked)))); err != nil {
+		t.Fatal(err)
+	}
+	parts, err := Open(path)
+	if err = errors.Join(err, Close(parts)); err != nil || len(parts) != 1 {
+		t.Errorf("got %d parts, %v, want the block", len(parts), err)
 	}
 }
 
