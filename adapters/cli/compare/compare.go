@@ -24,6 +24,9 @@ const (
 	stepMax = 2 * time.Minute
 	// windowSteps is how far back the results of rules are compared.
 	windowSteps = 4
+	// windowParts divides the window for evaluations. At whole steps they would be in phase with the scrapes, and the
+	// age of a sample would look steady.
+	windowParts = windowSteps + 1
 	// absent stands for something that a server does not have.
 	absent = "none"
 )

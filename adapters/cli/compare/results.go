@@ -18,7 +18,7 @@ const roundingError = 1e-12
 type span struct {
 	low, high float64 // NaN if all values are
 	labels    map[string]string
-	steps     int // at which it has a value
+	points    int // at which it has a value
 }
 
 // String returns the range as people read it.
@@ -32,8 +32,8 @@ func (s *span) String() string {
 	return fmt.Sprintf("%.15g", s.low)
 }
 
-// isContinuous reports whether the series has a value at every step. If not, other scrape times may miss it.
-func (s *span) isContinuous() bool { return s != nil && s.steps > windowSteps }
+// isContinuous reports whether the series has a value at every point. If not, other scrape times may miss it.
+func (s *span) isContinuous() bool { return s != nil && s.points > windowParts }
 
 // agree reports whether scrape times can explain the difference between two spans, of which one may be nil. They can if
 // the gap between them is no wider than both together, so a steady value must match closely and a noisy one need not.
@@ -51,17 +51,17 @@ func agree(a, b *span, tolerance float64) bool {
 
 // evaluate returns the spans of an expression's series. A native histogram has one for its count and one for its sum.
 func (r *round) evaluate(ctx context.Context, s *server, expression string) (map[string]*span, error) {
-	found, err := r.query(ctx, s, expression, windowSteps)
+	found, err := r.query(ctx, s, expression, windowParts)
 	spans := map[string]*span{}
 	var set map[string]string // of the current series
-	add := func(key string, steps int, value float64) {
+	add := func(key string, points int, value float64) {
 		if of := spans[key]; of == nil || math.IsNaN(of.low) {
 			spans[key] = &span{low: value, high: value, labels: set}
 		} else if !math.IsNaN(value) {
 			of.low = min(of.low, value)
 			of.high = max(of.high, value)
 		}
-		spans[key].steps = steps
+		spans[key].points = points
 	}
 	for _, series := range found {
 		set = map[string]string{}

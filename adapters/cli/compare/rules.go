@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -18,6 +19,7 @@ import (
 type group struct {
 	Name, File string
 	Interval   float64
+	Limit      int
 	Rules      []*rule
 }
 
@@ -33,6 +35,7 @@ type rule struct {
 
 	group      string
 	interval   time.Duration
+	limit      int
 	expression string              // Query in one format, whichever version has printed it
 	flapping   []map[string]string // the labels of its results that come and go between scrapes
 }
@@ -53,6 +56,7 @@ func indexRules(groups []group) map[string]*rule {
 		for _, one := range g.Rules {
 			one.group = g.Name
 			one.interval = seconds(g.Interval)
+			one.limit = g.Limit
 			one.expression = one.Query
 			if parsed, err := parse(one.Query); err == nil {
 				one.expression = parsed.String()
@@ -78,7 +82,7 @@ func indexRules(groups []group) map[string]*rule {
 
 func (one *rule) definition() map[string]string {
 	return map[string]string{
-		"type": one.Type, "expr": one.expression, "interval": one.interval.String(),
+		"type": one.Type, "expr": one.expression, "interval": one.interval.String(), "limit": strconv.Itoa(one.limit),
 		"for": seconds(one.Duration).String(), "keep_firing_for": seconds(one.KeepFiringFor).String(),
 		"labels": labels.FromMap(one.Labels).String(), "annotations": labels.FromMap(one.Annotations).String(),
 	}

@@ -86,11 +86,12 @@ func (s *server) fetch(ctx context.Context, r client.Request, data any) error {
 	return fault.New(fault.Unavailable, fault.From(err).Code(), s.name+": "+reason)
 }
 
-// query evaluates an expression at the round's time, and at so many steps before it.
-func (r *round) query(ctx context.Context, s *server, expression string, steps int) (model.Matrix, error) {
+// query evaluates an expression at the round's time, and at so many parts of the window before it.
+func (r *round) query(ctx context.Context, s *server, expression string, parts int) (model.Matrix, error) {
+	part := (windowSteps * r.step / windowParts).Truncate(time.Millisecond)
 	form := url.Values{
-		"query": {expression}, "step": {strconv.FormatFloat(r.step.Seconds(), 'f', -1, 64)},
-		"start": {formatTime(r.at.Add(-time.Duration(steps) * r.step))}, "end": {formatTime(r.at)},
+		"query": {expression}, "step": {strconv.FormatFloat(part.Seconds(), 'f', -1, 64)},
+		"start": {formatTime(r.at.Add(-time.Duration(parts) * part))}, "end": {formatTime(r.at)},
 	}
 	var data struct{ Result model.Matrix }
 	err := s.fetch(ctx, client.Request{

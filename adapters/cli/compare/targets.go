@@ -33,8 +33,11 @@ var selfMonitoring = Difference{
 
 // isOwnJob reports whether a job is the one by which the cluster monitors itself.
 func (r *round) isOwnJob(job string) bool {
-	return job == promconfig.OwnJob &&
-		!slices.ContainsFunc(r.theirs.targets, func(t target) bool { return t.Labels[model.JobLabel] == job })
+	return job == promconfig.OwnJob && !r.theirs.scrapes(job)
+}
+
+func (s *server) scrapes(job string) bool {
+	return slices.ContainsFunc(s.targets, func(t target) bool { return t.Labels[model.JobLabel] == job })
 }
 
 func (r *round) compareTargets() {
@@ -117,11 +120,17 @@ func (r *round) compareSeries(ctx context.Context) error {
 }
 
 func (r *round) compareCounts(job string, theirs, ours map[string]int) {
+	isScraped := r.theirs.scrapes(job) || r.ours.scrapes(job)
 	for _, name := range keysOf(theirs, ours) {
 		r.Series += theirs[name]
-		r.add(Difference{
+		d := Difference{
 			Kind: "series", Subject: fmt.Sprintf("%s{job=%q}", name, job),
 			Prometheus: strconv.Itoa(theirs[name]), Cluster: strconv.Itoa(ours[name]),
-		})
+		}
+		if !isScraped && theirs[name] == 0 {
+			d.Known = true
+			d.Explanation = "no target has this job; Prometheus does not get what clients push to RaftMetrics"
+		}
+		r.add(d)
 	}
 }
