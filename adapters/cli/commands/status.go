@@ -86,6 +86,24 @@ func runStatus(ctx context.Context, s *session) error {
 	return err
 }
 
+func (r retentionResponse) summary() string {
+	var limits []string
+	if r.Default != "0" {
+		limits = append(limits, "for "+r.Default)
+	}
+	if r.Size != "" {
+		limits = append(limits, "up to "+r.Size+" a node")
+	}
+	text := "everything is kept"
+	if len(limits) > 0 {
+		text = "samples are kept " + strings.Join(limits, ", ")
+	}
+	if len(r.Rules) > 0 {
+		text += ", with exceptions"
+	}
+	return text
+}
+
 func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 	replicas := 0
 	for _, shard := range c.Shards {
@@ -100,13 +118,7 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 	if unreachable > 0 { // reported as a problem only after a while
 		nodes += fmt.Sprintf(" (%d unreachable)", unreachable)
 	}
-	keeps := "everything is kept"
-	if c.Retention.Default != "0" {
-		keeps = "samples are kept for " + c.Retention.Default
-	}
-	if c.Retention.Size != "" {
-		keeps += ", up to " + c.Retention.Size + " a node"
-	}
+	keeps := c.Retention.summary()
 	if err := s.outf("%s   %s, %s with %s, %s\n", strings.ToUpper(h.Status),
 		nodes, plural(len(c.Shards), "shard"), pluralOf(replicas, "replica", "replicas"), keeps); err != nil {
 		return err
