@@ -32,6 +32,8 @@ func (a *Admin) Reopen(ctx context.Context, c inbound.ArchiveCommand) (inbound.A
 			return a.preview(ctx, s.URL, s.Between(first, s.Dropped), inbound.DayLoaded), nil
 		case !known:
 			return nil, errTimeUnknown
+		case s.Reopening == nil && c.Days.First >= max(s.Closing, olderThan(s.After, now)):
+			return nil, nil // The day is open and not due, so it needs no hold.
 		}
 		_, err := a.rewind(ctx, s, archive.Rewind{Phase: archive.Requested, Day: first, Now: now})
 		return nil, err

@@ -138,3 +138,18 @@ func TestReopeningNeedsItsFormatLevel(t *testing.T) {
 	w.set(inbound.ArchiveRequest{URL: url})
 	wantCode(t, w.reopen(today), "upgrade_needed")
 }
+
+func TestReopeningAnOpenDayHoldsOnlyIfItIsDue(t *testing.T) {
+	w := archived(t)
+	must(0, w.reopen(today-2))
+	w.settle()
+	w.wait(day)
+	w.settle()
+	w.wantDays(today-1, today-4)
+
+	w.wait(day)
+	must(0, w.reopen(today-1))
+	if w.settle(); !w.record("b", (today - 1).Start()) {
+		t.Error("the day was closed just after it was reopened")
+	}
+}

@@ -63,10 +63,11 @@ func (w *world) stopArchiving() (dropped time.Time, err error) {
 		return dropped, err
 	}
 	err = w.change(archived, func(ctx context.Context, c *node.Client) error {
-		// A reopening of no day is a step, which rejects any drop that is under way.
+		// Giving up no day is a step, which rejects any drop that is under way.
 		err := call(http.MethodPut, "/cluster/archive", `{"after":"9y","keep_local":"9y"}`)(ctx, c)
 		if err == nil {
-			err = call(http.MethodPost, "/cluster/archive/reopen?from="+w.now().Format(time.DateOnly), "")(ctx, c)
+			today := w.now().Format(time.DateOnly)
+			err = call(http.MethodPost, "/cluster/archive/forget?from="+today+"&to="+today, "")(ctx, c)
 		}
 		var status struct {
 			Dropped string `json:"dropped_before"`
