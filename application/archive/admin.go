@@ -146,16 +146,16 @@ func (a *Admin) checkComplete(ctx context.Context, o objects, s archive.State) e
 			continue
 		}
 		manifest, err := a.Files.Manifest(ctx, o.URL(), v)
-		if isDamage(err) && o.URL() != s.URL {
+		lacking := slices.IndexFunc(manifest.Objects, func(x archive.Object) bool {
+			return sizes[x.Name] != x.Bytes
+		})
+		switch {
+		case o.URL() != s.URL && (isDamage(err) || lacking >= 0):
 			return advised(errCopiedDay(o, v), advice)
-		}
-		if err != nil {
+		case err != nil:
 			return advised(err, advice)
-		}
-		for _, object := range manifest.Objects {
-			if sizes[object.Name] != object.Bytes {
-				return advised(o.errForeign(object.Name+" is missing or incomplete"), advice)
-			}
+		case lacking >= 0:
+			return advised(o.errForeign(manifest.Objects[lacking].Name+" is missing or incomplete"), advice)
 		}
 	}
 	return nil

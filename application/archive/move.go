@@ -80,7 +80,8 @@ func intactVersions(s archive.State) []archive.Version {
 
 // errCopiedDay replaces the error of a damaged version, whose advice to give up the day is wrong for a copy.
 func errCopiedDay(to objects, v archive.Version) *fault.Error {
-	return errCopy(to, "an object in "+daysPrefix+v.Day.String()+" is missing or damaged; copy that day again")
+	return errCopy(to, "an object in "+daysPrefix+v.Day.String()+" is missing or damaged; copy that day again; "+
+		olderCopyAdvice)
 }
 
 func errCopy(to objects, why string) *fault.Error {

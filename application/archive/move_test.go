@@ -97,3 +97,20 @@ func TestLongMoveContinues(t *testing.T) {
 		t.Errorf("%v after %d verifications, want one for each day", err, verified)
 	}
 }
+
+func TestOlderCopyReplacesALostStore(t *testing.T) {
+	w := archived(t)
+	w.copyStore()
+	must(w.remove("a", today-10, today-9))
+	w.wait(day)
+	w.settle()
+	maps.DeleteFunc(w.objects, func(name string, _ []byte) bool { return strings.HasPrefix(name, url) })
+	if err := w.moveToCopy(); err == nil || !strings.Contains(err.Error(), olderCopyAdvice) {
+		t.Fatalf("%v, want the way out", err)
+	}
+	must(w.admin.Detach(t.Context(), inbound.ArchiveCommand{}))
+	must(0, w.moveToCopy())
+	must(w.adopt(""))
+	must(w.remove("a", today-10, today-9))
+	w.settle()
+}

@@ -17,6 +17,8 @@ const (
 		"that the shards still have"
 	lostWriterAdvice = "if it still has the days, raftmetrics archive adopt repairs that; " + lostStoreAdvice
 	leaveAdvice      = "raftmetrics archive detach leaves it"
+	olderCopyAdvice  = "if the original is lost, take over the copy with raftmetrics archive detach, archive set URL " +
+		"and archive adopt, and repeat the deletions since it was made"
 )
 
 func damageAdvice(day archive.Day) string {
