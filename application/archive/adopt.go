@@ -180,7 +180,7 @@ func (a *Archiver) takeOver(ctx context.Context, s archive.State, _ metric.Times
 	if h := earlierPurge(s).hiddenIn(offered.Day); len(h.Tombstones)+len(h.Cutoffs) > 0 {
 		if i := slices.IndexFunc(s.Damaged, func(d archive.Day) bool { return !s.Takeover.Has(d) }); i >= 0 {
 			return false, fault.Newf(fault.Conflict, "archive_damaged",
-				"the adoption waits for the damaged day %s; %s", s.Damaged[i], damageAdvice(s.Damaged[i]))
+				"the adoption waits for the damaged day %s; %s", s.Damaged[i], damageAdvice(s, s.Damaged[i]))
 		}
 		return false, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -86,7 +87,13 @@ func (c *Config) step(ctx context.Context, from archive.State, s archive.Step) e
 
 // check reads a version back, and records in the state whether it is damaged.
 func (c *Config) check(ctx context.Context, s archive.State, v archive.Version) error {
-	return c.noteDamage(ctx, s, v, c.Files.Verify(ctx, s.URL, v))
+	err := c.Files.Verify(ctx, s.URL, v)
+	if isDamage(err) && v.Day >= s.Dropped { // The error's own advice is for a day that only the store has.
+		f := fault.From(err)
+		finding, _, _ := strings.Cut(f.Message(), "; ")
+		err = f.WithKindAndMessage(f.Kind(), finding+"; "+damageAdvice(s, v.Day))
+	}
+	return c.noteDamage(ctx, s, v, err)
 }
 
 // noteDamage records the result of reading a version, and returns it. A store that is out of reach proves nothing.

@@ -139,3 +139,17 @@ func TestDeletionsReachInactiveVersions(t *testing.T) {
 		})
 	}
 }
+
+func TestDamagedLocalDayNeedsNoCommand(t *testing.T) {
+	w := archived(t)
+	delete(w.objects, w.objectsOf(today - 5)[1])
+	verified := must(w.admin.Verify(t.Context(), archive.DayMin))
+	for _, got := range []string{verified.Damaged[0].Reason, w.admin.FindDamaged()} {
+		if strings.Contains(got, "forget") || !strings.Contains(got, "writes it again") {
+			t.Errorf("%q, want that the day is written again", got)
+		}
+	}
+	if w.settle(); w.admin.FindDamaged() != "" {
+		t.Error("the day is still damaged")
+	}
+}

@@ -21,7 +21,10 @@ const (
 		"and archive adopt, and repeat the deletions since it was made"
 )
 
-func damageAdvice(day archive.Day) string {
+func damageAdvice(s archive.State, day archive.Day) string {
+	if day >= s.Dropped {
+		return "the shards still have that day, and this cluster writes it again if it is the archive's writer"
+	}
 	return "raftmetrics archive verify names the objects: put them back from a copy and run it again, or give up " +
 		"the day with raftmetrics archive forget " + day.String()
 }
@@ -57,9 +60,9 @@ func (a *Admin) FindBehind() string {
 
 // FindDamaged reports days that failed their check.
 func (a *Admin) FindDamaged() string {
-	if days := a.state().Damaged; len(days) > 0 {
+	if s := a.state(); len(s.Damaged) > 0 {
 		return fmt.Sprintf("objects of %d archived day(s) are missing or damaged, first of %s; %s",
-			len(days), days[0], damageAdvice(days[0]))
+			len(s.Damaged), s.Damaged[0], damageAdvice(s, s.Damaged[0]))
 	}
 	return ""
 }

@@ -27,7 +27,7 @@ func (a *Admin) Reopen(ctx context.Context, c inbound.ArchiveCommand) (inbound.A
 				"days of the former writer are still being taken over; try again when the archive's status shows none")
 		case damaged >= 0:
 			return nil, fault.Newf(fault.Conflict, "archive_damaged",
-				"the archived day %s is damaged; %s", s.Damaged[damaged], damageAdvice(s.Damaged[damaged]))
+				"the archived day %s is damaged; %s", s.Damaged[damaged], damageAdvice(s, s.Damaged[damaged]))
 		case c.DryRun:
 			return a.preview(ctx, s.URL, s.Between(first, s.Dropped), inbound.DayLoaded), nil
 		case !known:
