@@ -36,3 +36,15 @@ func TestArchive(t *testing.T) {
 		"POST /cluster/archive/forget?dry_run=true&from=2026-11-29&to=2026-11-30")
 	check("archive verify", 1, "2026-11-30: x is missing", "POST /cluster/archive/verify")
 }
+
+func TestArchiveSaysThatItWaits(t *testing.T) {
+	for response, waits := range map[string]bool{`{"reopening":"2026-11-30"}`: true, `{}`: false} {
+		f := &fake{t: t, results: map[string]string{
+			"POST /cluster/archive/reopen": response, "GET /cluster/archive": `{}`,
+		}}
+		code, _, errs := f.run("archive", "reopen", "2026-11-30", "--yes")
+		if code != 0 || strings.Contains(errs, "continues if you interrupt") != waits {
+			t.Errorf("%s: exit code %d: %s", response, code, errs)
+		}
+	}
+}

@@ -162,7 +162,8 @@ func (c archiveChange) run(ctx context.Context, s *session) error {
 	}
 	status, err := fetchJSON[archiveResponse](ctx, s,
 		client.Request{Method: http.MethodPost, Path: archivePath + c.path, Query: c.query})
-	if err == nil && c.waits {
+	if err == nil && c.waits && status.isMovingDays() {
+		s.notef("Waiting for the cluster, which continues if you interrupt this command.")
 		err = s.awaitArchive(ctx, status)
 	}
 	if err != nil {
@@ -171,12 +172,16 @@ func (c archiveChange) run(ctx context.Context, s *session) error {
 	return s.printArchive(ctx, http.MethodGet, nil)
 }
 
+func (a archiveResponse) isMovingDays() bool {
+	return a.Reopening != "" || (a.DaysToTakeOver > 0 && a.Role == string(archive.Writer))
+}
+
 // awaitArchive waits until no days are being reopened or taken over.
 func (s *session) awaitArchive(ctx context.Context, status archiveResponse) error {
 	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
 	healthy := time.Now()
-	for status.Reopening != "" || (status.DaysToTakeOver > 0 && status.Role == string(archive.Writer)) {
+	for status.isMovingDays() {
 		if err := pause(ctx, archivePoll); err != nil {
 			return err
 		}
