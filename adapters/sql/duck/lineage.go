@@ -61,6 +61,7 @@ func (r *run) trace(parsed node) {
 		}
 	})
 	r.lineage.result = r.lineage.operator(plan)
+	r.lineage.markInsideCasts(parsed)
 	if r.lineage.mixed {
 		r.warn("a function over COLUMNS has arguments of different kinds, so sums may have rounding errors and " +
 			"AT TIME ZONE may shift the wrong way; call it for each column")
@@ -173,6 +174,17 @@ func (l *lineage) mark(expression node, replace bool) {
 		replace = false
 	}
 	l.calls[offset] = replace
+}
+
+// markInsideCasts passes the mark of a cast to its operand. The binder drops a cast that keeps the type, and gives its
+// offset to the operand.
+func (l *lineage) markInsideCasts(parsed node) {
+	for _, cast := range parsed.find(func(n node) bool { return n.text("class") == "CAST" }) {
+		operand := cast.child("child").number("query_location")
+		if replace, bound := l.calls[cast.number("query_location")]; bound && operand >= 0 {
+			l.calls[operand] = replace
+		}
+	}
 }
 
 // marked returns those calls of the statement that must be replaced. DuckDB binds an expression only once if GROUP BY

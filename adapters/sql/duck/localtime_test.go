@@ -35,6 +35,7 @@ func TestOnlyUTCEndsInZ(t *testing.T) {
 
 		"SELECT time $at AS l, time AT TIME ZONE 'UTC' AS u FROM $m",
 		"SELECT time AT TIME ZONE 'UTC' $at AS l, $l $at AS u FROM $m",
+		"SELECT (time $at)::TIMESTAMPTZ AS l, CAST($l $at AS TIMESTAMPTZ) AS u FROM $m",
 		"SELECT time::TIMESTAMPTZ $at AS l, $l $at AT TIME ZONE 'Etc/UTC' AS u FROM $m",
 		"SELECT date_trunc('hour', time $at) AS l, l $at AS u FROM $m",
 		"SELECT m.time $at AS l, max(time) AS u FROM $m m GROUP BY time $at HAVING sum(value) > 0",

@@ -59,5 +59,6 @@ func (r *run) integerDivisions(parsed node) ([]node, error) {
 		found.mark(call, isInteger(call.item("children", 0).child("child")) &&
 			isInteger(call.item("children", 1).child("child")))
 	}
+	found.markInsideCasts(parsed)
 	return found.marked(parsed.find(isDivision)), nil
 }
