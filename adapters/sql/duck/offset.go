@@ -98,15 +98,23 @@ func raftmetrics_cast_time(info unsafe.Pointer, count C.uint64_t, input, output 
 	return C.bool(success)
 }
 
-// zoned matches a time with an offset, also in forms that DuckDB rejects: without seconds, or with a space or a t.
-var zoned = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d)(:\d\d(?:\.\d{1,9})?)? ?([+-]\d\d(?::?\d\d)?)$`)
+// zoned matches a time with an offset, also in forms that DuckDB rejects: without seconds, with a space or a t, or only
+// a date, as JDBC sends it.
+var zoned = regexp.MustCompile(
+	`^(\d{4}-\d\d-\d\d)[Tt ](?:(\d\d:\d\d)(:\d\d(?:\.\d{1,9})?)? ?)?(Z|[+-]\d\d(?::?\d\d)?)$`)
+
+// canonicalTime respells a time with an offset so that DuckDB can cast it to kind.
+func canonicalTime(text string, kind mapping.Type) string {
+	parts := zoned.FindStringSubmatch(text)
+	if parts == nil || (parts[2] == "" && kind == mapping.TypeDate) {
+		return text
+	}
+	return parts[1] + " " + cmp.Or(parts[2], "00:00") + cmp.Or(parts[3], ":00") + parts[4]
+}
 
 // parseTime converts a string to DuckDB's representation of a value of kind, in UTC.
 func parseTime(text string, kind mapping.Type) (int64, error) {
-	canonical := text
-	if parts := zoned.FindStringSubmatch(text); parts != nil {
-		canonical = parts[1] + " " + parts[2] + cmp.Or(parts[3], ":00") + parts[4]
-	}
+	canonical := canonicalTime(text, kind)
 	written, valid := defaultCast(canonical, kind)
 	if !valid {
 		return 0, invalidTime(text, kind)

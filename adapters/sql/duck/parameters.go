@@ -83,7 +83,7 @@ func (r *run) literal(p statement.Parameter) (node, error) {
 	if cast != "" {
 		text = literal.child("child")
 	}
-	text.child("value")["value"] = p.Text
+	text.child("value")["value"] = parameterText(p)
 	return literal, nil
 }
 
@@ -125,6 +125,11 @@ func (r *run) inferTypes(parsed node, declared []statement.Parameter) []statemen
 	for _, parameter := range parsed.find(isParameter) {
 		for len(all) < min(parameterNumber(parameter), statement.ParametersMax) {
 			all = append(all, statement.Parameter{})
+		}
+	}
+	for _, operand := range localOperands(parsed) {
+		if i := parameterNumber(operand) - 1; i >= 0 && i < len(all) {
+			all[i].Type = cmp.Or(all[i].Type, statement.LocalTimestamp)
 		}
 	}
 	var prepared mapping.PreparedStatement

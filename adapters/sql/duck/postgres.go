@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/duckdb/duckdb-go/v2/mapping"
+
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -52,6 +54,14 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 		return parsed, nil
 	}
 	return r.replace(parsed)
+}
+
+// translateBound makes the translations that depend on the values of parameters.
+func (r *run) translateBound(parsed node) (node, error) {
+	if err := rejectAmbiguousZones(parsed); err != nil {
+		return nil, err
+	}
+	return r.divideIntegers(parsed)
 }
 
 // translation is the state of translating a tree from PostgreSQL's dialect.
@@ -114,7 +124,6 @@ var postgresLikes = map[string]string{
 
 // replacementOf returns the SQL that replaces an expression, and its arguments, or "" if it stays.
 func (t *translation) replacementOf(n node) (sql string, arguments []node) {
-	name, arguments := strings.ToLower(n.text("function_name")), nodes(n.list("children"))
 	switch userType := n.child("cast_type").child("type_info").text("name"); {
 	case userType == "regclass" && stringOf(n.child("child")) != "":
 		return tableOID(`trim(regexp_replace($1, '^"?public"?\.', ''), '"')`), []node{n.child("child")}
@@ -124,6 +133,17 @@ func (t *translation) replacementOf(n node) (sql string, arguments []node) {
 		return postgresTypeName, []node{n.child("child")}
 	case n.text("class") != "FUNCTION" || !isPlainCall(n):
 		return "", nil
+	}
+	return t.replacementOfCall(n)
+}
+
+func (t *translation) replacementOfCall(n node) (sql string, arguments []node) {
+	name, arguments := strings.ToLower(n.text("function_name")), nodes(n.list("children"))
+	switch {
+	case isSeries(n):
+		return typedSeries(arguments), arguments
+	case roundsNumeric(n):
+		return decimalRound, arguments
 	case name == "current_setting" && len(arguments) > 1: // missing_ok
 		return postgresSetting, arguments
 	case name == "regexp_full_match" && t.isTilde(n):
@@ -139,6 +159,17 @@ func (t *translation) replacementOf(n node) (sql string, arguments []node) {
 	return postgresFunctions[name], arguments
 }
 
+// decimalRound rounds the first 15 digits of a double, which are its numeric in PostgreSQL. DuckDB would round 1.005
+// down, because the nearest double is slightly less.
+const decimalRound = `round(CASE WHEN abs($1 * 10 ^ $2::INT) < 1e14
+	THEN round(printf('%.15g', $1 * 10 ^ $2::INT)::DOUBLE) / 10 ^ $2::INT ELSE $1 END, $2::INT)`
+
+// roundsNumeric reports whether a call rounds a numeric, which has become a double, to a number of decimals.
+func roundsNumeric(call node) bool {
+	return call.text("function_name") == "round" && len(call.list("children")) == 2 &&
+		len(call.item("children", 0).find(func(n node) bool { return castsTo(n, "DOUBLE") })) > 0
+}
+
 // emptyArray is how drivers write an empty list, for which ARRAY[] would need a type.
 const emptyArray = "{}"
 
@@ -152,6 +183,8 @@ func extraction(unit string) string {
 		return ""
 	case "second", "seconds", "sec", "secs", "s":
 		return "date_part('microsecond', $2) / 1e6"
+	case "millisecond", "milliseconds", "msec", "msecs", "ms":
+		return "date_part('microsecond', $2) / 1e3"
 	}
 	return "date_part($1, $2)::HUGEINT" // a numeric for clients: it has no decimals, but / keeps the fraction
 }
@@ -174,11 +207,7 @@ func (t *translation) expressions(parsed node) error {
 	for _, division := range parsed.find(func(n node) bool { return n.text("function_name") == "//" }) {
 		division.each(func(operand node) { operand[wholeOperand] = true })
 	}
-	for _, cast := range parsed.find(func(n node) bool { return n.child("cast_type").text("id") == "LIST" }) {
-		if stringOf(cast.child("child")) == emptyArray {
-			cast.child("child").child("value")["value"] = "[]"
-		}
-	}
+	parsed.walk(respellLiteral)
 	changes := func(n node) bool {
 		sql, _ := t.replacementOf(n)
 		return sql != ""
@@ -199,7 +228,17 @@ func (t *translation) expressions(parsed node) error {
 		replacement[position] = n.text(position)
 		n.replaceWith(replacement)
 	}
-	return nil
+	return t.unnestSeries(parsed)
+}
+
+// respellLiteral changes the string in a cast if DuckDB would reject it.
+func respellLiteral(n node) {
+	switch text, literal := stringOf(n.child("child")), n.child("child").child("value"); {
+	case text == emptyArray && n.child("cast_type").text("id") == "LIST":
+		literal["value"] = "[]"
+	case text != "" && castsTo(n, "TIMESTAMPTZ", typeInstant):
+		literal["value"] = canonicalTime(text, mapping.TypeTimestampTZ)
+	}
 }
 
 // tableFunction translates a function in FROM. In PostgreSQL it may be a scalar function, and its alias also names its

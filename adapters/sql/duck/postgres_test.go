@@ -46,6 +46,10 @@ func TestPostgresDialect(t *testing.T) {
 	f("SELECT count(*)/2, sum(value)/5, sum(1)/2, count(*)::float/2, avg(value/4) FROM cpu", "2,3.2,2.5,2.5,0.8")
 	f("SELECT value::int/4, count(*) FROM cpu GROUP BY value::int/4 ORDER BY value::int/4 LIMIT 3/2", "0,3")
 	f("WITH q AS (SELECT count(*)/1 AS n FROM mem) SELECT n/2, (SELECT n/2), rank() OVER ()/2 FROM q", "1,1,0")
+	f("SELECT (count(*)/2)::numeric, CAST(count(*)/3 AS float)::float, (sum(value)/5)::float FROM cpu", "2.0,1.0,3.2")
+	f("SELECT round(1.005::numeric, 2), round(-3705::numeric/200, 2), round(1.00499::numeric, 2), "+
+		"round(150::numeric, -2), round(1e308::numeric, 2), round(NULL::numeric, 2)", "1.01,-18.53,1.0,200.0,1e+308,")
+	f("SELECT extract(milliseconds FROM timestamp '2026-01-01 00:00:01.0005')", "1000.5")
 	f("SELECT max(extract(second FROM time))/4 FROM cpu", "0.5")
 	f("SELECT count(*)/2 FROM promql('mem')", "1")
 	f("SELECT current_schema, current_user, current_setting('timezone'), current_setting('x', true)",

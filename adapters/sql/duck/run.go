@@ -140,7 +140,7 @@ func (r *run) execute(start wire.Start) error {
 		return err
 	}
 	if r.dialect == statement.PostgreSQL {
-		if parsed, err = r.divideIntegers(parsed); err != nil {
+		if parsed, err = r.translateBound(parsed); err != nil {
 			return err
 		}
 	}
