@@ -112,7 +112,7 @@ func (x *execution) evaluate(ctx context.Context, t target, memory aggregate.Mem
 	if err = x.prepare(ctx, t, from, statement); err == nil {
 		result, computed := from.computed(query)
 		if !computed {
-			result = query.Exec(ctx)
+			result = execInterruptibly(ctx, query, statement.Expr)
 		}
 		o.value, o.warnings, err = result.Value, from.warnings.Merge(result.Warnings), result.Err
 	}
