@@ -152,7 +152,7 @@ groups:
         expr: raftmetrics_option_file_problems > 0
         for: 1m
         labels: {severity: warning}
-        annotations: {summary: "{{ $value }} files with tokens, secrets or certificates of {{ $labels.instance }} are {{ $labels.problem }}; GET /health says which"}
+        annotations: {summary: "{{ $value }} configuration or secret files of {{ $labels.instance }} are {{ $labels.problem }}; GET /health says which"}
       - alert: RaftMetricsBackupOld
         expr: time() - raftmetrics_backup_last_success_timestamp_seconds > 26 * 3600
         for: 1h

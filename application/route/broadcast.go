@@ -31,11 +31,14 @@ func Broadcast[T any](
 			result, err := call(ctx, peers.At(node))
 			mu.Lock()
 			defer mu.Unlock()
-			if err != nil {
+			switch {
+			case err == nil:
+				results = append(results, result)
+			case outbound.FaultOf(err).Code() == outbound.CodeTimeout: // its advice is for clients that set deadlines
+				missing[node.String()] = "it did not respond in time"
+			default:
 				missing[node.String()] = fault.From(err).Message()
-				return
 			}
-			results = append(results, result)
 		})
 	}
 	calls.Wait()

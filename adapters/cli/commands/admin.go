@@ -426,7 +426,11 @@ func runVerify(ctx context.Context, s *session) error {
 		return t
 	})
 	if err == nil && v.Result != "equal" {
-		err = fault.New(fault.Corrupt, "not_equal", "the replicas are "+v.Result)
+		message := "the replicas are " + v.Result
+		if v.Result == "incomplete" {
+			message = "no replicas are known to differ, but some did not respond"
+		}
+		err = fault.New(fault.Corrupt, "not_equal", message)
 	}
 	return err
 }

@@ -346,7 +346,7 @@ If the clocks are right, these are deleted permanently; they are at least 7 samp
 METRICS  KEPT FOR  FROM                  BEFORE                SAMPLES
 *        1h        2026-01-02T02:00:00Z  2026-03-04T04:00:00Z        7
 Retention follows the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+"}")
-	f.expect("verify", 1, "the replicas are incomplete", "GET /cluster/verify")
+	f.expect("verify", 1, "some did not respond", "GET /cluster/verify")
 	f.expect("flush", 0, "all samples are in the files of every node", "POST /cluster/flush")
 	f.expect("rebalance", 0, "1 move began", "POST /cluster/rebalance")
 	f.expect("node add c:1", 0, "c (worker) is a member of the cluster, at c:1",
