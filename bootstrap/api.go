@@ -101,7 +101,7 @@ func (m *member) buildAdministration() {
 	self := n.self()
 	m.admin = admin.New(admin.Config{
 		Self: self.ID(), View: m.view, Peers: m.members, Replicas: m.replication, Recruiter: m.recruiter,
-		Prober: m.peers, Locator: m.locator, RepairAfter: n.config.RepairAfter,
+		Prober: m.peers, Locator: m.locator, RepairAfter: n.config.RepairAfter, Health: m.owners,
 		SecretOfNodes: n.config.HasStrongSecret(),
 		Timer:         n.clock, Entropy: system.Entropy{}, Observer: n.events,
 	})

@@ -89,6 +89,7 @@ func (l localStatus) Status() ownership.Status {
 	s.FailingIntegrations = l.monitor.routing.FailingIntegrations()
 	s.InFlight = l.monitor.notifying.inFlight.IDs()
 	s.RouterFailover = true
+	s.Problems = n.health.Degradations()
 	s.Storing = l.monitor.pager.IsStoring()
 	if n.config.AlertTrial {
 		s.Settings[health.OptionTrial] = "true"

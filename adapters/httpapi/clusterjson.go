@@ -26,6 +26,8 @@ type (
 		// ClockOffset is positive if the node's clock is ahead of the cluster's. It is omitted if unknown.
 		ClockOffset *int64 `json:"clock_offset_ms,omitempty"`
 		Version     string `json:"version,omitempty"`
+
+		Problems map[string]string `json:"problems,omitempty"`
 	}
 	replicaJSON struct {
 		ID   uint64 `json:"id"`
@@ -121,6 +123,7 @@ func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
 	for _, n := range o.Nodes {
 		node := nodeJSON{
 			identityJSON: identityJSONOf(n.Node), State: string(n.State), DiskFree: n.DiskFree, Version: n.Version,
+			Problems: n.Problems,
 		}
 		response.MixedVersions = response.MixedVersions || n.Version != "" && version != "" && n.Version != version
 		version = cmp.Or(n.Version, version)

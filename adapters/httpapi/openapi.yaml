@@ -2155,6 +2155,10 @@ components:
                 description: Free space on the disk of its DATA_DIR, from its last report; null before that, and with STORAGE=memory
               clock_offset_ms: {type: integer, description: "Positive if its clock is ahead of the cluster time, which is the median of all clocks; omitted if unknown"}
               version: {type: string, description: "The program version, from its last report"}
+              problems:
+                type: object
+                additionalProperties: {type: string}
+                description: The messages of the problems that degrade its /health, by code, cut to 1 KiB; omitted if none are known
         meta:
           type: object
           description: The Raft group that stores the cluster state

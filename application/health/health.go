@@ -30,6 +30,9 @@ var _ inbound.HealthReporter = (*Reporter)(nil)
 // shardsShownMax bounds the shards that a message names; Health.Impeded has them all.
 const shardsShownMax = 16
 
+// sharedBytesMax bounds a message that other nodes poll.
+const sharedBytesMax = 1024
+
 // The phases of a node, in order.
 const (
 	phaseOpening  int32 = iota // storage and log are being opened
@@ -125,6 +128,20 @@ func (r *Reporter) clear(code string) (p inbound.Problem, was bool) {
 	p = r.mu.problems[i]
 	r.mu.problems = slices.Delete(r.mu.problems, i, i+1)
 	return p, true
+}
+
+// Degradations returns the messages of the problems that are not informational, by code, for other nodes. A message may
+// quote any input, so it is shortened and made valid UTF-8; otherwise it could make the node's whole report fail.
+func (r *Reporter) Degradations() map[string]string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	messages := map[string]string{}
+	for _, p := range r.mu.problems {
+		if isWrong(p) {
+			messages[p.Code] = strings.ToValidUTF8(p.Message[:min(len(p.Message), sharedBytesMax)], "?")
+		}
+	}
+	return messages
 }
 
 // Waits marks the node as waiting for the cluster, until Joined. why returns the reason for the status text, as a

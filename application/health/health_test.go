@@ -406,3 +406,11 @@ func TestProblemFollowsAnotherWithoutAGap(t *testing.T) {
 		}
 	})
 }
+
+func TestDegradationsCanBeSent(t *testing.T) {
+	r := health.New(health.Node{ID: "a"}, wall{})
+	r.Raise("long", "\xff"+strings.Repeat("ä", 1000))
+	if got, want := r.Degradations()["long"], "?"+strings.Repeat("ä", 511)+"?"; got != want {
+		t.Errorf("message %q, want %q", got, want)
+	}
+}

@@ -58,6 +58,8 @@ type Status struct {
 	Storing bool
 	// InFlight has the IDs of the notifications that the node has sent and not yet recorded.
 	InFlight []uint64
+	// Problems has the messages of the problems that degrade the node, by code. They are only displayed.
+	Problems map[string]string
 }
 
 // Report is what a node publishes about its ability to own tasks. It is immutable.

@@ -227,3 +227,13 @@ func (v *View) Offered(t Task) bool {
 	has := func(r Report) bool { return r.Inventory.Has(t) }
 	return slices.ContainsFunc(v.Live, has) || slices.ContainsFunc(v.Down, has)
 }
+
+// Problems returns the problems that a node reports, or none if it is down.
+func (v *View) Problems(id cluster.NodeID) map[string]string {
+	for i := range v.nodes {
+		if v.nodes[i].Node == id {
+			return v.nodes[i].Problems
+		}
+	}
+	return nil
+}

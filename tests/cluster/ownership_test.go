@@ -259,3 +259,19 @@ func (m *monitored) inject(fault string, n, other *fleet.Node, d time.Duration) 
 	wait(m.t, d)
 	m.Network.Restore()
 }
+
+// TestProblemsOfPeers has a rule fail, which only its owner lists in /health.
+func TestProblemsOfPeers(t *testing.T) {
+	t.Parallel()
+	m := newMonitored(t)
+	must(t, m.Start(t.Context()))
+	m.awaitWorkersLead()
+	m.setRules("groups: [{name: g, interval: 1s, rules: [{record: r, expr: 'topk(NaN, vector(1))'}]}]")
+	must(t, fleet.Await(t.Context(), notificationMax, func(ctx context.Context) error {
+		response, err := m.Node("c1").Client.Do(ctx, http.MethodGet, "/cluster", "")
+		if err == nil && !strings.Contains(response.Body, `"rules_failing":`) {
+			return fmt.Errorf("no failing rule in %s", response.Body)
+		}
+		return err
+	}))
+}

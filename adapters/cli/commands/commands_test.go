@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -110,6 +111,39 @@ b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
 	if _, out, _ := f.run("status", "--output", "table"); !strings.Contains(out,
 		"since 2026-01-02 03:04: the disk is full") {
 		t.Errorf("no problem in %s", out)
+	}
+}
+
+func TestStatusCoversAllNodes(t *testing.T) {
+	f := &fake{t: t, results: map[string]string{
+		"GET /health": `{"status":"healthy","node_id":"a"}`,
+		"GET /cluster": `{"nodes":[{"id":"a","problems":{"disk_full":"outdated"}},
+			{"id":"b","problems":{"rules_failing":"rules fail"}}]}`,
+	}}
+	code, out, _ := f.run("status", "-o", "table")
+	if code != 1 || !strings.HasPrefix(out, "DEGRADED") || !strings.Contains(out, "on b: rules fail") ||
+		strings.Contains(out, "outdated") {
+		t.Errorf("exit code %d, want 1 and only the problem of b:\n%s", code, out)
+	}
+}
+
+func TestStatusOfAWaitingNode(t *testing.T) {
+	f := &fake{t: t, results: map[string]string{
+		"GET /health":  `503 {"status":"starting","message":"a is starting: it waits for b"}`,
+		"GET /cluster": `503 {"error":{"code":"starting","message":"the node is starting"}}`,
+	}}
+	f.expect("status", 1, "it waits for b", "GET /health", "GET /cluster")
+}
+
+func TestStatusNamesANodeThatHangs(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	c := client.New(client.Server{URL: server.URL})
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if _, err := fetchHealth(ctx, c); err == nil || !strings.Contains(err.Error(), server.URL+" did not respond") {
+		t.Errorf("fetchHealth: %v, want an error that names the server", err)
 	}
 }
 

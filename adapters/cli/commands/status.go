@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -19,6 +20,8 @@ import (
 type (
 	healthResponse struct {
 		Status   string `json:"status"`
+		Message  string `json:"message"`
+		NodeID   string `json:"node_id"`
 		Problems []struct {
 			Message string    `json:"message"`
 			Since   time.Time `json:"since"`
@@ -34,6 +37,8 @@ type (
 			Version  string      `json:"version"`
 			DiskFree *show.Bytes `json:"disk_free_bytes"`
 			Clock    *int64      `json:"clock_offset_ms"`
+
+			Problems map[string]string `json:"problems"`
 		} `json:"nodes"`
 		Shards []struct {
 			Leader   string `json:"leader"`
@@ -51,12 +56,42 @@ func (c *factory) status() *cobra.Command {
 	}, runStatus)
 }
 
+// statusTimeout bounds the wait for /health, to which a running node responds from memory.
+const statusTimeout = 10 * time.Second
+
+func fetchHealth(ctx context.Context, c *client.Client) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	health, err := c.Fetch(ctx, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
+	if errors.Is(err, context.DeadlineExceeded) {
+		return nil, fault.Newf(fault.Unavailable, "no_server",
+			"%s did not respond within %v; select another node with --server", c.URL(), statusTimeout)
+	}
+	return health, err
+}
+
+// peerProblems returns the problems of the other nodes, without those that the responding node has in the same words.
+func peerProblems(h healthResponse, c clusterResponse) (lines []string) {
+	shown := map[string]bool{}
+	for _, p := range h.Problems {
+		shown[p.Message] = true
+	}
+	for _, n := range c.Nodes {
+		for _, code := range sortedKeys(n.Problems) {
+			if message := n.Problems[code]; n.ID != h.NodeID && !shown[message] {
+				lines = append(lines, "on "+n.ID+": "+message)
+			}
+		}
+	}
+	return lines
+}
+
 func runStatus(ctx context.Context, s *session) error {
 	form, err := s.outputFormat()
 	if err != nil {
 		return err
 	}
-	health, err := s.Fetch(ctx, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
+	health, err := fetchHealth(ctx, s.Client)
 	if err != nil {
 		return err
 	}
@@ -65,12 +100,18 @@ func runStatus(ctx context.Context, s *session) error {
 		return fmt.Errorf("read the server's response: %w", err)
 	}
 	cluster, err := fetchJSON[json.RawMessage](ctx, s, client.Request{Path: "/cluster"})
+	if err != nil && h.Status == "starting" {
+		return fault.New(fault.Unavailable, "starting", show.Escape(h.Message))
+	}
 	if err != nil {
 		return err
 	}
 	var c clusterResponse
 	if err := json.Unmarshal(cluster, &c); err != nil {
 		return fmt.Errorf("read the server's response: %w", err)
+	}
+	if h.Status == "healthy" && len(peerProblems(h, c)) > 0 {
+		h.Status = "degraded"
 	}
 	switch form {
 	case formatJSON:
@@ -129,6 +170,11 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 	for _, p := range h.Problems {
 		if err := s.outf("\nsince %s: %s", p.Since.UTC().Format("2006-01-02 15:04"),
 			show.Escape(p.Message)); err != nil {
+			return err
+		}
+	}
+	for _, line := range peerProblems(h, c) {
+		if err := s.outf("\n%s", show.Escape(line)); err != nil {
 			return err
 		}
 	}

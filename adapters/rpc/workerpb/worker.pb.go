@@ -4816,6 +4816,7 @@ type OwnershipReport struct {
 	RouterFailover      bool                   `protobuf:"varint,17,opt,name=router_failover,json=routerFailover,proto3" json:"router_failover,omitempty"`
 	Storing             bool                   `protobuf:"varint,18,opt,name=storing,proto3" json:"storing,omitempty"`
 	InFlight            []uint64               `protobuf:"fixed64,19,rep,packed,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
+	Problems            map[string]string      `protobuf:"bytes,23,rep,name=problems,proto3" json:"problems,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // messages by code
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -5000,6 +5001,13 @@ func (x *OwnershipReport) GetStoring() bool {
 func (x *OwnershipReport) GetInFlight() []uint64 {
 	if x != nil {
 		return x.InFlight
+	}
+	return nil
+}
+
+func (x *OwnershipReport) GetProblems() map[string]string {
+	if x != nil {
+		return x.Problems
 	}
 	return nil
 }
@@ -6038,7 +6046,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x10OwnershipRequest\x12\x14\n" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xcb\a\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xda\b\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
@@ -6063,14 +6071,18 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x14failing_integrations\x18\x10 \x01(\rR\x13failingIntegrations\x12'\n" +
 	"\x0frouter_failover\x18\x11 \x01(\bR\x0erouterFailover\x12\x18\n" +
 	"\astoring\x18\x12 \x01(\bR\astoring\x12\x1b\n" +
-	"\tin_flight\x18\x13 \x03(\x06R\binFlight\x1a;\n" +
+	"\tin_flight\x18\x13 \x03(\x06R\binFlight\x12P\n" +
+	"\bproblems\x18\x17 \x03(\v24.raftmetrics.worker.v1.OwnershipReport.ProblemsEntryR\bproblems\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
 	"\n" +
 	"LeadsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"O\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a;\n" +
+	"\rProblemsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"O\n" +
 	"\rConfigFailure\x12\x12\n" +
 	"\x04part\x18\x01 \x01(\tR\x04part\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -6161,7 +6173,7 @@ func file_adapters_rpc_workerpb_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 91)
+var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 92)
 var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(Outcome)(0),                 // 0: raftmetrics.worker.v1.Outcome
 	(*Fault)(nil),                // 1: raftmetrics.worker.v1.Fault
@@ -6252,9 +6264,10 @@ var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	nil,                          // 86: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
 	nil,                          // 87: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
 	nil,                          // 88: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	nil,                          // 89: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	nil,                          // 90: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	nil,                          // 91: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	nil,                          // 89: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	nil,                          // 90: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	nil,                          // 91: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	nil,                          // 92: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
 }
 var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	2,  // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
@@ -6317,58 +6330,59 @@ var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	69, // 57: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
 	88, // 58: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
 	68, // 59: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
-	72, // 60: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
-	1,  // 61: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	77, // 62: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
-	78, // 63: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
-	89, // 64: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	90, // 65: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	91, // 66: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
-	13, // 67: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	19, // 68: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	23, // 69: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	30, // 70: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	28, // 71: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	34, // 72: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	39, // 73: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	41, // 74: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	44, // 75: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	46, // 76: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	48, // 77: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	50, // 78: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	6,  // 79: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
-	54, // 80: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	56, // 81: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	61, // 82: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	73, // 83: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	65, // 84: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	70, // 85: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	75, // 86: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
-	14, // 87: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	20, // 88: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	25, // 89: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	31, // 90: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	29, // 91: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	38, // 92: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	40, // 93: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	42, // 94: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	45, // 95: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	47, // 96: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	49, // 97: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	51, // 98: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	7,  // 99: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
-	55, // 100: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	57, // 101: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	62, // 102: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	74, // 103: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	66, // 104: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	71, // 105: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	76, // 106: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
-	87, // [87:107] is the sub-list for method output_type
-	67, // [67:87] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	89, // 60: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	72, // 61: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,  // 62: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	77, // 63: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
+	78, // 64: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
+	90, // 65: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	91, // 66: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	92, // 67: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	13, // 68: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	19, // 69: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	23, // 70: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	30, // 71: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	28, // 72: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	34, // 73: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	39, // 74: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	41, // 75: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	44, // 76: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	46, // 77: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	48, // 78: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	50, // 79: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	6,  // 80: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
+	54, // 81: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	56, // 82: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	61, // 83: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	73, // 84: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	65, // 85: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	70, // 86: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	75, // 87: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	14, // 88: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	20, // 89: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	25, // 90: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	31, // 91: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	29, // 92: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	38, // 93: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	40, // 94: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	42, // 95: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	45, // 96: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	47, // 97: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	49, // 98: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	51, // 99: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	7,  // 100: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
+	55, // 101: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	57, // 102: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	62, // 103: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	74, // 104: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	66, // 105: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	71, // 106: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	76, // 107: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	88, // [88:108] is the sub-list for method output_type
+	68, // [68:88] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }
@@ -6385,7 +6399,7 @@ func file_adapters_rpc_workerpb_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_rpc_workerpb_worker_proto_rawDesc), len(file_adapters_rpc_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   91,
+			NumMessages:   92,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

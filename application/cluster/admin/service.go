@@ -51,6 +51,13 @@ type Config struct {
 	// SecretOfNodes reports that the nodes trust each other by a secret that no client has and nobody can guess.
 	SecretOfNodes bool
 	Observer      outbound.Observer
+	Health        NodeHealth // optional
+}
+
+// NodeHealth knows the health of all nodes.
+type NodeHealth interface {
+	// Problems returns, without blocking, the messages of the problems that degrade a node, by code.
+	Problems(id cluster.NodeID) map[string]string
 }
 
 // Service serves operators' requests. It is safe for concurrent use.

@@ -80,6 +80,9 @@ func (t *Tracker) Cuts(id cluster.NodeID) int { return t.View().Cuts(id) }
 // DiskState returns the state of a node's disk.
 func (t *Tracker) DiskState(id cluster.NodeID) ownership.DiskState { return t.View().DiskState(id) }
 
+// Problems returns the problems that a node reports, or none if it is down.
+func (t *Tracker) Problems(id cluster.NodeID) map[string]string { return t.View().Problems(id) }
+
 // Offer implements outbound.Ownership.
 func (t *Tracker) Offer(kind ownership.Kind, ids []uint64) {
 	now := t.c.Clock.Monotonic()
