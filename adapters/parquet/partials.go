@@ -27,7 +27,7 @@ func (a *Archive) ArchivePartials(ctx context.Context, view archive.View, q aggr
 		err = f.addSteps(ctx, s)
 	default:
 		if err = f.addWholeDays(ctx, s); err == nil {
-			err = f.walk(ctx, s, forward, func(p *part, targets []target) error { return f.addPart(ctx, p, targets) })
+			err = f.addParts(ctx, s)
 		}
 	}
 	if err != nil {
@@ -49,25 +49,46 @@ type folder struct {
 	window  span                  // the last one that inOneWindow looked up
 }
 
+// addParts walks over the days. Hours and samples are queued separately, because the hours of a part decide whether its
+// samples are needed.
+func (f *folder) addParts(ctx context.Context, s *selection) error {
+	return f.prefetching(func(samples *prefetcher) error {
+		return f.prefetching(func(hours *prefetcher) error {
+			return f.walk(ctx, s, forward, func(p *part, targets []target) error {
+				return f.addPart(ctx, p, targets, queues{hours: hours, samples: samples})
+			})
+		})
+	})
+}
+
+type queues struct{ hours, samples *prefetcher }
+
 // addPart adds each target from the coarsest data that is exact: its total, its hours, or its samples.
-func (f *folder) addPart(ctx context.Context, p *part, targets []target) (err error) {
-	if !f.query.Ordered() && len(f.query.Detail().Measures()) == 0 {
-		if targets, err = f.addTotals(targets); err != nil {
-			return err
-		}
-		if w := f.query.Window(); w.IsZero() || w.Width() >= hourMicros {
-			if targets, err = f.addHours(ctx, p, targets); err != nil {
-				return err
-			}
-		}
+func (f *folder) addPart(ctx context.Context, p *part, targets []target, q queues) (err error) {
+	if f.query.Ordered() || len(f.query.Detail().Measures()) > 0 {
+		return q.samples.delaySamples(ctx, p, targets, f.addSamples)
 	}
-	return f.samples(ctx, p, targets, func(t *target, times []int64, values []float64) error {
-		fold, err := f.builder.Fold(t.series)
+	if targets, err = f.addTotals(targets); err != nil {
+		return err
+	}
+	if w := f.query.Window(); !w.IsZero() && w.Width() < hourMicros {
+		return q.samples.delaySamples(ctx, p, targets, f.addSamples)
+	}
+	return q.hours.delay(ctx, p.Hours, targets, func(targets []target) error {
+		rest, err := f.addHours(ctx, p, targets)
 		if err != nil {
 			return err
 		}
-		return fold.AddAll(times, values)
+		return q.samples.delaySamples(ctx, p, rest, f.addSamples)
 	})
+}
+
+func (f *folder) addSamples(t *target, times []int64, values []float64) error {
+	fold, err := f.builder.Fold(t.series)
+	if err != nil {
+		return err
+	}
+	return fold.AddAll(times, values)
 }
 
 // addTotals returns the targets for which the total is not enough.

@@ -14,7 +14,7 @@ const (
 	aheadTargetsMax = 8192
 )
 
-// prefetcher delays the visits of a walk, and meanwhile fetches their samples files concurrently. Each file stays in
+// prefetcher delays the visits of a walk, and meanwhile fetches their files concurrently. Each file stays in
 // the cache until its visit, so it is fetched once however small the cache is.
 type prefetcher struct {
 	*reader
@@ -46,13 +46,13 @@ func (r *reader) prefetching(walk func(*prefetcher) error) error {
 	return err
 }
 
-// delay calls visit with the targets, now or later but in order, unless there are none. It may return the error of an
-// earlier visit.
-func (f *prefetcher) delay(ctx context.Context, p *part, targets []target, visit func([]target) error) error {
+// delay calls visit, which reads o, with the targets, now or later but in order, unless there are none. It may return
+// the error of an earlier visit.
+func (f *prefetcher) delay(ctx context.Context, o object, targets []target, visit func([]target) error) error {
 	if len(targets) == 0 {
 		return nil
 	}
-	for !f.reserve(p.Samples) {
+	for !f.reserve(o) {
 		if len(f.queue) == 0 {
 			return visit(targets)
 		}
@@ -61,17 +61,24 @@ func (f *prefetcher) delay(ctx context.Context, p *part, targets []target, visit
 		}
 	}
 	ctx, cancel := context.WithCancel(workload.Background(ctx))
-	release := f.cache.hold(p.Samples)
+	release := f.cache.hold(o)
 	f.targets += len(targets)
 	f.queue = append(f.queue, delayedVisit{targets: slices.Clone(targets), visit: visit, release: func() {
 		cancel()
 		release()
-		f.cache.aheadBytes.Add(-p.Samples.Bytes)
+		f.cache.aheadBytes.Add(-o.Bytes)
 	}})
 	f.fetching.Go(func() {
-		_ = f.cache.load(ctx, p.Samples, f.fetch) // The visit tries again, and reports the error.
+		_ = f.cache.load(ctx, o, f.fetch) // The visit tries again, and reports the error.
 	})
 	return nil
+}
+
+// delaySamples is a delayed call of samples.
+func (f *prefetcher) delaySamples(
+	ctx context.Context, p *part, targets []target, use func(t *target, times []int64, values []float64) error,
+) error {
+	return f.delay(ctx, p.Samples, targets, func(targets []target) error { return f.samples(ctx, p, targets, use) })
 }
 
 // reserve accounts for one more file, and reports false if that would exceed a limit.

@@ -121,7 +121,7 @@ func (c *collector) read(ctx context.Context) error {
 				i, known := c.indexes[t.Key]
 				return (known && c.found[i].IsDeferred()) || !t.overlaps(c.selector.Windows)
 			})
-			return f.delay(ctx, p, targets, func(targets []target) error { return c.samples(ctx, p, targets, add) })
+			return f.delaySamples(ctx, p, targets, add)
 		})
 	})
 }

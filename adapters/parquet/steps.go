@@ -28,8 +28,10 @@ func (f *folder) addSteps(ctx context.Context, s *selection) error {
 		*paused = fold.Pause()
 		return err
 	}
-	if err := f.walk(ctx, s, forward, func(p *part, targets []target) error {
-		return f.samples(ctx, p, targets, add)
+	if err := f.prefetching(func(samples *prefetcher) error {
+		return f.walk(ctx, s, forward, func(p *part, targets []target) error {
+			return samples.delaySamples(ctx, p, targets, add)
+		})
 	}); err != nil {
 		return err
 	}
