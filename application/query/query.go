@@ -125,7 +125,8 @@ func (s *Service) compute(
 		return aggregate.Result{}, err
 	}
 	if !search.Known() {
-		return aggregate.Result{}, notFound(req.Query.Metric(), metric.Matchers{})
+		return aggregate.Result{}, fault.Newf(fault.NotFound, "metric_not_found",
+			"metric %q has no series; check the name, or record a sample of it first", req.Query.Metric())
 	}
 	return search.Result()
 }
@@ -260,7 +261,7 @@ func (s *Service) Latest(ctx context.Context, req inbound.LatestRequest) (metric
 		return metric.Sample{}, err
 	}
 	if !newest.Found {
-		return metric.Sample{}, notFound(req.Metric, req.Matchers)
+		return metric.Sample{}, noLatest(req.Metric, req.Matchers)
 	}
 	return newest.Sample, nil
 }
@@ -308,12 +309,12 @@ func classify(ctx context.Context, err error) error {
 	return fault.From(err)
 }
 
-// notFound returns the error of a query about a metric without series, or without those that matchers select.
-func notFound(name metric.Metric, matchers metric.Matchers) error {
-	if matchers.IsZero() {
-		return fault.Newf(fault.NotFound, "metric_not_found",
-			"metric %q has no series; check the name, or record a sample of it first", name)
+// noLatest returns the error for a missing latest value. The selected series may exist, but have no finite sample.
+func noLatest(name metric.Metric, matchers metric.Matchers) error {
+	detail := "; check the name"
+	if !matchers.IsZero() {
+		detail = " with these tags; check the name and the tags"
 	}
 	return fault.Newf(fault.NotFound, "metric_not_found",
-		"metric %q has no series with these tags; check the name and the tags, or omit tags", name)
+		"metric %q has no finite sample%s, or use PromQL for native histograms and NaNs", name, detail)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -375,6 +376,9 @@ func TestNotFound(t *testing.T) {
 	wantFault(t, err, fault.NotFound, "metric_not_found")
 	_, err = r.Latest(t.Context(), inbound.LatestRequest{Metric: cpu(t), Matchers: matchers})
 	wantFault(t, err, fault.NotFound, "metric_not_found")
+	if !strings.Contains(err.Error(), "no finite sample with these tags") {
+		t.Errorf("got %v, want no claim that the series is missing", err)
+	}
 }
 
 func TestKnownMetricWithoutSamplesInRangeIsNoError(t *testing.T) {
