@@ -52,6 +52,7 @@ type folder struct {
 // addParts walks over the days. Hours and samples are queued separately, because the hours of a part decide whether its
 // samples are needed.
 func (f *folder) addParts(ctx context.Context, s *selection) error {
+	s.exhaustive = true
 	return f.prefetching(func(samples *prefetcher) error {
 		return f.prefetching(func(hours *prefetcher) error {
 			return f.walk(ctx, s, forward, func(p *part, targets []target) error {

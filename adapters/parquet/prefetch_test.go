@@ -20,6 +20,9 @@ func TestAggregationsFetchAhead(t *testing.T) {
 		for d := someDay; d < someDay+days; d++ {
 			f.write(t, d, sourceOf(regular("m", d, 48)))
 		}
+		for _, v := range f.view.Versions { // as after a query that needed only the manifests
+			must(f.newReader(f.view).excerpt(t.Context(), v, "m"))
+		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		serving, serve := context.WithCancel(ctx)
@@ -40,6 +43,7 @@ func TestAggregationsFetchAhead(t *testing.T) {
 			t.Errorf("error %v, %d requests, %d bytes still held; want none, %d and 0", err, n, held, days)
 		}
 	}
+	expect("series-", "30m", 0)
 	expect("hours-", "90m", 0)
 	expect("samples-", "90m", 0)
 	expect("samples-", "30m", 0)

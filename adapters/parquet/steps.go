@@ -9,6 +9,7 @@ import (
 // addSteps folds the series of a query with steps, which needs one fold for each series. Files are read day by day, so
 // the folds pause in between.
 func (f *folder) addSteps(ctx context.Context, s *selection) error {
+	s.exhaustive = true
 	byKey := map[string]*aggregate.PausedFold{}
 	var inOrder []*aggregate.PausedFold
 	add := func(t *target, times []int64, values []float64) (err error) {

@@ -108,19 +108,37 @@ func (r *reader) eachDay(ctx context.Context, s *selection, d direction, visit f
 func (r *reader) lookAhead(ctx context.Context, s *selection, days []archive.Version) (errs [lookaheadMax]error) {
 	var wg panics.Group
 	for i, v := range days {
-		if r.memo.get(memoKey{checksum: v.Checksum, metric: s.only()}) != nil {
+		if r.isLoaded(v, s) {
 			continue
 		}
 		wg.Go(func() {
 			parts, err := r.parts(ctx, v, s)
-			if first := slices.IndexFunc(parts, s.mayBeIn); first >= 0 && s.only() != "" && !s.manifestsOnly {
-				_, err = r.pieces(ctx, parts[first], s.only())
+			if p := s.partAhead(parts); p != nil {
+				_, err = r.pieces(ctx, p, s.only())
 			}
 			errs[i] = err
 		})
 	}
 	wg.Wait()
 	return errs
+}
+
+// isLoaded reports whether all that lookAhead would load of a day is in memory.
+func (r *reader) isLoaded(v archive.Version, s *selection) bool {
+	known := r.memo.get(memoKey{checksum: v.Checksum, metric: s.only()})
+	e, _ := known.(excerpt)
+	if p := s.partAhead(e.parts); p != nil {
+		known = r.memo.get(memoKey{checksum: p.Series.Checksum, metric: s.only()})
+	}
+	return known != nil
+}
+
+// partAhead returns the part of a day whose series are loaded ahead, or nil.
+func (s *selection) partAhead(parts []*part) *part {
+	if first := slices.IndexFunc(parts, s.mayBeIn); first >= 0 && s.only() != "" && !s.manifestsOnly {
+		return parts[first]
+	}
+	return nil
 }
 
 // parts returns the parts of a day, or only those of the selection's one metric.
