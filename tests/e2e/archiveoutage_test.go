@@ -86,7 +86,7 @@ func TestLocalWorkWhileTheStoreHangs(t *testing.T) {
 	command("Warning: the backup is complete", "backup", "create", filepath.Join(t.TempDir(), "backup.tar"))
 	awaitStoreProblem(t, c, "archive_pins_owed")
 	command("at least 1 sample", "rm", "m", "--tag", "host=a", "--yes")
-	command("at least 1 sample", "rm", "gone", "--yes")
+	command("at least 1 sample from the oldest to the newest.\nThe count is incomplete", "rm", "gone", "--yes")
 
 	p.Kill()
 	s3.Heal()

@@ -64,6 +64,13 @@ func (s *session) countForDeletion(ctx context.Context, name string, times url.V
 	return preview.Selectors[0].Samples, preview.Selectors[0].Exact, nil
 }
 
+func (s *session) confirmDeletion(ctx context.Context, counted bool) error {
+	if !counted {
+		s.notef("The count is incomplete, as when the archive cannot be read. Uncounted samples are deleted too.")
+	}
+	return s.confirm(ctx, "Delete them? This cannot be undone.")
+}
+
 // removeSeries deletes the series that --tag selects, in the range that times has as from and to.
 func (s *session) removeSeries(ctx context.Context, times url.Values) error {
 	req, err := s.seriesDeletion(times)
@@ -88,7 +95,7 @@ func (s *session) removeSeries(ctx context.Context, times url.Values) error {
 	if len(found.Metrics) > shownMax {
 		s.notef("  and %s", plural(len(found.Metrics)-shownMax, "other metric"))
 	}
-	if err := s.confirm(ctx, "Delete them? This cannot be undone."); err != nil {
+	if err := s.confirmDeletion(ctx, found.Exact); err != nil {
 		return err
 	}
 	deleted, err := s.sendDeletion(ctx, req)

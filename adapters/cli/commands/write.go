@@ -141,7 +141,7 @@ func runRemove(ctx context.Context, s *session) error {
 	}
 	span := "from " + cmp.Or(from, "the oldest") + " to " + cmp.Or(to, "the newest")
 	s.notef("%s has %s %s.", name, countOf(count, exact), span)
-	if err := s.confirm(ctx, "Delete them? This cannot be undone."); err != nil {
+	if err := s.confirmDeletion(ctx, exact); err != nil {
 		return err
 	}
 	deleted, err := s.sendDeletion(ctx, metricDeletion(name, query))
