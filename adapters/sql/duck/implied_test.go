@@ -2,8 +2,8 @@ package duck_test
 
 import (
 	"flag"
-	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -86,7 +86,7 @@ func randomBound(r *rand.Rand, column string) string {
 		"$c BETWEEN $t AND '1970-01-07'", "$c IN ($t, '1970-01-04')", "($c $op $t OR $c IS NULL)", "NOT $c $op $t")
 	at := time.Unix(3600*(24+r.Int64N(120)), 0).UTC()
 	return strings.NewReplacer("$c", column, "$op", pick(r, ">", ">=", ">=", "<", "<=", "="),
-		"$t", "'"+at.Format(time.DateTime)+"'", "$s", fmt.Sprint(at.Unix())).Replace(condition)
+		"$t", "'"+at.Format(time.DateTime)+"'", "$s", strconv.FormatInt(at.Unix(), 10)).Replace(condition)
 }
 
 // randomTable returns a table with the columns time and value.

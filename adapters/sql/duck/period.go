@@ -17,7 +17,8 @@ var (
 )
 
 func (p period) and(q period) period { return period{from: max(p.from, q.from), to: min(p.to, q.to)} }
-func (p period) or(q period) period  { return period{from: min(p.from, q.from), to: max(p.to, q.to)} }
+
+func (p period) or(q period) period { return period{from: min(p.from, q.from), to: max(p.to, q.to)} }
 
 // filter evaluates conditions of a plan for one of the tables whose times are in a row.
 type filter struct {
