@@ -142,7 +142,7 @@ func writeOddSeries(body *strings.Builder, now time.Time) {
 		scrape("ended", now.Truncate(time.Hour).Add(10*time.Minute-30*time.Hour), 120, 5*time.Minute)
 	}
 	for i := range 600 {
-		at := now.Add(-time.Duration(i/2*3000+i%2*100) * time.Millisecond)
+		at := now.Truncate(time.Second).Add(-time.Duration(500+i/2*3000+i%2*100) * time.Millisecond)
 		fmt.Fprintf(body, "latency value=%d %d\n", i%2*100, at.UnixNano())
 	}
 	for i := range 30 {
@@ -158,7 +158,8 @@ func oddSeries(t *testing.T, u *user) {
 	}
 	u.wantFlat("span=7d&metric=ended&agg=series_sum", "", 120, 0)
 	u.wantFlat("from=-29h&to=-21h&metric=ended_total&agg=series_rate", "", 3, 0.01)
-	u.wantFlat("from=-14m&window=30s&metric=latency&agg=series_avg&to=-5m", "", 50, 0)
+	to := time.Now().Add(-5 * time.Minute).Unix() // A whole second splits no pair of events.
+	u.wantFlat(fmt.Sprintf("from=%d&window=30s&metric=latency&agg=series_avg&to=%d", to-9*60, to), "", 50, 0)
 	if values := u.draw("metric=failures&agg=series_sum&by=instance", "").Values; !slices.Contains(values, 1) {
 		t.Error("the top 20 lack the only series above 0")
 	}
