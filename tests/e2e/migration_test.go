@@ -67,6 +67,9 @@ wait_seconds_bucket{le="1"} 50
 wait_seconds_bucket{le="+Inf"} 100
 wait_seconds_sum 300
 wait_seconds_count 100
+# TYPE python_seconds histogram
+python_seconds_bucket{le="1.0"} 5
+python_seconds_bucket{le="+Inf"} 10
 odd{text="a\"b\\c\né"} NaN
 requests_total %d
 noise %d
@@ -181,7 +184,7 @@ func newMigration(t *testing.T, smtp, target string) *migration {
 	).Replace(readPage(t, "docs/migration.md"))
 	build := do(t, m.client(m.prometheus), http.StatusOK, http.MethodGet, "/api/v1/status/buildinfo", "")
 	if !strings.Contains(build.Body, `"version":"2.`) {
-		page = strings.ReplaceAll(page, " --short-bounds", "")
+		page = strings.ReplaceAll(page, " $bounds", "")
 	}
 	m.steps = strings.Split(page, "\n### ")[1:]
 	return m
@@ -235,6 +238,7 @@ func TestMigration(t *testing.T) {
 			t.Errorf("%d series until %v, which differ after the way back:\n%s", len(want), at, diff)
 		}
 	}
+	samplesOf(t, prometheus, time.Now())
 	t.Logf("%d e-mails; %d series are equal after the way back", len(due), len(ours))
 }
 
@@ -258,7 +262,7 @@ func subjectsOf(t *testing.T, messages []string) (subjects []string) {
 	return subjects
 }
 
-// samplesOf returns the samples of each series up to a time, whichever way it spells its bound.
+// samplesOf returns the samples of each series up to a time, which must spell its bound in one way.
 func samplesOf(t *testing.T, c *node.Client, at time.Time) map[string][][2]any {
 	t.Helper()
 	found, err := c.PromQL(t.Context(), `{__name__=~".+"}[1h]`, at)
@@ -267,7 +271,11 @@ func samplesOf(t *testing.T, c *node.Client, at time.Time) map[string][][2]any {
 	}
 	samples := map[string][][2]any{}
 	for _, s := range found {
-		samples[strings.Replace(fmt.Sprint(s.Metric), "le:1.0", "le:1", 1)] = s.Values
+		key := strings.Replace(fmt.Sprint(s.Metric), "le:1.0", "le:1", 1)
+		if samples[key] != nil {
+			t.Errorf("%s is split into two spellings", key)
+		}
+		samples[key] = s.Values
 	}
 	return samples
 }

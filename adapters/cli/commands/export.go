@@ -19,7 +19,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-type exportOptions struct{ all, spreadsheet, shortBounds bool }
+type exportOptions struct {
+	all, spreadsheet bool
+	boundsFrom       string
+}
 
 func (c *factory) export() *cobra.Command {
 	var o exportOptions
@@ -28,8 +31,8 @@ func (c *factory) export() *cobra.Command {
 		Long: "`raftmetrics import` reads the output. --from and --to select a time range.",
 	}
 	cmd.Flags().BoolVar(&o.all, "all", false, "export all metrics, as ndjson or openmetrics")
-	cmd.Flags().BoolVar(&o.shortBounds, "short-bounds", false,
-		`with -o openmetrics: write le="1.0" and quantile="1.0" as "1", for Prometheus 2`)
+	cmd.Flags().StringVar(&o.boundsFrom, "bounds-from", "",
+		"with -o openmetrics: spell le and quantile as in this data `directory` of Prometheus 2")
 	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
 	c.addOutputFlag(cmd, "output `format`: ndjson, csv, parquet or openmetrics; default: ndjson",
@@ -53,8 +56,8 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	case o.all && given && format != formatNDJSON && format != formatOpenMetrics:
 		return fault.Field("--output", "is "+format+" with --all",
 			"ndjson or openmetrics, because the other formats lack metric names")
-	case o.shortBounds && format != formatOpenMetrics:
-		return fault.Field("--short-bounds", "is given without -o openmetrics", "both")
+	case o.boundsFrom != "" && format != formatOpenMetrics:
+		return fault.Field("--bounds-from", "is given without -o openmetrics", "both")
 	case format == formatParquet && cli.IsTerminal(s.stdout):
 		return fault.Field("--output", "is parquet in a terminal", "a file: raftmetrics export … -o parquet > FILE")
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 	"github.com/raftmetrics/raftmetrics/adapters/format/openmetrics"
+	"github.com/raftmetrics/raftmetrics/adapters/format/promtsdb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -44,14 +45,20 @@ type openMetricsExport struct {
 	tags       url.Values // the parameters of --tag
 	failures   int        // since the last success
 	warnings   []string
-	quoted     map[string]bool // metrics that only Prometheus 3 reads
-	histograms map[string]bool // metrics with native histograms
+	quoted     map[string]bool  // metrics that only Prometheus 3 reads
+	histograms map[string]bool  // metrics with native histograms
+	spellings  bounds.Spellings // of --bounds-from
+	unknown    map[string]bool  // metrics whose spelling they do not show
 }
 
 func (e *openMetricsExport) run(ctx context.Context, names []string) error {
 	e.tags = url.Values{}
 	e.quoted = map[string]bool{}
 	e.histograms = map[string]bool{}
+	e.unknown = map[string]bool{}
+	if err := e.loadSpellings(ctx); err != nil {
+		return fmt.Errorf("read --bounds-from: %w", err)
+	}
 	// A block that ends in the future would make Prometheus reject its scrapes until then.
 	now, err := e.now(ctx)
 	if err = errors.Join(err, e.addTags(e.tags)); err != nil {
@@ -79,12 +86,34 @@ func (e *openMetricsExport) run(ctx context.Context, names []string) error {
 	if len(e.quoted) > 0 {
 		e.warn([]string{"only promtool 3 reads the metric or label names of " + abbreviate(sortedKeys(e.quoted))})
 	}
+	if len(e.unknown) > 0 {
+		e.warn([]string{"--bounds-from does not show how to spell some bounds of " + abbreviate(sortedKeys(e.unknown)) +
+			", so those series may not continue; let Prometheus scrape them into that directory, and export again"})
+	}
 	if len(e.histograms) > 0 {
 		return fault.Newf(fault.Unprocessable, "native_histograms", "all was exported but the native histograms of "+
 			"%s, which OpenMetrics cannot hold; Prometheus can query them by remote read",
 			abbreviate(sortedKeys(e.histograms)))
 	}
 	return nil
+}
+
+func (e *openMetricsExport) loadSpellings(ctx context.Context) error {
+	if e.options.boundsFrom == "" {
+		return nil
+	}
+	parts, err := promtsdb.Open(e.options.boundsFrom)
+	if err != nil {
+		return err
+	}
+	e.spellings = bounds.Spellings{}
+	for _, p := range parts {
+		e.progress.Step("read the bounds of %s", p.Name())
+		if err := p.EachLabels(ctx, e.spellings.Add); err != nil { // Other parts have mostly the same series.
+			e.warnings = append(e.warnings, "--bounds-from: "+err.Error())
+		}
+	}
+	return errors.Join(ctx.Err(), promtsdb.Close(parts))
 }
 
 // rawSeries is a series in the result of a range selector.
@@ -162,8 +191,8 @@ func (e *openMetricsExport) write(name string, found []rawSeries) error {
 	// Both spellings of a bound become one series, whose samples promtool needs in order.
 	merged := map[string][][2]any{}
 	for _, s := range found {
-		if e.options.shortBounds {
-			bounds.Shorten(s.Metric)
+		if e.spellings != nil && !e.spellings.Restore(s.Metric) {
+			e.unknown[name] = true
 		}
 		series, quoted := openmetrics.Series(s.Metric)
 		if quoted {

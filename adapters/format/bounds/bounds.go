@@ -35,15 +35,6 @@ func Normalize(set map[string]string) (changed bool) {
 	return changed
 }
 
-// Shorten spells the whole bounds in a label set without ".0", as Go's client library does in the text format.
-func Shorten(set map[string]string) {
-	for _, name := range names {
-		if short, found := strings.CutSuffix(set[name], ".0"); found && normalized(short) == set[name] {
-			set[name] = short
-		}
-	}
-}
-
 // Outdated is a matcher that names a bound only in a spelling that scrapes do not store.
 type Outdated struct {
 	Matcher     string // as written

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 )
 
@@ -31,4 +33,38 @@ func TestFindOutdated(t *testing.T) {
 	} {
 		f(fine, "")
 	}
+}
+
+func TestSpellings(t *testing.T) {
+	parse := func(text string) labels.Labels {
+		words := strings.Fields(text)
+		return labels.FromStrings("job", words[0], "instance", words[1], "__name__", words[2], "le", words[3])
+	}
+	s := bounds.Spellings{}
+	for _, text := range []string{
+		"go a m 1", "java a m 1.0", "java a m 1.0E7", "mixed a m 1", "mixed b m 1.0", "mixed a n 1",
+		"upgraded a m 1.0", "upgraded a m 1",
+	} {
+		s.Add(parse(text))
+	}
+	f := func(text, want string, wantKnown bool) {
+		t.Helper()
+		set := parse(text).Map()
+		if known := s.Restore(set); set["le"] != want || known != wantKnown {
+			t.Errorf("%s: got %s, %v, want %s, %v", text, set["le"], known, want, wantKnown)
+		}
+	}
+	f("go a m 1.0", "1", true)
+	f("go new new 5.0", "5", true)
+	f("java a m 1.0", "1.0", true)
+	f("java a m 1", "1", true) // not normalized, so it has its own spelling
+	f("java new m 1e+07", "1.0E7", true)
+	f("java new new 5.0", "5.0", true)
+	f("mixed a m 1.0", "1", true)
+	f("mixed b m 1.0", "1.0", true)
+	f("mixed new n 1.0", "1", true)
+	f("mixed new m 1.0", "1.0", false)
+	f("upgraded a m 1.0", "1", true)
+	f("new a m 1.0", "1.0", false)
+	f("new a m +Inf", "+Inf", true)
 }

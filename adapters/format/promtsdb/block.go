@@ -107,16 +107,35 @@ func (m mapped) Sub(start, end int) index.ByteSlice { return m[start:end] }
 type callbackError struct{ error }
 
 // Each implements Part.
-func (b *block) Each(ctx context.Context, use func(Series) error, read func(int64)) (err error) {
+func (b *block) Each(ctx context.Context, use func(Series) error, read func(int64)) error {
 	if b.meta.Thanos.Downsample.Resolution > 0 {
 		return ErrDownsampled
 	}
+	return b.withIndex(ctx, func(r *index.Reader, all index.Postings) error { return b.each(ctx, r, all, use, read) })
+}
+
+// EachLabels implements Part.
+func (b *block) EachLabels(ctx context.Context, use func(labels.Labels)) error {
+	return b.withIndex(ctx, func(r *index.Reader, all index.Postings) error {
+		var builder labels.ScratchBuilder
+		for all.Next() {
+			if err := errors.Join(ctx.Err(), r.Series(all.At(), &builder, nil)); err != nil {
+				return err
+			}
+			use(builder.Labels())
+		}
+		return all.Err()
+	})
+}
+
+// withIndex calls visit with the index and all its series, and reports failures as damage.
+func (b *block) withIndex(ctx context.Context, visit func(*index.Reader, index.Postings) error) (err error) {
 	defer func() {
 		if found := recover(); found != nil { // Prometheus' packages trust the lengths in files
 			err = damaged(b, found)
 		}
 	}()
-	err = b.each(ctx, use, read)
+	err = b.readIndex(ctx, visit)
 	if used, ok := errors.AsType[callbackError](err); ok {
 		return used.error
 	}
@@ -126,7 +145,7 @@ func (b *block) Each(ctx context.Context, use func(Series) error, read func(int6
 	return err
 }
 
-func (b *block) each(ctx context.Context, use func(Series) error, read func(int64)) error {
+func (b *block) readIndex(ctx context.Context, visit func(*index.Reader, index.Postings) error) error {
 	if b.failure != nil {
 		return b.failure
 	}
@@ -138,6 +157,12 @@ func (b *block) each(ctx context.Context, use func(Series) error, read func(int6
 	if err != nil {
 		return err
 	}
+	return visit(r, all)
+}
+
+func (b *block) each(
+	ctx context.Context, r *index.Reader, all index.Postings, use func(Series) error, read func(int64),
+) error {
 	var (
 		builder labels.ScratchBuilder
 		metas   []chunks.Meta

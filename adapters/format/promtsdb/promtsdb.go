@@ -70,6 +70,8 @@ type Part interface {
 	// Each passes all samples to use. read receives the number of bytes read since its last call. An error with the
 	// code Damaged means that the rest of the part cannot be read.
 	Each(ctx context.Context, use func(Series) error, read func(bytes int64)) error
+	// EachLabels passes the labels of all series to use, without decoding samples.
+	EachLabels(ctx context.Context, use func(labels.Labels)) error
 	// Close closes the files.
 	Close() error
 }

@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -157,6 +159,16 @@ func (r *writeAheadLog) Each(ctx context.Context, use func(Series) error, read f
 		return err
 	}
 	return cmp.Or(listed, err)
+}
+
+// EachLabels implements Part, in the order in which the series began.
+func (r *writeAheadLog) EachLabels(ctx context.Context, use func(labels.Labels)) error {
+	g := newGatherer(nil)
+	err := r.eachRecord(ctx, r.files, g.readSeries, func(int64) {})
+	for _, ref := range slices.Sorted(maps.Keys(g.series.byRef)) {
+		use(g.series.byRef[ref].labels)
+	}
+	return err
 }
 
 // eachRecord calls use for each record in files.
