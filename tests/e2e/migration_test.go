@@ -26,6 +26,7 @@ const (
   rules:
   - {record: "job:requests:rate", expr: "sum by (job) (rate(requests_total[10s]))"}
   - {record: "le:wait:sum", expr: "sum by (le) (wait_seconds_bucket)"}
+  - {record: "le:federated:sum", expr: "sum by (le) (federated_bucket)"}
   - {alert: Slow, expr: 'sum(wait_seconds_bucket{le=~"1|1[.]0"}) < 60 unless on () incident == 9', for: 1s}
   - {alert: Silenced, expr: vector(1)}
   - {alert: InTrial, expr: incident == 1}
@@ -70,6 +71,8 @@ wait_seconds_count 100
 # TYPE python_seconds histogram
 python_seconds_bucket{le="1.0"} 5
 python_seconds_bucket{le="+Inf"} 10
+# TYPE federated_bucket untyped
+federated_bucket{le="1"} 7
 odd{text="a\"b\\c\né"} NaN
 requests_total %d
 noise %d

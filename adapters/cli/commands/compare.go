@@ -38,17 +38,13 @@ func (o *compareOptions) run(ctx context.Context, s *session) error {
 	if _, err := s.outputFormat(); err != nil {
 		return err
 	}
-	address := s.args[0]
-	if !strings.Contains(address, "://") {
-		address = "http://" + address
-	}
-	if u, err := url.Parse(address); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-		return fault.Field("the argument", "is no URL", "that of Prometheus, such as http://localhost:9090")
-	}
 	if !(o.tolerance >= 0 && o.tolerance < 1) {
 		return fault.Field("--tolerance", "is out of range", "a fraction below 1, such as 0.05")
 	}
-	prometheus := client.New(client.Server{URL: address, Token: o.token})
+	prometheus, err := newPrometheusClient("the argument", client.Server{URL: s.args[0], Token: o.token})
+	if err != nil {
+		return err
+	}
 	defer prometheus.Close()
 	report, err := compare.Run(ctx, compare.Config{
 		Prometheus: prometheus, Cluster: s.Client, Tolerance: o.tolerance, Notef: s.notef,
@@ -70,6 +66,17 @@ func (o *compareOptions) run(ctx context.Context, s *session) error {
 	}
 	s.notef("no unexpected differences")
 	return nil
+}
+
+// newPrometheusClient validates the URL that a flag or argument gives.
+func newPrometheusClient(field string, server client.Server) (*client.Client, error) {
+	if !strings.Contains(server.URL, "://") {
+		server.URL = "http://" + server.URL
+	}
+	if u, err := url.Parse(server.URL); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
+		return nil, fault.Field(field, "is no URL", "that of Prometheus, such as http://localhost:9090")
+	}
+	return client.New(server), nil
 }
 
 func differenceTable(report compare.Report) *show.Table {

@@ -40,7 +40,8 @@ type importOptions struct {
 	decimalComma, decimalPoint bool
 	dryRun, replace, again     bool
 	normalizeBounds            bool
-	untyped                    map[jobMetric]bool
+	typesFrom, typesToken      string
+	normalizer                 *normalizer
 	imported                   []importedFile
 }
 
@@ -72,6 +73,9 @@ func (c *factory) importCommand() *cobra.Command {
 			"key=value adds a tag to all series instead; {file} in the value is the file's name")
 	flags.BoolVar(&o.normalizeBounds, "normalize-bounds", false,
 		`store le="1" and quantile="1" as "1.0", as scrapes do; for the history of Prometheus 2`)
+	flags.StringVar(&o.typesFrom, "types-from", "",
+		"with --normalize-bounds: `URL` of the Prometheus that knows which metrics are untyped, and keep their bounds")
+	flags.StringVar(&o.typesToken, "prometheus-token", "", "bearer `token` for --types-from")
 	flags.StringVar(&o.timeZone, "time-zone", "",
 		"`zone` of times without an offset, such as Europe/Rome or +01:00; default: UTC")
 	flags.StringVar(&o.file.TimeFormat, "time-format", "",

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -16,38 +17,78 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// jobMetric is a metric of one job.
-type jobMetric struct{ job, name string }
+// boundType says how scrapes store the bounds of some series. Both bits are set if those series differ, or if the
+// evidence is inconclusive.
+type boundType uint8
 
-// findUntyped returns the metrics whose bounds the cluster's scrapes do not normalize, because their targets declare no
-// histogram or summary. A history has no types, so only the current series can tell.
-func (s *session) findUntyped(ctx context.Context) (map[jobMetric]bool, error) {
-	untyped := map[jobMetric]bool{}
+const (
+	unknownBounds boundType = iota
+	typedBounds             // normalized, because the target declares a histogram or summary
+	untypedBounds           // as the target spells them
+)
+
+// origin is a metric of one target.
+type origin struct{ name, job, instance string }
+
+// anyValue stands for all jobs or instances. It is no valid label value.
+const anyValue = "\xff"
+
+func originOf(set map[string]string) origin {
+	return origin{name: set[model.MetricNameLabel], job: set[model.JobLabel], instance: set[model.InstanceLabel]}
+}
+
+// boundTypes has the types of current series. A history has none, so it follows these.
+type boundTypes map[origin]boundType
+
+func (t boundTypes) add(of origin, kind boundType) {
+	kind = cmp.Or(kind, typedBounds|untypedBounds)
+	t[of] |= kind
+	t[origin{of.name, of.job, anyValue}] |= kind
+	t[origin{of.name, anyValue, anyValue}] |= kind
+}
+
+// find falls back to the job for a target that has ended.
+func (t boundTypes) find(of origin) boundType {
+	return cmp.Or(t[of], t[origin{of.name, of.job, anyValue}])
+}
+
+var boundLabels = []string{model.BucketLabel, model.QuantileLabel}
+
+func boundsQuery(label string) url.Values {
+	return url.Values{"query": {fmt.Sprintf(`group by (__name__, job, instance, %s) ({%[1]s!=""})`, label)}}
+}
+
+// loadScrapedTypes adds the types that the cluster's own scrapes show.
+func (s *session) loadScrapedTypes(ctx context.Context, types boundTypes) error {
 	if scrapes, err := s.hasScrapeJobs(ctx); !scrapes { // Current series then stem from an import.
-		return untyped, err
+		return err
 	}
-	for _, label := range []string{model.BucketLabel, model.QuantileLabel} {
-		query := fmt.Sprintf(`group by (__name__, job, %s) ({%[1]s!=""})`, label)
-		body, err := s.sendBatch(ctx, client.Request{Path: "/api/v1/query", Query: url.Values{"query": {query}}})
+	for _, label := range boundLabels {
+		body, err := s.sendBatch(ctx, client.Request{Path: "/api/v1/query", Query: boundsQuery(label)})
 		if err != nil {
-			return nil, err
+			return err
 		}
 		var response struct{ Data struct{ Result []rawSeries } }
 		if err := json.Unmarshal(body, &response); err != nil {
-			return nil, err
+			return err
 		}
 		current := map[string]bool{}
+		kinds := map[origin]boundType{}
 		for _, one := range response.Data.Result {
 			current[labels.FromMap(one.Metric).String()] = true
+			kinds[originOf(one.Metric)] = typedBounds
 		}
 		for _, one := range response.Data.Result {
 			bounds.Normalize(one.Metric)
 			if !current[labels.FromMap(one.Metric).String()] {
-				untyped[jobMetric{job: one.Metric[model.JobLabel], name: one.Metric[model.MetricNameLabel]}] = true
+				kinds[originOf(one.Metric)] = untypedBounds
 			}
 		}
+		for of, kind := range kinds {
+			types.add(of, kind)
+		}
 	}
-	return untyped, nil
+	return nil
 }
 
 // hasScrapeJobs reports whether the cluster scrapes anything but itself.
@@ -67,16 +108,51 @@ func (s *session) hasScrapeJobs(ctx context.Context) (bool, error) {
 	return slices.ContainsFunc(response.Data.ActiveTargets, isOther), nil
 }
 
-// loadUntyped finds the metrics that --normalize-bounds skips.
-func (o *importOptions) loadUntyped(ctx context.Context, s *session) (err error) {
-	o.untyped, err = s.findUntyped(ctx)
+// normalizer implements --normalize-bounds.
+type normalizer struct {
+	types         boundTypes
+	kept, guessed map[string]bool // metrics
+}
+
+func (o *importOptions) loadNormalizer(ctx context.Context, s *session) error {
+	types := boundTypes{}
+	o.normalizer = &normalizer{types: types, kept: map[string]bool{}, guessed: map[string]bool{}}
+	if o.typesFrom != "" {
+		prometheus, err := newPrometheusClient("--types-from", client.Server{URL: o.typesFrom, Token: o.typesToken})
+		if err != nil {
+			return err
+		}
+		defer prometheus.Close()
+		return (&prometheusTypes{client: prometheus, types: types}).load(ctx)
+	}
+	err := s.loadScrapedTypes(ctx, types)
 	switch {
 	case err != nil && (o.dryRun || fault.KindOf(err) == fault.Forbidden):
 		s.notef("cannot tell which metrics are untyped, so all bounds are normalized: %v", err)
 	case err != nil:
 		return fmt.Errorf("check how scrapes store bounds: %w", err)
-	case len(o.untyped) > 0:
-		s.notef("the bounds of %s stay as they are, as in scrapes", plural(len(o.untyped), "untyped metric"))
 	}
 	return nil
+}
+
+func (n *normalizer) apply(name string, set map[string]string) {
+	of := originOf(set)
+	of.name = name
+	kind := n.types.find(of)
+	if kind == untypedBounds {
+		n.kept[name] = true
+	} else if changed := bounds.Normalize(set); changed && kind != typedBounds {
+		n.guessed[name] = true
+	}
+}
+
+func (n *normalizer) report(s *session) {
+	if len(n.kept) > 0 {
+		s.warn([]string{"untyped series keep their bounds, as in scrapes: " + abbreviate(sortedKeys(n.kept))})
+	}
+	if len(n.guessed) > 0 {
+		s.warn([]string{"bounds are normalized without a known type for " + abbreviate(sortedKeys(n.guessed)) +
+			". If a target exposes them untyped, as /federate does, its scrapes will not continue these series. " +
+			"Types come from --types-from, or else from the targets that the cluster already scrapes"})
+	}
 }

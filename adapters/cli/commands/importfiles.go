@@ -16,9 +16,12 @@ import (
 
 func (o *importOptions) run(ctx context.Context, s *session) error {
 	if o.normalizeBounds {
-		if err := o.loadUntyped(ctx, s); err != nil {
+		if err := o.loadNormalizer(ctx, s); err != nil {
 			return err
 		}
+		defer o.normalizer.report(s)
+	} else if o.typesFrom != "" {
+		return fault.Field("--types-from", "is given without --normalize-bounds", "both")
 	}
 	if len(s.args) == 1 {
 		return o.importPath(ctx, s, s.args[0])

@@ -165,7 +165,7 @@ func (h *historyImporter) store(ctx context.Context, p promtsdb.Part, progress *
 		addLabels(set, one.External)
 		h.relabeler.apply(set[model.MetricNameLabel], set)
 		one.Labels = labels.FromMap(set)
-		if !h.relabeler.normalizeBounds && !h.oldBounds {
+		if h.relabeler.normalizer == nil && !h.oldBounds {
 			h.oldBounds = bounds.Normalize(set)
 		}
 		h.add(one)

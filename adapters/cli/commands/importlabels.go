@@ -4,26 +4,21 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/prometheus/common/model"
-
-	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // relabeler changes the tags of imported series.
 type relabeler struct {
-	constants       map[string]string
-	normalizeBounds bool
-	untyped         map[jobMetric]bool
-	cached          map[metric.Series]metric.Series
+	constants  map[string]string
+	normalizer *normalizer // nil without --normalize-bounds
+	cached     map[metric.Series]metric.Series
 }
 
 // newRelabeler returns the relabeler of a file or directory. It ignores the tags that are not key=value.
 func (o *importOptions) newRelabeler(path string, tags []string) (*relabeler, error) {
 	r := &relabeler{
-		constants: map[string]string{}, normalizeBounds: o.normalizeBounds, untyped: o.untyped,
-		cached: map[metric.Series]metric.Series{},
+		constants: map[string]string{}, normalizer: o.normalizer, cached: map[metric.Series]metric.Series{},
 	}
 	for _, tag := range tags {
 		key, value, found := strings.Cut(tag, "=")
@@ -62,14 +57,14 @@ func addLabels(set, added map[string]string) {
 
 func (r *relabeler) apply(name string, set map[string]string) {
 	addLabels(set, r.constants)
-	if r.normalizeBounds && !r.untyped[jobMetric{job: set[model.JobLabel], name: name}] {
-		bounds.Normalize(set)
+	if r.normalizer != nil {
+		r.normalizer.apply(name, set)
 	}
 }
 
 // observation returns a sample of a file with its final tags.
 func (r *relabeler) observation(one metric.Observation) (metric.Observation, error) {
-	if len(r.constants) == 0 && !r.normalizeBounds {
+	if len(r.constants) == 0 && r.normalizer == nil {
 		return one, nil
 	}
 	series, err := r.series(one.Series())

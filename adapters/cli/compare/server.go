@@ -60,6 +60,11 @@ func (s *server) load(ctx context.Context) error {
 	return nil
 }
 
+// FetchPrometheus decodes the data in Prometheus' response to a request under /api/v1. Its errors omit the URL.
+func FetchPrometheus(ctx context.Context, prometheus *client.Client, r client.Request, data any) error {
+	return (&server{name: "Prometheus", client: prometheus}).fetch(ctx, r, data)
+}
+
 // fetch decodes the data in the response to a request under /api/v1.
 func (s *server) fetch(ctx context.Context, r client.Request, data any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
