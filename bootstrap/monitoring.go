@@ -108,7 +108,7 @@ func (m *member) buildMonitoring() (err error) {
 		Recorder: m.ownRecorder(), Queries: m.queries, View: m.view, Clock: m.clock, Timer: n.clock,
 	})
 	mon.matchers = &monitoring.MatcherWatch{
-		Registry: n.registry, Checker: engine, Clock: m.clock, Timer: n.clock, Observer: n.events,
+		Registry: n.registry, Router: mon.router, Checker: engine, Clock: m.clock, Timer: n.clock, Observer: n.events,
 	}
 	m.buildLastResort(mon)
 	mon.supervisor = monitoring.NewSupervisor(monitoring.SupervisorConfig{

@@ -174,7 +174,7 @@ groups:
       - alert: RaftMetricsMatchersOutdated
         expr: raftmetrics_rules_outdated_matchers > 0
         labels: {severity: warning}
-        annotations: {summary: "rules on {{ $labels.instance }} miss series by their le or quantile; GET /health says which"}
+        annotations: {summary: "rules or routes on {{ $labels.instance }} miss series by their le or quantile; GET /health says which"}
       - alert: RaftMetricsTargetsDown
         expr: raftmetrics_targets{health="down"} > 0
         for: 5m

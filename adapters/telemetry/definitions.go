@@ -257,7 +257,7 @@ var definitions = map[Metric]definition{
 	RulesStalled: {gauge, "Rule groups that this node fails to evaluate, or that have no owner.", nil, nil},
 	Targets:      {gauge, "Targets that this node scrapes, by health: up, down or unknown.", []string{"health"}, nil},
 
-	RulesOutdated: {gauge, "Matchers of rules that spell le or quantile differently from the series.", nil, nil},
+	RulesOutdated: {gauge, "Matchers of rules and routing that spell le or quantile unlike the series.", nil, nil},
 	DiskFailed: {
 		gauge, "1 if the disk of a live node has stalled or is much slower than the others, otherwise 0.",
 		[]string{"node"},

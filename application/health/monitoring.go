@@ -70,8 +70,8 @@ func MatchersOutdated(matchers []string) string {
 	if len(matchers) == 0 {
 		return ""
 	}
-	return "rules select the wrong series, so their alerts may never fire: " + first(matchers) +
-		"; raftmetrics rules check lists all"
+	return "matchers select the wrong series, so alerts may be misrouted or never fire: " + first(matchers) +
+		"; raftmetrics rules check lists all those of rules"
 }
 
 // TargetsDown checks the targets that this node scrapes.

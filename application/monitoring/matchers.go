@@ -19,9 +19,11 @@ type MatcherChecker interface {
 	OutdatedMatchers(ctx context.Context, expression string, at time.Time) ([]string, error)
 }
 
-// MatcherWatch finds the rules that were written for the bounds of Prometheus 2. They go silent without an error.
+// MatcherWatch finds the rules, routes and inhibition rules that were written for the bounds of Prometheus 2. They stop
+// matching without an error.
 type MatcherWatch struct {
 	Registry *rules.Registry
+	Router   outbound.AlertRouter
 	Checker  MatcherChecker
 	Clock    outbound.Clock
 	Timer    outbound.Timer
@@ -60,6 +62,15 @@ func (w *MatcherWatch) check(ctx context.Context) error {
 			for _, text := range advice {
 				found = append(found, r.Record+r.Alert+" ("+g.Name+" in "+g.File+"): "+text)
 			}
+		}
+	}
+	for _, m := range w.Router.Config().BoundMatchers {
+		advice, err := w.Checker.OutdatedMatchers(ctx, m.Selector, w.Clock.Now())
+		if err != nil {
+			return err
+		}
+		for _, text := range advice {
+			found = append(found, m.Owner+" in ALERTMANAGER_CONFIG: "+text)
 		}
 	}
 	w.found.Store(&found)

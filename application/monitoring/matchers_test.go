@@ -10,11 +10,18 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// matcherWorld is the checker, clock, timer and observer of a MatcherWatch.
-type matcherWorld struct{ failures int }
+// matcherWorld is the router, checker, clock, timer and observer of a MatcherWatch.
+type matcherWorld struct {
+	outbound.AlertRouter
+	failures int
+}
+
+func (*matcherWorld) Config() routing.Config { return routing.Config{} }
 
 func (*matcherWorld) Now() time.Time                         { return time.Now() }
 func (*matcherWorld) Monotonic() time.Duration               { return 0 }
@@ -32,7 +39,7 @@ func TestOutdatedMatchersAreShownUntilFixed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		world := &matcherWorld{}
 		w := &monitoring.MatcherWatch{
-			Registry: rules.NewRegistry(), Checker: world, Clock: world, Timer: world, Observer: world,
+			Registry: rules.NewRegistry(), Router: world, Checker: world, Clock: world, Timer: world, Observer: world,
 		}
 		go func() { _ = w.Run(t.Context()) }()
 		f := func(expression string, want float64) {

@@ -28,7 +28,8 @@ const (
   - {record: "le:wait:sum", expr: "sum by (le) (wait_seconds_bucket)"}
   - {record: "le:federated:sum", expr: "sum by (le) (federated_bucket)"}
   - {alert: Slow, expr: 'sum(wait_seconds_bucket{le=~"1|1[.]0"}) < 60 unless on () incident == 9', for: 1s}
-  - {alert: Silenced, expr: vector(1)}
+  - {alert: Silenced, expr: wait_seconds_bucket == 50}
+  - {alert: SilencedHere, expr: wait_seconds_bucket == 50 and on () incident > 1}
   - {alert: InTrial, expr: incident == 1}
   - {alert: Switched, expr: incident == 2}
   - {alert: Back, expr: incident == 3}
@@ -176,24 +177,28 @@ func newMigration(t *testing.T, smtp, target string) *migration {
 	m.config = fmt.Sprintf(migrationConfig, m.alertmanager, target)
 	m.write(t, "rules.yml", migrationRules)
 	m.write(t, "alertmanager.yml", fmt.Sprintf(migrationRouting, smtp))
+	isVersion2 := nodetest.HistogramSetting(t) == "" // which only version 3 has
+	bound := "1.0"
+	if isVersion2 {
+		bound = "1"
+	}
 	m.systemctl("start", "prometheus-alertmanager")
 	m.typeAll(t, []example{
-		{typed: "amtool --alertmanager.url=http://" + m.alertmanager + " silence add Silenced -a me -c why\n"},
+		{typed: "amtool --alertmanager.url=http://" + m.alertmanager + " silence add Silenced le=" + bound + " -a me -c why\n"},
 	}, shows)
 	m.systemctl("start", "prometheus")
 	page := strings.NewReplacer("/etc/prometheus", m.folder, "/var/lib/prometheus/metrics2", m.folder+"/data",
 		"/var/lib/prometheus/alertmanager", m.folder+"/am",
 		"localhost:9090", m.prometheus, "localhost:9093", m.alertmanager, "TOKEN", node.Token,
 	).Replace(readPage(t, "docs/migration.md"))
-	build := do(t, m.client(m.prometheus), http.StatusOK, http.MethodGet, "/api/v1/status/buildinfo", "")
-	if !strings.Contains(build.Body, `"version":"2.`) {
+	if !isVersion2 {
 		page = strings.ReplaceAll(page, " $bounds", "")
 	}
 	m.steps = strings.Split(page, "\n### ")[1:]
 	return m
 }
 
-// TestMigration follows docs/migration.md there and back, while one alert fires throughout and one is silenced. The
+// TestMigration follows docs/migration.md there and back, while one alert fires throughout and two are silenced. The
 // inbox gets exactly the e-mails that are due, and Prometheus ends with all samples.
 func TestMigration(t *testing.T) {
 	nodetest.Long(t)
@@ -225,6 +230,9 @@ func TestMigration(t *testing.T) {
 	awaitResponse(t, here, "/api/v1/query?query=absent(ALERTS%7Balertname=%22InTrial%22%7D)", "InTrial")
 	m.follow(2)
 	expect(0, "firing Slow")
+	do(t, here, http.StatusOK, http.MethodPost, "/api/v2/silences", `{"createdBy":"me","comment":"why",
+		"startsAt":"2020-01-01T00:00:00Z","endsAt":"2200-01-01T00:00:00Z",
+		"matchers":[{"name":"alertname","value":"SilencedHere"},{"name":"le","value":"1.0"}]}`)
 	expect(2, "firing Switched")
 	switched := time.Now()
 	expect(0, "resolved Switched")

@@ -61,7 +61,11 @@ func TestTrialMode(t *testing.T) {
 func TestOutdatedMatchersAreNamed(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
-	p, path := start(t, t.TempDir()), t.TempDir()+"/rules.yml"
+	routes := t.TempDir() + "/alertmanager.yml"
+	writeRoutingFile(t, routes, `receivers: [{name: a}]
+route: {receiver: a, routes: [{matchers: ['le="1"']}, {matchers: ['le=~"1|1[.]0"']}, {matchers: ['le="7"']}]}
+inhibit_rules: [{source_match_re: {le: 1|2}, target_matchers: ['le!="1"']}]`)
+	p, path := start(t, t.TempDir(), "ALERTMANAGER_CONFIG="+routes), t.TempDir()+"/rules.yml"
 	c := connect(t, p)
 	do(t, c, http.StatusNoContent, http.MethodPost, "/write", "scraped,le=1.0 value=1\npushed,le=1 value=1")
 	writeRoutingFile(t, path,
@@ -71,4 +75,5 @@ func TestOutdatedMatchersAreNamed(t *testing.T) {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 	awaitResponse(t, c, "/health", "never fire: Mute (g in api/f)")
+	awaitResponse(t, c, "/metrics", "raftmetrics_rules_outdated_matchers 4")
 }

@@ -20,8 +20,8 @@ import (
 )
 
 type exportOptions struct {
-	all, spreadsheet bool
-	boundsFrom       string
+	all, spreadsheet, silences bool
+	boundsFrom                 string
 }
 
 func (c *factory) export() *cobra.Command {
@@ -33,12 +33,18 @@ func (c *factory) export() *cobra.Command {
 	cmd.Flags().BoolVar(&o.all, "all", false, "export all metrics, as ndjson or openmetrics")
 	cmd.Flags().StringVar(&o.boundsFrom, "bounds-from", "",
 		"with -o openmetrics: spell le and quantile as in this data `directory` of Prometheus 2")
+	cmd.Flags().BoolVar(&o.silences, "silences", false, "print the silences instead, for amtool silence import")
 	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
 	c.addOutputFlag(cmd, "output `format`: ndjson, csv, parquet or openmetrics; default: ndjson",
 		formatNDJSON, formatCSV, formatParquet, formatOpenMetrics)
 	c.addFilterFlags(cmd)
-	return c.clientCommand(cmd, o.run)
+	return c.clientCommand(cmd, func(ctx context.Context, s *session) error {
+		if o.silences {
+			return s.exportSilences(ctx)
+		}
+		return o.run(ctx, s)
+	})
 }
 
 func (o *exportOptions) run(ctx context.Context, s *session) (err error) {

@@ -12,6 +12,8 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 )
 
 var names = []string{model.BucketLabel, model.QuantileLabel}
@@ -131,6 +133,36 @@ func extend(m *labels.Matcher, values []string) string {
 		extended.Value += "|" + anyOf(values...)
 	}
 	return extended.String()
+}
+
+// Portable extends a matcher to the common spellings of the bounds that it lists.
+func Portable(m silence.Matcher) silence.Matcher {
+	if !slices.Contains(names, m.Name) {
+		return m
+	}
+	pattern := m.Value
+	if !m.IsRegex {
+		pattern = regexp.QuoteMeta(pattern)
+	}
+	literal, err := labels.NewMatcher(labels.MatchRegexp, m.Name, pattern)
+	if err != nil {
+		return m
+	}
+	listed := number.FindAllString(strings.NewReplacer(`\`, "", "[", "", "]", "").Replace(m.Value), -1)
+	var missed []string
+	for _, value := range slices.Concat(literal.SetMatches(), listed) {
+		bound, err := strconv.ParseFloat(value, 64)
+		spellings := []string{value, normalized(value), strconv.FormatFloat(bound, 'f', -1, 64)}
+		if err == nil && slices.ContainsFunc(spellings, literal.Matches) {
+			missed = append(missed, slices.DeleteFunc(spellings, literal.Matches)...)
+		}
+	}
+	if len(missed) > 0 {
+		slices.Sort(missed)
+		m.Value = pattern + "|" + anyOf(slices.Compact(missed)...)
+		m.IsRegex = true
+	}
+	return m
 }
 
 // anyOf returns a pattern for numbers. It has no backslashes, which PromQL and YAML would each need to have escaped.

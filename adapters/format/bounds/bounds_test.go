@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 )
 
 func TestFindOutdated(t *testing.T) {
@@ -67,4 +68,19 @@ func TestSpellings(t *testing.T) {
 	f("upgraded a m 1.0", "1", true)
 	f("new a m 1.0", "1.0", false)
 	f("new a m +Inf", "+Inf", true)
+}
+
+func TestPortable(t *testing.T) {
+	f := func(m silence.Matcher, want string) {
+		t.Helper()
+		got := bounds.Portable(m)
+		if got.Value != want || got.IsRegex != (m.IsRegex || want != m.Value) || bounds.Portable(got) != got {
+			t.Errorf("%+v: got %+v, want %s, also the second time", m, got, want)
+		}
+	}
+	f(silence.Matcher{Name: "le", Value: "1.0"}, `1\.0|1`)
+	f(silence.Matcher{Name: "quantile", Value: "1"}, `1|1[.]0`)
+	f(silence.Matcher{Name: "le", Value: "(1|5)[.]0|0.5", IsRegex: true}, `(1|5)[.]0|0.5|1|5`)
+	f(silence.Matcher{Name: "le", Value: "+Inf"}, "+Inf")
+	f(silence.Matcher{Name: "version", Value: "1.0"}, "1.0")
 }

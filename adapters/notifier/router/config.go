@@ -19,8 +19,10 @@ import (
 	"github.com/prometheus/alertmanager/inhibit"
 	"github.com/prometheus/alertmanager/matcher/compat"
 	"github.com/prometheus/alertmanager/notify"
+	"github.com/prometheus/alertmanager/pkg/labels"
 	"github.com/prometheus/alertmanager/template"
 	"github.com/prometheus/alertmanager/timeinterval"
+	"github.com/prometheus/common/model"
 	"go.yaml.in/yaml/v2"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
@@ -97,6 +99,7 @@ func loadConfig(path string, externalURL *url.URL, logger *slog.Logger) (_ *load
 	}
 	c := newLoadedConfig(file)
 	c.placeholders = placeholders
+	c.public.BoundMatchers = c.boundMatchers()
 	c.templates, err = template.FromGlobs(file.Templates)
 	if err != nil {
 		return nil, fmt.Errorf("parse templates: %w", err)
@@ -120,6 +123,32 @@ func loadConfig(path string, externalURL *url.URL, logger *slog.Logger) (_ *load
 		logger.Warn("the sections tracing and event_recorder of ALERTMANAGER_CONFIG have no effect")
 	}
 	return c, nil
+}
+
+// boundMatchers lists the matchers that may be outdated. They are reported instead of rewritten, because a route's
+// matchers are part of the group keys by which pagers identify incidents.
+func (c *loadedConfig) boundMatchers() (found []routing.BoundMatchers) {
+	add := func(owner string, matchers labels.Matchers) {
+		var texts []string
+		for _, m := range matchers {
+			if m.Name != model.BucketLabel && m.Name != model.QuantileLabel {
+				continue
+			}
+			texts = append(texts, fmt.Sprintf("%s%s%q", m.Name, m.Type, m.Value))
+			if m.Matches("") { // A selector needs a matcher that does not.
+				texts = append(texts, m.Name+`!=""`)
+			}
+		}
+		if len(texts) > 0 {
+			found = append(found, routing.BoundMatchers{Owner: owner, Selector: "{" + strings.Join(texts, ",") + "}"})
+		}
+	}
+	c.route.Walk(func(r *dispatch.Route) { add("the route to "+r.RouteOpts.Receiver, r.Matchers) })
+	for i, r := range c.inhibitRules {
+		add(fmt.Sprintf("the source of inhibition rule %d", i+1), r.SourceMatchers)
+		add(fmt.Sprintf("the target of inhibition rule %d", i+1), r.TargetMatchers)
+	}
+	return found
 }
 
 // publicPart copies the sections that hold no secret. Alertmanager's own masking is not enough: it shows credentials in

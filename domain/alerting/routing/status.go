@@ -35,11 +35,16 @@ type Config struct {
 	Receivers []Receiver
 	// EmptyReceivers names the receivers of routes that have no integration, and so discard their alerts.
 	EmptyReceivers []string
+	// BoundMatchers has the matchers of routes and inhibition rules on le and quantile, in PromQL's syntax.
+	BoundMatchers []BoundMatchers
 	// ResolveTimeout is how long a posted alert without an end fires.
 	ResolveTimeout time.Duration
 	// Version is that of Alertmanager's packages.
 	Version string
 }
+
+// BoundMatchers is the condition of one route, or one side of an inhibition rule, on bounds.
+type BoundMatchers struct{ Owner, Selector string }
 
 // LogEntry is the last notification of one group through one integration. Its JSON form is stored.
 type LogEntry struct {

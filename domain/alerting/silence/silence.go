@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -30,10 +31,12 @@ type Matcher struct {
 // IsLong reports whether nodes of format level 4 may be unable to compile m.
 func (m Matcher) IsLong() bool { return m.IsRegex && metric.IsLongPattern(m.Value) }
 
-// Compile returns a function that reports whether a label value satisfies m.
+// Compile returns a function that reports whether a label value satisfies m. Scrapes turn le="1" into "1.0", so
+// the spelling of a bound does not count, and a silence from Prometheus 2's Alertmanager keeps matching.
 func (m Matcher) Compile() (func(string) bool, error) {
 	if !m.IsRegex {
-		return func(value string) bool { return (value == m.Value) != m.Negated }, nil
+		want := m.plain(m.Value)
+		return func(value string) bool { return (m.plain(value) == want) != m.Negated }, nil
 	}
 	prepared, err := metric.PreparePattern("matchers", m.Value)
 	if err != nil {
@@ -43,7 +46,20 @@ func (m Matcher) Compile() (func(string) bool, error) {
 	if err != nil {
 		return nil, fault.Field("matchers", "have an invalid pattern for "+m.Name, "a regular expression")
 	}
-	return func(value string) bool { return pattern.MatchString(value) != m.Negated }, nil
+	return func(value string) bool {
+		plain := m.plain(value)
+		return (pattern.MatchString(value) || (plain != value && pattern.MatchString(plain))) != m.Negated
+	}, nil
+}
+
+// plain returns a bound as the shortest decimal, and other label values unchanged.
+func (m Matcher) plain(value string) string {
+	if m.Name == "le" || m.Name == "quantile" {
+		if bound, err := strconv.ParseFloat(value, 64); err == nil {
+			return strconv.FormatFloat(bound, 'f', -1, 64)
+		}
+	}
+	return value
 }
 
 // Silence mutes the alerts that satisfy all of its matchers, from one time to another. Its JSON form is stored.

@@ -1,6 +1,7 @@
 package silence_test
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -10,13 +11,13 @@ import (
 func TestMatcherRulesOfAlertmanager(t *testing.T) {
 	f := func(m silence.Matcher, wantValid bool, value string, wantMatch bool) {
 		t.Helper()
-		m.Name = "a"
+		m.Name = cmp.Or(m.Name, "a")
 		s := silence.Silence{Matchers: []silence.Matcher{m}, EndsAt: time.Unix(1, 0)}
 		if err := s.Validate(); (err == nil) != wantValid {
 			t.Errorf("%+v: Validate() = %v, want valid: %v", m, err, wantValid)
 		}
 		matches, err := s.Compile()
-		if err != nil || matches(map[string]string{"a": value}) != wantMatch {
+		if err != nil || matches(map[string]string{m.Name: value}) != wantMatch {
 			t.Errorf("%+v on %q: want %v; %v", m, value, wantMatch, err)
 		}
 	}
@@ -28,4 +29,12 @@ func TestMatcherRulesOfAlertmanager(t *testing.T) {
 	f(silence.Matcher{Value: ".*", IsRegex: true}, false, "x", true)
 	f(silence.Matcher{Value: "x|y", IsRegex: true}, true, "xy", false)
 	f(silence.Matcher{Value: "x.y", IsRegex: true}, true, "x\ny", false)
+
+	f(silence.Matcher{Value: "1"}, true, "1.0", false)
+	f(silence.Matcher{Name: "le", Value: "1"}, true, "1.0", true)
+	f(silence.Matcher{Name: "le", Value: "1"}, true, "10.0", false)
+	f(silence.Matcher{Name: "le", Value: "1", Negated: true}, true, "1.0", false)
+	f(silence.Matcher{Name: "le", Value: "1|5", IsRegex: true}, true, "5.0", true)
+	f(silence.Matcher{Name: "le", Value: "1|5", IsRegex: true, Negated: true}, true, "5.0", false)
+	f(silence.Matcher{Name: "quantile", Value: "0.50"}, true, "0.5", true)
 }

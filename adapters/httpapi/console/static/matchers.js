@@ -49,7 +49,8 @@ export function compile(matchers) {
     const pattern = isRegex ? anchored(value) : null;
     return (labels) => {
       const actual = Object.hasOwn(labels, name) ? labels[name] : "";
-      return (isRegex ? pattern.test(actual) : actual === value) === isEqual;
+      const plain = plainBound(name, actual);
+      return (isRegex ? pattern.test(actual) || pattern.test(plain) : plain === plainBound(name, value)) === isEqual;
     };
   });
   return (labels) => tests.every((test) => test(labels));
@@ -75,4 +76,10 @@ export function anchored(pattern) {
 export function commonPairs(list) {
   const isCommon = ([name, value]) => list.every((pairs) => pairs[name] === value);
   return Object.fromEntries(Object.entries(list[0]).filter(isCommon));
+}
+
+// The server ignores the spelling of a bound, such as le="1.0" for le="1".
+function plainBound(name, value) {
+  const isBound = (name === "le" || name === "quantile") && value !== "" && Number.isFinite(Number(value));
+  return isBound ? String(Number(value)) : value;
 }
