@@ -158,7 +158,8 @@ func oddSeries(t *testing.T, u *user) {
 	}
 	u.wantFlat("span=7d&metric=ended&agg=series_sum", "", 120, 0)
 	u.wantFlat("from=-29h&to=-21h&metric=ended_total&agg=series_rate", "", 3, 0.01)
-	to := time.Now().Add(-5 * time.Minute).Unix() // A whole second splits no pair of events.
+	// The windows at both ends are cut in half, so they hold whole pairs. An empty one would show the last value.
+	to := time.Now().Add(-5*time.Minute).Truncate(30*time.Second).Unix() + 15
 	u.wantFlat(fmt.Sprintf("from=%d&window=30s&metric=latency&agg=series_avg&to=%d", to-9*60, to), "", 50, 0)
 	if values := u.draw("metric=failures&agg=series_sum&by=instance", "").Values; !slices.Contains(values, 1) {
 		t.Error("the top 20 lack the only series above 0")
