@@ -31,7 +31,8 @@ func measureSoak(ctx context.Context, o options, folder string, _ io.Writer) err
 	pause := time.Duration(float64(soakInterval) / cmp.Or(o.speed, 1))
 	return withArchivedNode(ctx, o, filepath.Join(folder, "soak"), 10, func(n archivedNode) error {
 		err := n.request(ctx, "PUT", "/rules/soak", soakRules)
-		_, _ = fmt.Fprintln(os.Stderr, "| minute | anonymous MiB | of Go's runtime | outside it |\n|---|---|---|---|")
+		_, _ = fmt.Fprintln(os.Stderr,
+			"| minute | flush | anonymous MiB | of Go's runtime | outside it |\n|---|---|---|---|---|")
 		began := time.Now()
 		for i := 0; err == nil && i <= int(cmp.Or(o.span, 70*time.Minute)/soakInterval); i++ {
 			err = errors.Join(fleet.Pause(ctx, time.Until(began.Add(time.Duration(i)*pause))), n.soakStep(ctx, i))
@@ -52,15 +53,16 @@ func (n archivedNode) soakStep(ctx context.Context, step int) error {
 		return err
 	}
 	return errors.Join(
-		n.printMemory(ctx, round),
+		n.printMemory(ctx, round, "before"),
 		n.request(ctx, "DELETE", fmt.Sprint("/metrics/m0?tag.round=", max(0, round-3)), ""),
 		n.request(ctx, "POST", "/cluster/flush", ""),
+		n.printMemory(ctx, round, "after"), // a flush empties DuckDB's buffer pool
 		n.request(ctx, "GET", "/aggregate?metric=old&agg=p50", ""),
 		n.request(ctx, "GET", "/cluster/backup", ""),
 	)
 }
 
-func (n archivedNode) printMemory(ctx context.Context, minute int) error {
+func (n archivedNode) printMemory(ctx context.Context, minute int, flush string) error {
 	response, err := n.api.Do(ctx, "GET", "/metrics", "")
 	gauge := func(name string) (value float64) {
 		_, rest, _ := strings.Cut(response.Body, "\n"+name+" ")
@@ -70,6 +72,6 @@ func (n archivedNode) printMemory(ctx context.Context, minute int) error {
 	}
 	ofGo := gauge("go_memstats_sys_bytes") - gauge("go_memstats_heap_released_bytes")
 	all := float64(n.anonymous()) / (1 << 20)
-	_, _ = fmt.Fprintf(os.Stderr, "| %d | %.0f | %.0f | %.0f |\n", minute, all, ofGo, all-ofGo)
+	_, _ = fmt.Fprintf(os.Stderr, "| %d | %s | %.0f | %.0f | %.0f |\n", minute, flush, all, ofGo, all-ofGo)
 	return err
 }

@@ -103,11 +103,11 @@ func (i *Instance) configure(o Options) error {
 	return c.registerClassify()
 }
 
-// shrunkBytes is what Shrink leaves of the buffer pool.
-const shrunkBytes = 2 << 20
-
 // Shrink evicts blocks from the buffer pool, by lowering its limit for a moment. No statement may run meanwhile. If the
 // limit cannot be raised again, that is fatal.
+//
+// The limit goes to zero because only that drains every eviction queue. A queue otherwise keeps the descriptors of tens
+// of thousands of freed buffers, which the limit does not count and which fragment the C heap.
 func (i *Instance) Shrink(ctx context.Context) {
 	c, err := i.Connect()
 	if err != nil {
@@ -115,7 +115,7 @@ func (i *Instance) Shrink(ctx context.Context) {
 	}
 	defer c.Close()
 	ctx = context.WithoutCancel(ctx)
-	_ = c.Exec(ctx, setMemory(shrunkBytes)) // If more is in use it fails, but still evicts the rest.
+	_ = c.Exec(ctx, setMemory(0)) // If anything is in use it fails, but still evicts the rest.
 	if err := c.Exec(ctx, setMemory(i.memoryBytesMax)); err != nil {
 		_ = i.recordFatal(newError(mapping.ErrorTypeFatal, "restore the memory limit: "+err.Error()))
 	}
