@@ -184,7 +184,8 @@ func newMigration(t *testing.T, smtp, target string) *migration {
 	}
 	m.systemctl("start", "prometheus-alertmanager")
 	m.typeAll(t, []example{
-		{typed: "amtool --alertmanager.url=http://" + m.alertmanager + " silence add Silenced le=" + bound + " -a me -c why\n"},
+		{typed: "amtool --alertmanager.url=http://" + m.alertmanager +
+			" silence add Silenced le=" + bound + " -a me -c why\n"},
 	}, shows)
 	m.systemctl("start", "prometheus")
 	page := strings.NewReplacer("/etc/prometheus", m.folder, "/var/lib/prometheus/metrics2", m.folder+"/data",
