@@ -23,7 +23,7 @@ const obscuringOptimizers = "in_clause,column_lifetime"
 // findBounds sets the implied bounds of r.sql, whose tree is parsed.
 func (r *run) findBounds(parsed node) error {
 	filters := func(n node) bool { return n["where_clause"] != nil || n["having"] != nil || n["condition"] != nil }
-	if len(r.tables) == 0 || len(parsed.find(filters)) == 0 {
+	if len(r.tables) == 0 || len(parsed.find(filters)) == 0 || r.hasPlainBounds(parsed.top()) {
 		return nil
 	}
 	if err := r.db.exec("SET disabled_optimizers = " + quoteString(obscuringOptimizers)); err != nil {
@@ -38,6 +38,20 @@ func (r *run) findBounds(parsed node) error {
 	r.implied.operator(plan.item("plans", 0))
 	r.implied.followLinks()
 	return r.db.exec("SET disabled_optimizers = ''")
+}
+
+// hasPlainBounds reports whether a statement reads one metric directly, and its conditions use time only in comparisons
+// with constants. The syntax tree then has all of its bounds.
+func (r *run) hasPlainBounds(query node) bool {
+	from := query.child("from_table")
+	columns := r.columns[from.text("table_name")]
+	if columns == nil || query["having"] != nil || query["qualify"] != nil || query.has("SUBQUERY") ||
+		len(withNames(query))+len(from.list("column_name_alias")) > 0 {
+		return false
+	}
+	p := &pushdown{constants: r.constants, columns: columns, from: from, table: aliasOf(from)}
+	p.visitCondition(query.child("where_clause"))
+	return p.obstacle == "" && p.request.Window == 0 // a window comes from a condition on a bucket
 }
 
 // limit omits the times that no scan of a table needs.
