@@ -91,6 +91,7 @@ var messageStates = []struct{ part, state string }{
 	{"Type with name", undefinedObject},
 	{"unrecognized configuration parameter", undefinedObject},
 	{"Could not convert", invalidText},
+	{"out of range for the destination type", numericOutOfRange},
 	{"may not use the function", insufficientPrivilege},
 }
 

@@ -117,6 +117,9 @@ func TestPsqlDescribesManyMetrics(t *testing.T) {
 	const common = "time,timestamp with time zone,,not null,\nvalue,double precision,,not null,\n"
 	f(node.Token, `\dn`, 1, "public,raftmetrics")
 	f(node.Token, `\l`, 1, "memory,raftmetrics,UTF8")
+	f(node.Token, `\l+`, 1, "memory,raftmetrics,UTF8")
+	f(node.Token, `\du`, 1, "raftmetrics,")
+	f(restrictedToken, `\dp`, 1, "public,cpu,table,")
 	f(node.Token, `\dt`, 5000, "public,cpu,table,raftmetrics\npublic,db.Size,")
 	f(node.Token, `\d`, 5000, "public,cpu,table,raftmetrics\npublic,db.Size,")
 	f(node.Token, `\dt+ m499*`, 8, "public,m4990,")

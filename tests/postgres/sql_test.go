@@ -48,6 +48,7 @@ func TestErrorsHaveStateAndPosition(t *testing.T) {
 	f("SELECT to_char(1, '9')", "42883", 8)
 	f("SELECT 'x'::int", "22P02", 11)
 	f("SELECT * FROM duckdb_settings()", "42501", 15)
+	f("SELECT 1e10::int", "22003", 12)
 	f("SELECT sum(1e308) FROM cpu", "22003", 0)
 	f("SET statement_timeout = 50; SELECT pg_sleep(600)", "57014", 0)
 }

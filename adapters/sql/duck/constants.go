@@ -9,20 +9,23 @@ import (
 
 // stableFunctions are the functions used to build times that return the same value on every call within a statement.
 var stableFunctions = setOf(
-	`now get_current_timestamp current_timestamp transaction_timestamp current_date today + - * / trunc
+	`now get_current_timestamp current_timestamp transaction_timestamp current_date today + - * / trunc round
 	date_trunc make_timestamp make_date to_timestamp epoch_ms ago to_years to_months to_weeks to_days to_hours
-	to_minutes to_seconds to_milliseconds to_microseconds time_bucket timezone local_time greatest least`,
+	to_minutes to_seconds to_milliseconds to_microseconds time_bucket timezone local_time greatest least
+	pg_round_float pg_round_numeric`,
 )
 
 // constants evaluates the expressions of a statement that have the same value for all rows.
 type constants struct {
 	renderer *renderer
-	keywords map[string]bool // current_date and the like, unless a column may have that name
+	keywords map[string]bool   // current_date and the like, unless a column may have that name
+	values   map[string]string // by their query, since several steps examine each bound
 }
 
 // newConstants returns the evaluator for a statement whose metrics have these columns.
 func newConstants(r *renderer, parsed node, columns map[string][]column) *constants {
 	c := &constants{renderer: r, keywords: map[string]bool{"current_date": true, "current_timestamp": true}}
+	c.values = map[string]string{}
 	for _, table := range columns {
 		for _, one := range table {
 			delete(c.keywords, strings.ToLower(one.name))
@@ -73,8 +76,15 @@ func (c *constants) evaluate(template string, expression node) (text string, kno
 	if err != nil {
 		return "", false
 	}
-	text, known, err = c.renderer.instance.query("SELECT " + strings.ReplaceAll(template, "$x", "("+sql+")"))
-	return text, known && err == nil
+	query := "SELECT " + strings.ReplaceAll(template, "$x", "("+sql+")")
+	if text, known = c.values[query]; known {
+		return text, true
+	}
+	if text, known, err = c.renderer.instance.query(query); !known || err != nil {
+		return "", false
+	}
+	c.values[query] = text
+	return text, true
 }
 
 // instant is a time in microseconds, rounded in both directions: it may be more precise than timestamps are.

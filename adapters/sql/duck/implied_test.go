@@ -32,6 +32,8 @@ func TestImpliedBounds(t *testing.T) {
 		}
 	}
 	f("cpu WHERE time::DATE = $t", 48)
+	f("cpu WHERE time >= $t AND host = 'a' AND value > 0", 60)
+	f("cpu WHERE round(epoch(time)) > 9000", 2)
 	f("cpu WHERE today() <= date_trunc('hour', time)", 24)
 	f("cpu WHERE time_bucket('1h', time) BETWEEN $t AND '1971-01-01'", 60)
 	f("cpu WHERE (time AT TIME ZONE 'Asia/Tokyo')::DATE IN ($t, '1971-01-01')", 32)

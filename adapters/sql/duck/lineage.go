@@ -1,10 +1,14 @@
 package duck
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // lineage holds what only DuckDB's binder knows of a statement: the types that its calls receive, and where the values
@@ -19,6 +23,10 @@ type lineage struct {
 	correlated []origin          // the outer columns that the current subquery reads
 	generators map[string]origin // table functions with constant arguments, by generatorKey
 	parameter  origin            // of the current lambda
+
+	originOf func(expression node) origin
+	// timeCasts has the offsets of the casts to timestamp and timestamptz. It is nil in DuckDB's dialect.
+	timeCasts map[int]origin
 }
 
 const warningNoPlan = "this statement could not be analyzed: sum and avg may have rounding errors, local times may " +
@@ -41,16 +49,39 @@ func (i *instance) plan(sql string) (node, error) {
 	return plan, nil
 }
 
+// plan returns the plan of r.sql, whose tree is parsed. The binder gives a select item the offset of its number or alias
+// in GROUP BY, so plan restores the item's own.
+func (r *run) plan(parsed node) (node, error) {
+	plan, err := r.db.plan(r.sql)
+	items := groupedItems(parsed)
+	if len(items) == 0 {
+		return plan, err
+	}
+	plan.walk(func(op node) {
+		for _, group := range nodes(op.list("groups")) {
+			if at, moved := items[offsetOf(group)]; moved {
+				group["query_location"] = json.Number(strconv.Itoa(len(planPrefix) + at))
+			}
+		}
+	})
+	return plan, err
+}
+
 // trace sets the lineage of r.sql, whose tree is parsed, if anything depends on it.
 func (r *run) trace(parsed node) {
 	r.lineage = newLineage()
-	if len(parsed.find(isSum))+len(parsed.find(convertsZone)) == 0 {
+	needed := len(parsed.find(isSum))+len(parsed.find(convertsZone)) > 0
+	if r.dialect == statement.PostgreSQL {
+		r.lineage.timeCasts = timeCasts(parsed)
+		needed = needed || hasCast(parsed, plainTimestamps...)
+	}
+	if !needed {
 		return
 	}
 	if len(parsed.find(comparesLocalWithOffset)) > 0 {
 		r.warn(warningLocalBound)
 	}
-	plan, err := r.db.plan(r.sql)
+	plan, err := r.plan(parsed)
 	if err != nil { // if the statement is invalid, running it reports why
 		r.warn(warningNoPlan)
 		return
@@ -69,9 +100,11 @@ func (r *run) trace(parsed node) {
 }
 
 func newLineage() *lineage {
-	return &lineage{
+	l := &lineage{
 		calls: map[int]bool{}, summed: map[int]bool{}, tables: map[int][]origin{}, generators: map[string]origin{},
 	}
+	l.originOf = l.expression
+	return l
 }
 
 // traceGenerator records the origin of a call of range, generate_series or unnest in FROM. A plan has only the values
@@ -157,15 +190,20 @@ func (l *lineage) tableFunction(get node, arguments []origin) (columns []origin)
 		from := originAt(arguments, 0) | l.generators[generatorKey(get)]
 		if hasSamples && c.number("index") == 0 {
 			from = fromUTC
+		} else if len(arguments) == 0 {
+			from |= fromFloat
 		}
 		columns = append(columns, from)
 	}
 	return columns
 }
 
+// offsetOf returns the byte offset of an expression of the plan in the statement. It is negative inside a macro.
+func offsetOf(expression node) int { return expression.number("query_location") - len(planPrefix) }
+
 // mark records whether the call from which an expression of the plan was bound must be replaced.
 func (l *lineage) mark(expression node, replace bool) {
-	offset := expression.number("query_location") - len(planPrefix)
+	offset := offsetOf(expression)
 	if offset < 0 {
 		return
 	}
@@ -174,6 +212,25 @@ func (l *lineage) mark(expression node, replace bool) {
 		replace = false
 	}
 	l.calls[offset] = replace
+}
+
+// groupedItems maps the offsets of the numbers and aliases in GROUP BY to those of the select items that they name.
+func groupedItems(parsed node) map[int]int {
+	offsets := map[int]int{}
+	parsed.walk(func(query node) {
+		for _, group := range nodes(query.list("group_expressions")) {
+			for i, item := range nodes(query.list("select_list")) {
+				isAlias := func(n node) bool { return sameName(lastName(n), item.text("alias")) }
+				// A column takes precedence over an alias.
+				named := len(group.list("column_names")) == 1 && isAlias(group) && len(item.find(isAlias)) == 0
+				at := item.number("query_location")
+				if at >= 0 && (named || group.child("value").number("value") == i+1) {
+					offsets[group.number("query_location")] = at
+				}
+			}
+		}
+	})
+	return offsets
 }
 
 // markInsideCasts passes the mark of a cast to its operand. The binder drops a cast that keeps the type, and gives its

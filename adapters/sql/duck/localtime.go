@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // localTime defines a macro that converts a UTC time to the local time of a zone.
@@ -90,7 +92,8 @@ func (r *run) adoptLocalTimes(parsed node, conversions []node) (node, error) {
 // holdsLocalTimes reports whether a column of the result has local times, and warns if it also has others.
 func (r *run) holdsLocalTimes(column int, kind mapping.Type) bool {
 	from := originAt(r.lineage.result, column)
-	local := from.isLocal() && (kind == mapping.TypeTimestamp || kind == mapping.TypeTimestampTZ)
+	local := from.isLocal() && (kind == mapping.TypeTimestamp || kind == mapping.TypeTimestampTZ ||
+		(r.dialect == statement.PostgreSQL && columnType(kind).Type == statement.Timestamp))
 	if local && from&fromUTC != 0 {
 		r.warn(warningMixedTimes)
 	}

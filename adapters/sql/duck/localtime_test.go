@@ -39,6 +39,8 @@ func TestOnlyUTCEndsInZ(t *testing.T) {
 		"SELECT time::TIMESTAMPTZ $at AS l, $l $at AT TIME ZONE 'Etc/UTC' AS u FROM $m",
 		"SELECT date_trunc('hour', time $at) AS l, l $at AS u FROM $m",
 		"SELECT m.time $at AS l, max(time) AS u FROM $m m GROUP BY time $at HAVING sum(value) > 0",
+		"SELECT time $at AS l, max(time) AS u FROM $m GROUP BY 1",
+		"SELECT time $at AS l, max(time) AS u FROM $m GROUP BY l",
 		"SELECT timezone(z, u) AS l, u FROM (SELECT max(time) AS u, 'Asia/Tokyo' AS z FROM $m)",
 		"SELECT $l AS l, TIMESTAMP '1970-01-01 09:00:00' $at AS u FROM promql('http.time') WHERE hour(time $at) = 9",
 	} {

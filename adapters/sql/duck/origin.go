@@ -2,6 +2,7 @@ package duck
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 )
 
@@ -9,14 +10,16 @@ import (
 type origin uint8
 
 const (
-	fromUTC   origin = 1 << iota // the time of a sample, or another instant
-	fromLocal                    // a local time
+	fromUTC      origin = 1 << iota // the time of a sample, or another instant
+	fromLocal                       // a local time
+	fromZoneless                    // a cast to PostgreSQL's timestamp, which yields to an instant
+	fromFloat                       // a double that is no numeric in PostgreSQL
 	// Only the results of sum and avg themselves have one of these.
 	sumOfDoubles
 	sumOfExactType
 )
 
-func (o origin) isLocal() bool { return o&fromLocal != 0 }
+func (o origin) isLocal() bool { return o&fromLocal != 0 || o&(fromZoneless|fromUTC) == fromZoneless }
 
 func originAt(columns []origin, i int) origin {
 	if i < 0 || i >= len(columns) {
@@ -44,7 +47,7 @@ func typeOf(expression node) string { return expression.child("return_type").tex
 
 // expressions returns the origins of the expressions in a node or a list of nodes.
 func (l *lineage) expressions(value any) (origins []origin) {
-	eachIn(value, func(n node) { origins = append(origins, l.expression(n)) })
+	eachIn(value, func(n node) { origins = append(origins, l.originOf(n)) })
 	return origins
 }
 
@@ -62,7 +65,18 @@ func (l *lineage) expression(n node) (from origin) {
 	default:
 		from = l.operands(n)
 	}
-	switch kind := typeOf(n); {
+	switch l.timeCasts[offsetOf(n)] {
+	case fromUTC:
+		from = fromUTC
+	case fromZoneless:
+		from = from&fromLocal | fromZoneless
+	default:
+	}
+	kind := typeOf(n)
+	if from&fromUTC != 0 || (!slices.Contains(plainTimestamps, kind) && kind != "LIST" && kind != "") {
+		from &^= fromZoneless
+	}
+	switch {
 	case kind == "BOOLEAN":
 		return 0
 	case kind == typeInstant:
@@ -80,7 +94,7 @@ func (l *lineage) column(reference node) origin {
 	if from&(sumOfDoubles|sumOfExactType) != 0 {
 		l.mark(reference, from&sumOfDoubles != 0)
 	}
-	return from & (fromUTC | fromLocal)
+	return from & (fromUTC | fromLocal | fromZoneless)
 }
 
 // aggregate returns the origin of an aggregate or window function, whose values come from its first argument.
@@ -96,7 +110,7 @@ func (l *lineage) aggregate(call node) origin {
 		return from
 	case typeOf(call.item("children", 0)) == "DOUBLE",
 		call.item("children", 0).child("value").child("type").text("id") == "DOUBLE":
-		l.summed[call.item("children", 0).number("query_location")-len(planPrefix)] = true
+		l.summed[offsetOf(call.item("children", 0))] = true
 		return from | sumOfDoubles
 	}
 	return from | sumOfExactType
@@ -143,6 +157,10 @@ func hasZoneUTC(n node) bool {
 // time.
 func (l *lineage) conversion(call node) origin {
 	input := call.item("children", 1)
+	isLocalTime := isConversion(input) && offsetOf(input) < 0
+	if l.timeCasts != nil && !isLocalTime {
+		return l.postgresConversion(call)
+	}
 	if typeOf(call) == typeInstant {
 		from := l.expression(input)
 		l.mark(call, from == fromUTC && !hasZoneUTC(call))

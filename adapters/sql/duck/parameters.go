@@ -72,6 +72,9 @@ func (r *run) literal(p statement.Parameter) (node, error) {
 	if p.Null && p.Type == statement.Text {
 		cast = "VARCHAR"
 	}
+	if p.Type == statement.Decimal {
+		cast = cmp.Or(r.renderer.numeric, cast)
+	}
 	if cast != "" {
 		sql += "::" + cast
 	}

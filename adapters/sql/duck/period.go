@@ -143,7 +143,7 @@ func (t row) estimateNumber(n node) (e estimate) {
 		e.unit /= factor
 	case name == "/" && known && factor > 0:
 		e.unit *= factor
-	case name != "floor":
+	case name != "floor" && (name != "round" || len(n.list("children")) > 1):
 		return estimate{}
 	}
 	e.slack += e.unit + millisecond // for rounding

@@ -2,6 +2,7 @@ package duck
 
 import (
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,6 +28,10 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 	if err := r.db.exec("SET default_null_order = 'nulls_last_on_asc_first_on_desc'"); err != nil {
 		return nil, err
 	}
+	if err := r.db.exec("CREATE TYPE " + typeNumeric + " AS DOUBLE"); err != nil {
+		return nil, err
+	}
+	r.renderer.numeric = typeNumeric
 	r.sql, r.positions = translateSyntax(text, withoutCatalogSyntax(tokens))
 	parsed, err := r.parseAgain()
 	if err != nil {
@@ -50,7 +55,11 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 	if err := t.catalog(parsed); err != nil {
 		return nil, err
 	}
-	if reflect.DeepEqual(parsed, original) {
+	unlocated := func(n node) bool { // a literal such as timestamp '…' gets an offset once it is written as a cast
+		return castsTo(n, "TIMESTAMP", "DOUBLE", "FLOAT") && stringOf(n.child("child")) != "" &&
+			n.number("query_location") < 0
+	}
+	if reflect.DeepEqual(parsed, original) && len(parsed.find(unlocated)) == 0 {
 		return parsed, nil
 	}
 	return r.replace(parsed)
@@ -61,7 +70,11 @@ func (r *run) translateBound(parsed node) (node, error) {
 	if err := rejectAmbiguousZones(parsed); err != nil {
 		return nil, err
 	}
-	return r.divideIntegers(parsed)
+	parsed, err := r.divideIntegers(parsed)
+	if err != nil {
+		return nil, err
+	}
+	return r.roundTies(parsed)
 }
 
 // translation is the state of translating a tree from PostgreSQL's dialect.
@@ -106,6 +119,7 @@ var postgresFunctions = map[string]string{
 	"current_setting":     "coalesce(" + postgresSetting + ", error('unrecognized configuration parameter ' || $1))",
 	"format_type":         postgresTypeName,
 	"parse_ident":         `list_transform(regexp_extract_all($1, '"[^"]*"|[^."]+'), lambda _p: trim(_p, '"'))`,
+	"pg_database_size":    "NULL::BIGINT",
 	"pg_encoding_to_char": "'UTF8'",
 	"pg_get_expr":         "NULL::TEXT",
 	"pg_get_userbyid":     postgresOwner,
@@ -114,6 +128,7 @@ var postgresFunctions = map[string]string{
 	"quote_ident": `CASE WHEN regexp_full_match($1, '[a-z_][a-z0-9_]*') AND NOT list_contains(
 		(SELECT list(keyword_name) FROM duckdb_keywords() WHERE keyword_category IN ('reserved', 'type_function')), $1)
 		THEN $1 ELSE '"' || replace($1, '"', '""') || '"' END`,
+	"sign":    "sign($1)::DOUBLE",
 	"version": "'PostgreSQL " + pgsql.Version + " (RaftMetrics)'",
 }
 
@@ -131,6 +146,8 @@ func (t *translation) replacementOf(n node) (sql string, arguments []node) {
 		return "(SELECT _n FROM pg_class _c(_o, _n) WHERE _o = $1)", []node{n.child("child")}
 	case userType == "regtype" && stringOf(n.child("child")) == "":
 		return postgresTypeName, []node{n.child("child")}
+	case n[aggregatedCast] != nil:
+		return "coalesce($1, NULL)", []node{n}
 	case n.text("class") != "FUNCTION" || !isPlainCall(n):
 		return "", nil
 	}
@@ -152,26 +169,22 @@ func (t *translation) replacementOfCall(n node) (sql string, arguments []node) {
 		(arguments[1].text("class") != "CONSTANT" || strings.Contains(stringOf(arguments[1]), `\`)):
 		return postgresLikes[name] + `($1, $2, '\')`, arguments
 	case name == "date_part" && len(arguments) == 2 && n[wholeOperand] == nil:
-		return extraction(stringOf(arguments[0])), arguments
+		sql = extraction(stringOf(arguments[0]))
+		if sql != "" && isExtract(n) {
+			sql = "main." + sql
+		}
+		return sql, arguments
 	case name == "unnest" && len(arguments) == 1 && stringOf(arguments[0]) == emptyArray: // ANY and ALL
 		return "unnest([])", nil
 	}
 	return postgresFunctions[name], arguments
 }
 
-// decimalRound rounds the first 15 digits of a double, which are its numeric in PostgreSQL. DuckDB would round 1.005
-// down, because the nearest double is slightly less.
-const decimalRound = `round(CASE WHEN abs($1 * 10 ^ $2::INT) < 1e14
-	THEN round(printf('%.15g', $1 * 10 ^ $2::INT)::DOUBLE) / 10 ^ $2::INT ELSE $1 END, $2::INT)`
-
-// roundsNumeric reports whether a call rounds a numeric, which has become a double, to a number of decimals.
-func roundsNumeric(call node) bool {
-	return call.text("function_name") == "round" && len(call.list("children")) == 2 &&
-		len(call.item("children", 0).find(func(n node) bool { return castsTo(n, "DOUBLE") })) > 0
-}
-
 // emptyArray is how drivers write an empty list, for which ARRAY[] would need a type.
 const emptyArray = "{}"
+
+// plainArray matches the array literals whose elements DuckDB reads as PostgreSQL does.
+var plainArray = regexp.MustCompile(`^\{(([\w.-]+|"[\w.-]+")(, ?([\w.-]+|"[\w.-]+"))*)?\}$`)
 
 // wholeOperand is the key that marks the operands of //, which truncates only integers.
 const wholeOperand = "whole_operand"
@@ -208,6 +221,7 @@ func (t *translation) expressions(parsed node) error {
 		division.each(func(operand node) { operand[wholeOperand] = true })
 	}
 	parsed.walk(respellLiteral)
+	parsed.walk(markAggregatedCasts)
 	changes := func(n node) bool {
 		sql, _ := t.replacementOf(n)
 		return sql != ""
@@ -231,11 +245,25 @@ func (t *translation) expressions(parsed node) error {
 	return t.unnestSeries(parsed)
 }
 
+// aggregatedCast is the key that marks a cast that must leave a trace in the plan. The binder drops a cast that keeps
+// DuckDB's type, and would then merge max(value::numeric) with max(value).
+const aggregatedCast = "aggregated_cast"
+
+func markAggregatedCasts(call node) {
+	if !aggregateFunctions[call.text("function_name")] {
+		return
+	}
+	mayKeepType := func(n node) bool { return castsTo(n, typeNumeric, "TIMESTAMP") }
+	for _, cast := range call.item("children", 0).find(mayKeepType) {
+		cast[aggregatedCast] = true
+	}
+}
+
 // respellLiteral changes the string in a cast if DuckDB would reject it.
 func respellLiteral(n node) {
 	switch text, literal := stringOf(n.child("child")), n.child("child").child("value"); {
-	case text == emptyArray && n.child("cast_type").text("id") == "LIST":
-		literal["value"] = "[]"
+	case plainArray.MatchString(text) && n.child("cast_type").text("id") == "LIST":
+		literal["value"] = "[" + text[1:len(text)-1] + "]"
 	case text != "" && castsTo(n, "TIMESTAMPTZ", typeInstant):
 		literal["value"] = canonicalTime(text, mapping.TypeTimestampTZ)
 	}

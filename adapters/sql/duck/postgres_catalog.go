@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -13,12 +14,27 @@ import (
 func (t *translation) catalogName(item node) string {
 	name, schema := strings.ToLower(item.text("table_name")), strings.ToLower(item.text("schema_name"))
 	switch {
+	case item.text("type") == typeTableFunction:
+		return item.child("function").text("function_name") + "()"
 	case item.text("type") != typeTable, strings.Contains(name, "."), schema == "" && t.withNames[name]:
 		return ""
 	case schema != "":
 		return schema + "." + name
 	}
 	return name
+}
+
+// unknownTable returns the error for a table that is neither a metric nor in the catalog.
+func (r *run) unknownTable(table node) error {
+	name := table.text("table_name")
+	schema := table.text("schema_name")
+	inCatalog := sameName(schema, "information_schema") || (schema == "" && strings.HasPrefix(name, "pg_"))
+	if r.dialect != statement.PostgreSQL || !inCatalog {
+		return noMetric(name, table.text(position))
+	}
+	return at(fault.Newf(fault.NotFound, "metric_not_found",
+		"relation %q does not exist: it is neither a metric nor in the supported part of PostgreSQL's catalog", name),
+		table.text(position))
 }
 
 func aliasOf(table node) string { return cmp.Or(table.text("alias"), table.text("table_name")) }

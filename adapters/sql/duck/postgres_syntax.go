@@ -11,7 +11,7 @@ import (
 
 // postgresTypes are the types that DuckDB lacks, or gives less precision if none is specified.
 var postgresTypes = map[string]string{
-	"numeric": "DOUBLE", "decimal": "DOUBLE", "float": "DOUBLE", "name": "TEXT", "regproc": "TEXT",
+	"numeric": typeNumeric, "decimal": typeNumeric, "float": "DOUBLE", "name": "TEXT", "regproc": "TEXT",
 }
 
 // tokenList is the tokens of a statement.

@@ -32,14 +32,20 @@ var postgresTables = map[string]string{
 	"pg_attribute": `SELECT ` + tableOID("table_name") + ` AS attrelid, column_name AS attname, type_oid AS atttypid,
 		ordinal_position::SMALLINT AS attnum, bytes AS attlen, -1 AS atttypmod, bytes > 0 AS attnotnull,
 		false AS atthasdef, false AS attisdropped, '' AS attidentity, '' AS attgenerated, 0 AS attcollation,
-		'p' AS attstorage, '' AS attcompression, -1 AS attstattarget FROM ` + columnsWithTypes,
+		'p' AS attstorage, '' AS attcompression, -1 AS attstattarget, NULL::TEXT[] AS attacl
+		FROM ` + columnsWithTypes,
 	"pg_tables": `SELECT 'public' AS schemaname, table_name AS tablename, ` + postgresOwner + ` AS tableowner
 		FROM $metrics()`,
 	"pg_namespace": `SELECT unnest([11, 2200]) AS oid, unnest(['pg_catalog', 'public']) AS nspname, 10 AS nspowner,
 		NULL::TEXT[] AS nspacl`,
 	"pg_database": `SELECT 1 AS oid, ` + postgresDatabase + ` AS datname, 10 AS datdba, 6 AS encoding,
 		'C' AS datcollate, 'C' AS datctype, NULL::TEXT AS daticulocale, 'c' AS datlocprovider, true AS datallowconn,
-		false AS datistemplate, NULL::TEXT[] AS datacl`,
+		false AS datistemplate, NULL::TEXT[] AS datacl, 1663 AS dattablespace`,
+	"pg_tablespace": `SELECT 1663 AS oid, 'pg_default' AS spcname, 10 AS spcowner`,
+	"pg_roles": `SELECT 10 AS oid, ` + postgresOwner + ` AS rolname, false AS rolsuper, true AS rolinherit,
+		false AS rolcreaterole, false AS rolcreatedb, true AS rolcanlogin, -1 AS rolconnlimit,
+		NULL::TIMESTAMPTZ AS rolvaliduntil, false AS rolreplication, false AS rolbypassrls`,
+	"pg_get_keywords()": `SELECT keyword_name AS word FROM duckdb_keywords()`,
 	"pg_type": `SELECT *, 11 AS typnamespace, 'b' AS typtype, 0 AS typbasetype, -1 AS typtypmod, false AS typnotnull,
 		0 AS typcollation, 0 AS typarray, 0 AS typelem, 0 AS typrelid, NULL::TEXT AS typdefault,
 		typname || 'in' AS typinput FROM (VALUES (19, 'name', 64), ` +
@@ -69,7 +75,7 @@ var postgresTables = map[string]string{
 // emptyTables describe what metrics do not have. Only those that clients read in outer joins are in postgresTables.
 var emptyTables = setOf(`pg_am pg_attrdef pg_collation pg_constraint pg_description pg_enum pg_extension pg_index
 	pg_indexes pg_inherits pg_matviews pg_policy pg_proc pg_publication pg_rewrite pg_sequence pg_statistic_ext
-	pg_trigger pg_views`)
+	pg_trigger pg_views pg_auth_members`)
 
 // These look up $1 in pgsql.Types and pgsql.Settings.
 var (

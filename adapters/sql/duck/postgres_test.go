@@ -43,7 +43,8 @@ func TestPostgresDialect(t *testing.T) {
 	f("SELECT coalesce(x, 0) FROM (VALUES (1), (NULL)) t(x) ORDER BY x DESC", "0\n1")
 	f("SELECT extract(second FROM timestamp '2026-01-01 00:00:01.5')", "1.5")
 	f("SELECT -7/2, 7/2/2, 7/2.0, 7::float/2, INTERVAL '1 hour'/2, fdiv(-7, 2)", "-3,1,3.5,3.5,00:30:00,-4.0")
-	f("SELECT count(*)/2, sum(value)/5, sum(1)/2, count(*)::float/2, avg(value/4) FROM cpu", "2,3.2,2.5,2.5,0.8")
+	f("SELECT count(*)/2, sum(value)/5, sum(1)/2, count(*)::float/2, avg(value/4) FROM cpu", "2,3.2,2,2.5,0.8")
+	f("SELECT sum(1::bigint)/2, sum(1)::numeric/2, sum(3) OVER ()/2, sum(round(1))/2 FROM cpu", "2.5,2.5,1,2.5")
 	f("SELECT value::int/4, count(*) FROM cpu GROUP BY value::int/4 ORDER BY value::int/4 LIMIT 3/2", "0,3")
 	f("WITH q AS (SELECT count(*)/1 AS n FROM mem) SELECT n/2, (SELECT n/2), rank() OVER ()/2 FROM q", "1,1,0")
 	f("SELECT (count(*)/2)::numeric, CAST(count(*)/3 AS float)::float, (sum(value)/5)::float FROM cpu", "2.0,1.0,3.2")
@@ -57,9 +58,32 @@ func TestPostgresDialect(t *testing.T) {
 	f("SELECT i, s[2] FROM generate_series(1, 7/4) i, string_to_array('a,b', ',') s", "1,b")
 }
 
+func TestPostgresRounding(t *testing.T) {
+	f := func(text, want string, parameters ...statement.Parameter) {
+		t.Helper()
+		const with = "WITH m AS (SELECT value - 4.5 AS v, time + INTERVAL '0.5s' AS t, 5 AS i FROM \"http.time\") "
+		checkPostgres(t, with+text, want, parameters...)
+	}
+	f("SELECT 2.5::numeric::int, (-2.5)::numeric::int8, 2.5e0::int, (5/2.0)::int, (0.285::numeric*100)::int",
+		"3,-3,3,3,29")
+	f("SELECT 2.5::numeric::float::int, (5::float/2)::int, round(3.5::float)", "2,2,4.0")
+	f("SELECT float8 '2.5'::int", "2")
+	f("SELECT $1::int, $2::int", "3,2", statement.Parameter{Type: statement.Decimal, Text: "2.5"},
+		statement.Parameter{Type: statement.Float64, Text: "2.5"})
+	f("SELECT v::int, v::numeric::int, round(v), round(v::numeric) FROM m", "2,3,2.0,3.0")
+	f("SELECT sum(v)::int, sum(v::numeric)::int FROM m", "2,3")
+	f("SELECT n::int, (CASE WHEN v > 0 THEN n END)::int FROM (SELECT v, v::numeric AS n FROM m)", "3,3")
+	f("SELECT round(v), v::numeric::int AS n, i/2 FROM m GROUP BY 1, n, 3", "2.0,3,2")
+	f("SELECT extract(epoch FROM t)::int, date_part('epoch', t)::int FROM m", "1,0")
+	f("SELECT avg(i)::int FROM generate_series(2, 2.5::numeric::int) i", "3")
+	f("SELECT round(i)/2, trunc(i)/2, round(i, 1)/2, sign(i)/2, round(i/2)/4, round(i)::int/2 FROM m",
+		"2.5,2.5,2.5,0.5,0.5,2")
+	f("SELECT round(sum(x)) FROM (VALUES (1e17::float), (2.5), (-1e17)) t(x)", "2.0")
+}
+
 func TestPostgresDialectKeepsPushdown(t *testing.T) {
-	s := checkPostgres(t, "SELECT extract(hour FROM time), count(*)/2, round(avg(value)::numeric, 1) FROM cpu "+
-		"WHERE host ~ '^a' GROUP BY 1", "0,1,2.0")
+	s := checkPostgres(t, "SELECT extract(hour FROM time), count(*)/2, round(avg(value)::numeric, 1), "+
+		"round(avg(value)), avg(value)::numeric::int FROM cpu WHERE host ~ '^a' GROUP BY 1", "0,1,2.0,2.0,2")
 	if len(s.aggregates) != 1 {
 		t.Errorf("requested the aggregates %v, want one", s.aggregates)
 	}
@@ -88,6 +112,15 @@ func TestPostgresCatalog(t *testing.T) {
 	f("SELECT unknown(i.x), attname FROM pg_index i, pg_attribute", "", "")
 	f("SELECT count(*) FROM pg_description", "0", "")
 	f("WITH pg_index AS (SELECT 1 AS x) SELECT x FROM pg_index", "1", "pg_index")
+}
+
+func TestPostgresUnknownCatalogTable(t *testing.T) {
+	s := newSource()
+	s.dialect = statement.PostgreSQL
+	_, err := run(t, s, "FROM pg_catalog.pg_locks", statement.CSV)
+	if fault.KindOf(err) != fault.NotFound || !strings.Contains(err.Error(), "PostgreSQL's catalog") {
+		t.Errorf("%v, want an error that names the catalog", err)
+	}
 }
 
 func TestPostgresExtractIsWhole(t *testing.T) {

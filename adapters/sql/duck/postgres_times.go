@@ -19,6 +19,35 @@ func castsTo(n node, names ...string) bool {
 	return slices.Contains(names, strings.ToUpper(cmp.Or(to.child("type_info").text("name"), to.text("id"))))
 }
 
+// plainTimestamps are timestamp and its variants with a precision.
+var plainTimestamps = []string{"TIMESTAMP", "TIMESTAMP_S", "TIMESTAMP_MS"}
+
+// timeCasts returns the origins that casts give to times, by byte offset.
+func timeCasts(parsed node) map[int]origin {
+	casts := map[int]origin{}
+	parsed.walk(func(n node) {
+		switch at := n.number("query_location"); {
+		case at < 0:
+		case castsTo(n, plainTimestamps...):
+			casts[at] = fromZoneless
+		case castsTo(n, "TIMESTAMPTZ", typeInstant):
+			casts[at] = fromUTC
+		}
+	})
+	return casts
+}
+
+// postgresConversion is conversion without the exceptions for UTC and for two in a row.
+func (l *lineage) postgresConversion(call node) origin {
+	from := l.expression(call.item("children", 1))
+	readsAsLocal := typeOf(call) == typeInstant
+	l.mark(call, readsAsLocal && from == fromUTC)
+	if from == fromUTC || (!readsAsLocal && from != fromLocal) {
+		return fromLocal
+	}
+	return fromUTC
+}
+
 var trailingOffset = regexp.MustCompile(`(:[\d.]+| )[+-][\d:]+$`)
 
 // parameterText returns the string from which a parameter is cast. JDBC appends the offset of its machine to all dates

@@ -35,6 +35,23 @@ func TestPostgresTimesWithoutSeconds(t *testing.T) {
 		"true,true")
 }
 
+// TestPostgresTimestamps reads a sample at midnight UTC. Only a timestamptz ends in Z.
+func TestPostgresTimestamps(t *testing.T) {
+	f := func(expression, want string) {
+		t.Helper()
+		checkPostgres(t, "SELECT "+expression+` FROM "http.time" GROUP BY time HAVING max(time) IS NOT NULL`, want)
+	}
+	const midnight = "1970-01-01T00:00:00.000000"
+	f("time::timestamp", midnight)
+	f("max(time::timestamp)", midnight)
+	f("date_trunc('day', time AT TIME ZONE 'UTC')", midnight)
+	f("timestamp '1970-01-01'", midnight)
+	f("time::timestamp::timestamptz", midnight+"Z")
+	f("greatest(time, timestamp '1970-01-01')", midnight+"Z")
+	f("time::timestamp AT TIME ZONE 'America/Lima'", "1970-01-01T05:00:00.000000Z")
+	f("time AT TIME ZONE 'UTC' AT TIME ZONE 'America/Lima'", "1970-01-01T05:00:00.000000Z")
+}
+
 func TestPostgresSeries(t *testing.T) {
 	checkPostgres(t, "SELECT hour(t) FROM generate_series('2026-01-01T03:00:00+02', '2026-01-01T02:00Z', '1 hour') t",
 		"1\n2")

@@ -1,6 +1,7 @@
 package duck
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ var errNotRendered = errors.New("DuckDB does not reproduce the statement from it
 type renderer struct {
 	instance  *instance
 	templates map[string]node // statements by their SQL
+	numeric   string          // the type of a literal such as 1e3, if the dialect has another than DOUBLE
 }
 
 // template returns the tree of a statement, which the caller may change.
@@ -104,7 +106,9 @@ func (r *renderer) castConstants(n node) (err error) {
 		switch digits := value.child("type").child("type_info"); {
 		case kind == "DECIMAL" && digits.number("scale") == 0 && value.child("value") == nil:
 			kind = fmt.Sprintf("DECIMAL(%d, 0)", digits.number("width"))
-		case kind != "DOUBLE" && kind != "BOOLEAN":
+		case kind == "DOUBLE":
+			kind = cmp.Or(r.numeric, kind)
+		case kind != "BOOLEAN":
 			return
 		}
 		var cast node

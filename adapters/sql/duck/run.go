@@ -336,7 +336,7 @@ func (r *run) makeTables(parsed node) error {
 		}
 	}
 	if unknown := unknownTables(parsed, r.columns, nil); len(unknown) > 0 {
-		return noMetric(unknown[0].text("table_name"), unknown[0].text(position))
+		return r.unknownTable(unknown[0])
 	}
 	for _, name := range names {
 		if r.columns[name] == nil {

@@ -31,6 +31,7 @@ public class Client {
             System.out.println(column(catalog.getIndexInfo(null, "public", "cpu", false, false), "INDEX_NAME"));
             System.out.println(c.isValid(0) && c.getSchema().equals("public")
                     && c.getTransactionIsolation() == Connection.TRANSACTION_READ_COMMITTED
+                    && catalog.getSQLKeywords().contains("pivot")
                     && column(catalog.getTypeInfo(), "TYPE_NAME").contains("float8"));
         }
     }
