@@ -57,6 +57,7 @@ type evaluation struct {
 	batch    []metric.Observation // results of the previous stage that are not stored yet
 	ruleOf   []int                // for each observation in batch, the index of its rule
 	written  seriesSet
+	imported map[string]bool // by series key: it already has a sample for this interval
 }
 
 // Evaluate evaluates a group at a timestamp, whether or not this node owns it. before is the state after the previous
@@ -147,6 +148,9 @@ func (v *evaluation) evalStage(ctx context.Context) error {
 		return err
 	}
 	if err := v.preferStored(ctx, first, v.outcomes); err != nil {
+		return err
+	}
+	if err := v.findImported(ctx, first); err != nil {
 		return err
 	}
 	for i, o := range v.outcomes {

@@ -101,7 +101,9 @@ func (v *evaluation) add(i int, r rule.Sample, at time.Time) {
 		r.Series = r.Series.Attach(&inbound.SeriesMemo{})
 	}
 	v.after.series[v.plan.keys[i]][key], v.written[key] = r.Series, r.Series
-	v.observe(i, r, at)
+	if !v.imported[key] {
+		v.observe(i, r, at)
+	}
 }
 
 func (v *evaluation) observe(i int, r rule.Sample, at time.Time) {

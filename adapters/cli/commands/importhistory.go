@@ -54,6 +54,14 @@ func (s *session) importHistory(ctx context.Context, path string, o *importOptio
 		return err
 	}
 	defer func() { err = errors.Join(err, promtsdb.Close(parts)) }()
+	if !o.dryRun {
+		h.rules, err = s.fetchSchedules(ctx)
+		if fault.KindOf(err) == fault.Forbidden {
+			s.notef("the token may not read the rules, so imported results are added to theirs")
+		} else if err != nil {
+			return fmt.Errorf("check which series rules write: %w", err)
+		}
+	}
 	wanted := slices.DeleteFunc(slices.Clone(parts), func(p promtsdb.Part) bool {
 		return p.End() <= h.from || p.Begin() > h.to
 	})
@@ -129,6 +137,7 @@ type historyImporter struct {
 	*session
 	dryRun   bool
 	cutoffs  metric.Cutoffs
+	rules    ruleSchedules
 	from, to int64 // Unix milliseconds
 
 	relabeler   *relabeler
@@ -205,7 +214,7 @@ func (h *historyImporter) add(one promtsdb.Series) {
 
 // send sends a batch, and counts the samples that the server rejects permanently.
 func (h *historyImporter) send(ctx context.Context, batch []prompb.TimeSeries) error {
-	if err := h.dropStored(ctx, batch); client.MissingScope(err) != "" { // an import needs only the write scope
+	if err := h.dropStored(ctx, batch, h.rules); client.MissingScope(err) != "" { // the write scope is enough
 		h.mu.Lock()
 		h.mu.unread = err
 		h.mu.Unlock()

@@ -47,7 +47,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		_, _ = io.WriteString(w, `{"default":"0","rules":[{"metric":"short","keep":"1h"}]}`)
 	case "/health":
 		_, _ = io.WriteString(w, `{"time":"1970-01-01T08:00:00Z"}`)
-	case "/api/v1/query", "/api/v1/targets":
+	case "/api/v1/query", "/api/v1/targets", "/api/v1/rules":
 		if r.read == nil {
 			http.Error(w, `{"errorType":"forbidden","error":"no","scope":"read"}`, http.StatusForbidden)
 			return

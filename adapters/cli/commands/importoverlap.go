@@ -23,14 +23,17 @@ import (
 // overlapSeriesMax is the number of series that one query of dropStored selects.
 const overlapSeriesMax = 500
 
+// histogramBits stands for a stored histogram. It is a NaN that no sample has.
+const histogramBits = math.MaxUint64
+
 // dropStored removes the samples from a batch that PromQL already returns. A history can stem from this cluster's
 // OpenMetrics export, which has one sample for each millisecond, and totals for deltas. Writing those back would
-// replace or duplicate the original events.
-func (s *session) dropStored(ctx context.Context, batch []prompb.TimeSeries) error {
+// replace or duplicate the original events. Results of rules are aligned first.
+func (s *session) dropStored(ctx context.Context, batch []prompb.TimeSeries, rules ruleSchedules) error {
 	var builder labels.ScratchBuilder
 	for size := overlapSeriesMax; len(batch) > 0; {
 		chunk := batch[:min(size, len(batch))]
-		stored, err := s.fetchStored(ctx, chunk)
+		stored, err := s.fetchStored(ctx, chunk, rules)
 		if err != nil {
 			if len(chunk) == 1 || isBusy(err) || fault.KindOf(err) == fault.Forbidden {
 				return err
@@ -40,7 +43,11 @@ func (s *session) dropStored(ctx context.Context, batch []prompb.TimeSeries) err
 		}
 		batch = batch[len(chunk):]
 		for i := range chunk {
-			values := stored[chunk[i].ToLabels(&builder, nil).String()]
+			set := chunk[i].ToLabels(&builder, nil)
+			values := stored[set.String()]
+			for _, g := range rules.groupsOf(set) {
+				alignResults(chunk[i], g, values)
+			}
 			chunk[i].Samples = slices.DeleteFunc(chunk[i].Samples, func(one prompb.Sample) bool {
 				bits, found := values[one.Timestamp]
 				return found && bits == math.Float64bits(one.Value)
@@ -51,20 +58,26 @@ func (s *session) dropStored(ctx context.Context, batch []prompb.TimeSeries) err
 }
 
 // fetchStored returns the bits of the stored values by series and timestamp, in the time range of the given samples.
-func (s *session) fetchStored(ctx context.Context, series []prompb.TimeSeries) (map[string]map[int64]uint64, error) {
+func (s *session) fetchStored(
+	ctx context.Context, series []prompb.TimeSeries, rules ruleSchedules,
+) (map[string]map[int64]uint64, error) {
 	stored := map[string]map[int64]uint64{}
-	series = slices.DeleteFunc(slices.Clone(series), func(one prompb.TimeSeries) bool { return len(one.Samples) == 0 })
-	if len(series) == 0 {
+	query := coveringQuery(series, rules)
+	if query == nil {
 		return stored, nil
 	}
 	body, err := s.sendBatch(ctx, client.Request{
 		Method: http.MethodPost, Path: "/api/v1/query", ContentType: "application/x-www-form-urlencoded",
-		Body: []byte(coveringQuery(series).Encode()),
+		Body: []byte(query.Encode()),
 	})
 	if err != nil {
 		return nil, err
 	}
-	var response struct{ Data struct{ Result []rawSeries } }
+	type result struct {
+		Metric             map[string]string
+		Values, Histograms [][2]any
+	}
+	var response struct{ Data struct{ Result []result } }
 	if err := json.Unmarshal(body, &response); err != nil {
 		return nil, err
 	}
@@ -76,26 +89,45 @@ func (s *session) fetchStored(ctx context.Context, series []prompb.TimeSeries) (
 				values[millisOf(point)] = math.Float64bits(value)
 			}
 		}
+		for _, point := range one.Histograms {
+			values[millisOf(point)] = histogramBits
+		}
 		stored[labels.FromMap(one.Metric).String()] = values
 	}
 	return stored, nil
 }
 
-// coveringQuery returns a query for a superset of the samples: it restricts the labels that all the series have.
-func coveringQuery(series []prompb.TimeSeries) url.Values {
+// coveringQuery returns a query for a superset of the floats, and of the results of rules that the samples may replace:
+// it restricts the labels that all those series have. It returns nil if there are none.
+func coveringQuery(series []prompb.TimeSeries, rules ruleSchedules) url.Values {
+	var builder labels.ScratchBuilder
+	covered := 0
 	from, to := int64(math.MaxInt64), int64(math.MinInt64)
 	patterns := map[string][]string{}
 	for _, one := range series {
+		groups := rules.groupsOf(one.ToLabels(&builder, nil))
+		if len(one.Samples)+len(groups) == 0 {
+			continue
+		}
+		covered++
 		for _, sample := range one.Samples {
 			from, to = min(from, sample.Timestamp), max(to, sample.Timestamp)
+		}
+		for _, g := range groups {
+			for _, at := range timestampsOf(one) {
+				from, to = min(from, *at), max(to, *at+g.Interval.Milliseconds())
+			}
 		}
 		for _, label := range one.Labels {
 			patterns[label.Name] = append(patterns[label.Name], regexp.QuoteMeta(label.Value))
 		}
 	}
+	if from > to {
+		return nil
+	}
 	var matchers []string
 	for name, values := range patterns {
-		if len(values) == len(series) {
+		if len(values) == covered {
 			slices.Sort(values)
 			matchers = append(matchers, fmt.Sprintf("%q=~%q", name, strings.Join(slices.Compact(values), "|")))
 		}

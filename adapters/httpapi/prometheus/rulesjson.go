@@ -19,6 +19,7 @@ type (
 		Rules          []any     `json:"rules"`
 		Interval       float64   `json:"interval"`
 		Limit          int       `json:"limit"`
+		QueryOffset    float64   `json:"queryOffset,omitempty"` // not in Prometheus
 		EvaluationTime float64   `json:"evaluationTime"`
 		LastEvaluation time.Time `json:"lastEvaluation"`
 	}
@@ -56,7 +57,7 @@ const unknown = "unknown"
 func (a *API) groupJSONOf(g *rule.GroupStatus, withAlerts bool) groupJSON {
 	response := groupJSON{
 		Name: g.Name, File: g.File, Rules: make([]any, len(g.Rules)), Interval: g.Interval.Seconds(), Limit: g.Limit,
-		EvaluationTime: g.Took.Seconds(), LastEvaluation: g.LastEvaluation,
+		EvaluationTime: g.Took.Seconds(), LastEvaluation: g.LastEvaluation, QueryOffset: g.QueryOffset.Seconds(),
 	}
 	for i := range g.Rules {
 		response.Rules[i] = a.ruleJSONOf(&g.Rules[i], withAlerts)
