@@ -99,6 +99,9 @@ func (c *factory) importCommand() *cobra.Command {
 // importPath imports one file or directory.
 func (o *importOptions) importPath(ctx context.Context, s *session, path string) error {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		s.noteIgnored("a data directory", o.file.Tags,
+			"format", "metric", "time", "value", "time-zone", "time-format", "decimal-comma", "decimal-point",
+			"precision", "again")
 		return s.importHistory(ctx, path, o)
 	}
 	if s.flags.from != "" {
@@ -108,6 +111,7 @@ func (o *importOptions) importPath(ctx context.Context, s *session, path string)
 		return fault.Field("--to", "is given for a file", "a Prometheus data directory")
 	}
 	return o.withInput(ctx, s, path, func(in *input) error {
+		s.noteIgnoredFor(in, o)
 		if o.dryRun {
 			return s.showFile(ctx, in, o)
 		}

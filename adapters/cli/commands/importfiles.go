@@ -107,3 +107,41 @@ func (o *importOptions) earlierRows(ctx context.Context, s *session, current *su
 		return nil
 	}
 }
+
+// noteIgnoredFor reports the flags that have no effect on a file.
+func (s *session) noteIgnoredFor(in *input, o *importOptions) {
+	var flags, tags []string
+	if !in.IsTable() {
+		flags = []string{"time", "value", "time-format", "decimal-comma", "decimal-point"}
+		tags = o.file.Tags
+	}
+	switch in.Format {
+	case samplefile.FormatInflux:
+		flags = append(flags, "metric", "time-zone")
+	case samplefile.FormatPrometheus:
+		flags = append(flags, "metric", "time-zone", "precision")
+	case formatParquet:
+		flags = append(flags, "format", "precision")
+	default:
+		flags = append(flags, "precision")
+	}
+	if in.Format == formatNDJSON && !in.IsTable() && s.isSet("metric") {
+		s.notef("--metric is ignored for samples that have a name")
+	}
+	s.noteIgnored("this "+in.Format+" input", tags, flags...)
+}
+
+// noteIgnored reports those flags that are set, and the tags that name a column. They are no error, because releases
+// have accepted them, and they may be meant for another of the inputs.
+func (s *session) noteIgnored(input string, tags []string, flags ...string) {
+	for _, flag := range flags {
+		if s.isSet(flag) {
+			s.notef("--%s is ignored: it does not apply to %s", flag, input)
+		}
+	}
+	for _, tag := range tags {
+		if !strings.Contains(tag, "=") {
+			s.notef("--tag %s is ignored: %s has no columns; key=value adds a tag", tag, input)
+		}
+	}
+}

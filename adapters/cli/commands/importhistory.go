@@ -49,6 +49,9 @@ func (s *session) importHistory(ctx context.Context, path string, o *importOptio
 	if h.from, h.to, err = s.rangeMillis(ctx, math.MinInt64, math.MaxInt64); err != nil {
 		return err
 	}
+	if h.from > h.to { // Releases have accepted it.
+		s.notef("--from is after --to, so no sample is imported")
+	}
 	parts, err := promtsdb.Open(path)
 	if err != nil {
 		return err

@@ -177,6 +177,30 @@ func TestImportOfPrometheusData(t *testing.T) {
 	}
 }
 
+func TestImportReportsIgnoredFlags(t *testing.T) {
+	f := func(path, args, want string) {
+		t.Helper()
+		code, out, _ := (&receiver{}).run(t, append(strings.Fields(args), path, "--dry-run")...)
+		if code != 0 || !strings.Contains(out, want) || strings.Count(out, "ignored") != strings.Count(want, "ignored") {
+			t.Errorf("%s: exit code %d\n%swant %s", args, code, out, want)
+		}
+	}
+	file := func(text string) string {
+		path := filepath.Join(t.TempDir(), "input")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	directory := dataDirectory(t)
+	f(directory, "--metric long --tag a=b", "--metric is ignored")
+	f(directory, "--tag host", "--tag host is ignored")
+	f(directory, "--from 1970-01-01T03:00 --to 1970-01-01T02:30", "--from is after --to")
+	f(file("m,a=b value=1 1700000000\n"), "--precision s --metric m", "--metric is ignored")
+	f(file("time,v\n2025-01-01,1\n"), "--precision s --metric m --value v", "--precision is ignored")
+	f(file(`{"metric_name":"m","value":1}`), "--time-zone UTC --value v", "--value is ignored")
+}
+
 // TestImportOfManySeries uses few samples and long labels, since the server accepts 16 MiB of new series per request.
 func TestImportOfManySeries(t *testing.T) {
 	db, err := tsdb.Open(t.TempDir(), nil, nil, tsdb.DefaultOptions(), nil)

@@ -221,6 +221,12 @@ func (f *File) Restart() error {
 	return err
 }
 
+// IsTable reports whether the options for columns apply, as they also do to JSON records.
+func (f *File) IsTable() bool {
+	_, is := f.reader.(*table)
+	return is
+}
+
 // Notes returns what the current pass has found so far.
 func (f *File) Notes() Notes {
 	n := f.notes()
