@@ -26,7 +26,7 @@ func runClient(t *testing.T, p *node.Process, args ...string) (code int, stdout,
 	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
 }
 
-// TestCompare holds Prometheus against a node with the same files, and against one with five planted differences.
+// TestCompare holds Prometheus against a node with the same files, and against one with six planted differences.
 func TestCompare(t *testing.T) {
 	nodetest.Long(t)
 	nodetest.NeedPrometheus(t)
@@ -38,7 +38,9 @@ func TestCompare(t *testing.T) {
   - {alert: Late, expr: vector(1), for: 0s}
 `
 	target, down := serveApplication(t, &atomic.Int64{}), freeAddress(t)
-	config := fmt.Sprintf(`global: {scrape_interval: 1s, evaluation_interval: 1s}
+	config := fmt.Sprintf(`global: {scrape_interval: 1s, evaluation_interval: 1s, external_labels: {site: x}}
+alerting:
+  alert_relabel_configs: [{target_label: a, replacement: ""}, {source_labels: [a, b], regex: c, action: drop}]
 rule_files: [rules.yml]
 scrape_configs:
 - {job_name: app, params: {digit: ["0"]}, static_configs: [{targets: ['%s']}],
@@ -55,7 +57,7 @@ scrape_configs:
 	nodetest.RunPrometheus(t.Context(), t, write(), address, config)
 	same := start(t, t.TempDir(), "PROMETHEUS_CONFIG="+write()+"/prometheus.yml")
 	other := start(t, t.TempDir(), "PROMETHEUS_CONFIG="+write("zone: a", "zone: b", "nothing", "odd", `["0"]`, `["3"]`,
-		"for: 0s", "for: 1h", "- {alert: Back", "#")+"/prometheus.yml")
+		"for: 0s", "for: 1h", "- {alert: Back", "#", "site: x", "site: z")+"/prometheus.yml")
 	prometheus := node.NewClient("http://"+address, 1)
 	defer prometheus.Close()
 	for _, c := range []*node.Client{prometheus, connect(t, same), connect(t, other)} {
@@ -82,7 +84,7 @@ scrape_configs:
 		}
 	}
 	f(same, 0)
-	f(other, 3,
+	f(other, 3, "config external_labels",
 		`target {instance="`+down+`", job="down", zone="a"}`, `target {instance="`+down+`", job="down", zone="b"}`,
 		`series odd{job="app"}`, "rule app/Back", "rule app/Late for", `alert {alertname="Late"}`, "result app/steady")
 	if code, _, errs := runClient(t, same, "compare", "http://me:s3cret@"+down); code != 1 ||

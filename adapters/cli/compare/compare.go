@@ -42,7 +42,7 @@ type Config struct {
 
 // Difference is one thing in which the servers differ.
 type Difference struct {
-	Kind        string `json:"kind"` // target, series, rule, result or alert
+	Kind        string `json:"kind"` // config, target, series, rule, result or alert
 	Subject     string `json:"subject"`
 	Prometheus  string `json:"prometheus"`
 	Cluster     string `json:"raftmetrics"`
@@ -159,6 +159,9 @@ func beginRound(ctx context.Context, c Config) (*round, error) {
 }
 
 func (r *round) compare(ctx context.Context) error {
+	if err := r.compareConfigs(ctx); err != nil {
+		return err
+	}
 	r.compareTargets()
 	if err := r.compareSeries(ctx); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"math"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/prometheus/common/model"
 )
@@ -97,6 +98,7 @@ func (r *round) compareResults(ctx context.Context, name string, a, b *rule) err
 	if err != nil {
 		return r.addFailure(Difference{Subject: name, Cluster: "error"}, err)
 	}
+	cause := sync.OnceValue(func() string { return r.findCause(ctx, a.Query) })
 	for _, key := range keysOf(theirs, ours) {
 		if !theirs[key].isContinuous() && !ours[key].isContinuous() {
 			b.flapping = append(b.flapping, cmp.Or(theirs[key], ours[key]).labels)
@@ -116,6 +118,12 @@ func (r *round) compareResults(ctx context.Context, name string, a, b *rule) err
 		if theirs[key] != nil && ours[key] != nil && selfMeasured.MatchString(a.Query) {
 			d.Known = true
 			d.Explanation = "each server measures its own " + selfMeasured.FindString(a.Query)
+		} else if a.expression == b.expression && cause() != "" {
+			d.Known = true
+			d.Explanation = cause()
+			if cause() == causeTie {
+				b.flapping = append(b.flapping, cmp.Or(theirs[key], ours[key]).labels)
+			}
 		}
 		r.add(d)
 	}

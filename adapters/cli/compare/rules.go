@@ -37,7 +37,7 @@ type rule struct {
 	interval   time.Duration
 	limit      int
 	expression string              // Query in one format, whichever version has printed it
-	flapping   []map[string]string // the labels of its results that come and go between scrapes
+	flapping   []map[string]string // the labels of its results that come and go between scrapes, or are tied
 }
 
 func parse(expression string) (parser.Expr, error) {
@@ -154,7 +154,7 @@ func (r *round) compareAlerts(a, b *rule) {
 		}
 		if flapping[key] {
 			d.Known = true
-			d.Explanation = "its condition comes and goes between scrapes"
+			d.Explanation = "its condition comes and goes between scrapes, or depends on a tie"
 		} else if theirs[key] != "" && ours[key] != "" {
 			d.Explanation = fmt.Sprintf("each server counts for: %v from its own first evaluation; compare again later",
 				seconds(b.Duration))
