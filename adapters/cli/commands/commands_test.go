@@ -44,6 +44,9 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.requests = append(f.requests, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(body)))
 	f.keys = append(f.keys, r.Header.Get("Idempotency-Key"))
 	response, known := f.results[r.Method+" "+r.URL.EscapedPath()]
+	if exact, is := f.results[r.Method+" "+r.URL.Path+"?agg="+r.URL.Query().Get("agg")]; is {
+		response = exact
+	}
 	if !known {
 		f.t.Errorf("unexpected %s %s", r.Method, r.URL)
 	}
@@ -549,6 +552,14 @@ func TestMissingNames(t *testing.T) {
 		if code, out, errs := f.run(strings.Fields(line)...); code != 0 || out != f.results["GET /aggregate"] ||
 			errs != want {
 			t.Errorf("%s: exit code %d\n%s%s\nwant\n%s", line, code, out, errs, want)
+		}
+	}
+	f.results["GET /aggregate"] = `{"aggregations":{"sum":0}}`
+	for _, count := range []string{"0", "2"} {
+		f.results["GET /aggregate?agg=count"] = `{"aggregations":{"count":` + count + `}}`
+		_, _, errs := f.run("query", "cpu_usage", "--agg", "sum", "--from", "2026")
+		if strings.Contains(errs, "no such samples") != (count == "0") {
+			t.Errorf("a sum of 0 over %s samples: %q", count, errs)
 		}
 	}
 	f.results["GET /aggregate"] = `404 {"error":{"code":"metric_not_found","message":"no such metric"}}`

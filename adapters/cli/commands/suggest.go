@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -94,7 +95,8 @@ func (s *session) staleMetric(ctx context.Context, expression string) (reason st
 // explain reports the tags and values of a query that no series has, if the result is empty or lacks a grouping tag.
 func (s *session) explain(ctx context.Context, query url.Values, a aggregateResponse) {
 	by := groupKeys(query)
-	if !a.isEmpty() && !slices.ContainsFunc(by, func(key string) bool { return !a.hasTag(key) }) {
+	empty := s.isEmpty(ctx, query, a)
+	if !empty && !slices.ContainsFunc(by, func(key string) bool { return !a.hasTag(key) }) {
 		return
 	}
 	list := func(what, key string) (listing, error) {
@@ -136,7 +138,7 @@ func (s *session) explain(ctx context.Context, query url.Values, a aggregateResp
 			note("tag "+key, key, found.TagKeys)
 		}
 	}
-	if metric := query.Get("metric"); !noted && a.isEmpty() && (query.Has("from") || query.Has("to")) {
+	if metric := query.Get("metric"); !noted && empty && (query.Has("from") || query.Has("to")) {
 		if last, err := fetchJSON[sample](ctx, s,
 			client.Request{Path: "/metrics/" + url.PathEscape(metric)}); err == nil {
 			s.notef("no such samples in this time; the newest of %s is of %s", metric, last.Timestamp)
@@ -144,8 +146,19 @@ func (s *session) explain(ctx context.Context, query url.Values, a aggregateResp
 	}
 }
 
-// isEmpty reports whether the result covers no samples.
-func (a aggregateResponse) isEmpty() bool {
+// isEmpty reports whether a result covers no samples. A 0 or a null does not tell, so then it counts them.
+func (s *session) isEmpty(ctx context.Context, query url.Values, a aggregateResponse) bool {
+	if !a.isZero() || slices.Contains(aggregations(query), "count") {
+		return a.isZero()
+	}
+	query = maps.Clone(query)
+	query.Set("agg", "count")
+	counted, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
+	return err == nil && counted.isZero()
+}
+
+// isZero reports whether the result has no windows, and no value but 0.
+func (a aggregateResponse) isZero() bool {
 	return !slices.ContainsFunc(a.all(), func(g groupResponse) bool {
 		if len(g.Windows) > 0 {
 			return true
