@@ -6,6 +6,7 @@ cd "$(dirname "$0")/.."
 export LC_ALL=C
 go=${GO:-go}
 libraries=deploy/duckdb-libraries.txt
+licences=deploy/duckdb-licences.txt
 
 fail() {
 	echo "notices: $*" >&2
@@ -43,8 +44,12 @@ while IFS='|' read -r module version root directory; do
 done <<<"$directories"
 
 heading "Libraries in DuckDB"
-echo "The terms of the MIT, BSD and Apache licences are printed above, and apply with the following copyright notices."
+echo "The MIT, BSD and Apache licences are printed above, and the others below. They apply with these copyright notices."
 grep -v '^#' $libraries | while IFS='|' read -r directory licence copyright; do
+	for name in ${licence// AND / }; do
+		[[ $name =~ ^(MIT|BSD-|Apache-) ]] || grep -q "^-------- $name " $licences || fail "$licences lacks $name"
+	done
 	printf '\n%s\nCopyright (c) %s\nLicence: %s\n' "${directory##*/}" "$copyright" "$licence"
 	echo "Source and licence text: https://github.com/duckdb/duckdb/tree/$(sed -n 's/^# tag //p' $libraries)/$directory"
 done
+cat $licences
