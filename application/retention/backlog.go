@@ -21,7 +21,7 @@ const (
 	countMax = 10 * time.Second
 	// countsMax bounds the metrics that are counted at once.
 	countsMax = 4
-	// flushMax bounds the wait for the flush before an estimate.
+	// flushMax bounds the wait for the flush and the vacuum before an estimate.
 	flushMax = 5 * time.Second
 )
 
@@ -62,7 +62,7 @@ func (a *Admin) Expiring(ctx context.Context, policy metric.RetentionPolicy) (in
 }
 
 // estimateTrimmed returns the days that a size limit would expire. It takes this node's replicas as typical of those of
-// the node that has most, and marks b as partial if there are none, or if they cannot be flushed.
+// the node that has most, and marks b as partial if there are none, or if they cannot be flushed and vacuumed.
 func (a *Admin) estimateTrimmed(
 	ctx context.Context, limit bytesize.Size, now metric.Timestamp, b *inbound.RetentionBacklog,
 ) metric.Trimmed {
@@ -72,14 +72,20 @@ func (a *Admin) estimateTrimmed(
 	ctx, cancel := context.WithTimeout(ctx, flushMax)
 	defer cancel()
 	flushed := a.config.Flusher.Flush(ctx) == nil
-	state, usage := a.config.View.State(), a.config.Files.Usage()
+	state := a.config.View.State()
 	own, most := len(state.ShardsOn(a.config.Self)), 1
 	for _, n := range state.Nodes() {
 		most = max(most, len(state.ShardsOn(n.ID())))
 	}
 	b.Estimated = true
 	b.Partial = own == 0 || !flushed
-	excess := usage.Total() - limit/bytesize.Size(most)*bytesize.Size(own)
+	share := limit / bytesize.Size(most) * bytesize.Size(own)
+	if flushed && a.config.Files.Usage().Total() > share { // as the Trimmer does before it measures
+		err := a.config.Files.Vacuum(ctx)
+		b.Partial = b.Partial || err != nil
+	}
+	usage := a.config.Files.Usage()
+	excess := usage.Total() - share
 	if excess <= 0 {
 		return metric.Trimmed{}
 	}

@@ -33,6 +33,7 @@ type sized struct {
 	state                      *cluster.State
 	times                      outbound.Times
 	usage, inMemory            archive.Usage
+	slack                      archive.Usage // counted until a vacuum
 	proposed, applied, flushed metric.Timestamp
 	flushErr                   error
 	flushes                    int
@@ -56,7 +57,7 @@ func (n *sized) State() *cluster.State                          { return n.state
 func (n *sized) Times() outbound.Times                          { return n.times }
 func (*sized) Refresh(context.Context) error                    { return nil }
 func (*sized) Shards() []outbound.ShardStatus                   { return []outbound.ShardStatus{{}} }
-func (n *sized) Usage() archive.Usage                           { return n.usage }
+func (n *sized) Usage() archive.Usage                           { return slices.Concat(n.usage, n.slack) }
 func (*sized) Boundary(shard.ID) (archive.Boundary, bool)       { return archive.Unbounded(), true }
 func (*sized) TaskFailed(string, error)                         {}
 func (*sized) DaysTrimmed(_ metric.Trimmed, _, _ bytesize.Size) {}
@@ -83,6 +84,7 @@ func (n *sized) Flush(context.Context) error {
 }
 
 func (n *sized) Vacuum(context.Context) error {
+	n.slack = nil
 	n.usage = slices.DeleteFunc(n.usage, func(s archive.UsageSpan) bool { return s.End.Start() <= n.flushed })
 	return nil
 }
@@ -134,6 +136,7 @@ func TestPreviewOfASize(t *testing.T) {
 	n, queries := newSized(t, 0), inboundmock.NewMockQueries(gomock.NewController(t))
 	queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Listed{}, nil)
 	n.usage, n.inMemory = nil, n.usage
+	n.slack = archive.Usage{{First: today - 9, End: today + 1, Bytes: 2 << 20}}
 	current := &rig{}
 	admin := retention.NewAdmin(retention.AdminConfig{
 		Policy: current, Heartbeat: n, Queries: queries, Self: states.ID(t, "a"), View: n, Files: n, Flusher: n,
