@@ -103,7 +103,9 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, pla
 	wait, cancel := context.WithTimeout(ctx, swapWait)
 	defer cancel()
 	if !tryUntil(wait, func() bool { return r.guard.tryBegin(r.file.TryLock) }) {
-		r.space.Store(&space{rewritten: true}) // Do not retry before the next flush.
+		kept := *before
+		kept.rewritten = true // Do not retry before the next flush.
+		r.space.Store(&kept)
 		return os.Remove(f.File(next))
 	}
 	defer r.file.Unlock()
