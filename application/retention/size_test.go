@@ -53,10 +53,11 @@ func newSized(t *testing.T, limit bytesize.Size) *sized {
 	return n
 }
 
-func (n *sized) State() *cluster.State                          { return n.state.Clone() }
-func (n *sized) Times() outbound.Times                          { return n.times }
-func (*sized) Refresh(context.Context) error                    { return nil }
-func (*sized) Shards() []outbound.ShardStatus                   { return []outbound.ShardStatus{{}} }
+func (n *sized) State() *cluster.State        { return n.state.Clone() }
+func (n *sized) Times() outbound.Times        { return n.times }
+func (*sized) Refresh(context.Context) error  { return nil }
+func (*sized) Shards() []outbound.ShardStatus { return []outbound.ShardStatus{{}} }
+
 func (n *sized) Usage() archive.Usage                           { return slices.Concat(n.usage, n.slack) }
 func (*sized) Boundary(shard.ID) (archive.Boundary, bool)       { return archive.Unbounded(), true }
 func (*sized) TaskFailed(string, error)                         {}

@@ -181,7 +181,8 @@ func TestImportReportsIgnoredFlags(t *testing.T) {
 	f := func(path, args, want string) {
 		t.Helper()
 		code, out, _ := (&receiver{}).run(t, append(strings.Fields(args), path, "--dry-run")...)
-		if code != 0 || !strings.Contains(out, want) || strings.Count(out, "ignored") != strings.Count(want, "ignored") {
+		if code != 0 || !strings.Contains(out, want) ||
+			strings.Count(out, "ignored") != strings.Count(want, "ignored") {
 			t.Errorf("%s: exit code %d\n%swant %s", args, code, out, want)
 		}
 	}

@@ -26,7 +26,12 @@ func serve(t *testing.T, config string, all results) *server {
 			points := strings.Repeat(fmt.Sprintf(`,[1,"%d"]`, value), windowParts+1)[1:]
 			series = append(series, fmt.Sprintf(`{"metric":{"instance":%q},"values":[%s]}`, instance, points))
 		}
-		_, _ = fmt.Fprintf(w, `{"status":"success","data":{"yaml":%q,"result":[%s]}}`, config, strings.Join(series, ","))
+		_, _ = fmt.Fprintf(
+			w,
+			`{"status":"success","data":{"yaml":%q,"result":[%s]}}`,
+			config,
+			strings.Join(series, ","),
+		)
 	}))
 	t.Cleanup(s.Close)
 	return &server{client: client.New(client.Server{URL: s.URL})}
