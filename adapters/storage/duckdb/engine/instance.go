@@ -103,11 +103,16 @@ func (i *Instance) configure(o Options) error {
 	return c.registerClassify()
 }
 
+// shrunkBytes is the limit during Shrink. It leaves room for the statement that restores the limit.
+const shrunkBytes = 2 << 20
+
+// drainQueues needs more than shrunkBytes and cannot spill. Eviction stops once there is room, so only an allocation
+// that fails drains all of DuckDB's eviction queues. Each otherwise keeps the descriptors of tens of thousands of freed
+// buffers, which the memory limit does not count.
+const drainQueues = "SELECT list(range) FROM range(1000000)"
+
 // Shrink evicts blocks from the buffer pool, by lowering its limit for a moment. No statement may run meanwhile. If the
 // limit cannot be raised again, that is fatal.
-//
-// The limit goes to zero because only that drains every eviction queue. A queue otherwise keeps the descriptors of tens
-// of thousands of freed buffers, which the limit does not count and which fragment the C heap.
 func (i *Instance) Shrink(ctx context.Context) {
 	c, err := i.Connect()
 	if err != nil {
@@ -115,7 +120,9 @@ func (i *Instance) Shrink(ctx context.Context) {
 	}
 	defer c.Close()
 	ctx = context.WithoutCancel(ctx)
-	_ = c.Exec(ctx, setMemory(0)) // If anything is in use it fails, but still evicts the rest.
+	if c.Exec(ctx, setMemory(shrunkBytes)) == nil { // If more is in use it fails, which drains the queues too.
+		_ = c.Exec(ctx, drainQueues)
+	}
 	if err := c.Exec(ctx, setMemory(i.memoryBytesMax)); err != nil {
 		_ = i.recordFatal(newError(mapping.ErrorTypeFatal, "restore the memory limit: "+err.Error()))
 	}
