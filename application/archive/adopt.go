@@ -139,7 +139,7 @@ func (p *adoption) update(ctx context.Context) error {
 		}),
 	}
 	for _, v := range offered {
-		if own, _ := known.Version(v.Day); own == v {
+		if own, _ := known.Version(v.Day); own == v || p.isAbandoned(v) {
 			continue
 		}
 		p.closing = max(p.closing, v.Day+1)

@@ -273,3 +273,29 @@ func TestForgetSkipsOnlyTheStoresVersion(t *testing.T) {
 	}
 	w.settle()
 }
+
+func TestAdoptionIgnoresAbandonedAttempts(t *testing.T) {
+	for name, hide := range map[string]func(*world){
+		"expired": func(w *world) {
+			must(0, w.retain("1h"))
+			must(0, w.retain("0"))
+		},
+		"deleted": func(w *world) { must(w.remove("c", today, today+1)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			first := archived(t)
+			first.record("c", today.Start())
+			first.wait(2 * day)
+			first.settle()
+			first.wait(day)
+			first.on("create day="+today.String(), ".json done", func() { first.fail("verify") })
+			if first.passes() == nil || first.state().Written > today || len(first.objectsOf(today)) == 0 {
+				t.Fatalf("want a day that is written but not committed: %+v", first.state())
+			}
+			hide(first)
+			w := first.restored("second")
+			must(w.adopt(""))
+			w.settle()
+		})
+	}
+}
