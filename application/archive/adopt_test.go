@@ -211,6 +211,9 @@ func TestAdoptionTakesOverEarlierDays(t *testing.T) {
 	first.record("b", (today - 12).Start())
 	first.set(inbound.ArchiveRequest{Start: true})
 	first.settle()
+	for range first.state().Step { // The restored cluster's own steps say nothing about the writer's.
+		must(0, w.reopen(today-3))
+	}
 	w.want = first.want
 	wantPreview(t, must(w.admin.Adopt(t.Context(), inbound.ArchiveCommand{DryRun: true})), "12 taken_over 1")
 	must(w.adopt(inbound.ClusterSide))
@@ -281,6 +284,14 @@ func TestAdoptionIgnoresAbandonedAttempts(t *testing.T) {
 			must(0, w.retain("0"))
 		},
 		"deleted": func(w *world) { must(w.remove("c", today, today+1)) },
+		"reopened and deleted": func(w *world) {
+			w.fail("create") // so no index is published after the attempt
+			must(0, w.reopen(today))
+			if _ = w.passes(); w.state().Closed > today {
+				w.t.Fatalf("want an open day: %+v", w.state())
+			}
+			must(w.remove("c", today, today+1))
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			first := archived(t)

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"hash/maphash"
@@ -62,7 +63,7 @@ func unreadable(day inbound.AffectedDay, err error) (inbound.AffectedDay, error)
 func (p *adoption) lacks(ctx context.Context, v archive.Version) (bool, error) {
 	_, known := p.own.Version(v.Day)
 	filledLater := !known && p.own.Role == archive.Reader &&
-		slices.Compare(orderOf(v.Attempt), []uint64{p.own.Generation, p.own.Step}) > 0
+		slices.Compare(orderOf(v.Attempt), []uint64{p.own.Generation, cmp.Or(p.own.RestoredStep, p.own.Step)}) > 0
 	switch {
 	case v.Day < p.own.Dropped:
 		return filledLater || slices.Contains(p.own.Damaged, v.Day), nil

@@ -27,11 +27,11 @@ func (p *adoption) storedState(ctx context.Context) (archive.State, error) {
 	return p.withUnindexed(ctx, p.store, index, p.own.Settings)
 }
 
-// isAbandoned reports whether a version that is in no index was written from a closed day that the restored shards
-// still hold. They have the later state of that day: what only the version has was deleted or has expired since.
+// isAbandoned reports whether a version that is in no index was written before the backup, from a day that the restored
+// shards hold. They have the later state of that day: what only the version has was deleted or has expired since.
 func (p *adoption) isAbandoned(v archive.Version) bool {
-	return p.own.Role == archive.Reader && v.Day >= p.own.Dropped && v.Day < p.own.Closed &&
-		slices.Compare(orderOf(v.Attempt), []uint64{p.own.Generation, p.own.Step + 1}) < 0 &&
+	return p.own.RestoredStep > 0 && v.Day >= p.own.Dropped && !p.own.Takeover.Has(v.Day) &&
+		slices.Compare(orderOf(v.Attempt), []uint64{p.own.Generation, p.own.RestoredStep + 1}) < 0 &&
 		!slices.Contains(p.published.Offered().Versions, v)
 }
 

@@ -102,6 +102,9 @@ type State struct {
 	Damaged   []Day      `json:"damaged,omitempty"` // whose versions failed their last check; ascending
 	Trouble   Trouble    `json:"trouble,omitzero"`
 
+	// RestoredStep, unless 0, is the writer's Step when this Reader's shards were copied from it.
+	RestoredStep uint64 `json:"restored_step,omitempty"`
+
 	Owed []OwedPins `json:"owed_pins,omitempty"`
 	// Unconditional is the URL of a store that was found to ignore conditional writes.
 	Unconditional string `json:"unconditional,omitempty"`
@@ -192,6 +195,9 @@ func (s State) HeldUntil(now metric.Timestamp) (metric.Timestamp, bool) {
 
 // Detached returns the state for another cluster that was restored from this one: it only reads the archive.
 func (s State) Detached() State {
+	if s.Role == Writer || s.Role == Fenced {
+		s.RestoredStep = s.Step
+	}
 	if s.Enabled() && s.Role != Attaching {
 		s.Role = Reader
 	}

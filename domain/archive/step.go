@@ -52,6 +52,7 @@ func (s State) step(c Step) (State, error) {
 	switch {
 	case c.Write > s.Generation:
 		next.Role, next.Generation = Writer, c.Write
+		next.RestoredStep = 0
 		next = next.takingOver(c.Takeover)
 		if c.Closing != nil {
 			next.Closing = max(next.Closing, *c.Closing)

@@ -96,7 +96,8 @@ func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
 	state := r.from.state.Archive().Reconciled(b.boundary)
 	if state.Enabled() {
 		if slices.ContainsFunc(r.plan, func(one recovered) bool { return !one.found }) {
-			state = state.WithFormer()
+			state = state.WithFormer().Detached()
+			state.RestoredStep = 0        // an uncommitted attempt may have the lost samples
 			state.Dropped = state.Written // only the archive has these days whole
 		}
 		var err error
