@@ -52,6 +52,15 @@ func (t boundTypes) find(of origin) boundType {
 	return cmp.Or(t[of], t[origin{of.name, of.job, anyValue}])
 }
 
+// seriesTypes has the types of single series whose origin may have both, as when a scraped and a federated series differ
+// only in an external label.
+type seriesTypes map[uint64]boundType
+
+// withoutBounds identifies a histogram or summary.
+func withoutBounds(name string, set map[string]string) uint64 {
+	return labels.NewBuilder(labels.FromMap(set)).Set(model.MetricNameLabel, name).Del(boundLabels...).Labels().Hash()
+}
+
 var boundLabels = []string{model.BucketLabel, model.QuantileLabel}
 
 func boundsQuery(label string) url.Values {
@@ -59,36 +68,62 @@ func boundsQuery(label string) url.Values {
 }
 
 // loadScrapedTypes adds the types that the cluster's own scrapes show.
-func (s *session) loadScrapedTypes(ctx context.Context, types boundTypes) error {
+func (s *session) loadScrapedTypes(ctx context.Context, n *normalizer) error {
 	if scrapes, err := s.hasScrapeJobs(ctx); !scrapes { // Current series then stem from an import.
 		return err
 	}
 	for _, label := range boundLabels {
-		body, err := s.sendBatch(ctx, client.Request{Path: "/api/v1/query", Query: boundsQuery(label)})
+		grouped, err := s.fetchCurrent(ctx, boundsQuery(label))
 		if err != nil {
 			return err
 		}
-		var response struct{ Data struct{ Result []rawSeries } }
-		if err := json.Unmarshal(body, &response); err != nil {
-			return err
-		}
-		current := map[string]bool{}
-		kinds := map[origin]boundType{}
-		for _, one := range response.Data.Result {
-			current[labels.FromMap(one.Metric).String()] = true
-			kinds[originOf(one.Metric)] = typedBounds
-		}
-		for _, one := range response.Data.Result {
-			bounds.Normalize(one.Metric)
-			if !current[labels.FromMap(one.Metric).String()] {
-				kinds[originOf(one.Metric)] = untypedBounds
+		unnormalized := map[string]bool{}
+		for _, one := range grouped {
+			if bounds.Normalize(one.Metric) {
+				unnormalized[one.Metric[model.MetricNameLabel]] = true
 			}
 		}
-		for of, kind := range kinds {
-			types.add(of, kind)
+		for _, one := range grouped {
+			if of := originOf(one.Metric); !unnormalized[of.name] {
+				n.types.add(of, typedBounds)
+			}
+		}
+		for name := range unnormalized {
+			series, err := s.fetchCurrent(ctx, url.Values{"query": {fmt.Sprintf(`{__name__=%q,%s!=""}`, name, label)}})
+			if err != nil {
+				return err
+			}
+			n.addScraped(name, series)
 		}
 	}
 	return nil
+}
+
+func (s *session) fetchCurrent(ctx context.Context, query url.Values) ([]rawSeries, error) {
+	body, err := s.sendBatch(ctx, client.Request{Path: "/api/v1/query", Query: query})
+	if err != nil {
+		return nil, err
+	}
+	var response struct{ Data struct{ Result []rawSeries } }
+	err = json.Unmarshal(body, &response)
+	return response.Data.Result, err
+}
+
+// addScraped adds the types of a metric's current series. Of two spellings of a series, the older stems from an import.
+func (n *normalizer) addScraped(name string, series []rawSeries) {
+	current := map[uint64]bool{}
+	for _, one := range series {
+		current[labels.FromMap(one.Metric).Hash()] = true
+		n.series[withoutBounds(name, one.Metric)] = typedBounds
+	}
+	for _, one := range series {
+		if bounds.Normalize(one.Metric) && !current[labels.FromMap(one.Metric).Hash()] {
+			n.series[withoutBounds(name, one.Metric)] = untypedBounds
+		}
+	}
+	for _, one := range series {
+		n.types.add(originOf(one.Metric), n.series[withoutBounds(name, one.Metric)])
+	}
 }
 
 // hasScrapeJobs reports whether the cluster scrapes anything but itself.
@@ -111,21 +146,22 @@ func (s *session) hasScrapeJobs(ctx context.Context) (bool, error) {
 // normalizer implements --normalize-bounds.
 type normalizer struct {
 	types         boundTypes
+	series        seriesTypes
 	kept, guessed map[string]bool // metrics
 }
 
 func (o *importOptions) loadNormalizer(ctx context.Context, s *session) error {
-	types := boundTypes{}
-	o.normalizer = &normalizer{types: types, kept: map[string]bool{}, guessed: map[string]bool{}}
+	n := &normalizer{types: boundTypes{}, series: seriesTypes{}, kept: map[string]bool{}, guessed: map[string]bool{}}
+	o.normalizer = n
 	if o.typesFrom != "" {
 		prometheus, err := newPrometheusClient("--types-from", client.Server{URL: o.typesFrom, Token: o.typesToken})
 		if err != nil {
 			return err
 		}
 		defer prometheus.Close()
-		return (&prometheusTypes{client: prometheus, types: types}).load(ctx)
+		return (&prometheusTypes{client: prometheus, types: n.types, series: n.series}).load(ctx)
 	}
-	err := s.loadScrapedTypes(ctx, types)
+	err := s.loadScrapedTypes(ctx, n)
 	switch {
 	case err != nil && (o.dryRun || fault.KindOf(err) == fault.Forbidden):
 		s.notef("cannot tell which metrics are untyped, so all bounds are normalized: %v", err)
@@ -139,6 +175,9 @@ func (n *normalizer) apply(name string, set map[string]string) {
 	of := originOf(set)
 	of.name = name
 	kind := n.types.find(of)
+	if kind == typedBounds|untypedBounds {
+		kind = n.series[withoutBounds(name, set)]
+	}
 	if kind == untypedBounds {
 		n.kept[name] = true
 	} else if changed := bounds.Normalize(set); changed && kind != typedBounds {

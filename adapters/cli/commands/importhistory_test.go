@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/prometheus/prometheus/model/labels"
@@ -28,6 +30,7 @@ import (
 
 // receiver accepts remote write requests and records the value of each series and timestamp.
 type receiver struct {
+	now  time.Time
 	read http.HandlerFunc // if nil, the token may only write
 	mu   struct {
 		sync.Mutex
@@ -46,7 +49,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	case "/cluster/retention":
 		_, _ = io.WriteString(w, `{"default":"0","rules":[{"metric":"short","keep":"1h"}]}`)
 	case "/health":
-		_, _ = io.WriteString(w, `{"time":"1970-01-01T08:00:00Z"}`)
+		_, _ = fmt.Fprintf(w, `{"time":%q}`, cmp.Or(r.now, time.Unix(8*3600, 0)).Format(time.RFC3339))
 	case "/api/v1/query", "/api/v1/targets", "/api/v1/rules":
 		if r.read == nil {
 			http.Error(w, `{"errorType":"forbidden","error":"no","scope":"read"}`, http.StatusForbidden)
@@ -257,8 +260,9 @@ func TestImportKeepsBoundsOfUntypedMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := db.Appender(t.Context())
-	for _, job := range []string{"typed", "untyped", "ended"} {
-		if _, err := a.Append(0, labels.FromStrings("__name__", "m", "job", job, "le", "1"), 0, 1); err != nil {
+	for _, of := range [][2]string{{"typed"}, {"typed", "far"}, {"untyped"}, {"ended"}} {
+		series := labels.FromStrings("__name__", "m", "job", of[0], "dc", of[1], "le", "1")
+		if _, err := a.Append(0, series, 0, 1); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -270,6 +274,7 @@ func TestImportKeepsBoundsOfUntypedMetrics(t *testing.T) {
 		r := &receiver{read: func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = fmt.Fprintf(w, `{"data":{"activeTargets":[{"scrapePool":%q}],"result":[
 				{"metric":{"__name__":"m","job":"typed","le":"1"}},
+				{"metric":{"__name__":"m","job":"typed","le":"1","dc":"far"}},
 				{"metric":{"__name__":"m","job":"typed","le":"1.0"}},
 				{"metric":{"__name__":"m","job":"untyped","le":"1"}}]}}`, pool)
 		}}
@@ -279,6 +284,6 @@ func TestImportKeepsBoundsOfUntypedMetrics(t *testing.T) {
 			t.Errorf("stored %q, want %q\n%s", sortedKeys(stored), want, out)
 		}
 	}
-	f("federate", "le 1.0 ", "le 1.0 ", "le 1 ")
-	f("raftmetrics", "le 1.0 ", "le 1.0 ", "le 1.0 ")
+	f("federate", "le 1 ", "le 1.0 ", "le 1.0 ", "le 1 ")
+	f("raftmetrics", "le 1.0 ", "le 1.0 ", "le 1.0 ", "le 1.0 ")
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/url"
 	"regexp"
@@ -21,12 +22,15 @@ import (
 type prometheusTypes struct {
 	client *client.Client
 	types  boundTypes
+	series seriesTypes
 
 	rules    map[string][]prometheusRule // by the metric that they write
 	targets  map[origin]bool             // without names
 	current  map[origin]bool             // of the series with bounds
 	renames  bool                        // relabeling changes names, which metadata does not reflect
 	declared map[string]boundTypes       // by metric
+
+	targetLabels map[uint64]bool
 }
 
 type prometheusRule struct {
@@ -62,6 +66,13 @@ func (p *prometheusTypes) load(ctx context.Context) error {
 	for of := range p.current {
 		if p.rules[of.name] == nil {
 			p.types.add(of, p.ofScraped(of))
+		}
+	}
+	for name, declared := range p.declared {
+		if declared[origin{"", anyValue, anyValue}] == typedBounds|untypedBounds {
+			if err := p.separateRelayed(ctx, name); err != nil {
+				return err
+			}
 		}
 	}
 	for of := range p.current {
@@ -100,9 +111,10 @@ func (p *prometheusTypes) loadSetup(ctx context.Context) error {
 			}
 		}
 	}
-	p.targets = map[origin]bool{}
+	p.targets, p.targetLabels = map[origin]bool{}, map[uint64]bool{}
 	for _, t := range targets.ActiveTargets {
 		p.targets[originOf(t.Labels)] = true
+		p.targetLabels[withoutBounds("", t.Labels)] = true
 	}
 	return err
 }
@@ -136,18 +148,74 @@ func (p *prometheusTypes) loadMetadata(ctx context.Context, name, label string) 
 	return nil
 }
 
+// separateRelayed finds the series of a metric that have the job and instance of a target, but come from another one
+// with honor_labels. A target's own samples have the timestamp of its series up. One query reads both, so that no
+// scrape comes between.
+func (p *prometheusTypes) separateRelayed(ctx context.Context, name string) error {
+	var current struct {
+		Result []struct {
+			Metric map[string]string
+			Value  [2]any
+		}
+	}
+	query := fmt.Sprintf(`max without (le, quantile) (timestamp({__name__=%q}))`+
+		` or label_replace(timestamp(up), "le", "up", "", "")`, name)
+	if err := p.fetch(ctx, "query", url.Values{"query": {query}}, &current); err != nil {
+		return err
+	}
+	type scrape struct {
+		target origin
+		at     string
+	}
+	scrapes := map[scrape]bool{}
+	series := map[scrape][]uint64{}
+	for _, one := range current.Result {
+		from := scrape{originOf(one.Metric), fmt.Sprint(one.Value[1])}
+		if one.Metric[model.BucketLabel] != "up" {
+			series[from] = append(series[from], withoutBounds(name, one.Metric))
+		} else if p.targetLabels[withoutBounds("", one.Metric)] { // not a federated up
+			scrapes[from] = true
+		}
+	}
+	stamped := map[origin]bool{} // Other targets set timestamps themselves, or lack the metric.
+	for from := range scrapes {
+		stamped[from.target] = stamped[from.target] || len(series[from]) > 0
+	}
+	relayed := p.ofRelayed(name)
+	for from, list := range series {
+		if !stamped[from.target] {
+			continue
+		}
+		of := origin{name, from.target.job, from.target.instance}
+		kind := relayed
+		if scrapes[from] {
+			kind = p.ofScraped(of)
+		}
+		p.types.add(of, kind)
+		for _, id := range list {
+			p.series[id] = kind
+		}
+	}
+	return nil
+}
+
+// ofRelayed returns the type of a metric in the targets that declare it, but have no series of it under their own job
+// and instance, because of honor_labels.
+func (p *prometheusTypes) ofRelayed(name string) (kind boundType) {
+	for target, declares := range p.declared[name] {
+		if p.targets[target] && !p.current[origin{name, target.job, target.instance}] {
+			kind |= declares
+		}
+	}
+	return kind
+}
+
 func (p *prometheusTypes) ofScraped(of origin) boundType {
 	declared := p.declared[of.name]
 	target := origin{job: of.job, instance: of.instance}
 	switch {
-	case !p.targets[target]: // With honor_labels, it comes from a target that does not have the metric as its own.
-		var kind boundType
-		for other, declares := range declared {
-			if p.targets[other] && !p.current[origin{of.name, other.job, other.instance}] {
-				kind |= declares
-			}
-		}
-		return kind
+	case !p.targets[target]:
+		return p.ofRelayed(of.name)
 	case declared[target] == unknownBounds && !p.renames:
 		return untypedBounds
 	default:
