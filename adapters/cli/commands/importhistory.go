@@ -58,7 +58,7 @@ func (s *session) importHistory(ctx context.Context, path string, o *importOptio
 	}
 	defer func() { err = errors.Join(err, promtsdb.Close(parts)) }()
 	if !o.dryRun {
-		h.rules, err = s.fetchSchedules(ctx)
+		h.rules, err = s.awaitSchedules(ctx, h.to)
 		if fault.KindOf(err) == fault.Forbidden {
 			s.notef("the token may not read the rules, so imported results are added to theirs")
 		} else if err != nil {

@@ -47,6 +47,7 @@ func (s *session) dropStored(ctx context.Context, batch []prompb.TimeSeries, rul
 			values := stored[set.String()]
 			for _, g := range rules.groupsOf(set) {
 				alignResults(chunk[i], g, values)
+				dropCurrentResult(&chunk[i], g, values)
 			}
 			chunk[i].Samples = slices.DeleteFunc(chunk[i].Samples, func(one prompb.Sample) bool {
 				bits, found := values[one.Timestamp]
@@ -115,7 +116,7 @@ func coveringQuery(series []prompb.TimeSeries, rules ruleSchedules) url.Values {
 		}
 		for _, g := range groups {
 			for _, at := range timestampsOf(one) {
-				from, to = min(from, *at), max(to, *at+g.Interval.Milliseconds())
+				from, to = min(from, *at-g.Interval.Milliseconds()), max(to, *at+g.Interval.Milliseconds())
 			}
 		}
 		for _, label := range one.Labels {

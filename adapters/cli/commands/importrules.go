@@ -3,8 +3,10 @@ package commands
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"math"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -19,8 +21,64 @@ import (
 // ruleName identifies the rules of a type, recording or alerting, that have one name.
 type ruleName struct{ Type, Name string }
 
-// ruleSchedules has the groups of the cluster's rules, with only what determines their timestamps.
-type ruleSchedules map[ruleName][]*rule.Group
+const (
+	// catchUpPoll is the time between two checks of a catch-up.
+	catchUpPoll = 250 * time.Millisecond
+	// catchUpIdlePolls is how many checks without progress end the wait. They outlast the timeout of a rule.
+	catchUpIdlePolls = 120
+)
+
+// ruleSchedules has the groups of the cluster's rules, with only their timestamps.
+type ruleSchedules map[ruleName][]*rule.GroupStatus
+
+// awaitSchedules returns the schedules once all groups have evaluated the time until now, or until the end of the
+// import. A catch-up and an import each look for the other's results before they write, so they must not overlap.
+func (s *session) awaitSchedules(ctx context.Context, endMillis int64) (ruleSchedules, error) {
+	schedules, err := s.fetchSchedules(ctx)
+	if err != nil || len(schedules) == 0 {
+		return nil, err
+	}
+	now, err := s.now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var before map[string]int64
+	for polls, idle := 0, 0; ; polls++ {
+		behind := schedules.behind(now, endMillis)
+		if idle++; !maps.Equal(behind, before) {
+			before, idle = behind, 0
+		}
+		switch {
+		case len(behind) == 0:
+			return schedules, nil
+		case idle == catchUpIdlePolls:
+			s.notef("rule groups are stalled, and may double results if they resume during the import: %s",
+				abbreviate(sortedKeys(behind)))
+			return schedules, nil
+		case polls == int(time.Second/catchUpPoll):
+			s.notef("waiting for rule groups to catch up: %s", abbreviate(sortedKeys(behind)))
+		}
+		if err := pause(ctx, catchUpPoll); err != nil {
+			return nil, err
+		}
+		if schedules, err = s.fetchSchedules(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// behind returns the last result's timestamp for each group that owes results before the end of the import.
+func (r ruleSchedules) behind(now time.Time, endMillis int64) map[string]int64 {
+	behind := map[string]int64{}
+	for _, groups := range r {
+		for _, g := range groups {
+			if g.LastEvaluation.Before(g.Slot(now)) && lastResult(g) < endMillis {
+				behind[g.File+";"+g.Name] = lastResult(g)
+			}
+		}
+	}
+	return behind
+}
 
 func (s *session) fetchSchedules(ctx context.Context) (ruleSchedules, error) {
 	body, err := s.sendBatch(ctx, client.Request{Path: "/api/v1/rules", Query: url.Values{"exclude_alerts": {"true"}}})
@@ -30,6 +88,7 @@ func (s *session) fetchSchedules(ctx context.Context) (ruleSchedules, error) {
 	type group struct {
 		File, Name            string
 		Interval, QueryOffset float64
+		LastEvaluation        time.Time
 		Rules                 []ruleName
 	}
 	var response struct{ Data struct{ Groups []group } }
@@ -39,17 +98,18 @@ func (s *session) fetchSchedules(ctx context.Context) (ruleSchedules, error) {
 	duration := func(seconds float64) time.Duration { return time.Duration(math.Round(seconds * 1e9)) }
 	schedules := ruleSchedules{}
 	for _, g := range response.Data.Groups {
+		status := &rule.GroupStatus{LastEvaluation: g.LastEvaluation, Group: rule.Group{
+			File: g.File, Name: g.Name, Interval: duration(g.Interval), QueryOffset: duration(g.QueryOffset),
+		}}
 		for _, name := range g.Rules {
-			schedules[name] = append(schedules[name], &rule.Group{
-				File: g.File, Name: g.Name, Interval: duration(g.Interval), QueryOffset: duration(g.QueryOffset),
-			})
+			schedules[name] = append(schedules[name], status)
 		}
 	}
 	return schedules, nil
 }
 
 // groupsOf returns the groups that may write a series.
-func (r ruleSchedules) groupsOf(series labels.Labels) []*rule.Group {
+func (r ruleSchedules) groupsOf(series labels.Labels) []*rule.GroupStatus {
 	name := series.Get(model.MetricNameLabel)
 	if name == "ALERTS" || name == "ALERTS_FOR_STATE" {
 		return r[ruleName{Type: "alerting", Name: series.Get(model.AlertNameLabel)}]
@@ -57,8 +117,10 @@ func (r ruleSchedules) groupsOf(series labels.Labels) []*rule.Group {
 	return r[ruleName{Type: "recording", Name: name}]
 }
 
+func lastResult(g *rule.GroupStatus) int64 { return g.LastEvaluation.Add(-g.QueryOffset).UnixMilli() }
+
 // nextResult returns the first timestamp after another at which a group writes results, both in milliseconds.
-func nextResult(g *rule.Group, after int64) int64 {
+func nextResult(g *rule.GroupStatus, after int64) int64 {
 	return g.Next(time.UnixMilli(after).Add(g.QueryOffset)).Add(-g.QueryOffset).UnixMilli()
 }
 
@@ -79,7 +141,7 @@ func timestampsOf(series prompb.TimeSeries) (times []*int64) {
 
 // alignResults moves each new result of a rule onto the one that g has stored for the same interval, if any, so that it
 // replaces it. The imported one wins, because a catch-up before the import has lacked its input.
-func alignResults(series prompb.TimeSeries, g *rule.Group, stored map[int64]uint64) {
+func alignResults(series prompb.TimeSeries, g *rule.GroupStatus, stored map[int64]uint64) {
 	times, taken := timestampsOf(series), map[int64]bool{}
 	for _, at := range times {
 		taken[*at] = true
@@ -92,4 +154,17 @@ func alignResults(series prompb.TimeSeries, g *rule.Group, stored map[int64]uint
 			taken[slot] = true
 		}
 	}
+}
+
+// dropCurrentResult leaves the current interval to g, if it writes the series. Only a catch-up skips what was imported.
+func dropCurrentResult(series *prompb.TimeSeries, g *rule.GroupStatus, stored map[int64]uint64) {
+	last := lastResult(g)
+	if _, writes := stored[last]; !writes {
+		return
+	}
+	isCurrent := func(at int64) bool { return at > last && at < last+g.Interval.Milliseconds() }
+	series.Samples = slices.DeleteFunc(series.Samples, func(s prompb.Sample) bool { return isCurrent(s.Timestamp) })
+	series.Histograms = slices.DeleteFunc(series.Histograms, func(h prompb.Histogram) bool {
+		return isCurrent(h.Timestamp)
+	})
 }
