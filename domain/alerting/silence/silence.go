@@ -48,13 +48,19 @@ func (m Matcher) Compile() (func(string) bool, error) {
 	}
 	return func(value string) bool {
 		plain := m.plain(value)
-		return (pattern.MatchString(value) || (plain != value && pattern.MatchString(plain))) != m.Negated
+		matches := pattern.MatchString(value) || plain != value && pattern.MatchString(plain)
+		if !matches && m.isOnBound() && m.plain(plain+".0") == plain { // a whole number
+			matches = pattern.MatchString(plain + ".0")
+		}
+		return matches != m.Negated
 	}, nil
 }
 
+func (m Matcher) isOnBound() bool { return m.Name == "le" || m.Name == "quantile" }
+
 // plain returns a bound as the shortest decimal, and other label values unchanged.
 func (m Matcher) plain(value string) string {
-	if m.Name == "le" || m.Name == "quantile" {
+	if m.isOnBound() {
 		if bound, err := strconv.ParseFloat(value, 64); err == nil {
 			return strconv.FormatFloat(bound, 'f', -1, 64)
 		}
