@@ -47,7 +47,7 @@ func (s *session) dropStored(ctx context.Context, batch []prompb.TimeSeries, rul
 			values := stored[set.String()]
 			for _, g := range rules.groupsOf(set) {
 				alignResults(chunk[i], g, values)
-				dropCurrentResult(&chunk[i], g, values)
+				dropLaterResults(&chunk[i], g, values)
 			}
 			chunk[i].Samples = slices.DeleteFunc(chunk[i].Samples, func(one prompb.Sample) bool {
 				bits, found := values[one.Timestamp]

@@ -54,6 +54,7 @@ func (s *session) awaitSchedules(ctx context.Context, endMillis int64) (ruleSche
 		case idle == catchUpIdlePolls:
 			s.notef("rule groups are stalled, and may double results if they resume during the import: %s",
 				abbreviate(sortedKeys(behind)))
+			schedules.forgetProgress(behind)
 			return schedules, nil
 		case polls == int(time.Second/catchUpPoll):
 			s.notef("waiting for rule groups to catch up: %s", abbreviate(sortedKeys(behind)))
@@ -73,11 +74,24 @@ func (r ruleSchedules) behind(now time.Time, endMillis int64) map[string]int64 {
 	for _, groups := range r {
 		for _, g := range groups {
 			if g.LastEvaluation.Before(g.Slot(now)) && lastResult(g) < endMillis {
-				behind[g.File+";"+g.Name] = lastResult(g)
+				behind[groupTitle(g)] = lastResult(g)
 			}
 		}
 	}
 	return behind
+}
+
+func groupTitle(g *rule.GroupStatus) string { return g.Name + " in " + g.File }
+
+// forgetProgress keeps dropLaterResults from relying on stalled groups.
+func (r ruleSchedules) forgetProgress(stalled map[string]int64) {
+	for _, groups := range r {
+		for _, g := range groups {
+			if _, found := stalled[groupTitle(g)]; found {
+				g.LastEvaluation = time.Time{}
+			}
+		}
+	}
 }
 
 func (s *session) fetchSchedules(ctx context.Context) (ruleSchedules, error) {
@@ -156,15 +170,12 @@ func alignResults(series prompb.TimeSeries, g *rule.GroupStatus, stored map[int6
 	}
 }
 
-// dropCurrentResult leaves the current interval to g, if it writes the series. Only a catch-up skips what was imported.
-func dropCurrentResult(series *prompb.TimeSeries, g *rule.GroupStatus, stored map[int64]uint64) {
+// dropLaterResults leaves the time since the import began to g, if it writes the series. Only a catch-up skips what was
+// imported.
+func dropLaterResults(series *prompb.TimeSeries, g *rule.GroupStatus, stored map[int64]uint64) {
 	last := lastResult(g)
-	if _, writes := stored[last]; !writes {
-		return
+	if _, writes := stored[last]; writes {
+		series.Samples = slices.DeleteFunc(series.Samples, func(s prompb.Sample) bool { return s.Timestamp > last })
+		series.Histograms = slices.DeleteFunc(series.Histograms, func(h prompb.Histogram) bool { return h.Timestamp > last })
 	}
-	isCurrent := func(at int64) bool { return at > last && at < last+g.Interval.Milliseconds() }
-	series.Samples = slices.DeleteFunc(series.Samples, func(s prompb.Sample) bool { return isCurrent(s.Timestamp) })
-	series.Histograms = slices.DeleteFunc(series.Histograms, func(h prompb.Histogram) bool {
-		return isCurrent(h.Timestamp)
-	})
 }
