@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,50 +17,97 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
+const (
+	typesRules = `groups:
+- name: g
+  rules:
+  - {record: by_site, expr: 'sum by (site, le) (wait_bucket)'}
+  - {record: chain, expr: 'by_site or chain'}
+  - {record: only_far, expr: 'sum by (le) (wait_bucket{site="far"})'}
+  - {record: everywhere, expr: 'sum by (le) (wait_bucket{site="near"})'}
+  - {record: relabeled, expr: 'label_replace(bare_bucket, "site", "x", "", "")'}
+  - {record: fixed, expr: 'sum(wait_bucket)', labels: {le: "1"}}
+  - {alert: Wait, expr: wait_bucket, labels: {severity: page}}
+`
+	typesConfig = `global: {scrape_interval: 1s, evaluation_interval: 1s}
+rule_files: [rules.yml]
+scrape_configs:
+- {job_name: app, static_configs: [{targets: ['%s'], labels: {site: near}}]}
+- {job_name: federate, honor_labels: true, metrics_path: /federate, static_configs: [{targets: ['%[1]s']}]}
+`
+	typesFederated = `# TYPE wait_bucket untyped
+wait_bucket{job="app",instance=%q,site="far",le="1"} 7 %d
+# TYPE gone_bucket untyped
+gone_bucket{job="app",instance=%[1]q,site="far",le="1"} 7 %d
+# TYPE everywhere untyped
+everywhere{instance="",site="far",le="1"} 7 %[2]d
+up{job="app",instance=%[1]q,site="far"} 1 %d
+# TYPE pushed histogram
+pushed_bucket{job="batch",le="1"} 1
+`
+)
+
 // Two sites have a target with the same job and instance, and one federates the other.
-func TestImportSeparatesFederatedSeries(t *testing.T) {
+func TestImportTakesTypesFromPrometheus(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
 	nodetest.NeedPrometheus(t)
 	began := time.Now().UnixMilli()
+	var ended atomic.Bool
 	target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 		if r.URL.Path == "/federate" {
-			_, _ = fmt.Fprintf(w, `# TYPE wait_bucket untyped
-wait_bucket{job="app",instance=%q,site="far",le="1"} 7 %d
-up{job="app",instance=%[1]q,site="far"} 1 %d
-`, r.Host, began)
+			_, _ = fmt.Fprintf(w, typesFederated, r.Host, began)
 			return
+		}
+		if !ended.Load() {
+			_, _ = fmt.Fprint(w, "bare_bucket{le=\"1\"} 1\n# TYPE gone histogram\ngone_bucket{le=\"1\"} 1\n")
 		}
 		_, _ = fmt.Fprint(w, "# TYPE wait histogram\nwait_bucket{le=\"1\"} 5\n")
 	}))
 	t.Cleanup(target.Close)
 	dir, address := t.TempDir(), freeAddress(t)
-	nodetest.RunPrometheus(t.Context(), t, dir, address, fmt.Sprintf(`global: {scrape_interval: 1s}
-scrape_configs:
-- {job_name: app, static_configs: [{targets: ['%s'], labels: {site: near}}]}
-- {job_name: federate, honor_labels: true, metrics_path: /federate, static_configs: [{targets: ['%[1]s']}]}
-`, target.Listener.Addr()))
-	prometheus := node.NewClient("http://"+address, 1)
-	t.Cleanup(prometheus.Close)
-	awaitResponse(t, prometheus, "/api/v1/query?query=sum(wait_bucket)", `"12"`)
-
-	p := start(t, t.TempDir())
-	cmd := exec.CommandContext(t.Context(), nodetest.Binary(), "import", dir+"/data", "--normalize-bounds",
-		"--types-from", "http://"+address)
-	cmd.Env = append(cmd.Environ(), "RAFTMETRICS_SERVER="+p.URL, "AUTH_TOKEN="+node.Token)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s%v", out, err)
-	}
-	found, err := connect(t, p).PromQL(t.Context(), "wait_bucket[1h]", time.Now())
-	if err != nil {
+	if err := os.WriteFile(dir+"/rules.yml", []byte(typesRules), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	got := map[string]string{}
-	for _, s := range found {
-		got[s.Metric["site"]] += s.Metric["le"]
+	nodetest.RunPrometheus(t.Context(), t, dir, address, fmt.Sprintf(typesConfig, target.Listener.Addr()))
+	prometheus := node.NewClient("http://"+address, 1)
+	t.Cleanup(prometheus.Close)
+	awaitResponse(t, prometheus, "/api/v1/query?query=count(count_over_time(ALERTS[1h])%3E1)", `"2"`)
+
+	p := start(t, t.TempDir())
+	want := map[string]string{
+		"wait_bucket near": "1.0", "wait_bucket far": "1", "gone_bucket near": "1.0", "gone_bucket far": "1",
+		"by_site near": "1.0", "by_site far": "1", "chain near": "1.0", "chain far": "1",
+		"ALERTS near": "1.0", "ALERTS far": "1", "everywhere ": "1.0", "everywhere far": "1",
+		"bare_bucket near": "1", "pushed_bucket ": "1.0", "only_far ": "1", "relabeled x": "1", "fixed ": "1",
 	}
-	if diff := cmp.Diff(map[string]string{"near": "1.0", "far": "1"}, got); diff != "" {
-		t.Errorf("bounds by site:\n%s", diff)
+	importHistory := func() string {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), nodetest.Binary(), "import", dir+"/data", "--normalize-bounds",
+			"--types-from", "http://"+address, "--tag", "from=old")
+		cmd.Env = append(cmd.Environ(), "RAFTMETRICS_SERVER="+p.URL, "AUTH_TOKEN="+node.Token)
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s%v", out, err)
+		}
+		found, err := connect(t, p).PromQL(t.Context(), `{le!="",__name__!="ALERTS_FOR_STATE"}[1h]`, time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := map[string]string{}
+		for _, s := range found {
+			got[s.Metric["__name__"]+" "+s.Metric["site"]] += s.Metric["le"]
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("bounds by metric and site:\n%s%s", diff, out)
+		}
+		return string(out)
 	}
+	if out := importHistory(); strings.Contains(out, "without a known type") {
+		t.Errorf("a current series has no type:\n%s", out)
+	}
+	ended.Store(true)
+	awaitResponse(t, prometheus, "/api/v1/query?query=absent(relabeled)", `"1"`)
+	importHistory()
 }

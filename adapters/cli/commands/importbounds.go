@@ -27,10 +27,12 @@ const (
 	untypedBounds           // as the target spells them
 )
 
+func (t boundType) isKnown() bool { return t == typedBounds || t == untypedBounds }
+
 // origin is a metric of one target.
 type origin struct{ name, job, instance string }
 
-// anyValue stands for all jobs or instances. It is no valid label value.
+// anyValue stands for all instances. It is no valid label value.
 const anyValue = "\xff"
 
 func originOf(set map[string]string) origin {
@@ -44,7 +46,6 @@ func (t boundTypes) add(of origin, kind boundType) {
 	kind = cmp.Or(kind, typedBounds|untypedBounds)
 	t[of] |= kind
 	t[origin{of.name, of.job, anyValue}] |= kind
-	t[origin{of.name, anyValue, anyValue}] |= kind
 }
 
 // find falls back to the job for a target that has ended.
@@ -148,17 +149,21 @@ type normalizer struct {
 	types         boundTypes
 	series        seriesTypes
 	kept, guessed map[string]bool // metrics
+	// wasKept, unless nil, reports whether the cluster already has a series with a bound that is not normalized.
+	wasKept func(name string, set map[string]string) (bool, error)
 }
 
 func (o *importOptions) loadNormalizer(ctx context.Context, s *session) error {
 	n := &normalizer{types: boundTypes{}, series: seriesTypes{}, kept: map[string]bool{}, guessed: map[string]bool{}}
 	o.normalizer = n
-	if o.typesFrom != "" {
+	if s.isSet("types-from") {
 		prometheus, err := newPrometheusClient("--types-from", client.Server{URL: o.typesFrom, Token: o.typesToken})
 		if err != nil {
 			return err
 		}
 		defer prometheus.Close()
+		s.notef("reading the types of current series from Prometheus")
+		n.wasKept = s.keptBounds(ctx, o.dryRun)
 		return (&prometheusTypes{client: prometheus, types: n.types, series: n.series}).load(ctx)
 	}
 	err := s.loadScrapedTypes(ctx, n)
@@ -171,18 +176,57 @@ func (o *importOptions) loadNormalizer(ctx context.Context, s *session) error {
 	return nil
 }
 
-func (n *normalizer) apply(name string, set map[string]string) {
+// keptBounds returns a normalizer's wasKept. Prometheus forgets the type of a series that ends, and the next import must
+// not store it again in another spelling.
+func (s *session) keptBounds(ctx context.Context, dryRun bool) func(string, map[string]string) (bool, error) {
+	fetched, kept := map[string]bool{}, map[uint64]bool{}
+	return func(name string, set map[string]string) (bool, error) {
+		if !fetched[name] {
+			fetched[name] = true
+			query := url.Values{}
+			for _, label := range boundLabels { // no decimal point, or a trailing zero
+				query.Add("match[]", fmt.Sprintf(`{__name__=%q,%s=~"-?[0-9]+([.][0-9]+0)?"}`, name, label))
+			}
+			stored, err := fetchJSON[struct{ Data []map[string]string }](ctx, s,
+				client.Request{Path: "/api/v1/series", Query: query})
+			if err != nil && !dryRun && client.MissingScope(err) == "" {
+				return false, fmt.Errorf("check how the bounds of %s are stored: %w", name, err)
+			}
+			for _, one := range stored.Data {
+				kept[withoutBounds(name, one)] = true
+			}
+		}
+		return kept[withoutBounds(name, set)], nil
+	}
+}
+
+func (n *normalizer) find(name string, set map[string]string) boundType {
 	of := originOf(set)
 	of.name = name
-	kind := n.types.find(of)
-	if kind == typedBounds|untypedBounds {
-		kind = n.series[withoutBounds(name, set)]
+	if kind := n.types.find(of); kind != typedBounds|untypedBounds {
+		return kind
+	}
+	return n.series[withoutBounds(name, set)]
+}
+
+// apply normalizes the final labels of a series. kind is what find returns for its original ones.
+func (n *normalizer) apply(name string, set map[string]string, kind boundType) error {
+	if final := n.find(name, set); final.isKnown() {
+		kind = final
+	}
+	hasBounds := set[model.BucketLabel]+set[model.QuantileLabel] != ""
+	if !kind.isKnown() && hasBounds && n.wasKept != nil {
+		if kept, err := n.wasKept(name, set); err != nil || kept {
+			n.kept[name] = true
+			return err
+		}
 	}
 	if kind == untypedBounds {
 		n.kept[name] = true
 	} else if changed := bounds.Normalize(set); changed && kind != typedBounds {
 		n.guessed[name] = true
 	}
+	return nil
 }
 
 func (n *normalizer) report(s *session) {
@@ -192,6 +236,6 @@ func (n *normalizer) report(s *session) {
 	if len(n.guessed) > 0 {
 		s.warn([]string{"bounds are normalized without a known type for " + abbreviate(sortedKeys(n.guessed)) +
 			". If a target exposes them untyped, as /federate does, its scrapes will not continue these series. " +
-			"Types come from --types-from, or else from the targets that the cluster already scrapes"})
+			"Only current series have a type: those of --types-from, or else those that the cluster scrapes"})
 	}
 }

@@ -175,7 +175,9 @@ func (h *historyImporter) store(ctx context.Context, p promtsdb.Part, progress *
 	err := p.Each(sending, func(one promtsdb.Series) error {
 		set := one.Labels.Map()
 		addLabels(set, one.External)
-		h.relabeler.apply(set[model.MetricNameLabel], set)
+		if err := h.relabeler.apply(set[model.MetricNameLabel], set); err != nil {
+			return err
+		}
 		one.Labels = labels.FromMap(set)
 		if h.relabeler.normalizer == nil && !h.oldBounds {
 			h.oldBounds = bounds.Normalize(set)

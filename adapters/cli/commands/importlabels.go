@@ -55,11 +55,14 @@ func addLabels(set, added map[string]string) {
 	}
 }
 
-func (r *relabeler) apply(name string, set map[string]string) {
-	addLabels(set, r.constants)
-	if r.normalizer != nil {
-		r.normalizer.apply(name, set)
+func (r *relabeler) apply(name string, set map[string]string) error {
+	if r.normalizer == nil {
+		addLabels(set, r.constants)
+		return nil
 	}
+	kind := r.normalizer.find(name, set)
+	addLabels(set, r.constants)
+	return r.normalizer.apply(name, set, kind)
 }
 
 // observation returns a sample of a file with its final tags.
@@ -86,7 +89,9 @@ func (r *relabeler) series(original metric.Series) (metric.Series, error) {
 	for _, tag := range original.Tags().All() {
 		set[tag.Key] = tag.Value
 	}
-	r.apply(original.Name().String(), set)
+	if err := r.apply(original.Name().String(), set); err != nil {
+		return original, err
+	}
 	list := make([]metric.Tag, 0, len(set))
 	for key, value := range set {
 		list = append(list, metric.Tag{Key: key, Value: value})

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,7 +13,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/compare"
-	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 )
 
 // prometheusTypes predicts from a running Prometheus which bounds the cluster's scrapes and rules will normalize.
@@ -24,21 +21,34 @@ type prometheusTypes struct {
 	types  boundTypes
 	series seriesTypes
 
-	rules    map[string][]prometheusRule // by the metric that they write
-	targets  map[origin]bool             // without names
-	current  map[origin]bool             // of the series with bounds
-	renames  bool                        // relabeling changes names, which metadata does not reflect
-	declared map[string]boundTypes       // by metric
-
+	rules        map[string][]prometheusRule // by the metric that they write
+	targets      map[origin]bool             // without names
 	targetLabels map[uint64]bool
+	renames      bool // relabeling changes names, which metadata does not reflect
+	metrics      map[string]*boundedMetric
+}
+
+// boundedMetric is a metric whose current series have bounds.
+type boundedMetric struct {
+	series   []*boundedSeries
+	declared boundTypes // by target
+	relayed  boundType  // as declared by the targets that pass it on with honor_labels
+	resolved bool
+}
+
+// boundedSeries is a histogram or summary.
+type boundedSeries struct {
+	labels map[string]string // without name and bounds
+	isOwn  bool              // it has the timestamp of the last scrape of its job and instance
+	kind   boundType
 }
 
 type prometheusRule struct {
 	Type, Name, Query string
 	Labels            map[string]string
-}
 
-var metricNameSyntax = regexp.MustCompile(`[a-zA-Z_:][\w:]*`)
+	results map[uint64]bool // by inherited labels; nil if it was not evaluated
+}
 
 func (p *prometheusTypes) fetch(ctx context.Context, path string, query url.Values, data any) error {
 	return compare.FetchPrometheus(ctx, p.client, client.Request{Path: path, Query: query}, data)
@@ -49,35 +59,33 @@ func (p *prometheusTypes) load(ctx context.Context) error {
 	if err := p.loadSetup(ctx); err != nil {
 		return err
 	}
-	p.current = map[origin]bool{}
+	p.metrics = map[string]*boundedMetric{}
 	for _, label := range boundLabels {
 		var current struct{ Result []rawSeries }
-		if err := p.fetch(ctx, "query", boundsQuery(label), &current); err != nil {
+		query := fmt.Sprintf(`group by (__name__) ({%s!=""})`, label)
+		if err := p.fetch(ctx, "query", url.Values{"query": {query}}, &current); err != nil {
 			return err
 		}
 		for _, one := range current.Result {
-			of := originOf(one.Metric)
-			p.current[of] = true
-			if err := p.loadMetadata(ctx, of.name, label); err != nil {
+			if err := p.loadMetric(ctx, one.Metric[model.MetricNameLabel], label); err != nil {
 				return err
 			}
 		}
 	}
-	for of := range p.current {
-		if p.rules[of.name] == nil {
-			p.types.add(of, p.ofScraped(of))
+	for name, m := range p.metrics {
+		if err := p.loadResults(ctx, m, p.rules[name]); err != nil {
+			return err
 		}
 	}
-	for name, declared := range p.declared {
-		if declared[origin{"", anyValue, anyValue}] == typedBounds|untypedBounds {
-			if err := p.separateRelayed(ctx, name); err != nil {
-				return err
+	for _, name := range sortedKeys(p.metrics) {
+		for _, one := range p.resolve(name) {
+			target := originOf(one.labels)
+			p.series[withoutBounds(name, one.labels)] = one.kind
+			kind := one.kind
+			if p.targets[target] && !one.isOwn && kind == p.metrics[name].relayed {
+				kind = unknownBounds // It says nothing about that target's ended series.
 			}
-		}
-	}
-	for of := range p.current {
-		if p.rules[of.name] != nil {
-			p.types.add(of, p.ofRecorded(of, map[string]bool{}))
+			p.types.add(origin{name, target.job, target.instance}, kind)
 		}
 	}
 	return nil
@@ -98,7 +106,6 @@ func (p *prometheusTypes) loadSetup(ctx context.Context) error {
 	}
 	err := errors.Join(p.fetch(ctx, "rules", nil, &rules), p.fetch(ctx, "targets?state=active", nil, &targets))
 	p.renames = strings.Contains(config.YAML, "target_label: __name__")
-	p.declared = map[string]boundTypes{}
 	p.rules = map[string][]prometheusRule{}
 	for _, g := range rules.Groups {
 		for _, r := range g.Rules {
@@ -119,12 +126,10 @@ func (p *prometheusTypes) loadSetup(ctx context.Context) error {
 	return err
 }
 
-// loadMetadata reads the types that targets declare for a metric with this bound label.
-func (p *prometheusTypes) loadMetadata(ctx context.Context, name, label string) error {
-	if p.declared[name] != nil {
-		return nil
-	}
-	p.declared[name] = boundTypes{}
+// loadMetric reads the types that targets declare for a metric with this bound label, and its series.
+func (p *prometheusTypes) loadMetric(ctx context.Context, name, label string) error {
+	found := cmp.Or(p.metrics[name], &boundedMetric{declared: boundTypes{}})
+	p.metrics[name] = found
 	normalizing := model.MetricTypeSummary
 	if label == model.BucketLabel {
 		normalizing = model.MetricTypeHistogram
@@ -142,104 +147,80 @@ func (p *prometheusTypes) loadMetadata(ctx context.Context, name, label string) 
 			if m.Type == normalizing {
 				kind = typedBounds
 			}
-			p.declared[name].add(originOf(m.Target), kind)
+			found.declared[originOf(m.Target)] |= kind
 		}
 	}
-	return nil
+	series, err := p.fetchSeries(ctx, name, label)
+	found.series = append(found.series, series...)
+	return err
 }
 
-// separateRelayed finds the series of a metric that have the job and instance of a target, but come from another one
-// with honor_labels. A target's own samples have the timestamp of its series up. One query reads both, so that no
+// fetchSeries returns the current series of a metric. One query reads their timestamps and those of up, so that no
 // scrape comes between.
-func (p *prometheusTypes) separateRelayed(ctx context.Context, name string) error {
+func (p *prometheusTypes) fetchSeries(ctx context.Context, name, label string) (series []*boundedSeries, _ error) {
 	var current struct {
 		Result []struct {
 			Metric map[string]string
 			Value  [2]any
 		}
 	}
-	query := fmt.Sprintf(`max without (le, quantile) (timestamp({__name__=%q}))`+
-		` or label_replace(timestamp(up), "le", "up", "", "")`, name)
+	query := fmt.Sprintf(`max without (le, quantile) (timestamp(%s))`+
+		` or label_replace(timestamp(up) and on (job, instance) %[1]s, "le", "up", "", "")`,
+		fmt.Sprintf(`{__name__=%q,%s!=""}`, name, label))
 	if err := p.fetch(ctx, "query", url.Values{"query": {query}}, &current); err != nil {
-		return err
+		return nil, err
 	}
-	type scrape struct {
-		target origin
-		at     string
-	}
-	scrapes := map[scrape]bool{}
-	series := map[scrape][]uint64{}
+	scrapes := map[string]bool{}
 	for _, one := range current.Result {
-		from := scrape{originOf(one.Metric), fmt.Sprint(one.Value[1])}
+		if one.Metric[model.BucketLabel] == "up" && p.targetLabels[withoutBounds("", one.Metric)] { // not federated
+			scrapes[fmt.Sprint(originOf(one.Metric), one.Value[1])] = true
+		}
+	}
+	for _, one := range current.Result {
 		if one.Metric[model.BucketLabel] != "up" {
-			series[from] = append(series[from], withoutBounds(name, one.Metric))
-		} else if p.targetLabels[withoutBounds("", one.Metric)] { // not a federated up
-			scrapes[from] = true
+			isOwn := scrapes[fmt.Sprint(originOf(one.Metric), one.Value[1])]
+			series = append(series, &boundedSeries{labels: one.Metric, isOwn: isOwn})
 		}
 	}
-	stamped := map[origin]bool{} // Other targets set timestamps themselves, or lack the metric.
-	for from := range scrapes {
-		stamped[from.target] = stamped[from.target] || len(series[from]) > 0
-	}
-	relayed := p.ofRelayed(name)
-	for from, list := range series {
-		if !stamped[from.target] {
-			continue
-		}
-		of := origin{name, from.target.job, from.target.instance}
-		kind := relayed
-		if scrapes[from] {
-			kind = p.ofScraped(of)
-		}
-		p.types.add(of, kind)
-		for _, id := range list {
-			p.series[id] = kind
-		}
-	}
-	return nil
+	return series, nil
 }
 
-// ofRelayed returns the type of a metric in the targets that declare it, but have no series of it under their own job
-// and instance, because of honor_labels.
-func (p *prometheusTypes) ofRelayed(name string) (kind boundType) {
-	for target, declares := range p.declared[name] {
-		if p.targets[target] && !p.current[origin{name, target.job, target.instance}] {
-			kind |= declares
+// resolve returns the series of a metric with their types.
+func (p *prometheusTypes) resolve(name string) []*boundedSeries {
+	m := p.metrics[name]
+	if m == nil {
+		return nil
+	}
+	if m.resolved { // or being resolved, for a rule that reads its own results
+		return m.series
+	}
+	m.resolved = true
+	hasOwn := map[origin]bool{}
+	for _, one := range m.series {
+		hasOwn[originOf(one.labels)] = hasOwn[originOf(one.labels)] || one.isOwn
+	}
+	for target, kind := range m.declared {
+		// A federated series without job and instance gets those of the target, but not its timestamp.
+		if own, hasSeries := hasOwn[target]; p.targets[target] && (!hasSeries || !own && kind == untypedBounds) {
+			m.relayed |= kind
 		}
 	}
-	return kind
-}
-
-func (p *prometheusTypes) ofScraped(of origin) boundType {
-	declared := p.declared[of.name]
-	target := origin{job: of.job, instance: of.instance}
-	switch {
-	case !p.targets[target]:
-		return p.ofRelayed(of.name)
-	case declared[target] == unknownBounds && !p.renames:
-		return untypedBounds
-	default:
-		return declared[target]
+	if rules := p.rules[name]; rules != nil {
+		p.resolveResults(m, rules)
+		return m.series
 	}
-}
-
-// ofRecorded returns the type of the metrics from which rules take the bounds of a result.
-func (p *prometheusTypes) ofRecorded(of origin, visited map[string]bool) (kind boundType) {
-	if visited[of.name] {
-		return unknownBounds
-	}
-	visited[of.name] = true
-	if p.rules[of.name] == nil {
-		return cmp.Or(p.types.find(of), p.types[origin{of.name, anyValue, anyValue}])
-	}
-	for _, r := range p.rules[of.name] {
-		if bounds.Normalize(maps.Clone(r.Labels)) { // The rule sets the bound itself.
-			kind |= untypedBounds
-			continue
-		}
-		for _, name := range metricNameSyntax.FindAllString(r.Query, -1) {
-			kind |= p.ofRecorded(origin{name, of.job, of.instance}, visited)
+	for _, one := range m.series {
+		target := originOf(one.labels)
+		switch declared := m.declared[target]; {
+		case one.isOwn && !p.renames:
+			one.kind = cmp.Or(declared, untypedBounds)
+		case one.isOwn:
+			one.kind = declared
+		case hasOwn[target]:
+			one.kind = m.relayed
+		default: // If its target declares it, that sets timestamps itself, and may not be its only source.
+			one.kind = declared | m.relayed
 		}
 	}
-	return kind
+	return m.series
 }
