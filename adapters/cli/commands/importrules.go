@@ -176,6 +176,8 @@ func dropLaterResults(series *prompb.TimeSeries, g *rule.GroupStatus, stored map
 	last := lastResult(g)
 	if _, writes := stored[last]; writes {
 		series.Samples = slices.DeleteFunc(series.Samples, func(s prompb.Sample) bool { return s.Timestamp > last })
-		series.Histograms = slices.DeleteFunc(series.Histograms, func(h prompb.Histogram) bool { return h.Timestamp > last })
+		series.Histograms = slices.DeleteFunc(series.Histograms, func(h prompb.Histogram) bool {
+			return h.Timestamp > last
+		})
 	}
 }
