@@ -28,6 +28,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
 	"github.com/raftmetrics/raftmetrics/application/query/running"
 	"github.com/raftmetrics/raftmetrics/application/query/span"
+	"github.com/raftmetrics/raftmetrics/application/query/tally"
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/application/route"
 	"github.com/raftmetrics/raftmetrics/application/rules"
@@ -141,9 +142,10 @@ func (m *member) ports() httpapi.Ports {
 	})
 	deltas := intake.Deltas{Recorder: m.intake, Queries: m.queries, Features: m.view, Add: appender.AddDeltas}
 	recorder := authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: deltas, Queries: m.queries}))
+	deletions := deletion.New(deletion.Config{Recorder: recorder, Queries: m.authorizedQueries, Features: m.view})
 	return httpapi.Ports{
 		Recorder:  recorder,
-		Deletions: deletion.New(deletion.Config{Recorder: recorder, Queries: m.authorizedQueries, Features: m.view}),
+		Deletions: tally.Deletions{Deletions: deletions, Queries: m.authorizedQueries},
 		Queries:   m.authorizedQueries, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 		Routing: authz.NewRouting(m.monitoring.routing), Features: m.view, Archive: &authz.Archive{Next: m.archive},

@@ -154,6 +154,7 @@ paths:
           description: NDJSON that POST /metrics accepts, CSV or Parquet
           headers:
             X-RaftMetrics-Next: {schema: {type: string}, description: The cursor of the next page; absent on the last page}
+            X-RaftMetrics-Omitted: {schema: {type: string}, description: The kinds of data that the format cannot hold}
           content:
             application/x-ndjson: {schema: {type: string}}
             text/csv: {schema: {type: string}}

@@ -79,6 +79,7 @@ func (s *Server) readSamples(
 		result, release, err := s.ports.Queries.Samples(ctx, all)
 		switch {
 		case err == nil:
+			reportOmitted(x, rawdata.CountMarked(result[0]))
 			return result[0], release, nil
 		case fault.From(err).Code() == rawdata.ErrTooMany.Code():
 			return nil, nil, errManySamples.WithCause(err)
@@ -89,6 +90,7 @@ func (s *Server) readSamples(
 	if err != nil {
 		return nil, nil, err
 	}
+	reportOmitted(x, got.Omitted)
 	if got.More {
 		x.Header()[headerNext] = []string{formatCursor(&got)}
 	}

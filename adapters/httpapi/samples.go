@@ -21,6 +21,9 @@ const (
 	contentTypeCSV   = "text/csv; charset=utf-8"
 )
 
+// headerOmitted lists the kinds of selected data that the formats of GET /samples cannot hold.
+const headerOmitted = "X-RaftMetrics-Omitted"
+
 // getSamples serves the raw samples of a metric, series by series, as NDJSON that POST /metrics accepts, as CSV or as
 // Parquet. With a limit it serves one page.
 func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
@@ -48,6 +51,7 @@ func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]
 	defer func() {
 		if err = end(err); err != nil {
 			delete(x.Header(), headerNext)
+			delete(x.Header(), headerOmitted)
 		}
 	}()
 	found, release, err := s.readSamples(ctx, x, req, page)
@@ -76,6 +80,22 @@ func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]
 			writeLines(t, found)
 		}
 	})
+}
+
+func reportOmitted(x *response.Exchange, m rawdata.Marked) {
+	var kinds []string
+	for kind, count := range map[string]int{
+		"native histograms": m.Histograms, "non-finite values": m.NonFinite, "exemplars or metadata": m.Records,
+		"start timestamps": m.Starts, "delta intervals": m.Intervals,
+	} {
+		if count > 0 {
+			kinds = append(kinds, kind)
+		}
+	}
+	if len(kinds) > 0 {
+		slices.Sort(kinds)
+		x.Header()[headerOmitted] = []string{strings.Join(kinds, ", ")}
+	}
 }
 
 func samplesRequest(p params.Params) (req inbound.SamplesRequest, err error) {

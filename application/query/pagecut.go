@@ -14,6 +14,7 @@ import (
 // What comes first is decided by time, and at one time by series key.
 func cutPage(found []rawdata.Series, from metric.Timestamp, skip, limit int) (page inbound.Page) {
 	slices.SortFunc(found, func(a, b rawdata.Series) int { return cmp.Compare(a.Series.Key(), b.Series.Key()) })
+	page.Omitted = rawdata.CountMarked(found)
 	for i := range found {
 		found[i].Columns = finite(found[i].Columns)
 	}

@@ -8,11 +8,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/query/tally"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/bytesize"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -132,11 +134,12 @@ func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inb
 	}
 	b.Partial = b.Partial || listed.Truncated
 	var (
-		mu    sync.Mutex
-		errs  []error
-		wg    sync.WaitGroup
-		turns = make(chan struct{}, countsMax)
-		used  = make([]bool, len(b.Spans))
+		mu     sync.Mutex
+		errs   []error
+		counts []*tally.Count
+		wg     sync.WaitGroup
+		turns  = make(chan struct{}, countsMax)
+		used   = make([]bool, len(b.Spans))
 	)
 	for _, text := range listed.Items {
 		name, err := metric.New(text)
@@ -149,18 +152,16 @@ func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inb
 		if span.From == span.To {
 			continue
 		}
+		c := &tally.Count{Selector: rawdata.Selector{Metric: name}}
+		counts = append(counts, c)
 		turns <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-turns }()
-			samples, err := a.countOne(ctx, name, span.To)
+			err := a.countFinite(ctx, c, span.To)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
 				errs = append(errs, err)
-			}
-			if samples > 0 {
-				span.Samples += samples
-				span.Metrics = append(span.Metrics, inbound.ExpiringMetric{Name: text, Samples: samples})
 			}
 		})
 	}
@@ -170,42 +171,50 @@ func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inb
 			b.Unmatched = append(b.Unmatched, rule.Pattern)
 		}
 	}
-	for _, span := range b.Spans {
-		slices.SortFunc(span.Metrics, func(x, y inbound.ExpiringMetric) int {
-			return cmp.Or(cmp.Compare(y.Samples, x.Samples), cmp.Compare(x.Name, y.Name))
-		})
+	if err := errors.Join(errs...); err != nil && ctx.Err() == nil {
+		return err
 	}
-	if ctx.Err() != nil {
-		b.Partial = true
-		return nil
-	}
-	return errors.Join(errs...)
+	tally.AddMarked(ctx, a.config.Queries, counts)
+	addCounts(b, policy, counts)
+	return nil
 }
 
-// countOne counts the samples of a metric before a time.
-func (a *Admin) countOne(ctx context.Context, name metric.Metric, before metric.Timestamp) (int64, error) {
-	before--
-	times, err := aggregate.NewTimeRange(nil, &before)
-	if err != nil {
-		return 0, err
+// addCounts adds the metrics that lose samples to the spans of their rules, the largest first.
+func addCounts(b *inbound.RetentionBacklog, policy metric.RetentionPolicy, counts []*tally.Count) {
+	slices.SortStableFunc(counts, func(x, y *tally.Count) int { return cmp.Compare(y.Samples, x.Samples) })
+	for _, c := range counts {
+		b.Partial = b.Partial || !c.Exact
+		if c.Samples > 0 {
+			m := inbound.ExpiringMetric{Name: c.Selector.Metric.String(), Samples: int64(c.Samples)}
+			span := &b.Spans[policy.RuleOf(c.Selector.Metric)]
+			span.Samples += m.Samples
+			span.Metrics = append(span.Metrics, m)
+		}
 	}
-	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: name, Range: times})
+}
+
+// countFinite restricts c to the samples before a time, and counts the finite ones.
+func (a *Admin) countFinite(ctx context.Context, c *tally.Count, before metric.Timestamp) (err error) {
+	before--
+	if c.Selector.Range, err = aggregate.NewTimeRange(nil, &before); err != nil {
+		return err
+	}
+	q, err := c.Selector.Query()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	result, err := a.config.Queries.Aggregate(ctx, inbound.AggregateRequest{
 		Request: aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count}},
 	})
 	if fault.KindOf(err) == fault.NotFound {
-		return 0, nil // deleted meanwhile
+		return nil // deleted meanwhile
 	}
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer result.Release()
-	r := result.Read()
-	if !r.NextGroup() || !r.NextWindow() {
-		return 0, nil
+	if r := result.Read(); r.NextGroup() && r.NextWindow() {
+		c.Samples = uint64(r.Values[0].Number)
 	}
-	return int64(r.Values[0].Number), nil
+	return nil
 }

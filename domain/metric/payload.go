@@ -19,6 +19,13 @@ const (
 	payloadStep  = 6 // bytes in a value
 )
 
+// The first byte of a payload is its type. Package format/payload has their encodings, and further types.
+const (
+	PayloadHistogram = 'h'
+	PayloadStart     = 's'
+	PayloadInterval  = 'i'
+)
+
 // PayloadBytesMax bounds a payload, which must fit into one millisecond, the timestamp resolution of its protocols.
 const PayloadBytesMax = 998 * payloadStep
 
@@ -64,6 +71,9 @@ func IsPayload(value float64) (part, first bool) {
 
 // PayloadLen returns the number of bytes of the payload whose first value is value.
 func PayloadLen(value float64) int { return int(math.Float64bits(value) &^ payloadMask) }
+
+// PayloadType returns the type of the payload whose second value is value.
+func PayloadType(value float64) byte { return byte(math.Float64bits(value)) }
 
 // AppendPayloadPart appends to data the bytes in value, up to length in all. It may overwrite spare capacity.
 func AppendPayloadPart(data []byte, value float64, length int) []byte {

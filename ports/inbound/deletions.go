@@ -26,7 +26,7 @@ type DeletionPreview struct {
 type MetricPreview struct {
 	Name    metric.Metric
 	Series  int    // that begin before the range ends, and end after it begins
-	Samples uint64 // without those whose values are not finite
+	Samples uint64 // without stale markers
 }
 
 // Deletions deletes series by their tags.

@@ -43,6 +43,8 @@ type PageRequest struct {
 // Page holds the finite raw samples of a time span. It is complete except at the span's first and last timestamps.
 type Page struct {
 	Series []rawdata.Series // ascending by key
+	// Omitted is what the span has besides finite samples. It may include some of the next page.
+	Omitted rawdata.Marked
 	// If More is set, the next page begins at the time Next and skips so many samples there.
 	More bool
 	Next metric.Timestamp

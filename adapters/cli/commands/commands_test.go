@@ -214,7 +214,7 @@ func TestRemovePrintsRangeAndCount(t *testing.T) {
 		"GET /aggregate":        `{"aggregations":{"count":6}}`,
 		"GET /samples":          `{"metric_name":"a/b","value":1,"timestamp":"2023-01-01T00:00:00Z"}`,
 		"GET /metrics/a%2Fb":    `{"metric_name":"a/b","value":3,"timestamp":"2027-01-01T00:00:00Z"}`,
-		"DELETE /metrics/a%2Fb": "204 ",
+		"DELETE /metrics/a%2Fb": `{"selectors":[{"samples":6,"exact":true}]}`,
 	}}
 	understood := func(line, want string) {
 		t.Helper()
@@ -223,7 +223,8 @@ func TestRemovePrintsRangeAndCount(t *testing.T) {
 		}
 	}
 	const year, span = "from=2025-01-01T00%3A00%3A00Z&to=2025-12-31T23%3A59%3A59.999999Z", "from 2025-01-01T00:00:00Z to 2025-12-31T23:59:59.999999Z"
-	counts := "GET /aggregate?agg=count&" + strings.Replace(year, "&", "&metric=a%2Fb&", 1)
+	const dryRun = "\nDELETE /metrics/a%2Fb?dry_run=true&"
+	counts := "GET /aggregate?agg=count&" + strings.Replace(year, "&", "&metric=a%2Fb&", 1) + dryRun + year
 	f.expect("rm a/b --from 2025 --to 2025", 2, "--yes", counts)
 	f.expect("rm a/b --from 2025 --to 2025 --yes", 0, "deleted 7 samples of a/b "+span, counts,
 		"DELETE /metrics/a%2Fb?"+year)
@@ -234,15 +235,21 @@ func TestRemovePrintsRangeAndCount(t *testing.T) {
 	const to = "to=2025-12-03T03%3A04%3A05Z"
 	f.expect("rm a/b --yes --to -30d", 0,
 		"deleted the samples of a/b from the oldest at 2023-01-01T00:00:00Z to 2025-12-03T03:04:05Z", "GET /health",
-		"GET /aggregate?agg=count&metric=a%2Fb&"+to, "GET /samples?limit=1&metric=a%2Fb&"+to,
+		"GET /aggregate?agg=count&metric=a%2Fb&"+to+dryRun+to, "GET /samples?limit=1&metric=a%2Fb&"+to,
 		"DELETE /metrics/a%2Fb?"+to)
 	f.expect("rm a/b --yes --from 01/02/2025", 2, "expected 2025-02-01 or 2025-01-02, whichever is meant")
 	f.results["GET /aggregate"] = `{"aggregations":{"count":0}}`
-	f.expect("rm a/b --yes --from 2025", 0,
+	f.results["DELETE /metrics/a%2Fb"] = `{"selectors":[{"exact":true}]}`
+	f.expect("rm a/b --from 2025 --to 2025 --yes", 0, "deleted the samples of a/b "+span, counts,
+		"DELETE /metrics/a%2Fb?"+year)
+	f.expect("rm a/b --from 2025", 0,
 		"a/b has no samples in that range, from 2025-01-01T00:00:00Z; nothing was deleted",
-		"GET /aggregate?agg=count&from=2025-01-01T00%3A00%3A00Z&metric=a%2Fb")
+		"GET /aggregate?agg=count&from=2025-01-01T00%3A00%3A00Z&metric=a%2Fb"+dryRun+"from=2025-01-01T00%3A00%3A00Z")
 	f.results["GET /aggregate"] = `404 {"error":{"code":"metric_not_found","message":"no such metric"}}`
-	f.expect("rm a/b --yes", 1, "no such metric", "GET /aggregate?agg=count&metric=a%2Fb")
+	const whole = "GET /aggregate?agg=count&metric=a%2Fb\nDELETE /metrics/a%2Fb"
+	f.expect("rm a/b --yes", 0, "a/b has no visible samples; the deletion applies to those in the archive", whole)
+	f.results["DELETE /metrics/a%2Fb"] = f.results["GET /aggregate"]
+	f.expect("rm a/b --yes", 1, "no such metric", whole)
 }
 
 func TestRemoveByTag(t *testing.T) {
@@ -258,19 +265,21 @@ func TestRemoveByTag(t *testing.T) {
 	f.expect("rm --tag host=a --tag host=b --from 2025 --yes", 0,
 		`deleted the samples of {host="a"} from the oldest to the newest`, all+"?dry_run=true&"+form, all+"?"+form)
 	f.results["DELETE /metrics/cpu"] = `{"selectors":[{"selector":"{}","exact":true}]}`
-	f.expect("rm cpu --tag host=a --yes", 0, "{} has no series from the oldest to the newest; nothing was deleted",
-		dryRun)
+	f.header = http.Header{"X-Raftmetrics-Deleted": {"0"}}
+	const nothing = "{} has no series from the oldest to the newest; nothing was deleted"
+	f.expect("rm cpu --tag host=a", 0, nothing, dryRun)
+	f.expect("rm cpu --tag host=a --yes", 0, nothing, dryRun, "DELETE /metrics/cpu?tag.host=a")
 	f.expect("rm --yes", 2, "rm needs METRIC")
 	f.expect("rm --tag host --yes", 2, "key=value")
 }
 
 func TestYesFalseDoesNotConfirm(t *testing.T) {
-	f := &fake{t: t, results: map[string]string{ // a DELETE would be unexpected
-		"GET /aggregate": `{"aggregations":{"count":3}}`, "GET /samples": "", "GET /metrics/cpu": "",
+	f := &fake{t: t, results: map[string]string{
+		"DELETE /metrics/cpu": "403 ",
+		"GET /aggregate":      `{"aggregations":{"count":3}}`, "GET /samples": "", "GET /metrics/cpu": "",
 	}}
-	if code, _, errs := f.run("rm", "cpu", "--yes=false"); code != cli.ExitUsage || !strings.Contains(errs, "--yes") {
-		t.Errorf("exit code %d, want %d: %s", code, cli.ExitUsage, errs)
-	}
+	f.expect("rm cpu --yes=false", cli.ExitUsage, "--yes", "GET /aggregate?agg=count&metric=cpu",
+		"DELETE /metrics/cpu?dry_run=true")
 }
 
 func TestLists(t *testing.T) {

@@ -98,7 +98,7 @@ func (s *session) removeDemo(ctx context.Context, series []demodata.Series) erro
 		if !slices.ContainsFunc(series, func(one demodata.Series) bool { return one.Metric == name }) {
 			continue
 		}
-		if _, err := s.sendDeletion(ctx, metricDeletion(name, nil)); err != nil {
+		if _, err := s.sendDeletion(ctx, metricDeletion(name, nil), 0); err != nil {
 			return err
 		}
 	}

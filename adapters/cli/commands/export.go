@@ -9,7 +9,9 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,8 +22,8 @@ import (
 )
 
 type exportOptions struct {
-	all, spreadsheet, silences bool
-	boundsFrom                 string
+	all, spreadsheet, silences, strict bool
+	boundsFrom                         string
 }
 
 func (c *factory) export() *cobra.Command {
@@ -36,6 +38,8 @@ func (c *factory) export() *cobra.Command {
 	cmd.Flags().BoolVar(&o.silences, "silences", false, "print the silences instead, for amtool silence import")
 	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
+	cmd.Flags().BoolVar(&o.strict, "strict", false,
+		"fail if ndjson, csv or parquet omits data, such as native histograms; default: warn")
 	c.addOutputFlag(cmd, "output `format`: ndjson, csv, parquet or openmetrics; default: ndjson",
 		formatNDJSON, formatCSV, formatParquet, formatOpenMetrics)
 	c.addFilterFlags(cmd)
@@ -97,13 +101,43 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 		e := &openMetricsExport{session: s, options: o, out: bufio.NewWriter(samples), progress: p}
 		return e.run(ctx, names)
 	}
+	omitted := omissions{}
 	for _, name := range names {
 		p.Step("export %s", name)
 		query.Set("metric", name)
-		if err := s.copySamples(ctx, query, p, samples); err != nil {
+		if err := s.copySamples(ctx, query, p, samples, omitted); err != nil {
 			return err
 		}
 	}
+	p.End()
+	return o.reportOmitted(s, omitted)
+}
+
+// omissions has, for each kind of data that an export lacks, the metrics that have it.
+type omissions map[string][]string
+
+func (o omissions) add(name string, h http.Header) {
+	for kind := range strings.SplitSeq(h.Get("X-RaftMetrics-Omitted"), ", ") {
+		if kind != "" && !slices.Contains(o[kind], name) {
+			o[kind] = append(o[kind], name)
+		}
+	}
+}
+
+func (o *exportOptions) reportOmitted(s *session, omitted omissions) error {
+	if len(omitted) == 0 {
+		return nil
+	}
+	parts := make([]string, 0, len(omitted))
+	for _, kind := range sortedKeys(omitted) {
+		parts = append(parts, "the "+kind+" of "+abbreviate(omitted[kind]))
+	}
+	message := "the export lacks " + strings.Join(parts, " and ") +
+		", so PromQL results can differ after an import; only a backup holds everything"
+	if o.strict {
+		return fault.New(fault.Unprocessable, "export_incomplete", message)
+	}
+	s.warn([]string{message})
 	return nil
 }
 
@@ -120,10 +154,13 @@ func (s *session) checkMetric(ctx context.Context, name string) error {
 
 // copySamples writes all samples that a query selects. If they exceed the server's limit for one response, it
 // paginates.
-func (s *session) copySamples(ctx context.Context, query url.Values, p *cli.Progress, out io.Writer) error {
+func (s *session) copySamples(
+	ctx context.Context, query url.Values, p *cli.Progress, out io.Writer, omitted omissions,
+) error {
 	next := ""
 	r := client.Request{Path: "/samples", Query: maps.Clone(query), Header: func(h http.Header) {
 		next = h.Get("X-RaftMetrics-Next")
+		omitted.add(query.Get("metric"), h)
 	}}
 	_, err := s.Do(ctx, r, func(from io.Reader) error {
 		_, err := io.Copy(out, p.Reader(from))

@@ -49,22 +49,26 @@ func (s *session) dryRun(ctx context.Context, req client.Request) (*deletionPrev
 	return preview, nil
 }
 
-// countForDeletion counts the samples of a metric. If the query fails or is slow, a dry run counts what it can.
+// countForDeletion counts the samples of a metric. The query rejects an unknown metric, and gives a lower bound where
+// the dry run is not allowed. Only the dry run counts native histograms, and works without the archive's store.
 func (s *session) countForDeletion(ctx context.Context, name string, times url.Values) (n int, exact bool, err error) {
 	brief, cancel := context.WithTimeout(ctx, previewWait)
 	defer cancel()
 	n, err = s.countSamples(brief, name, times)
-	if err == nil || fault.KindOf(err).IsPermanent() {
-		return n, true, err
-	}
-	preview, err := s.dryRun(ctx, metricDeletion(name, times))
-	if err != nil {
+	if err != nil && fault.KindOf(err).IsPermanent() {
 		return 0, false, err
+	}
+	preview, errPreview := s.dryRun(ctx, metricDeletion(name, times))
+	if errPreview != nil {
+		return n, false, err
 	}
 	return preview.Selectors[0].Samples, preview.Selectors[0].Exact, nil
 }
 
-func (s *session) confirmDeletion(ctx context.Context, counted bool) error {
+func (s *session) confirmDeletion(ctx context.Context, samples int, counted bool) error {
+	if samples == 0 {
+		s.notef("A deletion also applies to what is not counted: stale markers and a detached archive.")
+	}
 	if !counted {
 		s.notef("The count is incomplete, as when the archive cannot be read. Uncounted samples are deleted too.")
 	}
@@ -84,8 +88,10 @@ func (s *session) removeSeries(ctx context.Context, times url.Values) error {
 	found := preview.Selectors[0]
 	selector := show.Plain(found.Selector)
 	span := "from " + cmp.Or(preview.From, "the oldest") + " to " + cmp.Or(preview.To, "the newest")
-	if found.Series == 0 && found.Exact {
-		return s.outf("%s has no series %s; nothing was deleted", selector, span)
+	isEmpty := found.Series == 0 && found.Exact
+	const nothing = "%s has no series %s; nothing was deleted"
+	if isEmpty && !s.canConfirm() {
+		return s.outf(nothing, selector, span)
 	}
 	s.notef("%s has %s in %d series %s.", selector, countOf(found.Samples, found.Exact), found.Series, span)
 	const shownMax = 20
@@ -95,10 +101,13 @@ func (s *session) removeSeries(ctx context.Context, times url.Values) error {
 	if len(found.Metrics) > shownMax {
 		s.notef("  and %s", plural(len(found.Metrics)-shownMax, "other metric"))
 	}
-	if err := s.confirmDeletion(ctx, found.Exact); err != nil {
+	if err := s.confirmDeletion(ctx, found.Samples, found.Exact); err != nil {
 		return err
 	}
-	deleted, err := s.sendDeletion(ctx, req)
+	deleted, err := s.sendDeletion(ctx, req, found.Samples)
+	if isEmpty && (deleted == plural(0, "sample") || fault.KindOf(err) == fault.NotFound) {
+		return s.outf(nothing, selector, span)
+	}
 	if err != nil {
 		return err
 	}

@@ -124,10 +124,16 @@ func runRemove(ctx context.Context, s *session) error {
 	}
 	name := s.args[0]
 	count, exact, err := s.countForDeletion(ctx, name, query)
+	if fault.KindOf(err) == fault.NotFound && s.flags.yes { // A detached archive may have the metric.
+		if _, err := s.Fetch(ctx, metricDeletion(name, query)); err != nil {
+			return err
+		}
+		return s.outf("%s has no visible samples; the deletion applies to those in the archive", name)
+	}
 	if err != nil {
 		return err
 	}
-	if count == 0 && exact && len(query) > 0 {
+	if count == 0 && exact && len(query) > 0 && !s.canConfirm() {
 		return s.outf("%s has no samples in that range, %s; nothing was deleted", name, rangeText(query))
 	}
 	from, to := query.Get("from"), query.Get("to")
@@ -141,10 +147,10 @@ func runRemove(ctx context.Context, s *session) error {
 	}
 	span := "from " + cmp.Or(from, "the oldest") + " to " + cmp.Or(to, "the newest")
 	s.notef("%s has %s %s.", name, countOf(count, exact), span)
-	if err := s.confirmDeletion(ctx, exact); err != nil {
+	if err := s.confirmDeletion(ctx, count, exact); err != nil {
 		return err
 	}
-	deleted, err := s.sendDeletion(ctx, metricDeletion(name, query))
+	deleted, err := s.sendDeletion(ctx, metricDeletion(name, query), count)
 	if err != nil {
 		return err
 	}
@@ -206,6 +212,8 @@ func (s *session) confirmIfTerminal(ctx context.Context, query string) error {
 	return s.confirm(ctx, query)
 }
 
+func (s *session) canConfirm() bool { return s.flags.yes || cli.IsTerminal(s.stdin) }
+
 // confirm prompts before a destructive action, unless --yes is given. It returns an error unless the user agrees.
 func (s *session) confirm(ctx context.Context, prompt string) error {
 	if s.flags.yes {
@@ -236,11 +244,12 @@ func metricDeletion(name string, query url.Values) client.Request {
 	return client.Request{Method: http.MethodDelete, Path: "/metrics/" + url.PathEscape(name), Query: query}
 }
 
-// sendDeletion sends a request that deletes samples, and describes how many if the server reports that.
-func (s *session) sendDeletion(ctx context.Context, req client.Request) (deleted string, err error) {
+// sendDeletion sends a request that deletes samples, and describes how many if the server reports that. It reports
+// only finite samples, so a number below that of the preview is not used.
+func (s *session) sendDeletion(ctx context.Context, req client.Request, previewed int) (deleted string, err error) {
 	deleted = "the samples"
 	req.Header = func(h http.Header) {
-		if count, err := strconv.Atoi(h.Get("X-RaftMetrics-Deleted")); err == nil {
+		if count, err := strconv.Atoi(h.Get("X-RaftMetrics-Deleted")); err == nil && count >= previewed {
 			deleted = plural(count, "sample")
 		}
 	}

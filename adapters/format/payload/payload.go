@@ -34,12 +34,12 @@ var ErrTooLarge = fault.New(fault.Invalid, "payload_too_large", "a histogram, ex
 // The first byte of a payload is its type.
 const (
 	// TypeHistogram is the Histogram message of remote write 2.0, without its timestamp.
-	TypeHistogram = 'h'
+	TypeHistogram = metric.PayloadHistogram
 	// payloadStart holds the preceding value and, as a varint, the start timestamp of its counter. If the preceding
 	// value differs, it was replaced by one without a start timestamp and the payload is obsolete.
-	payloadStart = 's'
+	payloadStart = metric.PayloadStart
 	// payloadInterval follows a delta, and holds the milliseconds that it covers as a varint.
-	payloadInterval = 'i'
+	payloadInterval = metric.PayloadInterval
 	// payloadExemplar is the Exemplar message of remote write 1.0, without its timestamp.
 	payloadExemplar = 'e'
 	// payloadMetadata is the MetricMetadata message of remote write 1.0, without the name.

@@ -19,6 +19,7 @@ export async function confirmDeletion(selection, signal, report) {
     el("p", { class: "note" }, "Counting the series and samples…"));
   const name = el("input", { name: "confirmation", autocomplete: "off", autocapitalize: "off", spellcheck: "false" });
   const confirmation = field(`This cannot be undone. To confirm, type ${selection.metric}`, name);
+  let previewed = 0; // Unlike the response to the deletion, it includes native histograms.
   const onSubmit = async () => {
     if (name.value !== selection.metric) throw new Error("Nothing was deleted: type the name of the metric first.");
     let deleted;
@@ -33,7 +34,7 @@ export async function confirmDeletion(selection, signal, report) {
       throw new Error(message);
     }
     close();
-    const what = deleted === null ? "all samples" : counted(Number(deleted), "sample");
+    const what = deleted === null || Number(deleted) < previewed ? "all samples" : counted(Number(deleted), "sample");
     report(el("p", {}, `Deleted ${what} of `, el("code", {}, selector), "."),
       stopping(selection));
   };
@@ -53,6 +54,7 @@ export async function confirmDeletion(selection, signal, report) {
     const dryRun = url(path, [["dry_run", "true"], ...matches]);
     const { data } = await request(dryRun, { method: "POST", signal: closed.signal });
     const [goes, stays] = data.selectors;
+    previewed = goes.samples;
     preview.replaceChildren(summary(goes, stays));
     if (goes.exact && goes.series === 0) return;
     confirmation.hidden = button.hidden = button.disabled = false;
