@@ -142,7 +142,9 @@ func (m *member) ports() httpapi.Ports {
 	})
 	deltas := intake.Deltas{Recorder: m.intake, Queries: m.queries, Features: m.view, Add: appender.AddDeltas}
 	recorder := authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: deltas, Queries: m.queries}))
-	deletions := deletion.New(deletion.Config{Recorder: recorder, Queries: m.authorizedQueries, Features: m.view})
+	deletions := deletion.New(deletion.Config{
+		Recorder: recorder, Queries: m.authorizedQueries, Features: m.view, Cluster: m.view,
+	})
 	return httpapi.Ports{
 		Recorder:  recorder,
 		Deletions: tally.Deletions{Deletions: deletions, Queries: m.authorizedQueries},

@@ -125,6 +125,8 @@ func eachFile(from io.Reader, use func(*tar.Header, io.Reader) error) error {
 			return corrupt("it is not a tar archive, or a part of it was changed")
 		case err != nil:
 			return fmt.Errorf("read the backup: %w", err)
+		case h.Name == abortName:
+			return readAbort(files)
 		}
 		if err := use(h, files); err != nil {
 			return err

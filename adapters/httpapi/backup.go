@@ -31,6 +31,9 @@ func (s *Server) getBackup(x *response.Exchange, r *http.Request, _ map[string]s
 	err := s.ports.Storage.WriteBackup(r.Context(), to)
 	if err != nil {
 		_ = http.NewResponseController(x).SetWriteDeadline(time.Now().Add(backupStallMax)) // for the error response
+		if x.Status != 0 {
+			_ = http.NewResponseController(x).Flush() // The stream ends with the cause.
+		}
 	}
 	return err
 }

@@ -23,8 +23,9 @@ func TestBackupIsStreamed(t *testing.T) {
 			if fault.KindOf(fails) == fault.Exhausted {
 				return fails
 			}
-			_, err := io.WriteString(to, archive)
-			return errors.Join(err, fails)
+			_, err := io.WriteString(to, archive[:len(archive)-1])
+			_, errLast := io.WriteString(to, archive[len(archive)-1:]) // stays in a buffer unless it is flushed
+			return errors.Join(err, errLast, fails)
 		})
 	server := httptest.NewServer(rg)
 	defer server.Close()

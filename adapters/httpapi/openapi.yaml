@@ -1825,7 +1825,7 @@ components:
             required: [day, effect]
             properties:
               day: {type: string, format: date}
-              effect: {type: string, enum: [lost, loaded, taken_over, differs, unreadable]}
+              effect: {type: string, enum: [lost, loaded, taken_over, differs, unreadable, purged]}
               store_samples: {type: integer}
               cluster_samples: {type: integer}
         problem:

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -44,8 +45,13 @@ func (a *Admin) adopt(ctx context.Context, s archive.State, c inbound.ArchiveCom
 		}
 	}
 	plan := &adoption{Admin: a, store: o, own: s, command: c, closing: s.Closing}
-	if err := plan.update(ctx); err != nil || c.DryRun {
+	if err := plan.update(ctx); err != nil {
 		return plan.affected, err
+	}
+	if c.DryRun {
+		days := slices.Concat(plan.affected, plan.previewPurges(ctx))
+		slices.SortStableFunc(days, func(a, b inbound.AffectedDay) int { return cmp.Compare(a.Day, b.Day) })
+		return days, nil
 	}
 	if s.Role == archive.Attaching && !plan.index.Enabled() {
 		return nil, errAttaching
@@ -129,7 +135,12 @@ func (p *adoption) update(ctx context.Context) error {
 		return nil
 	}
 	p.takeover = index.WithFormer().WithUnpurged(p.own).Offered()
-	offered, known := p.takeover.Versions, p.own.WithFormer()
+	emptied, err := p.emptied(ctx, index.Offered())
+	if err != nil {
+		return err
+	}
+	offered, known := slices.Concat(p.takeover.Versions, emptied), p.own.WithFormer()
+	slices.SortFunc(offered, func(a, b archive.Version) int { return cmp.Compare(a.Day, b.Day) })
 	p.takeover.Versions, p.affected = nil, nil
 	policy := p.Cluster.State().Retention()
 	p.takeover.Earlier = archive.Retire{
@@ -139,7 +150,13 @@ func (p *adoption) update(ctx context.Context) error {
 		}),
 	}
 	for _, v := range offered {
-		if own, _ := known.Version(v.Day); own == v || p.isAbandoned(v) {
+		undecided := v.IsEmpty() || !p.isAbandoned(v)
+		if own, found := known.Version(v.Day); found && own == v {
+			if undecided, err = p.storeHidesMore(ctx, v); err != nil {
+				return err
+			}
+		}
+		if !undecided {
 			continue
 		}
 		p.closing = max(p.closing, v.Day+1)
@@ -153,7 +170,7 @@ func (p *adoption) update(ctx context.Context) error {
 	return nil
 }
 
-// decide deals with a version that the cluster does not know.
+// decide deals with a version that may differ from the cluster's day.
 func (p *adoption) decide(ctx context.Context, v archive.Version) error {
 	day, err := p.compare(ctx, v)
 	switch {
@@ -195,6 +212,9 @@ func (a *Archiver) takeOver(ctx context.Context, s archive.State, _ metric.Times
 		if err := o.pin(ctx, replaced); err != nil {
 			return false, err
 		}
+	}
+	if offered.IsEmpty() {
+		return true, a.commit(ctx, s, archive.Step{Remove: &offered.Day, Taken: true})
 	}
 	v, left, err := a.Files.Rewrite(ctx, s.URL, offered, a.attempt(s), s.Takeover.Hidden())
 	if err == nil && left {

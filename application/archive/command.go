@@ -68,6 +68,9 @@ func (a *Admin) preview(
 
 // countStored returns the number of samples in a version's files.
 func (a *Admin) countStored(ctx context.Context, url string, v archive.Version) (*int64, error) {
+	if v.IsEmpty() {
+		return new(int64), nil
+	}
 	manifest, err := a.Files.Manifest(ctx, url, v)
 	if err != nil {
 		return nil, err

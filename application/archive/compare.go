@@ -36,8 +36,10 @@ func (p *adoption) compare(ctx context.Context, v archive.Version) (day inbound.
 	}
 	own := digest{seed: maphash.MakeSeed()}
 	stored := own
-	if err := p.Files.ReadDay(ctx, p.own.URL, v, p.takeover.Hidden(), stored.add); err != nil {
-		return unreadable(day, err)
+	if !v.IsEmpty() {
+		if err := p.Files.ReadDay(ctx, p.own.URL, v, p.takeover.Hidden(), stored.add); err != nil {
+			return unreadable(day, err)
+		}
 	}
 	if err := p.readOwn(ctx, v.Day, &own); err != nil {
 		return day, err

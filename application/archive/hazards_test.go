@@ -344,6 +344,7 @@ func TestCollectorAfterAPause(t *testing.T) {
 type noFile struct{ outbound.BackupWriter }
 
 func (f noFile) NewWriter(io.Writer) outbound.BackupWriter { return f }
+func (noFile) Abort(error)                                 {}
 func (noFile) Finish(outbound.Backup) error                { return nil }
 
 func TestCollectorHonoursBackups(t *testing.T) {

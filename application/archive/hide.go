@@ -28,6 +28,18 @@ func (r Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inboun
 	if req.Range == (aggregate.TimeRange{}) {
 		req.Range = aggregate.AllTime()
 	}
+	before := r.Cluster.State().Archive()
+	if req.UnseenOnly {
+		return inbound.DeleteReply{Counted: true}, r.hide(ctx, req, before)
+	}
+	reply, err := r.delete(ctx, req)
+	if fault.KindOf(err) == fault.NotFound && !req.Metric.IsClusterState() && before.HasUnseen(req.Range) {
+		return inbound.DeleteReply{}, nil // The deletion is recorded for days that may have the metric.
+	}
+	return reply, err
+}
+
+func (r Recorder) delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
 	if req.Metric.IsZero() || req.Metric.IsClusterState() && len(req.Others) == 0 ||
 		!r.Cluster.State().Archive().Enabled() {
 		return r.deleteWithout(ctx, req)
@@ -103,7 +115,9 @@ func (r Recorder) hide(ctx context.Context, req inbound.DeleteRequest, before ar
 		}
 	}
 	d, ok := s.Covering(*deletionOf(req))
-	if !ok {
+	// Unseen samples need a tombstone only if their days are becoming active.
+	activates := before.Takeover.Pending() || s.Role != before.Role
+	if !ok || (req.UnseenOnly && !activates) {
 		return nil
 	}
 	return r.Cluster.ChangeArchive(ctx, archive.Change{Delete: &d, Rewinds: s.Rewinds})

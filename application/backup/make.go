@@ -77,7 +77,7 @@ func (m *Maker) ReleasePins(ctx context.Context, kept Kept) error {
 }
 
 // write writes a backup, and pins the archive under the kind and the time.
-func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Time) error {
+func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Time) (err error) {
 	if m.c.InMemory {
 		return errInMemory
 	}
@@ -97,6 +97,11 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 	}
 	rewinds := state.Archive().Rewinds
 	file := m.c.Format.NewWriter(to)
+	defer func() {
+		if err != nil {
+			file.Abort(err)
+		}
+	}()
 	for _, id := range b.Placement.All() {
 		s, err := m.copyShard(ctx, id, file)
 		if err != nil {
@@ -104,7 +109,7 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 		}
 		b.Shards = append(b.Shards, s)
 	}
-	state, err := m.finalState(ctx)
+	state, err = m.finalState(ctx)
 	if err == nil && state.Archive().Rewinds != rewinds {
 		err = archive.ErrRewound // The snapshots may lack days that the state expects in the shards.
 	}

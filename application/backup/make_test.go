@@ -53,6 +53,7 @@ func (n *nodes) take(node string, use func(outbound.ShardSnapshot, io.Reader) er
 
 // shelf is a BackupWriter that keeps what it gets.
 type shelf struct {
+	aborted  error
 	shards   []outbound.BackupShard
 	finished *outbound.Backup
 }
@@ -61,6 +62,8 @@ func (s *shelf) WriteShard(b outbound.BackupShard, _ io.Reader) error {
 	s.shards = append(s.shards, b)
 	return nil
 }
+
+func (s *shelf) Abort(cause error) { s.aborted = cause }
 
 func (s *shelf) Finish(b outbound.Backup) error {
 	s.finished = &b

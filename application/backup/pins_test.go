@@ -123,6 +123,9 @@ func TestReopeningFailsARunningBackup(t *testing.T) {
 	if err := a.WriteBackup(t.Context(), io.Discard); !errors.Is(err, archive.ErrRewound) || a.file.finished != nil {
 		t.Errorf("WriteBackup=%v, finished=%v; want %v", err, a.file.finished, archive.ErrRewound)
 	}
+	if !errors.Is(a.file.aborted, archive.ErrRewound) {
+		t.Errorf("the reader gets %v, want %v", a.file.aborted, archive.ErrRewound)
+	}
 }
 
 func TestDayDroppedDuringBackupIsPinned(t *testing.T) {

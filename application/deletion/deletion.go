@@ -6,6 +6,7 @@ package deletion
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 
@@ -31,6 +32,13 @@ type Config struct {
 	Recorder inbound.Recorder
 	Queries  inbound.Queries
 	Features outbound.Features
+	Cluster  Cluster
+}
+
+// Cluster provides the archive's state.
+type Cluster interface {
+	// State returns the newest known state, or nil if there is none yet.
+	State() *cluster.State
 }
 
 // Service implements inbound.Deletions.
@@ -44,7 +52,7 @@ func (s *Service) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound
 	if err := s.check(d); err != nil {
 		return inbound.DeleteReply{}, err
 	}
-	var samples, exemplars []inbound.DeleteRequest
+	var samples, exemplars, unseen []inbound.DeleteRequest
 	for _, selector := range d.Selectors {
 		own, err := s.requestsOf(ctx, selector, d.Range)
 		if err != nil {
@@ -55,10 +63,15 @@ func (s *Service) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound
 			return inbound.DeleteReply{}, err
 		}
 		samples, exemplars = append(samples, own...), append(exemplars, about...)
+		further, err := s.unseenOf(ctx, selector, d.Range)
+		if err != nil {
+			return inbound.DeleteReply{}, err
+		}
+		unseen = append(unseen, further...)
 	}
 	all := inbound.DeleteReply{Counted: true}
 	var notFound []error
-	for i, req := range slices.Concat(samples, exemplars) {
+	for i, req := range slices.Concat(samples, exemplars, unseen) {
 		reply, err := s.config.Recorder.Delete(ctx, req)
 		switch {
 		case err == nil:
@@ -109,11 +122,41 @@ func (s *Service) requestsOf(
 			return nil, err
 		}
 	}
+	return requestsFor(names, inbound.DeleteRequest{Matchers: selector.Matchers, Range: span}), nil
+}
+
+// requestsFor returns copies of req that name the metrics.
+func requestsFor(names []metric.Metric, req inbound.DeleteRequest) (requests []inbound.DeleteRequest) {
 	for some := range slices.Chunk(names, outbound.DeletionMetricsMax) {
-		requests = append(requests,
-			inbound.DeleteRequest{Metric: some[0], Others: some[1:], Matchers: selector.Matchers, Range: span})
+		req.Metric, req.Others = some[0], some[1:]
+		requests = append(requests, req)
 	}
-	return requests, nil
+	return requests
+}
+
+// unseenOf returns the requests for days that no listing covers, such as those of a detached archive. There a selector
+// may match exemplars, and one without a name any of the cluster's metrics.
+func (s *Service) unseenOf(
+	ctx context.Context, selector metric.Selector, span aggregate.TimeRange,
+) ([]inbound.DeleteRequest, error) {
+	if state := s.config.Cluster.State(); state == nil || !state.Archive().HasUnseen(span) {
+		return nil, nil
+	}
+	about, err := selector.OfExemplars()
+	if err != nil {
+		return nil, err
+	}
+	requests := []inbound.DeleteRequest{{Metric: about.Metric, Matchers: about.Matchers, Range: span, UnseenOnly: true}}
+	if !selector.Metric.IsZero() {
+		return requests, nil
+	}
+	var archived optional.Archive
+	names, err := s.metricsOf(archived.Allow(ctx), metric.Selector{Names: selector.Names}, aggregate.AllTime())
+	if err != nil && !errors.Is(err, ErrTooManyMetrics) { // A store that is gone must not block deletions.
+		return nil, err
+	}
+	req := inbound.DeleteRequest{Matchers: selector.Matchers, Range: span, UnseenOnly: true}
+	return append(requests, requestsFor(names, req)...), nil
 }
 
 // exemplarsOf returns the request that deletes the exemplars of the selected series, if there may be any.

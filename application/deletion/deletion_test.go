@@ -12,12 +12,14 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/deletion"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 var (
@@ -32,13 +34,16 @@ type rig struct {
 	queries  *inboundmock.MockQueries
 	stored   []string // the metrics, each of which has two series that match
 	deleted  []string // a line for each request to the recorder
+	state    *cluster.State
 }
+
+func (r *rig) State() *cluster.State { return r.state }
 
 func newRig(t *testing.T, level cluster.FormatLevel, stored ...string) *rig {
 	t.Helper()
 	ctrl := gomock.NewController(t)
 	r := &rig{recorder: inboundmock.NewMockRecorder(ctrl), queries: inboundmock.NewMockQueries(ctrl), stored: stored}
-	r.Service = deletion.New(deletion.Config{Recorder: r.recorder, Queries: r.queries, Features: level})
+	r.Service = deletion.New(deletion.Config{Recorder: r.recorder, Queries: r.queries, Features: level, Cluster: r})
 	return r
 }
 
@@ -217,5 +222,33 @@ func TestDeletionWithoutTheStore(t *testing.T) {
 	}
 	if _, err := r.Delete(t.Context(), ofHost("m")); err != nil || len(r.deleted) != 2 {
 		t.Errorf("%v and the requests %q, want those for samples and exemplars", err, r.deleted)
+	}
+}
+
+func TestSelectorReachesDetachedArchive(t *testing.T) {
+	r := newRig(t, cluster.ArchiveEpochs.Level())
+	r.state = states.New(t, "a")
+	detached := archive.State{Epoch: 2, Unpurged: []archive.Unpurged{{URL: "/archive", End: 1}}}
+	err := errors.Join(r.state.SetFormatLevel(cluster.ArchiveEpochs.Level()), r.state.InheritArchive(detached))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(_ context.Context, req inbound.ListRequest) (listed inbound.Listed, _ error) {
+			if req.Listing.Matchers().IsZero() && req.Listing.Since() != 10 { // The shards have other series of m.
+				listed.Items = []string{"m"}
+			}
+			return listed, nil
+		})
+	var last inbound.DeleteRequest
+	r.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).Times(2).DoAndReturn( // exemplars and samples
+		func(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+			last = req
+			return inbound.DeleteReply{}, nil
+		})
+	d := ofHost("")
+	_, err = r.Delete(t.Context(), d)
+	if err != nil || last.Metric != nameOf("m") || last.Matchers.IsZero() || last.Range != d.Range || !last.UnseenOnly {
+		t.Errorf("%+v, %v; want the host to be deleted from m", last, err)
 	}
 }

@@ -38,7 +38,9 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout)
 	defer cancel()
 	c := newCall(r)
-	c.write = NewDeletion(outbound.Deletion(req), kind)
+	c.write = NewDeletion(outbound.Deletion{
+		Metric: req.Metric, Others: req.Others, Matchers: req.Matchers, Range: req.Range,
+	}, kind)
 	c.write.Owner = c
 	if _, err := c.run(ctx); err != nil {
 		return reply, err

@@ -63,6 +63,9 @@ type Version struct {
 	Checksum string `json:"sha256"`  // SHA-256 of the manifest, in hexadecimal
 }
 
+// IsEmpty reports whether the version stands for a day without samples or objects. Only a Takeover has such versions.
+func (v Version) IsEmpty() bool { return v.Attempt == "" }
+
 // Manifest lists the objects of a Version.
 type Manifest struct {
 	Name    string // of the manifest's own object

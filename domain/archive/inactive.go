@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Inactive versions are those that queries do not read now, but may later: the former versions of reopened days, those
@@ -29,6 +28,13 @@ func (s State) deleteInactive(d Deletion) (State, bool) {
 	}
 	next.Revision++
 	return next, true
+}
+
+// HasUnseen reports whether a range may have samples that deletions reach and queries do not: those of detached
+// archives, and of days that are still to be taken over.
+func (s State) HasUnseen(r aggregate.TimeRange) bool {
+	first := DayOf(r.From())
+	return first < s.Takeover.End() || slices.ContainsFunc(s.Unpurged, func(u Unpurged) bool { return first < u.End })
 }
 
 func (s State) inactiveDeletions() []Deletion {
@@ -69,10 +75,7 @@ func (d Deletion) within(first, end Day) (Deletion, bool) {
 }
 
 func (d Deletion) selectsSame(o Deletion) bool {
-	return d.Range == o.Range && slices.Equal(d.Metrics, o.Metrics) &&
-		slices.EqualFunc(d.Matchers.List(), o.Matchers.List(), func(a, b metric.Matcher) bool {
-			return a.Key == b.Key && a.Op == b.Op && slices.Equal(a.Values, b.Values)
-		})
+	return d.Range == o.Range && slices.Equal(d.Metrics, o.Metrics) && equalMatchers(d.Matchers, o.Matchers)
 }
 
 // hiding returns the state with further deletions, limited to the closed days.

@@ -128,7 +128,9 @@ func (s State) Enabled() bool { return s.URL != "" }
 func (s State) Used() bool { return s.Enabled() || s.Epoch > 0 }
 
 // Needed returns all versions that the state refers to.
-func (s State) Needed() []Version { return slices.Concat(s.Versions, s.Former, s.Takeover.Versions) }
+func (s State) Needed() []Version {
+	return slices.DeleteFunc(slices.Concat(s.Versions, s.Former, s.Takeover.Versions), Version.IsEmpty)
+}
 
 // Boundary returns what the shards have to apply. Its Dropped is where queries switch from archive to shards.
 func (s State) Boundary() Boundary {

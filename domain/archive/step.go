@@ -77,6 +77,7 @@ func (s State) step(c Step) (State, error) {
 		next.Versions, next.Deletions, next.Cutoffs = from.Versions, from.Deletions, from.Cutoffs
 		next.Revision = max(next.Revision, from.Revision)
 		next = next.WithUnpurged(s)
+		next.Versions = from.WithUnpurged(s).Versions // which depend on the index's revision
 		next.Unpurged = s.unpurgedElsewhere(s.URL)
 	case s.Role != Writer:
 		return s, ErrReadOnly

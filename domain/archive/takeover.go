@@ -76,7 +76,7 @@ func (s State) Offered() Takeover {
 		s = s.advance(Step{Commit: &v})
 	}
 	return Takeover{
-		Versions:  s.Versions,
+		Versions:  slices.DeleteFunc(slices.Clone(s.Versions), Version.IsEmpty),
 		Deletions: slices.Concat(s.Deletions, s.Takeover.Deletions),
 		Cutoffs:   slices.Concat(s.Cutoffs, s.Takeover.Cutoffs),
 	}

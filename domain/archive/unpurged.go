@@ -11,6 +11,11 @@ type Unpurged struct {
 	End       Day        `json:"end"` // the archive had no version from this day on
 	Deletions []Deletion `json:"deletions,omitempty"`
 	Cutoffs   []Cutoffs  `json:"cutoffs,omitempty"`
+
+	// Empty has the days without a version, such as forgotten ones, in the writer's state of Generation and Revision.
+	Empty      []Days `json:"empty,omitempty"`
+	Generation uint64 `json:"generation,omitempty"`
+	Revision   uint64 `json:"revision,omitempty"`
 }
 
 // unpurgedAfterDetach adds the current archive to State.Unpurged. The oldest entries make room.
@@ -21,6 +26,10 @@ func (s State) unpurgedAfterDetach() []Unpurged {
 		return s.Unpurged
 	}
 	list := []Unpurged{{URL: s.URL, End: end, Deletions: s.Deletions, Cutoffs: s.Detached().Cutoffs}}
+	if s.Role == Writer {
+		list[0].Empty = s.emptyDays()
+		list[0].Generation, list[0].Revision = s.Generation, s.Revision
+	}
 	size := encodedBytes(s.Deletions)
 	for _, u := range s.Unpurged {
 		if size += encodedBytes(u.Deletions); size > DeletionsBytesMax || len(list) == unpurgedMax {
@@ -29,6 +38,29 @@ func (s State) unpurgedAfterDetach() []Unpurged {
 		list = append(list, u)
 	}
 	return list
+}
+
+// emptyDays returns the written days that have no version, and get none by a takeover.
+func (s State) emptyDays() (empty []Days) {
+	first := DayMin
+	for _, v := range append(s.Offered().Versions, Version{Day: s.Written}) {
+		if end := min(v.Day, s.Written); first < end {
+			empty = append(empty, Days{First: first, Last: end - 1})
+		}
+		first = v.Day + 1
+	}
+	return empty
+}
+
+// WithoutFormer returns the state for shards that have lost a part of the reopened days. It does not know their former
+// versions, so an adoption compares these with the shards instead of replacing them.
+func (s State) WithoutFormer() State {
+	if len(s.Former) > 0 {
+		u := Unpurged{URL: s.URL, End: s.formerEnd(), Deletions: s.FormerDeletions}
+		s.Unpurged = append([]Unpurged{u}, s.Unpurged...)
+		s.Former, s.FormerDeletions = nil, nil
+	}
+	return s
 }
 
 // unpurgedElsewhere returns State.Unpurged without the entries of a store.
@@ -41,6 +73,12 @@ func (s State) WithUnpurged(own State) State {
 	for _, u := range own.Unpurged {
 		if u.URL != own.URL {
 			continue
+		}
+		if slices.Compare([]uint64{s.Generation, s.Revision}, []uint64{u.Generation, u.Revision}) <= 0 {
+			for _, days := range u.Empty {
+				s.Versions = days.removeFrom(s.Versions)
+				s.Takeover = s.Takeover.without(days)
+			}
 		}
 		s = s.hiding(u.Deletions)
 		for _, c := range u.Cutoffs {

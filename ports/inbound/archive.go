@@ -65,6 +65,7 @@ const (
 	DayTakenOver  DayEffect = "taken_over"
 	DayDiffers    DayEffect = "differs"    // between cluster and store
 	DayUnreadable DayEffect = "unreadable" // in the store, and so not taken over
+	DayPurged     DayEffect = "purged"     // of samples that count in the store, and that the cluster hides
 )
 
 // AffectedDay is a line of a command's preview. A count is nil if it is not known.
@@ -72,7 +73,7 @@ type AffectedDay struct {
 	Day            archive.Day
 	Effect         DayEffect
 	StoreSamples   *int64
-	ClusterSamples *int64 // only with DayDiffers
+	ClusterSamples *int64 // with DayDiffers; with DayPurged, those that stay
 }
 
 // ArchiveOutcome is the result of an ArchiveCommand.

@@ -85,6 +85,8 @@ type DeleteRequest struct {
 	Others   []metric.Metric     // further metrics, each once; outbound.DeletionMetricsMax bounds all together
 	Matchers metric.Matchers     // zero: all series
 	Range    aggregate.TimeRange // zero: all time
+	// UnseenOnly skips the samples that queries see, see archive.State.HasUnseen.
+	UnseenOnly bool
 }
 
 // Metrics returns Metric and Others.

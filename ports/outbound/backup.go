@@ -44,6 +44,8 @@ type BackupWriter interface {
 	WriteShard(s BackupShard, data io.Reader) error
 	// Finish adds the description. Without it a backup is incomplete, which every reader detects.
 	Finish(b Backup) error
+	// Abort tells the reader of a backup that has begun why it stays incomplete, if that is still possible.
+	Abort(cause error)
 }
 
 // BackupReader reads a complete backup. It is not safe for concurrent use.

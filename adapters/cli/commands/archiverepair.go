@@ -156,6 +156,10 @@ func (c archiveChange) run(ctx context.Context, s *session) error {
 	if slices.ContainsFunc(preview.Affected, differs) && !c.query.Has("keep") {
 		return fault.Field("--keep", "is missing", "cluster or store: the side that counts in the days that differ")
 	}
+	if slices.ContainsFunc(preview.Affected, func(d affectedDay) bool { return d.Effect == inbound.DayPurged }) {
+		s.notef("In the purged days, the store will lose the samples that this cluster has deleted, forgotten or " +
+			"expired, even by a retention that was lifted since. To keep them, adopt from a new cluster.")
+	}
 	s.notef("%s", c.note)
 	if err := s.confirm(ctx, c.prompt); err != nil {
 		return err

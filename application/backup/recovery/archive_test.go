@@ -59,9 +59,14 @@ func published(t *testing.T) outbound.ObjectStores {
 // withArchive returns an encoded state that knows the days before 10.
 func withArchive(t *testing.T) []byte {
 	t.Helper()
+	return encoded(t, archived(1, 10))
+}
+
+func encoded(t *testing.T, s archive.State) []byte {
+	t.Helper()
 	state := states.New(t, "a")
-	if err := errors.Join(state.SetFormatLevel(cluster.Archive.Level()),
-		state.InheritArchive(archived(1, 10))); err != nil {
+	if err := errors.Join(state.SetFormatLevel(cluster.ArchiveEpochs.Level()),
+		state.InheritArchive(s)); err != nil {
 		t.Fatal(err)
 	}
 	founding, err := meta.EncodeState(state)
@@ -77,6 +82,18 @@ func TestArchiveServesALostShard(t *testing.T) {
 	node.membership.Founding, node.logErr = withArchive(t), fault.New(fault.Corrupt, "log_lost", "it has no Raft log")
 	if err := surveyed(t, node).Fill(t.Context(), to, &progress{}); err != nil || to.archive.Dropped != 10 {
 		t.Errorf("%+v, %v; want all written days to be read from the archive", to.archive, err)
+	}
+}
+
+func TestLostShardKeepsReopenedDays(t *testing.T) {
+	t.Parallel()
+	s := archived(1, 10)
+	s.Former = []archive.Version{{Day: 12, Attempt: "y", Checksum: "00"}}
+	node, to := newLeft(t, "a", nil), &builder{disk: memory.NewDisk()}
+	node.membership.Founding, node.logErr = encoded(t, s), fault.New(fault.Corrupt, "log_lost", "it has no Raft log")
+	err := surveyed(t, node).Fill(t.Context(), to, &progress{})
+	if err != nil || to.archive.Dropped != 10 || len(to.archive.Former) > 0 {
+		t.Errorf("%+v, %v; want day 12 in the shards, and its version left to the adoption", to.archive, err)
 	}
 }
 

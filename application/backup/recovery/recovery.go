@@ -73,7 +73,12 @@ func (r *Recovery) Survey(ctx context.Context, p Progress) error {
 
 // Show prints what Survey has chosen and what may be missing, and returns the shards without a replica.
 func (r *Recovery) Show(out io.Writer) (missing []string, err error) {
-	return showPlan(out, &r.from, r.plan)
+	missing, err = showPlan(out, &r.from, r.plan)
+	if former := r.from.state.Archive().Former; err == nil && len(missing) > 0 && len(former) > 0 {
+		_, err = fmt.Fprintf(out, "The days from %v on were reopened, and will lack the missing shards. The archive "+
+			"has their earlier versions, which raftmetrics archive adopt offers.\n", former[0].Day)
+	}
+	return missing, err
 }
 
 // Fill rebuilds the shards as Survey has chosen. Those without a replica stay empty.
@@ -96,7 +101,8 @@ func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
 	state := r.from.state.Archive().Reconciled(b.boundary)
 	if state.Enabled() {
 		if slices.ContainsFunc(r.plan, func(one recovered) bool { return !one.found }) {
-			state = state.WithFormer().Detached()
+			// Reopened days stay in the shards, which alone have what was written to them.
+			state = state.WithoutFormer().Detached()
 			state.RestoredStep = 0        // an uncommitted attempt may have the lost samples
 			state.Dropped = state.Written // only the archive has these days whole
 		}

@@ -1,0 +1,38 @@
+package backupfile
+
+import (
+	"encoding/json"
+	"io"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+// abortName is the last file of a backup that failed after its stream had begun.
+const abortName = "ERROR.json"
+
+type abortRecord struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+}
+
+// Abort implements outbound.BackupWriter. Inside the data of a shard it writes nothing.
+func (w *Writer) Abort(cause error) {
+	if w.sums.Len() == 0 {
+		return
+	}
+	f := fault.From(cause)
+	content, err := json.Marshal(abortRecord{Code: f.Code(), Message: f.Message()})
+	if err == nil && w.begin(abortName, int64(len(content)), time.Time{}) == nil {
+		_, _ = w.tar.Write(content) // The backup is incomplete either way.
+	}
+}
+
+// readAbort returns the error that Abort has written.
+func readAbort(data io.Reader) error {
+	var r abortRecord
+	if err := json.NewDecoder(io.LimitReader(data, metadataBytesMax)).Decode(&r); err != nil {
+		return corrupt("it ends before its manifest")
+	}
+	return fault.Newf(fault.Corrupt, r.Code, "the server could not finish the backup: %q", r.Code+": "+r.Message)
+}
