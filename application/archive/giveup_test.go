@@ -107,6 +107,7 @@ func TestDeletionsReachInactiveVersions(t *testing.T) {
 			must(w.remove("b", today-8, today-4))
 		},
 		"reopen": func(w *world) { must(0, w.reopen(today-8)); w.settle() },
+		"expire": func(w *world) { must(0, w.retain("150h")); must(0, w.retain("0")) },
 		"import": func(w *world) { w.record("b", (today - 7).Start()) },
 		"start":  func(w *world) { w.set(inbound.ArchiveRequest{Start: true}); w.settle() },
 		"fence":  func(w *world) { must(w.restored("second").adopt("")); w.settle() },
@@ -128,6 +129,9 @@ func TestDeletionsReachInactiveVersions(t *testing.T) {
 		"reopen delete detach set adopt",
 		"reopen detach delete set adopt",
 		"reopen delete import start detach set adopt",
+		"reopen expire detach set adopt",
+		"reopen expire import start detach set adopt",
+		"fence expire reopen detach set adopt",
 		"fence delete reopen detach set adopt",
 	} {
 		t.Run(script, func(t *testing.T) {

@@ -31,7 +31,7 @@ func (p *adoption) ownHidden() archive.Hidden {
 func (p *adoption) storeHidesMore(ctx context.Context, v archive.Version) (bool, error) {
 	own, stored := p.ownHidden(), p.takeover.Hidden()
 	if v.Day >= p.own.Written {
-		stored.Cutoffs = nil // Reopening has ended the cluster's own, which an earlier index still has.
+		stored.Cutoffs = nil // A new version may have ended the cluster's own, which an earlier index still has.
 	}
 	more, err := p.mayHideMore(ctx, v, own, stored)
 	if more && p.command.Keep == "" {

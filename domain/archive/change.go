@@ -89,7 +89,14 @@ func (s State) Apply(c Change) (_ State, changed bool, err error) {
 	case c.Delete != nil:
 		return s.delete(*c.Delete)
 	case c.Expire != nil:
-		return s.expire(*c.Expire)
+		next, inFormer := s.expireFormer(*c.Expire)
+		if next, changed, err = next.expire(*c.Expire); err != nil {
+			return s, false, err
+		}
+		if inFormer && !changed {
+			next.Revision++
+		}
+		return next, changed || inFormer, nil
 	}
 	return s.note(c)
 }
@@ -155,6 +162,7 @@ func (s State) configure(c Configure) (State, bool, error) {
 		if s.Written == DayMin {
 			s.Role, s.Generation = Attaching, 0
 			s.Former, s.FormerDeletions, s.Takeover = nil, nil, Takeover{}
+			s.FormerCutoffs = nil
 		} else {
 			s.Unpurged = s.unpurgedElsewhere(c.To.URL) // That store holds this archive now.
 		}

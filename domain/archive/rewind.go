@@ -84,6 +84,7 @@ func (s State) open(first Day) State {
 	s.Cutoffs = nil
 	for _, c := range cutoffs {
 		s.Cutoffs = append(s.Cutoffs, s.limited(c))
+		s, _ = s.expireFormer(c)
 	}
 	return s
 }
@@ -96,7 +97,8 @@ func (s State) WithFormer() State {
 		s.Closing = max(s.Closing, s.Written)
 		s.Versions, s.Former = slices.Concat(s.Versions, s.Former), nil
 		s = s.hiding(s.FormerDeletions)
-		s.FormerDeletions = nil
+		s.Cutoffs = slices.Concat(s.Cutoffs, s.FormerCutoffs)
+		s.FormerDeletions, s.FormerCutoffs = nil, nil
 	}
 	return s
 }

@@ -118,6 +118,7 @@ type State struct {
 	Months    []Month   `json:"months,omitempty"`
 
 	FormerDeletions []Deletion `json:"former_deletions,omitempty"` // hide samples only in Former
+	FormerCutoffs   []Cutoffs  `json:"former_cutoffs,omitempty"`   // likewise
 	Unpurged        []Unpurged `json:"unpurged,omitempty"`         // of detached archives, the latest first
 }
 

@@ -105,6 +105,9 @@ func (s State) advance(c Step) State {
 	case c.Dropped != nil:
 		s.Dropped = max(s.Dropped, *c.Dropped)
 	case c.Commit != nil:
+		if c.Commit.Day >= s.Written || c.Taken {
+			s = s.sparing(c.Commit.Day)
+		}
 		s = s.without(c.Commit.Day)
 		i, _ := s.find(c.Commit.Day)
 		s.Versions = slices.Insert(s.Versions, i, *c.Commit)
@@ -124,6 +127,9 @@ func (s State) advance(c Step) State {
 	}
 	s.Former = Days{First: DayMin, Last: s.Written - 1}.removeFrom(s.Former)
 	s.FormerDeletions = deletionsWithin(s.FormerDeletions, s.Written, s.formerEnd())
+	if len(s.Former) == 0 {
+		s.FormerCutoffs = nil
+	}
 	return s
 }
 

@@ -56,9 +56,9 @@ func (s State) emptyDays() (empty []Days) {
 // versions, so an adoption compares these with the shards instead of replacing them.
 func (s State) WithoutFormer() State {
 	if len(s.Former) > 0 {
-		u := Unpurged{URL: s.URL, End: s.formerEnd(), Deletions: s.FormerDeletions}
+		u := Unpurged{URL: s.URL, End: s.formerEnd(), Deletions: s.FormerDeletions, Cutoffs: s.FormerCutoffs}
 		s.Unpurged = append([]Unpurged{u}, s.Unpurged...)
-		s.Former, s.FormerDeletions = nil, nil
+		s.Former, s.FormerDeletions, s.FormerCutoffs = nil, nil, nil
 	}
 	return s
 }
