@@ -120,7 +120,7 @@ func (a *Admin) between(
 	if err := a.count(ctx, policy, &b); err != nil {
 		return b, err
 	}
-	b.Spans = slices.DeleteFunc(b.Spans, func(s inbound.BacklogSpan) bool { return s.From == s.To })
+	b.Spans = slices.DeleteFunc(b.Spans, func(s inbound.BacklogSpan) bool { return s.From == s.To && s.Samples == 0 })
 	return b, nil
 }
 
@@ -149,7 +149,8 @@ func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inb
 		rule := policy.RuleOf(name)
 		used[rule] = true
 		span := &b.Spans[rule]
-		if span.From == span.To {
+		// Even a cut-off that does not move deletes, in an archive that was attached since it last did.
+		if span.To == metric.TimestampMin || span.From == span.To && !a.config.View.State().Archive().Enabled() {
 			continue
 		}
 		c := &tally.Count{Selector: rawdata.Selector{Metric: name}}

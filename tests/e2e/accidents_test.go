@@ -257,3 +257,22 @@ func TestLateData(t *testing.T) {
 		t.Errorf("%s of %s samples are corrected, want all of 240", corrected, all)
 	}
 }
+
+func TestConfirmationCountsAnAttachedArchive(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write(40, 38)
+	s.run(0, "archive set URL", "")
+	s.awaitDrop(30)
+	s.start("other")
+	s.run(0, "retention set 10d --yes", "")
+	s.run(0, "archive set URL", "")
+	awaitArchive(t, s.client, "the attachment", func(a archiveStatus) bool { return a.Role == archive.Reader })
+	preview := do(t, s.client, http.StatusOK, http.MethodGet, "/cluster/retention/confirm", "").Body
+	// At a full hour, the samples expire without a confirmation.
+	if left := s.count("m"); left == "48" && !strings.Contains(preview, `"samples":48`) {
+		t.Errorf("the preview lacks 48 samples: %s", preview)
+	} else {
+		t.Logf("%s samples are left", left)
+	}
+}
