@@ -91,13 +91,16 @@ func TestImportTakesTypesFromPrometheus(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s%v", out, err)
 		}
-		found, err := connect(t, p).PromQL(t.Context(), `{le!="",__name__!="ALERTS_FOR_STATE"}[1h]`, time.Now())
+		found, err := connect(t, p).PromQL(t.Context(), `{le!=""}[1h]`, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
 		got := map[string]string{}
 		for _, s := range found {
-			got[s.Metric["__name__"]+" "+s.Metric["site"]] += s.Metric["le"]
+			key := s.Metric["__name__"] + " " + s.Metric["site"]
+			if want[key] != "" {
+				got[key] = strings.TrimSpace(got[key] + " " + s.Metric["le"])
+			}
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("bounds by metric and site:\n%s%s", diff, out)
@@ -107,7 +110,21 @@ func TestImportTakesTypesFromPrometheus(t *testing.T) {
 	if out := importHistory(); strings.Contains(out, "without a known type") {
 		t.Errorf("a current series has no type:\n%s", out)
 	}
+	gone := time.Now()
 	ended.Store(true)
 	awaitResponse(t, prometheus, "/api/v1/query?query=absent(relabeled)", `"1"`)
 	importHistory()
+
+	// Another cluster first sees the untyped series while it has ended, and so normalizes that part of it.
+	p = start(t, t.TempDir())
+	delete(want, "gone_bucket far") // Its type is ambiguous until Prometheus forgets that of the near one.
+	want["bare_bucket near"], want["relabeled x"] = "1.0", "1.0"
+	importHistory()
+	ended.Store(false)
+	awaitResponse(t, prometheus, "/api/v1/query?query=count(relabeled)", `"1"`)
+	want["bare_bucket near"], want["relabeled x"] = "1 1.0", "1 1.0"
+	importHistory()
+	if found, err := connect(t, p).PromQL(t.Context(), "bare_bucket[1h]", gone); err != nil || len(found) != 1 {
+		t.Errorf("%v, %v, want the earlier samples once", found, err)
+	}
 }

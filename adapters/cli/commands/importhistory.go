@@ -219,7 +219,7 @@ func (h *historyImporter) add(one promtsdb.Series) {
 
 // send sends a batch, and counts the samples that the server rejects permanently.
 func (h *historyImporter) send(ctx context.Context, batch []prompb.TimeSeries) error {
-	if err := h.dropStored(ctx, batch, h.rules); client.MissingScope(err) != "" { // the write scope is enough
+	if err := h.dropStored(ctx, batch); client.MissingScope(err) != "" { // the write scope is enough
 		h.mu.Lock()
 		h.mu.unread = err
 		h.mu.Unlock()

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -29,11 +30,11 @@ const histogramBits = math.MaxUint64
 // dropStored removes the samples from a batch that PromQL already returns. A history can stem from this cluster's
 // OpenMetrics export, which has one sample for each millisecond, and totals for deltas. Writing those back would
 // replace or duplicate the original events. Results of rules are aligned first.
-func (s *session) dropStored(ctx context.Context, batch []prompb.TimeSeries, rules ruleSchedules) error {
+func (h *historyImporter) dropStored(ctx context.Context, batch []prompb.TimeSeries) error {
 	var builder labels.ScratchBuilder
 	for size := overlapSeriesMax; len(batch) > 0; {
 		chunk := batch[:min(size, len(batch))]
-		stored, err := s.fetchStored(ctx, chunk, rules)
+		stored, err := h.fetchStored(ctx, chunk, h.rules)
 		if err != nil {
 			if len(chunk) == 1 || isBusy(err) || fault.KindOf(err) == fault.Forbidden {
 				return err
@@ -45,17 +46,27 @@ func (s *session) dropStored(ctx context.Context, batch []prompb.TimeSeries, rul
 		for i := range chunk {
 			set := chunk[i].ToLabels(&builder, nil)
 			values := stored[set.String()]
-			for _, g := range rules.groupsOf(set) {
+			for _, g := range h.rules.groupsOf(set) {
 				alignResults(chunk[i], g, values)
 				dropLaterResults(&chunk[i], g, values)
 			}
-			chunk[i].Samples = slices.DeleteFunc(chunk[i].Samples, func(one prompb.Sample) bool {
-				bits, found := values[one.Timestamp]
-				return found && bits == math.Float64bits(one.Value)
-			})
+			dropEqual(&chunk[i], values)
+			if h.relabeler.normalizer == nil {
+				continue
+			}
+			if other := set.Map(); bounds.Normalize(other) { // An earlier import may not have known its type.
+				dropEqual(&chunk[i], stored[labels.FromMap(other).String()])
+			}
 		}
 	}
 	return nil
+}
+
+func dropEqual(series *prompb.TimeSeries, stored map[int64]uint64) {
+	series.Samples = slices.DeleteFunc(series.Samples, func(one prompb.Sample) bool {
+		bits, found := stored[one.Timestamp]
+		return found && bits == math.Float64bits(one.Value)
+	})
 }
 
 // fetchStored returns the bits of the stored values by series and timestamp, in the time range of the given samples.
@@ -99,7 +110,7 @@ func (s *session) fetchStored(
 }
 
 // coveringQuery returns a query for a superset of the floats, and of the results of rules that the samples may replace:
-// it restricts the labels that all those series have. It returns nil if there are none.
+// it restricts the labels that all those series have, except bounds. It returns nil if there are none.
 func coveringQuery(series []prompb.TimeSeries, rules ruleSchedules) url.Values {
 	var builder labels.ScratchBuilder
 	covered := 0
@@ -128,7 +139,7 @@ func coveringQuery(series []prompb.TimeSeries, rules ruleSchedules) url.Values {
 	}
 	var matchers []string
 	for name, values := range patterns {
-		if len(values) == covered {
+		if len(values) == covered && !slices.Contains(boundLabels, name) {
 			slices.Sort(values)
 			matchers = append(matchers, fmt.Sprintf("%q=~%q", name, strings.Join(slices.Compact(values), "|")))
 		}

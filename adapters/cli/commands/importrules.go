@@ -163,7 +163,10 @@ func alignResults(series prompb.TimeSeries, g *rule.GroupStatus, stored map[int6
 	for _, at := range times {
 		slot := nextResult(g, *at-1)
 		_, known := stored[*at]
-		if _, evaluated := stored[slot]; evaluated && !known && !taken[slot] {
+		_, evaluated := stored[slot]
+		_, follows := stored[slot-g.Interval.Milliseconds()]
+		ended := follows && slot <= lastResult(g) // Queries do not show the stale marker that would hide the result.
+		if (evaluated || ended) && !known && !taken[slot] {
 			*at = slot
 			taken[slot] = true
 		}

@@ -49,8 +49,9 @@ func TestImportReplacesResultsOfRules(t *testing.T) {
 		}
 	}
 	f("long", slot, slot)
-	f("long", slot+1, 60_000)      // not a result of the group
-	f("long", slot-60_000, 60_000) // of the previous interval
+	f("long", slot+1, 60_000)    // not a result of the group
+	f("long", slot-60_000, slot) // replaces the stale marker
+	f("long", slot-120_000, 60_000)
 	f("other", slot, 60_000)
 
 	evaluated = []int64{slot - 120_000, slot - 60_000, slot} // a catch-up
