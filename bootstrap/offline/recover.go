@@ -18,6 +18,7 @@ type recoverOptions struct {
 	from                       []string
 	to                         string
 	dryRun, allowMissingShards bool
+	archiveLost                bool
 	server                     map[string]string // server options, by name
 }
 
@@ -39,6 +40,8 @@ func recoverCommand(p Program) *cobra.Command {
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would be done, and change nothing")
 	flags.BoolVar(&o.allowMissingShards, "allow-missing-shards", false,
 		"continue if some shards have no replica in any directory; they become empty")
+	flags.BoolVar(&o.archiveLost, "archive-lost", false,
+		"with missing shards: keep the others' archived days, because the archive's store is lost too")
 	o.server = cli.AddOptions(cmd, p.Options(nodeOptions...))
 	return cmd
 }
@@ -67,6 +70,7 @@ func recoverNode(cmd *cobra.Command, o recoverOptions, program Program) (err err
 	if err != nil {
 		return err
 	}
+	from.ArchiveLost = o.archiveLost
 	missing, err := from.Show(cmd.OutOrStdout())
 	if err != nil {
 		return err

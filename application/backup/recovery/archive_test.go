@@ -83,6 +83,11 @@ func TestArchiveServesALostShard(t *testing.T) {
 	if err := surveyed(t, node).Fill(t.Context(), to, &progress{}); err != nil || to.archive.Dropped != 10 {
 		t.Errorf("%+v, %v; want all written days to be read from the archive", to.archive, err)
 	}
+	r := surveyed(t, node)
+	r.ArchiveLost = true
+	if err := r.Fill(t.Context(), to, &progress{}); err != nil || to.archive.Dropped != 5 {
+		t.Errorf("%+v, %v; want the shards to keep their days without the archive", to.archive, err)
+	}
 }
 
 func TestLostShardKeepsReopenedDays(t *testing.T) {

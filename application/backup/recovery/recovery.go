@@ -15,6 +15,8 @@ import (
 
 // Recovery makes a node of what is left of a cluster. It is not safe for concurrent use.
 type Recovery struct {
+	// ArchiveLost keeps the surviving shards' days, which the archive would otherwise serve if a shard is missing.
+	ArchiveLost bool
 	// Stores opens the archive, which is read only if the directories lack its newest days.
 	Stores outbound.ObjectStores
 
@@ -74,6 +76,10 @@ func (r *Recovery) Survey(ctx context.Context, p Progress) error {
 // Show prints what Survey has chosen and what may be missing, and returns the shards without a replica.
 func (r *Recovery) Show(out io.Writer) (missing []string, err error) {
 	missing, err = showPlan(out, &r.from, r.plan)
+	if s := r.from.state.Archive(); err == nil && len(missing) > 0 && s.Dropped < s.Written && !r.ArchiveLost {
+		_, err = fmt.Fprintf(out, "The days before %v leave the shards, because the archive has them whole. "+
+			"If %s is lost too, give --archive-lost.\n", s.Written, s.URL)
+	}
 	if former := r.from.state.Archive().Former; err == nil && len(missing) > 0 && len(former) > 0 {
 		_, err = fmt.Fprintf(out, "The days from %v on were reopened, and will lack the missing shards. The archive "+
 			"has their earlier versions, which raftmetrics archive adopt offers.\n", former[0].Day)
@@ -103,8 +109,10 @@ func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
 		if slices.ContainsFunc(r.plan, func(one recovered) bool { return !one.found }) {
 			// Reopened days stay in the shards, which alone have what was written to them.
 			state = state.WithoutFormer().Detached()
-			state.RestoredStep = 0        // an uncommitted attempt may have the lost samples
-			state.Dropped = state.Written // only the archive has these days whole
+			state.RestoredStep = 0 // an uncommitted attempt may have the lost samples
+			if !r.ArchiveLost {
+				state.Dropped = state.Written // only the archive has these days whole
+			}
 		}
 		var err error
 		if state, err = catchUp(ctx, r.Stores, state, b.boundary); err != nil {
