@@ -86,6 +86,9 @@ func (s *Service) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound
 	if len(notFound) == len(d.Selectors) && !slices.ContainsFunc(d.Selectors, nameless) {
 		return inbound.DeleteReply{}, notFound[0]
 	}
+	if all.Samples == 0 && len(unseen) > 0 {
+		all.Counted = false // A count would say that nothing was deleted.
+	}
 	return all, nil
 }
 

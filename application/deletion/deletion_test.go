@@ -244,10 +244,13 @@ func TestSelectorReachesDetachedArchive(t *testing.T) {
 	r.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).Times(2).DoAndReturn( // exemplars and samples
 		func(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
 			last = req
-			return inbound.DeleteReply{}, nil
+			return inbound.DeleteReply{Counted: true}, nil
 		})
 	d := ofHost("")
-	_, err = r.Delete(t.Context(), d)
+	reply, err := r.Delete(t.Context(), d)
+	if reply.Counted {
+		t.Error("the response says that nothing was deleted")
+	}
 	if err != nil || last.Metric != nameOf("m") || last.Matchers.IsZero() || last.Range != d.Range || !last.UnseenOnly {
 		t.Errorf("%+v, %v; want the host to be deleted from m", last, err)
 	}

@@ -229,6 +229,7 @@ func settingsFor(flags map[string]string, program Program, b outbound.Backup) (S
 func printStartCommand(out io.Writer, node *nodeBuilder) error {
 	if a := node.state.Archive(); a.Enabled() {
 		_, err := fmt.Fprintf(out, "The new cluster only reads the archive at %q. "+
+			"If that store is lost, raftmetrics archive detach gives it up. "+
 			"Once the old cluster is gone for good, run: raftmetrics archive adopt\n", a.URL)
 		if err != nil {
 			return err
