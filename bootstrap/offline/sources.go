@@ -131,4 +131,4 @@ func (*stoppedNode) FileBytes(path string) int64 {
 }
 
 // OpenFile implements recovery.StoppedNode.
-func (*stoppedNode) OpenFile(path string) (io.ReadCloser, error) { return os.Open(path) }
+func (o *stoppedNode) OpenFile(path string) (io.ReadCloser, error) { return o.files.OpenFile(path) }

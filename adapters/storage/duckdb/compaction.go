@@ -52,7 +52,7 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 			return s.rewriteFile(ctx, c, r, plan)
 		}
 		if err == nil {
-			err = s.compactInPlace(ctx, c, r, plan)
+			err = s.withUndo(ctx, c, r, func() error { return s.compactInPlace(ctx, c, r, plan) })
 		}
 		return s.handleWriteError(ctx, c, r, err)
 	}, r)

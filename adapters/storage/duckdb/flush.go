@@ -37,7 +37,7 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 		err = s.with(running, forFlushes, func(ctx context.Context, c *engine.Conn) error {
 			err := s.prepareWrite(ctx, c, r, formatFor(frozen))
 			if err == nil {
-				err = r.write(ctx, c, *cut, frozen)
+				err = s.withUndo(ctx, c, r, func() error { return r.write(ctx, c, *cut, frozen) })
 			}
 			if err == nil && len(frozen) > 0 {
 				s.loadRecent(ctx, c, r, frozen[len(frozen)-1].Last(), s.recentBudget(r, 1))
@@ -69,7 +69,7 @@ func (s *Store) prepareWrite(ctx context.Context, c *engine.Conn, r *replica, ne
 		return err
 	}
 	to := max(r.fileFormat(), s.options.format(), needed)
-	if err := shardfile.Upgrade(ctx, c, r.catalog, r.fileFormat(), to); err != nil {
+	if err := s.upgrade(ctx, c, r, r.fileFormat(), to); err != nil {
 		r.hasLeakedBlocks = true // The format is read again.
 		return err
 	}

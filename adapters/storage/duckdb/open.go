@@ -86,6 +86,9 @@ func (s *Store) openFile(ctx context.Context, c *engine.Conn, r *replica) (outbo
 			return none, fmt.Errorf("create: %w", err)
 		}
 	}
+	if err := folder.ApplyUndo(f.File(generation), f.File(generation)); err != nil {
+		return none, fmt.Errorf("undo an incomplete checkpoint: %w", err)
+	}
 	if err := f.Clean(generation); err != nil {
 		return none, fmt.Errorf("remove leftovers: %w", err)
 	}
@@ -196,7 +199,7 @@ func (s *Store) load(ctx context.Context, c *engine.Conn, r *replica, file strin
 	}
 	format, err := shardfile.CheckIdentity(ctx, c, r.catalog, s.options.Cluster, r.id)
 	if err == nil {
-		err = shardfile.Upgrade(ctx, c, r.catalog, format, shardfile.FormatPlain)
+		err = s.upgrade(ctx, c, r, format, shardfile.FormatPlain)
 	}
 	if err != nil {
 		return none, err

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
@@ -76,6 +77,9 @@ func (s *Store) attachAgain(ctx context.Context, c *engine.Conn, r *replica) err
 func (s *Store) attachCopy(ctx context.Context, c *engine.Conn, r *replica) error {
 	ctx = context.WithoutCancel(ctx)
 	f := s.folder(r.id)
+	if err := folder.ApplyUndo(f.File(r.generation), f.File(r.generation)); err != nil {
+		return fmt.Errorf("undo an incomplete checkpoint of shard %d: %w", r.id, err)
+	}
 	if err := f.RemoveLog(r.generation); err != nil {
 		return fmt.Errorf("remove the log of shard %d: %w", r.id, err)
 	}

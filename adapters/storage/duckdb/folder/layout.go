@@ -20,6 +20,7 @@ import (
 //	duckdb-temp/          temporary files of DuckDB; emptied at the start
 //	shards/<n>/CURRENT    the pointer: the valid generation of the shard's file
 //	shards/<n>/<g>.duckdb the file of generation g
+//	shards/<n>/<g>.duckdb.undo    exists during a write: the blocks that its checkpoint may tear
 //	shards/<n>/opening    exists while the file is opened: the number of attempts that crashed the process
 //	shards/<n>/RECEIVED   a received snapshot that is not installed yet: its manifest and the generation of its file
 //	shards/<n>/receiving  the file of a snapshot that is being received

@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	// DuckDB pads the unused end of a block with zeros.
-	blockBytes = 1 << 16
 	// zerosFileMax bounds the files in which ReleaseZeros looks for zeros. In larger ones they are a small part.
 	zerosFileMax = 64 << 20
 

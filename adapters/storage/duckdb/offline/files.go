@@ -111,11 +111,22 @@ func (f *Files) Read(ctx context.Context, path, cluster string, id shard.ID) (fi
 	return file, err
 }
 
+// OpenFile opens the content that Read describes.
+func (f *Files) OpenFile(path string) (io.ReadCloser, error) {
+	readable, done, err := f.withoutLog(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = done() }() // An open file stays readable.
+	return os.Open(readable)
+}
+
 // withoutLog returns a path at which DuckDB reads the file as of its last checkpoint. A killed process may leave a
-// write-ahead log next to the file, which must not be read: see folder.Dir.Clean. Then it is a copy, which done
-// removes.
+// write-ahead log next to the file, which must not be read: see folder.Dir.Clean. It may also leave torn blocks. Then
+// it is a copy, which done removes.
 func (f *Files) withoutLog(path string) (readable string, done func() error, err error) {
-	if _, err := os.Stat(path + ".wal"); err != nil {
+	_, errLog := os.Stat(path + ".wal")
+	if _, errUndo := os.Stat(path + folder.UndoSuffix); errLog != nil && errUndo != nil {
 		return path, func() error { return nil }, nil
 	}
 	from, err := os.Open(path)
@@ -124,7 +135,10 @@ func (f *Files) withoutLog(path string) (readable string, done func() error, err
 	}
 	defer func() { _ = from.Close() }() // Read-only file.
 	readable = filepath.Join(f.options.Scratch, "copy"+strconv.Itoa(f.attached))
-	return readable, func() error { return os.Remove(readable) }, write(readable, from)
+	if err = write(readable, from); err == nil {
+		err = folder.ApplyUndo(path, readable)
+	}
+	return readable, func() error { return os.Remove(readable) }, err
 }
 
 // ChangeCluster reassigns a shard in a data directory to a new cluster.

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/offline"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -184,5 +186,28 @@ func TestSamplesAreRedistributed(t *testing.T) {
 	must(t, store.Close())
 	if !maps.Equal(all, want) || used < 2 || ended < 2 {
 		t.Errorf("%d shards have %v, of which %d have ended; want %v", used, all, ended, want)
+	}
+}
+
+func TestTornFileIsReadAsOfItsLastCheckpoint(t *testing.T) {
+	paths, err := offline.Paths(written(t), 0)
+	must(t, err)
+	whole, err := os.ReadFile(paths[0])
+	must(t, err)
+	must(t, folder.SaveUndo(paths[0], []int64{0}))
+	torn := bytes.Clone(whole)
+	torn[3*4096]++ // the checksum of block 0
+	must(t, os.WriteFile(paths[0], torn, 0o600))
+	must(t, folder.SaveUndo(paths[0], []int64{0})) // a retry
+	files := open(t)
+	_, err = files.Read(t.Context(), paths[0], "old", 0)
+	must(t, err)
+	r, err := files.OpenFile(paths[0])
+	must(t, err)
+	got, err := io.ReadAll(r)
+	must(t, err)
+	must(t, r.Close())
+	if left, _ := os.ReadFile(paths[0]); !bytes.Equal(got, whole) || !bytes.Equal(left, torn) {
+		t.Error("want the whole content, and an unchanged source")
 	}
 }
