@@ -128,10 +128,10 @@ func (c *lister) addSummary(m *listedMetric, extent span) {
 	if !m.open {
 		return
 	}
-	if !extent.and(m.kept).and(c.recent).isEmpty() {
+	if len(m.kept.and(extent.and(c.recent))) > 0 {
 		m.evidence |= recentEnough
 	}
-	if !extent.and(m.kept).and(c.old).isEmpty() {
+	if len(m.kept.and(extent.and(c.old))) > 0 {
 		m.evidence |= oldEnough
 	}
 	if c.listing.Kind() != metric.ListMetrics || !c.listing.Matchers().IsZero() {
@@ -145,7 +145,7 @@ func (c *lister) addSummary(m *listedMetric, extent span) {
 
 // certain returns the times at which any sample of a metric is enough to list its series.
 func (c *lister) certain(m mask) spans {
-	certain := spans{m.kept}.and(c.recent).and(c.old)
+	certain := m.kept.and(c.recent).and(c.old)
 	for _, t := range m.tombstones {
 		certain = certain.without([]span{spanOfRange(t.Range)})
 	}

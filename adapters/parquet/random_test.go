@@ -84,10 +84,12 @@ func newWorld(t *testing.T, seed uint64) *world {
 			archive.Tombstone{Metric: w.metric(), Matchers: w.matchers(), Range: w.timeRange()})
 	}
 	for range w.IntN(3) {
-		w.view.Hidden.Cutoffs = append(w.view.Hidden.Cutoffs, metric.Cutoffs{
+		c := metric.Cutoffs{
 			Default: pick(w, metric.TimestampMin, metric.Timestamp(hourOf(w.time()-48*hourMicros))),
 			Rules:   []metric.CutoffRule{{Pattern: "m?x", Before: metric.Timestamp(hourOf(w.time()))}},
-		})
+		}
+		since := pick(w, nil, new(w.first+1), new(w.first+2))
+		w.view.Hidden.Cutoffs = append(w.view.Hidden.Cutoffs, archive.Cutoffs{Cutoffs: c, Since: since})
 	}
 	all := memory.New(memory.Options{})
 	must(all.Open(t.Context(), 0))
@@ -129,8 +131,8 @@ func appendTo(
 }
 
 func (w *world) isVisible(s metric.Series, at int64) bool {
-	return !slices.ContainsFunc(w.view.Hidden.Cutoffs, func(c metric.Cutoffs) bool {
-		return at < int64(c.Of(s.Name()))
+	return !slices.ContainsFunc(w.view.Hidden.Cutoffs, func(c archive.Cutoffs) bool {
+		return c.Hides(s.Name(), metric.Timestamp(at))
 	}) && !slices.ContainsFunc(w.view.Hidden.Tombstones, func(t archive.Tombstone) bool {
 		return t.Metric == s.Name() && t.Matchers.Match(s.Tags()) && t.Range.Contains(metric.Timestamp(at))
 	})

@@ -38,14 +38,16 @@ type selection struct {
 // mask is what is hidden of one metric.
 type mask struct {
 	name       metric.Metric
-	kept       span // not expired
+	kept       spans // not expired
 	tombstones []archive.Tombstone
 }
 
 func maskOf(hidden archive.Hidden, name metric.Metric) mask {
-	m := mask{name: name, kept: allTime}
-	for _, cutoffs := range hidden.Cutoffs {
-		m.kept.from = max(m.kept.from, int64(cutoffs.Of(name)))
+	m := mask{name: name, kept: spans{allTime}}
+	for _, c := range hidden.Cutoffs {
+		if expired := (span{int64(c.First().Start()), int64(c.Of(name)) - 1}); !expired.isEmpty() {
+			m.kept = m.kept.without([]span{expired})
+		}
 	}
 	for _, t := range hidden.Tombstones {
 		if t.Metric == name {
@@ -158,5 +160,5 @@ func (s *selection) visible(series metric.Series) spans {
 			deleted = append(deleted, spanOfRange(t.Range))
 		}
 	}
-	return spans{s.mask.kept}.without(deleted)
+	return s.mask.kept.without(deleted)
 }

@@ -23,7 +23,7 @@ func encodeView(view archive.View) *workerpb.Read {
 		})
 	}
 	for _, c := range view.Hidden.Cutoffs {
-		cutoffs := &workerpb.ViewCutoffs{Default: int64(c.Default)}
+		cutoffs := &workerpb.ViewCutoffs{Default: int64(c.Default), Since: (*int32)(c.Since)}
 		for _, rule := range c.Rules {
 			cutoffs.Patterns = append(cutoffs.Patterns, rule.Pattern)
 			cutoffs.Times = append(cutoffs.Times, int64(rule.Before))
@@ -66,7 +66,10 @@ func decodeView(m *workerpb.ArchiveView) (archive.View, error) {
 		if len(c.GetPatterns()) != len(c.GetTimes()) {
 			return archive.View{}, fmt.Errorf("decode cut-offs: %w", errMessage)
 		}
-		cutoffs := metric.Cutoffs{Default: metric.Timestamp(c.GetDefault())}
+		cutoffs := archive.Cutoffs{Cutoffs: metric.Cutoffs{Default: metric.Timestamp(c.GetDefault())}}
+		if c.Since != nil {
+			cutoffs.Since = new(archive.Day(c.GetSince()))
+		}
 		for i, pattern := range c.GetPatterns() {
 			cutoffs.Rules = append(cutoffs.Rules,
 				metric.CutoffRule{Pattern: pattern, Before: metric.Timestamp(c.GetTimes()[i])})

@@ -27,7 +27,10 @@ func TestReadsOfTheArchiveCarryTheirView(t *testing.T) {
 		URL:    "s3://bucket", Versions: []archive.Version{{Day: -3, Attempt: "a", Checksum: "00"}},
 		Hidden: archive.Hidden{
 			Tombstones: []archive.Tombstone{{Metric: q.Metric(), Matchers: q.Matchers(), Range: q.Range()}},
-			Cutoffs:    []metric.Cutoffs{{Default: 5, Rules: []metric.CutoffRule{{Pattern: "a*", Before: -7}}}},
+			Cutoffs: []archive.Cutoffs{
+				{Cutoffs: metric.Cutoffs{Default: 5, Rules: []metric.CutoffRule{{Pattern: "a*", Before: -7}}}},
+				{Cutoffs: metric.Cutoffs{Default: 9}, Since: new(archive.Day(0))},
+			},
 		},
 	}
 	series, errSeries := metric.ParseSeriesKey(`cpu{host="a"}`)

@@ -95,7 +95,7 @@ func (w *world) retain(policy string) error {
 		return err
 	}
 	cutoffs := w.cluster.Retention().Cutoffs(w.now)
-	w.want = without(w.want, archive.Hidden{Cutoffs: []metric.Cutoffs{cutoffs}})
+	w.want = without(w.want, expiredBy(cutoffs))
 	return Retainer{Next: w, Cluster: w}.Retain(w.t.Context(), 0, cutoffs)
 }
 

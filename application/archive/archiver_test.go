@@ -41,6 +41,7 @@ func TestAnyLife(t *testing.T) {
 					l.act()
 					l.checkVisible()
 					l.checkMonthsAreCurrent()
+					l.checkOffered()
 				}
 				l.end()
 			})
@@ -110,6 +111,21 @@ func (l *life) client() {
 			at := l.now - metric.Timestamp(l.random.Int64N((10 * day).Microseconds()))
 			if at >= l.cutoffs.Of(must(metric.New(name))) {
 				l.record(fmt.Sprintf("%s{host=%q}", name, host.Value), at)
+			}
+		}
+	}
+}
+
+// checkOffered checks that a cluster which adopts the state gets exactly those samples of its versions that count.
+func (l *life) checkOffered() {
+	l.t.Helper()
+	offered := l.state().Offered()
+	hidden := offered.Hidden()
+	for _, v := range offered.Versions {
+		all, _, _ := l.samplesOf(url, v)
+		for _, s := range all {
+			if counts := slices.Contains(l.want, s); s.hiddenBy(hidden) == counts {
+				l.t.Fatalf("%v of %s: hidden is %t, want %t, in %+v", s, v.Day, counts, !counts, l.state())
 			}
 		}
 	}

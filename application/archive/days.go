@@ -187,7 +187,7 @@ func (a *Archiver) equalsShards(ctx context.Context, s archive.State, v archive.
 		surplus[series.Series.Name().Clone()] -= int64(series.Len())
 	}
 	for name, n := range surplus {
-		expires := func(c archive.Cutoffs) bool { return metric.Cutoffs(c).Of(name) > v.Day.Start() }
+		expires := func(c archive.Cutoffs) bool { return c.Hides(name, v.Day.Start()) }
 		if n < 0 || n > 0 && !slices.ContainsFunc(s.Cutoffs, expires) {
 			return false, nil
 		}

@@ -19,7 +19,12 @@ func (p *adoption) expired() archive.Hidden {
 	if !known {
 		return archive.Hidden{}
 	}
-	return archive.Hidden{Cutoffs: []metric.Cutoffs{p.Cluster.State().Retention().Cutoffs(now)}}
+	return expiredBy(p.Cluster.State().Retention().Cutoffs(now))
+}
+
+// expiredBy hides what is before the cut-offs, in all days.
+func expiredBy(c metric.Cutoffs) archive.Hidden {
+	return archive.Hidden{Cutoffs: []archive.Cutoffs{{Cutoffs: c}}}
 }
 
 // ownHidden returns what the cluster hides in the versions that it knows.
@@ -30,9 +35,6 @@ func (p *adoption) ownHidden() archive.Hidden {
 // storeHidesMore reports whether the former writer has deleted or expired samples of a version that both have.
 func (p *adoption) storeHidesMore(ctx context.Context, v archive.Version) (bool, error) {
 	own, stored := p.ownHidden(), p.takeover.Hidden()
-	if v.Day >= p.own.Written {
-		stored.Cutoffs = nil // A new version may have ended the cluster's own, which an earlier index still has.
-	}
 	more, err := p.mayHideMore(ctx, v, own, stored)
 	if more && p.command.Keep == "" {
 		var before, after int64
@@ -83,7 +85,7 @@ func (p *adoption) previewPurges(ctx context.Context) (days []inbound.AffectedDa
 
 // wholeDay hides all samples of a day's version.
 func wholeDay(day archive.Day) archive.Hidden {
-	return archive.Hidden{Cutoffs: []metric.Cutoffs{{Default: (day + 1).Start()}}}
+	return expiredBy(metric.Cutoffs{Default: (day + 1).Start()})
 }
 
 // mayHideMore reports whether added may hide samples of a version that base does not. It reads at most the manifest.

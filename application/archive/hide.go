@@ -210,7 +210,7 @@ func (r Retainer) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutoff
 	if err := r.Next.Retain(ctx, id, cutoffs); err != nil {
 		return err
 	}
-	s, change := r.Cluster.State().Archive(), archive.Change{Expire: (*archive.Cutoffs)(&cutoffs)}
+	s, change := r.Cluster.State().Archive(), archive.Change{Expire: &archive.Cutoffs{Cutoffs: cutoffs}}
 	if !s.Enabled() {
 		return nil
 	}

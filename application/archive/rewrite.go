@@ -56,8 +56,8 @@ func (p *purge) hiddenIn(day archive.Day) (h archive.Hidden) {
 		}
 	}
 	for _, c := range p.cutoffs {
-		if metric.Cutoffs(c).Newest() > day.Start() {
-			h.Cutoffs = append(h.Cutoffs, metric.Cutoffs(c))
+		if c.Reaches(day) {
+			h.Cutoffs = append(h.Cutoffs, c)
 		}
 	}
 	return h
@@ -131,14 +131,14 @@ func (a *Archiver) expire(ctx context.Context, s archive.State, _ metric.Timesta
 	if i < 0 {
 		return false, nil
 	}
-	for _, v := range s.Between(archive.DayMin, archive.DayOf(metric.Cutoffs(s.Cutoffs[i]).Newest())) {
+	for _, v := range s.Between(s.Cutoffs[i].First(), archive.DayOf(s.Cutoffs[i].Newest())) {
 		end := (v.Day + 1).Start()
 		whole := s.Cutoffs[i].Map(func(before metric.Timestamp) metric.Timestamp {
 			if before < end {
 				return metric.TimestampMin
 			}
 			return end
-		})
+		}).Cutoffs
 		key := fmt.Sprint(whole)
 		if a.expired[v.Attempt] == key {
 			continue
@@ -152,7 +152,7 @@ func (a *Archiver) expire(ctx context.Context, s archive.State, _ metric.Timesta
 		if slices.Contains(s.Damaged, v.Day) {
 			continue
 		}
-		attempt, err := a.rewriteDay(ctx, s, v, archive.Hidden{Cutoffs: []metric.Cutoffs{metric.Cutoffs(whole)}})
+		attempt, err := a.rewriteDay(ctx, s, v, expiredBy(whole))
 		if err == nil {
 			delete(a.expired, v.Attempt)
 			a.expired[attempt] = key

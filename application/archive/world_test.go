@@ -59,7 +59,7 @@ func (s sample) name() metric.Metric {
 }
 
 func (s sample) hiddenBy(h archive.Hidden) bool {
-	return slices.ContainsFunc(h.Cutoffs, func(c metric.Cutoffs) bool { return s.At < c.Of(s.name()) }) ||
+	return slices.ContainsFunc(h.Cutoffs, func(c archive.Cutoffs) bool { return c.Hides(s.name(), s.At) }) ||
 		slices.ContainsFunc(h.Tombstones, func(t archive.Tombstone) bool {
 			return t.Range.Contains(s.At) && t.Metric == s.name() && t.Matchers.Match(s.series().Tags())
 		})
@@ -285,7 +285,7 @@ func (w *world) Retain(_ context.Context, _ shard.ID, c metric.Cutoffs) error {
 	if c.Epoch > w.cutoffs.Epoch || c.Newest() > w.cutoffs.Newest() {
 		w.cutoffs = c
 	}
-	w.local = without(w.local, archive.Hidden{Cutoffs: []metric.Cutoffs{c}})
+	w.local = without(w.local, expiredBy(c))
 	return w.call("retain done")
 }
 

@@ -98,7 +98,7 @@ type Tombstone struct {
 // Hidden selects the archived samples that no longer count, although objects may still have them.
 type Hidden struct {
 	Tombstones []Tombstone
-	Cutoffs    []metric.Cutoffs // the highest of each retention policy; a sample before any of them has expired
+	Cutoffs    []Cutoffs
 }
 
 // View is what a query reads of an archive.

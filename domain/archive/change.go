@@ -197,23 +197,13 @@ func (s State) delete(d Deletion) (State, bool, error) {
 	return s, true, nil
 }
 
-// limited returns cut-offs limited to the closed days.
-func (s State) limited(c Cutoffs) Cutoffs {
-	return c.Map(func(before metric.Timestamp) metric.Timestamp { return min(before, s.Closed.Start()) })
-}
-
 func (s State) expire(c Cutoffs) (State, bool, error) {
-	c = s.limited(c)
-	if metric.Cutoffs(c).Newest() == metric.TimestampMin {
+	c = c.until(s.Closed)
+	list := withCutoffs(s.Cutoffs, c)
+	switch {
+	case c.Newest() == metric.TimestampMin, slices.EqualFunc(list, s.Cutoffs, Cutoffs.Equal):
 		return s, false, nil
-	}
-	list := slices.Clone(s.Cutoffs)
-	if i := slices.IndexFunc(list, c.samePolicy); i >= 0 {
-		if c = c.highest(list[i]); c.Equal(list[i]) {
-			return s, false, nil
-		}
-		list[i] = c
-	} else if list = append(list, c); len(list) > PoliciesMax {
+	case len(list) > max(PoliciesMax, len(s.Cutoffs)): // An attachment may have brought more.
 		return s, false, ErrBacklog
 	}
 	s.Cutoffs = list

@@ -19,7 +19,7 @@ func (h Hidden) In(day Day) (in Hidden) {
 		}
 	}
 	for _, c := range h.Cutoffs {
-		if c.Newest() > day.Start() {
+		if c.Reaches(day) {
 			in.Cutoffs = append(in.Cutoffs, c)
 		}
 	}
@@ -30,7 +30,9 @@ func (h Hidden) In(day Day) (in Hidden) {
 func (h Hidden) Includes(o Hidden, name metric.Metric, day Day) bool {
 	first, last := day.Start(), (day+1).Start()-1
 	for _, c := range h.Cutoffs {
-		first = max(first, c.Of(name))
+		if c.Reaches(day) {
+			first = max(first, c.Of(name))
+		}
 	}
 	for _, t := range o.Tombstones {
 		from, to := max(first, t.Range.From()), min(last, t.Range.To())
@@ -41,7 +43,7 @@ func (h Hidden) Includes(o Hidden, name metric.Metric, day Day) bool {
 			return false
 		}
 	}
-	return first > last || !slices.ContainsFunc(o.Cutoffs, func(c metric.Cutoffs) bool { return c.Of(name) > first })
+	return first > last || !slices.ContainsFunc(o.Cutoffs, func(c Cutoffs) bool { return c.Hides(name, first) })
 }
 
 func equalMatchers(a, b metric.Matchers) bool {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Inactive versions are those that queries do not read now, but may later: the former versions of reopened days, those
@@ -33,27 +32,15 @@ func (s State) deleteInactive(d Deletion) (State, bool) {
 
 // expireFormer extends cut-offs to the former versions. Beyond PoliciesMax it records nothing.
 func (s State) expireFormer(c Cutoffs) (_ State, changed bool) {
-	c = c.Map(func(before metric.Timestamp) metric.Timestamp { return min(before, s.formerEnd().Start()) })
+	c = c.until(s.formerEnd())
 	c.Epoch = 0 // They never are those of the current policy, which a purge would skip.
-	list := slices.Clone(s.FormerCutoffs)
-	switch i := slices.IndexFunc(list, c.samePolicy); {
-	case metric.Cutoffs(c).Newest() <= s.Written.Start():
-	case i >= 0:
-		list[i] = c.highest(list[i])
-	case len(list) < PoliciesMax:
-		list = append(list, c)
+	list := withCutoffs(s.FormerCutoffs, c)
+	if c.Newest() <= s.Written.Start() || len(list) > PoliciesMax {
+		return s, false
 	}
 	changed = !slices.EqualFunc(list, s.FormerCutoffs, Cutoffs.Equal)
 	s.FormerCutoffs = list
 	return s, changed
-}
-
-// sparing ends the FormerCutoffs that reach a day with a new version, whose samples may have been imported since.
-func (s State) sparing(day Day) State {
-	s.FormerCutoffs = slices.DeleteFunc(slices.Clone(s.FormerCutoffs), func(c Cutoffs) bool {
-		return metric.Cutoffs(c).Newest() > day.Start()
-	})
-	return s
 }
 
 // HasUnseen reports whether a range may have samples that deletions reach and queries do not: those of detached

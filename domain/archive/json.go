@@ -116,6 +116,7 @@ type cutoffsRecord struct {
 	Epoch   uint64           `json:"epoch"`
 	Default metric.Timestamp `json:"default"`
 	Rules   []ruleRecord     `json:"rules,omitempty"`
+	Since   *Day             `json:"since,omitempty"`
 }
 
 type ruleRecord struct {
@@ -125,7 +126,7 @@ type ruleRecord struct {
 
 // MarshalJSON implements json.Marshaler.
 func (c Cutoffs) MarshalJSON() ([]byte, error) {
-	r := cutoffsRecord{Epoch: c.Epoch, Default: c.Default}
+	r := cutoffsRecord{Epoch: c.Epoch, Default: c.Default, Since: c.Since}
 	for _, rule := range c.Rules {
 		r.Rules = append(r.Rules, ruleRecord(rule))
 	}
@@ -136,7 +137,7 @@ func (c Cutoffs) MarshalJSON() ([]byte, error) {
 func (c *Cutoffs) UnmarshalJSON(data []byte) error {
 	var r cutoffsRecord
 	err := json.Unmarshal(data, &r)
-	*c = Cutoffs{Epoch: r.Epoch, Default: r.Default}
+	*c = Cutoffs{Cutoffs: metric.Cutoffs{Epoch: r.Epoch, Default: r.Default}, Since: r.Since}
 	for _, rule := range r.Rules {
 		c.Rules = append(c.Rules, metric.CutoffRule(rule))
 	}

@@ -83,7 +83,7 @@ func (s State) open(first Day) State {
 	cutoffs := s.Cutoffs
 	s.Cutoffs = nil
 	for _, c := range cutoffs {
-		s.Cutoffs = append(s.Cutoffs, s.limited(c))
+		s.Cutoffs = append(s.Cutoffs, c.until(s.Closed))
 		s, _ = s.expireFormer(c)
 	}
 	return s

@@ -34,7 +34,7 @@ func reopened(t *testing.T, s State) State {
 
 func TestReopening(t *testing.T) {
 	deletion := Change{Delete: &Deletion{Range: aggregate.AllTime()}}
-	before := applied(t, threeDays(t), deletion, Change{Expire: &Cutoffs{Default: metric.TimestampMax}})
+	before := applied(t, threeDays(t), deletion, expiry(metric.Cutoffs{Default: metric.TimestampMax}))
 	loaded := Change{Step: &Step{After: before.Step, Rewind: &Rewind{Phase: Loaded, Day: 2}}}
 	if _, _, err := before.Apply(loaded); !errors.Is(err, ErrChanged) {
 		t.Errorf("a load from before a deletion: %v, want %v", err, ErrChanged)
@@ -83,5 +83,17 @@ func TestTakeover(t *testing.T) {
 	detached := applied(t, s, Change{Step: &Step{Detach: true}})
 	if detached.Enabled() || !detached.Used() || s.Ahead().With(detached.Boundary()).Cutoff() != metric.TimestampMin {
 		t.Errorf("%+v, want no archive and all days open", detached)
+	}
+}
+
+func TestFormerCutoffsDoNotAccumulate(t *testing.T) {
+	s := closedBefore(t, 100)
+	s.Former = []Version{{Day: 99, Attempt: "former"}}
+	for day := range Day(PoliciesMax) {
+		s = applied(t, s, expiry(metric.Cutoffs{Default: (50 + day).Start()}),
+			Change{Step: &Step{Commit: &Version{Day: day, Attempt: "own"}}})
+		if c := s.FormerCutoffs; len(c) != 1 || c[0].First() != day+1 || c[0].Default != (50+day).Start() {
+			t.Fatalf("%+v, want only the highest, after %s", c, day)
+		}
 	}
 }

@@ -167,9 +167,7 @@ func (s State) View(names ...metric.Metric) View {
 	for _, m := range s.Months {
 		view.Months = append(view.Months, m.Version)
 	}
-	for _, c := range s.Cutoffs {
-		view.Hidden.Cutoffs = append(view.Hidden.Cutoffs, metric.Cutoffs(c))
-	}
+	view.Hidden.Cutoffs = slices.Clone(s.Cutoffs)
 	for _, d := range s.Deletions {
 		for _, t := range d.Tombstones() {
 			if len(names) == 0 || slices.Contains(names, t.Metric) {

@@ -40,7 +40,7 @@ func TestIndexKeepsTheState(t *testing.T) {
 	s := applied(t, closedBefore(t, 100),
 		Change{Step: &Step{Commit: &Version{Day: -3, Attempt: "a", Checksum: "c"}}},
 		Change{Delete: &Deletion{Metrics: []metric.Metric{name}, Matchers: matchers, Range: aggregate.AllTime()}},
-		Change{Expire: &Cutoffs{Epoch: 7, Default: 5, Rules: []metric.CutoffRule{{Pattern: "x*", Before: 1 << 55}}}})
+		expiry(metric.Cutoffs{Epoch: 7, Default: 5, Rules: []metric.CutoffRule{{Pattern: "x*", Before: 1 << 55}}}))
 	if end := Day(100).Start(); s.Deletions[0].Range.To() != end-1 || s.Cutoffs[0].Rules[0].Before != end {
 		t.Errorf("%+v hides more than the closed days", s)
 	}
@@ -76,12 +76,14 @@ func TestRejectedChanges(t *testing.T) {
 	f(s, Change{Configure: &Configure{To: Settings{URL: "/b"}}}, ErrChanged)
 	f(s.Detached(), Change{Step: &Step{After: s.Step, Written: &day}}, ErrReadOnly)
 	for epoch := range uint64(PoliciesMax) {
-		s = applied(t, s, Change{Expire: &Cutoffs{Epoch: epoch, Default: 5}})
+		s = applied(t, s, expiry(metric.Cutoffs{Epoch: epoch, Default: 5}))
 	}
-	f(s, Change{Expire: &Cutoffs{Default: 4}}, nil) // Cut-offs only rise.
-	f(s, Change{Expire: &Cutoffs{Epoch: PoliciesMax, Default: 5}}, ErrBacklog)
+	f(s, expiry(metric.Cutoffs{Default: 4}), nil) // Cut-offs only rise.
+	f(s, expiry(metric.Cutoffs{Epoch: PoliciesMax, Default: 5}), ErrBacklog)
 	for d := range day {
 		s.Versions = append(s.Versions, Version{Day: d})
 	}
 	f(s, Change{Step: &Step{After: s.Step, Commit: &Version{Day: day}}}, ErrFull)
 }
+
+func expiry(c metric.Cutoffs) Change { return Change{Expire: &Cutoffs{Cutoffs: c}} }

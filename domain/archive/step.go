@@ -105,8 +105,8 @@ func (s State) advance(c Step) State {
 	case c.Dropped != nil:
 		s.Dropped = max(s.Dropped, *c.Dropped)
 	case c.Commit != nil:
-		if c.Commit.Day >= s.Written || c.Taken {
-			s = s.sparing(c.Commit.Day)
+		if c.Commit.Day >= s.Written || c.Taken { // It may have samples that were imported after these cut-offs.
+			s.FormerCutoffs = cutoffsWithin(s.FormerCutoffs, c.Commit.Day+1, s.formerEnd())
 		}
 		s = s.without(c.Commit.Day)
 		i, _ := s.find(c.Commit.Day)

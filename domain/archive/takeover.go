@@ -54,8 +54,11 @@ func (s State) takingOver(t *Takeover) State {
 
 // WithNewer is WithFormer for an index, with versions that were written after it.
 func (s State) WithNewer(versions []Version) State {
-	for _, v := range versions { // It may have samples that were imported after these deletions.
-		s = s.sparing(v.Day)
+	for _, v := range versions { // It may have samples that were imported after these cut-offs and deletions.
+		s.FormerCutoffs = slices.Concat(
+			cutoffsWithin(s.FormerCutoffs, s.Written, v.Day),
+			cutoffsWithin(s.FormerCutoffs, v.Day+1, s.formerEnd()),
+		)
 		s.FormerDeletions = slices.Concat(
 			deletionsWithin(s.FormerDeletions, DayMin, v.Day),
 			deletionsWithin(s.FormerDeletions, v.Day+1, s.formerEnd()),

@@ -82,7 +82,7 @@ func (s State) WithUnpurged(own State) State {
 		}
 		s = s.hiding(u.Deletions)
 		for _, c := range u.Cutoffs {
-			s.Cutoffs = append(slices.Clip(s.Cutoffs), s.limited(c))
+			s.Cutoffs = append(slices.Clip(s.Cutoffs), c.until(s.Closed))
 		}
 	}
 	return s

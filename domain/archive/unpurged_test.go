@@ -5,13 +5,15 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 func TestUnpurged(t *testing.T) {
 	var s State
 	for i := range unpurgedMax + 1 {
 		s.URL = strconv.Itoa(i)
-		s.Deletions, s.Cutoffs = []Deletion{{Range: aggregate.AllTime()}}, []Cutoffs{{Default: Day(99).Start()}}
+		s.Deletions = []Deletion{{Range: aggregate.AllTime()}}
+		s.Cutoffs = []Cutoffs{{Cutoffs: metric.Cutoffs{Default: Day(99).Start()}}}
 		s = applied(t, s, Change{Step: &Step{Detach: true}})
 	}
 	index := threeDays(t)

@@ -520,12 +520,13 @@ func (*ReadManifestResponse) Descriptor() ([]byte, []int) {
 	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{6}
 }
 
-// ViewCutoffs is metric.Cutoffs.
+// ViewCutoffs is archive.Cutoffs.
 type ViewCutoffs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Default       int64                  `protobuf:"zigzag64,1,opt,name=default,proto3" json:"default,omitempty"`
 	Patterns      []string               `protobuf:"bytes,2,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	Times         []int64                `protobuf:"zigzag64,3,rep,packed,name=times,proto3" json:"times,omitempty"` // per pattern
+	Since         *int32                 `protobuf:"zigzag32,4,opt,name=since,proto3,oneof" json:"since,omitempty"`  // a day; needs format level 5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -579,6 +580,13 @@ func (x *ViewCutoffs) GetTimes() []int64 {
 		return x.Times
 	}
 	return nil
+}
+
+func (x *ViewCutoffs) GetSince() int32 {
+	if x != nil && x.Since != nil {
+		return *x.Since
+	}
+	return 0
 }
 
 type Matcher struct {
@@ -5650,11 +5658,13 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x13ReadManifestRequest\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12<\n" +
 	"\aversion\x18\x02 \x01(\v2\".raftmetrics.worker.v1.ViewVersionR\aversion\"\x16\n" +
-	"\x14ReadManifestResponse\"Y\n" +
+	"\x14ReadManifestResponse\"~\n" +
 	"\vViewCutoffs\x12\x18\n" +
 	"\adefault\x18\x01 \x01(\x12R\adefault\x12\x1a\n" +
 	"\bpatterns\x18\x02 \x03(\tR\bpatterns\x12\x14\n" +
-	"\x05times\x18\x03 \x03(\x12R\x05times\"C\n" +
+	"\x05times\x18\x03 \x03(\x12R\x05times\x12\x19\n" +
+	"\x05since\x18\x04 \x01(\x11H\x00R\x05since\x88\x01\x01B\b\n" +
+	"\x06_since\"C\n" +
 	"\aMatcher\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02op\x18\x03 \x01(\rR\x02op\x12\x16\n" +
@@ -6391,6 +6401,7 @@ func file_adapters_rpc_workerpb_worker_proto_init() {
 		return
 	}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[2].OneofWrappers = []any{}
+	file_adapters_rpc_workerpb_worker_proto_msgTypes[7].OneofWrappers = []any{}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[33].OneofWrappers = []any{}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[42].OneofWrappers = []any{}
 	type x struct{}

@@ -1,0 +1,91 @@
+package archive
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// partlyRewritten returns a cluster whose reopened days have expired. It has imported a sample into the second of them
+// and written that day; the others have no new version, and the last index has none.
+func partlyRewritten(t *testing.T) *world {
+	t.Helper()
+	w := archived(t)
+	must(0, w.reopen(today-8))
+	w.settle()
+	must(0, w.retain("108h"))
+	must(0, w.retain("0"))
+	w.settle()
+	w.record("b", (today - 7).Start())
+	w.set(inbound.ArchiveRequest{Start: true})
+	must(w.archiver.repeat(t.Context(), w.state().Role, w.archiver.closeDays))
+	must(w.archiver.write(t.Context(), w.state(), w.now))
+	w.wantDays(today-6, today-8)
+	return w
+}
+
+func (w *world) publish() { must(w.archiver.publish(w.t.Context(), w.state(), w.now)) }
+
+// successor returns an empty cluster with this one's store, which lacks the last two days.
+func (w *world) successor() *world {
+	next := newWorld(w.t, "second")
+	next.objects, next.want = w.objects, w.want
+	next.lose(today-2, today)
+	return next
+}
+
+func TestCutoffsOfPartlyRewrittenDays(t *testing.T) {
+	actions := map[string]func(w *world){
+		"publish": (*world).publish,
+		"settle":  (*world).settle,
+		"reopen":  func(w *world) { must(0, w.reopen(today-8)); w.settle() },
+		"retain":  func(w *world) { must(0, w.retain("174h")) },
+		"detach":  func(w *world) { must(w.admin.Detach(t.Context(), inbound.ArchiveCommand{})) },
+		"set":     func(w *world) { w.set(inbound.ArchiveRequest{URL: url}) },
+		"adopt":   func(w *world) { must(w.adopt("")) },
+	}
+	for _, script := range []string{
+		"detach set adopt",
+		"publish detach set adopt",
+		"reopen detach set adopt",
+		"lose set adopt",
+		"publish lose set adopt",
+		"publish lose set settle adopt",
+		"publish lose set settle retain adopt",
+		"publish lose set settle reopen detach set adopt",
+		"reopen retain publish lose set",
+	} {
+		t.Run(script, func(t *testing.T) {
+			w := partlyRewritten(t)
+			for action := range strings.FieldsSeq(script) {
+				if action == "lose" {
+					w = w.successor()
+				} else {
+					actions[action](w)
+				}
+			}
+			w.settle()
+		})
+	}
+}
+
+func TestCutoffsWithAFirstDayNeedTheirLevel(t *testing.T) {
+	first := partlyRewritten(t)
+	first.publish()
+	w := first.successor()
+	w.cluster = must(cluster.NewState(w.cluster.Blueprint(), w.cluster.Nodes(), cluster.Archive.Level()))
+	w.set(inbound.ArchiveRequest{URL: url})
+	wantCode(t, w.passes(), "upgrade_needed")
+}
+
+func TestAdoptionSeesExpiryInReopenedDays(t *testing.T) {
+	first := archived(t)
+	must(0, first.reopen(today-10))
+	first.settle()
+	w := first.restored("second")
+	must(0, first.retain("228h"))
+	first.settle()
+	w.wantAdoption("10 differs 1 3")
+}
