@@ -90,7 +90,7 @@ func (m *member) buildRetention() {
 	})
 	m.keeper = retention.NewKeeper(retention.KeeperConfig{
 		Shards: shards, Policy: m.view, Time: m.timekeeper, Proposer: retainer, Replies: m.replies, Store: n.identity,
-		Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
+		View: m.view, Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
 	})
 	m.pruner = retention.NewPruner(retention.PrunerConfig{
 		Replicas: m.replication, Series: m.storage.shards, PruneProposer: m.writer,

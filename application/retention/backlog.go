@@ -149,7 +149,7 @@ func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inb
 		rule := policy.RuleOf(name)
 		used[rule] = true
 		span := &b.Spans[rule]
-		// Even a cut-off that does not move deletes, in an archive that was attached since it last did.
+		// Even a cut-off that does not move deletes, in an archive that was attached in the grace period.
 		if span.To == metric.TimestampMin || span.From == span.To && !a.config.View.State().Archive().Enabled() {
 			continue
 		}

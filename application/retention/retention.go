@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -70,6 +71,7 @@ type TimeStore interface {
 type KeeperConfig struct {
 	Shards int // of the cluster
 	Policy Policy
+	View   outbound.ClusterView
 	// Time knows the time only on the meta group's leader, see Timekeeper. So one keeper works in a cluster, or for a
 	// moment two, which is harmless.
 	Time     Time
@@ -86,6 +88,19 @@ type Keeper struct {
 	config KeeperConfig
 	epoch  uint64           // of the policy of the last round
 	taken  []metric.Cutoffs // by shard: the last that it took from this leader; zero before
+	closed closedDays       // at the last round
+}
+
+// closedDays identifies the days of an archive. It records cut-offs only for those that it has when they are proposed.
+type closedDays struct {
+	end        archive.Day
+	generation uint64 // changes with an attachment or adoption
+	rewinds    uint64 // changes with a detachment
+}
+
+func (k *Keeper) closedDays() closedDays {
+	s := k.config.View.State().Archive()
+	return closedDays{end: s.Closed, generation: s.Generation, rewinds: s.Rewinds}
 }
 
 // NewKeeper returns a keeper; Run does its work.
@@ -122,12 +137,13 @@ func (k *Keeper) save() error {
 	return nil
 }
 
-// pause waits, or until the policy is another one than of the last round; false when ctx ends.
+// pause waits, or until the policy or the closed days differ from those of the last round; false when ctx ends.
 func (k *Keeper) pause(ctx context.Context, wait time.Duration) bool {
 	over := k.config.Timer.After(wait)
 	for {
 		changed := k.config.Policy.Changed()
-		if _, leads := k.config.Time.RetentionTime(); leads && k.config.Policy.Retention().Epoch != k.epoch {
+		_, leads := k.config.Time.RetentionTime()
+		if leads && (k.config.Policy.Retention().Epoch != k.epoch || k.closedDays() != k.closed) {
 			return ctx.Err() == nil
 		}
 		select {
@@ -147,6 +163,10 @@ func (k *Keeper) Round(ctx context.Context) error {
 	if !leads {
 		k.taken = nil // another one may have gone on since
 		return nil
+	}
+	if closed := k.closedDays(); closed != k.closed {
+		k.closed = closed
+		clear(k.taken)
 	}
 	policy := k.config.Policy.Retention()
 	changed := k.epoch != 0 && k.epoch != policy.Epoch

@@ -15,6 +15,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/application/retention"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -31,6 +33,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type rig struct {
 	mu      sync.Mutex
 	policy  metric.RetentionPolicy
+	state   *cluster.State
 	changed chan struct{}
 	skew    metric.Timestamp // of the cluster's time against the bubble's
 	leads   bool
@@ -45,7 +48,7 @@ func newRig(policy metric.RetentionPolicy) *rig {
 	}
 	return &rig{
 		policy: policy, changed: make(chan struct{}), leads: true, failing: map[shard.ID]bool{},
-		taken: map[shard.ID][]metric.Cutoffs{},
+		taken: map[shard.ID][]metric.Cutoffs{}, state: new(cluster.State),
 	}
 }
 
@@ -53,6 +56,12 @@ func (r *rig) Retention() metric.RetentionPolicy {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.policy
+}
+
+func (r *rig) State() *cluster.State {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state
 }
 
 func (r *rig) Changed() <-chan struct{} {
@@ -142,6 +151,7 @@ func (r *rig) count(shards int) []int {
 func (r *rig) keeper(shards int) *retention.Keeper {
 	return retention.NewKeeper(retention.KeeperConfig{
 		Shards: shards, Policy: r, Time: r, Replies: states.NoReplies, Proposer: r, Timer: r, Entropy: r,
+		View: states.View(r.State),
 		Observer: states.Failures(func(_ string, err error) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
@@ -226,12 +236,38 @@ func TestCutoffsMoveOnceAnHour(t *testing.T) {
 	})
 }
 
+func TestAttachedArchiveGetsCutoffs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, plain := newRig(parse(t, "30d")), states.New(t, "n1")
+		go func() { _ = r.keeper(1).Run(t.Context()) }()
+		synctest.Wait()
+		r.count(1)
+		f := func(a archive.State, want int) {
+			t.Helper()
+			a.URL, a.Closing = "/archive", a.Closed
+			state, err := cluster.NewState(plain.Blueprint(), plain.Nodes(), cluster.Archive.Level())
+			if err := errors.Join(err, state.InheritArchive(a)); err != nil {
+				t.Fatal(err)
+			}
+			r.change(func() { r.state = state })
+			synctest.Wait()
+			if got := r.count(1)[0]; got != want {
+				t.Errorf("%d proposals for %+v, want %d", got, a, want)
+			}
+		}
+		f(archive.State{Generation: 1}, 1)
+		f(archive.State{Generation: 1, Closed: 9}, 1)
+		f(archive.State{Generation: 1, Closed: 9, Written: 9}, 0)
+		f(archive.State{Generation: 1, Closed: 9, Written: 9, Rewinds: 1}, 1)
+	})
+}
+
 // TestAFullDiskDoesNotFailTheStop has the keeper fail to store the retention time when it ends.
 func TestAFullDiskDoesNotFailTheStop(t *testing.T) {
 	r, full := newRig(metric.RetentionPolicy{}), errors.New("the disk is full")
 	var told error
 	k := retention.NewKeeper(retention.KeeperConfig{
-		Policy: r, Time: r, Timer: r, Entropy: r, Store: failingStore{full},
+		Policy: r, Time: r, Timer: r, Entropy: r, Store: failingStore{full}, View: states.View(r.State),
 		Replies: states.Replies(func() outbound.Times {
 			return outbound.Times{Retention: outbound.RetentionTime{At: 1}}
 		}),
