@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -35,8 +36,11 @@ func (a *Admin) Reopen(ctx context.Context, c inbound.ArchiveCommand) (inbound.A
 		case s.Reopening == nil && c.Days.First >= max(s.Closing, olderThan(s.After, now)):
 			return nil, nil // The day is open and not due, so it needs no hold.
 		}
-		_, err := a.rewind(ctx, s, archive.Rewind{Phase: archive.Requested, Day: first, Now: now})
-		return nil, err
+		s, err := a.rewind(ctx, s, archive.Rewind{Phase: archive.Requested, Day: first, Now: now})
+		if err != nil || first < s.Dropped {
+			return nil, err
+		}
+		return nil, a.openDays(ctx, s, now) // The archiver may be waiting for the store.
 	})
 }
 
@@ -60,23 +64,26 @@ func (a *Archiver) reopen(ctx context.Context, s archive.State, now metric.Times
 	if first < s.Dropped {
 		return true, a.undrop(ctx, s, first)
 	}
-	// Opening ends the tombstones, but the index keeps the versions.
-	if s.Role == archive.Writer && slices.ContainsFunc(s.Between(first, s.Written), func(v archive.Version) bool {
-		return a.awaitsPurge(s, v)
-	}) {
-		return false, nil
+	return false, a.openDays(ctx, s, now)
+}
+
+// openDays opens the requested days, which the shards have. If another step comes first, that wakes the archiver, which
+// does what is left.
+func (c *Config) openDays(ctx context.Context, s archive.State, now metric.Timestamp) error {
+	first := *s.Reopening
+	s, err := c.rewind(ctx, s, archive.Rewind{Phase: archive.Opening, Day: first})
+	if err == nil {
+		open := s.Ahead()
+		open.Closed = first.Start()
+		err = c.Shards.Bound(ctx, open)
 	}
-	s, err := a.rewind(ctx, s, archive.Rewind{Phase: archive.Opening, Day: first})
-	if err != nil {
-		return false, err
+	if err == nil {
+		_, err = c.rewind(ctx, s, archive.Rewind{Phase: archive.Opened, Day: first, Now: now})
 	}
-	open := s.Ahead()
-	open.Closed = first.Start()
-	if err := a.Shards.Bound(ctx, open); err != nil {
-		return false, err
+	if errors.Is(err, archive.ErrChanged) {
+		return nil
 	}
-	_, err = a.rewind(ctx, s, archive.Rewind{Phase: archive.Opened, Day: first, Now: now})
-	return false, err
+	return err
 }
 
 // undrop lowers Dropped towards first: by a day that has a version, or by all that have none.

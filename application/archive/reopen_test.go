@@ -153,3 +153,29 @@ func TestReopeningAnOpenDayHoldsOnlyIfItIsDue(t *testing.T) {
 		t.Error("the day was closed just after it was reopened")
 	}
 }
+
+func TestLocalDaysReopenWhileTheStoreHangs(t *testing.T) {
+	w := archived(t)
+	must(w.remove("b", today-10, today))
+	imported := false
+	w.on("list done", "", func() { // The archiver's first call of the store has not returned.
+		must(0, w.reopen(today-5))
+		imported = w.state().Closing == today-5 && w.record("b", (today-5).Start())
+	})
+	if w.settle(); !imported {
+		t.Error("the days stayed closed")
+	}
+	w.set(inbound.ArchiveRequest{Start: true})
+	w.wait(9 * day)
+	w.settle()
+}
+
+func TestArchiverOvertakesReopening(t *testing.T) {
+	for _, call := range []string{"change done", "bound"} {
+		w := archived(t)
+		w.on(call, "", w.settle)
+		if err := w.reopen(today - 5); err != nil || !w.record("b", (today-5).Start()) {
+			t.Errorf("at %s: %v, %+v; want open days", call, err, w.state())
+		}
+	}
+}
