@@ -18,8 +18,8 @@ func corrupt(id shard.ID, cause error) error {
 		WithDetail("shard", uint32(id))
 }
 
-// classify assigns a fault kind to a DuckDB error. If ctx is canceled it returns the cause instead. Faults are returned
-// unchanged.
+// classify assigns a fault kind to a DuckDB error or a full disk. If ctx is canceled it returns the cause instead.
+// Faults are returned unchanged.
 func classify(ctx context.Context, err error) error {
 	var known *fault.Error
 	var e *engine.Error
@@ -29,7 +29,7 @@ func classify(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case !errors.As(err, &e):
-		return err
+		return diskError(err)
 	case e.IsFatal():
 		return fault.Wrap(err, fault.Internal, "storage_failed", "the storage of this node failed; restart the node")
 	case strings.Contains(e.Error(), "No space left"):

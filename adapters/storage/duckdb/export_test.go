@@ -25,6 +25,9 @@ func (o Options) WithRewriteFrom(bytes int64) Options {
 	return o
 }
 
+// Classify assigns a fault kind to the error of an operation.
+var Classify = classify
+
 // RestartsMax is how often DuckDB is restarted before its error becomes permanent.
 const RestartsMax = restartsMax
 
