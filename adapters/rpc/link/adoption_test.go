@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -18,42 +20,54 @@ var secret = []byte("a secret that both sides were given")
 func offer() link.Offer {
 	return link.Offer{
 		Node: "worker-1", Incarnation: 3, Address: "worker-1:8081",
-		Founding: []byte("founding"), State: bytes.Repeat([]byte("state"), 100_000),
+		Founding: []byte("founding"), State: []byte("state"),
 	}
 }
 
-// adoptable serves a node that can be adopted and records the offers it accepted.
-func adoptable(t *testing.T, adoptSecret []byte) (*testServer, *link.Keyring, *[]link.Offer) {
+// adoptable returns the options of a node that can be adopted, and the offers that it has accepted.
+func adoptable(t *testing.T, adoptSecret []byte) (link.ServerOptions, *[]link.Offer) {
 	t.Helper()
 	ring := loneRing(t, "worker-1", 3)
 	var taken []link.Offer
-	s := serve(t, link.ServerOptions{Keyring: ring, Adoption: &link.AdoptionOptions{
+	return link.ServerOptions{Keyring: ring, Adoption: &link.AdoptionOptions{
 		Key: adoptSecret,
 		Adopt: func(_ context.Context, o link.Offer) error {
 			taken = append(taken, o)
 			return ring.Join(o.ClusterID, o.ClusterKey)
 		},
-	}})
-	return s, ring, &taken
+	}}, &taken
 }
 
-func TestAdoptionHandsOverTheKey(t *testing.T) {
-	s, adopted, taken := adoptable(t, secret)
+func serveAdoptable(t *testing.T, adoptSecret []byte) *testServer {
+	t.Helper()
+	options, _ := adoptable(t, adoptSecret)
+	return serve(t, options)
+}
+
+// TestAdoptionHandsOverTheKey runs in virtual time, so that a slow machine cannot exceed link.HandshakeMax.
+func TestAdoptionHandsOverTheKey(t *testing.T) { synctest.Test(t, adoptionHandsOverTheKey) }
+
+func adoptionHandsOverTheKey(t *testing.T) {
+	options, taken := adoptable(t, secret)
+	l := newPipeListener()
+	s := serveOn(t, l, options)
+	large := offer()
+	large.State = bytes.Repeat(large.State, 100_000)
 	control := ring(t, "control", 1, key(5))
 	var rec *recorder
-	d := &link.Dialer{Keyring: control, DialContext: recording(&rec)}
+	d := &link.Dialer{Keyring: control, DialContext: recording(&rec, l.dial)}
 	status, err := d.Probe(t.Context(), s.address, secret)
 	if err != nil || status.ClusterID != "" || status.Node != node(t, "worker-1", 3) {
 		t.Fatalf("probe=%+v, %v", status, err)
 	}
-	status, err = d.Adopt(t.Context(), s.address, secret, offer())
+	status, err = d.Adopt(t.Context(), s.address, secret, large)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if status.ClusterID != clusterID || status.Node != node(t, "worker-1", 3) || adopted.ClusterID() != clusterID {
-		t.Errorf("status=%+v, ring in %q", status, adopted.ClusterID())
+	if status.ClusterID != clusterID || status.Node != node(t, "worker-1", 3) || s.ring.ClusterID() != clusterID {
+		t.Errorf("status=%+v, ring in %q", status, s.ring.ClusterID())
 	}
-	want := offer()
+	want := large
 	want.ClusterID, want.ClusterKey = clusterID, key(5)
 	if diff := cmp.Diff(want, (*taken)[0], cmp.Comparer(bytes.Equal)); diff != "" {
 		t.Errorf("offer (-want +got):\n%s", diff)
@@ -66,11 +80,11 @@ func TestAdoptionHandsOverTheKey(t *testing.T) {
 		}
 	}
 	// The key that it received opens links.
-	if _, err := dial(t, &link.Dialer{Keyring: control}, s, "worker-1"); err != nil {
+	if _, err := dial(t, d, s, "worker-1"); err != nil {
 		t.Fatal(err)
 	}
 	// The response may have been lost, so a repeated offer must change nothing.
-	if _, err := d.Adopt(t.Context(), s.address, secret, offer()); err != nil {
+	if _, err := d.Adopt(t.Context(), s.address, secret, large); err != nil {
 		t.Errorf("adopt again: %v", err)
 	}
 }
@@ -79,18 +93,18 @@ func TestAdoptionRejections(t *testing.T) {
 	control := ring(t, "control", 1, key(5))
 	d := &link.Dialer{Keyring: control}
 	t.Run("wrong secret", func(t *testing.T) {
-		s, adopted, _ := adoptable(t, []byte("another secret"))
+		s := serveAdoptable(t, []byte("another secret"))
 		_, err := d.Adopt(t.Context(), s.address, secret, offer())
 		wantReason(t, err, link.WrongKey)
 		_, err = d.Probe(t.Context(), s.address, secret)
 		wantReason(t, err, link.WrongKey)
-		if adopted.ClusterID() != "" {
+		if s.ring.ClusterID() != "" {
 			t.Error("adopted all the same")
 		}
 	})
 	t.Run("another cluster", func(t *testing.T) {
-		s, adopted, _ := adoptable(t, secret)
-		if err := adopted.Join("first-cluster", key(9)); err != nil {
+		s := serveAdoptable(t, secret)
+		if err := s.ring.Join("first-cluster", key(9)); err != nil {
 			t.Fatal(err)
 		}
 		_, err := d.Adopt(t.Context(), s.address, secret, offer())
@@ -104,21 +118,21 @@ func TestAdoptionRejections(t *testing.T) {
 		}
 	})
 	t.Run("another node", func(t *testing.T) {
-		s, _, _ := adoptable(t, secret)
+		s := serveAdoptable(t, secret)
 		o := offer()
 		o.Node = "worker-2"
 		_, err := d.Adopt(t.Context(), s.address, secret, o)
 		wantReason(t, err, link.WrongNode)
 	})
 	t.Run("another life", func(t *testing.T) {
-		s, _, _ := adoptable(t, secret)
+		s := serveAdoptable(t, secret)
 		o := offer()
 		o.Incarnation++
 		_, err := d.Adopt(t.Context(), s.address, secret, o)
 		wantReason(t, err, link.WrongNode)
 	})
 	t.Run("adopter without cluster", func(t *testing.T) {
-		s, _, _ := adoptable(t, secret)
+		s := serveAdoptable(t, secret)
 		_, err := (&link.Dialer{Keyring: loneRing(t, "control", 1)}).Adopt(t.Context(), s.address, secret, offer())
 		wantReason(t, err, link.NotAdopted)
 	})
@@ -147,7 +161,7 @@ func TestRejectionIsDelivered(t *testing.T) {
 		Adopt: func(context.Context, link.Offer) error { return errors.New("nothing was offered") },
 	}})
 	var rec *recorder
-	d := &link.Dialer{Keyring: ring5, DialContext: recording(&rec)}
+	d := &link.Dialer{Keyring: ring5, DialContext: recording(&rec, (&net.Dialer{}).DialContext)}
 	const reason = "NODE_ID worker-1 is in use"
 	reject := func(d *link.Dialer, reason, clusterID, want string) {
 		t.Helper()
@@ -177,7 +191,7 @@ func TestRejectionIsDelivered(t *testing.T) {
 	if len(heard) != 0 {
 		t.Errorf("received %+v from an unauthenticated node", <-heard)
 	}
-	deaf, _, _ := adoptable(t, secret)
+	deaf := serveAdoptable(t, secret)
 	if err := d.Reject(t.Context(), deaf.address, secret, reason); err != nil {
 		t.Errorf("a node that listens to none: %v", err)
 	}

@@ -29,7 +29,8 @@ func TestNewIncarnationIsNotIntroducedWithTheOldKey(t *testing.T) {
 }
 
 func TestNodeThatLeftIsAdoptedAsNewIncarnation(t *testing.T) {
-	s, leaving, taken := adoptable(t, secret)
+	options, taken := adoptable(t, secret)
+	s, leaving := serve(t, options), options.Keyring
 	control := &link.Dialer{Keyring: ring(t, "control", 1, key(5))}
 	if _, err := control.Adopt(t.Context(), s.address, secret, offer()); err != nil {
 		t.Fatal(err)

@@ -160,9 +160,11 @@ func (r *recorder) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func recording(rec **recorder) func(context.Context, string, string) (net.Conn, error) {
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+func recording(rec **recorder, connect dialFunc) dialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		c, err := (&net.Dialer{}).DialContext(ctx, network, address)
+		c, err := connect(ctx, network, address)
 		*rec = &recorder{Conn: c}
 		return *rec, err
 	}
@@ -171,7 +173,7 @@ func recording(rec **recorder) func(context.Context, string, string) (net.Conn, 
 func TestReplayedHandshakeIsRejected(t *testing.T) {
 	s := serve(t, link.ServerOptions{Keyring: ring(t, "server", 7, key(1))})
 	var rec *recorder
-	d := &link.Dialer{Keyring: ring(t, "client", 1, key(1)), DialContext: recording(&rec)}
+	d := &link.Dialer{Keyring: ring(t, "client", 1, key(1)), DialContext: recording(&rec, (&net.Dialer{}).DialContext)}
 	c, err := dial(t, d, s, "server")
 	if err != nil {
 		t.Fatal(err)
@@ -253,7 +255,15 @@ func (l *pipeListener) dial(context.Context, string, string) (net.Conn, error) {
 func (l *pipeListener) dialFrom(address string) net.Conn {
 	near, far := net.Pipe()
 	l.conns <- remoteConn{Conn: far, address: net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address))}
-	return near
+	return dialedConn{near}
+}
+
+// dialedConn accepts a deadline after its peer has closed, like TCP and unlike a pipe.
+type dialedConn struct{ net.Conn }
+
+func (c dialedConn) SetDeadline(at time.Time) error {
+	_ = c.Conn.SetDeadline(at)
+	return nil
 }
 
 // remoteConn is a connection from another machine.
