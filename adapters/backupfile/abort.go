@@ -11,15 +11,23 @@ import (
 // abortName is the last file of a backup that failed after its stream had begun.
 const abortName = "ERROR.json"
 
+const paddingBytes = 64 << 10
+
 type abortRecord struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
 }
 
-// Abort implements outbound.BackupWriter. Inside the data of a shard it writes nothing.
+// Abort implements outbound.BackupWriter. It fills the rest of an interrupted file with zeros, since tar has announced
+// its size.
 func (w *Writer) Abort(cause error) {
-	if w.sums.Len() == 0 {
+	if !w.begun {
 		return
+	}
+	for zeros := make([]byte, paddingBytes); ; {
+		if _, err := w.tar.Write(zeros); err != nil { // tar.ErrWriteTooLong at the end of the file
+			break
+		}
 	}
 	f := fault.From(cause)
 	content, err := json.Marshal(abortRecord{Code: f.Code(), Message: f.Message()})

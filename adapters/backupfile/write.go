@@ -16,8 +16,9 @@ const fileMode = 0o600
 
 // Writer writes a backup. It implements outbound.BackupWriter.
 type Writer struct {
-	tar  *tar.Writer
-	sums bytes.Buffer // the content of SHA256SUMS
+	tar   *tar.Writer
+	sums  bytes.Buffer // the content of SHA256SUMS
+	begun bool
 }
 
 var _ outbound.BackupWriter = (*Writer)(nil)
@@ -69,6 +70,7 @@ func (w *Writer) Finish(b outbound.Backup) error {
 }
 
 func (w *Writer) begin(name string, bytes int64, at time.Time) error {
+	w.begun = true
 	err := w.tar.WriteHeader(&tar.Header{Name: name, Size: bytes, Mode: fileMode, ModTime: at.Truncate(time.Second)})
 	if err != nil {
 		return fmt.Errorf("begin %s: %w", name, err)

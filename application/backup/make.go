@@ -98,7 +98,7 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 	rewinds := state.Archive().Rewinds
 	file := m.c.Format.NewWriter(to)
 	defer func() {
-		if err != nil {
+		if err != nil && kind == manualPin { // Nobody reads a scheduled backup that has failed.
 			file.Abort(err)
 		}
 	}()
