@@ -142,7 +142,7 @@ paths:
         - {name: metric, in: query, required: true, schema: {type: string}, example: cpu_usage}
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/to"
-        - {name: format, in: query, schema: {type: string, enum: [ndjson, csv, parquet], default: ndjson}}
+        - {name: format, in: query, schema: {type: string, enum: [ndjson, csv, parquet, native], default: ndjson}, description: native needs limit}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000000}, description: The page size in samples; by default all samples are returned}
         - {name: cursor, in: query, schema: {type: string}, description: "With limit: X-RaftMetrics-Next of the previous page, or empty for the first page"}
         - $ref: "#/components/parameters/tags"
@@ -151,7 +151,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: NDJSON that POST /metrics accepts, CSV or Parquet
+          description: NDJSON that POST /metrics accepts, CSV, Parquet, or the native format of POST /samples
           headers:
             X-RaftMetrics-Next: {schema: {type: string}, description: The cursor of the next page; absent on the last page}
             X-RaftMetrics-Omitted: {schema: {type: string}, description: The kinds of data that the format cannot hold}
@@ -159,6 +159,34 @@ paths:
             application/x-ndjson: {schema: {type: string}}
             text/csv: {schema: {type: string}}
             application/vnd.apache.parquet: {schema: {type: string, format: binary}}
+            application/vnd.raftmetrics.samples: {schema: {type: string, format: binary}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: importSamples
+      tags: [Samples]
+      summary: Store the missing samples of a native export
+      parameters:
+        - {name: dry_run, in: query, schema: {type: boolean}, description: Only compare}
+        - $ref: "#/components/parameters/timeout"
+      requestBody:
+        required: true
+        description: Up to 100,000 values of one metric
+        content:
+          application/vnd.raftmetrics.samples: {schema: {type: string, format: binary}}
+      responses:
+        "200":
+          description: Numbers of samples
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [stored, present, conflicts]
+                properties:
+                  stored: {type: integer}
+                  present: {type: integer, description: Stored before}
+                  conflicts: {type: integer, description: "Not stored, because their times have other values"}
+                  oldest: {type: string, format: date-time, description: The time of the oldest one that was missing}
+                  conflict: {type: string, description: The series and time of the first conflict}
         default: {$ref: "#/components/responses/Error"}
 
   /sql:

@@ -40,7 +40,8 @@ func (s *Server) route() {
 			Delete(access.Admin, s.needsPorts(s.deleteMetric))},
 		"/aggregate": {Methods: routes.Get(access.Read, s.needsPorts(s.getAggregate))},
 		"/series":    {Methods: routes.Get(access.Read, s.needsPorts(s.getSeries))},
-		"/samples":   {Methods: routes.Get(access.Read, s.needsPorts(s.getSamples)), Tabular: true},
+		"/samples": {Methods: routes.Get(access.Read, s.needsPorts(s.getSamples)).
+			Post(access.Admin, s.needsPorts(s.postSamples)), Tabular: true},
 		"/sql": {Methods: routes.Get(access.Read, s.needsPorts(s.getSQL)).
 			Post(access.Read, s.needsPorts(s.postSQL)), Tabular: true},
 		"/series/top": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getSeriesTop))},

@@ -22,7 +22,7 @@ const headerNext = "X-RaftMetrics-Next"
 
 // pageRequest returns the request for one page, or nil if the client did not request pagination. all is the request for
 // all samples.
-func pageRequest(p params.Params, all inbound.SamplesRequest) (*inbound.PageRequest, error) {
+func pageRequest(p params.Params, all inbound.SamplesRequest, asStored bool) (*inbound.PageRequest, error) {
 	limit, err := p.PositiveInt("limit", inbound.PageSamplesMax)
 	if err != nil {
 		return nil, err
@@ -31,10 +31,14 @@ func pageRequest(p params.Params, all inbound.SamplesRequest) (*inbound.PageRequ
 	switch {
 	case limit == 0 && given:
 		return nil, fault.Field("cursor", "is given without limit", "also limit=, the samples of a page")
+	case limit == 0 && asStored:
+		return nil, fault.Field("limit", "is missing with the native format", "a page size, such as 1000000")
 	case limit == 0:
 		return nil, nil //nolint:nilnil // most requests are not paginated
 	}
-	req := &inbound.PageRequest{Selector: all.Query.Selectors()[0], Limit: limit, Requirement: all.Requirement}
+	req := &inbound.PageRequest{
+		Selector: all.Query.Selectors()[0], Limit: limit, Requirement: all.Requirement, AsStored: asStored,
+	}
 	if cursor == "" { // scripts may send an empty cursor for the first page
 		return req, nil
 	}

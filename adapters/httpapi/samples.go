@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/native"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -24,8 +25,8 @@ const (
 // headerOmitted lists the kinds of selected data that the formats of GET /samples cannot hold.
 const headerOmitted = "X-RaftMetrics-Omitted"
 
-// getSamples serves the raw samples of a metric, series by series, as NDJSON that POST /metrics accepts, as CSV or as
-// Parquet. With a limit it serves one page.
+// getSamples serves the raw samples of a metric, series by series, as NDJSON that POST /metrics accepts, as CSV, as
+// Parquet or in the native format. With a limit it serves one page.
 func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
 	p, err := s.timedParams(r, "metric", "from", "to", "format", "limit", "cursor", params.TagPrefix, "level",
 		"freshness", "timeout")
@@ -40,7 +41,7 @@ func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]
 	if err != nil {
 		return err
 	}
-	page, err := pageRequest(p, req)
+	page, err := pageRequest(p, req, contentType == native.ContentType)
 	if err != nil {
 		return err
 	}
@@ -63,7 +64,7 @@ func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]
 	for i := range found {
 		x.SamplesRead += int64(found[i].Len())
 	}
-	if page != nil && contentType != contentTypeLines {
+	if page != nil && !page.AsStored && contentType != contentTypeLines {
 		columns, err := s.columnsOf(ctx, page)
 		if err != nil {
 			return err
@@ -74,6 +75,8 @@ func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]
 		switch contentType {
 		case response.ContentTypeParquet:
 			t.Finish(s.ports.Statements.WriteSamples(ctx, found, statement.Parquet, t))
+		case native.ContentType:
+			t.Finish(writeNative(t, found))
 		case contentTypeCSV:
 			writeCSV(t, found)
 		default:
@@ -128,10 +131,12 @@ func sampleFormat(p params.Params, r *http.Request) (string, error) {
 		return contentTypeCSV, nil
 	case format == "parquet", accepts(response.ContentTypeParquet):
 		return response.ContentTypeParquet, nil
+	case format == "native", accepts(native.ContentType):
+		return native.ContentType, nil
 	case format == "ndjson", !given:
 		return contentTypeLines, nil
 	}
-	return "", fault.Field("format", "is unknown", "ndjson, csv or parquet")
+	return "", fault.Field("format", "is unknown", "ndjson, csv, parquet or native")
 }
 
 // eachSample calls add for each sample with a finite value, after terminating any preceding line.
@@ -155,6 +160,26 @@ func eachSample(
 			}
 		}
 	}
+}
+
+// writeNative checks all series first, since an error cannot be sent once the response has begun.
+func writeNative(t *response.Encoder, found []rawdata.Series) error {
+	for i := range found {
+		if _, err := native.Split(found[i]); err != nil {
+			return err
+		}
+	}
+	t.Buf = append(t.Buf, native.Magic...)
+	for i := range found {
+		records, _ := native.Split(found[i])
+		for _, record := range records {
+			if t.Buf = native.Append(t.Buf, record); !t.FlushIfFull() {
+				return t.Err
+			}
+		}
+	}
+	t.Buf = append(t.Buf, native.End...)
+	return nil
 }
 
 // writeLines appends one JSON object per line.

@@ -124,7 +124,7 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	c, _ := r.calls.Get().(*call)
 	c.write.reset(req, received, keys)
 	c.write.limits, c.write.ending = r.options.Limits, r.endingAtLimit()
-	c.write.keepValues = req.Special && req.Replace && req.Idempotency == nil &&
+	c.write.keepValues = req.Special && req.Replace && !req.KeepTies && req.Idempotency == nil &&
 		r.options.Features != nil && r.options.Features.Enabled(cluster.KeepValues)
 	if req.UseReserve {
 		c.write.limits.Shard = withReserve(c.write.limits.Shard)

@@ -26,11 +26,12 @@ func (r *Recorder) groupTies(req inbound.RecordRequest) (inbound.RecordRequest, 
 			cmp.Compare(a.Series().Key(), b.Series().Key()),
 		)
 	}
-	sorted := slices.SortedStableFunc(slices.Values(req.Observations), order)
-	req.Observations = sorted
+	if !req.Special {
+		req.Observations = slices.SortedStableFunc(slices.Values(req.Observations), order)
+	}
 	req.KeepTies = false
-	for i := 1; i < len(sorted) && !req.KeepTies; i++ {
-		req.KeepTies = order(sorted[i-1], sorted[i]) == 0
+	for i := 1; i < len(req.Observations) && !req.KeepTies; i++ {
+		req.KeepTies = order(req.Observations[i-1], req.Observations[i]) == 0
 	}
 	if req.KeepTies && (r.options.Features == nil || !r.options.Features.Enabled(cluster.KeepTies)) {
 		return req, errKeepTies

@@ -39,6 +39,9 @@ const (
 func (s *Service) SamplesPage(
 	ctx context.Context, req inbound.PageRequest,
 ) (page inbound.Page, release func(), err error) {
+	if req.AsStored {
+		return s.storedPage(ctx, req)
+	}
 	all := req.Selector.Range
 	end, err := s.endOfPage(ctx, req)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 // payloads: replication, replacement, deletion, digests. Aggregations ignore values that are not finite, and so
 // payloads.
 //
-// The first value carries the number of bytes, each further one up to 6 of them. Clients cannot send such NaNs, because
-// writers reduce every NaN to StaleMarker or NaN.
+// The first value carries the number of bytes, each further one up to 6 of them. Only an admin's native import can send such
+// NaNs, because all other writers reduce every NaN to StaleMarker or NaN.
 const (
 	payloadFirst = 0xFFFD << 48
 	payloadMore  = 0xFFFC << 48

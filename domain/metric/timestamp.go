@@ -69,3 +69,9 @@ func quoteShort(text string) string {
 	}
 	return `"` + strings.ToValidUTF8(text, "?") + `"`
 }
+
+// Millisecond is the resolution of Prometheus' protocols, and the time that a payload may occupy.
+const Millisecond Timestamp = 1000
+
+// MillisecondStart returns t rounded down to a whole millisecond.
+func (t Timestamp) MillisecondStart() Timestamp { return Timestamp(t.UnixMilli()) * Millisecond }

@@ -38,6 +38,9 @@ type PageRequest struct {
 	Skip        int // number of samples to skip at that time, see Page
 	Limit       int // 1 to PageSamplesMax
 	Requirement consistency.Requirement
+	// AsStored asks for all stored values instead, of whole milliseconds, to which the range is widened. Limit is then
+	// approximate, and Skip a hint. The Page has its series in any order, and always has Next.
+	AsStored bool
 }
 
 // Page holds the finite raw samples of a time span. It is complete except at the span's first and last timestamps.

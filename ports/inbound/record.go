@@ -29,7 +29,8 @@ type RecordRequest struct {
 	Idempotency  *Idempotency         // nil: a retry by the client counts as a new write
 	Replace      bool                 // replace samples with the same series and timestamp, see outbound.Columns
 	// KeepTies limits Replace to stored samples: all Observations are kept, also with the same series and timestamp.
-	// Each needs a timestamp. It excludes Slot, Special and Rejections.
+	// Each needs a timestamp. It excludes Slot and Rejections. With Special, the samples are a copy of stored ones,
+	// whose ties are adjacent.
 	KeepTies bool
 	// Slot identifies the scrape that the samples are from. It requires Replace and excludes Idempotency. Samples that
 	// are dropped as duplicates of the slot count as stored. Callers set it only once the whole cluster can read it.

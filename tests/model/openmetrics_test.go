@@ -29,16 +29,25 @@ func (w *world) readOpenMetrics() error {
 	}
 	// The command first looks the metric up in all days.
 	return w.read(archived, func(ctx context.Context, c *node.Client) error {
-		var errs strings.Builder
-		cmd := exec.CommandContext(ctx, nodetest.Binary(), args...)
-		cmd.Env = []string{"RAFTMETRICS_SERVER=" + c.URL(), "AUTH_TOKEN=" + node.Token}
-		cmd.Stderr = &errs
-		out, err := cmd.Output()
+		out, err := output(ctx, c, args...)
 		if err != nil {
-			return fmt.Errorf("%v: %w: %s", args, err, &errs)
+			return err
 		}
 		return compareOpenMetrics(string(out), q.Kind, selected(w.samples, q))
 	})
+}
+
+// output runs a command and returns its standard output.
+func output(ctx context.Context, c *node.Client, args ...string) ([]byte, error) {
+	var errs strings.Builder
+	cmd := exec.CommandContext(ctx, nodetest.Binary(), args...)
+	cmd.Env = []string{"RAFTMETRICS_SERVER=" + c.URL(), "AUTH_TOKEN=" + node.Token}
+	cmd.Stderr = &errs
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%v: %w: %s", args, err, &errs)
+	}
+	return out, nil
 }
 
 func compareOpenMetrics(text string, kind oracle.Kind, samples []oracle.Sample) error {

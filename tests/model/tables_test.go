@@ -52,6 +52,7 @@ var operations = []row{
 	{name: "correct", weight: 2, do: (*world).correct},
 	{name: "import", weight: 1, do: (*world).importNew},
 	{name: "import-replace", weight: 1, do: (*world).importEdited},
+	{name: "undelete", weight: 2, do: (*world).undelete},
 	{name: "delete", weight: 3, do: (*world).deleteSamples},
 	{name: "retention", weight: 1, do: (*world).setRetention},
 	{name: "retention-undo", weight: 0.3, do: (*world).undoRetention},

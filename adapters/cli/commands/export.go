@@ -32,7 +32,7 @@ func (c *factory) export() *cobra.Command {
 		Use: "export [METRIC]", Short: "print raw samples", ValidArgsFunction: c.completeMetrics(),
 		Long: "`raftmetrics import` reads the output. --from and --to select a time range.",
 	}
-	cmd.Flags().BoolVar(&o.all, "all", false, "export all metrics, as ndjson or openmetrics")
+	cmd.Flags().BoolVar(&o.all, "all", false, "export all metrics, as ndjson, native or openmetrics")
 	cmd.Flags().StringVar(&o.boundsFrom, "bounds-from", "",
 		"with -o openmetrics: spell le and quantile as in this data `directory` of Prometheus 2")
 	cmd.Flags().BoolVar(&o.silences, "silences", false, "print the silences instead, for amtool silence import")
@@ -40,8 +40,8 @@ func (c *factory) export() *cobra.Command {
 		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
 	cmd.Flags().BoolVar(&o.strict, "strict", false,
 		"fail if ndjson, csv or parquet omits data, such as native histograms; default: warn")
-	c.addOutputFlag(cmd, "output `format`: ndjson, csv, parquet or openmetrics; default: ndjson",
-		formatNDJSON, formatCSV, formatParquet, formatOpenMetrics)
+	c.addOutputFlag(cmd, "output `format`: ndjson, csv, parquet, openmetrics or native (lossless); default: ndjson",
+		formatNDJSON, formatCSV, formatParquet, formatOpenMetrics, formatNative)
 	c.addFilterFlags(cmd)
 	return c.clientCommand(cmd, func(ctx context.Context, s *session) error {
 		if o.silences {
@@ -63,13 +63,13 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	switch {
 	case o.all == (len(s.args) > 0):
 		return fault.Field("the argument", "is missing, or given with --all", "the name of a metric, or --all")
-	case o.all && given && format != formatNDJSON && format != formatOpenMetrics:
+	case o.all && (format == formatCSV || format == formatParquet):
 		return fault.Field("--output", "is "+format+" with --all",
-			"ndjson or openmetrics, because the other formats lack metric names")
+			"ndjson, native or openmetrics, because the other formats lack metric names")
 	case o.boundsFrom != "" && format != formatOpenMetrics:
 		return fault.Field("--bounds-from", "is given without -o openmetrics", "both")
-	case format == formatParquet && cli.IsTerminal(s.stdout):
-		return fault.Field("--output", "is parquet in a terminal", "a file: raftmetrics export … -o parquet > FILE")
+	case (format == formatParquet || format == formatNative) && cli.IsTerminal(s.stdout):
+		return fault.Field("--output", "is "+format+" in a terminal", "a file: raftmetrics export … -o "+format+" > FILE")
 	}
 	out := s.rawOutput()
 	defer func() { err = errors.Join(err, out.Close()) }()
@@ -100,6 +100,9 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	if format == formatOpenMetrics {
 		e := &openMetricsExport{session: s, options: o, out: bufio.NewWriter(samples), progress: p}
 		return e.run(ctx, names)
+	}
+	if format == formatNative {
+		return s.exportNative(ctx, query, names, p, samples)
 	}
 	omitted := omissions{}
 	for _, name := range names {
@@ -133,7 +136,7 @@ func (o *exportOptions) reportOmitted(s *session, omitted omissions) error {
 		parts = append(parts, "the "+kind+" of "+abbreviate(omitted[kind]))
 	}
 	message := "the export lacks " + strings.Join(parts, " and ") +
-		", so PromQL results can differ after an import; only a backup holds everything"
+		", so PromQL results can differ after an import; -o native holds everything"
 	if o.strict {
 		return fault.New(fault.Unprocessable, "export_incomplete", message)
 	}

@@ -22,6 +22,7 @@ import (
 const (
 	formatNDJSON  = samplefile.FormatJSON
 	formatParquet = samplefile.FormatParquet
+	formatNative  = samplefile.FormatNative
 	formatArrow   = "arrow"
 )
 
@@ -56,7 +57,7 @@ func (c *factory) importCommand() *cobra.Command {
 			"In a table, the time, value and tag columns are detected from their names and cells. " +
 			"Times without an offset are\n" +
 			"in UTC unless --time-zone is given.\n" +
-			"A Parquet file that export wrote needs --metric.\n" +
+			"A Parquet file that export wrote needs --metric, and a native export an admin token.\n" +
 			"A Prometheus data directory is only read, so Prometheus can keep running.",
 	}
 	flags := cmd.Flags()
@@ -112,6 +113,9 @@ func (o *importOptions) importPath(ctx context.Context, s *session, path string)
 	}
 	return o.withInput(ctx, s, path, func(in *input) error {
 		s.noteIgnoredFor(in, o)
+		if in.Format == formatNative {
+			return s.importNative(ctx, in, o)
+		}
 		if o.dryRun {
 			return s.showFile(ctx, in, o)
 		}

@@ -120,6 +120,8 @@ func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 		flags = append(flags, "metric", "time-zone")
 	case samplefile.FormatPrometheus:
 		flags = append(flags, "metric", "time-zone", "precision")
+	case formatNative:
+		flags = append(flags, "format", "metric", "time-zone", "precision")
 	case formatParquet:
 		flags = append(flags, "format", "precision")
 	default:

@@ -31,6 +31,8 @@ type survey struct {
 	cutoffs metric.Cutoffs          // older samples can't be stored
 	expired int                     // number of such samples
 	closed  closedDays
+	// conflicts counts the samples of a native export that differ from stored ones.
+	conflicts int
 	// escaped is the first tag that looks as export --spreadsheet writes a formula.
 	escaped struct{ metric, key, value string }
 }
@@ -115,7 +117,7 @@ func (s *survey) addSeries(one metric.Sample) *span {
 // summary describes the contents of the file and what was skipped.
 func (s *survey) summary(notes samplefile.Notes, known *comparison) string {
 	parts := []string{plural(s.samples, "sample")}
-	if unsent := known.same + s.expired + s.closed.skipped; unsent > 0 {
+	if unsent := known.same + s.expired + s.closed.skipped + s.conflicts; unsent > 0 {
 		parts[0] = strconv.Itoa(s.samples-unsent) + " of " + parts[0]
 	}
 	if s.samples > 0 {

@@ -18,6 +18,7 @@ const (
 	FormatJSON       = "ndjson"
 	FormatInflux     = "influx"
 	FormatPrometheus = "prometheus"
+	FormatNative     = "native" // read by EachRecord only
 	FormatParquet    = "parquet"
 )
 

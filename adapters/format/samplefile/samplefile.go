@@ -17,8 +17,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/native"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // Options hold what the user knows about a file. Zero fields are inferred from the file.
@@ -82,6 +84,11 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 	raw, err := f.raw()
 	if err != nil {
 		return nil, err
+	}
+	if magic, _ := raw.Peek(len(native.Magic)); string(magic) == native.Magic { // An error recurs below.
+		f.Format = FormatNative
+		f.ConstantTags = o.Tags
+		return f, nil
 	}
 	if f.encoding, err = detectEncoding(raw); err != nil {
 		return nil, err
@@ -219,6 +226,15 @@ func (f *File) Restart() error {
 		f.restart(text)
 	}
 	return err
+}
+
+// EachRecord reads a file of FormatNative from its start.
+func (f *File) EachRecord(visit func(rawdata.Run) error) error {
+	raw, err := f.raw()
+	if err != nil {
+		return err
+	}
+	return native.Each(raw, visit)
 }
 
 // IsTable reports whether the options for columns apply, as they also do to JSON records.

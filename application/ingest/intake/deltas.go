@@ -35,7 +35,7 @@ type Deltas struct {
 
 // Record implements inbound.Recorder.
 func (d Deltas) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-	if req.KeepTies {
+	if req.KeepTies && !req.Special {
 		if err := d.checkCorrection(ctx, req.Observations); err != nil {
 			return inbound.RecordReply{}, err
 		}

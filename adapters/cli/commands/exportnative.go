@@ -1,0 +1,62 @@
+package commands
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/format/native"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+// nativePageValues is the page size of a native export.
+const nativePageValues = "2000000"
+
+// exportNative writes metrics with their exemplars and metadata. All pages become one file, which has an end only if it
+// is complete.
+func (s *session) exportNative(
+	ctx context.Context, query url.Values, names []string, p *cli.Progress, to io.Writer,
+) error {
+	out := bufio.NewWriter(to)
+	_, _ = out.WriteString(native.Magic) // Flush returns the error.
+	for i, name := range append(names, metric.ExemplarsName, metric.MetadataName) {
+		p.Step("export %s", name)
+		selection := maps.Clone(query)
+		selection.Set("metric", name)
+		if i >= len(names) && len(s.args) > 0 {
+			selection.Set("tag."+metric.AboutTag, s.args[0])
+		}
+		if err := s.copyRecords(ctx, selection, p, out); err != nil {
+			return fmt.Errorf("export %s: %w", name, err)
+		}
+	}
+	_, _ = out.WriteString(native.End)
+	return out.Flush()
+}
+
+func (s *session) copyRecords(ctx context.Context, query url.Values, p *cli.Progress, out *bufio.Writer) error {
+	query.Set("limit", nativePageValues)
+	for {
+		var next string
+		r := client.Request{Path: "/samples", Query: query, Header: func(h http.Header) {
+			next = h.Get("X-RaftMetrics-Next")
+		}}
+		_, err := s.Do(ctx, r, func(page io.Reader) error {
+			return native.Each(p.Reader(page), func(record rawdata.Run) error {
+				_, err := out.Write(native.Append(out.AvailableBuffer(), record))
+				return err
+			})
+		})
+		if err != nil || next == "" {
+			return err
+		}
+		query.Set("cursor", next)
+	}
+}

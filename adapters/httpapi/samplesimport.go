@@ -1,0 +1,128 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/native"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// comparedMax is the page size for the stored samples with which an import is compared.
+const comparedMax = 1_000_000
+
+// postSamples stores the samples of a native export that are missing. It is for admins, since payloads are stored
+// without the validation that their protocols apply.
+func (s *Server) postSamples(x *response.Exchange, r *http.Request, _ map[string]string) error {
+	p, err := params.Parse(r, "timeout", "dry_run")
+	if err != nil {
+		return err
+	}
+	timeout, err := p.Timeout()
+	if err != nil {
+		return err
+	}
+	dryRun, err := p.Bool("dry_run")
+	if err != nil {
+		return err
+	}
+	body, err := s.bodies.OpenBody(x, r, false, "")
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	batch := importBatch{runs: map[string]rawdata.Run{}}
+	if err := native.Each(body, batch.add); err != nil {
+		return admission.ReadFault(err)
+	}
+	ctx, cancel := admission.Bounded(r, timeout, s.config.QueryTimeout+admission.RecordTimeoutMax)
+	defer cancel()
+	d, err := batch.compare(ctx, s.ports.Queries)
+	if err != nil {
+		return err
+	}
+	if len(d.Write) > 0 && !dryRun {
+		req := inbound.RecordRequest{Observations: d.Write, Replace: true, KeepTies: true, Special: true}
+		if _, err := s.ports.Recorder.Record(ctx, req); err != nil {
+			return err
+		}
+		s.config.Observer.SamplesRecorded(d.Missing)
+	}
+	text, err := json.Marshal(importResult(d))
+	if err == nil {
+		x.SendJSON(r, http.StatusOK, text)
+	}
+	return err
+}
+
+func importResult(d rawdata.Difference) map[string]any {
+	result := map[string]any{"stored": d.Missing, "present": d.Present, "conflicts": d.Conflicts}
+	if d.Missing > 0 {
+		oldest := metric.TimestampMax
+		for _, o := range d.Write {
+			oldest = min(oldest, o.At(0).Timestamp())
+		}
+		result["oldest"] = oldest.String()
+	}
+	if d.Conflicts > 0 {
+		result["conflict"] = d.Conflict.Series().Key() + " at " + d.Conflict.Timestamp().String()
+	}
+	return result
+}
+
+// importBatch has the records of one request.
+type importBatch struct {
+	name  metric.Metric
+	runs  map[string]rawdata.Run // by series key
+	total rawdata.Summary
+}
+
+func (b *importBatch) add(r rawdata.Run) error {
+	b.total.Add(rawdata.Summary{Samples: len(r.Times), First: r.Times[0], Last: r.Times[len(r.Times)-1]})
+	_, repeated := b.runs[r.Series.Key()]
+	if repeated || b.total.Samples > metric.BatchSamplesMax || len(b.runs) > 0 && r.Series.Name() != b.name {
+		return fault.Newf(fault.Invalid, "invalid_batch", "a request takes up to %d values of one metric, and one "+
+			"record for each series; raftmetrics import sends any native export", metric.BatchSamplesMax)
+	}
+	b.name = r.Series.Name()
+	b.runs[r.Series.Key()] = r
+	return nil
+}
+
+// compare consumes the batch.
+func (b *importBatch) compare(ctx context.Context, queries inbound.Queries) (d rawdata.Difference, err error) {
+	keys := slices.Sorted(maps.Keys(b.runs))
+	req := inbound.PageRequest{Selector: rawdata.Selector{Metric: b.name, Keys: keys}, Limit: comparedMax, AsStored: true}
+	for page := (inbound.Page{More: len(keys) > 0, Next: metric.Timestamp(b.total.First)}); page.More; {
+		req.Skip = page.Skip
+		if req.Selector.Range, err = aggregate.NewTimeRange(&page.Next, new(metric.Timestamp(b.total.Last))); err != nil {
+			return d, err
+		}
+		var release func()
+		if page, release, err = queries.SamplesPage(ctx, req); err != nil {
+			return d, err
+		}
+		stored := make(map[string]rawdata.Series, len(page.Series))
+		for _, series := range page.Series {
+			stored[series.Series.Key()] = series
+		}
+		for _, key := range keys {
+			imported, rest := b.runs[key].Cut(page.Next)
+			b.runs[key] = rest
+			series := stored[key]
+			d.Add(imported, series.Run())
+		}
+		release()
+	}
+	return d, nil
+}
