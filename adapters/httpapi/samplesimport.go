@@ -102,10 +102,13 @@ func (b *importBatch) add(r rawdata.Run) error {
 // compare consumes the batch.
 func (b *importBatch) compare(ctx context.Context, queries inbound.Queries) (d rawdata.Difference, err error) {
 	keys := slices.Sorted(maps.Keys(b.runs))
-	req := inbound.PageRequest{Selector: rawdata.Selector{Metric: b.name, Keys: keys}, Limit: comparedMax, AsStored: true}
+	req := inbound.PageRequest{
+		Selector: rawdata.Selector{Metric: b.name, Keys: keys}, Limit: comparedMax, AsStored: true,
+	}
 	for page := (inbound.Page{More: len(keys) > 0, Next: metric.Timestamp(b.total.First)}); page.More; {
 		req.Skip = page.Skip
-		if req.Selector.Range, err = aggregate.NewTimeRange(&page.Next, new(metric.Timestamp(b.total.Last))); err != nil {
+		req.Selector.Range, err = aggregate.NewTimeRange(&page.Next, new(metric.Timestamp(b.total.Last)))
+		if err != nil {
 			return d, err
 		}
 		var release func()

@@ -30,12 +30,13 @@ func TestNativeExportRestoresEverything(t *testing.T) {
 	writeDeltas()
 	write("g", `"gauge":{`, `"asDouble":"Infinity"`)
 	s.run(0, "import - --metric m", "time,value\n"+strings.Repeat(s.hours("%d,1", 4, 0), 2))
-	results := func() (all string) {
+	results := func() string {
+		all := []string{do(t, s.client, http.StatusOK, http.MethodGet, "/api/v1/query_exemplars?query=h", "").Body}
 		for _, expr := range []string{"d[9d]", "rate(d[90m])", "h[9d]", "g[9d]", "count_over_time(m[9d])"} {
 			query := url.Values{"query": {expr}, "time": {s.today.Start().String()}}
-			all += do(t, s.client, http.StatusOK, http.MethodGet, "/api/v1/query?"+query.Encode(), "").Body
+			all = append(all, do(t, s.client, http.StatusOK, http.MethodGet, "/api/v1/query?"+query.Encode(), "").Body)
 		}
-		return all + do(t, s.client, http.StatusOK, http.MethodGet, "/api/v1/query_exemplars?query=h&start=0", "").Body
+		return strings.Join(all, "")
 	}
 	f := func(code int, line, stdin, want string) {
 		t.Helper()

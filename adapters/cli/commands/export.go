@@ -69,7 +69,8 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	case o.boundsFrom != "" && format != formatOpenMetrics:
 		return fault.Field("--bounds-from", "is given without -o openmetrics", "both")
 	case (format == formatParquet || format == formatNative) && cli.IsTerminal(s.stdout):
-		return fault.Field("--output", "is "+format+" in a terminal", "a file: raftmetrics export … -o "+format+" > FILE")
+		return fault.Field("--output", "is "+format+" in a terminal",
+			"a file: raftmetrics export … -o "+format+" > FILE")
 	}
 	out := s.rawOutput()
 	defer func() { err = errors.Join(err, out.Close()) }()

@@ -101,7 +101,9 @@ func (n *nativeImport) addTo(ctx context.Context, b *nativeBatch, r rawdata.Run)
 		if err := n.flush(ctx, b); err != nil {
 			return err
 		}
-		*b = nativeBatch{records: []byte(native.Magic), name: r.Series.Name(), series: map[string]bool{}, dryRun: b.dryRun}
+		*b = nativeBatch{
+			records: []byte(native.Magic), name: r.Series.Name(), series: map[string]bool{}, dryRun: b.dryRun,
+		}
 	}
 	b.records = native.Append(b.records, r)
 	b.series[key] = true

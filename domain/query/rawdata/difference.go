@@ -23,14 +23,15 @@ type Difference struct {
 func (d *Difference) Add(imported, stored Run) {
 	for len(imported.Times) > 0 {
 		start := metric.Timestamp(imported.Times[0]).MillisecondStart()
-		want, have := imported.take(start, start+metric.Millisecond), stored.take(start, start+metric.Millisecond)
+		want := take(&imported, start, start+metric.Millisecond)
+		have := take(&stored, start, start+metric.Millisecond)
 		if want.hasPayload() || have.hasPayload() {
 			d.addUnit(want, have)
 			continue
 		}
 		for len(want.Times) > 0 {
 			at := metric.Timestamp(want.Times[0])
-			d.addUnit(want.take(at, at+1), have.take(at, at+1))
+			d.addUnit(take(&want, at, at+1), take(&have, at, at+1))
 		}
 	}
 }
@@ -53,7 +54,7 @@ func (d *Difference) addUnit(want, have Run) {
 }
 
 // take advances r to end, and returns its values from start on.
-func (r *Run) take(start, end metric.Timestamp) (taken Run) {
+func take(r *Run, start, end metric.Timestamp) (taken Run) {
 	taken, *r = r.Cut(end)
 	_, taken = taken.Cut(start)
 	return taken
