@@ -19,15 +19,15 @@ func TestNativeExportRestoresEverything(t *testing.T) {
 			`{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":%q,%s"dataPoints":[%s]}}]}]}]}`,
 			name, kind, strings.TrimRight(s.hours(point, 4, 0), ",\n")), "Content-Type", "application/json")
 	}
-	writeDeltas := func() {
-		for _, n := range []string{"1", "2"} { // in the same milliseconds
+	writeDeltas := func(counts ...string) {
+		for _, n := range counts { // in the same milliseconds
 			write("d", `"sum":{"aggregationTemporality":1,`, `"asDouble":`+n)
 			write("h", `"exponentialHistogram":{"aggregationTemporality":1,`,
 				`"count":`+n+`,"sum":1,"positive":{"bucketCounts":[`+n+`]},`+
 					`"exemplars":[{"timeUnixNano":"%[1]d000000000","asDouble":7}]`)
 		}
 	}
-	writeDeltas()
+	writeDeltas("1", "2000000000")
 	write("g", `"gauge":{`, `"asDouble":"Infinity"`)
 	s.run(0, "import - --metric m", "time,value\n"+strings.Repeat(s.hours("%d,1", 4, 0), 2))
 	results := func() string {
@@ -64,9 +64,10 @@ func TestNativeExportRestoresEverything(t *testing.T) {
 	f(1, "import m", "", "stored 48 of 192")
 	f(1, "import m", "", "archive reopen "+(s.today-4).String())
 	s.run(0, "archive reopen DAY", "")
+	writeDeltas("2000000000") // A retry, which is now the first of its millisecond.
 	f(0, "import h d g m", "", "stored 144 of 192")
 	f(0, "import -", string(all), "stored 0 of")
-	writeDeltas() // retries
+	writeDeltas("1", "2000000000") // retries
 	if got := results(); got != before {
 		t.Errorf("after the import: %s\nwant %s", got, before)
 	}

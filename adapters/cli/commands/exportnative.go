@@ -24,8 +24,10 @@ const nativePageValues = "2000000"
 func (s *session) exportNative(
 	ctx context.Context, query url.Values, names []string, p *cli.Progress, to io.Writer,
 ) error {
+	if _, err := io.WriteString(to, native.Magic); err != nil { // An empty file would pass for one without samples.
+		return err
+	}
 	out := bufio.NewWriter(to)
-	_, _ = out.WriteString(native.Magic) // Flush returns the error.
 	for i, name := range append(names, metric.ExemplarsName, metric.MetadataName) {
 		p.Step("export %s", name)
 		selection := maps.Clone(query)
@@ -37,7 +39,7 @@ func (s *session) exportNative(
 			return fmt.Errorf("export %s: %w", name, err)
 		}
 	}
-	_, _ = out.WriteString(native.End)
+	_, _ = out.WriteString(native.End) // Flush returns the error.
 	return out.Flush()
 }
 

@@ -26,7 +26,8 @@ type nativeImport struct {
 	found        *survey
 	open, closed nativeBatch // by their days; closed ones are only compared
 	present      int
-	conflict     string // the first one
+	conflict     string // the first of a sample
+	annotations  int    // conflicts of exemplars and metadata
 }
 
 // nativeBatch is a request to POST /samples.
@@ -136,7 +137,9 @@ func (n *nativeImport) flush(ctx context.Context, b *nativeBatch) error {
 			n.found.closed.skip(metric.Timestamp(result.Oldest.UnixMicro()))
 		}
 	}
-	if n.found.conflicts == 0 {
+	if name := b.name.String(); name == metric.ExemplarsName || name == metric.MetadataName {
+		n.annotations += result.Conflicts
+	} else if n.conflict == "" {
 		n.conflict = result.Conflict
 	}
 	n.present += result.Present
@@ -146,11 +149,14 @@ func (n *nativeImport) flush(ctx context.Context, b *nativeBatch) error {
 
 func (n *nativeImport) report() error {
 	left := n.found.closed.err()
-	if n.found.conflicts > 0 {
+	if n.annotations > 0 {
+		n.notef("skipped %d of the exemplars and metadata, since the server has others at their times", n.annotations)
+	}
+	if n.conflict != "" {
 		left = errors.Join(left, fault.Newf(fault.Conflict, "import_conflict",
 			"not stored: %s at whose times the server has other values, such as %s; to replace those, delete them "+
-				"with rm and import again; to keep both, import an ndjson export",
-			plural(n.found.conflicts, "sample"), n.conflict))
+				"with rm and import again; to keep both finite values, import an ndjson export",
+			plural(n.found.conflicts-n.annotations, "sample"), n.conflict))
 	}
 	summary := n.found.summary(samplefile.Notes{}, &comparison{same: n.present})
 	if !n.open.dryRun {

@@ -72,21 +72,30 @@ func (r Run) hasPayload() bool {
 	})
 }
 
-// includes reports whether r has each value of o at its time, and at least as often.
+// row identifies a value within a unit.
+type row struct {
+	at   int64 // 0 for a part of a payload, whose microsecond depends on the order in which deltas arrived
+	bits uint64
+}
+
+func (r Run) row(i int) row {
+	if part, _ := metric.IsPayload(r.Values[i]); part {
+		return row{bits: math.Float64bits(r.Values[i])}
+	}
+	return row{r.Times[i], math.Float64bits(r.Values[i])}
+}
+
+// includes reports whether r has each row of o, and at least as often.
 func (r Run) includes(o Run) bool {
 	if len(o.Times) == 0 || len(o.Times) > len(r.Times) {
 		return len(o.Times) == 0
 	}
-	type row struct {
-		at   int64
-		bits uint64
-	}
 	left := make(map[row]int, len(r.Times))
-	for i, at := range r.Times {
-		left[row{at, math.Float64bits(r.Values[i])}]++
+	for i := range r.Times {
+		left[r.row(i)]++
 	}
-	for i, at := range o.Times {
-		key := row{at, math.Float64bits(o.Values[i])}
+	for i := range o.Times {
+		key := o.row(i)
 		if left[key]--; left[key] < 0 {
 			return false
 		}
