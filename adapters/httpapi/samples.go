@@ -162,9 +162,12 @@ func eachSample(
 	}
 }
 
-// writeNative checks all series first, since an error cannot be sent once the response has begun.
+// writeNative writes the series in the order in which they end, so that an import stays within the series limits.
 func writeNative(t *response.Encoder, found []rawdata.Series) error {
-	for i := range found {
+	slices.SortStableFunc(found, func(a, b rawdata.Series) int {
+		return cmp.Compare(a.Summary().Last, b.Summary().Last)
+	})
+	for i := range found { // An error cannot be sent once the response has begun.
 		if _, err := native.Split(found[i]); err != nil {
 			return err
 		}

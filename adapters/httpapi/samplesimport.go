@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
-	"maps"
 	"net/http"
 	"slices"
 
@@ -52,8 +51,7 @@ func (s *Server) postSamples(x *response.Exchange, r *http.Request, _ map[string
 		return err
 	}
 	if len(d.Write) > 0 && !dryRun {
-		req := inbound.RecordRequest{Observations: d.Write, Replace: true, KeepTies: true, Special: true}
-		if _, err := s.ports.Recorder.Record(ctx, req); err != nil {
+		if err := s.recordImported(ctx, d.Write); err != nil {
 			return err
 		}
 		s.config.Observer.SamplesRecorded(d.Missing)
@@ -63,6 +61,29 @@ func (s *Server) postSamples(x *response.Exchange, r *http.Request, _ map[string
 		x.SendJSON(r, http.StatusOK, text)
 	}
 	return err
+}
+
+// recordImported halves a write at a series limit, since later series can end earlier ones.
+func (s *Server) recordImported(ctx context.Context, all []metric.Observation) error {
+	req := inbound.RecordRequest{Observations: all, Replace: true, KeepTies: true, Special: true}
+	_, err := s.ports.Recorder.Record(ctx, req)
+	if err == nil || fault.From(err).Code() != "series_limit" {
+		return err
+	}
+	var starts []int // of the series but the first
+	for i := 1; i < len(all); i++ {
+		if all[i].Series() != all[i-1].Series() {
+			starts = append(starts, i)
+		}
+	}
+	if len(starts) == 0 {
+		return err
+	}
+	half := starts[len(starts)/2]
+	if err := s.recordImported(ctx, all[:half]); err != nil {
+		return err
+	}
+	return s.recordImported(ctx, all[half:])
 }
 
 func importResult(d rawdata.Difference) map[string]any {
@@ -84,6 +105,7 @@ func importResult(d rawdata.Difference) map[string]any {
 type importBatch struct {
 	name  metric.Metric
 	runs  map[string]rawdata.Run // by series key
+	keys  []string               // in the order of the request
 	total rawdata.Summary
 }
 
@@ -95,13 +117,14 @@ func (b *importBatch) add(r rawdata.Run) error {
 			"record for each series; raftmetrics import sends any native export", metric.BatchSamplesMax)
 	}
 	b.name = r.Series.Name()
+	b.keys = append(b.keys, r.Series.Key())
 	b.runs[r.Series.Key()] = r
 	return nil
 }
 
 // compare consumes the batch.
 func (b *importBatch) compare(ctx context.Context, queries inbound.Queries) (d rawdata.Difference, err error) {
-	keys := slices.Sorted(maps.Keys(b.runs))
+	keys := slices.Sorted(slices.Values(b.keys))
 	req := inbound.PageRequest{
 		Selector: rawdata.Selector{Metric: b.name, Keys: keys}, Limit: comparedMax, AsStored: true,
 	}
@@ -119,7 +142,7 @@ func (b *importBatch) compare(ctx context.Context, queries inbound.Queries) (d r
 		for _, series := range page.Series {
 			stored[series.Series.Key()] = series
 		}
-		for _, key := range keys {
+		for _, key := range b.keys {
 			imported, rest := b.runs[key].Cut(page.Next)
 			b.runs[key] = rest
 			series := stored[key]

@@ -77,3 +77,19 @@ func TestNativeExportRestoresEverything(t *testing.T) {
 		t.Errorf("%s corrections are left, want 24", got)
 	}
 }
+
+// TestNativeImportOfEndedSeries imports four times as many series as the limit, whose names are not in time order.
+func TestNativeImportOfEndedSeries(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	var lines strings.Builder
+	for i := range 400 {
+		fmt.Fprintf(&lines, "m,pod=%d value=1 %d\n", i, int64(s.today-1)*86400-int64(i%10)*86400)
+	}
+	do(t, s.client, http.StatusNoContent, http.MethodPost, "/write?precision=s", lines.String())
+	s.run(0, "export m -o native > FILE", "")
+	s.start("other", "SERIES_PER_SHARD_MAX=50")
+	if out := s.run(0, "import FILE", ""); s.count("m") != "400" || !strings.Contains(out, "stored 400 samples") {
+		t.Errorf("%s samples, want 400: %s", s.count("m"), out)
+	}
+}
