@@ -117,7 +117,11 @@ func (n *nativeImport) flush(ctx context.Context, b *nativeBatch) error {
 	if b.values == 0 {
 		return nil
 	}
-	text, err := n.sendBatch(ctx, client.Request{
+	send := n.sendBatch
+	if b.dryRun { // Retries would only delay the message about a store that hangs.
+		send = n.Fetch
+	}
+	text, err := send(ctx, client.Request{
 		Method: http.MethodPost, Path: "/samples", Query: url.Values{"dry_run": {strconv.FormatBool(b.dryRun)}},
 		ContentType: native.ContentType, Body: append(b.records, native.End...),
 	})
