@@ -89,3 +89,20 @@ func TestAdoptionSeesExpiryInReopenedDays(t *testing.T) {
 	first.settle()
 	w.wantAdoption("10 differs 1 3")
 }
+
+func TestDetachAbandonsTheRunningAttempt(t *testing.T) {
+	w := archived(t)
+	must(0, w.reopen(today-3))
+	w.settle()
+	must(w.remove("b", today-3, today-2))
+	w.settle()
+	w.record("b", (today - 3).Start())
+	w.record("b", (today-3).Start()+1)
+	w.set(inbound.ArchiveRequest{Start: true})
+	w.on("create day="+(today-3).String(), "", func() { must(w.admin.Detach(t.Context(), inbound.ArchiveCommand{})) })
+	_ = w.passes() // The commit is rejected.
+	w.set(inbound.ArchiveRequest{URL: url})
+	w.wantAdoption("10 taken_over 3, 9 taken_over 3, 8 taken_over 3, 7 taken_over 3, 6 taken_over 3, 3 differs 2 4")
+	must(w.adopt(inbound.ClusterSide))
+	w.settle()
+}

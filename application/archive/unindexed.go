@@ -24,7 +24,7 @@ func (p *adoption) storedState(ctx context.Context) (archive.State, error) {
 	if err != nil || p.own.Role == archive.Writer { // A writer's state has all days that count.
 		return index, err
 	}
-	return p.withUnindexed(ctx, p.store, index, p.own.Settings)
+	return p.withUnindexed(ctx, p.store, index, p.own)
 }
 
 // isAbandoned reports whether a version that is in no index was written before the backup, from a day that the restored
@@ -36,17 +36,15 @@ func (p *adoption) isAbandoned(v archive.Version) bool {
 }
 
 // withUnindexed adds the store's later versions to an index, which may be the zero State.
-func (c *Config) withUnindexed(
-	ctx context.Context, o objects, index archive.State, own archive.Settings,
-) (archive.State, error) {
+func (c *Config) withUnindexed(ctx context.Context, o objects, index, own archive.State) (archive.State, error) {
 	s := index
 	if !index.Enabled() {
 		s = archive.State{
-			Settings: own, Role: archive.Writer,
+			Settings: own.Settings, Role: archive.Writer,
 			Closing: archive.DayMin, Closed: archive.DayMin, Written: archive.DayMin, Dropped: archive.DayMin,
 		}
 	}
-	attempts, err := o.attemptsAfter(ctx, s)
+	attempts, err := o.attemptsAfter(ctx, s, own)
 	if err != nil || len(attempts) == 0 {
 		return index, err
 	}
@@ -71,17 +69,28 @@ func (c *Config) withUnindexed(
 }
 
 // attemptsAfter returns the last complete attempt of each day that was written after a state.
-func (o objects) attemptsAfter(ctx context.Context, s archive.State) (map[archive.Day]string, error) {
+func (o objects) attemptsAfter(ctx context.Context, s, own archive.State) (map[archive.Day]string, error) {
 	last := map[archive.Day]string{}
 	err := o.List(ctx, daysPrefix, func(info outbound.ObjectInfo) error {
 		day, attempt, before := began(info.Name, s)
 		isManifest := strings.HasSuffix(info.Name, manifestSuffix) && day != archive.DayMin // or else a probe
-		if isManifest && !before && slices.Compare(orderOf(attempt), orderOf(last[day])) > 0 {
+		if isManifest && !before && !isCutByDetach(attempt, own) &&
+			slices.Compare(orderOf(attempt), orderOf(last[day])) > 0 {
 			last[day] = attempt
 		}
 		return nil
 	})
 	return last, err
+}
+
+// isCutByDetach reports whether an attempt was under way when the cluster detached its current store. It may have
+// samples that were imported after the deletions which the cluster remembers for that day's former version.
+func isCutByDetach(attempt string, own archive.State) bool {
+	order := orderOf(attempt)
+	return order != nil && slices.ContainsFunc(own.Unpurged, func(u archive.Unpurged) bool {
+		// Detach takes two steps, so no attempt that began in the last two was committed.
+		return u.URL == own.URL && u.Generation == order[0] && (u.Step == order[1] || u.Step == order[1]+1)
+	})
 }
 
 // orderOf returns the numbers in the name of an attempt, the generation first, or nil for another name.

@@ -31,7 +31,7 @@ func (a *Archiver) attach(ctx context.Context, s archive.State) error {
 	if from := index.WithFormer(); published && from.Written > archive.DayMin {
 		return a.attachReader(ctx, s, from)
 	}
-	from, err := a.withUnindexed(ctx, o, index.State, s.Settings)
+	from, err := a.withUnindexed(ctx, o, index.State, s)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ type Unpurged struct {
 	Empty      []Days `json:"empty,omitempty"`
 	Generation uint64 `json:"generation,omitempty"`
 	Revision   uint64 `json:"revision,omitempty"`
+	Step       uint64 `json:"step,omitempty"` // of that state
 }
 
 // unpurgedAfterDetach adds the current archive to State.Unpurged. The oldest entries make room.
@@ -29,6 +30,7 @@ func (s State) unpurgedAfterDetach() []Unpurged {
 	if s.Role == Writer {
 		list[0].Empty = s.emptyDays()
 		list[0].Generation, list[0].Revision = s.Generation, s.Revision
+		list[0].Step = s.Step
 	}
 	size := encodedBytes(s.Deletions)
 	for _, u := range s.Unpurged {
