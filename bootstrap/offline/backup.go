@@ -50,7 +50,11 @@ func backupCommand(p Program) *cobra.Command {
 	}
 	flags := cli.AddOptions(restore,
 		p.Options(append(nodeOptions, "DATA_DIR", "SHARDS", "METRIC_SPREAD", "REPLICATION_FACTOR")...))
-	restore.RunE = func(cmd *cobra.Command, args []string) error { return restoreBackup(cmd, args[0], flags, p) }
+	samplesOnly := restore.Flags().Bool("samples-only", false,
+		"omit rules, silences and dashboards, for a copy that must not record or alert")
+	restore.RunE = func(cmd *cobra.Command, args []string) error {
+		return restoreBackup(cmd, args[0], flags, p, *samplesOnly)
+	}
 
 	cmd := &cobra.Command{Use: "backup", Short: "create, verify and restore backups"}
 	cmd.AddCommand(create, verify, restore)
@@ -165,7 +169,9 @@ func verifyBackup(cmd *cobra.Command, source location) (err error) {
 	return describe(cmd.OutOrStdout(), source.String(), b)
 }
 
-func restoreBackup(cmd *cobra.Command, path string, flags map[string]string, program Program) (err error) {
+func restoreBackup(
+	cmd *cobra.Command, path string, flags map[string]string, program Program, samplesOnly bool,
+) (err error) {
 	source := location{path, flags, program}
 	file, size, err := source.openFile(cmd)
 	if err != nil {
@@ -177,6 +183,9 @@ func restoreBackup(cmd *cobra.Command, path string, flags map[string]string, pro
 		return err
 	}
 	b := from.Backup()
+	if samplesOnly {
+		b.Documents = nil
+	}
 	s, err := settingsFor(flags, program, b)
 	if err != nil {
 		return err

@@ -93,3 +93,18 @@ func TestNativeImportOfEndedSeries(t *testing.T) {
 		t.Errorf("%s samples, want 400: %s", s.count("m"), out)
 	}
 }
+
+func TestRestoreOfSamplesOnlyRunsNoRules(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write(1, 0)
+	s.check(os.WriteFile(s.path("r.yml"), []byte("groups: [{name: g, rules: [{record: x, expr: 2*m}]}]"), 0o600))
+	s.run(0, "rules set r r.yml", "")
+	s.run(0, "backup create BACKUP", "")
+	s.run(0, "backup restore BACKUP --data-dir DIR --samples-only", "")
+	s.start("DIR")
+	do(t, s.client, http.StatusNotFound, http.MethodGet, "/rules/r", "")
+	if got := s.count("m"); got != "24" {
+		t.Errorf("%s samples, want 24", got)
+	}
+}
