@@ -56,8 +56,12 @@ var attempts = map[string][]attempt{
 		{"/samples?metric=shared&format=parquet", "", ok, true},
 		{"/samples?metric=bravo_only", "", ok, true},
 		{"/samples?metric=__exemplars__", "", ok, false},
+		{"/samples?metric=shared&format=native&limit=1000", "", ok, true},
+		{"/samples?metric=__exemplars__&format=native&limit=1000", "", ok, true},
+		{"/samples?metric=__metadata__&format=native&limit=1000", "", ok, true},
 	},
-	"GET /sql": {{"/sql?q=TABLE+shared", "", ok, true}},
+	"POST /samples": {{"/samples", "", rejected, false}},
+	"GET /sql":      {{"/sql?q=TABLE+shared", "", ok, true}},
 	"POST /sql": {
 		{"/sql", "FROM information_schema.tables", ok, true},
 		{"/sql", "FROM information_schema.columns", ok, true},

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/format/native"
 	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/format/remoteread"
@@ -96,6 +97,7 @@ var queryLimits = []limit{
 	{"values held to find quantiles", aggregate.HeldMax, aggregate.ErrTooManyHeld},
 	{"samples read one by one on a node", aggregate.SamplesMax, aggregate.ErrTooManySamples},
 	{"samples in a response of /samples", rawdata.SamplesMax, rawdata.ErrTooMany},
+	{"samples of a millisecond in a native export", metric.BatchSamplesMax, native.ErrTooManyTies},
 	{"archived series outside the range of a listing", parquet.OutsideSeriesMax, parquet.ErrTooManyOutside},
 	{"metrics that a PromQL selector matches", metric.ListingMax, promql.ErrTooManyMetrics},
 	{"selectors of a query for exemplars", rawdata.SelectorsMax, rawdata.ErrTooManySelectors},

@@ -41,6 +41,9 @@ var (
 	errTruncated = fault.New(fault.Invalid, "invalid_file", "the native export is incomplete")
 )
 
+// ErrTooManyTies has the kind and code of the error for a millisecond that does not fit into a record.
+var ErrTooManyTies = fault.New(fault.Unprocessable, "too_many_ties", "a series has too many samples in one millisecond")
+
 // Split returns a series as records.
 func Split(s rawdata.Series) (records []rawdata.Run, _ error) {
 	for rest := s.Run(); len(rest.Times) > 0; {
@@ -50,7 +53,7 @@ func Split(s rawdata.Series) (records []rawdata.Run, _ error) {
 		var record rawdata.Run
 		record, rest = rest.Cut(metric.Timestamp(rest.Times[metric.BatchSamplesMax]).MillisecondStart())
 		if len(record.Times) == 0 {
-			return nil, fault.Newf(fault.Unprocessable, "too_many_ties",
+			return nil, fault.Newf(fault.Unprocessable, ErrTooManyTies.Code(),
 				"%.300s has more than %d samples in the millisecond at %s; export it as ndjson",
 				s.Series.Key(), metric.BatchSamplesMax, metric.Timestamp(rest.Times[0]))
 		}
