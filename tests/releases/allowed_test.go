@@ -37,10 +37,11 @@ var allowed = []permitted{
 	{"078e8c6", "$ ls", listsDeltas, "so their metric is listed"},
 }
 
-// corrected lists the wrong results that a release returned for its stored data, with the right ones, by request.
+// corrected lists the wrong results that a release returned for its stored data, with the right ones, by release
+// and request.
 var corrected = map[string][]string{
 	// 5060d31 read deltas as totals. Their increase is their sum.
-	"GET /aggregate?window=1s&group_by=host&agg=count,sum,min,max,first,last,increase&metric=visits_total": {
+	"5060d31 GET /aggregate?window=1s&group_by=host&agg=count,sum,min,max,first,last,increase&metric=visits_total": {
 		"body.groups[0].windows[0].aggregations.increase was 0, is 3",
 		"body.groups[0].windows[1].aggregations.increase was 1, is 4",
 		"body.groups[0].windows[3].aggregations.increase was 1, is 4",

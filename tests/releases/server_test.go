@@ -43,7 +43,7 @@ type server struct {
 // start runs a new node without a token of its own.
 func start(t *testing.T) *server {
 	t.Helper()
-	return startOn(t, t.TempDir(), "SHARDS=2", "METRIC_SPREAD=2")
+	return startOn(t, t.TempDir(), "SHARDS=2", "METRIC_SPREAD=2", "POSTGRES_PORT=0")
 }
 
 // startOn runs a node on a data directory.
@@ -82,6 +82,9 @@ func (s *server) exec(ctx context.Context, request string) (response, error) {
 	request = strings.NewReplacer(tokenMark, s.token, basicMark, basic).Replace(request)
 	if command, is := strings.CutPrefix(request, "$ "); is {
 		return s.run(ctx, strings.Fields(command))
+	}
+	if statement, is := strings.CutPrefix(request, postgresMark); is {
+		return s.query(ctx, statement)
 	}
 	return s.send(ctx, request)
 }

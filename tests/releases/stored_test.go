@@ -179,23 +179,23 @@ func checkStored(t *testing.T, folder, data string, recorded []exchange) {
 		if monitored != nil {
 			monitored.awaitResumed(t, s, deps)
 		}
-		s.expectRecorded(t, recorded, "after the start")
+		s.expectRecorded(t, folder, recorded, "after the start")
 		for _, request := range []string{"POST /cluster/upgrade", "POST /cluster/flush"} {
 			if a, err := s.exec(t.Context(), request); err != nil || a.status >= http.StatusMultipleChoices {
 				t.Fatalf("%s: %+v, %v", request, a, err)
 			}
 		}
-		s.expectRecorded(t, recorded, "after the upgrade")
+		s.expectRecorded(t, folder, recorded, "after the upgrade")
 		s.stop(t)
 	}
 	if monitored != nil {
 		monitored.checkNotified(t, deps)
 	}
-	checkEnded(t, data, recorded, monitored, deps)
+	checkEnded(t, folder, data, recorded, monitored, deps)
 }
 
 // expectRecorded repeats the recorded requests, whose responses must differ only where they were corrected.
-func (s *server) expectRecorded(t *testing.T, recorded []exchange, when string) {
+func (s *server) expectRecorded(t *testing.T, folder string, recorded []exchange, when string) {
 	t.Helper()
 	now, err := s.execAll(t.Context(), recorded)
 	must(t, err)
@@ -204,7 +204,7 @@ func (s *server) expectRecorded(t *testing.T, recorded []exchange, when string) 
 		compare(was.response, now[i].response, func(place, difference string) {
 			differences = append(differences, place+" "+difference)
 		})
-		if want := corrected[was.request]; !slices.Equal(differences, want) {
+		if want := corrected[filepath.Base(folder)+" "+was.request]; !slices.Equal(differences, want) {
 			t.Errorf("%s: %s\ndiffers in %q, want %q", when, was.request, differences, want)
 		}
 	}
@@ -212,7 +212,7 @@ func (s *server) expectRecorded(t *testing.T, recorded []exchange, when string) 
 
 // checkEnded ends the release's series by a write to full shards. All responses still hold when the series are on disk,
 // and when the repeated writes among the requests have made some of them return.
-func checkEnded(t *testing.T, data string, recorded []exchange, monitored *monitoring, deps *services) {
+func checkEnded(t *testing.T, folder, data string, recorded []exchange, monitored *monitoring, deps *services) {
 	t.Helper()
 	endSeries(t, data, deps)
 	for range 2 {
@@ -220,7 +220,7 @@ func checkEnded(t *testing.T, data string, recorded []exchange, monitored *monit
 		if monitored != nil {
 			monitored.awaitResumed(t, s, deps)
 		}
-		s.expectRecorded(t, recorded, "ended")
+		s.expectRecorded(t, folder, recorded, "ended")
 		s.expectEnded(t)
 		s.stop(t)
 	}
@@ -311,6 +311,7 @@ func store(t *testing.T, folder string) {
 		record("GET " + path)
 	}
 	must(t, os.WriteFile(filepath.Join(folder, exchangesFile), []byte(strings.Join(kept, "\n")), 0o600))
+	s.storeExport(t, folder)
 	backup, err := c.Do(t.Context(), http.MethodGet, "/cluster/backup", "")
 	must(t, err)
 	if backup.Status == http.StatusOK {
