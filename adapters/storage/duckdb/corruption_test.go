@@ -126,8 +126,8 @@ func TestDamagedPointer(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = start(t, n)
-	if _, err := s.Open(t.Context(), 0); fault.KindOf(err) != fault.Corrupt {
-		t.Fatalf("Open(0): %v, want Corrupt", err)
+	if state := open(t, s, 0); state.Index != 5 {
+		t.Fatalf("shard 0 at %d, want 5", state.Index)
 	}
 	if state := open(t, s, 1); state.Index != 5 {
 		t.Fatalf("shard 1 at %d, want 5", state.Index)

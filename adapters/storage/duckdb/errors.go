@@ -72,29 +72,19 @@ func isCorruption(err error) bool {
 	if !errors.As(err, &e) || e.IsFatal() {
 		return errors.Is(err, chunk.ErrMalformed)
 	}
-	for _, sign := range []string{"Corrupt", "checksum", "Serialization Error", "not a valid DuckDB"} {
-		if strings.Contains(e.Error(), sign) {
-			return true
-		}
-	}
-	return false
+	return e.IsCorruption()
 }
 
-// isEnvironmentError reports whether a file failed to open for a reason other than its content.
-func isEnvironmentError(err error) bool {
+// isIO reports whether DuckDB failed to read, write or sync a file.
+func isIO(err error) bool {
 	var e *engine.Error
-	if !errors.As(err, &e) {
-		return true
-	}
-	for _, sign := range []string{
-		"Could not set lock", "Cannot open file", "Permission", "No space left", "Too many open files",
-		"Unique file handle conflict",
-	} {
-		if strings.Contains(e.Error(), sign) {
-			return true
-		}
-	}
-	return e.IsFatal() || e.IsOutOfMemory() || e.IsInterrupted()
+	return errors.As(err, &e) && e.IsIO()
+}
+
+// isMissingTable reports whether a file lacks a table.
+func isMissingTable(err error) bool {
+	var e *engine.Error
+	return errors.As(err, &e) && e.IsMissingTable()
 }
 
 // checkCorrupt calls markCorrupt if err is Corrupt.

@@ -50,7 +50,7 @@ func (f *failing) fault(statement string) string {
 	return ""
 }
 
-const fatalMessage = "FATAL Error: fsync failed!"
+const fatalMessage = "FATAL Error: injected"
 
 // TestFatalErrorCostsOneShard has DuckDB fail during one shard's flush. The other shards lose nothing, not even samples
 // that are only in memory, and that one is rebuilt.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -57,7 +58,7 @@ func (s *Store) openReserved(ctx context.Context, id shard.ID) (r *replica, stat
 			state, err = s.openFile(ctx, c, r)
 			return err
 		}, r)
-		if !errors.Is(err, errReplaced) || attempt == attemptsMax {
+		if (!errors.Is(err, errReplaced) && !isIO(err)) || attempt == attemptsMax {
 			return r, state, err
 		}
 	}
@@ -159,8 +160,10 @@ func (s *Store) newFile(
 // DuckDB, so the attempt is counted in the shard's directory first.
 func (s *Store) attach(ctx context.Context, c *engine.Conn, r *replica, f folder.Dir) (outbound.AppliedState, error) {
 	none := outbound.AppliedState{}
-	if _, err := os.Stat(f.File(r.generation)); err != nil {
+	if _, err := os.Stat(f.File(r.generation)); errors.Is(err, fs.ErrNotExist) {
 		return none, corrupt(r.id, err)
+	} else if err != nil {
+		return none, err
 	}
 	switch err := f.MarkOpening(); {
 	case errors.Is(err, folder.ErrOpenings):
@@ -186,7 +189,7 @@ func asCorrupt(ctx context.Context, id shard.ID, err error) error {
 	switch {
 	case err == nil, ctx.Err() != nil, errors.As(err, &known):
 		return err
-	case errors.Is(err, shardfile.ErrContent), errors.Is(err, shardfile.ErrState), !isEnvironmentError(err):
+	case errors.Is(err, shardfile.ErrContent), errors.Is(err, shardfile.ErrState), isCorruption(err), isMissingTable(err):
 		return corrupt(id, err)
 	}
 	return err

@@ -101,7 +101,7 @@ func (s *Store) with(
 		return err
 	}
 	var damaged *replica
-	if errors.Is(raw, fatal) && !errors.Is(raw, engine.ErrRejected) && len(replicas) == 1 {
+	if errors.Is(raw, fatal) && !errors.Is(raw, engine.ErrRejected) && !isIO(fatal) && len(replicas) == 1 {
 		damaged, err = replicas[0], corrupt(replicas[0].id, raw)
 	} else if raw != nil {
 		err = errReplaced.WithCause(raw)

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
@@ -57,3 +58,24 @@ func (e *Error) IsInterrupted() bool { return e.class == mapping.ErrorTypeInterr
 
 // IsOutOfMemory reports whether memory_limit and the temporary directory together were too small.
 func (e *Error) IsOutOfMemory() bool { return e.class == mapping.ErrorTypeOutOfMemory }
+
+// IsIO reports whether a system call on a file failed. That says nothing about the content of a database. The class
+// does not tell: it is that of wrong checksums too, and a commit or checkpoint replaces it.
+func (e *Error) IsIO() bool {
+	return e.mentions("Could not read from file", "Could not write ", "Could not fsync", "fsync failed",
+		"Could not truncate", "Could not remove", "Could not rename", "Could not set lock", "Cannot open ",
+		"Failed to get file size", "Failed to get stats", "Input/output error", "Corrupt temporary file")
+}
+
+// IsCorruption reports whether a file was read, and has wrong content or ends too early.
+func (e *Error) IsCorruption() bool {
+	return !e.IsIO() &&
+		e.mentions("Corrupt ", "Corrupted ", "Serialization Error", "not a valid DuckDB", "Could not read enough bytes")
+}
+
+// IsMissingTable reports whether a database lacks a table that the statement names.
+func (e *Error) IsMissingTable() bool { return e.mentions("Catalog Error: Table with name") }
+
+func (e *Error) mentions(signs ...string) bool {
+	return slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(e.message, sign) })
+}

@@ -82,8 +82,8 @@ func (f Dir) Snapshot(serial uint64) string {
 	return filepath.Join(f.Path, snapshotPrefix+strconv.FormatUint(serial, 10))
 }
 
-// Current returns the valid generation, or 0 if the shard was never created. If the pointer is missing but there is
-// exactly one file, it writes the pointer again: a crash can come between the two.
+// Current returns the valid generation, or 0 if the shard was never created. If the pointer is missing or corrupt but
+// there is exactly one file, it writes the pointer again.
 func (f Dir) Current() (uint64, error) {
 	found, pointed, err := f.find()
 	if err != nil || found == 0 || pointed {
@@ -113,12 +113,12 @@ func (f Dir) Files() ([]string, error) {
 // find returns the valid generation, or 0 if the shard was never created, and whether the pointer names it.
 func (f Dir) find() (generation uint64, pointed bool, err error) {
 	text, err := os.ReadFile(filepath.Join(f.Path, pointerName))
-	if err == nil {
-		generation, err = decodePointer(text)
-		return generation, true, err
-	}
-	if !errors.Is(err, fs.ErrNotExist) {
+	exists := err == nil
+	if !exists && !errors.Is(err, fs.ErrNotExist) {
 		return 0, false, err
+	}
+	if generation, err := decodePointer(text); err == nil {
+		return generation, true, nil
 	}
 	entries, err := os.ReadDir(f.Path)
 	if err != nil {
@@ -138,6 +138,9 @@ func (f Dir) find() (generation uint64, pointed bool, err error) {
 		default:
 			found = generation
 		}
+	}
+	if exists && found == 0 {
+		return 0, false, ErrPointer
 	}
 	return found, false, nil
 }
