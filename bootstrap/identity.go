@@ -32,8 +32,9 @@ type identityStore interface {
 	// RetentionTime returns the retention time at the node's last run, or zero before it is a member of a cluster.
 	RetentionTime() (outbound.RetentionTime, error)
 	SaveRetentionTime(r outbound.RetentionTime) error
-	// Retire deletes everything. The next Identify begins a new incarnation.
+	// Retire quarantines the node's records and replicas. The next Identify begins a new incarnation.
 	Retire() error
+	FormerCluster() (string, error)
 }
 
 // openIdentity opens the data directory, or an identity store in memory.

@@ -121,7 +121,7 @@ func (n *Node) openMember(ctx context.Context) (*member, error) {
 	if !errors.Is(err, replicas.ErrLogLost) && !errors.Is(err, replicas.ErrLogUnreadable) {
 		return m, err
 	}
-	recovery, fatal := node.RecoveryFor(n.config.Role(), n.config.RecoverWithoutLog, err)
+	recovery, fatal := node.RecoveryFor(n.self(), view.State(), n.config.RecoverWithoutLog, err)
 	switch {
 	case fatal != nil:
 		return nil, fatal
@@ -133,7 +133,8 @@ func (n *Node) openMember(ctx context.Context) (*member, error) {
 
 // retire carries out node.Rejoin.
 func (n *Node) retire(cause error) error {
-	n.logger.Error().Err(cause).Msg("the Raft log is lost: the node deletes its replicas and waits to be adopted again")
+	n.logger.Error().Err(cause).
+		Msg("the Raft log is lost: the node quarantines its replicas and waits to be adopted again")
 	if err := n.identity.Retire(); err != nil {
 		return err
 	}

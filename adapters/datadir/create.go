@@ -9,6 +9,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
+// Scratch is the name of the temporary file or folder in a directory from Create.
+const Scratch = "scratch"
+
 // Create locks an empty directory for a restore. It creates the directory if needed, and empties one that an earlier
 // Create left unfinished. It returns Invalid (data_dir_used) if the directory holds anything else. Open rejects the
 // directory until Finish is called.
@@ -25,7 +28,7 @@ func Create(path string) (*Dir, error) {
 
 func (d *Dir) begin() error {
 	if d.has(unfinishedFile) {
-		if err := d.Retire(); err != nil {
+		if err := d.Discard(); err != nil {
 			return err
 		}
 	}
@@ -51,4 +54,21 @@ func (d *Dir) Finish() error {
 		return fmt.Errorf("unmark data directory: %w", err)
 	}
 	return syncDir(d.path)
+}
+
+// Discard removes what a restore has written to a directory from Create. The directory stays unfinished until then.
+func (d *Dir) Discard() error {
+	names := []string{shardsFolder, LogFolder, LogFolder + newSuffix, tempFolder, Scratch, pageFile, retiringFile}
+	for _, record := range recordFiles {
+		names = append(names, record, record+newSuffix, record+copySuffix, record+copySuffix+newSuffix)
+	}
+	for _, name := range names {
+		if err := os.RemoveAll(filepath.Join(d.path, name)); err != nil {
+			return fmt.Errorf("empty data directory: %w", err)
+		}
+	}
+	if err := syncDir(d.path); err != nil {
+		return fmt.Errorf("sync data directory: %w", err)
+	}
+	return d.remove(unfinishedFile)
 }

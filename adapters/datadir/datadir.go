@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -28,8 +29,10 @@ const (
 	stateFile      = "state.json"      // the latest known cluster state
 	metaFile       = "meta.json"       // the applied state of the meta group, on its members
 	retentionFile  = "retention.json"  // the retention time
-	retiringFile   = "RETIRING"        // exists while the directory is being emptied
+	retiringFile   = "RETIRING"        // exists while a release up to b49fa00 empties the directory
 	unfinishedFile = "UNFINISHED"      // exists while a restore fills the directory, see Create
+	shardsFolder   = "shards"
+	tempFolder     = "duckdb-temp"
 )
 
 // Dir is a data directory. No other process can open it until Close.
@@ -49,12 +52,24 @@ func Open(path string) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.has(unfinishedFile) {
-		return nil, errors.Join(fault.Newf(fault.Invalid, "data_dir_unfinished",
-			"DATA_DIR: %s is incomplete, because a restore into it was interrupted; repeat that command, "+
-				"or choose another directory", d.path), d.Close())
+	if err := d.resume(); err != nil {
+		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
+}
+
+// resume handles what the previous process left incomplete.
+func (d *Dir) resume() error {
+	names, err := list(d.path)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(names, unfinishedFile) {
+		return fault.Newf(fault.Invalid, "data_dir_unfinished",
+			"DATA_DIR: %s is incomplete, because a restore into it was interrupted; repeat that command, "+
+				"or choose another directory", d.path)
+	}
+	return d.resumeRetiring(names)
 }
 
 // openAny is like Open but accepts an unfinished directory.
@@ -83,13 +98,7 @@ func openAny(path string) (*Dir, error) {
 		}
 		return nil, fmt.Errorf("lock data directory: %w", errors.Join(err, closed))
 	}
-	d := &Dir{path: path, lock: lock}
-	if d.has(retiringFile) {
-		if err := d.Retire(); err != nil {
-			return nil, errors.Join(err, d.Close())
-		}
-	}
-	return d, nil
+	return &Dir{path: path, lock: lock}, nil
 }
 
 // isUnsupportedInPath reports whether DuckDB cannot use a path that contains r. DuckDB parses everything after the
@@ -145,4 +154,28 @@ func syncDir(path string) (err error) {
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
 	return dir.Sync()
+}
+
+// list returns the names in a directory, and none if it does not exist.
+func list(path string) ([]string, error) {
+	entries, err := os.ReadDir(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("list data directory: %w", err)
+	}
+	names := make([]string, len(entries))
+	for i, e := range entries {
+		names[i] = e.Name()
+	}
+	return names, nil
+}
+
+// move durably renames a directory, if it exists.
+func move(from, to string) error {
+	if err := os.Rename(from, to); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := syncDir(filepath.Dir(to)); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(from))
 }

@@ -1,11 +1,9 @@
 package datadir
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 )
 
 // LogFolder is the subdirectory that holds the Raft log.
@@ -14,15 +12,18 @@ const LogFolder = "raftlog"
 // DamagedLogFolder is where SetLogAside moves a corrupt log.
 const DamagedLogFolder = LogFolder + ".damaged"
 
-// SetLogAside moves the Raft log of a data directory to DamagedLogFolder, replacing any older log there. If there is no
-// log, it only removes the older one.
+// SetLogAside durably moves the Raft log of a data directory to DamagedLogFolder. An older log there gets a number.
 func SetLogAside(directory string) error {
-	log, kept := filepath.Join(directory, LogFolder), filepath.Join(directory, DamagedLogFolder)
-	if err := os.RemoveAll(kept); err != nil {
-		return fmt.Errorf("remove an older damaged log: %w", err)
+	names, err := list(directory)
+	if err != nil || !slices.Contains(names, LogFolder) {
+		return err
 	}
-	if err := os.Rename(log, kept); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("set the damaged log aside: %w", err)
+	kept, serial := filepath.Join(directory, DamagedLogFolder), 1
+	for slices.Contains(names, DamagedLogFolder+"-"+strconv.Itoa(serial)) {
+		serial++
 	}
-	return nil
+	if err := move(kept, kept+"-"+strconv.Itoa(serial)); err != nil {
+		return err
+	}
+	return move(filepath.Join(directory, LogFolder), kept)
 }

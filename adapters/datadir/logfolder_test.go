@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 )
 
-// TestSetLogAside moves two logs aside, of which the newer is kept, and then runs without a log.
+// TestSetLogAside moves two logs aside, which are both kept, and then runs without a log.
 func TestSetLogAside(t *testing.T) {
 	dir := t.TempDir()
 	log, kept := filepath.Join(dir, datadir.LogFolder), filepath.Join(dir, datadir.DamagedLogFolder, "table")
@@ -31,5 +31,8 @@ func TestSetLogAside(t *testing.T) {
 	}
 	if err := datadir.SetLogAside(dir); err != nil {
 		t.Errorf("without a log: %v", err)
+	}
+	if all, err := filepath.Glob(filepath.Join(dir, "*", "table")); err != nil || len(all) != 2 {
+		t.Errorf("kept %v, %v, want both logs", all, err)
 	}
 }

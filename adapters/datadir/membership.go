@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -128,51 +126,27 @@ func (d *Dir) ForgetMeta() error {
 	return d.remove(metaFile)
 }
 
-// Retire durably deletes everything except the lock. The next Identify begins a new incarnation. A marker file exists
-// until the directory is empty, so that Open can finish the work after a crash.
-func (d *Dir) Retire() error {
-	mark := filepath.Join(d.path, retiringFile)
-	if err := os.WriteFile(mark, nil, 0o600); err != nil {
-		return fmt.Errorf("mark data directory: %w", err)
-	}
-	if err := syncDir(d.path); err != nil {
-		return fmt.Errorf("sync data directory: %w", err)
-	}
-	entries, err := os.ReadDir(d.path)
-	if err != nil {
-		return fmt.Errorf("list data directory: %w", err)
-	}
-	for _, e := range entries {
-		if e.Name() == lockFile || e.Name() == retiringFile {
-			continue
-		}
-		if err := os.RemoveAll(filepath.Join(d.path, e.Name())); err != nil {
-			return fmt.Errorf("empty data directory: %w", err)
-		}
-	}
-	if err := syncDir(d.path); err != nil {
-		return fmt.Errorf("sync data directory: %w", err)
-	}
-	if err := os.Remove(mark); err != nil {
-		return fmt.Errorf("unmark data directory: %w", err)
-	}
-	return syncDir(d.path)
-}
-
 // rejectForeignContent returns an error for a directory that has files but no identity: the identity was lost, or the
-// files belong to another program.
+// files belong to another program. What Retire leaves in place, such as backups, is accepted.
 func (d *Dir) rejectForeignContent() error {
-	entries, err := os.ReadDir(d.path)
+	names, err := list(d.path)
 	if err != nil {
-		return fmt.Errorf("list data directory: %w", err)
+		return err
 	}
-	for _, e := range entries {
-		switch e.Name() {
+	retired, err := d.Retired()
+	if err != nil {
+		return err
+	}
+	if len(retired) > 0 && !slices.Contains(names, membershipFile) && !slices.Contains(names, shardsFolder) {
+		return nil
+	}
+	for _, name := range names {
+		switch name {
 		case lockFile, unfinishedFile, identityFile + newSuffix, identityFile + copySuffix + newSuffix, "lost+found":
 		default:
 			return fault.Newf(fault.Invalid, "data_dir_foreign",
 				"DATA_DIR: %s holds %q but no %s; expected a data directory of raftmetrics, or an empty one",
-				d.path, e.Name(), identityFile)
+				d.path, name, identityFile)
 		}
 	}
 	return nil

@@ -92,3 +92,6 @@ func (m *Memory) Retire() error {
 	m.mu.records = records{}
 	return nil
 }
+
+// FormerCluster returns "", because Retire keeps nothing.
+func (*Memory) FormerCluster() (string, error) { return "", nil }

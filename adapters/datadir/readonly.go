@@ -21,7 +21,7 @@ func OpenReadOnly(path string) (*Dir, error) {
 		return nil, fmt.Errorf("resolve data directory: %w", err)
 	}
 	d := &Dir{path: path, readOnly: true}
-	if !d.has(identityFile) && !d.has(identityFile+copySuffix) {
+	if !d.has(identityFile) && !d.has(identityFile+copySuffix) && !d.has(quarantineFolder) {
 		return nil, fault.Newf(fault.Invalid, "data_dir_foreign",
 			"%s holds no %s; expected the data directory of a node", path, identityFile)
 	}

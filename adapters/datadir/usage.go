@@ -16,7 +16,7 @@ const (
 )
 
 // partOf maps the folders of a data directory to its parts.
-var partOf = map[string]string{"shards": partShards, LogFolder: partLog, "duckdb-temp": partTemp}
+var partOf = map[string]string{shardsFolder: partShards, LogFolder: partLog, tempFolder: partTemp}
 
 // Usage returns how much of the disk the files in each part of a data directory take. Files that vanish meanwhile do
 // not count.

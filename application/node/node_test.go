@@ -6,6 +6,7 @@ import (
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/join"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/application/query"
@@ -39,13 +40,19 @@ func TestAdvertisedAddress(t *testing.T) {
 
 func TestRecoveryFor(t *testing.T) {
 	cause := errors.New("the log is gone")
-	if r, err := node.RecoveryFor(cluster.Worker, true, cause); r != node.Rejoin || err != nil {
+	alone, three := states.New(t, "a"), states.New(t, "a", "b", "c")
+	worker := alone.Nodes()[0].WithRole(cluster.Worker)
+	single := worker.WithRole(cluster.Embedded)
+	if _, err := node.RecoveryFor(worker, alone, true, cause); !errors.Is(err, cause) {
+		t.Errorf("a worker with an only replica: %v, want log_lost", err)
+	}
+	if r, err := node.RecoveryFor(worker, three, true, cause); r != node.Rejoin || err != nil {
 		t.Errorf("a worker: %v, %v, want Rejoin", r, err)
 	}
-	if r, err := node.RecoveryFor(cluster.Embedded, true, cause); r != node.NewLog || err != nil {
+	if r, err := node.RecoveryFor(single, alone, true, cause); r != node.NewLog || err != nil {
 		t.Errorf("a single node that may lose samples: %v, %v, want NewLog", r, err)
 	}
-	if _, err := node.RecoveryFor(cluster.Embedded, false, cause); !errors.Is(err, cause) ||
+	if _, err := node.RecoveryFor(single, alone, false, cause); !errors.Is(err, cause) ||
 		fault.From(err).Code() != "log_lost" {
 		t.Errorf("a single node: %v, want log_lost", err)
 	}
@@ -53,7 +60,7 @@ func TestRecoveryFor(t *testing.T) {
 
 // store holds a membership, and fails to save it while err is set.
 type store struct {
-	outbound.StateStore
+	join.Store
 	membership outbound.Membership
 	err        error
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -42,8 +43,8 @@ type Recovery uint8
 
 // The kinds of recovery.
 const (
-	// Rejoin deletes the node's data, and has it wait to be adopted in a new incarnation: its replicas have lost their
-	// votes and must not run again.
+	// Rejoin quarantines the node's data, and has it wait to be adopted in a new incarnation: its replicas have lost
+	// their votes and must not run again.
 	Rejoin Recovery = iota
 	// NewLog sets the log aside, and starts a new one that continues the data in the shard files.
 	NewLog
@@ -54,14 +55,25 @@ var errLogNeeded = fault.New(fault.Corrupt, "log_lost",
 		"mostly those of the last hour. Restore the whole DATA_DIR from a backup, or start once "+
 		"with RECOVER_WITHOUT_LOG=true to continue with what the shard files hold")
 
-// RecoveryFor chooses the recovery of a node that lost its log by cause. A single node has no other replica, so it gets
-// Corrupt (log_lost) unless the operator has accepted the loss of samples.
-func RecoveryFor(role cluster.Role, acceptLoss bool, cause error) (Recovery, error) {
-	switch {
-	case role != cluster.Embedded:
-		return Rejoin, nil
-	case acceptLoss:
-		return NewLog, nil
+var errOnlyReplica = fault.New(fault.Corrupt, "log_lost",
+	"the Raft log in DATA_DIR is lost or corrupt, and this node has the only replica of a shard, so no other node can "+
+		"repair it. Keep DATA_DIR, stop all nodes, and run raftmetrics recover on their data directories")
+
+// RecoveryFor chooses the recovery of a node that lost its log by cause. A node with the only replica of a shard gets
+// Corrupt (log_lost), unless it is a single node whose operator has accepted the loss of samples.
+func RecoveryFor(self cluster.Node, state *cluster.State, acceptLoss bool, cause error) (Recovery, error) {
+	if self.Role() == cluster.Embedded {
+		if acceptLoss {
+			return NewLog, nil
+		}
+		return NewLog, errLogNeeded.WithCause(cause)
 	}
-	return NewLog, errLogNeeded.WithCause(cause)
+	isLocal := func(r cluster.Replica) bool { return r.Node == self.ID() }
+	for _, id := range state.Blueprint().Shards.All() {
+		p := state.Shard(id)
+		if len(p.Replicas) == 1 && slices.ContainsFunc(slices.Concat(p.Replicas, p.Departing), isLocal) {
+			return Rejoin, errOnlyReplica.WithCause(cause)
+		}
+	}
+	return Rejoin, nil
 }

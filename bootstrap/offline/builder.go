@@ -41,9 +41,6 @@ var (
 	_ recovery.Builder     = (*nodeBuilder)(nil)
 )
 
-// scratchFolder is where temporary files are. It is removed at the end.
-const scratchFolder = "scratch"
-
 // inherited is what a new cluster takes over from the state of the old one.
 type inherited struct {
 	retention     metric.RetentionPolicy
@@ -57,7 +54,7 @@ func createNode(s Settings, from string, kept inherited, at metric.Timestamp) (_
 	if err != nil {
 		return nil, err
 	}
-	b := &nodeBuilder{settings: s, dir: dir, from: from, scratch: filepath.Join(dir.Path(), scratchFolder)}
+	b := &nodeBuilder{settings: s, dir: dir, from: from, scratch: filepath.Join(dir.Path(), datadir.Scratch)}
 	if err := errors.Join(b.found(kept), dir.SaveRetentionTime(outbound.RetentionTime{At: at}),
 		os.Mkdir(b.scratch, 0o700)); err != nil {
 		return nil, errors.Join(err, b.discard())
@@ -237,5 +234,5 @@ func (b *nodeBuilder) discard() error {
 	if b.store != nil {
 		err = errors.Join(err, b.store.Close())
 	}
-	return errors.Join(err, b.dir.Retire(), b.dir.Close())
+	return errors.Join(err, b.dir.Discard(), b.dir.Close())
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -176,11 +177,11 @@ func createSpool(dataDir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := os.CreateTemp(dir.Path(), "backup-")
+	file, err := os.OpenFile(filepath.Join(dir.Path(), datadir.Scratch), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, errors.Join(err, dir.Retire(), dir.Close())
+		return nil, errors.Join(err, dir.Discard(), dir.Close())
 	}
-	if err := errors.Join(os.Remove(file.Name()), dir.Retire(), dir.Close()); err != nil {
+	if err := errors.Join(dir.Discard(), dir.Close()); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return file, nil

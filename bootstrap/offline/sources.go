@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
@@ -47,14 +48,37 @@ func openSources(ctx context.Context, s Settings, paths []string, scratch string
 	return r, nil
 }
 
+// open adds a data directory, and the former incarnations in its quarantine.
 func (r *sources) open(ctx context.Context, name, path string) error {
 	dir, err := datadir.OpenReadOnly(path)
 	if err != nil {
 		return err
 	}
+	current := r.track(dir)
+	retired, err := dir.Retired()
+	if err != nil {
+		return err
+	}
+	for _, former := range retired {
+		if err := r.add(ctx, name+strings.TrimPrefix(former.Path(), dir.Path()), r.track(former)); err != nil {
+			return fmt.Errorf("%s: %w", former.Path(), err)
+		}
+	}
+	if _, member, err := dir.Membership(); err != nil || (!member && len(retired) > 0) {
+		return err
+	}
+	return r.add(ctx, name, current)
+}
+
+// track returns the node of a directory, which close closes.
+func (r *sources) track(dir *datadir.Dir) *stoppedNode {
 	old := &stoppedNode{Dir: dir, files: r.files, scratch: filepath.Join(r.scratch, "log"+strconv.Itoa(len(r.nodes)))}
 	r.nodes = append(r.nodes, old)
-	retained, err := dir.RetentionTime()
+	return old
+}
+
+func (r *sources) add(ctx context.Context, name string, old *stoppedNode) error {
+	retained, err := old.RetentionTime()
 	if err != nil {
 		return err
 	}

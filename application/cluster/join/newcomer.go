@@ -3,6 +3,7 @@ package join
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -23,6 +24,11 @@ var ErrWrongNode = fault.New(fault.Conflict, "wrong_node",
 
 var errOtherCluster = fault.New(fault.Conflict, "other_cluster", "this node belongs to another cluster")
 
+// formerMemberAdvice follows the name of a node, and takes the id of its former cluster.
+const formerMemberAdvice = "has lost its Raft log, keeps its data in DATA_DIR/quarantine, and waits to be adopted " +
+	"again by cluster %s; start the other nodes, or if most of them are damaged too, stop all and run " +
+	"raftmetrics recover on their data directories; only with an empty DATA_DIR does it join another cluster"
+
 // Store keeps the node's membership.
 type Store interface {
 	outbound.StateStore
@@ -30,6 +36,9 @@ type Store interface {
 	Membership() (outbound.Membership, bool, error)
 	// SaveMembership stores the membership, durable on return.
 	SaveMembership(m outbound.Membership) error
+	// FormerCluster returns the cluster whose data the node has quarantined, or "". The node joins no other, which
+	// would look healthy without that data.
+	FormerCluster() (string, error)
 }
 
 // Keyring proves the node's identity and membership to other nodes.
@@ -117,13 +126,20 @@ func (n *Newcomer) Adopt(offer outbound.Membership, state []byte) error {
 }
 
 // Wait returns nil when the node is a member of a cluster, or when ctx ends. A control node meanwhile founds a cluster,
-// if there is none that adopts it.
+// if there is none that adopts it and it has never been a member.
 func (n *Newcomer) Wait(ctx context.Context) error {
 	if _, member, err := n.c.Store.Membership(); err != nil || member {
 		return err
 	}
+	former, err := n.c.Store.FormerCluster()
+	if err != nil {
+		return err
+	}
 	founded := make(chan *cluster.State)
-	if n.c.Keyring.Self().Role() == cluster.Control {
+	switch {
+	case former != "":
+		n.setWaiting(fmt.Sprintf(formerMemberAdvice, former))
+	case n.c.Keyring.Self().Role() == cluster.Control:
 		founder := NewFounder(n.c.Keyring.Self(), n.c.Hosts, n.plan(), n.c.Storage, n.c.Contact, n.c.Clock, n.c.Timer)
 		n.setWaitingFunc(founder.Waiting)
 		founding, stop := context.WithCancel(ctx)
@@ -138,7 +154,7 @@ func (n *Newcomer) Wait(ctx context.Context) error {
 				}
 			}
 		})
-	} else {
+	default:
 		n.setWaiting("waits to be adopted by a control node")
 	}
 	for last := ""; ; {
@@ -220,6 +236,13 @@ func (n *Newcomer) join(membership outbound.Membership, state []byte) error {
 			return errOtherCluster
 		}
 		return nil
+	}
+	former, err := n.c.Store.FormerCluster()
+	if err != nil {
+		return err
+	}
+	if former != "" && former != membership.ClusterID {
+		return fault.Newf(fault.Conflict, "former_member", "this node "+formerMemberAdvice, former)
 	}
 	if err := errors.Join(n.c.Store.SaveState(state), n.c.Store.SaveMembership(membership)); err != nil {
 		return err

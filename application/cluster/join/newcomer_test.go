@@ -24,7 +24,10 @@ type records struct {
 	self       cluster.Node
 	membership outbound.Membership
 	state      []byte
+	former     string
 }
+
+func (r *records) FormerCluster() (string, error) { return r.former, nil }
 
 func (r *records) Membership() (outbound.Membership, bool, error) {
 	return r.membership, r.membership.ClusterID != "", nil
@@ -210,4 +213,24 @@ func TestRejections(t *testing.T) {
 		!n.Reject(Rejection{ClusterID: "b", Reason: "another cluster"}) {
 		t.Error("want only the rejection by another cluster to be reported")
 	}
+}
+
+func TestFormerMemberJoinsOnlyItsCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		control := node(t, "control", cluster.Control, 1)
+		n, r, _, _ := newNewcomer(t, control) // Without hosts, a new node founds a cluster immediately.
+		r.former = "old"
+		done := make(chan error, 1)
+		go func() { done <- n.Wait(t.Context()) }()
+		synctest.Wait()
+		if !strings.Contains(n.Waiting(), "raftmetrics recover") {
+			t.Errorf("Waiting=%q, want what the operator can do", n.Waiting())
+		}
+		if n.FoundAlone() == nil || n.Adopt(offer(t, "new", control)) == nil || r.membership.ClusterID != "" {
+			t.Fatalf("it accepted another cluster: %+v", r.membership)
+		}
+		if err := errors.Join(n.Adopt(offer(t, "old", control)), <-done); err != nil {
+			t.Error(err)
+		}
+	})
 }
