@@ -274,9 +274,8 @@ type ShardKeeper interface {
 	// Destroy deletes everything that is stored of the shard, open or not. The deletion is durable when it
 	// returns. After a crash the shard is either empty or unchanged.
 	Destroy(ctx context.Context, id shard.ID) error
-	// Quarantine moves a corrupt shard's data aside, open or not. The data is kept for inspection until the
-	// shard's next Quarantine or Destroy. A received snapshot stays installable. If a crash interrupts
-	// Quarantine, call it again.
+	// Quarantine is like Destroy, but a storage on disk keeps the shard's files for disaster recovery, in addition to
+	// those of earlier calls.
 	Quarantine(ctx context.Context, id shard.ID) error
 
 	// NeedsCut reports, at once, whether the shard has enough recent samples for a cut.

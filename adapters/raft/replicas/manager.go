@@ -107,6 +107,8 @@ type Manager struct {
 		sync.Mutex // held while replicas start and stop
 		running    map[cluster.RaftGroup]cluster.ReplicaID
 		replayed   uint64
+		// opened has the shards whose start failed after their storage was opened, for the next attempt.
+		opened map[shard.ID]outbound.AppliedState
 	}
 }
 
@@ -116,6 +118,7 @@ var _ outbound.ReplicaManager = (*Manager)(nil)
 func New(c Config) (*Manager, error) {
 	m := &Manager{c: c}
 	m.mu.running = map[cluster.RaftGroup]cluster.ReplicaID{}
+	m.mu.opened = map[shard.ID]outbound.AppliedState{}
 	c.Raft.Log, c.Raft.Applier, c.Raft.Snapshots, c.Raft.LogLost = c.Log, c.Machine, snapshots{m}, m.logLost
 	c.Raft.Diverged, c.Raft.TailLost, c.Raft.Pace = m.markDiverged, m.logTailLost, m.awaitMemory
 	c.Raft.Corrupt = m.applyFailed
@@ -147,7 +150,6 @@ func (m *Manager) Destroy(ctx context.Context, group cluster.RaftGroup) error {
 func (m *Manager) destroy(ctx context.Context, group cluster.RaftGroup) error {
 	m.raft.Remove(groupID(group))
 	delete(m.mu.running, group)
-	m.corrupt.remove(group)
 	m.diverged.remove(group)
 	m.tailLost.remove(group)
 	if group.Meta {
@@ -157,10 +159,16 @@ func (m *Manager) destroy(ctx context.Context, group cluster.RaftGroup) error {
 		}
 	} else {
 		m.c.Machine.Forget(group.Shard)
-		if err := m.c.Storage.Destroy(ctx, group.Shard); err != nil {
+		delete(m.mu.opened, group.Shard)
+		dispose := m.c.Storage.Destroy
+		if m.corrupt.has(group) {
+			dispose = m.c.Storage.Quarantine // The other replicas may have damage that no read has met yet.
+		}
+		if err := dispose(ctx, group.Shard); err != nil {
 			return fmt.Errorf("destroy storage: %w", err)
 		}
 	}
+	m.corrupt.remove(group)
 	if err := m.raft.DestroyLog(groupID(group)); err != nil {
 		return err
 	}

@@ -65,11 +65,43 @@ func TestCorruptDataIsRebuiltFromLog(t *testing.T) {
 	r.store(t, 0, 5)
 	m := r.restart(t)
 	r.storage.corrupt = true
-	if err := start(t, m, 0, 1); err != nil {
+	if err := m.Start(t.Context(), cluster.ShardGroup(0), 1, []cluster.ReplicaID{1, 2, 3}); err != nil {
 		t.Fatal(err)
 	}
 	if m.Replayed() != 8 || len(m.Corrupt()) > 0 {
 		t.Errorf("Replayed=%d, Corrupt=%v, want 8 and none", m.Replayed(), m.Corrupt())
+	}
+}
+
+// TestOnlyReplicaStaysInPlace uses the new log of a restored node, which looks complete.
+func TestOnlyReplicaStaysInPlace(t *testing.T) {
+	r := newRig(t)
+	r.logged(t, 0, 1, 1)
+	r.store(t, 0, 7)
+	for _, single := range []bool{true, false} {
+		m := r.restart(t, func(c *Config) { c.SingleNode = single })
+		r.storage.corrupt = true
+		if err := start(t, m, 0, 1); fault.KindOf(err) != fault.Corrupt {
+			t.Fatalf("single=%v: start=%v, want Corrupt", single, err)
+		}
+	}
+	if err := start(t, r.restart(t), 0, 1); err != nil || r.machine.restored[0].Index != 7 {
+		t.Errorf("start=%v from entry %d, want 7", err, r.machine.restored[0].Index)
+	}
+}
+
+// TestFailedStartIsRetried fails after the storage was opened.
+func TestFailedStartIsRetried(t *testing.T) {
+	r := newRig(t)
+	m := r.restart(t)
+	r.machine.fail = errors.New("read error")
+	if err := start(t, m, 0, 1); !errors.Is(err, r.machine.fail) || len(m.Corrupt()) > 0 {
+		t.Fatalf("start=%v, Corrupt=%v, want the read error and none", err, m.Corrupt())
+	}
+	r.machine.fail = nil
+	r.storage.opening = func() { t.Error("the open shard is opened again") }
+	if err := start(t, m, 0, 1); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -160,6 +160,7 @@ func (s *corruptibleStorage) Quarantine(ctx context.Context, id shard.ID) error 
 type machine struct {
 	storage  *corruptibleStorage
 	restored map[shard.ID]outbound.AppliedState
+	fail     error // of Restore
 }
 
 func (m *machine) Apply(context.Context, shard.ID, []inbound.Entry) ([][]byte, error) {
@@ -168,7 +169,7 @@ func (m *machine) Apply(context.Context, shard.ID, []inbound.Entry) ([][]byte, e
 
 func (m *machine) Restore(_ context.Context, id shard.ID, state outbound.AppliedState) error {
 	m.restored[id] = state
-	return nil
+	return m.fail
 }
 
 func (m *machine) Cut(id shard.ID) bool {

@@ -11,6 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
+const singleNodeAdvice = "restore DATA_DIR from a backup, or save its intact parts with raftmetrics recover"
+
 // Start implements outbound.ReplicaManager.
 func (m *Manager) Start(
 	ctx context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID,
@@ -69,18 +71,19 @@ func (m *Manager) Start(
 func (m *Manager) startShard(
 	ctx context.Context, id shard.ID, replica uint64, founders []uint64, stored multiraft.LogState,
 ) error {
-	state, err := m.openShard(ctx, id)
+	state, err := m.openShard(ctx, id, founders, stored)
 	if err != nil {
 		return fmt.Errorf("open storage: %w", err)
 	}
+	m.mu.opened[id] = state
 	if state, err = m.finishInstall(ctx, id, state, stored); err != nil {
 		return err
 	}
+	m.mu.opened[id] = state
 	if stored.Identity.ReplicaID != 0 && isBehind(state, stored) {
 		if m.c.SingleNode {
 			return fault.Newf(fault.Corrupt, "shard_behind_log",
-				"shard %v has its data up to entry %d, but its log starts after entry %d; "+
-					"restore DATA_DIR from a backup",
+				"shard %v has its data up to entry %d, but its log starts after entry %d; "+singleNodeAdvice,
 				id, state.Index, stored.Truncated.Index)
 		}
 		return fault.New(fault.Corrupt, "shard_behind_log",
@@ -90,7 +93,11 @@ func (m *Manager) startShard(
 		return fmt.Errorf("restore: %w", err)
 	}
 	m.mu.replayed += stored.Last - min(stored.Last, max(state.Index, stored.Truncated.Index))
-	return m.raft.Add(multiraft.ShardConfig{Shard: id, ReplicaID: replica, Founders: founders, Applied: state})
+	err = m.raft.Add(multiraft.ShardConfig{Shard: id, ReplicaID: replica, Founders: founders, Applied: state})
+	if err == nil {
+		delete(m.mu.opened, id)
+	}
+	return err
 }
 
 // isBehind reports whether entries are missing between the stored data and the start of the log. A new replica has no
@@ -113,11 +120,28 @@ func (m *Manager) finishInstall(
 	return m.c.Storage.InstallSnapshot(ctx, id, received.Manifest)
 }
 
-// openShard opens the shard's storage. It quarantines corrupt data and starts empty; the data is recovered from the
-// log, if that is complete, or from the other replicas.
-func (m *Manager) openShard(ctx context.Context, id shard.ID) (outbound.AppliedState, error) {
+// canRefill reports whether a replica may start again without its data: it has other replicas, and its log has never
+// dropped an entry. The log of an only replica proves nothing, because a restore gives old data a new log.
+func canRefill(founders []uint64, stored multiraft.LogState) bool {
+	hasPeers := len(founders) > 1 || len(stored.Identity.Founding) == 0
+	return stored.Identity.ReplicaID != 0 && stored.Truncated.Index <= 1 && hasPeers
+}
+
+// openShard opens the shard's storage. Corrupt data stays in place, unless the replica can be refilled.
+func (m *Manager) openShard(
+	ctx context.Context, id shard.ID, founders []uint64, stored multiraft.LogState,
+) (outbound.AppliedState, error) {
+	if state, open := m.mu.opened[id]; open {
+		return state, nil
+	}
 	state, err := m.c.Storage.Open(ctx, id)
 	if fault.KindOf(err) != fault.Corrupt {
+		return state, err
+	}
+	if m.c.SingleNode {
+		return state, fmt.Errorf("%w; "+singleNodeAdvice, err)
+	}
+	if !canRefill(founders, stored) {
 		return state, err
 	}
 	m.c.Logger.Error().Err(err).Stringer("shard", id).Msg("the shard's data is corrupt; it is set aside")

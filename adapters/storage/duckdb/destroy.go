@@ -46,8 +46,7 @@ func (s *Store) Destroy(ctx context.Context, id shard.ID) error {
 	return nil
 }
 
-// Quarantine implements outbound.ShardKeeper. The corrupt file stays on disk until the next Quarantine or until the
-// shard is destroyed.
+// Quarantine implements outbound.ShardKeeper.
 func (s *Store) Quarantine(ctx context.Context, id shard.ID) error {
 	if err := s.remove(ctx, id, folder.Dir.Quarantine); err != nil {
 		return fmt.Errorf("quarantine shard %d: %w", id, err)

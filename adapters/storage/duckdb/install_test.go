@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -207,8 +208,9 @@ func TestCrashImagesOfRemoval(t *testing.T) {
 	}
 }
 
-// TestQuarantineIsBounded quarantines a shard repeatedly: only the last corrupt data is kept.
-func TestQuarantineIsBounded(t *testing.T) {
+// TestQuarantinesAreKept quarantines a shard repeatedly: a recovery finds every file, also that of a release
+// which quarantined inside the directory, and also after Destroy.
+func TestQuarantinesAreKept(t *testing.T) {
 	var reported corruptions
 	n := newNode(t, duckdb.Options{OnCorrupt: reported.record})
 	s := start(t, n)
@@ -218,10 +220,20 @@ func TestQuarantineIsBounded(t *testing.T) {
 		if err := s.Quarantine(t.Context(), 0); err != nil {
 			t.Fatal(err)
 		}
-		kept, err := filepath.Glob(shardFile(n, 0, "quarantine-*/*.duckdb"))
-		if err != nil || len(kept) != 1 {
-			t.Fatalf("kept %v, %v, want one file", kept, err)
-		}
+	}
+	open(t, s, 0)
+	dir := folder.Dir{Path: filepath.Clean(shardFile(n, 0, ""))}
+	if err := os.Rename(dir.Path+".quarantine-1", filepath.Join(dir.Path, "quarantine-2")); err != nil {
+		t.Fatal(err)
+	}
+	if kept, err := dir.QuarantinedFiles(); err != nil || len(kept) != 3 {
+		t.Fatalf("kept %v, %v, want three files", kept, err)
+	}
+	if err := s.Destroy(t.Context(), 0); err != nil {
+		t.Fatal(err)
+	}
+	if kept, err := dir.QuarantinedFiles(); err != nil || len(kept) != 4 {
+		t.Fatalf("after Destroy: kept %v, %v, want four files", kept, err)
 	}
 	if len(reported.times) != 0 {
 		t.Errorf("reported %v, though nothing was damaged", reported.times)

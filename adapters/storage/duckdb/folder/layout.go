@@ -25,7 +25,8 @@ import (
 //	shards/<n>/RECEIVED   a received snapshot that is not installed yet: its manifest and the generation of its file
 //	shards/<n>/receiving  the file of a snapshot that is being received
 //	shards/<n>/snapshot-<serial>  a copy of the file that other nodes read
-//	shards/<n>/quarantine-<g>/    corrupt data, kept until the next quarantine
+//	shards/<n>/quarantine-<g>/    files that a release up to b49fa00 took for corrupt
+//	shards/<n>.quarantine-<k>/    a corrupt replica; package datadir lists and removes these
 //	shards/<n>.destroyed/ a shard that is being removed
 const (
 	Shards      = "shards"

@@ -74,9 +74,10 @@ type File struct {
 func Paths(directory string, id shard.ID) ([]string, error) {
 	paths, err := shardFolder(directory, id).Files()
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		err = nil
 	}
-	return paths, err
+	quarantined, errQuarantined := shardFolder(directory, id).QuarantinedFiles()
+	return append(paths, quarantined...), errors.Join(err, errQuarantined)
 }
 
 func shardFolder(directory string, id shard.ID) folder.Dir {
