@@ -129,11 +129,11 @@ func (o *stoppedNode) NodeID() (string, error) {
 // Logs implements recovery.StoppedNode.
 func (o *stoppedNode) Logs() (recovery.Logs, error) {
 	logs, err := replicas.OpenStoppedLogs(filepath.Join(o.Path(), datadir.LogFolder), o.scratch)
-	if err != nil {
+	if logs == nil {
 		return nil, err
 	}
 	o.logs = logs
-	return logs, nil
+	return logs, err
 }
 
 // Paths implements recovery.StoppedNode.

@@ -12,6 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // Pebble reads its newest write-ahead log and its manifest leniently: it treats everything after an unreadable chunk as
@@ -26,8 +28,9 @@ import (
 //	log chunk        crc32c 4 | length 2 | kind 1 (9..12) | log number 4 | synced offset 8   | payload
 //	log's clean end  crc32c 4 | length 2 | kind 1 (5)     | log number + 1
 //
-// The checksum covers everything after the length. The synced offset of a log chunk is how much of the file was synced
-// before the chunk was written. A manifest record is written only after the previous one was synced.
+// The checksum covers everything after the length. The synced offset of a log chunk is a lower bound of how much of the
+// file was synced before the chunk was written; Pebble leaves whole blocks out of it. In both files a record is written
+// only after the previous one was synced (see Store.Write), so the start of a later record is proof too.
 const (
 	chunkBlockBytes          = 32 << 10
 	chunkHeaderBytes         = 7
@@ -47,6 +50,9 @@ type chunk struct {
 	synced uint64 // offset up to which the file was synced before, for kinds that have one
 	kind   byte
 }
+
+// startsRecord reports whether c is a whole record or its first part: the first two of the four kinds of each format.
+func (c chunk) startsRecord() bool { return (c.kind-1)%chunkKindLegacyLast < 2 }
 
 // readChunk decodes the chunk at the start of b, the rest of a block. It returns false when the chunk is incomplete or
 // its checksum is wrong.
@@ -87,8 +93,6 @@ type chunkRules struct {
 	belongs func(c chunk) bool
 	// ends reports whether c marks a clean end.
 	ends func(c chunk) bool
-	// proves reports whether c, found after unreadable bytes at offset torn, proves that these were on disk.
-	proves func(c chunk, torn int64) bool
 	// remains reports whether the unreadable bytes b are what is left of a chunk of this file.
 	remains func(b []byte) bool
 	// padBytes is the maximum padding that a writer leaves at the end of a block.
@@ -99,7 +103,6 @@ func logRules(number uint32) chunkRules {
 	return chunkRules{
 		belongs:  func(c chunk) bool { return c.kind > chunkKindLegacyLast && c.log == number },
 		ends:     func(c chunk) bool { return c.kind > chunkKindLegacyLast && c.log == number+1 },
-		proves:   func(c chunk, torn int64) bool { return c.synced > uint64(torn) },
 		remains:  func(b []byte) bool { return isDamagedChunk(b, number) },
 		padBytes: chunkHeaderSyncedBytes,
 	}
@@ -109,7 +112,6 @@ func manifestRules() chunkRules {
 	return chunkRules{
 		belongs:  func(c chunk) bool { return c.kind <= chunkKindLegacyLast },
 		ends:     func(chunk) bool { return false },
-		proves:   func(c chunk, _ int64) bool { return c.kind == 1 || c.kind == 2 }, // starts a record
 		remains:  func([]byte) bool { return false },
 		padBytes: chunkHeaderBytes,
 	}
@@ -189,7 +191,7 @@ func provenDamage(b []byte, rules chunkRules, torn int64) (found damage) {
 			continue
 		}
 		if c, ok := readChunk(b[off:]); ok && rules.belongs(c) {
-			if rules.proves(c, torn) {
+			if c.startsRecord() || c.synced > uint64(torn) {
 				return corruption
 			}
 			found = tornRecord
@@ -246,7 +248,8 @@ func checkFile(fs vfs.FS, name string, rules chunkRules) (tornTail bool, err err
 		return false, fmt.Errorf("read %s: %w", name, err)
 	}
 	if found == corruption {
-		return false, corruptf("%s is corrupt at byte %d, before its tail", fs.PathBase(name), offset)
+		damage := &chunkError{path: name, offset: offset}
+		return false, fault.Wrap(damage, fault.Corrupt, "log_corrupt", "raft log: a file is corrupt before its tail")
 	}
 	return found == tornRecord, nil
 }

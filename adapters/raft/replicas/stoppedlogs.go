@@ -19,7 +19,8 @@ import (
 type StoppedLogs struct{ store *raftlog.Store }
 
 // OpenStoppedLogs copies the logs in folder to scratch, which must not exist, and opens the copy: opening logs writes
-// to them. It returns Corrupt if there are none. Close the result.
+// to them. It returns Corrupt if there are none or they are corrupt, together with their intact beginning if that can
+// be read. Close the result.
 func OpenStoppedLogs(folder, scratch string) (*StoppedLogs, error) {
 	if _, err := os.Stat(folder); err != nil {
 		return nil, fault.Wrap(err, fault.Corrupt, "log_lost", "it has no Raft log")
@@ -27,13 +28,13 @@ func OpenStoppedLogs(folder, scratch string) (*StoppedLogs, error) {
 	if err := os.CopyFS(scratch, os.DirFS(folder)); err != nil {
 		return nil, fmt.Errorf("copy the Raft log: %w", err)
 	}
-	store, err := raftlog.Open(raftlog.Options{
+	store, err := raftlog.OpenCopy(raftlog.Options{
 		Dir: scratch, FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(error) {},
 	})
-	if err != nil {
+	if store == nil {
 		return nil, err
 	}
-	return &StoppedLogs{store}, nil
+	return &StoppedLogs{store}, err
 }
 
 // Close closes the copy.

@@ -28,7 +28,8 @@ type StoppedNode interface {
 	State() ([]byte, error)
 	// LoadMeta returns the applied state of the meta group, zero if the node was not in it.
 	LoadMeta(ctx context.Context) (outbound.AppliedState, error)
-	// Logs opens the Raft logs. The owner of the StoppedNode closes them.
+	// Logs opens the Raft logs. The owner of the StoppedNode closes them. With an error it may return the part
+	// that precedes the damage.
 	Logs() (Logs, error)
 
 	// Paths returns the files that may hold a shard, the valid one first.

@@ -85,10 +85,10 @@ func (s *salvage) replicas(ctx context.Context, id shard.ID) ([]backup.Replica, 
 	for _, from := range s.sources {
 		paths, err := from.old.Paths(id)
 		c := backup.Replica{Source: from.name}
-		c.Damage = errors.Join(err, from.readLog(id, &c))
+		c.Damage = errors.Join(err, from.logErr, from.readLog(id, &c))
 		if len(paths) > 0 {
 			from.readFile(ctx, id, paths[0], &c)
-			for _, received := range paths[1:] { // a snapshot that was not installed
+			for _, received := range paths[1:] { // such as a snapshot that was not installed, or a quarantined file
 				other := backup.Replica{Source: from.name}
 				from.readFile(ctx, id, received, &other)
 				all = append(all, other)
@@ -129,7 +129,7 @@ func (from *source) readFile(ctx context.Context, id shard.ID, path string, c *b
 
 func (from *source) readLog(id shard.ID, c *backup.Replica) error {
 	if from.logs == nil {
-		return from.logErr
+		return nil
 	}
 	extent, has, err := from.logs.Extent(id)
 	if err != nil || !has {

@@ -93,22 +93,23 @@ func (f Dir) Current() (uint64, error) {
 	return found, f.Activate(found)
 }
 
-// Files returns the files that may hold the shard's content, the valid one first, then a received snapshot. It changes
-// nothing.
+// Files returns the files of all generations, the valid one first if the pointer names one. It changes nothing.
 func (f Dir) Files() ([]string, error) {
 	var files []string
-	current, _, err := f.find()
-	if err != nil && !errors.Is(err, ErrPointer) {
-		return nil, err
-	}
+	current, _, errPointer := f.find()
 	if current != 0 {
 		files = append(files, f.File(current))
 	}
-	waiting, ok, err := f.Received()
-	if ok && waiting.Generation != current {
-		files = append(files, f.File(waiting.Generation))
+	entries, err := os.ReadDir(f.Path)
+	for _, e := range entries {
+		if generation, isFile := generationOf(e.Name()); isFile && generation != current {
+			files = append(files, f.File(generation))
+		}
 	}
-	return files, err
+	if errors.Is(errPointer, ErrPointer) {
+		return files, err
+	}
+	return files, errors.Join(errPointer, err)
 }
 
 // find returns the valid generation, or 0 if the shard was never created, and whether the pointer names it.
