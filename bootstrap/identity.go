@@ -4,6 +4,7 @@ import (
 	"os"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
+	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
@@ -17,7 +18,8 @@ import (
 
 // identityStore stores the node's identity and cluster membership: datadir.Dir or datadir.Memory.
 type identityStore interface {
-	outbound.StateStore
+	replicas.MetaStore
+	outbound.Quarantine
 	// Identify returns the stored identity, or stores a new one with this incarnation.
 	lastresort.PageStore
 	Identify(nodeID, storageKind string, incarnation uint64) (datadir.Identity, error)
@@ -28,7 +30,6 @@ type identityStore interface {
 	SaveMembership(m outbound.Membership) error
 	// State returns the newest stored cluster state, nil when there is none.
 	State() ([]byte, error)
-	ForgetMeta() error
 	// RetentionTime returns the retention time at the node's last run, or zero before it is a member of a cluster.
 	RetentionTime() (outbound.RetentionTime, error)
 	SaveRetentionTime(r outbound.RetentionTime) error

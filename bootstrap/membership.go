@@ -80,6 +80,7 @@ func (n *Node) runMember(ctx context.Context) error {
 	m.registerMetrics()
 	n.health.Attach(m.replication)
 	n.inspector.Attach(m.health)
+	n.quarantine.Attach(m.view, m.members)
 	n.member.Store(m)
 	ports := m.ports()
 	n.postgres.SetPorts(postgres.Ports{Statements: ports.Statements, Running: ports.Running, Now: ports.Now})

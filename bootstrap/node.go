@@ -27,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
 	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/application/query/running"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
@@ -73,6 +74,7 @@ type Node struct {
 	templateDigest atomic.Pointer[string] // of the webhook's template in use; nil without one
 	logFailed      chan error             // receives the error that ends the node
 	removed        chan struct{}          // receives a value when the cluster has removed the node
+	quarantine     *node.Quarantine
 	newcomer       *join.Newcomer
 	member         atomic.Pointer[member] // nil until the node has opened its data
 	reloader       *config.Reloader
@@ -104,6 +106,10 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 		return nil, err
 	}
 	n.openArchiveFiles()
+	n.quarantine = &node.Quarantine{
+		Store: n.identity, Disk: n.disk.Gauge, ReservedBytes: 2 * n.disk.ReservedBytes, Timer: n.clock.Beat(),
+		Observer: n.events,
+	}
 	n.lender = system.NewLender(c.Memory.LendingCapacity(), nodeMemory{n})
 	if n.listener, err = c.Listen(ctx); err != nil {
 		return nil, err

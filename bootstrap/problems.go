@@ -25,7 +25,7 @@ const (
 // checks returns the conditions that /health lists as problems: those of application/health, and those of monitoring.
 func (n *Node) checks() []health.Check {
 	const rerouted = "notifications_rerouted"
-	return slices.Concat(n.inspector.Checks(), n.archiveChecks(), []health.Check{
+	return slices.Concat(n.inspector.Checks(), n.archiveChecks(), health.QuarantineChecks(n.quarantine), []health.Check{
 		{Code: "retention_size", After: oversizeAfter, Find: n.ofMember(
 			func(m *member) string { return m.trimmer.FindExceeded() },
 		)},

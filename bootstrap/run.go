@@ -34,6 +34,7 @@ func (n *Node) Run(ctx context.Context) error {
 	tasks := []*task{
 		startTask(ctx, "http", func(ctx context.Context) error { return n.server.Serve(ctx, n.listener) }, fail),
 		startTask(ctx, "postgres", n.servePostgres, fail),
+		startTask(ctx, "quarantine", n.quarantine.Run, fail),
 		startTask(ctx, "membership", n.runMember, fail),
 		startTask(ctx, "problems", n.watchProblems, fail),
 		startTask(ctx, "reload", func(ctx context.Context) error { return n.reloader.Run(ctx, n.clock.Beat()) }, fail),

@@ -95,3 +95,9 @@ func (m *Memory) Retire() error {
 
 // FormerCluster returns "", because Retire keeps nothing.
 func (*Memory) FormerCluster() (string, error) { return "", nil }
+
+// Quarantined implements outbound.Quarantine, which is always empty.
+func (*Memory) Quarantined() ([]outbound.Quarantined, error) { return nil, nil }
+
+// RemoveQuarantined implements outbound.Quarantine.
+func (*Memory) RemoveQuarantined(outbound.Quarantined) error { return nil }

@@ -18,7 +18,7 @@ type ReplicaManager interface {
 	// leader. A replica of the same Raft group with another id is destroyed first. Calling Start again does nothing.
 	Start(ctx context.Context, group cluster.RaftGroup, id cluster.ReplicaID, founding []cluster.ReplicaID) error
 	// Destroy stops the Raft group's replica on this node and deletes its log and data. It does nothing if there is
-	// none.
+	// none. Corrupt data is quarantined instead, and neither Destroy nor Start touches a shard that has diverged.
 	Destroy(ctx context.Context, group cluster.RaftGroup) error
 	// Replicas returns the replicas on this node, running or not, by Raft group.
 	Replicas() map[cluster.RaftGroup]cluster.ReplicaID

@@ -76,7 +76,7 @@ type Config struct {
 	// may be nil.
 	LogLost func(id GroupID)
 	// Diverged is called, under the same rules, when a replica has committed entries that the quorum has lost. The
-	// replica has stopped.
+	// replica has stopped. The callback may take the time to record that on disk.
 	Diverged func(id GroupID)
 	// TailLost is called, under the same rules, when a sole voter starts with a log that has lost its tail. The replica
 	// runs with the data that remains.

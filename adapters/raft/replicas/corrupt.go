@@ -79,7 +79,21 @@ func (m *Manager) applyFailed(id multiraft.GroupID, err error) {
 
 // markDiverged adds a replica to Diverged. It is called by the Raft node.
 func (m *Manager) markDiverged(id multiraft.GroupID) {
-	m.diverged.add(raftGroup(id), 0)
+	group := raftGroup(id)
+	m.diverged.add(group, 0)
+	if group.Meta {
+		return
+	}
+	if err := m.c.Meta.SaveDiverged(group.Shard); err != nil {
+		m.c.Logger.Error().Err(err).Stringer("raft_group", group).
+			Msg("cannot mark the replica as diverged; copy DATA_DIR before this node restarts")
+	}
+}
+
+// holdsLastCopy reports whether the replica alone has acknowledged samples. It is neither destroyed nor started again,
+// since a leader's snapshot would overwrite them.
+func (m *Manager) holdsLastCopy(group cluster.RaftGroup) bool {
+	return !group.Meta && m.diverged.has(group)
 }
 
 // logTailLost adds a replica to TailLost. It is called by the Raft node.

@@ -51,11 +51,15 @@ type StateMachine interface {
 	Forget(id shard.ID)
 }
 
-// MetaStore stores the state of the meta group.
+// MetaStore stores the state of the meta group, and which shards have diverged.
 type MetaStore interface {
 	outbound.StateStore
 	// ForgetMeta removes what SaveMeta stored.
 	ForgetMeta() error
+	// SaveDiverged durably marks the replica of a shard as diverged.
+	SaveDiverged(id shard.ID) error
+	// Diverged returns the marked shards.
+	Diverged() ([]shard.ID, error)
 }
 
 // MetaMachine applies the entries of the meta group.
@@ -122,7 +126,13 @@ func New(c Config) (*Manager, error) {
 	c.Raft.Log, c.Raft.Applier, c.Raft.Snapshots, c.Raft.LogLost = c.Log, c.Machine, snapshots{m}, m.logLost
 	c.Raft.Diverged, c.Raft.TailLost, c.Raft.Pace = m.markDiverged, m.logTailLost, m.awaitMemory
 	c.Raft.Corrupt = m.applyFailed
-	var err error
+	diverged, err := c.Meta.Diverged()
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range diverged {
+		m.diverged.add(cluster.ShardGroup(id), 0)
+	}
 	m.raft, err = multiraft.New(c.Raft)
 	return m, err
 }
@@ -142,6 +152,9 @@ func (m *Manager) Replayed() uint64 {
 func (m *Manager) Destroy(ctx context.Context, group cluster.RaftGroup) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.holdsLastCopy(group) {
+		return nil
+	}
 	return m.destroy(ctx, group)
 }
 

@@ -3,6 +3,8 @@ package replicas
 import (
 	"errors"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/rs/zerolog"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -182,8 +185,8 @@ func TestOnlyRecoverableReplicaIsReplaced(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if len(m.Corrupt())+len(m.Diverged()) > 0 {
-		t.Errorf("Corrupt=%v, Apart=%v after both were destroyed", m.Corrupt(), m.Diverged())
+	if len(m.Corrupt()) > 0 || len(m.Diverged()) != 1 {
+		t.Errorf("Corrupt=%v, Apart=%v after Destroy, want only the diverged one", m.Corrupt(), m.Diverged())
 	}
 }
 
@@ -266,5 +269,24 @@ func TestOpenLogDetectsLostLog(t *testing.T) {
 	}
 	if err := log.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestDivergedReplicaSurvivesRestartAndMove(t *testing.T) {
+	dir, err := datadir.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.MkdirAll(filepath.Join(dir.Path(), "shards", "0"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	r, group := newRig(t), cluster.ShardGroup(0)
+	r.logged(t, 0, 1, 9)
+	onDisk := func(c *Config) { c.Meta = dir }
+	r.restart(t, onDisk).markDiverged(multiraft.GroupOf(0))
+	m := r.restart(t, onDisk)
+	err = errors.Join(start(t, m, 0, 1), m.Destroy(t.Context(), group), start(t, m, 0, 2), dir.Close())
+	if _, running := m.Raft().Shard(0); err != nil || running || m.Replicas()[group] != 1 {
+		t.Errorf("running=%v, Replicas=%v, %v, want replica 1, stopped", running, m.Replicas(), err)
 	}
 }

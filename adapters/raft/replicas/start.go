@@ -19,7 +19,7 @@ func (m *Manager) Start(
 ) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.mu.running[group] == id {
+	if m.mu.running[group] == id || m.holdsLastCopy(group) {
 		return nil
 	}
 	stored, err := m.c.Log.Load(groupID(group))

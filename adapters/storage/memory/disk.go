@@ -102,18 +102,11 @@ func (d *Disk) dropOutdated(id shard.ID) {
 	}
 }
 
-// empty removes the shard's content, but not a received snapshot.
-func (d *Disk) empty(id shard.ID) {
+// destroy removes everything of the shard.
+func (d *Disk) destroy(id shard.ID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.mu.images, id)
-}
-
-// destroy removes everything of the shard.
-func (d *Disk) destroy(id shard.ID) {
-	d.empty(id)
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	delete(d.mu.received, id)
 }
 

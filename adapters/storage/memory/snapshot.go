@@ -169,20 +169,11 @@ func (s *Store) InstallSnapshot(ctx context.Context, id shard.ID, manifest []byt
 	return withoutData(got.image.state), nil
 }
 
+// Quarantine implements outbound.ShardKeeper. It keeps nothing of the corrupt content.
+func (s *Store) Quarantine(ctx context.Context, id shard.ID) error { return s.Destroy(ctx, id) }
+
 // Destroy implements outbound.ShardKeeper.
 func (s *Store) Destroy(_ context.Context, id shard.ID) error {
-	s.remove(id, s.options.Disk.destroy)
-	return nil
-}
-
-// Quarantine implements outbound.ShardKeeper. It keeps nothing of the corrupt content.
-func (s *Store) Quarantine(_ context.Context, id shard.ID) error {
-	s.remove(id, s.options.Disk.empty)
-	return nil
-}
-
-// remove closes the shard, if it is open, and removes it from the disk with forget.
-func (s *Store) remove(id shard.ID, forget func(shard.ID)) {
 	if r, err := s.replica(id); err == nil {
 		r.flush.Lock()
 		defer r.flush.Unlock()
@@ -191,6 +182,7 @@ func (s *Store) remove(id shard.ID, forget func(shard.ID)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.mu.shards, id)
-	forget(id)
+	s.options.Disk.destroy(id)
 	s.snapshots.ReleaseAll(id)
+	return nil
 }

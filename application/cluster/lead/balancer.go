@@ -171,8 +171,7 @@ func (b *Balancer) proposeNode(
 }
 
 // replaceCorrupt replaces the node's corrupt replicas by new ones on the same node. The new replicas get new ids,
-// because the old ones may have voted and forgotten it. What a replica still has is deleted with it, so it is kept
-// until the others serve without it.
+// because the old ones may have voted and forgotten it. A replica stays until the others serve without it.
 func (b *Balancer) replaceCorrupt(ctx context.Context, state *cluster.State, r outbound.NodeReport) error {
 	for _, corrupt := range r.Corrupt {
 		p := state.Placement(corrupt.Group)
@@ -188,15 +187,22 @@ func (b *Balancer) replaceCorrupt(ctx context.Context, state *cluster.State, r o
 	return nil
 }
 
-// hasQuorumWithout reports whether a quorum of the group's replicas is healthy without the one on node.
+// hasQuorumWithout reports whether a quorum of the group's replicas serves without the one on node. Corrupt replicas
+// count only under an intact leader, from which the new replica gets its data.
 func (b *Balancer) hasQuorumWithout(node cluster.NodeID, group cluster.RaftGroup, p cluster.Placement) bool {
-	serving := 0
+	serving, intact, intactLeader := 0, 0, false
 	for _, r := range p.Replicas {
-		if r.Node != node && !b.isUnheard(r.Node) && b.serves(r.Node, group) {
-			serving++
+		status, corrupt := b.reported(r.Node, group)
+		if r.Node == node || b.isUnheard(r.Node) || !status.Serving || status.Learner {
+			continue
+		}
+		serving++
+		if !corrupt {
+			intact++
+			intactLeader = intactLeader || status.Leader
 		}
 	}
-	return serving > len(p.Replicas)/2
+	return intact > len(p.Replicas)/2 || (intactLeader && serving > len(p.Replicas)/2)
 }
 
 // reply returns what a node with the cluster state of epoch does not know yet.

@@ -131,6 +131,13 @@ func TestACorruptReplicaStaysUntilTheOthersServe(t *testing.T) {
 		want("the third node is up, its replica has no leader", 1) // that of the meta group
 		report("c", nil, serving)
 		want("both others serve", 2)
+		leading := outbound.ShardStatus{Shard: 0, Serving: true, Leader: true}
+		report("c", damaged, leading)
+		want("the leader is corrupt too", 0)
+		report("c", damaged, serving)
+		report("b", nil, leading)
+		want("only the leader is intact", 1)
+		report("c", nil, serving)
 		time.Sleep(lead.SilentAfter + 1)
 		report("b", nil, serving)
 		want("the third node is silent", 0)

@@ -94,18 +94,22 @@ func (b *Balancer) isUnheard(id cluster.NodeID) bool {
 	return !reported || b.Silent(id)
 }
 
-// serves reports whether the node's last report has a replica of the group that votes and knows a leader. Reports do
-// not have the meta group, but it has a leader: this node.
-func (b *Balancer) serves(id cluster.NodeID, group cluster.RaftGroup) bool {
+// reported returns what the node's last report says of its replica of the group. Reports have no status of the meta
+// group, but it has a leader: this node.
+func (b *Balancer) reported(id cluster.NodeID, group cluster.RaftGroup) (status outbound.ShardStatus, corrupt bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	latest := b.mu.latest[id]
+	corrupt = slices.ContainsFunc(latest.Corrupt, func(c outbound.CorruptReplica) bool { return c.Group == group })
 	if group.Meta {
-		return !slices.ContainsFunc(latest.Corrupt, func(c outbound.CorruptReplica) bool { return c.Group.Meta })
+		return outbound.ShardStatus{Serving: true}, corrupt
 	}
-	return slices.ContainsFunc(latest.Shards, func(s outbound.ShardStatus) bool {
-		return s.Shard == group.Shard && s.Serving && !s.Learner
-	})
+	for _, s := range latest.Shards {
+		if s.Shard == group.Shard {
+			status = s
+		}
+	}
+	return status, corrupt
 }
 
 // Clocks returns what this node has heard of the time. It returns false if it does not lead the meta group, or if no

@@ -1,0 +1,78 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/node"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
+)
+
+// surroundings are the disk and the cluster of a Quarantine.
+type surroundings struct {
+	data    []outbound.Quarantined
+	free    int64
+	voters  []string // the other nodes have learners
+	settled bool
+}
+
+func (s *surroundings) FreeBytes() (int64, error) { return s.free, nil }
+
+func (s *surroundings) Quarantined() ([]outbound.Quarantined, error) {
+	return slices.Clone(s.data), nil
+}
+
+func (s *surroundings) RemoveQuarantined(q outbound.Quarantined) error {
+	s.data = slices.DeleteFunc(s.data, func(have outbound.Quarantined) bool { return have == q })
+	return nil
+}
+
+func (s *surroundings) At(id cluster.NodeID) outbound.Node {
+	return replicaHost{votes: slices.Contains(s.voters, id.String())}
+}
+
+type replicaHost struct {
+	outbound.Node
+	votes bool
+}
+
+func (h replicaHost) Shards(context.Context) ([]outbound.ShardStatus, error) {
+	return []outbound.ShardStatus{{Serving: true, Learner: !h.votes}}, nil
+}
+
+func TestQuarantineIsRemovedOnlyWithProof(t *testing.T) {
+	f := func(name string, kind outbound.QuarantineKind, s surroundings, want int) {
+		synctest.Test(t, func(t *testing.T) {
+			s.data = []outbound.Quarantined{
+				{Kind: outbound.QuarantinedNode, Path: "quarantine/1", Bytes: 100},
+				{Kind: kind, Path: "quarantine/1/shards/0", Bytes: 100},
+			}
+			state, a := states.New(t, "a", "b", "c"), states.ID(t, "a")
+			err := state.Apply(cluster.Move{From: a, To: a, Epoch: 1})
+			if s.settled {
+				err = errors.Join(err, state.Settle(cluster.ShardGroup(0), 2))
+			}
+			q := &node.Quarantine{Store: &s, Disk: &s, Timer: states.Clock{}}
+			q.Attach(meta.NewView(state), &s)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if err := errors.Join(err, q.Run(ctx)); err != nil || len(q.List()) != want {
+				t.Errorf("%s: %+v are left, %v, want %d", name, q.List(), err, want)
+			}
+		})
+	}
+	const replica = outbound.QuarantinedReplica
+	quorum := []string{"b", "c"}
+	f("no quorum, on a full disk", replica, surroundings{voters: quorum[:1], settled: true}, 2)
+	f("under repair", replica, surroundings{voters: quorum, free: 1000}, 2)
+	f("under repair, two thirds full", replica, surroundings{voters: quorum, free: 100}, 0)
+	f("repaired", replica, surroundings{voters: quorum, free: 1000, settled: true}, 0)
+	f("diverged", outbound.QuarantinedUnique, surroundings{voters: quorum, settled: true}, 2)
+}
