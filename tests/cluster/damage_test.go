@@ -78,6 +78,7 @@ func TestDamage(t *testing.T) {
 				t.Fatal(err)
 			}
 			settle(t, f, l)
+			awaitNoQuarantine(t, n)
 		})
 	}
 }

@@ -27,6 +27,13 @@ func TestCompose(t *testing.T) {
 	requirePorts(ctx, t)
 	s := newStack(ctx, t, compose)
 	t.Run("notification over https", func(t *testing.T) { checkHTTPS(ctx, t, s) }) // here, to build the image once
+	checkBreakages(ctx, t, s)
+	t.Run("damaged logs", func(t *testing.T) { checkDamagedLogs(ctx, t, s) })
+}
+
+// checkBreakages starts the stack, and leaves it running.
+func checkBreakages(ctx context.Context, t *testing.T, s *stack) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, stackMax)
 	defer cancel()
 	s.up(ctx, t)
