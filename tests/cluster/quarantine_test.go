@@ -60,6 +60,24 @@ func TestLostLogsDestroyNothing(t *testing.T) {
 	recovered(t, args[2], l)
 }
 
+// TestQuarantineYieldsItsSpace loses the log of a node whose replicas take two thirds of its disk.
+func TestQuarantineYieldsItsSpace(t *testing.T) {
+	nodetest.Long(t)
+	t.Parallel()
+	f := prepare(t, 2, "STORAGE=duckdb")
+	n := f.Node("w1")
+	mountDisk(t, n, smallDiskBytes)
+	must(t, f.Start(t.Context()))
+	awaitWhole(t, f)
+	l := load(t, f)
+	n.Kill()
+	fill(t, filepath.Join(n.Dir, "shards", "0", "99.duckdb"), smallDiskBytes/3*2)
+	must(t, os.RemoveAll(filepath.Join(n.Dir, "raftlog")))
+	must(t, n.Restart(t.Context()))
+	awaitNoQuarantine(t, n)
+	settle(t, f, l)
+}
+
 // awaitNoQuarantine waits until the node has removed what it has set aside.
 func awaitNoQuarantine(t *testing.T, n *fleet.Node) {
 	t.Helper()
