@@ -62,34 +62,6 @@ func (r *Replica) filterAfterLoss(m *raftpb.Message, out *Effects) bool {
 	}
 }
 
-// abstainTicks is how long a former leader stays out of elections after its start. The others need up to two election
-// timeouts for an attempt, and the first may come while one of them still counts on the former leader.
-const abstainTicks = 4 * electionTicks
-
-// abstainIfFormerLeader keeps a replica that may have led its last term out of the next election. No leader is left to
-// reveal a lost tail of its log, and with its vote a lagging follower could win against the only one that has the
-// entries. With fewer than three voters every election needs all of them anyway.
-func (r *Replica) abstainIfFormerLeader() {
-	if r.hardState.vote == r.id && len(r.confState.GetVoters()) > 2 {
-		r.abstaining = abstainTicks
-	}
-}
-
-// filterWhileAbstaining reports whether a message must be hidden from raft because it would let the replica vote or
-// win. A message from a leader ends that.
-func (r *Replica) filterWhileAbstaining(m *raftpb.Message) bool {
-	switch m.GetType() {
-	case raftpb.MsgVote, raftpb.MsgPreVote, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
-		return r.abstaining > 0
-	case raftpb.MsgApp, raftpb.MsgHeartbeat:
-		if m.GetTerm() >= r.term {
-			r.abstaining = 0
-		}
-	default:
-	}
-	return false
-}
-
 // conflictsWithApplied reports whether a leader's entries differ from those this replica has applied. Every leader is
 // elected with all committed entries, so a conflict means that the quorum has lost some. Leaders of earlier terms may
 // legitimately differ.

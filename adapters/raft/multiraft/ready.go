@@ -49,6 +49,9 @@ func (r *Replica) updateState(ready raft.Ready, out *Effects) {
 	if role == r.role && leader == r.leader && term == r.term {
 		return
 	}
+	if term != r.term {
+		r.election.termTicks = 0
+	}
 	changed := leader != r.leader || term != r.term
 	lost := r.role == raft.StateLeader && (role != raft.StateLeader || term != r.term)
 	r.role, r.leader, r.term = role, leader, term
@@ -74,7 +77,8 @@ func (r *Replica) emitAppend(m *raftpb.Message, out *Effects) {
 		h.mustSync = h.mustSync || m.GetTerm() != h.term || m.GetVote() != h.vote
 		h.term, h.vote = m.GetTerm(), m.GetVote()
 	}
-	a := &Append{Write: LogWrite{Group: r.group, Entries: m.GetEntries()}, responses: m.GetResponses()}
+	a := &Append{Write: LogWrite{Group: r.group, Entries: m.GetEntries()}}
+	a.responses = r.deliverPreVotes(m.GetResponses(), out)
 	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
 		r.resetToSnapshot(s, a)
 		out.Fetch = nil // a repeated offer that arrived in the same Step
@@ -93,12 +97,18 @@ func (r *Replica) emitAppend(m *raftpb.Message, out *Effects) {
 // takeHardState adds the newest HardState to a write.
 func (r *Replica) takeHardState(a *Append) {
 	a.Write.HardState = r.hardState.waiting
+	if r.hardState.mustSync {
+		r.election.unsyncedVote = a
+	}
 	r.hardState.waiting, r.hardState.mustSync = nil, false
 }
 
 // appended delivers the messages that waited for a write: to raft itself, or to other replicas.
 func (r *Replica) appended(a *Append, out *Effects) {
 	r.unsyncedResponses -= len(a.responses)
+	if a == r.election.unsyncedVote {
+		r.election.unsyncedVote = nil
+	}
 	if a.install != nil {
 		a.install.responses = a.responses
 		a.install.started = true

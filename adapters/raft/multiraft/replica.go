@@ -113,7 +113,8 @@ type Replica struct {
 	diskFailed        func(replica uint64) bool
 	unsyncedResponses int // in the Appends that are not durable yet
 
-	abstaining int // ticks left; see abstainIfFormerLeader
+	election   election
+	abstention abstention
 }
 
 // NewReplica returns a recovered replica. Call Step once, without events, to start it.
@@ -288,9 +289,9 @@ func (r *Replica) process(event Event, out *Effects) error {
 
 func (r *Replica) tick(count int, out *Effects) {
 	for range count {
-		r.node.Tick()
+		r.tickRaft()
 	}
-	r.abstaining = max(0, r.abstaining-count)
+	r.abstention.now += count
 	r.expireProposals(out)
 	r.tickReads(count, out)
 	r.retrySnapshots(count)
@@ -335,6 +336,9 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 		if r.unsyncedResponses < unsyncedResponsesMax {
 			r.step(m)
 		}
+	case raftpb.MsgVoteResp:
+		r.backOff(m)
+		r.step(m)
 	case raftpb.MsgTimeoutNow:
 		if !r.isResigning() { // the leader may not know of the failed disk
 			r.step(m)
