@@ -56,7 +56,8 @@ func (m *member) buildRequests(placement shard.Map) {
 		route.Peers{Self: n.self().ID(), Own: m.numberer.Own(m.local), Others: m.peers})
 	m.writer = ingest.New(ingest.Options{
 		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, WriteGate: m.storage.shards,
-		Limits: n.config.SeriesLimits(), Ending: n.config.EndingPolicy(),
+		DeletionGate: m.storage.files(),
+		Limits:       n.config.SeriesLimits(), Ending: n.config.EndingPolicy(),
 		Clock: m.clock, Timer: n.clock, Entropy: system.Entropy{}, Features: m.view,
 		Leader: m.replies,
 	})

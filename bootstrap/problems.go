@@ -93,6 +93,7 @@ func (m *member) buildHealth() {
 		SeriesPerShard: c.SeriesPerShard, SeriesPerMetric: c.SeriesPerMetric,
 		Reports: m.owners, LogTailDiscarded: m.storage.log.TailDiscarded(),
 		AuxiliaryMetrics: []string{payload.ExemplarsMetric, payload.MetadataMetric},
+		Files:            m.storage.files(),
 	}
 }
 

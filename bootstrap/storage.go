@@ -27,10 +27,12 @@ type shardStorage interface {
 	MemtableBytes() int64
 }
 
-// fileStorage is the part of shardStorage that only storage on disk has. Its methods return at once.
+// fileStorage is the part of shardStorage that only storage on disk has.
 type fileStorage interface {
 	CompactionTotals() duckdb.CompactionTotals
 	CacheUse() (hits, misses uint64, bytes int64)
+	BadBlocks() []string
+	AdmitDeletion(ctx context.Context, d outbound.Deletion) error
 	ReclaimableBytes() int64
 	Reclaim(ctx context.Context)
 	// Short has a value when a write waits for memory that only a flush can free.
@@ -87,7 +89,7 @@ func openStorage(
 		Refill:              true,
 		Threads:             c.Threads(),
 		Disk:                n.parquet, // the disk without the archive's cache
-		OnlyReplica:         c.Role() == cluster.Embedded,
+		OnlyReplica:         c.Role() == cluster.Embedded || view.State().Blueprint().ReplicationFactor == 1,
 		Shrunk:              system.ReleaseForeignBytes,
 		OnCorrupt:           corrupt,
 		Features:            view,
@@ -100,9 +102,15 @@ func openStorage(
 	return s, nil
 }
 
+// files returns nil if the shards are in memory.
+func (s *storage) files() fileStorage {
+	files, _ := s.shards.(fileStorage)
+	return files
+}
+
 // memoryShort returns a channel that has a value when memory is short, or nil if flushing frees no memory.
 func (s *storage) memoryShort() <-chan struct{} {
-	if files, ok := s.shards.(fileStorage); ok {
+	if files := s.files(); files != nil {
 		return files.Short()
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/apply"
@@ -39,6 +40,12 @@ type Damage interface {
 	TailLost() []cluster.RaftGroup
 }
 
+// Files are the files of this node's shards.
+type Files interface {
+	// BadBlocks describes, without blocking, the bad blocks of each shard that is known to have some.
+	BadBlocks() []string
+}
+
 // Storage is the storage of this node's shards.
 type Storage interface {
 	outbound.ShardWriter
@@ -55,6 +62,7 @@ type Member struct {
 	Replicas    outbound.ReplicaStatus
 	Damage      Damage
 	Storage     Storage
+	Files       Files         // nil if the shards are in memory
 	Leader      outbound.Node // this node; it has reports only while it leads the meta group
 	SeriesCache SeriesCache
 	Keys        *apply.StateMachine
@@ -76,7 +84,11 @@ type Member struct {
 func (m *Member) findRejection() string { return NotAMember(m.Cluster.Rejection()) }
 
 func (m *Member) findCorrupt() string {
-	return ReplicaCorrupt(m.Damage.Corrupt(), m.Damage.Diverged())
+	problem := ReplicaCorrupt(m.Damage.Corrupt(), m.Damage.Diverged())
+	if problem == "" || m.Files == nil {
+		return problem
+	}
+	return strings.Join(append(m.Files.BadBlocks(), problem), "; ")
 }
 
 func (m *Member) findShortened() string { return LogShortened(m.Damage.TailLost()) }

@@ -46,13 +46,15 @@ type Options struct {
 	Ending    outbound.EndingPolicy // for shards at their limits, where series end after idleAtLimit at the latest
 	Proposer  outbound.BatchProposer
 	WriteGate outbound.ShardWriter
-	Clock     outbound.Clock
-	Timer     outbound.Timer
-	Entropy   outbound.Entropy
-	Features  outbound.Features      // nil: those up to format level 3
-	Leader    outbound.LeaderReplies // nil: Features are always up to date
-	Timeout   time.Duration          // 0: TimeoutDefault
-	WritesMax int                    // 0: WritesMaxDefault
+	// DeletionGate may be nil.
+	DeletionGate DeletionGate
+	Clock        outbound.Clock
+	Timer        outbound.Timer
+	Entropy      outbound.Entropy
+	Features     outbound.Features      // nil: those up to format level 3
+	Leader       outbound.LeaderReplies // nil: Features are always up to date
+	Timeout      time.Duration          // 0: TimeoutDefault
+	WritesMax    int                    // 0: WritesMaxDefault
 }
 
 // Recorder drives a Gateway with the node's clock and replication. It is safe for concurrent use.

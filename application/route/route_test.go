@@ -351,6 +351,26 @@ func TestFailedDiskIsReadLast(t *testing.T) {
 	}
 }
 
+func TestReadsAvoidBadBlocks(t *testing.T) {
+	damaged := map[string]shard.ID{"here": 0, "b": 1}
+	corrupt := fault.New(fault.Corrupt, "shard_corrupt", "a day is corrupt")
+	w := newFakeCluster(t, 2, 2, "here", "b")
+	w.respond = func(_ context.Context, node string, shards []shard.ID) error {
+		if slices.Contains(shards, damaged[node]) {
+			return corrupt.WithDetail("shard", int64(damaged[node]))
+		}
+		return nil
+	}
+	_, q := w.router(t)
+	if table, err := partials(t.Context(), t, q, w.read()); err != nil || count(table) != 2 {
+		t.Errorf("with an intact replica of each shard: %v, want both shards", err)
+	}
+	damaged["b"] = 0
+	if _, err := partials(t.Context(), t, q, w.read()); !errors.Is(err, corrupt) {
+		t.Errorf("without one: %v, want %v", err, corrupt)
+	}
+}
+
 func TestLostShardsAreNamedInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFakeCluster(t, 6, 1, "here", "b", "c")

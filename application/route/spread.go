@@ -51,14 +51,18 @@ func (q *Querier) spread(ctx context.Context, read consistency.Read, call nodeCa
 	deadline := q.clock.Monotonic() + searchTimeout
 	open, tried := slices.Clone(read.Shards), map[shard.ID][]cluster.NodeID{}
 	stale := map[shard.ID]bool{} // some node responded, but its replica was too old
+	faults := storageFaults{}
 	if here != nil {
-		for _, id := range open {
+		for _, id := range faults.add(q.where.self, open, here) {
 			tried[id], stale[id] = []cluster.NodeID{q.where.self}, isStale(here)
 		}
 	}
 	for {
 		parts, lost := q.assign(open, tried, read.Requirement)
 		if len(lost) > 0 {
+			if err := faults.onAllReplicas(lost, tried); err != nil {
+				return nil, err
+			}
 			late := errNoReplica(lost)
 			if !slices.ContainsFunc(lost, func(id shard.ID) bool { return !stale[id] }) {
 				late = consistency.Stale(numbersOf(lost), read.Requirement.FreshnessMax())
@@ -85,7 +89,7 @@ func (q *Querier) spread(ctx context.Context, read consistency.Read, call nodeCa
 			if !isStale(r.err) {
 				q.where.failed(r.node)
 			}
-			for _, id := range r.shards {
+			for _, id := range faults.add(r.node, r.shards, r.err) {
 				tried[id] = append(tried[id], r.node)
 				stale[id] = stale[id] || isStale(r.err)
 			}

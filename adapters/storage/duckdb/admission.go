@@ -82,7 +82,7 @@ func (s *Store) wake() {
 //   - when the samples would reach the limit if uncompressed, every shard large enough to be worth a flush. This bounds
 //     the log replayed at startup and the data that a flush decodes.
 //
-// The limit is that of cutLimit.
+// The limit is that of cutLimit. On a full disk, a shard also requests a cut for samples that were deleted or expired.
 func (s *Store) NeedsCut(id shard.ID) bool {
 	r, err := s.replica(id)
 	if err != nil {
@@ -91,6 +91,8 @@ func (s *Store) NeedsCut(id shard.ID) bool {
 	usage, limit := r.table.Usage(), s.cutLimit()
 	own, all := usage.Active, s.active.Load()
 	switch {
+	case r.removedSinceCut.Load() && s.isDiskFull():
+		return true
 	case own == 0:
 		return false
 	case own >= limit/2:
@@ -139,9 +141,16 @@ func (s *Store) largestActiveBytes() (most int64) {
 	return most
 }
 
-// Short returns a channel that is signaled when a write waits for memory and no running flush will free any. Shards
-// must then be cut; otherwise NeedsCut is polled only when a shard applies an entry.
+// Short returns a channel that is signaled when a write lacks memory or disk space that only a new flush will free.
+// Shards must then be cut; otherwise NeedsCut is polled only when a shard applies an entry.
 func (s *Store) Short() <-chan struct{} { return s.short }
+
+func (s *Store) signalShort() {
+	select {
+	case s.short <- struct{}{}:
+	default: // already signaled
+	}
+}
 
 // Admit implements outbound.ShardWriter. Admitted bytes are counted once they are appended, so memory may exceed its
 // limit by the writes in flight. With empty memtables any size is admitted.
@@ -163,6 +172,9 @@ func (s *Store) admit(ctx context.Context, bytes int, freeBytesMin int64) error 
 		return err
 	}
 	if free < freeBytesMin {
+		if s.hasUnflushedRemovals() {
+			s.signalShort()
+		}
 		return fault.Newf(fault.DiskFull, "disk_full",
 			"the disk has %d bytes left, fewer than the %d that are kept free; free some space", free, freeBytesMin)
 	}
@@ -175,10 +187,7 @@ func (s *Store) admit(ctx context.Context, bytes int, freeBytesMin int64) error 
 			return nil
 		}
 		if used == s.active.Load() {
-			select {
-			case s.short <- struct{}{}:
-			default: // already signaled
-			}
+			s.signalShort()
 		}
 		select {
 		case <-freed:

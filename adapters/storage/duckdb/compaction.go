@@ -16,7 +16,10 @@ import (
 // NeedsCompaction implements outbound.ShardKeeper.
 func (s *Store) NeedsCompaction(id shard.ID) bool {
 	r, err := s.usable(id)
-	return err == nil && (r.table.WantsIndex() || !r.isPinned() && !s.planCompaction(r, false).isEmpty())
+	if err != nil {
+		return false
+	}
+	return r.table.WantsIndex() || (!r.isPinned() && (r.needsReopening() || !s.planCompaction(r, false).isEmpty()))
 }
 
 // Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale. Unless all is
@@ -42,25 +45,29 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 	if !all && r.isPinned() {
 		return false, nil
 	}
-	plan := s.planCompaction(r, all)
-	if plan.isEmpty() {
+	if !r.needsReopening() && s.planCompaction(r, all).isEmpty() {
 		return false, nil
 	}
-	err = s.with(running, forCompactions, func(ctx context.Context, c *engine.Conn) error {
-		err := s.prepareWrite(ctx, c, r, shardfile.FormatPlain)
-		if err == nil && plan.rewrite {
+	step := func(ctx context.Context, c *engine.Conn) error {
+		switch plan := s.planCompaction(r, all); { // Reopening the file or finding a bad block changes the plan.
+		case plan.isEmpty():
+			return nil
+		case plan.rewrite:
 			return s.rewriteFile(ctx, c, r, plan)
+		case plan.release:
+			return s.releaseInPlace(ctx, c, r)
+		default:
+			if r.lastWriteFailed { // Dropping a window reads no samples, but the bad block may hold their keys.
+				for i := range plan.expired {
+					plan.expired[i].Except = r.damage.Load().spans()
+				}
+			}
+			return s.withUndo(ctx, c, r, func() error { return s.compactInPlace(ctx, c, r, plan) })
 		}
-		if err == nil {
-			err = s.withUndo(ctx, c, r, func() error { return s.compactInPlace(ctx, c, r, plan) })
-		}
-		return s.handleWriteError(ctx, c, r, err)
-	}, r)
-	if err != nil {
-		s.checkCorrupt(r, err)
+	}
+	if err := s.writeFile(running, r, fileWrite{connections: forCompactions, run: step}); err != nil {
 		return false, fmt.Errorf("compact shard %d: %w", id, err)
 	}
-	_ = s.folder(r.id).ReleaseZeros(r.generation)
 	s.shrink(running)
 	return !s.planCompaction(r, all).isEmpty(), nil
 }
@@ -71,10 +78,11 @@ type compactionPlan struct {
 	expired     []shardfile.Expiry
 	cutoffs     []int64 // by metric: the cut-offs that expired is based on
 	rewrite     bool    // copy the whole file, compacting during the copy
+	release     bool    // see releaseInPlace
 }
 
 func (c compactionPlan) isEmpty() bool {
-	return len(c.compactions) == 0 && len(c.expired) == 0 && !c.rewrite
+	return len(c.compactions) == 0 && len(c.expired) == 0 && !c.rewrite && !c.release
 }
 
 // planCompaction returns the next step. Expired days are dropped first, since they need no compaction. The file is
@@ -87,11 +95,15 @@ func (s *Store) planCompaction(r *replica, all bool) compactionPlan {
 	if expired, cutoffs := r.expiries(runs); len(expired) > 0 {
 		return compactionPlan{expired: expired, cutoffs: cutoffs}
 	}
-	compactions := shardfile.ChooseCompactions(runs, max(r.fileFormat(), s.options.format()), all)
+	if plan := s.planRelease(r); !plan.isEmpty() {
+		return plan
+	}
+	intact := shardfile.RunsOutside(runs, r.damage.Load().spans())
+	compactions := shardfile.ChooseCompactions(intact, max(r.fileFormat(), s.options.format()), all)
 	switch {
 	case len(compactions) == 0:
-		return compactionPlan{rewrite: r.wantsRewrite(all)}
-	case r.shouldCompactByRewrite(compactions, runs, all):
+		return compactionPlan{rewrite: r.wantsRewrite(all) && s.canCopy(r)}
+	case r.shouldCompactByRewrite(compactions, runs, all) && s.canCopy(r):
 		return compactionPlan{compactions: compactions, rewrite: true}
 	}
 	return compactionPlan{compactions: shardfile.FirstStep(compactions)}
@@ -165,7 +177,7 @@ func (r *replica) expiredCutoffs() []int64 {
 func (s *Store) compactInPlace(ctx context.Context, c *engine.Conn, r *replica, plan compactionPlan) error {
 	var runs []shardfile.Run
 	dropped := int64(0)
-	err := r.transact(ctx, c, func() error {
+	err := c.TransactAround(ctx, func() error {
 		var err error
 		if runs, dropped, err = shardfile.Compact(ctx, c, r.catalog, plan.compactions, plan.expired); err != nil {
 			return err
@@ -183,6 +195,7 @@ func (s *Store) compactInPlace(ctx context.Context, c *engine.Conn, r *replica, 
 	if plan.cutoffs != nil {
 		r.expired.Store(&plan.cutoffs)
 	}
+	r.released.Store(false)
 	s.totals.add(plan, dropped)
 	return r.measure(context.WithoutCancel(ctx), c)
 }

@@ -2,7 +2,6 @@ package duckdb
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -29,6 +28,8 @@ type space struct {
 	bytes, free int64
 	rewritten   bool // since the last flush: another rewrite would free nothing
 }
+
+func (s space) used() int64 { return s.bytes - s.free }
 
 func (s space) isWasteful(freeBytesMin int64) bool {
 	return !s.rewritten && s.free >= freeBytesMin && s.free*100 >= s.bytes*rewriteFreeMin
@@ -86,9 +87,6 @@ func (r *replica) shouldCompactByRewrite(compactions [][]shardfile.Run, runs []s
 func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, plan compactionPlan) error {
 	r.rewrittenAt.Store(time.Now().UnixNano())
 	before := r.space.Load()
-	if err := s.checkDiskSpace(before.bytes - before.free); err != nil {
-		return fmt.Errorf("rewrite: %w", err)
-	}
 	f := s.folder(r.id)
 	next, err := f.NextGeneration()
 	if err != nil {
@@ -98,7 +96,7 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, pla
 		return shardfile.Copy(ctx, c, r.catalog, catalog, plan.compactions)
 	})
 	if err != nil {
-		return s.handleWriteError(ctx, c, r, fmt.Errorf("rewrite: %w", err))
+		return fmt.Errorf("rewrite: %w", err)
 	}
 	wait, cancel := context.WithTimeout(ctx, swapWait)
 	defer cancel()
@@ -121,24 +119,30 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, pla
 	return nil
 }
 
-// swap makes generation next the file of r. The caller holds the file's lock.
+// swap makes generation next the file of r, once it has been attached and has as many samples. Otherwise r is reopened
+// with its old file. The caller holds the file's lock.
 func (s *Store) swap(ctx context.Context, c *engine.Conn, r *replica, next uint64) error {
-	f, old := s.folder(r.id), r.generation
-	if err := f.Activate(next); err != nil {
-		// It is unknown which file is valid after a crash, so nothing more may be reported durable.
-		s.markCorrupt(r, corrupt(r.id, err))
-		return err
-	}
+	f, old, runs := s.folder(r.id), r.generation, r.runs.Load()
 	r.generation = next
-	if err := shardfile.Detach(ctx, c, r.catalog); err != nil {
-		return err
+	err := shardfile.Detach(ctx, c, r.catalog)
+	if err == nil {
+		err = s.attachAgain(ctx, c, r)
 	}
-	// If this fails, the next reader attaches the file again.
-	if err := s.attachCopy(ctx, c, r); err != nil {
+	if got, want := shardfile.RowsOf(r.runList()), shardfile.RowsOf(*runs); got != want {
+		err = fmt.Errorf("the copy has %d of %d samples", got, want)
+	}
+	if err == nil {
+		err = f.Activate(next)
+	}
+	if err != nil {
+		r.generation = old
+		r.runs.Store(runs)
+		r.invalid.Store(true)
 		return err
 	}
 	measured := *r.space.Load()
 	measured.rewritten = true
 	r.space.Store(&measured)
-	return errors.Join(os.Remove(f.File(old)), f.RemoveLog(old))
+	r.released.Store(true)
+	return f.RemoveOthers(next)
 }

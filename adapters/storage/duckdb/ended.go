@@ -6,7 +6,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -46,10 +45,7 @@ func (s *Store) endedTable(r *replica, connections func(*session) *pool) shardfi
 			return err
 		}
 		defer end()
-		return s.run(running, connections, []read.Shard{r}, func() (string, []any) { return text, args },
-			func(ctx context.Context, c *engine.Conn, text string, args []any) error {
-				return c.Stream(ctx, text, args, use)
-			})
+		return s.readFile(running, connections, r, text, args, use)
 	}
 	return shardfile.EndedTable{Catalog: r.catalog, Stream: stream}
 }

@@ -18,6 +18,17 @@ func corrupt(id shard.ID, cause error) error {
 		WithDetail("shard", uint32(id))
 }
 
+// unreadable returns the error for a shard whose file cannot be read now. It is an errReplaced, so the read is retried.
+// Corruption is returned unchanged.
+func unreadable(id shard.ID, cause error) error {
+	if isCorruption(cause) || fault.KindOf(cause) == fault.Corrupt {
+		return cause
+	}
+	return fault.Wrap(errReplaced.WithCause(cause), fault.Unavailable, "shard_unreadable",
+		"the file of shard "+id.String()+" cannot be read; try again, and check the disk").
+		WithDetail("shard", uint32(id))
+}
+
 // classify assigns a fault kind to a DuckDB error or a full disk. If ctx is canceled it returns the cause instead.
 // Faults are returned unchanged.
 func classify(ctx context.Context, err error) error {
@@ -58,13 +69,6 @@ func isDetached(err error) bool {
 	return errors.As(err, &e) && e.IsDetached()
 }
 
-// isLostWrite reports whether the disk failed to store data that the system had accepted (fsync). Later reads may
-// return cached data that is not on the disk.
-func isLostWrite(err error) bool {
-	var e *engine.Error
-	return errors.As(err, &e) && !e.IsFatal() && strings.Contains(e.Error(), "fsync")
-}
-
 // isCorruption reports whether DuckDB found corrupt data. Fatal errors are excluded, since every running statement gets
 // them: Store.with finds the file that caused one.
 func isCorruption(err error) bool {
@@ -87,16 +91,22 @@ func isMissingTable(err error) bool {
 	return errors.As(err, &e) && e.IsMissingTable()
 }
 
-// checkCorrupt calls markCorrupt if err is Corrupt.
+// checkCorrupt calls markCorrupt if err is Corrupt, and not just a bad block; see locateDamage.
 func (s *Store) checkCorrupt(r *replica, err error) {
-	if fault.KindOf(err) == fault.Corrupt {
+	if fault.KindOf(err) == fault.Corrupt && !isCorruption(err) {
 		s.markCorrupt(r, err)
 	}
 }
 
-// markCorrupt makes r reject all further operations, and calls Options.OnCorrupt if r is an open shard.
+// markCorrupt makes r reject all further operations, and reports it.
 func (s *Store) markCorrupt(r *replica, err error) {
-	if !r.corruption.CompareAndSwap(nil, fault.From(err)) {
+	r.corruption.CompareAndSwap(nil, fault.From(err))
+	s.report(r, err)
+}
+
+// report calls Options.OnCorrupt once, if r is an open shard.
+func (s *Store) report(r *replica, err error) {
+	if r.reported.Swap(true) {
 		return
 	}
 	s.mu.RLock()

@@ -73,7 +73,7 @@ func (s *Store) HoldRows(id shard.ID) (release func()) {
 // Restart returns a function that handles a fatal error as a user of the current DuckDB instance would.
 func (s *Store) Restart() func(context.Context) error {
 	e, _ := s.current()
-	return func(ctx context.Context) error { return s.reopen(ctx, e, nil, nil) }
+	return func(ctx context.Context) error { return s.restart(ctx, e, nil, nil) }
 }
 
 // RefillAt reads the newest samples of a shard back into the cache, as if the clock showed now.

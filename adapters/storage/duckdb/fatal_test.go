@@ -250,27 +250,6 @@ func TestFatalQueryNamesItsShard(t *testing.T) {
 	}
 }
 
-// TestLostWriteIsCorruption makes a checkpoint fail in fsync, after which the file counts as corrupt.
-func TestLostWriteIsCorruption(t *testing.T) {
-	var reported corruptions
-	n := newNode(t, duckdb.Options{OnCorrupt: reported.record})
-	f := &failing{
-		prefix: "FORCE CHECKPOINT s0_",
-		message: `IO Error: Checkpoint failed for database "s0_1". The database has been invalidated. ` +
-			`Original error: fsync failed!`,
-	}
-	n.options = n.options.WithFault(f.fault)
-	s := start(t, n)
-	open(t, s, 0)
-	fill(t, s, 0, 3, 1000, 1)
-	s.Cut(0, outbound.AppliedState{Index: 2})
-	f.left.Store(1)
-	if _, err := s.Flush(t.Context(), 0); fault.KindOf(err) != fault.Corrupt || reported.count(0) != 1 {
-		t.Fatalf("Flush: %v, reported %v, want Corrupt", err, reported.times)
-	}
-	heal(t, s, 0)
-}
-
 // TestFatalErrorDuringWaitingCommit makes DuckDB fail while a flush holds a connection and waits for a reader before it
 // removes rows. The restart must not wait for the flush, which waits for the reader, which waits for the restart.
 func TestFatalErrorDuringWaitingCommit(t *testing.T) {

@@ -2,7 +2,6 @@ package duckdb
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
@@ -33,23 +32,15 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	if cut == nil {
 		return durable, nil
 	}
-	for attempt := 1; ; attempt++ {
-		err = s.with(running, forFlushes, func(ctx context.Context, c *engine.Conn) error {
-			err := s.prepareWrite(ctx, c, r, formatFor(frozen))
-			if err == nil {
-				err = s.withUndo(ctx, c, r, func() error { return r.write(ctx, c, *cut, frozen) })
-			}
-			if err == nil && len(frozen) > 0 {
-				s.loadRecent(ctx, c, r, frozen[len(frozen)-1].Last(), s.recentBudget(r, 1))
-			}
-			return s.handleWriteError(ctx, c, r, err)
-		}, r)
-		if !errors.Is(err, errReplaced) || attempt == attemptsMax {
-			break
+	write := func(ctx context.Context, c *engine.Conn) error {
+		err := s.withUndo(ctx, c, r, func() error { return r.write(ctx, c, *cut, frozen) })
+		if err == nil && len(frozen) > 0 {
+			s.loadRecent(ctx, c, r, frozen[len(frozen)-1].Last(), s.recentBudget(r, 1))
 		}
+		return err
 	}
+	err = s.writeFile(running, r, fileWrite{connections: forFlushes, format: formatFor(frozen), run: write})
 	if err != nil {
-		s.checkCorrupt(r, err)
 		return durable, fmt.Errorf("flush shard %d: %w", id, err)
 	}
 	if len(frozen) > 0 {
@@ -57,41 +48,8 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	}
 	r.markDurable(cut)
 	s.release(r)
-	_ = s.folder(r.id).ReleaseZeros(r.generation) // A failure only leaves the file larger than necessary.
 	s.shrink(running)
 	return cut.Index, nil
-}
-
-// prepareWrite prepares the file of r for a write, and upgrades it to the newest format that all cluster members can
-// read, and at least to the one that the write needs.
-func (s *Store) prepareWrite(ctx context.Context, c *engine.Conn, r *replica, needed shardfile.Format) error {
-	if err := s.reclaimBlocks(ctx, c, r); err != nil {
-		return err
-	}
-	to := max(r.fileFormat(), s.options.format(), needed)
-	if err := s.upgrade(ctx, c, r, r.fileFormat(), to); err != nil {
-		r.hasLeakedBlocks = true // The format is read again.
-		return err
-	}
-	r.format.Store(int64(to))
-	return nil
-}
-
-// handleWriteError recovers from a failed write to the file of r and returns the error. If DuckDB has invalidated the
-// file, it is reattached as of the last checkpoint. The samples are still in memory, and the next flush writes them.
-func (s *Store) handleWriteError(ctx context.Context, c *engine.Conn, r *replica, err error) error {
-	switch {
-	case isLostWrite(err):
-		err = corrupt(r.id, err)
-	case isDetached(err):
-		err = errors.Join(err, s.reattach(ctx, c, r))
-	case err != nil:
-		_ = s.reclaimBlocks(ctx, c, r) // On failure, the next write retries and reports the error.
-	}
-	if isCorruption(err) {
-		err = corrupt(r.id, err)
-	}
-	return err
 }
 
 // takeCut returns the newest cut, the generations that belong to it, and the index that is durable.
@@ -117,7 +75,7 @@ func (r *replica) write(
 	ctx context.Context, c *engine.Conn, cut outbound.AppliedState, frozen []*memtable.Generation,
 ) error {
 	var done shardfile.Flushed
-	err := r.transact(ctx, c, func() (err error) {
+	err := c.TransactAround(ctx, func() (err error) {
 		if done, err = shardfile.WriteFlush(ctx, c, r.catalog, cut, frozen); err != nil {
 			return err
 		}
@@ -127,15 +85,11 @@ func (r *replica) write(
 		if !done.Erased && len(memtable.Erasures(frozen)) == 0 {
 			return commit()
 		}
+		r.released.Store(false)
 		return r.guard.remove(ctx, func() error { return r.publish(commit(), done.Runs) })
 	})
 	if err != nil {
 		return fmt.Errorf("write: %w", err)
-	}
-	r.recordRetention(done.State)
-	if len(frozen) > 0 {
-		series := frozen[len(frozen)-1].Series()
-		r.series.Store(&series)
 	}
 	if memtable.CutoffsLowered(frozen) {
 		r.expired.Store(nil) // Days that were dropped may hold samples again.
@@ -143,6 +97,11 @@ func (r *replica) write(
 	// The checkpoint is not interrupted either: one that fails detaches the file.
 	if err := shardfile.Checkpoint(context.WithoutCancel(ctx), c, r.catalog); err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
+	}
+	r.recordRetention(done.State)
+	if len(frozen) > 0 {
+		series := frozen[len(frozen)-1].Series()
+		r.series.Store(&series)
 	}
 	r.recordPages(cut.Pages)
 	_ = r.publish(nil, done.Runs) // Must precede any view that needs these runs.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
@@ -34,7 +35,7 @@ func (s *Store) Open(ctx context.Context, id shard.ID) (outbound.AppliedState, e
 	defer s.mu.Unlock()
 	if err != nil {
 		delete(s.mu.shards, id)
-		return outbound.AppliedState{}, fmt.Errorf("open shard %d: %w", id, err)
+		return outbound.AppliedState{}, fmt.Errorf("open shard %d in %s: %w", id, s.folder(id).Path, err)
 	}
 	s.mu.shards[id] = r
 	return state, nil
@@ -87,22 +88,19 @@ func (s *Store) openFile(ctx context.Context, c *engine.Conn, r *replica) (outbo
 			return none, fmt.Errorf("create: %w", err)
 		}
 	}
-	if err := folder.ApplyUndo(f.File(generation), f.File(generation)); err != nil {
+	if err := f.Restore(generation); err != nil {
 		return none, fmt.Errorf("undo an incomplete checkpoint: %w", err)
-	}
-	if err := f.Clean(generation); err != nil {
-		return none, fmt.Errorf("remove leftovers: %w", err)
 	}
 	r.setGeneration(generation)
 	state, err := s.attach(ctx, c, r, f)
+	if err == nil { // Until now, another generation might have been the only intact one.
+		err = errors.Join(f.Clean(generation), f.RemoveOutdated(state.Index))
+	}
 	if err != nil {
 		if e := shardfile.Detach(ctx, c, r.catalog); e != nil {
 			err = errors.Join(err, e)
 		}
 		return none, err
-	}
-	if err := f.RemoveOutdated(state.Index); err != nil {
-		return none, fmt.Errorf("remove an old snapshot: %w", err)
 	}
 	return state, nil
 }
@@ -160,11 +158,6 @@ func (s *Store) newFile(
 // DuckDB, so the attempt is counted in the shard's directory first.
 func (s *Store) attach(ctx context.Context, c *engine.Conn, r *replica, f folder.Dir) (outbound.AppliedState, error) {
 	none := outbound.AppliedState{}
-	if _, err := os.Stat(f.File(r.generation)); errors.Is(err, fs.ErrNotExist) {
-		return none, corrupt(r.id, err)
-	} else if err != nil {
-		return none, err
-	}
 	switch err := f.MarkOpening(); {
 	case errors.Is(err, folder.ErrOpenings):
 		if !s.options.OnlyReplica {
@@ -173,7 +166,7 @@ func (s *Store) attach(ctx context.Context, c *engine.Conn, r *replica, f folder
 	case err != nil:
 		return none, fmt.Errorf("mark the opening: %w", err)
 	}
-	state, err := s.load(ctx, c, r, f.File(r.generation))
+	state, err := s.load(ctx, c, r)
 	if e := f.UnmarkOpening(); e != nil {
 		return none, errors.Join(err, fmt.Errorf("unmark the opening: %w", e))
 	}
@@ -195,12 +188,38 @@ func asCorrupt(ctx context.Context, id shard.ID, err error) error {
 	return err
 }
 
-func (s *Store) load(ctx context.Context, c *engine.Conn, r *replica, file string) (outbound.AppliedState, error) {
-	none := outbound.AppliedState{}
-	if err := shardfile.Attach(ctx, c, file, r.catalog, ""); err != nil {
-		return none, fmt.Errorf("attach: %w", err)
+// attachFile attaches the file of r, which must exist, and returns its format.
+func (s *Store) attachFile(ctx context.Context, c *engine.Conn, r *replica) (shardfile.Format, error) {
+	file := s.folder(r.id).File(r.generation)
+	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+		return 0, corrupt(r.id, err) // DuckDB would create an empty file.
+	} else if err != nil {
+		return 0, err
 	}
-	format, err := shardfile.CheckIdentity(ctx, c, r.catalog, s.options.Cluster, r.id)
+	if err := shardfile.Attach(ctx, c, file, r.catalog, ""); err != nil {
+		return 0, fmt.Errorf("attach: %w", err)
+	}
+	return shardfile.CheckIdentity(ctx, c, r.catalog, s.options.Cluster, r.id)
+}
+
+// loadRuns measures the attached file and publishes its runs.
+func (r *replica) loadRuns(ctx context.Context, c *engine.Conn) error {
+	runs, err := shardfile.LoadRuns(ctx, c, r.catalog)
+	if err != nil {
+		return err
+	}
+	listed := slices.Clone(runs)
+	if err := shardfile.LoadMetrics(ctx, c, r.catalog, listed, r.runList()); err == nil {
+		runs = listed
+	} else if !isCorruption(err) { // A bad block among the samples is left to the queries that need it.
+		return err
+	}
+	return r.publish(r.measure(ctx, c), runs)
+}
+
+func (s *Store) load(ctx context.Context, c *engine.Conn, r *replica) (outbound.AppliedState, error) {
+	none := outbound.AppliedState{}
+	format, err := s.attachFile(ctx, c, r)
 	if err == nil {
 		err = s.upgrade(ctx, c, r, format, shardfile.FormatPlain)
 	}
@@ -236,16 +255,8 @@ func (s *Store) load(ctx context.Context, c *engine.Conn, r *replica, file strin
 	if err := shardfile.LoadNewest(ctx, c, r.catalog, r.table); err != nil {
 		return none, err
 	}
-	runs, err := shardfile.LoadRuns(ctx, c, r.catalog)
-	if err == nil {
-		err = shardfile.LoadMetrics(ctx, c, r.catalog, runs, nil)
-	}
-	if err != nil {
-		return none, err
-	}
-	r.runs.Store(&runs)
 	r.mu.durable = state.Index
-	if err = r.measure(ctx, c); err == nil && s.options.Refill {
+	if err = r.loadRuns(ctx, c); err == nil && s.options.Refill {
 		s.loadRecent(ctx, c, r, state.Generation, s.recentBudget(r, shardsExpected))
 	}
 	return state.AppliedState, err

@@ -78,6 +78,10 @@ func (s *Store) withRetries(
 		if !errors.Is(err, errReplaced) && !errors.Is(err, read.ErrRewritten) || n == attemptsMax {
 			return err
 		}
+		for _, of := range open { // Otherwise each invalid file could cost an attempt.
+			r, _ := of.(*replica)
+			_ = s.reopenForRead(running, r) // The statement that needs the file reports the error.
+		}
 	}
 }
 

@@ -61,7 +61,14 @@ func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, gene
 	with := func(old cache.Recent) *cache.Recent {
 		runs := shardfile.RunsIn(r.runList(), shardfile.Span{From: old.From, To: math.MaxInt64}, int64(generation))
 		runs = slices.DeleteFunc(runs, func(x shardfile.Run) bool { return x.Gen <= int64(old.Generation) })
-		kept, _ := old.With(ctx, shardfile.Source{Catalog: r.catalog, Runs: runs, Stream: c.Stream}, generation, budget)
+		if r.invalid.Load() {
+			return nil
+		}
+		source := shardfile.Source{Catalog: r.catalog, Runs: runs, Stream: c.Stream}
+		kept, err := old.With(ctx, source, generation, budget)
+		if isIO(err) {
+			r.invalid.Store(true)
+		}
 		return kept
 	}
 	var kept *cache.Recent

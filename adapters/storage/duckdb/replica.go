@@ -42,6 +42,14 @@ type replica struct {
 	digests    atomic.Int64                // number of digests being computed
 	pinnedAt   atomic.Int64                // time of the last PinContent, in ns since 1970
 
+	invalid  atomic.Bool            // no statement may use the file until it is reopened
+	unsynced atomic.Bool            // a write has failed: the disk may differ from the page cache; see attachRestored
+	damage   atomic.Pointer[damage] // nil unless the file has bad blocks
+	reported atomic.Bool            // Options.OnCorrupt was called
+
+	removedSinceCut atomic.Bool // samples were deleted or have expired
+	released        atomic.Bool // the file system has got back the space of all removed rows
+
 	// file is read-locked by statements that read the file, and locked to detach or replace it.
 	file     sync.RWMutex
 	detached bool // the file is permanently detached; guarded by file
@@ -53,7 +61,7 @@ type replica struct {
 	}
 	flush           sync.Mutex              // held during a flush or compaction, and while the replica is replaced
 	retired         bool                    // the replica was closed or replaced; guarded by flush
-	hasLeakedBlocks bool                    // a failed write leaked blocks, see reclaimBlocks; guarded by flush
+	lastWriteFailed bool                    // guarded by flush
 	expired         atomic.Pointer[[]int64] // by metric: the cut-off up to which days were dropped; guarded by flush
 	mu              struct {
 		sync.Mutex

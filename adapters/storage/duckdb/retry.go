@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // writeRetryMax bounds how long readForWrite retries. The shard's writes wait for as long.
@@ -25,6 +26,9 @@ func (s *Store) readForWrite(ctx context.Context, r *replica, attempt func() err
 		s.checkCorrupt(r, err)
 		if damage := r.corruption.Load(); damage != nil {
 			return damage
+		}
+		if fault.KindOf(err) == fault.Corrupt {
+			return err
 		}
 		if failures == 1 {
 			first = time.Now()

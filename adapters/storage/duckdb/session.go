@@ -83,8 +83,8 @@ func (e *session) run(ctx context.Context, p *pool, use func(context.Context, *e
 }
 
 // with calls use with a connection; use works on the files of replicas and must not call with. After a fatal error it
-// restarts DuckDB. If use failed fatally on a single replica, that replica is corrupt; otherwise with returns
-// errReplaced, and the caller may retry.
+// restarts DuckDB. If use failed fatally on a single replica, and not by an I/O error, that replica is corrupt;
+// otherwise with returns errReplaced, and the caller may retry.
 func (s *Store) with(
 	ctx context.Context, of func(*session) *pool, use func(context.Context, *engine.Conn) error, replicas ...*replica,
 ) error {
@@ -106,7 +106,7 @@ func (s *Store) with(
 	} else if raw != nil {
 		err = errReplaced.WithCause(raw)
 	}
-	if failed := s.reopen(ctx, e, damaged, err); failed != nil {
+	if failed := s.restart(ctx, e, damaged, err); failed != nil {
 		return failed
 	}
 	return err
@@ -132,10 +132,10 @@ func (s *Store) current() (*session, error) {
 	return s.engine.session, s.engine.failed
 }
 
-// reopen replaces the failed session e by a new one and attaches every file as of its last checkpoint, except that of
-// damaged, which may be nil. It does nothing if e was replaced already: a flush on the new session may wait for a
+// restart replaces the failed session e by a new one, in which the files are reopened when they are needed, except that
+// of damaged, which may be nil. It does nothing if e was replaced already: a flush on the new session may wait for a
 // reader that waits for this call, so it must not wait for the users of the new session.
-func (s *Store) reopen(ctx context.Context, e *session, damaged *replica, err error) error {
+func (s *Store) restart(ctx context.Context, e *session, damaged *replica, err error) error {
 	e.end(errReplaced)
 	if damaged != nil {
 		s.markCorrupt(damaged, err)
@@ -152,8 +152,10 @@ func (s *Store) reopen(ctx context.Context, e *session, damaged *replica, err er
 	if s.engine.restarts > 0 && time.Since(s.engine.restartedAt) > restartResetAfter {
 		s.engine.restarts = 0
 	}
-	s.engine.restarts++
-	s.engine.restartedAt = time.Now()
+	if !isIO(e.instance.Fatal()) { // A disk may recover however often it has failed.
+		s.engine.restarts++
+		s.engine.restartedAt = time.Now()
+	}
 	if s.engine.restarts > restartsMax {
 		s.engine.failed = classify(ctx, e.instance.Fatal())
 		return s.engine.failed
@@ -166,13 +168,7 @@ func (s *Store) reopen(ctx context.Context, e *session, damaged *replica, err er
 	}
 	s.engine.session = next
 	for _, r := range s.open() {
-		// A file that fails for another reason than corruption is attached when it is needed.
-		raw := next.flushes.with(context.WithoutCancel(ctx), func(c *engine.Conn) error {
-			return s.attachAgain(ctx, c, r)
-		})
-		if raw != nil && (isCorruption(raw) || fault.KindOf(raw) == fault.Corrupt) {
-			s.markCorrupt(r, corrupt(r.id, raw))
-		}
+		r.invalid.Store(true)
 	}
 	return nil
 }

@@ -161,8 +161,7 @@ func (s *Store) install(ctx context.Context, old *replica, manifest []byte) (out
 		return none, err
 	}
 	if err := f.Activate(w.Generation); err != nil {
-		// It is unknown which file is valid after a crash, so nothing more may be reported durable.
-		s.markCorrupt(old, corrupt(old.id, err))
+		old.unsynced.Store(true) // Either file may be valid after a crash, until the pointer is written again.
 		return none, errors.Join(err, s.detachFile(r))
 	}
 	s.mu.Lock()
@@ -172,7 +171,7 @@ func (s *Store) install(ctx context.Context, old *replica, manifest []byte) (out
 	s.retire(old)
 	s.snapshots.ReleaseAll(old.id)
 	_ = s.detachFile(old) // A failure does not affect the new content.
-	f.FinishInstall(old.generation)
+	f.FinishInstall(w.Generation)
 	return state, nil
 }
 

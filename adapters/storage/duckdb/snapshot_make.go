@@ -38,7 +38,13 @@ func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSn
 	}
 	r.snapshots.Lock()
 	defer r.snapshots.Unlock()
+	if d := r.damage.Load(); d != nil {
+		return outbound.ShardSnapshot{}, d.fault(id)
+	}
 	made, err := s.makeSnapshot(running, r)
+	if isCorruption(err) {
+		err = s.locateDamage(running, forQueries, err, r)
+	}
 	if err != nil {
 		s.checkCorrupt(r, err)
 		return outbound.ShardSnapshot{}, fmt.Errorf("make snapshot of shard %d: %w", id, err)
@@ -85,6 +91,9 @@ func (s *Store) copyFile(
 		return 0, kept, nil
 	}
 	if err := s.snapshots.EnsureCapacity(r.id); err != nil {
+		return 0, kept, err
+	}
+	if err := s.reopen(ctx, r); err != nil { // A failed write may have torn blocks.
 		return 0, kept, err
 	}
 	// The file must not be detached or replaced meanwhile.

@@ -2,9 +2,12 @@ package duckdb
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
@@ -29,8 +32,7 @@ func (s *Store) Stream(
 		})
 }
 
-// run uses call to run a statement on the files of shards. If a file has to be reattached, it returns errReplaced,
-// since some rows may already have been consumed.
+// run uses call to run a statement on the files of shards; see readFiles.
 func (s *Store) run(
 	ctx context.Context, connections func(*session) *pool, shards []read.Shard, text func() (string, []any),
 	call func(ctx context.Context, c *engine.Conn, text string, args []any) error,
@@ -39,44 +41,68 @@ func (s *Store) run(
 	for i := range shards {
 		replicas[i], _ = shards[i].(*replica)
 	}
-	ctx, stop := untilEnded(ctx, replicas)
-	defer stop()
-	err := s.with(ctx, connections, func(ctx context.Context, c *engine.Conn) error {
-		err := runOn(replicas, func() error {
-			text, args := text()
-			err := call(ctx, c, text, args)
-			if isCorruption(err) {
-				return s.findCorrupt(ctx, c, replicas, err)
-			}
-			return err
-		})
-		if !isDetached(err) {
-			return err
-		}
-		for _, r := range replicas {
-			if err := s.reattach(ctx, c, r); err != nil {
-				s.checkCorrupt(r, err)
-				return err
-			}
-		}
-		return errReplaced.WithCause(err)
-	}, replicas...)
-	if err != nil {
-		return fmt.Errorf("read files: %w", err)
-	}
-	return nil
+	return s.readFiles(ctx, connections, replicas, func(ctx context.Context, c *engine.Conn) error {
+		text, args := text()
+		return call(ctx, c, text, args)
+	})
 }
 
-// runOn calls run while preventing the files from being replaced.
-func runOn(replicas []*replica, run func() error) error {
-	for _, r := range replicas {
-		r.file.RLock()
-		defer r.file.RUnlock()
-		if r.detached {
-			return errReplaced
+// readFiles is withFiles with the handling of its errors. If a file has to be reopened, it returns errReplaced, since
+// some rows may already have been consumed.
+func (s *Store) readFiles(
+	ctx context.Context, of func(*session) *pool, replicas []*replica, use func(context.Context, *engine.Conn) error,
+) error {
+	err := s.withFiles(ctx, of, replicas, use)
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, errReplaced) {
+		for _, r := range replicas {
+			if failed := s.reopenForRead(ctx, r); failed != nil {
+				err, replicas = failed, []*replica{r}
+				break
+			}
 		}
 	}
-	return run()
+	if isCorruption(err) {
+		err = s.locateDamage(ctx, of, err, replicas...)
+	}
+	return fmt.Errorf("read files: %w", err)
+}
+
+// withFiles calls use while preventing the files from being replaced. It returns errReplaced if one of them is closed,
+// replaced or invalid. A failed read invalidates a file, since DuckDB may have loaded half of some metadata.
+func (s *Store) withFiles(
+	ctx context.Context, of func(*session) *pool, replicas []*replica, use func(context.Context, *engine.Conn) error,
+) error {
+	ctx, stop := untilEnded(ctx, replicas)
+	defer stop()
+	return s.with(ctx, of, func(ctx context.Context, c *engine.Conn) error {
+		for _, r := range replicas {
+			r.file.RLock()
+			defer r.file.RUnlock()
+			if r.detached || r.invalid.Load() {
+				return errReplaced
+			}
+		}
+		err := use(ctx, c)
+		for _, r := range replicas {
+			switch {
+			case isDetached(err) && strings.Contains(err.Error(), `"`+r.catalog+`"`):
+				r.invalid.Store(true)
+				return errReplaced // The write that has failed reports the cause.
+			case isIO(err) && strings.Contains(err.Error(), r.filePathSuffix()):
+				r.invalid.Store(true)
+				return unreadable(r.id, err)
+			}
+		}
+		return err
+	}, replicas...)
+}
+
+// filePathSuffix identifies the file of r in DuckDB's messages, in which symbolic links are resolved.
+func (r *replica) filePathSuffix() string {
+	return folder.Dir{Path: "/" + r.id.String()}.File(r.generation)
 }
 
 // untilEnded returns a context that is canceled with errReplaced when one of replicas is closed or replaced.
@@ -94,22 +120,6 @@ func untilEnded(ctx context.Context, replicas []*replica) (until context.Context
 	}
 }
 
-// findCorrupt reads the files one by one to find the corrupt one.
-func (s *Store) findCorrupt(ctx context.Context, c *engine.Conn, replicas []*replica, err error) error {
-	for _, r := range replicas {
-		fileErr := err
-		if len(replicas) > 1 {
-			_, fileErr = shardfile.Verify(ctx, c, r.catalog, r.fileFormat())
-		}
-		if isCorruption(fileErr) {
-			err := corrupt(r.id, fileErr)
-			s.checkCorrupt(r, err)
-			return err
-		}
-	}
-	return err
-}
-
 // source returns the samples in the file of r up to a generation, of the runs that may have some in a span.
 func (s *Store) source(r *replica, in shardfile.Span, generation uint64) shardfile.Source {
 	return shardfile.Source{
@@ -124,16 +134,7 @@ func (s *Store) source(r *replica, in shardfile.Span, generation uint64) shardfi
 func (s *Store) readFile(
 	ctx context.Context, of func(*session) *pool, r *replica, text string, args []any, use func(engine.DataChunk) error,
 ) error {
-	ctx, stop := untilEnded(ctx, []*replica{r})
-	defer stop()
-	return s.with(ctx, of, func(ctx context.Context, c *engine.Conn) error {
-		return runOn([]*replica{r}, func() error {
-			err := c.Stream(ctx, text, args, use)
-			if isCorruption(err) {
-				err = corrupt(r.id, err)
-				s.checkCorrupt(r, err)
-			}
-			return err
-		})
-	}, r)
+	return s.readFiles(ctx, of, []*replica{r}, func(ctx context.Context, c *engine.Conn) error {
+		return c.Stream(ctx, text, args, use)
+	})
 }

@@ -12,7 +12,8 @@
 //	query.go, statement.go              the read path: retries and SQL statements; package read has the rest
 //	compaction*.go, readguard.go        compaction, and how readers detect removed rows
 //	snapshot_*.go, digest.go            snapshots for other nodes, content checksums
-//	session.go, reattach.go, errors.go, destroy.go    failures of DuckDB and of files
+//	write.go, reopen.go, damage.go      what all writes share, I/O errors, bad blocks
+//	session.go, errors.go, destroy.go   failures of DuckDB, classification of errors, removal
 //
 // Sub-packages: engine calls DuckDB, shardfile defines and modifies the tables of a file, folder manages a shard's
 // directory, read executes queries, and cache holds data for them. DESIGN.md explains the design and lists the lock
@@ -94,8 +95,8 @@ type Options struct {
 	// Shrunk is called after DuckDB has freed a lot of memory, which its allocator would otherwise retain. It may be
 	// nil.
 	Shrunk func()
-	// OnCorrupt is called once for each open shard whose file is corrupt. From then on the shard rejects everything
-	// except Cut and most Appends as Corrupt, until it is quarantined and reopened. OnCorrupt is called with locks
+	// OnCorrupt is called once for each open shard whose file is corrupt. With bad blocks, only the operations that
+	// need them return Corrupt; otherwise everything but Cut and most Appends does. OnCorrupt is called with locks
 	// held, so it must return immediately and must not call the store. It may be nil.
 	OnCorrupt func(id shard.ID, err error)
 
@@ -294,6 +295,7 @@ func (s *Store) Cut(id shard.ID, state outbound.AppliedState) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.table.Freeze()
+	r.removedSinceCut.Store(false)
 	r.mu.cut = &state
 	s.account(r)
 }

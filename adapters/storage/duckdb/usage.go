@@ -42,7 +42,6 @@ func (s *Store) Vacuum(ctx context.Context) error {
 	defer s.shrink(running)
 	for _, r := range s.open() {
 		if err := s.vacuum(running, r); err != nil {
-			s.checkCorrupt(r, err)
 			return fmt.Errorf("vacuum shard %d: %w", r.id, err)
 		}
 	}
@@ -56,17 +55,14 @@ func (s *Store) vacuum(ctx context.Context, r *replica) error {
 	if r.retired || measured == nil || measured.rewritten || shardfile.RowsOf(runs) > copiedRowsMax {
 		return nil
 	}
-	if r.hasFailedFlush(runs) {
-		return errors.New("its last flush has failed")
+	if r.hasFailedFlush(runs) || r.unsynced.Load() {
+		return errors.New("its last write has failed")
 	}
-	err := s.with(ctx, forCompactions, func(ctx context.Context, c *engine.Conn) error {
-		if err := s.prepareWrite(ctx, c, r, shardfile.FormatPlain); err != nil {
-			return s.handleWriteError(ctx, c, r, err)
+	step := func(ctx context.Context, c *engine.Conn) error {
+		if !s.canCopy(r) {
+			return s.releaseInPlace(ctx, c, r)
 		}
 		return s.rewriteFile(ctx, c, r, compactionPlan{rewrite: true})
-	}, r)
-	if err == nil {
-		_ = s.folder(r.id).ReleaseZeros(r.generation)
 	}
-	return err
+	return s.writeFile(ctx, r, fileWrite{connections: forCompactions, run: step})
 }

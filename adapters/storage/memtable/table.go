@@ -252,3 +252,11 @@ func (t *Table) Series() catalog.List {
 	defer t.mu.RUnlock()
 	return t.mu.catalog.Series()
 }
+
+// MetricID returns the ID of a metric, if the shard has it.
+func (t *Table) MetricID(name metric.Metric) (id catalog.MetricID, known bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	id, _, known = t.mu.catalog.Metric(name)
+	return id, known
+}

@@ -51,7 +51,7 @@ func (o Options) settings() []string {
 		"SET allow_persistent_secrets = false",
 		"SET allowed_directories = [" + QuoteString(o.Directory) + "]",
 		"SET enable_external_access = false",
-		"SET allowed_configs = ['memory_limit']", // see Shrink
+		"SET allowed_configs = ['memory_limit', 'max_vacuum_tasks']", // see Shrink and WithMergesMax
 		"SET lock_configuration = true",
 	}
 }
@@ -64,6 +64,7 @@ func setMemory(bytes int64) string {
 type Instance struct {
 	memoryBytesMax int64
 	db             mapping.Database
+	merges         mergeLimits
 	fatal          atomic.Pointer[Error]
 	fault          func(statement string) string
 }

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -176,33 +177,54 @@ func (f Dir) Activate(generation uint64) error {
 	return f.replace(pointerName, encodePointer(generation))
 }
 
-// Clean removes everything that belongs neither to the valid generation nor to a received snapshot. It also removes
-// DuckDB's write-ahead log: its content was never reported durable and is replayed from the Raft log, and a corrupt one
-// could make opening the file fail or crash the process.
+// Clean is RemoveOthers for a shard that is being opened. It also removes the temporary files of an earlier process.
 func (f Dir) Clean(generation uint64) error {
 	waiting, ok, err := f.Received()
 	if err != nil {
 		return err
 	}
-	if ok && waiting.Generation == generation { // It was installed.
-		ok = false
+	pending := ok && waiting.Generation != generation
+	err = unlink(f.Path, func(name string) bool {
+		if final, temporary := strings.CutSuffix(name, NewSuffix); temporary {
+			return final == pointerName || final == openingName || final == receivedName
+		}
+		serial, isSnapshot := strings.CutPrefix(name, snapshotPrefix)
+		_, err := strconv.ParseUint(serial, 10, 64)
+		return (isSnapshot && err == nil) || name == receivingName || (name == receivedName && !pending)
+	})
+	if err != nil {
+		return err
+	}
+	return f.RemoveOthers(generation)
+}
+
+// generationFile matches the file of a generation, and those that belong to it while it is written.
+var generationFile = regexp.MustCompile(`^\d+\.duckdb(\.(new|undo|wal|checkpoint|recovery))*$`)
+
+// RemoveOthers removes the files of all generations but the valid one and a received snapshot, and what writes have left
+// beside those. The pointer must be durable, and its file synced and attached.
+func (f Dir) RemoveOthers(generation uint64) error {
+	waiting, ok, err := f.Received()
+	if err != nil {
+		return err
 	}
 	return remove(f.Path, func(name string) bool {
 		owner, isFile := generationOf(name)
-		keep := name == pointerName || name == openingName || strings.HasPrefix(name, quarantinePrefix) ||
-			(isFile && owner == generation) || (ok && (name == receivedName || (isFile && owner == waiting.Generation)))
-		return !keep
+		keep := isFile && (owner == generation || (ok && owner == waiting.Generation))
+		return !keep && generationFile.MatchString(name)
 	})
-}
-
-// RemoveLog removes DuckDB's write-ahead log of a generation, for the reason given at Clean.
-func (f Dir) RemoveLog(generation uint64) error {
-	prefix := filepath.Base(f.File(generation)) + "."
-	return remove(f.Path, func(name string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // remove deletes the chosen entries of a directory. It is durable on return.
 func remove(directory string, chosen func(name string) bool) error {
+	if err := unlink(directory, chosen); err != nil {
+		return err
+	}
+	return Sync(directory)
+}
+
+// unlink is remove without an fsync.
+func unlink(directory string, chosen func(name string) bool) error {
 	entries, err := os.ReadDir(directory)
 	if err != nil {
 		return err
@@ -214,7 +236,7 @@ func remove(directory string, chosen func(name string) bool) error {
 			}
 		}
 	}
-	return Sync(directory)
+	return nil
 }
 
 // openingsMax is how many consecutive times the process may die while opening the file before the file counts as

@@ -46,7 +46,7 @@ func TestPathsAreNotGlobs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := errors.Join(f.RemoveLog(1), RemoveDestroyed(f.Path)); err != nil {
+	if err := errors.Join(f.Restore(1), RemoveDestroyed(f.Path)); err != nil {
 		t.Fatal(err)
 	}
 	left, err := os.ReadDir(f.Path)

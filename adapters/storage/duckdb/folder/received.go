@@ -97,10 +97,9 @@ func (f Dir) RemoveOutdated(index uint64) error {
 
 // FinishInstall removes the marker file of the installed snapshot and the file of the replaced generation. If that
 // fails, they are removed when the shard is next opened.
-func (f Dir) FinishInstall(replaced uint64) {
+func (f Dir) FinishInstall(installed uint64) {
 	_ = os.Remove(filepath.Join(f.Path, receivedName))
-	_ = os.Remove(f.File(replaced))
-	_ = f.RemoveLog(replaced)
+	_ = f.RemoveOthers(installed)
 }
 
 // discard removes a received snapshot, starting with its marker file.

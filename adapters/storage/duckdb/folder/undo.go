@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"syscall"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -20,7 +23,9 @@ const (
 	// UndoSuffix follows the name of the database file.
 	UndoSuffix = ".undo"
 
-	blockBytes  = 1 << 16
+	// BlockBytes is the size of a block of a database file.
+	BlockBytes = 1 << 16
+
 	numberBytes = 8
 )
 
@@ -35,13 +40,13 @@ func SaveUndo(path string, blocks []int64) error {
 	if saved, err := readUndo(path, file); err != nil || len(saved) > 0 {
 		return err
 	}
-	undo := make([]byte, headerBytes, headerBytes+len(blocks)*(numberBytes+blockBytes)+numberBytes)
+	undo := make([]byte, headerBytes, headerBytes+len(blocks)*(numberBytes+BlockBytes)+numberBytes)
 	if _, err := file.ReadAt(undo, 0); err != nil {
 		return err
 	}
-	block := make([]byte, blockBytes)
+	block := make([]byte, BlockBytes)
 	for _, id := range blocks {
-		offset := headerBytes + id*blockBytes
+		offset := headerBytes + id*BlockBytes
 		if _, err := file.ReadAt(block, offset); errors.Is(err, io.EOF) {
 			continue // No checkpoint has written it.
 		} else if err != nil {
@@ -76,8 +81,27 @@ func readUndo(path string, file io.ReaderAt) ([]byte, error) {
 	return undo[headerBytes:end], nil
 }
 
+// ErrUnsynced means that a file can be read, but that the disk may have other content.
+var ErrUnsynced = errors.New("the file cannot be written to the disk")
+
+// Restore prepares the file of a generation for being attached as of its last complete checkpoint; see ApplyUndo. It
+// removes DuckDB's write-ahead log: its content was never reported durable and is replayed from the Raft log, and a
+// corrupt one could make opening the file fail or crash the process.
+func (f Dir) Restore(generation uint64) error {
+	path := f.File(generation)
+	prefix := filepath.Base(path) + "."
+	err := unlink(f.Path, func(name string) bool {
+		return strings.HasPrefix(name, prefix) && generationFile.MatchString(name) && !strings.HasSuffix(name, UndoSuffix)
+	})
+	if err != nil {
+		return err
+	}
+	return ApplyUndo(path, path)
+}
+
 // ApplyUndo restores the blocks that an incomplete checkpoint has overwritten in the file at path. It writes to target,
-// which is that file or a copy, and not attached. It writes only pages that differ, so it fills no holes.
+// which is that file or a copy, and not attached. It also writes the headers, and pages that seem unchanged: after a
+// failed fsync they may be only in the page cache. It returns ErrUnsynced if only that fails.
 func ApplyUndo(path, target string) error {
 	if _, err := os.Stat(path + UndoSuffix); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -93,17 +117,36 @@ func ApplyUndo(path, target string) error {
 	if err != nil {
 		return err
 	}
+	var unsynced error
 	found := make([]byte, pageBytes)
-	for block := range slices.Chunk(saved, numberBytes+blockBytes) {
+	for block := range slices.Chunk(saved, numberBytes+BlockBytes) {
 		offset := int64(binary.LittleEndian.Uint64(block))
 		for page := range slices.Chunk(block[numberBytes:], pageBytes) {
-			if _, err := file.ReadAt(found, offset); err != nil || !bytes.Equal(found, page) {
-				if _, err := file.WriteAt(page, offset); err != nil {
-					return err
+			if _, failed := file.WriteAt(page, offset); failed != nil {
+				if _, err := file.ReadAt(found, offset); err != nil || !bytes.Equal(found, page) {
+					return failed
+				}
+				if !errors.Is(failed, syscall.ENOSPC) { // A hole on a full disk has never been written.
+					unsynced = failed
 				}
 			}
 			offset += pageBytes
 		}
 	}
-	return file.Sync()
+	if err := errors.Join(unsynced, rewriteHeaders(file), file.Sync()); err != nil {
+		return fmt.Errorf("%w: %w", ErrUnsynced, err)
+	}
+	return nil
+}
+
+// rewriteHeaders makes the next fsync write the headers. DuckDB syncs the blocks of a checkpoint before it writes the
+// header, so these are on the disk.
+func rewriteHeaders(file *os.File) error {
+	headers := make([]byte, headerBytes)
+	n, err := file.ReadAt(headers, 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	_, err = file.WriteAt(headers[:n], 0)
+	return err
 }

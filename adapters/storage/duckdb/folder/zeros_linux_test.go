@@ -12,12 +12,12 @@ import (
 // data.
 func TestReleaseZeros(t *testing.T) {
 	d := Dir{Path: t.TempDir()}
-	want := make([]byte, headerBytes+3*blockBytes)
+	want := make([]byte, headerBytes+3*BlockBytes)
 	r := rand.New(rand.NewPCG(1, 2))
-	for i := range headerBytes + blockBytes + 100 {
+	for i := range headerBytes + BlockBytes + 100 {
 		want[i] = byte(r.IntN(256))
 	}
-	want[headerBytes+2*blockBytes+5*pageBytes] = 1
+	want[headerBytes+2*BlockBytes+5*pageBytes] = 1
 	if err := os.WriteFile(d.File(1), want, FileMode); err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func TestReleaseZeros(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const used = headerBytes + blockBytes + pageBytes + 6*pageBytes
+	const used = headerBytes + BlockBytes + pageBytes + 6*pageBytes
 	if stat, is := info.Sys().(*syscall.Stat_t); is && stat.Blocks*512 > used+2*pageBytes {
 		t.Errorf("the file takes %d bytes, want %d", stat.Blocks*512, used)
 	}

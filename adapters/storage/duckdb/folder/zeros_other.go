@@ -4,3 +4,6 @@ package folder
 
 // ReleaseZeros does nothing on this system.
 func (f Dir) ReleaseZeros(uint64) error { return nil }
+
+// ReleaseBlocks does nothing on this system.
+func (f Dir) ReleaseBlocks(uint64, int64, map[int64]bool) error { return nil }

@@ -13,6 +13,7 @@ import (
 type Expiry struct {
 	Metrics []int64
 	Cutoff  int64
+	Except  []Span // windows that stay in the file
 }
 
 // Compact drops expired days, and replaces the runs of each compaction with one run. It returns all runs of the file
@@ -33,7 +34,7 @@ func Compact(
 
 func (e *eraser) compactAll(compactions [][]Run, expired []Expiry) error {
 	for _, x := range expired {
-		if err := e.dropBefore(x.Metrics, x.Cutoff); err != nil {
+		if err := e.dropExpired(x); err != nil {
 			return fmt.Errorf("drop expired days: %w", err)
 		}
 	}

@@ -156,16 +156,17 @@ func (e *eraser) applyTombstones(all []memtable.Erasure) error {
 	}
 	slices.SortFunc(all, func(a, b memtable.Erasure) int { return cmp.Or(bySeries(a, b), cmp.Compare(a.From, b.From)) })
 	var spans []Span
+	var removals []removal
 	for i, x := range all {
 		spans = append(spans, Span{From: x.From, To: x.To})
 		if i+1 < len(all) && bySeries(all[i+1], x) == 0 {
 			continue
 		}
-		where := ofSeries(x.Metrics, x.Series)
-		if err := e.erase(coalesce(spans, 0), where.text, where.args...); err != nil {
-			return err
-		}
+		removals = append(removals, removal{spans: coalesce(spans, 0), where: ofSeries(x.Metrics, x.Series)})
 		spans = nil
+	}
+	if err := e.erase(removals...); err != nil {
+		return err
 	}
 	for _, x := range all {
 		if err := e.restoreNewest(x); err != nil {
@@ -175,27 +176,44 @@ func (e *eraser) applyTombstones(all []memtable.Erasure) error {
 	return nil
 }
 
-// dropBefore deletes the samples and rollups of metrics, nil for all, before a cut-off.
-func (e *eraser) dropBefore(metrics []int64, cutoff int64) error {
-	before := []Span{{From: math.MinInt64, To: cutoff - 1}}
-	if metrics == nil {
-		return e.erase(before, "true")
+// dropExpired deletes the samples and rollups of an expiry.
+func (e *eraser) dropExpired(x Expiry) error {
+	expired := removal{spans: []Span{{From: math.MinInt64, To: x.Cutoff - 1}}, where: conditions{text: "true"}}
+	for _, kept := range x.Except {
+		expired.spans = Without(expired.spans, kept)
 	}
-	return e.erase(before, "metric_id IN (SELECT unnest($1::BIGINT[]))", metrics)
+	if x.Metrics != nil {
+		expired.where = conditions{text: "metric_id IN (SELECT unnest($1::BIGINT[]))", args: []any{x.Metrics}}
+	}
+	return e.erase(expired)
 }
 
-// erase removes the samples in spans, ascending and disjoint, of the series that where selects. Only the windows at
-// their ends are read.
-func (e *eraser) erase(spans []Span, where string, args ...any) error {
-	for _, s := range spans {
-		if err := e.eraseWindows(s, where, args); err != nil {
+// removal selects the samples in spans, ascending and disjoint, of the series that where selects.
+type removal struct {
+	spans []Span
+	where conditions
+}
+
+// erase removes samples. Only the windows at the ends of the spans are read. That comes last, so that deleting a window
+// with a bad block also completes the deletions of parts of it.
+func (e *eraser) erase(removals ...removal) error {
+	for _, x := range removals {
+		for _, s := range x.spans {
+			if err := e.eraseWindows(s, x.where.text, x.where.args); err != nil {
+				return err
+			}
+		}
+	}
+	for _, x := range removals {
+		ends := slices.DeleteFunc(e.runsIn(Always), func(r Run) bool {
+			return !overlaps(x.spans, Span{From: r.From, To: r.To}) || slices.ContainsFunc(x.spans, r.isWithin)
+		})
+		from := e.source(ends, x.where.text, x.where.args...)
+		if err := e.removeFrom(from, func([]Chunk) ([]Span, error) { return x.spans, nil }); err != nil {
 			return err
 		}
 	}
-	ends := slices.DeleteFunc(e.runsIn(Always), func(r Run) bool {
-		return !overlaps(spans, Span{From: r.From, To: r.To}) || slices.ContainsFunc(spans, r.isWithin)
-	})
-	return e.removeFrom(e.source(ends, where, args...), func([]Chunk) ([]Span, error) { return spans, nil })
+	return nil
 }
 
 // isWithin reports whether s has the whole window of the run.
@@ -265,7 +283,7 @@ func (e *eraser) restoreNewest(x memtable.Erasure) error {
 		int64sOf(lost)); err != nil {
 		return err
 	}
-	found, err := e.source(e.runsIn(Always), "").Of(x.Metrics, lost).Newest(e.ctx, []Span{Always})
+	found, err := e.source(e.runsIn(Always), "").Newest(e.ctx, x.Metrics, lost, []Span{Always})
 	if err != nil {
 		return err
 	}

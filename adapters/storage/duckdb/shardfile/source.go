@@ -51,6 +51,21 @@ func RunsIn(runs []Run, s Span, generation int64) []Run {
 	})
 }
 
+// RunsOutside returns those of runs whose windows overlap none of spans, which are sorted and disjoint. It also omits
+// the runs that overlap an omitted one, since compacting them could change the log order.
+func RunsOutside(runs []Run, spans []Span) []Run {
+	if len(spans) == 0 {
+		return runs
+	}
+	var omitted []Span
+	for _, w := range NewExtent(runs).windows {
+		if overlaps(spans, w.Span()) {
+			omitted = append(omitted, w.Span())
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(runs), func(r Run) bool { return overlaps(omitted, r.span()) })
+}
+
 // and returns the source with a further condition.
 func (s Source) and(condition string) Source {
 	s.Where = cmp.Or(s.Where, "true") + " AND " + condition
@@ -202,11 +217,32 @@ type Newest struct {
 	gen, row int64
 }
 
-// Newest returns the newest sample in spans, ascending and disjoint, of each series that has one.
-func (s Source) Newest(ctx context.Context, spans []Span) (map[catalog.SeriesID]Newest, error) {
+// Newest returns the newest sample in spans, ascending and disjoint, of each of series, ascending, that has one. It reads
+// ever more windows from the end, and old ones only for series that have no later samples.
+func (s Source) Newest(
+	ctx context.Context, metrics []catalog.MetricID, series []catalog.SeriesID, spans []Span,
+) (map[catalog.SeriesID]Newest, error) {
 	found := map[catalog.SeriesID]Newest{}
+	windows, left := NewExtent(s.Runs).windows, slices.Clone(series)
+	for n := 1; len(windows) > 0 && len(left) > 0; n *= 2 {
+		first := max(0, len(windows)-n)
+		part := s.Of(metrics, left)
+		part.Runs = RunsIn(s.Runs, windows[first].Span().With(windows[len(windows)-1].Span()), math.MaxInt64)
+		if err := part.addNewest(ctx, spans, found); err != nil {
+			return nil, err
+		}
+		windows = windows[:first]
+		left = slices.DeleteFunc(left, func(id catalog.SeriesID) bool {
+			_, has := found[id]
+			return has
+		})
+	}
+	return found, nil
+}
+
+func (s Source) addNewest(ctx context.Context, spans []Span, found map[catalog.SeriesID]Newest) error {
 	var scratch chunk.Samples
-	return found, s.Each(ctx, func(p *Chunk) error {
+	return s.Each(ctx, func(p *Chunk) error {
 		if old, has := found[SeriesAt(p.Of)]; has && p.To < old.At || !overlaps(spans, p.Span) {
 			return nil
 		}

@@ -1,0 +1,60 @@
+package shardfile
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+)
+
+// VerifyWindow is Verify for the samples and rollups of one window.
+func VerifyWindow(ctx context.Context, c *engine.Conn, database string, format Format, w Span) error {
+	samples, buckets := "until >= $1 AND since <= $2", "bucket >= $1 AND bucket <= $2"
+	for _, t := range []struct{ name, where string }{
+		{"packs", samples}, {"points", samples}, {"hours", buckets}, {"minutes", buckets},
+	} {
+		if !hasTable(format, t.name) {
+			continue
+		}
+		text := "SELECT bit_xor(hash(COLUMNS(*))) FROM " + database + "." + t.name + " WHERE " + t.where
+		if err := c.Query(ctx, text, []any{w.From, w.To}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// UsedBlocks returns the blocks that hold tables or metadata.
+func UsedBlocks(ctx context.Context, c *engine.Conn, database string, format Format) (map[int64]bool, error) {
+	text := "SELECT block_id FROM pragma_metadata_info(" + engine.QuoteString(database) + ")"
+	for _, t := range tables {
+		if hasTable(format, t.name) {
+			text += " UNION ALL SELECT unnest(list_append(additional_block_ids, block_id)) FROM pragma_storage_info(" +
+				engine.QuoteString(database+"."+t.name) + ")"
+		}
+	}
+	used := map[int64]bool{}
+	// The parameter keeps the list out of the statement's cached plan.
+	err := c.Query(ctx, "FROM ("+text+") WHERE block_id >= $1", []any{int64(0)}, func(chunk engine.DataChunk) error {
+		for _, id := range chunk.Int64s(0) {
+			used[id] = true
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the blocks in use: %w", err)
+	}
+	return used, nil
+}
+
+// MergeRowGroups causes a checkpoint, which merges row groups with deleted rows. The content stays the same.
+func MergeRowGroups(ctx context.Context, c *engine.Conn, database string) error {
+	state, err := ReadState(ctx, c, database)
+	if err != nil {
+		return err
+	}
+	if err := c.Transact(ctx, func() error { return writeState(ctx, c, database, state) }); err != nil {
+		return err
+	}
+	return Checkpoint(context.WithoutCancel(ctx), c, database)
+}
