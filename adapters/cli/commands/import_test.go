@@ -74,6 +74,7 @@ func write(t *testing.T, name, content string) string {
 type store struct {
 	closedBefore string // a date
 	archiveDown  bool   // listings without a start fail
+	rejectedHost string // its series exceed the limit
 
 	mu struct {
 		sync.Mutex
@@ -171,6 +172,13 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 				s.erase(body)
 			}
 			s.record(body, r.URL.Path == "/write")
+		}
+		if s.rejectedHost != "" && bytes.Contains(body, []byte(s.rejectedHost)) {
+			s.mu.samples = slices.DeleteFunc(s.mu.samples, func(one metric.Sample) bool {
+				return strings.Contains(one.Series().Key(), s.rejectedHost)
+			})
+			w.WriteHeader(http.StatusUnprocessableEntity)
+			_, _ = io.WriteString(w, `{"error":{"code":"series_limit","message":"too many series"}}`)
 		}
 		if before || after {
 			w.WriteHeader(http.StatusInternalServerError)
@@ -299,6 +307,22 @@ func TestImport(t *testing.T) {
 	f("{}", "--format xml", "ndjson, csv, influx or prometheus", "m@1767323045=2")
 	f(two, "--time-zone Rome", "Europe/Rome", "m@1767323045=2")
 	f(two, "--decimal-comma --decimal-point", "one of them", "m@1767323045=2")
+}
+
+func TestImportAtTheSeriesLimit(t *testing.T) {
+	const file = "timestamp,value,host\n1767323045,1,known\n1767323045,2,further\n"
+	s := newStore()
+	s.rejectedHost = "further"
+	for range 2 {
+		code, out := s.run(t, file, "--metric", "m")
+		if code != 1 || !strings.Contains(out, "too many series") || s.text() != `m{host="known"}@1767323045=1` {
+			t.Fatalf("exit code %d, %s; stored %s, want the known series once", code, out, s.text())
+		}
+	}
+	s.rejectedHost = ""
+	if code, out := s.run(t, file, "--metric", "m"); code != 0 || len(s.mu.samples) != 2 {
+		t.Errorf("without the limit: exit code %d, %s; stored %s", code, out, s.text())
+	}
 }
 
 // TestImportsAddUp imports growing parts of a file, several at once, while requests fail and samples are deleted. In

@@ -135,7 +135,15 @@ func (s *session) storeMissing(
 		out.stored, out.probe = 0, &probe{
 			before: known.before, spans: found.metrics, sent: map[string]int{}, always: round > 0,
 		}
-		if err := out.send(ctx, in, known, found); err != nil {
+		err = out.send(ctx, in, known, found)
+		if isSeriesLimit(err) && out.run == "" {
+			// The server has stored the series that fit, or repeats the outcome of an earlier import. Only another
+			// comparison tells which samples may be sent under a new key.
+			out.run = rand.Text()
+			continue
+		}
+		if err != nil {
+			out.stored += known.same - first.same
 			return nil, err
 		}
 		after, err := s.countEach(ctx, found)
@@ -168,9 +176,6 @@ type probe struct {
 
 // keysMax bounds how often the same file can be imported and deleted within an hour.
 const keysMax = 1000
-
-// seriesLimitKeysMax bounds the keys that are tried while the server reports its series limit.
-const seriesLimitKeysMax = 50
 
 // isStored reports whether the samples of the probe are stored.
 func (s *sender) isStored(ctx context.Context) (bool, error) {
@@ -259,12 +264,10 @@ func (s *sender) flushIfFull(ctx context.Context) error {
 func (s *sender) flush(ctx context.Context) error {
 	if len(s.absent) > 0 {
 		err := s.post(ctx, s.run)
-		for keys := 1; s.probe != nil && (err == nil || isSeriesLimit(err) && keys <= seriesLimitKeysMax); keys++ {
-			stored := false
-			if err == nil {
-				if stored, err = s.isStored(ctx); err != nil {
-					return err
-				}
+		for keys := 1; s.probe != nil && err == nil; keys++ {
+			var stored bool
+			if stored, err = s.isStored(ctx); err != nil {
+				return err
 			}
 			if stored {
 				if !s.probe.always {
