@@ -62,7 +62,7 @@ func limitFiles(root fs.FS) (files []string) {
 			if !slices.Contains(strings.Split(fields[1], ","), "memory") {
 				continue
 			}
-			hierarchy, names = cgroupDir+"/memory", []string{"memory.limit_in_bytes"} // version 1
+			hierarchy, names = cgroupDir+"/memory", []string{"memory.limit_in_bytes", "memory.stat"} // version 1
 		}
 		for group := path.Clean("/" + fields[2]); ; group = path.Dir(group) {
 			for _, name := range names {
@@ -81,6 +81,11 @@ func readLimit(root fs.FS, name string) (int64, bool) {
 	if err != nil {
 		return 0, false
 	}
-	limit, err := strconv.ParseInt(strings.TrimSpace(string(content)), 10, 64) // "max" means no limit
+	text := string(content)
+	// This line of memory.stat covers the ancestors that a container does not see.
+	if _, rest, found := strings.Cut(text, "hierarchical_memory_limit "); found {
+		text, _, _ = strings.Cut(rest, "\n")
+	}
+	limit, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64) // "max" means no limit
 	return limit, err == nil && limit > 0
 }

@@ -43,6 +43,10 @@ func TestMemoryBytes(t *testing.T) {
 			"sys/fs/cgroup/memory/a/memory.limit_in_bytes":     file("8192\n"),
 			"sys/fs/cgroup/memory/a/b:c/memory.limit_in_bytes": file("16384\n"),
 		}, 8192, true},
+		"version 1, hidden parent": {fstest.MapFS{
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": file("9223372036854771712\n"),
+			"sys/fs/cgroup/memory/memory.stat":           file("rss 1\nhierarchical_memory_limit 8192\ntotal_rss 1\n"),
+		}, 8192, true},
 		"group outside of the container": {fstest.MapFS{
 			"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/../../x\n"),
 			"sys/fs/cgroup/memory.max": file("4096\n"),
