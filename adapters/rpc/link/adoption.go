@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
@@ -13,6 +14,8 @@ import (
 const (
 	// adoptionBytesMax bounds a message after the greeting. The largest ones carry the encoded cluster state.
 	adoptionBytesMax = 8 << 20
+	// transferMax bounds sending such a message and storing it durably.
+	transferMax = 30 * time.Second
 	// adoptionIterations is the OWASP recommendation for PBKDF2 with SHA-256. It takes 0.15 s of CPU time.
 	adoptionIterations = 600_000
 	// rejectionBytesMax bounds the reason of a rejection.
@@ -119,6 +122,12 @@ func (d *Dialer) requestAdoption(
 	if len(key) == 0 {
 		return Status{}, Reject(NoAdoption, "this node has no secret to adopt with; set CLUSTER_SECRET on it")
 	}
+	limit := DialMax + HandshakeMax
+	if request.Offer != nil {
+		limit += transferMax
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	var status Status
 	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) {
 		_, err := x.sendHello(hello{Purpose: adoption, identity: identityOf(d.Keyring.Self(), d.Keyring.ClusterID())},
@@ -171,6 +180,9 @@ func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 	if err := writeMessage(x, greeting, verdict{Proof: x.proof(options.Key, endServer)}); err != nil {
 		return peer, err
 	}
+	if err := x.SetDeadline(time.Now().Add(transferMax)); err != nil { // The peer has proven the secret.
+		return peer, err
+	}
 	var request adoptionRequest
 	if err := readMessage(x, adopting, &request); err != nil {
 		return peer, err
@@ -210,7 +222,7 @@ func (s *Server) accept(offer Offer) error {
 	if id := s.options.Keyring.ClusterID(); id != "" && id != offer.ClusterID {
 		return errAdopted(self, id)
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, HandshakeMax)
+	ctx, cancel := context.WithTimeout(s.ctx, transferMax)
 	defer cancel()
 	return s.options.Adoption.Adopt(ctx, offer)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -44,11 +45,16 @@ func serveAdoptable(t *testing.T, adoptSecret []byte) *testServer {
 	return serve(t, options)
 }
 
-// TestAdoptionHandsOverTheKey runs in virtual time, so that a slow machine cannot exceed link.HandshakeMax.
+// TestAdoptionHandsOverTheKey sends a large state to a node that needs longer than a handshake to store it.
 func TestAdoptionHandsOverTheKey(t *testing.T) { synctest.Test(t, adoptionHandsOverTheKey) }
 
 func adoptionHandsOverTheKey(t *testing.T) {
 	options, taken := adoptable(t, secret)
+	store := options.Adoption.Adopt
+	options.Adoption.Adopt = func(ctx context.Context, o link.Offer) error {
+		time.Sleep(10 * link.HandshakeMax) // virtual
+		return errors.Join(ctx.Err(), store(ctx, o))
+	}
 	l := newPipeListener()
 	s := serveOn(t, l, options)
 	large := offer()

@@ -26,6 +26,8 @@ type Dialer struct {
 // connection has no deadlines. The error is a *RejectionError if either end rejects the link, and any other error if
 // the node is unreachable.
 func (d *Dialer) Dial(ctx context.Context, address string, node cluster.NodeID, purpose Purpose) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, DialMax+HandshakeMax)
+	defer cancel()
 	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) { return x.connect(d.Keyring, node, purpose) })
 	if err != nil {
 		return nil, fmt.Errorf("link to %s: %w", address, err)
@@ -33,10 +35,8 @@ func (d *Dialer) Dial(ctx context.Context, address string, node cluster.NodeID, 
 	return conn, nil
 }
 
-// run connects, upgrades and encrypts the connection, and runs handshake on it.
+// run connects, upgrades and encrypts the connection, and runs handshake on it. ctx must have a deadline.
 func (d *Dialer) run(ctx context.Context, address string, handshake func(*exchange) (Peer, error)) (*Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, DialMax+HandshakeMax)
-	defer cancel()
 	raw, err := d.open(ctx, address)
 	if err != nil {
 		return nil, err

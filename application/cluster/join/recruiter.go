@@ -21,6 +21,8 @@ const (
 	recheckInterval = 10 * time.Second
 	// ContactMax bounds one call of one node.
 	ContactMax = 2 * time.Second
+	// adoptionMax bounds the call that transfers the cluster state, which may have megabytes.
+	adoptionMax = 30 * time.Second
 )
 
 // Recruiter makes waiting nodes members of the cluster. It contacts the addresses that this node was configured with,
@@ -192,7 +194,7 @@ func ErrLivingNode(known cluster.Node, address string) error {
 
 // adopt sends the node its membership.
 func (r *Recruiter) adopt(ctx context.Context, address string, who outbound.Introduction) error {
-	ctx, cancel := context.WithTimeout(ctx, ContactMax)
+	ctx, cancel := context.WithTimeout(ctx, adoptionMax)
 	defer cancel()
 	encoded, err := meta.EncodeState(r.View.State())
 	if err != nil {
