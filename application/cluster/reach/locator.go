@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -67,12 +68,24 @@ type Locator struct {
 type place struct {
 	listed  string   // the address in the cluster state, which the rest refers to
 	learnt  []string // other addresses at which the node may respond, the newest first
+	stated  string   // the newest of those that comes from a configuration, not from the source of a connection
 	suspect bool     // the node may not respond, by what was seen since the last round
 	instead string   // the learnt address that works while listed does not, or ""
 	failed  int      // consecutive rounds in which the node did not respond at listed
 	unheard int      // consecutive rounds in which the node responded, but this leader had no report from it
 	failure error    // of the last probe
 	contact *contact // nil: not probed yet
+}
+
+// hasMoved reports whether instead should replace listed. An IP address that was merely observed never replaces a name:
+// the name service may be down, and the name outlives the address.
+func (p *place) hasMoved() bool {
+	return p.failed >= lastingRounds && (p.instead == p.stated || isIP(p.listed) || !isIP(p.instead))
+}
+
+func isIP(address string) bool {
+	_, err := netip.ParseAddrPort(address)
+	return err == nil
 }
 
 // contact is the result of the last probe of a node.
@@ -113,8 +126,18 @@ func (l *Locator) Address(id cluster.NodeID) (string, bool) {
 	return p.listed, true
 }
 
-// Learn remembers an address at which another member may respond.
+// Learn remembers an address that a configuration gives for another member.
 func (l *Locator) Learn(id cluster.NodeID, address string) {
+	l.learnFallback(id, address)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p := l.place(id); p != nil && address != p.listed {
+		p.stated = address
+	}
+}
+
+// learnFallback remembers an address at which another member may respond.
+func (l *Locator) learnFallback(id cluster.NodeID, address string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.place(id)
@@ -131,7 +154,7 @@ func (l *Locator) LearnFromLink(node cluster.Node, remote string) {
 	host, _, errRemote := net.SplitHostPort(remote)
 	_, port, errNamed := net.SplitHostPort(node.Address())
 	if errRemote == nil && errNamed == nil {
-		l.Learn(node.ID(), net.JoinHostPort(host, port))
+		l.learnFallback(node.ID(), net.JoinHostPort(host, port))
 	}
 	l.Learn(node.ID(), node.Address())
 }
@@ -175,7 +198,7 @@ func (l *Locator) Relocations() []outbound.Relocation {
 	var list []outbound.Relocation
 	for id, p := range l.mu.places {
 		if p.instead != "" {
-			list = append(list, outbound.Relocation{Node: id, Address: p.instead, Lasting: p.failed >= lastingRounds})
+			list = append(list, outbound.Relocation{Node: id, Address: p.instead, Lasting: p.hasMoved()})
 		}
 	}
 	slices.SortFunc(list, func(a, b outbound.Relocation) int { return cmp.Compare(a.Node.String(), b.Node.String()) })
@@ -186,9 +209,12 @@ func (l *Locator) Relocations() []outbound.Relocation {
 // group, and passes them to the leader.
 func (l *Locator) Report(ctx context.Context, r outbound.NodeReport) (outbound.ReportReply, error) {
 	for _, moved := range r.Relocations {
-		if moved.Node != l.Self {
+		switch {
+		case !moved.Lasting:
+			l.learnFallback(moved.Node, moved.Address)
+		case moved.Node != l.Self:
 			l.Learn(moved.Node, moved.Address)
-		} else if moved.Lasting {
+		default:
 			l.mu.Lock()
 			l.mu.own = moved.Address
 			l.mu.Unlock()

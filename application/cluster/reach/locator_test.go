@@ -251,3 +251,21 @@ func TestContactCountsFromTheLastResponse(t *testing.T) {
 		expect("it moved", true, 0, true)
 	})
 }
+
+// TestObservedAddressDoesNotReplaceAName has the name service fail, and then an operator give an IP address.
+func TestObservedAddressDoesNotReplaceAName(t *testing.T) {
+	r := newRig(t, true)
+	r.responds("b", "b:1", errUnreachable)
+	r.responds("b", "127.0.0.2:1", nil)
+	r.responds("c", "c:1", nil)
+	b, _ := r.view.State().Node(states.ID(t, "b"))
+	r.LearnFromLink(b, "127.0.0.2:40000")
+	for range 2 * lastingRounds { // the mock expects no proposal
+		r.Round(t.Context())
+	}
+	r.wantAddress("b", "127.0.0.2:1")
+
+	r.Learn(b.ID(), "127.0.0.2:1")
+	r.proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return([]byte(`{"format":1}`), nil)
+	r.Round(t.Context())
+}
