@@ -27,6 +27,7 @@ type Silences struct {
 	documents outbound.Documents
 	features  outbound.Features
 	clock     outbound.Clock
+	times     outbound.LeaderReplies
 	entropy   outbound.Entropy
 	mu        struct {
 		sync.Mutex
@@ -43,9 +44,10 @@ type compiledSilence struct {
 
 // NewSilences returns the silences that are stored in documents.
 func NewSilences(
-	documents outbound.Documents, features outbound.Features, clock outbound.Clock, entropy outbound.Entropy,
+	documents outbound.Documents, features outbound.Features, clock outbound.Clock, times outbound.LeaderReplies,
+	entropy outbound.Entropy,
 ) *Silences {
-	return &Silences{documents: documents, features: features, clock: clock, entropy: entropy}
+	return &Silences{documents: documents, features: features, clock: clock, times: times, entropy: entropy}
 }
 
 // Mute implements outbound.Silencer.
@@ -171,7 +173,7 @@ func (s *Silences) SetSilence(ctx context.Context, next silence.Silence) (string
 			return "", err
 		}
 	}
-	s.deleteExpired(ctx, now)
+	s.deleteExpired(ctx)
 	return next.ID, nil
 }
 
@@ -206,12 +208,15 @@ func (s *Silences) put(ctx context.Context, one silence.Silence) error {
 	return err
 }
 
-// deleteExpired deletes the silences that expired long ago. The next call retries what fails.
-func (s *Silences) deleteExpired(ctx context.Context, now time.Time) {
+// deleteExpired deletes the silences that expired long ago by the retention time, which does not follow jumps of
+// the clocks. The next call retries what fails.
+func (s *Silences) deleteExpired(ctx context.Context) {
+	guarded, known := s.times.Times().Earliest()
 	list, err := s.list()
-	if err != nil {
+	if err != nil || !known {
 		return
 	}
+	now := guarded.Time()
 	list = slices.DeleteFunc(list, func(one silence.Silence) bool { return one.State(now) != silence.Expired })
 	slices.SortFunc(list, func(a, b silence.Silence) int {
 		return cmp.Or(b.EndsAt.Compare(a.EndsAt), cmp.Compare(a.ID, b.ID))

@@ -65,7 +65,7 @@ func (o *one) Uint64() uint64 { o.n++; return o.n }
 func TestSilences(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		documents := &shelf{changed: make(chan struct{})}
-		s := notify.NewSilences(documents, cluster.FormatLevel(4), clock{time.Now()}, &one{})
+		s := notify.NewSilences(documents, cluster.FormatLevel(4), clock{time.Now()}, &environment{}, &one{})
 		disk, other := map[string]string{"alertname": "DiskFull", "host": "a"}, map[string]string{"alertname": "Hot"}
 		now := time.Now().UTC()
 		first := silence.Silence{
@@ -129,7 +129,7 @@ func TestSilences(t *testing.T) {
 func TestWrongSilences(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := notify.NewSilences(&shelf{changed: make(chan struct{})}, cluster.FormatLevel(4),
-			clock{time.Now()}, &one{})
+			clock{time.Now()}, &environment{}, &one{})
 		good := []silence.Matcher{{Name: "a", Value: "b"}}
 		for what, wrong := range map[string]silence.Silence{
 			"no matcher": {EndsAt: time.Now().Add(time.Hour)},
@@ -161,10 +161,32 @@ func TestLongSilences(t *testing.T) {
 		{Name: "host", Value: strings.Repeat("a.lan|b.lan|c.lan|", 1000) + "d.lan", IsRegex: true},
 	}}
 	for level, want := range map[cluster.FormatLevel]error{4: cluster.ErrLongMatchers, 5: nil} {
-		s := notify.NewSilences(&shelf{changed: make(chan struct{})}, level, clock{time.Now()}, &one{})
+		s := notify.NewSilences(&shelf{changed: make(chan struct{})}, level, clock{time.Now()}, &environment{}, &one{})
 		_, err := s.SetSilence(t.Context(), long)
 		if muted := s.Mute(map[string]string{"host": "d.lan"}); !errors.Is(err, want) || muted != (want == nil) {
 			t.Errorf("level %d: %v, muted: %v, want %v", level, err, muted, want)
 		}
 	}
+}
+
+func TestClockJumpDeletesNoSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var times environment
+		times.trusted.Store(time.Now().UnixMicro())
+		documents := &shelf{changed: make(chan struct{})}
+		s := notify.NewSilences(documents, cluster.FormatLevel(4), clock{time.Now()}, &times, &one{})
+		for range 2 {
+			_, err := s.SetSilence(t.Context(), silence.Silence{
+				Matchers: []silence.Matcher{{Name: "alertname", Value: "Hot"}},
+				EndsAt:   time.Now().Add(time.Hour), CreatedBy: "ops", Comment: "new fans",
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(365 * 24 * time.Hour) // virtual; the retention time does not follow
+		}
+		if got := len(documents.list); got != 2 {
+			t.Errorf("%d silences, want 2", got)
+		}
+	})
 }
