@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/deletion"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
@@ -22,11 +21,12 @@ func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[st
 	if err := deletion.CheckBody(x, r, s.bodies); err != nil {
 		return err
 	}
-	var req inbound.DeleteRequest
-	if req.Metric, err = pathMetric(vars["name"]); err != nil {
+	var selector metric.Selector
+	if selector.Metric, err = pathMetric(vars["name"]); err != nil {
 		return err
 	}
-	if req.Range, err = p.TimeRange(); err != nil {
+	span, err := p.TimeRange()
+	if err != nil {
 		return err
 	}
 	for _, end := range []string{"from", "to"} {
@@ -34,30 +34,17 @@ func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[st
 			x.Changes(end, text)
 		}
 	}
-	selector := metric.Selector{Metric: req.Metric}
 	if selector.Matchers, err = p.Matchers(); err != nil {
 		return err
 	}
-	if _, dryRun := p.Get(deletion.DryRun); dryRun || !selector.Matchers.IsZero() {
-		d := inbound.SeriesDeletion{Selectors: []metric.Selector{selector}, Range: req.Range}
-		preview, err := deletion.Run(x, r, p, s.ports.Deletions, d)
-		if preview == nil {
-			return err
-		}
-		return x.SendValue(r, http.StatusOK, preview)
+	d := inbound.SeriesDeletion{
+		Selectors: []metric.Selector{selector}, Range: span, AllowClusterState: selector.Matchers.IsZero(),
 	}
-	timeout, err := p.Timeout()
-	if err != nil {
+	preview, err := deletion.Run(x, r, p, s.ports.Deletions, d)
+	if preview == nil {
 		return err
 	}
-	ctx, cancel := admission.Bounded(r, timeout, admission.RecordTimeoutMax)
-	defer cancel()
-	reply, err := s.ports.Recorder.Delete(ctx, req)
-	if err != nil {
-		return err
-	}
-	deletion.Respond(x, reply)
-	return nil
+	return x.SendValue(r, http.StatusOK, preview)
 }
 
 // pathMetric decodes a metric name from an encoded path segment.

@@ -12,9 +12,15 @@ import (
 )
 
 // fakeDeletions notes what it is to delete. It does not know the metric "none".
-type fakeDeletions struct{ deleted string }
+type fakeDeletions struct {
+	deleted string
+	instead func(context.Context, inbound.SeriesDeletion) (inbound.DeleteReply, error) // if not nil
+}
 
-func (f *fakeDeletions) Delete(_ context.Context, d inbound.SeriesDeletion) (inbound.DeleteReply, error) {
+func (f *fakeDeletions) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound.DeleteReply, error) {
+	if f.instead != nil {
+		return f.instead(ctx, d)
+	}
 	if d.Selectors[0].Metric.String() == "none" {
 		return inbound.DeleteReply{}, fault.New(fault.NotFound, "metric_not_found", "m")
 	}

@@ -108,7 +108,6 @@ func TestAudit(t *testing.T) {
 		scoped(t)(c)
 		c.Logger = c.Logger.Level(zerolog.ErrorLevel)
 	})
-	rg.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).AnyTimes()
 	rg.cluster.EXPECT().SetRetention(gomock.Any(), gomock.Any()).AnyTimes()
 	rg.cluster.EXPECT().AddNode(gomock.Any(), gomock.Any()).AnyTimes().
 		Return(inbound.AddedNode{}, fault.New(fault.Unavailable, "no_answer", "silent"))

@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/mock/gomock"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/deletion"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -125,10 +125,9 @@ func TestGoldenDelete(t *testing.T) {
 	rg := newRig(t, nil)
 	var tr transcript
 	var failure error
-	rg.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-			return inbound.DeleteReply{Samples: 17, Counted: req.Range == aggregate.AllTime()}, failure
-		})
+	rg.deletions.instead = func(_ context.Context, d inbound.SeriesDeletion) (inbound.DeleteReply, error) {
+		return inbound.DeleteReply{Samples: 17, Counted: d.Range == aggregate.AllTime()}, failure
+	}
 	f := func(target string, err error) {
 		failure = err
 		r := request("DELETE", target, "")
@@ -154,16 +153,15 @@ func TestDeleteNamesMetricAndRange(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rg.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).
-			DoAndReturn(func(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-				if req.Metric.String() != name || req.Range != want {
-					t.Errorf("%s: the request is %+v, want %s in %v", target, req, name, want)
-				}
-				if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > admission.RecordTimeoutMax {
-					t.Errorf("%s: no deadline", target)
-				}
-				return inbound.DeleteReply{}, nil
-			})
+		rg.deletions.instead = func(ctx context.Context, d inbound.SeriesDeletion) (inbound.DeleteReply, error) {
+			if d.Selectors[0].Metric.String() != name || d.Range != want {
+				t.Errorf("%s: the request is %+v, want %s in %v", target, d, name, want)
+			}
+			if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > deletion.TimeoutMax {
+				t.Errorf("%s: no deadline", target)
+			}
+			return inbound.DeleteReply{}, nil
+		}
 		if w := rg.do(request("DELETE", target, "")); w.Code != http.StatusNoContent || w.Body.Len() > 0 {
 			t.Errorf("%s: %d %s", target, w.Code, w.Body)
 		}

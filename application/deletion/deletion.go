@@ -101,7 +101,7 @@ func (s *Service) check(d inbound.SeriesDeletion) error {
 	for _, selector := range d.Selectors {
 		whole := !selector.Metric.IsZero() && selector.Matchers.IsZero()
 		switch {
-		case selector.Metric.IsClusterState():
+		case selector.Metric.IsClusterState() && !d.AllowClusterState:
 			return fault.Newf(fault.Forbidden, "series_not_allowed",
 				"the metric %s holds the cluster's own state, whose series cannot be deleted by selector",
 				selector.Metric)

@@ -14,6 +14,8 @@ const DeletionSelectorsMax = 100
 type SeriesDeletion struct {
 	Selectors []metric.Selector
 	Range     aggregate.TimeRange // not zero
+	// AllowClusterState lets a selector name a metric of the cluster's own state.
+	AllowClusterState bool
 }
 
 // DeletionPreview is what one selector of a SeriesDeletion would delete.

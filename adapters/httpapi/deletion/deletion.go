@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// TimeoutMax bounds a deletion by selectors, or its preview.
+// TimeoutMax bounds a deletion, or its preview.
 const TimeoutMax = 30 * time.Second
 
 // DryRun is the parameter that requests a preview instead of the deletion.
