@@ -148,7 +148,7 @@ func (m *member) ports() httpapi.Ports {
 	})
 	return httpapi.Ports{
 		Recorder:  recorder,
-		Deletions: tally.Deletions{Deletions: deletions, Queries: m.authorizedQueries},
+		Deletions: tally.Deletions{Deletions: m.awaitingArchive(deletions), Queries: m.authorizedQueries},
 		Queries:   m.authorizedQueries, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 		Routing: authz.NewRouting(m.monitoring.routing), Features: m.view, Archive: &authz.Archive{Next: m.archive},

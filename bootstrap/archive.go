@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/archive"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	domain "github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 // archiveBehindAfter is how long the archive may be behind: it is when it is first given years of history.
@@ -73,4 +74,9 @@ func (m *member) showArchive() {
 	flag(telemetry.ArchiveReadOnly, func(s domain.State) bool {
 		return s.Role == domain.Reader || s.Role == domain.Fenced
 	})
+}
+
+// awaitingArchive returns deletions that wait for the archive's store.
+func (m *member) awaitingArchive(next inbound.Deletions) inbound.Deletions {
+	return archive.Deletions{Deletions: next, Archive: m.archive}
 }

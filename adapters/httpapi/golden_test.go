@@ -36,7 +36,7 @@ func (tr *transcript) add(r *http.Request, shown string, w *httptest.ResponseRec
 	fmt.Fprintf(&tr.Buffer, "> %s %s %s\n< %d", r.Method, r.URL.RequestURI(), shown, w.Code)
 	for _, h := range []string{
 		"Allow", "Retry-After", "Www-Authenticate", headerLevel, headerNext, influx.HeaderSkipped,
-		"X-RaftMetrics-Deleted", "X-Influxdb-Version",
+		"X-RaftMetrics-Deleted", "X-RaftMetrics-Warning", "X-Influxdb-Version",
 	} {
 		if v := w.Header()[h]; len(v) > 0 {
 			fmt.Fprintf(&tr.Buffer, " %s: %s;", h, strings.Join(v, ", "))

@@ -126,7 +126,8 @@ func TestGoldenDelete(t *testing.T) {
 	var tr transcript
 	var failure error
 	rg.deletions.instead = func(_ context.Context, d inbound.SeriesDeletion) (inbound.DeleteReply, error) {
-		return inbound.DeleteReply{Samples: 17, Counted: d.Range == aggregate.AllTime()}, failure
+		whole := d.Range == aggregate.AllTime()
+		return inbound.DeleteReply{Samples: 17, Counted: whole, ArchivePending: !whole}, failure
 	}
 	f := func(target string, err error) {
 		failure = err

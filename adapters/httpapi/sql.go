@@ -14,9 +14,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// headerWarning carries the warnings of a result whose body has only rows.
-const headerWarning = "X-RaftMetrics-Warning"
-
 // getSQL runs the statement in the parameter q, for tools that take only a URL. Its default format is CSV.
 func (s *Server) getSQL(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	p, err := params.Parse(r, "q", "format", "level", "freshness", "timeout")
@@ -57,7 +54,7 @@ func (s *Server) serveSQL(
 ) (err error) {
 	req := inbound.StatementRequest{Warn: func(warnings []string) {
 		for _, warning := range warnings {
-			x.Header().Add(headerWarning, warning)
+			x.Header().Add(response.HeaderWarning, warning)
 		}
 	}}
 	if req.Requirement, err = p.Requirement(); err != nil {

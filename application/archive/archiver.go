@@ -138,8 +138,8 @@ func (a *Archiver) work(ctx context.Context) (more bool, err error) {
 	role, tasks := a.state().Role, []task{a.reopen}
 	if err == nil && role == archive.Writer {
 		tasks = []task{
-			a.writeOwed, a.probe, a.closeDays, a.write, a.repair, a.expire, a.rewrite, a.reopen, a.publish,
-			a.deriveMonth, a.drop, a.takeOver, a.collectMonths, a.collect,
+			a.publishDeletions, a.writeOwed, a.probe, a.closeDays, a.write, a.repair, a.expire, a.rewrite, a.reopen,
+			a.publish, a.deriveMonth, a.drop, a.takeOver, a.collectMonths, a.collect,
 		}
 	}
 	errs := []error{errBound, err}
@@ -218,6 +218,14 @@ func (a *Archiver) bind(ctx context.Context, b archive.Boundary) error {
 	}
 	a.bound = b
 	return nil
+}
+
+// publishDeletions publishes new tombstones ahead of the rewrites that they cause, since their clients wait for that.
+func (a *Archiver) publishDeletions(ctx context.Context, s archive.State, now metric.Timestamp) (bool, error) {
+	if n := len(s.Deletions); n == 0 || s.Deletions[n-1].Revision <= a.published.Revision {
+		return false, nil
+	}
+	return a.publish(ctx, s, now)
 }
 
 // publish writes the index of the state, unless the last one shows that a copy of this cluster writes too.

@@ -99,6 +99,8 @@ func (r DeleteRequest) Metrics() []metric.Metric {
 type DeleteReply struct {
 	Samples uint64 // that this call deleted, without those whose values are not finite
 	Counted bool   // Samples is exact; otherwise a shard did not say how many it deleted
+	// ArchivePending is set if the archive's store is not known to have recorded the deletion.
+	ArchivePending bool
 }
 
 // Recorder stores and deletes samples.

@@ -249,6 +249,7 @@ func metricDeletion(name string, query url.Values) client.Request {
 func (s *session) sendDeletion(ctx context.Context, req client.Request, previewed int) (deleted string, err error) {
 	deleted = "the samples"
 	req.Header = func(h http.Header) {
+		s.warn(h.Values("X-RaftMetrics-Warning"))
 		if count, err := strconv.Atoi(h.Get("X-RaftMetrics-Deleted")); err == nil && count >= previewed {
 			deleted = plural(count, "sample")
 		}

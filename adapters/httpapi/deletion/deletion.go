@@ -24,6 +24,9 @@ const DryRun = "dry_run"
 // this capitalization, not Go's canonical one.
 const headerDeleted = "X-RaftMetrics-Deleted"
 
+const warningArchivePending = "the archive's store has not recorded this deletion yet; if this cluster is lost " +
+	"before it has, repeat the deletion on the cluster that adopts the archive"
+
 // auditBytesMax bounds the selectors in an audit line.
 const auditBytesMax = 16 << 10
 
@@ -90,6 +93,9 @@ func Run(
 func Respond(x *response.Exchange, reply inbound.DeleteReply) {
 	if reply.Counted {
 		x.Header()[headerDeleted] = []string{strconv.FormatUint(reply.Samples, 10)}
+	}
+	if reply.ArchivePending {
+		x.Header()[response.HeaderWarning] = []string{warningArchivePending}
 	}
 	x.WriteHeader(http.StatusNoContent)
 }

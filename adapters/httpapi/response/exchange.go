@@ -40,6 +40,9 @@ type Dialect struct {
 	PasswordInQuery bool
 }
 
+// HeaderWarning carries the warnings of a response whose body has no place for them.
+const HeaderWarning = "X-RaftMetrics-Warning"
+
 // Exchange is one request and its response. Endpoints write to it, and it records what the access log needs.
 type Exchange struct {
 	http.ResponseWriter

@@ -22,10 +22,11 @@ export async function confirmDeletion(selection, signal, report) {
   let previewed = 0; // Unlike the response to the deletion, it includes native histograms.
   const onSubmit = async () => {
     if (name.value !== selection.metric) throw new Error("Nothing was deleted: type the name of the metric first.");
-    let deleted;
+    let deleted, warning;
     try {
       const { headers } = await request(url(path, [["match[]", selector]]), { method: "POST", raw: true });
       deleted = headers.get("X-RaftMetrics-Deleted");
+      warning = headers.get("X-RaftMetrics-Warning");
     } catch (failure) {
       const message = `The deletion failed: ${failure.message.replace(/\.?$/, ".")} ${adviceFor(failure)}`;
       const problem = el("p", { class: "problem" }, message);
@@ -36,6 +37,7 @@ export async function confirmDeletion(selection, signal, report) {
     close();
     const what = deleted === null || Number(deleted) < previewed ? "all samples" : counted(Number(deleted), "sample");
     report(el("p", {}, `Deleted ${what} of `, el("code", {}, selector), "."),
+      ...(warning ? [el("p", { class: "problem" }, `Warning: ${warning}.`)] : []),
       stopping(selection));
   };
   const { element, close, fail } = dialog({ title: titleOf(selection), action: "Delete", onSubmit },
