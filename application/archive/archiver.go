@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
@@ -23,6 +24,9 @@ const (
 	retryFactor = 10
 	// turn is how long a task with a backlog takes further steps before the others get their turn.
 	turn = time.Minute
+	// contactMax bounds the two small requests with which a pass begins. A failure that has taken as long is reported
+	// without a second attempt.
+	contactMax = 30 * time.Second
 	// passMax bounds a pass. Stores and shards give up much sooner on a call that stalls.
 	passMax = 24 * time.Hour
 )
@@ -131,10 +135,10 @@ type task func(ctx context.Context, s archive.State, now metric.Timestamp) (more
 func (a *Archiver) work(ctx context.Context) (more bool, err error) {
 	errBound := a.bind(ctx, a.state().Boundary())
 	if a.state().Role == archive.Attaching {
-		err = a.attach(ctx, a.state())
+		err = a.reportIfSlow(ctx, func() error { return a.attach(ctx, a.state()) })
 		return err == nil, err
 	}
-	err = a.checkWriter(ctx, a.state())
+	err = a.reportIfSlow(ctx, func() error { return a.contact(ctx) })
 	role, tasks := a.state().Role, []task{a.reopen}
 	if err == nil && role == archive.Writer {
 		tasks = []task{
@@ -159,11 +163,35 @@ func (a *Archiver) repeat(ctx context.Context, role archive.Role, t task) (bool,
 		if !leads || s.Role != role || s.URL != a.url {
 			return false, nil
 		}
-		if more, err := t(ctx, s, now); err != nil || !more {
+		var more bool
+		err := a.reportIfSlow(ctx, func() (err error) {
+			more, err = t(ctx, s, now)
+			return err
+		})
+		if err != nil || !more {
 			return false, err
 		}
 	}
 	return true, nil
+}
+
+// contact is checkWriter without the store's patient retries, so that a store that hangs is noticed.
+func (a *Archiver) contact(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, contactMax,
+		fault.Newf(fault.Unavailable, outbound.CodeObjectStore, "%s did not respond within %v", a.url, contactMax))
+	defer cancel()
+	return a.checkWriter(ctx, a.state())
+}
+
+// reportIfSlow reports a slow failure of do immediately, since each further task may take as long to fail.
+func (a *Archiver) reportIfSlow(ctx context.Context, do func() error) error {
+	began := a.Clock.Monotonic()
+	err := do()
+	if err == nil || errors.Is(err, archive.ErrChanged) || a.Clock.Monotonic()-began < contactMax {
+		return err
+	}
+	a.failed = true
+	return errors.Join(err, a.report(ctx, err))
 }
 
 // report shows a failure on all nodes, through the state, once two passes in a row have failed.

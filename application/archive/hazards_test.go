@@ -1,11 +1,13 @@
 package archive
 
 import (
+	"context"
 	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/mock/gomock"
@@ -17,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // The tests of this file are those that the table in DESIGN.md names.
@@ -99,6 +102,29 @@ func TestStoreDown(t *testing.T) {
 	if got := w.admin.FindFailing() + w.admin.FindBehind(); got != "" {
 		t.Errorf("after the outage: %s", got)
 	}
+}
+
+// hangingStore never responds to a listing.
+type hangingStore struct{ store }
+
+func (hangingStore) List(ctx context.Context, _ string, _ func(outbound.ObjectInfo) error) error {
+	<-ctx.Done()
+	return context.Cause(ctx)
+}
+
+func TestStoreHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := archived(t)
+		stores := outboundmock.NewMockObjectStores(gomock.NewController(t))
+		stores.EXPECT().Open(url).Return(hangingStore{}, nil)
+		w.archiver.Stores = stores
+		w.archiver.Clock = states.Clock{}
+		began := time.Now()
+		wantCode(t, errOf(w.archiver.Pass(t.Context())), outbound.CodeObjectStore)
+		if got := w.admin.FindFailing(); !strings.Contains(got, "did not respond") || time.Since(began) > time.Minute {
+			t.Errorf("the problem is %q after %v", got, time.Since(began))
+		}
+	})
 }
 
 func TestStoreReplaced(t *testing.T) {
