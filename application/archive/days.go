@@ -2,9 +2,7 @@ package archive
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -57,10 +55,13 @@ func (a *Archiver) repair(ctx context.Context, s archive.State, _ metric.Timesta
 	return true, a.writeDay(ctx, s, s.Damaged[i])
 }
 
-// writeDay makes what the shards have of a day its version.
+// writeDay makes what the shards have of a day its version, unless that would lose archived samples.
 func (a *Archiver) writeDay(ctx context.Context, s archive.State, day archive.Day) error {
 	if _, replaces := s.Version(day); !replaces && len(s.Versions) >= archive.DaysMax {
 		return archive.ErrFull
+	}
+	if err := a.checkReplaceable(ctx, s, day); err != nil {
+		return err
 	}
 	v, found, err := a.Files.WriteDay(ctx, s.URL, day, a.attempt(s), a.Shards.Read(day))
 	if err != nil {
@@ -129,11 +130,11 @@ func (a *Archiver) dropDay(
 	if err := a.check(ctx, s, v); err != nil {
 		return false, err
 	}
-	equal, err := a.equalsShards(ctx, s, v)
+	surplus, err := a.surplusOf(ctx, s, v)
 	if err != nil {
 		return false, err
 	}
-	if !equal {
+	if len(surplus) > 0 {
 		return false, a.writeAgain(ctx, s, v.Day)
 	}
 	if err := a.Nodes.ReadManifest(ctx, s.URL, v); err != nil {
@@ -156,41 +157,4 @@ func (a *Archiver) writeAgain(ctx context.Context, s archive.State, day archive.
 	}
 	return fault.Newf(fault.Unavailable, "archive_differs",
 		"the archived day %s differed from the shards, and was written again", day)
-}
-
-// equalsShards compares the number of samples of each metric. Where a part of the day has expired, the shards may have
-// fewer.
-func (a *Archiver) equalsShards(ctx context.Context, s archive.State, v archive.Version) (bool, error) {
-	manifest, err := a.Files.Manifest(ctx, s.URL, v)
-	if err != nil {
-		return false, err
-	}
-	surplus := map[metric.Metric]int64{}
-	for _, m := range manifest.Metrics {
-		name, err := metric.New(m.Name)
-		if err != nil {
-			return false, err
-		}
-		surplus[name] = m.Samples
-	}
-	for source := a.Shards.Read(v.Day); ; {
-		series, err := source.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return false, err
-		}
-		if _, known := surplus[series.Series.Name()]; !known {
-			return false, nil
-		}
-		surplus[series.Series.Name().Clone()] -= int64(series.Len())
-	}
-	for name, n := range surplus {
-		expires := func(c archive.Cutoffs) bool { return c.Hides(name, v.Day.Start()) }
-		if n < 0 || n > 0 && !slices.ContainsFunc(s.Cutoffs, expires) {
-			return false, nil
-		}
-	}
-	return true, nil
 }

@@ -173,8 +173,10 @@ func TestDeletionWithoutTombstone(t *testing.T) {
 	w := archived(t)
 	w.fail("change")
 	wantCode(t, errOf(w.remove("a", today-5, today-4)), errInjected.Code())
-	w.intercept, w.want = nil, w.visible()
+	w.intercept = nil
 	w.wait(day)
+	wantCode(t, w.passes(), "archive_differs")
+	must(w.remove("a", today-5, today-4))
 	w.settle()
 	w.wantDays(today-1, today-4)
 }
