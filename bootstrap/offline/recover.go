@@ -113,6 +113,11 @@ func fillNode(ctx context.Context, s Settings, from *sources, cmd *cobra.Command
 	if err != nil {
 		return err
 	}
+	for _, old := range from.nodes {
+		if err := to.dir.InheritPages(old.Dir); err != nil {
+			return errors.Join(err, to.discard())
+		}
+	}
 	p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 	err = from.Fill(ctx, to, p)
 	p.End()

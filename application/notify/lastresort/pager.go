@@ -3,6 +3,7 @@
 package lastresort
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -39,10 +40,12 @@ type Owners interface {
 
 // PageStore keeps a firing page for the node's next process, which must resolve it. Paging does not depend on it.
 type PageStore interface {
-	// SavePage stores the page, or removes it if summary is empty. It may block.
-	SavePage(summary string, fired time.Time) error
+	// SavePage stores the page of a node, or removes it if summary is empty. "" is this node. It may block.
+	SavePage(node, summary string, fired time.Time) error
 	// Page returns the stored page, or an empty summary.
-	Page() (summary string, fired time.Time)
+	Page(node string) (summary string, fired time.Time)
+	// InheritedPages returns the other nodes with a stored page: this node was recovered from their directories.
+	InheritedPages() []string
 }
 
 // Config is what a Pager needs.
@@ -66,6 +69,8 @@ type Config struct {
 type Pager struct {
 	c        Config
 	detector *detector
+	// inherited is the node whose page this pager only resolves, or "".
+	inherited string
 	// page is the newest state of the alert, or nil if it has never fired. Each state has a pointer of its own.
 	page       atomic.Pointer[notification.Notification]
 	lastOutage time.Duration // monotonic; belongs to update
@@ -93,29 +98,43 @@ func (p *Pager) Run(ctx context.Context) error {
 			return nil
 		}
 	}
-	if summary, fired := p.c.Store.Page(); summary != "" {
-		p.lastOutage = p.c.Clock.Monotonic()
-		p.fire(summary, fired)
-	}
 	var loops sync.WaitGroup
 	defer loops.Wait()
-	loops.Go(func() { p.save(ctx) })
 	loops.Go(func() {
 		p.detector.probe(ctx)
 		for sleep(ctx, p.c.Timer, probeInterval) {
 			p.detector.probe(ctx)
 		}
 	})
+	for _, node := range p.c.Store.InheritedPages() {
+		heir := &Pager{c: p.c, detector: p.detector, inherited: node}
+		loops.Go(func() { heir.notify(ctx, func() string { return "" }) })
+	}
+	p.notify(ctx, p.detector.check)
+	return nil
+}
+
+// notify sends the alert until ctx ends, beginning with the stored page. check returns the cause of an outage, or "".
+func (p *Pager) notify(ctx context.Context, check func() string) {
+	if summary, fired := p.c.Store.Page(p.inherited); summary != "" {
+		p.lastOutage = p.c.Clock.Monotonic()
+		p.fire(summary, fired)
+	}
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	loops.Go(func() { p.save(ctx) })
 	loops.Go(func() { p.sendToAlertmanagers(ctx) })
 	loops.Go(func() { p.route(ctx) })
 	if p.c.Webhook != nil {
 		loops.Go(func() { p.sendToWebhook(ctx) })
 	}
 	for sleep(ctx, p.c.Timer, tick) {
-		p.update(p.detector.check())
+		p.update(check())
 	}
-	return nil
 }
+
+// instance returns the node that the alert is about.
+func (p *Pager) instance() string { return cmp.Or(p.inherited, p.c.Self.String()) }
 
 // save keeps the store up to date.
 func (p *Pager) save(ctx context.Context) {
@@ -129,7 +148,7 @@ func (p *Pager) save(ctx context.Context) {
 		if page.Fires() {
 			summary = page.Annotations["summary"]
 		}
-		if err := p.c.Store.SavePage(summary, page.Fired); err != nil {
+		if err := p.c.Store.SavePage(p.inherited, summary, page.Fired); err != nil {
 			p.c.Observer.TaskFailed("note the page of last resort for the next start", err)
 			continue
 		}
@@ -161,7 +180,7 @@ func (p *Pager) update(cause string) {
 
 func (p *Pager) fire(summary string, since time.Time) {
 	identity := map[string]string{
-		"alertname": AlertName, "severity": "critical", "job": "raftmetrics", "instance": p.c.Self.String(),
+		"alertname": AlertName, "severity": "critical", "job": "raftmetrics", "instance": p.instance(),
 	}
 	labels, keep := p.c.Decorator.Labels(identity)
 	if !keep || len(labels) == 0 {

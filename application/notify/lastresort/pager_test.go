@@ -1,6 +1,7 @@
 package lastresort_test
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -36,6 +37,8 @@ type world struct {
 	outbound.Alertmanagers
 	t     *testing.T
 	pager *lastresort.Pager
+	// inherited is the node of the saved page, if that is not a.
+	inherited string
 
 	noQuorum, diskHangs, diskFull, stalled, peerStores, silenced, webhookDown atomic.Bool
 
@@ -46,7 +49,7 @@ type world struct {
 	fired   time.Time
 }
 
-func (w *world) SavePage(summary string, fired time.Time) error {
+func (w *world) SavePage(_, summary string, fired time.Time) error {
 	if w.diskFull.Load() {
 		return errDown
 	}
@@ -57,7 +60,12 @@ func (w *world) SavePage(summary string, fired time.Time) error {
 	return nil
 }
 
-func (w *world) Page() (string, time.Time) {
+func (w *world) InheritedPages() []string { return strings.Fields(w.inherited) }
+
+func (w *world) Page(node string) (string, time.Time) {
+	if node != w.inherited {
+		return "", time.Time{}
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.saved, w.fired
@@ -102,6 +110,9 @@ func (w *world) Send(list []notification.Notification) {
 func (w *world) Post(_ context.Context, n notification.Notification) error {
 	if w.webhookDown.Load() {
 		return errDown
+	}
+	if got, want := n.Labels["instance"], cmp.Or(w.inherited, "a"); got != want {
+		w.t.Errorf("the instance is %q, want %q", got, want)
 	}
 	w.note("webhook", n.Fires(), n.Annotations)
 	return nil
@@ -187,7 +198,7 @@ func TestNextProcessResolvesThePage(t *testing.T) {
 		w.noQuorum.Store(true)
 		want := w.expect(70*time.Second, firing...)
 		next := &world{t: w.t}
-		next.saved, next.fired = w.Page()
+		next.saved, next.fired = w.Page("")
 		next.noQuorum.Store(true)
 		next.start()
 		if got := next.expect(30*time.Second, firing...); got != want {
@@ -195,8 +206,20 @@ func TestNextProcessResolvesThePage(t *testing.T) {
 		}
 		next.noQuorum.Store(false)
 		next.expect(20*time.Second, resolved...)
-		if summary, _ := next.Page(); summary != "" || next.pager.Outage() != nil {
+		if summary, _ := next.Page(""); summary != "" || next.pager.Outage() != nil {
 			w.t.Errorf("after the resolution %q is stored, and Outage is %v", summary, next.pager.Outage())
+		}
+	})
+}
+
+func TestInheritedPageIsResolved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t, inherited: "lost", saved: "lost cannot store", fired: time.Now()}
+		w.start()
+		w.expect(5*time.Second, firing...)
+		w.expect(20*time.Second, resolved...)
+		if summary, _ := w.Page("lost"); summary != "" {
+			t.Errorf("after the resolution %q is stored", summary)
 		}
 	})
 }

@@ -15,7 +15,7 @@ var _ outbound.RoutingTerm = (*memoryTerm)(nil)
 // route gives the alert to a dispatcher of its own, which applies routes, silences, time intervals, retries and repeats
 // as for any alert. Each state and each configuration gets a new one, which does not wait for group_interval.
 func (p *Pager) route(ctx context.Context) {
-	term := &memoryTerm{prefix: "last-resort/" + p.c.Self.String() + ":"}
+	term := &memoryTerm{prefix: "last-resort/" + p.instance() + ":"}
 	term.mu.log = map[string]routing.LogEntry{}
 	var routed *notification.Notification
 	var generation uint64
