@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 // Position is a position in the log of a shard. The zero Position is before every entry.
@@ -21,8 +22,9 @@ const foundingIndex = 1
 type Replica struct {
 	Source string // the directory, for display
 
-	Path string   // of the file; "" without one that can be read
-	File Position // of the newest entry in the file
+	Path string     // of the file; "" without one that can be read
+	File Position   // of the newest entry in the file
+	Loss shard.Loss // of a file that was salvaged
 
 	HasLog   bool
 	LogStart uint64   // the index before the first entry in the log
@@ -43,7 +45,7 @@ func (c Replica) End() Position {
 // continues reports whether the log of c continues the file of base. One that ends before that file does not.
 func (c Replica) continues(base Replica) bool {
 	starts := base.File.Index >= c.LogStart || base.File.Index == 0 && c.LogStart <= foundingIndex
-	return c.HasLog && starts && c.LogEnd.Compare(base.File) >= 0
+	return c.HasLog && starts && !base.Loss.LogUnusable && c.LogEnd.Compare(base.File) >= 0
 }
 
 // Choice is how a shard is rebuilt from its replicas.
@@ -78,12 +80,21 @@ func Choose(replicas []Replica) (best Choice, found bool) {
 	return best, best.End.Index >= foundingIndex
 }
 
-// improve replaces c by a choice that reaches further, or as far with fewer replicas or less to replay.
+// improve replaces c by a choice that reaches further, or as far with less loss, fewer replicas or less to replay.
 func (c *Choice) improve(by Choice) {
-	order := cmp.Or(by.End.Compare(c.End), cmp.Compare(by.simplicity(), c.simplicity()), by.from().Compare(c.from()))
+	order := cmp.Or(by.End.Compare(c.End), c.Loss().Compare(by.Loss()),
+		cmp.Compare(by.simplicity(), c.simplicity()), by.from().Compare(c.from()))
 	if order > 0 {
 		*c = by
 	}
+}
+
+// Loss returns what the chosen file lacks.
+func (c *Choice) Loss() shard.Loss {
+	if c.File == nil {
+		return shard.Loss{}
+	}
+	return c.File.Loss
 }
 
 // from returns the position from which the log is replayed.

@@ -39,7 +39,7 @@ func recoverCommand(p Program) *cobra.Command {
 	flags.StringVar(&o.to, "to", "", "data `directory` to create; must be empty")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would be done, and change nothing")
 	flags.BoolVar(&o.allowMissingShards, "allow-missing-shards", false,
-		"continue if some shards have no replica in any directory; they become empty")
+		"continue if some shards have no whole replica in any directory; they keep their intact blocks, if any")
 	flags.BoolVar(&o.archiveLost, "archive-lost", false,
 		"with missing shards: keep the others' archived days, because the archive's store is lost too")
 	o.server = cli.AddOptions(cmd, p.Options(nodeOptions...))
@@ -77,8 +77,8 @@ func recoverNode(cmd *cobra.Command, o recoverOptions, program Program) (err err
 	}
 	if len(missing) > 0 && !o.allowMissingShards {
 		return fault.Newf(fault.Corrupt, "shards_missing",
-			"no directory has a replica of these shards: %s; add directories with --from, "+
-				"or go on without what was in them with --allow-missing-shards", strings.Join(missing, ", "))
+			"no directory has a whole replica of these shards: %s; add directories with --from, "+
+				"or go on without what is missing with --allow-missing-shards", strings.Join(missing, ", "))
 	}
 	if o.dryRun {
 		_, err := fmt.Fprintln(cmd.OutOrStdout(),

@@ -145,6 +145,13 @@ func (o *stoppedNode) ReadFile(ctx context.Context, path, clusterID string, id s
 	return recovery.File{Index: file.Index, Term: file.Term, Newest: file.Newest}, err
 }
 
+// SalvageFile implements recovery.StoppedNode.
+func (o *stoppedNode) SalvageFile(
+	ctx context.Context, path, clusterID string, id shard.ID,
+) (string, shard.Loss, error) {
+	return o.files.Salvage(ctx, path, clusterID, id)
+}
+
 // FileBytes implements recovery.StoppedNode.
 func (*stoppedNode) FileBytes(path string) int64 {
 	info, err := os.Stat(path)

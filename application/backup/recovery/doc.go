@@ -37,6 +37,8 @@ type StoppedNode interface {
 	// ReadFile describes the file of a shard of a cluster, after it has read all of it. It returns Corrupt if the file
 	// cannot be used.
 	ReadFile(ctx context.Context, path, clusterID string, id shard.ID) (File, error)
+	// SalvageFile copies the intact blocks of a file that ReadFile rejects, and returns the path of the copy.
+	SalvageFile(ctx context.Context, path, clusterID string, id shard.ID) (string, shard.Loss, error)
 	// FileBytes returns the size of a file, 0 if it cannot be found out.
 	FileBytes(path string) int64
 	// OpenFile returns the content of a file.

@@ -42,6 +42,8 @@ type recovered struct {
 	found    bool
 }
 
+func (r recovered) isIncomplete() bool { return !r.found || !r.choice.Loss().IsZero() }
+
 // Add adds the data directory of a node. Each needs a unique display name. The directories must be of one cluster.
 func (r *Recovery) Add(ctx context.Context, name string, old StoppedNode) error {
 	return r.from.add(ctx, name, old)
@@ -73,7 +75,7 @@ func (r *Recovery) Survey(ctx context.Context, p Progress) error {
 	return nil
 }
 
-// Show prints what Survey has chosen and what may be missing, and returns the shards without a replica.
+// Show prints what Survey has chosen and what may be missing, and returns the shards without a whole replica.
 func (r *Recovery) Show(out io.Writer) (missing []string, err error) {
 	missing, err = showPlan(out, &r.from, r.plan)
 	if s := r.from.state.Archive(); err == nil && len(missing) > 0 && s.Dropped < s.Written && !r.ArchiveLost {
@@ -106,7 +108,7 @@ func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
 	}
 	state := r.from.state.Archive().Reconciled(b.boundary)
 	if state.Enabled() {
-		if slices.ContainsFunc(r.plan, func(one recovered) bool { return !one.found }) {
+		if slices.ContainsFunc(r.plan, recovered.isIncomplete) {
 			// Reopened days stay in the shards, which alone have what was written to them.
 			state = state.WithoutFormer().Detached()
 			state.RestoredStep = 0 // an uncommitted attempt may have the lost samples

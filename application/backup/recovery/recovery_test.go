@@ -32,6 +32,7 @@ type left struct {
 	file       *recovery.File // nil: none
 	log        entries
 	logErr     error
+	loss       shard.Loss // of the file, which is damaged unless this is zero
 }
 
 func newLeft(t *testing.T, node string, log entries) *left {
@@ -67,8 +68,15 @@ func (l *left) Paths(shard.ID) ([]string, error) {
 	return []string{l.node}, nil
 }
 
-func (l *left) ReadFile(context.Context, string, string, shard.ID) (recovery.File, error) {
+func (l *left) ReadFile(_ context.Context, path, _ string, _ shard.ID) (recovery.File, error) {
+	if path == l.node && !l.loss.IsZero() {
+		return recovery.File{}, fault.New(fault.Corrupt, "shard_corrupt", "a wrong checksum")
+	}
 	return *l.file, nil
+}
+
+func (l *left) SalvageFile(_ context.Context, path, _ string, _ shard.ID) (string, shard.Loss, error) {
+	return path + ", salvaged", l.loss, nil
 }
 
 // fileBytes is the size of each file.
@@ -191,6 +199,33 @@ func TestTheLongestLogIsReplayed(t *testing.T) {
 		s.Value() != 3 {
 		t.Errorf("Latest=%v, %v, %v, want the last sample", s, found, err)
 	}
+}
+
+func TestTheLeastDamagedFileIsUsed(t *testing.T) {
+	lost := func(samples int64) shard.Loss { return shard.Loss{Gaps: []shard.Gap{{To: 1e6, Samples: samples}}} }
+	f := func(wantFile, wantListed string, losses ...shard.Loss) {
+		t.Helper()
+		var nodes []*left
+		for i, loss := range losses {
+			n := newLeft(t, "abc"[i:i+1], nil)
+			n.file = &recovery.File{Index: 9, Term: 1}
+			n.loss = loss
+			nodes = append(nodes, n)
+		}
+		r, to := surveyed(t, nodes...), &builder{}
+		var out strings.Builder
+		missing, err := r.Show(&out)
+		if err = errors.Join(err, r.Fill(t.Context(), to, &progress{})); err != nil {
+			t.Fatal(err)
+		}
+		if to.placed[0] != wantFile || !strings.Contains(out.String(), wantListed) ||
+			(missing == nil) != (wantListed == "") {
+			t.Errorf("placed %q, incomplete shards %v:\n%s", to.placed, missing, out.String())
+		}
+	}
+	f("file of c", "", lost(5), shard.Loss{LogUnusable: true}, shard.Loss{})
+	f("file of b, salvaged", "Shard 0 lacks 2 samples between 1970-01-01T00:00:00Z and", lost(5), lost(2), lost(3))
+	f("file of a, salvaged", "since its last flush", shard.Loss{LogUnusable: true})
 }
 
 // TestLateScrapesAreReplayed has a scrape after one of a later slot, for which the state machine reads what is stored.

@@ -120,6 +120,12 @@ func (s *salvage) chosenBytes(r recovered) int64 {
 
 func (from *source) readFile(ctx context.Context, id shard.ID, path string, c *backup.Replica) {
 	file, err := from.old.ReadFile(ctx, path, from.cluster, id)
+	if fault.KindOf(err) == fault.Corrupt {
+		c.Damage = errors.Join(c.Damage, err)
+		if path, c.Loss, err = from.old.SalvageFile(ctx, path, from.cluster, id); err == nil {
+			file, err = from.old.ReadFile(ctx, path, from.cluster, id)
+		}
+	}
 	if err != nil {
 		c.Damage = errors.Join(c.Damage, err)
 		return

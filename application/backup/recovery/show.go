@@ -12,14 +12,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// showPlan prints the plan and what may be missing, and returns the shards without a replica.
+// showPlan prints the plan and what may be missing, and returns the shards without a whole replica.
 func showPlan(out io.Writer, from *salvage, plan []recovered) (missing []string, err error) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	// Flush returns its error.
 	_, _ = fmt.Fprintln(table, "shard\tbest replica\tapplied\tterm\tlast sample\tother replicas")
+	found := len(plan)
 	for _, r := range plan {
-		if !r.found {
+		if r.isIncomplete() {
 			missing = append(missing, r.shard.String())
+		}
+		if !r.found {
+			found--
 			_, _ = fmt.Fprintf(table, "%v\tnone\t-\t-\t-\t%s\n", r.shard, r.others())
 			continue
 		}
@@ -29,6 +33,7 @@ func showPlan(out io.Writer, from *salvage, plan []recovered) (missing []string,
 	if err := table.Flush(); err != nil {
 		return nil, err
 	}
+	losses := listLosses(plan)
 	text := "All nodes of the cluster are here, so no acknowledged sample is missing in these replicas."
 	unsure := slices.ContainsFunc(plan, func(r recovered) bool {
 		return r.mayMiss(len(from.state.Shard(r.shard).Replicas))
@@ -36,12 +41,29 @@ func showPlan(out io.Writer, from *salvage, plan []recovered) (missing []string,
 	if lost := from.missingNodes(); len(lost) > 0 {
 		text = "Not here: " + strings.Join(lost, ", ") +
 			". What only lost nodes had acknowledged may be missing: at most what was written after the times above."
-	} else if unsure {
+	} else if unsure || losses != "" {
 		text = "All nodes of the cluster are here, but most replicas of some shards are damaged: " +
 			"what only those had may be missing."
 	}
-	_, err = fmt.Fprintf(out, "%d of %d shards have a replica. %s\n", len(plan)-len(missing), len(plan), text)
+	_, err = fmt.Fprintf(out, "%d of %d shards have a replica. %s\n%s", found, len(plan), text, losses)
 	return missing, err
+}
+
+// listLosses returns a line for each thing that the chosen files lack.
+func listLosses(plan []recovered) string {
+	var lines strings.Builder
+	for _, r := range plan {
+		loss := r.choice.Loss()
+		for _, g := range loss.Gaps {
+			fmt.Fprintf(&lines, "Shard %v lacks %d samples between %v and %v, whose blocks are damaged.\n",
+				r.shard, g.Samples, g.From, g.To)
+		}
+		if loss.LogUnusable {
+			fmt.Fprintf(&lines, "Shard %v lacks its idempotency keys, and the writes and deletions since its last "+
+				"flush, which refer to damaged blocks.\n", r.shard)
+		}
+	}
+	return lines.String()
 }
 
 // mayMiss reports whether so many replicas are damaged that an acknowledged write, which a quorum had, may be in none

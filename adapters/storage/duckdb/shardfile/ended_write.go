@@ -125,12 +125,17 @@ func (w *endedWriter) finish() error {
 	if len(ended) == 0 && !w.changed {
 		return nil
 	}
-	if err := w.exec("DELETE FROM " + w.database + ".ended_metrics"); err != nil {
+	return w.summarizeEnded()
+}
+
+// summarizeEnded derives the table ended_metrics.
+func (e *eraser) summarizeEnded() error {
+	if err := e.exec("DELETE FROM " + e.database + ".ended_metrics"); err != nil {
 		return err
 	}
-	return w.exec("INSERT INTO " + w.database +
+	return e.exec("INSERT INTO " + e.database +
 		".ended_metrics SELECT metric_id, count(*), min(last_at), max(last_at) FROM " +
-		w.database + ".ended GROUP BY metric_id")
+		e.database + ".ended GROUP BY metric_id")
 }
 
 // add appends rows, by metric so that similar keys are adjacent.

@@ -287,6 +287,11 @@ func (e *eraser) restoreNewest(x memtable.Erasure) error {
 	if err != nil {
 		return err
 	}
+	return e.writeFound(found)
+}
+
+// writeFound adds newest samples to their table, by series.
+func (e *eraser) writeFound(found map[catalog.SeriesID]Newest) error {
 	var rows []newest
 	for _, id := range slices.Sorted(maps.Keys(found)) {
 		rows = append(rows, newest{id, found[id]})

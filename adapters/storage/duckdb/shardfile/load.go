@@ -99,13 +99,16 @@ func LoadNewest(ctx context.Context, c *engine.Conn, database string, table *mem
 	return nil
 }
 
+// selectAllBlocks begins a statement that reads every column.
+const selectAllBlocks = "SELECT count(*), bit_xor(hash(COLUMNS(*))) FROM "
+
 // Verify reads every column of every table, so that DuckDB checks all blocks, and returns the state.
 func Verify(ctx context.Context, c *engine.Conn, database string, format Format) (State, error) {
 	for _, t := range tables {
 		if !hasTable(format, t.name) {
 			continue
 		}
-		text := "SELECT count(*), bit_xor(hash(COLUMNS(*))) FROM " + database + "." + t.name
+		text := selectAllBlocks + database + "." + t.name
 		if err := c.Query(ctx, text, nil, nil); err != nil {
 			return State{}, fmt.Errorf("verify: %w", err)
 		}
