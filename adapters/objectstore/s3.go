@@ -28,7 +28,7 @@ type bucket struct {
 	client    *minio.Core
 	name      string
 	prefix    string // empty, or ends in a slash
-	partBytes int    // of the first parts of an upload
+	partBytes int    // the least size of the parts of an upload
 	secrets   []string
 }
 
@@ -48,7 +48,7 @@ func newBucket(name, prefix string, options Options) (outbound.ObjectStore, erro
 	}
 	b := &bucket{
 		address: address(strings.TrimSuffix("s3://"+name+"/"+prefix, "/")),
-		client:  client, name: name, partBytes: partBytesFirst,
+		client:  client, name: name, partBytes: partBytesMin,
 		secrets: []string{options.SecretAccessKey, options.SessionToken},
 	}
 	if prefix != "" {

@@ -15,15 +15,29 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// S3 allows 10,000 parts, and the size of a stream is not known in advance. So the size of parts doubles after every
-// thousand, and an upload holds one part in memory: 8 MiB up to an object of 7.8 GiB, 256 MiB at most. The largest
-// object has 1.4 TiB.
+// S3 allows 10,000 parts, and Cloudflare R2 requires all but the last to be of one size. An upload holds one part in
+// memory. It chooses their size so that the announced size takes partsPlanned. A stream that outgrows partsEqualMax
+// continues with the largest parts, so that a wrong estimate does not fail it where sizes may differ.
 const (
-	partBytesFirst   = 8 << 20
-	partBytesMax     = 256 << 20
-	partsPerDoubling = 1000
-	partsMax         = 10_000
+	partBytesMin  = 8 << 20
+	partBytesMax  = 256 << 20
+	partsPlanned  = 1500
+	partsEqualMax = 4000
+	partsMax      = 10_000
 )
+
+// uploadWriter is the writer of an upload.
+type uploadWriter struct {
+	*partWriter
+	upload *upload
+}
+
+// ExpectBytes serves outbound.AnnounceSize.
+func (w uploadWriter) ExpectBytes(bytes int64) {
+	if len(w.upload.parts) == 0 {
+		w.partBytes = max(w.partBytes, int(min(bytes/partsPlanned, partBytesMax)))
+	}
+}
 
 const (
 	// uploadMetadata names the metadata by which an upload recognizes its own object.
@@ -60,10 +74,12 @@ func (b *bucket) Create(ctx context.Context, name string, write func(io.Writer) 
 	out := &partWriter{partBytes: b.partBytes}
 	out.flush = func(part []byte) error {
 		err := u.putPart(ctx, part)
-		out.partBytes = min(b.partBytes<<(len(u.parts)/partsPerDoubling), partBytesMax)
+		if len(u.parts) == partsEqualMax {
+			out.partBytes = partBytesMax
+		}
 		return err
 	}
-	rest, err := out.collect(write)
+	rest, err := out.collect(func(io.Writer) error { return write(uploadWriter{out, u}) })
 	if err != nil {
 		return err
 	}

@@ -140,15 +140,26 @@ func TestDownloadIsNotResumedWithAnotherObject(t *testing.T) {
 	check(t, errors.Join(err, r.Close()), errUnavailable)
 }
 
-func TestPartsGrow(t *testing.T) {
+func TestPartsAreEqual(t *testing.T) {
 	t.Parallel()
-	store, server := newBucket(t)
-	objectstore.SetPartBytes(store, 1)
-	check(t, store.Create(t.Context(), "a", writing(content(1, 1020))), nil)
-	checkContent(t, store, "a", content(1, 1020))
-	if got := server.Requests(s3test.Part); got != 1010 {
-		t.Errorf("%d parts, want 1000 of one byte and 10 of two", got)
+	f := func(announced int64, size, wantParts int) {
+		t.Helper()
+		store, server := newBucket(t)
+		objectstore.SetPartBytes(store, 1)
+		data := content(1, size)
+		check(t, store.Create(t.Context(), "a", func(w io.Writer) error {
+			outbound.AnnounceSize(w, announced)
+			err := writing(data[:size/2])(w)
+			outbound.AnnounceSize(w, 1<<40) // too late
+			return errors.Join(err, writing(data[size/2:])(w))
+		}), nil)
+		checkContent(t, store, "a", data)
+		if got := server.Requests(s3test.Part); got != wantParts {
+			t.Errorf("%d bytes, announced as %d: %d parts, want %d", size, announced, got, wantParts)
+		}
 	}
+	f(150_000, 1050, 11)
+	f(0, 20_000, 4001) // equal parts would be too many
 }
 
 func TestMissingBucketIsNoEmptyStore(t *testing.T) {

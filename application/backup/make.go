@@ -103,7 +103,7 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 		}
 	}()
 	for _, id := range b.Placement.All() {
-		s, err := m.copyShard(ctx, id, file)
+		s, err := m.copyShard(ctx, id, file, to)
 		if err != nil {
 			return fmt.Errorf("back up shard %v: %w", id, err)
 		}
@@ -143,14 +143,15 @@ func (m *Maker) finalState(ctx context.Context) (*cluster.State, error) {
 }
 
 // copyShard copies a shard from the first of its replicas that works. Once some of the data is written, an error is
-// final.
+// final. file writes to to.
 func (m *Maker) copyShard(
-	ctx context.Context, id shard.ID, file outbound.BackupWriter,
+	ctx context.Context, id shard.ID, file outbound.BackupWriter, to io.Writer,
 ) (s outbound.BackupShard, err error) {
 	begun := false
 	write := func(made outbound.ShardSnapshot, data io.Reader) error {
 		begun = true
 		s.Index, s.Samples, s.Bytes, s.SHA256 = made.State.Index, made.Samples, made.Bytes, made.SHA256
+		outbound.AnnounceSize(to, s.Bytes*int64(m.c.View.State().Blueprint().Shards.Count()))
 		return file.WriteShard(s, data)
 	}
 	var errs []error

@@ -80,7 +80,7 @@ func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlag
 			p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 			defer p.End()
 			var wrong []shard.ID
-			made, wrong, err = backupfile.Check(io.TeeReader(p.Reader(from), to), estimating(p, count))
+			made, wrong, err = backupfile.Check(io.TeeReader(p.Reader(from), to), estimating(p, to, count))
 			if err == nil && len(wrong) > 0 {
 				err = wrongChecksums(wrong)
 			}
@@ -115,12 +115,13 @@ func countShards(ctx context.Context, server *client.Client) (int, error) {
 
 // estimating returns a function to call before each of count shards, which estimates the total size. The size of a
 // backup is not known in advance, but shards are about equally large, because series are distributed by hash.
-func estimating(p *cli.Progress, count int) func(shard.ID, int64) {
+func estimating(p *cli.Progress, to io.Writer, count int) func(shard.ID, int64) {
 	begun := int64(0)
 	return func(id shard.ID, bytes int64) {
 		begun += bytes
 		p.Step("shard %v", id)
 		p.Expect(begun * int64(count) / (int64(id) + 1))
+		outbound.AnnounceSize(to, bytes*int64(count))
 	}
 }
 

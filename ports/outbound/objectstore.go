@@ -36,6 +36,14 @@ type ObjectStore interface {
 	Delete(ctx context.Context, name string) error
 }
 
+// AnnounceSize tells the writer of ObjectStore.Create an estimate of the object's size, by which it chooses the size of
+// its parts. The largest estimate within the first MiBs counts. Other writers ignore it.
+func AnnounceSize(to io.Writer, bytes int64) {
+	if w, ok := to.(interface{ ExpectBytes(bytes int64) }); ok {
+		w.ExpectBytes(bytes)
+	}
+}
+
 // ObjectInfo describes a stored object.
 type ObjectInfo struct {
 	Name     string
