@@ -184,12 +184,12 @@ func (m *member) buildSchedule(maker *backup.Maker) {
 	if c.BackupDir == "" {
 		return
 	}
+	owner := backupfile.Owner{ClusterID: m.view.State().Blueprint().ClusterID, Node: c.NodeID}
 	var store outbound.BackupStore = &backupfile.Shelf{
-		Dir: c.BackupDir, Node: c.NodeID, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes,
+		Dir: c.BackupDir, Owner: owner, Free: duckdb.FileSystem{Path: c.BackupDir}.FreeBytes,
 		FreeBytesMin: backupFreeBytesMin,
 	}
 	if c.BackupBucket != nil {
-		owner := backupfile.Owner{ClusterID: m.view.State().Blueprint().ClusterID, Node: c.NodeID}
 		store = backupfile.NewObjects(c.BackupBucket, owner)
 	}
 	m.schedule = backup.NewSchedule(backup.ScheduleConfig{

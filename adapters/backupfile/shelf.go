@@ -16,10 +16,10 @@ import (
 )
 
 // Shelf is the directory of a node's scheduled backups, which are named raftmetrics-<node>-<time>.tar. It never touches
-// other files, including the backups of other nodes.
+// other files, including the backups of other nodes, and those that a node of this name made of another cluster.
 type Shelf struct {
-	Dir  string
-	Node string
+	Dir string
+	Owner
 	// Free returns the free space on the directory's disk, in bytes.
 	Free func() (int64, error)
 	// FreeBytesMin is the disk space that backups must leave free.
@@ -50,7 +50,43 @@ func (s *Shelf) times(suffix string) ([]time.Time, error) {
 func (s *Shelf) path(at time.Time) string { return filepath.Join(s.Dir, s.names().of(at)) }
 
 // List implements outbound.BackupStore.
-func (s *Shelf) List(context.Context) ([]time.Time, error) { return s.times("") }
+func (s *Shelf) List(context.Context) (own []time.Time, err error) {
+	named, err := s.times("")
+	if err != nil {
+		return nil, err
+	}
+	for _, at := range named {
+		id, err := clusterOf(s.path(at))
+		if err != nil {
+			return nil, err
+		}
+		if id == s.ClusterID {
+			own = append(own, at)
+		}
+	}
+	return own, nil
+}
+
+// clusterOf returns the cluster that the manifest of a backup names. It returns "" for a file that is damaged, of an
+// unknown format, another user's, or gone.
+func clusterOf(path string) (string, error) {
+	file, err := os.Open(path)
+	if errors.Is(err, os.ErrPermission) || errors.Is(err, os.ErrNotExist) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = file.Close() }()
+	switch r, err := Open(file); {
+	case err == nil:
+		return r.Backup().ClusterID, nil
+	case fault.KindOf(err) == fault.Corrupt, fault.KindOf(err) == fault.Invalid:
+		return "", nil
+	default:
+		return "", err
+	}
+}
 
 // Add implements outbound.BackupStore.
 func (s *Shelf) Add(_ context.Context, at time.Time, write func(io.Writer) error) error {

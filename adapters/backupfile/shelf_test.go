@@ -17,7 +17,9 @@ import (
 func TestShelf(t *testing.T) {
 	folder := t.TempDir()
 	free := int64(1 << 40)
-	s := &Shelf{Dir: folder, Node: "a", Free: func() (int64, error) { return free, nil }, FreeBytesMin: 1 << 30}
+	s := &Shelf{
+		Dir: folder, Owner: Owner{"c1", "a"}, Free: func() (int64, error) { return free, nil }, FreeBytesMin: 1 << 30,
+	}
 	others := []string{
 		"raftmetrics-a-b-20260101T000000Z.tar", "raftmetrics-a-notes.tar", "20260101T000000Z.tar",
 		"raftmetrics-a-b-20260101T000000Z.tar" + partialSuffix, // node a-b is writing it now
@@ -37,7 +39,7 @@ func TestShelf(t *testing.T) {
 	begun := time.Unix(1764239400, 0)
 	add := func(hours int, fails error) error {
 		return s.Add(t.Context(), begun.Add(time.Duration(hours)*time.Hour), func(w io.Writer) error {
-			_, err := io.WriteString(w, "backup")
+			_, err := w.Write(write(t))
 			return errors.Join(err, fails)
 		})
 	}
@@ -67,6 +69,22 @@ func TestShelf(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(folder, "raftmetrics-a-20251127T133000Z.tar")); err != nil {
 		t.Errorf("the name that releases gave: %v", err)
 	}
+}
+
+func TestShelfListsOnlyItsCluster(t *testing.T) {
+	f := func(clusterID string, content []byte, want int) {
+		t.Helper()
+		s := &Shelf{Dir: t.TempDir(), Owner: Owner{clusterID, "a"}}
+		if err := os.WriteFile(s.path(time.Unix(1764239400, 0)), content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if all, err := s.List(t.Context()); err != nil || len(all) != want {
+			t.Errorf("List=%v, %v, want %d", all, err, want)
+		}
+	}
+	f("c1", write(t), 1)
+	f("c2", write(t), 0)
+	f("c1", write(t)[:2000], 0)
 }
 
 func TestObjectsOfOneOwner(t *testing.T) {

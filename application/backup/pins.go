@@ -68,8 +68,7 @@ func pinTime(name string) (time.Time, bool) {
 
 // pin keeps the archive's versions for a backup that began at a time. It returns a warning if the store lacks the pin.
 func (p Pins) pin(ctx context.Context, state *cluster.State, kind string, at time.Time) (warning *fault.Error) {
-	s := state.Archive()
-	if s.Role != archive.Writer {
+	if state.Archive().Role != archive.Writer {
 		return nil
 	}
 	// Manual pins age by the retention time, so that a wrong clock removes none.
@@ -81,7 +80,7 @@ func (p Pins) pin(ctx context.Context, state *cluster.State, kind string, at tim
 		}
 	}
 	name := pinName(p.prefix(kind, state), at)
-	err := p.write(ctx, s, name, expired)
+	err := p.write(ctx, state, name, expired)
 	if err == nil {
 		return nil
 	}
@@ -96,7 +95,8 @@ func (p Pins) pin(ctx context.Context, state *cluster.State, kind string, at tim
 }
 
 // write stores a pin, and removes the manual ones from before a time.
-func (p Pins) write(ctx context.Context, s archive.State, name string, expired time.Time) error {
+func (p Pins) write(ctx context.Context, state *cluster.State, name string, expired time.Time) error {
+	s := state.Archive()
 	ctx, cancel := context.WithTimeout(ctx, pinWait)
 	defer cancel()
 	store, err := p.Stores.Open(s.URL)
@@ -112,7 +112,7 @@ func (p Pins) write(ctx context.Context, s archive.State, name string, expired t
 		return err
 	})
 	if err == nil {
-		_ = expireManualPins(ctx, store, expired) // The next backup continues.
+		_ = expireManualPins(ctx, store, state.Blueprint().ClusterID, expired) // The next backup continues.
 	}
 	return err
 }
@@ -128,9 +128,10 @@ func (p Pins) owe(ctx context.Context, state *cluster.State, name string) error 
 	return p.Ledger.ChangeArchive(ctx, archive.Change{Owe: &owed})
 }
 
-// expireManualPins also removes those of former writers, which cannot do that any more.
-func expireManualPins(ctx context.Context, store outbound.ObjectStore, before time.Time) error {
-	return store.List(ctx, manualPin, func(o outbound.ObjectInfo) error {
+// expireManualPins removes only those of one cluster. A former writer's backups may be all that is left of it, and its
+// pins were dated by another clock.
+func expireManualPins(ctx context.Context, store outbound.ObjectStore, clusterID string, before time.Time) error {
+	return store.List(ctx, manualPin+clusterID+"-", func(o outbound.ObjectInfo) error {
 		if at, ok := pinTime(o.Name); ok && at.Before(before) {
 			return store.Delete(ctx, o.Name)
 		}

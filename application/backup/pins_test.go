@@ -240,8 +240,13 @@ func TestManualPinsExpireByRetentionTime(t *testing.T) {
 			t.Errorf("WriteBackup=%v with the pins %q, want %d", err, got, wantPins)
 		}
 	}
+	const foreign = "pins/manual-c2-a-19990101T000000Z.json"
+	a.store.content[foreign] = nil
 	f(0, 1)
 	f(89, 2)
 	f(2, 2)
 	f(91, 1)
+	if len(a.store.names(foreign)) == 0 {
+		t.Error("the pin of another cluster is gone")
+	}
 }

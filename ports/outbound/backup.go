@@ -73,7 +73,7 @@ type NodeBuilder interface {
 
 // BackupStore stores the scheduled backups of a node. Each is known by its time, in whole seconds.
 type BackupStore interface {
-	// List returns the times of the backups, ascending.
+	// List returns the times of the backups that are known to be of this node's cluster, ascending.
 	List(ctx context.Context) ([]time.Time, error)
 	// Add stores the backup that write writes, as of at: whole and durable, or not at all. It returns DiskFull
 	// (backup_disk_full) when little space would be left.
