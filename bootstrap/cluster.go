@@ -80,6 +80,7 @@ func (m *member) buildRetention() {
 	m.trimmer = retention.NewTrimmer(retention.TrimmerConfig{
 		Option: n.config.RetentionSize, View: m.view, Heartbeat: m.heartbeat, Store: m.admin, Proposer: retainer,
 		Replicas: m.replication, Flusher: m.maintainer, Files: files, Timer: n.clock, Observer: n.events,
+		Self: n.self().ID(),
 	})
 	m.intake = intake.New(intake.Config{
 		Next:     archive.Recorder{Recorder: m.writer, Cluster: m.documents, Queries: m.queries},

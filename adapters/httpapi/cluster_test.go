@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 func member(t *testing.T, name string, role cluster.Role) cluster.Node {
@@ -103,7 +104,7 @@ func TestGoldenRetention(t *testing.T) {
 		}
 		return at
 	}
-	rg.cluster.EXPECT().Backlog(gomock.Any()).Return(inbound.RetentionBacklog{
+	rg.cluster.EXPECT().Backlog(gomock.Any(), gomock.Any()).Return(inbound.RetentionBacklog{
 		ClusterTime: at("2026-03-04T05:06:07.5Z"), RetentionTime: at("2026-01-02T03:04:05Z"), Partial: true,
 		Spans: []inbound.BacklogSpan{
 			{Pattern: "debug_*", Keep: time.Hour, From: at("2026-01-02T02:00:00Z"), To: at(
@@ -113,6 +114,11 @@ func TestGoldenRetention(t *testing.T) {
 		},
 	}, nil)
 	confirm("GET", "")
+	rg.cluster.EXPECT().Backlog(gomock.Any(), states.ID(t, "w1")).Return(inbound.RetentionBacklog{
+		Estimated: true, OverSize: &inbound.ExpiringDays{First: 20_000, Last: 20_007},
+	}, nil)
+	without := request("GET", "/cluster/retention/confirm?without=w1", "")
+	tr.add(without, "", rg.do(without))
 	rg.cluster.EXPECT().Expiring(gomock.Any(), gomock.Any()).
 		DoAndReturn(func(_ context.Context, p metric.RetentionPolicy) (inbound.RetentionBacklog, error) {
 			return inbound.RetentionBacklog{

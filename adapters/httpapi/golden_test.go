@@ -397,7 +397,7 @@ func TestHeadMatchesGet(t *testing.T) {
 	rg.cluster.EXPECT().Overview(gomock.Any()).AnyTimes().Return(inbound.ClusterOverview{}, nil)
 	rg.storage.EXPECT().Verify(gomock.Any()).AnyTimes().Return(inbound.Verification{Result: inbound.ReplicasEqual}, nil)
 	rg.cluster.EXPECT().Retention(gomock.Any()).AnyTimes().Return(metric.RetentionPolicy{}, nil)
-	rg.cluster.EXPECT().Backlog(gomock.Any()).AnyTimes().Return(inbound.RetentionBacklog{}, nil)
+	rg.cluster.EXPECT().Backlog(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.RetentionBacklog{}, nil)
 	rg.running.EXPECT().Queries(gomock.Any()).AnyTimes().Return(inbound.QueryOverview{})
 	rg.dashboards["a"] = inbound.Dashboard{Name: "a"}
 	server := httptest.NewServer(rg)

@@ -1333,7 +1333,9 @@ paths:
       tags: [Cluster]
       security: *readers
       summary: Samples that are retained only because the clocks have jumped
-      parameters: [$ref: "#/components/parameters/timeout"]
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - {name: without, in: query, schema: {type: string}, description: Estimates the size limit as if this node had been removed}
       responses:
         "200":
           description: What would be deleted if the clocks were confirmed
@@ -2094,6 +2096,12 @@ components:
         samples: {type: integer}
         exact: {type: boolean, description: "If false, there are more samples than could be counted in time"}
         estimated: {type: boolean, description: "A size limit applies, which may take more or fewer days than shown"}
+        over_size:
+          type: object
+          description: The days that are estimated not to fit the size limit
+          required: [first, last]
+          additionalProperties: false
+          properties: {first: {type: string}, last: {type: string}}
         spans:
           type: array
           items:

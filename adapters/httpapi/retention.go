@@ -9,7 +9,9 @@ import (
 	"net/http"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -95,8 +97,13 @@ type (
 		Samples       int64             `json:"samples"`
 		Exact         bool              `json:"exact"`
 		Estimated     bool              `json:"estimated,omitempty"`
+		OverSize      *expiringDaysJSON `json:"over_size,omitempty"`
 		Spans         []backlogSpanJSON `json:"spans"`
 		Unmatched     []string          `json:"unmatched_rules,omitempty"`
+	}
+	expiringDaysJSON struct {
+		First string `json:"first"`
+		Last  string `json:"last"`
 	}
 	backlogSpanJSON struct {
 		Metric  string               `json:"metric"` // a pattern
@@ -118,6 +125,9 @@ func backlogJSONOf(b inbound.RetentionBacklog) backlogJSON {
 		Spans: []backlogSpanJSON{}, Estimated: b.Estimated,
 	}
 	response.Unmatched = b.Unmatched
+	if days := b.OverSize; days != nil {
+		response.OverSize = &expiringDaysJSON{First: days.First.String(), Last: days.Last.String()}
+	}
 	for _, s := range b.Spans {
 		var metrics []expiringMetricJSON
 		for _, m := range s.Metrics {
@@ -133,9 +143,28 @@ func backlogJSONOf(b inbound.RetentionBacklog) backlogJSON {
 	return response
 }
 
-// getBacklog reports what postConfirm would delete.
+// getBacklog reports what postConfirm would delete, now or after the removal of a node.
 func (s *Server) getBacklog(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return serveAdmin(x, r, s.ports.Cluster.Backlog, backlogJSONOf)
+	p, err := params.Parse(r, "timeout", "without")
+	if err != nil {
+		return err
+	}
+	var without cluster.NodeID
+	if text, given := p.Get("without"); given {
+		if without, err = cluster.NewNodeID(text); err != nil {
+			return err
+		}
+	}
+	ctx, cancel, err := adminContextFromParams(x, p, r, AdminTimeoutDefault)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	backlog, err := s.ports.Cluster.Backlog(ctx, without)
+	if err != nil {
+		return err
+	}
+	return x.SendValue(r, http.StatusOK, backlogJSONOf(backlog))
 }
 
 // postPreview reports what a new policy would delete immediately.

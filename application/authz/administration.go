@@ -105,8 +105,10 @@ func (a *Administration) SetRetention(ctx context.Context, policy metric.Retenti
 }
 
 // Backlog implements inbound.Cluster.
-func (a *Administration) Backlog(ctx context.Context) (inbound.RetentionBacklog, error) {
-	return guard(ctx, a.next.Cluster.Backlog)
+func (a *Administration) Backlog(ctx context.Context, without cluster.NodeID) (inbound.RetentionBacklog, error) {
+	return guard(ctx, func(ctx context.Context) (inbound.RetentionBacklog, error) {
+		return a.next.Cluster.Backlog(ctx, without)
+	})
 }
 
 // Expiring implements inbound.Cluster.

@@ -10,8 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query/tally"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/domain/bytesize"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -23,7 +22,7 @@ const (
 	countMax = 10 * time.Second
 	// countsMax bounds the metrics that are counted at once.
 	countsMax = 4
-	// flushMax bounds the wait for the flush and the vacuum before an estimate.
+	// flushMax bounds the wait for the flush and the measurement of an estimate.
 	flushMax = 5 * time.Second
 )
 
@@ -31,14 +30,20 @@ var errTimeUnknown = fault.New(fault.Unavailable, "time_unknown",
 	"this node does not know the cluster's time yet; try again when /health says that a node leads")
 
 // Backlog implements inbound.Cluster.
-func (a *Admin) Backlog(ctx context.Context) (inbound.RetentionBacklog, error) {
+func (a *Admin) Backlog(ctx context.Context, without cluster.NodeID) (inbound.RetentionBacklog, error) {
 	b, err := a.times(ctx)
 	if err != nil {
 		return b, err
 	}
+	state := a.config.View.State()
+	if !without.IsZero() {
+		if state, err = state.Drained(without); err != nil {
+			return b, err
+		}
+	}
 	policy := a.config.Policy.Retention()
 	before := policy.Cutoffs(b.RetentionTime)
-	trimmed := a.estimateTrimmed(ctx, policy.Size, b.ClusterTime, &b)
+	trimmed := a.estimateTrimmed(ctx, policy, state.LoadMax(), b.ClusterTime, &b)
 	if trimmed.ExpiredBefore() > policy.Trimmed.ExpiredBefore() {
 		policy.Trimmed = trimmed
 	}
@@ -54,45 +59,13 @@ func (a *Admin) Expiring(ctx context.Context, policy metric.RetentionPolicy) (in
 	if err := a.checkPatterns(ctx, policy); err != nil {
 		return b, err
 	}
-	policy.Trimmed = a.estimateTrimmed(ctx, policy.Size, b.RetentionTime, &b)
+	policy.Trimmed = a.estimateTrimmed(ctx, policy, a.config.View.State().LoadMax(), b.RetentionTime, &b)
 	after := policy.Cutoffs(b.RetentionTime)
 	never := metric.Cutoffs{Default: metric.TimestampMin, Rules: slices.Clone(after.Rules)}
 	for i := range never.Rules {
 		never.Rules[i].Before = metric.TimestampMin
 	}
 	return a.between(ctx, b, policy, never, after)
-}
-
-// estimateTrimmed returns the days that a size limit would expire. It takes this node's replicas as typical of those of
-// the node that has most, and marks b as partial if there are none, or if they cannot be flushed and vacuumed.
-func (a *Admin) estimateTrimmed(
-	ctx context.Context, limit bytesize.Size, now metric.Timestamp, b *inbound.RetentionBacklog,
-) metric.Trimmed {
-	if limit == 0 || a.config.Files == nil || a.config.View.State().Archive().Enabled() {
-		return metric.Trimmed{}
-	}
-	ctx, cancel := context.WithTimeout(ctx, flushMax)
-	defer cancel()
-	flushed := a.config.Flusher.Flush(ctx) == nil
-	state := a.config.View.State()
-	own, most := len(state.ShardsOn(a.config.Self)), 1
-	for _, n := range state.Nodes() {
-		most = max(most, len(state.ShardsOn(n.ID())))
-	}
-	b.Estimated = true
-	b.Partial = own == 0 || !flushed
-	share := limit / bytesize.Size(most) * bytesize.Size(own)
-	if flushed && a.config.Files.Usage().Total() > share { // as the Trimmer does before it measures
-		err := a.config.Files.Vacuum(ctx)
-		b.Partial = b.Partial || err != nil
-	}
-	usage := a.config.Files.Usage()
-	excess := usage.Total() - share
-	if excess <= 0 {
-		return metric.Trimmed{}
-	}
-	day, _ := usage.Covering(excess, archive.DayMin, trimEnd(now))
-	return metric.Trimmed{Before: day.Start()}
 }
 
 // times returns a backlog that has only its times.

@@ -24,14 +24,17 @@ const (
 	trimTimeout = time.Hour
 	// A step takes several days only if they are estimated at less than 1/stepDivisor of the excess.
 	stepDivisor = 16
+	// A node that could not trim measures again when its data has changed by 1/remeasureDivisor of the limit.
+	remeasureDivisor = 256
 )
 
 // Files are the shard files of this node.
 type Files interface {
 	// Usage returns the size of their data, without blocking.
 	Usage() archive.Usage
-	// Vacuum removes from Usage what compactions have deleted.
-	Vacuum(ctx context.Context) error
+	// Measure frees what compactions have deleted in a shard, and breaks down the rest. future is the first day that
+	// has not begun. It fails if the shard is not open.
+	Measure(ctx context.Context, id shard.ID, p metric.RetentionPolicy, future archive.Day) (archive.Breakdown, error)
 	// Boundary is that of outbound.ShardReader.
 	Boundary(id shard.ID) (archive.Boundary, bool)
 }
@@ -57,6 +60,7 @@ type TrimObserver interface {
 
 // TrimmerConfig configures a Trimmer.
 type TrimmerConfig struct {
+	Self      cluster.NodeID
 	Option    bytesize.Size // RETENTION_SIZE on this node
 	View      outbound.ClusterView
 	Heartbeat outbound.Heartbeat
@@ -69,12 +73,20 @@ type TrimmerConfig struct {
 	Observer  TrimObserver
 }
 
-// Trimmer keeps this node's data within the size limit of the policy, by having the oldest days leave all shards. Run
+// Trimmer keeps this node's history within the size limit of the policy, by having the oldest days leave all shards. Run
 // it on every node.
 type Trimmer struct {
 	config   TrimmerConfig
 	obstacle atomic.Pointer[string] // why the last step could not trim
-	freed    archive.Day            // the days before it have left the files
+	counted  countedReplicas
+	idleIn   situation // in which the last measurement left nothing to do
+}
+
+// situation is what the result of a measurement depends on. Measuring rewrites files, so it is not repeated in vain.
+type situation struct {
+	epoch uint64 // of the cluster state
+	today archive.Day
+	used  int // in 1/remeasureDivisor of the limit; 0 if no day can be taken anyway
 }
 
 // NewTrimmer returns a trimmer; Run does its work.
@@ -103,63 +115,103 @@ func (t *Trimmer) Run(ctx context.Context) error {
 // Step frees the space of the days that were trimmed, and trims the next one if the node is still over the limit. It
 // reports whether another step should follow.
 func (t *Trimmer) Step(ctx context.Context) (more bool, err error) {
-	if t.UsedRatio() <= 1 {
-		t.obstacle.Store(nil)
+	state := t.config.View.State()
+	t.counted.observe(state, t.config.Self)
+	if !t.needsMeasuring(state) {
+		t.report("")
 		return false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, trimTimeout)
 	defer cancel()
-	obstacle, err := t.trim(ctx)
-	if err != nil {
-		obstacle = "freeing space fails: " + fault.From(err).Message()
+	if more, err = t.trim(ctx); err != nil {
+		t.report("freeing space fails: " + fault.From(err).Message())
 	}
-	t.obstacle.Store(&obstacle)
-	return obstacle == "", err
+	return more, err
 }
 
-func (t *Trimmer) trim(ctx context.Context) (obstacle string, err error) {
+// needsMeasuring reports whether the node is over the limit, or may have room for replicas that do not count yet.
+func (t *Trimmer) needsMeasuring(state *cluster.State) bool {
+	if state.Retention().Size == 0 || t.config.Files == nil {
+		return false
+	}
+	_, takenOver := state.SplitShardsOn(t.config.Self, t.counted.below)
+	return t.UsedRatio() > 1 || (len(takenOver) > 0 && state.IsBalanced())
+}
+
+// report sets why the node cannot trim, or "", and has the next step measure again.
+func (t *Trimmer) report(obstacle string) {
+	t.obstacle.Store(&obstacle)
+	t.idleIn = situation{}
+}
+
+func (t *Trimmer) trim(ctx context.Context) (more bool, err error) {
 	if err := t.config.Heartbeat.Refresh(ctx); err != nil {
-		return "", err
+		return false, err
 	}
 	state, times := t.config.View.State(), t.config.Heartbeat.Times()
+	t.counted.observe(state, t.config.Self)
 	now, known := times.Earliest()
-	if !known || times.Retention.At == 0 || times.Retention.Young {
-		return "a new cluster deletes nothing while its clocks may be wrong; " +
-			"wait an hour, or run raftmetrics retention confirm", nil
-	}
-	policy, archived := state.Retention(), state.Archive()
-	first, end := archive.DayOf(policy.Trimmed.ExpiredBefore()), trimEnd(now)
-	exhausted := "the last two days are always kept; raise the limit, add nodes or store fewer samples"
-	if archived.Enabled() {
-		if !t.hasDropped(state) {
-			return "the archive has not dropped the oldest day yet; see raftmetrics archive status", nil
-		}
-		first = archived.Dropped
-		if archived.Written < end {
-			end = archived.Written
-			exhausted = "its days are not archived yet; raise the limit, or archive sooner with raftmetrics archive set"
-		}
-	}
-	if _, some := t.config.Files.Usage().Covering(1, first, end); !some && t.freed == first {
-		return exhausted, nil
+	policy := state.Retention()
+	switch {
+	case !known || times.Retention.At == 0 || times.Retention.Young:
+		t.report("a new cluster deletes nothing while its clocks may be wrong; " +
+			"wait an hour, or run raftmetrics retention confirm")
+		return false, nil
+	case state.Archive().Enabled() && !t.hasDropped(state):
+		t.report("the archive has not dropped the oldest day yet; see raftmetrics archive status")
+		return false, nil
+	case policy.Size == 0 || t.idleIn == t.situation(state, now):
+		return false, nil
 	}
 	if err := t.free(ctx, state, now); err != nil {
-		return "", err
+		return false, err
 	}
-	t.freed = first
-	usage := t.config.Files.Usage()
-	excess := usage.Total() - policy.Size
-	if policy.Size == 0 || excess <= 0 {
-		return "", nil
+	measuredIn := t.situation(state, now)
+	m, err := t.measure(ctx, state, now)
+	if err != nil {
+		return false, err
 	}
-	oldest, some := usage.Covering(1, first, end)
-	if !some {
-		return exhausted, nil
+	before, obstacle := m.next()
+	t.report(obstacle)
+	if obstacle != "" {
+		t.idleIn = measuredIn
+		return false, nil
 	}
-	small, _ := usage.Covering(excess/stepDivisor+1, first, end)
-	before := max(oldest, small-1, 1) // Day 0 would mean that nothing is trimmed.
-	to := metric.Trimmed{Before: before.Start(), Archived: archived.Enabled()}
-	return "", t.commit(ctx, policy, to, usage.Total())
+	to := metric.Trimmed{Before: before.Start(), Archived: state.Archive().Enabled()}
+	return true, t.commit(ctx, policy, to, m.all.Total())
+}
+
+func (t *Trimmer) situation(state *cluster.State, now metric.Timestamp) situation {
+	m := newMeasurement(state, now)
+	s := situation{epoch: state.Epoch(), today: m.today}
+	if _, some := t.config.Files.Usage().Covering(1, m.first, m.end); some {
+		s.used = int(t.UsedRatio() * remeasureDivisor)
+	}
+	return s
+}
+
+// measure measures this node's replicas. Those that it has taken over count from now on if they are there to stay, and
+// fit.
+func (t *Trimmer) measure(ctx context.Context, state *cluster.State, now metric.Timestamp) (m measurement, err error) {
+	policy := state.Retention()
+	if state.Archive().Enabled() {
+		policy.Rules = nil // Archived days leave the shards with all their metrics.
+	}
+	counted, takenOver := state.SplitShardsOn(t.config.Self, t.counted.below)
+	m = newMeasurement(state, now)
+	if m.counted, err = measureShards(ctx, t.config.Files, counted, policy, now); err != nil {
+		return m, err
+	}
+	added, err := measureShards(ctx, t.config.Files, takenOver, policy, now)
+	if err != nil {
+		return m, err
+	}
+	m.all = m.counted.Plus(added)
+	if m.excess(m.all) <= 0 && state.IsBalanced() {
+		t.counted.below = state.NextReplica()
+		m.counted = m.all
+	}
+	return m, nil
 }
 
 // trimEnd returns the first day that the size limit must keep.
@@ -182,19 +234,12 @@ func (t *Trimmer) free(ctx context.Context, state *cluster.State, now metric.Tim
 	if err := move(ctx, t.config.Proposer, state.Retention().Cutoffs(now), taken); err != nil {
 		return err
 	}
-	var own []shard.ID
-	for _, s := range t.config.Replicas.Shards() {
-		own = append(own, s.Shard)
-	}
 	fencing, cancel := context.WithTimeout(ctx, proposalMax)
 	defer cancel()
-	if err := t.config.Replicas.Fence(fencing, own); err != nil {
+	if err := t.config.Replicas.Fence(fencing, state.ShardsOn(t.config.Self)); err != nil {
 		return err
 	}
-	if err := t.config.Flusher.Flush(ctx); err != nil {
-		return err
-	}
-	return t.config.Files.Vacuum(ctx)
+	return t.config.Flusher.Flush(ctx)
 }
 
 func (t *Trimmer) commit(ctx context.Context, p metric.RetentionPolicy, to metric.Trimmed, used bytesize.Size) error {
@@ -221,7 +266,7 @@ func (t *Trimmer) UsedRatio() float64 {
 // FindExceeded describes why this node stays over the limit, or returns "".
 func (t *Trimmer) FindExceeded() string {
 	obstacle := t.obstacle.Load()
-	if obstacle == nil || *obstacle == "" {
+	if obstacle == nil || *obstacle == "" || t.UsedRatio() <= 1 {
 		return ""
 	}
 	return fmt.Sprintf("this node has more data than the retention size of %v, and %s",

@@ -25,23 +25,26 @@ import (
 
 const today archive.Day = 20_000
 
-// sized is a node with 1 MiB for each of the last ten days. A cut-off frees space after a fence, a flush and a vacuum.
+// sized is node a, with 1 MiB a shard for each of the last ten days. A cut-off frees space after a fence, a flush and
+// a measurement.
 type sized struct {
 	outbound.ClusterView
 	outbound.Heartbeat
 	outbound.Replication
+	self                       cluster.NodeID
 	state                      *cluster.State
 	times                      outbound.Times
 	usage, inMemory            archive.Usage
 	slack                      archive.Usage // counted until a vacuum
 	proposed, applied, flushed metric.Timestamp
+	future, forever            bytesize.Size
 	flushErr                   error
 	flushes                    int
 }
 
 func newSized(t *testing.T, limit bytesize.Size) *sized {
 	t.Helper()
-	n := &sized{state: states.New(t, "a")}
+	n := &sized{self: states.ID(t, "a"), state: states.New(t, "a")}
 	n.times = outbound.Times{Cluster: today.Start() + 1, Retention: outbound.RetentionTime{At: today.Start() + 1}}
 	err := errors.Join(n.state.SetFormatLevel(5), n.state.SetRetention(metric.RetentionPolicy{Size: limit}))
 	if err != nil {
@@ -58,14 +61,15 @@ func (n *sized) Times() outbound.Times        { return n.times }
 func (*sized) Refresh(context.Context) error  { return nil }
 func (*sized) Shards() []outbound.ShardStatus { return []outbound.ShardStatus{{}} }
 
-func (n *sized) Usage() archive.Usage                           { return slices.Concat(n.usage, n.slack) }
 func (*sized) Boundary(shard.ID) (archive.Boundary, bool)       { return archive.Unbounded(), true }
 func (*sized) TaskFailed(string, error)                         {}
 func (*sized) DaysTrimmed(_ metric.Trimmed, _, _ bytesize.Size) {}
 func (n *sized) Trim(_ context.Context, t cluster.Trim) error   { return n.state.Trim(t) }
 
-func (n *sized) Retain(_ context.Context, _ shard.ID, c metric.Cutoffs) error {
-	n.proposed = c.Default
+func (n *sized) Retain(_ context.Context, id shard.ID, c metric.Cutoffs) error {
+	if id == 0 { // Shards are called concurrently.
+		n.proposed = c.Default
+	}
 	return nil
 }
 
@@ -84,10 +88,22 @@ func (n *sized) Flush(context.Context) error {
 	return nil
 }
 
-func (n *sized) Vacuum(context.Context) error {
+func (n *sized) Usage() archive.Usage {
+	exempt := archive.Usage{{First: today + 1, End: today + 2, Bytes: n.future + n.forever}}
+	return slices.Repeat(slices.Concat(n.usage, n.slack, exempt), len(n.state.ShardsOn(n.self)))
+}
+
+func (n *sized) newTrimmer() *retention.Trimmer {
+	return retention.NewTrimmer(retention.TrimmerConfig{
+		Self: n.self, Option: 1 << 20, View: n, Heartbeat: n, Store: n, Proposer: n, Replicas: n, Flusher: n, Files: n,
+		Timer: &rig{}, Observer: n,
+	})
+}
+
+func (n *sized) Measure(context.Context, shard.ID, metric.RetentionPolicy, archive.Day) (archive.Breakdown, error) {
 	n.slack = nil
 	n.usage = slices.DeleteFunc(n.usage, func(s archive.UsageSpan) bool { return s.End.Start() <= n.flushed })
-	return nil
+	return archive.Breakdown{Future: n.future, Forever: n.forever, History: n.usage}, nil
 }
 
 func TestTrimmer(t *testing.T) {
@@ -95,10 +111,7 @@ func TestTrimmer(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n := newSized(t, limit)
 			prepare(n)
-			trimmer := retention.NewTrimmer(retention.TrimmerConfig{
-				Option: 1 << 20, View: n, Heartbeat: n, Store: n, Proposer: n, Replicas: n, Flusher: n, Files: n,
-				Timer: &rig{}, Observer: n,
-			})
+			trimmer := n.newTrimmer()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			err := trimmer.Run(ctx)
@@ -125,6 +138,22 @@ func TestTrimmer(t *testing.T) {
 	f("clock ahead", 1<<20, func(n *sized) { n.times.Cluster = (today + 100).Start() }, today-2, "last two days")
 	f("new cluster", 1<<20, func(n *sized) { n.times.Retention.Young = true }, 0, "retention confirm")
 	f("nothing is freed", 1<<20, func(n *sized) { n.flushErr = errors.New("broken") }, today-8, "freeing space fails")
+	future := func(n *sized) { n.future = 20 << 20 }
+	f("future samples", 10<<20, future, 0, "20.0 MiB of samples dated after "+today.String())
+	f("future samples and growth", 6<<20, future, today-5, "samples dated after")
+	forever := func(level cluster.FormatLevel, size bytesize.Size) func(*sized) {
+		return func(n *sized) {
+			n.forever = size
+			policy := n.state.Retention()
+			policy.Rules = []metric.RetentionRule{{Pattern: "billing"}}
+			if err := errors.Join(n.state.SetFormatLevel(level), n.state.SetRetention(policy)); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	f("kept forever", 10<<20, forever(6, 2<<20), today-7, "")
+	f("kept forever, and cannot fit", 10<<20, forever(6, 9<<20), 0, "9.0 MiB of metrics that a rule keeps forever")
+	f("kept forever, before the upgrade", 10<<20, forever(5, 2<<20), 0, "POST /cluster/upgrade")
 	f("nothing is archived", 1<<20, func(n *sized) {
 		settings := archive.Settings{URL: "/archive", After: 24 * time.Hour, KeepLocal: 24 * time.Hour}
 		if err := n.state.ChangeArchive(archive.Change{Configure: &archive.Configure{To: settings}}); err != nil {
@@ -148,13 +177,13 @@ func TestPreviewOfASize(t *testing.T) {
 			t.Errorf("%v: %+v, %v, want an estimate until %v", limit, b, err, want)
 		}
 		current.policy.Size = limit
-		b, err = admin.Backlog(t.Context())
+		b, err = admin.Backlog(t.Context(), cluster.NodeID{})
 		if err != nil || !b.Estimated || len(b.Spans) != 1 || b.Spans[0].To != want.Start() {
 			t.Errorf("%v: backlog %+v, %v, want an estimate until %v", limit, b, err, want)
 		}
 	}
 	n.flushErr = errors.New("broken")
-	if b, err := admin.Backlog(t.Context()); err != nil || !b.Partial {
+	if b, err := admin.Backlog(t.Context(), cluster.NodeID{}); err != nil || !b.Partial {
 		t.Errorf("without a flush: %+v, %v, want a partial backlog", b, err)
 	}
 }

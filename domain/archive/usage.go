@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"slices"
 	"sort"
 
 	"github.com/raftmetrics/raftmetrics/domain/bytesize"
@@ -13,6 +14,33 @@ type Usage []UsageSpan
 type UsageSpan struct {
 	First, End Day
 	Bytes      bytesize.Size
+}
+
+// Breakdown divides the data of shard files by what a size limit may do with it.
+type Breakdown struct {
+	Future  bytesize.Size // samples that are dated in the future
+	Forever bytesize.Size // other samples of the metrics that a rule keeps forever
+	History Usage         // everything else
+}
+
+// Plus returns the data of both.
+func (b Breakdown) Plus(o Breakdown) Breakdown {
+	return Breakdown{
+		Future: b.Future + o.Future, Forever: b.Forever + o.Forever, History: slices.Concat(b.History, o.History),
+	}
+}
+
+// Total returns the size of all data.
+func (b Breakdown) Total() bytesize.Size { return b.Future + b.Forever + b.History.Total() }
+
+// Excess returns how much history exceeds a limit that may take the days from first until before end. Future samples
+// never count. Those that are kept forever count unless taking all these days would not make room for them.
+func (b Breakdown) Excess(limit bytesize.Size, first, end Day) bytesize.Size {
+	excess := b.History.Total() - limit
+	if float64(excess+b.Forever) <= b.History.between(first, end) {
+		excess += b.Forever
+	}
+	return excess
 }
 
 // Total returns the size of all data.

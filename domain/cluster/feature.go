@@ -67,6 +67,9 @@ const (
 	ArchiveEpochs
 	// RecordChunks lets shard files hold histograms and deltas in chunks of records.
 	RecordChunks
+	// SizeExemptions lets the cluster state say which replicas count towards the size limit, and lets that limit
+	// expire days although a rule keeps metrics forever. Earlier releases would expire those metrics, too.
+	SizeExemptions
 )
 
 var featureLevels = [...]FormatLevel{
@@ -85,6 +88,8 @@ var featureLevels = [...]FormatLevel{
 
 	RetentionSize: 5, LongMatchers: 5, ConfirmedTime: 5,
 	ArchiveEpochs: 5,
+
+	SizeExemptions: 6,
 }
 
 // ErrLongMatchers rejects a deletion or silence that needs LongMatchers.

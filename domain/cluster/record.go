@@ -11,17 +11,18 @@ import (
 
 // Record is a State as plain data, for adapters and codecs that store or send one.
 type Record struct {
-	Blueprint   Blueprint
-	Epoch       uint64
-	NextReplica ReplicaID
-	Nodes       []Node
-	Meta        Placement
-	Shards      []Placement
-	Retention   metric.RetentionPolicy
-	FormatLevel FormatLevel // 0 on clusters that predate format levels
-	Keys        SharedKeys
-	Documents   []ConfigObject
-	Archive     archive.State
+	Blueprint    Blueprint
+	Epoch        uint64
+	NextReplica  ReplicaID
+	Nodes        []Node
+	Meta         Placement
+	Shards       []Placement
+	Retention    metric.RetentionPolicy
+	CountedBelow ReplicaID
+	FormatLevel  FormatLevel // 0 on clusters that predate format levels
+	Keys         SharedKeys
+	Documents    []ConfigObject
+	Archive      archive.State
 }
 
 // Record returns the state as plain data, which shares nothing that the state will change.
@@ -30,7 +31,7 @@ func (s *State) Record() Record {
 	return Record{
 		Blueprint: c.blueprint, Epoch: c.epoch, NextReplica: c.nextReplica,
 		Nodes: c.nodes, Meta: c.meta, Shards: c.shards, Retention: c.retention, FormatLevel: c.level, Keys: c.keys,
-		Documents: slices.Clone(c.objects), Archive: c.archive,
+		Documents: slices.Clone(c.objects), Archive: c.archive, CountedBelow: c.counted,
 	}
 }
 
@@ -39,7 +40,7 @@ func Restore(r Record) (*State, error) {
 	s := &State{
 		blueprint: r.Blueprint, epoch: r.Epoch, nextReplica: r.NextReplica,
 		nodes: slices.Clone(r.Nodes), meta: r.Meta, shards: slices.Clone(r.Shards), retention: r.Retention,
-		level: r.FormatLevel, keys: r.Keys,
+		level: r.FormatLevel, keys: r.Keys, counted: r.CountedBelow,
 		objects: slices.Clone(r.Documents), archive: r.Archive,
 	}
 	if r.Archive.Check() != nil {

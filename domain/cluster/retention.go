@@ -16,7 +16,7 @@ func (s *State) CheckRetention(p metric.RetentionPolicy) error {
 	return p.Check("retention")
 }
 
-// SetRetention replaces the retention policy. Setting the same policy again changes nothing.
+// SetRetention replaces the retention policy. Setting the same policy again only moves CountedBelow.
 func (s *State) SetRetention(p metric.RetentionPolicy) error {
 	if err := s.CheckRetention(p); err != nil {
 		return err
@@ -24,6 +24,7 @@ func (s *State) SetRetention(p metric.RetentionPolicy) error {
 	if s.retention.Epoch == 0 || !s.retention.Equal(p) {
 		s.beginRetention(p)
 	}
+	s.countReplicas()
 	return nil
 }
 
@@ -40,6 +41,7 @@ func (s *State) beginRetention(p metric.RetentionPolicy) {
 func (s *State) ConfirmTime(at metric.Timestamp) {
 	s.epoch++
 	s.retention.Confirmed = at
+	s.countReplicas()
 }
 
 // Trim is a node's decision that further days have to leave the shards, because it is over the size limit.

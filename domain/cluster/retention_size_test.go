@@ -24,7 +24,7 @@ func TestTrim(t *testing.T) {
 	f := func(name string, err, want error, cutoff metric.Timestamp) {
 		t.Helper()
 		got := s.Retention().Cutoffs(0)
-		if !errors.Is(err, want) || got.Default != cutoff || got.Rules[0].Before != cutoff {
+		if !errors.Is(err, want) || got.Default != cutoff || got.Rules[0].Before != metric.TimestampMin {
 			t.Errorf("%s: %v, %+v, want %v, %v", name, err, got, want, cutoff)
 		}
 	}
@@ -41,5 +41,27 @@ func TestTrim(t *testing.T) {
 	f("early drop", s.Trim(cluster.Trim{Epoch: epoch, To: day}), nil, none)
 	if got := s.Retention().Trimmed.DropBefore(); got != day.Before {
 		t.Errorf("DropBefore=%v, want %v", got, day.Before)
+	}
+}
+
+func TestConsentIsReplicatedFromLevel6(t *testing.T) {
+	for level, wantTakenOver := range map[cluster.FormatLevel]bool{5: true, 6: false} {
+		before := foundRoles(t, level, 4, 3, 4, 0)
+		s, err := before.Drained(mustID(t, "c3"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if before.LoadMax() != 3 || s.LoadMax() != 4 || !before.IsBalanced() {
+			t.Errorf("LoadMax=%d and then %d, want a balanced 3 and then 4", before.LoadMax(), s.LoadMax())
+		}
+		if err := s.SetRetention(metric.RetentionPolicy{Size: 1 << 30}); err != nil {
+			t.Fatal(err)
+		}
+		if s, err = cluster.Restore(s.Record()); err != nil {
+			t.Fatal(err)
+		}
+		if _, got := s.SplitShardsOn(mustID(t, "c0"), s.CountedBelow()); (len(got) > 0) != wantTakenOver {
+			t.Errorf("level %d: taken over %v, want any: %v", level, got, wantTakenOver)
+		}
 	}
 }

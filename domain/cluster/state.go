@@ -90,6 +90,7 @@ type State struct {
 	meta        Placement
 	shards      []Placement // index: shard.ID
 	retention   metric.RetentionPolicy
+	counted     ReplicaID   // see CountedBelow
 	level       FormatLevel // 0 on clusters that predate format levels
 	keys        SharedKeys
 	objects     []ConfigObject // ascending by kind and name

@@ -48,7 +48,7 @@ type RetentionPolicy struct {
 // Trimmed says which days have to leave the shards because of a size limit. The zero value has none.
 type Trimmed struct {
 	Before Timestamp `json:"before"` // the start of a day
-	// Archived means that the days stay in the archive. Otherwise they expire, for all metrics.
+	// Archived means that the days stay in the archive. Otherwise they expire, unless a rule keeps them forever.
 	Archived bool `json:"archived,omitempty"`
 }
 
@@ -159,9 +159,24 @@ func (p RetentionPolicy) Cutoffs(now Timestamp) Cutoffs {
 	least := p.Trimmed.ExpiredBefore()
 	c := Cutoffs{Epoch: p.Epoch, Default: max(least, cutoffOf(now, p.Default))}
 	for _, r := range p.Rules {
-		c.Rules = append(c.Rules, CutoffRule{Pattern: r.Pattern, Before: max(least, cutoffOf(now, r.Keep))})
+		before := TimestampMin
+		if r.Keep != 0 {
+			before = max(least, cutoffOf(now, r.Keep))
+		}
+		c.Rules = append(c.Rules, CutoffRule{Pattern: r.Pattern, Before: before})
 	}
 	return c
+}
+
+// HasForeverRule reports whether a rule keeps its metrics forever.
+func (p RetentionPolicy) HasForeverRule() bool {
+	return slices.ContainsFunc(p.Rules, func(r RetentionRule) bool { return r.Keep == 0 })
+}
+
+// KeepsForever reports whether a rule keeps a metric forever. Unlike a default of 0, that overrides the size limit.
+func (p RetentionPolicy) KeepsForever(name string) bool {
+	i := slices.IndexFunc(p.Rules, func(r RetentionRule) bool { return r.Matches(name) })
+	return i >= 0 && p.Rules[i].Keep == 0
 }
 
 func cutoffOf(now Timestamp, keep time.Duration) Timestamp {

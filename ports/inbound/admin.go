@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -123,7 +124,12 @@ type RetentionBacklog struct {
 	Partial bool
 	// Estimated reports that a size limit applies, which may take more or fewer days than Spans has.
 	Estimated bool
+	// OverSize has the days that are estimated not to fit the size limit, or is nil.
+	OverSize *ExpiringDays
 }
+
+// ExpiringDays are the days from First to Last.
+type ExpiringDays struct{ First, Last archive.Day }
 
 // BacklogSpan is a part of a RetentionBacklog. Samples of exemplars and metadata go too, but are not counted.
 type BacklogSpan struct {
@@ -212,13 +218,15 @@ type Cluster interface {
 	// the policy was replaced but some shards do not follow it yet.
 	SetRetention(ctx context.Context, policy metric.RetentionPolicy) error
 	// Backlog counts what Confirm would delete, for at most 10 seconds. It returns Unavailable (time_unknown) if this
-	// node does not know the cluster time.
-	Backlog(ctx context.Context) (RetentionBacklog, error)
+	// node does not know the cluster time. Unless without is zero, it counts as if that node had been removed, and
+	// returns NotFound (unknown_node) if it is no member.
+	Backlog(ctx context.Context, without cluster.NodeID) (RetentionBacklog, error)
 	// Expiring counts, as Backlog does, what a new policy would delete at once. Its spans begin with the first sample.
 	Expiring(ctx context.Context, policy metric.RetentionPolicy) (RetentionBacklog, error)
 	// Confirm lets retention follow the clocks, if these show clusterTime or a little more. It returns once all shards
 	// have deleted the backlog. It returns Conflict (time_not_confirmed) if the clocks show something else, and
 	// Unavailable (no_leader, retention_pending) if the meta group has no leader or some shards have not done so yet.
+	// It also makes all current replicas count towards the size limit, as SetRetention does.
 	Confirm(ctx context.Context, clusterTime metric.Timestamp) error
 }
 

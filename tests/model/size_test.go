@@ -25,7 +25,7 @@ const (
 )
 
 var (
-	sizeFlag  = flag.Bool("size", false, "also run TestRetentionSize")
+	sizeFlag  = flag.Bool("size", false, "also run the tests of the size limit")
 	sizeRatio = regexp.MustCompile(`(?m)^raftmetrics_retention_size_used_ratio (.*)$`)
 )
 
@@ -64,9 +64,8 @@ func TestRetentionSize(t *testing.T) {
 		}
 		// A real day gives the nodes time to flush and to expire another.
 		await(func(ctx context.Context) error { return postTo(ctx, f.Nodes[0], "/cluster/flush", "") })
-		await(func(ctx context.Context) error { return isWithinSize(ctx, f, 1.25) })
+		await(func(ctx context.Context) error { return isWithinSize(ctx, f) })
 	}
-	await(func(ctx context.Context) error { return isWithinSize(ctx, f, 1) })
 	kept := 0
 	await(func(ctx context.Context) (err error) {
 		kept, err = wholeDaysKept(ctx, f, end)
@@ -76,9 +75,9 @@ func TestRetentionSize(t *testing.T) {
 	files, all := peaks()
 	t.Logf("seed %d: %d of %d days are kept within %d MiB; peak of a node: %.1f MiB of shard files, %.1f MiB in all",
 		*seedFlag, kept, sizeDays, sizeLimit>>20, float64(files)/(1<<20), float64(all)/(1<<20))
-	// The data reaches 1.4 times the limit. Free blocks and the copy of one of the two files double that.
-	if kept < 4 || files > 4*sizeLimit {
-		t.Error("want at least 4 days, and files within four times the limit")
+	// For two shards, docs/operations/retention.md asks for a disk of three times the limit.
+	if kept < 4 || files > 3*sizeLimit {
+		t.Error("want at least 4 days, and files within three times the limit")
 	}
 }
 
@@ -110,19 +109,28 @@ func randomDay(random *rand.Rand, series int, start time.Time) string {
 	return string(lines)
 }
 
-func isWithinSize(ctx context.Context, f *fleet.Fleet, ratioMax float64) error {
-	for _, n := range f.Nodes {
+func isWithinSize(ctx context.Context, f *fleet.Fleet) error {
+	ratio, err := fullest(ctx, f.Nodes)
+	if err == nil && ratio > 1 {
+		return fmt.Errorf("a node has %v times the limit", ratio)
+	}
+	return err
+}
+
+// fullest returns the most data that one of the nodes has, relative to the limit.
+func fullest(ctx context.Context, nodes []*fleet.Node) (most float64, err error) {
+	for _, n := range nodes {
 		response, err := n.Client.Do(ctx, http.MethodGet, "/metrics", "")
 		if err != nil {
-			return err
+			return 0, err
 		}
-		line := sizeRatio.FindString(response.Body)
-		ratio, err := strconv.ParseFloat(sizeRatio.ReplaceAllString(line, "$1"), 64)
-		if err != nil || ratio > ratioMax {
-			return fmt.Errorf("%s has %q, want at most %v", n.Name, line, ratioMax)
+		ratio, err := strconv.ParseFloat(sizeRatio.ReplaceAllString(sizeRatio.FindString(response.Body), "$1"), 64)
+		if err != nil {
+			return 0, fmt.Errorf("the size of %s: %w", n.Name, err)
 		}
+		most = max(most, ratio)
 	}
-	return nil
+	return most, nil
 }
 
 // wholeDaysKept returns the days since the cut-off, or an error unless every node has exactly their samples.

@@ -120,6 +120,9 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 			node, strings.Join(members, ", "))
 	}
 	s.notef("%s", cluster.describeRemoval(node))
+	if cluster.Retention.Size != "" {
+		s.noteDaysOverSize(ctx, node)
+	}
 	if err := s.confirmIfTerminal(ctx, "Remove "+node+"?"); err != nil {
 		return err
 	}
@@ -144,6 +147,23 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 		if err := pause(ctx, removalPoll); err != nil {
 			return err
 		}
+	}
+}
+
+// noteDaysOverSize prints the days that do not fit the size limit without a node.
+func (s *session) noteDaysOverSize(ctx context.Context, node string) {
+	const kept = "They are kept, and /health reports the excess, until you run raftmetrics retention confirm " +
+		"after the removal, or set the limit again."
+	b, err := fetchJSON[backlogResponse](ctx, s,
+		client.Request{Path: "/cluster/retention/confirm", Query: url.Values{"without": {node}}})
+	switch {
+	case err != nil: // including servers of earlier versions, which do not keep them
+		s.notef("The days that no longer fit the size limit are unknown: %v", err)
+	case b.OverSize != nil:
+		s.notef("By an estimate, the days from %s to %s no longer fit the size limit. %s",
+			b.OverSize.First, b.OverSize.Last, kept)
+	case b.Estimated && !b.Exact:
+		s.notef("The oldest days may no longer fit the size limit; a node with replicas can name them. %s", kept)
 	}
 }
 
@@ -200,7 +220,8 @@ func (c *factory) retention() *cobra.Command {
 		Use: "confirm", Short: "confirm that the cluster's clocks are right, and delete the expired samples",
 		Long: "After a long downtime or a clock jump, expired samples are kept until clients' timestamps or this " +
 			"command confirm\n" +
-			"the clocks. It first shows what would be deleted.",
+			"the clocks. It also applies the size limit to replicas that nodes have taken over, as after node rm.\n" +
+			"It first shows what would be deleted.",
 	}, runConfirmRetention)
 	c.addYesFlag(confirm)
 
@@ -279,8 +300,8 @@ func (s *session) previewRetention(ctx context.Context, policy []byte) error {
 	case err != nil: // including servers of earlier versions
 		s.notef("The number of samples that would expire is unknown: %v", err)
 	case b.Estimated:
-		s.notef("The size limit deletes the oldest days of all metrics whenever a node exceeds it. "+
-			"By an estimate, %s would expire now, or when a new cluster's grace period ends.",
+		s.notef("The size limit deletes the oldest days whenever a node exceeds it, except of metrics that a rule "+
+			"keeps forever. By an estimate, %s would expire now, or when a new cluster's grace period ends.",
 			countOf(b.Samples, b.Exact))
 	case b.Samples == 0 && b.Exact:
 		s.notef("No sample would expire.")
@@ -313,6 +334,7 @@ type backlogResponse struct {
 	Samples       int
 	Exact         bool
 	Estimated     bool
+	OverSize      *struct{ First, Last string } `json:"over_size"`
 	Spans         []struct {
 		Metric, Keep, From, To string
 		Samples                int
@@ -349,7 +371,11 @@ func runConfirmRetention(ctx context.Context, s *session) error {
 	if err := t.Text(s.stdout); err != nil {
 		return err
 	}
-	if err := s.confirm(ctx, "Are the clocks right? This cannot be undone."); err != nil {
+	question := "Are the clocks right?"
+	if days := b.OverSize; days != nil {
+		question = fmt.Sprintf("Are the clocks right, and may the size limit expire %s to %s?", days.First, days.Last)
+	}
+	if err := s.confirm(ctx, question+" This cannot be undone."); err != nil {
 		return err
 	}
 	body, err := json.Marshal(map[string]string{"cluster_time": b.ClusterTime})

@@ -312,6 +312,22 @@ func TestLists(t *testing.T) {
 	f.expect("ls tags --top --metric cpu --limit 0", 2, "a number from 1 on")
 }
 
+func TestNodeRemovalNamesTheDaysOverTheSizeLimit(t *testing.T) {
+	f := &fake{t: t, results: map[string]string{
+		"GET /cluster": `{"retention":{"size":"1GiB"},"nodes":[{"id":"c"}]}`, "DELETE /cluster/nodes/c": "204 ",
+	}}
+	says := func(backlog, want string) {
+		t.Helper()
+		f.results["GET /cluster/retention/confirm"] = backlog
+		if code, _, errs := f.run("node", "rm", "c"); code != 0 || !strings.Contains(errs, want) {
+			t.Errorf("exit code %d and %q, want %q", code, errs, want)
+		}
+	}
+	says(`{"over_size":{"first":"2026-01-01","last":"2026-01-08"}}`, "from 2026-01-01 to 2026-01-08 no longer fit")
+	says(`{"estimated":true}`, "may no longer fit")
+	says(`400 {}`, "are unknown")
+}
+
 // TestNodeRemovalPrintsRemainingReplicas checks the number of replicas that the other nodes can hold.
 func TestNodeRemovalPrintsRemainingReplicas(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"DELETE /cluster/nodes/c": "204 "}}

@@ -27,6 +27,7 @@ const (
 type space struct {
 	bytes, free int64
 	rewritten   bool // since the last flush: another rewrite would free nothing
+	busy        bool // statements kept that rewrite from replacing the file
 }
 
 func (s space) used() int64 { return s.bytes - s.free }
@@ -103,6 +104,7 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, pla
 	if !tryUntil(wait, func() bool { return r.guard.tryBegin(r.file.TryLock) }) {
 		kept := *before
 		kept.rewritten = true // Do not retry before the next flush.
+		kept.busy = true
 		r.space.Store(&kept)
 		return os.Remove(f.File(next))
 	}

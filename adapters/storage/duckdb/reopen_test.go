@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -112,7 +113,7 @@ func TestNothingIsDurableWithoutPointer(t *testing.T) {
 	open(t, s, 0)
 	fill(t, s, 0, 3, 1000, 1)
 	must(t, os.Mkdir(shardFile(n, 0, "CURRENT.new"), 0o700))
-	if err := s.Vacuum(t.Context()); err == nil {
+	if _, err := s.Measure(t.Context(), 0, metric.RetentionPolicy{}, 0); err == nil {
 		t.Fatal("the file was replaced")
 	}
 	s.Cut(0, outbound.AppliedState{Index: 2})

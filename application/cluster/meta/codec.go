@@ -30,10 +30,11 @@ type stateRecord struct {
 	Meta              cluster.Placement   `json:"meta"`
 	Placements        []cluster.Placement `json:"placements"`
 	Retention         *retentionRecord    `json:"retention,omitempty"`
-	FormatLevel       cluster.FormatLevel `json:"format_level,omitempty"` // missing: 1
-	Keys              *keysRecord         `json:"keys,omitempty"`         // missing: never changed
-	Documents         []documentRecord    `json:"documents,omitempty"`    // with cluster.Documents
-	Archive           archive.State       `json:"archive,omitzero"`       // with cluster.Archive
+	FormatLevel       cluster.FormatLevel `json:"format_level,omitempty"`  // missing: 1
+	Keys              *keysRecord         `json:"keys,omitempty"`          // missing: never changed
+	Documents         []documentRecord    `json:"documents,omitempty"`     // with cluster.Documents
+	Archive           archive.State       `json:"archive,omitzero"`        // with cluster.Archive
+	CountedBelow      cluster.ReplicaID   `json:"counted_below,omitempty"` // with cluster.SizeExemptions
 }
 
 // documentRecord is a document in the state, or in the command that stores it.
@@ -66,7 +67,7 @@ func EncodeState(s *cluster.State) ([]byte, error) {
 		Format: stateFormat, ClusterID: r.Blueprint.ClusterID, ShardMapVersion: r.Blueprint.Shards.Version(),
 		Shards: r.Blueprint.Shards.Count(), MetricSpread: r.Blueprint.Shards.Spread(),
 		ReplicationFactor: r.Blueprint.ReplicationFactor, Epoch: r.Epoch, NextReplica: r.NextReplica,
-		Meta: r.Meta, Placements: r.Shards, FormatLevel: r.FormatLevel, Archive: r.Archive,
+		Meta: r.Meta, Placements: r.Shards, FormatLevel: r.FormatLevel, Archive: r.Archive, CountedBelow: r.CountedBelow,
 	}
 	for _, n := range r.Nodes {
 		record.Nodes = append(record.Nodes, nodeToRecord(n))
@@ -124,7 +125,7 @@ func (record stateRecord) restore() (cluster.Record, error) {
 			ClusterID: record.ClusterID, Shards: shards, ReplicationFactor: record.ReplicationFactor,
 		},
 		Epoch: record.Epoch, NextReplica: record.NextReplica, Meta: record.Meta, Shards: record.Placements,
-		FormatLevel: record.FormatLevel, Archive: record.Archive,
+		FormatLevel: record.FormatLevel, Archive: record.Archive, CountedBelow: record.CountedBelow,
 	}
 	for _, n := range record.Nodes {
 		node, err := n.node()

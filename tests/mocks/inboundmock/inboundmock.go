@@ -94,18 +94,18 @@ func (c *MockClusterAddNodeCall) DoAndReturn(f func(context.Context, string) (in
 }
 
 // Backlog mocks base method.
-func (m *MockCluster) Backlog(ctx context.Context) (inbound.RetentionBacklog, error) {
+func (m *MockCluster) Backlog(ctx context.Context, without cluster.NodeID) (inbound.RetentionBacklog, error) {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Backlog", ctx)
+	ret := m.ctrl.Call(m, "Backlog", ctx, without)
 	ret0, _ := ret[0].(inbound.RetentionBacklog)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
 
 // Backlog indicates an expected call of Backlog.
-func (mr *MockClusterMockRecorder) Backlog(ctx any) *MockClusterBacklogCall {
+func (mr *MockClusterMockRecorder) Backlog(ctx, without any) *MockClusterBacklogCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Backlog", reflect.TypeOf((*MockCluster)(nil).Backlog), ctx)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Backlog", reflect.TypeOf((*MockCluster)(nil).Backlog), ctx, without)
 	return &MockClusterBacklogCall{Call: call}
 }
 
@@ -121,13 +121,13 @@ func (c *MockClusterBacklogCall) Return(arg0 inbound.RetentionBacklog, arg1 erro
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockClusterBacklogCall) Do(f func(context.Context) (inbound.RetentionBacklog, error)) *MockClusterBacklogCall {
+func (c *MockClusterBacklogCall) Do(f func(context.Context, cluster.NodeID) (inbound.RetentionBacklog, error)) *MockClusterBacklogCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockClusterBacklogCall) DoAndReturn(f func(context.Context) (inbound.RetentionBacklog, error)) *MockClusterBacklogCall {
+func (c *MockClusterBacklogCall) DoAndReturn(f func(context.Context, cluster.NodeID) (inbound.RetentionBacklog, error)) *MockClusterBacklogCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
