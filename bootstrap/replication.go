@@ -120,7 +120,7 @@ func (b *raftBridge) newMetaMachine(state outbound.AppliedState) (replicas.MetaM
 // markCorrupt reports a shard whose file the storage found corrupt.
 func (b *raftBridge) markCorrupt(id shard.ID, err error) {
 	b.node.logger.Error().Err(err).Stringer("shard", id).
-		Msg("the shard's file is corrupt: a cluster replaces the replica, a single node needs a backup")
+		Msg("the shard's file is corrupt: a cluster replaces the replica, a single node needs recover or a backup")
 	b.replicas.MarkCorrupt(id)
 }
 

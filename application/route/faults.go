@@ -35,8 +35,8 @@ func (f storageFaults) add(node cluster.NodeID, shards []shard.ID, err error) (f
 	return shards
 }
 
-// onAllReplicas returns the error of a lost shard that every holder failed to read from its file, or nil. Waiting for an
-// election does not help such a read.
+// onAllReplicas returns the error of a lost shard that every holder failed to read from its file, or nil. Waiting for
+// an election does not help such a read.
 func (f storageFaults) onAllReplicas(lost []shard.ID, tried map[shard.ID][]cluster.NodeID) error {
 	for _, id := range lost {
 		otherCause := func(node cluster.NodeID) bool { return f[replicaOn{node, id}] == nil }

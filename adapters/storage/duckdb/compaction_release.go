@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// A rewrite on a full disk keeps 1/rewriteReserveDivisor of DiskFreeBytesMin free, for the Raft log and for flushes.
+	// A rewrite on a full disk keeps 1/rewriteReserveDivisor of DiskFreeBytesMin free, for the Raft log and for
+	// flushes.
 	rewriteReserveDivisor = 4
 	// smallFileBytes bounds the files that have too few row groups to free their deleted rows without a rewrite.
 	smallFileBytes = 64 << 20
@@ -60,10 +61,11 @@ func (s *Store) planRelease(r *replica) compactionPlan {
 	return compactionPlan{release: true}
 }
 
-// releaseInPlace returns the free blocks of the file of r to the file system, without a copy of the file. It also merges
-// as many row groups with deleted rows as the disk has space for, and is repeated while that frees blocks.
+// releaseInPlace returns the free blocks of the file of r to the file system, without a copy of the file. It also
+// merges as many row groups with deleted rows as the disk has space for, and is repeated while that frees blocks.
 func (s *Store) releaseInPlace(ctx context.Context, c *engine.Conn, r *replica) error {
 	if err := s.punchFreeBlocks(ctx, c, r); err != nil {
+		r.released.Store(isCorruption(err)) // Listing the blocks reads some of them. Other steps must not wait for it.
 		return err
 	}
 	before := r.space.Load().used()
@@ -77,9 +79,9 @@ func (s *Store) releaseInPlace(ctx context.Context, c *engine.Conn, r *replica) 
 	return nil
 }
 
-// punchFreeBlocks turns the free blocks into holes. DuckDB lists only the blocks in use, so the others count as free only
-// if they are exactly as many as its own free list has. That list lacks blocks that a statement has held during the last
-// checkpoint, until the file is reopened.
+// punchFreeBlocks turns the free blocks into holes. DuckDB lists only the blocks in use, so the others count as free
+// only if they are exactly as many as its own free list has. That list lacks blocks that a statement has held during
+// the last checkpoint, until the file is reopened.
 func (s *Store) punchFreeBlocks(ctx context.Context, c *engine.Conn, r *replica) error {
 	used, err := shardfile.UsedBlocks(ctx, c, r.catalog, r.fileFormat())
 	if err != nil {

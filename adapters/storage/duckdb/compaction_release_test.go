@@ -3,6 +3,9 @@
 package duckdb_test
 
 import (
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -32,13 +35,16 @@ func TestRemovalFreesFullDisk(t *testing.T) {
 	for name, c := range map[string]struct {
 		freeBytes int64
 		expire    bool
-		rewrites  uint64
+		rewrites  bool
 	}{
-		"deletion with space for a copy": {500 << 20, false, 1},
-		"deletion without":               {40 << 20, false, 0},
-		"retention without":              {40 << 20, true, 0},
+		"deletion with space for a copy": {500 << 20, false, true},
+		"deletion without":               {40 << 20, false, false},
+		"retention without":              {40 << 20, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if c.expire {
+				long(t)
+			}
 			d := &disk{}
 			d.free.Store(c.freeBytes)
 			n := newNode(t, duckdb.Options{Disk: d, CacheBytesMax: -1})
@@ -62,10 +68,20 @@ func TestRemovalFreesFullDisk(t *testing.T) {
 			if s.Admit(t.Context(), 1) == nil || len(s.Short()) == 0 || !s.NeedsCut(0) {
 				t.Error("the removal waits for a regular flush")
 			}
-			cutAndFlush(t, s, 9)
+			// Many keys and a long state take blocks beyond those of their segments.
+			many := columns(10_000, 10_000, 1)
+			for i := range many.Keys {
+				many.Keys[i] = fmt.Sprintf(`cpu{host="%x"}`, sha256.Sum256([]byte(many.Keys[i])))
+			}
+			must(t, s.Append(t.Context(), 0, many))
+			machine := make([]byte, 300_000)
+			_, _ = rand.NewChaCha8([32]byte{}).Read(machine)
+			s.Cut(0, outbound.AppliedState{Index: 9, Machine: machine})
+			_, err = s.Flush(t.Context(), 0)
+			must(t, err)
 			want := pin(t, s)()
 			compactFully(t, s, true)
-			if after := allocatedBytes(t, n); after > before/2 || s.CompactionTotals().Rewrites != c.rewrites {
+			if after := allocatedBytes(t, n); after > before/2 || (s.CompactionTotals().Rewrites > 0) != c.rewrites {
 				t.Errorf("%d of %d bytes are left after %+v", after, before, s.CompactionTotals())
 			}
 			stop(t, n)

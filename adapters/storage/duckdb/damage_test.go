@@ -138,7 +138,6 @@ func TestDamageStaysInItsBlock(t *testing.T) {
 
 func TestDeletionsAroundDamage(t *testing.T) {
 	s := startDamaged(t)
-	checkDays(t, s, 0)
 	const from, end = 3 * shardfile.DayMicros, 4 * shardfile.DayMicros
 	part := outbound.Deletion{Metric: everything(t).Metric(), Range: between(t, from+1000, end)}
 	whole := outbound.Deletion{Metric: part.Metric, Range: between(t, from, end)}

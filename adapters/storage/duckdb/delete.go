@@ -9,7 +9,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -41,45 +40,6 @@ func (s *Store) Delete(ctx context.Context, id shard.ID, d outbound.Deletion) (e
 	}
 	s.account(r)
 	return plan.Existed(), nil
-}
-
-// AdmitDeletion returns Corrupt for a deletion that may have to read a known bad block, and so could not be completed:
-// to keep the rest of a window, or to find a series' newest sample before the range. Whole windows are dropped unread.
-func (s *Store) AdmitDeletion(ctx context.Context, d outbound.Deletion) error {
-	from, to := int64(d.Range.From()), int64(d.Range.To())
-	for _, r := range s.open() {
-		for _, span := range r.damage.Load().spans() {
-			// The cluster's own series have recent samples.
-			if to < span.From || (from <= span.From && span.To <= to) || (from > span.To && d.Metric.IsClusterState()) {
-				continue
-			}
-			if err := s.readMetrics(ctx, r, d.Metrics(), span); fault.KindOf(err) == fault.Corrupt {
-				cause := fault.From(err)
-				return cause.WithKindAndMessage(fault.Corrupt, cause.Message()+"; delete these days as a whole first")
-			}
-		}
-	}
-	return nil
-}
-
-// readMetrics reads the chunks of metrics in the windows of a span, and discards them.
-func (s *Store) readMetrics(ctx context.Context, r *replica, names []metric.Metric, span shardfile.Span) error {
-	running, end, err := s.begin(ctx)
-	if err != nil {
-		return err
-	}
-	defer end()
-	for _, name := range names {
-		id, known := r.table.MetricID(name)
-		if !known {
-			continue
-		}
-		source := s.source(r, span, r.table.Durable()).Of([]catalog.MetricID{id}, nil)
-		if err := source.Each(running, func(*shardfile.Chunk) error { return nil }); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // planRemoval prepares a deletion. For a series that loses its newest sample, the next older one is read from the file.

@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -182,24 +183,33 @@ func asCorrupt(ctx context.Context, id shard.ID, err error) error {
 	switch {
 	case err == nil, ctx.Err() != nil, errors.As(err, &known):
 		return err
-	case errors.Is(err, shardfile.ErrContent), errors.Is(err, shardfile.ErrState), isCorruption(err), isMissingTable(err):
+	case errors.Is(err, shardfile.ErrContent), errors.Is(err, shardfile.ErrState),
+		isCorruption(err), isMissingTable(err):
 		return corrupt(id, err)
 	}
 	return err
 }
 
-// attachFile attaches the file of r, which must exist, and returns its format.
-func (s *Store) attachFile(ctx context.Context, c *engine.Conn, r *replica) (shardfile.Format, error) {
+// attachFile attaches the file of r, which must exist, and returns its format. DuckDB takes a file that it cannot stat
+// for a missing one, and overwrites its headers with those of an empty database. They are then put back.
+func (s *Store) attachFile(ctx context.Context, c *engine.Conn, r *replica) (format shardfile.Format, err error) {
 	file := s.folder(r.id).File(r.generation)
-	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-		return 0, corrupt(r.id, err) // DuckDB would create an empty file.
+	headers, err := folder.ReadHeaders(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, corrupt(r.id, err)
 	} else if err != nil {
 		return 0, err
 	}
-	if err := shardfile.Attach(ctx, c, file, r.catalog, ""); err != nil {
+	if err = shardfile.Attach(ctx, c, file, r.catalog, ""); err == nil {
+		format, err = shardfile.CheckIdentity(ctx, c, r.catalog, s.options.Cluster, r.id)
+	}
+	if err == nil {
+		return format, nil
+	}
+	if after, _ := folder.ReadHeaders(file); bytes.Equal(after, headers) {
 		return 0, fmt.Errorf("attach: %w", err)
 	}
-	return shardfile.CheckIdentity(ctx, c, r.catalog, s.options.Cluster, r.id)
+	return 0, unreadable(r.id, errors.Join(shardfile.Detach(ctx, c, r.catalog), folder.WriteHeaders(file, headers)))
 }
 
 // loadRuns measures the attached file and publishes its runs.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -148,5 +149,24 @@ func TestOpeningRemovesOnlyProvenLeftovers(t *testing.T) {
 	for _, name := range foreign {
 		_, err := os.Stat(shardFile(n, 0, name))
 		must(t, err)
+	}
+}
+
+// TestOverwrittenHeadersAreRestored does to a file what DuckDB does after a failed stat.
+func TestOverwrittenHeadersAreRestored(t *testing.T) {
+	n := newNode(t, duckdb.Options{})
+	s := start(t, n)
+	open(t, s, 0)
+	fill(t, s, 0, 3, 10, 5)
+	stop(t, n)
+	var done atomic.Bool
+	n.options = n.options.WithFault(func(statement string) string {
+		if strings.HasPrefix(statement, "ATTACH") && !done.Swap(true) {
+			must(t, folder.WriteHeaders(shardFile(n, 0, "1.duckdb"), make([]byte, 3*4096)))
+		}
+		return ""
+	})
+	if state := open(t, start(t, n), 0); state.Index != 5 {
+		t.Fatalf("at %d, want 5", state.Index)
 	}
 }

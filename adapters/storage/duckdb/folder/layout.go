@@ -201,8 +201,8 @@ func (f Dir) Clean(generation uint64) error {
 // generationFile matches the file of a generation, and those that belong to it while it is written.
 var generationFile = regexp.MustCompile(`^\d+\.duckdb(\.(new|undo|wal|checkpoint|recovery))*$`)
 
-// RemoveOthers removes the files of all generations but the valid one and a received snapshot, and what writes have left
-// beside those. The pointer must be durable, and its file synced and attached.
+// RemoveOthers removes the files of all generations but the valid one and a received snapshot, and what writes have
+// left beside those. The pointer must be durable, and its file synced and attached.
 func (f Dir) RemoveOthers(generation uint64) error {
 	waiting, ok, err := f.Received()
 	if err != nil {

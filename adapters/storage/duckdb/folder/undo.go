@@ -91,7 +91,8 @@ func (f Dir) Restore(generation uint64) error {
 	path := f.File(generation)
 	prefix := filepath.Base(path) + "."
 	err := unlink(f.Path, func(name string) bool {
-		return strings.HasPrefix(name, prefix) && generationFile.MatchString(name) && !strings.HasSuffix(name, UndoSuffix)
+		return strings.HasPrefix(name, prefix) && generationFile.MatchString(name) &&
+			!strings.HasSuffix(name, UndoSuffix)
 	})
 	if err != nil {
 		return err
@@ -133,20 +134,13 @@ func ApplyUndo(path, target string) error {
 			offset += pageBytes
 		}
 	}
-	if err := errors.Join(unsynced, rewriteHeaders(file), file.Sync()); err != nil {
+	// DuckDB syncs the blocks of a checkpoint before it writes the header, so these are on the disk.
+	headers, err := ReadHeaders(target)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(unsynced, file.Sync(), WriteHeaders(target, headers)); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnsynced, err)
 	}
 	return nil
-}
-
-// rewriteHeaders makes the next fsync write the headers. DuckDB syncs the blocks of a checkpoint before it writes the
-// header, so these are on the disk.
-func rewriteHeaders(file *os.File) error {
-	headers := make([]byte, headerBytes)
-	n, err := file.ReadAt(headers, 0)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return err
-	}
-	_, err = file.WriteAt(headers[:n], 0)
-	return err
 }

@@ -4,20 +4,39 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 )
 
 // VerifyWindow is Verify for the samples and rollups of one window.
 func VerifyWindow(ctx context.Context, c *engine.Conn, database string, format Format, w Span) error {
-	samples, buckets := "until >= $1 AND since <= $2", "bucket >= $1 AND bucket <= $2"
-	for _, t := range []struct{ name, where string }{
-		{"packs", samples}, {"points", samples}, {"hours", buckets}, {"minutes", buckets},
+	return verifyRows(ctx, c, database, format, "*", conditions{text: "true"}, w)
+}
+
+// VerifyKeys is Verify for the columns that are read when whole windows of metrics are deleted.
+func VerifyKeys(
+	ctx context.Context, c *engine.Conn, database string, format Format, metrics []catalog.MetricID, in Span,
+) error {
+	return verifyRows(ctx, c, database, format, "'^(series_id|gen|since|count)$'", ofSeries(metrics, nil), in)
+}
+
+func verifyRows(
+	ctx context.Context, c *engine.Conn, database string, format Format, columns string, where conditions, in Span,
+) error {
+	for _, t := range []struct{ name, first, last string }{
+		{"packs", "since", "until"},
+		{"points", "since", "until"},
+		{"hours", "bucket", "bucket"},
+		{"minutes", "bucket", "bucket"},
 	} {
 		if !hasTable(format, t.name) {
 			continue
 		}
-		text := "SELECT bit_xor(hash(COLUMNS(*))) FROM " + database + "." + t.name + " WHERE " + t.where
-		if err := c.Query(ctx, text, []any{w.From, w.To}, nil); err != nil {
+		rows := where
+		rows.and(t.last+" >= ", in.From, "")
+		rows.and(t.first+" <= ", in.To, "")
+		text := "SELECT bit_xor(hash(COLUMNS(" + columns + "))) FROM " + database + "." + t.name + " WHERE " + rows.text
+		if err := c.Query(ctx, text, rows.args, nil); err != nil {
 			return err
 		}
 	}

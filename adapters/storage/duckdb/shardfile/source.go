@@ -217,8 +217,8 @@ type Newest struct {
 	gen, row int64
 }
 
-// Newest returns the newest sample in spans, ascending and disjoint, of each of series, ascending, that has one. It reads
-// ever more windows from the end, and old ones only for series that have no later samples.
+// Newest returns the newest sample in spans, ascending and disjoint, of each of series, ascending, that has one. It
+// reads ever more windows from the end, and old ones only for series that have no later samples.
 func (s Source) Newest(
 	ctx context.Context, metrics []catalog.MetricID, series []catalog.SeriesID, spans []Span,
 ) (map[catalog.SeriesID]Newest, error) {
