@@ -68,16 +68,14 @@ func (s *Store) breakDown(
 	}
 	runs := slices.Clone(r.runList())
 	var future, forever shardfile.Weight
-	err = s.with(ctx, forCompactions, func(ctx context.Context, c *engine.Conn) (err error) {
-		r.file.RLock()
-		defer r.file.RUnlock()
+	err = s.withFiles(ctx, forCompactions, []*replica{r}, func(ctx context.Context, c *engine.Conn) (err error) {
 		scale := shardfile.Scale{Conn: c, Database: r.catalog, Runs: runs}
 		if future, err = scale.From(ctx, futureFrom); err != nil {
 			return err
 		}
 		forever, err = scale.MetricsBefore(ctx, futureFrom, policy.KeepsForever)
 		return err
-	}, r)
+	})
 	if err != nil {
 		return b, err
 	}
