@@ -73,8 +73,8 @@ type TrimmerConfig struct {
 	Observer  TrimObserver
 }
 
-// Trimmer keeps this node's history within the size limit of the policy, by having the oldest days leave all shards. Run
-// it on every node.
+// Trimmer keeps this node's history within the size limit of the policy, by having the oldest days leave all shards.
+// Run it on every node.
 type Trimmer struct {
 	config   TrimmerConfig
 	obstacle atomic.Pointer[string] // why the last step could not trim

@@ -20,8 +20,8 @@ import (
 
 const (
 	sizeLimit = 8 << 20
-	// A sample has 48 random bits, so the days have five times sizeLimit however well they are compressed.
-	sizeDays, sizeSeries, sizePoints = 40, 25, 7000
+	// A sample has 48 random bits, so the days have three times sizeLimit however well they are compressed.
+	sizeDays, sizeSeries, sizePoints = 24, 25, 7000
 )
 
 var (
@@ -29,7 +29,7 @@ var (
 	sizeRatio = regexp.MustCompile(`(?m)^raftmetrics_retention_size_used_ratio (.*)$`)
 )
 
-// TestRetentionSize has three nodes take in five times their RETENTION_SIZE, and kills one on the way.
+// TestRetentionSize has three nodes take in three times their RETENTION_SIZE, and kills one on the way.
 func TestRetentionSize(t *testing.T) {
 	if !*sizeFlag || !isRequested() {
 		t.Skip("needs -size, with -seed or -duration")

@@ -67,7 +67,8 @@ func EncodeState(s *cluster.State) ([]byte, error) {
 		Format: stateFormat, ClusterID: r.Blueprint.ClusterID, ShardMapVersion: r.Blueprint.Shards.Version(),
 		Shards: r.Blueprint.Shards.Count(), MetricSpread: r.Blueprint.Shards.Spread(),
 		ReplicationFactor: r.Blueprint.ReplicationFactor, Epoch: r.Epoch, NextReplica: r.NextReplica,
-		Meta: r.Meta, Placements: r.Shards, FormatLevel: r.FormatLevel, Archive: r.Archive, CountedBelow: r.CountedBelow,
+		Meta: r.Meta, Placements: r.Shards, FormatLevel: r.FormatLevel, Archive: r.Archive,
+		CountedBelow: r.CountedBelow,
 	}
 	for _, n := range r.Nodes {
 		record.Nodes = append(record.Nodes, nodeToRecord(n))
