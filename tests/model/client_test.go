@@ -41,7 +41,8 @@ func isTransient(err error) bool {
 	}
 	_, isNetwork := errors.AsType[net.Error](err)
 	return isNetwork || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errNotYet) ||
-		hasStatus(err, http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
+		hasStatus(err, http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusGatewayTimeout,
+			http.StatusInsufficientStorage)
 }
 
 func hasStatus(err error, statuses ...int) bool {
@@ -51,12 +52,9 @@ func hasStatus(err error, statuses ...int) bool {
 
 func mentions(err error, text string) bool { return err != nil && strings.Contains(err.Error(), text) }
 
-// gateway returns the next node that has no fault, or any if all have one.
+// gateway returns the node for the next request.
 func (w *world) gateway() *fleet.Node {
-	nodes := w.soundNodes()
-	if len(nodes) == 0 {
-		nodes = w.Nodes
-	}
+	nodes := w.gateways()
 	w.turn++
 	return nodes[w.turn%len(nodes)]
 }
@@ -98,7 +96,7 @@ func (w *world) attempt(n *fleet.Node, do request) error {
 
 // change repeats an idempotent request until its outcome is known. If a fault rightly blocks it, all faults end first.
 func (w *world) change(r reach, do request) error {
-	if w.isExcused(r) {
+	if w.isExcused(r) || w.mayRejectWrites() {
 		if err := w.attempt(w.gateway(), do); !isTransient(err) {
 			return err
 		}
@@ -112,7 +110,7 @@ func (w *world) change(r reach, do request) error {
 // read runs a query that checks its result. It may fail transiently if a fault blocks it or hits its node.
 func (w *world) read(r reach, do request) error {
 	n := pick(w, w.Nodes...)
-	if !w.isExcused(r) && (slices.Contains(w.soundNodes(), n) || w.oneIn(2)) {
+	if !w.isExcused(r) && (slices.Contains(w.gateways(), n) || w.oneIn(2)) {
 		return w.await(0, do)
 	}
 	w.notef("through %s", n.Name)

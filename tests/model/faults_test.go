@@ -1,7 +1,9 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"syscall"
@@ -20,6 +22,10 @@ type fault struct {
 	part     string
 	down     bool     // the part does no work at all
 	mute     bool     // the node does not respond to clients either
+	full     bool     // the node rejects the writes of clients
+	late     bool     // a write that needs the node may miss its deadline
+	damaged  bool     // the node may lack data until it has repaired itself
+	cutFrom  string   // a node that this one may not reach
 	problems []string // /health must show one of these codes
 	end      func()
 
@@ -27,11 +33,15 @@ type fault struct {
 	since time.Time
 }
 
-// begin records a fault. Most are followed by the next step without delay; some last until they are reported.
-func (w *world) begin(f fault) error {
-	f.name = w.step.name
+func (w *world) record(f fault) {
+	f.name = cmp.Or(f.name, w.step.name)
 	f.since = time.Now()
 	w.faults = append(w.faults, f)
+}
+
+// begin records a fault. Most are followed by the next step without delay; some last until they are reported.
+func (w *world) begin(f fault) error {
+	w.record(f)
 	if !w.oneIn(3) {
 		return nil
 	}
@@ -63,33 +73,65 @@ func (w *world) nodesWithout(has func(part string) bool) []*fleet.Node {
 
 func (w *world) soundNodes() []*fleet.Node { return w.nodesWithout(w.isFaulty) }
 
-func (w *world) mayLackQuorum() bool { return len(w.soundNodes()) < max(1, len(w.Nodes)-1) }
+// nodeFault breaks a node.
+type nodeFault func(*world, *fleet.Node) fault
 
-func (w *world) lacksQuorum() bool { return 2*len(w.nodesWithout(w.isDown)) < len(w.Nodes) }
+func (w *world) strike(n *fleet.Node, inject nodeFault) fault {
+	w.notef("%s", n.Name)
+	w.disruptions = append(w.disruptions, time.Now())
+	f := inject(w, n)
+	f.part = n.Name
+	return f
+}
 
 // onNode returns the step that breaks a node, sometimes while another is broken.
-func onNode(inject func(*world, *fleet.Node) fault) func(*world) error {
+func onNode(inject nodeFault) func(*world) error {
 	return func(w *world) error {
 		n := pick(w, w.Nodes...)
-		if w.oneIn(2) || w.isFaulty(n.Name) {
+		if w.oneIn(2) || w.isFaulty(n.Name) || w.hasDamage() {
 			if err := w.healNodes(); err != nil {
 				return err
 			}
 		}
-		w.notef("%s", n.Name)
-		w.disruptions = append(w.disruptions, time.Now())
-		f := inject(w, n)
-		f.part = n.Name
-		return w.begin(f)
+		return w.begin(w.strike(n, inject))
 	}
+}
+
+// breakTwo impairs one node and breaks another, so that the quorum needs the first. Both faults last.
+func (w *world) breakTwo() error {
+	if err := w.healNodes(); err != nil {
+		return err
+	}
+	impairments := map[string]nodeFault{"disk-slow": slowDisk, "disk-crawls": crawlingDisk}
+	outages := map[string]nodeFault{
+		"kill": kill, "pause": pause, "disk-hangs": stallDisk, "disk-fails": failDisk,
+		"shard-damaged": damageShard, "log-damaged": damageLog,
+	}
+	if w.has("volumes") {
+		impairments["disk-full"] = fillDisk
+	}
+	if w.has("proxies") {
+		outages["cut-node"] = cutNode
+	}
+	var f fault
+	for _, choices := range []map[string]nodeFault{impairments, outages} {
+		name := pick(w, slices.Sorted(maps.Keys(choices))...)
+		w.notef("%s", name)
+		f = w.strike(pick(w, w.soundNodes()...), choices[name])
+		f.name = name
+		w.record(f)
+	}
+	return w.endure(f)
 }
 
 var unreachable = []string{"nodes_silent"}
 
 // kill strikes a moment later, amid the next steps.
-func kill(w *world, n *fleet.Node) fault {
+func kill(w *world, n *fleet.Node) fault { return killWithin(w, n, 50*time.Millisecond) }
+
+func killWithin(w *world, n *fleet.Node, delayMax time.Duration) fault {
 	w.doomed[n] = true
-	timer := time.AfterFunc(w.durationUpTo(50*time.Millisecond), n.Process.Kill)
+	timer := time.AfterFunc(w.durationUpTo(delayMax), n.Process.Kill)
 	return fault{down: true, mute: true, problems: unreachable, end: func() {
 		timer.Stop()
 		w.kill(n)
@@ -121,27 +163,11 @@ func cutLink(w *world, n *fleet.Node) fault {
 	other := pick(w, w.Others(n)...)
 	w.notef("to %s", other.Name)
 	pick(w, w.Network.Cut, w.Network.Freeze, w.Network.FreezeLink)(n.Name, other.Name)
-	return fault{problems: []string{"link_down"}, end: w.Network.Restore}
-}
-
-func delayDisk(delay time.Duration) func(*world, *fleet.Node) fault {
-	return func(_ *world, n *fleet.Node) fault {
-		n.Disk.SetDelay(delay)
-		return fault{
-			down: delay == fleet.Stalled, problems: []string{"disk_failed", "disk_slow"},
-			end: func() { n.Disk.SetDelay(0) },
-		}
+	problems := []string{"link_down"}
+	if len(w.soundNodes()) < len(w.Nodes) { // One end may now be out of every node's reach.
+		problems = append(problems, unreachable...)
 	}
-}
-
-// failDisk makes fsync fail, upon which a node must stop rather than acknowledge anything.
-func failDisk(w *world, n *fleet.Node) fault {
-	w.doomed[n] = true
-	n.Disk.SetFailing(true)
-	return fault{down: true, mute: true, problems: unreachable, end: func() {
-		w.kill(n)
-		n.Disk.SetFailing(false)
-	}}
+	return fault{cutFrom: other.Name, problems: problems, end: w.Network.Restore}
 }
 
 // onStore returns the step that gives all requests to the store one of some effects.
@@ -153,7 +179,7 @@ func onStore(effects ...s3test.Effect) func(*world) error {
 		effect := pick(w, effects...)
 		w.notef("%s", effect)
 		f := fault{part: theStore, down: effect != s3test.Slow, end: w.store.Heal}
-		if effect == s3test.Denied { // Other failures take minutes of retries.
+		if f.down {
 			f.problems = []string{"archive_failing"}
 		}
 		w.store.Inject(s3test.Fault{Effect: effect})
@@ -195,7 +221,7 @@ func onReceiver(mode int32) func(*world) error {
 // onRule returns the step that adds a bad rule to a group.
 func onRule(expr string) func(*world) error {
 	return func(w *world) error {
-		if w.isFaulty(theRules) || w.mayLackQuorum() || len(w.presentRules()) == 0 {
+		if w.isFaulty(theRules) || w.mayRejectWrites() || len(w.presentRules()) == 0 {
 			return errSkip
 		}
 		i := pick(w, w.presentRules()...)

@@ -35,16 +35,39 @@ func (w *world) endure(f fault) error {
 	if w.mayLackQuorum() {
 		return w.awaitPage()
 	}
+	use := w.keepWriting
+	if w.mayRejectWrites() {
+		use = w.awaitLeaders
+	}
+	return inOrder(use, w.checkMonitoring, func() error { return w.awaitReport(f) })
+}
+
+// awaitLeaders expects a linearizable read of all shards, which needs leaders that have committed an entry.
+func (w *world) awaitLeaders() error {
+	if err := fleet.Pause(w.ctx, 3*time.Second); err != nil { // Some faults strike with a delay.
+		return err
+	}
+	return w.await(0, func(ctx context.Context, c *node.Client) error {
+		_, err := c.PromQL(ctx, `count({host="a"})`, w.now())
+		return err
+	})
+}
+
+func (w *world) keepWriting() error {
 	for end := time.Now().Add(pick(w, time.Second, time.Second, 10*time.Second, 90*time.Second)); ; {
 		if err := inOrder(w.raise, func() error { return w.writeUntimed(nil) }); err != nil {
 			return err
 		}
 		if time.Now().After(end) || w.total.isOver() || fleet.Pause(w.ctx, 3*time.Second) != nil {
-			break
+			return nil
 		}
 	}
-	if err := inOrder(w.checkMonitoring); err != nil || f.problems == nil {
-		return err
+}
+
+// awaitReport expects a fault in /health.
+func (w *world) awaitReport(f fault) error {
+	if f.problems == nil {
+		return nil
 	}
 	return w.await(time.Minute+w.backoff, func(ctx context.Context, _ *node.Client) error {
 		var shown []problem
@@ -68,7 +91,7 @@ func (w *world) responsiveNodes() []*fleet.Node {
 
 // awaitPage expects the nodes that are left without a quorum to say so, in /health and to every receiver.
 func (w *world) awaitPage() error {
-	if !w.lacksQuorum() || w.isDown(theReceiver) || w.runsRelease() || len(w.channels()) == 0 {
+	if !w.lacksQuorum() || w.isDown(theReceiver) || len(w.channels()) == 0 {
 		return nil
 	}
 	return w.await(pageDelay, func(ctx context.Context, _ *node.Client) error {
@@ -119,6 +142,7 @@ func (w *world) endFaultOf(part string) {
 
 // healNodes ends the faults of nodes, and starts those that do not run.
 func (w *world) healNodes() error {
+	wasDamaged := w.hasDamage()
 	var stopped []*fleet.Node
 	for _, n := range w.Nodes {
 		w.endFaultOf(n.Name)
@@ -130,6 +154,9 @@ func (w *world) healNodes() error {
 		if err := w.start(stopped...); err != nil {
 			return err
 		}
+	}
+	if wasDamaged { // Damage that no read has met must be found before another replica is lost.
+		return inOrder(w.awaitWhole, w.verifyReplicas, w.awaitWhole)
 	}
 	return w.awaitWhole()
 }

@@ -1,15 +1,8 @@
 package model
 
-import "github.com/raftmetrics/raftmetrics/tests/support/oracle"
-
 // fixedSinceRelease lists the steps that the last release lacks or gets wrong. They wait until no node runs it.
 var fixedSinceRelease = []string{
-	"read-sql-url",
-	"read-promql", "read-sql", "read-sql-scan", "read-cli", "import-replace", "rules-remove", "rule-slow",
-	"disk-slow", "disk-hangs", "store-hangs", "store-fails", "restart-faulty", "read-postgres",
-}
-
-// isWrongInRelease is fixedSinceRelease for queries: the last release reads deltas as totals.
-func isWrongInRelease(q oracle.Query) bool {
-	return q.Kind == oracle.Deltas && q.Function == "increase"
+	"disk-crawls", "two-faults", // It elects no leader if the quorum needs a slow disk.
+	"store-hangs", "store-fails", // It takes minutes to report most failures.
+	"log-damaged", "record-damaged", // It takes some damage for a torn tail, and gives up a shard for its pointer.
 }

@@ -23,6 +23,7 @@ var (
 	stepsFlag    = flag.Int("steps", 300, "steps that a seed draws")
 	withFlag     = flag.String("with", "", "features and steps that every seed has, separated by commas")
 	withoutFlag  = flag.String("without", "", "features and steps that no seed has")
+	oftenFlag    = flag.String("often", "", "steps that every seed has, five times as often as usual")
 	scriptFlag   = flag.String("script", "", "replay the files that match this pattern")
 	shortenFlag  = flag.Bool("shorten", false, "remove the steps that the finding of -script does not need")
 	continueFlag = flag.Bool("continue", false, "after a finding, go on without that step, or with the next seed")

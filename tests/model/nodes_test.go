@@ -16,8 +16,7 @@ import (
 
 const replicas = 3
 
-// start launches nodes. As behind a load balancer, each gets a write as soon as it is ready.
-func (w *world) start(nodes ...*fleet.Node) error {
+func (w *world) launch(nodes ...*fleet.Node) {
 	var workers []string
 	for _, n := range w.Nodes[1:] {
 		workers = append(workers, n.Peers)
@@ -26,14 +25,16 @@ func (w *world) start(nodes ...*fleet.Node) error {
 	for _, n := range nodes {
 		must(w.t, n.Launch(w.ctx))
 	}
+}
+
+// start launches nodes. As behind a load balancer, each gets a write as soon as it is ready.
+func (w *world) start(nodes ...*fleet.Node) error {
+	w.launch(nodes...)
 	ctx, cancel := context.WithTimeout(w.ctx, *patienceFlag)
 	defer cancel()
 	for _, n := range nodes {
 		if err := n.Process.AwaitReady(ctx); err != nil {
 			return fmt.Errorf("start %s: %w", n.Name, err)
-		}
-		if w.runsRelease() {
-			continue // It may reject the write.
 		}
 		if err := w.writeUntimed(n.Client); err != nil {
 			return fmt.Errorf("after the start of %s: %w", n.Name, err)
@@ -147,7 +148,7 @@ func (w *world) addNode() error {
 	member := w.gateway()
 	n, err := w.AddWorker(w.ctx, w.unique("w"))
 	must(w.t, err)
-	n.Disk = &fleet.Disk{}
+	w.attachDisk(n)
 	must(w.t, n.Launch(w.ctx))
 	w.notef("%s", n.Name)
 	if err := w.await(0, func(ctx context.Context, _ *node.Client) error {

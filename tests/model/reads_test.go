@@ -66,7 +66,7 @@ func (w *world) unlessAbsent(kind oracle.Kind, err error) error {
 func aggregating(reader oracle.Reader) func(*world) error {
 	return func(w *world) error {
 		q := w.query(numericKinds)
-		if len(w.samples[q.Kind]) == 0 || (w.runsRelease() && isWrongInRelease(q)) {
+		if len(w.samples[q.Kind]) == 0 {
 			return errSkip
 		}
 		return w.read(w.reachOf(q), func(ctx context.Context, c *node.Client) error {

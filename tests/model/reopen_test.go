@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
 )
 
-func (w *world) canRewind() bool { return w.archive.prefix != "" && !w.isUpgrading() }
+func (w *world) canRewind() bool { return w.archive.prefix != "" }
 
 func (w *world) drawDay() (time.Time, string) {
 	start := w.daysAgo(2 + w.rand.IntN(historyDays))

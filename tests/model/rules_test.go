@@ -136,7 +136,7 @@ func (w *world) checkMonitoring() error {
 	if w.has("scrape") {
 		fresh(fmt.Sprintf(`scraped{config="%d"}`, w.config), 1)
 	}
-	if wanted == nil || w.mayLackQuorum() {
+	if wanted == nil || w.mayRejectWrites() {
 		return errSkip
 	}
 	for _, expr := range wanted {

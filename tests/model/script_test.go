@@ -32,9 +32,11 @@ func stream(seed uint64, name string) *rand.Rand {
 
 // isOn draws whether a seed has a feature or row, unless a flag decides.
 func isOn(random *rand.Rand, name string, percent int) bool {
-	names := func(list string) bool { return slices.Contains(strings.Split(list, ","), name) }
-	return (random.IntN(100) < percent || names(*withFlag)) && !names(*withoutFlag)
+	isForced := lists(*withFlag, name) || lists(*oftenFlag, name)
+	return (random.IntN(100) < percent || isForced) && !lists(*withoutFlag, name)
 }
+
+func lists(names, name string) bool { return slices.Contains(strings.Split(names, ","), name) }
 
 // generate returns the script of a seed. It omits a quarter of the rows, so that the others meet more often.
 func generate(seed uint64) script {
@@ -49,6 +51,9 @@ func generate(seed uint64) script {
 	var streams []*rand.Rand
 	var due []float64
 	for _, r := range rows() {
+		if lists(*oftenFlag, r.name) {
+			r.weight *= 5
+		}
 		if random := stream(seed, r.name); isOn(random, r.name, 75) || r.essential {
 			chosen = append(chosen, r)
 			streams = append(streams, random)

@@ -16,7 +16,7 @@ import (
 
 // dayInStore draws a metric, and a day of which only the archive has its samples. It returns the day's folder.
 func (w *world) dayInStore() (kind oracle.Kind, folder string, err error) {
-	if w.runsRelease() || w.isFaulty(theStore) {
+	if w.isFaulty(theStore) {
 		return "", "", errSkip
 	}
 	if err := w.awaitArchived(); err != nil {

@@ -2,9 +2,7 @@ package model
 
 import (
 	"slices"
-	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
 )
@@ -19,6 +17,7 @@ type feature struct {
 var features = []feature{
 	{"cluster", 60, nil},
 	{"proxies", 60, nil}, // between the nodes; they cost CPU time
+	{"volumes", 50, nil}, // that can fill up
 	{"archive", 70, nil},
 	{"rules", 70, nil},
 	{"upgrade", 25, nil}, // with -release
@@ -97,9 +96,16 @@ var faults = []row{
 	{name: "pause", weight: 0.5, do: onNode(pause)},
 	{name: "cut-node", weight: 1, needs: "cluster proxies", do: onNode(cutNode)},
 	{name: "cut-link", weight: 0.6, needs: "cluster proxies", do: onNode(cutLink)},
-	{name: "disk-slow", weight: 0.3, do: onNode(delayDisk(time.Second))},
-	{name: "disk-hangs", weight: 0.5, do: onNode(delayDisk(fleet.Stalled))},
+	{name: "disk-slow", weight: 0.3, do: onNode(slowDisk)},
+	{name: "disk-crawls", weight: 0.2, do: onNode(crawlingDisk)},
+	{name: "disk-hangs", weight: 0.5, do: onNode(stallDisk)},
 	{name: "disk-fails", weight: 0.3, do: onNode(failDisk)},
+	{name: "disk-full", weight: 0.6, needs: "volumes", do: onNode(fillDisk)},
+	{name: "disk-exhausted", weight: 0.4, needs: "volumes", do: onNode(exhaustDisk)},
+	{name: "shard-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageShard)},
+	{name: "log-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageLog)},
+	{name: "record-damaged", weight: 0.3, do: onFiles(damageRecord)},
+	{name: "two-faults", weight: 0.3, needs: "cluster", do: (*world).breakTwo},
 	{name: "store-slow", weight: 0.5, needs: "archive", do: onStore(s3test.Slow)},
 	{name: "store-hangs", weight: 0.5, needs: "archive", do: onStore(s3test.Hang, s3test.StallResponse)},
 	{name: "store-fails", weight: 1.5, needs: "archive", do: onStore(s3test.Denied, s3test.InternalError)},

@@ -14,7 +14,7 @@ import (
 func (w *world) undelete() error {
 	kind, host := pick(w, protocols...).kind, pick(w, hosts...)
 	samples := w.samples[kind]
-	if w.level < 5 || w.isUpgrading() || len(samples) == 0 {
+	if len(samples) == 0 {
 		return errSkip
 	}
 	w.notef("%s %s", kind, host)

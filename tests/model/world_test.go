@@ -91,7 +91,7 @@ func newWorld(t *testing.T, s script, total *tally) *world {
 	must(t, err)
 	t.Cleanup(func() { must(t, w.Close()) })
 	for _, n := range w.Nodes {
-		n.Disk = &fleet.Disk{}
+		w.attachDisk(n)
 		if !w.has("cluster") {
 			n.Role = ""
 		}

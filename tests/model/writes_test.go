@@ -26,14 +26,9 @@ func (p protocol) draw(w *world, count int) (samples []oracle.Sample) {
 		date := w.daysAgo(1 + w.rand.IntN(historyDays))
 		s := oracle.Sample{Host: pick(w, hosts...), At: w.timeIn(date, p.unit), Value: w.value()}
 		collides := func(o oracle.Sample) bool { return o.Host == s.Host && o.At.Equal(s.At) }
-		switch {
-		case p.kind == oracle.Events, p.kind == oracle.Deltas && w.level >= 5:
-		case slices.ContainsFunc(samples, collides):
-			continue
-		case p.kind == oracle.Deltas && slices.ContainsFunc(w.samples[p.kind], collides):
-			continue
+		if p.kind == oracle.Events || p.kind == oracle.Deltas || !slices.ContainsFunc(samples, collides) {
+			samples = append(samples, s)
 		}
-		samples = append(samples, s)
 	}
 	return samples
 }
@@ -139,9 +134,6 @@ func (w *world) writeUntimed(through *node.Client) error {
 }
 
 func (w *world) correct() error {
-	if w.level < 5 {
-		return errSkip
-	}
 	p := events
 	p.path += "?replace=true"
 	p.apply = oracle.Model.Replace
@@ -157,7 +149,7 @@ func (w *world) importNew() error {
 // importEdited imports the stored events again, with one value changed.
 func (w *world) importEdited() error {
 	samples := w.open(oracle.Events, w.samples[oracle.Events])
-	if len(samples) == 0 || w.isUpgrading() {
+	if len(samples) == 0 {
 		return errSkip
 	}
 	samples[w.rand.IntN(len(samples))].Value = w.value()

@@ -1,0 +1,99 @@
+package model
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+)
+
+// onFiles returns the step that damages a node while the others are sound, and so have all its data.
+func onFiles(inject nodeFault) func(*world) error {
+	return func(w *world) error {
+		if err := w.healNodes(); err != nil {
+			return err
+		}
+		if w.oneIn(2) {
+			if err := w.flush(); err != nil {
+				return err
+			}
+		}
+		return w.begin(w.strike(pick(w, w.Nodes...), inject))
+	}
+}
+
+func damageShard(w *world, n *fleet.Node) fault {
+	return w.damage(n, pick(w, w.flipBit, w.flipBit, w.zeroEnd, w.cutEnd), "shards/*/*.duckdb")
+}
+
+func damageLog(w *world, n *fleet.Node) fault {
+	w.wiped = time.Now() // The node joins again, as with a new disk.
+	return w.damage(n, w.flipBit, "raftlog/*.log", "raftlog/*.sst", "raftlog/MANIFEST-*")
+}
+
+// damageRecord hits a file that even a single node must rebuild.
+func damageRecord(w *world, n *fleet.Node) fault {
+	return w.damage(n, pick(w, w.flipBit, w.zeroEnd, w.cutEnd), "*.json", "shards/*/CURRENT")
+}
+
+// damage kills a node, changes one of its files, and starts it. It repairs itself amid the next steps.
+func (w *world) damage(n *fleet.Node, change func([]byte) []byte, patterns ...string) fault {
+	w.kill(n)
+	dir := os.DirFS(n.Dir)
+	var names []string
+	for _, pattern := range patterns {
+		matches, err := fs.Glob(dir, pattern)
+		must(w.t, err)
+		names = append(names, matches...)
+	}
+	names = slices.DeleteFunc(names, func(name string) bool {
+		info, err := fs.Stat(dir, name)
+		must(w.t, err)
+		return info.Size() == 0
+	})
+	if len(names) > 0 { // A fourth node may have no shard.
+		name := pick(w, names...)
+		content, err := fs.ReadFile(dir, name)
+		must(w.t, err)
+		w.notef("%s of %d bytes", name, len(content))
+		must(w.t, os.WriteFile(filepath.Join(n.Dir, name), change(content), 0o600))
+	}
+	w.launch(n)
+	return fault{down: true, mute: true, damaged: true, end: func() {}}
+}
+
+// offsetIn draws the position of a byte that is not 0, because much of a shard's file is padding.
+func (w *world) offsetIn(content []byte) (at int) {
+	for range 1000 {
+		at = w.rand.IntN(len(content))
+		if content[at] != 0 {
+			break
+		}
+	}
+	w.notef("at %d", at)
+	return at
+}
+
+func (w *world) flipBit(content []byte) []byte {
+	w.notef("flipped")
+	content[w.offsetIn(content)] ^= 1 << w.rand.IntN(8)
+	return content
+}
+
+func (w *world) zeroEnd(content []byte) []byte {
+	w.notef("zeroed")
+	clear(content[w.offsetIn(content):])
+	return content
+}
+
+func (w *world) cutEnd(content []byte) []byte {
+	w.notef("cut")
+	return content[:w.offsetIn(content)]
+}
+
+func (w *world) hasDamage() bool {
+	return slices.ContainsFunc(w.faults, func(f fault) bool { return f.damaged })
+}
