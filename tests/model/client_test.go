@@ -61,7 +61,10 @@ func (w *world) gateway() *fleet.Node {
 
 // isExcused reports whether the current faults allow a request to fail.
 func (w *world) isExcused(r reach) bool {
-	return w.mayLackQuorum() || (w.isDown(theStore) && r == archived)
+	if r == local {
+		return w.mayLackQuorum()
+	}
+	return w.isDown(theStore) || len(w.timelyNodes()) == 0 // The fence of the archive is an entry of the meta group.
 }
 
 // await repeats a request while it fails transiently, for the product's documented delay and -patience.

@@ -71,10 +71,12 @@ func exhaustDisk(w *world, n *fleet.Node) fault {
 	return f
 }
 
-func slowDisk(_ *world, n *fleet.Node) fault { return delayDisk(n, time.Second) }
+// slowDisk lets every request meet its deadline: a change of the cluster state has 5 s for six fsyncs.
+func slowDisk(_ *world, n *fleet.Node) fault { return delayDisk(n, 500*time.Millisecond) }
 
+// crawlingDisk makes votes take longer than the election timeout.
 func crawlingDisk(w *world, n *fleet.Node) fault {
-	delay := pick(w, 2*time.Second, 5*time.Second)
+	delay := pick(w, time.Second, 2*time.Second, 5*time.Second)
 	w.notef("%v", delay)
 	f := delayDisk(n, delay)
 	f.late = true

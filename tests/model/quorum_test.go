@@ -33,10 +33,14 @@ func (w *world) mayLackQuorum() bool { return len(w.quorumWithout(w.isDown)) == 
 
 func (w *world) lacksQuorum() bool { return 2*len(w.nodesWithout(w.isDown)) < len(w.Nodes) }
 
-// writableNodes returns the nodes that must acknowledge writes: they have space, and a quorum that meets the deadline.
+// timelyNodes returns the nodes whose quorum commits entries within the deadlines of requests.
+func (w *world) timelyNodes() []*fleet.Node {
+	return w.quorumWithout(func(name string) bool { return w.isDown(name) || w.faultOf(name).late })
+}
+
+// writableNodes returns the nodes that must acknowledge writes.
 func (w *world) writableNodes() []*fleet.Node {
-	timely := w.quorumWithout(func(name string) bool { return w.isDown(name) || w.faultOf(name).late })
-	return slices.DeleteFunc(timely, func(n *fleet.Node) bool { return w.faultOf(n.Name).full })
+	return slices.DeleteFunc(w.timelyNodes(), func(n *fleet.Node) bool { return w.faultOf(n.Name).full })
 }
 
 func (w *world) mayRejectWrites() bool { return len(w.writableNodes()) == 0 }
