@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,13 +15,17 @@ import (
 
 var _ inbound.MetaApplier = (*Machine)(nil)
 
-// Machine is the state machine of this node's meta group replica. It saves the whole state after each batch of entries,
-// because changes are rare and small. Only on a full disk it goes ahead of what is saved. Calls of ApplyMeta and
-// Install must be serial. Applied may be called concurrently.
+// unsavedEntriesMax bounds the entries without effect that stay in the log because the state was not saved for them.
+const unsavedEntriesMax = 64
+
+// Machine is the state machine of this node's meta group replica. It saves the whole state after each batch of entries
+// that changes it, because changes are rare and small. Only on a full disk it goes ahead of what is saved. Calls of
+// ApplyMeta and Install must be serial. Applied may be called concurrently.
 type Machine struct {
 	view      *View
 	store     outbound.StateStore
 	truncator outbound.MetaGroup
+	saved     outbound.AppliedState // by the last ApplyMeta or Install that saved
 	mu        struct {
 		sync.Mutex
 		state   *cluster.State
@@ -53,7 +58,7 @@ func (m *Machine) adopt(applied outbound.AppliedState) error {
 	return nil
 }
 
-// Applied returns the saved state. It is also the snapshot for members that are far behind.
+// Applied returns the applied state. It is also the snapshot for members that are far behind.
 func (m *Machine) Applied() outbound.AppliedState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -68,6 +73,7 @@ func (m *Machine) Install(ctx context.Context, applied outbound.AppliedState) er
 	if err := m.store.SaveMeta(ctx, applied); err != nil {
 		return fmt.Errorf("install meta snapshot: %w", err)
 	}
+	m.saved = applied
 	return m.adopt(applied)
 }
 
@@ -99,18 +105,31 @@ func (m *Machine) ApplyMeta(ctx context.Context, entries []inbound.Entry) ([][]b
 		return nil, err
 	}
 	applied.Machine = encoded
-	saved := m.store.SaveMeta(ctx, applied)
-	if saved != nil && fault.KindOf(saved) != fault.DiskFull {
-		return nil, fmt.Errorf("save meta state: %w", saved)
+	if err := m.save(ctx, applied); err != nil && fault.KindOf(err) != fault.DiskFull {
+		return nil, fmt.Errorf("save meta state: %w", err)
 	}
 	m.mu.Lock()
 	m.mu.state, m.mu.applied = next, applied
 	m.mu.Unlock()
 	m.view.Update(next)
-	if saved == nil { // else the log keeps the entries until a later state is saved
+	if m.saved.Index == applied.Index { // else the log keeps the entries until a later state is saved
 		m.truncator.DurableMeta(applied.Index)
 	}
 	return outcomes, nil
+}
+
+// save saves the state, unless only its index has advanced a little. That spares reads, whose fences are entries
+// without effect, the four fsyncs of a record.
+func (m *Machine) save(ctx context.Context, applied outbound.AppliedState) error {
+	unchanged := bytes.Equal(applied.Machine, m.saved.Machine) && bytes.Equal(applied.Membership, m.saved.Membership)
+	if unchanged && applied.Index < m.saved.Index+unsavedEntriesMax {
+		return nil
+	}
+	if err := m.store.SaveMeta(ctx, applied); err != nil {
+		return err
+	}
+	m.saved = applied
+	return nil
 }
 
 // errNoState is returned for entries that come before the first snapshot.

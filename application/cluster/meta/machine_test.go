@@ -91,6 +91,29 @@ func TestMachineGoesOnWithAFullDisk(t *testing.T) {
 	}
 }
 
+// TestMachineSeldomSavesForFences expects saves for changes of the state or the membership, and to bound the log.
+func TestMachineSeldomSavesForFences(t *testing.T) {
+	m, store, truncator := machine(t, outbound.AppliedState{Machine: encode(t, state(t))}, meta.NewView(nil))
+	fence, err := meta.EncodeCommand(meta.Command{FormatLevel: state(t).FormatLevel()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	changes := map[uint64]inbound.Entry{10: drain(t, 10), 20: {Index: 20, Term: 1, Membership: []byte("new")}}
+	for _, index := range []uint64{1, 10, 20, 84} {
+		store.EXPECT().SaveMeta(gomock.Any(), gomock.Any())
+		truncator.EXPECT().DurableMeta(index)
+	}
+	for index := uint64(1); index <= 100; index++ {
+		entry, isChange := changes[index]
+		if !isChange {
+			entry = inbound.Entry{Index: index, Term: 1, Commands: [][]byte{fence}}
+		}
+		if _, err := m.ApplyMeta(t.Context(), []inbound.Entry{entry}); err != nil || m.Applied().Index != index {
+			t.Fatalf("applied index %d, %v, want %d", m.Applied().Index, err, index)
+		}
+	}
+}
+
 // TestDocumentsWaitForTheUpgrade: a node of an earlier release takes the command for an empty one, and so must this
 // one.
 func TestDocumentsWaitForTheUpgrade(t *testing.T) {
