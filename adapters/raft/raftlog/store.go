@@ -7,6 +7,7 @@
 package raftlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -90,11 +91,13 @@ func Open(opts Options) (*Store, error) {
 	if opts.DiskFull != nil {
 		opts.FS = vfs.OnDiskFull(opts.FS, opts.DiskFull)
 	}
-	ordered := newOrderedFS(opts.FS)
-	opts.FS = ordered
+	s := &Store{fatal: opts.Fatal, features: opts.Features}
+	// orderedFS moves its marker with Pebble's code, and adds errors of its own, so it needs failStopFS on both sides.
+	ordered := newOrderedFS(failStopFS{opts.FS, s})
+	opts.FS = failStopFS{ordered, s}
 	_, err := opts.FS.Stat(opts.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = create(opts)
+		err = s.create(opts)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("create the log: %w", err)
@@ -104,7 +107,7 @@ func Open(opts Options) (*Store, error) {
 		return nil, fault.Wrap(err, fault.Conflict, "log_in_use",
 			"the log in "+opts.Dir+" is in use by another process")
 	}
-	s := &Store{fatal: opts.Fatal, features: opts.Features, lock: lock}
+	s.lock = lock
 	s.mu.groups = make(map[multiraft.GroupID]multiraft.LogState)
 	s.mu.sizes = make(map[multiraft.GroupID]sizeIndex)
 	if err := s.open(opts); err != nil {
@@ -130,7 +133,7 @@ func (s *Store) open(opts Options) (err error) {
 	options.Lock = s.lock
 	s.db, err = pebble.Open(opts.Dir, options)
 	if err != nil {
-		return asFault(err)
+		return cmp.Or(s.failure(), asFault(err))
 	}
 	if err := s.checkLayout(); err != nil {
 		return errors.Join(err, s.db.Close())
@@ -140,7 +143,7 @@ func (s *Store) open(opts Options) (err error) {
 
 // create makes an empty store next to opts.Dir and renames it. A file missing from opts.Dir was therefore lost, not
 // omitted by a crash during creation.
-func create(opts Options) error {
+func (s *Store) create(opts Options) error {
 	dir, files := opts.Dir, opts.FS
 	opts.Dir += ".new"
 	if err := files.RemoveAll(opts.Dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -149,7 +152,6 @@ func create(opts Options) error {
 	if err := files.MkdirAll(opts.Dir, dirMode); err != nil {
 		return err
 	}
-	s := &Store{fatal: opts.Fatal}
 	db, err := pebble.Open(opts.Dir, s.pebbleOptions(opts))
 	if err != nil {
 		return err
@@ -164,7 +166,7 @@ func create(opts Options) error {
 	if err := files.Rename(opts.Dir, dir); err != nil {
 		return err
 	}
-	return syncDir(files, files.PathDir(dir))
+	return errors.Join(syncDir(files, files.PathDir(dir)), s.failure())
 }
 
 func (s *Store) pebbleOptions(opts Options) *pebble.Options {

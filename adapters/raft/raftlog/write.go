@@ -53,7 +53,7 @@ func (s *Store) Write(writes []multiraft.LogWrite) (err error) {
 	if err := batch.Commit(pebble.Sync); err != nil {
 		return fmt.Errorf("write the log: %w", asFault(err))
 	}
-	if err := s.failure(); err != nil { // Pebble reports a failed fsync only to its logger
+	if err := s.failure(); err != nil { // failStopFS hides a failed write or fsync from Pebble
 		return err
 	}
 	s.written.Store(true)
