@@ -117,7 +117,10 @@ func makeDir(path string, sync func(string) error) error {
 	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return sync(parent)
+	if err := sync(parent); err != nil {
+		return errors.Join(err, unix.Rmdir(path)) // or the next attempt would take it for durable
+	}
+	return nil
 }
 
 // Used reports whether path is the data directory of a node.

@@ -62,6 +62,15 @@ func TestNewDirectoriesAreDurable(t *testing.T) {
 	}
 }
 
+func TestDirectoryIsSyncedAgainAfterAFailure(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "data")
+	for attempt := range 2 {
+		if err := makeDir(path, func(string) error { return os.ErrInvalid }); err == nil {
+			t.Errorf("attempt %d succeeded without a sync", attempt)
+		}
+	}
+}
+
 func TestPathsThatDuckDBMisreadsAreRejected(t *testing.T) {
 	for _, name := range []string{"really?", "latin-1 \xfc"} {
 		path := filepath.Join(t.TempDir(), name, "data")
