@@ -263,6 +263,7 @@ func (r *Replica) process(event Event, out *Effects) error {
 	case Applied:
 		return r.entriesApplied(e, out)
 	case Durable:
+		r.retention.flushed = r.retention.flushed || e.Index > r.retention.durable
 		r.retention.durable = max(r.retention.durable, e.Index)
 		r.truncate(out)
 	case TransferLeader:

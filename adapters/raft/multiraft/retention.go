@@ -29,6 +29,7 @@ type retention struct {
 	budget    func() uint64 // see ReplicaConfig.RetentionBudget
 	diskShort func() bool   // see ReplicaConfig.DiskShort
 	durable   uint64        // storage has everything up to here on disk
+	flushed   bool          // since the replica started
 	age       int           // ticks since the last check
 	// needed is the index after which some replica needs the log. A leader computes it and sends it with its
 	// heartbeats, so that its successor has those entries too. It is 0 until the first heartbeat.
@@ -124,12 +125,15 @@ func (r *Replica) retainedAfter(durable uint64) uint64 {
 			lowest = h.after
 		}
 	}
+	// Starting and winning an election must not drop entries: if the shard's files are damaged, recover needs them.
+	if r.role != raft.StateLeader || !r.retention.flushed {
+		trailing := min(durable-start, r.limits.TrailingEntriesMax/followerTrailingDivisor+1)
+		consider(hold{after: durable - trailing, entriesMax: trailing})
+	}
 	if r.role == raft.StateLeader {
 		r.visitLeaderHolds(consider)
 		return lowest
 	}
-	trailing := min(durable-start, r.limits.TrailingEntriesMax/followerTrailingDivisor+1)
-	consider(hold{after: durable - trailing, entriesMax: trailing})
 	consider(hold{after: max(start, r.retention.needed), bytesMax: r.retention.budget()})
 	return lowest
 }
