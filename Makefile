@@ -52,8 +52,8 @@ run: build ## build and start a single node on :8080 with its data in ./data; PO
 	@exec ./bin/raftmetrics
 
 # Many packages wait more than they compute, so four run at once, the slowest first. make lint vets the code.
-# The suites that are left out run in make test-long.
-QUICK = $(shell $(GO) list ./... | grep -vE '/tests/(console|discovery|e2e|hostile|hostile/links|postgres)$$')
+# The suites that are left out run in make test-long and make test-faults.
+QUICK = $(shell $(GO) list ./... | grep -vE '/tests/(console|discovery|e2e|faults|hostile|hostile/links|postgres)$$')
 .PHONY: test
 test: ## run the quick tests, including one for each guarantee
 	@$(GO) test -short -vet=off -p 4 -parallel 4 -timeout 30m ./tests/cluster ./adapters/storage/duckdb ./bootstrap \
@@ -75,6 +75,14 @@ test-model: ## compare real nodes with a model under random operations and fault
 soak: ## the same with fresh seeds for an hour; SOAK='-duration 8h -clusters 4' passes flags
 	$(GO) test -count=1 -vet=off -timeout 0 -v ./tests/model -duration 1h -clusters 2 -steps 1000 -continue \
 		-logs $(CURDIR)/bin/soak $(SOAK)
+
+.PHONY: test-faults
+test-faults: ## inject I/O errors, power cuts and flipped bits into real nodes: a fixed sample of the points
+	$(GO) test -count=1 -vet=off -parallel 6 -timeout 30m -v ./tests/faults
+
+.PHONY: test-faults-all
+test-faults-all: ## the same at every point; FAULTS='-depth 8 -seed 2' passes flags
+	$(GO) test -count=1 -vet=off -parallel 4 -timeout 0 -v ./tests/faults -percent 100 -lanes 3 $(FAULTS)
 
 .PHONY: test-docker
 test-docker: ## build the image, start the three containers and break each of them (needs a container engine)

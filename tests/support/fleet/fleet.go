@@ -290,7 +290,7 @@ func (n *Node) Launch(ctx context.Context) error {
 	if n.Disk == nil {
 		n.Process, err = start()
 	} else {
-		n.Process, err = n.Disk.spawn(start)
+		n.Process, err = n.Disk.Spawn(start)
 	}
 	if err != nil {
 		return err
