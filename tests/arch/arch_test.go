@@ -31,6 +31,8 @@ type goPackage struct {
 	XTestGoFiles []string
 	Imports      []string
 	ImportMap    map[string]string
+
+	IgnoredGoFiles []string // of other platforms
 }
 
 // rel returns the package's path inside the module, "." for its root.
@@ -53,7 +55,7 @@ func inModule(importPath string) bool {
 func listPackages(t *testing.T) []goPackage {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "list",
-		"-json=Dir,ImportPath,Name,Standard,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,Imports", "./...")
+		"-json=Dir,ImportPath,Name,Standard,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles,Imports", "./...")
 	cmd.Dir = root(t)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
