@@ -37,10 +37,15 @@ func (a *Archiver) write(ctx context.Context, s archive.State, _ metric.Timestam
 		return false, nil
 	}
 	day, err := a.Shards.First(ctx, s.Written, s.Closed)
-	switch {
-	case err != nil:
+	if err != nil {
 		return false, err
-	case day == s.Closed:
+	}
+	for _, skipped := range s.WithFormer().Between(s.Written, day) { // reopened days that are empty now
+		if err := a.checkReplaceable(ctx, s, skipped.Day); err != nil {
+			return false, err
+		}
+	}
+	if day == s.Closed {
 		return false, a.step(ctx, s, archive.Step{Written: &day})
 	}
 	return true, a.writeDay(ctx, s, day)

@@ -17,6 +17,10 @@ func TestFewerSamplesReplaceNoDay(t *testing.T) {
 			v, _ := w.state().Version(short)
 			must(0, w.ChangeArchive(t.Context(), archive.Change{Checked: &archive.Checked{Version: v, Damaged: true}}))
 		},
+		"reopened and empty": func(w *world) {
+			must(0, w.reopen(short))
+			w.local = slices.DeleteFunc(w.local, func(s sample) bool { return archive.DayOf(s.At) == short })
+		},
 		"reopened": func(w *world) {
 			must(0, w.reopen(short))
 			w.local = append(w.local, sample{`a{host="3"}`, short.Start(), 1}) // so that the counts are equal
