@@ -37,7 +37,13 @@ type download struct {
 	body   io.ReadCloser
 	offset int64
 	err    error
+
+	stalls      int   // without much progress between them
+	stallOffset int64 // of the last one
 }
+
+// progressBytesMin is how much a download must get between two stalls for the earlier ones to be forgotten.
+const progressBytesMin = 1 << 20
 
 // Read implements io.Reader.
 func (d *download) Read(b []byte) (int, error) {
@@ -50,7 +56,7 @@ func (d *download) Read(b []byte) (int, error) {
 		case d.offset == d.size || d.size < 0 && errors.Is(err, io.EOF):
 			return 0, io.EOF
 		case attempt < requestAttempts:
-			err = d.resume()
+			err = d.resume(err)
 		}
 		if err != nil {
 			d.err = d.store.failed(d.ctx, "read", d.name, err)
@@ -59,8 +65,18 @@ func (d *download) Read(b []byte) (int, error) {
 	return 0, d.err
 }
 
-// resume requests the rest of the object.
-func (d *download) resume() error {
+// resume requests the rest of the object after an error, unless the service keeps stalling after a few bytes.
+func (d *download) resume(cause error) error {
+	if errors.Is(cause, errStalled) {
+		if d.offset-d.stallOffset >= progressBytesMin {
+			d.stalls = 0
+		}
+		d.stalls++
+		d.stallOffset = d.offset
+		if d.stalls >= requestAttempts {
+			return cause
+		}
+	}
 	var options minio.GetObjectOptions
 	options.Set("Range", fmt.Sprintf("bytes=%d-", d.offset))
 	body, info, header, err := d.store.client.GetObject(d.ctx, d.store.name, d.store.prefix+d.name, options)

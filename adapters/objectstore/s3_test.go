@@ -116,6 +116,37 @@ func TestStalls(t *testing.T) {
 	})
 }
 
+// TestRepeatedStallsNeedProgress has each response stall halfway.
+func TestRepeatedStallsNeedProgress(t *testing.T) {
+	t.Parallel()
+	f := func(size, stalls int, timeout time.Duration, want error) {
+		t.Helper()
+		server := s3test.Start(t)
+		server.SetObject("a", make([]byte, size))
+		server.Inject(s3test.Fault{Effect: s3test.StallResponse, Op: s3test.Get, Key: "a", Times: stalls})
+		options := server.Options()
+		options.StallTimeout = timeout
+		if _, err := read(t.Context(), open(t, server.URL(""), options), "a"); !errors.Is(err, want) {
+			t.Errorf("%d bytes: error=%v, want %v", size, err, want)
+		}
+	}
+	f(64<<10, 12, 50*time.Millisecond, errUnavailable)
+	f(4<<20, 4, 2*time.Second, nil)
+}
+
+func TestUploadDoesNotWaitForResponseBody(t *testing.T) {
+	t.Parallel()
+	server := s3test.Start(t)
+	server.Inject(s3test.Fault{Effect: s3test.StallResponse, Op: s3test.Put})
+	options := server.Options()
+	options.StallTimeout = time.Minute
+	began := time.Now()
+	err := open(t, server.URL(""), options).Create(t.Context(), "a", writing(content(1, small)))
+	if took := time.Since(began); err != nil || took >= options.StallTimeout {
+		t.Errorf("error=%v after %v, want success without a stall", err, took)
+	}
+}
+
 func TestIgnoredWriteErrorCreatesNothing(t *testing.T) {
 	t.Parallel()
 	store, server := newBucket(t)

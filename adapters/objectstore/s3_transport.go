@@ -33,6 +33,11 @@ func (t stallTransport) RoundTrip(request *http.Request) (*http.Response, error)
 		cancel(nil)
 		return nil, err
 	}
+	if request.Method == http.MethodPut && response.StatusCode == http.StatusOK {
+		// The header says all. The client would wait for the end of the body, and ignore that it stalls.
+		_ = response.Body.Close()
+		response.Body = http.NoBody
+	}
 	response.Body = &responseBody{ctx: ctx, cancel: cancel, body: response.Body, timer: timer, timeout: t.timeout}
 	return response, nil
 }

@@ -16,6 +16,8 @@ import (
 const (
 	// pageDelay is how long a node that has just started may take to send the page of last resort.
 	pageDelay = 6 * time.Minute
+	// reportDelay is how long /health may take to show a fault: four attempts of a request to a store that hangs.
+	reportDelay = 2 * time.Minute
 	// backoffFactor is how many times longer than a fault the pause before the next retry may be.
 	backoffFactor = 10
 )
@@ -69,7 +71,7 @@ func (w *world) awaitReport(f fault) error {
 	if f.problems == nil {
 		return nil
 	}
-	return w.await(time.Minute+w.backoff, func(ctx context.Context, _ *node.Client) error {
+	return w.await(reportDelay+w.backoff, func(ctx context.Context, _ *node.Client) error {
 		var shown []problem
 		for _, n := range w.responsiveNodes() {
 			h, err := healthOf(ctx, n)
