@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -41,9 +42,15 @@ type rig struct {
 // step is something that a client or an operator does.
 type step func(*rig, context.Context) error
 
+// ownHost returns a loopback address of this process alone, so that no other test takes the port of a stopped node.
+func ownHost() string {
+	pid := os.Getpid()
+	return fmt.Sprintf("127.%d.%d.%d", 100+byte(pid>>16), byte(pid>>8), byte(pid))
+}
+
 func newRig(ctx context.Context, root string, nodes int) (*rig, error) {
 	f, err := fleet.New(ctx, fleet.Options{
-		Binary: nodetest.Binary(), Folder: root, Workers: nodes - 1, Direct: true,
+		Binary: nodetest.Binary(), Folder: root, Workers: nodes - 1, Direct: true, Host: ownHost(),
 		// Without a cache every query reads the file, and without a retained log an absent node needs a snapshot.
 		Environment: []string{
 			"SHARDS=" + strconv.Itoa(*shards), "QUERY_CACHE_MEMORY_LIMIT=0", "RAFT_LOG_RETENTION_LIMIT=0",

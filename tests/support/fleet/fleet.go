@@ -46,6 +46,8 @@ type Options struct {
 	Environment []string
 	// Direct connects the nodes without the proxies. That saves CPU time, but links cannot be broken.
 	Direct bool
+	// Host is the loopback address on which the nodes listen; "" means Loopback.
+	Host string
 }
 
 // Fleet is a cluster's nodes, running or not: one control node, "c1", then workers "w1", "w2" and so on.
@@ -139,7 +141,7 @@ func (f *Fleet) AddControl(ctx context.Context, name string, hosts ...string) (*
 }
 
 func (f *Fleet) add(ctx context.Context, name, role string) (*Node, error) {
-	address, err := FreeAddress(ctx, Loopback)
+	address, err := FreeAddress(ctx, cmp.Or(f.options.Host, Loopback))
 	if err != nil {
 		return nil, err
 	}
