@@ -10,6 +10,9 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
 // phase is a part of a node's life in which faults are injected.
@@ -20,6 +23,8 @@ type phase struct {
 	steps   []step
 	// from and until, if set, are parts of the names of files. The first calls on them begin and end the phase.
 	from, until string
+	// only, if set, is part of the names of all files that get faults.
+	only string
 	// records includes the node's records. Other phases only coincide with the background work that saves them.
 	records bool
 }
@@ -50,8 +55,8 @@ var (
 		{name: "start", fixture: singleNode, records: true, steps: []step{(*rig).start, retry((*rig).read)}},
 		{name: "restore", fixture: backupOnly, records: true, steps: []step{(*rig).restore}},
 		{
-			name: "truncation", fixture: longLog, setUp: []step{(*rig).start, (*rig).flush},
-			steps: []step{(*rig).awaitLogTable, write(newBatch)},
+			name: "truncation", fixture: longLog, setUp: started, only: "raftlog",
+			steps: []step{(*rig).truncateLog, write(newBatch)},
 		},
 		{name: "compaction", fixture: twoRuns, setUp: started, steps: []step{(*rig).flush}, from: rewrittenFile},
 		{name: "deletion", fixture: flushedNode, setUp: started, steps: []step{remove(deletedBatch), (*rig).flush}},
@@ -74,12 +79,16 @@ func (p phase) begin(ctx context.Context, r *rig, ignored string, o observer) er
 	r.disk.observe(func(op operation, v *volume) syscall.Errno {
 		begun = begun || strings.Contains(op.kind, p.from)
 		ended = ended || (p.until != "" && strings.Contains(op.kind, p.until))
-		if !begun || ended || (!p.records && recordKinds.MatchString(op.kind)) {
+		if !begun || ended || !p.includes(op.kind) {
 			return 0
 		}
 		return o(op, v)
 	})
 	return nil
+}
+
+func (p phase) includes(kind string) bool {
+	return strings.Contains(kind, p.only) && (p.records || !recordKinds.MatchString(kind))
 }
 
 // fixture says how the directories are prepared from which points start.
@@ -159,15 +168,8 @@ func (r *rig) lengthenLog(ctx context.Context) error {
 
 // leaveFollowerBehind kills a node, and has the others truncate the entries that it lacks.
 func (r *rig) leaveFollowerBehind(ctx context.Context) error {
-	awaitAbsence := retry(func(r *rig, ctx context.Context) error {
-		view, err := r.first().View(ctx)
-		for _, n := range view.Nodes {
-			if n.ID == follower && n.State != "alive" {
-				return nil
-			}
-		}
-		return errors.Join(err, errors.New("the follower counts as alive"))
-	})
+	// A leader retains its log until two seconds after its election and after the follower's last message.
+	awaitAbsence := func(_ *rig, ctx context.Context) error { return fleet.Pause(ctx, 4*time.Second) }
 	flushOthers := retry(func(r *rig, ctx context.Context) error {
 		if err := r.flush(ctx); err != nil && !strings.Contains(err.Error(), `"nodes":["`+follower+`"]`) {
 			return err
@@ -178,14 +180,14 @@ func (r *rig) leaveFollowerBehind(ctx context.Context) error {
 	return r.run(ctx, (*rig).lengthenLog, retry(write(lateBatch)), awaitAbsence, flushOthers, retry(write(loggedBatch)))
 }
 
-// awaitLogTable waits until the Raft log writes a table, which it does some seconds after a truncation.
-func (r *rig) awaitLogTable(ctx context.Context) error {
+// truncateLog flushes, and waits for the table that the Raft log writes some seconds after its truncation.
+func (r *rig) truncateLog(ctx context.Context) error {
 	tables := func() []string {
 		paths, _ := filepath.Glob(filepath.Join(r.first().Dir, "raftlog", "*.sst"))
 		return paths
 	}
 	before := tables()
-	return r.run(ctx, retry(func(*rig, context.Context) error {
+	return r.run(ctx, (*rig).flush, retry(func(*rig, context.Context) error {
 		if slices.Equal(tables(), before) {
 			return errors.New("the Raft log has no new table")
 		}
