@@ -17,6 +17,7 @@ type deleter struct {
 }
 
 func (d deleter) Delete(_ context.Context, req inbound.SeriesDeletion) (inbound.DeleteReply, error) {
+	//nolint:contextcheck // it has the test's
 	return d.w.remove("a", archive.DayOf(req.Range.From()), archive.DayOf(req.Range.To())+1)
 }
 

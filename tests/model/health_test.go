@@ -61,7 +61,7 @@ func (w *world) keepWriting() error {
 			return err
 		}
 		if time.Now().After(end) || w.total.isOver() || fleet.Pause(w.ctx, 3*time.Second) != nil {
-			return nil
+			return nil //nolint:nilerr // the run has ended
 		}
 	}
 }

@@ -147,7 +147,7 @@ func (s *Store) survey(
 		}
 	}
 	if d.cause != nil {
-		return d, nil
+		return d, nil //nolint:nilerr // the damage is the result
 	}
 	err := s.withFiles(ctx, of, []*replica{r}, func(ctx context.Context, c *engine.Conn) error {
 		_, err := shardfile.Verify(ctx, c, r.catalog, r.fileFormat())

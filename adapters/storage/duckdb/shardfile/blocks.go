@@ -3,6 +3,7 @@ package shardfile
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
@@ -45,13 +46,14 @@ func verifyRows(
 
 // UsedBlocks returns the blocks that hold tables or metadata.
 func UsedBlocks(ctx context.Context, c *engine.Conn, database string, format Format) (map[int64]bool, error) {
-	text := "SELECT block_id FROM pragma_metadata_info(" + engine.QuoteString(database) + ")"
+	parts := []string{"SELECT block_id FROM pragma_metadata_info(" + engine.QuoteString(database) + ")"}
 	for _, t := range tables {
 		if hasTable(format, t.name) {
-			text += " UNION ALL SELECT unnest(list_append(additional_block_ids, block_id)) FROM pragma_storage_info(" +
-				engine.QuoteString(database+"."+t.name) + ")"
+			parts = append(parts, "SELECT unnest(list_append(additional_block_ids, block_id)) "+
+				"FROM pragma_storage_info("+engine.QuoteString(database+"."+t.name)+")")
 		}
 	}
+	text := strings.Join(parts, " UNION ALL ")
 	used := map[int64]bool{}
 	// The parameter keeps the list out of the statement's cached plan.
 	err := c.Query(ctx, "FROM ("+text+") WHERE block_id >= $1", []any{int64(0)}, func(chunk engine.DataChunk) error {
