@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // buildCluster builds the member's background tasks for the cluster.
@@ -60,7 +61,11 @@ func (m *member) buildPeerServers() {
 	n := m.node
 	m.rpc = rpc.NewServer(m.local, n.logger)
 	m.snapshots = stream.NewSnapshotSender(n.metrics.Snapshots(m.storage.shards), m.local, 0)
-	m.proposals = stream.NewProposalServer(m.numberer, n.logger)
+	var proposer outbound.BatchProposer = m.numberer
+	if m.deletionGate != nil {
+		proposer = m.deletionGate.Guard(proposer, n.clock)
+	}
+	m.proposals = stream.NewProposalServer(proposer, n.logger)
 }
 
 // buildRetention builds the use cases that apply the retention policy, and the filter in front of clients' writes.

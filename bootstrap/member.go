@@ -63,6 +63,7 @@ type member struct {
 	local             *node.Local
 	members           route.Peers // all nodes, including this one
 	numberer          *ingest.Numberer
+	deletionGate      *ingest.DeletionGate // nil if the shards are in memory
 	proposer          *route.Proposer
 	writer            *ingest.Recorder
 	shards            *route.Querier // without the archive

@@ -57,7 +57,7 @@ func (m *member) showMonitoring() {
 
 // runOwnership exchanges the status of monitoring with the other nodes until ctx ends.
 func (m *member) runOwnership(ctx context.Context) error {
-	return m.owners.Run(ctx, localStatus{m.node, m.monitoring, m.diskMonitor})
+	return m.owners.Run(ctx, localStatus{m.node, m.monitoring, m.diskMonitor, m.replicas})
 }
 
 // localStatus implements owners.Local.
@@ -65,6 +65,7 @@ type localStatus struct {
 	node    *Node
 	monitor *monitor
 	disk    *health.DiskMonitor
+	damage  health.Damage
 }
 
 // Status implements owners.Local.
@@ -90,6 +91,11 @@ func (l localStatus) Status() ownership.Status {
 	s.InFlight = l.monitor.notifying.inFlight.IDs()
 	s.RouterFailover = true
 	s.Problems = n.health.Degradations()
+	for _, group := range l.damage.Corrupt() {
+		if !group.Meta {
+			s.Corrupt = append(s.Corrupt, group.Shard)
+		}
+	}
 	s.Storing = l.monitor.pager.IsStoring()
 	if n.config.AlertTrial {
 		s.Settings[health.OptionTrial] = "true"

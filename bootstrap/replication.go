@@ -76,6 +76,11 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 	return nil
 }
 
+// IsCorrupt implements ingest.Damage.
+func (m *member) IsCorrupt(node cluster.NodeID, id shard.ID) bool {
+	return m.owners.IsCorrupt(node, id)
+}
+
 func dialFor(peers *rpc.Peers, purpose link.Purpose) func(context.Context, cluster.NodeID) (net.Conn, error) {
 	return func(ctx context.Context, node cluster.NodeID) (net.Conn, error) {
 		return peers.Dial(ctx, node, purpose)

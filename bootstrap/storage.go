@@ -32,7 +32,7 @@ type fileStorage interface {
 	CompactionTotals() duckdb.CompactionTotals
 	CacheUse() (hits, misses uint64, bytes int64)
 	BadBlocks() []string
-	AdmitDeletion(ctx context.Context, d outbound.Deletion) error
+	VerifyDeletion(ctx context.Context, id shard.ID, d outbound.Deletion) error
 	ReclaimableBytes() int64
 	Reclaim(ctx context.Context)
 	// Short has a value when a write waits for memory that only a flush can free.

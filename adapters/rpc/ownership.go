@@ -64,6 +64,9 @@ func encodeOwnership(r ownership.Relayed) *workerpb.OwnershipReport {
 	for id, term := range r.Leads {
 		m.Leads[uint32(id)] = term
 	}
+	for _, id := range r.Corrupt {
+		m.CorruptShards = append(m.CorruptShards, uint32(id))
+	}
 	for _, id := range r.Cut {
 		m.Cut = append(m.Cut, id.String())
 	}
@@ -99,6 +102,9 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 	for _, f := range m.GetFailures() {
 		failure := target.Failure{Part: target.Part(f.GetPart()), Name: f.GetName(), Reason: f.GetReason()}
 		r.Failures = append(r.Failures, failure)
+	}
+	for _, id := range m.GetCorruptShards() {
+		r.Corrupt = append(r.Corrupt, shard.ID(id))
 	}
 	for _, name := range m.GetCut() {
 		id, invalid := cluster.NewNodeID(name)

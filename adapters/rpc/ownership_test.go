@@ -28,7 +28,7 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 			Failures:       []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},
 
 			FailingIntegrations: 2, RouterFailover: true, Storing: true, InFlight: []uint64{7},
-			Problems: map[string]string{"disk_full": "the disk is full"},
+			Problems: map[string]string{"disk_full": "the disk is full"}, Corrupt: []shard.ID{3},
 		},
 	}}}
 	r.EXPECT().Ownership(gomock.Any(), []uint64{5}).Return(want, nil)

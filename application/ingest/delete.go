@@ -18,12 +18,6 @@ import (
 
 var _ inbound.Recorder = (*Recorder)(nil)
 
-// DeletionGate is the storage of this node's replicas.
-type DeletionGate interface {
-	// AdmitDeletion returns Corrupt for a deletion that a replica may not be able to complete.
-	AdmitDeletion(ctx context.Context, d outbound.Deletion) error
-}
-
 // Delete implements inbound.Recorder. It takes the path of a write, so that each shard applies the deletion once,
 // however often it was proposed: a late duplicate would delete what was written after it.
 func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply inbound.DeleteReply, err error) {
@@ -41,14 +35,14 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 		return reply, err
 	}
 	defer r.leave()
-	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout)
-	defer cancel()
 	d := outbound.Deletion{Metric: req.Metric, Others: req.Others, Matchers: req.Matchers, Range: req.Range}
 	if gate := r.options.DeletionGate; gate != nil {
-		if err := gate.AdmitDeletion(ctx, d); err != nil {
+		if err := gate.Admit(ctx, d, r.options.Shards.All()...); err != nil {
 			return reply, err
 		}
 	}
+	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout)
+	defer cancel()
 	c := newCall(r)
 	c.write = NewDeletion(d, kind)
 	c.write.Owner = c

@@ -47,7 +47,7 @@ type Options struct {
 	Proposer  outbound.BatchProposer
 	WriteGate outbound.ShardWriter
 	// DeletionGate may be nil.
-	DeletionGate DeletionGate
+	DeletionGate *DeletionGate
 	Clock        outbound.Clock
 	Timer        outbound.Timer
 	Entropy      outbound.Entropy

@@ -85,6 +85,9 @@ func fateOf(err error) proposalFate {
 	if errors.Is(err, outbound.ErrNotProposed) {
 		return fateRetry
 	}
+	if fault.From(err).Code() == "shard_corrupt" { // from the leader's DeletionGate
+		return fateRejected
+	}
 	switch fault.KindOf(err) {
 	case fault.Exhausted:
 		return fateRetry

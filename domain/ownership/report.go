@@ -60,6 +60,8 @@ type Status struct {
 	InFlight []uint64
 	// Problems has the messages of the problems that degrade the node, by code. They are only displayed.
 	Problems map[string]string
+	// Corrupt lists the shards whose replica on the node is known to be corrupt. Release b49fa00 lists none.
+	Corrupt []shard.ID
 }
 
 // Report is what a node publishes about its ability to own tasks. It is immutable.

@@ -237,3 +237,13 @@ func (v *View) Problems(id cluster.NodeID) map[string]string {
 	}
 	return nil
 }
+
+// IsCorrupt reports whether a live node has found its replica of a shard corrupt.
+func (v *View) IsCorrupt(node cluster.NodeID, id shard.ID) bool {
+	for i := range v.nodes {
+		if v.nodes[i].Node == node {
+			return slices.Contains(v.nodes[i].Corrupt, id)
+		}
+	}
+	return false
+}

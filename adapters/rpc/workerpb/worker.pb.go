@@ -4825,6 +4825,7 @@ type OwnershipReport struct {
 	Storing             bool                   `protobuf:"varint,18,opt,name=storing,proto3" json:"storing,omitempty"`
 	InFlight            []uint64               `protobuf:"fixed64,19,rep,packed,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	Problems            map[string]string      `protobuf:"bytes,23,rep,name=problems,proto3" json:"problems,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // messages by code
+	CorruptShards       []uint32               `protobuf:"varint,24,rep,packed,name=corrupt_shards,json=corruptShards,proto3" json:"corrupt_shards,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -5016,6 +5017,13 @@ func (x *OwnershipReport) GetInFlight() []uint64 {
 func (x *OwnershipReport) GetProblems() map[string]string {
 	if x != nil {
 		return x.Problems
+	}
+	return nil
+}
+
+func (x *OwnershipReport) GetCorruptShards() []uint32 {
+	if x != nil {
+		return x.CorruptShards
 	}
 	return nil
 }
@@ -6056,7 +6064,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x10OwnershipRequest\x12\x14\n" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xda\b\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\x81\t\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
@@ -6082,7 +6090,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x0frouter_failover\x18\x11 \x01(\bR\x0erouterFailover\x12\x18\n" +
 	"\astoring\x18\x12 \x01(\bR\astoring\x12\x1b\n" +
 	"\tin_flight\x18\x13 \x03(\x06R\binFlight\x12P\n" +
-	"\bproblems\x18\x17 \x03(\v24.raftmetrics.worker.v1.OwnershipReport.ProblemsEntryR\bproblems\x1a;\n" +
+	"\bproblems\x18\x17 \x03(\v24.raftmetrics.worker.v1.OwnershipReport.ProblemsEntryR\bproblems\x12%\n" +
+	"\x0ecorrupt_shards\x18\x18 \x03(\rR\rcorruptShards\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +

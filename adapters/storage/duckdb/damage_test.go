@@ -141,10 +141,10 @@ func TestDeletionsAroundDamage(t *testing.T) {
 	const from, end = 3 * shardfile.DayMicros, 4 * shardfile.DayMicros
 	part := outbound.Deletion{Metric: everything(t).Metric(), Range: between(t, from+1000, end)}
 	whole := outbound.Deletion{Metric: part.Metric, Range: between(t, from, end)}
-	if err := s.AdmitDeletion(t.Context(), part); fault.KindOf(err) != fault.Corrupt {
-		t.Fatalf("AdmitDeletion of a part of the day: %v, want Corrupt", err)
+	if err := s.VerifyDeletion(t.Context(), 0, part); fault.KindOf(err) != fault.Corrupt {
+		t.Fatalf("VerifyDeletion of a part of the day: %v, want Corrupt", err)
 	}
-	must(t, s.AdmitDeletion(t.Context(), whole))
+	must(t, s.VerifyDeletion(t.Context(), 0, whole))
 	// Another node may have admitted it.
 	_, err := s.Delete(t.Context(), 0, part)
 	must(t, err)
@@ -159,5 +159,27 @@ func TestDeletionsAroundDamage(t *testing.T) {
 	checkDays(t, s, 4)
 	if count, _, err := totals(t, s, 0); count != (damagedDays-1)*damagedSamples || err != nil {
 		t.Errorf("%d samples are left, %v", count, err)
+	}
+}
+
+// TestDeletionFindsUnknownDamage deletes intact days. The search for the newest remaining samples needs the bad block.
+func TestDeletionFindsUnknownDamage(t *testing.T) {
+	const today = damagedDays * shardfile.DayMicros
+	past := outbound.Deletion{Metric: everything(t).Metric(), Range: between(t, 4*shardfile.DayMicros, today)}
+	recent := outbound.Deletion{Metric: past.Metric, Range: between(t, today, 2*today)}
+
+	s := startDamaged(t)
+	appendNoise(t, s, "cpu", damagedDays, 100)
+	if err := s.VerifyDeletion(t.Context(), 0, past); fault.KindOf(err) != fault.Corrupt {
+		t.Errorf("VerifyDeletion=%v, want the Corrupt that Flush would get", err)
+	}
+
+	s = startDamaged(t)
+	appendNoise(t, s, "cpu", damagedDays, 100)
+	must(t, s.VerifyDeletion(t.Context(), 0, recent))
+	_, err := s.Delete(t.Context(), 0, past)
+	must(t, err)
+	if err := s.VerifyDeletion(t.Context(), 0, recent); fault.KindOf(err) != fault.Corrupt {
+		t.Errorf("VerifyDeletion=%v, want the Corrupt that Delete would get", err)
 	}
 }

@@ -48,20 +48,23 @@ func (s *Store) planRemoval(ctx context.Context, r *replica, d outbound.Deletion
 		if plan, err = r.table.PlanRemoval(ctx, d); err != nil {
 			return err
 		}
-		return s.lookUpRemaining(ctx, r, plan)
+		return s.lookUpRemaining(ctx, r, plan.Unsettled(), plan.Durable(), plan.Observe)
 	})
 	return plan, err
 }
 
-// lookUpRemaining passes the newest remaining rows of the unsettled series to plan. Series that are searched at the
-// same times share a statement, whatever their metrics.
-func (s *Store) lookUpRemaining(ctx context.Context, r *replica, plan *memtable.Removal) error {
+// lookUpRemaining passes the newest remaining rows up to the generation durable to observe. Series that are searched at
+// the same times share a statement, whatever their metrics.
+func (s *Store) lookUpRemaining(
+	ctx context.Context, r *replica, lookups []memtable.Lookup, durable uint64,
+	observe func(catalog.SeriesID, memtable.Point),
+) error {
 	type search struct {
 		shardfile.Visible
 		metrics []catalog.MetricID
 	}
 	var searches []search
-	for _, l := range plan.Unsettled() {
+	for _, l := range lookups {
 		for _, v := range shardfile.VisibleIn(shardfile.Span{From: l.From, To: l.To}, l.Series, l.Tombstones) {
 			at := slices.IndexFunc(searches, func(o search) bool { return slices.Equal(o.Spans, v.Spans) })
 			if at < 0 {
@@ -77,12 +80,12 @@ func (s *Store) lookUpRemaining(ctx context.Context, r *replica, plan *memtable.
 		}
 		slices.Sort(one.Series)
 		all := one.Spans[0].With(one.Spans[len(one.Spans)-1])
-		found, err := s.source(r, all, plan.Durable()).Newest(ctx, one.metrics, one.Series, one.Spans)
+		found, err := s.source(r, all, durable).Newest(ctx, one.metrics, one.Series, one.Spans)
 		if err != nil {
 			return err
 		}
 		for id, newest := range found {
-			plan.Observe(id, newest.Point)
+			observe(id, newest.Point)
 		}
 	}
 	return nil

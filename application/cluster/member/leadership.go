@@ -22,7 +22,7 @@ const (
 	// transferRoundsMin is how many rounds this node leads a settled Raft group before it transfers it to the preferred
 	// leader: 10 s. A node that stops transfers its Raft groups first and must not get them back at once.
 	transferRoundsMin = 20
-	// handoverRounds is how many rounds pass between two attempts to hand a Raft group to a better connected node.
+	// handoverRounds is how many rounds pass between two attempts to hand a Raft group to a fitter replica.
 	handoverRounds = 4
 	// changeMax bounds one change of a configuration.
 	changeMax = 10 * time.Second
@@ -39,12 +39,14 @@ type Nodes interface {
 	Cuts(id cluster.NodeID) int
 	// DiskState returns the state of a node's disk. It must not block.
 	DiskState(id cluster.NodeID) ownership.DiskState
+	// IsCorrupt reports whether a node's replica of a shard is known to be corrupt. It must not block.
+	IsCorrupt(node cluster.NodeID, id shard.ID) bool
 }
 
 // Leadership changes the configuration of the Raft groups that this node leads, step by step, until it matches their
 // placement. Then it transfers leadership to the preferred replica. The decisions are cluster.NextStep,
 // LeaderPlan and PreferredMetaLeader. A leader that is cut off from a live node hands over to a replica that is
-// better connected, so that every node can write again.
+// better connected, so that every node can write again. A corrupt leader hands over too: it cannot send snapshots.
 type Leadership struct {
 	view     *meta.View
 	control  outbound.GroupController
@@ -153,7 +155,7 @@ func (l *Leadership) step(ctx context.Context, state *cluster.State, group clust
 	if step, due := l.handoverStep(state, group, configuration); due && l.backoff[group] == 0 {
 		l.backoff[group] = handoverRounds
 		if err := l.change(ctx, group, step); err != nil && ctx.Err() == nil {
-			l.observer.TaskFailed(fmt.Sprintf("hand %s to a better connected node", group), err)
+			l.observer.TaskFailed(fmt.Sprintf("hand over %s", group), err)
 		}
 		return
 	}
@@ -195,7 +197,7 @@ func (l *Leadership) change(ctx context.Context, group cluster.RaftGroup, step c
 // transferStep returns the transfer to the preferred leader, or the zero Step if there is nothing to transfer. A
 // control node keeps the meta group.
 func (l *Leadership) transferStep(state *cluster.State, group cluster.RaftGroup, c cluster.Configuration) cluster.Step {
-	eligible := l.eligible(state.Placement(group), c)
+	eligible := l.eligible(group, state.Placement(group), c)
 	preferred, ok := state.PreferredMetaLeader(eligible)
 	if group.Meta {
 		id, known := state.Meta().Locate(c.Leader)
@@ -217,20 +219,30 @@ func (l *Leadership) transferStep(state *cluster.State, group cluster.RaftGroup,
 	return cluster.Step{Kind: cluster.StepTransfer, Replica: preferred.ID}
 }
 
-// handoverStep returns the transfer to a replica that reaches more nodes than the leader, if there is one. It does not
-// wait until the placement has settled: the cut may be what keeps it from settling.
+// handicap ranks a node as the leader of a Raft group; 0 is best. Cut links, which stop writes, outweigh corruption.
+// Leadership is handed over only to a lower handicap, so it never goes back and forth.
+func (l *Leadership) handicap(group cluster.RaftGroup, node cluster.NodeID) int {
+	handicap := 2 * l.nodes.Cuts(node)
+	if !group.Meta && l.nodes.IsCorrupt(node, group.Shard) {
+		handicap++
+	}
+	return handicap
+}
+
+// handoverStep returns the transfer to a replica with a lower handicap than the leader's, if there is one. It does not
+// wait until the placement has settled: the handicap may be what keeps it from settling.
 func (l *Leadership) handoverStep(
 	state *cluster.State, group cluster.RaftGroup, c cluster.Configuration,
 ) (_ cluster.Step, due bool) {
 	p := state.Placement(group)
 	leader, _ := p.Locate(c.Leader)
-	cuts := l.nodes.Cuts(leader)
-	if cuts == 0 {
+	own := l.handicap(group, leader)
+	if own == 0 {
 		return cluster.Step{}, false
 	}
-	eligible := l.eligible(p, c)
+	eligible := l.eligible(group, p, c)
 	better := slices.DeleteFunc(slices.Clone(p.Replicas), func(r cluster.Replica) bool {
-		return !eligible(r.Node) || l.nodes.Cuts(r.Node) >= cuts
+		return !eligible(r.Node) || l.handicap(group, r.Node) >= own
 	})
 	if len(better) == 0 {
 		return cluster.Step{}, false
@@ -239,19 +251,21 @@ func (l *Leadership) handoverStep(
 }
 
 // eligible returns a predicate for the nodes that may lead: of the voters that are active and caught up, those with the
-// fewest cut links.
-func (l *Leadership) eligible(p cluster.Placement, c cluster.Configuration) func(cluster.NodeID) bool {
-	cuts, fewest := map[cluster.NodeID]int{}, math.MaxInt
+// lowest handicap.
+func (l *Leadership) eligible(
+	group cluster.RaftGroup, p cluster.Placement, c cluster.Configuration,
+) func(cluster.NodeID) bool {
+	handicaps, lowest := map[cluster.NodeID]int{}, math.MaxInt
 	for _, r := range p.Replicas {
 		canLead := func(m cluster.Member) bool { return m.ID == r.ID && !m.Learner && m.Active && m.CaughtUp }
 		if slices.ContainsFunc(c.Members, canLead) {
-			cuts[r.Node] = l.nodes.Cuts(r.Node)
-			fewest = min(fewest, cuts[r.Node])
+			handicaps[r.Node] = l.handicap(group, r.Node)
+			lowest = min(lowest, handicaps[r.Node])
 		}
 	}
 	return func(node cluster.NodeID) bool {
-		n, canLead := cuts[node]
-		return canLead && n == fewest
+		n, canLead := handicaps[node]
+		return canLead && n == lowest
 	}
 }
 

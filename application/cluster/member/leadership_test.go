@@ -3,6 +3,7 @@ package member_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
@@ -85,8 +87,8 @@ func TestTransferAllEndsWithItsContext(t *testing.T) {
 	})
 }
 
-// TestCutOffLeaderHandsOver lets each node in turn lead a shard while the link between a and b is down.
-func TestCutOffLeaderHandsOver(t *testing.T) {
+// TestUnfitLeaderHandsOver lets each node in turn lead a shard while a link is down or replicas are corrupt.
+func TestUnfitLeaderHandsOver(t *testing.T) {
 	state := states.New(t, "a", "b", "c")
 	replica := func(name string) cluster.ReplicaID {
 		r, _ := state.Shard(0).On(states.ID(t, name))
@@ -119,6 +121,21 @@ func TestCutOffLeaderHandsOver(t *testing.T) {
 	f("a", states.Cuts{"a": 1, "b": 1, "c": 1}, 50)
 	f("c", slowDisk{node: "a"}, 50) // a slow disk suspends balancing
 	f("c", slowDisk{node: "c"}, 50)
+	f("a", corrupt{states.Cuts{}, []string{"a", "b"}}, 1, "c")
+	f("c", corrupt{states.Cuts{}, []string{"a", "b"}}, 50)
+	f("a", corrupt{states.Cuts{}, []string{"a", "b", "c"}}, 50)
+	f("c", corrupt{cut, []string{"c"}}, 50)
+}
+
+// corrupt is a cluster in which some nodes have corrupt replicas.
+type corrupt struct {
+	member.Nodes
+
+	names []string
+}
+
+func (c corrupt) IsCorrupt(node cluster.NodeID, _ shard.ID) bool {
+	return slices.Contains(c.names, node.String())
 }
 
 // slowDisk is a cluster without cut links in which one disk is slow.
@@ -132,3 +149,5 @@ func (s slowDisk) DiskState(id cluster.NodeID) ownership.DiskState {
 	}
 	return ownership.DiskHealthy
 }
+
+func (slowDisk) IsCorrupt(cluster.NodeID, shard.ID) bool { return false }

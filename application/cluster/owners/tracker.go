@@ -80,6 +80,11 @@ func (t *Tracker) Cuts(id cluster.NodeID) int { return t.View().Cuts(id) }
 // DiskState returns the state of a node's disk.
 func (t *Tracker) DiskState(id cluster.NodeID) ownership.DiskState { return t.View().DiskState(id) }
 
+// IsCorrupt reports whether a live node has found its replica of a shard corrupt.
+func (t *Tracker) IsCorrupt(node cluster.NodeID, id shard.ID) bool {
+	return t.View().IsCorrupt(node, id)
+}
+
 // Problems returns the problems that a node reports, or none if it is down.
 func (t *Tracker) Problems(id cluster.NodeID) map[string]string { return t.View().Problems(id) }
 

@@ -64,3 +64,6 @@ func (c Cuts) Cuts(id cluster.NodeID) int { return c[id.String()] }
 
 // DiskState implements member.Nodes.
 func (Cuts) DiskState(cluster.NodeID) ownership.DiskState { return ownership.DiskHealthy }
+
+// IsCorrupt implements member.Nodes.
+func (Cuts) IsCorrupt(cluster.NodeID, shard.ID) bool { return false }

@@ -260,22 +260,11 @@ func (e *eraser) deleteRows(f Form, where string, args []any) error {
 
 // restoreNewest updates the newest samples of series that may have lost theirs.
 func (e *eraser) restoreNewest(x memtable.Erasure) error {
-	where := ofSeries(x.Metrics, x.Series)
-	where.text = "series_id IN (SELECT series_id FROM (SELECT id AS series_id, metric_id FROM " + e.database +
-		".series) WHERE " + where.text + ")"
-	where.and("ts <= ", x.To, "")
+	where := newestUpTo(e.database, ofSeries(x.Metrics, x.Series), x.To)
 	if x.From <= int64(metric.TimestampMin) { // A newest sample after the range is still the newest.
 		return e.exec("DELETE FROM "+e.database+".newest WHERE "+where.text, where.args...)
 	}
-	where.and("ts >= ", x.From, "")
-	var lost []catalog.SeriesID
-	err := e.conn.Query(e.ctx, "SELECT DISTINCT series_id FROM "+e.database+".newest WHERE "+where.text+" ORDER BY 1",
-		where.args, func(chunk engine.DataChunk) error {
-			for _, id := range chunk.Int64s(0) {
-				lost = append(lost, catalog.SeriesID(id))
-			}
-			return nil
-		})
+	lost, err := e.source(nil, "").newestFrom(e.ctx, where, x.From)
 	if err != nil || len(lost) == 0 {
 		return err
 	}

@@ -2,40 +2,43 @@ package duckdb
 
 import (
 	"context"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// admitDeletionMax bounds the time for which AdmitDeletion looks for bad blocks.
-const admitDeletionMax = time.Second
-
-// AdmitDeletion returns Corrupt for a deletion that needs a bad block. Once in the log, it would stop the shard or its
-// flushes. Other errors do not prevent a deletion.
-func (s *Store) AdmitDeletion(ctx context.Context, d outbound.Deletion) error {
+// VerifyDeletion reads what applying and flushing d would read of a shard, if it is open. It returns Corrupt for a bad
+// block.
+func (s *Store) VerifyDeletion(ctx context.Context, id shard.ID, d outbound.Deletion) error {
 	running, end, err := s.begin(ctx)
 	if err != nil {
 		return err
 	}
 	defer end()
-	running, cancel := context.WithTimeout(running, admitDeletionMax)
-	defer cancel()
-	for _, r := range s.open() {
-		if err := s.readForDeletion(running, r, d); fault.KindOf(err) == fault.Corrupt {
-			cause := fault.From(err)
-			return cause.WithKindAndMessage(fault.Corrupt,
-				cause.Message()+"; delete these days as a whole first, and if that fails, use raftmetrics recover")
+	return retryReplaced(func() error {
+		if r, closed := s.replica(id); closed == nil {
+			return s.readForDeletion(running, r, d)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
-// readForDeletion reads what d needs of the file of r: the keys of its rows, and the samples of windows that it deletes
-// in part. The search for the newest remaining samples may reach any earlier window, so damaged ones are read too.
+// readRemaining searches for the newest samples that d leaves, as Delete does.
+func (s *Store) readRemaining(ctx context.Context, r *replica, d outbound.Deletion) error {
+	lookups, err := r.table.PreviewRemoval(ctx, d)
+	if err != nil {
+		return err
+	}
+	return s.lookUpRemaining(ctx, r, lookups, r.table.Durable(), func(catalog.SeriesID, memtable.Point) {})
+}
+
+// readForDeletion reads what d needs of the file of r: the keys of its rows, the samples of windows that it deletes in
+// part, and the newest remaining samples. Entries that get into the log before d may take the search for those to any
+// earlier window, so the ones that are known to be damaged are read too.
 func (s *Store) readForDeletion(ctx context.Context, r *replica, d outbound.Deletion) error {
 	var metrics []catalog.MetricID
 	for _, name := range d.Metrics() {
@@ -63,6 +66,12 @@ func (s *Store) readForDeletion(ctx context.Context, r *replica, d outbound.Dele
 		if err := source.Each(ctx, func(*shardfile.Chunk) error { return nil }); err != nil {
 			return err
 		}
+	}
+	if err := s.readRemaining(ctx, r, d); err != nil {
+		return err
+	}
+	if err := s.source(r, shardfile.Always, r.table.Durable()).VerifyNewest(ctx, metrics, deleted); err != nil {
+		return err
 	}
 	return s.readFiles(ctx, forQueries, []*replica{r}, func(ctx context.Context, c *engine.Conn) error {
 		return shardfile.VerifyKeys(ctx, c, r.catalog, r.fileFormat(), metrics, deleted)

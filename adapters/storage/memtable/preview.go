@@ -1,0 +1,97 @@
+package memtable
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// PreviewRemoval returns lookups that include those of PlanRemoval for d, and reads the same ended series. Unlike
+// PlanRemoval, it may run concurrently with writes.
+func (t *Table) PreviewRemoval(ctx context.Context, d outbound.Deletion) (lookups []Lookup, err error) {
+	byMetric, evicted, list := t.previewCatalog(d)
+	matching := catalog.NewMatchingTags(d.Matchers)
+	for _, l := range byMetric {
+		if l.Series, err = matching.Append(ctx, nil, list, l.Series); err != nil {
+			return nil, fmt.Errorf("select series: %w", err)
+		}
+	}
+	if len(evicted) > 0 {
+		err = t.previewEvicted(ctx, d, evicted, byMetric)
+	}
+	for _, l := range byMetric {
+		if l.From <= l.To && len(l.Series) > 0 {
+			slices.Sort(l.Series)
+			l.Series = slices.Compact(l.Series)
+			lookups = append(lookups, *l)
+		}
+	}
+	return lookups, err
+}
+
+// previewCatalog returns a lookup for each metric of d, with the series of the catalog whose newest sample is in its
+// range, and the metrics whose evicted series reach that range.
+func (t *Table) previewCatalog(
+	d outbound.Deletion,
+) (byMetric map[catalog.MetricID]*Lookup, evicted []catalog.MetricID, list catalog.List) {
+	from, to := int64(d.Range.From()), int64(d.Range.To())
+	byMetric = map[catalog.MetricID]*Lookup{}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	c := t.mu.catalog
+	for _, name := range d.Metrics() {
+		id, series, known := c.Metric(name)
+		if !known {
+			continue
+		}
+		l := &Lookup{Metric: id, From: c.Cutoff(id), To: from - 1, Tombstones: tombstonesOf(t.mu.deletions, id)}
+		for _, s := range series {
+			if at, _, ok := c.Newest(s); ok && at >= from && at <= to {
+				l.Series = append(l.Series, s)
+			}
+		}
+		byMetric[id] = l
+		if e := c.Evicted(id); e.Reaches(from) {
+			evicted = append(evicted, id)
+		}
+	}
+	return byMetric, evicted, c.Series()
+}
+
+// previewEvicted adds the evicted series of metrics that planEvicted would load to their lookups.
+func (t *Table) previewEvicted(
+	ctx context.Context, d outbound.Deletion, metrics []catalog.MetricID, byMetric map[catalog.MetricID]*Lookup,
+) error {
+	from, to := int64(d.Range.From()), int64(d.Range.To())
+	filter := allEnded()
+	filter.Metrics, filter.LastFrom, filter.LastTo = metrics, from, to
+	if !d.Matchers.IsZero() {
+		filter.LastTo = math.MaxInt64
+	}
+	var candidates []SeriesRef
+	err := t.scanSelected(ctx, filter, d.Matchers, func(row catalog.Row) {
+		if l := byMetric[row.Metric]; l.From <= l.To && row.First < from && row.Last <= to {
+			candidates = append(candidates, SeriesRef{Metric: row.Metric, Series: row.ID})
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for batch := range slices.Chunk(candidates, undecidedMax) {
+		begun, err := t.ended.BegunBefore(ctx, batch, from)
+		if err != nil {
+			return err
+		}
+		slices.Sort(begun)
+		for _, s := range batch {
+			if _, found := slices.BinarySearch(begun, s.Series); found {
+				byMetric[s.Metric].Series = append(byMetric[s.Metric].Series, s.Series)
+			}
+		}
+	}
+	return nil
+}
