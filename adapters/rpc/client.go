@@ -206,6 +206,8 @@ func isConclusive(f *fault.Error) bool {
 	}
 	// A Proposer that rejects a command for one of these reasons did not propose it.
 	switch f.Kind() {
+	case fault.Corrupt:
+		return f.Code() == "shard_corrupt" // A corrupt frame says nothing about the proposal.
 	case fault.Exhausted, fault.TooLarge, fault.Conflict, fault.Invalid, fault.DiskFull:
 		return true
 	default:
