@@ -86,7 +86,8 @@ func (a *Admin) between(
 ) (inbound.RetentionBacklog, error) {
 	for i, rule := range policy.Rules {
 		b.Spans = append(b.Spans, inbound.BacklogSpan{
-			Pattern: rule.Pattern, Keep: rule.Keep, From: before.Rules[i].Before, To: after.Rules[i].Before,
+			Pattern: rule.Pattern, Keep: rule.Keep,
+			From: min(before.Rules[i].Before, after.Rules[i].Before), To: after.Rules[i].Before,
 		})
 	}
 	b.Spans = append(b.Spans, inbound.BacklogSpan{Keep: policy.Default, From: before.Default, To: after.Default})

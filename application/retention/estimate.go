@@ -44,7 +44,7 @@ func (a *Admin) estimateTrimmed(
 	if b.OverSize == nil {
 		return metric.Trimmed{}
 	}
-	return metric.Trimmed{Before: (b.OverSize.Last + 1).Start()}
+	return metric.Trimmed{Before: (b.OverSize.Last + 1).Start(), SparesForever: true}
 }
 
 // presumedData returns what a node without replicas knows of the fullest node: once the limit has expired a day, the

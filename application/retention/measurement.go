@@ -27,8 +27,24 @@ func (c *countedReplicas) observe(state *cluster.State, self cluster.NodeID) {
 	if len(takenOver) == 0 || (changed && !state.Enabled(cluster.SizeExemptions)) {
 		c.below = state.NextReplica()
 	}
-	c.below = max(c.below, state.CountedBelow())
+	c.below = max(c.below, state.CountedBelow(self))
 	c.policy = &policy
+}
+
+// storeCounted replicates the mark if a restart would otherwise count fewer replicas.
+func (t *Trimmer) storeCounted(ctx context.Context, state *cluster.State) error {
+	if state.Retention().Size == 0 || !state.Enabled(cluster.SizeExemptions) {
+		return nil
+	}
+	self := t.config.Self
+	stored, _ := state.SplitShardsOn(self, state.CountedBelow(self))
+	counted, _ := state.SplitShardsOn(self, t.counted.below)
+	if len(counted) == len(stored) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, proposalMax)
+	defer cancel()
+	return t.config.Store.StoreCounted(ctx, cluster.Counted{Node: self, Below: t.counted.below})
 }
 
 func measureShards(

@@ -49,6 +49,8 @@ type Flusher interface {
 type TrimStore interface {
 	// Trim returns once t is replicated, or with cluster.ErrTrimOutdated.
 	Trim(ctx context.Context, t cluster.Trim) error
+	// StoreCounted returns once c is replicated. It needs cluster.SizeExemptions.
+	StoreCounted(ctx context.Context, c cluster.Counted) error
 }
 
 // TrimObserver receives the events of a Trimmer. No method may block.
@@ -117,6 +119,10 @@ func (t *Trimmer) Run(ctx context.Context) error {
 func (t *Trimmer) Step(ctx context.Context) (more bool, err error) {
 	state := t.config.View.State()
 	t.counted.observe(state, t.config.Self)
+	if err := t.storeCounted(ctx, state); err != nil {
+		t.report("updating the cluster state fails: " + fault.From(err).Message())
+		return false, err
+	}
 	if !t.needsMeasuring(state) {
 		t.report("")
 		return false, nil

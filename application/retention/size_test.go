@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/bytesize"
@@ -65,6 +66,16 @@ func (*sized) Boundary(shard.ID) (archive.Boundary, bool)       { return archive
 func (*sized) TaskFailed(string, error)                         {}
 func (*sized) DaysTrimmed(_ metric.Trimmed, _, _ bytesize.Size) {}
 func (n *sized) Trim(_ context.Context, t cluster.Trim) error   { return n.state.Trim(t) }
+
+// StoreCounted passes the state through its encoding, as a restart does.
+func (n *sized) StoreCounted(_ context.Context, c cluster.Counted) error {
+	n.state.Count(c)
+	data, err := meta.EncodeState(n.state)
+	if err == nil {
+		n.state, err = meta.DecodeState(data)
+	}
+	return err
+}
 
 func (n *sized) Retain(_ context.Context, id shard.ID, c metric.Cutoffs) error {
 	if id == 0 { // Shards are called concurrently.

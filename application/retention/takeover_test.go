@@ -147,3 +147,30 @@ func TestPreviewOfARemoval(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicasStillCountAfterARestart(t *testing.T) {
+	f := func(healed string, level, upgraded cluster.FormatLevel) {
+		t.Helper()
+		n, node := newOneOfFour(t, level, 30<<20), states.ID(t, healed)
+		for _, id := range n.state.ShardsOn(node) {
+			n.must(n.state.Apply(cluster.Move{Group: cluster.ShardGroup(id), From: node, To: node, Epoch: 1}))
+			n.must(n.state.Settle(cluster.ShardGroup(id), 2))
+		}
+		n.work()
+		n.must(n.state.SetFormatLevel(upgraded))
+		n.wantDays(10, "")
+		n.trimmer = n.newTrimmer()
+		n.grow(1)
+		n.wantDays(9, "")
+	}
+	f("b", 5, 5)
+	f("a", 5, 6)
+	f("a", 6, 6)
+}
+
+func TestUpgradeIsNoConsent(t *testing.T) {
+	n := newOneOfFour(t, 5, 30<<20)
+	n.rebalance("d")
+	n.must(n.state.SetFormatLevel(6))
+	n.wantDays(10, "taken over")
+}

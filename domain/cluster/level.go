@@ -32,6 +32,7 @@ func (s *State) SetFormatLevel(level FormatLevel) error {
 	if level > s.FormatLevel() {
 		s.level = level
 		s.epoch++
+		s.spareForever()
 	}
 	return nil
 }

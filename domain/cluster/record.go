@@ -18,7 +18,7 @@ type Record struct {
 	Meta         Placement
 	Shards       []Placement
 	Retention    metric.RetentionPolicy
-	CountedBelow ReplicaID
+	CountedBelow map[NodeID]ReplicaID
 	FormatLevel  FormatLevel // 0 on clusters that predate format levels
 	Keys         SharedKeys
 	Documents    []ConfigObject

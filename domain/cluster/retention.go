@@ -61,7 +61,18 @@ func (s *State) Trim(t Trim) error {
 	}
 	s.epoch++
 	s.retention.Trimmed = t.To
+	s.retention.Trimmed.SparesForever = s.Enabled(SizeExemptions)
 	return nil
+}
+
+// spareForever takes back the cut-off that a lower format level gave to the metrics that are kept forever. That needs
+// a new epoch, since shards lower no cut-off within one.
+func (s *State) spareForever() {
+	p := &s.retention
+	if s.Enabled(SizeExemptions) && p.HasForeverRule() && p.Trimmed.ExpiredBefore() != metric.TimestampMin {
+		p.Epoch = s.epoch
+		p.Trimmed.SparesForever = true
+	}
 }
 
 // resetTrimmed starts the size limit again when the cluster gains or loses an archive, so that its cut-off expires

@@ -16,7 +16,7 @@ func TestTrim(t *testing.T) {
 	if err := foundRoles(t, 4, 1, 1, 1, 0).SetRetention(policy); fault.KindOf(err) != fault.Conflict {
 		t.Errorf("at format level 4: %v, want a conflict", err)
 	}
-	s := foundRoles(t, 5, 1, 1, 1, 0)
+	s := foundRoles(t, 6, 1, 1, 1, 0)
 	if err := s.SetRetention(policy); err != nil {
 		t.Fatal(err)
 	}
@@ -60,8 +60,28 @@ func TestConsentIsReplicatedFromLevel6(t *testing.T) {
 		if s, err = cluster.Restore(s.Record()); err != nil {
 			t.Fatal(err)
 		}
-		if _, got := s.SplitShardsOn(mustID(t, "c0"), s.CountedBelow()); (len(got) > 0) != wantTakenOver {
+		node := mustID(t, "c0")
+		if _, got := s.SplitShardsOn(node, s.CountedBelow(node)); (len(got) > 0) != wantTakenOver {
 			t.Errorf("level %d: taken over %v, want any: %v", level, got, wantTakenOver)
 		}
+	}
+}
+
+// Shards lower no cut-off within an epoch, so gateways must not either.
+func TestTrimOfLevel5SparesNothingUntilANewEpoch(t *testing.T) {
+	s, day := foundRoles(t, 5, 1, 1, 1, 0), archive.Day(10).Start()
+	policy := metric.RetentionPolicy{Size: 1 << 30, Rules: []metric.RetentionRule{{Pattern: "forever"}}}
+	if err := s.SetRetention(policy); err != nil {
+		t.Fatal(err)
+	}
+	err := s.Trim(cluster.Trim{Epoch: s.Retention().Epoch, To: metric.Trimmed{Before: day}})
+	before := s.Retention().Cutoffs(0)
+	if err != nil || before.Rules[0].Before != day {
+		t.Errorf("at level 5: %+v, %v, want %v for the rule", before, err, day)
+	}
+	err = s.SetFormatLevel(6)
+	got := s.Retention().Cutoffs(0)
+	if err != nil || got.Epoch <= before.Epoch || got.Default != day || got.Rules[0].Before != metric.TimestampMin {
+		t.Errorf("at level 6: %+v, %v, want a new epoch that spares only the rule", got, err)
 	}
 }

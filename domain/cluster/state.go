@@ -90,8 +90,8 @@ type State struct {
 	meta        Placement
 	shards      []Placement // index: shard.ID
 	retention   metric.RetentionPolicy
-	counted     ReplicaID   // see CountedBelow
-	level       FormatLevel // 0 on clusters that predate format levels
+	counted     map[NodeID]ReplicaID // see CountedBelow; replaced, never changed
+	level       FormatLevel          // 0 on clusters that predate format levels
 	keys        SharedKeys
 	objects     []ConfigObject // ascending by kind and name
 	archive     archive.State

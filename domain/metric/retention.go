@@ -48,8 +48,10 @@ type RetentionPolicy struct {
 // Trimmed says which days have to leave the shards because of a size limit. The zero value has none.
 type Trimmed struct {
 	Before Timestamp `json:"before"` // the start of a day
-	// Archived means that the days stay in the archive. Otherwise they expire, unless a rule keeps them forever.
+	// Archived means that the days stay in the archive. Otherwise they expire.
 	Archived bool `json:"archived,omitempty"`
+	// SparesForever exempts the metrics that a rule keeps forever. It is set from format level 6 on.
+	SparesForever bool `json:"spares_forever,omitempty"`
 }
 
 // ExpiredBefore returns the time before which samples have expired, or TimestampMin.
@@ -160,7 +162,7 @@ func (p RetentionPolicy) Cutoffs(now Timestamp) Cutoffs {
 	c := Cutoffs{Epoch: p.Epoch, Default: max(least, cutoffOf(now, p.Default))}
 	for _, r := range p.Rules {
 		before := TimestampMin
-		if r.Keep != 0 {
+		if r.Keep != 0 || !p.Trimmed.SparesForever {
 			before = max(least, cutoffOf(now, r.Keep))
 		}
 		c.Rules = append(c.Rules, CutoffRule{Pattern: r.Pattern, Before: before})

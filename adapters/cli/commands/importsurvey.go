@@ -60,7 +60,7 @@ func (s *session) cutoffs(ctx context.Context) metric.Cutoffs {
 			policy = read
 		}
 		if before, err := metric.ParseTimestamp("size_cutoff", response.SizeCutoff); err == nil {
-			policy.Trimmed.Before = before
+			policy.Trimmed = metric.Trimmed{Before: before, SparesForever: true}
 		}
 	}
 	return policy.Cutoffs(metric.Timestamp(now.UnixMicro()))

@@ -26,8 +26,9 @@ const (
 // space is the size of a file and the unused part of it.
 type space struct {
 	bytes, free int64
-	rewritten   bool // since the last flush: another rewrite would free nothing
-	busy        bool // statements kept that rewrite from replacing the file
+	deleted     int64 // the part of the blocks in use that Measure found to hold deleted rows
+	rewritten   bool  // since the last flush: another rewrite would free nothing
+	busy        bool  // statements kept that rewrite from replacing the file
 }
 
 func (s space) used() int64 { return s.bytes - s.free }
@@ -42,7 +43,12 @@ func (r *replica) measure(ctx context.Context, c *engine.Conn) error {
 	err := c.Query(ctx, text, []any{r.catalog}, func(chunk engine.DataChunk) error {
 		if chunk.Rows() > 0 {
 			block := chunk.Int64s(0)[0]
-			r.space.Store(&space{bytes: block * chunk.Int64s(1)[0], free: block * chunk.Int64s(2)[0]})
+			now := space{bytes: block * chunk.Int64s(1)[0], free: block * chunk.Int64s(2)[0]}
+			if before := r.space.Load(); before != nil {
+				freed := max(before.used()-now.used(), 0)
+				now.deleted = max(before.deleted-freed, 0)
+			}
+			r.space.Store(&now)
 		}
 		return nil
 	})
@@ -144,6 +150,7 @@ func (s *Store) swap(ctx context.Context, c *engine.Conn, r *replica, next uint6
 	}
 	measured := *r.space.Load()
 	measured.rewritten = true
+	measured.deleted = 0
 	r.space.Store(&measured)
 	r.released.Store(true)
 	return f.RemoveOthers(next)

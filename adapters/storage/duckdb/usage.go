@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/bytesize"
@@ -14,8 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Usage returns, without blocking, the size of the blocks in use. It divides that of a file among its runs by their
-// samples.
+// Usage returns, without blocking, the size of the blocks in use, less the deleted rows that Measure has found. It
+// divides that of a file among its runs by their samples.
 func (s *Store) Usage() (usage archive.Usage) {
 	for _, r := range s.open() {
 		usage = append(usage, divideBySamples(r.usedBytes(), r.runList())...)
@@ -28,11 +29,12 @@ func (r *replica) usedBytes() bytesize.Size {
 	if measured == nil {
 		return 0
 	}
-	return bytesize.Size(measured.used())
+	return bytesize.Size(measured.used() - measured.deleted)
 }
 
-// Measure vacuums the file of a shard and breaks down its blocks in use. It reads the samples from the day future on,
-// and those that the policy keeps forever.
+// Measure vacuums the file of a shard and breaks down its blocks in use, without deleted rows. It reads the samples
+// from the day future on, and those that the policy keeps forever. It fails for a file with a bad block, in which
+// expired rows can be neither weighed nor reliably freed.
 func (s *Store) Measure(
 	ctx context.Context, id shard.ID, policy metric.RetentionPolicy, future archive.Day,
 ) (b archive.Breakdown, err error) {
@@ -66,16 +68,25 @@ func (s *Store) breakDown(
 	if err := s.vacuum(ctx, r); err != nil {
 		return b, err
 	}
+	if d := r.damage.Load(); d != nil {
+		return b, d.fault(r.id)
+	}
 	runs := slices.Clone(r.runList())
 	var future, forever shardfile.Weight
 	err = s.withFiles(ctx, forCompactions, []*replica{r}, func(ctx context.Context, c *engine.Conn) (err error) {
 		scale := shardfile.Scale{Conn: c, Database: r.catalog, Runs: runs}
+		if err := r.measureDeleted(ctx, scale); err != nil {
+			return err
+		}
 		if future, err = scale.From(ctx, futureFrom); err != nil {
 			return err
 		}
 		forever, err = scale.MetricsBefore(ctx, futureFrom, policy.KeepsForever)
 		return err
 	})
+	if isCorruption(err) {
+		err = s.locateDamage(ctx, forCompactions, err, r)
+	}
 	if err != nil {
 		return b, err
 	}
@@ -88,6 +99,24 @@ func (s *Store) breakDown(
 	b.History = divideBySamples(used-b.Future-b.Forever, runs)
 	return b, nil
 }
+
+// measureDeleted updates the deleted part of the replica's space. The caller holds the flush lock.
+func (r *replica) measureDeleted(ctx context.Context, scale shardfile.Scale) error {
+	measured := r.space.Load()
+	if measured == nil || measured.isVacuumed() {
+		return nil
+	}
+	live, err := scale.LiveBytes(ctx, r.fileFormat(), folder.BlockBytes)
+	if err != nil {
+		return err
+	}
+	next := *measured
+	next.deleted = max(next.used()-live, 0)
+	r.space.Store(&next)
+	return nil
+}
+
+func (s space) isVacuumed() bool { return s.rewritten && !s.busy }
 
 func divideBySamples(bytes bytesize.Size, runs []shardfile.Run) (usage archive.Usage) {
 	rows := shardfile.RowsOf(runs)
@@ -102,11 +131,11 @@ func divideBySamples(bytes bytesize.Size, runs []shardfile.Run) (usage archive.U
 	return usage
 }
 
-// vacuum rewrites a small file, so that its deleted rows do not count. DuckDB frees only whole row groups, and in a
-// small file one of them holds many days. The caller holds the flush lock.
+// vacuum frees the deleted rows of a small, intact file, as far as the disk has space for that. DuckDB frees only whole
+// row groups, and in a small file one of them holds many days. The caller holds the flush lock.
 func (s *Store) vacuum(ctx context.Context, r *replica) error {
 	measured, runs := r.space.Load(), r.runList()
-	if measured == nil || (measured.rewritten && !measured.busy) || shardfile.RowsOf(runs) > copiedRowsMax {
+	if measured == nil || measured.isVacuumed() || r.damage.Load() != nil || shardfile.RowsOf(runs) > copiedRowsMax {
 		return nil
 	}
 	if r.hasFailedFlush(runs) || r.unsynced.Load() {
@@ -121,7 +150,7 @@ func (s *Store) vacuum(ctx context.Context, r *replica) error {
 	if err := s.writeFile(ctx, r, fileWrite{connections: forCompactions, run: step}); err != nil {
 		return err
 	}
-	if after := r.space.Load(); after.busy || (!after.rewritten && !r.released.Load()) {
+	if r.space.Load().busy {
 		return errors.New("its deleted rows are not freed yet")
 	}
 	return nil

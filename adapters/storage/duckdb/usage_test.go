@@ -2,9 +2,13 @@ package duckdb_test
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -42,5 +46,57 @@ func TestMeasureWeighsFutureAndForever(t *testing.T) {
 	}
 	if _, err := p.duck.Measure(t.Context(), 1, metric.RetentionPolicy{}, today); err == nil {
 		t.Error("a shard that is not open is measured as empty")
+	}
+}
+
+// The disk has space for neither a copy nor a merge. The old days have few rows and most of the bytes.
+func TestMeasureLeavesOutDeletedRows(t *testing.T) {
+	d := &disk{}
+	s := start(t, newNode(t, duckdb.Options{Disk: d}))
+	d.free.Store(1 << 40)
+	open(t, s, 0)
+	for day := range int64(8) {
+		appendNoise(t, s, "cpu", day, 60_000)
+	}
+	many := columns(45_000, 45_000, 0) // several row groups
+	for i := range many.Timestamps {
+		many.Timestamps[i] += 8 * shardfile.DayMicros
+	}
+	must(t, s.Append(t.Context(), 0, many))
+	appendNoise(t, s, "cpu", 9, 60_000)
+	appendNoise(t, s, "cpu", 10, 60_000)
+	cutAndFlush(t, s, 1)
+	measure := func() int64 {
+		t.Helper()
+		b, err := s.Measure(t.Context(), 0, metric.RetentionPolicy{}, 100)
+		must(t, err)
+		return int64(b.Total())
+	}
+	for _, first := range []int64{4, 10} {
+		d.free.Store(1 << 20)
+		must(t, s.Retain(t.Context(), 0, metric.Cutoffs{Default: metric.Timestamp(first * shardfile.DayMicros)}))
+		cutAndFlush(t, s, uint64(first))
+		compactFully(t, s, true)
+		got := measure()
+		if usage := int64(s.Usage().Total()); usage != got {
+			t.Errorf("from day %d: Usage=%d, want %d", first, usage, got)
+		}
+		d.free.Store(1 << 40)
+		const tolerance = 5 * 64 << 10
+		want := measure()
+		t.Logf("from day %d: %d bytes, and %d after a rewrite", first, got, want)
+		if got < want-tolerance || got > want+tolerance {
+			t.Errorf("from day %d: %d bytes, want about %d", first, got, want)
+		}
+	}
+}
+
+func TestMeasureNamesABadBlock(t *testing.T) {
+	s := startDamaged(t)
+	for _, rules := range [][]metric.RetentionRule{nil, {{Pattern: "cpu"}}} {
+		b, err := s.Measure(t.Context(), 0, metric.RetentionPolicy{Rules: rules}, 100)
+		if fault.KindOf(err) != fault.Corrupt || !strings.Contains(fault.From(err).Message(), "1970-01-04") {
+			t.Errorf("rules %v: %+v, %v, want the damaged day", rules, b, err)
+		}
 	}
 }

@@ -40,6 +40,11 @@ func (s *Service) Trim(ctx context.Context, t cluster.Trim) error {
 	return s.propose(ctx, meta.Command{Trim: &t})
 }
 
+// StoreCounted replicates which replicas of a node count towards the size limit.
+func (s *Service) StoreCounted(ctx context.Context, c cluster.Counted) error {
+	return s.propose(ctx, meta.Command{Counted: &c})
+}
+
 // StoreConfirmed replicates a confirmed time, if all members can read it.
 func (s *Service) StoreConfirmed(ctx context.Context, at metric.Timestamp) error {
 	state, err := s.state()

@@ -30,11 +30,12 @@ type stateRecord struct {
 	Meta              cluster.Placement   `json:"meta"`
 	Placements        []cluster.Placement `json:"placements"`
 	Retention         *retentionRecord    `json:"retention,omitempty"`
-	FormatLevel       cluster.FormatLevel `json:"format_level,omitempty"`  // missing: 1
-	Keys              *keysRecord         `json:"keys,omitempty"`          // missing: never changed
-	Documents         []documentRecord    `json:"documents,omitempty"`     // with cluster.Documents
-	Archive           archive.State       `json:"archive,omitzero"`        // with cluster.Archive
-	CountedBelow      cluster.ReplicaID   `json:"counted_below,omitempty"` // with cluster.SizeExemptions
+	FormatLevel       cluster.FormatLevel `json:"format_level,omitempty"` // missing: 1
+	Keys              *keysRecord         `json:"keys,omitempty"`         // missing: never changed
+	Documents         []documentRecord    `json:"documents,omitempty"`    // with cluster.Documents
+	Archive           archive.State       `json:"archive,omitzero"`       // with cluster.Archive
+
+	CountedBelow map[cluster.NodeID]cluster.ReplicaID `json:"counted_below,omitempty"` // with cluster.SizeExemptions
 }
 
 // documentRecord is a document in the state, or in the command that stores it.

@@ -26,6 +26,8 @@ type Command struct {
 	Retention *metric.RetentionPolicy
 	// Trim moves the cut-off of the size limit.
 	Trim *cluster.Trim
+	// Counted lets further replicas of a node count towards the size limit.
+	Counted *cluster.Counted
 	// Confirmed is a time that an operator has confirmed for retention.
 	Confirmed metric.Timestamp
 	// FormatLevel switches on the formats of a level.
@@ -63,6 +65,7 @@ type commandRecord struct {
 	Settle      *SettleCommand      `json:"settle,omitempty"`
 	Retention   *retentionRecord    `json:"retention,omitempty"`
 	Trim        *cluster.Trim       `json:"trim,omitempty"`
+	Counted     *cluster.Counted    `json:"counted,omitempty"`
 	Confirmed   metric.Timestamp    `json:"confirmed,omitempty"`
 	FormatLevel cluster.FormatLevel `json:"format_level,omitempty"`
 	NextKey     []byte              `json:"next_key,omitempty"`
@@ -78,6 +81,7 @@ func EncodeCommand(c Command) ([]byte, error) {
 		Format: commandFormat, Drain: c.Drain, Remove: c.Remove, Move: c.Move, Settle: c.Settle, Trim: c.Trim,
 		NextKey: keyToBytes(c.NextKey), KeyChanged: c.KeyChanged, FormatLevel: c.FormatLevel, Archive: c.Archive,
 		Document: (*documentRecord)(c.Document), NoDocument: (*documentRecord)(c.NoDocument), Confirmed: c.Confirmed,
+		Counted: c.Counted,
 	}
 	if c.Join != nil {
 		n := nodeToRecord(*c.Join)
@@ -106,7 +110,7 @@ func DecodeCommand(data []byte) (Command, error) {
 	}
 	c := Command{
 		Drain: r.Drain, Remove: r.Remove, Move: r.Move, Settle: r.Settle, NextKey: next, KeyChanged: r.KeyChanged,
-		FormatLevel: r.FormatLevel, Archive: r.Archive, Trim: r.Trim, Confirmed: r.Confirmed,
+		FormatLevel: r.FormatLevel, Archive: r.Archive, Trim: r.Trim, Confirmed: r.Confirmed, Counted: r.Counted,
 		Document: (*cluster.ConfigObject)(r.Document), NoDocument: (*cluster.ConfigObject)(r.NoDocument),
 	}
 	if r.Join != nil {
@@ -146,6 +150,9 @@ func (c Command) apply(s *cluster.State) error {
 		return s.SetRetention(*c.Retention)
 	case c.Trim != nil:
 		return s.Trim(*c.Trim)
+	case c.Counted != nil:
+		s.Count(*c.Counted)
+		return nil
 	case c.Confirmed != 0:
 		s.ConfirmTime(c.Confirmed)
 		return nil
