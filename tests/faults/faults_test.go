@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	percent     = flag.Int("percent", 3, "the share of the points to try")
+	percent     = flag.Int("percent", 3, "the share of the points to try; four times that of the flipped bits")
 	list        = flag.Bool("points", false, "print the names of the points instead of trying them")
 	seed        = flag.Uint64("seed", 1, "seed of the sample, the failing calls, the torn writes and the flipped bits")
 	depth       = flag.Int("depth", 1, "how many calls of each operation fail once, each in a run of its own")
@@ -56,16 +56,17 @@ type group struct {
 	name     string
 	fixture  *fixture
 	discover func(context.Context, *rig) ([]point, error)
+	weight   int // in the sample; groups of few points need more
 }
 
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	var groups []group
 	for _, p := range phases {
-		groups = append(groups, group{p.name, p.fixture, p.discover})
+		groups = append(groups, group{p.name, p.fixture, p.discover, 1})
 	}
 	for _, d := range damages {
-		groups = append(groups, group{d.name, d.fixture, d.discover})
+		groups = append(groups, group{d.name, d.fixture, d.discover, 4})
 	}
 	results := &tally{}
 	t.Cleanup(func() { fmt.Printf("Points, with seed %d:\n%s", *seed, results) })
@@ -115,7 +116,7 @@ func (g group) run(t *testing.T, results *tally) {
 		switch {
 		case *list:
 			fmt.Printf("%s/%s\n", t.Name(), p.name)
-		case randomFor("sample"+g.name+p.name).IntN(100) >= *percent:
+		case randomFor("sample"+g.name+p.name).IntN(100) >= *percent*g.weight:
 		case p.pinned:
 			pinned = append(pinned, p)
 		default:
