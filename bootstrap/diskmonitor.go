@@ -19,3 +19,6 @@ func (m *member) buildDiskMonitor() {
 func (m *member) DiskFailed(id cluster.NodeID) bool {
 	return m.owners.DiskState(id) == ownership.DiskFailed
 }
+
+// NeedsSlowDisk implements route.Disks.
+func (m *member) NeedsSlowDisk() bool { return m.owners.View().NeedsSlowDisk() }

@@ -18,6 +18,9 @@ var _ outbound.BatchProposer = (*Proposer)(nil)
 // has another leader, which the caller's next attempt reaches.
 const offerMax = 1500 * time.Millisecond
 
+// slowOfferMax replaces offerMax while commits wait for a slow disk, since no attempt would see its outcome otherwise.
+const slowOfferMax = 15 * time.Second
+
 // Proposer sends commands and claims to the leader of their shard, on this node or another.
 type Proposer struct {
 	where *Map
@@ -120,6 +123,9 @@ func (p *Proposer) offerBatch(
 func (p *Proposer) bound(ctx context.Context, node cluster.NodeID) (context.Context, context.CancelFunc) {
 	if node == p.where.self { // which does not freeze alone
 		return ctx, func() {}
+	}
+	if p.where.disks.NeedsSlowDisk() {
+		return context.WithTimeout(ctx, slowOfferMax)
 	}
 	return context.WithTimeout(ctx, offerMax)
 }

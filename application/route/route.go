@@ -18,10 +18,12 @@ import (
 // avoidFor is how long a node that did not respond is only used as a last resort.
 const avoidFor = 2 * time.Second
 
-// Disks shows which nodes have a failed disk.
+// Disks shows which nodes have a failed or slow disk.
 type Disks interface {
 	// DiskFailed reports, without blocking, whether the node's disk has stalled or is much slower than the others.
 	DiskFailed(node cluster.NodeID) bool
+	// NeedsSlowDisk reports, without blocking, whether a node has a slow disk and no others can take over.
+	NeedsSlowDisk() bool
 }
 
 // Map tracks where shards are, from the cluster state, the leaders that the local replicas follow, and earlier

@@ -36,6 +36,7 @@ type fakeCluster struct {
 	state      *cluster.State
 	here       []outbound.ShardStatus
 	failedDisk string // a node
+	slowDisk   bool
 	mu         sync.Mutex
 	called     []string     // node of each request, in order of arrival
 	batches    atomic.Int64 // calls of ProposeEach
@@ -86,6 +87,8 @@ func (w *fakeCluster) router(t *testing.T) (*route.Proposer, *route.Querier) {
 }
 
 func (w *fakeCluster) DiskFailed(node cluster.NodeID) bool { return node.String() == w.failedDisk }
+
+func (w *fakeCluster) NeedsSlowDisk() bool { return w.slowDisk }
 
 func (w *fakeCluster) call(ctx context.Context, node string, shards []shard.ID) error {
 	w.mu.Lock()
@@ -605,6 +608,21 @@ func TestAFrozenLeaderIsNotWaitedForUntilTheDeadline(t *testing.T) {
 		p.ProposeEach(t.Context(), []outbound.ShardCommand{{}}, func(_ int, _ []byte, failure error) { err = failure })
 		if took := time.Since(start); took > 4*time.Second || !errors.Is(err, outbound.ErrAmbiguous) {
 			t.Fatalf("error %v after %v of a batch, want an unknown outcome", err, took)
+		}
+	})
+}
+
+func TestALeaderIsWaitedForWhileADiskIsSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFakeCluster(t, 1, 2, "b", "c")
+		w.slowDisk = true
+		w.respond = func(ctx context.Context, _ string, _ []shard.ID) error {
+			time.Sleep(3 * time.Second) // virtual
+			return ctx.Err()
+		}
+		p, _ := w.router(t)
+		if _, err := p.Propose(t.Context(), 0, nil); err != nil {
+			t.Error(err)
 		}
 	})
 }
