@@ -98,6 +98,7 @@ type Heartbeat struct {
 	HeartbeatConfig
 	leader    cluster.NodeID  // the node that accepted the last report; only Round uses it
 	listed    string          // the address in the cluster state since that had Self.Address; only Round uses it
+	searches  int             // rounds that looked for the leader outside the meta group; only Round uses it
 	unreached bool            // by the leader's last reply; only Round uses it
 	requested chan chan error // by Refresh; each inner channel is buffered for the result
 	mu        struct {
@@ -187,11 +188,11 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 	report := h.report(state)
 	var errs []error
 	rejection := ""                   // by a node that may not be the leader
-	called, responded := false, false // other nodes
+	called, responded := false, false // other members of the meta group
 	defer func() { h.countRound(!called || responded) }()
 	for _, node := range h.candidates(state) {
 		reply, err := h.send(ctx, node, report)
-		if node != h.Self.Node {
+		if node != h.Self.Node && slices.Contains(state.MetaNodes(), node) {
 			called, responded = true, responded || wasReached(err)
 		}
 		if err == nil {
@@ -255,11 +256,22 @@ func (h *Heartbeat) address(state *cluster.State) string {
 	return h.Self.Address
 }
 
-// candidates returns the members of the meta group. The one that accepted the last report comes first.
+// candidates returns the members of the meta group. The one that accepted the last report comes first. While no
+// leader is known, the other nodes take turns at the end: one may have joined the group while this node was down.
 func (h *Heartbeat) candidates(state *cluster.State) []cluster.NodeID {
 	nodes := state.MetaNodes()
 	if i := slices.Index(nodes, h.leader); i > 0 {
 		nodes[0], nodes[i] = nodes[i], nodes[0]
+	}
+	if h.HasLeader() {
+		return nodes
+	}
+	others := slices.DeleteFunc(slices.Clone(state.Nodes()), func(n cluster.Node) bool {
+		return n.ID() == h.Self.Node || slices.Contains(nodes, n.ID())
+	})
+	if len(others) > 0 {
+		h.searches++
+		nodes = append(nodes, others[h.searches%len(others)].ID())
 	}
 	return nodes
 }

@@ -86,6 +86,24 @@ func TestHeartbeatSkipsAMemberThatHangs(t *testing.T) {
 	})
 }
 
+// TestHeartbeatFindsALeaderThatJoinedMeanwhile has an outdated state, in which the leader is not in the meta group.
+func TestHeartbeatFindsALeaderThatJoinedMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _, peers := heartbeat(t)
+		h.View = meta.NewView(states.New(t, "a", "b", "c", "d", "e"))
+		peers.EXPECT().Report(gomock.Any(), gomock.Any()).
+			Return(outbound.ReportReply{}, outbound.ErrNotProposed).AnyTimes()
+		leader := outboundmock.NewMockNode(gomock.NewController(t))
+		leader.EXPECT().Report(gomock.Any(), gomock.Any())
+		members, _ := h.Peers.(*states.Members)
+		members.Nodes[states.ID(t, "d")] = leader
+		time.Sleep(time.Minute) // virtual
+		if first, second := h.Round(t.Context()), h.Round(t.Context()); first == nil || second != nil {
+			t.Errorf("the rounds end with %v and %v, want the leader in the second", first, second)
+		}
+	})
+}
+
 func TestHeartbeatIsCutOffUntilAnotherNodeResponds(t *testing.T) {
 	h, _, peers := heartbeat(t)
 	peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{}, errUnreachable).Times(6)
