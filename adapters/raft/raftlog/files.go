@@ -196,6 +196,10 @@ func (o orderedFS) Remove(name string) error {
 			o.kept.mu.names = append(o.kept.mu.names, name)
 			return nil
 		}
+		// Pebble removes logs in the background, so the newer one's name may not be durable yet.
+		if err := syncDir(o.FS, o.FS.PathDir(name)); err != nil {
+			return err
+		}
 	}
 	return o.FS.Remove(name)
 }
