@@ -211,8 +211,13 @@ func checkConfined(ctx context.Context, t *testing.T, s *stack) {
 			!strings.Contains(err.Error(), "Read-only file system") {
 			t.Errorf("%s can write into its image: %q, %v", n.Name, out, err)
 		}
-		if !strings.Contains(s.do(ctx, t, "docker", "exec", id, "raftmetrics", "health"), n.Name+" is operational") {
-			t.Errorf("%s: raftmetrics health does not say that it is operational", n.Name)
+		var health string // Ten seconds after the start leaders are balanced, which leaves a shard without one briefly.
+		err := fleet.Await(ctx, failoverMax, func(ctx context.Context) (err error) {
+			health, err = s.run(ctx, "docker", "exec", id, "raftmetrics", "health")
+			return err
+		})
+		if err != nil || !strings.Contains(health, n.Name+" is operational") {
+			t.Errorf("%s: raftmetrics health does not say that it is operational: %v", n.Name, err)
 		}
 		if version := s.do(ctx, t, "docker", "exec", id, "raftmetrics",
 			"version"); strings.Contains(version, "unknown") {
