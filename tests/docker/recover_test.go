@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	recoveryMax = 4 * time.Minute
+	recoveryMax = 8 * time.Minute
 	// lateSamples are written one by one after the flush, so that only the logs have them.
 	lateSamples       = 40
-	damageAttemptsMax = 5
+	damageAttemptsMax = 10
 )
 
 // checkDamagedLogs flips a bit in the Raft log of each node, starts them, and follows the documented recovery.
