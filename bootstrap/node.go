@@ -26,6 +26,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
 	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/application/query/running"
@@ -223,7 +224,7 @@ func (n *Node) refreshMembers(ctx context.Context) error {
 	if m := n.member.Load(); m != nil {
 		return m.heartbeat.Refresh(ctx)
 	}
-	return nil
+	return meta.ErrNotAdopted // The stored list may lack newer members, which must not be told that they were removed.
 }
 
 // accept serves a connection of another node.

@@ -130,3 +130,9 @@ func resizeTables(t *testing.T, log string, to func(size int64) int64) {
 		}
 	}
 }
+
+func TestStartingNodeDoesNotKnowWhoWasRemoved(t *testing.T) {
+	if err := new(Node).refreshMembers(t.Context()); err == nil {
+		t.Error("a node that has not opened its data claims to have the newest list of members")
+	}
+}
