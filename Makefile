@@ -89,6 +89,10 @@ test-docker: ## build the image, start the three containers and break each of th
 	tests/docker/standin-images.sh
 	RAFTMETRICS_DOCKER=1 $(GO) test -count=1 -timeout 45m -v ./tests/docker -build-cache '$(PACKAGE_CACHE)'
 
+.PHONY: test-compose
+test-compose: build ## the same with bin/raftmetrics in the image, which saves compiling it again (needs Debian 12)
+	tests/docker/prebuilt.sh bin/raftmetrics
+
 .PHONY: test-package
 test-package: package ## install the package, start its service and purge it, on a copy of this machine (needs root and Debian)
 	tests/package/run.sh bin/raftmetrics_*.deb
@@ -169,9 +173,8 @@ race: ## run the tests of concurrent packages under the race detector
 	$(GO) test -race -short -vet=off -p 3 -timeout 30m $(RACE)
 
 .PHONY: compile-ahead
-compile-ahead: # fills the build cache for race and package; .ci/run calls it in the background
+compile-ahead: # fills the build cache for race; .ci/run calls it in the background
 	$(GO) list -export -deps -test -race $(RACE) >/dev/null
-	$(PACKAGE_GO) list -export -deps -trimpath -buildmode=pie . >/dev/null
 
 .PHONY: generate
 generate: ## regenerate the mocks of all ports and the code of worker.proto (needs protoc)

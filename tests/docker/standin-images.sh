@@ -4,6 +4,7 @@
 # Debian's packages and this machine's Go, with the modules that the server links as an offline module
 # proxy, so that `docker build` needs no network. A stand-in is rebuilt when go.mod or go.sum changed.
 # To make one needs root, Debian's mmdebstrap, and modules that are there or can be downloaded.
+# With the argument "runtime" it omits the image that compiles.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 runtime=debian:bookworm-slim
@@ -26,7 +27,7 @@ there() {
 
 need_runtime= need_build=
 there "$runtime" || need_runtime=1
-if ! there "$build" || stale "$build"; then need_build=1; fi
+if [ "${1:-}" != runtime ] && { ! there "$build" || stale "$build"; }; then need_build=1; fi
 if [ -z "$need_runtime$need_build" ]; then exit; fi
 
 command -v mmdebstrap >/dev/null || {
