@@ -19,12 +19,8 @@ func (f *Files) Salvage(ctx context.Context, path, cluster string, id shard.ID) 
 	}
 	salvaged := filepath.Join(f.options.Scratch, "salvaged"+strconv.Itoa(f.attached))
 	err = f.with(ctx, readable, "READ_ONLY", func(from string) error {
-		format, err := shardfile.CheckIdentity(ctx, f.conn, from, cluster, id)
-		if err != nil {
-			return err
-		}
 		return f.with(ctx, salvaged, shardfile.NewFileOptions, func(to string) (err error) {
-			loss, err = shardfile.Salvage(ctx, f.conn, from, to, format)
+			loss, err = shardfile.Salvage(ctx, f.conn, from, to, cluster, id)
 			return err
 		})
 	})

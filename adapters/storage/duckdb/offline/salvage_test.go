@@ -99,7 +99,7 @@ func TestSalvageOmitsOnlyDamagedBlocks(t *testing.T) {
 			file, err := files.Read(t.Context(), path, "old", 0)
 			must(t, err)
 			t.Logf("%d of %d samples are lost", loss.Samples(), historySamples)
-			if loss.Samples() > lostMax || loss.LogUnusable != logUnusable || file.Index != 7 {
+			if loss.Samples() > lostMax || loss.LogUnusable != logUnusable || (file.Index != 7) != (table == "state") {
 				t.Errorf("%+v lacks %+v, want at most %d samples", file, loss, lostMax)
 			}
 			expectSamples(t, file.Path, historySamples-loss.Samples())
@@ -109,6 +109,9 @@ func TestSalvageOmitsOnlyDamagedBlocks(t *testing.T) {
 	f("hours", "sum", 0, false)
 	f("newest", "series_id", 0, false)
 	f("runs", "day", 0, false)
+	f("meta", "cluster", 0, false)
+	f("metrics", "name", 0, false)
+	f("state", "record", 0, true)
 	f("page_rows", "a", 0, true)
 	f("ended", "key", 10*historyMinutes, true)
 	f("series", "key", 30*historyMinutes, true)

@@ -20,15 +20,19 @@ type salvager struct {
 	loss    shard.Loss
 }
 
-// Salvage fills the new file to with what the intact blocks of from hold, and returns what it lacks. Tables that are
-// derived from samples are computed again. It fails without the tables meta, state and metrics.
-func Salvage(ctx context.Context, c *engine.Conn, from, to string, format Format) (_ shard.Loss, err error) {
-	if err := c.Transact(ctx, func() error { return create(ctx, c, to, 0, format) }); err != nil {
+// Salvage fills the new file to with what the intact blocks of from hold, and returns what it lacks. Tables that can be
+// derived from others are computed again.
+func Salvage(ctx context.Context, c *engine.Conn, from, to, cluster string, id shard.ID) (shard.Loss, error) {
+	format, err := salvageFormat(ctx, c, from, cluster, id)
+	if err != nil {
+		return shard.Loss{}, err
+	}
+	if err := CreateTables(ctx, c, to, cluster, id, format); err != nil {
 		return shard.Loss{}, err
 	}
 	s := salvager{from: from, damaged: map[string]bool{}}
 	for _, t := range tables {
-		if !hasTable(format, t.name) {
+		if !hasTable(format, t.name) || t.name == "meta" || t.name == "state" {
 			continue
 		}
 		whole, err := copyReadable(ctx, c, from+"."+t.name, to+"."+t.name)
@@ -38,13 +42,13 @@ func Salvage(ctx context.Context, c *engine.Conn, from, to string, format Format
 		s.damaged[t.name] = !whole
 	}
 	// Without runs, the samples that another table has lost could not be listed.
-	if s.lacks("meta", "state", "metrics") || (s.lacks("runs") && s.lacks("points", "packs", "series", "ended")) {
+	if s.lacks("runs") && s.lacks("points", "packs", "series", "ended") {
 		return shard.Loss{}, fmt.Errorf("the description of the samples is damaged: %w", ErrContent)
 	}
 	if s.eraser, err = newEraser(ctx, c, to); err != nil {
 		return shard.Loss{}, err
 	}
-	for _, step := range []func() error{s.repairState, s.repairSeries, s.repairRuns, s.repairNewest} {
+	for _, step := range []func() error{s.repairSeries, s.repairMetrics, s.repairRuns, s.repairNewest, s.repairState} {
 		if err := step(); err != nil {
 			return shard.Loss{}, err
 		}
@@ -58,35 +62,10 @@ func (s *salvager) lacks(tables ...string) bool {
 
 func (s *salvager) forms() []Form { return Forms[:s.format.form()+1] }
 
-// repairState adapts the state record to lost series and pages.
-func (s *salvager) repairState() error {
-	s.loss.LogUnusable = s.lacks("series", "ended", "pages", "page_rows")
-	state, err := ReadState(s.ctx, s.conn, s.database)
-	if err != nil || !s.loss.LogUnusable {
-		return err
-	}
-	if state.NextSeries == 0 { // The tables had every ID.
-		before, err := countRows(s.ctx, s.conn, s.from)
-		if err != nil {
-			return err
-		}
-		state.NextSeries, state.NextMetric = uint64(before.series), uint64(before.metrics)
-	}
-	state.Machine = nil
-	if hasTable(s.format, "pages") {
-		if err := s.conn.Exec(s.ctx,
-			fmt.Sprintf("DELETE FROM %[1]s.pages; DELETE FROM %[1]s.page_rows", s.database)); err != nil {
-			return err
-		}
-	}
-	return writeState(s.ctx, s.conn, s.database, state)
-}
-
 // repairSeries removes the samples whose series keys are lost.
 func (s *salvager) repairSeries() error {
-	known := "SELECT id FROM " + s.database + ".series"
+	known := "SELECT id FROM " + s.allSeries()
 	if s.format >= FormatEnded {
-		known += " UNION ALL SELECT series_id FROM " + s.database + ".ended"
 		if err := s.summarizeEnded(); err != nil {
 			return err
 		}
