@@ -119,8 +119,8 @@ func (m *member) completeLocalNode() {
 		Querier: m.local.Querier, Scanner: m.local.Scanner, ArchiveFiles: m.node.parquet,
 		Replication: m.replication, Registrar: ingest.NewRegistrar(m.replication, m.machine),
 		Maintainer: m.maintainer, Machine: m.machine, Snapshots: m.replicas, Timekeeper: m.timekeeper,
-		Balancer: m.balancer,
-		Journal:  m.node.journal, Telemetry: m.node.metrics,
+		Balancer: m.balancer, DeletionGate: m.deletionGate,
+		Journal: m.node.journal, Telemetry: m.node.metrics,
 		Monitoring: node.Monitoring{
 			Evaluator: mon.evaluator, Scraper: mon.scraper, Owners: m.owners,
 			Notifier: mon.notifying.notifier, Alertmanagers: &mon.notifying.managers, Feed: mon.feed,
@@ -140,6 +140,11 @@ func newHost(n *Node) host {
 		ID: n.self().ID(), Listen: n.Addr().String(), Store: n.identity, Disk: n.disk, Health: n.health,
 		Observer: n.events, Removal: n.removed,
 	}}
+}
+
+// IsReplaceable implements member.Host.
+func (h host) IsReplaceable(group cluster.RaftGroup) bool {
+	return h.node.quarantine.IsReplaceable(group)
 }
 
 // Setup implements member.Host.

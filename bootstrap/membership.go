@@ -80,7 +80,7 @@ func (n *Node) runMember(ctx context.Context) error {
 	m.registerMetrics()
 	n.health.Attach(m.replication)
 	n.inspector.Attach(m.health)
-	n.quarantine.Attach(m.view, m.members)
+	n.quarantine.Attach(n.self().ID(), m.view, m.members, m.replicas)
 	n.member.Store(m)
 	ports := m.ports()
 	n.postgres.SetPorts(postgres.Ports{Statements: ports.Statements, Running: ports.Running, Now: ports.Now})
@@ -151,12 +151,12 @@ func (n *Node) recoverWithoutLog(
 	ctx context.Context, membership outbound.Membership, view *meta.View, why error,
 ) (*member, error) {
 	n.logger.Warn().Err(why).Str("kept", filepath.Join(n.directory, datadir.DamagedLogFolder)).
-		Msg("RECOVER_WITHOUT_LOG: the Raft log is set aside; samples that only it had are lost")
+		Msg("RECOVER_WITHOUT_LOG: the Raft log is set aside; samples that only its unreadable part had are lost")
 	membership.LogCreated = false
 	if err := n.identity.SaveMembership(membership); err != nil {
 		return nil, err
 	}
-	if err := datadir.SetLogAside(n.directory); err != nil {
+	if err := datadir.SetLogAside(n.directory, replicas.SalvageLogs); err != nil {
 		return nil, err
 	}
 	return newMember(ctx, n, membership, view)

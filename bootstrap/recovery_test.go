@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"os"
@@ -71,6 +72,46 @@ func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestRecoveryKeepsTheLogBeforeItsDamage damages the log of a node that has flushed nothing.
+func TestRecoveryKeepsTheLogBeforeItsDamage(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir := t.TempDir()
+	environment := map[string]string{"DATA_DIR": t.TempDir(), "SHARDS": "1"}
+	n := newNode(t, environment)
+	check(during(t, n, func() {
+		for _, name := range []string{"intact", "damaged", "later", "last"} {
+			doRequest(t, n, http.MethodPost, "/metrics", `{"metric_name":"`+name+`","value":1}`)
+		}
+		for _, name := range []string{"raftlog", "shards"} { // as a kill leaves them
+			check(os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join(environment["DATA_DIR"], name))))
+		}
+	}))
+	logs, err := filepath.Glob(filepath.Join(dir, "raftlog", "*.log"))
+	check(err)
+	content, err := os.ReadFile(slices.Max(logs))
+	check(err)
+	content[bytes.Index(content, []byte("damaged"))] ^= 1
+	check(os.WriteFile(slices.Max(logs), content, 0o600))
+	for _, name := range []string{"raftlog", "shards"} {
+		check(os.RemoveAll(filepath.Join(environment["DATA_DIR"], name)))
+		check(os.Rename(filepath.Join(dir, name), filepath.Join(environment["DATA_DIR"], name)))
+	}
+	environment["RECOVER_WITHOUT_LOG"] = "true"
+	n = newNode(t, environment)
+	check(during(t, n, func() {
+		for name, want := range map[string]int{"intact": http.StatusOK, "damaged": http.StatusNotFound} {
+			if status, body := doRequest(t, n, http.MethodGet, "/metrics/"+name, ""); status != want {
+				t.Errorf("%s: %d %s, want %d", name, status, body, want)
+			}
+		}
+	}))
 }
 
 // TestSingleNodeStartsWithATruncatedLog removes the last writes from the log of a node that has flushed its samples.

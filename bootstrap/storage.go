@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -29,10 +30,10 @@ type shardStorage interface {
 
 // fileStorage is the part of shardStorage that only storage on disk has.
 type fileStorage interface {
+	ingest.Files
 	CompactionTotals() duckdb.CompactionTotals
 	CacheUse() (hits, misses uint64, bytes int64)
 	BadBlocks() []string
-	VerifyDeletion(ctx context.Context, id shard.ID, d outbound.Deletion) error
 	ReclaimableBytes() int64
 	Reclaim(ctx context.Context)
 	// Short has a value when a write waits for memory that only a flush can free.

@@ -1,6 +1,8 @@
 package datadir
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -13,7 +15,8 @@ const LogFolder = "raftlog"
 const DamagedLogFolder = LogFolder + ".damaged"
 
 // SetLogAside durably moves the Raft log of a data directory to DamagedLogFolder. An older log there gets a number.
-func SetLogAside(directory string) error {
+// salvage copies the intact beginning of a log to a new folder and reports whether it could. That becomes the log.
+func SetLogAside(directory string, salvage func(from, to string) bool) error {
 	names, err := list(directory)
 	if err != nil || !slices.Contains(names, LogFolder) {
 		return err
@@ -25,5 +28,26 @@ func SetLogAside(directory string) error {
 	if err := move(kept, kept+"-"+strconv.Itoa(serial)); err != nil {
 		return err
 	}
-	return move(filepath.Join(directory, LogFolder), kept)
+	log := filepath.Join(directory, LogFolder)
+	if err := os.RemoveAll(log + newSuffix); err != nil {
+		return err
+	}
+	salvaged := salvage(log, log+newSuffix) && syncFiles(log+newSuffix) == nil
+	if err := move(log, kept); err != nil {
+		return err
+	}
+	if !salvaged {
+		return os.RemoveAll(log + newSuffix)
+	}
+	return move(log+newSuffix, log)
+}
+
+// syncFiles makes a folder and its files private and durable.
+func syncFiles(folder string) error {
+	names, err := list(folder)
+	for _, name := range names {
+		path := filepath.Join(folder, name)
+		err = errors.Join(err, os.Chmod(path, 0o600), syncDir(path))
+	}
+	return errors.Join(err, os.Chmod(folder, 0o700), syncDir(folder))
 }

@@ -19,7 +19,7 @@ func TestSetLogAside(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(log, "table"), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := datadir.SetLogAside(dir); err != nil {
+		if err := datadir.SetLogAside(dir, func(_, _ string) bool { return false }); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(kept); err != nil || string(got) != content {
@@ -29,7 +29,7 @@ func TestSetLogAside(t *testing.T) {
 			t.Error("the log is still in its place")
 		}
 	}
-	if err := datadir.SetLogAside(dir); err != nil {
+	if err := datadir.SetLogAside(dir, func(_, _ string) bool { return false }); err != nil {
 		t.Errorf("without a log: %v", err)
 	}
 	if all, err := filepath.Glob(filepath.Join(dir, "*", "table")); err != nil || len(all) != 2 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -22,6 +23,10 @@ type Files interface {
 	// VerifyDeletion reads what applying and flushing d would read of a shard, if this node has it. It returns Corrupt
 	// (shard_corrupt) for a bad block.
 	VerifyDeletion(ctx context.Context, id shard.ID, d outbound.Deletion) error
+	// HasBadBlocks reports, without blocking, whether the file of a shard is known to have bad blocks.
+	HasBadBlocks(id shard.ID) bool
+	// VerifyReplacement returns Corrupt (shard_corrupt) if columns would replace samples in a known bad block.
+	VerifyReplacement(ctx context.Context, id shard.ID, columns outbound.Columns) error
 }
 
 // Damage knows the corrupt replicas of the cluster.
@@ -31,7 +36,7 @@ type Damage interface {
 }
 
 // DeletionGate keeps a deletion out of the log if it needs a bad block of a local replica that its shard cannot do
-// without. Once in the log, it would stop that replica or its flushes.
+// without. Once in the log, it would stop that replica or its flushes. Replacing samples deletes them, too.
 type DeletionGate struct {
 	Self   cluster.NodeID
 	View   outbound.ClusterView
@@ -44,14 +49,33 @@ func (g *DeletionGate) Admit(ctx context.Context, d outbound.Deletion, ids ...sh
 	ctx, cancel := context.WithTimeout(ctx, verifyMax)
 	defer cancel()
 	for _, id := range ids {
-		if err := g.admit(ctx, d, id); err != nil {
+		if err := g.admit(id, func() error { return g.Files.VerifyDeletion(ctx, id, d) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (g *DeletionGate) admit(ctx context.Context, d outbound.Deletion, id shard.ID) error {
+// AdmitWrite returns an error if a command would replace samples in a known bad block.
+func (g *DeletionGate) AdmitWrite(ctx context.Context, c outbound.ShardCommand) error {
+	if !g.Files.HasBadBlocks(c.Shard) {
+		return nil
+	}
+	var columns outbound.Columns
+	if h, body, err := command.DecodeHeader(c.Command); err == nil && h.Kind == command.Write {
+		_, columns, _ = new(command.Decoder).Write(h, body) // The state machine rejects a malformed command.
+	}
+	if !columns.Replace {
+		return nil
+	}
+	err := g.admit(c.Shard, func() error { return g.Files.VerifyReplacement(ctx, c.Shard, columns) })
+	if err != nil && fault.KindOf(err) != fault.Corrupt {
+		return outbound.ErrNotProposed.WithCause(err)
+	}
+	return err
+}
+
+func (g *DeletionGate) admit(id shard.ID, verify func() error) error {
 	p, intact := g.View.State().Shard(id), 0
 	for _, r := range p.Replicas {
 		if r.Node != g.Self && !g.Damage.IsCorrupt(r.Node, id) {
@@ -61,7 +85,7 @@ func (g *DeletionGate) admit(ctx context.Context, d outbound.Deletion, id shard.
 	if p.Settled && intact > len(p.Replicas)/2 {
 		return nil // If the local replica stops, the others replace it.
 	}
-	err := g.Files.VerifyDeletion(ctx, id, d)
+	err := verify()
 	if err == nil {
 		return nil
 	}

@@ -25,6 +25,10 @@ type verifyFunc func() error
 
 func (f verifyFunc) VerifyDeletion(context.Context, shard.ID, outbound.Deletion) error { return f() }
 
+func (f verifyFunc) VerifyReplacement(context.Context, shard.ID, outbound.Columns) error { return f() }
+
+func (verifyFunc) HasBadBlocks(shard.ID) bool { return true }
+
 type corruptNodes []string
 
 func (c corruptNodes) IsCorrupt(node cluster.NodeID, _ shard.ID) bool {
@@ -102,4 +106,22 @@ func TestDeletionRejectedByItsLeaderIsNotRetried(t *testing.T) {
 	if fault.KindOf(err) != fault.Corrupt || ctx.Err() != nil {
 		t.Fatalf("Delete=%v, context: %v, want Corrupt before the deadline", err, ctx.Err())
 	}
+}
+
+func TestGateRejectsOnlyReplacingWrites(t *testing.T) {
+	f := func(replace bool, read, want error, corrupt ...string) {
+		t.Helper()
+		var frame command.Frame
+		frame.EncodeWrite(command.Identity{}, outbound.Columns{
+			Keys: []string{"m"}, Series: []uint32{0}, Timestamps: []int64{1}, Values: []float64{1}, Replace: replace,
+		})
+		c := outbound.ShardCommand{Command: frame.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1})}
+		if err := newGate(t, func() error { return read }, corrupt...).AdmitWrite(t.Context(), c); !errors.Is(err, want) {
+			t.Errorf("AdmitWrite=%v with %v corrupt, want %v", err, corrupt, want)
+		}
+	}
+	f(true, errBadBlock, errBadBlock, "b", "c")
+	f(true, context.DeadlineExceeded, outbound.ErrNotProposed, "b", "c")
+	f(true, errBadBlock, nil)
+	f(false, errBadBlock, nil, "b", "c")
 }

@@ -30,6 +30,7 @@ type Local struct {
 	ArchiveFiles outbound.ArchiveFiles
 	Replication  Replication
 	Registrar    *ingest.Registrar
+	DeletionGate *ingest.DeletionGate // nil if the shards are in memory
 	Maintainer   Flusher
 	Machine      *apply.StateMachine
 	Snapshots    Snapshots
@@ -81,12 +82,30 @@ func (l *Local) Read(ctx context.Context, target reads.Target, op reads.Op) (rea
 
 // Propose implements outbound.Node.
 func (l *Local) Propose(ctx context.Context, id shard.ID, command []byte) ([]byte, error) {
+	if err := l.admit(ctx, outbound.ShardCommand{Shard: id, Command: command}); err != nil {
+		return nil, err
+	}
 	return l.Replication.Propose(ctx, id, command)
 }
 
 // ProposeEach implements outbound.Node.
 func (l *Local) ProposeEach(ctx context.Context, commands []outbound.ShardCommand, done func(int, []byte, error)) {
-	l.Replication.ProposeEach(ctx, commands, done)
+	admitted, indexes := make([]outbound.ShardCommand, 0, len(commands)), make([]int, 0, len(commands))
+	for i, c := range commands {
+		if err := l.admit(ctx, c); err != nil {
+			done(i, nil, err)
+		} else {
+			admitted, indexes = append(admitted, c), append(indexes, i)
+		}
+	}
+	l.Replication.ProposeEach(ctx, admitted, func(k int, outcome []byte, err error) { done(indexes[k], outcome, err) })
+}
+
+func (l *Local) admit(ctx context.Context, c outbound.ShardCommand) error {
+	if l.DeletionGate == nil {
+		return nil
+	}
+	return l.DeletionGate.AdmitWrite(ctx, c)
 }
 
 // Claim implements outbound.Node.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,8 +16,14 @@ import (
 // quarantineInterval is the time between two rounds, and bounds the wait for other nodes in one.
 const quarantineInterval = 2 * time.Second
 
-// Quarantine lists the data that the node has set aside, and removes what the cluster is proven to have. It is safe for
-// concurrent use.
+// Replicas are this node's replicas.
+type Replicas interface {
+	// Corrupt is that of outbound.ReplicaManager.
+	Corrupt() []cluster.RaftGroup
+}
+
+// Quarantine lists the data that the node has set aside, and removes what the cluster is proven to have. The same proof
+// precedes setting a corrupt replica aside. It is safe for concurrent use.
 type Quarantine struct {
 	Store outbound.Quarantine
 	Disk  outbound.DiskGauge
@@ -27,13 +32,20 @@ type Quarantine struct {
 	Timer         outbound.Timer
 	Observer      outbound.TaskObserver
 
-	member atomic.Pointer[quorums]
-	listed atomic.Pointer[[]outbound.Quarantined]
+	member      atomic.Pointer[quorums]
+	listed      atomic.Pointer[[]outbound.Quarantined]
+	replaceable atomic.Pointer[[]cluster.RaftGroup]
 }
 
 // Attach allows removals, once the node has joined its cluster and opened its data.
-func (q *Quarantine) Attach(view outbound.ClusterView, peers outbound.Peers) {
-	q.member.Store(&quorums{view: view, peers: peers})
+func (q *Quarantine) Attach(self cluster.NodeID, view outbound.ClusterView, peers outbound.Peers, replicas Replicas) {
+	q.member.Store(&quorums{self: self, view: view, peers: peers, replicas: replicas, searches: map[shard.ID]*search{}})
+}
+
+// IsReplaceable reports, without blocking, whether another node can refill this node's corrupt replica of a group.
+func (q *Quarantine) IsReplaceable(group cluster.RaftGroup) bool {
+	proven := q.replaceable.Load()
+	return group.Meta || (proven != nil && slices.Contains(*proven, group))
 }
 
 // List returns, without blocking, what the last round has found. Callers must not change it.
@@ -66,16 +78,25 @@ func (q *Quarantine) round(ctx context.Context) error {
 	}
 	q.listed.Store(&all)
 	removable := slices.DeleteFunc(slices.Clone(all), func(one outbound.Quarantined) bool { return isKept(one, all) })
-	if member == nil || len(removable) == 0 {
+	if member == nil {
+		return nil
+	}
+	corrupt := member.replicas.Corrupt()
+	if len(removable) == 0 && len(corrupt) == 0 {
+		clear(member.searches)
+		q.replaceable.Store(nil)
 		return nil
 	}
 	state, short := member.view.State(), q.isSpaceShort(removable)
 	statuses := member.poll(ctx, state)
-	// A quorum may have damage that no read has met. A settled placement rules that out: the new replica has received
-	// a verified snapshot.
+	q.replaceable.Store(new(slices.DeleteFunc(corrupt, func(g cluster.RaftGroup) bool {
+		return g.Meta || !member.hasIntact(ctx, g.Shard, statuses)
+	})))
+	// In a settled placement, the new replica has received a verified snapshot.
 	isNeeded := func(id shard.ID) bool {
 		p := state.Placement(cluster.ShardGroup(id))
-		return !hasQuorum(id, p, statuses) || (!p.Settled && !short)
+		proven := hasQuorum(id, p, statuses) && (p.Settled || (short && member.hasIntact(ctx, id, statuses)))
+		return !proven
 	}
 	for _, one := range removable {
 		shards := []shard.ID{one.Shard}
@@ -107,43 +128,4 @@ func (q *Quarantine) isSpaceShort(old []outbound.Quarantined) bool {
 	}
 	free, err := q.Disk.FreeBytes()
 	return err == nil && free < needed
-}
-
-// quorums finds out which replicas of the cluster serve.
-type quorums struct {
-	view  outbound.ClusterView
-	peers outbound.Peers
-}
-
-// poll returns the replicas of the nodes that respond.
-func (q *quorums) poll(ctx context.Context, state *cluster.State) map[cluster.NodeID][]outbound.ShardStatus {
-	ctx, cancel := context.WithTimeout(ctx, quarantineInterval)
-	defer cancel()
-	statuses := map[cluster.NodeID][]outbound.ShardStatus{}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, n := range state.Nodes() {
-		wg.Go(func() {
-			if shards, err := q.peers.At(n.ID()).Shards(ctx); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				statuses[n.ID()] = shards
-			}
-		})
-	}
-	wg.Wait()
-	return statuses
-}
-
-// hasQuorum reports whether most of a shard's replicas vote and know a leader.
-func hasQuorum(id shard.ID, p cluster.Placement, statuses map[cluster.NodeID][]outbound.ShardStatus) bool {
-	serving := 0
-	for _, r := range p.Replicas {
-		if slices.ContainsFunc(statuses[r.Node], func(s outbound.ShardStatus) bool {
-			return s.Shard == id && s.Serving && !s.Learner
-		}) {
-			serving++
-		}
-	}
-	return serving > len(p.Replicas)/2
 }

@@ -3,6 +3,7 @@ package node_test
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
@@ -20,8 +22,11 @@ type surroundings struct {
 	data    []outbound.Quarantined
 	free    int64
 	voters  []string // the other nodes have learners
+	damaged []string // nodes with bad blocks that no read has met
 	settled bool
 }
+
+func (*surroundings) Corrupt() []cluster.RaftGroup { return []cluster.RaftGroup{cluster.ShardGroup(0)} }
 
 func (s *surroundings) FreeBytes() (int64, error) { return s.free, nil }
 
@@ -35,12 +40,19 @@ func (s *surroundings) RemoveQuarantined(q outbound.Quarantined) error {
 }
 
 func (s *surroundings) At(id cluster.NodeID) outbound.Node {
-	return replicaHost{votes: slices.Contains(s.voters, id.String())}
+	return replicaHost{votes: slices.Contains(s.voters, id.String()), damaged: slices.Contains(s.damaged, id.String())}
 }
 
 type replicaHost struct {
 	outbound.Node
-	votes bool
+	votes, damaged bool
+}
+
+func (h replicaHost) TakeSnapshot(context.Context, shard.ID, func(outbound.ShardSnapshot, io.Reader) error) error {
+	if h.damaged {
+		return errors.New("a bad block")
+	}
+	return nil
 }
 
 func (h replicaHost) Shards(context.Context) ([]outbound.ShardStatus, error) {
@@ -60,11 +72,14 @@ func TestQuarantineIsRemovedOnlyWithProof(t *testing.T) {
 				err = errors.Join(err, state.Settle(cluster.ShardGroup(0), 2))
 			}
 			q := &node.Quarantine{Store: &s, Disk: &s, Timer: states.Clock{}}
-			q.Attach(meta.NewView(state), &s)
+			q.Attach(a, meta.NewView(state), &s, &s)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			if err := errors.Join(err, q.Run(ctx)); err != nil || len(q.List()) != want {
 				t.Errorf("%s: %+v are left, %v, want %d", name, q.List(), err, want)
+			}
+			if got := q.IsReplaceable(cluster.ShardGroup(0)); got != (len(s.damaged) < len(s.voters)) {
+				t.Errorf("%s: IsReplaceable=%v", name, got)
 			}
 		})
 	}
@@ -73,6 +88,8 @@ func TestQuarantineIsRemovedOnlyWithProof(t *testing.T) {
 	f("no quorum, on a full disk", replica, surroundings{voters: quorum[:1], settled: true}, 2)
 	f("under repair", replica, surroundings{voters: quorum, free: 1000}, 2)
 	f("under repair, two thirds full", replica, surroundings{voters: quorum, free: 100}, 0)
+	f("two thirds full, one intact", replica, surroundings{voters: quorum, damaged: quorum[:1], free: 100}, 0)
+	f("two thirds full, none intact", replica, surroundings{voters: quorum, damaged: quorum, free: 100}, 2)
 	f("repaired", replica, surroundings{voters: quorum, free: 1000, settled: true}, 0)
 	f("diverged", outbound.QuarantinedUnique, surroundings{voters: quorum, settled: true}, 2)
 }

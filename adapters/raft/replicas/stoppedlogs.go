@@ -37,6 +37,16 @@ func OpenStoppedLogs(folder, scratch string) (*StoppedLogs, error) {
 	return &StoppedLogs{store}, err
 }
 
+// SalvageLogs copies what precedes the damage in the logs of a folder to a new one, and reports whether it could.
+func SalvageLogs(from, to string) bool {
+	logs, damage := OpenStoppedLogs(from, to)
+	if logs == nil {
+		return false
+	}
+	err := logs.Close()
+	return err == nil && damage != nil // Damage that opening has not met is still in the copy.
+}
+
 // Close closes the copy.
 func (l *StoppedLogs) Close() error { return l.store.Close() }
 

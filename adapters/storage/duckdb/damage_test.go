@@ -183,3 +183,32 @@ func TestDeletionFindsUnknownDamage(t *testing.T) {
 		t.Errorf("VerifyDeletion=%v, want the Corrupt that Delete would get", err)
 	}
 }
+
+func TestReplacementsAroundDamage(t *testing.T) {
+	s := startDamaged(t)
+	checkDays(t, s, 0)
+	f := func(name string, at int64, rejected bool) {
+		t.Helper()
+		c := columns(10, 100, 0)
+		c.Replace = true
+		for i := range c.Keys {
+			c.Keys[i] = strings.Replace(c.Keys[i], "cpu", name, 1)
+		}
+		for i := range c.Timestamps {
+			c.Timestamps[i] += at
+		}
+		err := s.VerifyReplacement(t.Context(), 0, c)
+		if !rejected {
+			must(t, err)
+			must(t, s.Append(t.Context(), 0, c))
+		} else if fault.KindOf(err) != fault.Corrupt {
+			t.Fatalf("VerifyReplacement of %s at %d: %v, want Corrupt", name, at, err)
+		}
+	}
+	f("cpu", 3*shardfile.DayMicros, true)
+	f("new", 3*shardfile.DayMicros, false)
+	f("cpu", 4*shardfile.DayMicros-shardfile.HourMicros, false)
+	f("cpu", 2*shardfile.DayMicros, false)
+	f("cpu", 4*shardfile.DayMicros, false)
+	cutAndFlush(t, s, 2)
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -94,4 +95,31 @@ func (t *Table) previewEvicted(
 		}
 	}
 	return nil
+}
+
+// MayReplace returns the metric of a sample of columns, if its series may have a sample at that time or later. It may
+// run concurrently with writes.
+func (t *Table) MayReplace(columns outbound.Columns, sample int) (catalog.MetricID, bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	c, key, at := t.mu.catalog, columns.Series[sample], columns.Timestamps[sample]
+	id, known := c.Find(columns.Keys[key])
+	if columns.Numbers != nil && columns.Numbers[key] > 0 {
+		id = catalog.SeriesID(columns.Numbers[key] - 1)
+		known = c.Series().Has(id)
+	}
+	if known {
+		newest, _, ok := c.Newest(id)
+		return c.Series().MetricOf(id), ok && at <= newest
+	}
+	series, err := metric.ParseSeriesKey(columns.Keys[key])
+	if err != nil {
+		return 0, false
+	}
+	of, _, known := c.Metric(series.Name())
+	if !known {
+		return 0, false
+	}
+	evicted := c.Evicted(of)
+	return of, evicted.Reaches(at)
 }

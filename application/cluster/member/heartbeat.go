@@ -59,6 +59,8 @@ type Host interface {
 	Unreached(address string, unreached bool)
 	// Removed is called when the cluster has removed the node.
 	Removed()
+	// IsReplaceable reports whether another node is proven able to refill this node's corrupt replica of a group.
+	IsReplaceable(group cluster.RaftGroup) bool
 }
 
 // SyncStatus says how far this node has carried out the cluster state; see ReplicaSync. Its methods return at once.
@@ -241,7 +243,7 @@ func (h *Heartbeat) report(state *cluster.State) outbound.NodeReport {
 	r.Clock, _ = metric.TimestampOf(h.Clock.Now())
 	for _, group := range h.Sync.Corrupt() {
 		// A replica whose placement is changing may be replaced already. It is reported later, if it is still there.
-		if p := state.Placement(group); p.Settled {
+		if p := state.Placement(group); p.Settled && h.Host.IsReplaceable(group) {
 			r.Corrupt = append(r.Corrupt, outbound.CorruptReplica{Group: group, Epoch: p.Epoch})
 		}
 	}

@@ -62,3 +62,6 @@ func (h *Host) Unreached(_ string, unreached bool) { h.IsUnreached = unreached }
 
 // Removed implements member.Host.
 func (h *Host) Removed() { h.IsRemoved = true }
+
+// IsReplaceable implements member.Host.
+func (*Host) IsReplaceable(cluster.RaftGroup) bool { return true }

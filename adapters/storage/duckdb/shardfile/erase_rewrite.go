@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
@@ -20,8 +21,23 @@ type remainder struct {
 }
 
 // removeFrom removes samples from a source. choose receives the chunks of a series and returns the spans to remove,
-// sorted and disjoint.
+// sorted and disjoint. It does not read the windows between those of the source, which may have bad blocks.
 func (e *eraser) removeFrom(from Source, choose func([]Chunk) ([]Span, error)) error {
+	runs, windows := from.Runs, make([]Span, len(from.Runs))
+	for i, r := range runs {
+		windows[i] = r.span()
+	}
+	slices.SortFunc(windows, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
+	for _, adjacent := range coalesce(windows, 1) {
+		from.Runs = RunsIn(runs, adjacent, math.MaxInt64)
+		if err := e.removeFromAdjacent(from, choose); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *eraser) removeFromAdjacent(from Source, choose func([]Chunk) ([]Span, error)) error {
 	parts, _, err := from.Parts(e.ctx)
 	for i := 0; i < len(parts) && err == nil; i++ {
 		var left []remainder

@@ -1,0 +1,66 @@
+package duckdb
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// HasBadBlocks reports, without blocking, whether the file of a shard is known to have bad blocks.
+func (s *Store) HasBadBlocks(id shard.ID) bool {
+	r, err := s.replica(id)
+	return err == nil && r.damage.Load() != nil
+}
+
+// VerifyReplacement reads what replacing samples by columns would read in the windows that are known to be damaged. It
+// returns Corrupt for a bad block.
+func (s *Store) VerifyReplacement(ctx context.Context, id shard.ID, columns outbound.Columns) error {
+	running, end, err := s.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	r, err := s.replica(id)
+	if err != nil {
+		return err
+	}
+	for _, damaged := range r.damage.Load().spans() {
+		if err := s.readReplaced(running, r, columns, damaged); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readReplaced reads the runs in which columns may replace samples of a span. It reads all of their series, because a
+// flush looks up those of many writes together.
+func (s *Store) readReplaced(ctx context.Context, r *replica, columns outbound.Columns, in shardfile.Span) error {
+	metrics := map[catalog.MetricID]bool{}
+	replaced := shardfile.Span{From: math.MaxInt64, To: math.MinInt64}
+	for i, at := range columns.Timestamps {
+		if at < in.From || at > in.To {
+			continue
+		}
+		if of, may := r.table.MayReplace(columns, i); may {
+			metrics[of] = true
+			replaced = replaced.With(shardfile.Span{From: at, To: at})
+		}
+	}
+	source := s.source(r, replaced, r.table.Durable())
+	if len(source.Runs) == 0 {
+		return nil
+	}
+	if err := source.Each(ctx, func(*shardfile.Chunk) error { return nil }); err != nil {
+		return err
+	}
+	return s.readFiles(ctx, forQueries, []*replica{r}, func(ctx context.Context, c *engine.Conn) error {
+		return shardfile.VerifyKeys(ctx, c, r.catalog, r.fileFormat(), slices.Sorted(maps.Keys(metrics)), in)
+	})
+}

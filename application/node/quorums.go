@@ -1,0 +1,106 @@
+package node
+
+import (
+	"context"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+const (
+	// verificationMax bounds the wait for another node to read its replica.
+	verificationMax = time.Hour
+	// skippedRoundsMax bounds the rounds between two searches for an intact replica, each of which costs a flush.
+	skippedRoundsMax = 30
+)
+
+// quorums finds out which replicas of the cluster serve, and which are intact.
+type quorums struct {
+	self     cluster.NodeID
+	view     outbound.ClusterView
+	peers    outbound.Peers
+	replicas Replicas
+	searches map[shard.ID]*search
+}
+
+// search is the state of the search for an intact replica of a shard.
+type search struct {
+	found             cluster.NodeID
+	failures, skipped int
+}
+
+// poll returns the replicas of the nodes that respond.
+func (q *quorums) poll(ctx context.Context, state *cluster.State) map[cluster.NodeID][]outbound.ShardStatus {
+	ctx, cancel := context.WithTimeout(ctx, quarantineInterval)
+	defer cancel()
+	statuses := map[cluster.NodeID][]outbound.ShardStatus{}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for _, n := range state.Nodes() {
+		wg.Go(func() {
+			if shards, err := q.peers.At(n.ID()).Shards(ctx); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				statuses[n.ID()] = shards
+			}
+		})
+	}
+	wg.Wait()
+	return statuses
+}
+
+// hasQuorum reports whether most of a shard's replicas vote and know a leader.
+func hasQuorum(id shard.ID, p cluster.Placement, statuses map[cluster.NodeID][]outbound.ShardStatus) bool {
+	serving := 0
+	for _, r := range p.Replicas {
+		if serves(id, statuses[r.Node]) {
+			serving++
+		}
+	}
+	return serving > len(p.Replicas)/2
+}
+
+func serves(id shard.ID, statuses []outbound.ShardStatus) bool {
+	return slices.ContainsFunc(statuses, func(s outbound.ShardStatus) bool {
+		return s.Shard == id && s.Serving && !s.Learner
+	})
+}
+
+// hasIntact reports whether another node serves a replica that is proven to be intact. A quorum alone may have damage
+// that no read has met.
+func (q *quorums) hasIntact(ctx context.Context, id shard.ID, statuses map[cluster.NodeID][]outbound.ShardStatus) bool {
+	if q.searches[id] == nil {
+		q.searches[id] = &search{}
+	}
+	s := q.searches[id]
+	if serves(id, statuses[s.found]) {
+		return true
+	}
+	if s.skipped < min(s.failures, skippedRoundsMax) {
+		s.skipped++
+		return false
+	}
+	for node, shards := range statuses {
+		if node == q.self || !serves(id, shards) {
+			continue
+		}
+		if q.verify(ctx, node, id) == nil {
+			*s = search{found: node}
+			return true
+		}
+		*s = search{failures: s.failures + 1}
+	}
+	return false
+}
+
+// verify has a node read its whole replica, as it does before it offers a snapshot.
+func (q *quorums) verify(ctx context.Context, node cluster.NodeID, id shard.ID) error {
+	ctx, cancel := context.WithTimeout(ctx, verificationMax)
+	defer cancel()
+	return q.peers.At(node).TakeSnapshot(ctx, id, func(outbound.ShardSnapshot, io.Reader) error { return nil })
+}
