@@ -13,12 +13,12 @@ import (
 
 func openForTest(t *testing.T) *instance {
 	t.Helper()
-	i, err := open(Options{MemoryBytesMax: 128 << 20, Threads: 1, Output: "/dev/null"})
+	d, err := Open(Options{MemoryBytesMax: 128 << 20, Threads: 1, Output: "/dev/null"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(i.close)
-	return i
+	t.Cleanup(d.Close)
+	return d.instance
 }
 
 // lines formats each row of a query on DuckDB's catalog as a line.

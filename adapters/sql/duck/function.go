@@ -28,21 +28,49 @@ import (
 
 // tableFunction is a function in FROM whose rows come from Go.
 type tableFunction struct {
-	run        *run
+	db         *Database
 	parameters []mapping.Type
 	// bind returns the table for the arguments of a call. DuckDB binds a call several times.
-	bind func(arguments []mapping.Value) (*table, error)
+	bind func(r *run, arguments []mapping.Value) (*table, error)
 }
 
-// register creates a table function that returns t. Its name, which it returns, appears in DuckDB's plans.
+// The table functions that return a table of the current statement by its number. Plans tell metrics by the name.
+const (
+	samplesOf = "samples_of"
+	rowsOf    = "rows_of"
+)
+
+// defineTableFunctions registers all table functions. DuckDB cannot drop them, so none belongs to one statement.
+func (d *Database) defineTableFunctions() error {
+	number := []mapping.Type{mapping.TypeInteger}
+	promQL := []mapping.Type{mapping.TypeVarchar, mapping.TypeTimestamp, mapping.TypeTimestamp, mapping.TypeInterval}
+	return errors.Join(
+		d.define(samplesOf, &tableFunction{db: d, parameters: number, bind: (*run).bindNumbered}),
+		d.define(rowsOf, &tableFunction{db: d, parameters: number, bind: (*run).bindNumbered}),
+		d.define("promql_instant", &tableFunction{db: d, parameters: promQL[:2], bind: (*run).bindPromQL}),
+		d.define("promql_range", &tableFunction{db: d, parameters: promQL, bind: (*run).bindPromQL}),
+	)
+}
+
+// callFor returns a call of samplesOf or rowsOf that returns t.
+func (r *run) callFor(function string, t *table) string {
+	r.numbered = append(r.numbered, t)
+	return fmt.Sprintf("%s(%d)", function, len(r.numbered)-1)
+}
+
+// bindNumbered gets only the numbers of callFor, since clients may not call its functions.
+func (r *run) bindNumbered(arguments []mapping.Value) (*table, error) {
+	return r.numbered[mapping.GetInt32(arguments[0])], nil
+}
+
+// register creates a table macro without parameters that returns t, and returns its name.
 func (r *run) register(kind string, t *table) (name string, err error) {
-	r.functions++
-	name = fmt.Sprintf("%s_%d", kind, r.functions)
-	return name, r.define(name, &tableFunction{run: r, bind: func([]mapping.Value) (*table, error) { return t, nil }})
+	name = fmt.Sprintf("%s_%d", kind, len(r.numbered))
+	return name, r.db.exec("CREATE MACRO " + name + "() AS TABLE FROM " + r.callFor(rowsOf, t))
 }
 
 // define registers a table function with DuckDB.
-func (r *run) define(name string, function *tableFunction) error {
+func (d *Database) define(name string, function *tableFunction) error {
 	f := mapping.CreateTableFunction()
 	defer mapping.DestroyTableFunction(&f)
 	mapping.TableFunctionSetName(f, name)
@@ -56,7 +84,7 @@ func (r *run) define(name string, function *tableFunction) error {
 	mapping.TableFunctionSetInit(f, C.raftmetrics_scan_init)
 	mapping.TableFunctionSetFunction(f, C.raftmetrics_scan_next)
 	mapping.TableFunctionSupportsProjectionPushdown(f, true)
-	if mapping.RegisterTableFunction(r.db.conn, f) == mapping.StateError {
+	if mapping.RegisterTableFunction(d.conn, f) == mapping.StateError {
 		return errors.New("register a table function")
 	}
 	return nil
@@ -88,9 +116,9 @@ func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 		arguments[i] = mapping.BindGetParameter(info, mapping.IdxT(i))
 		defer mapping.DestroyValue(&arguments[i])
 	}
-	t, err := f.bind(arguments)
+	t, err := f.bind(f.db.current, arguments)
 	if err != nil {
-		mapping.BindSetError(info, f.run.fail(err))
+		mapping.BindSetError(info, f.db.current.fail(err))
 		return
 	}
 	for _, c := range t.columns {
@@ -107,7 +135,7 @@ func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 //export raftmetrics_scan_init
 func raftmetrics_scan_init(pointer unsafe.Pointer) {
 	info := mapping.InitInfo{Ptr: pointer}
-	r := handleValue[*tableFunction](mapping.InitGetExtraInfo(info)).run
+	r := handleValue[*tableFunction](mapping.InitGetExtraInfo(info)).db.current
 	s := &scan{run: r, table: handleValue[*table](mapping.InitGetBindData(info))}
 	for i := range mapping.InitGetColumnCount(info) {
 		s.columns = append(s.columns, int(mapping.InitGetColumnIndex(info, i))) // -1 for the row number

@@ -1,6 +1,7 @@
 package duck
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
@@ -94,12 +95,13 @@ func (b *impliedBounds) operator(op node) (columns row) {
 }
 
 func (b *impliedBounds) table(get node) row {
-	others, isMetric := b.scans[get.text("name")]
+	call := fmt.Sprintf("%s(%d)", get.text("name"), get.item("parameters", 0).number("value"))
+	others, isMetric := b.scans[call]
 	if !isMetric {
 		return nil
 	}
 	scan := always
-	b.scans[get.text("name")] = append(others, &scan)
+	b.scans[call] = append(others, &scan)
 	columns := make(row, len(get.list("column_indexes")))
 	for i, c := range nodes(get.list("column_indexes")) {
 		if c.number("index") == 0 {

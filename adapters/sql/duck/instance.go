@@ -1,4 +1,4 @@
-// Package duck runs one SQL statement in a dedicated DuckDB instance, over tables backed by samples. The instance has
+// Package duck runs SQL statements in a dedicated DuckDB instance, over tables backed by samples. The instance has
 // no access to files, the network or settings.
 //
 // Open returns a Database, and Database.Run takes these steps:
@@ -12,6 +12,7 @@
 //     remaining sums (sums.go). Before that, AT TIME ZONE becomes local_time where it means that (localtime.go).
 //  6. selects finds the times and tags that the rest of the statement may need (select.go, implied.go).
 //  7. The statement runs and scans the samples page by page (table.go, scan.go). Its result is written to a file.
+//  8. reset removes what the statement has created or set (database.go).
 //
 // Use it in a separate process, as package process does: DuckDB does not account for all of its memory, and some
 // functions do not stop when they are interrupted. ../DESIGN.md has the reasons.
@@ -80,12 +81,11 @@ func (o Options) config() map[string]string {
 // settings returns the statements that set the remaining options, which need an open instance or a certain order.
 func (o Options) settings() []string {
 	return []string{
-		"SET TimeZone = 'UTC'",
-		"SET errors_as_json = true",
+		"SET GLOBAL TimeZone = 'UTC'",
 		"SET allow_persistent_secrets = false",
 		"SET allowed_paths = [" + quoteString(o.Output) + "]",
 		"SET enable_external_access = false",
-		"SET allowed_configs = ['threads', 'default_null_order', 'disabled_optimizers']",
+		"SET allowed_configs = ['threads', 'default_null_order', 'disabled_optimizers', 'TimeZone', 'errors_as_json']",
 		"SET lock_configuration = true",
 	}
 }
@@ -112,9 +112,9 @@ func open(o Options) (*instance, error) {
 	if mapping.OpenExt("", &i.db, config, &message) == mapping.StateError {
 		return nil, errors.New("open duckdb: " + message)
 	}
-	if mapping.Connect(i.db, &i.conn) == mapping.StateError {
+	if err := i.reconnect(); err != nil {
 		i.close()
-		return nil, errors.New("connect to duckdb")
+		return nil, err
 	}
 	for _, setting := range o.settings() {
 		if err := i.exec(setting); err != nil {
@@ -122,7 +122,7 @@ func open(o Options) (*instance, error) {
 			return nil, err
 		}
 	}
-	if err := errors.Join(i.exec(localTime), i.registerTimeCasts(), i.registerSums()); err != nil {
+	if err := errors.Join(i.registerTimeCasts(), i.registerSums()); err != nil {
 		i.close()
 		return nil, err
 	}

@@ -37,18 +37,9 @@ func (r *run) definePromQL(parsed node, format statement.Format) error {
 	if len(found) == 0 {
 		return nil
 	}
-	bind := r.bindPromQL
 	hasParameter := func(call node) bool { return len(call.find(isParameter)) > 0 }
 	if format == statement.Schema && slices.ContainsFunc(found, hasParameter) {
-		empty := heldTable(columnsOf(nil), nil)
-		r.results[statement.PromQL{}] = empty
-		bind = func([]mapping.Value) (*table, error) { return empty, nil }
-	}
-	all := []mapping.Type{mapping.TypeVarchar, mapping.TypeTimestamp, mapping.TypeTimestamp, mapping.TypeInterval}
-	for name, parameters := range map[string][]mapping.Type{"promql_instant": all[:2], "promql_range": all} {
-		if err := r.define(name, &tableFunction{run: r, parameters: parameters, bind: bind}); err != nil {
-			return err
-		}
+		r.results[statement.PromQL{}] = heldTable(columnsOf(nil), nil)
 	}
 	return r.db.exec(promQLMacro)
 }
@@ -63,6 +54,9 @@ func (r *run) evaluatePromQL(parsed node) error {
 
 // bindPromQL evaluates a query and caches the result. The columns are known only from the result.
 func (r *run) bindPromQL(arguments []mapping.Value) (*table, error) {
+	if empty := r.results[statement.PromQL{}]; empty != nil { // see definePromQL
+		return empty, nil
+	}
 	query, err := promQLOf(arguments)
 	if err != nil || r.results[query] != nil {
 		return r.results[query], err

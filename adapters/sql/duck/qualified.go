@@ -13,8 +13,8 @@ func inMetricSchema(table node) bool {
 }
 
 // createViews makes a table function available under the name of its metric, in the schemas that a statement uses.
-func (i *instance) createViews(parsed node, name, function string) error {
-	view := quoteName(name) + " AS FROM " + function + "()"
+func (i *instance) createViews(parsed node, name, call string) error {
+	view := quoteName(name) + " AS FROM " + call
 	sql := "CREATE VIEW " + view
 	isPublic := func(n node) bool { return sameName(n.text("schema_name"), schemaPublic) }
 	if len(parsed.find(isPublic)) > 0 {

@@ -31,21 +31,6 @@ var options = map[statement.Format]string{
 	statement.Parquet: "FORMAT parquet, COMPRESSION zstd",
 }
 
-// Database is a DuckDB instance that is ready for one statement.
-type Database struct {
-	*instance
-	options Options
-}
-
-// Open performs all setup that does not depend on the statement.
-func Open(o Options) (*Database, error) {
-	i, err := open(o)
-	return &Database{instance: i, options: o}, err
-}
-
-// Close frees the database.
-func (d *Database) Close() { d.close() }
-
 // run is the state of a statement.
 type run struct {
 	db        *Database
@@ -61,11 +46,11 @@ type run struct {
 	wrapper   string            // prefix of sql that restores the column names, if any
 	positions map[string]string // from sql after wrapper to the client's statement; nil if they are the same
 
-	columns   map[string][]column // of the metrics that the statement names
-	tables    map[string]*table   // their samples
-	implied   impliedBounds
-	functions int // how many were registered
-	results   map[statement.PromQL]*table
+	columns  map[string][]column // of the metrics that the statement names
+	tables   map[string]*table   // their samples
+	implied  impliedBounds
+	numbered []*table // the arguments of samples_of and rows_of are indexes into this
+	results  map[statement.PromQL]*table
 
 	steps     []step            // what the nodes computed, for EXPLAIN
 	obstacles map[string]string // why a metric is scanned
@@ -79,7 +64,8 @@ type run struct {
 	}
 }
 
-// Run writes the result of a statement to the output. Call it once.
+// Run writes the result of a statement to the output. Once it returns, the statement neither writes nor calls source.
+// After an Internal error the database must not be used again.
 func (d *Database) Run(start wire.Start, source Source) error {
 	r := &run{
 		db: d, renderer: &renderer{instance: d.instance, templates: map[string]node{}},
@@ -88,7 +74,11 @@ func (d *Database) Run(start wire.Start, source Source) error {
 	}
 	r.source.Source = source
 	r.heldBytesLeft.Store(HeldBytesMax(d.options.MemoryBytesMax))
+	d.current = r
 	err := r.execute(start)
+	if err := d.reset(); err != nil {
+		return fmt.Errorf("reset duckdb: %s", err.Error()) // not the statement's fault, whatever its kind
+	}
 	if failure := r.failure(); err != nil && failure != nil {
 		return failure
 	}
@@ -343,12 +333,8 @@ func (r *run) makeTables(parsed node) error {
 			continue
 		}
 		r.tables[name] = &table{columns: r.columns[name], selected: everything(name)}
-		function, err := r.register("samples", r.tables[name])
-		if err != nil {
-			return err
-		}
-		r.tables[name].function = function
-		if err := r.db.createViews(parsed, name, function); err != nil {
+		r.tables[name].function = r.callFor(samplesOf, r.tables[name])
+		if err := r.db.createViews(parsed, name, r.tables[name].function); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -103,15 +104,36 @@ func newSource() *source {
 	}}
 }
 
-func run(t *testing.T, s *source, text string, format statement.Format, p ...statement.Parameter) (string, error) {
+// databases has a database for each test, so every test also checks that its statements leave nothing behind.
+var databases sync.Map
+
+type database struct {
+	*duck.Database
+	output string
+}
+
+func databaseOf(t *testing.T) database {
 	t.Helper()
+	found, _ := databases.Load(t)
+	if db, is := found.(database); is {
+		return db
+	}
 	out := filepath.Join(t.TempDir(), "result")
 	db, err := duck.Open(duck.Options{MemoryBytesMax: 128 << 20, Threads: 2, Output: out})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer db.Close()
-	err = db.Run(wire.Start{Text: text, Format: format, Now: s.now, Parameters: p, Dialect: s.dialect}, s)
+	t.Cleanup(db.Close)
+	databases.Store(t, database{db, out})
+	return database{db, out}
+}
+
+func run(t *testing.T, s *source, text string, format statement.Format, p ...statement.Parameter) (string, error) {
+	t.Helper()
+	db := databaseOf(t)
+	out := db.output
+	_ = os.Remove(out) // of the statement before, if any
+	err := db.Run(wire.Start{Text: text, Format: format, Now: s.now, Parameters: p, Dialect: s.dialect}, s)
 	result, _ := os.ReadFile(out) // missing after an error
 	return string(result), err
 }

@@ -37,33 +37,23 @@ func RunChild() int {
 		return failed(err)
 	}
 	missing := confine()
+	db, err := duck.Open(duck.Options{
+		MemoryBytesMax: setup.MemoryBytesMax, Threads: setup.Threads, Output: "/dev/stdout",
+	})
+	if err != nil {
+		return failed(err)
+	}
 	for {
-		outcome, err := c.runStatement(setup)
-		if err != nil {
+		var start wire.Start
+		if err := c.from.Receive(&start); err != nil {
 			return failed(err)
 		}
+		outcome := outcomeOf(db.Run(start, c))
 		outcome.SandboxMissing = missing
 		if err := c.to.Send(wire.Request{Done: outcome}); err != nil {
 			return failed(err)
 		}
 	}
-}
-
-// runStatement opens a new DuckDB instance, waits for a statement and runs it. Once the instance is closed, nothing of
-// the statement can write or send any more.
-func (c *child) runStatement(setup wire.Setup) (*wire.Outcome, error) {
-	db, err := duck.Open(duck.Options{
-		MemoryBytesMax: setup.MemoryBytesMax, Threads: setup.Threads, Output: "/dev/stdout",
-	})
-	if err != nil {
-		return nil, err
-	}
-	defer db.Close()
-	var start wire.Start
-	if err := c.from.Receive(&start); err != nil {
-		return nil, err
-	}
-	return outcomeOf(db.Run(start, c)), nil
 }
 
 func failed(err error) int {
