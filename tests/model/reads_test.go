@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -82,22 +81,8 @@ func aggregating(reader oracle.Reader) func(*world) error {
 	}
 }
 
-// starvable is aggregating for SQL, whose processes have a low priority and may get no CPU time on a busy machine. So a
-// timeout skips the step, unless the store may be its cause.
-func starvable(reader oracle.Reader) func(*world) error {
-	return func(w *world) error {
-		return aggregating(func(ctx context.Context, c *node.Client, q oracle.Query) (oracle.Result, error) {
-			result, err := reader(ctx, c, q)
-			if (hasStatus(err, http.StatusGatewayTimeout) || os.IsTimeout(err)) && !w.isDown(theStore) {
-				return nil, errSkip
-			}
-			return result, err
-		})(w)
-	}
-}
-
 func (w *world) readPostgres() error {
-	return starvable(func(ctx context.Context, c *node.Client, q oracle.Query) (oracle.Result, error) {
+	return aggregating(func(ctx context.Context, c *node.Client, q oracle.Query) (oracle.Result, error) {
 		n := w.Nodes[slices.IndexFunc(w.Nodes, func(n *fleet.Node) bool { return n.Client == c })]
 		if n.Process == nil || n.Process.PostgresAddress() == "" {
 			return nil, fmt.Errorf("%s is %w down", n.Name, errNotYet)

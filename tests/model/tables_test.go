@@ -125,9 +125,9 @@ var faults = []row{
 var readers = []row{
 	{name: "read-aggregate", weight: 8, do: aggregating(oracle.Aggregate)},
 	{name: "read-promql", weight: 8, do: aggregating(oracle.PromQL)},
-	{name: "read-sql-url", weight: 0.5, do: starvable(oracle.SQLByURL)},
-	{name: "read-sql", weight: 1.5, do: starvable(oracle.SQL)},
-	{name: "read-sql-scan", weight: 1, do: starvable(oracle.SQLScan)},
+	{name: "read-sql-url", weight: 0.5, do: aggregating(oracle.SQLByURL)},
+	{name: "read-sql", weight: 1.5, do: aggregating(oracle.SQL)},
+	{name: "read-sql-scan", weight: 1, do: aggregating(oracle.SQLScan)},
 	{name: "read-postgres", weight: 1, do: (*world).readPostgres},
 	{name: "read-cli", weight: 0.5, do: aggregating(queryCommand)},
 	{name: "read-samples", weight: 5, do: (*world).readSamples},
