@@ -175,9 +175,10 @@ func TestPayloadsAreNotSplitOverParts(t *testing.T) {
 	t.Parallel()
 	f, series := newFixture(t, Options{}), regular("m", someDay, 1)
 	f.limits.samples = 2
-	values := metric.AppendPayload(metric.AppendPayload(nil, make([]byte, 30)), make([]byte, 30))
-	whole := rawdata.NewRegularColumn(int64(someDay.Start()), 1, values)
-	series.Columns = []rawdata.Column{whole.Slice(0, 5), whole.Slice(5, 12)}
+	values := rawdata.AppendRecord(nil, rawdata.Record{Payload: make([]byte, 24), ID: 1, HasID: true})
+	first := rawdata.NewRegularColumn(int64(someDay.Start()), 1, values)
+	second := rawdata.NewRegularColumn(int64(someDay.Start()+metric.Millisecond), 1, values)
+	series.Columns = []rawdata.Column{first.Slice(0, 5), first.Slice(5, 6), second}
 	f.write(t, someDay, sourceOf(series))
 	columns := must(f.all(t.Context()))[0][0].Columns
 	if len(columns) != 2 || columns[0].Len() != 6 || columns[1].Len() != 6 {

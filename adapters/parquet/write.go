@@ -122,10 +122,8 @@ func (w *dayWriter) add(ctx context.Context, series metric.Series, times []int64
 func (w *dayWriter) enter(ctx context.Context, where position, tags metric.Tags, next point) error {
 	if b, limits := w.part, w.archive.limits; b != nil {
 		full := limits.reached(b, 1) || len(b.pieces) >= limits.series || b.keyBytes >= limits.keyBytes
-		if where == w.last {
-			if payload, first := metric.IsPayload(next.value); payload && !first || !limits.reached(b, 2) {
-				return nil
-			}
+		if where == w.last && (!limits.reached(b, 2) || rawdata.RecordTime(next.at, next.value) < next.at) {
+			return nil
 		}
 		if full {
 			if err := w.endPart(ctx); err != nil {

@@ -13,16 +13,16 @@ import (
 )
 
 // decode reads the payload of the current sample.
-func (it *iterator) decode() {
-	if start, ok := payload.DecodeStart(it.payload, it.value); ok {
+func (it *iterator) decode(data []byte) {
+	if start, ok := payload.DecodeStart(data, it.value); ok {
 		it.start = start
 		return
 	}
-	if length, ok := payload.DecodeInterval(it.payload); ok {
+	if length, ok := payload.DecodeInterval(data); ok {
 		it.start = min(cmp.Or(it.start, it.at), it.at-length)
 		return
 	}
-	stored, ok := payload.DecodeHistogram(it.payload)
+	stored, ok := payload.DecodeHistogram(data)
 	if !ok {
 		return
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
-	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -46,7 +45,10 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	if !ok {
 		it = &iterator{}
 	}
-	*it = iterator{Position: payload.Position{Columns: s.columns}, series: s, at: noTime, payload: it.payload[:0]}
+	buffer := it.ahead.Payload
+	*it = iterator{series: s, at: noTime}
+	it.ahead.Payload = buffer
+	it.continueWith(s.columns, nil, nil)
 	if s.source == nil {
 		return it
 	}
@@ -63,7 +65,7 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	}
 	it.keepsTies = set.ties == tiesAll && s.twin == nil && !s.isTwin // merging twins would drop ties
 	// Samples before the range are only read to detect histogram resets.
-	for at, _, ok := it.peek(); ok && metric.Timestamp(at).UnixMilli() < set.from; at, _, ok = it.peek() {
+	for it.fill() && it.ahead.At.UnixMilli() < set.from {
 		it.Next()
 	}
 	it.at = noTime // nothing has been read as far as the caller knows
@@ -74,21 +76,21 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 // millisecond precision in Prometheus. Unless keepsTies is set, the deltas of a millisecond are added up, and of other
 // samples the last one wins.
 type iterator struct {
-	payload.Position
-	series *series
-	pages  []span // that follow the columns
-	err    error
+	ahead    rawdata.Records // at the first record after the current sample, if hasAhead is set
+	hasAhead bool
+	series   *series
+	pages    []span // that follow the columns
+	err      error
 	// hidesStart keeps the result for this series from depending on whether the query also reads delta series.
 	hidesStart bool
 	keepsTies  bool // each float of a millisecond is a sample of its own
 	tied       bool // another sample of the current millisecond follows
 	warned     bool // of dropped samples
 
-	at      millis
-	value   float64
-	kind    chunkenc.ValueType
-	start   millis // the counter's start timestamp, or 0 if unknown
-	payload []byte
+	at    millis
+	value float64
+	kind  chunkenc.ValueType
+	start millis // the counter's start timestamp, or 0 if unknown
 
 	histogram    *histogram.FloatHistogram   // of the sample, if it is one
 	intHistogram *histogram.Histogram        // its integer form, if it has one
@@ -98,23 +100,23 @@ type iterator struct {
 	hint         histogram.CounterResetHint
 }
 
-// peek is like Peek, but reads the next page when the columns are exhausted.
-func (it *iterator) peek() (at int64, value float64, ok bool) {
-	at, value, ok = it.Peek()
-	for !ok && len(it.pages) > 0 {
+// fill reads further pages until there is a record ahead, and reports whether there is one.
+func (it *iterator) fill() bool {
+	for !it.hasAhead && len(it.pages) > 0 {
 		page := it.pages[0]
 		it.pages = it.pages[1:]
 		it.continueWith(it.series.readPage(page))
-		at, value, ok = it.Peek()
 	}
-	return at, value, ok
+	return it.hasAhead
 }
 
 // continueWith continues with columns, then with pages, and then with the remaining pages. An error ends the iterator.
 func (it *iterator) continueWith(columns []rawdata.Column, pages []span, err error) {
-	it.Position, it.pages = payload.Position{Columns: columns}, append(pages, it.pages...)
+	it.ahead.Reset(columns)
+	it.hasAhead = err == nil && it.ahead.Next()
+	it.pages = append(pages, it.pages...)
 	if err != nil {
-		it.Position, it.pages, it.err = payload.Position{}, nil, err
+		it.pages, it.err = nil, err
 		q := it.series.source.set.querier
 		q.failure = cmp.Or(q.failure, err)
 	}
@@ -124,30 +126,24 @@ func (it *iterator) continueWith(columns []rawdata.Column, pages []span, err err
 func (it *iterator) Next() chunkenc.ValueType {
 	it.kind = chunkenc.ValNone
 	it.tied = false
-	for it.kind == chunkenc.ValNone { // repeats after the remains of a replaced payload
-		at, value, ok := it.peek()
-		if !ok {
-			break
-		}
-		it.at, it.start = metric.Timestamp(at).UnixMilli(), 0
-		for next := (it.at + 1) * microsPerMilli; ok && at < next; {
-			part, first := metric.IsPayload(value)
-			if it.kind == chunkenc.ValFloat && it.keepsTies && !part {
-				it.tied = true
-				break
-			}
-			it.Index++
+	r := &it.ahead
+	for it.kind == chunkenc.ValNone && (it.hasAhead || it.fill()) { // repeats after records that are no samples
+		it.at, it.start = r.At.UnixMilli(), 0
+		for next := (it.at + 1) * microsPerMilli; it.hasAhead && int64(r.At) < next; it.hasAhead = r.Next() {
 			switch {
-			case first:
-				it.readPayload(value)
-			case part:
+			case !r.HasNumber:
 			case it.kind == chunkenc.ValNone:
-				it.value = value
+				it.value = r.Number
 				it.kind = chunkenc.ValFloat
+			case it.kind == chunkenc.ValFloat && it.keepsTies:
+				it.tied = true
+				return it.kind
 			default:
-				it.mergeFloat(value)
+				it.mergeFloat(r.Number)
 			}
-			at, value, ok = it.Peek()
+			if len(r.Payload) > 0 {
+				it.decode(r.Payload)
+			}
 		}
 	}
 	return it.kind
@@ -166,22 +162,15 @@ func (it *iterator) mergeFloat(value float64) {
 	it.kind = chunkenc.ValFloat
 }
 
-// readPayload reads the payload that begins with value.
-func (it *iterator) readPayload(value float64) {
-	var ok bool
-	it.payload, ok = it.Read(it.payload[:0], value, it.at)
-	if ok {
-		it.decode()
-	}
-}
-
 // Seek implements chunkenc.Iterator.
 func (it *iterator) Seek(at millis) chunkenc.ValueType {
 	if it.at != noTime && it.at >= at {
 		return it.kind
 	}
-	if it.previous == nil { // otherwise every histogram must be read to detect resets
-		it.SkipTo(at * microsPerMilli)
+	// After a histogram, each one must be read to detect resets.
+	if it.previous == nil && it.hasAhead && it.ahead.At.UnixMilli() < at {
+		it.ahead.SkipTo(metric.Timestamp(at * microsPerMilli))
+		it.hasAhead = it.ahead.Next()
 	}
 	for it.Next() != chunkenc.ValNone && it.at < at {
 	}

@@ -205,7 +205,7 @@ func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 
 // takeHistograms reserves additional memory for the points of a series once it turns out to have histograms.
 func (q *querier) takeHistograms(s *series, found rawdata.Series) error {
-	if s.hasHistograms || !payload.EndsInHistogram(found.Columns) || s.source.set.reads.raw {
+	if s.hasHistograms || !payload.EndsInHistogram(found) || s.source.set.reads.raw {
 		return nil
 	}
 	s.hasHistograms = true

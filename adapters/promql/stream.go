@@ -115,9 +115,9 @@ func needsLead(s rawdata.Series) bool {
 	if len(s.Columns) == 0 || s.Series.Tags().IsDelta() {
 		return false
 	}
-	values := s.Columns[len(s.Columns)-1].Values()
-	part, _ := metric.IsPayload(values[len(values)-1])
-	return part
+	c := &s.Columns[len(s.Columns)-1]
+	last := c.Len() - 1
+	return rawdata.RecordTime(c.At(last), c.Values()[last]) < c.At(last)
 }
 
 // deferral locates the samples of a deferred series.

@@ -1,42 +1,24 @@
 package apply
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"math"
+	"maps"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
-
-const (
-	microsPerMilli = 1000
-	// tailOffset is the microsecond that holds the payloads and IDs of all deltas of a millisecond but the first.
-	tailOffset = microsPerMilli - 1
-)
-
-// pendingDelta is a delta in a write. Its values are in consecutive microseconds, and its ID follows them.
-type pendingDelta struct {
-	position marker // of the first value, which begins a millisecond
-	index    int    // of the first value in the columns
-	values   []float64
-	id       metric.DeltaID
-}
-
-// deltaSlot is what a series has in one millisecond.
-type deltaSlot struct {
-	ids map[metric.DeltaID]bool
-	// first has the values of the first delta while it has no ID, since an earlier release stored it.
-	first []float64
-}
 
 // appendDeltas is append for columns with pending deltas. It drops retries, and stores each other delta next to those
 // of its millisecond.
 func (m *machine) appendDeltas(ctx context.Context, columns outbound.Columns) (command.Outcome, error) {
-	deltas := pendingDeltas(columns)
-	slots, err := m.storedSlots(ctx, columns, deltas)
+	deltas := rawdata.PendingDeltas(columns.Series, columns.Timestamps, columns.Values)
+	writers, err := m.deltaWriters(ctx, columns, deltas)
 	if err != nil {
 		return command.Outcome{}, fmt.Errorf("read the stored deltas: %w", err)
 	}
@@ -49,14 +31,17 @@ func (m *machine) appendDeltas(ctx context.Context, columns outbound.Columns) (c
 		replacing.Values = append(replacing.Values, columns.Values[next:end]...)
 	}
 	for _, d := range deltas {
-		end := d.index + len(d.values)
-		if slot := slots[d.position]; slot != nil {
-			keepBefore(d.index)
-			slot.add(d, &added)
+		key := columns.Series[d.Index]
+		end := d.Index + len(d.Values)
+		if w := writers[marker{key, d.At}]; w != nil {
+			keepBefore(d.Index)
+			w.Add(d, func(at metric.Timestamp, value float64) { put(&added, key, int64(at), value) })
 		} else {
 			keepBefore(end)
-			d.put(&replacing, len(d.values), d.id.Value())
-			slots[d.position] = &deltaSlot{ids: map[metric.DeltaID]bool{d.id: true}}
+			replacing.Series = append(replacing.Series, key)
+			replacing.Timestamps = append(replacing.Timestamps, int64(d.At)+int64(len(d.Values)))
+			replacing.Values = rawdata.AppendRecord(replacing.Values, rawdata.Record{ID: d.ID, HasID: true})
+			writers[marker{key, d.At}] = rawdata.NewDeltaWriter(d.ID)
 		}
 		next = end + 1
 	}
@@ -69,48 +54,48 @@ func (m *machine) appendDeltas(ctx context.Context, columns outbound.Columns) (c
 	return m.append(ctx, added)
 }
 
-// pendingDeltas returns the deltas in columns, in order.
-func pendingDeltas(c outbound.Columns) (deltas []pendingDelta) {
-	first := 0
-	for i, value := range c.Values {
-		if c.Timestamps[i]%microsPerMilli == 0 || c.Series[i] != c.Series[first] {
-			first = i
-		}
-		if metric.IsPendingDelta(value) {
-			id, _ := metric.DeltaIDOf(value)
-			position := marker{c.Series[i], metric.Timestamp(c.Timestamps[first])}
-			deltas = append(deltas, pendingDelta{position: position, index: first, values: c.Values[first:i], id: id})
-			first = i + 1
-		}
-	}
-	return deltas
-}
-
-// put appends a sample offset microseconds into the millisecond of d.
-func (d pendingDelta) put(to *outbound.Columns, offset int, value float64) {
-	to.Series = append(to.Series, d.position.key)
-	to.Timestamps = append(to.Timestamps, int64(d.position.at)+int64(offset))
+func put(to *outbound.Columns, key uint32, at int64, value float64) {
+	to.Series = append(to.Series, key)
+	to.Timestamps = append(to.Timestamps, at)
 	to.Values = append(to.Values, value)
 }
 
-// add appends the samples that d adds to an occupied slot.
-func (s *deltaSlot) add(d pendingDelta, to *outbound.Columns) {
-	if s.ids[d.id] || s.ids[metric.AnyDelta] {
-		return
+// deltaWriters returns the writers of the occupied slots that deltas fall into. The newest sample of a series decides
+// for a later delta and for a retry of the latest one; only for others are samples read.
+func (m *machine) deltaWriters(
+	ctx context.Context, columns outbound.Columns, deltas []rawdata.PendingDelta,
+) (map[marker]*rawdata.DeltaWriter, error) {
+	earliest := slices.MinFunc(deltas, func(a, b rawdata.PendingDelta) int { return cmp.Compare(a.At, b.At) })
+	stored, err := m.writer.NewestSince(ctx, m.id, columns, earliest.At)
+	if err != nil {
+		return nil, err
 	}
-	s.ids[d.id] = true
-	sameBits := func(a, b float64) bool { return math.Float64bits(a) == math.Float64bits(b) }
-	if n := len(d.values); n <= len(s.first) && slices.EqualFunc(d.values, s.first[:n], sameBits) {
-		s.first = nil
-		d.put(to, n, d.id.Value())
-		return
+	newest := make(map[uint32]outbound.SeriesSample, len(stored))
+	for _, s := range stored {
+		newest[s.Key] = s
 	}
-	for _, value := range d.values {
-		if metric.IsFinite(value) {
-			d.put(to, 0, value) // where aggregations expect it
-		} else {
-			d.put(to, tailOffset, value)
+	writers := make(map[marker]*rawdata.DeltaWriter, len(deltas))
+	late := map[rawdata.Slot]marker{}
+	for _, d := range deltas {
+		switch s, found := newest[columns.Series[d.Index]]; {
+		case !found || s.At < d.At:
+		case d.EndsWith(s.At, s.Value):
+			writers[marker{s.Key, d.At}] = rawdata.NewDeltaWriter(d.ID)
+		default:
+			late[rawdata.SlotOf(s.Series, d.At)] = marker{s.Key, d.At}
 		}
 	}
-	d.put(to, tailOffset, d.id.Value())
+	return writers, rawdata.SlotReader{
+		Read: func(q rawdata.Query) (rawdata.Result, func(), error) {
+			result, err := m.read(ctx, q)
+			if errors.Is(err, rawdata.ErrTooMany) && q.InlineMax() == 0 { // in one slot, on all replicas alike
+				s := q.Selectors()[0]
+				slot := rawdata.Slot{Metric: s.Metric, Key: s.Keys[0], From: s.Range.From()}
+				writers[late[slot]] = rawdata.NewDeltaWriter()
+				return nil, func() {}, nil
+			}
+			return result, func() {}, err
+		},
+		Visit: func(s rawdata.Slot, columns []rawdata.Column) { writers[late[s]] = rawdata.DeltaWriterOf(s, columns) },
+	}.ReadAll(slices.Collect(maps.Keys(late)))
 }

@@ -68,9 +68,9 @@ func TestEachDeltaCountsOnce(t *testing.T) {
 			case 0:
 				addDelta(&c, p, 1)
 			case 1:
-				addDelta(&c, p, 3, metric.DeltaID(1).Value(), metric.DeltaID(2).Value())
+				addDelta(&c, p, 3, metric.DeltaID(1).StoredValue(), metric.DeltaID(2).StoredValue())
 			case 2:
-				addDelta(&c, p, 6, metric.AnyDelta.Value())
+				addDelta(&c, p, 6, metric.AnyDelta.StoredValue())
 			}
 			if len(c.Values) > 0 {
 				s.replace(c)

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -230,7 +231,7 @@ func (m *machine) write(ctx context.Context, h command.Header, body []byte) (com
 		}
 	}
 	store := m.append
-	if columns.KeepValues && slices.ContainsFunc(columns.Values, metric.IsPendingDelta) {
+	if columns.KeepValues && rawdata.HasPendingDeltas(columns.Values...) {
 		store = m.appendDeltas
 	}
 	outcome, err := store(ctx, columns)

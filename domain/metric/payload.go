@@ -12,6 +12,8 @@ import (
 //
 // The first value carries the number of bytes, each further one up to 6 of them. Only an admin's native import can send such
 // NaNs, because all other writers reduce every NaN to StaleMarker or NaN.
+//
+// These marks are for rawdata.Records, its writer and the chunk codec. All other code handles a rawdata.Record.
 const (
 	payloadFirst = 0xFFFD << 48
 	payloadMore  = 0xFFFC << 48
@@ -72,11 +74,43 @@ func IsPayload(value float64) (part, first bool) {
 // PayloadLen returns the number of bytes of the payload whose first value is value.
 func PayloadLen(value float64) int { return int(math.Float64bits(value) &^ payloadMask) }
 
-// PayloadType returns the type of the payload whose second value is value.
-func PayloadType(value float64) byte { return byte(math.Float64bits(value)) }
-
 // AppendPayloadPart appends to data the bytes in value, up to length in all. It may overwrite spare capacity.
 func AppendPayloadPart(data []byte, value float64, length int) []byte {
 	end := len(data) + max(0, min(payloadStep, length-len(data)))
 	return binary.LittleEndian.AppendUint64(data, math.Float64bits(value))[:end]
+}
+
+// DeltaID identifies a data point among the deltas of its series and millisecond, so that a retry can be recognized.
+//
+// It is stored as one value after the delta and its payload. That value looks like the beginning of a payload that is
+// too long to be complete, so readers skip it.
+type DeltaID uint64
+
+// AnyDelta stands for all IDs. It follows a sum of more deltas than can be listed.
+const AnyDelta DeltaID = 0
+
+const (
+	deltaIDTag     = payloadFirst | 1<<47
+	deltaIDPending = 1 << 46
+	deltaIDMask    = deltaIDPending - 1
+)
+
+// NewDeltaID returns the ID of the data point with this hash.
+func NewDeltaID(hash uint64) DeltaID { return DeltaID(max(1, hash&deltaIDMask)) }
+
+// StoredValue returns the value as which id is stored.
+func (id DeltaID) StoredValue() float64 { return math.Float64frombits(deltaIDTag | uint64(id)) }
+
+// PendingValue is StoredValue for a delta that the shard adds to those of its millisecond instead of replacing them.
+func (id DeltaID) PendingValue() float64 { return (id | deltaIDPending).StoredValue() }
+
+// DeltaIDOf returns the ID in a StoredValue or PendingValue, or false for any other value.
+func DeltaIDOf(value float64) (DeltaID, bool) {
+	bits := math.Float64bits(value)
+	return DeltaID(bits & deltaIDMask), bits&^(deltaIDPending|deltaIDMask) == deltaIDTag
+}
+
+// IsPendingDelta reports whether value is a PendingValue.
+func IsPendingDelta(value float64) bool {
+	return math.Float64bits(value)&^deltaIDMask == deltaIDTag|deltaIDPending
 }

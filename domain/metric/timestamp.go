@@ -75,3 +75,6 @@ const Millisecond Timestamp = 1000
 
 // MillisecondStart returns t rounded down to a whole millisecond.
 func (t Timestamp) MillisecondStart() Timestamp { return Timestamp(t.UnixMilli()) * Millisecond }
+
+// MillisecondEnd returns the last microsecond of t's millisecond.
+func (t Timestamp) MillisecondEnd() Timestamp { return t.MillisecondStart() + Millisecond - 1 }

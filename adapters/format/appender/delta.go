@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // Delta is a sample of a delta series. It is not a stale marker.
@@ -29,7 +30,7 @@ func (b *Batch) Delta(series metric.Series, d Delta) error {
 		b.Reject(kind, err)
 		return nil
 	}
-	b.values = append(b.values, d.ID.PendingValue())
+	b.values = rawdata.AppendPendingID(b.values, d.ID)
 	return b.add(kind, series, d.At, 0)
 }
 
@@ -42,30 +43,13 @@ func (d *Delta) appendTo(values []float64) ([]float64, error) {
 
 // decodeDelta is the inverse of appendTo. It ignores what follows the delta.
 func decodeDelta(at int64, values []float64) (d Delta, ok bool) {
-	d.At = at
-	isNumber := len(values) > 0 && metric.IsFinite(values[0])
-	if isNumber {
-		d.Value = values[0]
-		values = values[1:]
+	r := rawdata.RecordsOf([]rawdata.Column{rawdata.NewRegularColumn(0, 1, values)})
+	if r.Next() && r.HasNumber {
+		length, _ := payload.DecodeInterval(r.Payload)
+		return Delta{Start: at - length, At: at, Value: r.Number}, metric.IsFinite(r.Number)
 	}
-	var data []byte
-	for i, value := range values {
-		if part, first := metric.IsPayload(value); !part || first != (i == 0) {
-			break
-		}
-		if length := metric.PayloadLen(values[0]); i > 0 && len(data) < length {
-			data = metric.AppendPayloadPart(data, value, length)
-		}
-	}
-	if isNumber {
-		length, _ := payload.DecodeInterval(data)
-		d.Start = at - length
-		return d, true
-	}
-	h, ok := payload.DecodeHistogram(data)
-	d.Start = h.StartTimestamp
-	d.Histogram = &h
-	return d, ok
+	h, ok := payload.DecodeHistogram(r.Payload)
+	return Delta{Start: h.StartTimestamp, At: at, Histogram: &h}, ok
 }
 
 // AddDeltas returns the sum of two deltas of the millisecond at, or false if their types or buckets do not allow one.

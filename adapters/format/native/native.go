@@ -149,11 +149,11 @@ func decode(body []byte) (r rawdata.Run, ok bool) {
 		}
 		at += delta
 		value := math.Float64frombits(binary.LittleEndian.Uint64(body[n:]))
-		if _, err := metric.NewTimestamp(at); err != nil || metric.IsPendingDelta(value) {
+		if _, err := metric.NewTimestamp(at); err != nil {
 			return r, false
 		}
 		r.Times = append(r.Times, at)
 		r.Values = append(r.Values, value)
 	}
-	return r, len(r.Times) > 0
+	return r, len(r.Times) > 0 && !rawdata.HasPendingDeltas(r.Values...)
 }

@@ -1,12 +1,12 @@
 // Package payload encodes and decodes what Prometheus clients store besides floats: native histograms, exemplars,
-// metadata and start timestamps. Each is a payload, a sequence of samples that carry its bytes; see package metric.
+// metadata and start timestamps. Each is the payload of a rawdata.Record.
 package payload
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"math"
-	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/prompb"
@@ -90,7 +90,7 @@ func AppendValue(values []float64, number float64, start int64) []float64 {
 	}
 	data := append(make([]byte, 0, 1+8+binary.MaxVarintLen64), payloadStart)
 	data = binary.LittleEndian.AppendUint64(data, math.Float64bits(number))
-	return metric.AppendPayload(values, binary.AppendVarint(data, start))
+	return rawdata.AppendRecord(values, rawdata.Record{Payload: binary.AppendVarint(data, start)})
 }
 
 // DecodeStart returns the start timestamp of value from the payload that follows it, or false if data is another
@@ -110,7 +110,7 @@ func AppendDelta(values []float64, number float64, length int64) []float64 {
 		return values
 	}
 	data := append(make([]byte, 0, 1+binary.MaxVarintLen64), payloadInterval)
-	return metric.AppendPayload(values, binary.AppendVarint(data, length))
+	return rawdata.AppendRecord(values, rawdata.Record{Payload: binary.AppendVarint(data, length)})
 }
 
 // DecodeInterval returns the milliseconds that the preceding delta covers, or false if data is another payload.
@@ -122,18 +122,12 @@ func DecodeInterval(data []byte) (length int64, ok bool) {
 	return length, true
 }
 
-// EndsInHistogram reports whether the last sample in columns is part of a histogram, in which case usually all are.
-func EndsInHistogram(columns []rawdata.Column) bool {
-	var next float64 // the value after the current one
-	for _, c := range slices.Backward(columns) {
-		for _, value := range slices.Backward(c.Values()) {
-			if _, isID := metric.DeltaIDOf(value); isID {
-				continue
-			}
-			if part, first := metric.IsPayload(value); first || !part {
-				return first && metric.AppendPayloadPart(nil, next, 1)[0] == TypeHistogram
-			}
-			next = value
+// EndsInHistogram reports whether the last millisecond of s has a histogram, in which case usually all do.
+func EndsInHistogram(s rawdata.Series) bool {
+	r := rawdata.RecordsOf(s.Columns)
+	for r.SkipTo(metric.Timestamp(s.Summary().Last).MillisecondStart()); r.Next(); {
+		if r.IsHistogram() {
+			return true
 		}
 	}
 	return false
@@ -159,7 +153,7 @@ func appendMessage(values []float64, kind byte, message marshaler) ([]float64, e
 			"a histogram, exemplar or metadata takes %d bytes; use at most %d, with fewer buckets or shorter strings",
 			len(data), BytesMax)
 	}
-	return metric.AppendPayload(values, append([]byte{kind}, data...)), nil
+	return rawdata.AppendRecord(values, rawdata.Record{Payload: append([]byte{kind}, data...)}), nil
 }
 
 // AppendExemplar appends the stored values of an exemplar, for consecutive microseconds from its own time on.
@@ -174,44 +168,25 @@ func AppendMetadata(values []float64, m prompb.MetricMetadata) ([]float64, error
 	return appendMessage(values, payloadMetadata, &m)
 }
 
-// eachPayload calls use for each payload of a kind in columns, with its time, until use returns false.
-func eachPayload(columns []rawdata.Column, kind byte, use func(at int64, data []byte) bool) {
-	p := Position{Columns: columns}
-	var data []byte
-	for at, value, ok := p.Peek(); ok; at, value, ok = p.Peek() {
-		p.Index++
-		if _, first := metric.IsPayload(value); !first {
-			continue
-		}
-		var whole bool
-		data, whole = p.Read(data[:0], value, metric.Timestamp(at).UnixMilli())
-		if whole && len(data) > 0 && data[0] == kind && !use(metric.Timestamp(at).UnixMilli(), data[1:]) {
+// EachExemplar calls use for each exemplar in s until it returns false. The exemplar is valid only during the call.
+func EachExemplar(s rawdata.Series, use func(*prompb.Exemplar) bool) {
+	var exemplar prompb.Exemplar
+	for r := rawdata.RecordsOf(s.Columns); r.Next(); {
+		exemplar = prompb.Exemplar{Timestamp: r.At.UnixMilli()}
+		data, ok := bytes.CutPrefix(r.Payload, []byte{payloadExemplar})
+		if ok && exemplar.Unmarshal(data) == nil && !use(&exemplar) {
 			return
 		}
 	}
 }
 
-// EachExemplar calls use for each exemplar in s until it returns false. The exemplar is valid only during the call.
-func EachExemplar(s rawdata.Series, use func(*prompb.Exemplar) bool) {
-	var exemplar prompb.Exemplar
-	eachPayload(s.Columns, payloadExemplar, func(at int64, data []byte) bool {
-		exemplar.Reset()
-		if exemplar.Unmarshal(data) != nil {
-			return true
-		}
-		exemplar.Timestamp = at
-		return use(&exemplar)
-	})
-}
-
 // MetadataOf returns the newest metadata in s, and whether there is any.
 func MetadataOf(s rawdata.Series) (m prompb.MetricMetadata, found bool) {
-	eachPayload(s.Columns, payloadMetadata, func(_ int64, data []byte) bool {
+	for r := rawdata.RecordsOf(s.Columns); r.Next(); {
 		var next prompb.MetricMetadata
-		if next.Unmarshal(data) == nil {
+		if data, ok := bytes.CutPrefix(r.Payload, []byte{payloadMetadata}); ok && next.Unmarshal(data) == nil {
 			m, found = next, true
 		}
-		return true
-	})
+	}
 	return m, found
 }

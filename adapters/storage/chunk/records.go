@@ -260,7 +260,7 @@ func (c *records) appendRecord(values []float64) (at int64, _ []float64) {
 	if parts&hasID != 0 {
 		rest := (c.take(keyIDRest) ^ c.idEnd) << payload.NanosBits
 		c.idEnd = c.take(keyIDEnd)
-		values = append(values, (metric.DeltaID(rest|c.idEnd) ^ payload.DeltaHash(number, interval)).Value())
+		values = append(values, (metric.DeltaID(rest|c.idEnd) ^ payload.DeltaHash(number, interval)).StoredValue())
 	}
 	c.milli = milli
 	return milli*milliMicros + c.take(keyMicro), values

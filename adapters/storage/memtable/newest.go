@@ -28,10 +28,9 @@ func (t *Table) NewestIn(
 		0, len(s.ids))
 	for _, id := range s.ids {
 		at, value, ok := t.newestOfLocked(&s, id)
-		part, _ := metric.IsPayload(value)
 		switch {
 		case !ok || at < from:
-		case at > to || part:
+		case at > to || rawdata.RecordTime(at, value) < at:
 			rest = append(rest, id)
 		default:
 			ids, times, values = append(ids, id), append(times, at), append(values, value)

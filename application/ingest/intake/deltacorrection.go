@@ -8,12 +8,13 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // checkCorrection rejects a replacement that would be stored next to the deltas that it means, because it lacks their
 // tag, or has an event's own time rather than the millisecond at which OTLP stores it.
 func (d Deltas) checkCorrection(ctx context.Context, observations []metric.Observation) error {
-	suspects := map[slot][]metric.Observation{}
+	suspects := map[rawdata.Slot][]metric.Observation{}
 	twins := map[string]metric.Series{}
 	for _, o := range observations {
 		twin, known := twins[o.Series().Key()]
@@ -25,7 +26,8 @@ func (d Deltas) checkCorrection(ctx context.Context, observations []metric.Obser
 			twins[o.Series().Key()] = twin
 		}
 		at := o.At(0).Timestamp()
-		if s := slotOf(twin, at); o.Timed() && (at != s.start || !o.Series().Tags().IsDelta()) {
+		s := rawdata.SlotOf(twin, at.MillisecondStart())
+		if o.Timed() && (at != s.From || !o.Series().Tags().IsDelta()) {
 			suspects[s] = append(suspects[s], o)
 		}
 	}
@@ -33,17 +35,17 @@ func (d Deltas) checkCorrection(ctx context.Context, observations []metric.Obser
 	if err != nil {
 		return err
 	}
-	for s, samples := range stored {
+	for s, records := range stored {
 		for _, o := range suspects[s] {
 			at := o.At(0).Timestamp()
-			exact := slices.ContainsFunc(samples, func(sample slotSample) bool {
-				return sample.offset == int(at-s.start) && metric.IsFinite(sample.value)
+			exact := slices.ContainsFunc(records, func(r rawdata.Record) bool {
+				return r.At == at && r.HasNumber && metric.IsFinite(r.Number)
 			})
 			switch {
 			case exact && !o.Series().Tags().IsDelta():
-				return errMissedDelta(s.key, at)
-			case !exact && samples[0].offset == 0:
-				return errMissedDelta(s.key, s.start)
+				return errMissedDelta(s.Key, at)
+			case !exact && records[0].At == s.From && (records[0].HasNumber || records[0].IsHistogram()):
+				return errMissedDelta(s.Key, s.From)
 			}
 		}
 	}

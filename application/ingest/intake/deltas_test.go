@@ -118,7 +118,7 @@ func TestCorrectionsMustHitTheirDeltas(t *testing.T) {
 	f := func(key string, at metric.Timestamp, advice string) {
 		t.Helper()
 		s := newDeltaStore(t)
-		s.samples = map[int64]float64{1000: 5, 1001: metric.DeltaID(1).Value(), 1700: 2}
+		s.samples = map[int64]float64{1000: 5, 1001: metric.DeltaID(1).StoredValue(), 1700: 2}
 		_, err := s.Record(t.Context(), inbound.RecordRequest{
 			Replace: true, KeepTies: true, Observations: []metric.Observation{rawObservation(key, at, 4)},
 		})

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -22,22 +22,16 @@ var (
 		"which a simultaneous request or a retry through an older node can overwrite; " + upgradeAdvice)
 )
 
-// sentDelta is a delta in a request. Its ID follows its values.
-type sentDelta struct {
-	index  int // of the first observation
-	values []float64
-	id     metric.DeltaID
-}
-
-func (d sentDelta) indexes() []int {
-	all := make([]int, len(d.values)+1)
+// indexesOf returns the indexes of a delta's observations.
+func indexesOf(d rawdata.PendingDelta) []int {
+	all := make([]int, len(d.Values)+1)
 	for i := range all {
-		all[i] = d.index + i
+		all[i] = d.Index + i
 	}
 	return all
 }
 
-func endsDelta(o metric.Observation) bool { return metric.IsPendingDelta(o.At(0).Value()) }
+func endsDelta(o metric.Observation) bool { return rawdata.HasPendingDeltas(o.At(0).Value()) }
 
 // sumWrite collects the observations that are recorded in the place of a request's.
 type sumWrite struct {
@@ -46,35 +40,32 @@ type sumWrite struct {
 }
 
 // splitDeltas separates the deltas of a request from its other observations.
-func splitDeltas(all []metric.Observation) (slots []slot, sent map[slot][]sentDelta, others sumWrite) {
-	sent = map[slot][]sentDelta{}
+func splitDeltas(all []metric.Observation) (sent map[rawdata.Slot][]rawdata.PendingDelta, others sumWrite) {
+	keys, times, values := make([]string, len(all)), make([]int64, len(all)), make([]float64, len(all))
 	for i, o := range all {
-		s := slotOf(o.Series(), o.At(0).Timestamp())
-		length := int(o.At(0).Timestamp() - s.start)
-		kept := len(others.sources) - length
-		if !endsDelta(o) || length == 0 || kept < 0 {
-			others.observations = append(others.observations, o)
+		keys[i], times[i], values[i] = o.Series().Key(), int64(o.At(0).Timestamp()), o.At(0).Value()
+	}
+	deltas := rawdata.PendingDeltas(keys, times, values)
+	sent = map[rawdata.Slot][]rawdata.PendingDelta{}
+	for i := 0; i < len(all); i++ {
+		if len(deltas) == 0 || i < deltas[0].Index {
+			others.observations = append(others.observations, all[i])
 			others.sources = append(others.sources, []int{i})
 			continue
 		}
-		delta := sentDelta{index: i - length}
-		delta.id, _ = metric.DeltaIDOf(o.At(0).Value())
-		for _, part := range all[delta.index:i] {
-			delta.values = append(delta.values, part.At(0).Value())
-		}
-		others = sumWrite{others.observations[:kept], others.sources[:kept]}
-		if sent[s] == nil {
-			slots = append(slots, s)
-		}
-		sent[s] = append(sent[s], delta)
+		s := rawdata.SlotOf(all[i].Series(), deltas[0].At)
+		sent[s] = append(sent[s], deltas[0])
+		i += len(deltas[0].Values)
+		deltas = deltas[1:]
 	}
-	return slots, sent, others
+	return sent, others
 }
 
 // recordSums replaces each slot with the sum of its stored and its new deltas, followed by their IDs. If there is a sum
 // and nothing is rejected, Rejections.First is a warning.
 func (d Deltas) recordSums(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-	slots, sent, w := splitDeltas(req.Observations)
+	sent, w := splitDeltas(req.Observations)
+	slots := slices.Collect(maps.Keys(sent))
 	stored, err := d.readSlots(ctx, slots)
 	if err != nil {
 		return inbound.RecordReply{}, err
@@ -82,7 +73,7 @@ func (d Deltas) recordSums(ctx context.Context, req inbound.RecordRequest) (inbo
 	var warning error
 	for _, s := range slots {
 		sum := storedSum(stored[s], sent[s])
-		sources := d.addUp(&sum, s, sent[s], req.Rejections)
+		sources := d.addUp(&sum, sent[s], req.Rejections)
 		if len(sources) == 0 {
 			continue
 		}
@@ -98,7 +89,7 @@ func (d Deltas) recordSums(ctx context.Context, req inbound.RecordRequest) (inbo
 		}
 		series := req.Observations[sources[0]].Series()
 		for i, value := range values {
-			o, err := metric.NewRawObservationAt(series, s.start+metric.Timestamp(i), value)
+			o, err := metric.NewRawObservationAt(series, s.From+metric.Timestamp(i), value)
 			if err != nil {
 				return inbound.RecordReply{}, err
 			}
@@ -138,24 +129,25 @@ type deltaSum struct {
 
 // storedSum returns the sum to add the sent deltas to. It is empty if they include all stored ones, so that a complete
 // retry repairs a sum that an older node has overwritten.
-func storedSum(samples []slotSample, sent []sentDelta) deltaSum {
+func storedSum(records []rawdata.Record, sent []rawdata.PendingDelta) deltaSum {
 	sum := deltaSum{ids: map[metric.DeltaID]bool{}}
-	for i, s := range samples {
-		if id, ok := metric.DeltaIDOf(s.value); ok {
-			sum.ids[id] = true
-		} else if len(sum.ids) == 0 {
-			sum.values = append(sum.values, s.value)
+	for i, r := range records {
+		if r.HasID {
+			sum.ids[r.ID] = true
 		}
-		sum.closed = sum.closed || s.offset != i || (i > 0 && metric.IsFinite(s.value))
+		isSample := r.HasNumber || r.IsHistogram()
+		sum.closed = sum.closed || r.At != sent[0].At || isSample != (i == 0)
+		if i == 0 {
+			r.HasID = false
+			sum.values = rawdata.AppendRecord(nil, r)
+		}
 	}
-	sameBits := func(a, b float64) bool { return math.Float64bits(a) == math.Float64bits(b) }
-	anonymous := len(samples) > 0 && len(sum.ids) == 0 && !slices.ContainsFunc(sent, func(d sentDelta) bool {
-		return slices.EqualFunc(d.values, sum.values[:min(len(d.values), len(sum.values))], sameBits)
-	})
+	anonymous := len(records) > 0 && len(sum.ids) == 0 &&
+		!slices.ContainsFunc(sent, func(d rawdata.PendingDelta) bool { return d.Repeats(sum.values) })
 	sum.closed = sum.closed || anonymous || sum.ids[metric.AnyDelta]
 	missing := maps.Clone(sum.ids)
 	for _, d := range sent {
-		delete(missing, d.id)
+		delete(missing, d.ID)
 	}
 	if len(missing) == 0 && !sum.closed {
 		return deltaSum{ids: missing}
@@ -164,23 +156,23 @@ func storedSum(samples []slotSample, sent []sentDelta) deltaSum {
 }
 
 // addUp adds the deltas that are no retries to sum, and returns the indexes of their observations.
-func (d Deltas) addUp(sum *deltaSum, s slot, sent []sentDelta, rejections *inbound.Rejections) (added []int) {
+func (d Deltas) addUp(sum *deltaSum, sent []rawdata.PendingDelta, rejections *inbound.Rejections) (added []int) {
 	for _, delta := range sent {
-		if sum.ids[delta.id] {
+		if sum.ids[delta.ID] {
 			continue
 		}
-		values := delta.values
+		values := delta.Values
 		ok := !sum.closed
 		if ok && len(sum.values) > 0 {
-			values, ok = d.Add(s.start.UnixMilli(), sum.values, values)
+			values, ok = d.Add(delta.At.UnixMilli(), sum.values, values)
 		}
-		if !ok || len(values) >= microsPerMilli {
-			rejections.Note(errNotAdded, delta.indexes()...)
+		if !ok || len(values) >= int(metric.Millisecond) {
+			rejections.Note(errNotAdded, indexesOf(delta)...)
 			continue
 		}
 		sum.values = values
-		sum.ids[delta.id] = true
-		added = append(added, delta.indexes()...)
+		sum.ids[delta.ID] = true
+		added = append(added, indexesOf(delta)...)
 	}
 	return added
 }
@@ -188,11 +180,11 @@ func (d Deltas) addUp(sum *deltaSum, s slot, sent []sentDelta, rejections *inbou
 // encode returns the values to store.
 func (s deltaSum) encode() []float64 {
 	values := s.values
-	if len(values)+len(s.ids) >= microsPerMilli {
-		return append(values, metric.AnyDelta.Value())
+	if len(values)+len(s.ids) >= int(metric.Millisecond) {
+		return rawdata.AppendRecord(values, rawdata.Record{ID: metric.AnyDelta, HasID: true})
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.ids)) {
-		values = append(values, id.Value())
+		values = rawdata.AppendRecord(values, rawdata.Record{ID: id, HasID: true})
 	}
 	return values
 }

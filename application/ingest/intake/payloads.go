@@ -48,7 +48,7 @@ func (w WholePayloads) Delete(ctx context.Context, req inbound.DeleteRequest) (i
 func (w WholePayloads) endOfParts(
 	ctx context.Context, req inbound.DeleteRequest, at metric.Timestamp,
 ) (metric.Timestamp, error) {
-	limit := metric.Timestamp(at.UnixMilli()*microsPerMilli + microsPerMilli - 1)
+	limit := at.MillisecondEnd()
 	if at == limit {
 		return at, nil
 	}
@@ -72,7 +72,7 @@ func (w WholePayloads) endOfParts(
 	for _, series := range found[0] {
 		for _, c := range series.Columns {
 			for i, value := range c.Values() {
-				if part, _ := metric.IsPayload(value); part {
+				if rawdata.RecordTime(c.At(i), value) < c.At(i) {
 					end = max(end, metric.Timestamp(c.At(i)))
 				} else {
 					limit = min(limit, metric.Timestamp(c.At(i))-1)

@@ -40,7 +40,7 @@ func AddMarked(ctx context.Context, queries inbound.Queries, counts []*Count) {
 	bySamples := func(a, b *Count) int { return cmp.Compare(a.Samples, b.Samples) }
 	for _, c := range slices.SortedFunc(slices.Values(counts), bySamples) {
 		var archived optional.Archive
-		err := c.scan(archived.Allow(ctx), queries, c.Selector.Range.From(), c.Selector.Range.To())
+		err := c.scan(archived.Allow(ctx), queries, c.Selector.Range.From(), c.Selector.Range.To().MillisecondEnd())
 		c.Exact = err == nil && archived.Omitted() == nil
 	}
 }
@@ -60,7 +60,7 @@ func (c *Count) scan(ctx context.Context, queries inbound.Queries, from, to metr
 		return err
 	}
 	if !slices.ContainsFunc(result[0], func(s rawdata.Series) bool { return s.IsDeferred() }) {
-		marked := rawdata.CountMarked(result[0])
+		marked := rawdata.CountMarkedIn(result[0], c.Selector.Range)
 		c.Samples += uint64(marked.Samples())
 		release()
 		return nil

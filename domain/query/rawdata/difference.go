@@ -2,7 +2,6 @@ package rawdata
 
 import (
 	"math"
-	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -66,23 +65,22 @@ func (r Run) observation(i int) metric.Observation {
 }
 
 func (r Run) hasPayload() bool {
-	return slices.ContainsFunc(r.Values, func(value float64) bool {
-		part, _ := metric.IsPayload(value)
-		return part
-	})
+	for i, at := range r.Times {
+		if r.row(i).at != at {
+			return true
+		}
+	}
+	return false
 }
 
 // row identifies a value within a unit.
 type row struct {
-	at   int64 // 0 for a part of a payload, whose microsecond depends on the order in which deltas arrived
+	at   int64 // of its record; its own microsecond may depend on the order in which deltas arrived
 	bits uint64
 }
 
 func (r Run) row(i int) row {
-	if part, _ := metric.IsPayload(r.Values[i]); part {
-		return row{bits: math.Float64bits(r.Values[i])}
-	}
-	return row{r.Times[i], math.Float64bits(r.Values[i])}
+	return row{RecordTime(r.Times[i], r.Values[i]), math.Float64bits(r.Values[i])}
 }
 
 // includes reports whether r has each row of o, and at least as often.

@@ -1,6 +1,11 @@
 package rawdata
 
-import "github.com/raftmetrics/raftmetrics/domain/metric"
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
 
 // Marked counts what series hold besides finite values, stale markers and the IDs of deltas.
 type Marked struct {
@@ -15,32 +20,35 @@ type Marked struct {
 func (m *Marked) Samples() int { return m.NonFinite + m.Histograms + m.Records }
 
 // CountMarked counts the marked samples of the series that are not deferred.
-func CountMarked(found []Series) (m Marked) {
+func CountMarked(found []Series) Marked { return CountMarkedIn(found, aggregate.AllTime()) }
+
+// CountMarkedIn is CountMarked for the records of a range. The series must include the rest of its last millisecond.
+func CountMarkedIn(found []Series, span aggregate.TimeRange) (m Marked) {
+	hasAny := func(c Column) bool {
+		return slices.ContainsFunc(c.values, func(value float64) bool { return !metric.IsFinite(value) })
+	}
+	var r Records
 	for i := range found {
-		begun := false // the next part of a payload has its type
-		for _, column := range found[i].Columns {
-			for _, value := range column.Values() {
-				if metric.IsFinite(value) || metric.IsStale(value) {
-					continue
-				}
-				switch part, first := metric.IsPayload(value); {
-				case !part:
-					m.NonFinite++
-				case first:
-					_, isID := metric.DeltaIDOf(value)
-					begun = !isID
-				case begun:
-					m.addPayload(metric.PayloadType(value))
-					begun = false
-				}
+		if !slices.ContainsFunc(found[i].Columns, hasAny) {
+			continue
+		}
+		for r.Reset(found[i].Columns); r.Next(); {
+			if span.Contains(r.At) {
+				m.add(&r.Record)
 			}
 		}
 	}
 	return m
 }
 
-func (m *Marked) addPayload(kind byte) {
-	switch kind {
+func (m *Marked) add(r *Record) {
+	if r.HasNumber && !metric.IsFinite(r.Number) && !metric.IsStale(r.Number) {
+		m.NonFinite++
+	}
+	if len(r.Payload) == 0 {
+		return
+	}
+	switch r.Payload[0] {
 	case metric.PayloadHistogram:
 		m.Histograms++
 	case metric.PayloadStart:

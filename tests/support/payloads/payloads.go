@@ -58,7 +58,7 @@ func Series(r *rand.Rand, kind Kind, begin int64, points int) (times []int64, va
 			}
 			number := float64(r.IntN(100))
 			values = payload.AppendDelta(values, number, end/milli-start/milli)
-			values = append(values, payload.DeltaID(stream, number, uint64(start), uint64(end)).Value())
+			values = append(values, payload.DeltaID(stream, number, uint64(start), uint64(end)).StoredValue())
 		case Starts:
 			values = payload.AppendValue(values, float64(100*i+r.Int64N(100)), begin)
 		case Exemplars:
