@@ -145,7 +145,8 @@ func (m *member) ports() httpapi.Ports {
 		Targets: m.monitors,
 	})
 	deltas := intake.Deltas{Recorder: m.intake, Queries: m.queries, Features: m.view, Add: appender.AddDeltas}
-	recorder := authz.NewRecorder(m.node.metrics.Recorder(intake.WholePayloads{Recorder: deltas, Queries: m.queries}))
+	whole := intake.WholePayloads{Recorder: deltas, Queries: m.queries, Features: m.view}
+	recorder := authz.NewRecorder(m.node.metrics.Recorder(whole))
 	deletions := deletion.New(deletion.Config{
 		Recorder: recorder, Queries: m.authorizedQueries, Features: m.view, Cluster: m.view,
 	})

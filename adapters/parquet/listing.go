@@ -147,7 +147,7 @@ func (c *lister) addSummary(m *listedMetric, extent span) {
 func (c *lister) certain(m mask) spans {
 	certain := m.kept.and(c.recent).and(c.old)
 	for _, t := range m.tombstones {
-		certain = certain.without([]span{spanOfRange(t.Range)})
+		certain = certain.without([]span{spanOfRange(t.Range), restOf(t)})
 	}
 	return certain
 }
@@ -178,6 +178,7 @@ func (c *lister) addPart(ctx context.Context, s *selection, p *part, targets []t
 		narrowed := slices.Clone(targets)
 		for i := range narrowed {
 			narrowed[i].spans = narrowed[i].spans.and(times)
+			narrowed[i].restSpans = narrowed[i].restSpans.and(times)
 		}
 		occupied, err := c.occupied(ctx, p, narrowed)
 		if err != nil {

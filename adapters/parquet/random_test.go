@@ -80,8 +80,12 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w.fixture = newFixture(t, options)
 	w.limits.samples, w.limits.series = pick[int64](w, 30, 200, 1e6), pick(w, 3, 1000)
 	for range w.IntN(5) {
-		w.view.Hidden.Tombstones = append(w.view.Hidden.Tombstones,
-			archive.Tombstone{Metric: w.metric(), Matchers: w.matchers(), Range: w.timeRange()})
+		r := w.timeRange() // Its ends move into the payloads at round times.
+		to := min(int64(r.To())+w.Int64N(3), allTime.to)
+		r = between(min(int64(r.From())+w.Int64N(3), to), to)
+		w.view.Hidden.Tombstones = append(w.view.Hidden.Tombstones, archive.Tombstone{
+			Metric: w.metric(), Matchers: w.matchers(), Range: r, WholeRecords: w.IntN(3) > 0,
+		})
 	}
 	for range w.IntN(3) {
 		c := metric.Cutoffs{
@@ -98,8 +102,9 @@ func newWorld(t *testing.T, seed uint64) *world {
 		series := w.series()
 		w.keys = append(w.keys, series.Key())
 		times, values := w.samples()
-		appendTo(t, all, series, times, values, func(int64) bool { return true })
-		appendTo(t, w.shards, series, times, values, func(at int64) bool { return w.isVisible(series, at) })
+		appendTo(t, all, series, times, values, func(int64, float64) bool { return true })
+		appendTo(t, w.shards, series, times, values,
+			func(at int64, value float64) bool { return w.isVisible(series, at, value) })
 	}
 	for day := w.first; day < w.first+worldDays; day++ {
 		var found []rawdata.Series
@@ -115,12 +120,13 @@ func newWorld(t *testing.T, seed uint64) *world {
 }
 
 func appendTo(
-	t *testing.T, s *memory.Store, series metric.Series, times []int64, values []float64, keep func(int64) bool,
+	t *testing.T, s *memory.Store, series metric.Series, times []int64, values []float64,
+	keep func(int64, float64) bool,
 ) {
 	t.Helper()
 	c := outbound.Columns{Keys: []string{series.Key()}}
 	for i, at := range times {
-		if keep(at) {
+		if keep(at, values[i]) {
 			c.Series, c.Timestamps = append(c.Series, 0), append(c.Timestamps, at)
 			c.Values = append(c.Values, values[i])
 		}
@@ -130,10 +136,14 @@ func appendTo(
 	}
 }
 
-func (w *world) isVisible(s metric.Series, at int64) bool {
+func (w *world) isVisible(s metric.Series, at int64, value float64) bool {
 	return !slices.ContainsFunc(w.view.Hidden.Cutoffs, func(c archive.Cutoffs) bool {
 		return c.Hides(s.Name(), metric.Timestamp(at))
 	}) && !slices.ContainsFunc(w.view.Hidden.Tombstones, func(t archive.Tombstone) bool {
+		at := at
+		if t.WholeRecords {
+			at = rawdata.RecordTime(at, value)
+		}
 		return t.Metric == s.Name() && t.Matchers.Match(s.Tags()) && t.Range.Contains(metric.Timestamp(at))
 	})
 }

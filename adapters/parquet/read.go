@@ -213,6 +213,9 @@ func (r *reader) samples(
 	}
 	return eachBatch(targets, samplesOf, load, func(t *target, lo, hi int) error {
 		times, values := loaded.times[lo:hi], loaded.values[lo:hi]
+		if t.byRecord {
+			return useCounting(t, times, values, use)
+		}
 		for _, s := range t.spans {
 			from, _ := slices.BinarySearch(times, s.from)
 			to, _ := slices.BinarySearch(times, s.to+1)
@@ -225,6 +228,22 @@ func (r *reader) samples(
 		}
 		return nil
 	})
+}
+
+// useCounting calls use with each run of values that count.
+func useCounting(t *target, times []int64, values []float64, use func(*target, []int64, []float64) error) error {
+	for from, to := 0, 0; to <= len(times); to++ {
+		if to < len(times) && t.counts(times[to], values[to]) {
+			continue
+		}
+		if from < to {
+			if err := use(t, times[from:to], values[from:to]); err != nil {
+				return err
+			}
+		}
+		from = to + 1
+	}
+	return nil
 }
 
 func (r *reader) loadSamples(ctx context.Context, o object, batch rows, into *columns) error {
@@ -293,9 +312,9 @@ func eachBatch(
 func (r *reader) occupied(ctx context.Context, p *part, targets []target) (found []target, err error) {
 	var undecided []target
 	for _, t := range targets {
-		if t.spans.contains(t.first) || t.spans.contains(t.last) {
+		if !t.byRecord && (t.spans.contains(t.first) || t.spans.contains(t.last)) {
 			found = append(found, t)
-		} else if len(t.spans) > 0 {
+		} else if len(t.spans) > 0 || t.byRecord {
 			undecided = append(undecided, t)
 		}
 	}

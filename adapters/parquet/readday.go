@@ -42,10 +42,11 @@ func (r *reader) partition(p *part, pieces []piece) (visible, hidden []target, _
 		if err != nil {
 			return nil, nil, p.Series.damaged(err)
 		}
-		if len(t.spans) > 0 {
+		if len(t.spans) > 0 || t.byRecord {
 			visible = append(visible, t)
 		}
 		t.spans = spans{{t.first, t.last}}.without(t.spans)
+		t.restSpans = spans{{t.first, t.last}}.without(t.restSpans)
 		hidden = append(hidden, t)
 	}
 	return visible, hidden, nil

@@ -106,7 +106,7 @@ func (c *collector) estimate(t *target) rawdata.Summary {
 		share *= float64(w.Width) / float64(w.Step)
 	}
 	samples := max(1, int(share*float64(t.samples.to-t.samples.from)))
-	return rawdata.Summary{Samples: samples, First: t.spans[0].from, Last: t.spans[len(t.spans)-1].to}
+	return rawdata.Summary{Samples: samples, First: t.extent().from, Last: t.extent().to}
 }
 
 // read adds the samples of all series that are not deferred.
@@ -128,7 +128,7 @@ func (c *collector) read(ctx context.Context) error {
 
 // overlaps reports whether the target may have samples in a window.
 func (t *target) overlaps(w rawdata.Windows) bool {
-	return w.Overlap(t.spans[0].from, t.spans[len(t.spans)-1].to)
+	return w.Overlap(t.extent().from, t.extent().to)
 }
 
 // inWindows returns the samples that lie in a window.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 const (
@@ -66,9 +67,10 @@ func (m mask) touches(day archive.Day) bool {
 
 // candidate is a series that a selection has looked at.
 type candidate struct {
-	series  metric.Series
-	visible spans // none if the series does not match
-	settled bool  // set by a visitor that needs no more of it; the selection may forget that
+	series    metric.Series
+	visible   spans // none if the series does not match
+	continued spans // visible, for the values that continue an earlier record
+	settled   bool  // set by a visitor that needs no more of it; the selection may forget that
 }
 
 // target is a piece of a selected series, with the times in it that count.
@@ -76,6 +78,28 @@ type target struct {
 	*piece
 	*candidate
 	spans spans // between the piece's first and last sample
+	// If a tombstone begins or ends within a millisecond, the values that continue a record count in restSpans instead.
+	byRecord  bool
+	restSpans spans
+}
+
+// extent returns the span from the first to the last time that counts.
+func (t *target) extent() span {
+	all := never
+	for _, some := range []spans{t.spans, t.restSpans} {
+		for _, s := range some {
+			all = span{min(all.from, s.from), max(all.to, s.to)}
+		}
+	}
+	return all
+}
+
+// counts reports whether a value of a target with byRecord counts.
+func (t *target) counts(at int64, value float64) bool {
+	if rawdata.RecordTime(at, value) < at {
+		return t.restSpans.contains(at)
+	}
+	return t.spans.contains(at)
 }
 
 func (r *reader) selection(name metric.Metric, matchers metric.Matchers, within span) *selection {
@@ -123,7 +147,7 @@ func (s *selection) appendTargets(targets []target, pieces []piece) ([]target, e
 		if err != nil {
 			return nil, err
 		}
-		if len(t.spans) > 0 && !t.settled {
+		if len(t.spans)+len(t.restSpans) > 0 && !t.settled {
 			targets = append(targets, t)
 		}
 	}
@@ -140,25 +164,41 @@ func (s *selection) target(p *piece) (target, error) {
 		if s.candidates == nil || s.candidateBytes > candidatesBytesMax {
 			s.candidates, s.candidateBytes = map[string]*candidate{}, 0
 		}
-		c = &candidate{series: series, visible: s.visible(series)}
+		c = &candidate{series: series}
+		c.visible, c.continued = s.visible(series)
 		s.candidates[p.Key] = c
 		s.candidateBytes += seriesBytes + len(p.Key)
 	}
-	return target{piece: p, candidate: c, spans: c.visible.and(s.within.and(span{p.first, p.last}))}, nil
+	within := s.within.and(span{p.first, p.last})
+	t := target{piece: p, candidate: c, spans: c.visible.and(within)}
+	if !slices.Equal(c.visible, c.continued) && int64(p.total.Count()) < p.samples.to-p.samples.from {
+		t.restSpans = c.continued.and(within)
+		t.byRecord = !slices.Equal(t.spans, t.restSpans)
+	}
+	return t, nil
 }
 
-func (s *selection) visible(series metric.Series) spans {
+func (s *selection) visible(series metric.Series) (visible, continued spans) {
 	if !s.matchers.Match(series.Tags()) {
-		return nil
+		return nil, nil
 	}
 	if s.mask.name != series.Name() {
 		s.mask = maskOf(s.hidden, series.Name())
 	}
-	var deleted []span
+	var deleted, rests []span
 	for _, t := range s.mask.tombstones {
 		if t.Matchers.Match(series.Tags()) {
 			deleted = append(deleted, spanOfRange(t.Range))
+			rests = append(rests, restOf(t))
 		}
 	}
-	return s.mask.kept.without(deleted)
+	return s.mask.kept.without(deleted), s.mask.kept.without(rests)
+}
+
+// restOf returns the times at which a tombstone hides the values that continue a record.
+func restOf(t archive.Tombstone) span {
+	if !t.WholeRecords {
+		return spanOfRange(t.Range)
+	}
+	return span{int64((t.Range.From() - 1).MillisecondEnd()) + 1, int64(t.Range.To().MillisecondEnd())}
 }

@@ -19,7 +19,7 @@ func encodeView(view archive.View) *workerpb.Read {
 	for _, t := range view.Hidden.Tombstones {
 		m.Tombstones = append(m.Tombstones, &workerpb.Selector{
 			Metric: t.Metric.String(), Matchers: encodeMatchers(t.Matchers),
-			From: int64(t.Range.From()), To: int64(t.Range.To()),
+			From: int64(t.Range.From()), To: int64(t.Range.To()), WholeRecords: t.WholeRecords,
 		})
 	}
 	for _, c := range view.Hidden.Cutoffs {
@@ -59,8 +59,9 @@ func decodeView(m *workerpb.ArchiveView) (archive.View, error) {
 			return archive.View{}, err
 		}
 		s := q.Selectors()[0]
-		view.Hidden.Tombstones = append(view.Hidden.Tombstones,
-			archive.Tombstone{Metric: s.Metric, Matchers: s.Matchers, Range: s.Range})
+		view.Hidden.Tombstones = append(view.Hidden.Tombstones, archive.Tombstone{
+			Metric: s.Metric, Matchers: s.Matchers, Range: s.Range, WholeRecords: t.GetWholeRecords(),
+		})
 	}
 	for _, c := range m.GetCutoffs() {
 		if len(c.GetPatterns()) != len(c.GetTimes()) {

@@ -26,7 +26,9 @@ func TestReadsOfTheArchiveCarryTheirView(t *testing.T) {
 		Months: []archive.Version{{Day: 31, Attempt: "m", Checksum: "c"}},
 		URL:    "s3://bucket", Versions: []archive.Version{{Day: -3, Attempt: "a", Checksum: "00"}},
 		Hidden: archive.Hidden{
-			Tombstones: []archive.Tombstone{{Metric: q.Metric(), Matchers: q.Matchers(), Range: q.Range()}},
+			Tombstones: []archive.Tombstone{
+				{Metric: q.Metric(), Matchers: q.Matchers(), Range: q.Range(), WholeRecords: true},
+			},
 			Cutoffs: []archive.Cutoffs{
 				{Cutoffs: metric.Cutoffs{Default: 5, Rules: []metric.CutoffRule{{Pattern: "a*", Before: -7}}}},
 				{Cutoffs: metric.Cutoffs{Default: 9}, Since: new(archive.Day(0))},

@@ -346,7 +346,12 @@ func (m *machine) delete(ctx context.Context, h command.Header, body []byte) (co
 		return command.Outcome{Verdict: command.Malformed}, nil //nolint:nilerr // the verdict reports it
 	}
 	samples, counted := m.count(ctx, d)
-	existed, err := m.writer.Delete(ctx, m.id, d)
+	var existed bool
+	if d.WholeRecords {
+		existed, err = m.deleteRecords(ctx, d)
+	} else {
+		existed, err = m.writer.Delete(ctx, m.id, d)
+	}
 	if err == nil && existed && h.Kind == command.DeleteSeries {
 		_, err = m.removeEmpty(ctx)
 	}

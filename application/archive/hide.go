@@ -93,7 +93,9 @@ func inactiveChange(s archive.State, req inbound.DeleteRequest) (archive.Change,
 }
 
 func deletionOf(req inbound.DeleteRequest) *archive.Deletion {
-	return &archive.Deletion{Metrics: req.Metrics(), Matchers: req.Matchers, Range: req.Range}
+	return &archive.Deletion{
+		Metrics: req.Metrics(), Matchers: req.Matchers, Range: req.Range, WholeRecords: req.WholeRecords,
+	}
 }
 
 // hide records the tombstone of a deletion that began in the state before.

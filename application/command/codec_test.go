@@ -59,6 +59,10 @@ func vectors() (names []string, data [][]byte) {
 	add("delete", f.Seal(h))
 	f.EncodeDeleteSeries(deletionByLabel())
 	add("delete series", f.Seal(h))
+	whole := deletionByLabel()
+	whole.WholeRecords = true
+	f.EncodeDeleteSeries(whole)
+	add("delete whole records", f.Seal(h))
 	add("retain", command.EncodeRetain(cutoffs()))
 	for _, o := range openings() {
 		f.EncodeOpening(o, grouped())

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -21,6 +22,7 @@ func (f *Frame) EncodeDelete(d outbound.Deletion) {
 
 // EncodeDeleteSeries sets the frame's body to a DeleteSeries of the samples that d selects.
 //
+//	0, only for WholeRecords        byte, which is the length of no name; since format level 6
 //	the body of a Delete
 //	other metrics                   uvarint
 //	each: name                      string: its length as uvarint, and its bytes
@@ -31,6 +33,9 @@ func (f *Frame) EncodeDelete(d outbound.Deletion) {
 //	      each: value               string
 func (f *Frame) EncodeDeleteSeries(d outbound.Deletion) {
 	f.begin(DeleteSeries)
+	if d.WholeRecords {
+		f.data = append(f.data, 0)
+	}
 	f.data = binary.AppendUvarint(appendDeletion(f.data, d), uint64(len(d.Others)))
 	for _, name := range d.Others {
 		f.data = appendString(f.data, name.String())
@@ -53,8 +58,12 @@ func appendDeletion(data []byte, d outbound.Deletion) []byte {
 
 // DecodeDelete reads the body of a Delete or DeleteSeries with header h. The result does not share its memory.
 func DecodeDelete(h Header, body []byte) (outbound.Deletion, error) {
+	var d outbound.Deletion
+	if h.Kind == DeleteSeries {
+		body, d.WholeRecords = bytes.CutPrefix(body, []byte{0})
+	}
 	r := newReader(body)
-	d := outbound.Deletion{Metric: r.metric()}
+	d.Metric = r.metric()
 	from, to := metric.Timestamp(r.Varint()), metric.Timestamp(r.Varint())
 	if h.Kind == DeleteSeries {
 		for range r.upTo(outbound.DeletionMetricsMax - 1) {

@@ -36,6 +36,7 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 	}
 	defer r.leave()
 	d := outbound.Deletion{Metric: req.Metric, Others: req.Others, Matchers: req.Matchers, Range: req.Range}
+	d.WholeRecords = req.WholeRecords
 	if gate := r.options.DeletionGate; gate != nil {
 		if err := gate.Admit(ctx, d, r.options.Shards.All()...); err != nil {
 			return reply, err

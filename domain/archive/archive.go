@@ -93,6 +93,8 @@ type Tombstone struct {
 	Metric   metric.Metric
 	Matchers metric.Matchers
 	Range    aggregate.TimeRange
+	// WholeRecords applies Range to the times of records, not of their stored values.
+	WholeRecords bool
 }
 
 // Hidden selects the archived samples that no longer count, although objects may still have them.

@@ -88,7 +88,8 @@ func (d Deletion) within(first, end Day) (Deletion, bool) {
 }
 
 func (d Deletion) selectsSame(o Deletion) bool {
-	return d.Range == o.Range && slices.Equal(d.Metrics, o.Metrics) && equalMatchers(d.Matchers, o.Matchers)
+	return d.Range == o.Range && d.WholeRecords == o.WholeRecords && slices.Equal(d.Metrics, o.Metrics) &&
+		equalMatchers(d.Matchers, o.Matchers)
 }
 
 // hiding returns the state with further deletions, limited to the closed days.

@@ -58,11 +58,12 @@ func (d *Day) UnmarshalText(text []byte) error {
 }
 
 type deletionRecord struct {
-	Revision uint64           `json:"revision"`
-	Metrics  []string         `json:"metrics"`
-	Matchers []matcherRecord  `json:"matchers,omitempty"`
-	From     metric.Timestamp `json:"from"`
-	To       metric.Timestamp `json:"to"`
+	Revision     uint64           `json:"revision"`
+	Metrics      []string         `json:"metrics"`
+	Matchers     []matcherRecord  `json:"matchers,omitempty"`
+	From         metric.Timestamp `json:"from"`
+	To           metric.Timestamp `json:"to"`
+	WholeRecords bool             `json:"whole_records,omitempty"`
 }
 
 type matcherRecord struct {
@@ -73,7 +74,7 @@ type matcherRecord struct {
 
 // MarshalJSON implements json.Marshaler.
 func (d Deletion) MarshalJSON() ([]byte, error) {
-	r := deletionRecord{Revision: d.Revision, From: d.Range.From(), To: d.Range.To()}
+	r := deletionRecord{Revision: d.Revision, From: d.Range.From(), To: d.Range.To(), WholeRecords: d.WholeRecords}
 	for _, name := range d.Metrics {
 		r.Metrics = append(r.Metrics, name.String())
 	}
@@ -89,7 +90,7 @@ func (d *Deletion) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &r); err != nil {
 		return err
 	}
-	*d = Deletion{Revision: r.Revision}
+	*d = Deletion{Revision: r.Revision, WholeRecords: r.WholeRecords}
 	for _, text := range r.Metrics {
 		name, err := metric.New(text)
 		if err != nil {

@@ -67,10 +67,11 @@ type Trouble struct {
 
 // Deletion is the tombstones of one request.
 type Deletion struct {
-	Revision uint64 // of the state that first had it
-	Metrics  []metric.Metric
-	Matchers metric.Matchers
-	Range    aggregate.TimeRange
+	Revision     uint64 // of the state that first had it
+	Metrics      []metric.Metric
+	Matchers     metric.Matchers
+	Range        aggregate.TimeRange
+	WholeRecords bool
 }
 
 // Overlaps reports whether the deletion covers a part of the day.
@@ -182,7 +183,7 @@ func (s State) View(names ...metric.Metric) View {
 func (d Deletion) Tombstones() []Tombstone {
 	list := make([]Tombstone, len(d.Metrics))
 	for i, name := range d.Metrics {
-		list[i] = Tombstone{Metric: name, Matchers: d.Matchers, Range: d.Range}
+		list[i] = Tombstone{Metric: name, Matchers: d.Matchers, Range: d.Range, WholeRecords: d.WholeRecords}
 	}
 	return list
 }

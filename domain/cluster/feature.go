@@ -70,6 +70,8 @@ const (
 	// SizeExemptions lets the cluster state say which replicas count towards the size limit, and lets that limit
 	// expire days although a rule keeps metrics forever. Earlier releases would expire those metrics, too.
 	SizeExemptions
+	// WholeRecords lets deletions in the logs of shards and in the archive's state select records, not stored values.
+	WholeRecords
 )
 
 var featureLevels = [...]FormatLevel{
@@ -89,7 +91,7 @@ var featureLevels = [...]FormatLevel{
 	RetentionSize: 5, LongMatchers: 5, ConfirmedTime: 5,
 	ArchiveEpochs: 5,
 
-	SizeExemptions: 6,
+	SizeExemptions: 6, WholeRecords: 6,
 }
 
 // ErrLongMatchers rejects a deletion or silence that needs LongMatchers.

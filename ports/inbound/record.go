@@ -88,6 +88,8 @@ type DeleteRequest struct {
 	Range    aggregate.TimeRange // zero: all time
 	// UnseenOnly skips the samples that queries see, see archive.State.HasUnseen.
 	UnseenOnly bool
+	// WholeRecords applies Range to the times of records, not of their stored values. It needs cluster.WholeRecords.
+	WholeRecords bool
 }
 
 // Metrics returns Metric and Others.

@@ -118,6 +118,10 @@ type Deletion struct {
 	Others   []metric.Metric // further metrics, each once
 	Matchers metric.Matchers // zero: all series
 	Range    aggregate.TimeRange
+	// Keys, unless empty, replace Matchers. They are distinct series of the metrics, and no part of a command.
+	Keys []string
+	// WholeRecords applies Range to the times of records. The state machine resolves it; storage ignores it.
+	WholeRecords bool
 }
 
 // Metrics returns Metric and Others.

@@ -202,6 +202,13 @@ func (h *endedHistory) anyDeletion() *outbound.Deletion {
 	if !d.Matchers.IsZero() && h.random.IntN(4) == 0 {
 		d.Range = aggregate.AllTime()
 	}
+	if h.random.IntN(4) == 0 {
+		a, b := h.anySeries(), h.anySeries()
+		d = &outbound.Deletion{Metric: a.Name(), Range: d.Range, Keys: []string{a.Key()}}
+		if b.Name() == a.Name() && b.Key() != a.Key() {
+			d.Keys = append(d.Keys, b.Key())
+		}
+	}
 	return d
 }
 

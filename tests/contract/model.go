@@ -54,6 +54,7 @@ func (c *content) apply(o operation) {
 	case o.delete != nil:
 		c.samples = slices.DeleteFunc(c.samples, func(s sample) bool {
 			return slices.Contains(o.delete.Metrics(), s.series.Name()) && o.delete.Matchers.Match(s.series.Tags()) &&
+				(len(o.delete.Keys) == 0 || slices.Contains(o.delete.Keys, s.series.Key())) &&
 				o.delete.Range.Contains(metric.Timestamp(s.at))
 		})
 	case o.bound != nil:

@@ -176,7 +176,9 @@ func (w *world) deleteSamples() error {
 	params := url.Values{}
 	if !w.oneIn(8) {
 		q.From = w.timeIn(w.daysAgo(1+w.rand.IntN(historyDays)), time.Second)
-		q.Until = q.From.Add(pick(w, time.Second, day/2, day, 3*day))
+		const tick = time.Microsecond // An end that is this far from a timestamp lies amid the values of its record.
+		ends := pick(w, [][2]time.Duration{{0, tick}, {tick, day / 2}, {0, day + tick}, {0, 3 * day}}...)
+		q.From, q.Until = q.From.Add(ends[0]), q.From.Add(ends[1])
 		params.Set("from", stamp(q.From))
 		params.Set("to", stamp(q.Until.Add(-time.Microsecond)))
 	}

@@ -1450,6 +1450,7 @@ type Selector struct {
 	WindowStep    int64    `protobuf:"varint,7,opt,name=window_step,json=windowStep,proto3" json:"window_step,omitempty"`
 	WindowWidth   int64    `protobuf:"varint,8,opt,name=window_width,json=windowWidth,proto3" json:"window_width,omitempty"`
 	Keys          []string `protobuf:"bytes,9,rep,name=keys,proto3" json:"keys,omitempty"`
+	WholeRecords  bool     `protobuf:"varint,15,opt,name=whole_records,json=wholeRecords,proto3" json:"whole_records,omitempty"` // of a tombstone; since format level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1545,6 +1546,13 @@ func (x *Selector) GetKeys() []string {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *Selector) GetWholeRecords() bool {
+	if x != nil {
+		return x.WholeRecords
+	}
+	return false
 }
 
 type SamplesRequest struct {
@@ -5760,7 +5768,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\n" +
 	"bin_maxima\x18\f \x03(\x01R\tbinMaxima\x12\x16\n" +
 	"\x06values\x18\r \x03(\x01R\x06values\x12\x12\n" +
-	"\x04sums\x18\x0e \x03(\x01R\x04sums\"\x95\x02\n" +
+	"\x04sums\x18\x0e \x03(\x01R\x04sums\"\xba\x02\n" +
 	"\bSelector\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12:\n" +
 	"\bmatchers\x18\x02 \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\bmatchers\x12\x12\n" +
@@ -5771,7 +5779,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\vwindow_step\x18\a \x01(\x03R\n" +
 	"windowStep\x12!\n" +
 	"\fwindow_width\x18\b \x01(\x03R\vwindowWidth\x12\x12\n" +
-	"\x04keys\x18\t \x03(\tR\x04keys\"\x9f\x01\n" +
+	"\x04keys\x18\t \x03(\tR\x04keys\x12#\n" +
+	"\rwhole_records\x18\x0f \x01(\bR\fwholeRecords\"\x9f\x01\n" +
 	"\x0eSamplesRequest\x12/\n" +
 	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x12=\n" +
 	"\tselectors\x18\x02 \x03(\v2\x1f.raftmetrics.worker.v1.SelectorR\tselectors\x12\x1d\n" +

@@ -7,6 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -58,6 +59,7 @@ func (s *Store) readForDeletion(ctx context.Context, r *replica, d outbound.Dele
 	}
 	for _, w := range r.Extent().Overlapping(deleted) {
 		if part, _ := w.Span().Intersect(deleted); part != w.Span() {
+			part.To = int64(metric.Timestamp(part.To).MillisecondEnd()) // with the rest of its last records
 			needed = append(needed, part)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // PreviewRemoval returns lookups that include those of PlanRemoval for d, and reads the same ended series. Unlike
-// PlanRemoval, it may run concurrently with writes.
+// PlanRemoval, it may run concurrently with writes. It covers the whole last millisecond, as a record may.
 func (t *Table) PreviewRemoval(ctx context.Context, d outbound.Deletion) (lookups []Lookup, err error) {
 	byMetric, evicted, list := t.previewCatalog(d)
 	matching := catalog.NewMatchingTags(d.Matchers)
@@ -39,7 +39,7 @@ func (t *Table) PreviewRemoval(ctx context.Context, d outbound.Deletion) (lookup
 func (t *Table) previewCatalog(
 	d outbound.Deletion,
 ) (byMetric map[catalog.MetricID]*Lookup, evicted []catalog.MetricID, list catalog.List) {
-	from, to := int64(d.Range.From()), int64(d.Range.To())
+	from, to := int64(d.Range.From()), int64(d.Range.To().MillisecondEnd())
 	byMetric = map[catalog.MetricID]*Lookup{}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -67,7 +67,7 @@ func (t *Table) previewCatalog(
 func (t *Table) previewEvicted(
 	ctx context.Context, d outbound.Deletion, metrics []catalog.MetricID, byMetric map[catalog.MetricID]*Lookup,
 ) error {
-	from, to := int64(d.Range.From()), int64(d.Range.To())
+	from, to := int64(d.Range.From()), int64(d.Range.To().MillisecondEnd())
 	filter := allEnded()
 	filter.Metrics, filter.LastFrom, filter.LastTo = metrics, from, to
 	if !d.Matchers.IsZero() {

@@ -16,6 +16,7 @@ import (
 // everything at once. Between PlanRemoval and Remove the log must not change the table otherwise; flushes may continue.
 type Removal struct {
 	matchers  metric.Matchers
+	allSeries bool
 	from, to  int64
 	durable   uint64
 	metrics   map[catalog.MetricID]*metricRemoval // those that have a series with samples
@@ -26,7 +27,7 @@ type Removal struct {
 // metricRemoval is the part of a Removal for one metric.
 type metricRemoval struct {
 	name    metric.Metric
-	series  []catalog.SeriesID // with matchers: the matching ones that have a sample from the start of the range on
+	series  []catalog.SeriesID // unless allSeries: the selected ones with a sample from the range's start on
 	emptied int                // evicted series that lose all samples
 }
 
@@ -50,13 +51,16 @@ type Lookup struct {
 func (t *Table) PlanRemoval(ctx context.Context, d outbound.Deletion) (*Removal, error) {
 	r := &Removal{
 		matchers: d.Matchers, from: int64(d.Range.From()), to: int64(d.Range.To()),
-		metrics: map[catalog.MetricID]*metricRemoval{},
+		metrics: map[catalog.MetricID]*metricRemoval{}, allSeries: d.Matchers.IsZero() && len(d.Keys) == 0,
 	}
 	c := t.mu.catalog // without the lock, as in Append
 	for _, name := range d.Metrics() {
 		if id, _, known := c.Metric(name); known && c.Live(id) > 0 {
 			r.metrics[id] = &metricRemoval{name: name}
 		}
+	}
+	if len(d.Keys) > 0 {
+		return r, t.planKeys(ctx, r, d.Keys)
 	}
 	if err := t.planEvicted(ctx, r); err != nil {
 		return nil, err
@@ -80,6 +84,26 @@ func (t *Table) PlanRemoval(ctx context.Context, d outbound.Deletion) (*Removal,
 	}
 	t.planAffected(r, selected)
 	return r, nil
+}
+
+// planKeys plans the removal from the series with these keys.
+func (t *Table) planKeys(ctx context.Context, r *Removal, keys []string) error {
+	found, err := t.NewestSince(ctx, outbound.Columns{Keys: keys}, metric.Timestamp(r.from)) // loads evicted ones
+	if err != nil {
+		return err
+	}
+	selected := map[catalog.MetricID][]catalog.SeriesID{}
+	for _, s := range found {
+		of, _, _ := t.mu.catalog.Metric(s.Series.Name())
+		id, _ := t.mu.catalog.Find(keys[s.Key])
+		selected[of] = append(selected[of], id)
+	}
+	for id, m := range r.metrics {
+		m.series = selected[id]
+		slices.Sort(m.series)
+	}
+	t.planAffected(r, selected)
+	return nil
 }
 
 // planAffected finds the series that lose their newest sample among the selected ones of the catalog.
@@ -161,7 +185,7 @@ func (r *Removal) Observe(id catalog.SeriesID, stored Point) {
 func (t *Table) Remove(r *Removal) {
 	d := deletion{from: r.from, to: r.to, series: map[catalog.MetricID][]catalog.SeriesID{}}
 	for id, m := range r.metrics {
-		if r.matchers.IsZero() || len(m.series) > 0 {
+		if r.allSeries || len(m.series) > 0 {
 			d.series[id] = m.series
 		}
 	}

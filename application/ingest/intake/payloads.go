@@ -4,24 +4,29 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/optional"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // WholePayloads is a recorder whose deletions do not cut through a payload, such as a native histogram. A payload
 // belongs to the millisecond in which it is stored, but its parts are samples in the following microseconds.
 type WholePayloads struct {
 	inbound.Recorder
-	Queries inbound.Queries
+	Queries  inbound.Queries
+	Features outbound.Features
 }
 
-// Delete implements inbound.Recorder. It first moves both ends of the range past the parts that follow them. It does
-// not look at req.Others, so the range of a request with several metrics should be whole milliseconds.
+// Delete implements inbound.Recorder. Without cluster.WholeRecords it first moves both ends of the range past the parts
+// that follow them. That ignores req.Others, so the range of a request with several metrics should be whole
+// milliseconds.
 func (w WholePayloads) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-	if req.Range == (aggregate.TimeRange{}) || req.Metric.IsZero() {
+	req.WholeRecords = w.Features.Enabled(cluster.WholeRecords)
+	if req.WholeRecords || req.Range == (aggregate.TimeRange{}) || req.Metric.IsZero() {
 		return w.Recorder.Delete(ctx, req)
 	}
 	lastKept, err := w.endOfParts(ctx, req, req.Range.From()-1)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -26,6 +27,7 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 		rawdata.NewRegularColumn(2002, 1, []float64{7}),
 	}
 	var readErr error
+	level := cluster.FormatLevel(5)
 	errStore := fault.New(fault.Unavailable, "object_store", "")
 	read := func(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 		if errors.Is(readErr, errStore) && optional.Of(ctx) != nil {
@@ -51,10 +53,11 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 		queries.EXPECT().Samples(gomock.Any(), gomock.Any()).DoAndReturn(read).AnyTimes()
 		if len(want) > 0 {
 			span, _ := aggregate.NewTimeRange(&want[0], &want[1])
-			next.EXPECT().Delete(gomock.Any(), inbound.DeleteRequest{Metric: name, Range: span})
+			req := inbound.DeleteRequest{Metric: name, Range: span, WholeRecords: level == 6}
+			next.EXPECT().Delete(gomock.Any(), req)
 		}
 		span, _ := aggregate.NewTimeRange(&from, &to)
-		recorder := intake.WholePayloads{Recorder: next, Queries: queries}
+		recorder := intake.WholePayloads{Recorder: next, Queries: queries, Features: level}
 		_, err := recorder.Delete(t.Context(), inbound.DeleteRequest{Metric: name, Range: span})
 		return err
 	}
@@ -81,5 +84,9 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 	readErr = fault.New(fault.Unavailable, "no_quorum", "")
 	if f(0, 1000) == nil || f(1001, 1999) == nil {
 		t.Error("a deletion succeeded although its ends could not be read")
+	}
+	level = 6
+	if err := f(1001, 2000, 1001, 2000); err != nil {
+		t.Errorf("at level 6: %v, want the range as it was requested, without a read", err)
 	}
 }
