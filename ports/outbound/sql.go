@@ -29,6 +29,9 @@ type TableSource interface {
 	TagKeys(ctx context.Context, name metric.Metric) (keys []string, exists bool, err error)
 	// Count returns the number of selected samples with a finite value.
 	Count(ctx context.Context, selector rawdata.Selector) (int64, error)
+	// Newest returns periods, each as its first and last microsecond, that have the newest finite samples of each
+	// group. They are in any order, and may overlap. Its errors are those of Aggregate.
+	Newest(ctx context.Context, req NewestRequest) (periods [][2]int64, err error)
 	// Scan returns a scan of the selected samples. It reads nothing yet, and need not be read to its end.
 	Scan(selector rawdata.Selector) SampleScan
 	// Aggregate has the nodes aggregate samples, as inbound.Queries does, with the same errors. The caller must release
@@ -36,6 +39,13 @@ type TableSource interface {
 	Aggregate(ctx context.Context, query aggregate.Request) (aggregate.Result, error)
 	// PromQL passes each series of a query's result to use, as PromQLEvaluator does.
 	PromQL(ctx context.Context, query statement.PromQL, use ResultFunc) (warnings []string, err error)
+}
+
+// NewestRequest selects the newest samples of each group of a query without windows.
+type NewestRequest struct {
+	aggregate.QuerySpec
+	Samples int              // of each group, or all if it has fewer
+	Now     metric.Timestamp // where to look first. A wrong time only makes the periods longer
 }
 
 // SampleScan reads any number of samples in pages of bounded size.

@@ -22,7 +22,7 @@ import (
 
 var statementsFlag = flag.Int("statements", 4, "random statements of TestRandomSQL for each cluster and storage")
 
-// TestRandomSQL runs random statements twice: as they are, and with the metric in a subquery. That hides it from the
+// TestRandomSQL runs random statements twice: as they are, and with the metric below a LIMIT. That hides it from the
 // pushdown and from the selection of samples, so DuckDB computes the second result from all samples. -seed repeats a
 // run.
 func TestRandomSQL(t *testing.T) { //nolint:tparallel // one cluster at a time
@@ -57,6 +57,8 @@ func TestRandomSQL(t *testing.T) { //nolint:tparallel // one cluster at a time
 	})
 }
 
+const unbounded = "(FROM m LIMIT 1000000000) AS m"
+
 // compareSQL writes samples, and compares statements while these are in memory, in files, and in both.
 func compareSQL(t *testing.T, seed uint64, clients ...*node.Client) {
 	t.Helper()
@@ -72,7 +74,7 @@ func compareSQL(t *testing.T, seed uint64, clients ...*node.Client) {
 			c := clients[i%len(clients)]
 			text, pushable := g.statement()
 			plain := strings.ReplaceAll(text, "$table", oneOf(g, "m", "public.m"))
-			got, want := arrowRows(t, c, plain), arrowRows(t, c, strings.ReplaceAll(text, "$table", "(FROM m) AS m"))
+			got, want := arrowRows(t, c, plain), arrowRows(t, c, strings.ReplaceAll(text, "$table", unbounded))
 			if !slices.Equal(got, want) {
 				t.Errorf("%s: %s\n%.2000q, want\n%.2000q", storage, plain, got, want)
 			}
@@ -192,7 +194,7 @@ func (g *sqlGenerator) statement() (text string, pushable bool) {
 	byHost := func() string {
 		return "(SELECT host, " + g.aggregate() + " AS v FROM $table" + g.where() + " GROUP BY host)"
 	}
-	switch g.IntN(12) {
+	switch g.IntN(16) {
 	case 0:
 		text = "SELECT host, a.v AS a, b.v AS b FROM " + byHost() + " a FULL JOIN " + byHost() + " b USING (host)"
 	case 1:
@@ -203,10 +205,26 @@ func (g *sqlGenerator) statement() (text string, pushable bool) {
 		text = "SELECT DISTINCT " + strings.Join(g.several(1, 3, g.key), ", ") + " FROM $table" + g.where()
 	case 4:
 		text = "FROM (" + g.grouped() + ")"
+	case 5, 6, 7, 8:
+		return g.newest(), false
 	default:
 		text = g.grouped() + oneOf(g, "", "", " ORDER BY ALL", " ORDER BY ALL DESC LIMIT 5")
 	}
 	return text, g.pushable
+}
+
+// newest returns a statement that needs only the newest samples, or those near a few others.
+func (g *sqlGenerator) newest() string {
+	from, keys := " FROM $table"+g.where(), oneOf(g, "host", "zone", "host, zone")
+	return oneOf(g,
+		"SELECT time, value"+from+" ORDER BY time DESC LIMIT "+oneOf(g, "1", "10", "6000"),
+		"SELECT DISTINCT ON ("+keys+") "+keys+", time, value"+from+" ORDER BY "+keys+", time DESC",
+		from+" QUALIFY rank() OVER (PARTITION BY "+keys+" ORDER BY time DESC) <= 3",
+		"SELECT "+keys+", max(time), arg_max(value, time)"+from+" GROUP BY ALL",
+		"FROM $table WHERE (host, time) IN (SELECT host, max(time)"+from+" GROUP BY 1)",
+		"FROM $table WHERE time > (SELECT "+oneOf(g, "min", "max")+"(time) - INTERVAL 1 HOUR"+from+")",
+		"SELECT a.time, m.time AS before FROM ("+from+") a ASOF JOIN $table ON a.zone = m.zone AND a.time > m.time",
+	)
 }
 
 func (g *sqlGenerator) grouped() string {
@@ -264,7 +282,7 @@ func (g *sqlGenerator) where() string {
 
 func (g *sqlGenerator) tagCondition() string {
 	return oneOf(g, "host = 'a'", "'b' = m.host", "host IN ('a', 'B', '')", "host <> 'a'", "zone IS NULL",
-		"host ILIKE 'b'",
+		"host ILIKE 'b'", "host LIKE 'b%'",
 		"(host = 'c' OR zone = 'y')", "host NOT IN ('c')", "host = 'none'", "host = 'b' COLLATE NOCASE")
 }
 

@@ -67,14 +67,33 @@ func tableLists(parsed node) (found []tableList) {
 			}
 			list := tableList{item: item}
 			if parent.text("type") == typeSelect && item.text("type") == typeTable {
-				for _, match := range tagConditions(parent, []column{tagColumn("table_name")}) {
-					list.only = match.Values
-				}
+				list.only = namedTables(parent)
 			}
 			found = append(found, list)
 		})
 	})
 	return found
+}
+
+// namedTables returns the strings to which a SELECT from a list of tables restricts table_name, or nil.
+func namedTables(query node) (names []string) {
+	from := query.child("from_table")
+	if query["sample"] != nil || from["sample"] != nil || len(from.list("column_name_alias")) > 0 {
+		return nil
+	}
+	p := &pushdown{columns: []column{tagColumn("table_name")}, from: from, table: aliasOf(from)}
+	for _, c := range conjuncts(query.child("where_clause")) {
+		operands := nodes(map[string][]any{
+			compareEqual: {c["left"], c["right"]}, "COMPARE_IN": c.list("children"),
+		}[c.text("type")])
+		if len(operands) > 1 && p.isColumn(operands[0], "table_name") &&
+			!slices.ContainsFunc(operands[1:], func(n node) bool { return stringOf(n) == "" }) {
+			for _, name := range operands[1:] {
+				names = append(names, stringOf(name))
+			}
+		}
+	}
+	return names
 }
 
 // listTables makes an item of a statement list the caller's metrics.

@@ -56,8 +56,8 @@ func (r *run) explain(keywords string) error {
 		if keywords == explainAnalyze {
 			samples = fmt.Sprint(t.read.Load(), " samples")
 		}
-		obstacle := cmp.Or(r.obstacles[name], "no SELECT aggregates only this metric")
-		text := fmt.Sprintf("The nodes stream %s of %s, because %s", samples, describeSelect(t.selected), obstacle)
+		obstacle := cmp.Or(t.obstacle, "no SELECT aggregates only this metric")
+		text := fmt.Sprintf("The nodes stream %s of %s, because %s", samples, t.selected.describe(t.metric), obstacle)
 		steps = append(steps, step{"scan", text})
 	}
 	key := "physical_plan"
@@ -78,14 +78,14 @@ func (r *run) returnSteps(steps []step) error {
 	return err
 }
 
-func partialsStep(a *wire.Aggregate, rows int64) step {
+func partialsStep(a *wire.Aggregate, samples string, rows int64) step {
 	measures := []string{"min"}
 	for _, m := range a.Measures {
 		if m != wire.SumError {
 			measures = append(measures, string(m))
 		}
 	}
-	text := "The nodes computed " + strings.Join(measures, ", ") + " of " + describeSelect(a.Select)
+	text := "The nodes computed " + strings.Join(measures, ", ") + " of " + samples
 	if a.Comparison != 0 {
 		text += fmt.Sprintf(" where value %v %v", a.Comparison, a.Constant)
 	}
@@ -106,19 +106,28 @@ func promQLStep(q statement.PromQL, rows int64) step {
 	return step{"promql", fmt.Sprintf("PromQL evaluated %s %s: %d rows", q.Text, when, rows)}
 }
 
-func describeSelect(s wire.Select) string {
-	if s.From > s.To {
-		return s.Metric + " in an empty range"
+func (s selection) describe(name string) string {
+	if len(s.periods) == 0 {
+		return name + " in an empty range"
 	}
-	parts := []string{s.Metric}
-	for _, tag := range s.Tags {
-		parts = append(parts, fmt.Sprintf("with %s in %q", tag.Key, tag.Values))
+	parts := []string{name}
+	for _, tag := range s.tags {
+		if tag.Pattern != "" {
+			parts = append(parts, fmt.Sprintf("with %s matching %q", tag.Key, tag.Pattern))
+		} else {
+			parts = append(parts, fmt.Sprintf("with %s in %q", tag.Key, tag.Values))
+		}
 	}
-	if from := metric.Timestamp(s.From); from > metric.TimestampMin {
-		parts = append(parts, "from "+from.String())
-	}
-	if to := metric.Timestamp(s.To); to < metric.TimestampMax {
-		parts = append(parts, "to "+to.String())
+	for i, p := range s.periods {
+		if i > 0 {
+			parts = append(parts, "and")
+		}
+		if p.from > always.from {
+			parts = append(parts, "from "+metric.Timestamp(p.from).String())
+		}
+		if p.to < always.to {
+			parts = append(parts, "to "+metric.Timestamp(p.to).String())
+		}
 	}
 	return strings.Join(parts, " ")
 }

@@ -136,7 +136,7 @@ func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 func raftmetrics_scan_init(pointer unsafe.Pointer) {
 	info := mapping.InitInfo{Ptr: pointer}
 	r := handleValue[*tableFunction](mapping.InitGetExtraInfo(info)).db.current
-	s := &scan{run: r, table: handleValue[*table](mapping.InitGetBindData(info))}
+	s := newScan(r, handleValue[*table](mapping.InitGetBindData(info)))
 	for i := range mapping.InitGetColumnCount(info) {
 		s.columns = append(s.columns, int(mapping.InitGetColumnIndex(info, i))) // -1 for the row number
 	}

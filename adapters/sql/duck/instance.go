@@ -8,9 +8,9 @@
 //  3. makeTables creates a view for each metric that the statement names (run.go), and bind replaces parameters by
 //     constants (parameters.go).
 //  4. trace finds the sums of doubles and the local times in DuckDB's plan (lineage.go, origin.go).
-//  5. rewrite pushes aggregations down to the nodes where possible (pushdown.go, rewrite.go), and compensates the
+//  5. selectSamples finds the times and tags that each reference to a metric may need (select.go, planner.go).
+//  6. rewrite pushes aggregations down to the nodes where possible (pushdown.go, rewrite.go), and compensates the
 //     remaining sums (sums.go). Before that, AT TIME ZONE becomes local_time where it means that (localtime.go).
-//  6. selects finds the times and tags that the rest of the statement may need (select.go, implied.go).
 //  7. The statement runs and scans the samples page by page (table.go, scan.go). Its result is written to a file.
 //  8. reset removes what the statement has created or set (database.go).
 //

@@ -31,6 +31,14 @@ func (n node) list(name string) []any {
 	return list
 }
 
+func nodes(list []any) (nodes []node) {
+	for _, one := range list {
+		n, _ := one.(map[string]any)
+		nodes = append(nodes, n)
+	}
+	return nodes
+}
+
 // item returns an element of a list, or nil.
 func (n node) item(name string, i int) node {
 	if list := nodes(n.list(name)); i < len(list) {
@@ -221,7 +229,11 @@ func charactersOf(text string) []int {
 	return counts
 }
 
-const typeTable = "BASE_TABLE"
+const (
+	typeTable  = "BASE_TABLE"
+	typeColumn = "COLUMN_REF"
+	typeSelect = "SELECT_NODE"
+)
 
 var errTooManyTables = fault.Newf(fault.Invalid, CodeInvalid, "the statement names more than %d tables",
 	statement.TablesMax)

@@ -19,11 +19,12 @@ type pushdown struct {
 	table     string          // the name or alias of the metric in the SELECT
 	aliases   map[string]bool // of the select list, in lower case
 
-	request    wire.Aggregate
-	merges     []merge  // to be replaced
-	zones      []string // time zones used for bucketing
-	aggregates bool     // the SELECT has an aggregate function
-	obstacle   string   // the first reason why it needs the samples; "" if there is none
+	request    wire.Aggregate // without its Select
+	times      selection      // exactly those that the bounds in WHERE accept
+	merges     []merge        // to be replaced
+	zones      []string       // time zones used for bucketing
+	aggregates bool           // the SELECT has an aggregate function
+	obstacle   string         // the first reason why it needs the samples; "" if there is none
 }
 
 // clause determines how names are resolved in a part of a SELECT.
@@ -58,9 +59,8 @@ func planPushdown(query node, columns []column, c *constants) *pushdown {
 		p.obstacle = "the SELECT does not aggregate"
 	}
 	if p.obstacle == "" { // the rest evaluates constants, which takes time
-		p.request.Select = everything(from.text("table_name"))
+		p.times = everything
 		p.visitCondition(query.child("where_clause"))
-		p.request.Select.Tags = tagConditions(query, columns)
 	}
 	return p
 }
@@ -74,16 +74,6 @@ func (p *pushdown) reject(reason string) {
 func hasWindow(query node) (found bool) {
 	query.walk(func(n node) { found = found || n.text("class") == "WINDOW" })
 	return found
-}
-
-// tagConditions returns the conditions on tags that the nodes can apply. DuckDB applies the others to the groups.
-func tagConditions(query node, columns []column) []wire.Match {
-	name := query.child("from_table").text("table_name")
-	tags := slices.DeleteFunc(slices.Clone(columns), func(c column) bool { return c.tag == "" })
-	s := &selection{columns: map[string][]column{name: tags}}
-	references := s.from(query.child("from_table").clone(), true)
-	s.where(query.child("where_clause"), references)
-	return references[0].read.Tags
 }
 
 // visitModifiers examines ORDER BY, DISTINCT and LIMIT, and reports whether the SELECT returns each row only once.
@@ -133,8 +123,8 @@ func (p *pushdown) visitCondition(n node) {
 		if !knownLower || !knownUpper || upper.kind == "TIMESTAMP_NS" && lower.kind == "VARCHAR" {
 			p.reject(needsTime)
 		}
-		limitTime(&p.request.Select, "COMPARE_GREATERTHANOREQUALTO", lower)
-		limitTime(&p.request.Select, "COMPARE_LESSTHANOREQUALTO", upper)
+		p.limitTime(compareGreaterOrEqual, lower)
+		p.limitTime(compareLessOrEqual, upper)
 	default:
 		if p.constants.isStable(left) && mirrored[kind] != "" {
 			kind, left, right = mirrored[kind], right, left
@@ -144,6 +134,15 @@ func (p *pushdown) visitCondition(n node) {
 			p.visitExpression(n, columnsFirst)
 		}
 	}
+}
+
+// limitTime applies a comparison of the time column.
+func (p *pushdown) limitTime(comparison string, with instant) {
+	ends := period{from: with.ceiling, to: with.floor}
+	if comparison == compareGreater || comparison == compareLess {
+		ends = period{from: with.floor, to: with.ceiling}
+	}
+	p.times = p.times.and(during(timesWhere(comparison, ends)))
 }
 
 // comparisons are those that the nodes can apply to values.
@@ -159,7 +158,7 @@ func (p *pushdown) compare(left node, comparison string, right node) bool {
 	case p.isColumn(left, columnTime) && mirrored[comparison] != "":
 		at, known := p.constants.instant(right)
 		if known {
-			limitTime(&p.request.Select, comparison, at)
+			p.limitTime(comparison, at)
 		}
 		return known
 	case p.isColumn(left, columnValue) && comparisons[comparison] != 0 && p.request.Comparison == 0:

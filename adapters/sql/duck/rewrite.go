@@ -37,7 +37,7 @@ func (r *run) rewrite(original node) (node, error) {
 	}
 	steps := r.steps
 	for _, c := range candidates {
-		if err := r.pushDown(c.query, c.plan); err != nil {
+		if err := r.pushDown(c.query, c.plan, c.table); err != nil {
 			return nil, err
 		}
 	}
@@ -65,7 +65,7 @@ func (r *run) rewrite(original node) (node, error) {
 	}
 	r.steps = steps
 	for _, c := range candidates {
-		r.obstacles[c.plan.request.Select.Metric] = err.Error()
+		c.table.obstacle = err.Error()
 	}
 	return original, nil
 }
@@ -74,6 +74,7 @@ func (r *run) rewrite(original node) (node, error) {
 type candidate struct {
 	query node
 	plan  *pushdown
+	table *table
 }
 
 // candidates returns the SELECTs of a statement that can read partials, and records why others cannot.
@@ -86,42 +87,43 @@ func (r *run) candidates(parsed node) (found []candidate) {
 		from := n.child("from_table")
 		name := from.text("table_name")
 		hidden := own[strings.ToLower(name)]
-		if n.text("type") != typeSelect || from.text("type") != typeTable || r.columns[name] == nil || hidden {
+		if n.text("type") != typeSelect || !r.isMetric(from) || hidden {
 			return
 		}
-		plan := planPushdown(n, r.columns[name], r.constants)
+		plan := planPushdown(n, r.tables[name].columns, r.constants)
 		if plan.obstacle != "" {
-			r.obstacles[name] = plan.obstacle
+			r.tables[name].obstacle = plan.obstacle
 			return
 		}
-		found = append(found, candidate{query: n, plan: plan})
+		found = append(found, candidate{query: n, plan: plan, table: r.tables[name]})
 	})
 	return found
 }
 
 // pushDown has the nodes compute the partials of a SELECT and makes it read these, unless they exceed a limit.
-func (r *run) pushDown(query node, p *pushdown) error {
-	r.implied.limit(&p.request.Select, r.tables[p.request.Select.Metric])
-	response, err := r.do(wire.Request{Aggregate: &p.request, BytesMax: r.heldBytesLeft.Load()})
-	if err != nil {
-		return err
+func (r *run) pushDown(query node, p *pushdown, t *table) error {
+	selected := t.selected.and(p.times)
+	var series []wire.Series
+	for _, p.request.Select = range selected.reads(t.metric) {
+		response, err := r.do(wire.Request{Aggregate: &p.request, BytesMax: r.heldBytesLeft.Load()})
+		if err != nil || response.Declined != "" {
+			t.obstacle = "the partials exceed a limit: " + response.Declined
+			return err
+		}
+		r.hold(response.Series)
+		series = append(series, response.Series...)
 	}
-	if response.Declined != "" {
-		r.obstacles[p.request.Select.Metric] = "the partials exceed a limit: " + response.Declined
-		return nil
-	}
-	r.hold(response.Series)
-	partials := heldTable(p.partialColumns(), response.Series)
+	partials := heldTable(p.partialColumns(), series)
 	function, err := r.register("partials", partials)
 	if err != nil {
 		return err
 	}
 	aligned, err := r.alignedInZones(function, p.request.Window, p.zones)
 	if !aligned {
-		r.obstacles[p.request.Select.Metric] = "a time zone had an unusual offset"
+		t.obstacle = "a time zone had an unusual offset"
 		return err
 	}
-	r.steps = append(r.steps, partialsStep(&p.request, partials.rows))
+	r.steps = append(r.steps, partialsStep(&p.request, selected.describe(t.metric), partials.rows))
 	if err := r.nameColumns(nodes(query.list("select_list"))); err != nil {
 		return err
 	}

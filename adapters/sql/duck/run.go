@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 	"unicode/utf8"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
@@ -39,6 +40,8 @@ type run struct {
 	lineage   *lineage
 	warnings  []string
 
+	now        time.Time
+	zone       string // of the session
 	dialect    statement.Dialect
 	parameters []statement.Parameter // as they were bound
 
@@ -47,13 +50,11 @@ type run struct {
 	positions map[string]string // from sql after wrapper to the client's statement; nil if they are the same
 
 	columns  map[string][]column // of the metrics that the statement names
-	tables   map[string]*table   // their samples
-	implied  impliedBounds
-	numbered []*table // the arguments of samples_of and rows_of are indexes into this
+	tables   map[string]*table   // their samples, by the name of the view
+	numbered []*table            // the arguments of samples_of and rows_of are indexes into this
 	results  map[statement.PromQL]*table
 
-	steps     []step            // what the nodes computed, for EXPLAIN
-	obstacles map[string]string // why a metric is scanned
+	steps []step // what the nodes computed, for EXPLAIN
 
 	heldBytesLeft atomic.Int64
 	scans         atomic.Int64 // how many have begun
@@ -70,7 +71,7 @@ func (d *Database) Run(start wire.Start, source Source) error {
 	r := &run{
 		db: d, renderer: &renderer{instance: d.instance, templates: map[string]node{}},
 		columns: map[string][]column{}, tables: map[string]*table{}, results: map[statement.PromQL]*table{},
-		obstacles: map[string]string{}, dialect: start.Dialect,
+		dialect: start.Dialect, now: start.Now, zone: "UTC",
 	}
 	r.source.Source = source
 	r.heldBytesLeft.Store(HeldBytesMax(d.options.MemoryBytesMax))
@@ -134,6 +135,9 @@ func (r *run) execute(start wire.Start) error {
 			return err
 		}
 	}
+	if parsed, err = r.separateReferences(parsed); err != nil {
+		return err
+	}
 	r.constants = newConstants(r.renderer, parsed, r.columns)
 	r.trace(parsed)
 	parsed = r.rewriteAtTimeZone(parsed)
@@ -148,13 +152,13 @@ func (r *run) execute(start wire.Start) error {
 	if parsed, err = r.typeLiterals(parsed); err != nil {
 		return err
 	}
-	if err := r.findBounds(parsed); err != nil {
+	if err := r.selectSamples(); err != nil {
 		return err
 	}
 	if parsed, err = r.rewrite(parsed); err != nil {
 		return err
 	}
-	if err := r.selectSamples(parsed); err != nil {
+	if err := r.prepareScans(parsed); err != nil {
 		return err
 	}
 	r.warnOfTies(parsed)
@@ -332,33 +336,21 @@ func (r *run) makeTables(parsed node) error {
 		if r.columns[name] == nil {
 			continue
 		}
-		r.tables[name] = &table{columns: r.columns[name], selected: everything(name)}
-		r.tables[name].function = r.callFor(samplesOf, r.tables[name])
-		if err := r.db.createViews(parsed, name, r.tables[name].function); err != nil {
+		if err := r.makeTable(parsed, name, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// selectSamples narrows the tables of metrics to what the statement needs. For joins it also requests sample counts,
-// since DuckDB keeps the smaller side in memory and streams the other.
-func (r *run) selectSamples(parsed node) error {
-	joins := parsed.has("JOIN", "SUBQUERY")
-	for name, selected := range selects(parsed, r.columns, r.constants) {
-		t := r.tables[name]
-		if t == nil {
-			continue
-		}
-		r.implied.limit(selected, t)
-		t.selected, t.scanned = *selected, true
-		if joins {
-			counted, err := r.do(wire.Request{Count: selected})
-			if err != nil {
-				return err
-			}
-			t.rows = counted.Count
-		}
+// uncountedRows is the assumed size of a metric. DuckDB would sort all rows of a small table for a large LIMIT.
+const uncountedRows = 1 << 30
+
+func (r *run) makeTable(parsed node, view, metric string) error {
+	t := &table{columns: r.columns[metric], rows: uncountedRows, metric: metric, selected: everything}
+	if err := r.db.createViews(parsed, view, r.callFor(samplesOf, t)); err != nil {
+		return err
 	}
+	r.tables[view] = t
 	return nil
 }

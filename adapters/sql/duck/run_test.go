@@ -2,6 +2,7 @@ package duck_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -70,7 +71,7 @@ func TestStatementsAboutTables(t *testing.T) {
 
 // TestUnusualValuesStayInDuckDB compares tags with values that nodes of earlier releases reject in a matcher.
 func TestUnusualValuesStayInDuckDB(t *testing.T) {
-	for _, value := range []string{"a\x01", strings.Repeat("x", 9000), ""} {
+	for _, value := range []string{"a\x01", strings.Repeat("x", 9000)} {
 		s := newSource()
 		got, err := run(t, s, "SELECT value FROM cpu WHERE host = '"+value+"'", statement.CSV)
 		if got != "value\n" || err != nil || len(s.read) != 1 || s.read[0].Tags != nil {
@@ -162,8 +163,12 @@ func TestReadsOnlyNeededSamples(t *testing.T) {
 	const second, from, to = 1_000_000, int64(metric.TimestampMin), int64(metric.TimestampMax)
 	all := []wire.Select{{Metric: "cpu", From: from, To: to}}
 	a := []wire.Match{{Key: "host", Values: []string{"a"}}}
+	where := func(name, key, value string) wire.Select {
+		return wire.Select{Metric: name, From: from, To: to, Tags: []wire.Match{{Key: key, Values: []string{value}}}}
+	}
 	for text, want := range map[string][]wire.Select{
-		"SELECT * FROM cpu": all,
+		"SELECT * FROM cpu WHERE host = ''": nil,
+		"SELECT * FROM cpu":                 all,
 		"SELECT * FROM cpu WHERE time >= '1970-01-01 00:00:10' " +
 			"AND host = 'a'": {{Metric: "cpu", From: 10 * second, To: to, Tags: a}},
 		"SELECT * FROM cpu c WHERE c.time BETWEEN TIMESTAMP '1970-01-01 00:00:10' AND " +
@@ -177,9 +182,8 @@ func TestReadsOnlyNeededSamples(t *testing.T) {
 		"SELECT * FROM cpu WHERE NOT host = 'a'":                    all,
 		"SELECT * FROM cpu WHERE time > '1970-01-01'::TIMESTAMP + INTERVAL (random() " +
 			"* 10) SECOND": all,
-		"SELECT * FROM cpu AS c(value, time) WHERE host = 'a'": all,
-		"SELECT * FROM (SELECT zone AS host FROM cpu) " +
-			"WHERE host = 'a'": all,
+		"SELECT * FROM cpu AS c(value, time) WHERE host = 'a'":          {where("cpu", "host", "a")},
+		"SELECT * FROM (SELECT zone AS host FROM cpu) WHERE host = 'a'": {where("cpu", "zone", "a")},
 		"SELECT cpu.value FROM cpu JOIN mem USING (time, host) WHERE time > '1970-01-01 00:00:10' " +
 			"AND host = 'a'": {{Metric: "cpu", From: 10*second + 1, To: to, Tags: a}, {
 			Metric: "mem", From: 10*second + 1, To: to, Tags: a,
@@ -190,11 +194,11 @@ func TestReadsOnlyNeededSamples(t *testing.T) {
 			{Metric: "mem", From: from, To: to},
 		},
 		"SELECT x.value FROM cpu x JOIN cpu y USING (time) WHERE x.host = 'a' AND " +
-			"y.host = 'b'": all,
-		"SELECT value FROM cpu WHERE host = 'a' AND time < (SELECT max(time) FROM cpu " +
+			"y.host = 'b'": {where("cpu", "host", "a"), where("cpu", "host", "b")},
+		"SELECT value FROM cpu WHERE host = 'a' AND time <= (SELECT max(time) FROM cpu " +
 			"WHERE host = 'a')": {{Metric: "cpu", From: from, To: to, Tags: a}},
 		"SELECT value FROM cpu WHERE host = 'a' UNION ALL SELECT " +
-			"value FROM cpu": all,
+			"value FROM cpu": {all[0], where("cpu", "host", "a")},
 		"SELECT value FROM cpu WHERE host = 'a' AND time > '1970-01-01' " +
 			"USING SAMPLE 2 ROWS": all,
 		"SELECT value FROM cpu TABLESAMPLE reservoir(1) " +
@@ -203,16 +207,16 @@ func TestReadsOnlyNeededSamples(t *testing.T) {
 			"WHERE host = 'b'": all,
 		"SELECT value FROM mem SEMI JOIN cpu USING (host) WHERE time > '1970-01-01 00:00:10' " +
 			"AND host = 'a'": {
-			{Metric: "cpu", From: from, To: to}, {Metric: "mem", From: 10*second + 1, To: to, Tags: a},
+			where("cpu", "host", "a"), {Metric: "mem", From: 10*second + 1, To: to, Tags: a},
 		},
 		"SELECT (SELECT max(m.value) FROM mem m WHERE m.host = c.host AND c.host = 'a') AS " +
-			"most FROM cpu c": {{Metric: "cpu", From: from, To: to}, {Metric: "mem", From: from, To: to}},
+			"most FROM cpu c": {all[0], where("mem", "host", "a")},
 	} {
 		s := newSource()
 		if _, err := run(t, s, text, statement.CSV); err != nil {
 			t.Errorf("%s\n%v", text, err)
 		}
-		slices.SortFunc(s.read, func(a, b wire.Select) int { return strings.Compare(a.Metric, b.Metric) })
+		slices.SortFunc(s.read, func(a, b wire.Select) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 		if diff := cmp.Diff(want, s.read); diff != "" {
 			t.Errorf("%s\n(-want +got):\n%s", text, diff)
 		}

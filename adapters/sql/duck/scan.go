@@ -15,11 +15,26 @@ type scan struct {
 
 	mu struct {
 		sync.Mutex
-		number      int           // the scan's ID at the source; 0 before the first page
-		last        bool          // no page follows
+		reads       []wire.Select // that are not finished
+		number      int           // the ID of the first of them at the source; 0 before its first page
+		bytes       int64         // of the pages so far
+		kept        []wire.Series // these pages, while they have at most keptBytesMax
 		series      []wire.Series // unfinished series of the page
 		column, row int           // position in the first of them
 	}
+}
+
+// keptBytesMax bounds the metrics that stay in memory after a scan. Recursive queries repeat it thousands of times.
+const keptBytesMax = 16 << 20
+
+func newScan(r *run, t *table) *scan {
+	s := &scan{run: r, table: t}
+	if held := t.held.Load(); held != nil {
+		s.mu.series = *held
+	} else {
+		s.mu.reads = t.selected.reads(t.metric)
+	}
+	return s
 }
 
 // singleSeriesRowsMin is the number of rows from which a vector ends at the end of a series. Its tags are then
@@ -33,7 +48,7 @@ func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
 	defer m.Unlock()
 	for rows < rowsMax {
 		if len(m.series) == 0 {
-			if m.last || rows > 0 {
+			if len(m.reads) == 0 || rows > 0 {
 				break
 			}
 			if err := s.nextPage(); err != nil {
@@ -64,17 +79,13 @@ func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
 
 // nextPage reads a page. The caller holds the lock.
 func (s *scan) nextPage() error {
-	m, first := &s.mu, s.mu.number == 0
-	m.series, m.last = nil, true
-	if held := s.table.held.Load(); first && held != nil {
-		m.series = *held
-		return nil
-	}
-	if first {
+	m := &s.mu
+	if m.number == 0 {
 		m.number = int(s.run.scans.Add(1))
 	}
-	page, err := s.run.do(wire.Request{Page: &wire.Page{Scan: m.number, Select: s.table.selected}})
+	page, err := s.run.do(wire.Request{Page: &wire.Page{Scan: m.number, Select: m.reads[0]}})
 	if err != nil {
+		m.reads, m.number = nil, 0
 		return err
 	}
 	for i := range page.Series {
@@ -83,11 +94,16 @@ func (s *scan) nextPage() error {
 			columns[j] = finite(columns[j]) // as aggregations do
 		}
 		s.table.read.Add(int64(rawdata.LenOf(columns)))
+		m.bytes += page.Series[i].Bytes()
 	}
-	m.series, m.last = page.Series, !page.More
-	// Self-joins and recursive queries scan a table again, the latter thousands of times.
-	if first && m.last && s.run.hold(page.Series) {
-		s.table.held.Store(&page.Series)
+	m.series, m.kept = page.Series, append(m.kept, page.Series...)
+	if !page.More {
+		m.reads, m.number = m.reads[1:], 0
+	}
+	if m.bytes > keptBytesMax {
+		m.kept = nil
+	} else if len(m.reads) == 0 && s.run.hold(m.kept) {
+		s.table.held.Store(&m.kept)
 	}
 	return nil
 }
@@ -96,7 +112,7 @@ func (s *scan) nextPage() error {
 func (s *scan) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.number != 0 && !s.mu.last {
+	if s.mu.number != 0 {
 		_, _ = s.run.do(wire.Request{CloseScan: s.mu.number}) // if the node is gone, the process is about to end
 	}
 }

@@ -22,9 +22,10 @@ import (
 // source serves metrics by name and records the requests. It declines to aggregate, and ignores what a scan selects.
 // The result of PromQL is the metric that the query names.
 type source struct {
-	tables map[string][]wire.Series
-	paged  bool // each series is a page
-	now    time.Time
+	tables  map[string][]wire.Series
+	paged   bool // each series is a page
+	now     time.Time
+	selects bool // see weekSource
 
 	dialect statement.Dialect
 
@@ -33,6 +34,7 @@ type source struct {
 	queries    []statement.PromQL
 	open       map[int]int // the next page of each scan
 	pages      int
+	samples    int      // that scans have selected
 	described  []string // metrics whose columns were requested
 	warnings   []string
 }
@@ -48,6 +50,10 @@ func (s *source) Do(request wire.Request) (r wire.Response, err error) {
 		r.Count = 100
 	case request.Aggregate != nil:
 		s.aggregates, r.Declined = append(s.aggregates, *request.Aggregate), "too_many_cells"
+	case request.Newest != nil && s.selects:
+		r.Periods = s.newest(request.Newest)
+	case request.Newest != nil:
+		r.Declined = "too_many_cells"
 	case request.PromQL != nil:
 		s.queries, r.Series = append(s.queries, *request.PromQL), s.tables[request.PromQL.Text]
 	case request.CloseScan != 0:
@@ -78,6 +84,10 @@ func (s *source) page(p wire.Page) (series []wire.Series, more bool) {
 	s.record(p.Select)
 	s.pages++
 	series = s.tables[p.Select.Metric]
+	if s.selects {
+		series = s.selected(p.Select)
+		s.samples += len(series)
+	}
 	if !s.paged {
 		return series, false
 	}

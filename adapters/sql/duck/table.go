@@ -47,12 +47,13 @@ func columnsOf(tagKeys []string) []column {
 // table is what a table function returns: the samples of a metric, or rows that the statement holds.
 type table struct {
 	columns  []column
-	function string      // its name, for a metric
-	rows     int64       // for DuckDB's planner; 0: unknown
-	selected wire.Select // the samples, unless held is set
-	scanned  bool        // the statement reads them
+	rows     int64 // for DuckDB's planner; 0: unknown
+	metric   string
+	selected selection // its samples
+	scanned  bool      // the statement reads them
+	obstacle string    // why, if it aggregates them
 
-	held atomic.Pointer[[]wire.Series] // all rows; set for a metric once a scan finds that it fits into one page
+	held atomic.Pointer[[]wire.Series] // all rows; set for a metric once a scan finds that it is small
 	read atomic.Int64                  // samples that came from the source
 }
 

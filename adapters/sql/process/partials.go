@@ -30,14 +30,7 @@ func (c *session) sendPartials(
 		result, err = c.source.Aggregate(ctx, query)
 	}
 	if err != nil {
-		switch e := fault.From(err); e.Kind() {
-		case fault.NotFound: // the metric was deleted since its columns were read
-			return "", nil
-		case fault.Unprocessable, fault.Exhausted, fault.Invalid: // a scan needs less memory, and has no such limits
-			return e.Code(), nil
-		default:
-			return "", err
-		}
+		return decline(err)
 	}
 	defer result.Release()
 	b := newPartialsBuilder(a, query)
@@ -57,22 +50,37 @@ func (c *session) sendPartials(
 	return "", nil
 }
 
-// queryOf returns the query for partial aggregates. Its first aggregation is the minimum.
-func queryOf(a *wire.Aggregate) (query aggregate.Request, err error) {
+// decline returns the limit that an aggregation exceeds, or its error if that must end the statement.
+func decline(err error) (limit string, _ error) {
+	switch e := fault.From(err); e.Kind() {
+	case fault.NotFound: // the metric was deleted since its columns were read
+		return "", nil
+	case fault.Unprocessable, fault.Exhausted, fault.Invalid: // a scan needs less memory, and has no such limits
+		return e.Code(), nil
+	default:
+		return "", err
+	}
+}
+
+func specOf(a *wire.Aggregate) (spec aggregate.QuerySpec, err error) {
 	selector, err := selectorOf(a.Select)
 	if err != nil {
-		return query, err
+		return spec, err
 	}
-	spec := aggregate.QuerySpec{
+	spec = aggregate.QuerySpec{
 		Metric: selector.Metric, Matchers: selector.Matchers, Range: selector.Range, GroupBy: a.GroupBy,
 	}
-	if spec.Window, err = aggregate.WindowOf(a.Window); err != nil {
-		return query, err
+	if spec.Window, err = aggregate.WindowOf(a.Window); err == nil && a.Comparison != 0 {
+		spec.Where, err = aggregate.NewWhere(a.Comparison, a.Constant)
 	}
-	if a.Comparison != 0 {
-		if spec.Where, err = aggregate.NewWhere(a.Comparison, a.Constant); err != nil {
-			return query, err
-		}
+	return spec, err
+}
+
+// queryOf returns the query for partial aggregates. Its first aggregation is the minimum.
+func queryOf(a *wire.Aggregate) (query aggregate.Request, err error) {
+	spec, err := specOf(a)
+	if err != nil {
+		return query, err
 	}
 	// Setting a limit allows more groups than an HTTP API response has. The query fails rather than truncating them.
 	query = aggregate.Request{Aggregations: []aggregate.Aggregation{aggregate.Min}, Limit: aggregate.GroupsComputedMax}

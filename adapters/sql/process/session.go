@@ -81,6 +81,8 @@ func (c *session) serve(ctx context.Context, r *wire.Request) (response wire.Tra
 		delete(c.scans, r.CloseScan)
 	case r.Aggregate != nil:
 		response.Declined, err = c.sendPartials(ctx, r.Aggregate, r.BytesMax)
+	case r.Newest != nil:
+		return c.newest(ctx, r.Newest)
 	case r.PromQL != nil:
 		response.Warnings, err = c.sendPromQL(ctx, *r.PromQL, r.BytesMax)
 	default:
@@ -109,6 +111,17 @@ func (c *session) count(ctx context.Context, s wire.Select) (int64, error) {
 		return 0, err
 	}
 	return c.source.Count(ctx, selector)
+}
+
+func (c *session) newest(ctx context.Context, n *wire.Newest) (response wire.Trailer, err error) {
+	request := outbound.NewestRequest{Samples: n.Samples, Now: metric.Timestamp(n.Now.UnixMicro())}
+	if request.QuerySpec, err = specOf(&n.Groups); err == nil {
+		response.Periods, err = c.source.Newest(ctx, request)
+	}
+	if err != nil {
+		response.Declined, err = decline(err)
+	}
+	return response, err
 }
 
 func (c *session) sendPage(ctx context.Context, page wire.Page) (more bool, err error) {
@@ -160,20 +173,21 @@ func flatten(tags []metric.Tag) []string {
 	return flat
 }
 
-// selectorOf converts the selection that a process requests. An empty range becomes its first instant, which DuckDB
-// then filters out.
+// selectorOf converts the selection that a process requests.
 func selectorOf(s wire.Select) (selector rawdata.Selector, err error) {
 	if selector.Metric, err = metric.New(s.Metric); err != nil {
 		return selector, fmt.Errorf("read a table's name: %w", err)
 	}
-	from := min(max(metric.Timestamp(s.From), metric.TimestampMin), metric.TimestampMax)
-	to := min(max(metric.Timestamp(s.To), from), metric.TimestampMax)
+	from, to := metric.Timestamp(s.From), metric.Timestamp(s.To)
 	if selector.Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
 		return selector, fmt.Errorf("read a table's range: %w", err)
 	}
 	matchers := make([]metric.Matcher, len(s.Tags))
 	for i, tag := range s.Tags {
 		matchers[i] = metric.Matcher{Key: tag.Key, Op: metric.MatchAnyOf, Values: tag.Values}
+		if tag.Pattern != "" {
+			matchers[i].Op, matchers[i].Values = metric.MatchPattern, []string{tag.Pattern}
+		}
 	}
 	selector.Matchers, err = metric.NewSelection(matchers)
 	return selector, err

@@ -39,6 +39,7 @@ type Request struct {
 	Page      *Page             // the next page of a scan, in Response.Series and Response.More
 	CloseScan int               // ends the scan with this number before its last page
 	Aggregate *Aggregate        // partial aggregates, in Response.Series, unless Response.Declined is set
+	Newest    *Newest           // the times of these samples, in Response.Periods, unless Response.Declined is set
 	PromQL    *statement.PromQL // the result, in Response.Series
 	Warnings  []string          // for the client; sent at most once, before the result begins
 	Done      *Outcome          // gets no response
@@ -58,9 +59,10 @@ type Trailer struct {
 	Names    []string
 	Tables   []Table
 	Count    int64
-	Warnings []string // of PromQL
-	More     bool     // the scan has more pages
-	Declined string   // the code of a limit that the aggregation exceeds; the series are incomplete then
+	Periods  [][2]int64 // the first and last microsecond of each
+	Warnings []string   // of PromQL
+	More     bool       // the scan has more pages
+	Declined string     // the code of a limit that the aggregation exceeds; the series are incomplete then
 }
 
 // Outcome is how a statement ended.
@@ -86,10 +88,11 @@ type Select struct {
 	Tags     []Match // all must hold
 }
 
-// Match selects series whose tag Key has one of Values.
+// Match selects series whose tag Key has one of Values, or else matches Pattern as a whole.
 type Match struct {
-	Key    string
-	Values []string
+	Key     string
+	Values  []string
+	Pattern string // in RE2's syntax
 }
 
 // Page requests the next page of a scan. A new number starts a scan of Select.
@@ -108,6 +111,13 @@ type Aggregate struct {
 	GroupBy    []string
 	Window     int64     // in microseconds; 0: none
 	Measures   []Measure // what Series.Measures has, in this order
+}
+
+// Newest requests the times of the newest samples of each group, as outbound.NewestRequest does.
+type Newest struct {
+	Groups  Aggregate // without a window and measures
+	Samples int
+	Now     time.Time
 }
 
 // Measure is a column of partial aggregates.

@@ -1,0 +1,176 @@
+package duck
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+)
+
+// grouping says which samples of a reference the operators so far treat alike. If one of these reaches an operator
+// that keeps the newest rows, all do, so it needs only the newest samples of each group.
+type grouping struct {
+	groups     wire.Aggregate // the tags of the groups, and a comparison that all their values satisfy
+	individual bool           // there are no such groups
+}
+
+// inputsOf returns the columns that an expression depends on. One that is volatile, or whose columns DuckDB has not
+// resolved, ends the groups of the row.
+func (t row) inputsOf(n node) (inputs []input) {
+	if n.text("type") == "BOUND_REF" {
+		return t.at(n.number("index")).inputs
+	}
+	if opaque[n.text("name")] || n.text("type") == "BOUND_COLUMN_REF" {
+		for _, f := range t.references() {
+			f.individual = true
+		}
+	}
+	n.each(func(operand node) { inputs = appendNew(inputs, t.inputsOf(operand)...) })
+	return inputs
+}
+
+// distinguishBy splits the groups so that expressions have the same value for all samples of each.
+func (f *reference) distinguishBy(in row, expressions ...node) {
+	for _, expression := range expressions {
+		for _, c := range in.inputsOf(expression) {
+			if c.of == f {
+				f.groups.GroupBy = appendNew(f.groups.GroupBy, c.tag)
+				f.individual = f.individual || c.tag == ""
+			}
+		}
+	}
+}
+
+// delegate has the nodes apply a comparison of time or value exactly when they search, if they can.
+func (p *planner) delegate(f *reference, in row, condition node) (can bool) {
+	kind := condition.text("type")
+	x, y := p.estimate(in, condition.child("left")), p.estimate(in, condition.child("right"))
+	if x.constant != nil {
+		kind, x, y = mirrored[kind], y, x
+	}
+	value, known := y.number()
+	if !known || x.of != f || x.sealed {
+		return false
+	}
+	if x.name == columnValue && f.groups.Comparison == 0 {
+		f.groups.Comparison, f.groups.Constant = comparisons[kind], value
+		return f.groups.Comparison != 0
+	}
+	return x.isSampleTime() && mirrored[kind] != "" && x.unit == y.unit && y.offset.from == y.offset.to
+}
+
+// search returns a part of a selection that has its newest samples of each group, and all that tie with them.
+func (p *planner) search(t *table, within selection, groups wire.Aggregate, samples int) selection {
+	if len(within.periods) != 1 || p.failure != nil {
+		return within
+	}
+	groups.Select = within.reads(t.metric)[0]
+	groups.GroupBy = slices.DeleteFunc(slices.Sorted(slices.Values(groups.GroupBy)), func(tag string) bool {
+		return slices.ContainsFunc(within.tags, func(m wire.Match) bool { return m.Key == tag && len(m.Values) == 1 })
+	})
+	var found wire.Response
+	found, p.failure = p.run.do(wire.Request{Newest: &wire.Newest{Groups: groups, Samples: samples, Now: p.run.now}})
+	if found.Declined != "" {
+		return within
+	}
+	var periods []period
+	for _, times := range found.Periods {
+		periods = append(periods, period{from: times[0], to: times[1]})
+	}
+	return within.and(during(periods...))
+}
+
+// keepNewest narrows a reference to what an operator needs that keeps the newest rows for each value of keys.
+func (p *planner) keepNewest(f *reference, in row, keys []node, rows int) {
+	f.distinguishBy(in, keys...)
+	if !f.individual && rows > 0 {
+		p.narrow()
+		f.selection = p.search(f.table, f.selection, f.groups, rows)
+	}
+}
+
+// keepFirstRows examines an operator that may keep only the first rows of each partition in some order.
+func (p *planner) keepFirstRows(op node, in row) {
+	keys, orders, rows := nodes(op.list("distinct_targets")), op.child("order_by").list("orders"), 1
+	switch cmp.Or(op.text("distinct_type"), op.text("type")) {
+	case "DISTINCT":
+		p.keepLastOfGroups(in, keys, nil)
+	case "LOGICAL_TOP_N":
+		orders, rows = op.list("orders"), op.number("limit")+op.number("offset")
+	case "LOGICAL_WINDOW":
+		call := op.item("expressions", 0)
+		keys, orders, rows = nodes(call.list("partitions")), call.list("orders"), rankMax(op, len(in))
+	}
+	for _, order := range nodes(orders) {
+		if e := p.estimate(in, order.child("expression")); e.isSampleTime() && order.text("type") == "DESCENDING" {
+			p.keepNewest(e.of, in, keys, rows)
+			return
+		}
+		keys = append(keys, order.child("expression"))
+	}
+}
+
+// filteredBy is the key under which an operator has the conditions of the filter that follows it.
+const filteredBy = "filtered_by"
+
+// rankMax returns a bound on the ranks that pass the filter after a window, or 0 if it computes anything else.
+func rankMax(window node, column int) int {
+	call := window.item("expressions", 0)
+	isRank := call.text("type") == "WINDOW_ROW_NUMBER" || call.text("type") == "WINDOW_RANK"
+	if !isRank || len(window.list("expressions")) > 1 || len(call.list("arg_orders")) > 0 {
+		return 0
+	}
+	for _, c := range requirements(nodes(window.list(filteredBy))...) {
+		isUpperBound := c.text("type") == compareEqual || strings.HasPrefix(c.text("type"), compareLess)
+		if isUpperBound && c.child("left").number("index") == column {
+			return c.child("right").child("value").number("value")
+		}
+	}
+	return 0
+}
+
+// keepLastOfGroups examines an aggregation, all of whose calls may depend only on the newest samples of a group.
+func (p *planner) keepLastOfGroups(in row, keys, calls []node) {
+	for _, f := range in.references() {
+		if !slices.ContainsFunc(calls, func(call node) bool { return !p.takesNewest(f, in, call) }) {
+			p.keepNewest(f, in, keys, 1)
+		}
+		f.individual = true
+	}
+}
+
+// takesNewest reports whether a call is max(time), arg_max(value, time) or last(value ORDER BY time).
+func (p *planner) takesNewest(f *reference, in row, call node) bool {
+	name, arguments := cmp.Or(synonyms[call.text("name")], call.text("name")), nodes(call.list("children"))
+	if len(arguments) == 0 || call["filter"] != nil {
+		return false
+	}
+	order := arguments[len(arguments)-1]
+	if order.text("name") == "create_sort_key" && len(order.list("children")) == 2 {
+		direction, _, _ := strings.Cut(order.item("children", 1).child("value").text("value"), " ")
+		name, order = name+" "+direction, order.item("children", 0)
+	}
+	result, time := p.estimate(in, arguments[0]), p.estimate(in, order)
+	return slices.Contains([]string{"max", "arg_max", "arg_max_null ASC", "arg_min_null DESC"}, name) &&
+		time.of == f && time.isSampleTime() && result.of == f && (result.name == columnValue || result.isSampleTime())
+}
+
+// keepNearest narrows the right side of an ASOF JOIN. Before the times of the left, it needs only the newest samples.
+func (p *planner) keepNearest(both, dropped row, conditions []node) {
+	at := slices.IndexFunc(conditions, func(c node) bool { return strings.HasPrefix(c.text("type"), compareGreater) })
+	if at < 0 {
+		return
+	}
+	p.filter(both, dropped, slices.Concat(conditions[:at], conditions[at+1:]))
+	p.narrow()
+	x, y := p.estimate(both, conditions[at].child("left")), p.estimate(both, conditions[at].child("right"))
+	if !y.isSampleTime() || y.of.individual {
+		return
+	}
+	f := y.of
+	if later := f.comparing(y, compareGreaterOrEqual, x); len(later.periods) > 0 {
+		earlier := f.and(during(timesWhere(compareLess, period{to: later.periods[0].from})))
+		f.selection = f.and(later.or(p.search(f.table, earlier, f.groups, 1)))
+	}
+}
