@@ -116,13 +116,17 @@ $(PEER):
 # Prometheus 3, to compare with.
 PROMETHEUS ?= prometheus
 .PHONY: bench
-bench: bench-peers bench-shapes bench-failover ## measure everything in docs/performance.md
+bench: bench-peers bench-shapes bench-failover bench-sql ## measure everything in docs/performance.md
 	$(GO) run ./tests/bench/rules -prometheus $(PROMETHEUS)
 	$(GO) run ./tests/bench/targets -prometheus $(PROMETHEUS)
 
 .PHONY: bench-failover
 bench-failover: ## kill a node 20 times, and print how long writes pause
 	$(GO) test ./tests/cluster -run '^$$' -bench Failover -benchtime 20x
+
+.PHONY: bench-sql
+bench-sql: ## run the same SQL against PostgreSQL (apt install postgresql), and print the ratios
+	$(GO) test ./tests/bench/tsbs -v -bench Statements -benchtime 1x -timeout 30m $(BENCH)
 
 .PHONY: bench-peers
 bench-peers: build $(PEER) ## run the same writes and queries against VictoriaMetrics, and print the ratios
