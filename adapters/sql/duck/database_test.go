@@ -11,7 +11,7 @@ import (
 type emptyMetric struct{}
 
 func (emptyMetric) Do(wire.Request) (wire.Response, error) {
-	return wire.Response{Trailer: wire.Trailer{Tables: []wire.Table{{Exists: true}}}}, nil
+	return wire.Response{Trailer: wire.Trailer{Tables: []wire.Table{{Exists: true}}, Count: parallelRowsMin}}, nil
 }
 
 func TestStatementsLeaveNothing(t *testing.T) {

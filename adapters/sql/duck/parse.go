@@ -67,7 +67,15 @@ func (n node) each(visit func(node)) {
 // walk calls visit for n and all its descendants, in a deterministic order.
 func (n node) walk(visit func(node)) {
 	visit(n)
-	for _, part := range slices.Sorted(maps.Keys(n)) {
+	parts := make([]string, 0, 16) // on the stack: a statement is walked dozens of times
+	for part, value := range n {
+		switch value.(type) {
+		case map[string]any, []any:
+			parts = append(parts, part)
+		}
+	}
+	slices.Sort(parts)
+	for _, part := range parts {
 		eachIn(n[part], func(child node) { child.walk(visit) })
 	}
 }
@@ -144,6 +152,11 @@ func (i *instance) queryTree(call string) (node, error) {
 	}
 	if !some {
 		return nil, errors.New("a statement was not parsed")
+	}
+	if strings.HasPrefix(call, "json_serialize_plan") { // JSON lacks these constants, and a plan can do without them
+		for _, number := range []string{"Infinity", "-Infinity", "NaN"} {
+			serialized = strings.ReplaceAll(serialized, `"value":`+number, `"value":null`)
+		}
 	}
 	decoder := json.NewDecoder(strings.NewReader(serialized))
 	decoder.UseNumber() // some do not fit a float64

@@ -56,6 +56,8 @@ type run struct {
 
 	steps []step // what the nodes computed, for EXPLAIN
 
+	streams bool // the plan neither joins, groups nor sorts
+
 	heldBytesLeft atomic.Int64
 	scans         atomic.Int64 // how many have begun
 	source        struct {
@@ -173,14 +175,21 @@ func (r *run) execute(start wire.Start) error {
 	return r.writeResult(parsed, start.Format)
 }
 
-// parallelBytesMin is the size of partials and PromQL results from which several threads process them.
-const parallelBytesMin = 1 << 20
+// Several threads process a statement from this size of its partials and PromQL results, or this number of samples.
+const (
+	parallelBytesMin = 1 << 20
+	parallelRowsMin  = 1 << 18
+)
 
 // startWorkers adds threads if the statement has enough rows for them. Each has its own hash tables, and DuckDB spins
 // while it waits for them, which costs more than a small statement itself.
 func (r *run) startWorkers() error {
 	held := HeldBytesMax(r.db.options.MemoryBytesMax) - r.heldBytesLeft.Load()
-	if !r.scansSamples() && held < parallelBytesMin {
+	var scanned int64
+	for _, t := range r.tables {
+		scanned += t.rows
+	}
+	if scanned < parallelRowsMin && held < parallelBytesMin {
 		return nil
 	}
 	return r.db.exec("SET threads = " + strconv.Itoa(r.db.options.Threads))

@@ -11,7 +11,7 @@ import (
 )
 
 // separateReferences gives each further reference to a metric a table of its own, and so its own selection. It returns
-// the tree of the statement to run, and sets its SQL. If that fails, the references share the union of their selections.
+// the tree of the statement to run, and sets its SQL. If that fails, they share the union of their selections.
 func (r *run) separateReferences(original node) (node, error) {
 	parsed, hidden, seen := original.clone(), withNames(original), map[*table]bool{}
 	var repeated []node
@@ -64,11 +64,11 @@ func (r *run) selectSamples() error {
 		return err
 	}
 	// Without a plan all samples are needed. If the statement is invalid, running it reports why.
-	found, _ := r.db.queryTree("regexp_replace(json_serialize_plan(" + quoteString(r.sql) + ", optimize := true), " +
-		`'"value":-?(Infinity|NaN)', '"value":null', 'g')`) // JSON lacks these
+	found, _ := r.db.queryTree("json_serialize_plan(" + quoteString(r.sql) + ", optimize := true)")
 	if err := r.db.exec("RESET disabled_optimizers"); err != nil || found.item("plans", 0) == nil {
 		return err
 	}
+	r.streams = !collectsRows(found.item("plans", 0))
 	p := &planner{run: r, ctes: map[int]row{}}
 	if r.zone != "UTC" {
 		p.zoneOffset = zoneOffsetMax
@@ -90,17 +90,22 @@ func (r *run) selectSamples() error {
 	return p.failure
 }
 
-// prepareScans marks the tables that a rewritten statement scans. For joins it requests their sample counts, since
-// DuckDB keeps the smaller side in memory and streams the other.
+var streamingOperators = setOf("LOGICAL_GET LOGICAL_PROJECTION LOGICAL_FILTER LOGICAL_LIMIT LOGICAL_UNION")
+
+func collectsRows(op node) bool {
+	return !streamingOperators[op.text("type")] || slices.ContainsFunc(nodes(op.list("children")), collectsRows)
+}
+
+// prepareScans marks the tables that a rewritten statement scans, and counts their samples unless it only passes them
+// on. The counts decide on threads, and which side of a join DuckDB keeps in memory.
 func (r *run) prepareScans(parsed node) error {
 	for _, n := range parsed.find(r.isMetric) {
 		r.tables[n.text("table_name")].scanned = true
 	}
-	joins := parsed.has("JOIN", "SUBQUERY")
 	for _, name := range slices.Sorted(maps.Keys(r.tables)) {
 		t := r.tables[name]
 		t.rows = 0
-		if !t.scanned || !joins {
+		if !t.scanned || r.streams {
 			continue
 		}
 		for _, read := range t.selected.reads(t.metric) {

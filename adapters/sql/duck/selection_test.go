@@ -22,7 +22,7 @@ import (
 var week = time.Date(2024, 10, 26, 0, 0, 0, 0, time.UTC)
 
 // weekSource has the metrics a, b and c, with a sample every 1, 2 and 3 hours. The hosts x and y last a week, X ends
-// after two days, and the series without a host after four. Each sample is a series, and scans get only what they select.
+// after two days, and the series without a host after four. Each sample is a series, and scans get what they select.
 func weekSource() *source {
 	s := newSource()
 	s.selects, s.now = true, week.Add(7*24*time.Hour)
@@ -63,7 +63,9 @@ func (s *source) newest(n *wire.Newest) (periods [][2]int64) {
 			group = append(group, value)
 		}
 		value, constant := one.Columns[0].Values()[0], n.Groups.Constant
-		passes := map[aggregate.Comparison]bool{0: true, aggregate.Greater: value > constant, aggregate.Less: value < constant}
+		passes := map[aggregate.Comparison]bool{
+			0: true, aggregate.Greater: value > constant, aggregate.Less: value < constant,
+		}
 		if key := strings.Join(group, ","); passes[n.Groups.Comparison] {
 			times[key] = append(times[key], one.Columns[0].At(0))
 		}
@@ -176,8 +178,8 @@ func randomCondition(r *rand.Rand, alias string) string {
 		"$v > 350", "30 > $v", "$v::INT % 5 = 0")
 	at := week.Add(time.Duration(r.IntN(7*24)) * time.Hour)
 	return strings.NewReplacer("$c", alias+".time", "$h", alias+".host", "$v", alias+".value",
-		"$e", randomTime(r, alias+".time"), "$op", randomComparison(r), "$t", "TIMESTAMP '"+at.Format(time.DateTime)+"'",
-		"$s", strconv.FormatInt(at.Unix(), 10)).Replace(condition)
+		"$e", randomTime(r, alias+".time"), "$op", randomComparison(r),
+		"$t", "TIMESTAMP '"+at.Format(time.DateTime)+"'", "$s", strconv.FormatInt(at.Unix(), 10)).Replace(condition)
 }
 
 func randomJoin(r *rand.Rand) string {
@@ -207,7 +209,8 @@ func randomNewest(r *rand.Rand) string {
 		"SELECT DISTINCT ON ("+key+") * FROM $1 "+order,
 		"FROM $1 QUALIFY "+pick(r, "row_number()", "rank()", "dense_rank()", "ntile(9)")+" OVER (PARTITION BY "+key+" "+
 			order+")"+randomComparison(r)+"3",
-		"SELECT max(time)"+pick(r, "", "", " FILTER (value < 99)")+" AS time, "+pick(r, "1", "1", "count(*)", "max(value)")+
+		"SELECT max(time)"+pick(r, "", "", " FILTER (value < 99)")+" AS time, "+
+			pick(r, "1", "1", "count(*)", "max(value)")+
 			"::DOUBLE AS value, ("+key+")::VARCHAR AS host FROM $1 GROUP BY "+key,
 		"SELECT y.* FROM (SELECT DISTINCT host FROM $2) x, LATERAL (FROM $1 WHERE host = x.host "+order+" LIMIT 2) y")
 }

@@ -47,7 +47,9 @@ func (s *source) Do(request wire.Request) (r wire.Response, err error) {
 		r.Names = slices.Sorted(maps.Keys(s.tables))
 	case request.Count != nil:
 		s.record(*request.Count)
-		r.Count = 100
+		for _, one := range s.tables[request.Count.Metric] {
+			r.Count += 100 * int64(rawdata.LenOf(one.Columns)) // so that a few thousand get several threads
+		}
 	case request.Aggregate != nil:
 		s.aggregates, r.Declined = append(s.aggregates, *request.Aggregate), "too_many_cells"
 	case request.Newest != nil && s.selects:

@@ -63,6 +63,8 @@ __attribute__((constructor)) static void raftmetrics_confine(int argc, char **ar
 		if (write(file, "1000", 4) < 0) {} // denied in some containers
 		close(file);
 	}
+	// During calls of DuckDB, Go's monitor thread would wake every 20 microseconds. Nothing here needs precise timers.
+	prctl(PR_SET_TIMERSLACK, 2000000UL, 0, 0, 0);
 	raftmetrics_privileges_errno = prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) ? errno : 0;
 	raftmetrics_files_errno = restrict_files();
 }

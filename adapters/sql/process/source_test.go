@@ -37,6 +37,8 @@ func (source) TagKeys(_ context.Context, name metric.Metric) ([]string, bool, er
 	return []string{"host"}, name.String() == "cpu", nil
 }
 
+func (source) Count(context.Context, rawdata.Selector) (int64, error) { return 12, nil }
+
 func (s source) Scan(rawdata.Selector) outbound.SampleScan {
 	return &scan{pages: cpuSeries(), failure: s.scanFailure}
 }

@@ -126,14 +126,14 @@ func (s *newestSearch) count(
 	if spec.Matchers, err = s.pendingMatchers(); err != nil {
 		return nil, 0, err
 	}
-	request := aggregate.Request{
+	query := aggregate.Request{
 		Aggregations: []aggregate.Aggregation{aggregate.Count, aggregate.First, aggregate.Last},
 		Limit:        aggregate.GroupsComputedMax,
 	}
-	if request.Query, err = aggregate.NewQuery(spec); err != nil {
+	if query.Query, err = aggregate.NewQuery(spec); err != nil {
 		return nil, 0, err
 	}
-	result, err := s.tables.reader.Aggregate(ctx, inbound.AggregateRequest{Request: request, Requirement: s.tables.need})
+	result, err := s.tables.reader.Aggregate(ctx, inbound.AggregateRequest{Request: query, Requirement: s.tables.need})
 	if err != nil {
 		return nil, 0, err
 	}
@@ -145,7 +145,8 @@ func (s *newestSearch) count(
 		if lacking <= 0 || !r.NextWindow() || r.Values[0].Number == 0 {
 			continue
 		}
-		e := groupExtent{group: group, samples: int(r.Values[0].Number), first: r.Ends().First.At, last: r.Ends().Last.At}
+		ends := r.Ends()
+		e := groupExtent{group: group, samples: int(r.Values[0].Number), first: ends.First.At, last: ends.Last.At}
 		if lacking == 1 {
 			e.samples, e.first = 1, e.last
 		}
