@@ -34,28 +34,42 @@ type tableFunction struct {
 	bind func(r *run, arguments []mapping.Value) (*table, error)
 }
 
-// The table functions that return a table of the current statement by its number. Plans tell metrics by the name.
+// A function such as samples_2 returns the table of the current statement whose index is its argument. Plans show only
+// its name, which has the kind of the table and its position. Later tables share the name of position namesMax.
 const (
-	samplesOf = "samples_of"
-	rowsOf    = "rows_of"
+	kindSamples = "samples"
+	namesMax    = 8
 )
+
+var tableKinds = []string{kindSamples, "partials", "metrics", "steps"}
+
+func functionName(kind string, index int) string {
+	return fmt.Sprint(kind, "_", min(index+1, namesMax))
+}
 
 // defineTableFunctions registers all table functions. DuckDB cannot drop them, so none belongs to one statement.
 func (d *Database) defineTableFunctions() error {
 	number := []mapping.Type{mapping.TypeInteger}
 	promQL := []mapping.Type{mapping.TypeVarchar, mapping.TypeTimestamp, mapping.TypeTimestamp, mapping.TypeInterval}
+	for _, kind := range tableKinds {
+		for index := range namesMax {
+			function := &tableFunction{db: d, parameters: number, bind: (*run).bindNumbered}
+			if err := d.define(functionName(kind, index), function); err != nil {
+				return err
+			}
+		}
+	}
 	return errors.Join(
-		d.define(samplesOf, &tableFunction{db: d, parameters: number, bind: (*run).bindNumbered}),
-		d.define(rowsOf, &tableFunction{db: d, parameters: number, bind: (*run).bindNumbered}),
 		d.define("promql_instant", &tableFunction{db: d, parameters: promQL[:2], bind: (*run).bindPromQL}),
 		d.define("promql_range", &tableFunction{db: d, parameters: promQL, bind: (*run).bindPromQL}),
 	)
 }
 
-// callFor returns a call of samplesOf or rowsOf that returns t.
-func (r *run) callFor(function string, t *table) string {
+// callFor returns a call of a table function that returns t. kind is one of tableKinds.
+func (r *run) callFor(kind string, t *table) string {
+	index := len(r.numbered)
 	r.numbered = append(r.numbered, t)
-	return fmt.Sprintf("%s(%d)", function, len(r.numbered)-1)
+	return fmt.Sprintf("%s(%d)", functionName(kind, index), index)
 }
 
 // bindNumbered gets only the numbers of callFor, since clients may not call its functions.
@@ -65,8 +79,8 @@ func (r *run) bindNumbered(arguments []mapping.Value) (*table, error) {
 
 // register creates a table macro without parameters that returns t, and returns its name.
 func (r *run) register(kind string, t *table) (name string, err error) {
-	name = fmt.Sprintf("%s_%d", kind, len(r.numbered))
-	return name, r.db.exec("CREATE MACRO " + name + "() AS TABLE FROM " + r.callFor(rowsOf, t))
+	name = fmt.Sprintf("%s_table_%d", kind, len(r.numbered))
+	return name, r.db.exec("CREATE MACRO " + name + "() AS TABLE FROM " + r.callFor(kind, t))
 }
 
 // define registers a table function with DuckDB.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // planner finds the samples that can affect a statement's result, in DuckDB's optimized plan. DuckDB still evaluates
@@ -156,11 +157,12 @@ func (p *planner) children(op node) (left, right row) {
 }
 
 func (p *planner) get(op node) row {
-	if len(op.list("children"))+len(op.list("projection_ids")) > 0 && op.text("name") != samplesOf {
+	isMetric := strings.HasPrefix(op.text("name"), kindSamples+"_")
+	if len(op.list("children"))+len(op.list("projection_ids")) > 0 && !isMetric {
 		return nil
 	}
 	columns := make(row, len(op.list("column_indexes")))
-	if op.text("name") != samplesOf {
+	if !isMetric {
 		return columns
 	}
 	f := &reference{selection: everything, table: p.run.numbered[op.item("parameters", 0).number("value")]}

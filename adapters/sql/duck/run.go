@@ -51,7 +51,7 @@ type run struct {
 
 	columns  map[string][]column // of the metrics that the statement names
 	tables   map[string]*table   // their samples, by the name of the view
-	numbered []*table            // the arguments of samples_of and rows_of are indexes into this
+	numbered []*table            // all tables, see callFor
 	results  map[statement.PromQL]*table
 
 	steps []step // what the nodes computed, for EXPLAIN
@@ -357,7 +357,7 @@ const uncountedRows = 1 << 30
 
 func (r *run) makeTable(parsed node, view, metric string) error {
 	t := &table{columns: r.columns[metric], rows: uncountedRows, metric: metric, selected: everything}
-	if err := r.db.createViews(parsed, view, r.callFor(samplesOf, t)); err != nil {
+	if err := r.db.createViews(parsed, view, r.callFor(kindSamples, t)); err != nil {
 		return err
 	}
 	r.tables[view] = t

@@ -146,7 +146,7 @@ func TestOnlyMetricsAreAccessible(t *testing.T) {
 		"COPY cpu TO '/dev/null'", "ATTACH 'x.db'", "INSTALL httpfs", "LOAD httpfs", "PRAGMA database_list",
 		"SET threads = 64",
 		"SET enable_external_access = true", "EXPORT DATABASE 'x'", "CREATE TABLE x (a INT)", "DROP VIEW cpu",
-		"CHECKPOINT", "CALL pragma_version()",
+		"FROM samples_1(99)", "CHECKPOINT", "CALL pragma_version()",
 		"SELECT 1) TO '/dev/null'; COPY (SELECT 1", "SELECT 1 /*", "EXPLAIN ANALYZE COPY (SELECT 1) TO '/dev/null'",
 		"EXPLAIN ANALYZE FROM read_text('/etc/passwd')", "DESCRIBE FROM read_text('/etc/passwd')",
 		"SUMMARIZE '/etc/passwd'",
