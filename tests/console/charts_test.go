@@ -123,6 +123,7 @@ func TestChartsDoNotMislead(t *testing.T) {
 	u.run("spacing is measured once, for every job", spacingIsShared)
 	u.run("long legends scroll", longLegends)
 	u.run("odd series", oddSeries)
+	u.run("events have gaps", eventsHaveGaps)
 }
 
 // writeOddSeries adds hosts whose scrape interval fell from 1m to 15s, hosts that ended yesterday, events that are 0
@@ -145,8 +146,30 @@ func writeOddSeries(body *strings.Builder, now time.Time) {
 		at := now.Truncate(time.Second).Add(-time.Duration(500+i/2*3000+i%2*100) * time.Millisecond)
 		fmt.Fprintf(body, "latency value=%d %d\n", i%2*100, at.UnixNano())
 	}
+	for _, second := range []int64{0, 30, 60, 330} {
+		for i, milli := range []int64{1000, 1100, 4000, 4100, 9000, 9100} {
+			at := time.UnixMilli((burstsBegin+second)*1000 + milli).UnixNano()
+			fmt.Fprintf(body, "bursts value=%d %d\ntraced,request=%[2]d value=%[1]d %[2]d\n", i%2*100, at)
+		}
+	}
 	for i := range 30 {
 		fmt.Fprintf(body, "failures,instance=h%02d value=%d %d\n", i, i/29, now.Add(-time.Minute).UnixNano())
+	}
+}
+
+const burstsBegin = 1_700_000_040
+
+// eventsHaveGaps draws events in 4 of 20 windows: those of one series, and those with a series each.
+func eventsHaveGaps(t *testing.T, u *user) {
+	t.Helper()
+	for _, name := range []string{"bursts", "traced"} {
+		search := fmt.Sprintf("metric=%s&agg=series_avg&window=30s&from=%d&to=%d", name, burstsBegin, burstsBegin+600)
+		for _, mode := range []string{"", "promql", "sql"} {
+			got := u.draw(search, mode).Values
+			if len(got) != 4 || slices.ContainsFunc(got, func(v float64) bool { return math.Abs(v-50) > 1e-9 }) {
+				t.Errorf("%s %s has %v, want 50 in four windows", name, mode, got)
+			}
+		}
 	}
 }
 
@@ -158,8 +181,7 @@ func oddSeries(t *testing.T, u *user) {
 	}
 	u.wantFlat("span=7d&metric=ended&agg=series_sum", "", 120, 0)
 	u.wantFlat("from=-29h&to=-21h&metric=ended_total&agg=series_rate", "", 3, 0.01)
-	// The windows at both ends are cut in half, so they hold whole pairs. An empty one would show the last value.
-	to := time.Now().Add(-5*time.Minute).Truncate(30*time.Second).Unix() + 15
+	to := time.Now().Add(-5 * time.Minute).Unix() // A whole second splits no pair of events.
 	u.wantFlat(fmt.Sprintf("from=%d&window=30s&metric=latency&agg=series_avg&to=%d", to-9*60, to), "", 50, 0)
 	if values := u.draw("metric=failures&agg=series_sum&by=instance", "").Values; !slices.Contains(values, 1) {
 		t.Error("the top 20 lack the only series above 0")

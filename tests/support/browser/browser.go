@@ -166,38 +166,11 @@ func (p *Page) Unnamed() (roles []string, err error) {
 	return roles, err
 }
 
-// Click clicks the first visible link or button with this text or label, as the mouse does. If the page moves or
-// replaces the control while the mouse is on its way, the stray click is canceled and Click tries again.
+// Click clicks the first visible link or button with this text or label, as the mouse does.
 func (p *Page) Click(label string) error {
 	path := control("button", label) + "|" + control("a", label) + "|" + control("summary", label)
-	aim := chromedp.Evaluate[bool](fmt.Sprintf(interceptClick, path))
-	click := again(chromedp.Click(path, chromedp.NodeVisible))
-	return p.do("click "+label, chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
-		missed, err := aim(ctx, t)
-		for missed && err == nil {
-			if _, err = click(ctx, t); err == nil {
-				missed, err = chromedp.Evaluate[bool]("window.clickPending === true")(ctx, t)
-			}
-		}
-		return err
-	}))
+	return p.do("click "+label, again(chromedp.Click(path, chromedp.NodeVisible)))
 }
-
-// interceptClick cancels clicks until one hits an element of an XPath, and keeps clickPending set until then.
-const interceptClick = `window.clickListener?.abort();
-window.clickListener = new AbortController();
-addEventListener("click", (event) => {
-	const found = document.evaluate(%q, document);
-	for (let control; (control = found.iterateNext()); ) {
-		if (control.contains(event.target)) {
-			window.clickPending = false;
-			return window.clickListener.abort();
-		}
-	}
-	event.preventDefault();
-	event.stopPropagation();
-}, { capture: true, signal: window.clickListener.signal });
-window.clickPending = true`
 
 // again repeats what found an element that the page replaced before it could be used.
 func again(step chromedp.Action[chromedp.Void]) chromedp.Action[chromedp.Void] {

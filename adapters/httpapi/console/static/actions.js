@@ -89,7 +89,7 @@ async function open(task) {
   };
   const { element, fail } = dialog({ title: task.title, action: task.run, onSubmit }, el("p", {}, task.text),
     fields.map(([name, [label]]) => field(label, inputs[name])),
-    el("div", { class: "row" }, el("pre", {}, command), copyButton(() => command.textContent)));
+    el("div", { class: "row" }, el("pre", { class: "command" }, command), copyButton(() => command.textContent)));
   element.addEventListener("input", showCommand);
   try {
     await task.load?.(inputs);

@@ -42,7 +42,7 @@ export class AlertChart {
     this.chart = new Chart({ onZoom, onBack: () => history.back() });
     this.chart.root.classList.add("small");
     this.names = el("div", { class: "names" });
-    this.root = el("div", {}, this.chart.root, this.names, this.note);
+    this.root = el("div", { class: "alert-chart" }, this.chart.root, this.names, this.note);
   }
 
   close() {

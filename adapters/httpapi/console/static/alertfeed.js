@@ -32,11 +32,11 @@ export class AlertFeed {
   #started = 0; // the number of polls
   #applied = 0;
   #loadedAt = 0;
+  #hostsDueAt = 0;
 
   constructor(signal) {
     this.#signal = signal;
     every(pollSeconds, signal, () => this.refresh());
-    every(hostsSeconds, signal, () => this.#loadHosts());
   }
 
   // subscribe calls listener after each change, and returns a function that ends that.
@@ -55,6 +55,7 @@ export class AlertFeed {
     const poll = ++this.#started;
     const [loaded, silences, report] = await Promise.allSettled([
       loadAlerts(signal), request("/api/v2/silences", { signal, deadline: 20 }), health({ signal, deadline: 20 }),
+      this.#loadHosts(),
     ]);
     if (poll < this.#applied) return; // it may predate a change that the page already shows
     this.#applied = poll;
@@ -86,14 +87,13 @@ export class AlertFeed {
     }
   }
 
+  // #loadHosts is part of a refresh, because a link that came later would move the rows below it. After a failure the
+  // page lacks only those links.
   async #loadHosts() {
-    try {
-      const path = "/api/v1/label/instance/values?match[]=node_uname_info";
-      this.hosts = new Set((await request(path, { signal: this.#signal })).data);
-    } catch {
-      return; // until the next attempt, the page lacks only links to a dashboard
-    }
-    this.#notify();
+    if (performance.now() < this.#hostsDueAt) return;
+    const path = "/api/v1/label/instance/values?match[]=node_uname_info";
+    this.hosts = new Set((await request(path, { signal: this.#signal, deadline: 3 })).data);
+    this.#hostsDueAt = performance.now() + 1000 * hostsSeconds;
   }
 
   // problems are the reasons why alerts may be missing from the list, or may not be delivered.

@@ -34,7 +34,7 @@ const viewOf = (parameters) => ({
 export function cardinality(main, parameters, signal) {
   const view = viewOf(parameters);
   const { metric, ended } = view;
-  const about = el("p", { class: "note" });
+  const about = el("p", { class: "note about" });
   const outcome = el("div", { class: "view outcome", role: "status", tabindex: -1 });
   const body = el("div", { class: "view loose" });
   let counts = null;
@@ -61,9 +61,10 @@ export function cardinality(main, parameters, signal) {
   }
   main.append(
     el("div", { class: "row apart" },
-      el("div", { class: "subject" }, el("a", { href: "#/metrics" }, "All metrics"), el("h1", {}, metric), about),
+      el("div", { class: "subject" }, el("a", { href: "#/metrics" }, "All metrics"), el("h1", {}, metric)),
       el("div", { class: "row" }, el("a", { href: chartAddress(metric) }, "Show in Explore"),
-        el("button", { type: "button", class: "quiet", onclick: () => remove(null, null) }, "Delete the metric…"))),
+        el("button", { type: "button", class: "quiet", onclick: () => remove(null, null) }, "Delete the metric…")),
+      about),
     outcome, body);
   fetchMetadata(signal, metric).then(
     (describe) => about.append(Object.values(describe(metric)).filter((text) => text !== "").join(" · ")),

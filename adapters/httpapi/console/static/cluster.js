@@ -11,7 +11,7 @@ const deadline = 10; // seconds
 
 export function cluster(main, query, signal) {
   const [problems, figures, replicas, archive, tasks] = Array.from({ length: 5 }, () => el("section"));
-  main.append(el("h1", {}, "Cluster"), problems, figures, replicas, archive, tasks);
+  main.append(el("h1", {}, "Cluster"), tasks, problems, figures, replicas, archive);
   figures.append(el("p", { class: "note" }, "Loading…"));
   watch(signal, () => {
     const { value, failure } = status.health;

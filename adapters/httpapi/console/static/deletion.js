@@ -16,7 +16,7 @@ export async function confirmDeletion(selection, signal, report) {
   }
   const [selector, ...rest] = selectors(selection);
   const preview = el("div", { class: "view", role: "status" },
-    el("p", { class: "note" }, "Counting the series and samples…"));
+    summary(selector, "Counting the series and samples…", "…"));
   const name = el("input", { name: "confirmation", autocomplete: "off", autocapitalize: "off", spellcheck: "false" });
   const confirmation = field(`This cannot be undone. To confirm, type ${selection.metric}`, name);
   let previewed = 0; // Unlike the response to the deletion, it includes native histograms.
@@ -47,7 +47,7 @@ export async function confirmDeletion(selection, signal, report) {
     confirmation);
   element.classList.add("deletion");
   const button = element.querySelector("[type=submit]");
-  confirmation.hidden = button.hidden = button.disabled = true;
+  name.disabled = button.disabled = true;
   const closed = new AbortController();
   element.addEventListener("close", () => closed.abort());
   signal.addEventListener("abort", close, { signal: closed.signal });
@@ -57,12 +57,12 @@ export async function confirmDeletion(selection, signal, report) {
     const { data } = await request(dryRun, { method: "POST", signal: closed.signal });
     const [goes, stays] = data.selectors;
     previewed = goes.samples;
-    preview.replaceChildren(summary(goes, stays));
+    preview.replaceChildren(summary(goes.selector, ...amounts(goes, stays)));
     if (goes.exact && goes.series === 0) return;
-    confirmation.hidden = button.hidden = button.disabled = false;
+    name.disabled = button.disabled = false;
     name.focus();
   } catch (failure) {
-    preview.replaceChildren();
+    preview.replaceChildren(summary(selector, "Unknown", "Unknown"));
     fail(new Error(`The dry run failed, and nothing was deleted: ${failure.message}`));
   }
 }
@@ -72,18 +72,23 @@ function titleOf({ metric, label, value }) {
   return `Delete the series of ${metric} with ${value === null ? "the label" : "one value of"} ${label}`;
 }
 
-// summary shows the dry runs for the selected series and, if there can be any, for the metric's others.
-function summary(goes, stays) {
+// amounts describes the dry runs for the selected series and, if there can be any, for the metric's others.
+function amounts(goes, stays) {
   const amount = ({ series, samples, exact }) => {
     if (series === 0) return exact ? "No series" : "An unknown number (counting took too long)";
     return `${counted(series, "series", exact)} with ${counted(samples, "sample", exact)}`;
   };
   const whole = stays === undefined || (stays.exact && stays.series === 0);
+  const staying = whole ? el("strong", {}, "Nothing of this metric") : `${amount(stays)} of this metric`;
+  return [el("strong", {}, amount(goes)), staying];
+}
+
+function summary(selector, going, staying) {
   const rows = [
-    ["Selector", el("code", {}, goes.selector)],
+    ["Selector", el("code", {}, selector)],
     ["Time range", "All time, including ended series and the archive"],
-    ["Will be deleted", el("strong", {}, amount(goes))],
-    ["Will stay", whole ? el("strong", {}, "Nothing of this metric") : `${amount(stays)} of this metric`],
+    ["Will be deleted", going],
+    ["Will stay", staying],
   ];
   return el("dl", {}, rows.flatMap(([term, text]) => [el("dt", {}, term), el("dd", {}, text)]));
 }

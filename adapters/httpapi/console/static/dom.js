@@ -82,6 +82,7 @@ export function dialog({ title, action, onSubmit }, ...children) {
   const say = (kind, content) => {
     note.className = kind;
     note.replaceChildren(...[content].flat());
+    note.scrollIntoView({ block: "nearest" });
   };
   const fail = (failure) => say("problem", failure.message);
   const close = () => element.close();
@@ -100,9 +101,10 @@ export function dialog({ title, action, onSubmit }, ...children) {
     button.ariaDisabled = null;
   };
   const element = el("dialog", { "aria-label": title, onclose: () => closed.abort() },
-    el("form", { onsubmit: submit }, el("h2", {}, title), ...children, note,
+    el("form", { onsubmit: submit }, el("h2", {}, title), ...children,
       el("div", { class: "row end" },
-        el("button", { type: "button", class: "quiet", onclick: close }, "Close"), onSubmit && button)));
+        el("button", { type: "button", class: "quiet", onclick: close }, "Close"), onSubmit && button),
+      note));
   closed.signal.addEventListener("abort", () => element.remove());
   document.body.append(element);
   element.showModal();

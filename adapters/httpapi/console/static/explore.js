@@ -70,10 +70,12 @@ class Explorer {
     this.command = el("code");
     this.csv = csvButton(() => this.view.exported(), () => (this.incomplete ? "part of " : "") + inWords(this.query));
     this.result = el("div", { class: "result" },
-      el("section", { class: "view" }, el("div", { class: "result-head" }, this.title, this.note, this.tabs),
+      el("section", { class: "view" },
+        el("div", { class: "result-head" }, this.title,
+          el("div", { class: "row result-actions" }, this.alertLinks, saveChartButton(() => this.query), this.csv),
+          this.tabs, this.note),
         this.warnings, this.problems, this.lines.root, this.instant.root),
-      el("div", { class: "row result-actions" }, this.lines.values, this.alertLinks,
-        saveChartButton(() => this.query), this.csv),
+      this.lines.values,
       el("details", { open: true }, el("summary", {}, "The same from a shell"),
         el("div", { class: "row" }, el("pre", {}, this.command), copyButton(() => this.command.textContent))));
     main.append(this.form, this.result);
@@ -161,6 +163,8 @@ class Explorer {
     const [outcome, ...untranslatable] = await Promise.all([view.run(query, signal), ...checks]);
     if (signal.aborted) return;
     const took = `${Math.round(performance.now() - began)}\u00a0ms`;
+    const problems = await explain(query, outcome, { form: this.form, suggestions, signal });
+    if (signal.aborted) return;
     this.fillDerived(outcome.results.flatMap(({ requests }) => requests), untranslatable);
     const responses = outcome.results.flatMap(({ response }) => response ?? []);
     const succeeded = outcome.results.some(({ failure }) => failure === undefined);
@@ -170,7 +174,6 @@ class Explorer {
     const remarks = responses.flatMap((response) => response.infos ?? []);
     const facts = succeeded ? [...view.facts(query, outcome), took, remarks[0]] : [];
     this.note.replaceChildren(el("span", { title: remarks.join("\n") }, facts.filter(Boolean).join(" · ")));
-    const problems = await explain(query, outcome, { form: this.form, suggestions, signal });
-    if (!signal.aborted) patch(this.problems, problems);
+    patch(this.problems, problems);
   }
 }

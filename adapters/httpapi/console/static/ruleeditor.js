@@ -58,9 +58,10 @@ class Editor {
     this.form.replaceChildren(el("h2", {}, stored ? `Edit ${nameOf(stored.rule)}` : "New rule"),
       state === this.fresh ? "" : el("div", { class: "row apart" }, el("p", { class: "note" }, "Not saved yet."),
         quiet("Discard my changes", () => this.discard())),
-      ...this.definition.root, this.place.root, this.inherited, this.warning, this.problem,
+      ...this.definition.root, this.place.root,
       el("div", { class: "row" }, this.button, quiet("Cancel", () => this.leave("")),
-        stored && quiet("Delete", () => this.confirmDelete())));
+        stored && quiet("Delete", () => this.confirmDelete())),
+      this.warning, this.problem, this.inherited);
     this.showPreview();
   }
 

@@ -41,7 +41,8 @@ function keyOf(selector, query) {
 
 // spacingOf returns what measureSpacing has found for a query: the interval in milliseconds, which is 0 if unknown,
 // whether samples come on a schedule (regular), whether their times deviate from it (jitter), and whether their values
-// do not look like those of a counter (notCounter).
+// do not look like those of a counter (notCounter). single means that it found several series and none with a second
+// sample, as with a tag for each event.
 export function spacingOf(query) {
   return widest(selectorsOf(query).map((selector) => cache.get(keyOf(selector, query))?.spacing ?? unknown));
 }
@@ -111,6 +112,7 @@ async function spacingAt(series, to) {
   // Few gaps may span an outage, so they count only if there is nothing better.
   const needed = lacking().length < series.length ? gapsWanted : 1;
   const spacings = [...gaps.values()].filter(({ length }) => length >= needed).map(spacingOfGaps);
+  if (spacings.length === 0) return { ...unknown, single: series.length > 1 };
   const regular = spacings.filter((spacing) => spacing.regular);
   if (2 * regular.length >= spacings.length) return widest(regular);
   return { ...spacings.sort((a, b) => a.interval - b.interval)[spacings.length >> 1], regular: false };
@@ -188,7 +190,7 @@ function rounded(ms) {
 // widest returns the spacing that suits all series. An interval that does not divide it is as bad as jitter.
 function widest(spacings) {
   const known = spacings.filter(({ interval }) => interval > 0);
-  if (known.length === 0) return unknown;
+  if (known.length === 0) return spacings[0] ?? unknown;
   const interval = Math.max(...known.map((spacing) => spacing.interval));
   const jitter = known.some((spacing) => spacing.jitter || interval % spacing.interval !== 0);
   const notCounter = known.some((spacing) => spacing.notCounter);

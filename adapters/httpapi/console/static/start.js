@@ -13,7 +13,8 @@ export async function hasMetrics(signal) {
 export function firstSample(main, signal, arrived) {
   const done = new AbortController();
   const waiting = AbortSignal.any([signal, done.signal]);
-  const progress = el("p", { role: "status" });
+  const state = () => el("span", { class: "state poor waiting" }, "Waiting for a sample…");
+  const progress = el("p", { role: "status" }, state());
   const problems = el("div");
   const page = waysIn("This cluster has no samples yet. The page continues by itself when the first one arrives.",
     progress, problems);
@@ -21,8 +22,7 @@ export function firstSample(main, signal, arrived) {
   // An invalid prometheus.yml may be why nothing arrives.
   watch(waiting, () => update(problems, problemList(status.health.value?.problems)));
   poll(1, waiting, () => hasMetrics(waiting), ({ value, failure }) => {
-    const state = el("span", { class: "state poor waiting" }, "Waiting for a sample…");
-    update(progress, failure ? el("span", { class: "problem" }, failure.message) : state);
+    update(progress, failure ? el("span", { class: "problem" }, failure.message) : state());
     if (!value) return;
     done.abort();
     page.remove();

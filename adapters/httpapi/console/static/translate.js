@@ -19,16 +19,17 @@ export function promqlOf(query) {
   const window = query.view && isAcrossSeries(query) ? "$__interval" : "$__window"; // a table has their last value
   const overWindow = (name) => `${name}(${selector}[${window}])`;
   const perSecond = (name) => across("sum", `${name}(${selector}[$__rate_interval])`);
-  const { interval, regular } = spacingOf(query);
+  const { interval, regular, single } = spacingOf(query);
+  const hasGaps = !query.view && !regular && (interval > 0 || single); // an event counts only in its own window
   const width = widthOf(windowOf(query));
   const wide = width >= 4 * interval;
   switch (agg) {
     case "series_sum": return across("sum", current(query));
     case "series_count": return across("count", current(query));
     case "series_avg":
-      if (wide && width > lookback) return across("avg", overWindow("avg_over_time"));
+      if (hasGaps || (wide && width > lookback)) return across("avg", overWindow("avg_over_time"));
       if ((regular || interval === 0) && width <= Math.max(lookback, interval)) return across("avg", current(query));
-      return across("avg", `${overWindow("avg_over_time")} or ${current(query)}`); // one event does not stand for all
+      return across("avg", `${overWindow("avg_over_time")} or ${current(query)}`); // one sample does not stand for all
     case "series_rate": return perSecond("rate");
     case "rate": case "increase": case "delta": // which need two samples in their range
       if (wide || query.view) return across("sum", overWindow(agg));
