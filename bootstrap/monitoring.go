@@ -61,6 +61,7 @@ func (n *Node) watchPrometheus() {
 	logger := n.logger.With().Str("options", monitoring.OptionPrometheus).Logger()
 	files := &config.Files{
 		Options: []string{monitoring.OptionPrometheus}, Paths: []string{n.config.PrometheusConfig}, More: n.setup.Named,
+		KeepEmptied: true,
 	}
 	files.Use = func(contents [][]byte) error {
 		if err := n.setup.Use(contents[0], files.Named(), contents[1:]); err != nil {
@@ -76,6 +77,7 @@ func (n *Node) watchPrometheus() {
 		return errors.Join(setup.Err, err)
 	}
 	n.setupFiles = files
+	n.reloader.OnReload(func(config.Config) error { n.setup.CountReload(); return nil })
 	if err := n.reloader.Watch(files); err != nil {
 		logger.Error().Err(err).Msg("a file cannot be used; the node starts without it")
 	}

@@ -66,7 +66,7 @@ func (n *Node) buildWebhook() (err error) {
 		return err
 	}
 	err = n.reloader.Watch(&config.Files{
-		Options: []string{monitoring.OptionTemplate}, Paths: []string{path},
+		Options: []string{monitoring.OptionTemplate}, Paths: []string{path}, KeepEmptied: true,
 		Use: func(contents [][]byte) error {
 			if err := n.webhook.UseTemplate(string(contents[0])); err != nil {
 				return err

@@ -128,7 +128,13 @@ func TestBrokenFilesKeepWhatWasRunning(t *testing.T) {
 	put("jobs/a.yml", "scrape_configs: [")
 	expect("jobs/a.yml: line 1")
 	put("jobs/a.yml", "scrape_config: []")
+	expect("jobs/a.yml: line 1: scrape_config is not supported; did you mean scrape_configs?")
+	put("jobs/a.yml", "jobs: []")
 	expect("expected scrape_configs")
+	for _, name := range []string{"jobs/a.yml", "rules.yml"} {
+		put(name, "")
+		expect(name + ": the file has become empty")
+	}
 	dangle("jobs/a.yml")
 	expect("jobs/a.yml: no such file")
 	dangle("rules.yml")

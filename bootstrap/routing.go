@@ -3,6 +3,7 @@ package bootstrap
 import (
 	"bytes"
 	"context"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/alertmanagers"
 	"github.com/raftmetrics/raftmetrics/adapters/notifier/router"
@@ -23,9 +24,12 @@ func (n *Node) watchRouting() {
 	}
 	n.routes.Trial = n.config.AlertTrial
 	err := n.reloader.Watch(&config.Files{
-		Options: []string{monitoring.OptionRouting}, Paths: []string{path},
+		Options: []string{monitoring.OptionRouting}, Paths: []string{path}, KeepEmptied: true,
 		More: func(content []byte) []string { return router.TemplateFiles(path, content) },
 		Use: func(contents [][]byte) error {
+			if slices.ContainsFunc(contents, func(content []byte) bool { return content == nil }) {
+				return nil // Load would read the template that Files has rejected.
+			}
 			digest := monitoring.Digest(string(bytes.Join(contents, []byte{0})))
 			return n.routes.Load(path, digest, n.externalURL(), n.slogger())
 		},

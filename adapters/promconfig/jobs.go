@@ -30,6 +30,7 @@ func (r *reader) addJobFile(f File) {
 }
 
 func (r *reader) readJobFile(f File) error {
+	r.file = f.Name
 	root, err := parseTree(f.Content)
 	if err != nil {
 		return err
@@ -38,10 +39,10 @@ func (r *reader) readJobFile(f File) error {
 	jobs, _ := take(root, "scrape_configs")
 	for i := 0; i < len(root.Content); i += 2 {
 		key := root.Content[i]
+		r.skipField(subject{part: target.PartFile, where: f.Name + ": "}, root, field{key.Line, key.Value})
 		if jobs == nil {
 			return fmt.Errorf("line %d: expected scrape_configs, found %s", key.Line, key.Value)
 		}
-		r.skipf("%s: line %d: %s is not supported", f.Name, key.Line, key.Value)
 	}
 	return r.addJobs(f.Name+": ", filepath.Dir(f.Path), jobs)
 }
@@ -96,6 +97,9 @@ func (r *reader) job(of subject, dir string, n *node) (*config.ScrapeConfig, err
 		return yaml.UnmarshalStrict(text, job)
 	})
 	if err != nil {
+		if len(n.Content) > 0 && !isList(n) && child(n, "job_name") == nil {
+			r.slip(of, fmt.Sprintf("line %d: a dash begins a job that has no job_name", n.Line))
+		}
 		return nil, err
 	}
 	if err := job.Validate(r.setup.Config.GlobalConfig); err != nil {

@@ -4,19 +4,21 @@ package promconfig
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/config"
-	"github.com/prometheus/prometheus/discovery"
 	_ "github.com/prometheus/prometheus/discovery/dns"  // for dns_sd_configs
 	_ "github.com/prometheus/prometheus/discovery/file" // for file_sd_configs
 	_ "github.com/prometheus/prometheus/discovery/http" // for http_sd_configs
+	"go.yaml.in/yaml/v2"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
@@ -37,12 +39,14 @@ type Setup struct {
 	// Failures are the configured jobs, Alertmanagers and files that cannot work as written.
 	Failures []target.Failure
 	// Err reports the invalid files of scrape_config_files and the invalid parts of alerting and otlp. Config keeps
-	// what they defined in the previous setup.
+	// what they defined in the previous setup. The first setup also reports its slips here.
 	Err error
 	// Digest is equal for files with equal names and contents, wherever they are. It is empty without a file.
 	Digest string
 	// Loaded is when the files were read.
 	Loaded time.Time
+	// Reloads counts the explicit reloads so far.
+	Reloads int
 
 	included map[string][]*config.ScrapeConfig // the jobs of scrape_config_files, by path
 }
@@ -64,7 +68,7 @@ var ignoredReasons = map[string]string{
 }
 
 // parse parses the configuration file at path and the files that it references. A job, an included file or an alerting
-// section that has become invalid keeps its version from previous.
+// section that has become invalid keeps its version from previous. A slip is an error, except in the first file.
 func parse(path string, content []byte, named []File, previous *Setup, logger *slog.Logger) (*Setup, error) {
 	root, err := parseTree(content)
 	if err != nil {
@@ -72,20 +76,12 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	}
 	r := &reader{
 		setup: &Setup{included: map[string][]*config.ScrapeConfig{}}, previous: previous,
-		dir: filepath.Dir(path), jobs: map[string]bool{},
+		dir: filepath.Dir(path), file: filepath.Base(path), jobs: map[string]bool{},
 	}
 	jobs, _ := take(root, "scrape_configs")
 	alerting, _ := take(root, "alerting")
 	otlp, _ := take(root, "otlp")
-	if n := child(child(child(root, "storage"), "tsdb"), "retention"); n != nil {
-		r.skipf("line %d: storage.tsdb.retention deletes nothing here: use RETENTION and RETENTION_SIZE for a new "+
-			"cluster, or raftmetrics retention set", n.Line)
-	}
-	for _, section := range ignoredSections {
-		if n, line := take(root, section); n != nil {
-			r.skipf("line %d: %s has no effect here%s", line, section, ignoredReasons[section])
-		}
-	}
+	r.skipSections(root)
 	c := &config.Config{}
 	err = r.decode(subject{part: target.PartFile}, root, func(text []byte) (err error) {
 		c, err = config.Load(string(text), logger)
@@ -111,6 +107,10 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 			r.addRuleFile(f)
 		}
 	}
+	if r.slips != nil && previous.Digest != "" {
+		return nil, r.slips
+	}
+	r.setup.Err = errors.Join(r.setup.Err, r.slips)
 	r.checkFiles(slices.Concat(c.RuleFiles, c.ScrapeConfigFiles), named)
 	c.ScrapeConfigFiles = nil // their jobs are in ScrapeConfigs
 	r.skipGlobals()
@@ -126,6 +126,8 @@ type reader struct {
 	previous *Setup
 	dir      string
 	jobs     map[string]bool // by name
+	file     string          // the name of the one that is being read
+	slips    error
 }
 
 func (r *reader) skipf(format string, args ...any) {
@@ -195,6 +197,24 @@ func (r *reader) checkFiles(patterns []string, named []File) {
 	}
 }
 
+// skipSections removes and reports ignoredSections. They are only decoded to find slips.
+func (r *reader) skipSections(root *node) {
+	if n := child(child(child(root, "storage"), "tsdb"), "retention"); n != nil {
+		r.skipf("line %d: storage.tsdb.retention deletes nothing here: use RETENTION and RETENTION_SIZE for a new "+
+			"cluster, or raftmetrics retention set", n.Line)
+	}
+	for f := range reflect.TypeFor[config.Config]().Fields() {
+		section, _, _ := strings.Cut(f.Tag.Get("yaml"), ",")
+		if slices.Contains(ignoredSections, section) && child(root, section) != nil {
+			n, line := take(root, section)
+			r.skipf("line %d: %s has no effect here%s", line, section, ignoredReasons[section])
+			_ = r.decode(subject{part: target.PartFile}, n, func(text []byte) error {
+				return yaml.UnmarshalStrict(text, reflect.New(f.Type).Interface())
+			})
+		}
+	}
+}
+
 // skipGlobals reports the fields of global that Prometheus supports and that have no effect here.
 func (r *reader) skipGlobals() {
 	global := r.setup.Config.GlobalConfig
@@ -233,8 +253,7 @@ func (r *reader) checkVariables(root *node) {
 	}
 }
 
-// decode decodes a part of a file, skipping unknown fields. An unknown kind of service discovery is recorded as a
-// failure.
+// decode decodes a part of a file, skipping unknown fields.
 func (r *reader) decode(of subject, n *node, decode func(text []byte) error) error {
 	for {
 		text, lines, err := render(n)
@@ -247,16 +266,13 @@ func (r *reader) decode(of subject, n *node, decode func(text []byte) error) err
 		}
 		unknown := unknownFields(err, lines)
 		if len(unknown) == 0 {
+			r.findSwallowed(of, n, child(n, "job_name"))
 			return explain(err, lines)
 		}
 		for _, f := range unknown {
+			r.skipField(of, n, f)
 			switch f.removeFrom(n) {
 			case removed:
-				if kind, ok := strings.CutSuffix(f.name, "_sd_configs"); ok {
-					r.fail(of, "line %d: %s is not supported%s", f.line, f.name, whyUnknown(kind))
-				} else {
-					r.skipf("%sline %d: %s is not supported", of.where, f.line, f.name)
-				}
 			case needed:
 				return fmt.Errorf("line %d: %s is not supported", f.line, f.name)
 			case missing:
@@ -264,17 +280,6 @@ func (r *reader) decode(of subject, n *node, decode func(text []byte) error) err
 			}
 		}
 	}
-}
-
-// whyUnknown returns the end of the message about an unknown kind of service discovery.
-func whyUnknown(kind string) string {
-	switch {
-	case slices.Contains(discovery.RegisteredConfigNames(), kind):
-		return " at this place; check its indentation"
-	case slices.Contains([]string{"kubernetes", "docker", "dockerswarm", "consul"}, kind): // of package plugins
-		return " by this program, which was built with the tag nosdplugins"
-	}
-	return ""
 }
 
 func (r *reader) nameOf(path string) string { return nameIn(r.dir, path) }

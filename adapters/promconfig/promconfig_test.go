@@ -123,6 +123,7 @@ func TestUnsupportedPartsAreSkipped(t *testing.T) {
 		`job "cloud", line 20: moon_sd_configs is not supported`,
 		`job "wrong", line 23: the job is skipped: `,
 		`job "node", line 25: the job is skipped: another one has its name`,
+		`job "drops", line 28: source_label is not supported; did you mean source_labels?`,
 		`job "drops", line 26: the job is skipped: line 28: source_label is not supported`,
 		`jobs/more.yml: job "like-node", line 4: the job is skipped: another one has its name`,
 		"there is no file gone.yml",

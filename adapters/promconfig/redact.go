@@ -19,18 +19,23 @@ const secret = "<secret>"
 func (s *Setup) Redacted() (string, error) {
 	c := *s.Config
 	c.Runtime, c.StorageConfig = config.RuntimeConfig{}, config.StorageConfig{} // their defaults have no effect here
-	var tree yaml.MapSlice
 	text, err := yaml.Marshal(&c)
 	if err == nil {
-		err = yaml.Unmarshal(text, &tree)
-	}
-	if err == nil {
-		text, err = yaml.Marshal(redact(tree, "", ""))
+		text, err = Redact(text)
 	}
 	if err != nil {
 		return "", fmt.Errorf("encode the configuration: %w", err)
 	}
 	return string(text), nil
+}
+
+// Redact hides what Redacted hides in a configuration or job that Prometheus has printed.
+func Redact(text []byte) ([]byte, error) {
+	var tree yaml.MapSlice
+	if err := yaml.Unmarshal(text, &tree); err != nil {
+		return nil, err
+	}
+	return yaml.Marshal(redact(tree, "", ""))
 }
 
 // redact hides the secrets in the value of a field, which is in the field parent.
@@ -50,6 +55,10 @@ func redact(value any, parent, field string) any {
 			}
 			if parent == "http_headers" && name == "values" {
 				v[i].Value = []string{secret}
+				continue
+			}
+			if field == "headers" { // of the sections that only Prometheus prints
+				v[i].Value = secret
 				continue
 			}
 			v[i].Value = redact(item.Value, field, name)

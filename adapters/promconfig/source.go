@@ -35,6 +35,7 @@ type Source struct {
 		content []byte // at the last call of Named
 		names   []string
 		paths   []string // last result of Named
+		reloads int
 	}
 }
 
@@ -135,6 +136,13 @@ func isAbsent(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
+// CountReload records that an operator has asked for the next Use.
+func (s *Source) CountReload() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.reloads++
+}
+
 // Use applies a configuration file with this content, and the files that Named returned for it. A nil content marks an
 // unreadable file, whose last version stays in use. An error names the line and leaves the setup unchanged.
 func (s *Source) Use(content []byte, paths []string, contents [][]byte) error {
@@ -152,6 +160,7 @@ func (s *Source) Use(content []byte, paths []string, contents [][]byte) error {
 	next.Loaded = time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	next.Reloads = s.mu.reloads
 	s.mu.file = next
 	s.changeLocked()
 	return nil

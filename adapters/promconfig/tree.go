@@ -124,22 +124,17 @@ var (
 	quotedValue = regexp.MustCompile("`[^`]*`")
 )
 
-// unknownFields returns the unknown fields that made decoding fail, or nil if there are other errors.
+// unknownFields returns the unknown fields that made decoding fail.
 func unknownFields(err error, lines map[int]int) (fields []field) {
 	typeErr, ok := errors.AsType[*yaml2.TypeError](err)
 	if !ok {
 		return nil
 	}
 	for _, text := range typeErr.Errors {
-		m := unknownField.FindStringSubmatch(text)
-		if m == nil {
-			return nil
+		if m := unknownField.FindStringSubmatch(text); m != nil {
+			line, _ := strconv.Atoi(m[1]) // They are digits.
+			fields = append(fields, field{lines[line], m[2]})
 		}
-		line, err := strconv.Atoi(m[1])
-		if err != nil {
-			return nil
-		}
-		fields = append(fields, field{lines[line], m[2]})
 	}
 	return fields
 }

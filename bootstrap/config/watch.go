@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 )
 
 const (
@@ -33,10 +35,13 @@ type Files struct {
 	Use func(contents [][]byte) error
 	// AtRestart means that Use only validates the contents, which take effect at the next start.
 	AtRestart bool
+	// KeepEmptied makes polling treat a file that has become empty as unreadable. A reload applies it.
+	KeepEmptied bool
 	// rejected is why the files cannot be used as they are now; nil if they can.
 	rejected atomic.Pointer[error]
 
 	named      []string          // the further files that were read last
+	filled     map[string]bool   // the paths that were not empty when they were last applied
 	used, seen [sha256.Size]byte // digests of the contents last applied or rejected, and last polled
 }
 
@@ -45,6 +50,9 @@ func (w *Files) read() (contents [][]byte, digest [sha256.Size]byte, err error) 
 	sum := sha256.New()
 	add := func(path, option string) {
 		content, readErr := readSmall(path)
+		if readErr == nil && w.KeepEmptied && w.filled[path] && yamlhint.IsEmpty(content) {
+			readErr = fmt.Errorf("%s: %w", path, yamlhint.ErrEmptied)
+		}
 		if readErr != nil {
 			content, err = nil, errors.Join(err, fmt.Errorf("%s: %w", option, readErr))
 		}
@@ -70,6 +78,7 @@ func (w *Files) read() (contents [][]byte, digest [sha256.Size]byte, err error) 
 
 // load uses the files as they are.
 func (w *Files) load() error {
+	w.filled = map[string]bool{}
 	contents, digest, err := w.read()
 	w.used, w.seen = digest, digest
 	return w.apply(contents, err)
@@ -77,6 +86,9 @@ func (w *Files) load() error {
 
 // apply passes the contents to Use, unless one of Paths could not be read, and records the error.
 func (w *Files) apply(contents [][]byte, err error) error {
+	for i, path := range slices.Concat(w.Paths, w.named)[:len(contents)] {
+		w.filled[path] = contents[i] == nil || !yamlhint.IsEmpty(contents[i])
+	}
 	if err == nil {
 		err = w.Use(contents)
 	} else if len(contents) > len(w.Paths) { // Named files are only read after all of paths.

@@ -54,3 +54,29 @@ func TestWatchedFiles(t *testing.T) {
 	f(false, "2", "")
 	f(true, "2", "")
 }
+
+func TestEmptiedFileNeedsAReload(t *testing.T) {
+	for keep, want := range map[bool]string{true: "a: b", false: "# generated\n"} {
+		path, used := filepath.Join(t.TempDir(), "a"), ""
+		w := &Files{Options: []string{"A"}, Paths: []string{path}, KeepEmptied: keep}
+		w.Use = func(contents [][]byte) error { used = string(contents[0]); return nil }
+		rewrite(t, path, "a: b")
+		if err := w.load(); err != nil {
+			t.Fatal(err)
+		}
+		rewrite(t, path, "# generated\n")
+		for range 4 {
+			_, _ = w.poll()
+		}
+		if used != want || (w.Err() != nil) != keep {
+			t.Errorf("polling uses %q (%v), want %q", used, w.Err(), want)
+		}
+		_ = w.load()
+		for range 4 {
+			_, _ = w.poll()
+		}
+		if used != "# generated\n" || w.Err() != nil {
+			t.Errorf("a reload uses %q (%v)", used, w.Err())
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/format/spelling"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -178,33 +179,6 @@ func (a aggregateResponse) hasTag(key string) bool {
 }
 
 // nearest returns the name with the smallest edit distance to text, or "" if none is close.
-func nearest(text string, names []string) (near string) {
-	least := max(2, len(text)/3) + 1
-	for _, name := range names {
-		if n := editDistance(strings.ToLower(text), strings.ToLower(name)); n < least {
-			near, least = name, n
-		}
-	}
-	return near
-}
-
-// editDistance returns the Levenshtein distance between a and b, in bytes.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			change := diagonal
-			if a[i] != b[j] {
-				change++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(change, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
+func nearest(text string, names []string) string {
+	return spelling.Nearest(text, names, max(2, len(text)/3))
 }

@@ -11,9 +11,17 @@ import (
 )
 
 var (
+	emptyFile   = regexp.MustCompile(`\A(\s|\x{feff}|---|#.*(\n|\z))*\z`)
 	placeholder = regexp.MustCompile(`\$\{[A-Za-z_]\w*(:?[-?][^}]*)?\}`)
 	secretField = regexp.MustCompile(`(?i)(password|secrets?|token|key|credentials|url|username|authorization|values)$`)
 )
+
+// ErrEmptied is why a file that has become empty is not applied automatically: its generator may have failed.
+var ErrEmptied = errors.New("the file has become empty, so its last content stays in use; " +
+	"if that is intended, reload with SIGHUP or POST /-/reload")
+
+// IsEmpty reports whether a file has nothing but comments and white space.
+func IsEmpty(content []byte) bool { return emptyFile.Match(content) }
 
 // FurtherDocument describes the first YAML document with content after the first one, which Prometheus ignores, or
 // returns "".

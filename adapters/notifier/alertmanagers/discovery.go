@@ -60,6 +60,7 @@ func (s *Sender) applySetup(
 		sets, where[one.name] = append(sets, one), c.ServiceDiscoveryConfigs
 	}
 	discoveries.Use(ctx, where)
+	discoveries.SetReloads(current.Reloads)
 	s.expect(current.WantsAlertmanager())
 	var groups map[string][]*targetgroup.Group // nil until a discovery has a result
 	for {

@@ -17,6 +17,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/discovery"
 	"github.com/prometheus/prometheus/discovery/targetgroup"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 )
 
 const (
@@ -35,6 +37,7 @@ type Finder struct {
 	sources []*source
 	running sync.WaitGroup
 	timer   *time.Timer
+	reloads int
 
 	mu struct {
 		sync.Mutex       // also guards the groups and failures of sources
@@ -88,7 +91,7 @@ func (f *Finder) subscribe(ctx context.Context, set string, config discovery.Con
 	ctx, stop := context.WithCancel(ctx)
 	s := &source{
 		finder: f, config: config, name: set, sets: map[string]bool{set: true}, stop: stop,
-		groups: map[string]*targetgroup.Group{},
+		groups: map[string]*targetgroup.Group{}, held: map[string]bool{},
 	}
 	f.sources = append(f.sources, s)
 	f.running.Go(func() { s.run(ctx) })
@@ -99,6 +102,10 @@ func (f *Finder) update(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change()
+	f.announceLocked()
+}
+
+func (f *Finder) announceLocked() {
 	if !f.mu.announced {
 		f.mu.announced = true
 		f.timer.Reset(max(debounce, time.Until(f.mu.pausedUntil)))
@@ -111,9 +118,13 @@ func (f *Finder) Failures() map[string]error {
 	defer f.mu.Unlock()
 	failures := map[string]error{}
 	for _, s := range f.sources {
+		failure := s.failure
+		if held := slices.Sorted(maps.Keys(s.held)); len(held) > 0 {
+			failure = fmt.Errorf("%s: %w", fileOf(held[0]), yamlhint.ErrEmptied)
+		}
 		for set := range s.sets {
-			if s.failure != nil && failures[set] == nil {
-				failures[set] = fmt.Errorf("%s_sd_configs: %w", s.config.Name(), s.failure)
+			if failure != nil && failures[set] == nil {
+				failures[set] = fmt.Errorf("%s_sd_configs: %w", s.config.Name(), failure)
 			}
 		}
 	}

@@ -1,11 +1,11 @@
 package finder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -39,6 +39,7 @@ type source struct {
 	stop   context.CancelFunc
 
 	groups  map[string]*targetgroup.Group // by their Source
+	held    map[string]bool               // the groups whose files have become empty
 	failure error
 }
 
@@ -59,13 +60,19 @@ func (s *source) attempt(ctx context.Context, failures int) int {
 		stop()
 		drain(updates, ended)
 	}()
-	var recovered, retry <-chan time.Time
+	var recovered, retry, recheck <-chan time.Time
 	if _, isFile := s.config.(*file.SDConfig); isFile {
 		recovered = time.After(recoveredAfter) // It delivers nothing if no file matches.
+		recheck = time.After(2 * recoveredAfter)
 	}
 	delivered := map[string]bool{}
 	for {
 		select {
+		case <-recheck:
+			recheck = nil
+			if s.release() {
+				recheck = time.After(recoveredAfter)
+			}
 		case <-ctx.Done():
 			return failures
 		case <-retry:
@@ -90,6 +97,7 @@ func (s *source) attempt(ctx context.Context, failures int) int {
 			}
 			catchingUp := s.redelivers(groups, delivered)
 			s.finder.update(func() { s.apply(groups, delivered) })
+			recheck = cmp.Or(recheck, time.After(debounce))
 			errs.put(missingFile(s.config))
 			if (recovered == nil || catchingUp) && retry == nil && supervisors[s.config.Name()] == nil {
 				recovered = time.After(recoveredAfter)
@@ -159,6 +167,8 @@ func drain(updates <-chan []*targetgroup.Group, ended <-chan struct{}) {
 // redelivers reports whether an update has a group that so far only earlier discoverers delivered. More may follow, as
 // Consul delivers one service at a time.
 func (s *source) redelivers(groups []*targetgroup.Group, delivered map[string]bool) bool {
+	s.finder.mu.Lock()
+	defer s.finder.mu.Unlock()
 	return slices.ContainsFunc(groups, func(g *targetgroup.Group) bool {
 		return g != nil && s.groups[g.Source] != nil && !delivered[g.Source]
 	})
@@ -170,10 +180,11 @@ func (s *source) apply(groups []*targetgroup.Group, delivered map[string]bool) {
 		switch {
 		case g == nil:
 		case len(g.Targets) == 0:
-			delete(s.groups, g.Source)
+			s.remove(g.Source)
 			delete(delivered, g.Source)
 		default:
 			s.groups[g.Source], delivered[g.Source] = g, true
+			delete(s.held, g.Source)
 		}
 	}
 }
@@ -185,7 +196,11 @@ func (s *source) recover(delivered map[string]bool) {
 	}
 	s.finder.update(func() {
 		s.failure = nil
-		maps.DeleteFunc(s.groups, func(name string, _ *targetgroup.Group) bool { return !delivered[name] })
+		for group := range s.groups {
+			if !delivered[group] {
+				s.remove(group)
+			}
+		}
 	})
 }
 

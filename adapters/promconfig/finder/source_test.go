@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/discovery"
 	"github.com/prometheus/prometheus/discovery/file"
 	"github.com/prometheus/prometheus/discovery/targetgroup"
@@ -146,5 +147,41 @@ func TestRefreshIntervalOfZero(t *testing.T) {
 	err := firstFailure(t, &file.SDConfig{Files: []string{filepath.Join(t.TempDir(), "*.yml")}})
 	if !strings.Contains(err.Error(), "refresh_interval is 0") {
 		t.Errorf("got %v, want the field named", err)
+	}
+}
+
+func TestEmptiedFileKeepsItsTargets(t *testing.T) {
+	t.Parallel()
+	f, err := finder.New(slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	path := filepath.Join(t.TempDir(), "targets.yml")
+	put := func(text string) {
+		if err := errors.Join(os.WriteFile(path+"~", []byte(text), 0o600), os.Rename(path+"~", path)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	await := func(groups int, fails bool) {
+		t.Helper()
+		for deadline := time.After(time.Minute); len(f.Groups()["job"]) != groups || (len(f.Failures()) > 0) != fails; {
+			select {
+			case <-f.Updates():
+			case <-deadline:
+				t.Fatalf("groups %v, failures %v", f.Groups(), f.Failures())
+			}
+		}
+	}
+	put("[]")
+	config := &file.SDConfig{Files: []string{path}, RefreshInterval: model.Duration(time.Second)}
+	f.Use(t.Context(), map[string]discovery.Configs{"job": {config}})
+	for _, confirm := range []func(){func() { put("[]") }, func() { f.SetReloads(1) }} {
+		put("- targets: [a]")
+		await(1, false)
+		put("")
+		await(1, true)
+		confirm()
+		await(0, false)
 	}
 }
