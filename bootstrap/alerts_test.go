@@ -67,6 +67,7 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsMatchersOutdated":   {`raftmetrics_rules_outdated_matchers`: 1},
 	"RaftMetricsRulesFail":          {`raftmetrics_rules_failures_total`: 60},
 	"RaftMetricsTargetsDown":        {`raftmetrics_targets{health="down"}`: 3},
+	"RaftMetricsLoopbackTargets":    {`raftmetrics_loopback_targets`: 1},
 	"RaftMetricsMixedVersions":      {`raftmetrics_build_info{version="another"}`: 1},
 	"RaftMetricsSlowDisk": {
 		`raftmetrics_replication_log_sync_seconds_bucket{le="5"}`:    1e6,

@@ -45,6 +45,7 @@ func (m *member) showMonitoring() {
 	t.Watch(telemetry.RulesOutdated, m.monitoring.matchers.Count)
 	t.Watch(telemetry.MonitoringUnassigned, i.UnassignedTasks)
 	t.Watch(telemetry.MonitoringDiffers, i.SettingsDiffer)
+	t.Watch(telemetry.TargetsLoopback, func() float64 { return float64(len(m.monitoring.scraper.LoopbackTargets())) })
 	t.WatchEach(telemetry.Targets, telemetry.Counts(i.TargetsByHealth))
 	t.WatchEach(telemetry.ConfigFailures, telemetry.Counts(i.FailuresByPart))
 	t.WatchWebhook(m.monitoring.notifying.notifier.QueueStatus)
@@ -83,6 +84,7 @@ func (l localStatus) Status() ownership.Status {
 			monitoring.OptionRouting:    n.routes.Digest(),
 			monitoring.OptionWebhook:    monitoring.Digest(string(n.config.AlertWebhook)),
 			monitoring.OptionHeartbeat:  monitoring.Digest(string(n.config.AlertHeartbeat)),
+			health.SettingLoopback:      health.NameTargets(l.monitor.scraper.LoopbackTargets()),
 		},
 		Rejected: n.reloader.IsRejected(monitoring.OptionPrometheus) ||
 			n.reloader.IsRejected(monitoring.OptionTemplate),

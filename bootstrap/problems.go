@@ -46,6 +46,7 @@ func (n *Node) checks() []health.Check {
 		{Code: "targets_down", After: downAfter, Informational: true, Find: n.inspect(
 			(*monitoring.Inspector).TargetsDown,
 		)},
+		{Code: "targets_loopback", Find: n.inspect((*monitoring.Inspector).LoopbackTargets)},
 		{Code: "prometheus_differs", After: setupAfter, Find: n.inspect((*monitoring.Inspector).PrometheusDiffers)},
 		{Code: "receivers_differ", After: setupAfter, Find: n.inspect((*monitoring.Inspector).ReceiversDiffer)},
 		{Code: "monitoring_unassigned", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).Unassigned)},

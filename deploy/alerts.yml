@@ -175,6 +175,11 @@ groups:
         expr: raftmetrics_rules_outdated_matchers > 0
         labels: {severity: warning}
         annotations: {summary: "rules or routes on {{ $labels.instance }} miss series by their le or quantile; GET /health says which"}
+      - alert: RaftMetricsLoopbackTargets
+        expr: max by (job) (raftmetrics_loopback_targets) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "the series of loopback targets change machines at a failover; GET /health names them"}
       - alert: RaftMetricsTargetsDown
         expr: raftmetrics_targets{health="down"} > 0
         for: 5m

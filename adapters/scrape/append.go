@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -104,12 +105,10 @@ var skimmed = sync.Pool{New: func() any { return new([]float64) }}
 func (a *response) parse(body []byte, contentType string) error {
 	job := a.job.config
 	p, err := textparse.New(body, contentType, labels.NewSymbolTable(), textparse.ParserOptions{
-		IgnoreNativeHistograms: !a.flag("__scrape_native_histograms__",
-			job.ScrapeNativeHistogramsEnabled()),
-		ConvertClassicHistogramsToNHCB: a.convertsHistograms(),
-		KeepClassicOnClassicAndNativeHistograms: a.flag("__always_scrape_classic_histograms__",
-			job.AlwaysScrapeClassicHistogramsEnabled()),
-		FallbackContentType: job.ScrapeFallbackProtocol.HeaderMediaType(),
+		IgnoreNativeHistograms:                  !a.flag(nativeLabel, job.ScrapeNativeHistogramsEnabled()),
+		ConvertClassicHistogramsToNHCB:          a.convertsHistograms(),
+		KeepClassicOnClassicAndNativeHistograms: a.flag(classicLabel, job.AlwaysScrapeClassicHistogramsEnabled()),
+		FallbackContentType:                     job.ScrapeFallbackProtocol.HeaderMediaType(),
 	})
 	if p == nil {
 		return err
@@ -391,16 +390,13 @@ func checkLabels(job *config.ScrapeConfig, ls labels.Labels) error {
 
 // convertsHistograms reports whether classic histograms are converted to native ones.
 func (f *activeTarget) convertsHistograms() bool {
-	return f.flag("__convert_classic_histograms_to_nhcb__", f.job.config.ConvertClassicHistogramsToNHCBEnabled())
+	return f.flag(convertLabel, f.job.config.ConvertClassicHistogramsToNHCBEnabled())
 }
 
 // flag returns a setting of the job, which a target label may override.
 func (f *activeTarget) flag(label string, of bool) bool {
-	switch f.target.GetValue(label) {
-	case "true":
-		return true
-	case "false":
-		return false
+	if value, err := strconv.ParseBool(f.target.GetValue(label)); err == nil {
+		return value
 	}
 	return of
 }

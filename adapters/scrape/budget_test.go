@@ -54,7 +54,7 @@ func TestBodiesOfAnyLength(t *testing.T) {
 // TestSeriesOfOtherWritersAreNotInherited has a scrape that reported one series.
 func TestSeriesOfOtherWritersAreNotInherited(t *testing.T) {
 	f := someTarget(t, "", "host:1")
-	for names, want := range map[string]int{"up a": 3, "up a pushed": 0} {
+	for names, want := range map[string]int{"up a": 3, "up a pushed": 2} {
 		var samples promql.Vector
 		for name := range strings.FieldsSeq(reportKept + " " + names) {
 			ls := labels.FromStrings("__name__", name, "instance", "host:1", "job", "a")

@@ -37,8 +37,6 @@ type cache struct {
 	bytes int64
 	// overflowed is set if the current response exceeded the budget, so that its series are evicted.
 	overflowed bool
-	// former are the series of an earlier configuration of the target. Those that do not reappear are stale.
-	former []*cacheEntry
 }
 
 // cacheEntry is a series of a target.
@@ -184,29 +182,5 @@ func (c *cache) finish(complete bool) (gone []*cacheEntry) {
 	if complete && len(c.series) > 0 && c.added > len(c.series)/addedDivisor {
 		c.compact()
 	}
-	if complete && c.former != nil {
-		here := make(map[storage.SeriesRef]bool, len(c.series))
-		for _, k := range c.series {
-			here[k.ref] = true
-		}
-		for _, k := range c.former {
-			if !here[k.ref] {
-				gone = append(gone, k)
-			}
-		}
-		c.former = nil
-	}
 	return gone
-}
-
-// successor returns the cache for a new configuration of the target.
-func (c *cache) successor() *cache {
-	next := newCache()
-	next.former = append(next.former, c.former...)
-	for _, k := range c.series {
-		if k.tracked {
-			next.former = append(next.former, k)
-		}
-	}
-	return next
 }

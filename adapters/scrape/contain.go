@@ -24,11 +24,6 @@ func (s *Scraper) logPanic(subject string, err error) error {
 	return panics.ErrPanic
 }
 
-// goMarkStale runs work on stale markers in a goroutine. If it panics, the series expire with the lookback.
-func (s *Scraper) goMarkStale(do func()) {
-	s.running.Go(func() { _ = s.contain("stale markers", func() error { do(); return nil }) })
-}
-
 // commitAll is the storage's CommitAll. A panic that it does not attribute to one appender fails all of them.
 func (s *Scraper) commitAll(appenders []storage.AppenderV2) (errs []error) {
 	if err := s.contain("commit", func() error { errs = s.c.Storage.CommitAll(appenders); return nil }); err != nil {
@@ -47,8 +42,9 @@ func (l *loop) run(ctx, store context.Context) {
 	for ctx.Err() == nil {
 		if err := l.s.contain(l.url, func() error { l.followSchedule(ctx, store); return nil }); err != nil {
 			now := l.s.now()
+			l.former = l.stored()
 			l.cache = newCache()
-			l.done = slotAt(l.hash, l.interval, now)
+			l.done = now
 			l.recordScrape(now, 0, counts{}, err)
 		}
 	}

@@ -26,8 +26,9 @@ import (
 // fixture is a scraper that runs until its test ends.
 type fixture struct {
 	*scrape.Scraper
-	t  *testing.T
-	to *recordingStorage
+	t      *testing.T
+	to     *recordingStorage
+	source *promconfig.Source
 }
 
 // jobOf returns a job j with further settings, whose one instance i is served by handler.
@@ -44,10 +45,8 @@ func start(t *testing.T, jobs string, changes ...func(*scrape.Config)) *fixture 
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
 	source := promconfig.NewSource(filepath.Join(t.TempDir(), "prometheus.yml"), logger)
-	if err := source.Use([]byte("global: {scrape_interval: 500ms}\nscrape_configs: ["+jobs+"]"), nil, nil); err != nil {
-		t.Fatal(err)
-	}
-	r := &fixture{t: t, to: newRecordingStorage()}
+	r := &fixture{t: t, to: newRecordingStorage(), source: source}
+	r.use(jobs)
 	c := scrape.Config{
 		Setup: source, Storage: appenders(r.to.inSlot), History: history{}, Logger: logger,
 		Clock: states.Clock{}, Cluster: testCluster{},
@@ -65,6 +64,15 @@ func start(t *testing.T, jobs string, changes ...func(*scrape.Config)) *fixture 
 		}
 	})
 	return r
+}
+
+// use replaces the jobs.
+func (r *fixture) use(jobs string) {
+	r.t.Helper()
+	text := "global: {scrape_interval: 500ms}\nscrape_configs: [" + jobs + "]"
+	if err := r.source.Use([]byte(text), nil, nil); err != nil {
+		r.t.Fatal(err)
+	}
 }
 
 func (r *fixture) await(what string, holds func() bool) {

@@ -2,16 +2,64 @@ package scrape
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
-	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
+
+// lookbackFloor is how far back a node looks for the last scrapes of targets with short intervals.
+const lookbackFloor = 5 * time.Minute
+
+// History reads the stored results of earlier scrapes. Its methods may be called concurrently, and time out.
+type History interface {
+	// LastScrapes returns the last scrape by any node within lookback before a time, for each target whose up series is
+	// not stale, keyed by its labels. The newest scrapes may be missing.
+	LastScrapes(ctx context.Context, at time.Time, lookback time.Duration) (map[string]Scrape, error)
+	// SamplesAt returns the samples of a PromQL selector at exactly this millisecond, without the results of rules.
+	SamplesAt(ctx context.Context, selector string, at time.Time) (prom.Vector, error)
+	// SeriesIn returns the series of a selector that have a sample after one time and up to another.
+	SeriesIn(ctx context.Context, selector string, after, until time.Time) ([]labels.Labels, error)
+}
+
+// Scrape is a stored scrape.
+type Scrape struct {
+	At     time.Time
+	Failed bool
+}
+
+// lookback returns how far back to look for the target's last scrape, allowing for a missed one.
+func (f *activeTarget) lookback() time.Duration { return max(lookbackFloor, 3*f.interval) }
+
+func lookbackOf[T interface{ lookback() time.Duration }](targets []T) (longest time.Duration) {
+	for _, f := range targets {
+		longest = max(longest, f.lookback())
+	}
+	return longest
+}
+
+// selectorOf returns a PromQL selector for the jobs and instances of some series, which may lack both.
+func selectorOf(series seriesSet) string {
+	anyOf := func(name string) string {
+		values := map[string]bool{}
+		for _, ls := range series {
+			values[regexp.QuoteMeta(ls.Get(name))] = true
+		}
+		return strings.Join(slices.Sorted(maps.Keys(values)), "|")
+	}
+	return fmt.Sprintf(`{__name__=~".+",job=~%q,instance=~%q}`, anyOf(model.JobLabel), anyOf(model.InstanceLabel))
+}
 
 // Rules identifies the series that have a target's labels but are written by rules.
 type Rules interface {
@@ -33,14 +81,14 @@ func NewHistory(queries inbound.Queries, rules Rules) History {
 // LastScrapes does not wait for leaders, because some shards have none right after a failure.
 func (h storedHistory) LastScrapes(
 	ctx context.Context, at time.Time, lookback time.Duration,
-) (map[string]time.Time, error) {
-	const ifUp = "timestamp(" + target.HealthMetric + ") * " + target.HealthMetric
+) (map[string]Scrape, error) {
+	const signedTime = "timestamp(up) * (2 * (up != bool 0) - 1)"
 	q := promql.Query{
-		Text: ifUp, Start: at, End: at, Lookback: lookback, Requirement: consistency.Of(consistency.None),
+		Text: signedTime, Start: at, End: at, Lookback: lookback, Requirement: consistency.Of(consistency.None),
 	}
-	found := map[string]time.Time{}
+	found := map[string]Scrape{}
 	err := h.each(ctx, q, func(s prom.Sample) {
-		found[s.Metric.String()] = time.UnixMilli(int64(s.F*1000 + 0.5))
+		found[s.Metric.String()] = Scrape{At: time.UnixMilli(int64(math.Abs(s.F)*1000 + 0.5)), Failed: s.F < 0}
 	})
 	return found, err
 }
@@ -54,6 +102,16 @@ func (h storedHistory) SamplesAt(ctx context.Context, selector string, at time.T
 		if !ofRules[s.Metric.Get(model.MetricNameLabel)] {
 			found = append(found, prom.Sample{Metric: s.Metric, F: s.F})
 		}
+	})
+	return found, err
+}
+
+// SeriesIn also returns the series that have become stale again.
+func (h storedHistory) SeriesIn(ctx context.Context, selector string, after, until time.Time) ([]labels.Labels, error) {
+	text := fmt.Sprintf("last_over_time(%s[%dms])", selector, until.UnixMilli()-after.UnixMilli())
+	var found []labels.Labels
+	err := h.each(ctx, promql.Query{Text: text, Start: until, End: until}, func(s prom.Sample) {
+		found = append(found, s.Metric)
 	})
 	return found, err
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -32,17 +33,16 @@ type loop struct {
 	memory  reservation
 	cache   *cache
 	report  *report
+	former  seriesSet     // what the target stored under earlier settings, until the next scrape
 	body    *bytes.Buffer // during a scrape
 
 	discovered uint64 // the hash of the labels before relabeling; only Scraper.Run uses it
 
-	done     time.Time     // the newest slot that needs no further scrape
+	done     time.Time     // a time in the newest slot that needs no further scrape
+	scraped  bool          // at least once
 	pending  chan struct{} // holds an item per pending commit
 	released chan struct{} // signaled when a commit is done
 	ended    chan struct{} // closed after the last scrape
-
-	inherited chan []labels.Labels // gets the series of the previous owner's last scrape, at most once
-	firstAt   int64                // the timestamp of this loop's first scrape, in milliseconds
 
 	mu struct {
 		sync.Mutex
@@ -55,7 +55,6 @@ func newLoop(s *Scraper, f *activeTarget) *loop {
 	l := &loop{
 		activeTarget: f, s: s, memory: reservation{of: &s.budget}, cache: newCache(), report: newReport(f),
 		pending: make(chan struct{}, commitsMax), released: make(chan struct{}, 1), ended: make(chan struct{}),
-		inherited: make(chan []labels.Labels, 1),
 	}
 	b := labels.NewBuilder(labels.EmptyLabels())
 	l.mu.status = target.Status{
@@ -86,20 +85,15 @@ func (l *loop) followSchedule(ctx, store context.Context) {
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		now := l.s.now()
-		if slot := slotAt(l.hash, l.interval, now); !slot.Equal(l.done) {
+		slot := slotAt(l.hash, l.interval, now)
+		if !slot.Equal(slotAt(l.hash, l.interval, l.done)) {
 			l.scrape(ctx, store)
 			continue
 		}
-		timer.Reset(max(l.done.Add(l.interval).Sub(now), time.Millisecond))
-		inherited := l.inherited
-		if l.firstAt == 0 {
-			inherited = nil // Only a scrape shows which of them are stale.
-		}
+		timer.Reset(max(slot.Add(l.interval).Sub(now), time.Millisecond))
 		select {
 		case <-ctx.Done():
 		case <-timer.C:
-		case series := <-inherited:
-			l.markInherited(store, series)
 		}
 	}
 }
@@ -117,10 +111,12 @@ func (l *loop) scrape(ctx, store context.Context) {
 	}()
 	began, now := time.Now(), l.s.now()
 	due := slotAt(l.hash, l.interval, now)
-	batch := l.s.rounds.join(due)
+	left := due.Add(l.interval).Sub(now)
+	start := due.Add(now.Sub(due).Truncate(jitterMax)) // Late scrapes share their writes, too.
+	batch := l.s.rounds.join(start)
 	defer batch.leave()
 	l.body = l.s.takeBody()
-	contentType, bodyMemory, err := l.fetch(ctx)
+	contentType, bodyMemory, err := l.fetch(ctx, began.Add(min(l.timeout, left)))
 	defer func() { // a target keeps no memory between its scrapes
 		l.s.returnBody(l.body)
 		l.body = nil
@@ -131,9 +127,14 @@ func (l *loop) scrape(ctx, store context.Context) {
 	if ctx.Err() != nil { // another loop scrapes it now
 		return
 	}
-	l.done = due
-	at, appender := l.stamp(store, due, now)
-	l.firstAt = cmp.Or(l.firstAt, at)
+	// A response after the slot may be newer than the next slot's sample from another node. And a late scrape that is
+	// cut short says nothing about the target.
+	if time.Since(began) >= left && (err == nil || start.After(due)) {
+		return
+	}
+	l.done = start
+	l.scraped = true
+	at, appender := l.stamp(store, due, start)
 	to, c, size, err := l.read(appender, at, contentType, err)
 	took := time.Since(began)
 	all, health := pendingScrape{loop: l, samples: to}, to
@@ -167,9 +168,6 @@ func (l *loop) stamp(
 	if !l.s.c.Cluster.Enabled(cluster.Slots) {
 		return due.UnixMilli(), func(bool) storage.AppenderV2 { return l.s.c.Storage.Appender(store, target.Slot{}) }
 	}
-	if now.Sub(due) < jitterMax {
-		now = due
-	}
 	exact := func(t time.Time) metric.Timestamp { return metric.Timestamp(t.Truncate(time.Millisecond).UnixMicro()) }
 	return now.UnixMilli(), func(succeeded bool) storage.AppenderV2 {
 		return l.s.c.Storage.Appender(store,
@@ -178,11 +176,11 @@ func (l *loop) stamp(
 }
 
 // fetch reads the target's response into l.body.
-func (l *loop) fetch(ctx context.Context) (contentType string, bodyMemory BodyReservation, err error) {
+func (l *loop) fetch(ctx context.Context, until time.Time) (contentType string, bodyMemory BodyReservation, err error) {
 	if l.failure != nil {
 		return "", nil, l.failure
 	}
-	ctx, cancel := context.WithTimeout(ctx, l.timeout)
+	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	if l.fetcher == nil {
 		if l.fetcher, err = newFetcher(ctx, l.activeTarget, &l.s.c); err != nil {
@@ -247,7 +245,14 @@ func (l *loop) read(
 			size = -1
 		}
 	}
-	markStale(to, l.cache.finish(err == nil && size > 0), at)
+	// Samples that were rolled back must not count as those of another target.
+	options := storage.AOptions{RejectOutOfOrder: err == nil || failed != nil}
+	for _, k := range l.cache.finish(err == nil && size > 0) {
+		markStale(to, k.labels, at, options)
+	}
+	for _, ls := range l.takeFormer() {
+		markStale(to, ls, at, options)
+	}
 	if err != nil {
 		a.sampleBytes = 0
 	}
@@ -255,41 +260,34 @@ func (l *loop) read(
 	return to, a.counts, size, err
 }
 
-// markStale appends stale markers for series that the scrape at a time lacks. Another target may write them now, even
-// with the same timestamp, so the markers are placed a millisecond earlier, where they neither replace nor hide its
-// samples.
-func markStale(to storage.AppenderV2, gone []*cacheEntry, at int64) {
-	for _, k := range gone {
-		_, _ = to.Append(k.ref, k.labels, 0, at-1, staleValue, nil, nil, storage.AOptions{RejectOutOfOrder: true})
+// takeFormer returns the series of earlier settings that the current scrape lacks.
+func (l *loop) takeFormer() seriesSet {
+	gone := l.former
+	if gone == nil {
+		return nil
 	}
+	l.former = nil
+	for hash := range l.stored() {
+		delete(gone, hash)
+	}
+	return gone
 }
 
-// endOfRunStaleness marks the series of a removed target stale. It first waits for two intervals, in case another
-// target takes them over.
-func (l *loop) endOfRunStaleness(ctx context.Context) {
-	at := l.done.Add(l.interval)
-	select {
-	case <-ctx.Done():
-		return
-	case <-time.After(at.Add(l.interval + l.interval/10).Sub(l.s.now())):
-	}
-	to := l.s.c.Storage.Appender(ctx, target.Slot{})
-	l.cache.begin()
-	gone := l.cache.finish(false)
-	for i := range l.report.series {
-		if l.report.series[i].ref != 0 {
-			gone = append(gone, &l.report.series[i])
+// stored returns all series that the target last stored and that need a stale marker if they end.
+func (l *loop) stored() seriesSet {
+	series := seriesSet{}
+	maps.Copy(series, l.former)
+	for _, k := range l.cache.series {
+		if k.tracked {
+			series[k.hash] = k.labels
 		}
 	}
-	gone = append(gone, l.takeInherited()...) // The target vanished before this node had scraped it.
-	markStale(to, gone, at.UnixMilli())
-	l.commitMarkers(ctx, to)
-}
-
-func (l *loop) commitMarkers(ctx context.Context, to storage.AppenderV2) {
-	if err := to.Commit(); err != nil && ctx.Err() == nil {
-		l.s.c.Logger.Warn("the stale markers of a target could not be stored", "target", l.url, "err", err)
+	for _, k := range l.report.series {
+		if l.scraped {
+			series[k.hash] = k.labels
+		}
 	}
+	return series
 }
 
 // recordScrape updates the target's status with the last scrape.

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
@@ -53,7 +54,8 @@ func TestNoMemoryBetweenScrapes(t *testing.T) {
 		server.Listener.Addr().String()), &trackedMemory{}
 	s := New(Config{
 		Storage: nopStorage{}, Logger: slog.New(slog.DiscardHandler),
-		Clock: states.Clock{}, Cluster: meta.NewView(states.New(t, "a", "b")),
+		Clock:       stoppedClock{now: slotAt(f.hash, f.interval, time.Now())},
+		Cluster:     meta.NewView(states.New(t, "a", "b")),
 		ReserveBody: func(func()) (BodyReservation, bool) { return share, true },
 	})
 	l := newLoop(s, f)

@@ -55,6 +55,17 @@ func (n ClusterNodes) NodeAt(ctx context.Context, host, port string) (name strin
 	return "", false
 }
 
+// SpanHosts implements Nodes.
+func (n ClusterNodes) SpanHosts() bool {
+	hosts := map[string]bool{}
+	for _, node := range n.View.State().Nodes() {
+		if host := hostOf(node.Address()); !isLoopback(host) {
+			hosts[host] = true
+		}
+	}
+	return len(hosts) > 1
+}
+
 // listensAt reports whether a server with the address listener is reached at a host and port.
 func listensAt(ctx context.Context, listener, host, port string) bool {
 	ownHost, ownPort, err := net.SplitHostPort(listener)

@@ -159,10 +159,7 @@ func TestScrapesMatchPrometheus(t *testing.T) {
 		"nothing":         {"", func() http.Handler { return exporter(t, plain, some, "", some) }},
 		"twice the same":  {"", func() http.Handler { return exporter(t, plain, "a 1\na 2\n") }},
 		"sample_limit":    {"sample_limit: 2", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
-		"limit in between": {"sample_limit: 1", func() http.Handler {
-			return exporter(t, plain, "a 1\n", "a 2\nb 1\n", "a 3\n")
-		}},
-		"label_limit": {"label_limit: 3", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
+		"label_limit":     {"label_limit: 3", func() http.Handler { return exporter(t, plain, "a 1\n", some) }},
 		"value lengths": {"label_value_length_limit: 16", func() http.Handler {
 			return exporter(t, plain, "a 1\nb{c=\"12345678901234567\"} 1\n")
 		}},

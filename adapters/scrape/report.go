@@ -43,14 +43,19 @@ func newReport(f *activeTarget) *report {
 	if !f.job.config.ExtraScrapeMetricsEnabled() {
 		count -= extraReports
 	}
-	r := &report{series: make([]cacheEntry, count)}
-	for i := range r.series {
+	return &report{series: reportSeries(f, count)}
+}
+
+// reportSeries returns the target's series for the first of reports.
+func reportSeries(f *activeTarget, count int) []cacheEntry {
+	series := make([]cacheEntry, count)
+	for i := range series {
 		b := labels.NewBuilder(labels.FromStrings(model.MetricNameLabel, reports[i].name))
 		f.target.LabelsRange(func(l labels.Label) { b.Set(l.Name, l.Value) })
-		r.series[i].labels = b.Labels()
-		r.series[i].hash = r.series[i].labels.Hash()
+		series[i].labels = b.Labels()
+		series[i].hash = series[i].labels.Hash()
 	}
-	return r
+	return series
 }
 
 // reportSet has a bit for each of reports.

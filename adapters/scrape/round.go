@@ -11,10 +11,10 @@ import (
 // gatherMax bounds how long scrapes wait for the others of their round.
 const gatherMax = 250 * time.Millisecond
 
-// round groups the scrapes that were due at the same time. They are committed together, with one write per shard.
+// round groups the scrapes that have the same timestamp. They are committed together, with one write per shard.
 type round struct {
 	of      *rounds
-	slot    time.Time
+	at      time.Time
 	began   time.Time
 	running int             // guarded by of
 	pending []pendingScrape // waiting to be committed; guarded by of
@@ -35,12 +35,12 @@ type rounds struct {
 	newest *round
 }
 
-// join counts a scrape in the round of its slot, until it calls leave.
-func (all *rounds) join(slot time.Time) *round {
+// join counts a scrape in the round of its timestamp, until it calls leave.
+func (all *rounds) join(at time.Time) *round {
 	all.Lock()
 	defer all.Unlock()
-	if r := all.newest; r == nil || r.running == 0 || !r.slot.Equal(slot) {
-		all.newest = &round{of: all, slot: slot, began: time.Now(), read: make(chan struct{})}
+	if r := all.newest; r == nil || r.running == 0 || !r.at.Equal(at) {
+		all.newest = &round{of: all, at: at, began: time.Now(), read: make(chan struct{})}
 	}
 	all.newest.running++
 	return all.newest

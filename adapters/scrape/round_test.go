@@ -85,7 +85,7 @@ func (b byTime) Append(
 func TestMarkersSpareSamplesOfTheSameRound(t *testing.T) {
 	t.Parallel()
 	stored := byTime{values: map[int64]float64{15_000: 7}}
-	markStale(stored, []*cacheEntry{{}}, 15_000)
+	markStale(stored, labels.EmptyLabels(), 15_000, storage.AOptions{})
 	if len(stored.values) != 2 || stored.values[slices.Max(slices.Collect(maps.Keys(stored.values)))] != 7 {
 		t.Errorf("stored %v, want a marker, and the sample after it", stored.values)
 	}

@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -49,7 +50,7 @@ type Config struct {
 	Cluster   Cluster
 	// Clock timestamps the samples. Nothing is scraped until it is synchronized.
 	Clock outbound.ClusterClock
-	// History reads the earlier scrapes of the targets that this node takes over.
+	// History reads the earlier scrapes of all nodes.
 	History History
 	Storage Storage
 	// Nodes serves the targets that are nodes of the cluster. nil: there are none.
@@ -86,6 +87,8 @@ type Nodes interface {
 	http.RoundTripper
 	// NodeAt returns the name of the node that listens at a host and port, if there is one. It may resolve names.
 	NodeAt(ctx context.Context, host, port string) (name string, found bool)
+	// SpanHosts reports whether the nodes advertise different hosts other than loopback. It does not block.
+	SpanHosts() bool
 }
 
 // Scraper scrapes the targets that this node owns, while Run runs.
@@ -94,7 +97,8 @@ type Scraper struct {
 	jobs    map[string]*job
 	targets map[string]*activeTarget // by key
 	loops   map[string]*runningLoop  // likewise
-	orphans map[string]orphan        // by the labels of their up series
+	sharing map[string]int           // how many targets have the same labels; replaced, never modified
+	endings endings
 
 	running sync.WaitGroup // loops and pending commits
 	rounds  rounds
@@ -109,6 +113,7 @@ type Scraper struct {
 
 		failures []target.Failure
 		empty    []string // jobs without targets
+		loopback []string // targets on the machine that scrapes them
 	}
 }
 
@@ -122,7 +127,7 @@ type runningLoop struct {
 func New(c Config) *Scraper {
 	return &Scraper{
 		c: c, jobs: map[string]*job{}, targets: map[string]*activeTarget{}, loops: map[string]*runningLoop{},
-		orphans: map[string]orphan{}, budget: budget{bytesMax: c.SeriesBytesMax},
+		endings: endings{pending: map[endingID]*ending{}}, budget: budget{bytesMax: c.SeriesBytesMax},
 	}
 }
 
@@ -181,6 +186,8 @@ func (s *Scraper) Run(ctx context.Context) error {
 			case <-targets.Updates():
 				groups = targets.Groups()
 				retry = s.updateTargets(groups, targets.Failures())
+			case unresolved := <-s.endings.unresolved:
+				s.endings.requeue(unresolved)
 			case <-retry:
 				retry = s.updateFailures(targets.Failures())
 			case <-time.After(s.untilSync()):
@@ -208,6 +215,7 @@ func (s *Scraper) configure(ctx context.Context, targets *finder.Finder) {
 		}
 	}
 	targets.Use(ctx, where)
+	targets.SetReloads(current.Reloads)
 }
 
 // updateTargets rebuilds the targets from the discovered groups, and returns the result of updateFailures.
@@ -215,7 +223,7 @@ func (s *Scraper) updateTargets(groups map[string][]*targetgroup.Group, discover
 	report := target.Report{DroppedCount: map[string]int{}}
 	previous := s.targets
 	s.targets = map[string]*activeTarget{}
-	var empty []string
+	var empty, loopback []string
 	for name, j := range s.jobs {
 		report.DroppedCount[name] = 0 // as Prometheus lists jobs that drop nothing
 		before := len(s.targets)
@@ -225,15 +233,29 @@ func (s *Scraper) updateTargets(groups map[string][]*targetgroup.Group, discover
 			empty = append(empty, name)
 		}
 	}
-	s.trackOrphans(previous)
+	s.sharing = map[string]int{}
+	for _, f := range s.targets {
+		s.sharing[f.health]++
+		if address := f.localAddress(); address != "" {
+			loopback = append(loopback, fmt.Sprintf("%s of job %q", address, f.job.config.JobName))
+		}
+	}
+	now := s.now()
+	for _, f := range previous {
+		if s.sharing[f.health] == 0 && s.c.Clock.IsSynchronized() {
+			s.endings.add(f, removed, now, seriesSet{})
+		}
+	}
 	for key, l := range s.loops {
 		if f := s.targets[key]; f != nil {
 			l.rediscover(f)
 		}
 	}
 	slices.Sort(empty)
+	slices.Sort(loopback)
 	s.mu.Lock()
 	s.mu.report, s.mu.empty = report, empty
+	s.mu.loopback = loopback
 	s.mu.Unlock()
 	return s.updateFailures(discoveries)
 }

@@ -36,27 +36,9 @@ func (s *Scraper) sync(ctx, store context.Context) {
 	if !s.c.Clock.IsSynchronized() {
 		return
 	}
-	s.adoptOrphans(ctx)
-	changed := false
-	former := map[string]*loop{} // of targets that this node keeps with a changed configuration
-	for key, o := range s.loops {
-		f := s.targets[key]
-		if f != nil && f.job == o.job && (f.failure == nil) == (o.failure == nil) && s.owns(f) {
-			continue
-		}
-		o.stop()
-		delete(s.loops, key)
-		changed = true
-		switch {
-		case f == nil:
-			s.goMarkStale(func() { <-o.ended; o.endOfRunStaleness(ctx) })
-		case s.owns(f):
-			former[key] = o.loop
-		}
-	}
-	for _, l := range former {
-		<-l.ended
-	}
+	defer s.resolveEndings(ctx)
+	former := s.stopLoops()
+	now := s.now()
 	var fresh []*activeTarget
 	for key, f := range s.targets {
 		if s.loops[key] == nil && s.owns(f) {
@@ -65,11 +47,31 @@ func (s *Scraper) sync(ctx, store context.Context) {
 	}
 	if len(fresh) > 0 {
 		s.startLoops(ctx, store, fresh, former)
-		changed = true
 	}
-	if changed {
+	for key, l := range former {
+		if s.loops[key] == nil {
+			s.endings.add(l.activeTarget, stopped, now, l.stored())
+		}
+	}
+	if len(fresh)+len(former) > 0 {
 		s.publishLoops()
 	}
+}
+
+// stopLoops stops the loops whose targets have changed, moved or gone, and returns them by key.
+func (s *Scraper) stopLoops() map[string]*loop {
+	former := map[string]*loop{}
+	for key, o := range s.loops {
+		if f := s.targets[key]; f == nil || !f.hasSettingsOf(o.activeTarget) || !s.owns(f) {
+			o.stop()
+			delete(s.loops, key)
+			former[key] = o.loop
+		}
+	}
+	for _, l := range former {
+		<-l.ended
+	}
+	return former
 }
 
 // startLoops starts scraping targets. Those that were scraped recently are due at once, unless the current slot is
@@ -77,40 +79,33 @@ func (s *Scraper) sync(ctx, store context.Context) {
 func (s *Scraper) startLoops(ctx, store context.Context, fresh []*activeTarget, former map[string]*loop) {
 	lookback := lookbackOf(fresh)
 	queryCtx, cancel := context.WithTimeout(ctx, lastScrapesTimeout)
-	var recent map[string]time.Time
+	var recent map[string]Scrape
 	err := s.contain("last scrapes", func() (err error) {
 		recent, err = s.c.History.LastScrapes(queryCtx, s.now(), lookback)
 		return err
 	})
 	cancel()
 	now := s.now()
-	var successors []*loop
-	sharing := map[string]int{} // The series of targets with equal labels are indistinguishable.
-	for _, f := range s.targets {
-		sharing[f.health]++
-	}
 	for _, f := range fresh {
 		l := newLoop(s, f)
 		last, scraped := recent[f.health]
 		switch before := former[f.key]; {
-		case before != nil && before.job == f.job:
-			l.cache, l.report, l.done = before.cache, before.report, before.done
 		case before != nil:
-			l.cache, l.done = before.cache.successor(), before.done
+			l.former = before.stored()
+			l.done = before.done
 		case err == nil && !scraped: // new targets wait for their slot, which spreads the load
-			l.done = slotAt(f.hash, f.interval, now)
-		case scraped && !s.c.Cluster.IsAlone(): // a single node commits up together with the other samples
-			l.done = slotAt(f.hash, f.interval, last)
+			l.done = now
+		case scraped && !last.Failed && !s.c.Cluster.IsAlone(): // a single node commits up with the other samples
+			l.done = last.At
 		}
-		if former[f.key] == nil && sharing[f.health] == 1 && (scraped || err != nil) {
-			successors = append(successors, l)
+		// The series of targets with equal labels are indistinguishable. A scrape that begins now may have a timestamp
+		// up to jitterMax ago.
+		if former[f.key] == nil && s.sharing[f.health] == 1 && (scraped || err != nil) {
+			s.endings.add(f, takenOver, now.Add(-jitterMax-time.Millisecond), seriesSet{})
 		}
 		run, stop := context.WithCancel(ctx)
 		s.loops[f.key] = &runningLoop{l, stop}
 		s.running.Go(func() { l.run(run, store) })
-	}
-	if len(successors) > 0 { // A scrape that begins now may have a timestamp up to jitterMax ago.
-		s.goMarkStale(func() { s.inherit(ctx, successors, now.Add(-jitterMax-time.Millisecond), lookback) })
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http/httptest"
 	"path/filepath"
 	"slices"
@@ -21,17 +20,31 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
-// history is what was stored before a test.
+// history is what other nodes have stored.
 type history struct {
-	last    map[string]time.Time
-	samples promql.Vector
-	err     error
+	last      map[string]time.Time // the epoch for a scrape that failed
+	samples   promql.Vector
+	continued []labels.Labels // if any, the targets have always just been scraped
+	err       error
 }
 
-func (h history) LastScrapes(_ context.Context, at time.Time, lookback time.Duration) (map[string]time.Time, error) {
-	last := maps.Clone(h.last)
-	maps.DeleteFunc(last, func(_ string, t time.Time) bool { return t.Unix() > 0 && at.Sub(t) > lookback })
+func (h history) LastScrapes(
+	_ context.Context, at time.Time, lookback time.Duration,
+) (map[string]scrape.Scrape, error) {
+	last := map[string]scrape.Scrape{}
+	for key, t := range h.last {
+		if h.continued != nil {
+			t = at
+		}
+		if t.Unix() == 0 || at.Sub(t) <= lookback {
+			last[key] = scrape.Scrape{At: t, Failed: t.Unix() == 0}
+		}
+	}
 	return last, h.err
+}
+
+func (h history) SeriesIn(context.Context, string, time.Time, time.Time) ([]labels.Labels, error) {
+	return h.continued, h.err
 }
 
 func (h history) SamplesAt(context.Context, string, time.Time) (promql.Vector, error) {
@@ -117,6 +130,7 @@ func TestTakeoverMarksEndedSeries(t *testing.T) {
 				sample("up", "j", 1), sample("scrape_samples_post_metric_relabeling", "j", 2),
 				sample("stays", "j", 1), sample("gone", "j", 1), sample("gone", "other", 1),
 			},
+			continued: seriesOf("stays"),
 		}
 	})
 	r.await("the stale marker", func() bool { return len(r.values("gone")) > 0 })

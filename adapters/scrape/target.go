@@ -17,6 +17,19 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
+// The labels by which a target overrides its job's settings for histograms.
+const (
+	nativeLabel  = "__scrape_native_histograms__"
+	classicLabel = "__always_scrape_classic_histograms__"
+	convertLabel = "__convert_classic_histograms_to_nhcb__"
+)
+
+// settingLabels are the hidden labels that affect scrapes and are not part of the URL.
+var settingLabels = []string{
+	model.ScrapeIntervalLabel, model.ScrapeTimeoutLabel, scrape.UnixSocketLabel,
+	nativeLabel, classicLabel, convertLabel,
+}
+
 // job is a job of the configuration, with the clients of its targets.
 type job struct {
 	config  *config.ScrapeConfig
@@ -69,6 +82,13 @@ type activeTarget struct {
 	interval time.Duration
 	timeout  time.Duration
 	failure  error // if set, scrapes fail without a request
+}
+
+// hasSettingsOf reports whether a target is scraped in the same way as another one with its key.
+func (f *activeTarget) hasSettingsOf(other *activeTarget) bool {
+	differs := func(label string) bool { return f.target.GetValue(label) != other.target.GetValue(label) }
+	return f.job == other.job && (f.failure == nil) == (other.failure == nil) &&
+		!slices.ContainsFunc(settingLabels, differs)
 }
 
 // findTargets adds the relabeled targets of a job to into, by key, and the dropped ones to the report. The error names

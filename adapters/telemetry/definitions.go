@@ -86,6 +86,7 @@ const (
 	RulesStalled       Metric = "raftmetrics_rules_stalled_groups"
 	RulesOutdated      Metric = "raftmetrics_rules_outdated_matchers"
 	Targets            Metric = "raftmetrics_targets"
+	TargetsLoopback    Metric = "raftmetrics_loopback_targets"
 	ConfigFailures     Metric = "raftmetrics_prometheus_config_failures"
 	ScrapeDropped      Metric = "raftmetrics_scrape_samples_dropped_total"
 
@@ -257,7 +258,8 @@ var definitions = map[Metric]definition{
 	RulesStalled: {gauge, "Rule groups that this node fails to evaluate, or that have no owner.", nil, nil},
 	Targets:      {gauge, "Targets that this node scrapes, by health: up, down or unknown.", []string{"health"}, nil},
 
-	RulesOutdated: {gauge, "Matchers of rules and routing that spell le or quantile unlike the series.", nil, nil},
+	TargetsLoopback: {gauge, "Loopback targets that this node knows in a cluster of several hosts.", nil, nil},
+	RulesOutdated:   {gauge, "Matchers of rules and routing that spell le or quantile unlike the series.", nil, nil},
 	DiskFailed: {
 		gauge, "1 if the disk of a live node has stalled or is much slower than the others, otherwise 0.",
 		[]string{"node"},

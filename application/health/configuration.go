@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -41,4 +42,26 @@ func HeartbeatFails(err error) string {
 		return ""
 	}
 	return "calls of ALERT_HEARTBEAT_URL fail, so an outage of this cluster may go unnoticed: " + err.Error()
+}
+
+// SettingLoopback is the key in ownership.Status.Settings for the result of NameTargets.
+const SettingLoopback = "loopback targets"
+
+// NameTargets names some targets in a bounded string, which is empty if there are none.
+func NameTargets(targets []string) string {
+	if len(targets) == 0 {
+		return ""
+	}
+	return target.ErrorText(first(targets))
+}
+
+// LoopbackTargets describes the loopback targets that any node of a cluster of several hosts has.
+func LoopbackTargets(v *ownership.View) string {
+	for _, r := range v.Live {
+		if targets := r.Settings[SettingLoopback]; targets != "" {
+			return "each node reaches another machine at a loopback target, so its series change machines at a " +
+				"failover: " + targets + "; write the name or address of the machine instead"
+		}
+	}
+	return ""
 }

@@ -100,6 +100,9 @@ func (i *Inspector) TargetsDown() string { return health.TargetsDown(i.Scraper.T
 // EmptyJobs finds scrape jobs without targets.
 func (i *Inspector) EmptyJobs() string { return health.JobsWithoutTargets(i.Scraper.EmptyJobs()) }
 
+// LoopbackTargets finds targets that are another machine for each node.
+func (i *Inspector) LoopbackTargets() string { return health.LoopbackTargets(i.Owners.View()) }
+
 // Unassigned finds work that no node can do.
 func (i *Inspector) Unassigned() string { return health.Unassigned(i.Owners.View().Gaps()) }
 

@@ -236,9 +236,10 @@ func (a *appender) Append(
 	if err != nil {
 		return 0, err
 	}
-	if newest := e.newest.Load(); t > newest {
+	isMarker := value.IsStaleNaN(v) // One whose commit has failed is appended again.
+	if newest := e.newest.Load(); t > newest && !isMarker {
 		e.newest.Store(t)
-	} else if opts.RejectOutOfOrder && value.IsStaleNaN(v) {
+	} else if t <= newest && isMarker && opts.RejectOutOfOrder {
 		return ref, storage.ErrOutOfOrderSample
 	}
 	if a.batch.Available() < microsPerMilli {

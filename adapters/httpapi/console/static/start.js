@@ -51,11 +51,11 @@ function fromShell() {
 function byScraping() {
   return way("Scrape exporters",
     "Save this as prometheus.yml, or take your own, and restart each node with PROMETHEUS_CONFIG=prometheus.yml. " +
-      "This one scrapes node_exporter, whose metrics bring a dashboard.",
+      "This one scrapes node_exporter, whose metrics bring a dashboard. Replace HOSTNAME with its machine's name.",
     `global: {scrape_interval: 15s}
 scrape_configs:
   - job_name: node
-    static_configs: [{targets: ["localhost:9100"]}]`);
+    static_configs: [{targets: ["HOSTNAME:9100"]}]`);
 }
 
 function byAgent() {

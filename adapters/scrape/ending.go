@@ -1,0 +1,154 @@
+package scrape
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+)
+
+// pausePerTarget spaces the attempts to resolve endings, each of which reads the up series of all targets.
+const pausePerTarget = 250 * time.Microsecond
+
+// seriesSet has the labels of series by their hash.
+type seriesSet map[uint64]labels.Labels
+
+// cause is how this node knows that a loop has ended.
+type cause uint8
+
+const (
+	stopped   cause = iota // it was this node's, so its series are known
+	takenOver              // this node scrapes the target now, and the previous owner may have died
+	removed                // the target is no longer discovered, and its owner may die with it
+)
+
+// ending is the end of a loop on some node. It is pending until each series that the loop last stored has either
+// continued or got a stale marker.
+type ending struct {
+	*activeTarget
+	cause   cause
+	at      time.Time
+	series  seriesSet // read from the store, unless the cause is stopped
+	due     time.Time // of the next attempt to resolve it
+	expires time.Time
+	// handedOver is set once a target with the same labels has been scraped in a later slot.
+	handedOver bool
+}
+
+// staleAt returns when the loop would have scraped next.
+func (e *ending) staleAt() time.Time { return slotAt(e.hash, e.interval, e.at).Add(e.interval) }
+
+// schedule sets the time of the ending, and of the first attempt to resolve it.
+func (e *ending) schedule(at time.Time) {
+	e.at = at.Truncate(time.Millisecond)
+	e.due = e.staleAt().Add(e.interval / 10)
+	switch e.cause {
+	case takenOver:
+	case stopped: // Any other target has an interval to continue the series, as in Prometheus.
+		e.due = e.due.Add(e.interval)
+	case removed: // Its owner goes first.
+		e.due = e.due.Add(e.interval + e.interval/2)
+	}
+}
+
+// verdict is what an ending needs next.
+type verdict uint8
+
+const (
+	wait verdict = iota
+	forget
+	markRest // mark the series stale that have no sample since the ending
+)
+
+// judge decides between a handover and stale markers. last is the newest scrape by any node of a target with the same
+// labels, and discovered is whether this node knows such a target.
+func (e *ending) judge(last Scrape, discovered bool) verdict {
+	e.handedOver = !last.At.Before(e.staleAt())
+	switch {
+	case e.cause == removed && (discovered || last.At.IsZero()):
+		return forget
+	case e.cause == removed && last.At.After(e.at): // Another node still had it.
+		e.schedule(last.At)
+		return wait
+	case discovered && !e.handedOver: // Only the successor's scrape shows which series have ended.
+		return wait
+	case e.handedOver && e.cause == stopped && e.job.config.TrackTimestampsStaleness:
+		return forget // Exposed timestamps do not show whether a series has continued.
+	}
+	return markRest
+}
+
+// endings are the pending endings. They are bounded by the targets, however often owners change. Only Scraper.Run uses
+// them.
+type endings struct {
+	pending    map[endingID]*ending
+	unresolved chan []*ending // gets what the running attempt leaves; nil if none runs
+	next       time.Time      // the earliest start of another attempt
+}
+
+type endingID struct {
+	key   string
+	cause cause
+}
+
+// add records the end of a target's loop.
+func (all *endings) add(f *activeTarget, why cause, at time.Time, series seriesSet) {
+	e := &ending{activeTarget: f, cause: why, series: series, expires: at.Add(f.lookback())}
+	e.schedule(at)
+	all.merge(e)
+}
+
+// merge combines endings of one target and cause. Of two takeovers the first counts, since it has the older series.
+func (all *endings) merge(e *ending) {
+	id := endingID{e.key, e.cause}
+	if other := all.pending[id]; other != nil {
+		if other.at.Before(e.at) == (e.cause == takenOver) {
+			e, other = other, e
+		}
+		maps.Copy(e.series, other.series)
+	}
+	all.pending[id] = e
+}
+
+// resolveEndings starts an attempt for the endings that are due, unless one is running. No scrape waits for it.
+func (s *Scraper) resolveEndings(ctx context.Context) {
+	now := s.now()
+	if s.endings.unresolved != nil || s.endings.next.After(time.Now()) {
+		return
+	}
+	var due []*ending
+	for id, e := range s.endings.pending {
+		if !now.Before(e.due) {
+			delete(s.endings.pending, id)
+			e.due = now.Add(e.interval / 2)
+			due = append(due, e)
+		}
+	}
+	if len(due) == 0 {
+		return
+	}
+	unresolved, sharing := make(chan []*ending, 1), s.sharing
+	s.endings.unresolved = unresolved
+	s.endings.next = time.Now().Add(time.Duration(len(s.targets)) * pausePerTarget)
+	s.running.Go(func() {
+		err := s.contain("stale markers", func() (err error) {
+			due, err = s.resolve(ctx, due, sharing)
+			return err
+		})
+		if err != nil && ctx.Err() == nil {
+			s.c.Logger.Warn("stale markers are delayed", "err", err)
+		}
+		unresolved <- due
+	})
+}
+
+// requeue takes back what an attempt has left. The series of an expired ending are beyond the lookback.
+func (all *endings) requeue(unresolved []*ending) {
+	all.unresolved = nil
+	for _, e := range unresolved {
+		if e.due.Before(e.expires) {
+			all.merge(e)
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package scrape
+
+import (
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
+)
+
+type stoppedClock struct {
+	states.Clock
+	now time.Time
+}
+
+func (c stoppedClock) Now() time.Time { return c.now }
+
+func TestScrapeEndsWithItsSlot(t *testing.T) {
+	t.Parallel()
+	hanging := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		<-r.Context().Done()
+	}))
+	defer hanging.Close()
+	for late, want := range map[time.Duration]target.Health{time.Millisecond: target.Down, jitterMax: target.Unknown} {
+		f := someTarget(t, "scrape_interval: 300ms", hanging.Listener.Addr().String())
+		s := New(Config{
+			Storage: nopStorage{}, Logger: slog.New(slog.DiscardHandler),
+			Cluster: meta.NewView(states.New(t, "a", "b")),
+			Clock:   stoppedClock{now: slotAt(f.hash, f.interval, time.Now()).Add(late)},
+		})
+		l := newLoop(s, f)
+		l.scrape(t.Context(), t.Context())
+		s.running.Wait()
+		if got := l.status().Health; got != want {
+			t.Errorf("after a scrape that is %v late the target is %s, want %s", late, got, want)
+		}
+	}
+}
+
+func TestVerdicts(t *testing.T) {
+	t.Parallel()
+	of, now := someTarget(t, "scrape_interval: 1m", "a:1"), time.Now()
+	before, after := Scrape{At: now.Add(-time.Second)}, Scrape{At: now.Add(time.Minute)}
+	f := func(why cause, last Scrape, discovered bool, want verdict) {
+		t.Helper()
+		e := &ending{activeTarget: of, cause: why, at: now}
+		if got := e.judge(last, discovered); got != want {
+			t.Errorf("verdict %d, want %d", got, want)
+		}
+	}
+	for _, why := range []cause{stopped, takenOver} {
+		f(why, before, true, wait)
+		f(why, after, true, markRest)
+		f(why, before, false, markRest)
+	}
+	f(removed, before, false, markRest)
+	f(removed, after, false, wait)
+	f(removed, before, true, forget)
+	f(removed, Scrape{}, false, forget)
+}
+
+func TestEndingsDoNotAccumulate(t *testing.T) {
+	t.Parallel()
+	f, now := someTarget(t, "scrape_interval: 1m", "a:1"), time.Unix(1000, 0)
+	all := New(Config{}).endings
+	for i := range uint64(100) {
+		at := now.Add(time.Duration(i) * time.Second)
+		all.add(f, takenOver, at, seriesSet{})
+		all.add(f, stopped, at, seriesSet{i: {}})
+	}
+	first, last := all.pending[endingID{f.key, takenOver}], all.pending[endingID{f.key, stopped}]
+	if len(all.pending) != 2 || first.at.Unix() != 1000 || last.at.Unix() != 1099 || len(last.series) != 100 {
+		t.Errorf("%d endings, with %+v and %+v", len(all.pending), first, last)
+	}
+}

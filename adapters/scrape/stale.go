@@ -1,0 +1,165 @@
+package scrape
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/target"
+)
+
+// batchTargetsMax bounds the targets whose series one query reads.
+const batchTargetsMax = 64
+
+// resolve stores the stale markers of endings, with one query at a time, and returns those that need another attempt.
+func (s *Scraper) resolve(ctx context.Context, due []*ending, sharing map[string]int) (rest []*ending, err error) {
+	last, err := s.c.History.LastScrapes(ctx, s.now(), lookbackOf(due))
+	if err != nil {
+		return due, err
+	}
+	var ready []*ending
+	for _, e := range due {
+		switch e.judge(last[e.health], sharing[e.health] > 0) {
+		case wait:
+			rest = append(rest, e)
+		case markRest:
+			ready = append(ready, e)
+		case forget:
+		}
+	}
+	for _, batch := range batchesOf(ready, func(e *ending) time.Time { return e.at }) {
+		if failed := s.markEnded(ctx, batch); failed != nil {
+			err = failed
+			rest = append(rest, batch...)
+		}
+	}
+	return rest, err
+}
+
+// batchesOf groups the endings that have the same time.
+func batchesOf(all []*ending, timeOf func(*ending) time.Time) (batches [][]*ending) {
+	byTime := map[int64][]*ending{}
+	for _, e := range all {
+		at := timeOf(e).UnixMilli()
+		byTime[at] = append(byTime[at], e)
+	}
+	for _, some := range byTime {
+		batches = slices.AppendSeq(batches, slices.Chunk(some, batchTargetsMax))
+	}
+	return batches
+}
+
+// markEnded marks the series of simultaneous endings stale, except those that any node has continued. As in a scrape,
+// up is stored last.
+func (s *Scraper) markEnded(ctx context.Context, batch []*ending) error {
+	err := s.readSeries(ctx, batch)
+	all := seriesSet{}
+	for _, e := range batch {
+		maps.Copy(all, e.series)
+	}
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	continued, err := s.c.History.SeriesIn(ctx, selectorOf(all), batch[0].at, s.now())
+	switch {
+	case err == nil:
+	case fault.IsTransient(err) && fault.KindOf(err) != fault.Exhausted:
+		return err
+	case len(batch) > 1: // The query may be too large.
+		return cmp.Or(s.markEnded(ctx, batch[:len(batch)/2]), s.markEnded(ctx, batch[len(batch)/2:]))
+	case batch[0].handedOver: // Otherwise all series count as ended.
+		return err
+	}
+	for _, ls := range continued {
+		delete(all, ls.Hash())
+	}
+	for _, ofHealth := range []bool{false, true} {
+		to := s.c.Storage.Appender(ctx, target.Slot{})
+		for _, e := range batch {
+			for hash, ls := range e.series {
+				if _, ended := all[hash]; ended && (ls.Get(model.MetricNameLabel) == target.HealthMetric) == ofHealth {
+					markStale(to, ls, e.staleAt().UnixMilli(), storage.AOptions{RejectOutOfOrder: true})
+				}
+			}
+		}
+		if err := to.Commit(); err != nil && !errors.As(err, new(*target.RejectedError)) {
+			return err
+		}
+	}
+	return nil
+}
+
+// markStale appends a stale marker for a series that the scrape at a time lacks. Another target may write it now, even
+// with the same timestamp, so the marker is placed a millisecond earlier, where it neither replaces nor hides that
+// sample.
+func markStale(to storage.AppenderV2, ls labels.Labels, at int64, options storage.AOptions) {
+	_, _ = to.Append(0, ls, 0, at-1, staleValue, nil, nil, options)
+}
+
+// readSeries gives simultaneous endings of other nodes' loops the series of their last scrape.
+func (s *Scraper) readSeries(ctx context.Context, batch []*ending) error {
+	unknown := slices.DeleteFunc(slices.Clone(batch), func(e *ending) bool { return e.cause == stopped })
+	if len(unknown) == 0 {
+		return nil
+	}
+	last, err := s.c.History.LastScrapes(ctx, batch[0].at, lookbackOf(unknown))
+	if err != nil {
+		return err
+	}
+	scrapedAt := func(e *ending) time.Time { return last[e.health].At }
+	unknown = slices.DeleteFunc(unknown, func(e *ending) bool { return scrapedAt(e).IsZero() })
+	for _, some := range batchesOf(unknown, scrapedAt) {
+		targets := seriesSet{}
+		for _, e := range some {
+			targets[e.hash] = e.target.Labels(labels.NewBuilder(labels.EmptyLabels()))
+		}
+		samples, err := s.c.History.SamplesAt(ctx, selectorOf(targets), scrapedAt(some[0]))
+		if err != nil {
+			return err
+		}
+		byInstance := map[string]promql.Vector{}
+		for _, sample := range samples {
+			instance := sample.Metric.Get(model.InstanceLabel)
+			byInstance[instance] = append(byInstance[instance], sample)
+		}
+		for _, e := range some {
+			maps.Copy(e.series, e.ownSeries(byInstance[e.target.GetValue(model.InstanceLabel)]))
+		}
+	}
+	return nil
+}
+
+// ownSeries returns the series that a scrape has stored, given the samples with its timestamp: those that have all
+// labels of the target. If they are more than the scrape has reported, another writer shares labels and timestamp.
+// Then it returns only the reports, since a missing stale marker does less harm than a false one.
+func (f *activeTarget) ownSeries(samples promql.Vector) seriesSet {
+	own, exposed, reported := seriesSet{}, seriesSet{}, 0
+	self := reportSeries(f, len(reports)) // The previous owner may have had extra_scrape_metrics.
+	for _, sample := range samples {
+		matches := true
+		f.target.LabelsRange(func(l labels.Label) { matches = matches && sample.Metric.Get(l.Name) == l.Value })
+		hash := sample.Metric.Hash()
+		switch i := slices.IndexFunc(self, func(k cacheEntry) bool { return k.hash == hash }); {
+		case i >= 0:
+			own[hash] = sample.Metric
+			if reports[i].name == reportKept {
+				reported = int(sample.F)
+			}
+		case matches:
+			exposed[hash] = sample.Metric
+		}
+	}
+	if len(exposed) <= reported {
+		maps.Copy(own, exposed)
+	}
+	return own
+}
