@@ -45,6 +45,9 @@ func (p nodeProcess) Status() prometheus.ProcessStatus {
 			"query.timeout":        model.Duration(c.QueryTimeout).String(),
 		},
 	}
+	if c.AlertRouting != "" || c.AlertWebhook != "" {
+		status.Flags["alertmanager.built-in"] = "true"
+	}
 	if m := n.member.Load(); m != nil {
 		status.Retention = m.view.State().Retention().Default
 		status.Flags["storage.tsdb.retention.size"] = m.view.State().Retention().Size.String()

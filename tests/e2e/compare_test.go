@@ -85,6 +85,7 @@ scrape_configs:
 	}
 	f(same, 0)
 	f(other, 3, "config external_labels",
+		"config job app metric_relabel_configs", "config job app params", "config job down static_configs",
 		`target {instance="`+down+`", job="down", zone="a"}`, `target {instance="`+down+`", job="down", zone="b"}`,
 		`series odd{job="app"}`, "rule app/Back", "rule app/Late for", `alert {alertname="Late"}`, "result app/steady")
 	if code, _, errs := runClient(t, same, "compare", "http://me:s3cret@"+down); code != 1 ||

@@ -67,7 +67,7 @@ func TestAlertSettings(t *testing.T) {
 	f("global: {external_labels: {a: b}}", "global: {external_labels: {a: c}}", 1)
 	f("alerting: "+steps, "", 1)
 	f("alerting: {alertmanagers: ["+steps+"]}", "", 1)
-	f("alerting: {alertmanagers: [{scheme: http}]}", "", 0)
+	f("alerting: {alertmanagers: [{scheme: http}]}", "", 1)
 	f("alerting: "+steps, "alerting: "+strings.Replace(steps, "drop", "drop, regex: (.*)", 1), 0)
 	f("alerting: "+steps, "alerting: "+strings.Replace(steps, "drop", `drop, regex: ""`, 1), 1)
 }

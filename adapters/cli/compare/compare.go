@@ -6,6 +6,7 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -42,7 +43,7 @@ type Config struct {
 
 // Difference is one thing in which the servers differ.
 type Difference struct {
-	Kind        string `json:"kind"` // config, target, series, rule, result or alert
+	Kind        string `json:"kind"` // config, flag, target, series, rule, result or alert
 	Subject     string `json:"subject"`
 	Prometheus  string `json:"prometheus"`
 	Cluster     string `json:"raftmetrics"`
@@ -159,7 +160,7 @@ func beginRound(ctx context.Context, c Config) (*round, error) {
 }
 
 func (r *round) compare(ctx context.Context) error {
-	if err := r.compareConfigs(ctx); err != nil {
+	if err := cmp.Or(r.compareFlags(ctx), r.compareConfigs(ctx), r.checkLoopback(ctx)); err != nil {
 		return err
 	}
 	r.compareTargets()
@@ -182,6 +183,11 @@ func (r *round) addKnown(d Difference) {
 	if !slices.Contains(r.Differences, d) {
 		r.add(d)
 	}
+}
+
+// addUnchecked records what Prometheus does not show, for example because a proxy hides it.
+func (r *round) addUnchecked(kind, subject string, err error) {
+	r.add(Difference{Kind: kind, Subject: subject, Prometheus: "error", Explanation: "not compared: " + err.Error()})
 }
 
 func (r *round) isVersion2() bool { return strings.HasPrefix(r.Version, "2.") }

@@ -1,70 +1,155 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
 
-	"github.com/prometheus/prometheus/model/labels"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 )
 
-// compareConfigs compares what changes the labels of alerts as they are sent, which the API of rules does not show.
-func (r *round) compareConfigs(ctx context.Context) error {
-	theirs, err := r.theirs.alertSettings(ctx)
-	if err != nil { // Proxies often hide the configuration.
-		r.addKnown(Difference{
-			Kind: "config", Subject: "external_labels and alert_relabel_configs", Prometheus: "error",
-			Explanation: "not compared: " + err.Error(),
-		})
-		return ctx.Err()
-	}
-	ours, err := r.ours.alertSettings(ctx)
-	for _, key := range keysOf(theirs, ours) {
-		r.add(Difference{
-			Kind: "config", Subject: key, Prometheus: theirs[key], Cluster: ours[key],
-			Explanation: "routes, silences and receivers would see other labels",
-		})
-	}
-	return err
+var (
+	// harmlessSettings concern Prometheus' own process, or are compared as jobs, rules and retention.
+	harmlessSettings = anyOf("runtime", "storage", "rule_files", "scrape_config_files", "query_log_file",
+		".*scrape_failure_log_file")
+	// version2Settings must differ for RaftMetrics to scrape what Prometheus 2 does.
+	version2Settings = anyOf("scrape_protocols", "fallback_scrape_protocol")
+	// impliedSettings are the defaults that only some versions print.
+	impliedSettings = anyOf(`regex=\(\.\*\)`, `(follow_redirects|enable_http2|enable_compression)=true`,
+		`(track_timestamps_staleness|.*_histograms.*|extra_scrape_metrics)=false`, `api_version=v[12]`,
+		`metric_name_validation_scheme=utf8`, `metric_name_escaping_scheme=allow-utf-8`,
+		`translation_strategy=UnderscoreEscapingWithSuffixes`, `label_name_.*underscore.*=true`)
+	// pathSettings are compared by their file names, since the servers have their own directories.
+	pathSettings = anyOf(".*_file", "files")
+)
+
+// section is a mapping of a configuration.
+type section = map[string]any
+
+// configuration is what status/config shows, or in Others the job that scrape_pools/config shows.
+type configuration struct {
+	Global, Alerting section
+	Jobs             []section `yaml:"scrape_configs"`
+	Others           section   `yaml:",inline"`
 }
 
-// alertSettings returns those settings in one format, whichever version has printed them.
-func (s *server) alertSettings(ctx context.Context) (map[string]string, error) {
-	var data struct{ YAML string }
-	if err := s.fetch(ctx, client.Request{Path: "status/config"}, &data); err != nil {
-		return nil, err
+// compareConfigs reports each setting that is not known to be equal or harmless.
+func (r *round) compareConfigs(ctx context.Context) error {
+	request := client.Request{Path: "status/config"}
+	theirs, err := r.theirs.configuration(ctx, request)
+	if err != nil {
+		r.addUnchecked("config", "all sections", err)
+		return ctx.Err()
 	}
-	type alerting struct {
-		Steps         []map[string]any `yaml:"alert_relabel_configs"`
-		Alertmanagers []alerting
+	ours, err := r.ours.configuration(ctx, request)
+	if err != nil {
+		return err
 	}
-	var config struct {
-		Global struct {
-			Labels map[string]string `yaml:"external_labels"`
+	const managers = "alertmanagers"
+	if ours.Alerting[managers] == nil && r.ours.flags["alertmanager.built-in"] != "" &&
+		!strings.Contains(format("", theirs.Alerting[managers]), "alert_relabel_configs") {
+		delete(theirs.Alerting, managers) // The nodes deliver notifications themselves.
+	}
+	r.compareSection("", theirs.Global, ours.Global)
+	r.compareSection("", theirs.Alerting, ours.Alerting)
+	r.compareSection("", theirs.Others, ours.Others)
+	r.compareJobs(ctx, theirs, ours)
+	return nil
+}
+
+func (r *round) compareJobs(ctx context.Context, theirs, ours configuration) {
+	var pools struct{ ScrapePools []string } // the only list with the jobs of scrape_config_files
+	if theirs.Others["scrape_config_files"] != nil {
+		if err := r.theirs.fetch(ctx, client.Request{Path: "scrape_pools"}, &pools); err != nil {
+			r.addUnchecked("config", "scrape_config_files", err)
 		}
-		Alerting alerting
 	}
-	if err := yaml.Unmarshal([]byte(data.YAML), &config); err != nil {
-		return nil, fmt.Errorf("parse the configuration: %w", err)
+	a, b := theirs.jobsByName(), ours.jobsByName()
+	for _, name := range slices.DeleteFunc(pools.ScrapePools, func(name string) bool { return a[name] != nil }) {
+		request := client.Request{Path: "scrape_pools/config", Query: url.Values{"scrapePool": {name}}}
+		job, err := r.theirs.configuration(ctx, request)
+		a[name] = job.Others
+		if err != nil {
+			r.addUnchecked("config", "job "+name, err)
+			delete(b, name)
+		}
 	}
-	steps := config.Alerting.Steps
-	for _, one := range config.Alerting.Alertmanagers {
-		steps = append(steps, one.Steps...)
+	for _, name := range keysOf(a, b) {
+		if a[name] != nil && b[name] != nil {
+			r.compareSection("job "+name+" ", a[name], b[name])
+		} else if !r.isOwnJob(name) {
+			r.compareSection("job ", section{name: a[name]["job_name"]}, section{name: b[name]["job_name"]})
+		}
 	}
-	omitted := map[string]string{"regex": "(.*)"} // by some versions, as are other fields if empty
-	var printed []string
-	for _, step := range steps {
-		fields := map[string]string{}
-		for key, value := range step {
-			if value != nil && value != omitted[key] {
-				fields[key] = fmt.Sprint(value)
+}
+
+func (c configuration) jobsByName() map[string]section {
+	jobs := map[string]section{}
+	for _, job := range c.Jobs {
+		jobs[fmt.Sprint(job["job_name"])] = job
+	}
+	return jobs
+}
+
+func (r *round) compareSection(prefix string, theirs, ours section) {
+	for _, key := range keysOf(theirs, ours) {
+		if !harmlessSettings.MatchString(prefix+key) && (!r.isVersion2() || !version2Settings.MatchString(key)) {
+			r.add(Difference{
+				Kind: "config", Subject: prefix + key, Explanation: "the nodes lack it or have another value",
+				Prometheus: cmp.Or(format(key, theirs[key]), absent), Cluster: cmp.Or(format(key, ours[key]), absent),
+			})
+		}
+	}
+}
+
+// format prints the value of a key in one way, whichever version has printed it. An unset value is "".
+func format(key string, value any) string {
+	var parts []string
+	brackets := "[%s]"
+	switch v := value.(type) {
+	case nil:
+	case section:
+		brackets = "{%s}"
+		for _, name := range keysOf(v, nil) {
+			if text := format(name, v[name]); text != "" {
+				parts = append(parts, name+"="+text)
 			}
 		}
-		printed = append(printed, labels.FromMap(fields).String())
+	case []any:
+		for _, item := range v {
+			parts = append(parts, format(key, item))
+		}
+	default:
+		text := fmt.Sprint(v)
+		if (text == "" && key != "regex") || impliedSettings.MatchString(key+"="+text) {
+			return ""
+		}
+		if pathSettings.MatchString(key) {
+			text = path.Base(text)
+		}
+		return fmt.Sprintf("%q", text)
 	}
-	return map[string]string{
-		"external_labels": labels.FromMap(config.Global.Labels).String(), "alert_relabel_configs": fmt.Sprint(printed),
-	}, nil
+	if len(parts) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(brackets, strings.Join(parts, ", "))
+}
+
+func (s *server) configuration(ctx context.Context, request client.Request) (c configuration, err error) {
+	var data struct{ YAML string }
+	if err := s.fetch(ctx, request, &data); err != nil {
+		return c, err
+	}
+	text, err := promconfig.Redact([]byte(data.YAML))
+	if err == nil {
+		err = yaml.Unmarshal(text, &c)
+	}
+	return c, err
 }

@@ -25,6 +25,11 @@ type server struct {
 	client *client.Client
 
 	build   struct{ Version, Revision string }
+	runtime struct {
+		StartTime        time.Time
+		StorageRetention string
+	}
+	flags   map[string]string
 	now     time.Time
 	uptime  time.Duration
 	targets []target
@@ -34,7 +39,6 @@ type server struct {
 // load reads the state of the server.
 func (s *server) load(ctx context.Context) error {
 	var (
-		runtime struct{ StartTime time.Time }
 		clock   struct{ Result model.Scalar }
 		targets struct{ ActiveTargets []target }
 		rules   struct{ Groups []group }
@@ -44,7 +48,7 @@ func (s *server) load(ctx context.Context) error {
 		data any
 	}{
 		{"status/buildinfo", &s.build},
-		{"status/runtimeinfo", &runtime},
+		{"status/runtimeinfo", &s.runtime},
 		{"targets?state=active", &targets},
 		{"rules", &rules},
 		{"query?query=1", &clock},
@@ -54,7 +58,7 @@ func (s *server) load(ctx context.Context) error {
 		}
 	}
 	s.now = clock.Result.Timestamp.Time()
-	s.uptime = s.now.Sub(runtime.StartTime)
+	s.uptime = s.now.Sub(s.runtime.StartTime)
 	s.targets = targets.ActiveTargets
 	s.rules = indexRules(rules.Groups)
 	return nil

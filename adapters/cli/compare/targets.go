@@ -3,7 +3,9 @@ package compare
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -73,6 +75,27 @@ func (r *round) compareTargets() {
 		}
 		r.add(d)
 	}
+}
+
+// checkLoopback reports the targets that agree only while the node on Prometheus' machine scrapes them.
+func (r *round) checkLoopback(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var health struct {
+		Problems []struct{ Code, Message string }
+	}
+	body, err := r.ours.client.Fetch(ctx, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
+	if err == nil {
+		err = json.Unmarshal(body, &health)
+	}
+	for _, p := range health.Problems {
+		if p.Code == "targets_loopback" {
+			r.add(Difference{
+				Kind: "target", Subject: "loopback", Prometheus: "one host", Cluster: "several", Explanation: p.Message,
+			})
+		}
+	}
+	return err
 }
 
 // compareSeries compares the number of series of each job and metric. What rules write is left to compareRules.
