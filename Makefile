@@ -53,7 +53,7 @@ run: build ## build and start a single node on :8080 with its data in ./data; PO
 
 # Many packages wait more than they compute, so four run at once, the slowest first. make lint vets the code.
 # The suites that are left out run in make test-long and make test-faults.
-QUICK = $(shell $(GO) list ./... | grep -vE '/tests/(console|discovery|e2e|faults|hostile|hostile/links|postgres)$$')
+QUICK = $(shell $(GO) list ./... | grep -vE '/tests/(console|differential|discovery|e2e|faults|hostile|hostile/links|postgres)$$')
 .PHONY: test
 test: ## run the quick tests, including one for each guarantee
 	@$(GO) test -short -vet=off -p 4 -parallel 4 -timeout 30m ./tests/cluster ./adapters/storage/duckdb ./bootstrap \
@@ -68,13 +68,25 @@ test-long: ## run everything that make test skips or shortens, except containers
 
 .PHONY: test-model
 test-model: ## compare real nodes with a model under random operations and faults: three minutes of fixed seeds
-	$(GO) test -count=1 -vet=off -timeout 30m -v ./tests/model -seed 16 -clusters 3 -duration 150s -without rule-slow \
+	$(GO) test -count=1 -vet=off -timeout 30m -v ./tests/model -seed 16 -clusters 3 -duration 150s \
 		-with scrape -size -script 'testdata/*.txt'
 
-.PHONY: soak
-soak: ## the same with fresh seeds for an hour; SOAK='-duration 8h -clusters 4' passes flags
+bin/prometheus: go.mod
+	tests/build-prometheus.sh $@
+
+DIFFERENTIAL = $(GO) test -count=1 -vet=off -v ./tests/differential -reference $(CURDIR)/bin/prometheus
+.PHONY: test-prometheus
+test-prometheus: bin/prometheus ## compare real nodes with Prometheus under random edits: two minutes of fixed seeds
+	$(DIFFERENTIAL) -timeout 30m -seed 1 -lanes 3 -duration 100s
+
+.PHONY: soak soak-model soak-prometheus
+soak: ## run both with fresh seeds for an hour; SOAK='-duration 8h -clusters 4' and SOAK_PROMETHEUS pass flags
+	$(MAKE) --keep-going --jobs 2 soak-model soak-prometheus
+soak-model:
 	$(GO) test -count=1 -vet=off -timeout 0 -v ./tests/model -duration 1h -clusters 2 -steps 1000 -continue \
 		-logs $(CURDIR)/bin/soak $(SOAK)
+soak-prometheus: bin/prometheus
+	$(DIFFERENTIAL) -timeout 0 -duration 1h -lanes 2 -continue $(SOAK_PROMETHEUS)
 
 .PHONY: test-faults
 test-faults: ## inject I/O errors, power cuts and flipped bits into real nodes: a fixed sample of the points
