@@ -23,8 +23,9 @@ const slowOfferMax = 15 * time.Second
 
 // Proposer sends commands and claims to the leader of their shard, on this node or another.
 type Proposer struct {
-	where *Map
-	peers outbound.Peers
+	where   *Map
+	peers   outbound.Peers
+	outages outages
 }
 
 // NewProposer returns a proposer.
@@ -34,11 +35,17 @@ func NewProposer(where *Map, peers outbound.Peers) *Proposer {
 
 // Propose implements outbound.Proposer.
 func (p *Proposer) Propose(ctx context.Context, id shard.ID, command []byte) ([]byte, error) {
+	if err := p.outages.admit(ctx, id); err != nil {
+		return nil, err
+	}
 	return p.send(ctx, p.where.writers(id), id, command, outbound.Node.Propose)
 }
 
 // Claim implements outbound.Proposer.
 func (p *Proposer) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte, error) {
+	if err := p.outages.admit(ctx, id); err != nil {
+		return nil, err
+	}
 	return p.send(ctx, p.where.writers(id), id, claim, outbound.Node.Claim)
 }
 
@@ -49,8 +56,9 @@ type method func(node outbound.Node, ctx context.Context, id shard.ID, data []by
 // node once. Waiting for an election is left to the caller, which knows its deadline.
 func (p *Proposer) send(
 	ctx context.Context, nodes []cluster.NodeID, id shard.ID, data []byte, by method,
-) ([]byte, error) {
-	err := error(outbound.ErrNotProposed)
+) (_ []byte, err error) {
+	defer func() { p.outages.record(ctx, id, err) }()
+	err = outbound.ErrNotProposed
 	for _, node := range nodes {
 		bounded, end := p.bound(ctx, node)
 		var outcome []byte
@@ -77,7 +85,16 @@ func (p *Proposer) ProposeEach(
 	ctx context.Context, commands []outbound.ShardCommand, onResult func(int, []byte, error),
 ) {
 	var batches []leaderBatch
+	var work sync.WaitGroup
+	defer work.Wait()
 	for i, c := range commands {
+		if p.outages.of(c.Shard) != nil {
+			work.Go(func() {
+				outcome, err := p.Propose(ctx, c.Shard, c.Command)
+				onResult(i, outcome, err)
+			})
+			continue
+		}
 		nodes := p.where.writers(c.Shard)
 		if len(nodes) == 0 {
 			onResult(i, nil, outbound.ErrNotProposed)
@@ -90,8 +107,6 @@ func (p *Proposer) ProposeEach(
 		s := &batches[k]
 		s.commands, s.indexes, s.others = append(s.commands, c), append(s.indexes, i), append(s.others, nodes[1:])
 	}
-	var work sync.WaitGroup
-	defer work.Wait()
 	for k, s := range batches {
 		if k == len(batches)-1 {
 			p.offerBatch(ctx, s, &work, onResult)
@@ -109,6 +124,7 @@ func (p *Proposer) offerBatch(
 	p.peers.At(s.node).ProposeEach(bounded, s.commands, func(k int, outcome []byte, err error) {
 		c := s.commands[k]
 		if again, result := p.handleResponse(ctx, bounded, s.node, c.Shard, err); !again || len(s.others[k]) == 0 {
+			p.outages.record(ctx, c.Shard, result)
 			onResult(s.indexes[k], outcome, result)
 			return
 		}
