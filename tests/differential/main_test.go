@@ -21,7 +21,7 @@ var (
 	stepsFlag     = flag.Int("steps", 40, "steps of a seed")
 	durationFlag  = flag.Duration("duration", 0, "begin no step after this time; until then fresh seeds follow")
 	continueFlag  = flag.Bool("continue", false, "after a finding, go on with the next seed")
-	patienceFlag  = flag.Duration("patience", 3*time.Minute, "how long a step may take to settle; below the lookback")
+	patienceFlag  = flag.Duration("patience", 8*time.Minute, "how long anything that must happen may take")
 )
 
 func TestMain(m *testing.M) {

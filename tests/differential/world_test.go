@@ -1,6 +1,7 @@
 package differential
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,8 +23,9 @@ import (
 
 const (
 	jobCount = 3
-	// referenceLookback ends the series for which Prometheus writes no stale markers. The nodes keep their default.
+	// referenceLookback ends the series for which Prometheus writes no stale markers.
 	referenceLookback = 5 * time.Second
+	startMax          = 10 * time.Minute
 	pollInterval      = 500 * time.Millisecond
 )
 
@@ -74,6 +76,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		"--query.lookback-delta="+referenceLookback.String()))
 	environment := []string{
 		"PROMETHEUS_CONFIG=" + filepath.Join(w.folder, mainFile), "SHARDS=3", "AUTH_TOKEN=" + node.Token,
+		"QUERY_LOOKBACK=1h", // A missing stale marker must outlast the patience.
 	}
 	if seed%3 == 0 {
 		w.nodes = append(w.nodes, w.connect(node.Start(t.Context(), nodetest.Binary(), t.TempDir(), environment...)))
@@ -99,7 +102,9 @@ func (w *world) startCluster(environment []string) {
 	w.must(err)
 	w.t.Cleanup(func() { w.must(f.Close()) })
 	w.cluster = f
-	w.must(f.Start(w.t.Context()))
+	ctx, cancel := context.WithTimeout(w.t.Context(), startMax)
+	defer cancel()
+	w.must(f.Start(ctx))
 	for _, n := range f.Nodes {
 		w.nodes = append(w.nodes, n.Client)
 	}
@@ -184,7 +189,8 @@ func (w *world) change() (failover bool) {
 
 // fail kills or pauses a node for a while, before or while it acts on the edits.
 func (w *world) fail(n *fleet.Node, fault string) {
-	ctx := w.t.Context()
+	ctx, cancel := context.WithTimeout(w.t.Context(), startMax)
+	defer cancel()
 	w.must(fleet.Pause(ctx, time.Duration(w.rand.IntN(2)*w.rand.IntN(2500))*time.Millisecond))
 	length := time.Duration(500+w.rand.IntN(3500)) * time.Millisecond
 	w.notef("%s %s for %v", fault, n.Name, length)
