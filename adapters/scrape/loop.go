@@ -133,6 +133,9 @@ func (l *loop) scrape(ctx, store context.Context) {
 		return
 	}
 	l.done = start
+	if err != nil && !l.s.owns(l.activeTarget) { // This node may have stalled. The new owner judges the target.
+		return
+	}
 	l.scraped = true
 	at, appender := l.stamp(store, due, start)
 	to, c, size, err := l.read(appender, at, contentType, err)

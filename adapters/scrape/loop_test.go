@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -38,6 +40,21 @@ func TestScrapeEndsWithItsSlot(t *testing.T) {
 		if got := l.status().Health; got != want {
 			t.Errorf("after a scrape that is %v late the target is %s, want %s", late, got, want)
 		}
+	}
+}
+
+type notOwner struct{ outbound.Ownership }
+
+func (notOwner) Owns(ownership.Task) bool { return false }
+
+func TestFormerOwnerStoresNoFailure(t *testing.T) {
+	t.Parallel()
+	f := someTarget(t, "", "a:1")
+	f.failure = errSamples
+	l := newLoop(New(Config{Storage: nopStorage{}, Ownership: notOwner{}, Clock: states.Clock{}}), f)
+	l.scrape(t.Context(), t.Context())
+	if got := l.status().Health; got != target.Unknown {
+		t.Errorf("the target is %s", got)
 	}
 }
 

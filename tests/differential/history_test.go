@@ -99,8 +99,9 @@ func (w *world) checkCounters(p period) (err error) {
 func (w *world) checkSums(p period) (err error) {
 	const sums = "sum by (source) (sessions)"
 	ours := w.nodes[0]
-	// Any scrape may time out on a busy machine.
-	failed := w.graphs(ours, "count by (source) (min_over_time(up[3s]) == 0)", p)
+	// Any scrape may time out on a busy machine. If another node then succeeds in its slot, only its up becomes 1.
+	failed := w.graphs(ours, "count by (source) (min_over_time(up[3s]) == 0 or "+
+		"(time() - timestamp(up) < 0.2 unless on (source) sessions))", p)
 	tolerance := w.tolerance(p)
 	reference := w.graphs(w.prometheus, sums, p)
 	for key, g := range w.graphs(ours, sums, p) {
