@@ -50,11 +50,10 @@ func (s *prepared) words() (words []string) {
 // The first keywords of statements that do not go to the sandbox. It rejects all others but SELECT itself.
 var (
 	sessionKeywords = strings.Fields("begin start commit end rollback abort savepoint release set reset discard " +
-		"deallocate")
+		"deallocate close unlisten")
 	writeKeywords = strings.Fields("insert update delete merge truncate create alter drop grant revoke comment " +
 		"vacuum analyze reindex cluster refresh")
-	unsupportedKeywords = strings.Fields("copy declare fetch move close prepare execute listen unlisten notify " +
-		"lock call do")
+	unsupportedKeywords = strings.Fields("copy declare fetch move prepare execute listen notify lock call do")
 )
 
 func (s *prepared) returnsRows() bool {
@@ -80,14 +79,17 @@ func (c *session) command(s *prepared) (tag string, err error) {
 		if err := checkIsolation(words); err != nil {
 			return "", err
 		}
+		if c.transaction == noTransaction {
+			c.onRollback = maps.Clone(c.onCommit)
+		}
 		c.transaction = inTransaction
 		return "BEGIN", nil
 	case "commit", "end":
-		c.endTransaction(words)
+		c.endTransaction(words, c.onCommit)
 		return "COMMIT", nil
 	case "rollback", "abort":
 		if !slices.Contains(words, "to") { // a savepoint
-			c.endTransaction(words)
+			c.endTransaction(words, c.onRollback)
 		}
 		return "ROLLBACK", nil
 	case "set":
@@ -96,10 +98,16 @@ func (c *session) command(s *prepared) (tag string, err error) {
 		err = c.reset(settingName(words))
 	case "discard":
 		if slices.Contains(words, "all") {
-			c.settings = maps.Clone(c.initial)
+			c.restore(c.initial)
 			c.closePortals()
 			return "DISCARD ALL", c.deallocate("all")
 		}
+	case "close":
+		if !slices.Equal(words, []string{"all"}) {
+			return "", failure(featureNotSupported, "SQL cursors are not supported; use a fetch size")
+		}
+		c.closePortals()
+		return "CLOSE CURSOR ALL", nil
 	case "deallocate":
 		name := strings.TrimPrefix(strings.Join(words, " "), "prepare ")
 		if name == "all" {
@@ -117,7 +125,11 @@ func checkIsolation(words []string) error {
 	return nil
 }
 
-func (c *session) endTransaction(words []string) {
+func (c *session) endTransaction(words []string, settings map[string]string) {
+	if c.transaction == inTransaction {
+		c.restore(settings)
+		c.onRollback = maps.Clone(settings)
+	}
 	c.closePortals()
 	if !slices.Contains(words, "chain") || slices.Contains(words, "no") {
 		c.transaction = noTransaction

@@ -2,9 +2,10 @@ package postgres
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
+	"maps"
 	"strings"
 	"time"
 
@@ -15,16 +16,28 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// parameterType returns the type that an OID stands for, and whether parameters may have it.
-func parameterType(oid uint32) (_ statement.Type, supported bool) {
-	switch oid {
-	case pgtype.VarcharOID, pgtype.BPCharOID, pgtype.NameOID, pgtype.UnknownOID:
-		return statement.Text, true
-	case pgtype.OIDOID:
-		return statement.Int64, true
+// parameterTypes has the OIDs that parameters may have.
+var parameterTypes = func() map[uint32]statement.Type {
+	types, byOID := maps.Clone(pgsql.Aliases), map[uint32]statement.Type{pgtype.UnknownOID: statement.Text}
+	for kind, t := range pgsql.Types {
+		types[t] = statement.Type(kind)
 	}
-	at := slices.IndexFunc(pgsql.Types[:], func(t pgsql.Type) bool { return t.OID == oid })
-	return statement.Type(max(0, at)), at >= 0
+	for t, kind := range types {
+		byOID[t.Array] = kind | statement.Array
+		byOID[t.OID] = kind
+	}
+	return byOID
+}()
+
+// inferredOID returns the OID for parameter i, whose type the sandbox has inferred.
+func (s *prepared) inferredOID(i int, t statement.Type) uint32 {
+	switch {
+	case t&statement.Array == 0:
+		return pgsql.Types[t].OID
+	case strings.Contains(s.text, fmt.Sprintf("$%d::oid[]", i+1)): // with which asyncpg looks up bigint[]
+		return pgtype.OIDArrayOID
+	}
+	return pgsql.Types[t&^statement.Array].Array
 }
 
 func (s *prepared) parameterOID(i int) uint32 {
@@ -55,13 +68,14 @@ func (c *session) decodeParameters(
 	}
 	for i, encoded := range m.Parameters {
 		oid := s.parameters[i]
-		t, supported := parameterType(oid)
+		t, supported := parameterTypes[oid]
 		value := statement.Parameter{Type: t, Text: string(encoded), Null: encoded == nil}
 		switch {
 		case !supported:
-			return nil, 0, failure(featureNotSupported,
-				"$%d has the unsupported type %d; instead of an array, write IN ($1, $2)", i+1, oid)
+			return nil, 0, failure(featureNotSupported, "$%d has the unsupported type %d; send it as text", i+1, oid)
 		case value.Null:
+		case codes.isBinary(i) && t&statement.Array != 0:
+			value.Text, err = arrayLiteralOf(c.types, encoded)
 		case codes.isBinary(i):
 			value.Text, err = literalOf(c.types, oid, pgtype.BinaryFormatCode, encoded)
 		case t == statement.Bytes:
@@ -89,7 +103,7 @@ func literalOf(types *pgtype.Map, oid uint32, format int16, encoded []byte) (str
 	value, err := t.Codec.DecodeDatabaseSQLValue(types, oid, format, encoded)
 	switch v := value.(type) {
 	case time.Time:
-		return v.UTC().Format("2006-01-02 15:04:05.999999"), err
+		return v.UTC().Format("2006-01-02 15:04:05.999999-07"), err // types without a zone ignore the offset
 	case []byte:
 		if oid != pgtype.ByteaOID {
 			return string(v), err
@@ -101,4 +115,40 @@ func literalOf(types *pgtype.Map, oid uint32, format int16, encoded []byte) (str
 		return escaped.String(), err
 	}
 	return fmt.Sprint(value), err
+}
+
+var (
+	errArray     = errors.New("expected an array of one dimension")
+	arrayEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+)
+
+// arrayLiteralOf converts a binary array to the text format. Its header has the number of dimensions, flags, the OID of
+// the elements, and the length and lower bound of each dimension. Each element follows its own length.
+func arrayLiteralOf(types *pgtype.Map, encoded []byte) (string, error) {
+	const emptyBytes, headerBytes = 12, 20
+	if len(encoded) < emptyBytes || binary.BigEndian.Uint32(encoded) > 1 {
+		return "", errArray
+	}
+	oid, rest := binary.BigEndian.Uint32(encoded[8:]), encoded[min(len(encoded), headerBytes):]
+	var text strings.Builder
+	for len(rest) > 0 && text.Len() <= statement.ParameterBytesMax { // the caller rejects more
+		var length int32
+		_, err := binary.Decode(rest, binary.BigEndian, &length)
+		if err != nil || int(length) > len(rest)-lengthBytes ||
+			parameterTypes[oid] == statement.Unknown || parameterTypes[oid]&statement.Array != 0 {
+			return "", errArray
+		}
+		rest = rest[lengthBytes:]
+		if length < 0 {
+			text.WriteString(",NULL")
+			continue
+		}
+		element, err := literalOf(types, oid, pgtype.BinaryFormatCode, rest[:length])
+		if err != nil {
+			return "", err
+		}
+		text.WriteString(`,"` + arrayEscapes.Replace(element) + `"`)
+		rest = rest[length:]
+	}
+	return "{" + strings.TrimPrefix(text.String(), ",") + "}", nil
 }

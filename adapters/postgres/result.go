@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -71,11 +72,15 @@ func (r *result) Describe(d statement.Description) error {
 	if err := p.formats.check(len(d.Columns)); err != nil {
 		return err
 	}
+	zone, err := time.LoadLocation(c.settings[pgsql.TimeZone])
+	if err != nil {
+		return err
+	}
 	for i, column := range d.Columns {
 		if p.formats.isBinary(i) {
 			r.encoders = append(r.encoders, binaryEncoder(column.Type, c.types))
 		} else {
-			r.encoders = append(r.encoders, textEncoder(column.Type))
+			r.encoders = append(r.encoders, textEncoder(column.Type, zone))
 		}
 	}
 	if r.describe {
@@ -175,7 +180,7 @@ func (c *session) infer(ctx context.Context, s *prepared) error {
 	}
 	declared := make([]statement.Parameter, len(s.parameters))
 	for i, oid := range s.parameters {
-		declared[i].Type, _ = parameterType(oid) // Bind rejects unsupported ones
+		declared[i].Type = parameterTypes[oid] // Bind rejects unsupported ones
 	}
 	var d description
 	if err := c.run(ctx, s, declared, statement.Schema, &d); err != nil {
@@ -191,7 +196,7 @@ func (c *session) infer(ctx context.Context, s *prepared) error {
 	s.bytes += int64(undeclared * itemBytes)
 	s.parameters = append(s.parameters, make([]uint32, undeclared)...)
 	for i, t := range d.Parameters {
-		s.parameters[i] = cmp.Or(s.parameters[i], pgsql.Types[t].OID)
+		s.parameters[i] = cmp.Or(s.parameters[i], s.inferredOID(i, t))
 	}
 	s.described = true
 	return nil

@@ -174,6 +174,8 @@ func (c client) responses() string {
 			return strings.Join(append(parts, string(m.TxStatus)), " ")
 		case *pgproto3.ErrorResponse:
 			part = m.Code
+		case *pgproto3.ParameterStatus:
+			part = m.Name + "=" + m.Value
 		case *pgproto3.RowDescription:
 			part = string(m.Fields[0].Name) + ":"
 		case *pgproto3.DataRow:

@@ -38,7 +38,10 @@ func (c *session) run(
 	if err != nil {
 		return err
 	}
-	sql, err = sql.With(statement.Options{Dialect: statement.PostgreSQL, Parameters: values, Caller: c.caller.Key()})
+	sql, err = sql.With(statement.Options{
+		Dialect: statement.PostgreSQL, Parameters: values, Caller: c.caller.Key(),
+		Session: statement.Session{ID: c.key.ProcessID, Settings: c.allSettings()},
+	})
 	if err != nil {
 		return err
 	}

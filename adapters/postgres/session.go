@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
@@ -55,13 +56,16 @@ type session struct {
 	token  string
 	caller access.Caller
 
-	settings, initial map[string]string
-	transaction       byte
-	statements        map[string]*prepared
-	portals           map[string]*portal
-	heldBytes         int64
-	undescribed       *portal // awaits its response to Describe
-	failed            bool    // messages are skipped until Sync
+	settings, initial    map[string]string // now and after login
+	onCommit, onRollback map[string]string // the settings after the transaction
+	reported             map[string]string // the settings as the client knows them
+
+	transaction byte
+	statements  map[string]*prepared
+	portals     map[string]*portal
+	heldBytes   int64
+	undescribed *portal // awaits its response to Describe
+	failed      bool    // messages are skipped until Sync
 }
 
 // serve runs a session and closes its connection.
@@ -73,6 +77,7 @@ func (s *Server) serve(ctx context.Context, conn net.Conn) {
 		key: pgproto3.BackendKeyData{ProcessID: binary.BigEndian.Uint32(key[:]) >> 1, SecretKey: key[4:]},
 		end: end, server: s, types: pgtype.NewMap(), settings: maps.Clone(defaultSettings), initial: defaultSettings,
 		transaction: noTransaction, statements: map[string]*prepared{}, portals: map[string]*portal{},
+		reported: map[string]string{},
 	}
 	c.idleSince.Store(new(time.Now()))
 	c.attach(conn)
@@ -218,6 +223,13 @@ func (c *session) query(ctx context.Context, sql string) {
 func (c *session) ready() {
 	if c.transaction == noTransaction {
 		c.closePortals()
+		maps.Copy(c.settings, c.onCommit)
+	}
+	for _, name := range []string{pgsql.TimeZone, "application_name"} { // poolers track these
+		if value, known := c.reported[name]; !known || value != c.settings[name] {
+			c.reported[name] = c.settings[name]
+			c.send(&pgproto3.ParameterStatus{Name: name, Value: c.settings[name]})
+		}
 	}
 	c.idleSince.Store(new(time.Now()))
 	c.send(&pgproto3.ReadyForQuery{TxStatus: c.transaction})

@@ -28,16 +28,23 @@ func TestSimpleQueries(t *testing.T) {
 	f("BEGIN READ ONLY; DELETE FROM cpu; COMMIT", "(BEGIN) 25006 T")
 	f("SAVEPOINT a; ROLLBACK TO a; COMMIT AND CHAIN", "(SAVEPOINT) (ROLLBACK) (COMMIT) T")
 	f("ROLLBACK", "(ROLLBACK) I")
-	f("SET application_name TO 'A;b'; SHOW application_name", "(SET) application_name: A;b (SELECT 1) I")
-	f("DISCARD ALL; SHOW application_name", "(DISCARD ALL) application_name:  (SELECT 1) I")
+	f("SET application_name TO 'A;b'; SHOW application_name",
+		"(SET) application_name: A;b (SELECT 1) application_name=A;b I")
+	f("DISCARD ALL; SHOW application_name", "(DISCARD ALL) application_name:  (SELECT 1) application_name= I")
 	f("SET TIME ZONE 'Etc/UTC'; SHOW TIME ZONE", "(SET) TimeZone: UTC (SELECT 1) I")
 	f(`SET SESSION search_path = "$user", public`, "(SET) I")
+	f("SET TIME ZONE 'europe/rome'", "(SET) TimeZone=Europe/Rome I")
+	f("BEGIN; SET LOCAL timezone = -5", "(BEGIN) (SET) TimeZone=Etc/GMT+5 T")
+	f("COMMIT", "(COMMIT) TimeZone=Europe/Rome I")
+	f("BEGIN; RESET ALL; ROLLBACK; SET LOCAL TIME ZONE 'Asia/Tokyo'", "(BEGIN) (RESET) (ROLLBACK) (SET) I")
+	f("SET TIME ZONE 'Europe/Atlantis'", "22023 I")
+	f("CLOSE ALL; UNLISTEN *; RESET ALL", "(CLOSE CURSOR ALL) (UNLISTEN) (RESET) TimeZone=UTC I")
 	f("SHOW nope", "42704 I")
 	f("SET statement_timeout = 'soon'", "22023 I")
 	f("SET statement_timeout = '1ms'; hang", "(SET) 57014 I")
 	f("RESET statement_timeout; SHOW statement_timeout", "(RESET) statement_timeout: 0 (SELECT 1) I")
 	for _, sql := range []string{
-		"BEGIN ISOLATION LEVEL SERIALIZABLE", "SET TIME ZONE 'Europe/Rome'", "SET client_encoding = 'LATIN1'",
+		"BEGIN ISOLATION LEVEL SERIALIZABLE", "CLOSE c", "SET client_encoding = 'LATIN1'",
 		"COPY cpu TO STDOUT", "DECLARE c CURSOR FOR rows 1", "SET ROLE admin",
 	} {
 		f(sql, "0A000 I")
@@ -61,7 +68,8 @@ func TestExtendedQueries(t *testing.T) {
 	f("42601 I", &pg.Parse{Query: "rows 1; rows 2"}, &pg.Bind{}, execute)
 	short := &pg.Bind{Parameters: [][]byte{{1}}, ParameterFormatCodes: []int16{1}}
 	f("Parse 22P03 I", &pg.Parse{Query: "rows", ParameterOIDs: []uint32{20}}, short)
-	f("Parse 0A000 I", &pg.Parse{Query: "rows", ParameterOIDs: []uint32{1009}}, short)
+	f("Parse 0A000 I", &pg.Parse{Query: "rows", ParameterOIDs: []uint32{600}}, short)
+	f("Parse 22P03 I", &pg.Parse{Query: "rows", ParameterOIDs: []uint32{1009}}, short)
 
 	r.runs.Store(0)
 	f("Parse ParameterDescription 1: I", &pg.Parse{Name: "s", Query: "changing"},

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 	"github.com/raftmetrics/raftmetrics/adapters/format/sqlrows"
@@ -18,10 +19,12 @@ const (
 	settingBytesMax  = 256
 )
 
-// defaultSettings are the settings that a session may change. Only statementTimeout has an effect.
+// defaultSettings are the settings that a session may change. Only the timeout and the zone have an effect.
 var defaultSettings = map[string]string{
 	statementTimeout: "0", "application_name": "", "client_min_messages": "notice", "extra_float_digits": "1",
-	"idle_in_transaction_session_timeout": "0", "lock_timeout": "0",
+	"idle_in_transaction_session_timeout": "0", "lock_timeout": "0", pgsql.TimeZone: "UTC", "work_mem": "4MB",
+	"jit": "off", "random_page_cost": "4", "max_parallel_workers_per_gather": "2", "enable_seqscan": "on",
+	"enable_indexscan": "on", "enable_nestloop": "on", "enable_hashjoin": "on", "enable_mergejoin": "on",
 }
 
 // equivalents match the values that are accepted for a fixed setting, besides its own.
@@ -29,7 +32,6 @@ var equivalents = map[string]*regexp.Regexp{
 	"client_encoding": regexp.MustCompile(`(?i)^'?(utf-?8|unicode|sql_ascii)'?$`),
 	"datestyle":       regexp.MustCompile(`(?i)^iso\b`),
 	"search_path":     regexp.MustCompile(`\bpublic\b`),
-	"timezone":        regexp.MustCompile(`(?i)^(etc/)?(utc|gmt|local|[+-]?0[0:]*)$`),
 }
 
 // settingName returns the setting that the words after SHOW or RESET name.
@@ -44,13 +46,19 @@ func settingName(words []string) string {
 	}
 }
 
-func (c *session) setting(name string) (pgsql.Setting, error) {
-	if value, known := c.settings[name]; known {
-		return pgsql.Setting{Name: name, Value: value}, nil
-	}
+// allSettings returns the session's own settings and the fixed ones.
+func (c *session) allSettings() map[string]string {
+	all := maps.Clone(c.settings)
 	for _, s := range pgsql.Settings {
-		if strings.EqualFold(s.Name, name) {
-			return s, nil
+		all[s.Name] = s.Value
+	}
+	return all
+}
+
+func (c *session) setting(name string) (pgsql.Setting, error) {
+	for known, value := range c.allSettings() {
+		if strings.EqualFold(known, name) {
+			return pgsql.Setting{Name: known, Value: value}, nil
 		}
 	}
 	return pgsql.Setting{}, failure(undefinedObject, "unrecognized configuration parameter %.100q", name)
@@ -70,55 +78,68 @@ func (c *session) show(name string, format statement.Format, to sqlrows.Receiver
 
 // set runs SET.
 func (c *session) set(words []string) error {
-	if len(words) > 1 && words[0] == "local" && words[1] == statementTimeout {
-		return failure(featureNotSupported, "SET LOCAL is not supported for statement_timeout; use SET")
+	targets := []map[string]string{c.settings, c.onCommit}
+	if len(words) > 0 && words[0] == "local" {
+		targets = targets[:1]
 	}
 	if len(words) > 0 && (words[0] == "session" || words[0] == "local") {
 		words = words[1:]
 	}
 	switch {
+	case slices.Equal(words, []string{"authorization", "default"}), slices.Equal(words, []string{"role", "none"}):
+		return nil
 	case len(words) < 3:
 	case words[0] == "transaction", words[0] == "characteristics":
 		return checkIsolation(words)
 	case words[0] == "time" && words[1] == "zone":
-		return c.change("timezone", strings.Join(words[2:], ""))
+		return c.change(pgsql.TimeZone, strings.Join(words[2:], ""), targets...)
 	case words[1] == "to", words[1] == "=":
-		return c.change(words[0], strings.Join(words[2:], ""))
+		return c.change(words[0], strings.Join(words[2:], ""), targets...)
 	}
 	return failure(featureNotSupported, "this form of SET is not supported; write SET name = value")
 }
 
 func (c *session) reset(name string) error {
-	if name == "all" {
-		c.settings = maps.Clone(c.initial)
-		return nil
+	switch name {
+	case "all":
+		c.restore(c.initial)
+	case "role", "session authorization":
+	default:
+		return c.change(name, "default", c.settings, c.onCommit)
 	}
-	return c.change(name, "default")
+	return nil
 }
 
-func (c *session) change(name, value string) error {
-	name = strings.Clone(strings.ToLower(name))
+func (c *session) restore(settings map[string]string) {
+	c.settings = maps.Clone(settings)
+	c.onCommit = maps.Clone(settings)
+}
+
+// change checks the value of a setting, and stores it in targets.
+func (c *session) change(name, value string, targets ...map[string]string) error {
 	s, err := c.setting(name)
-	_, mutable := c.settings[name]
-	switch {
+	_, mutable := c.settings[s.Name]
+	switch same := equivalents[strings.ToLower(name)]; {
 	case err != nil:
 		return err
-	case value == "default":
-		if mutable {
-			c.settings[name] = c.initial[name]
-		}
-	case len(value) > settingBytesMax:
-		return failure(invalidParameterValue, "%s has more than %d bytes", name, settingBytesMax)
-	case name == statementTimeout && !timeoutForm.MatchString(value):
-		return failure(invalidParameterValue, "%s is %q; expected milliseconds, or a time such as '10s'", name, value)
-	case mutable:
-		c.settings[name] = strings.Clone(value)
-	case strings.EqualFold(value, s.Value), equivalents[name] != nil && equivalents[name].MatchString(value):
-	case name == "timezone":
-		return failure(featureNotSupported,
-			"the session's time zone is always UTC; for local times write time AT TIME ZONE '%s'", value)
-	default:
+	case len(value) > settingBytesMax || !utf8.ValidString(value):
+		return failure(invalidParameterValue, "%s must be UTF-8 of at most %d bytes", s.Name, settingBytesMax)
+	case !mutable && (value == "default" || strings.EqualFold(value, s.Value)),
+		!mutable && same != nil && same.MatchString(value):
+		return nil
+	case !mutable:
 		return failure(featureNotSupported, "%s is always %s", s.Name, s.Value)
+	case value == "default":
+		value = c.initial[s.Name]
+	case s.Name == statementTimeout && !timeoutForm.MatchString(value):
+		return failure(invalidParameterValue, "%s is %q; expected milliseconds, or a time such as '10s'", name, value)
+	case s.Name == pgsql.TimeZone:
+		if value, err = zoneNamed(value); err != nil {
+			return err
+		}
+	}
+	for _, settings := range targets {
+		settings[s.Name] = strings.Clone(value)
 	}
 	return nil
 }
@@ -136,7 +157,9 @@ func (c *session) applyStartup(parameters map[string]string) {
 		if slices.Contains([]string{"user", "database", "options"}, name) {
 			continue
 		}
-		if err := c.change(name, value); err != nil {
+		if strings.EqualFold(name, pgsql.TimeZone) && !utcZone.MatchString(value) {
+			c.warn("the time zone sent at login is ignored, and the session is in UTC; change it with SET TIME ZONE")
+		} else if err := c.change(name, value, c.settings); err != nil {
 			c.warn(err.Error())
 		}
 	}

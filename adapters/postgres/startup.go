@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"io"
-	"maps"
 	"net"
 	"strings"
 	"time"
@@ -60,7 +59,8 @@ func (c *session) login(ctx context.Context) error {
 		}
 	}
 	c.applyStartup(startup.Parameters)
-	c.initial = maps.Clone(c.settings)
+	c.initial = c.settings
+	c.restore(c.initial)
 	c.send(&c.key)
 	c.ready()
 	return nil

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"bytes"
 	"database/sql"
 	"encoding/binary"
 	"encoding/hex"
@@ -71,11 +72,11 @@ func sinceEpoch(n, epoch, infinity int64) int64 {
 	return n - epoch
 }
 
-func textEncoder(t statement.Type) encoder {
-	return func(to []byte, v sqlrows.Value) ([]byte, error) { return appendText(to, t, v), nil }
+func textEncoder(t statement.Type, zone *time.Location) encoder {
+	return func(to []byte, v sqlrows.Value) ([]byte, error) { return appendText(to, t, v, zone), nil }
 }
 
-func appendText(to []byte, t statement.Type, v sqlrows.Value) []byte {
+func appendText(to []byte, t statement.Type, v sqlrows.Value, zone *time.Location) []byte {
 	switch t {
 	case statement.Boolean:
 		return append(to, "ft"[v.Int()&1])
@@ -86,7 +87,7 @@ func appendText(to []byte, t statement.Type, v sqlrows.Value) []byte {
 	case statement.Bytes:
 		return hex.AppendEncode(append(to, `\x`...), v)
 	case statement.Date, statement.LocalTimestamp, statement.Timestamp:
-		return appendTimestamp(to, t, v.Int())
+		return appendTimestamp(to, t, v.Int(), zone)
 	case statement.Time:
 		return appendClock(to, v.Int())
 	case statement.Interval:
@@ -116,7 +117,7 @@ func appendFloat(to []byte, f float64, bits int) []byte {
 	return strconv.AppendFloat(to, f, 'f', -1, bits)
 }
 
-func appendTimestamp(to []byte, t statement.Type, n int64) []byte {
+func appendTimestamp(to []byte, t statement.Type, n int64, zone *time.Location) []byte {
 	at, layout, infinity := time.UnixMicro(n), "-01-02 15:04:05.999999", int64(math.MaxInt64)
 	if t == statement.Date {
 		at, layout, infinity = time.Unix(n*secondsPerDay, 0), "-01-02", math.MaxInt32
@@ -128,6 +129,9 @@ func appendTimestamp(to []byte, t statement.Type, n int64) []byte {
 		return append(to, "-infinity"...)
 	}
 	at = at.UTC()
+	if t == statement.Timestamp {
+		at = at.In(zone)
+	}
 	year, era := at.Year(), ""
 	if year < 1 {
 		year, era = 1-year, " BC"
@@ -137,7 +141,8 @@ func appendTimestamp(to []byte, t statement.Type, n int64) []byte {
 	}
 	to = at.AppendFormat(strconv.AppendInt(to, int64(year), 10), layout)
 	if t == statement.Timestamp {
-		to = append(to, "+00"...)
+		zero := []byte(":00")
+		to = bytes.TrimSuffix(bytes.TrimSuffix(at.AppendFormat(to, "-07:00:00"), zero), zero)
 	}
 	return append(to, era...)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,7 +22,8 @@ func TestRandomValues(t *testing.T) {
 		raw, err := binary.Append(nil, binary.LittleEndian, value)
 		must(t, err)
 		oid := pgsql.Types[kind].OID
-		for format, encode := range []encoder{textEncoder(kind), binaryEncoder(kind, types)} {
+		zone := time.FixedZone("", []int{0, 19800, -17762}[r.IntN(3)])
+		for format, encode := range []encoder{textEncoder(kind, zone), binaryEncoder(kind, types)} {
 			encoded, err := encode([]byte("x"), raw)
 			must(t, err)
 			var got any
@@ -65,5 +67,30 @@ func TestRandomValues(t *testing.T) {
 		f(statement.Time, clock, pgtype.Time{Microseconds: clock, Valid: true})
 		i := pgtype.Interval{Months: r.Int32N(3) - 1, Days: r.Int32N(5) - 2, Microseconds: n, Valid: true}
 		f(statement.Interval, []int32{i.Months, i.Days, int32(n), int32(n >> 32)}, i)
+	}
+}
+
+func TestRandomBinaryArrays(t *testing.T) {
+	r, types := random(t), pgtype.NewMap()
+	for range 1000 {
+		texts := make([]pgtype.Text, r.IntN(4))
+		for i := range texts {
+			texts[i] = pgtype.Text{String: `a"\, {}NULL`[r.IntN(12):], Valid: r.IntN(4) > 0}
+		}
+		encoded, err := types.Encode(pgtype.TextArrayOID, pgtype.BinaryFormatCode, texts, nil)
+		must(t, err)
+		literal, err := arrayLiteralOf(types, encoded)
+		must(t, err)
+		got, _ := pgsql.ParseArray(literal)
+		if !slices.EqualFunc(got, texts, func(g statement.Parameter, w pgtype.Text) bool {
+			return g.Null != w.Valid && (g.Null || g.Text == w.String)
+		}) {
+			t.Fatalf("%v is read as %s", texts, literal)
+		}
+		encoded[r.IntN(len(encoded))] = byte(r.Uint32())
+		literal, err = arrayLiteralOf(types, encoded[:r.IntN(len(encoded)+1)])
+		if _, valid := pgsql.ParseArray(literal); !valid && err == nil {
+			t.Fatalf("a damaged array is read as %q", literal)
+		}
 	}
 }

@@ -42,10 +42,10 @@ func TestErrorsHaveStateAndPosition(t *testing.T) {
 	}
 	f("SELECT 'é';  SELECT 1::float x y", "42601", 32)
 	f("SELECT 7/2, host ~ 'a',  hst FROM cpu", "42703", 26)
-	f("SELECT 'ab' SIMILAR TO 'a%'", "0A000", 0)
+	f("SELECT 'ab' SIMILAR TO 'a' || '%'", "0A000", 0)
 	f("SELECT current_setting('nope')", "42704", 0)
 	f("SELECT * FROM nope", "42P01", 15)
-	f("SELECT to_char(1, '9')", "42883", 8)
+	f("SELECT to_tsvector('a')", "42883", 8)
 	f("SELECT 'x'::int", "22P02", 11)
 	f("SELECT * FROM duckdb_settings()", "42501", 15)
 	f("SELECT 1e10::int", "22003", 12)
@@ -95,7 +95,7 @@ func TestGrafanaStatements(t *testing.T) {
 		sql := "SELECT " + bucket + ` AS "time", count(value) FROM public.cpu WHERE host ~ '^web' AND
 			"time" BETWEEN '2025-10-25T00:00:00Z' AND '2025-10-25T01:59:59.999Z' GROUP BY 1 ORDER BY 1`
 		f(sql, want+",4")
-		if plan, err := query(t, conn, "EXPLAIN "+sql); !strings.Contains(strings.ToLower(plan), "partials_") {
+		if plan, err := query(t, conn, "EXPLAIN "+sql); !strings.HasPrefix(plan, "pushdown,") {
 			t.Errorf("%s is not pushed down: %s%v", bucket, plan, err)
 		}
 	}

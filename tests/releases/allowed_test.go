@@ -35,6 +35,7 @@ var allowed = []permitted{
 	{"03c388b", "$ ls", listsDeltas, "so their metric is listed"},
 	{"078e8c6", "POST /api/v1/otlp/v1/metrics", "body.partialSuccess", "deltas are stored, not rejected"},
 	{"078e8c6", "$ ls", listsDeltas, "so their metric is listed"},
+	{"b49fa00", "postgres> SELECT time::date AS day, time::text", "body.rows[0][1]", "a timestamptz has its offset"},
 }
 
 // corrected lists the wrong results that a release returned for its stored data, with the right ones, by release

@@ -77,7 +77,7 @@ func (d *Decoder) decodeDescription(frame []byte) error {
 		return errors.Join(errMalformed, err)
 	}
 	for _, t := range description.Parameters {
-		if t < statement.Unknown || t > statement.JSONText {
+		if t < statement.Unknown || t&^statement.Array > statement.JSONText {
 			return errMalformed
 		}
 	}

@@ -12,7 +12,7 @@ func (r *run) zonedBounds(parsed node) (bounds []node) {
 	var visit func(condition node)
 	add := func(left node, others ...node) {
 		path := left.list("column_names")
-		if len(path) == 0 || !sameName(fmt.Sprint(path[len(path)-1]), columnTime) {
+		if r.constants.instants || len(path) == 0 || !sameName(fmt.Sprint(path[len(path)-1]), columnTime) {
 			return
 		}
 		var zoned []node

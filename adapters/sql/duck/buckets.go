@@ -3,6 +3,7 @@ package duck
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -28,22 +29,32 @@ var units = map[string]int64{
 // formatUnits does the same for the specifiers of strftime.
 var formatUnits = map[string]int64{"S": second, "M": minute, "HIp": hour, "aAbBdGjmuUVwWyY%": day}
 
+// datePatterns matches the formats of to_char that show only the date.
+var datePatterns = regexp.MustCompile(`(?i)^([YDWQ ,./-]|MM|I[YWD]|FM|Mon(th)?|Day|"\w*")+$`)
+
 // bucketWidth reports whether an expression is a function of time that is constant within windows of some width, and
 // returns that width. It divides a day, so the windows are aligned to midnight, as all of DuckDB's buckets are.
 func (p *pushdown) bucketWidth(n node) (width int64, is bool) {
 	of, width := p.bucketOf(n)
-	if width == 0 || p.isColumn(of, columnTime) {
-		return width, width > 0
+	zone := p.constants.zone
+	switch name, arguments := operation(of); {
+	case n.text("function_name") == "date_trunc/3":
+		zone = stringOf(n.item("children", 2))
+	case len(arguments) != 2:
+	case name == "local_time":
+		of, zone = arguments[0], stringOf(arguments[1])
+	case name == atTimeZone && p.constants.instants:
+		of, zone = arguments[1], stringOf(arguments[0])
 	}
-	arguments := nodes(of.list("children"))
-	if of.text("class") != "FUNCTION" || !strings.EqualFold(of.text("function_name"), "local_time") ||
-		!isPlainCall(of) ||
-		len(arguments) != 2 || !p.isColumn(arguments[0], columnTime) {
+	if width == 0 || !p.isColumn(of, columnTime) {
 		return 0, false
 	}
-	offsets, known := p.constants.offsets(arguments[1])
-	if known && !slices.Contains(p.zones, stringOf(arguments[1])) {
-		p.zones = append(p.zones, stringOf(arguments[1]))
+	if zone == zoneUTC {
+		return width, true
+	}
+	offsets, known := p.constants.offsets(zone)
+	if known && !slices.Contains(p.zones, zone) {
+		p.zones = append(p.zones, zone)
 	}
 	return gcd(gcd(width, hour), offsets), known
 }
@@ -55,13 +66,25 @@ func (p *pushdown) bucketOf(n node) (argument node, width int64) {
 		return n.child("child"), day
 	}
 	name, arguments := strings.ToLower(n.text("function_name")), nodes(n.list("children"))
+	name, _, _ = strings.Cut(name, "(") // an overload of PostgreSQL's dialect
 	switch {
 	case n.text("class") != "FUNCTION" || !isPlainCall(n):
 	case len(arguments) == 1 && name == "floor":
 		return p.epochBucketOf(arguments[0])
 	case len(arguments) == 1:
 		return arguments[0], units[name]
+	case len(arguments) == 3 && name == "date_bin":
+		micros, knownStride := p.constants.interval(arguments[0])
+		origin, knownOrigin := p.constants.instant(arguments[2])
+		if knownStride && knownOrigin && micros > 0 && micros%second == 0 && origin.floor%second == 0 &&
+			p.isColumn(arguments[1], columnTime) {
+			return arguments[1], gcd(gcd(micros, day), origin.floor%day+day)
+		}
+	case len(arguments) == 3 && name == "date_trunc/3":
+		return arguments[1], units[stringOf(arguments[0])]
 	case len(arguments) != 2:
+	case name == "to_char" && datePatterns.MatchString(stringOf(arguments[1])):
+		return arguments[0], day
 	case name == "strftime":
 		return arguments[0], formatWidth(stringOf(arguments[1]))
 	case name == "date_trunc", name == "datetrunc", name == "date_part", name == "datepart":

@@ -5,14 +5,15 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // stableFunctions are the functions used to build times that return the same value on every call within a statement.
 var stableFunctions = setOf(
 	`now get_current_timestamp current_timestamp transaction_timestamp current_date today + - * / trunc round
 	date_trunc make_timestamp make_date to_timestamp epoch_ms ago to_years to_months to_weeks to_days to_hours
-	to_minutes to_seconds to_milliseconds to_microseconds time_bucket timezone local_time greatest least
-	pg_round_float pg_round_numeric`,
+	to_minutes to_seconds to_milliseconds to_microseconds time_bucket timezone local_time greatest least`,
 )
 
 // constants evaluates the expressions of a statement that have the same value for all rows.
@@ -20,13 +21,19 @@ type constants struct {
 	renderer *renderer
 	keywords map[string]bool   // current_date and the like, unless a column may have that name
 	values   map[string]string // by their query, since several steps examine each bound
+	macros   map[string]bool   // of PostgreSQL's dialect, none of which is volatile
+	zone     string            // of the session
+	instants bool              // the column time is a TIMESTAMPTZ
 }
 
-// newConstants returns the evaluator for a statement whose metrics have these columns.
-func newConstants(r *renderer, parsed node, columns map[string][]column) *constants {
-	c := &constants{renderer: r, keywords: map[string]bool{"current_date": true, "current_timestamp": true}}
+// newConstants returns the evaluator for a statement.
+func (r *run) newConstants(parsed node) *constants {
+	c := &constants{
+		renderer: r.renderer, keywords: setOf("current_date current_timestamp"), macros: r.macros, zone: r.zone,
+		instants: r.dialect == statement.PostgreSQL,
+	}
 	c.values = map[string]string{}
-	for _, table := range columns {
+	for _, table := range r.columns {
 		for _, one := range table {
 			delete(c.keywords, strings.ToLower(one.name))
 		}
@@ -56,7 +63,7 @@ func (c *constants) isStable(n node) bool {
 				return false
 			}
 		}
-		return stableFunctions[n.text("function_name")] && isPlainCall(n)
+		return (stableFunctions[n.text("function_name")] || c.macros[n.text("function_name")]) && isPlainCall(n)
 	}
 	return false
 }
@@ -96,8 +103,11 @@ type instant struct {
 
 // instant returns the value of an expression as it is compared with the time column.
 func (c *constants) instant(expression node) (at instant, known bool) {
-	const template = `printf('%d %d %d %s', epoch_us($x::TIMESTAMP), ($x::TIMESTAMP > $x)::INT,
+	template := `printf('%d %d %d %s', epoch_us($x::TIMESTAMP), ($x::TIMESTAMP > $x)::INT,
 		($x::TIMESTAMP < $x)::INT, typeof($x))`
+	if c.instants {
+		template = strings.ReplaceAll(template, "::TIMESTAMP", "::TIMESTAMPTZ")
+	}
 	text, known := c.evaluate(template, expression)
 	var micros, above, below int64
 	_, err := fmt.Sscan(text, &micros, &above, &below, &at.kind)
@@ -113,12 +123,13 @@ func (c *constants) interval(expression node) (micros int64, known bool) {
 }
 
 // offsets returns the greatest common divisor of a time zone's offsets from UTC, now and in half a year.
-func (c *constants) offsets(zone node) (micros int64, known bool) {
-	const offset = "abs(epoch_us(local_time(%[1]s, $x)) - epoch_us(%[1]s))"
-	now, later := fmt.Sprintf(offset, "now()"), fmt.Sprintf(offset, "now() + INTERVAL 6 MONTH")
-	text, known := c.evaluate("gcd("+now+", "+later+")::VARCHAR", zone)
+func (c *constants) offsets(zone string) (micros int64, known bool) {
+	const offset = "abs(epoch_us(local_time(%[1]s, %[2]s)) - epoch_us(%[1]s))"
+	now := fmt.Sprintf(offset, "now()", quoteString(zone))
+	later := fmt.Sprintf(offset, "now() + INTERVAL 6 MONTH", quoteString(zone))
+	text, _, _ := c.renderer.instance.query("SELECT gcd(" + now + ", " + later + ")::VARCHAR") // see evaluate
 	micros, err := strconv.ParseInt(text, 10, 64)
-	return micros, known && err == nil && stringOf(zone) != ""
+	return micros, err == nil && zone != ""
 }
 
 // number returns the finite value of an expression as it is compared with the value column.

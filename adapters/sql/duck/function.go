@@ -24,6 +24,8 @@ import (
 	"unsafe"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // tableFunction is a function in FROM whose rows come from Go.
@@ -136,6 +138,9 @@ func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 		return
 	}
 	for _, c := range t.columns {
+		if c.kind == mapping.TypeTimestamp && f.db.current.dialect == statement.PostgreSQL {
+			c.kind = mapping.TypeTimestampTZ
+		}
 		kind := mapping.CreateLogicalType(c.kind)
 		mapping.BindAddResultColumn(info, c.name, kind)
 		mapping.DestroyLogicalType(&kind)

@@ -47,7 +47,8 @@ var clocks = map[string]string{
 }
 
 // mayReadClock matches the names of clocks, and of the macros that call them.
-var mayReadClock = regexp.MustCompile(`(?i)now|today|current_|transaction_|ago|promql|pg_\w+_time`)
+var mayReadClock = regexp.MustCompile(
+	`(?i)now|today|current_|(transaction|clock|statement)_|localtime|\bage\b|yesterday|tomorrow|ago|promql|pg_\w+_time`)
 
 // setClock makes all clock functions return the same time, both when samples are selected and when the statement runs.
 // Macros take precedence over functions of the same name.

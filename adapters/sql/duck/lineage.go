@@ -25,8 +25,8 @@ type lineage struct {
 	parameter  origin            // of the current lambda
 
 	originOf func(expression node) origin
-	// timeCasts has the offsets of the casts to timestamp and timestamptz. It is nil in DuckDB's dialect.
-	timeCasts map[int]origin
+	// zoneless has the offsets of the casts to PostgreSQL's timestamp. It is nil in DuckDB's dialect.
+	zoneless map[int]bool
 }
 
 const warningNoPlan = "this statement could not be analyzed: sum and avg may have rounding errors, local times may " +
@@ -38,7 +38,8 @@ var planPrefix = strings.Repeat(" ", 4096) + "FROM summary((SELECT 1 FROM ("
 
 // plan returns the bound, unoptimized plan of a statement.
 func (i *instance) plan(sql string) (node, error) {
-	found, err := i.queryTree("json_serialize_plan(" + quoteString(planPrefix+sql+"\n)))") + ", optimize := false)")
+	found, err := i.queryTree("json_serialize_plan(" + quoteString(planPrefix+sql+"\n)))") +
+		", optimize := false, skip_null := true, skip_empty := true)")
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +50,8 @@ func (i *instance) plan(sql string) (node, error) {
 	return plan, nil
 }
 
-// plan returns the plan of r.sql, whose tree is parsed. The binder gives a select item the offset of its number or alias
-// in GROUP BY, so plan restores the item's own.
+// plan returns the plan of r.sql, whose tree is parsed. The binder gives a select item the offset of its number or
+// alias in GROUP BY, so plan restores the item's own.
 func (r *run) plan(parsed node) (node, error) {
 	plan, err := r.db.plan(r.sql)
 	items := groupedItems(parsed)
@@ -72,8 +73,11 @@ func (r *run) trace(parsed node) {
 	r.lineage = newLineage()
 	needed := len(parsed.find(isSum))+len(parsed.find(convertsZone)) > 0
 	if r.dialect == statement.PostgreSQL {
-		r.lineage.timeCasts = timeCasts(parsed)
-		needed = needed || hasCast(parsed, plainTimestamps...)
+		r.lineage.zoneless = map[int]bool{}
+		for _, cast := range parsed.find(func(n node) bool { return castsTo(n, plainTimestamps...) }) {
+			r.lineage.zoneless[cast.number("query_location")] = true
+			needed = true
+		}
 	}
 	if !needed {
 		return
@@ -244,23 +248,50 @@ func (l *lineage) markInsideCasts(parsed node) {
 	}
 }
 
-// marked returns those calls of the statement that must be replaced. DuckDB binds an expression only once if GROUP BY
-// or ORDER BY repeats it, so a call that is not in the plan follows those that are written like it. A sum whose
-// offset the binder dropped is recognized by its argument.
-func (l *lineage) marked(calls []node) []node {
-	bySpelling := map[string]bool{}
-	for _, call := range calls {
-		argument := call.item("children", 0).number("query_location")
-		if l.calls[call.number("query_location")] || (isSum(call) && l.summed[argument]) {
-			bySpelling[spelling(call)] = true
+// marked returns those calls of the statement that must be replaced. A sum whose offset the binder dropped is
+// recognized by its argument.
+func (l *lineage) marked(parsed node, isCall func(node) bool) (calls []node) {
+	decide(parsed, isCall, func(call node) (replace, bound bool) {
+		if replace, bound = l.calls[call.number("query_location")]; bound {
+			return replace, true
+		}
+		return true, isSum(call) && l.summed[call.item("children", 0).number("query_location")]
+	}, func(call node, replace bool) {
+		if replace {
+			calls = append(calls, call)
+		}
+	})
+	return calls
+}
+
+// decide passes to use what lookup knows of each matching expression. DuckDB binds an expression only once if GROUP BY
+// or ORDER BY repeats it, so one that is not bound follows those of the same SELECT that are written like it.
+func decide[T any](query node, matches func(node) bool, lookup func(node) (_ T, bound bool), use func(node, T)) {
+	var unbound []node
+	var visit func(node)
+	bySpelling := map[string]T{}
+	visit = func(n node) {
+		if n.text("type") == typeSelect {
+			decide(n, matches, lookup, use)
+			return
+		}
+		n.each(visit)
+		if !matches(n) {
+			return
+		}
+		if decision, bound := lookup(n); bound {
+			bySpelling[spelling(n)] = decision
+			use(n, decision)
+		} else {
+			unbound = append(unbound, n)
 		}
 	}
-	return slices.DeleteFunc(calls, func(call node) bool {
-		if replace, bound := l.calls[call.number("query_location")]; bound {
-			return !replace
+	query.each(visit)
+	for _, n := range unbound {
+		if decision, found := bySpelling[spelling(n)]; found {
+			use(n, decision)
 		}
-		return !bySpelling[spelling(call)]
-	})
+	}
 }
 
 // spelling identifies an expression regardless of its position, aliases, table names and case.
@@ -268,7 +299,8 @@ func spelling(expression node) string {
 	var parts []any
 	expression.walk(func(n node) {
 		path := n.list("column_names")
-		parts = append(parts, n.text("type"), n["id"], n["function_name"], n["value"], path[max(0, len(path)-1):])
+		parts = append(parts, n.text("type"), n["id"], n["name"], n["function_name"], n["value"],
+			path[max(0, len(path)-1):])
 	})
 	return strings.ToLower(fmt.Sprint(parts))
 }

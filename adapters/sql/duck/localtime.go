@@ -54,7 +54,7 @@ func comparesLocalWithOffset(n node) bool {
 // because the column is a TIMESTAMP. It returns the tree of the statement to run, and sets its SQL and lineage.
 func (r *run) rewriteAtTimeZone(original node) node {
 	parsed := original.clone()
-	conversions := r.lineage.marked(parsed.find(isAtTimeZone))
+	conversions := r.lineage.marked(parsed, isAtTimeZone)
 	if len(conversions) == 0 {
 		return original
 	}
@@ -92,8 +92,11 @@ func (r *run) adoptLocalTimes(parsed node, conversions []node) (node, error) {
 // holdsLocalTimes reports whether a column of the result has local times, and warns if it also has others.
 func (r *run) holdsLocalTimes(column int, kind mapping.Type) bool {
 	from := originAt(r.lineage.result, column)
-	local := from.isLocal() && (kind == mapping.TypeTimestamp || kind == mapping.TypeTimestampTZ ||
-		(r.dialect == statement.PostgreSQL && columnType(kind).Type == statement.Timestamp))
+	if r.dialect == statement.PostgreSQL {
+		// In UTC, clients rely on a timestamptz unless they have asked for local times.
+		return isZoneless(kind) && (r.zone != zoneUTC || from.isLocal())
+	}
+	local := from.isLocal() && (kind == mapping.TypeTimestamp || kind == mapping.TypeTimestampTZ)
 	if local && from&fromUTC != 0 {
 		r.warn(warningMixedTimes)
 	}

@@ -14,6 +14,8 @@ const (
 	fromLocal                       // a local time
 	fromZoneless                    // a cast to PostgreSQL's timestamp, which yields to an instant
 	fromFloat                       // a double that is no numeric in PostgreSQL
+	fromEpoch                       // a Unix time, which has 16 digits
+	fromInteger                     // an integer that is no bigint in PostgreSQL
 	// Only the results of sum and avg themselves have one of these.
 	sumOfDoubles
 	sumOfExactType
@@ -65,12 +67,8 @@ func (l *lineage) expression(n node) (from origin) {
 	default:
 		from = l.operands(n)
 	}
-	switch l.timeCasts[offsetOf(n)] {
-	case fromUTC:
-		from = fromUTC
-	case fromZoneless:
+	if l.zoneless[offsetOf(n)] {
 		from = from&fromLocal | fromZoneless
-	default:
 	}
 	kind := typeOf(n)
 	if from&fromUTC != 0 || (!slices.Contains(plainTimestamps, kind) && kind != "LIST" && kind != "") {
@@ -79,6 +77,8 @@ func (l *lineage) expression(n node) (from origin) {
 	switch {
 	case kind == "BOOLEAN":
 		return 0
+	case kind == typeInstant && l.zoneless != nil:
+		return fromUTC
 	case kind == typeInstant:
 		return cmp.Or(from, fromUTC)
 	case kind == "DATE", kind == "VARCHAR", n.text("name") == "make_timestamp" && len(n.list("children")) > 1:
@@ -157,9 +157,9 @@ func hasZoneUTC(n node) bool {
 // time.
 func (l *lineage) conversion(call node) origin {
 	input := call.item("children", 1)
-	isLocalTime := isConversion(input) && offsetOf(input) < 0
-	if l.timeCasts != nil && !isLocalTime {
-		return l.postgresConversion(call)
+	if l.zoneless != nil { // time is an instant, so the conversion means what it says
+		l.operands(call)
+		return fromLocal
 	}
 	if typeOf(call) == typeInstant {
 		from := l.expression(input)

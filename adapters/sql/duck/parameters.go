@@ -19,6 +19,11 @@ func parameterNumber(n node) int {
 	return number
 }
 
+func countParameters(parsed node) (count int) {
+	parsed.walk(func(n node) { count = max(count, parameterNumber(n)) })
+	return min(count, statement.ParametersMax)
+}
+
 // bind replaces the parameters of a statement by constants, so that all later steps treat them as literals. It returns
 // the tree of the statement to run, and sets its SQL.
 func (r *run) bind(original node, values []statement.Parameter) (node, error) {
@@ -37,14 +42,11 @@ func (r *run) bind(original node, values []statement.Parameter) (node, error) {
 			return nil, fault.Newf(fault.Invalid, CodeInvalid, "the parameter $%s has no value",
 				parameter.text("identifier"))
 		}
-		literal, err := r.literal(values[number-1])
+		literal, err := r.renderer.parseExpression(r.literalSQL(values[number-1]))
 		if err != nil {
 			return nil, err
 		}
 		parameter.replaceWith(literal)
-	}
-	for _, n := range parsed.find(func(n node) bool { return n["named_param_map"] != nil }) {
-		n["named_param_map"] = []any{}
 	}
 	return r.replace(parsed)
 }
@@ -63,9 +65,9 @@ func typeFactors(parsed node, values []statement.Parameter) []statement.Paramete
 	return values
 }
 
-// literal returns the tree of a parameter's value.
-func (r *run) literal(p statement.Parameter) (node, error) {
-	sql, cast := "''", parameterCasts[p.Type]
+// literalSQL returns the SQL of a parameter's value.
+func (r *run) literalSQL(p statement.Parameter) string {
+	sql, cast := quoteString(parameterText(p)), parameterCasts[p.Type]
 	if p.Null {
 		sql = "NULL"
 	}
@@ -78,16 +80,7 @@ func (r *run) literal(p statement.Parameter) (node, error) {
 	if cast != "" {
 		sql += "::" + cast
 	}
-	literal, err := r.renderer.parseExpression(sql)
-	if err != nil || p.Null {
-		return literal, err
-	}
-	text := literal
-	if cast != "" {
-		text = literal.child("child")
-	}
-	text.child("value")["value"] = parameterText(p)
-	return literal, nil
+	return sql
 }
 
 // examples are values of each type, other than "1".
@@ -96,13 +89,17 @@ var examples = map[statement.Type]string{
 	statement.Time: "00:00:00", statement.UUID: "00000000-0000-0000-0000-000000000000",
 }
 
+func exampleOf(t statement.Type) statement.Parameter {
+	return statement.Parameter{Type: t, Text: cmp.Or(examples[t], "1")}
+}
+
 // bindExamples is bind for a statement that is only described. DuckDB does not describe a statement unless it can infer
 // the type of every parameter, so they get arbitrary values. NULL would change the type of many expressions, and serves
 // only where a string must have a meaning, as the unit of date_trunc does.
 func (r *run) bindExamples(original node, declared []statement.Parameter) (node, error) {
 	values := r.inferTypes(original, declared)
 	for i, v := range values {
-		values[i] = statement.Parameter{Type: v.Type, Text: cmp.Or(examples[v.Type], "1")}
+		values[i] = exampleOf(v.Type)
 	}
 	parsed, err := r.bind(original, values)
 	if err != nil || len(values) == 0 {
@@ -124,26 +121,67 @@ func (r *run) bindExamples(original node, declared []statement.Parameter) (node,
 
 // inferTypes returns all parameters of a statement, with the types that the client has declared or else DuckDB infers.
 func (r *run) inferTypes(parsed node, declared []statement.Parameter) []statement.Parameter {
-	all := slices.Clone(declared)
-	for _, parameter := range parsed.find(isParameter) {
-		for len(all) < min(parameterNumber(parameter), statement.ParametersMax) {
-			all = append(all, statement.Parameter{})
+	all := make([]statement.Parameter, max(len(declared), r.parameterCount, countParameters(parsed)))
+	copy(all, declared)
+	for _, cast := range parsed.find(func(n node) bool { return castsTo(n, "TIMESTAMP", "DATE") }) {
+		// DuckDB would infer the type with which the cast is compared.
+		if i := parameterNumber(cast.child("child")) - 1; i >= 0 && i < len(all) {
+			all[i].Type = cmp.Or(all[i].Type, zonelessParameters[valueType(cast)])
 		}
 	}
-	for _, operand := range localOperands(parsed) {
-		if i := parameterNumber(operand) - 1; i >= 0 && i < len(all) {
-			all[i].Type = cmp.Or(all[i].Type, statement.LocalTimestamp)
-		}
-	}
-	var prepared mapping.PreparedStatement
-	defer mapping.DestroyPrepare(&prepared)
-	if len(all) == 0 || mapping.Prepare(r.db.conn, r.sql, &prepared) == mapping.StateError {
-		return all // the statement may be valid with values
+	inferred, retries := r.parameterTypes(r.sql, len(all)), 0
+	for i := range all {
+		all[i].Type = cmp.Or(all[i].Type&^statement.Array, inferred[i])
 	}
 	for i := range all {
-		all[i].Type = cmp.Or(all[i].Type, clientTypes[mapping.ParamType(prepared, mapping.IdxT(i+1))].Type)
+		if all[i].Type == statement.Unknown && len(all) > 1 && retries < inferenceRetriesMax {
+			all[i].Type = r.inferAlone(parsed.clone(), all, i)
+			retries++
+		}
 	}
 	return all
+}
+
+var zonelessParameters = map[string]statement.Type{"TIMESTAMP": statement.LocalTimestamp, "DATE": statement.Date}
+
+const inferenceRetriesMax = 32
+
+// inferAlone infers the type of parameter i with examples for the others. DuckDB gives up at the first parameter that
+// it cannot resolve, but the meaning of a time with an offset depends on its type.
+func (r *run) inferAlone(probe node, all []statement.Parameter, i int) statement.Type {
+	all = typeFactors(probe, all)
+	err := r.rewriteEach(probe, func(n node) (string, []node) {
+		if other := parameterNumber(n) - 1; other >= 0 && other < len(all) && other != i {
+			return r.literalSQL(exampleOf(all[other].Type)), nil
+		}
+		return "", nil
+	})
+	for _, parameter := range probe.find(isParameter) {
+		parameter["identifier"] = "1"
+	}
+	sql, errRender := r.renderer.deserialize(probe)
+	if err != nil || errRender != nil {
+		return statement.Unknown
+	}
+	return r.parameterTypes(sql, 1)[0]
+}
+
+// parameterTypes returns what DuckDB infers. It ignores errors, since the statement may be valid with values.
+func (r *run) parameterTypes(sql string, count int) []statement.Type {
+	types := make([]statement.Type, count)
+	var prepared mapping.PreparedStatement
+	defer mapping.DestroyPrepare(&prepared)
+	if count == 0 || mapping.Prepare(r.db.conn, sql, &prepared) == mapping.StateError {
+		return types
+	}
+	for i := range types {
+		kind := mapping.ParamType(prepared, mapping.IdxT(i+1))
+		types[i] = clientTypes[kind].Type
+		if r.dialect == statement.PostgreSQL && isZoneless(kind) {
+			types[i] = statement.LocalTimestamp
+		}
+	}
+	return types
 }
 
 // substitute returns the tree of an expression, with arguments in place of its parameters.

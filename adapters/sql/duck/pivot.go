@@ -108,6 +108,9 @@ func (r *run) respell(entry node, kinds []string) error {
 		if kinds[i] == "" {
 			continue
 		}
+		if kinds[i] == typeInstant && zoned.MatchString(name) {
+			sql = quoteString(canonicalTime(name, mapping.TypeTimestampTZ))
+		}
 		cast := "CAST(" + sql + " AS " + kinds[i] + ")"
 		text, equal, err := r.db.query("SELECT " + cast + "::VARCHAR WHERE " + cast + " = " + sql)
 		if err != nil {

@@ -2,6 +2,7 @@ package duck
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -9,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// catalogName returns the name under which postgresTables or emptyTables may have an item of a FROM clause. As in
+// catalogName returns the name under which the library may have an item of a FROM clause. As in
 // PostgreSQL, a metric with such a name needs the schema public.
 func (t *translation) catalogName(item node) string {
 	name, schema := strings.ToLower(item.text("table_name")), strings.ToLower(item.text("schema_name"))
@@ -39,20 +40,19 @@ func (r *run) unknownTable(table node) error {
 
 func aliasOf(table node) string { return cmp.Or(table.text("alias"), table.text("table_name")) }
 
-// catalog replaces the catalog tables of a statement by subqueries over the caller's metrics.
+// catalog replaces the catalog tables of a statement by table macros over the caller's metrics.
 func (t *translation) catalog(parsed node) error {
 	if err := t.narrowColumns(parsed); err != nil {
 		return err
 	}
-	for _, item := range parsed.find(func(n node) bool { return postgresTables[t.catalogName(n)] != "" }) {
-		only, _ := item[onlyMetrics].([]string)
-		sql, err := t.withFunctions(postgresTables[t.catalogName(item)], only)
-		if err != nil {
+	for i, item := range parsed.find(func(n node) bool { return library().tables[t.catalogName(n)] != "" }) {
+		function := fmt.Sprintf("catalog_%d()", i)
+		if err := t.defineTable(function, item); err != nil {
 			return err
 		}
 		original := item.clone()
 		unqualifyColumns(parsed, original)
-		if err := t.readFrom(item, "("+sql+")"); err != nil {
+		if err := t.readFrom(item, function); err != nil {
 			return err
 		}
 		item["alias"] = aliasOf(original)
@@ -62,19 +62,25 @@ func (t *translation) catalog(parsed node) error {
 	return nil
 }
 
-// withFunctions fills in the placeholders of a catalog table. only is the argument of catalogColumns.
-func (t *translation) withFunctions(sql string, only []string) (_ string, err error) {
-	if strings.Contains(sql, fromColumns) {
+// defineTable creates a table macro for one reference to a catalog table, since each may need other metrics.
+func (t *translation) defineTable(function string, item node) error {
+	sql := library().tables[t.catalogName(item)]
+	if strings.Contains(sql, "$columns") {
+		only, _ := item[onlyMetrics].([]string)
 		if t.start.Format == statement.Schema {
 			only = []string{}
 		}
-		function, err := t.catalogColumns(only)
-		return strings.ReplaceAll(sql, fromColumns, function), err
+		columns, err := t.catalogColumns(only)
+		if err != nil {
+			return err
+		}
+		sql = strings.ReplaceAll(sql, "$columns", columns)
 	}
-	if t.metrics == "" && strings.Contains(sql, fromMetrics) {
-		t.metrics, err = t.catalogMetrics()
+	sql, err := t.expand(sql)
+	if err != nil {
+		return err
 	}
-	return strings.ReplaceAll(sql, fromMetrics, t.metrics), err
+	return t.db.exec("CREATE MACRO " + function + " AS TABLE " + sql)
 }
 
 // requiredItems returns the items of a FROM clause that have a part in each of its rows, and the join conditions that
@@ -105,10 +111,9 @@ func conjuncts(condition node) (all []node) {
 	return all
 }
 
-// foldEmpty replaces each SELECT that has no rows because of emptyTables by one that only names its columns. Clients'
-// queries for indexes, constraints and the like use many functions and types that DuckDB lacks.
+// foldEmpty replaces each SELECT that has no rows because of an empty table by one that only names its columns.
+// Clients' queries for indexes, constraints and the like use many functions and types that DuckDB lacks.
 func (t *translation) foldEmpty(parsed node) error {
-	isStar := func(item node) bool { return item.text("class") == "STAR" }
 	for _, query := range slices.Backward(parsed.find(t.isEmpty)) {
 		items := nodes(query.list("select_list"))
 		if slices.ContainsFunc(items, isStar) {
@@ -126,6 +131,8 @@ func (t *translation) foldEmpty(parsed node) error {
 	return nil
 }
 
+func isStar(item node) bool { return item.text("class") == "STAR" }
+
 // lastName returns the column that a reference names, or "" for other expressions.
 func lastName(reference node) (name string) {
 	if path := reference.list("column_names"); len(path) > 0 {
@@ -140,15 +147,14 @@ func (t *translation) isEmpty(query node) bool {
 	}
 	items, _ := requiredItems(query.child("from_table"))
 	return slices.ContainsFunc(items, func(item node) bool {
-		return emptyTables[t.catalogName(item)] || t.isEmpty(item.child("subquery").child("node"))
+		return library().empty[t.catalogName(item)] || t.isEmpty(item.child("subquery").child("node"))
 	}) && !slices.ContainsFunc(nodes(query.list("select_list")), hasAggregate)
 }
 
-var catalogAggregates = setOf("count count_star sum avg min max array_agg list string_agg bool_and bool_or")
-
 // hasAggregate reports whether an expression has a value even without rows.
 func hasAggregate(n node) bool {
-	found := catalogAggregates[n.text("function_name")]
+	name := n.text("function_name")
+	found := n.text("class") != "WINDOW" && (aggregateFunctions[name] || isMacro("pg_aggregate_"+name))
 	if n.text("class") != "SUBQUERY" {
 		n.each(func(child node) { found = found || hasAggregate(child) })
 	}

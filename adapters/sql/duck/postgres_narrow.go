@@ -25,7 +25,7 @@ func (t *translation) narrowColumns(parsed node) error {
 			if from == "" || len(item.list("column_name_alias")) > 0 {
 				continue
 			}
-			from, err := t.withFunctions(from, nil)
+			from, err := t.expand(from)
 			if err != nil {
 				return err
 			}
@@ -46,7 +46,7 @@ func (t *translation) metricsAs(item node, items, conditions []node) string {
 	default:
 		return ""
 	}
-	oid := tableOID("table_name")
+	const oid = "pg_metric_oid(table_name)"
 	from := "(SELECT table_name AS _metric, " + oid + " AS attrelid FROM $metrics()) " + alias
 	for _, class := range items {
 		joins := func(c node) bool {
@@ -96,7 +96,7 @@ func (t *translation) matchingMetrics(from string, conditions []node) (names []s
 func (t *translation) boundSQL(expression node) (string, error) {
 	for _, parameter := range expression.find(isParameter) {
 		if number := parameterNumber(parameter); number >= 1 && number <= len(t.start.Parameters) {
-			literal, err := t.literal(t.start.Parameters[number-1])
+			literal, err := t.renderer.parseExpression(t.literalSQL(t.start.Parameters[number-1]))
 			if err != nil {
 				return "", err
 			}

@@ -11,8 +11,17 @@ import (
 
 // postgresTypes are the types that DuckDB lacks, or gives less precision if none is specified.
 var postgresTypes = map[string]string{
-	"numeric": typeNumeric, "decimal": typeNumeric, "float": "DOUBLE", "name": "TEXT", "regproc": "TEXT",
+	"numeric": typeNumeric, "decimal": typeNumeric, "float": "DOUBLE", "name": "TEXT", "jsonb": "JSON",
 }
+
+// typeLimitedText stands for varchar(n) and char(n), whose length DuckDB's parser drops.
+const typeLimitedText = "PG_VARCHAR"
+
+var (
+	limitedTypes = setOf("varchar char character bpchar")
+	// bareAliases are keywords before which only DuckDB requires AS.
+	bareAliases = setOf("value name time timestamp label type key position share range rows first last level percent")
+)
 
 // tokenList is the tokens of a statement.
 type tokenList []pgsql.Token
@@ -38,8 +47,8 @@ func translateSyntax(text string, tokens tokenList) (sql string, positions map[s
 			brackets = append(brackets, i)
 		case token.Is(")") && len(brackets) > 0:
 			brackets = brackets[:len(brackets)-1]
-		case postgresTypes[strings.ToLower(token.Text)] != "" && tokens.isPlainType(i, brackets):
-			token.Text = postgresTypes[strings.ToLower(token.Text)]
+		default:
+			token.Text = tokens.translate(i, brackets)
 		}
 		if i > 0 && tokens[i-1].End() < token.Start {
 			space := " "
@@ -56,16 +65,61 @@ func translateSyntax(text string, tokens tokenList) (sql string, positions map[s
 	return out.String(), positions
 }
 
-// isPlainType reports whether token i is the type of a cast or a literal, without a precision.
-func (l tokenList) isPlainType(i int, brackets []int) bool {
-	if l.has(i-1, "AS") && len(brackets) > 0 {
-		function := brackets[len(brackets)-1] - 1
-		return (l.has(function, "CAST") || l.has(function, "TRY_CAST")) && !l.has(i+1, "(")
+// translate returns the replacement of token i, which is inside these brackets.
+func (l tokenList) translate(i int, brackets []int) string {
+	switch word, opens := strings.ToLower(l[i].Text), l.has(i+1, "("); {
+	case postgresTypes[word] != "" && !opens && l.isType(i, brackets):
+		return postgresTypes[word]
+	case limitedTypes[word] && opens && l.isType(i, brackets) && !l.has(i+4, "["):
+		return typeLimitedText
+	case opens && (word == "to_jsonb" || strings.HasPrefix(word, "jsonb_")) && !isMacro(word):
+		return strings.Replace(word, "jsonb", "json", 1)
+	case (word == "any" || word == "all") && !l.has(i-2, "!") &&
+		(l.has(i-1, "LIKE") || l.has(i-1, "ILIKE") || l.has(i-1, "~")):
+		return "pg_" + word
+	case l.has(i-2, "SIMILAR", "TO"):
+		return " pg_similar(" + l[i].Text + ")"
+	case l.has(i, "-", ">", ">") && !l.hasArrow(): // for DuckDB, a AND j ->> k is (a AND j) ->> k
+		return "@-"
+	case l.has(i, "#", ">"):
+		return "@@"
+	case bareAliases[word] && l.has(i-1, ")") && (l.has(i+1, ",") || l.has(i+1, "FROM")):
+		return quoteName(l[i].Text)
 	}
-	return (l.has(i-1, "::") && !l.has(i+1, "(")) || (i+1 < len(l) && l[i+1].Text[0] == '\'')
+	return l[i].Text
 }
 
-// withoutCatalogSyntax drops the qualifier pg_catalog, COLLATE default, and the OPERATOR() around an operator.
+// hasArrow reports whether a statement has ->, which may be a lambda and so keeps DuckDB's precedence.
+func (l tokenList) hasArrow() bool {
+	for i := range l {
+		if l.has(i, "-", ">") && !l.has(i+2, ">") {
+			return true
+		}
+	}
+	return false
+}
+
+// hasComputedSimilar reports whether a pattern of SIMILAR TO is more than one string or parameter.
+func (l tokenList) hasComputedSimilar() bool {
+	for i, token := range l {
+		if l.has(i-2, "SIMILAR", "TO") &&
+			(!strings.ContainsAny(token.Text[:1], "'$") || l.has(i+1, "|") || l.has(i+1, "ESCAPE")) {
+			return true
+		}
+	}
+	return false
+}
+
+// isType reports whether token i is the type of a cast or a literal.
+func (l tokenList) isType(i int, brackets []int) bool {
+	if l.has(i-1, "AS") && len(brackets) > 0 {
+		function := brackets[len(brackets)-1] - 1
+		return l.has(function, "CAST") || l.has(function, "TRY_CAST")
+	}
+	return l.has(i-1, "::") || (i+1 < len(l) && l[i+1].Text[0] == '\'')
+}
+
+// withoutCatalogSyntax drops the qualifier pg_catalog, COLLATE default, VARYING, and the OPERATOR() around an operator.
 func withoutCatalogSyntax(all tokenList) (kept tokenList) {
 	inOperator := false
 	for i := 0; i < len(all); i++ {
@@ -75,6 +129,7 @@ func withoutCatalogSyntax(all tokenList) (kept tokenList) {
 		case all.has(i, "OPERATOR", "(", "pg_catalog"):
 			inOperator = true
 			i++
+		case all.has(i-1, "character", "varying"):
 		case inOperator && all.has(i, ")"):
 			inOperator = false
 		case all[i].Value() == "default" && kept.has(len(kept)-1, "COLLATE"):

@@ -1,6 +1,7 @@
 package duck_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,6 +69,7 @@ func TestPostgresRounding(t *testing.T) {
 		"3,-3,3,3,29")
 	f("SELECT 2.5::numeric::float::int, (5::float/2)::int, round(3.5::float)", "2,2,4.0")
 	f("SELECT float8 '2.5'::int", "2")
+	f("SELECT list_transform([v], lambda x: round(x))[1] FROM m", "2.0")
 	f("SELECT $1::int, $2::int", "3,2", statement.Parameter{Type: statement.Decimal, Text: "2.5"},
 		statement.Parameter{Type: statement.Float64, Text: "2.5"})
 	f("SELECT v::int, v::numeric::int, round(v), round(v::numeric) FROM m", "2,3,2.0,3.0")
@@ -137,7 +139,24 @@ func TestPostgresArrays(t *testing.T) {
 		"FROM mem LIMIT 1", "false,true,false,true")
 	s := newSource()
 	s.dialect = statement.PostgreSQL
-	if _, err := run(t, s, "FROM mem WHERE host = ANY($1)", statement.Schema); fault.KindOf(err) != fault.Unsupported {
-		t.Errorf("an array parameter: %v, want Unsupported", err)
+	const text = "SELECT count(*) FROM cpu WHERE host = ANY($1) AND time <> ALL($2)"
+	want := []statement.Type{statement.Text | statement.Array, statement.Timestamp | statement.Array}
+	if got := runTyped(t, s, text, statement.Schema).Parameters; !slices.Equal(got, want) {
+		t.Errorf("parameters %v, want %v", got, want)
+	}
+	s = checkPostgres(t, text, "3", statement.Parameter{Type: want[0], Text: "{a,z}"},
+		statement.Parameter{Type: want[1], Text: "{2000-01-01}"})
+	if len(s.read) != 1 || len(s.read[0].Tags) != 1 {
+		t.Errorf("read %v, want only the hosts of the array", s.read)
+	}
+}
+
+func TestTranslatedColumnsKeepTheirNames(t *testing.T) {
+	text := "SELECT max(value)::numeric(9, 2), host::varchar(1), count(*), round(min(value), 1) FROM cpu GROUP BY 2"
+	s := newSource()
+	want := runTyped(t, s, text, statement.Schema).Columns
+	s.dialect = statement.PostgreSQL
+	if got := runTyped(t, s, text+" ORDER BY count", statement.Schema).Columns; !slices.Equal(got, want) {
+		t.Errorf("columns %v, want %v", got, want)
 	}
 }

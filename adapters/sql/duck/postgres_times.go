@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -20,33 +18,17 @@ func castsTo(n node, names ...string) bool {
 }
 
 // plainTimestamps are timestamp and its variants with a precision.
-var plainTimestamps = []string{"TIMESTAMP", "TIMESTAMP_S", "TIMESTAMP_MS"}
+var plainTimestamps = []string{"TIMESTAMP", "TIMESTAMP_S", "TIMESTAMP_SEC", "TIMESTAMP_MS"}
 
-// timeCasts returns the origins that casts give to times, by byte offset.
-func timeCasts(parsed node) map[int]origin {
-	casts := map[int]origin{}
-	parsed.walk(func(n node) {
-		switch at := n.number("query_location"); {
-		case at < 0:
-		case castsTo(n, plainTimestamps...):
-			casts[at] = fromZoneless
-		case castsTo(n, "TIMESTAMPTZ", typeInstant):
-			casts[at] = fromUTC
-		}
-	})
-	return casts
+func hasCast(expression node, types ...string) bool {
+	return len(expression.find(func(n node) bool { return castsTo(n, types...) })) > 0
 }
 
-// postgresConversion is conversion without the exceptions for UTC and for two in a row.
-func (l *lineage) postgresConversion(call node) origin {
-	from := l.expression(call.item("children", 1))
-	readsAsLocal := typeOf(call) == typeInstant
-	l.mark(call, readsAsLocal && from == fromUTC)
-	if from == fromUTC || (!readsAsLocal && from != fromLocal) {
-		return fromLocal
-	}
-	return fromUTC
-}
+const zoneUTC = "UTC"
+
+// looseTime matches the strings that PostgreSQL reads as a timestamptz, and DuckDB rejects or reads differently.
+var looseTime = regexp.MustCompile(
+	`^(now|today|tomorrow|yesterday)$|^\d{4}-\d\d-\d\d(t| [Z+-]|[T ]\d\d:\d\d[Z+-]|[T ][\d:.]+ \S)`)
 
 var trailingOffset = regexp.MustCompile(`(:[\d.]+| )[+-][\d:]+$`)
 
@@ -63,93 +45,104 @@ func parameterText(p statement.Parameter) string {
 	}
 }
 
-// localOperands returns the expressions that are cast to a timestamp without a zone, or compared with a sample's local
-// time. DuckDB cannot infer that type for a parameter, since UTC times are a TIMESTAMP, too.
-func localOperands(parsed node) (found []node) {
+// translateZones gives PostgreSQL's meaning to the strings around AT TIME ZONE, once parameters have their values. It
+// returns the tree of the statement to run, and sets its SQL.
+func (r *run) translateZones(parsed node) (node, error) {
 	parsed.walk(func(n node) {
-		compared := []node{n.child("left"), n.child("right"), n.child("input"), n.child("lower"), n.child("upper")}
-		if slices.ContainsFunc(compared, isLocalSampleTime) {
-			found = append(found, compared...)
+		zone := n.item("children", 2)
+		if isAtTimeZone(n) && len(n.list("children")) == 2 {
+			zone = n.item("children", 0)
+			if moment := n.item("children", 1); stringOf(moment) != "" {
+				wrap(moment, "$1::TIMESTAMPTZ")
+			}
+		} else if n.text("function_name") != "date_trunc/3" {
+			return
 		}
-		if castsTo(n, "TIMESTAMP") {
-			found = append(found, n.child("child"))
+		if !strings.Contains(stringOf(zone), "/") && !sameName(stringOf(zone), zoneUTC) {
+			wrap(zone, "pg_zone($1)")
 		}
 	})
-	return found
+	if len(parsed.find(func(n node) bool { return n[wrapper] != nil })) == 0 {
+		return parsed, nil
+	}
+	return r.rewriteMarked(parsed)
 }
 
-// isLocalSampleTime reports whether n is the column time in a zone, or a bucket of that.
-func isLocalSampleTime(n node) bool {
-	switch n.text("function_name") {
-	case "date_trunc", "time_bucket":
-		return isLocalSampleTime(n.item("children", 1))
-	case atTimeZone:
-		return sameName(lastName(n.item("children", 1)), columnTime)
-	case "local_time":
-		return sameName(lastName(n.item("children", 0)), columnTime)
-	}
-	return false
-}
+// isExtract reports whether a call of date_part was written as extract, which returns a numeric.
+func isExtract(call node) bool { return call.text("schema") != "" }
 
-var abbreviatedZone = regexp.MustCompile(`^[a-z]{3}([+-][\d:]+)?$`)
-
-// rejectAmbiguousZones rejects zones that DuckDB and PostgreSQL may read differently. For DuckDB, BST is in Bangladesh,
-// CET has summer time, and UTC+2 is east of Greenwich.
-func rejectAmbiguousZones(parsed node) error {
-	for _, call := range parsed.find(isAtTimeZone) {
-		zone := stringOf(call.item("children", 0))
-		if lower := strings.ToLower(zone); abbreviatedZone.MatchString(lower) && !utcNames[lower] {
-			return fault.Newf(fault.Invalid, CodeInvalid,
-				"the time zone %q is ambiguous; write a name such as 'Europe/Rome'", zone)
-		}
+// extraction returns the SQL that replaces a call of date_part, or "" if it stays.
+func extraction(call node) string {
+	function := strings.TrimPrefix(call.text("schema")+".date_part", ".")
+	switch strings.ToLower(stringOf(call.item("children", 0))) {
+	case "", "epoch", "julian", "jd":
+		return ""
+	case "second", "seconds", "sec", "secs", "s":
+		return function + "('microsecond', $2) / 1e6"
+	case "millisecond", "milliseconds", "msec", "msecs", "ms":
+		return function + "('microsecond', $2) / 1e3"
 	}
-	return nil
+	return function + "($1, $2)::HUGEINT" // a numeric for clients: it has no decimals, but / keeps the fraction
 }
 
 func isSeries(n node) bool { return n.text("function_name") == "generate_series" }
 
-// typedSeries returns the SQL that gives types to the strings in a generate_series of times, or "" if it has none.
-func typedSeries(arguments []node) string {
-	types := []string{"TIMESTAMP", "TIMESTAMP", "INTERVAL"}
+// typedSeries returns the SQL that gives PostgreSQL's types to the arguments of generate_series, or "" if they stay.
+func (r *run) typedSeries(arguments []node) string {
 	isString := func(n node) bool { return stringOf(n) != "" }
-	if len(arguments) != len(types) || !slices.ContainsFunc(arguments, isString) {
+	items := []string{"$1", "$2", "$3"}
+	if len(arguments) == len(items) && valueType(arguments[2]) == "DECIMAL" {
+		return "pg_decimal_series($1, $2, $3)"
+	}
+	if len(arguments) != len(items) || (r.zone == zoneUTC && !slices.ContainsFunc(arguments, isString)) {
 		return ""
 	}
-	if isString(arguments[0]) && isString(arguments[1]) {
-		types[0] = "TIMESTAMPTZ"
-	}
-	items := make([]string, len(types))
-	for i, argument := range arguments {
-		items[i] = "$" + strconv.Itoa(i+1)
-		if isString(argument) {
-			items[i] += "::" + types[i]
+	for i, argument := range arguments[:2] {
+		switch other := arguments[1-i]; {
+		case isString(argument) && !isString(other) && (r.zone == zoneUTC || castsTo(other, "TIMESTAMP")):
+			items[i] += "::TIMESTAMP"
+		case isString(argument):
+			items[i] += "::TIMESTAMPTZ"
+		case r.zone != zoneUTC:
+			items[i] = "replace_type(" + items[i] + ", NULL::DATE, NULL::TIMESTAMPTZ)"
 		}
+	}
+	if isString(arguments[2]) {
+		items[2] += "::INTERVAL"
 	}
 	return "generate_series(" + strings.Join(items, ", ") + ")"
 }
 
-// selectedSeries returns the calls of generate_series among expressions, also inside casts and operators.
-func selectedSeries(expressions []node) (calls []node) {
+// markSeries makes generate_series in a select list return rows, also inside casts and operators.
+func markSeries(expressions []node) {
 	for _, n := range expressions {
 		if isSeries(n) {
-			calls = append(calls, n)
+			wrap(n, "unnest($1)")
 		} else if n.text("class") == "CAST" || n["is_operator"] == true {
-			calls = append(calls, selectedSeries(append(nodes(n.list("children")), n.child("child")))...)
+			markSeries(append(nodes(n.list("children")), n.child("child")))
 		}
 	}
-	return calls
 }
 
-// unnestSeries makes generate_series in a select list return rows. DuckDB returns one list.
-func (t *translation) unnestSeries(parsed node) error {
-	var calls []node
-	parsed.walk(func(n node) { calls = append(calls, selectedSeries(nodes(n.list("select_list")))...) })
-	for _, call := range slices.Backward(calls) {
-		rows, err := t.substitute("unnest($1)", []node{call})
-		if err != nil {
-			return err
-		}
-		call.replaceWith(rows)
+// withoutCalendar returns a replacement for a bucket of the column time that is several times as fast in a scan. The
+// macros check the column's type, but do not handle infinity.
+func (r *run) withoutCalendar(n node) (sql string, arguments []node) {
+	name, arguments := operation(n)
+	if castsTo(n, "DATE", "TIMESTAMP") {
+		arguments = []node{n.child("child")}
 	}
-	return nil
+	switch unit := strings.ToLower(stringOf(n.item("children", 0))); {
+	case r.dialect != statement.PostgreSQL, r.zone != zoneUTC, len(arguments) == 0,
+		!sameName(lastName(arguments[len(arguments)-1]), columnTime), n["try_cast"] == true,
+		strings.Contains(strings.ToLower(r.sql), "infinity"):
+	case castsTo(n, "DATE", "TIMESTAMP"):
+		return "pg_utc_local($1)::" + valueType(n), arguments
+	case name == "date_trunc" && units[unit] > 0:
+		return callOf("pg_utc_trunc", arguments...)
+	case name == "date_part" && units[unit] > 0:
+		return "date_part($1, pg_utc_local($2))", arguments
+	case units[name] > 0 && len(arguments) == 1:
+		return name + "(pg_utc_local($1))", arguments
+	}
+	return "", nil
 }

@@ -64,7 +64,7 @@ func TestPostgresRejectsAmbiguousZones(t *testing.T) {
 	const text = `SELECT hour(time AT TIME ZONE $1) FROM "http.time"`
 	checkPostgres(t, text, "0", statement.Parameter{Text: "UTC"})
 	checkPostgres(t, text, "2", statement.Parameter{Text: "Etc/GMT-2"})
-	for _, zone := range []string{"BST", "UTC+2"} {
+	for _, zone := range []string{"BST", "UTC+5:30"} {
 		s := newSource()
 		s.dialect = statement.PostgreSQL
 		_, err := run(t, s, text, statement.CSV, statement.Parameter{Text: zone})
@@ -72,4 +72,28 @@ func TestPostgresRejectsAmbiguousZones(t *testing.T) {
 			t.Errorf("%s: %v, want a rejection", zone, err)
 		}
 	}
+}
+
+func TestSessionZonesKeepPushdown(t *testing.T) {
+	const minute = 60_000_000
+	f := func(zone, bucket string, windowMinutes, fromMinutes int64) {
+		t.Helper()
+		s := newSource()
+		s.dialect = statement.PostgreSQL
+		s.zone = zone
+		_, err := run(t, s, "SELECT "+bucket+", sum(value) FROM cpu WHERE time >= '1970-01-01 12:00' GROUP BY 1",
+			statement.CSV)
+		if err != nil || len(s.aggregates) != 1 || s.aggregates[0].Window != windowMinutes*minute ||
+			s.aggregates[0].Select.From != fromMinutes*minute {
+			t.Errorf("%s in %s requested %+v (%v), want windows of %d minutes", bucket, zone, s.aggregates, err,
+				windowMinutes)
+		}
+	}
+	for _, bucket := range []string{"time::date", "date_trunc('day', time)", "to_char(time, 'YYYY-MM')"} {
+		f("UTC", bucket, 1440, 720)
+		f("Asia/Kolkata", bucket, 30, 390)
+	}
+	f("UTC", "date_trunc('day', time, 'Asia/Tokyo')", 60, 720)
+	f("Asia/Kolkata", "extract(dow FROM time AT TIME ZONE 'Asia/Tokyo')", 60, 390)
+	f("UTC", "date_bin('1 hour', time, '2000-01-01 00:20')", 20, 720)
 }

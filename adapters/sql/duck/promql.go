@@ -16,8 +16,8 @@ import (
 )
 
 // promQLMacro converts the arguments of promql(), which DuckDB does not do for table functions. A step that is a number
-// becomes seconds by way of a string.
-const promQLMacro = `CREATE MACRO promql
+// becomes seconds by way of a string. PostgreSQL's dialect has its own.
+const promQLMacro = `CREATE MACRO IF NOT EXISTS promql
 	(query) AS TABLE (FROM promql_instant(query::VARCHAR, now()::TIMESTAMP)),
 	(query, "time") AS TABLE (FROM promql_instant(query::VARCHAR, "time"::TIMESTAMP)),
 	(query, "from", "to", step) AS TABLE

@@ -158,6 +158,8 @@ func sortGroups(query node) {
 	query["group_sets"] = len(query.list("group_sets"))
 }
 
+var incidental = setOf(position + " query_location named_param_map")
+
 // sameTree reports whether two trees are equal, ignoring positions and this package's own annotations. It records the
 // position in b for each position in a.
 func sameTree(a, b any, positions map[string]string) bool {
@@ -168,7 +170,7 @@ func sameTree(a, b any, positions map[string]string) bool {
 			positions[node(a).text(position)] = at
 		}
 		for name, part := range a {
-			if is && name != position && name != "query_location" && !sameTree(part, b[name], positions) {
+			if is && !incidental[name] && !sameTree(part, b[name], positions) {
 				return false
 			}
 		}

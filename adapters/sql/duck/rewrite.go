@@ -19,8 +19,12 @@ import (
 func (r *run) rewrite(original node) (node, error) {
 	parsed := original.clone()
 	candidates, lists, bounds := r.candidates(parsed), tableLists(parsed), r.zonedBounds(parsed)
-	sums := r.lineage.marked(parsed.find(isSum))
-	if len(candidates)+len(lists)+len(bounds)+len(sums) == 0 {
+	sums := r.lineage.marked(parsed, isSum)
+	buckets := parsed.find(func(n node) bool {
+		sql, _ := r.withoutCalendar(n)
+		return sql != "" && len(candidates) == 0
+	})
+	if len(candidates)+len(lists)+len(bounds)+len(sums)+len(buckets) == 0 {
 		return original, nil
 	}
 	want, err := r.db.describe(r.sql) // errors refer to the client's SQL, and precede any work on the nodes
@@ -51,6 +55,11 @@ func (r *run) rewrite(original node) (node, error) {
 	}
 	for _, bound := range bounds {
 		if err := r.castToTimestamp(bound); err != nil {
+			return nil, err
+		}
+	}
+	if len(buckets) > 0 {
+		if err := errors.Join(r.rewriteEach(parsed, r.withoutCalendar), r.defineMacros(parsed)); err != nil {
 			return nil, err
 		}
 	}
@@ -245,6 +254,9 @@ func (r *run) setSQL(sql string, positions map[string]string, got, want []column
 // replace makes a changed tree the statement that runs, for changes that it cannot run without. It returns the tree of
 // the new SQL.
 func (r *run) replace(changed node) (node, error) {
+	if err := r.defineMacros(changed); err != nil {
+		return nil, err
+	}
 	sql, positions, err := r.renderer.statement(changed)
 	if err != nil {
 		return nil, fault.Wrap(err, fault.Invalid, CodeInvalid,

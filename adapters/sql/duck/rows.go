@@ -1,6 +1,7 @@
 package duck
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -43,7 +44,10 @@ func (r *run) describeResult() (d statement.Description, selectList string, err 
 	if err != nil {
 		return d, "", r.withClientPosition(err, "")
 	}
-	for _, p := range r.parameters {
+	for i, p := range r.parameters {
+		if r.arrays[i] {
+			p.Type = cmp.Or(p.Type, statement.Text) | statement.Array
+		}
 		d.Parameters = append(d.Parameters, p.Type)
 	}
 	items := make([]string, len(columns))

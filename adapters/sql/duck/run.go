@@ -40,10 +40,15 @@ type run struct {
 	lineage   *lineage
 	warnings  []string
 
-	now        time.Time
-	zone       string // of the session
-	dialect    statement.Dialect
-	parameters []statement.Parameter // as they were bound
+	now            time.Time
+	zone           string // of the session
+	dialect        statement.Dialect
+	parameters     []statement.Parameter // as they were bound
+	arrays         map[int]bool          // the indexes of those that stand for an element of an array
+	parameterCount int                   // before the translation, which may drop some
+	session        statement.Session
+	macros         map[string]bool // those of the library that exist
+	metrics        string          // the result of catalogMetrics, once the library needs it
 
 	sql       string            // that DuckDB runs
 	wrapper   string            // prefix of sql that restores the column names, if any
@@ -73,7 +78,7 @@ func (d *Database) Run(start wire.Start, source Source) error {
 	r := &run{
 		db: d, renderer: &renderer{instance: d.instance, templates: map[string]node{}},
 		columns: map[string][]column{}, tables: map[string]*table{}, results: map[statement.PromQL]*table{},
-		dialect: start.Dialect, now: start.Now, zone: "UTC",
+		dialect: start.Dialect, now: start.Now, zone: zoneUTC,
 	}
 	r.source.Source = source
 	r.heldBytesLeft.Store(HeldBytesMax(d.options.MemoryBytesMax))
@@ -117,6 +122,11 @@ func (r *run) prepare(text string, start wire.Start) (node, error) {
 	if err := r.definePromQL(parsed, start.Format); err != nil {
 		return nil, err
 	}
+	if r.dialect == statement.PostgreSQL {
+		if parsed, err = r.supplyMissing(parsed); err != nil {
+			return nil, err
+		}
+	}
 	if start.Format == statement.Schema {
 		return r.bindExamples(parsed, start.Parameters)
 	}
@@ -133,14 +143,14 @@ func (r *run) execute(start wire.Start) error {
 		return err
 	}
 	if r.dialect == statement.PostgreSQL {
-		if parsed, err = r.translateBound(parsed); err != nil {
+		if parsed, err = r.applyOverloads(parsed); err != nil {
 			return err
 		}
 	}
 	if parsed, err = r.separateReferences(parsed); err != nil {
 		return err
 	}
-	r.constants = newConstants(r.renderer, parsed, r.columns)
+	r.constants = r.newConstants(parsed)
 	r.trace(parsed)
 	parsed = r.rewriteAtTimeZone(parsed)
 	if start.Format == statement.Schema { // the remaining steps read samples, and keep the columns

@@ -1,6 +1,7 @@
 package duck_test
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"os"
@@ -28,6 +29,7 @@ type source struct {
 	selects bool // see weekSource
 
 	dialect statement.Dialect
+	zone    string // of the session
 
 	read       []wire.Select // without repetitions
 	aggregates []wire.Aggregate
@@ -145,7 +147,9 @@ func run(t *testing.T, s *source, text string, format statement.Format, p ...sta
 	db := databaseOf(t)
 	out := db.output
 	_ = os.Remove(out) // of the statement before, if any
-	err := db.Run(wire.Start{Text: text, Format: format, Now: s.now, Parameters: p, Dialect: s.dialect}, s)
+	start := wire.Start{Text: text, Format: format, Now: s.now, Parameters: p, Dialect: s.dialect}
+	start.Session.Settings = map[string]string{"TimeZone": cmp.Or(s.zone, "UTC")}
+	err := db.Run(start, s)
 	result, _ := os.ReadFile(out) // missing after an error
 	return string(result), err
 }

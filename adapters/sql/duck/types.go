@@ -53,6 +53,11 @@ func columnType(kind mapping.Type) clientType {
 	return cmp.Or(clientTypes[kind], clientType{statement.Text, toString})
 }
 
+// isZoneless reports whether a type is a timestamp without a time zone.
+func isZoneless(kind mapping.Type) bool {
+	return clientTypes[kind].Type == statement.Timestamp && kind != mapping.TypeTimestampTZ
+}
+
 // parameterCasts are the types to which parameters are cast. The others stay string literals.
 var parameterCasts = map[statement.Type]string{
 	statement.Boolean: "BOOLEAN", statement.Int16: "SMALLINT", statement.Int32: "INTEGER", statement.Int64: "BIGINT",

@@ -86,6 +86,7 @@ func (e *Engine) begin(ctx context.Context, s statement.Statement) (*sandbox, er
 	o := s.Options()
 	start := wire.Start{
 		Text: s.Text(), Format: s.Format(), Now: e.options.Now(), Dialect: o.Dialect, Parameters: o.Parameters,
+		Session: o.Session,
 	}
 	if waiting := e.pool.take(o.Caller); waiting != nil {
 		if err := waiting.begin(ctx, o.Caller, start); err == nil {

@@ -29,6 +29,7 @@ type Start struct {
 
 	Dialect    statement.Dialect
 	Parameters []statement.Parameter
+	Session    statement.Session
 }
 
 // Request is a message from the process. One of the fields before BytesMax is set.

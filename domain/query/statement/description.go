@@ -24,6 +24,9 @@ const (
 	JSONText // lists, structs and maps
 )
 
+// Array is a flag in the type of a parameter, whose text then has elements of that type, as in {1,2}.
+const Array Type = 1 << 8
+
 // Column is a column of a result. Several may have the same name.
 type Column struct {
 	Name string

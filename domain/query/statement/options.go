@@ -30,9 +30,16 @@ type Parameter struct {
 	Null bool
 }
 
+// Session is what a statement sees of a connection of the PostgreSQL port.
+type Session struct {
+	ID       uint32
+	Settings map[string]string // by the names that SHOW reports
+}
+
 // Options are what a client sends besides the text of a statement.
 type Options struct {
 	Dialect Dialect
+	Session Session
 	// Parameters are $1, $2 and so on. The format Schema uses only their types, and takes missing ones as Unknown.
 	Parameters []Parameter
 	// Caller identifies the client's token together with what it allows. Only statements of the same Caller may share

@@ -1,95 +1,119 @@
-// Package pgserver runs Debian's PostgreSQL server on loopback.
+// Package pgserver starts Debian's PostgreSQL and pgbouncer on loopback, until the end of a test.
 package pgserver
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
-	"strconv"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
-// Server is a running PostgreSQL with an empty database, in UTC.
+// Server is a running server.
 type Server struct {
 	URL string
-	PID int // of the parent of all its processes
+	PID int
 }
 
-// Start starts a server that ends with the test. Each setting has the form name=value.
+// Start starts an empty PostgreSQL with the zone and the collation that a node declares. Each setting is name=value.
 func Start(tb testing.TB, settings ...string) Server {
 	tb.Helper()
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
-	if len(found) == 0 {
-		tb.Fatal("there is no PostgreSQL; Debian has it in the package postgresql")
-	}
-	folder, err := os.MkdirTemp("", "postgres") //nolint:usetesting // another user cannot enter that of the test
-	must(tb, err)
-	tb.Cleanup(func() { _ = os.RemoveAll(folder) })
-	owner := ownerOf(tb, folder)
-	command := func(name string, arguments ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(filepath.Dir(found[0]), name), append(arguments, "-D", folder)...)
-		cmd.Dir, cmd.SysProcAttr = folder, &syscall.SysProcAttr{Credential: owner}
-		return cmd
-	}
-	initdb := command("initdb", "--username=postgres", "--auth=trust", "--locale=C.UTF-8", "--no-sync")
-	if out, err := initdb.CombinedOutput(); err != nil {
+	initdb := tool.File(tb, append(found, "initdb")[0], "postgresql")
+	dir, port := prepare(tb)
+	create := command(tb, dir, initdb, "-D", "data", "-U", "analyst", "-A", "trust", "-E", "UTF8", "--no-sync",
+		"--locale=C", "--lc-ctype=C.UTF-8")
+	if out, err := create.CombinedOutput(); err != nil {
 		tb.Fatalf("initdb: %v\n%s", err, out)
 	}
-	port := freePort(tb)
-	arguments := []string{"-h", "127.0.0.1", "-p", port, "-k", "", "--fsync=off", "--timezone=UTC"}
+	options := []string{"-D", "data", "-h", "127.0.0.1", "-p", port, "-k", "", "-F", "--timezone=UTC"}
 	for _, setting := range settings {
-		arguments = append(arguments, "--"+setting)
+		options = append(options, "--"+setting)
 	}
-	server := command("postgres", arguments...)
-	must(tb, server.Start())
-	tb.Cleanup(func() {
-		_ = server.Process.Signal(syscall.SIGQUIT) // an immediate shutdown, which ends its children
-		_ = server.Wait()
-	})
-	url := "postgres://postgres@127.0.0.1:" + port + "?sslmode=disable"
-	must(tb, fleet.Await(tb.Context(), 3*time.Minute, func(ctx context.Context) error {
-		conn, err := pgx.Connect(ctx, url)
+	return serve(tb, command(tb, dir, filepath.Join(filepath.Dir(initdb), "postgres"), options...), port)
+}
+
+// Bouncer starts a pgbouncer whose clients share one connection to address. mode is session or transaction.
+func Bouncer(tb testing.TB, address, password, mode string) Server {
+	tb.Helper()
+	program := tool.File(tb, "/usr/sbin/pgbouncer", "pgbouncer")
+	dir, port := prepare(tb)
+	host, serverPort, err := net.SplitHostPort(address)
+	must(tb, err)
+	must(tb, os.WriteFile(filepath.Join(dir, "pool.ini"), fmt.Appendf(nil, `[databases]
+postgres = host=%s port=%s user=analyst password=%s
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = %s
+unix_socket_dir =
+auth_type = any
+pool_mode = %s
+default_pool_size = 1
+`, host, serverPort, password, port, mode), 0o644))
+	return serve(tb, command(tb, dir, program, "pool.ini"), port)
+}
+
+// nobody runs the servers for root, which both reject.
+const nobody = 65534
+
+func prepare(tb testing.TB) (dir, port string) {
+	tb.Helper()
+	dir, err := os.MkdirTemp("/tmp", "pgserver") //nolint:usetesting // nobody cannot enter the test's own
+	must(tb, err)
+	tb.Cleanup(func() { _ = os.RemoveAll(dir) })
+	if os.Getuid() == 0 {
+		must(tb, os.Chown(dir, nobody, nobody))
+	}
+	address, err := fleet.FreeAddress(tb.Context(), "127.0.0.1")
+	must(tb, err)
+	_, port, err = net.SplitHostPort(address)
+	must(tb, err)
+	return dir, port
+}
+
+func command(tb testing.TB, dir, program string, args ...string) *exec.Cmd {
+	tb.Helper()
+	cmd := exec.CommandContext(tb.Context(), program, args...)
+	cmd.Dir = dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.WaitDelay = 30 * time.Second
+	if os.Getuid() == 0 {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+	}
+	return cmd
+}
+
+func serve(tb testing.TB, cmd *exec.Cmd, port string) Server {
+	tb.Helper()
+	log, err := os.Create(filepath.Join(cmd.Dir, "log"))
+	must(tb, err)
+	cmd.Stderr = log
+	must(tb, cmd.Start())
+	must(tb, log.Close())
+	tb.Cleanup(func() { _ = cmd.Wait() }) // the test's context has ended by then
+	s := Server{URL: "postgresql://analyst@127.0.0.1:" + port + "/postgres?sslmode=disable", PID: cmd.Process.Pid}
+	err = fleet.Await(tb.Context(), 3*time.Minute, func(ctx context.Context) error {
+		conn, err := pgconn.Connect(ctx, s.URL)
 		if err != nil {
 			return err
 		}
 		return conn.Close(ctx)
-	}))
-	return Server{URL: url, PID: server.Process.Pid}
-}
-
-// ownerOf gives a folder to the user postgres if this is root, as which the server does not run.
-func ownerOf(tb testing.TB, folder string) *syscall.Credential {
-	tb.Helper()
-	if os.Geteuid() != 0 {
-		return nil
+	})
+	if err != nil {
+		out, _ := os.ReadFile(log.Name())
+		tb.Fatalf("%s does not accept connections: %v\n%s", cmd.Path, err, out)
 	}
-	account, err := user.Lookup("postgres")
-	must(tb, err)
-	uid, err := strconv.Atoi(account.Uid)
-	must(tb, err)
-	gid, err := strconv.Atoi(account.Gid)
-	must(tb, err)
-	must(tb, os.Chown(folder, uid, gid))
-	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
-}
-
-func freePort(tb testing.TB) string {
-	tb.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(tb, err)
-	_, port, err := net.SplitHostPort(listener.Addr().String())
-	must(tb, err)
-	must(tb, listener.Close())
-	return port
+	return s
 }
 
 func must(tb testing.TB, err error) {

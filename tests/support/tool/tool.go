@@ -17,20 +17,20 @@ func Find(t *testing.T, command, debianPackage string) (path string) {
 }
 
 // File is Find for a library at a fixed path.
-func File(t *testing.T, path, debianPackage string) string {
-	t.Helper()
+func File(tb testing.TB, path, debianPackage string) string {
+	tb.Helper()
 	_, err := os.Stat(path)
-	require(t, err, path, debianPackage)
+	require(tb, err, path, debianPackage)
 	return path
 }
 
-func require(t *testing.T, err error, name, debianPackage string) {
-	t.Helper()
+func require(tb testing.TB, err error, name, debianPackage string) {
+	tb.Helper()
 	switch {
 	case err == nil:
 	case os.Getenv("CI") == "true":
-		t.Fatalf("there is no %s; .ci/run installs it with Debian's package %s", name, debianPackage)
+		tb.Fatalf("there is no %s; .ci/run installs it with Debian's package %s", name, debianPackage)
 	default:
-		t.Skipf("SKIPPED: %s is not installed; Debian has it in the package %s", name, debianPackage)
+		tb.Skipf("SKIPPED: %s is not installed; Debian has it in the package %s", name, debianPackage)
 	}
 }

@@ -1,0 +1,75 @@
+package duck
+
+import (
+	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+)
+
+// replacementOfArray turns array parameters and literals into lists of their elements, and = ANY of a list into IN.
+// Each element then takes its type from the context, and a condition on a tag is pushed down.
+func (t *translation) replacementOfArray(n node) (sql string, arguments []node) {
+	unnest := n.child("subquery").child("node").item("select_list", 0)
+	switch {
+	case isParameter(n):
+		return t.arrayParameter(n), []node{n}
+	case n[arrayOperand] != nil && stringOf(n) != "":
+		return t.listOf(statement.Parameter{Text: stringOf(n)}), nil
+	case castsTo(n, "LIST") && len(elementsOf(n.child("child"))) > 0:
+		for _, element := range elementsOf(n.child("child")) {
+			arguments = append(arguments, node{
+				"class": n["class"], "type": n["type"], "try_cast": n["try_cast"], "child": map[string]any(element),
+				"cast_type": n.child("cast_type").child("type_info")["child_type"],
+			})
+		}
+		return "[" + numbered("$", arguments) + "]", arguments
+	case n.text("comparison_type") == "COMPARE_EQUAL" && unnest.text("function_name") == "unnest" &&
+		unnest.text(position) == "" && len(elementsOf(unnest.item("children", 0))) > 0: // the parser's own unnest
+		arguments = append([]node{n.child("child")}, elementsOf(unnest.item("children", 0))...)
+		// Without the cast, the parser would merge IN with a NOT around it.
+		return "($1 IN (" + numbered("$", arguments)[len("$1, "):] + "))::BOOLEAN", arguments
+	}
+	return "", nil
+}
+
+func elementsOf(list node) []node {
+	if list.text("function_name") != "list_value" && list.text("type") != "ARRAY_CONSTRUCTOR" {
+		return nil
+	}
+	return nodes(list.list("children"))
+}
+
+// arrayParameter returns the SQL for a parameter if it is an array. To describe a statement it stands for an element.
+func (t *translation) arrayParameter(parameter node) string {
+	var value statement.Parameter
+	i := parameterNumber(parameter) - 1
+	if i >= 0 && i < len(t.start.Parameters) {
+		value = t.start.Parameters[i]
+	}
+	switch isArray := value.Type&statement.Array != 0; {
+	case !isArray && (parameter[arrayOperand] == nil || parameterCasts[value.Type] != ""):
+		return ""
+	case t.start.Format == statement.Schema:
+		t.arrays[i] = true
+		return "[$1]"
+	}
+	return t.listOf(value)
+}
+
+// listOf returns the SQL for an array in PostgreSQL's text format, or "" for any other string.
+func (r *run) listOf(array statement.Parameter) string {
+	kind := array.Type &^ statement.Array
+	typed := r.literalSQL(statement.Parameter{Type: kind, Null: true})
+	elements, valid := pgsql.ParseArray(array.Text)
+	switch {
+	case array.Null:
+		return "cast_to_type(NULL, [" + typed + "])"
+	case !valid:
+		return ""
+	case len(elements) == 0:
+		return "[" + typed + "][:0]"
+	}
+	return "[" + joined(elements, func(element statement.Parameter) string {
+		element.Type = kind
+		return r.literalSQL(element)
+	}) + "]"
+}

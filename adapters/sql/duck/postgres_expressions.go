@@ -1,0 +1,175 @@
+package duck
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+)
+
+// expressions translates what does not depend on types.
+func (t *translation) expressions(parsed node) error {
+	parsed.walk(t.markOperands)
+	return t.rewriteEach(parsed, t.replacementOf)
+}
+
+// The keys that mark the operands of //, which truncates only integers, and those that must be arrays.
+const (
+	wholeOperand = "whole_operand"
+	arrayOperand = "array_operand"
+)
+
+var takesArray = setOf("unnest pg_any pg_all && @> <@ @@> @@>>")
+
+// markOperands records at the children of n what their place requires of them.
+func (t *translation) markOperands(n node) {
+	switch name := n.text("function_name"); {
+	case n.text("class") == "CAST":
+		t.markCast(n, n.child("child"))
+	case n.text("type") == typeSelect:
+		markSeries(nodes(n.list("select_list")))
+	case n.text("type") == typeTableFunction:
+		markTableFunction(n, n.child("function"))
+	case name == "@->>":
+		n["function_name"] = "->>"
+	case name == "//":
+		n.each(func(operand node) { operand[wholeOperand] = true })
+	case takesArray[name]:
+		n.each(func(operand node) { operand[arrayOperand] = true })
+	case name == "quantile_cont" && len(n.child("order_bys").list("orders")) == 1:
+		wrap(n.child("order_bys").item("orders", 0).child("expression"), "pg_continuous($1)")
+	case aggregateFunctions[name]:
+		// The binder drops a cast that keeps DuckDB's type, and would then merge max(value::numeric) with max(value).
+		for _, cast := range n.item("children", 0).find(func(n node) bool { return castsTo(n, typeNumeric) }) {
+			wrap(cast, "coalesce($1, NULL)")
+		}
+	}
+}
+
+func (t *translation) markCast(cast, operand node) {
+	switch to := cast.child("cast_type").child("type_info"); {
+	case castsTo(cast, "LIST"):
+		operand[arrayOperand] = true
+	case castsTo(cast, typeLimitedText):
+		cast["cast_type"] = map[string]any{"id": "VARCHAR"}
+		wrap(cast, fmt.Sprintf("left($1, %d)", to.item("user_type_modifiers", 0).number("value")))
+	case castsTo(cast, "BIGINT") && castsTo(operand, "REGCLASS"):
+		wrap(operand, "pg_table_oid($1)")
+	case !isVariable(operand), isSeries(operand), isParameter(operand) && t.start.Format == statement.Schema:
+	case castsTo(cast, "DECIMAL"):
+		wrap(operand, fmt.Sprintf("pg_rounded($1, %d)", max(0, to.number("scale"))))
+	case castsTo(cast, "TIME", "TIMESTAMP_S", "TIMESTAMP_SEC", "TIMESTAMP_MS", "TIMESTAMP_NS"):
+		wrap(operand, "pg_local($1)")
+	}
+}
+
+// markTableFunction translates a function in FROM. In PostgreSQL it may be a scalar function, and its alias also names
+// its only column.
+func markTableFunction(item, call node) {
+	switch name := call.text("function_name"); {
+	case name == "promql":
+		for i, argument := range nodes(call.list("children")) {
+			if i > 0 && looseTime.MatchString(stringOf(argument)) {
+				wrap(argument, "$1::TIMESTAMPTZ")
+			}
+		}
+		return
+	case isSeries(call) && valueType(call.item("children", 2)) == "DECIMAL":
+		wrap(call, "unnest($1)")
+	case isSeries(call), name == "unnest", isMacro("pg_rows_" + name):
+	case isMacro(name) && !strings.Contains(library().macros[name].sql, " AS TABLE"), name == "current_setting":
+		wrap(call, "unnest([$1])")
+	default:
+		return
+	}
+	if item.text("alias") != "" && len(item.list("column_name_alias")) == 0 {
+		item["column_name_alias"] = []any{item["alias"]}
+	}
+}
+
+// replacementOf is the argument of rewriteEach.
+func (t *translation) replacementOf(n node) (sql string, arguments []node) {
+	operand := n.child("child")
+	switch cast := "::" + strings.ToLower(n.child("cast_type").child("type_info").text("name")); {
+	case isMacro(cast) && (stringOf(operand) != "" || isParameter(operand)):
+		return callOf("literal"+cast, operand)
+	case isMacro(cast):
+		return callOf(cast, operand)
+	case n.text("function_name") != "" && isPlainCall(n):
+		return t.replacementOfCall(n)
+	}
+	return t.replacementOfArray(n)
+}
+
+// patternOperators replace the operators that match patterns. In LIKE, a backslash escapes the next character.
+var patternOperators = map[string]string{
+	"~~": `like_escape($1, $2, '\')`, "!~~": `not_like_escape($1, $2, '\')`,
+	"~~*": `ilike_escape($1, $2, '\')`, "!~~*": `not_ilike_escape($1, $2, '\')`,
+	"~": "regexp_matches($1, $2, 's')",
+}
+
+// sortsDistinct are the aggregates whose results show that PostgreSQL sorts to remove duplicates.
+var sortsDistinct = setOf("string_agg array_agg")
+
+func (t *translation) replacementOfCall(n node) (sql string, arguments []node) {
+	name, arguments := strings.ToLower(n.text("function_name")), nodes(n.list("children"))
+	if name == "regexp_full_match" && t.isTilde(n) {
+		name = "~"
+	}
+	switch pattern, matches := n.item("children", 1), patternOperators[name]; {
+	case matches != "" && takesArray[pattern.text("function_name")] && isMacro(pattern.text("function_name")):
+		return pattern.text("function_name") + "(list_transform($2, lambda _pattern: " +
+			strings.Replace(matches, "$2", "_pattern", 1) + "))", []node{arguments[0], pattern.item("children", 0)}
+	case matches != "" && pattern != nil &&
+		(name == "~" || isVariable(pattern) || strings.Contains(stringOf(pattern), `\`)):
+		return matches, arguments
+	case isSeries(n):
+		return t.typedSeries(arguments), arguments
+	case name == "date_part" && len(arguments) == 2 && n[wholeOperand] == nil:
+		return extraction(n), arguments
+	case sortsDistinct[name] && n["distinct"] == true && n["order_bys"] != nil && n["filter"] == nil &&
+		len(n.child("order_bys").list("orders")) == 0:
+		return name + "(DISTINCT " + numbered("$", arguments) + " ORDER BY $1)", arguments
+	case name == "format" && len(arguments) > 1: // DuckDB's has {} as its placeholder
+		sql, _ = replacementByName(n, name, arguments)
+		return `if(regexp_matches($1, '%[\d$-]*[sIL]') AND NOT regexp_matches($1, '\{\d*[:}]'), ` + sql +
+			", format(" + numbered("$", arguments) + "))", arguments
+	}
+	return replacementByName(n, name, arguments)
+}
+
+// replacementByName finds the macro for a call that a macro of the same name cannot replace.
+func replacementByName(call node, name string, arguments []node) (string, []node) {
+	switch {
+	case isMacro(withArity(name, len(arguments))):
+		return callOf(withArity(name, len(arguments)), arguments...)
+	case isMacro("pg_variadic_"+name) && (name != "format" || len(arguments) > 1):
+		return "pg_variadic_" + name + "([" + numbered("pg_argument($)", arguments) + "])", arguments
+	case isMacro("pg_rows_" + name):
+		return "unnest(pg_rows_" + name + "(" + numbered("$", arguments) + "))", arguments
+	case isMacro("pg_aggregate_" + name):
+		return callOf("pg_aggregate_"+name, collected(call)...)
+	case isMacro("pg_result_" + name):
+		return callOf("pg_result_"+name, call)
+	}
+	return "", nil
+}
+
+// collected returns for each argument of an aggregate a list of its values, with the same filter, order and window.
+func collected(call node) (lists []node) {
+	_, arguments := operation(call)
+	for _, argument := range arguments {
+		list := call.clone()
+		list["function_name"] = "array_agg"
+		list["children"] = []any{map[string]any(argument)}
+		lists = append(lists, list)
+	}
+	return lists
+}
+
+// isTilde reports whether a call of regexp_full_match was written as the operator ~ or !~. The call in !~ has no
+// location of its own.
+func (t *translation) isTilde(call node) bool {
+	at := call.number("query_location")
+	return at < 0 || at >= len(t.sql) || t.sql[at] == '~'
+}

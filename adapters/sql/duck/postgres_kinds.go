@@ -1,0 +1,143 @@
+package duck
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// typeNumeric is the name of DOUBLE where it stands for PostgreSQL's numeric.
+const typeNumeric = "PG_NUMERIC"
+
+// integerTypes lacks HUGEINT, the type of a sum or an extract, which clients see as numeric.
+var integerTypes = setOf("TINYINT SMALLINT INTEGER BIGINT UTINYINT USMALLINT UINTEGER INTEGER_LITERAL")
+
+// valueType returns the type of a constant, a cast or an expression of a plan.
+func valueType(n node) string {
+	return cmp.Or(n.child("value").child("type").text("id"), n.child("cast_type").text("id"),
+		n.child("return_type").child("type_info").text("alias"), typeOf(n))
+}
+
+func isInteger(n node) bool { return integerTypes[valueType(n)] }
+
+// kindOf returns the name that overloads have for a type of DuckDB.
+func kindOf(duckType string, from origin) string {
+	switch isDouble := duckType == "DOUBLE" || duckType == "FLOAT"; {
+	case integerTypes[duckType]:
+		return "int"
+	case isDouble && from&fromFloat != 0:
+		return "float"
+	case isDouble && from&fromEpoch != 0:
+		return "epoch"
+	case isDouble:
+		return "numeric"
+	case duckType == "HUGEINT", strings.HasPrefix(duckType, "DECIMAL"):
+		return "decimal"
+	case duckType == "VARCHAR", duckType == "STRING_LITERAL":
+		return "text"
+	case duckType == typeInstant:
+		return "timestamptz"
+	}
+	kind, _, _ := strings.Cut(strings.ToLower(duckType), "_") // the precision of a timestamp
+	return kind
+}
+
+// operandKinds has the kinds of a statement's expressions. The binder knows their types; lineage tells which doubles
+// are floats in PostgreSQL. The others are numerics, as is avg(1). All keys are byte offsets.
+type operandKinds struct {
+	*lineage
+	declared map[int]origin // fromFloat or 0, where the syntax decides
+	kinds    map[int]string
+	targets  map[int]string // the kinds to which string literals are cast
+	small    map[int]bool   // integers that are no bigint in PostgreSQL
+	varying  map[int]bool   // one expression stands for several kinds, as COLUMNS(*) may
+}
+
+func findKinds(parsed, plan node) *operandKinds {
+	k := &operandKinds{
+		lineage: newLineage(), declared: map[int]origin{}, kinds: map[int]string{}, targets: map[int]string{},
+		small: map[int]bool{}, varying: map[int]bool{},
+	}
+	k.originOf = k.record
+	parsed.walk(func(n node) {
+		switch at := n.number("query_location"); {
+		case at < 0:
+		case castsTo(n, typeNumeric, "BIGINT"):
+			k.declared[at] = 0
+		case castsTo(n, "DOUBLE", "FLOAT"), n.text("function_name") == "date_part" && !isExtract(n):
+			k.declared[at] = fromFloat
+		}
+	})
+	k.operator(plan)
+	return k
+}
+
+// record returns the origin of an expression of the plan, and records its kind and those of its operands.
+func (k *operandKinds) record(n node) origin {
+	from, at, operand := k.numberOrigin(n), offsetOf(n), n.child("child")
+	kind := kindOf(valueType(n), from)
+	if operand.child("value").text("value") != "" && offsetOf(operand) >= 0 {
+		k.targets[offsetOf(operand)] = kind
+	}
+	if at >= 0 && at != offsetOf(operand) { // a cast that the binder adds has the offset of its operand
+		k.varying[at] = k.varying[at] || cmp.Or(k.kinds[at], kind) != kind
+		k.kinds[at] = kind
+		k.small[at] = from&fromInteger != 0
+	}
+	return from
+}
+
+var (
+	// PostgreSQL's floatFunctions always return a float, and its floatOfIntegers unless they receive a numeric.
+	floatFunctions = setOf(`quantile_cont median random pi cbrt degrees radians sin cos tan corr covar_pop covar_samp
+		regr_avgx regr_avgy regr_slope regr_intercept WINDOW_PERCENT_RANK WINDOW_CUME_DIST`)
+	floatOfIntegers  = setOf("floor ceil ceiling sqrt exp ln log log10 pow power ^")
+	integerFunctions = setOf("length char_length strpos position array_length WINDOW_NTILE")
+	selectingParts   = setOf("orders order_bys partitions when_expr filter filter_expr")
+	floatCarriers    = setOf("DOUBLE FLOAT HUGEINT LIST STRUCT")
+)
+
+func (k *operandKinds) numberOrigin(n node) origin {
+	binding := n.child("binding")
+	column := originAt(k.tables[binding.number("table_index")], binding.number("column_index"))
+	from := (column | k.operandOrigins(n)) & (fromFloat | fromEpoch)
+	declared, isDeclared := k.declared[offsetOf(n)]
+	name, kind := cmp.Or(n.text("name"), n.text("type")), valueType(n)
+	if name == "epoch" {
+		from |= fromEpoch
+	}
+	switch {
+	case isDeclared:
+		return declared | from&fromEpoch
+	case kind == "INTEGER", kind == "SMALLINT", integerFunctions[name],
+		kind == "BIGINT" && name == "-" && typeOf(n.item("children", 0)) == "DATE":
+		return fromInteger
+	case kind != "" && !floatCarriers[kind]:
+		return column & fromInteger
+	case name == "BOUND_REF":
+		return k.parameter
+	case floatFunctions[name], offsetOf(n) >= 0 && floatOfIntegers[name] &&
+		!slices.ContainsFunc(nodes(n.list("children")), func(n node) bool { return k.kinds[offsetOf(n)] != "int" }):
+		return fromFloat
+	}
+	return from
+}
+
+// operandOrigins combines the operands of n. A lambda comes last, because it receives the others.
+func (k *operandKinds) operandOrigins(n node) (from origin) {
+	for part, value := range n {
+		if part == "function_data" || part == "return_type" {
+			continue
+		}
+		for _, operand := range k.expressions(value) {
+			if !selectingParts[part] {
+				from |= operand
+			}
+		}
+	}
+	outer := k.parameter
+	k.parameter = from
+	from |= originAt(k.expressions(n.child("function_data")["lambda_expr"]), 0)
+	k.parameter = outer
+	return from
+}

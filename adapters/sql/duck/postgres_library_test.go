@@ -1,0 +1,11 @@
+package duck
+
+import "testing"
+
+func TestMacrosAreShorterThanThePlanPrefix(t *testing.T) {
+	for name, macro := range library().macros {
+		if len(macro.sql) > len(planPrefix)/2 {
+			t.Errorf("%s has %d bytes, so its offsets may be taken for those of a statement", name, len(macro.sql))
+		}
+	}
+}

@@ -1,0 +1,116 @@
+package duck
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+)
+
+// foldTableNames puts the unquoted names of tables into lower case, unless a metric has exactly such a name.
+func (t *translation) foldTableNames(parsed node) error {
+	for _, table := range parsed.find(func(n node) bool { return n.text("type") == typeTable }) {
+		name := table.text("table_name")
+		if name == strings.ToLower(name) || strings.Contains(t.sql, quoteName(name)) {
+			continue
+		}
+		known, err := t.do(wire.Request{Columns: []string{name}})
+		if err != nil {
+			return err
+		}
+		if !known.Tables[0].Exists {
+			table["table_name"] = strings.ToLower(name)
+		}
+	}
+	return nil
+}
+
+// parsedNames are the functions that DuckDB's parser renames.
+var parsedNames = map[string]string{
+	"count_star": "count", "quantile_cont": "percentile_cont", "quantile_disc": "percentile_disc",
+	"OPERATOR_COALESCE": "coalesce",
+}
+
+// outputName returns the name that PostgreSQL gives to an item of a select list.
+func outputName(item node) string {
+	function := item.text("function_name")
+	switch {
+	case item.text("alias") != "":
+		return item.text("alias")
+	case castsTo(item, "DATE") && item.number("query_location") < 0: // date(time)
+		return "date"
+	case item.text("class") == "CAST":
+		return outputName(item.child("child"))
+	case function == "date_part" && isExtract(item):
+		return "extract"
+	}
+	return cmp.Or(parsedNames[cmp.Or(function, item.text("type"))], function, lastName(item))
+}
+
+func isUnnamed(item node) bool { return item.text("alias") == "" && item.text("class") != typeColumn }
+
+// resolveImplicitNames lets a statement refer to count(*) as count. The columns of its result keep DuckDB's names.
+func (t *translation) resolveImplicitNames(parsed node) error {
+	top := parsed.top()
+	for top.child("left") != nil {
+		top = top.child("left")
+	}
+	shown := nodes(top.list("select_list"))
+	for _, query := range parsed.find(func(n node) bool { return n.text("type") == typeSelect }) {
+		for _, modifier := range nodes(query.list("modifiers")) {
+			orderByOutput(query, modifier)
+		}
+		for _, item := range nodes(query.list("select_list")) {
+			name := outputName(item)
+			refers := func(n node) bool { return sameName(lastName(n), name) }
+			mayBeShown := slices.ContainsFunc(shown, func(n node) bool {
+				return n.text(position) == item.text(position) || (isStar(n) && len(item.find(refers)) > 0)
+			})
+			if name != "" && isUnnamed(item) && !mayBeShown && len(parsed.find(refers)) > len(query.find(refers)) {
+				item["alias"] = name
+			}
+		}
+	}
+	return nil
+}
+
+// orderByOutput makes the names in ORDER BY mean columns of the result rather than of the input. Where the input is
+// still available it breaks ties, so that SELECT time::date … ORDER BY time stays in the order of the samples.
+func orderByOutput(query, modifier node) {
+	items := nodes(query.list("select_list"))
+	for _, order := range nodes(modifier.list("orders")) {
+		key := order.child("expression")
+		matches := func(item node) bool { return sameName(outputName(item), lastName(key)) }
+		at := slices.IndexFunc(items, matches)
+		if at < 0 || len(key.list("column_names")) != 1 ||
+			slices.ContainsFunc(items, func(n node) bool { return isStar(n) || (matches(n) && !isUnnamed(n)) }) {
+			continue
+		}
+		if matches(items[at].child("child")) && items[at].child("child").text("class") == typeColumn &&
+			len(query.list("group_expressions")) == 0 && !slices.ContainsFunc(items, hasAggregate) {
+			modifier["orders"] = append(modifier.list("orders"), map[string]any(order.clone()))
+		}
+		wrap(key, strconv.Itoa(at+1))
+	}
+}
+
+var decimalPrecision = regexp.MustCompile(`DECIMAL\(\d+,`)
+
+// nameSizedCasts names the columns with a cast to numeric(p, s) or varchar(n), as DuckDB does without a translation.
+func (t *translation) nameSizedCasts(parsed node) error {
+	for _, item := range nodes(parsed.top().list("select_list")) {
+		if !isUnnamed(item) || !hasCast(item, "DECIMAL", typeLimitedText) || item.has("STAR") {
+			continue
+		}
+		name, err := t.renderer.name(item)
+		if err != nil {
+			return err
+		}
+		name = decimalPrecision.ReplaceAllString(name, "$0 ")
+		item["alias"] = strings.ReplaceAll(name, quoteName(typeLimitedText), "VARCHAR")
+	}
+	return nil
+}

@@ -1,0 +1,22 @@
+-- Reports that combine the constructs of the other files.
+WITH m AS (SELECT date_trunc('month', time)::date AS month, sum(value::numeric) AS total FROM sales GROUP BY 1) SELECT to_char(month, 'FMMonth YYYY'), round(100 * (total - lag(total) OVER w) / nullif(lag(total) OVER w, 0), 1), to_char(total / sum(total) OVER () * 100, 'FM990.0') || '%' FROM m WINDOW w AS (ORDER BY month) ORDER BY month;
+SELECT trim(to_char(time, 'Day')) AS weekday, count(*) FROM sales GROUP BY weekday, extract(isodow FROM time) ORDER BY extract(isodow FROM time);
+SELECT 'Q' || extract(quarter FROM time) || ' ' || date_part('year', time), lpad(extract(month FROM time)::text, 2, '0'), count(*) FROM sales GROUP BY 1, 2 ORDER BY 1, 2;
+SELECT date_trunc('day', time) AS time, round(avg(value)::numeric, 1) AS value FROM usage GROUP BY 1 HAVING round(avg(value)::numeric, 1) > 5 ORDER BY time;
+SELECT initcap(store) AS store, round(max(value)::numeric) AS x, count(*) / 2 AS n FROM sales s GROUP BY s.store ORDER BY initcap(store), count(*) / 2;
+SELECT round(s.value::numeric, -2), count(*) FROM sales s GROUP BY round(value::numeric, -2) HAVING round(value::numeric, -2) > 0 ORDER BY 1;
+SELECT format('%s/%s', dc, host), initcap(host), json_build_object('peak', max(value), 'all', (SELECT count(*) FROM rates)) FROM usage GROUP BY dc, host HAVING format('%s', host) <> '' ORDER BY 1;
+SELECT to_char((SELECT max(time) FROM rates), 'YYYY-MM-DD'), round((SELECT avg(value::numeric) FROM rates), 2), to_char(coalesce((SELECT max(value::numeric) FROM rates), 0), '0.00');
+SELECT store, (SELECT round(avg(value::numeric), 2) FROM sales WHERE store = s.store AND to_char(time, 'MM') = to_char(s.time, 'MM')) FROM sales s ORDER BY time LIMIT 9;
+SELECT store, string_agg(to_char(time, 'DD.MM'), ', ' ORDER BY time), string_agg(DISTINCT initcap(product), ',' ORDER BY initcap(product)), count(DISTINCT (product, units)) FROM sales GROUP BY 1 ORDER BY 1;
+SELECT b, count(value) FROM generate_series(0.5, 3, 0.25) b LEFT JOIN rates ON value >= b AND value < b + 0.25 GROUP BY 1 ORDER BY 1;
+SELECT (extract(month FROM time)::int - 1) / 3 + 1, make_date(2025, (extract(month FROM time)::int - 1) / 3 * 3 + 1, 1), left(store, length(store) / 2), time::date + units::int / 2 FROM sales ORDER BY time;
+SELECT (array_agg(value ORDER BY value))[count(*) / 2], (ARRAY['a', 'b'])[extract(day FROM min(time))::int % 2 + 1] FROM rates;
+SELECT value FROM rates ORDER BY value LIMIT (SELECT count(*) / 7 FROM rates);
+WITH RECURSIVE d AS (SELECT min(time)::date AS day, 100::numeric AS v FROM rates UNION ALL SELECT day + 1, round(v * 1.005, 2) FROM d WHERE day < '2025-10-25') SELECT * FROM d ORDER BY 1;
+SELECT round(extract(epoch FROM max(time) - min(time)) / 86400, 1), floor(extract(epoch FROM max(time) - min(time)) / 3600), date_part('day', max(time) - min(time)), (max(time) - min(time)) / (count(*) - 1), date_trunc('second', max(time) - min(time))::text FROM sales;
+SELECT regr_slope(value, extract(epoch FROM time) / 86400), exp(avg(ln(value))), round((percentile_cont(0.5) WITHIN GROUP (ORDER BY value))::numeric, 2), round(stddev(value)::numeric, 3) FROM rates;
+SELECT count(*) FROM sales WHERE jsonb_build_object('s', store) ->> 's' = 'Lisbon' AND value > 0 AND to_jsonb(sales) ->> 'units' = '3';
+SELECT time::date AS day, count(*) FROM usage WHERE time >= (SELECT max(time) FROM usage)::date - 1 AND time >= date_trunc('month', (SELECT max(time) FROM usage)) AND time::time < '12:00' GROUP BY day ORDER BY day;
+SELECT time AS at, lag(time, 1, '2025-01-01') OVER (ORDER BY time), coalesce(lead(time) OVER (ORDER BY time), 'infinity')::date, greatest(time, '2025-11-01'), nullif(currency, 'USD') IS NULL FROM rates ORDER BY time;
+SELECT store COLLATE "C", length(store) - length(replace(store, 's', '')), ascii(store), concat_ws(' ', store, units::int, time::date), (regexp_split_to_array(product, '-'))[2] FROM sales ORDER BY time LIMIT ALL;
