@@ -55,6 +55,9 @@ func writeResult(t *response.Encoder, a *aggregate.Result, o resultOptions) {
 		t.Buf = append(t.Buf, `,"window":`...)
 		t.Buf = response.AppendText(t.Buf, a.Query.Window().String())
 	}
+	if a.Truncated {
+		t.Buf = append(t.Buf, `,"truncated":true`...)
+	}
 	if o.approximate {
 		t.Buf = append(t.Buf, `,"approximate":{"relative_error":0}`...)
 	}

@@ -111,9 +111,9 @@ paths:
         - {name: fill, in: query, schema: {type: string, enum: ["null", "0", previous]}, description: The value of empty windows}
         - {name: where, in: query, schema: {type: string}, description: "A filter on sample values, such as value>90"}
         - {name: group_by, in: query, schema: {type: string}, description: Comma-separated list of tags}
-        - {name: top, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: Return the groups with the highest value of the first aggregation}
-        - {name: bottom, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: Return the groups with the lowest value of the first aggregation}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000}, description: The maximum number of groups}
+        - {name: top, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: Return the groups with the highest value of the first aggregation}
+        - {name: bottom, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: Return the groups with the lowest value of the first aggregation}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: The maximum number of groups}
         - {name: approx, in: query, deprecated: true, schema: {type: string, enum: ["0", "1"]}, description: Has no effect; quantiles are exact}
         - $ref: "#/components/parameters/tags"
         - $ref: "#/components/parameters/level"
@@ -2042,6 +2042,7 @@ components:
       properties:
         metric: {type: string}
         approximate: {type: object, properties: {relative_error: {type: number, format: double}}, description: Only with approx=1}
+        truncated: {type: boolean, description: Only if limit has omitted groups}
         aggregations: {$ref: "#/components/schemas/Aggregations"}
         window: {type: string}
         windows: {$ref: "#/components/schemas/Windows"}

@@ -198,7 +198,7 @@ func aggregateRequest(p params.Params, spec *aggregate.QuerySpec) (req inbound.A
 // parseGroupSelection parses the parameters that select the groups of the result.
 func parseGroupSelection(p params.Params, req *inbound.AggregateRequest) (err error) {
 	for _, name := range []string{"top", "bottom", "limit"} {
-		n, err := p.PositiveInt(name, aggregate.GroupsMax)
+		n, err := p.PositiveInt(name, aggregate.CellsMax)
 		switch {
 		case err != nil:
 			return err

@@ -2,8 +2,11 @@ package httpapi
 
 import (
 	"context"
+	"encoding/base64"
+	"errors"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
@@ -44,7 +47,7 @@ func pageRequest(p params.Params, all inbound.SamplesRequest, asStored bool) (*i
 	}
 	// The cursor replaces from, which may be relative to now.
 	from, to := metric.Timestamp(0), req.Selector.Range.To()
-	if from, req.Skip, err = parseCursor(cursor); err != nil || from > to {
+	if from, err = parseCursor(cursor, req); err != nil || from > to {
 		return nil, fault.Field("cursor", "does not belong to this query",
 			"the value of "+headerNext+" from the previous page")
 	}
@@ -53,21 +56,28 @@ func pageRequest(p params.Params, all inbound.SamplesRequest, asStored bool) (*i
 }
 
 // formatCursor encodes the start of the next page: a timestamp in microseconds, and the number of samples at that
-// timestamp that earlier pages returned.
+// timestamp that earlier pages returned. If a series key follows, the samples are counted after that series.
 func formatCursor(page *inbound.Page) string {
-	return strconv.FormatInt(int64(page.Next), 10) + "_" + strconv.Itoa(page.Skip)
+	text := strconv.FormatInt(int64(page.Next), 10) + "_" + strconv.Itoa(page.Skip)
+	if page.After != "" {
+		text += "_" + base64.RawURLEncoding.EncodeToString([]byte(page.After))
+	}
+	return text
 }
 
-func parseCursor(text string) (from metric.Timestamp, skip int, err error) {
-	at, count, _ := strings.Cut(text, "_")
-	micros, err := strconv.ParseInt(at, 10, 64)
-	if err == nil {
-		skip, err = strconv.Atoi(count)
+// parseCursor returns the time of a cursor, and sets the rest of it in req.
+func parseCursor(text string, req *inbound.PageRequest) (metric.Timestamp, error) {
+	at, rest, _ := strings.Cut(text, "_")
+	count, encoded, _ := strings.Cut(rest, "_")
+	micros, errTime := strconv.ParseInt(at, 10, 64)
+	skip, errSkip := strconv.ParseUint(count, 10, 60) // Sums of it must not overflow.
+	key, errKey := base64.RawURLEncoding.DecodeString(encoded)
+	if !utf8.Valid(key) {
+		errKey = strconv.ErrSyntax
 	}
-	if err == nil && (skip < 0 || micros < int64(metric.TimestampMin)) {
-		err = strconv.ErrRange
-	}
-	return metric.Timestamp(micros), skip, err
+	req.Skip, req.After = int(skip), string(key)
+	from, err := metric.NewTimestamp(micros)
+	return from, errors.Join(errTime, errSkip, errKey, err)
 }
 
 // errManySamples is rawdata.ErrTooMany with a hint to paginate.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
@@ -16,9 +15,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
-
-// comparedMax is the page size for the stored samples with which an import is compared.
-const comparedMax = 1_000_000
 
 // postSamples stores the samples of a native export that are missing. It is for admins, since payloads are stored
 // without the validation that their protocols apply.
@@ -124,31 +120,22 @@ func (b *importBatch) add(r rawdata.Run) error {
 
 // compare consumes the batch.
 func (b *importBatch) compare(ctx context.Context, queries inbound.Queries) (d rawdata.Difference, err error) {
-	keys := slices.Sorted(slices.Values(b.keys))
-	req := inbound.PageRequest{
-		Selector: rawdata.Selector{Metric: b.name, Keys: keys}, Limit: comparedMax, AsStored: true,
+	if len(b.keys) == 0 {
+		return d, nil
 	}
-	for page := (inbound.Page{More: len(keys) > 0, Next: metric.Timestamp(b.total.First)}); page.More; {
-		req.Skip = page.Skip
-		req.Selector.Range, err = aggregate.NewTimeRange(&page.Next, new(metric.Timestamp(b.total.Last)))
-		if err != nil {
-			return d, err
-		}
-		var release func()
-		if page, release, err = queries.SamplesPage(ctx, req); err != nil {
-			return d, err
-		}
-		stored := make(map[string]rawdata.Series, len(page.Series))
-		for _, series := range page.Series {
-			stored[series.Series.Key()] = series
-		}
-		for _, key := range b.keys {
-			imported, rest := b.runs[key].Cut(page.Next)
-			b.runs[key] = rest
-			series := stored[key]
-			d.Add(imported, series.Run())
-		}
-		release()
+	from := metric.Timestamp(b.total.First).MillisecondStart()
+	times, err := aggregate.NewTimeRange(&from, new(metric.Timestamp(b.total.Last).MillisecondEnd()))
+	if err != nil {
+		return d, err
 	}
-	return d, nil
+	stored := queries.Scan(inbound.ScanRequest{Selector: rawdata.Selector{Metric: b.name, Keys: b.keys, Range: times}})
+	err = inbound.Drain(ctx, stored, func(s *rawdata.Series) {
+		imported, rest := b.runs[s.Series.Key()].Cut(metric.Timestamp(s.Summary().Last).MillisecondEnd() + 1)
+		b.runs[s.Series.Key()] = rest
+		d.Add(imported, s.Run())
+	})
+	for _, key := range b.keys {
+		d.Add(b.runs[key], rawdata.Run{})
+	}
+	return d, err
 }

@@ -1,32 +1,25 @@
 package httpapi
 
 import (
-	"context"
 	"testing"
 
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/samplestore"
 )
 
 func TestGoldenImport(t *testing.T) {
 	rg := newRig(t, nil)
 	stored := storedSeries(t, "cpu", 1, 7)
-	rg.queries.EXPECT().SamplesPage(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, req inbound.PageRequest) (inbound.Page, func(), error) {
-			i := req.Skip // A page has one sample.
-			page := inbound.Page{Next: metric.TimestampMax, More: i == 0, Skip: 1}
-			page.Series = []rawdata.Series{
-				{Series: stored.Series, Columns: []rawdata.Column{stored.Columns[0].Slice(i, i+1)}},
-			}
-			if page.More {
-				page.Next = metric.Timestamp(stored.Columns[0].At(1))
-			}
-			return page, func() {}, nil
-		})
+	rg.queries.EXPECT().Scan(gomock.Any()).AnyTimes().DoAndReturn(func(inbound.ScanRequest) inbound.Cursor {
+		return &samplestore.Pages{
+			{Series: stored.Series, Columns: []rawdata.Column{stored.Columns[0].Slice(0, 1)}},
+			{Series: stored.Series, Columns: []rawdata.Column{stored.Columns[0].Slice(1, 2)}},
+		}
+	})
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Cond(func(req inbound.RecordRequest) bool {
 		return len(req.Observations) == 1 && req.Observations[0].At(0).Value() == 3
 	}))

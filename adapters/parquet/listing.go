@@ -33,6 +33,9 @@ func (a *Archive) ArchiveSeries(ctx context.Context, view archive.View, l metric
 	if l.IsRanking() {
 		return nil, nil
 	}
+	if l.Kind() == metric.ListSeries && !l.Metric().IsZero() && l.After() != "" {
+		return a.newReader(view).nextKeys(ctx, l)
+	}
 	c := &lister{
 		reader: a.newReader(view), listing: l, recent: allTime, old: allTime,
 		itemSet: newItemSet(l), partly: map[uint64]evidence{},

@@ -56,7 +56,7 @@ func (c *collector) selection() *selection {
 func (c *collector) seriesOf(t *target) (*rawdata.Series, error) {
 	i, known := c.indexes[t.Key]
 	if !known {
-		if err := c.budget.TakeSeries(t.series); err != nil {
+		if err := c.budget.TakeSeries(t.series, t.extent().from); err != nil {
 			return nil, err
 		}
 		i = len(c.found)

@@ -2,6 +2,7 @@ package parquet
 
 import (
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -20,11 +21,12 @@ const (
 
 // selection decides which samples a walk visits.
 type selection struct {
-	metrics  []string // ascending; a walk needs at least one
-	matchers metric.Matchers
-	keys     []string // if there are any, the only series of the one metric, ascending
-	within   span     // a visitor may narrow it, which ends the walk early
-	hidden   archive.Hidden
+	metrics     []string // ascending; a walk needs at least one
+	matchers    metric.Matchers
+	keys        []string // if there are any, the only series of the one metric, ascending
+	after, upTo string   // unless empty, bounds of the keys of the one metric; a visitor may lower upTo
+	within      span     // a visitor may narrow it, which ends the walk early
+	hidden      archive.Hidden
 
 	manifestsOnly bool // no series files are fetched ahead
 	newestOnly    bool // of each series only the newest finite sample is needed
@@ -119,11 +121,13 @@ func (s *selection) takesWhole(day archive.Day) bool {
 
 // mayBeIn reports whether a part can have selected series.
 func (s *selection) mayBeIn(p *part) bool {
+	at := func(key string) position { return position{Metric: s.metrics[0], Key: key} }
 	if len(s.keys) > 0 {
-		return slices.ContainsFunc(s.keys, func(key string) bool {
-			where := position{Metric: s.metrics[0], Key: key}
-			return !where.before(p.First) && !p.Last.before(where)
-		})
+		i := sort.Search(len(s.keys), func(i int) bool { return !at(s.keys[i]).before(p.First) })
+		return i < len(s.keys) && !p.Last.before(at(s.keys[i]))
+	}
+	if (s.after != "" && !at(s.after).before(p.Last)) || (s.upTo != "" && at(s.upTo).before(p.First)) {
+		return false
 	}
 	i, _ := slices.BinarySearch(s.metrics, p.First.Metric)
 	return i < len(s.metrics) && s.metrics[i] <= p.Last.Metric
@@ -134,6 +138,7 @@ func (s *selection) mayMatch(p *piece) bool {
 	_, ofMetric := slices.BinarySearch(s.metrics, p.Metric)
 	_, listed := slices.BinarySearch(s.keys, p.Key)
 	return ofMetric && (listed || len(s.keys) == 0) && !s.within.and(span{p.first, p.last}).isEmpty() &&
+		p.Key > s.after && (s.upTo == "" || p.Key <= s.upTo) &&
 		!slices.ContainsFunc(s.needles, func(needle string) bool { return !strings.Contains(p.Key, needle) })
 }
 

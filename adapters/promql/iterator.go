@@ -79,7 +79,7 @@ type iterator struct {
 	ahead    rawdata.Records // at the first record after the current sample, if hasAhead is set
 	hasAhead bool
 	series   *series
-	pages    []span // that follow the columns
+	pages    *pages // that follow the columns, or nil
 	err      error
 	// hidesStart keeps the result for this series from depending on whether the query also reads delta series.
 	hidesStart bool
@@ -102,19 +102,17 @@ type iterator struct {
 
 // fill reads further pages until there is a record ahead, and reports whether there is one.
 func (it *iterator) fill() bool {
-	for !it.hasAhead && len(it.pages) > 0 {
-		page := it.pages[0]
-		it.pages = it.pages[1:]
-		it.continueWith(it.series.readPage(page))
+	for !it.hasAhead && it.pages != nil {
+		it.continueWith(it.series.readPage(it.pages))
 	}
 	return it.hasAhead
 }
 
-// continueWith continues with columns, then with pages, and then with the remaining pages. An error ends the iterator.
-func (it *iterator) continueWith(columns []rawdata.Column, pages []span, err error) {
+// continueWith continues with columns, and then with the rest. An error ends the iterator.
+func (it *iterator) continueWith(columns []rawdata.Column, rest *pages, err error) {
 	it.ahead.Reset(columns)
 	it.hasAhead = err == nil && it.ahead.Next()
-	it.pages = append(pages, it.pages...)
+	it.pages = rest
 	if err != nil {
 		it.pages, it.err = nil, err
 		q := it.series.source.set.querier

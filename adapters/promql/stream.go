@@ -12,7 +12,8 @@ import (
 
 // The engine needs the labels of all series first, and then reads one series after the other. The first read therefore
 // returns all series, but the samples of only one batch; the others are deferred. Their samples are read when the
-// engine reaches them, a batch at a time, and a series that is longer than a batch is read in pages by time.
+// engine reaches them, a batch at a time, and a series that is longer than a batch is read with a cursor.
+// A cursor cannot replace the batches, because the engine decides on the order of the series.
 
 // source is the series of one metric that a set selects.
 type source struct {
@@ -53,6 +54,13 @@ type request struct {
 	span
 }
 
+func (r request) selector() (s rawdata.Selector, err error) {
+	s = r.source.selector
+	s.Keys = r.keys
+	s.Range, err = aggregate.NewTimeRange(new(max(r.from, s.Range.From())), new(min(r.to, s.Range.To())))
+	return s, err
+}
+
 // read returns the series of each request, deferring those beyond inlineMax samples. It reads histograms a second time
 // if their source has to be widened.
 func (q *querier) read(
@@ -83,13 +91,9 @@ func (q *querier) readOnce(
 	for some := range slices.Chunk(requests, rawdata.SelectorsMax) {
 		selectors := make([]rawdata.Selector, len(some))
 		for i, r := range some {
-			s := r.source.selector
-			from, to := max(r.from, s.Range.From()), min(r.to, s.Range.To())
-			if s.Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
+			if selectors[i], err = r.selector(); err != nil {
 				return nil, err
 			}
-			s.Keys = r.keys
-			selectors[i] = s
 		}
 		query, err := rawdata.NewQuery(selectors...)
 		if err != nil {
@@ -138,7 +142,7 @@ func (s *series) setSamples(of *source, found rawdata.Series) {
 }
 
 // open returns the samples of a deferred series: all of them, or else its pages.
-func (s *series) open() (columns []rawdata.Column, pages []span, err error) {
+func (s *series) open() (columns []rawdata.Column, rest *pages, err error) {
 	d := s.deferred
 	q := d.source.set.querier
 	if !d.loaded && d.Samples <= q.batchSamples {
@@ -147,7 +151,7 @@ func (s *series) open() (columns []rawdata.Column, pages []span, err error) {
 	if d.loaded || err != nil {
 		return s.columns, nil, err
 	}
-	return nil, q.pagesOf(allTime, d.Summary), nil
+	return nil, &pages{span: allTime}, nil
 }
 
 // nextBatch drops the previous batch and returns the memory for the next batch or page of a set.
@@ -201,40 +205,38 @@ func (q *querier) loadBatch(set *seriesSet, first int) error {
 // batchSeriesMax bounds the series of a batch, and so the keys in its request.
 const batchSeriesMax = 1000
 
-// pagesOf divides a span into pages that would hold one batch each if the samples were evenly spread. Pages consist of
-// whole milliseconds, since the values of a histogram share one.
-func (q *querier) pagesOf(all span, of rawdata.Summary) (pages []span) {
-	first, last := metric.Timestamp(of.First).UnixMilli(), metric.Timestamp(of.Last).UnixMilli()
-	width := max(1, (last-first+1)/int64(of.Samples/q.batchSamples+1))
-	for end := first + width; end <= last; end += width {
-		pages = append(pages, span{from: all.from, to: micros(end, 0) - 1})
-		all.from = micros(end, 0)
-	}
-	return append(pages, all)
+// pages are the samples of a deferred series that are not read yet.
+type pages struct {
+	span
+	cursor inbound.Cursor // nil before the first page
 }
 
-// readPage returns the samples of a deferred series in a page, or else the smaller pages that it has to be read in.
-func (s *series) readPage(page span) (columns []rawdata.Column, pages []span, err error) {
-	d := s.deferred
-	set, q := d.source.set, d.source.set.querier
-	inlineMax := 2 * q.batchSamples
-	for {
-		requests := []request{{source: d.source, keys: []string{d.key}, span: page}}
-		result, err := q.read(set.ctx, requests, inlineMax, q.nextBatch(set))
+// readPage returns the next page of a deferred series, and the pages that follow, if any.
+func (s *series) readPage(p *pages) (columns []rawdata.Column, rest *pages, err error) {
+	of := s.deferred.source
+	q := of.set.querier
+	memory := q.nextBatch(of.set)
+	if p.cursor == nil {
+		selector, err := request{source: of, keys: []string{s.deferred.key}, span: p.span}.selector()
 		if err != nil {
 			return nil, nil, err
 		}
-		i := slices.IndexFunc(result[0], func(found rawdata.Series) bool { return found.Series.Key() == d.key })
-		if i < 0 {
-			return nil, nil, nil
-		}
-		found := result[0][i]
-		if !found.IsDeferred() {
-			return found.Columns, nil, q.takeHistograms(s, found)
-		}
-		if pages := q.pagesOf(page, found.Deferred); len(pages) > 1 {
-			return nil, pages, nil
-		}
-		inlineMax = 0 // it cannot be divided
+		p.cursor = q.queries.Scan(inbound.ScanRequest{
+			Selector: selector, Requirement: q.requirement, Memory: memory, PageSamples: q.batchSamples,
+		})
 	}
+	more, err := p.cursor.Next(of.set.ctx, func(found *rawdata.Series) error {
+		q.samplesRead += int64(found.Len())
+		if needsLead(*found) && of.widen() {
+			p.cursor = nil
+			return nil
+		}
+		columns = found.Columns
+		p.from = metric.Timestamp(found.Summary().Last) + 1
+		return q.takeHistograms(s, *found)
+	})
+	if more || p.cursor == nil {
+		rest = p
+	}
+	return columns, rest, err
 }

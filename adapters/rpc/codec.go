@@ -79,7 +79,7 @@ func encodeQuery(q aggregate.Query) *workerpb.Query {
 		From: int64(q.Range().From()), To: int64(q.Range().To()),
 		WindowWidth: q.Window().Width(), GroupBy: q.GroupBy(),
 		WhereOp: uint32(q.Where().Op()), WhereValue: q.Where().Value(),
-		Detail: uint32(q.Detail()), Narrowing: encodeNarrowing(q.Narrowing()), ManyGroups: q.ManyGroups(),
+		Detail: uint32(q.Detail()), Narrowing: encodeNarrowing(q.Narrowing()), ManyGroups: true,
 	}
 	if span, months, shifts, is := q.Window().Calendar(); is {
 		m.WindowWidth, m.Calendar = unequalWidth, &workerpb.Calendar{Span: span, Months: months}
@@ -133,7 +133,7 @@ func decodeQuery(m *workerpb.Query) (aggregate.Query, error) {
 	}
 	spec := aggregate.QuerySpec{
 		Metric: name, Matchers: matchers, Window: window, GroupBy: m.GetGroupBy(),
-		Detail: aggregate.Detail(m.GetDetail()), ManyGroups: m.GetManyGroups(),
+		Detail: aggregate.Detail(m.GetDetail()),
 	}
 	if op := m.GetWhereOp(); op != 0 {
 		if spec.Where, err = aggregate.NewWhere(aggregate.Comparison(min(op, math.MaxUint8)),
@@ -194,7 +194,7 @@ func decodeTable(m *workerpb.Table, q aggregate.Query) (aggregate.Table, error) 
 	}
 	groups := len(m.GetCells())
 	switch {
-	case q.CheckGroups(groups) != nil, total > aggregate.CellsMax:
+	case groups > aggregate.CellsMax, total > aggregate.CellsMax:
 		return aggregate.Table{}, fmt.Errorf("decode table: %d groups of %d cells: %w", groups, total, errMessage)
 	case groups > 0 && int(m.GetTagsPerGroup()) != tagsPerGroup, len(m.GetTags()) != groups*tagsPerGroup:
 		return aggregate.Table{}, fmt.Errorf("decode table: tags: %w", errMessage)

@@ -42,9 +42,8 @@ func drawQuery(t *rapid.T) aggregate.Query {
 	}
 	spec := aggregate.QuerySpec{
 		Metric: testName(t), Window: window,
-		GroupBy:    rapid.SampledFrom([][]string{nil, {"x"}, {"x", "y"}}).Draw(t, "group_by"),
-		Detail:     aggregate.Detail(rapid.Uint32().Draw(t, "detail")) & aggregate.DetailAll,
-		ManyGroups: rapid.Bool().Draw(t, "many groups"),
+		GroupBy: rapid.SampledFrom([][]string{nil, {"x"}, {"x", "y"}}).Draw(t, "group_by"),
+		Detail:  aggregate.Detail(rapid.Uint32().Draw(t, "detail")) & aggregate.DetailAll,
 	}
 	if rapid.Bool().Draw(t, "where") {
 		if spec.Where, err = aggregate.ParseWhere("value!=5"); err != nil {
@@ -125,15 +124,9 @@ func plainDetails(p aggregate.Partial) []any {
 	return []any{d.Ends, d.Sums, d.Steps, d.Spans}
 }
 
-// TestManyGroupsRequireOptIn sends more groups than a result may normally have.
-func TestManyGroupsRequireOptIn(t *testing.T) {
-	few, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: testName(t), GroupBy: []string{"x"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	q, _, err := aggregate.NewSearch(aggregate.Request{
-		Query: few, Aggregations: aggregate.DefaultAggregations(), Limit: 1,
-	}).Next()
+// TestManyGroups sends more groups than release b49fa00 allows unasked.
+func TestManyGroups(t *testing.T) {
+	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: testName(t), GroupBy: []string{"x"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,8 +148,8 @@ func TestManyGroupsRequireOptIn(t *testing.T) {
 	if got, err := decodeTable(message, sent); err != nil || len(got.Groups) != 12_000 {
 		t.Errorf("%d groups, %v; want 12000", len(got.Groups), err)
 	}
-	if _, err := decodeTable(message, few); err == nil {
-		t.Error("a table of more groups than requested was accepted")
+	if !encodeQuery(q).GetManyGroups() {
+		t.Error("a node of that release would reject the query")
 	}
 }
 
@@ -203,7 +196,7 @@ func roundTripQuery(t *rapid.T, q aggregate.Query) aggregate.Query {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Where() != q.Where() || got.Detail() != q.Detail() || got.ManyGroups() != q.ManyGroups() ||
+	if got.Where() != q.Where() || got.Detail() != q.Detail() ||
 		!reflect.DeepEqual(got.Window(), q.Window()) ||
 		!cmp.Equal(got.Narrowing().Cells(), q.Narrowing().Cells(), cmpopts.EquateEmpty()) {
 		t.Fatalf("query=%+v, want %+v", got, q)

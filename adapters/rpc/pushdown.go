@@ -117,6 +117,7 @@ func encodePushdownTables(result rangefunc.Result, steps int) []*workerpb.SweepT
 	for i := range result {
 		read := uint64(max(result[i].SamplesRead, 0))
 		table := &workerpb.SweepTable{Refused: result[i].Rejected, SamplesRead: read, Metadata: result[i].Metadata}
+		table.Crowded = result[i].Crowded
 		for _, g := range result[i].Groups {
 			group := &workerpb.SweepGroup{}
 			for _, t := range g.Tags {
@@ -158,6 +159,7 @@ func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (ran
 	}
 	result := make(rangefunc.Result, len(tables))
 	for i, table := range tables {
+		result[i].Crowded = table.GetCrowded()
 		result[i].Rejected, result[i].SamplesRead = table.GetRefused(),
 			int64(min(table.GetSamplesRead(), aggregate.SamplesMax))
 		result[i].Metadata = table.GetMetadata()

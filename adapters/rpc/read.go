@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -20,6 +22,8 @@ func (c *Client) Read(ctx context.Context, target reads.Target, op reads.Op) (re
 		result, err = c.partials(ctx, read, op.Query)
 	case reads.Samples:
 		result, err = c.samples(ctx, read, op.Query)
+	case reads.PlanPage:
+		result, err = c.planPage(ctx, read, op.PageQuery)
 	case reads.Pushdown:
 		result, err = c.pushdown(ctx, read, op.Query)
 	case reads.Latest:
@@ -83,6 +87,30 @@ func (s *Server) Partials(ctx context.Context, req *workerpb.PartialsRequest) (*
 		return nil, err
 	}
 	return &workerpb.PartialsResponse{Table: encodeTable(table, q.Detail())}, nil
+}
+
+func (c *Client) planPage(ctx context.Context, read *workerpb.Read, q rawdata.PageQuery) (rawdata.PagePlan, error) {
+	response, _, err := call(ctx, c, c.rpc.PlanPage, &workerpb.PlanPageRequest{
+		Read: read, Selector: encodeSelectors(q.Selector)[0],
+		Samples: int64(q.Samples), Series: int64(q.Series), Unordered: q.Unordered,
+	})
+	if isUnknownCall(err) {
+		return rawdata.OnePage, nil
+	}
+	return rawdata.PagePlan{End: metric.Timestamp(response.GetEnd()), Crowded: response.GetCrowded()}, err
+}
+
+// PlanPage implements workerpb.WorkerHandler.
+func (s *Server) PlanPage(ctx context.Context, req *workerpb.PlanPageRequest) (*workerpb.PlanPageResponse, error) {
+	of, err := decodeSelectors([]*workerpb.Selector{req.GetSelector()})
+	if err != nil {
+		return nil, encodeFault(err)
+	}
+	plan, err := serveRead(ctx, s, req.GetRead(), reads.PlanPage{PageQuery: rawdata.PageQuery{
+		Selector: of.Selectors()[0], Unordered: req.GetUnordered(),
+		Samples: int(max(1, req.GetSamples())), Series: int(min(max(1, req.GetSeries()), math.MaxInt32)),
+	}}, nil)
+	return &workerpb.PlanPageResponse{End: int64(plan.End), Crowded: plan.Crowded}, err
 }
 
 func (c *Client) latest(ctx context.Context, read *workerpb.Read, op reads.Latest) (reads.Newest, error) {

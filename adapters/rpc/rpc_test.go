@@ -356,7 +356,7 @@ func TestReadErrors(t *testing.T) {
 	}
 	// Query limit errors keep their identity.
 	r.EXPECT().Read(gomock.Any(), gomock.Any(), gomock.AssignableToTypeOf(reads.Partials{})).
-		Return(aggregate.Table{}, aggregate.ErrTooManyGroups.WithDetail("limit", 1))
+		Return(aggregate.Table{}, aggregate.ErrTooManyCells.WithDetail("limit", 1))
 	if _, err = outbound.Read(
 		t.Context(),
 		p.Client(r.id),
@@ -364,7 +364,7 @@ func TestReadErrors(t *testing.T) {
 		reads.Partials{Query: testQuery(t)},
 	); !errors.Is(
 		err,
-		aggregate.ErrTooManyGroups,
+		aggregate.ErrTooManyCells,
 	) {
 		t.Errorf("err=%v, want too many groups", err)
 	}

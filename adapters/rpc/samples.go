@@ -23,7 +23,9 @@ const (
 )
 
 func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Query) (rawdata.Result, error) {
-	request := &workerpb.SamplesRequest{Read: read, Selectors: encodeSelectors(q), InlineMax: uint32(q.InlineMax())}
+	request := &workerpb.SamplesRequest{
+		Read: read, Selectors: encodeSelectors(q.Selectors()...), InlineMax: uint32(q.InlineMax()),
+	}
 	// The call holds its connection until the last part has arrived.
 	receive := func(ctx context.Context, request *workerpb.SamplesRequest) (*rawdata.Result, error) {
 		parts, err := c.rpc.Samples(ctx, request)
@@ -61,9 +63,9 @@ func (s *Server) Samples(
 	return sendSamples(result, to.Send)
 }
 
-func encodeSelectors(q rawdata.Query) []*workerpb.Selector {
-	list := make([]*workerpb.Selector, len(q.Selectors()))
-	for i, s := range q.Selectors() {
+func encodeSelectors(selectors ...rawdata.Selector) []*workerpb.Selector {
+	list := make([]*workerpb.Selector, len(selectors))
+	for i, s := range selectors {
 		list[i] = &workerpb.Selector{
 			Metric: s.Metric.String(), Matchers: encodeMatchers(s.Matchers), From: int64(s.Range.From()),
 			To:     int64(s.Range.To()),
@@ -178,7 +180,11 @@ func (a *samplesAssembler) add(part *workerpb.SamplesResponse) error {
 			if err != nil || int(m.GetSelector()) >= len(a.all) {
 				return errMessage.WithCause(err)
 			}
-			if err := a.budget.TakeSeries(series); err != nil {
+			first := m.GetDeferredFirst()
+			if len(m.GetColumns()) > 0 {
+				first = m.GetColumns()[0].GetFirst()
+			}
+			if err := a.budget.TakeSeries(series, first); err != nil {
 				return err
 			}
 			of := &a.all[m.GetSelector()]

@@ -75,20 +75,20 @@ func TestRequestsAreCounted(t *testing.T) {
 	deletions, queries := inboundmock.NewMockRecorder(control), inboundmock.NewMockQueries(control)
 	deletions.EXPECT().Delete(ctx, gomock.Any()).Return(inbound.DeleteReply{}, nil)
 	deletions.EXPECT().Delete(ctx, gomock.Any()).Return(inbound.DeleteReply{}, errDisk)
-	queries.EXPECT().Aggregate(ctx, gomock.Any()).Return(aggregate.Result{}, aggregate.ErrTooManyGroups)
+	queries.EXPECT().Aggregate(ctx, gomock.Any()).Return(aggregate.Result{}, aggregate.ErrTooManyCells)
 	queries.EXPECT().Aggregate(ctx, gomock.Any()).Return(aggregate.Result{}, errDisk)
 	for _, want := range []error{nil, errDisk} {
 		if _, err := tel.Recorder(deletions).Delete(ctx, inbound.DeleteRequest{}); !errors.Is(err, want) {
 			t.Errorf("Delete=%v, want %v", err, want)
 		}
 	}
-	for _, want := range []error{aggregate.ErrTooManyGroups, errDisk} {
+	for _, want := range []error{aggregate.ErrTooManyCells, errDisk} {
 		if _, err := tel.Queries(queries).Aggregate(ctx, inbound.AggregateRequest{}); !errors.Is(err, want) {
 			t.Errorf("Aggregate=%v, want %v", err, want)
 		}
 	}
 	contains(t, text(t, tel), `raftmetrics_deletions_total 1`,
-		`raftmetrics_queries_refused_total{code="`+fault.From(aggregate.ErrTooManyGroups).Code()+`"} 1`)
+		`raftmetrics_queries_refused_total{code="`+fault.From(aggregate.ErrTooManyCells).Code()+`"} 1`)
 }
 
 func TestReplicationIsMeasured(t *testing.T) {

@@ -75,10 +75,9 @@ func (w *world) record(key string, at metric.Timestamp) bool {
 
 // remove deletes a metric in the days from first until before end.
 func (w *world) remove(name string, first, end archive.Day, tags ...metric.Tag) (inbound.DeleteReply, error) {
-	in := spanOf(first, end)
 	req := inbound.DeleteRequest{
 		Metric: must(metric.New(name)), Matchers: must(metric.NewMatchers(tags)),
-		Range: must(aggregate.NewTimeRange(&in.from, &in.to)),
+		Range: must(aggregate.NewTimeRange(new(first.Start()), new(end.Start()-1))),
 	}
 	queries := query.New(w.cluster.Blueprint().Shards, w, query.NewResultMemory(1<<30, nil), w.cluster)
 	reply, err := Recorder{Recorder: w, Cluster: w, Queries: queries}.Delete(w.t.Context(), req)

@@ -26,9 +26,9 @@ func TestDeletionWaitsForTheIndex(t *testing.T) {
 		w := archived(t)
 		f := func(when string, d archive.Day, want bool) {
 			t.Helper()
-			in := spanOf(d, d+1)
+			from, to := d.Start(), (d+1).Start()-1
 			reply := must(Deletions{deleter{w: w}, w.admin}.Delete(t.Context(),
-				inbound.SeriesDeletion{Range: must(aggregate.NewTimeRange(&in.from, &in.to))}))
+				inbound.SeriesDeletion{Range: must(aggregate.NewTimeRange(&from, &to))}))
 			if reply.ArchivePending != want {
 				t.Errorf("%s: ArchivePending=%v, want %v", when, reply.ArchivePending, want)
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/application/query"
+	"github.com/raftmetrics/raftmetrics/application/query/cursor"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -25,6 +26,8 @@ func (n *narrowShards) Read(ctx context.Context, target reads.Target, op reads.O
 	switch op := op.(type) {
 	case reads.Samples:
 		return n.Samples(ctx, target.Read, op.Query)
+	case reads.PlanPage:
+		return rawdata.OnePage, nil
 	case reads.List:
 		return n.ListSeries(ctx, target.Read, op.Listing)
 	}
@@ -64,7 +67,8 @@ func TestDayOfAnySize(t *testing.T) {
 		}
 		shards.world = w
 		w.archiver.Shards = ShardSource{
-			Placement: w.cluster.Blueprint().Shards, Querier: shards, Binder: w, BatchSamples: 40, PageItems: 9,
+			Placement: w.cluster.Blueprint().Shards, Querier: shards, Binder: w,
+			Page: cursor.Size{Samples: 40, Series: 9},
 		}
 		w.settle()
 		w.wantDays(today-2, today-5)
@@ -82,12 +86,5 @@ func TestSmallMetricsAreReadTogether(t *testing.T) {
 	v, _, err := w.WriteDay(t.Context(), url, today, "x", source.Read(today))
 	if all, _, _ := w.samplesOf(url, v); err != nil || len(all) != metrics || shards.reads > 6 {
 		t.Errorf("%d samples in %d reads, %v; want %d in 6", len(all), shards.reads, err, metrics)
-	}
-}
-
-func TestBatchBudget(t *testing.T) {
-	var b batchBudget
-	if b.Take(batchBytesMax-1) != nil || !isTooLarge(b.Take(2)) || b.Take(1) != nil {
-		t.Errorf("%d bytes are taken, want %d", b.taken.Load(), batchBytesMax)
 	}
 }

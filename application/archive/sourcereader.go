@@ -5,50 +5,46 @@ import (
 	"context"
 	"io"
 	"slices"
-	"strings"
 
+	"github.com/raftmetrics/raftmetrics/application/query/cursor"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// sourceReader reads a span from the shards. It reads as many metrics together as fit into a batch, and divides what
-// does not: by metric, then by series, and last by time.
+// sourceReader reads some days from the shards: small metrics together, and each of the others with a cursor.
 type sourceReader struct {
-	source ShardSource
-	span   span
+	shards shardReader
+	times  aggregate.TimeRange
+	order  rawdata.Order
 
 	names     []metric.Metric // listed and not read yet
 	lastName  string          // that was listed
 	moreNames bool
 	together  int // how many metrics the next read takes
 
-	pending []batch // come before names
+	ready []rawdata.Series // come first
+	large *cursor.Cursor   // comes before names; may be nil
 }
 
-// batch is consecutive series of one metric: ready ones, else those with the keys, else all after a key.
-type batch struct {
-	ready []rawdata.Series
-	name  metric.Metric
-	keys  []string
-	span  span
-	after string
-}
-
-func (s ShardSource) newReader(in span) *sourceReader {
-	s.BatchSamples = cmp.Or(s.BatchSamples, batchSamplesDefault)
-	return &sourceReader{source: s, span: in, moreNames: true, together: 1}
+func (s ShardSource) newReader(first, end archive.Day, order rawdata.Order) *sourceReader {
+	s.Page = cmp.Or(s.Page, cursor.Full)
+	times, _ := aggregate.NewTimeRange(new(first.Start()), new(end.Start()-1)) // at least one day
+	return &sourceReader{shards: shardReader(s), times: times, order: order, moreNames: true, together: 1}
 }
 
 // Next implements outbound.SeriesSource.
 func (r *sourceReader) Next(ctx context.Context) (series rawdata.Series, err error) {
 	for err == nil {
 		switch {
-		case len(r.pending) > 0 && len(r.pending[0].ready) > 0:
-			return r.pop(), nil
-		case len(r.pending) > 0 && len(r.pending[0].keys) > 0:
-			err = r.readKeys(ctx, r.pending[0])
-		case len(r.pending) > 0:
-			err = r.listKeys(ctx, r.pending[0])
+		case len(r.ready) > 0:
+			series, r.ready = r.ready[0], r.ready[1:]
+			return series, nil
+		case r.large != nil && r.large.More():
+			r.ready, err = r.large.Next(ctx, r.shards.Page, nil)
 		case len(r.names) > 0:
 			err = r.readMetrics(ctx)
 		case r.moreNames:
@@ -60,26 +56,19 @@ func (r *sourceReader) Next(ctx context.Context) (series rawdata.Series, err err
 	return series, err
 }
 
-func (r *sourceReader) pop() rawdata.Series {
-	b := &r.pending[0]
-	series := b.ready[0]
-	b.ready = b.ready[1:]
-	if len(b.ready) == 0 {
-		r.replace()
-	}
-	return series
-}
-
-// replace replaces the first pending batch.
-func (r *sourceReader) replace(by ...batch) { r.pending = slices.Replace(r.pending, 0, 1, by...) }
-
 func (r *sourceReader) listNames(ctx context.Context) error {
-	spec := metric.ListingSpec{Kind: metric.ListMetrics, Reserved: true, After: r.lastName}
-	page, more, err := r.source.list(ctx, spec, r.span)
+	l, err := metric.NewListing(metric.ListingSpec{
+		Kind: metric.ListMetrics, Reserved: true, After: r.lastName, Limit: r.shards.Page.Series,
+		Since: r.times.From(), Before: r.times.To() + 1,
+	})
 	if err != nil {
 		return err
 	}
-	r.moreNames = more
+	page, err := outbound.Read(ctx, r.shards, reads.Target{}, reads.List{Listing: l})
+	if err != nil {
+		return err
+	}
+	r.moreNames = len(page) > l.Limit()
 	for _, r.lastName = range page {
 		name, err := metric.New(r.lastName)
 		if err != nil {
@@ -95,100 +84,36 @@ func (r *sourceReader) listNames(ctx context.Context) error {
 // readMetrics reads the next metrics, and takes their size as an estimate for the following ones.
 func (r *sourceReader) readMetrics(ctx context.Context) error {
 	const growth = 4
-	n := min(r.together, len(r.names))
+	n, size := min(r.together, len(r.names)), r.shards.Page
 	selectors := make([]rawdata.Selector, n)
 	for i := range selectors {
-		selectors[i].Metric = r.names[i]
+		selectors[i] = rawdata.Selector{Metric: r.names[i], Range: r.times}
 	}
-	result, err := r.source.read(ctx, selectors, r.span, r.source.BatchSamples)
-	switch {
-	case isTooLarge(err) && n > 1:
-		r.together = 1
-		return nil
-	case isTooLarge(err):
-		r.pending = []batch{{name: r.names[0]}}
-		r.names = r.names[1:]
-		return nil
-	case err != nil:
-		return err
-	}
-	series, samples := 1, 1
-	for i, found := range result {
-		r.pending = append(r.pending, r.batchesOf(r.names[i], found, r.span)...)
-		series += len(found)
-		for k := range found {
-			samples += found[k].Summary().Samples
-		}
-	}
-	r.names = r.names[n:]
-	r.together = max(1, min(n*growth, n*r.source.BatchSamples/2/samples, n*batchSeriesMax/series, batchMetricsMax))
-	return nil
-}
-
-// batchesOf returns series as a ready batch or, if any is deferred, as batches of keys that are likely to fit.
-func (r *sourceReader) batchesOf(name metric.Metric, found []rawdata.Series, in span) (batches []batch) {
-	if len(found) > 0 && !slices.ContainsFunc(found, func(s rawdata.Series) bool { return s.IsDeferred() }) {
-		return []batch{{ready: found}}
-	}
-	room := 0
-	for i := range found {
-		samples := found[i].Summary().Samples
-		if i == 0 || samples > room || len(batches[len(batches)-1].keys) == batchSeriesMax {
-			batches = append(batches, batch{name: name, span: in})
-			room = r.source.BatchSamples * 3 / 4 // Each node gets a share, and their series are not equally many.
-		}
-		room -= samples
-		b := &batches[len(batches)-1]
-		b.keys = append(b.keys, strings.Clone(found[i].Series.Key()))
-	}
-	return batches
-}
-
-// listKeys takes the next page of a metric whose series are too many for one read.
-func (r *sourceReader) listKeys(ctx context.Context, b batch) error {
-	page, more, err := r.source.keys(ctx, b.name, b.after, r.span)
+	q, err := rawdata.NewQuery(selectors...)
 	if err != nil {
 		return err
 	}
-	var batches []batch
-	for keys := range slices.Chunk(page, batchSeriesMax) {
-		batches = append(batches, batch{name: b.name, keys: keys, span: r.span})
+	result := make(rawdata.Result, 1)
+	if n == 1 {
+		r.large = cursor.New(r.shards, reads.Target{}, selectors[0], r.order)
+		result[0], err = r.large.Next(ctx, size, nil)
+	} else {
+		memory := outbound.NewLimitedMemoryScope(outbound.NewMemoryScope(nil), size.Bytes)
+		q = q.Deferring(size.Samples).WithMemoryBudget(memory)
+		result, err = outbound.Read(ctx, r.shards, reads.Target{}, reads.Samples{Query: q})
 	}
-	if more {
-		batches = append(batches, batch{name: b.name, after: page[len(page)-1]})
+	if n > 1 && (cursor.IsTooLarge(err) || slices.ContainsFunc(result, cursor.HasDeferred)) {
+		r.together = 1
+		return nil
 	}
-	r.replace(batches...)
-	return nil
-}
-
-// readKeys reads a batch, or divides it if it is too large.
-func (r *sourceReader) readKeys(ctx context.Context, b batch) error {
-	inlineMax := r.source.BatchSamples
-	if b.span.from == b.span.to { // of one series, and cannot be divided
-		inlineMax = 0
-	}
-	result, err := r.source.read(ctx, []rawdata.Selector{{Metric: b.name, Keys: b.keys}}, b.span, inlineMax)
-	if err != nil && (!isTooLarge(err) || inlineMax == 0) {
+	if err != nil {
 		return err
 	}
-	if err == nil {
-		if batches := r.batchesOf(b.name, result[0], b.span); len(batches) != 1 || batches[0].ready != nil {
-			r.replace(batches...)
-			return nil
-		}
+	for _, found := range result {
+		cursor.SortByKey(found)
 	}
-	r.replace(b.halves())
+	r.ready, r.names = slices.Concat(result...), r.names[n:]
+	fitting := min(n*size.Samples/2/(result.Len()+1), n*size.Series/(len(r.ready)+1))
+	r.together = max(1, min(n*growth, fitting, batchMetricsMax))
 	return nil
-}
-
-func (b batch) halves() (first, second batch) {
-	first, second = b, b
-	if half := len(b.keys) / 2; half > 0 {
-		first.keys = b.keys[:half]
-		second.keys = b.keys[half:]
-	} else {
-		first.span.to = b.span.from + (b.span.to-b.span.from)/2
-		second.span.from = first.span.to + 1
-	}
-	return first, second
 }

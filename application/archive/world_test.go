@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/query/cursor"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -107,7 +108,10 @@ func (w *world) config() Config {
 	return Config{
 		Cluster: w, Nodes: w, Stores: w, Files: w, Time: w, Replies: w, Clock: w, Timer: w, Entropy: w.random,
 		Observer: w, Prober: w, Loader: w,
-		Shards: ShardSource{Placement: w.cluster.Blueprint().Shards, Querier: w, Binder: w, BatchSamples: 20},
+		Shards: ShardSource{
+			Placement: w.cluster.Blueprint().Shards, Querier: w, Binder: w,
+			Page: cursor.Size{Samples: 20, Series: cursor.Full.Series},
+		},
 	}
 }
 
@@ -199,6 +203,8 @@ func (w *world) Read(ctx context.Context, target reads.Target, op reads.Op) (rea
 		return w.Partials(ctx, target.Read, op.Query)
 	case reads.Samples:
 		return w.Samples(ctx, target.Read, op.Query)
+	case reads.PlanPage:
+		return rawdata.OnePage, nil
 	case reads.List:
 		return w.ListSeries(ctx, target.Read, op.Listing)
 	}

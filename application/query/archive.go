@@ -65,6 +65,8 @@ func (s *Scanner) compute(ctx context.Context, view archive.View, op reads.Op) (
 		return s.files.ArchivePartials(ctx, view, op.Query)
 	case reads.Samples:
 		return s.files.ArchiveSamples(ctx, view, op.Query)
+	case reads.PlanPage:
+		return s.files.ArchivePlanPage(ctx, view, op.PageQuery)
 	case reads.Pushdown:
 		return s.files.ArchivePushdown(ctx, view, op.Query)
 	case reads.Latest:

@@ -52,6 +52,8 @@ func (l *Local) compute(ctx context.Context, shards []shard.ID, op reads.Op) (re
 		return l.store.Partials(ctx, shards, op.Query)
 	case reads.Samples:
 		return l.store.ReadSamples(ctx, shards, op.Query)
+	case reads.PlanPage:
+		return l.store.PlanPage(ctx, shards, op.PageQuery)
 	case reads.Pushdown:
 		return l.store.Pushdown(ctx, shards, op.Query)
 	case reads.Latest:

@@ -1,152 +1,98 @@
 package query
 
 import (
+	"cmp"
 	"context"
-	"errors"
 
+	"github.com/raftmetrics/raftmetrics/application/query/cursor"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
-
-// pageWindows are the windows in which samples are counted to find the end of a page. The search begins with narrow
-// ones within a short range, and goes on to wider ones, which rollups serve. So a page costs little more than its own
-// samples, however many follow it.
-var pageWindows = []struct {
-	text  string
-	reach metric.Timestamp // 0: only for a closer look into a wider window
-}{
-	{"1s", 0},
-	{"1m", hour},
-	{"1h", 2 * day},
-	{"1d", 60 * day},
-	{"1w", 1000 * day},
-	{"1w", metric.TimestampMax - metric.TimestampMin},
-}
 
 const (
-	hour = 3600 * 1_000_000
-	day  = 24 * hour
-	// pageExcess: the window in which a page ends may have as many samples as the page, divided by this. Otherwise
-	// narrower windows are counted.
-	pageExcess = 4
+	// pageBytesMax ends a page whatever the memory for queries, before it has rawdata.SamplesMax.
+	pageBytesMax = 256 << 20
+	// readSamplesMin is the size below which a read does not get cheaper.
+	readSamplesMin = 256
 )
 
-// SamplesPage implements inbound.Queries, with the same errors as Aggregate. It counts samples by window until it knows
-// where the page ends, and then reads what is before.
+// SamplesPage implements inbound.Queries, with the same errors as Aggregate. It reads by time until it has more than
+// the page takes, and cuts the page out of that.
 func (s *Service) SamplesPage(
 	ctx context.Context, req inbound.PageRequest,
 ) (page inbound.Page, release func(), err error) {
+	order := rawdata.ByMicrosecond
+	from, to := req.Selector.Range.From(), req.Selector.Range.To()
 	if req.AsStored {
-		return s.storedPage(ctx, req)
+		order, req.Skip = rawdata.ByMillisecond, 0
+		from, to = from.MillisecondStart(), to.MillisecondEnd()
+		req.Selector.Range, _ = aggregate.NewTimeRange(&from, &to) // wider than a valid one
 	}
-	all := req.Selector.Range
-	end, err := s.endOfPage(ctx, req)
+	memory, release, err := s.Reserve(ctx)
 	if err != nil {
 		return page, nil, err
 	}
-	from := all.From()
-	if req.Selector.Range, err = aggregate.NewTimeRange(&from, &end); err != nil {
-		return page, nil, err
-	}
-	q, err := rawdata.NewQuery(req.Selector)
+	c := s.newCursor(req.Selector, req.Requirement, order)
+	c.Resume(req.After)
+	found, count, err := s.gather(ctx, c, req, outbound.NewMemoryScope(memory))
 	if err != nil {
+		release()
 		return page, nil, err
 	}
-	result, release, err := s.Samples(ctx, inbound.SamplesRequest{Query: q, Requirement: req.Requirement})
-	if err != nil {
-		return page, nil, err
+	page.Series = found
+	if !req.AsStored {
+		page = cutPage(found, from, req.Skip, req.Limit)
 	}
-	page = cutPage(result[0], from, req.Skip, req.Limit)
-	if !page.More && end < all.To() {
-		page.More, page.Next = true, end+1
+	switch {
+	case page.More && page.Next == from:
+		page.After = req.After
+	case !page.More && c.More():
+		page.More = true
+		page.Next, page.After = c.Position()
+		if page.Next == from {
+			page.Skip = max(0, req.Skip-count)
+		}
 	}
 	return page, release, nil
 }
 
-// endOfPage returns a time up to which there are more samples than the page takes, or the end of the range.
-func (s *Service) endOfPage(ctx context.Context, req inbound.PageRequest) (end metric.Timestamp, err error) {
-	from, to := req.Selector.Range.From(), req.Selector.Range.To()
-	f := pageFinder{service: s, ctx: ctx, req: req}
-	for level, w := range pageWindows {
-		if w.reach == 0 {
-			continue
-		}
-		until := to
-		if to-from > w.reach {
-			until = from + w.reach
-		}
-		var found bool
-		if end, found, err = f.find(level, from, until, req.Skip+req.Limit); err != nil || found || until == to {
+// gather reads until it has enough for a page, or the memory of one. It also returns how many of the values count.
+func (s *Service) gather(
+	ctx context.Context, c *cursor.Cursor, req inbound.PageRequest, memory *outbound.MemoryScope,
+) (_ []rawdata.Series, count int, _ error) {
+	q, err := rawdata.NewQuery(req.Selector)
+	if err != nil {
+		return nil, 0, err
+	}
+	joiner := rawdata.NewJoiner(q)
+	for read := 0; err == nil && c.More() && memory.Taken() < min(s.pool.limit/2, pageBytesMax); {
+		missing := req.Skip + req.Limit - count
+		_, after := c.Position()
+		if (req.AsStored && missing <= count && after == "") || (!req.AsStored && missing < 0) {
 			break
 		}
-	}
-	return end, err
-}
-
-// pageFinder looks for the end of a page.
-type pageFinder struct {
-	service *Service
-	ctx     context.Context //nolint:containedctx // of one call of SamplesPage
-	req     inbound.PageRequest
-}
-
-// find returns the end of a window up to which there are more than want samples from the time from on. If there are not
-// so many until the time until, it returns that.
-func (f *pageFinder) find(
-	level int, from, until metric.Timestamp, want int,
-) (end metric.Timestamp, found bool, err error) {
-	counts, err := f.count(level, from, until)
-	if err != nil {
-		return 0, false, err
-	}
-	for _, c := range counts {
-		switch {
-		case c.samples <= want:
-			want -= c.samples
-			continue
-		case level == 0, c.samples <= f.req.Limit/pageExcess:
-			return min(c.end-1, until), true, nil
+		if !req.AsStored { // Values that do not count must not make a small page take many reads.
+			missing = max(2*missing, read-count, readSamplesMin)
 		}
-		return f.find(level-1, max(c.start, from), min(c.end-1, until), want)
-	}
-	return until, false, nil
-}
-
-// windowCount is the number of samples in a window, [start, end).
-type windowCount struct {
-	start, end metric.Timestamp
-	samples    int
-}
-
-// count returns the windows with samples, ascending.
-func (f *pageFinder) count(level int, from, until metric.Timestamp) (counts []windowCount, err error) {
-	spec := aggregate.QuerySpec{Metric: f.req.Selector.Metric, Matchers: f.req.Selector.Matchers}
-	if spec.Window, err = aggregate.ParseWindow(pageWindows[level].text); err != nil {
-		return nil, err
-	}
-	if spec.Range, err = aggregate.NewTimeRange(&from, &until); err != nil {
-		return nil, err
-	}
-	query := aggregate.Request{Aggregations: []aggregate.Aggregation{aggregate.Count}}
-	if query.Query, err = aggregate.NewQuery(spec); err != nil {
-		return nil, err
-	}
-	result, err := f.service.Aggregate(f.ctx, inbound.AggregateRequest{Request: query, Requirement: f.req.Requirement})
-	var known *fault.Error
-	if errors.As(err, &known) && known.Kind() == fault.NotFound {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer result.Release()
-	for r := result.Read(); r.NextGroup(); {
-		for r.NextWindow() {
-			counts = append(counts, windowCount{start: r.Start, end: r.End, samples: int(r.Values[0].Number)})
+		size := cursor.Size{
+			Samples: min(max(missing, 1), cursor.Full.Samples),
+			Series:  min(max(missing, readSamplesMin), cursor.Full.Series),
 		}
+		var found []rawdata.Series
+		found, err = c.Next(ctx, size, memory)
+		if cursor.IsTooLarge(err) && read > 0 {
+			return joiner.Result()[0], count, nil
+		}
+		for _, series := range found {
+			read += series.Len()
+			if !req.AsStored {
+				series.Columns = finite(series.Columns)
+			}
+			count += series.Len()
+		}
+		err = cmp.Or(err, joiner.Add(rawdata.Result{found}, []int{0}))
 	}
-	return counts, nil
+	return joiner.Result()[0], count, err
 }

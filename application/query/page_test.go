@@ -41,7 +41,7 @@ type countedStore struct {
 	read int
 }
 
-func newPagedStore(tb testing.TB) *pagedStore {
+func newPagedStore(tb testing.TB, memoryBytes int64) *pagedStore {
 	tb.Helper()
 	placement, err := shard.NewMap(3, 2)
 	if err != nil {
@@ -56,7 +56,7 @@ func newPagedStore(tb testing.TB) *pagedStore {
 	ctrl := gomock.NewController(tb)
 	replicas := hosting(ctrl, placement)
 	replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes().Return(nil)
-	pool := query.NewResultMemory(poolBytes, nil)
+	pool := query.NewResultMemory(memoryBytes, nil)
 	s.Service = query.New(placement, query.NewLocal(replicas, s.countedStore, pool), pool, cluster.LeadSteps.Level())
 	return s
 }
@@ -93,7 +93,7 @@ func (s *pagedStore) page(tb testing.TB, req inbound.PageRequest) (found []pageS
 		tb.Fatal(err)
 	}
 	defer release()
-	if !slices.IsSortedFunc(page.Series, func(a, b rawdata.Series) int {
+	if !req.AsStored && !slices.IsSortedFunc(page.Series, func(a, b rawdata.Series) int {
 		return cmp.Compare(a.Series.Key(), b.Series.Key())
 	}) {
 		tb.Fatal("the series of a page are not sorted")
@@ -123,7 +123,7 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 		1, 1000, 1_000_000, 60_000_000, 3_600_000_000, 86_400_000_000, 70 * 86_400_000_000,
 	})
 	rapid.Check(t, func(rt *rapid.T) {
-		s := newPagedStore(t)
+		s := newPagedStore(t, poolBytes)
 		from := metric.Timestamp(rapid.Int64Range(-20, 5).Draw(rt, "from"))
 		to := from + metric.Timestamp(unit.Draw(rt, "span")*rapid.Int64Range(0, 40).Draw(rt, "units"))
 		span, err := aggregate.NewTimeRange(&from, &to)
@@ -179,7 +179,7 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 // TestPageReadsLittleMoreThanItHas reads pages out of a long history. However much comes after a page, it is not read.
 func TestPageReadsLittleMoreThanItHas(t *testing.T) {
 	const samples, step, limit = 100_000, 15_000_000, 5000
-	s := newPagedStore(t)
+	s := newPagedStore(t, poolBytes)
 	for _, key := range []string{`cpu{host="a"}`, `cpu{host="b"}`} {
 		times := make([]int64, samples)
 		for i := range times {
@@ -202,5 +202,33 @@ func TestPageReadsLittleMoreThanItHas(t *testing.T) {
 			t.Fatal(err)
 		}
 		req.Selector.Range, req.Skip = span, page.Skip
+	}
+}
+
+// TestPagesOfCrowdedTimes has more series at one time than fit into the memory for queries.
+func TestPagesOfCrowdedTimes(t *testing.T) {
+	s := newPagedStore(t, 128<<10)
+	var want []pageSample
+	for i := range 1500 {
+		key, at := fmt.Sprintf(`cpu{id="%d"}`, i), int64(i%2)*5000
+		s.append(t, key, []int64{at, at}, []float64{1, 2})
+		want = append(want, pageSample{metric.Timestamp(at), key, 1}, pageSample{metric.Timestamp(at), key, 2})
+	}
+	inOrder(want)
+	for _, req := range []inbound.PageRequest{
+		{Limit: 77}, {Limit: 1e6}, {Limit: 77, AsStored: true}, {Limit: 1e6, Skip: 1001},
+	} {
+		req.Selector = rawdata.Selector{Metric: cpu(t), Range: aggregate.AllTime()}
+		req.Selector.Range, _ = req.Selector.Range.Since(0)
+		got := slices.Clone(want[:req.Skip])
+		for more := true; more; {
+			found, page := s.page(t, req)
+			got, more = append(got, inOrder(found)...), page.More
+			req.Selector.Range, _ = req.Selector.Range.Since(page.Next)
+			req.After, req.Skip = page.After, page.Skip
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%+v: %d samples, want each of %d in order", req, len(got), len(want))
+		}
 	}
 }

@@ -1,10 +1,10 @@
 package query
 
 import (
-	"cmp"
 	"slices"
 	"sort"
 
+	"github.com/raftmetrics/raftmetrics/application/query/cursor"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -13,7 +13,7 @@ import (
 // cutPage returns the first limit finite samples of found, which begins at the time from, after the first skip ones.
 // What comes first is decided by time, and at one time by series key.
 func cutPage(found []rawdata.Series, from metric.Timestamp, skip, limit int) (page inbound.Page) {
-	slices.SortFunc(found, func(a, b rawdata.Series) int { return cmp.Compare(a.Series.Key(), b.Series.Key()) })
+	cursor.SortByKey(found)
 	page.Omitted = rawdata.CountMarked(found)
 	for i := range found {
 		found[i].Columns = finite(found[i].Columns)

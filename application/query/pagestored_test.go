@@ -14,7 +14,7 @@ import (
 func TestStoredPagesHaveEachValueOnce(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(r *rapid.T) {
-		s := newPagedStore(t)
+		s := newPagedStore(t, poolBytes)
 		want := rapid.SliceOfN(rapid.Int64Range(-1e12, 1e15), 100, 300).Draw(r, "times")
 		slices.Sort(want)
 		s.append(t, "m", want, slices.Repeat([]float64{metric.NaN}, len(want)))

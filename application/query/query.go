@@ -13,6 +13,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/query/cursor"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -144,6 +145,10 @@ func (s *Service) search(
 			return err
 		}
 		table, err := read(ctx, s, need, reads.Partials{Query: q})
+		if cursor.IsTooLarge(err) && search.Reduce() {
+			memory.settle(search.Bytes())
+			continue
+		}
 		if err != nil {
 			return err
 		}

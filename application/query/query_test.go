@@ -403,7 +403,7 @@ func TestErrorsKeepTheirKind(t *testing.T) {
 		code string
 	}{
 		{"no leader", outbound.ErrNotProposed, fault.Unavailable, "no_leader"},
-		{"limit", aggregate.ErrTooManyGroups, fault.Unprocessable, "too_many_groups"},
+		{"limit", aggregate.ErrTooManyCells, fault.Unprocessable, "too_many_cells"},
 		{"foreign", errors.New("disk on fire"), fault.Internal, "internal"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -427,10 +427,10 @@ func TestReadIsStaleWithoutAFreshReplica(t *testing.T) {
 
 func TestPermanentErrorEndsTheRead(t *testing.T) {
 	w := newFakeCluster(t, 16, 2, "here", "b", "c", "d")
-	w.respond = func(context.Context, string, []shard.ID) error { return aggregate.ErrTooManyGroups }
+	w.respond = func(context.Context, string, []shard.ID) error { return aggregate.ErrTooManyCells }
 	_, q := w.router(t)
-	if _, err := partials(t.Context(), t, q, w.read()); !errors.Is(err, aggregate.ErrTooManyGroups) {
-		t.Fatalf("error %v, want too_many_groups", err)
+	if _, err := partials(t.Context(), t, q, w.read()); !errors.Is(err, aggregate.ErrTooManyCells) {
+		t.Fatalf("error %v, want too_many_cells", err)
 	}
 }
 

@@ -90,11 +90,8 @@ var writeLimits = []limit{
 // queryLimits are the limits on queries.
 var queryLimits = []limit{
 	{"windows of a group", aggregate.WindowsMax, aggregate.ErrTooManyWindows},
-	{"groups of a result", aggregate.GroupsMax, aggregate.ErrTooManyGroups},
-	{"groups that top, bottom or limit select from", aggregate.GroupsComputedMax, aggregate.ErrTooManyComputed},
 	{"groups x windows of a result", aggregate.CellsMax, aggregate.ErrTooManyCells},
-	{"groups x windows with exact quantiles", aggregate.PlannedCellsMax, aggregate.ErrTooManyPlanned},
-	{"values held to find quantiles", aggregate.HeldMax, aggregate.ErrTooManyHeld},
+	{"values held in one round of a quantile search", aggregate.HeldMax, aggregate.ErrTooManyHeld},
 	{"samples read one by one on a node", aggregate.SamplesMax, aggregate.ErrTooManySamples},
 	{"samples in a response of /samples", rawdata.SamplesMax, rawdata.ErrTooMany},
 	{"samples of a millisecond in a native export", metric.BatchSamplesMax, native.ErrTooManyTies},

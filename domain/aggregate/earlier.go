@@ -61,7 +61,7 @@ func (q Query) IsSettledBy(later Table) bool {
 // newEarlier starts with the table of newestBefore.
 func newEarlier(request Request, newest Table) *earlier {
 	e := &earlier{request: request, windows: map[string]metric.Timestamp{}, values: map[string][]Value{}}
-	e.request.Fill, e.request.Ranking, e.request.Limit = FillNone, nil, GroupsComputedMax
+	e.request.Fill, e.request.Ranking, e.request.Limit = FillNone, nil, 0
 	for _, g := range newest.Groups {
 		last := g.Cells[0].Partial.Details().Ends.Last
 		e.windows[groupKey(g.Tags)] = request.Query.window.Start(last.At)

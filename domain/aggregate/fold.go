@@ -43,7 +43,7 @@ type Fold struct {
 	deltas  Compensated
 }
 
-// Fold returns a fold of series, which the query selects. It returns ErrTooManyGroups over the
+// Fold returns a fold of series, which the query selects. It returns ErrTooManyCells over the
 // limit, or the error of the previous fold.
 func (b *Builder) Fold(series metric.Series) (*Fold, error) {
 	f, err := b.beginFold(series.Tags())

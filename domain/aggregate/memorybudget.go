@@ -71,5 +71,6 @@ func (b *Builder) charge(bytes int64) error {
 		return err
 	}
 	b.credit += more
+	b.reserved += more
 	return nil
 }

@@ -25,14 +25,9 @@ const (
 	binNumbers = 3
 )
 
-// ErrTooManyPlanned and ErrTooManyHeld are returned for quantiles over too many cells.
-var (
-	ErrTooManyPlanned = fault.Newf(fault.Unprocessable, "too_many_quantile_cells",
-		"exact quantiles of more than %d values of group and window; use fewer groups or wider windows",
-		PlannedCellsMax)
-	ErrTooManyHeld = fault.Newf(fault.Unprocessable, "too_many_held",
-		"quantiles would hold more than %d values and counters in memory; use fewer groups or wider windows", HeldMax)
-)
+// ErrTooManyHeld is returned for a round of a quantile search that finds far more values than the round before.
+var ErrTooManyHeld = fault.Newf(fault.Unprocessable, "too_many_held",
+	"quantiles would hold more than %d values and counters in memory; use fewer groups or wider windows", HeldMax)
 
 // Scale defines how a Span is divided into bins.
 type Scale uint8
@@ -125,18 +120,15 @@ type PlannedCell struct {
 	Spans []Span // disjoint, ascending
 }
 
-// Narrowing is the request of one round of an exact quantile search: the spans for each listed cell. Other cells are
-// aggregated as usual. It is immutable; the zero Narrowing lists no cell. Build it with NewNarrowing.
+// Narrowing is the request of one round of an exact quantile search: the spans for each listed cell. Other groups may
+// be omitted. It is immutable; the zero Narrowing lists no cell. Build it with NewNarrowing.
 type Narrowing struct {
 	cells  []PlannedCell
 	groups map[string]map[metric.Timestamp][]Span
 }
 
-// NewNarrowing validates cells and takes ownership of them. It returns ErrTooManyPlanned over the limit.
+// NewNarrowing validates cells and takes ownership of them.
 func NewNarrowing(cells []PlannedCell) (Narrowing, error) {
-	if len(cells) > PlannedCellsMax {
-		return Narrowing{}, ErrTooManyPlanned.WithDetail("limit", PlannedCellsMax)
-	}
 	n := Narrowing{cells: cells, groups: map[string]map[metric.Timestamp][]Span{}}
 	held, spans := 0, 0
 	for i := range cells {
@@ -155,8 +147,8 @@ func NewNarrowing(cells []PlannedCell) (Narrowing, error) {
 			held += c.Spans[j].Bins * binNumbers
 		}
 		spans += len(c.Spans)
-		if spans > PlannedSpansMax {
-			return Narrowing{}, ErrTooManyPlanned.WithDetail("limit", PlannedSpansMax)
+		if i == PlannedCellsMax || spans > PlannedSpansMax {
+			return Narrowing{}, fault.Field("narrowing", "has too many cells or spans", "several rounds")
 		}
 		key := groupKey(c.Tags)
 		starts := n.groups[key]

@@ -10,12 +10,14 @@ import (
 )
 
 const (
-	// roundsMax bounds the rounds of one search. Without concurrent writes, any search ends after two linear and at
+	// roundsMax bounds the rounds of one cell. Without concurrent writes, any search ends after two linear and at
 	// most eleven ordinal rounds.
 	roundsMax = 24
 	// keepUsual is the most values that are normally requested for a span. It is below SpanValuesMax because more may
 	// be written in the meantime.
 	keepUsual = SpanValuesMax / 2
+	// keepMin is how many values a round can keep for every span, so that the longer spans get at least binsMin bins.
+	keepMin = 64
 	// binsMin is the smallest number of bins that is worth a round; binValues is the target number of values per bin.
 	binsMin, binValues = 16, 1024
 	// valuesHeldMax and binsHeldMax split HeldMax between them.
@@ -37,7 +39,7 @@ type quantiles struct {
 	cells        []quantileCell
 	index        map[string]map[metric.Timestamp]int // index into cells by group and window
 	open         int                                 // cells still being searched
-	rounds       int
+	plannedMax   int                                 // cells of a round
 }
 
 type quantileCell struct {
@@ -45,6 +47,7 @@ type quantileCell struct {
 	start   metric.Timestamp
 	targets []target // one per aggregation
 	open    int
+	rounds  int
 	planned []Span // for the current round
 }
 
@@ -69,6 +72,7 @@ func quantileBytes(cells, aggregations int) int64 {
 // newQuantiles starts a search for the given quantiles of t's cells, charged to q's memory budget.
 func newQuantiles(q Query, t Table, aggregations []Aggregation) (*quantiles, error) {
 	s := &quantiles{aggregations: aggregations, index: make(map[string]map[metric.Timestamp]int, len(t.Groups))}
+	s.plannedMax = PlannedCellsMax
 	total := 0
 	for i := range t.Groups {
 		total += len(t.Groups[i].Cells)
@@ -107,9 +111,6 @@ func newQuantiles(q Query, t Table, aggregations []Aggregation) (*quantiles, err
 			s.cells = append(s.cells, cell)
 		}
 	}
-	if s.open > PlannedCellsMax {
-		return nil, ErrTooManyPlanned.WithDetail("limit", PlannedCellsMax)
-	}
 	return s, nil
 }
 
@@ -134,22 +135,11 @@ func (s *quantiles) next() (Narrowing, bool, error) {
 	if s.open == 0 {
 		return Narrowing{}, false, nil
 	}
-	s.rounds++
-	if s.rounds > roundsMax {
-		return Narrowing{}, false, ErrQuantileUnsettled
-	}
-	plan := make([]PlannedCell, 0, s.open)
-	var counts []uint64 // approximate number of values in each span of the plan
-	for i := range s.cells {
-		if c := &s.cells[i]; c.open > 0 {
-			counts = c.plan(counts)
-			plan = append(plan, PlannedCell{Tags: c.tags, Start: c.start, Spans: c.planned})
-		}
-	}
-	keep, bins, err := budget(counts)
+	plan, counts, err := s.planCells()
 	if err != nil {
 		return Narrowing{}, false, err
 	}
+	keep, bins := budget(counts)
 	i := 0
 	for _, c := range plan {
 		for j := range c.Spans {
@@ -163,6 +153,50 @@ func (s *quantiles) next() (Narrowing, bool, error) {
 	}
 	n, err := NewNarrowing(plan)
 	return n, true, err
+}
+
+// planCells plans as many open cells as one table can hold; the others wait for a later round. It also returns the
+// approximate number of values in each span.
+func (s *quantiles) planCells() (plan []PlannedCell, counts []uint64, _ error) {
+	var held uint64 // at least: a span needs its values, or bins
+	for i := range s.cells {
+		c := &s.cells[i]
+		if c.open == 0 {
+			continue
+		}
+		if held > valuesHeldMax-SpansMax*keepMin || len(plan) == s.plannedMax ||
+			len(counts) > PlannedSpansMax-SpansMax {
+			break
+		}
+		c.rounds++
+		if c.rounds > roundsMax {
+			return nil, nil, ErrQuantileUnsettled
+		}
+		if len(plan) == 0 || !slices.Equal(plan[len(plan)-1].Tags, c.tags) {
+			held += groupBytes / heldBytes
+		}
+		counts = c.plan(counts)
+		for _, n := range counts[len(counts)-len(c.planned):] {
+			held += min(n, keepMin)
+		}
+		plan = append(plan, PlannedCell{Tags: c.tags, Start: c.start, Spans: c.planned})
+	}
+	return plan, counts, nil
+}
+
+// halveRound drops the current round, and lets later ones have half its cells. It reports false if these would be too
+// few for a pass over the samples.
+func (s *quantiles) halveRound() bool {
+	const plannedMin = 1024
+	planned := 0
+	for i := range s.cells {
+		if s.cells[i].planned != nil {
+			s.cells[i].planned = nil
+			planned++
+		}
+	}
+	s.plannedMax = planned / 2
+	return s.plannedMax >= plannedMin
 }
 
 // plan builds disjoint spans for the open targets, each with the scale that its bins would use, and appends their
@@ -199,7 +233,7 @@ func (c *quantileCell) plan(counts []uint64) []uint64 {
 
 // budget returns, for spans with the given numbers of values, the largest count for which values are kept, and how many
 // bins each other span may have.
-func budget(counts []uint64) (keep uint64, bins int, err error) {
+func budget(counts []uint64) (keep uint64, bins int) {
 	keep = keepUsual
 	for ; ; keep /= 2 {
 		values, binned := uint64(0), 0
@@ -212,13 +246,9 @@ func budget(counts []uint64) (keep uint64, bins int, err error) {
 		}
 		bins = binsHeldMax / max(1, binned)
 		if values <= valuesHeldMax {
-			break
+			return keep, min(bins, BinsMax)
 		}
 	}
-	if bins < binsMin {
-		return 0, 0, ErrTooManyHeld.WithDetail("limit", HeldMax)
-	}
-	return keep, min(bins, BinsMax), nil
 }
 
 // binsFor returns how many bins suit n values.
@@ -228,19 +258,17 @@ func binsFor(n uint64, most int) int {
 
 // take processes a round's table.
 func (s *quantiles) take(t Table) error {
-	found := 0
 	for _, g := range t.Groups {
 		starts := s.index[groupKey(g.Tags)]
 		for _, cell := range g.Cells {
 			i, ok := starts[cell.Start]
-			if !ok || s.cells[i].open == 0 {
+			if !ok || s.cells[i].planned == nil {
 				continue
 			}
 			c := &s.cells[i]
 			if err := c.take(cell.Partial, s.aggregations); err != nil {
 				return err
 			}
-			found++
 			if c.open == 0 {
 				s.open--
 			}

@@ -12,10 +12,6 @@ import (
 const (
 	// WindowsMax bounds the windows of one group in a result, including filled ones.
 	WindowsMax = 11_000
-	// GroupsMax bounds the groups of a result.
-	GroupsMax = 10_000
-	// GroupsComputedMax bounds the computed groups if the result keeps only some of them.
-	GroupsComputedMax = 1_000_000
 	// CellsMax bounds groups × windows of a result, and so its memory.
 	CellsMax = 1_000_000
 )
@@ -79,10 +75,9 @@ type Query struct {
 	where    Where
 	detail   Detail
 
-	manyGroups bool
-	narrowing  Narrowing
-	memory     MemoryBudget
-	awaited    []string // see IsSettledBy; not sent to other nodes
+	narrowing Narrowing
+	memory    MemoryBudget
+	awaited   []string // see IsSettledBy; not sent to other nodes
 }
 
 // QuerySpec holds the parameters of NewQuery.
@@ -94,8 +89,6 @@ type QuerySpec struct {
 	GroupBy  []string // tag keys, each once
 	Where    Where    // zero: every sample
 	Detail   Detail   // what the partials must carry besides count, sum, minimum and maximum
-	// ManyGroups allows GroupsComputedMax groups instead of GroupsMax.
-	ManyGroups bool
 	// Narrowing lists the spans to count per cell. It must be set exactly when Detail has DetailNarrow.
 	Narrowing Narrowing
 }
@@ -130,7 +123,6 @@ func NewQuery(spec QuerySpec) (Query, error) {
 	q := Query{
 		metric: spec.Metric, matchers: spec.Matchers, span: spec.Range, window: spec.Window,
 		groupBy: slices.Clone(spec.GroupBy), where: spec.Where, detail: spec.Detail, narrowing: spec.Narrowing,
-		manyGroups: spec.ManyGroups,
 	}
 	if spec.Range.from != metric.TimestampMin && spec.Range.to != metric.TimestampMax {
 		if err := CheckWindows(spec.Window, spec.Range.from, spec.Range.to); err != nil {
@@ -152,15 +144,10 @@ func CheckWindows(w Window, first, last metric.Timestamp) error {
 	return nil
 }
 
-// ErrTooManyWindows, ErrTooManyGroups, ErrTooManyComputed and ErrTooManyCells are returned for a query that exceeds the
-// limits.
+// ErrTooManyWindows and ErrTooManyCells are returned for a query that exceeds the limits.
 var (
 	ErrTooManyWindows = fault.Newf(fault.Unprocessable, "too_many_windows",
 		"the result has more than %d windows; use wider windows or a shorter range", WindowsMax)
-	ErrTooManyGroups = fault.Newf(fault.Unprocessable, "too_many_groups",
-		"the result has more than %d groups; group by fewer tags or filter", GroupsMax)
-	ErrTooManyComputed = fault.Newf(fault.Unprocessable, "too_many_groups",
-		"there are more than %d groups to choose from; group by fewer tags or filter", GroupsComputedMax)
 	ErrTooManyCells = fault.Newf(fault.Unprocessable, "too_many_cells",
 		"there are more than %d values of group and window; use fewer groups or wider windows", CellsMax)
 )
@@ -188,20 +175,6 @@ func (q Query) Detail() Detail { return q.detail }
 
 // Narrowing returns the spans to count per cell.
 func (q Query) Narrowing() Narrowing { return q.narrowing }
-
-// ManyGroups reports whether GroupsComputedMax groups are allowed instead of GroupsMax.
-func (q Query) ManyGroups() bool { return q.manyGroups }
-
-// CheckGroups returns an error for more groups than q allows.
-func (q Query) CheckGroups(groups int) error {
-	switch {
-	case groups <= GroupsMax, q.manyGroups && groups <= GroupsComputedMax:
-		return nil
-	case q.manyGroups:
-		return ErrTooManyComputed.WithDetail("limit", GroupsComputedMax)
-	}
-	return ErrTooManyGroups.WithDetail("limit", GroupsMax)
-}
 
 // OfPart returns q restricted to the series in p.
 func (q Query) OfPart(p metric.Part) (_ Query, err error) {

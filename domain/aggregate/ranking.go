@@ -18,8 +18,8 @@ type Ranking struct {
 
 // NewRanking checks count; field names it in the error.
 func NewRanking(field string, count int, least bool) (Ranking, error) {
-	if count < 1 || count > GroupsMax {
-		return Ranking{}, fault.Field(field, "is "+strconv.Itoa(count), "1 to "+strconv.Itoa(GroupsMax))
+	if count < 1 || count > CellsMax {
+		return Ranking{}, fault.Field(field, "is "+strconv.Itoa(count), "1 to "+strconv.Itoa(CellsMax))
 	}
 	return Ranking{Count: count, Least: least}, nil
 }

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // TestTopOfManyGroups selects a few of 12,000 groups, each of which has its samples split over two nodes. Neither
@@ -74,27 +76,36 @@ func TestTopOfManyGroups(t *testing.T) {
 	f(aggregate.Request{Aggregations: median, Limit: 2}, name(0), name(1))
 }
 
-// TestManyGroupsRequireRankingOrLimit checks that no result exceeds the group limit.
-func TestManyGroupsRequireRankingOrLimit(t *testing.T) {
-	q := mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"host"}})
-	for _, c := range []struct {
-		query  aggregate.Request
-		groups int
-		want   error
-	}{
-		{aggregate.Request{Query: q}, aggregate.GroupsMax, nil},
-		{aggregate.Request{Query: q}, aggregate.GroupsMax + 1, aggregate.ErrTooManyGroups},
-		{aggregate.Request{Query: q, Limit: 1}, aggregate.GroupsMax + 1, nil},
-		{aggregate.Request{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax, nil},
-		{aggregate.Request{Query: q, Ranking: &aggregate.Ranking{Count: 1}}, aggregate.GroupsComputedMax +
-			1, aggregate.ErrTooManyComputed},
-	} {
-		requested, _, err := aggregate.NewSearch(c.query).Next()
-		if err != nil {
-			t.Fatal(err)
+// TestQuantilesOfManyGroups has more groups than one round of the search takes. Only a limit truncates the result.
+func TestQuantilesOfManyGroups(t *testing.T) {
+	const groups = 60_000
+	median, _ := aggregate.ParseAggregations("p50")
+	for limit, want := range map[int]int{0: groups, groups: groups, 7: 7} {
+		s := aggregate.NewSearch(aggregate.Request{
+			Query: mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"host"}}), Aggregations: median, Limit: limit,
+		})
+		for q, more, err := s.Next(); more || err != nil; q, more, err = s.Next() {
+			if limit == 0 && len(q.Narrowing().Cells()) > groups/2 && s.Reduce() {
+				continue
+			}
+			b := aggregate.NewBuilder(q)
+			for i := 0; i < groups && err == nil; i++ {
+				tags, _ := metric.NewTags([]metric.Tag{{Key: "host", Value: strconv.Itoa(i)}})
+				fold, _ := b.FoldTags(tags)
+				err = fold.AddAll([]int64{1, 2, 3}, []float64{-1, float64(i), groups})
+			}
+			if err = errors.Join(err, s.Take(b.Table())); err != nil {
+				t.Fatal(err)
+			}
 		}
-		if err := requested.CheckGroups(c.groups); !errors.Is(err, c.want) || (err == nil) != (c.want == nil) {
-			t.Errorf("%d groups: %v, want %v", c.groups, err, c.want)
+		result, err := s.Result()
+		if err != nil || result.GroupCount != want || result.Truncated != (want < groups) {
+			t.Fatalf("limit %d: %d groups, truncated: %v, %v", limit, result.GroupCount, result.Truncated, err)
+		}
+		for r := result.Read(); r.NextGroup() && r.NextWindow(); {
+			if got := strconv.Itoa(int(r.Values[0].Number)); got != r.Tags[0].Value {
+				t.Fatalf("the median of %v is %s", r.Tags, got)
+			}
 		}
 	}
 }

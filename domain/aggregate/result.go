@@ -44,6 +44,7 @@ type Result struct {
 	CellCount   int   // groups × windows
 	WindowsMost int   // the largest number of windows in a group
 	SamplesRead int64 // raw samples read, excluding those in rollups
+	Truncated   bool  // the request's Limit has omitted groups
 
 	finisher *finisher
 	release  func()

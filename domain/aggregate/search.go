@@ -41,6 +41,8 @@ type Search struct {
 	base    Query      // the query whose cells exact searches
 	earlier *earlier   // from stageEarlier on
 	read    int64      // number of samples that the tables were read from
+
+	truncated bool
 }
 
 // stage is the purpose of the next table.
@@ -58,10 +60,7 @@ const (
 )
 
 // NewSearch starts a search.
-func NewSearch(request Request) *Search {
-	request.Query.manyGroups = request.Ranking != nil || request.Limit > 0
-	return &Search{request: request}
-}
+func NewSearch(request Request) *Search { return &Search{request: request} }
 
 // Next returns the query whose table Take needs next. more is false once the result is complete.
 func (s *Search) Next() (q Query, more bool, err error) {
@@ -121,6 +120,11 @@ func (s *Search) Bytes() int64 {
 		bytes += s.earlier.search.Bytes()
 	}
 	return bytes
+}
+
+// Reduce replaces Take if the table has exceeded the memory. It reports whether Next can continue with smaller ones.
+func (s *Search) Reduce() bool {
+	return (s.stage == stageRank || s.stage == stageNarrow) && s.exact.halveRound()
 }
 
 // Known reports, after the first Take, whether the metric has any series.
@@ -203,6 +207,7 @@ func (s *Search) rank(values []Value) {
 func (s *Search) limit() {
 	if n := s.request.Limit; n > 0 && n < len(s.kept) {
 		s.kept = s.kept[:n]
+		s.truncated = true
 	}
 }
 
@@ -238,5 +243,6 @@ func (s *Search) Result() (Result, error) {
 	}
 	result, err := f.finish(Table{SeriesKnown: s.all.SeriesKnown, Groups: s.kept}, s.all)
 	result.SamplesRead = s.read
+	result.Truncated = s.truncated
 	return result, err
 }

@@ -40,6 +40,8 @@ type Builder struct {
 	slabs  slabs
 	key    []byte // scratch of GroupOf
 
+	unlisted *groupBuilder // takes the samples of all groups that a narrowing lacks, and is not in the table
+
 	fold           Fold        // the one in progress
 	lastGroup      GroupHandle // group of the last fold; without grouping there is only this one
 	samplesLeft    int64       // number of samples that folds may still read; without details it only counts them
@@ -48,6 +50,7 @@ type Builder struct {
 	heldLeft       int         // number of values and counters that details may still hold
 
 	credit, step int64 // memory reserved but unused, and the last reservation step
+	reserved     int64 // in all steps
 	perCell      int64 // memory of a cell
 	err          error // deferred error of the last fold; the next call returns it
 
@@ -100,7 +103,8 @@ func (b *Builder) Absorb(branch *Builder) error {
 		return err
 	}
 	t := branch.Table()
-	t.SamplesRead = branch.read // left accounts for the others
+	t.SamplesRead = branch.read           // left accounts for the others
+	_ = b.query.reserve(-branch.reserved) // returning memory never fails
 	return b.Merge(t)
 }
 
@@ -135,7 +139,7 @@ type GroupHandle struct {
 }
 
 // Group returns the handle of the group with these values of the GroupBy keys. It may keep the slice.
-// A group without samples does not reach the Table. It returns ErrTooManyGroups over the limit.
+// A group without samples does not reach the Table. It returns ErrTooManyCells over the limit.
 func (b *Builder) Group(tags []string) (GroupHandle, error) {
 	key := groupKey(tags)
 	if g, ok := b.groups[key]; ok {
@@ -157,6 +161,12 @@ func (b *Builder) GroupOf(series metric.Tags) (GroupHandle, error) {
 	if g, ok := b.groups[string(b.key)]; ok {
 		return GroupHandle{b: b, g: g}, nil
 	}
+	if n := b.query.narrowing; !n.IsZero() && n.groups[string(b.key)] == nil {
+		if b.unlisted == nil {
+			b.unlisted = &groupBuilder{key: string(b.key)}
+		}
+		return GroupHandle{b: b, g: b.unlisted}, nil
+	}
 	tags := b.slabs.tags.alloc(len(b.query.groupBy))
 	for _, key := range b.query.groupBy {
 		value, _ := series.Get(key)
@@ -167,8 +177,8 @@ func (b *Builder) GroupOf(series metric.Tags) (GroupHandle, error) {
 
 // add adds a new group.
 func (b *Builder) add(key string, tags []string) (GroupHandle, error) {
-	if err := b.query.CheckGroups(len(b.order) + 1); err != nil {
-		return GroupHandle{}, err
+	if len(b.order) >= CellsMax {
+		return GroupHandle{}, ErrTooManyCells.WithDetail("limit", CellsMax)
 	}
 	if err := b.charge(groupBytes + int64(len(key))); err != nil {
 		return GroupHandle{}, err

@@ -62,7 +62,8 @@ type ListingSpec struct {
 	Before Timestamp
 	Limit  int // 0: ListingDefault
 	// Reserved includes metrics with reserved names, and After omits those up to this name. Both need format level 4.
-	// Among the series of one Metric, After omits those up to this key; nodes of release 5060d31 ignore that.
+	// Among the series of one Metric, After omits those up to this key; nodes of release 5060d31 ignore that, and
+	// those of b49fa00 in the archive.
 	Reserved bool
 	After    string
 	// Active omits the series that have ended, so that neither their index nor the archive is read.

@@ -102,6 +102,14 @@ type Part struct {
 	Without bool
 }
 
+// IsSeparable reports whether the result stays the same if pieces of a series are added as series of their own. Max
+// with Without also stands for no aggregation, whose caller counts the series of each group.
+func (p *Part) IsSeparable() bool {
+	return (p.Aggregation == Sum && (p.Function == SumOverTime || p.Function == CountOverTime)) ||
+		(p.Aggregation == Min && p.Function == MinOverTime) ||
+		(p.Aggregation == Max && p.Function == MaxOverTime && !p.Without)
+}
+
 // Query requests aggregations at Steps times, Step apart. Build it with NewQuery.
 type Query struct {
 	parts   []Part

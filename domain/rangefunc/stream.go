@@ -10,6 +10,9 @@ import (
 // tailBytes is the memory of a tail with its tags, without its key and samples.
 const tailBytes = 512
 
+// separableTailsMax bounds the tails of a separable part. Further series are computed piece by piece.
+const separableTailsMax = 4096
+
 // Stream computes a Result from samples that come by time rather than by series, as in files of days. It keeps only the
 // samples that later steps need, and rejects a part if those exceed the memory budget. It is not safe for concurrent
 // use.
@@ -53,6 +56,10 @@ func (s *Stream) Append(part int, series metric.Series, times []int64, values []
 		return nil
 	}
 	q := &s.builder.query
+	if len(s.parts[part].list) >= separableTailsMax && q.parts[part].IsSeparable() {
+		piece := Series{Tags: series.Tags(), Columns: []rawdata.Column{rawdata.ColumnOf(times, values)}}
+		return s.builder.Add(part, piece, &s.scratch, s.ended)
+	}
 	s.builder.tables[part].SamplesRead += int64(len(times))
 	t := s.parts[part].of(series)
 	t.columns = append(t.columns, rawdata.ColumnOf(times, values))
@@ -71,6 +78,7 @@ func (s *Stream) Append(part int, series metric.Series, times []int64, values []
 		t.columns[n-1] = copyOf(t.columns[n-1])
 	}
 	if s.charge(t, int64(tailBytes+len(series.Key())+t.samples*rawdata.SampleBytes)) != nil {
+		s.builder.tables[part].Crowded = !s.IsRejected(part)
 		s.builder.tables[part].reject()
 	}
 	if s.IsRejected(part) {

@@ -19,6 +19,8 @@ type Table struct {
 	Groups []*Group
 	// Rejected is set if only PromQL's engine can compute the part, from the samples. There are no groups then.
 	Rejected bool
+	// Crowded is set if a Stream has rejected the part only because it had too many series at once.
+	Crowded bool
 	// Metadata is the type and unit that all series in the groups have in their tags, if the function drops these.
 	Metadata string
 	// SamplesRead is how many samples were read for the part, up to its rejection if there was one.

@@ -35,11 +35,12 @@ const PageSamplesMax = 10_000_000
 // PageRequest selects up to Limit samples of a metric, from the start of the selector's range.
 type PageRequest struct {
 	Selector    rawdata.Selector
-	Skip        int // number of samples to skip at that time, see Page
-	Limit       int // 1 to PageSamplesMax
+	After       string // the key up to which series are skipped at that time, see Page
+	Skip        int    // number of further samples to skip there
+	Limit       int    // 1 to PageSamplesMax
 	Requirement consistency.Requirement
 	// AsStored asks for all stored values instead, of whole milliseconds, to which the range is widened. Limit is then
-	// approximate, and Skip a hint. The Page has its series in any order, and always has Next.
+	// approximate, and Skip is ignored. The Page has its series in any order.
 	AsStored bool
 }
 
@@ -48,10 +49,41 @@ type Page struct {
 	Series []rawdata.Series // ascending by key
 	// Omitted is what the span has besides finite samples. It may include some of the next page.
 	Omitted rawdata.Marked
-	// If More is set, the next page begins at the time Next and skips so many samples there.
-	More bool
-	Next metric.Timestamp
-	Skip int
+	// If More is set, the next page begins at the time Next. There it skips the series up to the key After, which is
+	// set only where one time exceeds the memory of a page, and then Skip samples.
+	More  bool
+	Next  metric.Timestamp
+	After string
+	Skip  int
+}
+
+// ScanRequest selects any number of stored values.
+type ScanRequest struct {
+	Selector    rawdata.Selector // with a Range
+	Requirement consistency.Requirement
+	// Memory, unless nil, accounts for the pages, which then stay charged. See Queries.Reserve.
+	Memory      aggregate.MemoryBudget
+	PageSamples int // unless 0, about the size of all pages
+}
+
+// Cursor reads stored values in pages that are bounded in series and in bytes, of which the first is small. It need not
+// be read to its end.
+type Cursor interface {
+	// Next passes the series of the next page to use, and reports whether more pages may follow. Together the pages
+	// have each value once that was acknowledged before the first call: those of a series in the order of time, and
+	// divided only between milliseconds. It returns the first error of use, and those of Queries.Samples.
+	Next(ctx context.Context, use func(*rawdata.Series) error) (more bool, err error)
+}
+
+// Drain passes all pages of a cursor to use.
+func Drain(ctx context.Context, c Cursor, use func(*rawdata.Series)) (err error) {
+	for more := true; more && err == nil; {
+		more, err = c.Next(ctx, func(s *rawdata.Series) error {
+			use(s)
+			return nil
+		})
+	}
+	return err
 }
 
 // PushdownRequest is a query for functions of sliding ranges, aggregated over series.
@@ -95,8 +127,10 @@ type Queries interface {
 	// Samples returns a complete result or an error, see outbound.ShardReader. The caller must call release once it is
 	// done with the result.
 	Samples(ctx context.Context, req SamplesRequest) (result rawdata.Result, release func(), err error)
-	// SamplesPage returns a complete page or an error, as Samples does. It reads little more than what the page
-	// has. Pages have every sample once if nothing is written meanwhile.
+	// Scan returns a cursor, which has read nothing yet.
+	Scan(req ScanRequest) Cursor
+	// SamplesPage returns a page or an error, as Samples does. The page has fewer samples than its limit if they would
+	// take half of the memory for queries. Pages have every sample once if nothing is written meanwhile.
 	SamplesPage(ctx context.Context, req PageRequest) (page Page, release func(), err error)
 	// Pushdown returns a complete result or an error. Tables may be rejected, see package rangefunc. The result counts
 	// against the query's memory budget.

@@ -100,7 +100,8 @@ type ArchiveReader interface {
 	// ArchivePartials takes no query that NeedsLead. SeriesKnown is set only if the table has a group.
 	ArchivePartials(ctx context.Context, view archive.View, q aggregate.Query) (aggregate.Table, error)
 	ArchiveSamples(ctx context.Context, view archive.View, q rawdata.Query) (rawdata.Result, error)
-	// ArchivePushdown also rejects a part if one range of all its series exceeds the memory budget.
+	ArchivePlanPage(ctx context.Context, view archive.View, q rawdata.PageQuery) (rawdata.PagePlan, error)
+	// ArchivePushdown also rejects a part, as Crowded, if one range of all its series exceeds the memory budget.
 	ArchivePushdown(ctx context.Context, view archive.View, q rangefunc.Query) (rangefunc.Result, error)
 	ArchiveLatest(
 		ctx context.Context, view archive.View, name metric.Metric, matchers metric.Matchers,

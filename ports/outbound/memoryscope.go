@@ -42,6 +42,9 @@ func (s *MemoryScope) Take(bytes int64) error {
 	return nil
 }
 
+// Taken returns the bytes that the scope holds of its parent.
+func (s *MemoryScope) Taken() int64 { return s.taken.Load() }
+
 // Release returns all that was taken. The scope can be used again.
 func (s *MemoryScope) Release() {
 	if taken := s.taken.Swap(0); taken != 0 {

@@ -244,6 +244,8 @@ type ShardReader interface {
 	// may be in the result of a later one only. It returns Unprocessable (too_many_samples) for more than
 	// rawdata.SamplesMax. Columns may be shared and must not be modified.
 	ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Query) (rawdata.Result, error)
+	// PlanPage estimates, at far less than the cost of reading it, where a page of the shards' samples ends.
+	PlanPage(ctx context.Context, shards []shard.ID, q rawdata.PageQuery) (rawdata.PagePlan, error)
 	// Pushdown returns what rangefunc.Compute does with the samples of q, with the errors of both. It may need less
 	// memory.
 	Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error)

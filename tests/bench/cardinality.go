@@ -24,6 +24,7 @@ var cardinalityShapes = []struct {
 }{
 	{"series", measureSeries},
 	{"churn", measureChurn},
+	{"events", measureEvents},
 	{"six", measureSix},
 	{"pressure", measurePressure},
 	{"soak", measureSoak},

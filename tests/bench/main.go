@@ -76,7 +76,7 @@ func main() {
 	flag.IntVar(&o.loads, "loads", 1, "fresh loads of each system, of which the median counts")
 	flag.StringVar(&o.chosen, "ask", "",
 		"queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; "+
-			"of the shape aged, the part archive or payloads; empty: all")
+			"of the shape aged, the part archive or payloads; of the shape events, such as total,bill; empty: all")
 	flag.StringVar(&o.shapes, "shapes", "",
 		"measure these shapes of data instead: all, or a comma list of "+shapeNames())
 	flag.Float64Var(&o.scale, "scale", 1, "how many times the metrics the shapes have")
@@ -91,7 +91,7 @@ func main() {
 	flag.StringVar(&o.data, "data", "",
 		"keep the data of the shape month in this folder; what is there is not loaded again")
 	flag.StringVar(&o.memory, "memory", "", "run each system in a container with this much memory, such as 512m")
-	flag.Func("series", "active series of the shapes series, churn and six, as a comma list of sizes (default 100000)",
+	flag.Func("series", "series of the shapes series, churn, events and six, as a comma list of sizes (default 100000)",
 		func(text string) (err error) {
 			o.sizes, err = parseSizes(text)
 			return err

@@ -80,6 +80,8 @@ func Run(t *testing.T, f Factory) {
 		{"Ended series in snapshots", testEndedSnapshot},
 		{"Ended series in listings with an end", testEndedListings},
 		{"Listings of active series", testActiveListings},
+		{"Ended series beyond the memory of a query", testManyEnded},
+		{"Tag keys of ended series", testEndedTagKeys},
 		{"Ended series during queries", testEndedConcurrency},
 		{"Ended series in a random history", testEndedHistory},
 		{"Largest metric", testLargestMetric},

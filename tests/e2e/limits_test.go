@@ -41,7 +41,8 @@ func TestLimitsAreThoseOfHelp(t *testing.T) {
 
 	f(422, "too_many_windows", "GET", "/aggregate?metric=g&window=1s&from=2026-01-01T00:00:00Z&to=2026-01-02T00:00:00Z",
 		"")
-	f(422, "too_many_groups", "GET", "/aggregate?metric=g&group_by=of", "")
+	f(422, "too_many_cells", "GET", "/aggregate?metric=g&group_by=of&window=1w&fill=0&from=2020-01-01&to=2100-01-01",
+		"")
 	f(400, "invalid_argument", "GET",
 		"/aggregate?"+url.Values{"metric": strings.Fields(strings.Repeat("g ", 21))}.Encode(), "")
 	f(400, "invalid_argument", "GET", "/series?limit=100001", "")

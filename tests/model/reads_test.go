@@ -153,16 +153,28 @@ type nativeSample struct {
 	Value     float64
 }
 
+// export reads half of all ranges in pages.
 func export(ctx context.Context, c *node.Client, q oracle.Query) (samples []oracle.Sample, err error) {
 	params := url.Values{
 		"metric": {string(q.Kind)}, "match.host": {q.Host + ".*"},
 		"from": {stamp(q.From)}, "to": {stamp(q.Until.Add(-time.Microsecond))},
 	}
-	text, err := send(ctx, c, http.MethodGet, "/samples?"+params.Encode(), "")
-	if err != nil {
-		return nil, err
+	if q.From.Unix()/3600%2 == 0 {
+		params.Set("limit", "200")
 	}
-	for line := range strings.Lines(strings.TrimSpace(text)) {
+	var pages []string
+	for len(pages) == 0 || params.Get("cursor") != "" {
+		page, err := c.Do(ctx, http.MethodGet, "/samples?"+params.Encode(), "")
+		if err != nil {
+			return nil, err
+		}
+		if page.Status != http.StatusOK {
+			return nil, &node.StatusError{Request: "GET /samples", Response: page}
+		}
+		pages = append(pages, page.Body)
+		params.Set("cursor", page.Header.Get("X-RaftMetrics-Next"))
+	}
+	for line := range strings.Lines(strings.TrimSpace(strings.Join(pages, ""))) {
 		var s nativeSample
 		if err := json.Unmarshal([]byte(line), &s); err != nil {
 			return nil, err

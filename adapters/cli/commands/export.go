@@ -2,15 +2,14 @@ package commands
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/csv"
 	"errors"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -156,41 +155,41 @@ func (s *session) checkMetric(ctx context.Context, name string) error {
 	return err
 }
 
-// copySamples writes all samples that a query selects. If they exceed the server's limit for one response, it
-// paginates.
+var errColumnsChanged = fault.New(fault.Conflict, "export_incomplete",
+	"the metric's tag keys changed during the export; export again, or as ndjson")
+
+// copySamples writes all samples that a query selects: series by series if they fit into one response, and otherwise in
+// pages by time.
 func (s *session) copySamples(
 	ctx context.Context, query url.Values, p *cli.Progress, out io.Writer, omitted omissions,
 ) error {
-	next := ""
-	r := client.Request{Path: "/samples", Query: maps.Clone(query), Header: func(h http.Header) {
-		next = h.Get("X-RaftMetrics-Next")
-		omitted.add(query.Get("metric"), h)
-	}}
-	_, err := s.Do(ctx, r, func(from io.Reader) error {
-		_, err := io.Copy(out, p.Reader(from))
-		return err
-	})
-	if err == nil || fault.From(err).Code() != "too_many_samples" || query.Get("format") == formatParquet {
-		return err
-	}
-	r.Query.Set("limit", strconv.Itoa(importLimits.page))
-	for first := true; first || next != ""; first = false {
-		r.Query.Set("cursor", next)
-		next = ""
-		if _, err := s.Do(ctx, r, func(from io.Reader) error {
-			lines := bufio.NewReader(p.Reader(from))
-			if query.Get("format") == formatCSV && !first { // the header was already written
-				if _, err := lines.ReadString('\n'); err != nil {
-					return err
-				}
+	var header string
+	table := parquetJoiner{out: out}
+	write := func(page client.Page) error {
+		omitted.add(query.Get("metric"), page.Header)
+		body := bufio.NewReader(p.Reader(page.Body))
+		switch format := query.Get("format"); {
+		case format == formatParquet && (page.Next != "" || table.writer != nil):
+			return table.add(body, page.Next == "")
+		case format == formatCSV && (page.Next != "" || header != ""):
+			line, err := body.ReadString('\n')
+			if header == "" && err == nil {
+				header = line
+				_, err = io.WriteString(out, line)
 			}
-			_, err := lines.WriteTo(out)
-			return err
-		}); err != nil {
-			return err
+			if err != nil || line != header {
+				return cmp.Or[error](err, errColumnsChanged)
+			}
 		}
+		_, err := body.WriteTo(out)
+		return err
 	}
-	return nil
+	err := s.EachPage(ctx, query, 0, write)
+	tooLarge := []string{"too_many_samples", "question_too_large", "question_memory", "query_timeout"}
+	if err != nil && slices.Contains(tooLarge, fault.From(err).Code()) {
+		return s.EachPage(ctx, query, importLimits.page, write)
+	}
+	return err
 }
 
 // sheet rewrites CSV so that a spreadsheet does not interpret tags as formulas.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"net/url"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
@@ -17,7 +16,7 @@ import (
 )
 
 // nativePageValues is the page size of a native export.
-const nativePageValues = "2000000"
+const nativePageValues = 2_000_000
 
 // exportNative writes metrics with their exemplars and metadata. All pages become one file, which has an end only if it
 // is complete.
@@ -44,21 +43,10 @@ func (s *session) exportNative(
 }
 
 func (s *session) copyRecords(ctx context.Context, query url.Values, p *cli.Progress, out *bufio.Writer) error {
-	query.Set("limit", nativePageValues)
-	for {
-		var next string
-		r := client.Request{Path: "/samples", Query: query, Header: func(h http.Header) {
-			next = h.Get("X-RaftMetrics-Next")
-		}}
-		_, err := s.Do(ctx, r, func(page io.Reader) error {
-			return native.Each(p.Reader(page), func(record rawdata.Run) error {
-				_, err := out.Write(native.Append(out.AvailableBuffer(), record))
-				return err
-			})
-		})
-		if err != nil || next == "" {
+	return s.EachPage(ctx, query, nativePageValues, func(page client.Page) error {
+		return native.Each(p.Reader(page.Body), func(record rawdata.Run) error {
+			_, err := out.Write(native.Append(out.AvailableBuffer(), record))
 			return err
-		}
-		query.Set("cursor", next)
-	}
+		})
+	})
 }

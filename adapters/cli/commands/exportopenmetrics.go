@@ -125,7 +125,8 @@ type rawSeries struct {
 
 var errWindowTooLarge = errors.New("the range has too many samples")
 
-// exportRange writes the samples of a metric between two times, inclusive.
+// exportRange writes the samples of a metric between two times, inclusive. It halves the range itself, because it
+// exports the results of PromQL, which have no pages.
 func (e *openMetricsExport) exportRange(ctx context.Context, name string, from, to int64) error {
 	found, err := e.fetchRange(ctx, name, from, to)
 	if err == nil {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -87,30 +86,22 @@ func (s *session) compare(ctx context.Context, in *input, found *survey, r *repl
 	p.samples = make([]storedSample, 0, min(total, importLimits.segment+importLimits.page))
 	for _, name := range slices.Sorted(maps.Keys(c.before)) {
 		of := found.metrics[name]
-		query := url.Values{
-			"metric": {name}, "from": {of.from.String()}, "to": {of.to.String()},
-			"limit": {strconv.Itoa(importLimits.page)},
-		}
-		for from, last := of.from, of.from; ; {
-			next, until, err := s.page(ctx, in.json, query, &p)
-			if err != nil {
-				return nil, err
-			}
-			if next != "" && len(p.samples) >= importLimits.segment && until > last {
+		query := url.Values{"metric": {name}, "from": {of.from.String()}, "to": {of.to.String()}}
+		from, last := of.from, of.from
+		if err := s.EachPage(ctx, query, importLimits.page, func(page client.Page) error {
+			until, err := p.add(page, in.json)
+			if err == nil && page.Next != "" && len(p.samples) >= importLimits.segment && until > last {
 				// otherwise p also has samples at this page's final timestamp
 				p.spans[name] = [2]metric.Timestamp{from, until}
-				if err := c.match(ctx, in, found, &p); err != nil {
-					return nil, err
-				}
+				err = c.match(ctx, in, found, &p)
 				from = until
 			}
 			p.samples, last = append(p.samples, p.later...), until
-			if next == "" {
-				p.spans[name] = [2]metric.Timestamp{from, of.to + 1}
-				break
-			}
-			query.Set("cursor", next)
+			return err
+		}); err != nil {
+			return nil, err
 		}
+		p.spans[name] = [2]metric.Timestamp{from, of.to + 1}
 	}
 	return c, c.match(ctx, in, found, &p)
 }
@@ -144,47 +135,39 @@ func (s *session) countEach(ctx context.Context, found *survey) (map[string]int,
 	return counts, nil
 }
 
-// page adds a page of samples to p. It returns the cursor and the start time of the next page.
-func (s *session) page(
-	ctx context.Context, decode samplefile.Decoder, query url.Values, p *segment,
-) (next string, until metric.Timestamp, err error) {
+// add adds a page of samples, and returns the start time of the next page.
+func (p *segment) add(page client.Page, decode samplefile.Decoder) (until metric.Timestamp, _ error) {
 	p.later, until = p.later[:0], metric.TimestampMax
-	r := client.Request{Path: "/samples", Query: query, Header: func(h http.Header) {
-		next = h.Get("X-RaftMetrics-Next")
-		if next != "" {
-			micros, _, _ := strings.Cut(next, "_")
-			at, _ := strconv.ParseInt(micros, 10, 64) // 0 only delays the comparison
-			until = metric.Timestamp(at)
+	if page.Next != "" {
+		micros, _, _ := strings.Cut(page.Next, "_")
+		at, _ := strconv.ParseInt(micros, 10, 64) // 0 only delays the comparison
+		until = metric.Timestamp(at)
+	}
+	lines := bufio.NewReaderSize(page.Body, 64<<10)
+	for {
+		line, err := lines.ReadSlice('\n')
+		if errors.Is(err, io.EOF) {
+			return until, nil
 		}
-	}}
-	_, err = s.Do(ctx, r, func(body io.Reader) error {
-		lines := bufio.NewReaderSize(body, 64<<10)
-		for {
-			line, err := lines.ReadSlice('\n')
-			if errors.Is(err, io.EOF) {
-				return nil
-			}
-			if err != nil {
-				return err
-			}
-			if len(line) == 1 {
-				continue
-			}
-			samples, _, err := decode(line)
-			if err != nil {
-				return err
-			}
-			for _, one := range samples {
-				at := one.At(0)
-				if h := (storedSample{sampleKey(at), at.Value()}); at.Timestamp() >= until {
-					p.later = append(p.later, h)
-				} else {
-					p.samples = append(p.samples, h)
-				}
+		if err != nil {
+			return 0, err
+		}
+		if len(line) == 1 {
+			continue
+		}
+		samples, _, err := decode(line)
+		if err != nil {
+			return 0, err
+		}
+		for _, one := range samples {
+			at := one.At(0)
+			if h := (storedSample{sampleKey(at), at.Value()}); at.Timestamp() >= until {
+				p.later = append(p.later, h)
+			} else {
+				p.samples = append(p.samples, h)
 			}
 		}
-	})
-	return next, until, err
+	}
 }
 
 // rowIterator visits rows of a file, with their index and sampleKey.

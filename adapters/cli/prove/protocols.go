@@ -188,35 +188,21 @@ func (w keyedWrite) newest(ctx context.Context, c *client.Client, series int) (i
 }
 
 func (w keyedWrite) stored(ctx context.Context, c *client.Client, series int, _, _ time.Time) (all []int, err error) {
-	next := ""
-	for first := true; first || next != ""; first = false {
-		query := w.query(series)
-		query.Set("limit", "10000")
-		if !first {
-			query.Set("cursor", next)
-		}
-		next = ""
-		_, err := c.Do(ctx, client.Request{Path: "/samples", Query: query, Header: func(h http.Header) {
-			next = h.Get("X-RaftMetrics-Next")
-		}}, func(body io.Reader) error {
-			lines := bufio.NewScanner(body)
-			for lines.Scan() {
-				var one struct{ Value float64 }
-				if err := json.Unmarshal(lines.Bytes(), &one); err != nil {
-					return errors.Join(errors.New("read samples"), err)
-				}
-				if one.Value != math.Trunc(one.Value) {
-					return fmt.Errorf("there is a sample that was not written: %s", strings.TrimSpace(lines.Text()))
-				}
-				all = append(all, int(one.Value))
+	err = c.EachPage(ctx, w.query(series), 10_000, func(page client.Page) error {
+		lines := bufio.NewScanner(page.Body)
+		for lines.Scan() {
+			var one struct{ Value float64 }
+			if err := json.Unmarshal(lines.Bytes(), &one); err != nil {
+				return errors.Join(errors.New("read samples"), err)
 			}
-			return lines.Err()
-		})
-		if err != nil {
-			return nil, err
+			if one.Value != math.Trunc(one.Value) {
+				return fmt.Errorf("there is a sample that was not written: %s", strings.TrimSpace(lines.Text()))
+			}
+			all = append(all, int(one.Value))
 		}
-	}
-	return all, nil
+		return lines.Err()
+	})
+	return all, err
 }
 
 func (w keyedWrite) remove(ctx context.Context, c *client.Client, _ bool) error {

@@ -38,6 +38,8 @@ const (
 	WorkerPartialsProcedure = "/raftmetrics.worker.v1.Worker/Partials"
 	// WorkerSamplesProcedure is the fully-qualified name of the Worker's Samples RPC.
 	WorkerSamplesProcedure = "/raftmetrics.worker.v1.Worker/Samples"
+	// WorkerPlanPageProcedure is the fully-qualified name of the Worker's PlanPage RPC.
+	WorkerPlanPageProcedure = "/raftmetrics.worker.v1.Worker/PlanPage"
 	// WorkerSweepProcedure is the fully-qualified name of the Worker's Sweep RPC.
 	WorkerSweepProcedure = "/raftmetrics.worker.v1.Worker/Sweep"
 	// WorkerLatestProcedure is the fully-qualified name of the Worker's Latest RPC.
@@ -82,6 +84,8 @@ type WorkerClient interface {
 	Partials(context.Context, *PartialsRequest) (*PartialsResponse, error)
 	// Samples streams the selected samples of shards that have a replica on the called node.
 	Samples(context.Context, *SamplesRequest) (*connect.ServerStreamForClient[SamplesResponse], error)
+	// PlanPage estimates where a page of samples ends. Release b49fa00 does not implement it.
+	PlanPage(context.Context, *PlanPageRequest) (*PlanPageResponse, error)
 	// Sweep is the pushdown call: it computes PromQL aggregations over the shards that have a replica on the called node.
 	// Release 03c388b does not support every function; callers then fall back to Samples.
 	Sweep(context.Context, *SweepRequest) (*SweepResponse, error)
@@ -142,6 +146,12 @@ func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...conn
 			httpClient,
 			baseURL+WorkerSamplesProcedure,
 			connect.WithSchema(workerMethods.ByName("Samples")),
+			connect.WithClientOptions(opts...),
+		),
+		planPage: connect.NewClient[PlanPageRequest, PlanPageResponse](
+			httpClient,
+			baseURL+WorkerPlanPageProcedure,
+			connect.WithSchema(workerMethods.ByName("PlanPage")),
 			connect.WithClientOptions(opts...),
 		),
 		sweep: connect.NewClient[SweepRequest, SweepResponse](
@@ -259,6 +269,7 @@ func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...conn
 type workerClient struct {
 	partials     *connect.Client[PartialsRequest, PartialsResponse]
 	samples      *connect.Client[SamplesRequest, SamplesResponse]
+	planPage     *connect.Client[PlanPageRequest, PlanPageResponse]
 	sweep        *connect.Client[SweepRequest, SweepResponse]
 	latest       *connect.Client[LatestRequest, LatestResponse]
 	listSeries   *connect.Client[ListSeriesRequest, ListSeriesResponse]
@@ -291,6 +302,15 @@ func (c *workerClient) Partials(ctx context.Context, req *PartialsRequest) (*Par
 // Samples calls raftmetrics.worker.v1.Worker.Samples.
 func (c *workerClient) Samples(ctx context.Context, req *SamplesRequest) (*connect.ServerStreamForClient[SamplesResponse], error) {
 	return c.samples.CallServerStream(ctx, connect.NewRequest(req))
+}
+
+// PlanPage calls raftmetrics.worker.v1.Worker.PlanPage.
+func (c *workerClient) PlanPage(ctx context.Context, req *PlanPageRequest) (*PlanPageResponse, error) {
+	response, err := c.planPage.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
 }
 
 // Sweep calls raftmetrics.worker.v1.Worker.Sweep.
@@ -461,6 +481,8 @@ type WorkerHandler interface {
 	Partials(context.Context, *PartialsRequest) (*PartialsResponse, error)
 	// Samples streams the selected samples of shards that have a replica on the called node.
 	Samples(context.Context, *SamplesRequest, *connect.ServerStream[SamplesResponse]) error
+	// PlanPage estimates where a page of samples ends. Release b49fa00 does not implement it.
+	PlanPage(context.Context, *PlanPageRequest) (*PlanPageResponse, error)
 	// Sweep is the pushdown call: it computes PromQL aggregations over the shards that have a replica on the called node.
 	// Release 03c388b does not support every function; callers then fall back to Samples.
 	Sweep(context.Context, *SweepRequest) (*SweepResponse, error)
@@ -517,6 +539,12 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 		WorkerSamplesProcedure,
 		svc.Samples,
 		connect.WithSchema(workerMethods.ByName("Samples")),
+		connect.WithHandlerOptions(opts...),
+	)
+	workerPlanPageHandler := connect.NewUnaryHandlerSimple(
+		WorkerPlanPageProcedure,
+		svc.PlanPage,
+		connect.WithSchema(workerMethods.ByName("PlanPage")),
 		connect.WithHandlerOptions(opts...),
 	)
 	workerSweepHandler := connect.NewUnaryHandlerSimple(
@@ -633,6 +661,8 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 			workerPartialsHandler.ServeHTTP(w, r)
 		case WorkerSamplesProcedure:
 			workerSamplesHandler.ServeHTTP(w, r)
+		case WorkerPlanPageProcedure:
+			workerPlanPageHandler.ServeHTTP(w, r)
 		case WorkerSweepProcedure:
 			workerSweepHandler.ServeHTTP(w, r)
 		case WorkerLatestProcedure:
@@ -684,6 +714,10 @@ func (UnimplementedWorkerHandler) Partials(context.Context, *PartialsRequest) (*
 
 func (UnimplementedWorkerHandler) Samples(context.Context, *SamplesRequest, *connect.ServerStream[SamplesResponse]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Samples is not implemented"))
+}
+
+func (UnimplementedWorkerHandler) PlanPage(context.Context, *PlanPageRequest) (*PlanPageResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.PlanPage is not implemented"))
 }
 
 func (UnimplementedWorkerHandler) Sweep(context.Context, *SweepRequest) (*SweepResponse, error) {

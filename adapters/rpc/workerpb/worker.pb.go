@@ -661,8 +661,8 @@ type Query struct {
 	WhereValue    float64                `protobuf:"fixed64,8,opt,name=where_value,json=whereValue,proto3" json:"where_value,omitempty"`
 	Detail        uint32                 `protobuf:"varint,9,opt,name=detail,proto3" json:"detail,omitempty"` // aggregate.Detail
 	Narrowing     *Narrowing             `protobuf:"bytes,10,opt,name=narrowing,proto3" json:"narrowing,omitempty"`
-	ManyGroups    bool                   `protobuf:"varint,11,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"`
-	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"` // if set, window_width is -1, which nodes without calendar support reject
+	ManyGroups    bool                   `protobuf:"varint,11,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"` // always set: without it, release b49fa00 allows only 10,000 groups
+	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                        // if set, window_width is -1, which nodes without calendar support reject
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1615,6 +1615,136 @@ func (x *SamplesRequest) GetInlineMax() uint32 {
 	return 0
 }
 
+// PlanPageRequest is a rawdata.PageQuery.
+type PlanPageRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Read          *Read                  `protobuf:"bytes,1,opt,name=read,proto3" json:"read,omitempty"`
+	Selector      *Selector              `protobuf:"bytes,2,opt,name=selector,proto3" json:"selector,omitempty"`
+	Samples       int64                  `protobuf:"varint,3,opt,name=samples,proto3" json:"samples,omitempty"`
+	Series        int64                  `protobuf:"varint,4,opt,name=series,proto3" json:"series,omitempty"`
+	Unordered     bool                   `protobuf:"varint,5,opt,name=unordered,proto3" json:"unordered,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlanPageRequest) Reset() {
+	*x = PlanPageRequest{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlanPageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlanPageRequest) ProtoMessage() {}
+
+func (x *PlanPageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlanPageRequest.ProtoReflect.Descriptor instead.
+func (*PlanPageRequest) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *PlanPageRequest) GetRead() *Read {
+	if x != nil {
+		return x.Read
+	}
+	return nil
+}
+
+func (x *PlanPageRequest) GetSelector() *Selector {
+	if x != nil {
+		return x.Selector
+	}
+	return nil
+}
+
+func (x *PlanPageRequest) GetSamples() int64 {
+	if x != nil {
+		return x.Samples
+	}
+	return 0
+}
+
+func (x *PlanPageRequest) GetSeries() int64 {
+	if x != nil {
+		return x.Series
+	}
+	return 0
+}
+
+func (x *PlanPageRequest) GetUnordered() bool {
+	if x != nil {
+		return x.Unordered
+	}
+	return false
+}
+
+// PlanPageResponse is a rawdata.PagePlan.
+type PlanPageResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	End           int64                  `protobuf:"zigzag64,1,opt,name=end,proto3" json:"end,omitempty"`
+	Crowded       bool                   `protobuf:"varint,2,opt,name=crowded,proto3" json:"crowded,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlanPageResponse) Reset() {
+	*x = PlanPageResponse{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlanPageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlanPageResponse) ProtoMessage() {}
+
+func (x *PlanPageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlanPageResponse.ProtoReflect.Descriptor instead.
+func (*PlanPageResponse) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *PlanPageResponse) GetEnd() int64 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
+func (x *PlanPageResponse) GetCrowded() bool {
+	if x != nil {
+		return x.Crowded
+	}
+	return false
+}
+
 // SamplesResponse is one part of a streamed result.
 type SamplesResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1625,7 +1755,7 @@ type SamplesResponse struct {
 
 func (x *SamplesResponse) Reset() {
 	*x = SamplesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1637,7 +1767,7 @@ func (x *SamplesResponse) String() string {
 func (*SamplesResponse) ProtoMessage() {}
 
 func (x *SamplesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1650,7 +1780,7 @@ func (x *SamplesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SamplesResponse.ProtoReflect.Descriptor instead.
 func (*SamplesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{19}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SamplesResponse) GetSeries() []*SampleSeries {
@@ -1674,7 +1804,7 @@ type SampleSeries struct {
 
 func (x *SampleSeries) Reset() {
 	*x = SampleSeries{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1686,7 +1816,7 @@ func (x *SampleSeries) String() string {
 func (*SampleSeries) ProtoMessage() {}
 
 func (x *SampleSeries) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1699,7 +1829,7 @@ func (x *SampleSeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SampleSeries.ProtoReflect.Descriptor instead.
 func (*SampleSeries) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{20}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SampleSeries) GetSelector() uint32 {
@@ -1756,7 +1886,7 @@ type SampleColumn struct {
 
 func (x *SampleColumn) Reset() {
 	*x = SampleColumn{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +1898,7 @@ func (x *SampleColumn) String() string {
 func (*SampleColumn) ProtoMessage() {}
 
 func (x *SampleColumn) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +1911,7 @@ func (x *SampleColumn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SampleColumn.ProtoReflect.Descriptor instead.
 func (*SampleColumn) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{21}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SampleColumn) GetFirst() int64 {
@@ -1824,7 +1954,7 @@ type SweepRequest struct {
 
 func (x *SweepRequest) Reset() {
 	*x = SweepRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1836,7 +1966,7 @@ func (x *SweepRequest) String() string {
 func (*SweepRequest) ProtoMessage() {}
 
 func (x *SweepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1849,7 +1979,7 @@ func (x *SweepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepRequest.ProtoReflect.Descriptor instead.
 func (*SweepRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{22}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SweepRequest) GetRead() *Read {
@@ -1897,7 +2027,7 @@ type SweepPart struct {
 
 func (x *SweepPart) Reset() {
 	*x = SweepPart{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1909,7 +2039,7 @@ func (x *SweepPart) String() string {
 func (*SweepPart) ProtoMessage() {}
 
 func (x *SweepPart) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1922,7 +2052,7 @@ func (x *SweepPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepPart.ProtoReflect.Descriptor instead.
 func (*SweepPart) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{23}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SweepPart) GetMetric() string {
@@ -1997,7 +2127,7 @@ type SweepResponse struct {
 
 func (x *SweepResponse) Reset() {
 	*x = SweepResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2009,7 +2139,7 @@ func (x *SweepResponse) String() string {
 func (*SweepResponse) ProtoMessage() {}
 
 func (x *SweepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2022,7 +2152,7 @@ func (x *SweepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepResponse.ProtoReflect.Descriptor instead.
 func (*SweepResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{24}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SweepResponse) GetTables() []*SweepTable {
@@ -2039,13 +2169,14 @@ type SweepTable struct {
 	SamplesRead   uint64                 `protobuf:"varint,3,opt,name=samples_read,json=samplesRead,proto3" json:"samples_read,omitempty"` // set even if the table is rejected
 	TooLarge      bool                   `protobuf:"varint,4,opt,name=too_large,json=tooLarge,proto3" json:"too_large,omitempty"`          // rejected only because the groups do not fit in a response
 	Metadata      string                 `protobuf:"bytes,5,opt,name=metadata,proto3" json:"metadata,omitempty"`                           // rangefunc.Table.Metadata
+	Crowded       bool                   `protobuf:"varint,6,opt,name=crowded,proto3" json:"crowded,omitempty"`                            // rangefunc.Table.Crowded
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SweepTable) Reset() {
 	*x = SweepTable{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2057,7 +2188,7 @@ func (x *SweepTable) String() string {
 func (*SweepTable) ProtoMessage() {}
 
 func (x *SweepTable) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2070,7 +2201,7 @@ func (x *SweepTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepTable.ProtoReflect.Descriptor instead.
 func (*SweepTable) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{25}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SweepTable) GetRefused() bool {
@@ -2108,6 +2239,13 @@ func (x *SweepTable) GetMetadata() string {
 	return ""
 }
 
+func (x *SweepTable) GetCrowded() bool {
+	if x != nil {
+		return x.Crowded
+	}
+	return false
+}
+
 // SweepGroup holds consecutive columns, little endian and compressed with s2: a 4-byte count for each step, then, if the
 // aggregation needs them, either 8-byte sums and their 4-byte compensations or 8-byte extremes.
 type SweepGroup struct {
@@ -2120,7 +2258,7 @@ type SweepGroup struct {
 
 func (x *SweepGroup) Reset() {
 	*x = SweepGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2132,7 +2270,7 @@ func (x *SweepGroup) String() string {
 func (*SweepGroup) ProtoMessage() {}
 
 func (x *SweepGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2145,7 +2283,7 @@ func (x *SweepGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepGroup.ProtoReflect.Descriptor instead.
 func (*SweepGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{26}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SweepGroup) GetTags() []string {
@@ -2182,7 +2320,7 @@ type ListSeriesRequest struct {
 
 func (x *ListSeriesRequest) Reset() {
 	*x = ListSeriesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2332,7 @@ func (x *ListSeriesRequest) String() string {
 func (*ListSeriesRequest) ProtoMessage() {}
 
 func (x *ListSeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2345,7 @@ func (x *ListSeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSeriesRequest.ProtoReflect.Descriptor instead.
 func (*ListSeriesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{27}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListSeriesRequest) GetRead() *Read {
@@ -2303,7 +2441,7 @@ type ListSeriesResponse struct {
 
 func (x *ListSeriesResponse) Reset() {
 	*x = ListSeriesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2453,7 @@ func (x *ListSeriesResponse) String() string {
 func (*ListSeriesResponse) ProtoMessage() {}
 
 func (x *ListSeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2466,7 @@ func (x *ListSeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSeriesResponse.ProtoReflect.Descriptor instead.
 func (*ListSeriesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{28}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListSeriesResponse) GetItems() []string {
@@ -2349,7 +2487,7 @@ type LatestRequest struct {
 
 func (x *LatestRequest) Reset() {
 	*x = LatestRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2361,7 +2499,7 @@ func (x *LatestRequest) String() string {
 func (*LatestRequest) ProtoMessage() {}
 
 func (x *LatestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2374,7 +2512,7 @@ func (x *LatestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatestRequest.ProtoReflect.Descriptor instead.
 func (*LatestRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{29}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LatestRequest) GetRead() *Read {
@@ -2407,7 +2545,7 @@ type LatestResponse struct {
 
 func (x *LatestResponse) Reset() {
 	*x = LatestResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2419,7 +2557,7 @@ func (x *LatestResponse) String() string {
 func (*LatestResponse) ProtoMessage() {}
 
 func (x *LatestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2432,7 +2570,7 @@ func (x *LatestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatestResponse.ProtoReflect.Descriptor instead.
 func (*LatestResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{30}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *LatestResponse) GetSample() *Sample {
@@ -2453,7 +2591,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2465,7 +2603,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2478,7 +2616,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{31}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Sample) GetSeriesKey() string {
@@ -2518,7 +2656,7 @@ type ShardStatus struct {
 
 func (x *ShardStatus) Reset() {
 	*x = ShardStatus{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2530,7 +2668,7 @@ func (x *ShardStatus) String() string {
 func (*ShardStatus) ProtoMessage() {}
 
 func (x *ShardStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2543,7 +2681,7 @@ func (x *ShardStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStatus.ProtoReflect.Descriptor instead.
 func (*ShardStatus) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{32}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ShardStatus) GetShard() uint32 {
@@ -2627,7 +2765,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2639,7 +2777,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2652,7 +2790,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{33}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ReportRequest) GetNode() string {
@@ -2786,7 +2924,7 @@ type Relocation struct {
 
 func (x *Relocation) Reset() {
 	*x = Relocation{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2798,7 +2936,7 @@ func (x *Relocation) String() string {
 func (*Relocation) ProtoMessage() {}
 
 func (x *Relocation) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2811,7 +2949,7 @@ func (x *Relocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relocation.ProtoReflect.Descriptor instead.
 func (*Relocation) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{34}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Relocation) GetNode() string {
@@ -2846,7 +2984,7 @@ type CorruptReplica struct {
 
 func (x *CorruptReplica) Reset() {
 	*x = CorruptReplica{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2858,7 +2996,7 @@ func (x *CorruptReplica) String() string {
 func (*CorruptReplica) ProtoMessage() {}
 
 func (x *CorruptReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2871,7 +3009,7 @@ func (x *CorruptReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CorruptReplica.ProtoReflect.Descriptor instead.
 func (*CorruptReplica) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{35}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CorruptReplica) GetMeta() bool {
@@ -2906,7 +3044,7 @@ type SettledGroup struct {
 
 func (x *SettledGroup) Reset() {
 	*x = SettledGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2918,7 +3056,7 @@ func (x *SettledGroup) String() string {
 func (*SettledGroup) ProtoMessage() {}
 
 func (x *SettledGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2931,7 +3069,7 @@ func (x *SettledGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettledGroup.ProtoReflect.Descriptor instead.
 func (*SettledGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{36}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SettledGroup) GetMeta() bool {
@@ -2970,7 +3108,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2982,7 +3120,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2995,7 +3133,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{37}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReportResponse) GetState() []byte {
@@ -3056,7 +3194,7 @@ type ProposeMetaRequest struct {
 
 func (x *ProposeMetaRequest) Reset() {
 	*x = ProposeMetaRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3068,7 +3206,7 @@ func (x *ProposeMetaRequest) String() string {
 func (*ProposeMetaRequest) ProtoMessage() {}
 
 func (x *ProposeMetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3081,7 +3219,7 @@ func (x *ProposeMetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeMetaRequest.ProtoReflect.Descriptor instead.
 func (*ProposeMetaRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{38}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ProposeMetaRequest) GetCommand() []byte {
@@ -3100,7 +3238,7 @@ type ProposeMetaResponse struct {
 
 func (x *ProposeMetaResponse) Reset() {
 	*x = ProposeMetaResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3112,7 +3250,7 @@ func (x *ProposeMetaResponse) String() string {
 func (*ProposeMetaResponse) ProtoMessage() {}
 
 func (x *ProposeMetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3125,7 +3263,7 @@ func (x *ProposeMetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeMetaResponse.ProtoReflect.Descriptor instead.
 func (*ProposeMetaResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{39}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ProposeMetaResponse) GetOutcome() []byte {
@@ -3143,7 +3281,7 @@ type ReportsRequest struct {
 
 func (x *ReportsRequest) Reset() {
 	*x = ReportsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3155,7 +3293,7 @@ func (x *ReportsRequest) String() string {
 func (*ReportsRequest) ProtoMessage() {}
 
 func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3168,7 +3306,7 @@ func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsRequest.ProtoReflect.Descriptor instead.
 func (*ReportsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{40}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{42}
 }
 
 type ReportsResponse struct {
@@ -3180,7 +3318,7 @@ type ReportsResponse struct {
 
 func (x *ReportsResponse) Reset() {
 	*x = ReportsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3192,7 +3330,7 @@ func (x *ReportsResponse) String() string {
 func (*ReportsResponse) ProtoMessage() {}
 
 func (x *ReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3205,7 +3343,7 @@ func (x *ReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsResponse.ProtoReflect.Descriptor instead.
 func (*ReportsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{41}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ReportsResponse) GetReports() []*HeardReport {
@@ -3232,7 +3370,7 @@ type HeardReport struct {
 
 func (x *HeardReport) Reset() {
 	*x = HeardReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3244,7 +3382,7 @@ func (x *HeardReport) String() string {
 func (*HeardReport) ProtoMessage() {}
 
 func (x *HeardReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3257,7 +3395,7 @@ func (x *HeardReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardReport.ProtoReflect.Descriptor instead.
 func (*HeardReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{42}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *HeardReport) GetNode() string {
@@ -3331,7 +3469,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3343,7 +3481,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3356,7 +3494,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{43}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{45}
 }
 
 type ShardsResponse struct {
@@ -3368,7 +3506,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3380,7 +3518,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3393,7 +3531,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{44}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ShardsResponse) GetShards() []*ShardStatus {
@@ -3411,7 +3549,7 @@ type FlushRequest struct {
 
 func (x *FlushRequest) Reset() {
 	*x = FlushRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3423,7 +3561,7 @@ func (x *FlushRequest) String() string {
 func (*FlushRequest) ProtoMessage() {}
 
 func (x *FlushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,7 +3574,7 @@ func (x *FlushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushRequest.ProtoReflect.Descriptor instead.
 func (*FlushRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{45}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{47}
 }
 
 type FlushResponse struct {
@@ -3447,7 +3585,7 @@ type FlushResponse struct {
 
 func (x *FlushResponse) Reset() {
 	*x = FlushResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3459,7 +3597,7 @@ func (x *FlushResponse) String() string {
 func (*FlushResponse) ProtoMessage() {}
 
 func (x *FlushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3472,7 +3610,7 @@ func (x *FlushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushResponse.ProtoReflect.Descriptor instead.
 func (*FlushResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{46}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{48}
 }
 
 type DigestRequest struct {
@@ -3485,7 +3623,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3497,7 +3635,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3510,7 +3648,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{47}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DigestRequest) GetShard() uint32 {
@@ -3537,7 +3675,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3549,7 +3687,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3562,7 +3700,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{48}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DigestResponse) GetIndex() uint64 {
@@ -3587,7 +3725,7 @@ type QueriesRequest struct {
 
 func (x *QueriesRequest) Reset() {
 	*x = QueriesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3599,7 +3737,7 @@ func (x *QueriesRequest) String() string {
 func (*QueriesRequest) ProtoMessage() {}
 
 func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3612,7 +3750,7 @@ func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesRequest.ProtoReflect.Descriptor instead.
 func (*QueriesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{49}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{51}
 }
 
 type QueriesResponse struct {
@@ -3626,7 +3764,7 @@ type QueriesResponse struct {
 
 func (x *QueriesResponse) Reset() {
 	*x = QueriesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3638,7 +3776,7 @@ func (x *QueriesResponse) String() string {
 func (*QueriesResponse) ProtoMessage() {}
 
 func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3651,7 +3789,7 @@ func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesResponse.ProtoReflect.Descriptor instead.
 func (*QueriesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{50}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *QueriesResponse) GetRunning() []*WatchedQuery {
@@ -3694,7 +3832,7 @@ type WatchedQuery struct {
 
 func (x *WatchedQuery) Reset() {
 	*x = WatchedQuery{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3706,7 +3844,7 @@ func (x *WatchedQuery) String() string {
 func (*WatchedQuery) ProtoMessage() {}
 
 func (x *WatchedQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3719,7 +3857,7 @@ func (x *WatchedQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedQuery.ProtoReflect.Descriptor instead.
 func (*WatchedQuery) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{51}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *WatchedQuery) GetId() string {
@@ -3808,7 +3946,7 @@ type QueryTotal struct {
 
 func (x *QueryTotal) Reset() {
 	*x = QueryTotal{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3820,7 +3958,7 @@ func (x *QueryTotal) String() string {
 func (*QueryTotal) ProtoMessage() {}
 
 func (x *QueryTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3833,7 +3971,7 @@ func (x *QueryTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryTotal.ProtoReflect.Descriptor instead.
 func (*QueryTotal) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{52}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *QueryTotal) GetRoute() string {
@@ -3894,7 +4032,7 @@ type EndQueryRequest struct {
 
 func (x *EndQueryRequest) Reset() {
 	*x = EndQueryRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3906,7 +4044,7 @@ func (x *EndQueryRequest) String() string {
 func (*EndQueryRequest) ProtoMessage() {}
 
 func (x *EndQueryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3919,7 +4057,7 @@ func (x *EndQueryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQueryRequest.ProtoReflect.Descriptor instead.
 func (*EndQueryRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{53}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *EndQueryRequest) GetId() string {
@@ -3938,7 +4076,7 @@ type EndQueryResponse struct {
 
 func (x *EndQueryResponse) Reset() {
 	*x = EndQueryResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3950,7 +4088,7 @@ func (x *EndQueryResponse) String() string {
 func (*EndQueryResponse) ProtoMessage() {}
 
 func (x *EndQueryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3963,7 +4101,7 @@ func (x *EndQueryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQueryResponse.ProtoReflect.Descriptor instead.
 func (*EndQueryResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{54}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *EndQueryResponse) GetEnded() uint32 {
@@ -3981,7 +4119,7 @@ type RulesRequest struct {
 
 func (x *RulesRequest) Reset() {
 	*x = RulesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3993,7 +4131,7 @@ func (x *RulesRequest) String() string {
 func (*RulesRequest) ProtoMessage() {}
 
 func (x *RulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4006,7 +4144,7 @@ func (x *RulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesRequest.ProtoReflect.Descriptor instead.
 func (*RulesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{55}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{57}
 }
 
 // RulesResponse is rule.Report.
@@ -4021,7 +4159,7 @@ type RulesResponse struct {
 
 func (x *RulesResponse) Reset() {
 	*x = RulesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4033,7 +4171,7 @@ func (x *RulesResponse) String() string {
 func (*RulesResponse) ProtoMessage() {}
 
 func (x *RulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4046,7 +4184,7 @@ func (x *RulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesResponse.ProtoReflect.Descriptor instead.
 func (*RulesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{56}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RulesResponse) GetGroups() []*RuleGroup {
@@ -4090,7 +4228,7 @@ type RuleGroup struct {
 
 func (x *RuleGroup) Reset() {
 	*x = RuleGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4102,7 +4240,7 @@ func (x *RuleGroup) String() string {
 func (*RuleGroup) ProtoMessage() {}
 
 func (x *RuleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4115,7 +4253,7 @@ func (x *RuleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RuleGroup.ProtoReflect.Descriptor instead.
 func (*RuleGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{57}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RuleGroup) GetFile() string {
@@ -4216,7 +4354,7 @@ type Rule struct {
 
 func (x *Rule) Reset() {
 	*x = Rule{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4228,7 +4366,7 @@ func (x *Rule) String() string {
 func (*Rule) ProtoMessage() {}
 
 func (x *Rule) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4241,7 +4379,7 @@ func (x *Rule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rule.ProtoReflect.Descriptor instead.
 func (*Rule) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{58}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Rule) GetRecord() string {
@@ -4345,7 +4483,7 @@ type Alert struct {
 
 func (x *Alert) Reset() {
 	*x = Alert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4357,7 +4495,7 @@ func (x *Alert) String() string {
 func (*Alert) ProtoMessage() {}
 
 func (x *Alert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4370,7 +4508,7 @@ func (x *Alert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alert.ProtoReflect.Descriptor instead.
 func (*Alert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{59}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Alert) GetLabels() map[string]string {
@@ -4437,7 +4575,7 @@ type TargetsRequest struct {
 
 func (x *TargetsRequest) Reset() {
 	*x = TargetsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4449,7 +4587,7 @@ func (x *TargetsRequest) String() string {
 func (*TargetsRequest) ProtoMessage() {}
 
 func (x *TargetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4462,7 +4600,7 @@ func (x *TargetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetsRequest.ProtoReflect.Descriptor instead.
 func (*TargetsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{60}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{62}
 }
 
 // TargetsResponse is target.Report.
@@ -4477,7 +4615,7 @@ type TargetsResponse struct {
 
 func (x *TargetsResponse) Reset() {
 	*x = TargetsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4489,7 +4627,7 @@ func (x *TargetsResponse) String() string {
 func (*TargetsResponse) ProtoMessage() {}
 
 func (x *TargetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4502,7 +4640,7 @@ func (x *TargetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetsResponse.ProtoReflect.Descriptor instead.
 func (*TargetsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{61}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TargetsResponse) GetActive() []*Target {
@@ -4548,7 +4686,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4560,7 +4698,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4573,7 +4711,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{62}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Target) GetJob() string {
@@ -4677,7 +4815,7 @@ type DroppedTarget struct {
 
 func (x *DroppedTarget) Reset() {
 	*x = DroppedTarget{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4689,7 +4827,7 @@ func (x *DroppedTarget) String() string {
 func (*DroppedTarget) ProtoMessage() {}
 
 func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4702,7 +4840,7 @@ func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedTarget.ProtoReflect.Descriptor instead.
 func (*DroppedTarget) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{63}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DroppedTarget) GetJob() string {
@@ -4728,7 +4866,7 @@ type OwnershipRequest struct {
 
 func (x *OwnershipRequest) Reset() {
 	*x = OwnershipRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4740,7 +4878,7 @@ func (x *OwnershipRequest) String() string {
 func (*OwnershipRequest) ProtoMessage() {}
 
 func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4753,7 +4891,7 @@ func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
 func (*OwnershipRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{64}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *OwnershipRequest) GetKnown() []uint64 {
@@ -4772,7 +4910,7 @@ type OwnershipResponse struct {
 
 func (x *OwnershipResponse) Reset() {
 	*x = OwnershipResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4784,7 +4922,7 @@ func (x *OwnershipResponse) String() string {
 func (*OwnershipResponse) ProtoMessage() {}
 
 func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4797,7 +4935,7 @@ func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
 func (*OwnershipResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{65}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *OwnershipResponse) GetReports() []*OwnershipReport {
@@ -4840,7 +4978,7 @@ type OwnershipReport struct {
 
 func (x *OwnershipReport) Reset() {
 	*x = OwnershipReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4852,7 +4990,7 @@ func (x *OwnershipReport) String() string {
 func (*OwnershipReport) ProtoMessage() {}
 
 func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4865,7 +5003,7 @@ func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipReport.ProtoReflect.Descriptor instead.
 func (*OwnershipReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *OwnershipReport) GetNode() string {
@@ -5048,7 +5186,7 @@ type ConfigFailure struct {
 
 func (x *ConfigFailure) Reset() {
 	*x = ConfigFailure{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5060,7 +5198,7 @@ func (x *ConfigFailure) String() string {
 func (*ConfigFailure) ProtoMessage() {}
 
 func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5073,7 +5211,7 @@ func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigFailure.ProtoReflect.Descriptor instead.
 func (*ConfigFailure) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ConfigFailure) GetPart() string {
@@ -5106,7 +5244,7 @@ type TaskIDs struct {
 
 func (x *TaskIDs) Reset() {
 	*x = TaskIDs{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5118,7 +5256,7 @@ func (x *TaskIDs) String() string {
 func (*TaskIDs) ProtoMessage() {}
 
 func (x *TaskIDs) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5131,7 +5269,7 @@ func (x *TaskIDs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskIDs.ProtoReflect.Descriptor instead.
 func (*TaskIDs) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *TaskIDs) GetIds() []uint64 {
@@ -5153,7 +5291,7 @@ type TestAlertRequest struct {
 
 func (x *TestAlertRequest) Reset() {
 	*x = TestAlertRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5165,7 +5303,7 @@ func (x *TestAlertRequest) String() string {
 func (*TestAlertRequest) ProtoMessage() {}
 
 func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5178,7 +5316,7 @@ func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertRequest.ProtoReflect.Descriptor instead.
 func (*TestAlertRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *TestAlertRequest) GetSkipDirect() bool {
@@ -5211,7 +5349,7 @@ type TestAlertResponse struct {
 
 func (x *TestAlertResponse) Reset() {
 	*x = TestAlertResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5223,7 +5361,7 @@ func (x *TestAlertResponse) String() string {
 func (*TestAlertResponse) ProtoMessage() {}
 
 func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5236,7 +5374,7 @@ func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResponse.ProtoReflect.Descriptor instead.
 func (*TestAlertResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *TestAlertResponse) GetResults() []*TestAlertResult {
@@ -5256,7 +5394,7 @@ type TestAlertResult struct {
 
 func (x *TestAlertResult) Reset() {
 	*x = TestAlertResult{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5268,7 +5406,7 @@ func (x *TestAlertResult) String() string {
 func (*TestAlertResult) ProtoMessage() {}
 
 func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5281,7 +5419,7 @@ func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResult.ProtoReflect.Descriptor instead.
 func (*TestAlertResult) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *TestAlertResult) GetReceiver() string {
@@ -5306,7 +5444,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5318,7 +5456,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5331,7 +5469,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
 }
 
 type MetricsResponse struct {
@@ -5343,7 +5481,7 @@ type MetricsResponse struct {
 
 func (x *MetricsResponse) Reset() {
 	*x = MetricsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5355,7 +5493,7 @@ func (x *MetricsResponse) String() string {
 func (*MetricsResponse) ProtoMessage() {}
 
 func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5368,7 +5506,7 @@ func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsResponse.ProtoReflect.Descriptor instead.
 func (*MetricsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *MetricsResponse) GetText() []byte {
@@ -5387,7 +5525,7 @@ type AlertsRequest struct {
 
 func (x *AlertsRequest) Reset() {
 	*x = AlertsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5399,7 +5537,7 @@ func (x *AlertsRequest) String() string {
 func (*AlertsRequest) ProtoMessage() {}
 
 func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5412,7 +5550,7 @@ func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsRequest.ProtoReflect.Descriptor instead.
 func (*AlertsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AlertsRequest) GetKnown() []uint64 {
@@ -5431,7 +5569,7 @@ type AlertsResponse struct {
 
 func (x *AlertsResponse) Reset() {
 	*x = AlertsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5443,7 +5581,7 @@ func (x *AlertsResponse) String() string {
 func (*AlertsResponse) ProtoMessage() {}
 
 func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5456,7 +5594,7 @@ func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsResponse.ProtoReflect.Descriptor instead.
 func (*AlertsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AlertsResponse) GetSnapshots() []*AlertSnapshot {
@@ -5480,7 +5618,7 @@ type AlertSnapshot struct {
 
 func (x *AlertSnapshot) Reset() {
 	*x = AlertSnapshot{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5492,7 +5630,7 @@ func (x *AlertSnapshot) String() string {
 func (*AlertSnapshot) ProtoMessage() {}
 
 func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5505,7 +5643,7 @@ func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertSnapshot.ProtoReflect.Descriptor instead.
 func (*AlertSnapshot) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *AlertSnapshot) GetSource() uint64 {
@@ -5559,7 +5697,7 @@ type RoutedAlert struct {
 
 func (x *RoutedAlert) Reset() {
 	*x = RoutedAlert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5571,7 +5709,7 @@ func (x *RoutedAlert) String() string {
 func (*RoutedAlert) ProtoMessage() {}
 
 func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5584,7 +5722,7 @@ func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutedAlert.ProtoReflect.Descriptor instead.
 func (*RoutedAlert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RoutedAlert) GetLabels() map[string]string {
@@ -5785,7 +5923,16 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x12=\n" +
 	"\tselectors\x18\x02 \x03(\v2\x1f.raftmetrics.worker.v1.SelectorR\tselectors\x12\x1d\n" +
 	"\n" +
-	"inline_max\x18\x03 \x01(\rR\tinlineMax\"N\n" +
+	"inline_max\x18\x03 \x01(\rR\tinlineMax\"\xcf\x01\n" +
+	"\x0fPlanPageRequest\x12/\n" +
+	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x12;\n" +
+	"\bselector\x18\x02 \x01(\v2\x1f.raftmetrics.worker.v1.SelectorR\bselector\x12\x18\n" +
+	"\asamples\x18\x03 \x01(\x03R\asamples\x12\x16\n" +
+	"\x06series\x18\x04 \x01(\x03R\x06series\x12\x1c\n" +
+	"\tunordered\x18\x05 \x01(\bR\tunordered\">\n" +
+	"\x10PlanPageResponse\x12\x10\n" +
+	"\x03end\x18\x01 \x01(\x12R\x03end\x12\x18\n" +
+	"\acrowded\x18\x02 \x01(\bR\acrowded\"N\n" +
 	"\x0fSamplesResponse\x12;\n" +
 	"\x06series\x18\x01 \x03(\v2#.raftmetrics.worker.v1.SampleSeriesR\x06series\"\xf2\x01\n" +
 	"\fSampleSeries\x12\x1a\n" +
@@ -5817,14 +5964,15 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\awithout\x18\b \x01(\bR\awithout\x12\x1c\n" +
 	"\tparameter\x18\t \x01(\x01R\tparameter\"J\n" +
 	"\rSweepResponse\x129\n" +
-	"\x06tables\x18\x01 \x03(\v2!.raftmetrics.worker.v1.SweepTableR\x06tables\"\xbd\x01\n" +
+	"\x06tables\x18\x01 \x03(\v2!.raftmetrics.worker.v1.SweepTableR\x06tables\"\xd7\x01\n" +
 	"\n" +
 	"SweepTable\x12\x18\n" +
 	"\arefused\x18\x01 \x01(\bR\arefused\x129\n" +
 	"\x06groups\x18\x02 \x03(\v2!.raftmetrics.worker.v1.SweepGroupR\x06groups\x12!\n" +
 	"\fsamples_read\x18\x03 \x01(\x04R\vsamplesRead\x12\x1b\n" +
 	"\ttoo_large\x18\x04 \x01(\bR\btooLarge\x12\x1a\n" +
-	"\bmetadata\x18\x05 \x01(\tR\bmetadata\":\n" +
+	"\bmetadata\x18\x05 \x01(\tR\bmetadata\x12\x18\n" +
+	"\acrowded\x18\x06 \x01(\bR\acrowded\":\n" +
 	"\n" +
 	"SweepGroup\x12\x12\n" +
 	"\x04tags\x18\x01 \x03(\tR\x04tags\x12\x18\n" +
@@ -6164,10 +6312,11 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14OUTCOME_NOT_PROPOSED\x10\x01\x12\x15\n" +
-	"\x11OUTCOME_AMBIGUOUS\x10\x022\xa7\x0e\n" +
+	"\x11OUTCOME_AMBIGUOUS\x10\x022\x84\x0f\n" +
 	"\x06Worker\x12[\n" +
 	"\bPartials\x12&.raftmetrics.worker.v1.PartialsRequest\x1a'.raftmetrics.worker.v1.PartialsResponse\x12Z\n" +
-	"\aSamples\x12%.raftmetrics.worker.v1.SamplesRequest\x1a&.raftmetrics.worker.v1.SamplesResponse0\x01\x12R\n" +
+	"\aSamples\x12%.raftmetrics.worker.v1.SamplesRequest\x1a&.raftmetrics.worker.v1.SamplesResponse0\x01\x12[\n" +
+	"\bPlanPage\x12&.raftmetrics.worker.v1.PlanPageRequest\x1a'.raftmetrics.worker.v1.PlanPageResponse\x12R\n" +
 	"\x05Sweep\x12#.raftmetrics.worker.v1.SweepRequest\x1a$.raftmetrics.worker.v1.SweepResponse\x12U\n" +
 	"\x06Latest\x12$.raftmetrics.worker.v1.LatestRequest\x1a%.raftmetrics.worker.v1.LatestResponse\x12a\n" +
 	"\n" +
@@ -6201,7 +6350,7 @@ func file_adapters_rpc_workerpb_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 92)
+var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
 var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(Outcome)(0),                 // 0: raftmetrics.worker.v1.Outcome
 	(*Fault)(nil),                // 1: raftmetrics.worker.v1.Fault
@@ -6223,79 +6372,81 @@ var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(*Details)(nil),              // 17: raftmetrics.worker.v1.Details
 	(*Selector)(nil),             // 18: raftmetrics.worker.v1.Selector
 	(*SamplesRequest)(nil),       // 19: raftmetrics.worker.v1.SamplesRequest
-	(*SamplesResponse)(nil),      // 20: raftmetrics.worker.v1.SamplesResponse
-	(*SampleSeries)(nil),         // 21: raftmetrics.worker.v1.SampleSeries
-	(*SampleColumn)(nil),         // 22: raftmetrics.worker.v1.SampleColumn
-	(*SweepRequest)(nil),         // 23: raftmetrics.worker.v1.SweepRequest
-	(*SweepPart)(nil),            // 24: raftmetrics.worker.v1.SweepPart
-	(*SweepResponse)(nil),        // 25: raftmetrics.worker.v1.SweepResponse
-	(*SweepTable)(nil),           // 26: raftmetrics.worker.v1.SweepTable
-	(*SweepGroup)(nil),           // 27: raftmetrics.worker.v1.SweepGroup
-	(*ListSeriesRequest)(nil),    // 28: raftmetrics.worker.v1.ListSeriesRequest
-	(*ListSeriesResponse)(nil),   // 29: raftmetrics.worker.v1.ListSeriesResponse
-	(*LatestRequest)(nil),        // 30: raftmetrics.worker.v1.LatestRequest
-	(*LatestResponse)(nil),       // 31: raftmetrics.worker.v1.LatestResponse
-	(*Sample)(nil),               // 32: raftmetrics.worker.v1.Sample
-	(*ShardStatus)(nil),          // 33: raftmetrics.worker.v1.ShardStatus
-	(*ReportRequest)(nil),        // 34: raftmetrics.worker.v1.ReportRequest
-	(*Relocation)(nil),           // 35: raftmetrics.worker.v1.Relocation
-	(*CorruptReplica)(nil),       // 36: raftmetrics.worker.v1.CorruptReplica
-	(*SettledGroup)(nil),         // 37: raftmetrics.worker.v1.SettledGroup
-	(*ReportResponse)(nil),       // 38: raftmetrics.worker.v1.ReportResponse
-	(*ProposeMetaRequest)(nil),   // 39: raftmetrics.worker.v1.ProposeMetaRequest
-	(*ProposeMetaResponse)(nil),  // 40: raftmetrics.worker.v1.ProposeMetaResponse
-	(*ReportsRequest)(nil),       // 41: raftmetrics.worker.v1.ReportsRequest
-	(*ReportsResponse)(nil),      // 42: raftmetrics.worker.v1.ReportsResponse
-	(*HeardReport)(nil),          // 43: raftmetrics.worker.v1.HeardReport
-	(*ShardsRequest)(nil),        // 44: raftmetrics.worker.v1.ShardsRequest
-	(*ShardsResponse)(nil),       // 45: raftmetrics.worker.v1.ShardsResponse
-	(*FlushRequest)(nil),         // 46: raftmetrics.worker.v1.FlushRequest
-	(*FlushResponse)(nil),        // 47: raftmetrics.worker.v1.FlushResponse
-	(*DigestRequest)(nil),        // 48: raftmetrics.worker.v1.DigestRequest
-	(*DigestResponse)(nil),       // 49: raftmetrics.worker.v1.DigestResponse
-	(*QueriesRequest)(nil),       // 50: raftmetrics.worker.v1.QueriesRequest
-	(*QueriesResponse)(nil),      // 51: raftmetrics.worker.v1.QueriesResponse
-	(*WatchedQuery)(nil),         // 52: raftmetrics.worker.v1.WatchedQuery
-	(*QueryTotal)(nil),           // 53: raftmetrics.worker.v1.QueryTotal
-	(*EndQueryRequest)(nil),      // 54: raftmetrics.worker.v1.EndQueryRequest
-	(*EndQueryResponse)(nil),     // 55: raftmetrics.worker.v1.EndQueryResponse
-	(*RulesRequest)(nil),         // 56: raftmetrics.worker.v1.RulesRequest
-	(*RulesResponse)(nil),        // 57: raftmetrics.worker.v1.RulesResponse
-	(*RuleGroup)(nil),            // 58: raftmetrics.worker.v1.RuleGroup
-	(*Rule)(nil),                 // 59: raftmetrics.worker.v1.Rule
-	(*Alert)(nil),                // 60: raftmetrics.worker.v1.Alert
-	(*TargetsRequest)(nil),       // 61: raftmetrics.worker.v1.TargetsRequest
-	(*TargetsResponse)(nil),      // 62: raftmetrics.worker.v1.TargetsResponse
-	(*Target)(nil),               // 63: raftmetrics.worker.v1.Target
-	(*DroppedTarget)(nil),        // 64: raftmetrics.worker.v1.DroppedTarget
-	(*OwnershipRequest)(nil),     // 65: raftmetrics.worker.v1.OwnershipRequest
-	(*OwnershipResponse)(nil),    // 66: raftmetrics.worker.v1.OwnershipResponse
-	(*OwnershipReport)(nil),      // 67: raftmetrics.worker.v1.OwnershipReport
-	(*ConfigFailure)(nil),        // 68: raftmetrics.worker.v1.ConfigFailure
-	(*TaskIDs)(nil),              // 69: raftmetrics.worker.v1.TaskIDs
-	(*TestAlertRequest)(nil),     // 70: raftmetrics.worker.v1.TestAlertRequest
-	(*TestAlertResponse)(nil),    // 71: raftmetrics.worker.v1.TestAlertResponse
-	(*TestAlertResult)(nil),      // 72: raftmetrics.worker.v1.TestAlertResult
-	(*MetricsRequest)(nil),       // 73: raftmetrics.worker.v1.MetricsRequest
-	(*MetricsResponse)(nil),      // 74: raftmetrics.worker.v1.MetricsResponse
-	(*AlertsRequest)(nil),        // 75: raftmetrics.worker.v1.AlertsRequest
-	(*AlertsResponse)(nil),       // 76: raftmetrics.worker.v1.AlertsResponse
-	(*AlertSnapshot)(nil),        // 77: raftmetrics.worker.v1.AlertSnapshot
-	(*RoutedAlert)(nil),          // 78: raftmetrics.worker.v1.RoutedAlert
-	nil,                          // 79: raftmetrics.worker.v1.Rule.LabelsEntry
-	nil,                          // 80: raftmetrics.worker.v1.Rule.AnnotationsEntry
-	nil,                          // 81: raftmetrics.worker.v1.Alert.LabelsEntry
-	nil,                          // 82: raftmetrics.worker.v1.Alert.AnnotationsEntry
-	nil,                          // 83: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	nil,                          // 84: raftmetrics.worker.v1.Target.LabelsEntry
-	nil,                          // 85: raftmetrics.worker.v1.Target.DiscoveredEntry
-	nil,                          // 86: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	nil,                          // 87: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	nil,                          // 88: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	nil,                          // 89: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	nil,                          // 90: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	nil,                          // 91: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	nil,                          // 92: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	(*PlanPageRequest)(nil),      // 20: raftmetrics.worker.v1.PlanPageRequest
+	(*PlanPageResponse)(nil),     // 21: raftmetrics.worker.v1.PlanPageResponse
+	(*SamplesResponse)(nil),      // 22: raftmetrics.worker.v1.SamplesResponse
+	(*SampleSeries)(nil),         // 23: raftmetrics.worker.v1.SampleSeries
+	(*SampleColumn)(nil),         // 24: raftmetrics.worker.v1.SampleColumn
+	(*SweepRequest)(nil),         // 25: raftmetrics.worker.v1.SweepRequest
+	(*SweepPart)(nil),            // 26: raftmetrics.worker.v1.SweepPart
+	(*SweepResponse)(nil),        // 27: raftmetrics.worker.v1.SweepResponse
+	(*SweepTable)(nil),           // 28: raftmetrics.worker.v1.SweepTable
+	(*SweepGroup)(nil),           // 29: raftmetrics.worker.v1.SweepGroup
+	(*ListSeriesRequest)(nil),    // 30: raftmetrics.worker.v1.ListSeriesRequest
+	(*ListSeriesResponse)(nil),   // 31: raftmetrics.worker.v1.ListSeriesResponse
+	(*LatestRequest)(nil),        // 32: raftmetrics.worker.v1.LatestRequest
+	(*LatestResponse)(nil),       // 33: raftmetrics.worker.v1.LatestResponse
+	(*Sample)(nil),               // 34: raftmetrics.worker.v1.Sample
+	(*ShardStatus)(nil),          // 35: raftmetrics.worker.v1.ShardStatus
+	(*ReportRequest)(nil),        // 36: raftmetrics.worker.v1.ReportRequest
+	(*Relocation)(nil),           // 37: raftmetrics.worker.v1.Relocation
+	(*CorruptReplica)(nil),       // 38: raftmetrics.worker.v1.CorruptReplica
+	(*SettledGroup)(nil),         // 39: raftmetrics.worker.v1.SettledGroup
+	(*ReportResponse)(nil),       // 40: raftmetrics.worker.v1.ReportResponse
+	(*ProposeMetaRequest)(nil),   // 41: raftmetrics.worker.v1.ProposeMetaRequest
+	(*ProposeMetaResponse)(nil),  // 42: raftmetrics.worker.v1.ProposeMetaResponse
+	(*ReportsRequest)(nil),       // 43: raftmetrics.worker.v1.ReportsRequest
+	(*ReportsResponse)(nil),      // 44: raftmetrics.worker.v1.ReportsResponse
+	(*HeardReport)(nil),          // 45: raftmetrics.worker.v1.HeardReport
+	(*ShardsRequest)(nil),        // 46: raftmetrics.worker.v1.ShardsRequest
+	(*ShardsResponse)(nil),       // 47: raftmetrics.worker.v1.ShardsResponse
+	(*FlushRequest)(nil),         // 48: raftmetrics.worker.v1.FlushRequest
+	(*FlushResponse)(nil),        // 49: raftmetrics.worker.v1.FlushResponse
+	(*DigestRequest)(nil),        // 50: raftmetrics.worker.v1.DigestRequest
+	(*DigestResponse)(nil),       // 51: raftmetrics.worker.v1.DigestResponse
+	(*QueriesRequest)(nil),       // 52: raftmetrics.worker.v1.QueriesRequest
+	(*QueriesResponse)(nil),      // 53: raftmetrics.worker.v1.QueriesResponse
+	(*WatchedQuery)(nil),         // 54: raftmetrics.worker.v1.WatchedQuery
+	(*QueryTotal)(nil),           // 55: raftmetrics.worker.v1.QueryTotal
+	(*EndQueryRequest)(nil),      // 56: raftmetrics.worker.v1.EndQueryRequest
+	(*EndQueryResponse)(nil),     // 57: raftmetrics.worker.v1.EndQueryResponse
+	(*RulesRequest)(nil),         // 58: raftmetrics.worker.v1.RulesRequest
+	(*RulesResponse)(nil),        // 59: raftmetrics.worker.v1.RulesResponse
+	(*RuleGroup)(nil),            // 60: raftmetrics.worker.v1.RuleGroup
+	(*Rule)(nil),                 // 61: raftmetrics.worker.v1.Rule
+	(*Alert)(nil),                // 62: raftmetrics.worker.v1.Alert
+	(*TargetsRequest)(nil),       // 63: raftmetrics.worker.v1.TargetsRequest
+	(*TargetsResponse)(nil),      // 64: raftmetrics.worker.v1.TargetsResponse
+	(*Target)(nil),               // 65: raftmetrics.worker.v1.Target
+	(*DroppedTarget)(nil),        // 66: raftmetrics.worker.v1.DroppedTarget
+	(*OwnershipRequest)(nil),     // 67: raftmetrics.worker.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),    // 68: raftmetrics.worker.v1.OwnershipResponse
+	(*OwnershipReport)(nil),      // 69: raftmetrics.worker.v1.OwnershipReport
+	(*ConfigFailure)(nil),        // 70: raftmetrics.worker.v1.ConfigFailure
+	(*TaskIDs)(nil),              // 71: raftmetrics.worker.v1.TaskIDs
+	(*TestAlertRequest)(nil),     // 72: raftmetrics.worker.v1.TestAlertRequest
+	(*TestAlertResponse)(nil),    // 73: raftmetrics.worker.v1.TestAlertResponse
+	(*TestAlertResult)(nil),      // 74: raftmetrics.worker.v1.TestAlertResult
+	(*MetricsRequest)(nil),       // 75: raftmetrics.worker.v1.MetricsRequest
+	(*MetricsResponse)(nil),      // 76: raftmetrics.worker.v1.MetricsResponse
+	(*AlertsRequest)(nil),        // 77: raftmetrics.worker.v1.AlertsRequest
+	(*AlertsResponse)(nil),       // 78: raftmetrics.worker.v1.AlertsResponse
+	(*AlertSnapshot)(nil),        // 79: raftmetrics.worker.v1.AlertSnapshot
+	(*RoutedAlert)(nil),          // 80: raftmetrics.worker.v1.RoutedAlert
+	nil,                          // 81: raftmetrics.worker.v1.Rule.LabelsEntry
+	nil,                          // 82: raftmetrics.worker.v1.Rule.AnnotationsEntry
+	nil,                          // 83: raftmetrics.worker.v1.Alert.LabelsEntry
+	nil,                          // 84: raftmetrics.worker.v1.Alert.AnnotationsEntry
+	nil,                          // 85: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	nil,                          // 86: raftmetrics.worker.v1.Target.LabelsEntry
+	nil,                          // 87: raftmetrics.worker.v1.Target.DiscoveredEntry
+	nil,                          // 88: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	nil,                          // 89: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	nil,                          // 90: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	nil,                          // 91: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	nil,                          // 92: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	nil,                          // 93: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	nil,                          // 94: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
 }
 var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	2,  // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
@@ -6317,100 +6468,104 @@ var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	9,  // 16: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
 	3,  // 17: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
 	18, // 18: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
-	21, // 19: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
-	22, // 20: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
-	3,  // 21: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
-	24, // 22: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
-	9,  // 23: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	26, // 24: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
-	27, // 25: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
-	3,  // 26: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,  // 27: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	9,  // 28: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
-	3,  // 29: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,  // 30: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	32, // 31: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
-	37, // 32: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
-	33, // 33: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	36, // 34: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
-	35, // 35: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
-	43, // 36: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
-	33, // 37: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	33, // 38: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	52, // 39: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
-	52, // 40: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
-	53, // 41: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
-	58, // 42: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
-	59, // 43: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	79, // 44: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	80, // 45: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
-	60, // 46: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	81, // 47: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	82, // 48: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
-	63, // 49: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
-	64, // 50: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	83, // 51: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	84, // 52: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	85, // 53: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	86, // 54: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	67, // 55: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	87, // 56: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	69, // 57: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	88, // 58: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	68, // 59: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
-	89, // 60: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	72, // 61: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
-	1,  // 62: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	77, // 63: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
-	78, // 64: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
-	90, // 65: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	91, // 66: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	92, // 67: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
-	13, // 68: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	19, // 69: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	23, // 70: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	30, // 71: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	28, // 72: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	34, // 73: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	39, // 74: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	41, // 75: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	44, // 76: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	46, // 77: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	48, // 78: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	50, // 79: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	6,  // 80: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
-	54, // 81: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	56, // 82: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	61, // 83: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	73, // 84: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	65, // 85: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	70, // 86: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	75, // 87: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
-	14, // 88: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	20, // 89: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	25, // 90: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	31, // 91: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	29, // 92: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	38, // 93: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	40, // 94: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	42, // 95: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	45, // 96: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	47, // 97: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	49, // 98: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	51, // 99: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	7,  // 100: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
-	55, // 101: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	57, // 102: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	62, // 103: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	74, // 104: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	66, // 105: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	71, // 106: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	76, // 107: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
-	88, // [88:108] is the sub-list for method output_type
-	68, // [68:88] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	3,  // 19: raftmetrics.worker.v1.PlanPageRequest.read:type_name -> raftmetrics.worker.v1.Read
+	18, // 20: raftmetrics.worker.v1.PlanPageRequest.selector:type_name -> raftmetrics.worker.v1.Selector
+	23, // 21: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
+	24, // 22: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
+	3,  // 23: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
+	26, // 24: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
+	9,  // 25: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	28, // 26: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
+	29, // 27: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
+	3,  // 28: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,  // 29: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	9,  // 30: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
+	3,  // 31: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,  // 32: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	34, // 33: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
+	39, // 34: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
+	35, // 35: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	38, // 36: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
+	37, // 37: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
+	45, // 38: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
+	35, // 39: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	35, // 40: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	54, // 41: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
+	54, // 42: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
+	55, // 43: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
+	60, // 44: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
+	61, // 45: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
+	81, // 46: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	82, // 47: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	62, // 48: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
+	83, // 49: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	84, // 50: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	65, // 51: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
+	66, // 52: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
+	85, // 53: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	86, // 54: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	87, // 55: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	88, // 56: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	69, // 57: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
+	89, // 58: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	71, // 59: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
+	90, // 60: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	70, // 61: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
+	91, // 62: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	74, // 63: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,  // 64: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	79, // 65: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
+	80, // 66: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
+	92, // 67: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	93, // 68: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	94, // 69: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	13, // 70: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	19, // 71: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	20, // 72: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
+	25, // 73: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	32, // 74: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	30, // 75: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	36, // 76: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	41, // 77: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	43, // 78: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	46, // 79: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	48, // 80: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	50, // 81: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	52, // 82: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	6,  // 83: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
+	56, // 84: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	58, // 85: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	63, // 86: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	75, // 87: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	67, // 88: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	72, // 89: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	77, // 90: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	14, // 91: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	22, // 92: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	21, // 93: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
+	27, // 94: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	33, // 95: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	31, // 96: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	40, // 97: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	42, // 98: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	44, // 99: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	47, // 100: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	49, // 101: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	51, // 102: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	53, // 103: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	7,  // 104: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
+	57, // 105: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	59, // 106: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	64, // 107: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	76, // 108: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	68, // 109: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	73, // 110: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	78, // 111: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	91, // [91:112] is the sub-list for method output_type
+	70, // [70:91] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }
@@ -6420,15 +6575,15 @@ func file_adapters_rpc_workerpb_worker_proto_init() {
 	}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[2].OneofWrappers = []any{}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[7].OneofWrappers = []any{}
-	file_adapters_rpc_workerpb_worker_proto_msgTypes[33].OneofWrappers = []any{}
-	file_adapters_rpc_workerpb_worker_proto_msgTypes[42].OneofWrappers = []any{}
+	file_adapters_rpc_workerpb_worker_proto_msgTypes[35].OneofWrappers = []any{}
+	file_adapters_rpc_workerpb_worker_proto_msgTypes[44].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_rpc_workerpb_worker_proto_rawDesc), len(file_adapters_rpc_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   92,
+			NumMessages:   94,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

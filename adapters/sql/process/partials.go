@@ -82,8 +82,7 @@ func queryOf(a *wire.Aggregate) (query aggregate.Request, err error) {
 	if err != nil {
 		return query, err
 	}
-	// Setting a limit allows more groups than an HTTP API response has. The query fails rather than truncating them.
-	query = aggregate.Request{Aggregations: []aggregate.Aggregation{aggregate.Min}, Limit: aggregate.GroupsComputedMax}
+	query = aggregate.Request{Aggregations: []aggregate.Aggregation{aggregate.Min}}
 	for _, m := range a.Measures {
 		f, known := aggregations[m]
 		if !known {

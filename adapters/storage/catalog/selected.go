@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Selected holds the evicted series that one query has selected, interned like those of a catalog. Add them all, then
+// Selected holds a batch of evicted series for one query, interned like those of a catalog. Add them all, then
 // call Finish; from then on it is immutable.
 type Selected struct {
 	parts  *Catalog // only its names, tags and tag sets are used
@@ -23,11 +25,15 @@ type selectedSeries struct {
 const selectedBytes = 56
 
 // NewSelected returns an empty selection.
-func NewSelected() *Selected { return &Selected{parts: New(0)} }
+func NewSelected() *Selected {
+	s := &Selected{parts: New(0)}
+	s.parts.arena.disabled = true // The few strings that a result keeps would keep the blocks of all batches.
+	return s
+}
 
-// Add adds a series.
-func (s *Selected) Add(row Row) error {
-	e, err := s.parts.internKey(row.Key)
+// Add adds a series with those of its tags that the query needs.
+func (s *Selected) Add(row Row, name metric.Metric, tags []metric.Tag) error {
+	e, err := s.parts.internParts(name.String(), tags)
 	if err != nil {
 		return fmt.Errorf("series %d: %w", row.ID, err)
 	}

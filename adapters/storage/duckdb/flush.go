@@ -83,6 +83,9 @@ func (r *replica) write(
 	}, func(commit func() error) error {
 		// Compaction may already have removed deleted samples from the file, but not from the cache.
 		if !done.Erased && len(memtable.Erasures(frozen)) == 0 {
+			if len(memtable.Reopened(frozen)) > 0 { // Their rows leave the index, in which a query may expect them.
+				return r.guard.rearrange(ctx, commit)
+			}
 			return commit()
 		}
 		r.released.Store(false)

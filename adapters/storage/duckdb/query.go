@@ -53,6 +53,16 @@ func (s *Store) Pushdown(
 	return result, err
 }
 
+// PlanPage implements outbound.ShardReader.
+func (s *Store) PlanPage(ctx context.Context, shards []shard.ID, q rawdata.PageQuery) (p rawdata.PagePlan, err error) {
+	err = s.withRetries(ctx, shards, nil,
+		func(running context.Context, open []read.Shard, _ aggregate.MemoryBudget, _ read.Attempt) (err error) {
+			p, err = read.PlanPage(running, open, q)
+			return err
+		})
+	return p, err
+}
+
 // withRetries calls run with the open shards in ascending order, and retries if a file was replaced or rows were
 // removed in the meantime. Failed attempts release all their memory.
 func (s *Store) withRetries(

@@ -323,7 +323,7 @@ func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Que
 		if err != nil {
 			return aggregate.Table{}, err
 		}
-		v, err := r.table.View(ctx, q)
+		v, err := r.table.View(ctx, q, memtable.Needs{})
 		if err == nil {
 			err = r.table.FindLeads(ctx, v, nil)
 		}
@@ -365,7 +365,7 @@ func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Qu
 			if err != nil {
 				return nil, err
 			}
-			view, err := table.ViewOf(ctx, query, selector.Keys)
+			view, err := table.View(ctx, query, memtable.Needs{Keys: selector.Keys})
 			if err != nil {
 				return nil, fmt.Errorf("read shard %d: %w", id, err)
 			}
@@ -377,6 +377,11 @@ func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Qu
 		}
 	}
 	return result, nil
+}
+
+// PlanPage implements outbound.ShardReader. Without files, a read that defers series costs no more than an estimate.
+func (*Store) PlanPage(context.Context, []shard.ID, rawdata.PageQuery) (rawdata.PagePlan, error) {
+	return rawdata.OnePage, nil
 }
 
 // Latest implements outbound.ShardReader.

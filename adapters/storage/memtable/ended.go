@@ -61,6 +61,7 @@ func (t *Table) evict() {
 	if removal == nil {
 		return
 	}
+	t.withTagKeys(func() { t.addTagKeys(removal) })
 	if t.keys != nil {
 		var key []byte
 		list := t.mu.catalog.Series()

@@ -2,13 +2,13 @@ package memtable
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -33,6 +33,7 @@ type EndedFilter struct {
 	FirstTo          int64
 	Keys             []string // unless empty, the only keys
 	Contains         []string // substrings of the key
+	Nth              int      // unless 0, only the row that has so many before it in the order of Last
 	WithKeys         bool     // otherwise Row.Key may be empty
 	ForWrite         bool     // the shard's writes wait for the result
 }
@@ -115,15 +116,18 @@ func (e *evictedState) has(row *catalog.Row) bool {
 	return !hides(hidden, row.ID, row.Last)
 }
 
-// scan calls use for the evicted series of state that filter selects.
+// errEnough ends a scan early, and is not returned by it.
+var errEnough = errors.New("no more rows are needed")
+
+// scan calls use for the evicted series of state that filter selects, or for all such rows if state is nil.
 func (t *Table) scan(ctx context.Context, state *evictedState, filter EndedFilter, use func(catalog.Row) error) error {
 	err := t.ended.Scan(ctx, filter, func(row catalog.Row) error {
-		if !state.has(&row) {
+		if state != nil && !state.has(&row) {
 			return nil
 		}
 		return use(row)
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, errEnough) {
 		return fmt.Errorf("read ended series: %w", err)
 	}
 	return nil
@@ -156,63 +160,6 @@ func (t *Table) scanMatching(ctx context.Context, state *evictedState, filter En
 			return nil
 		}
 		return use(row, tags)
-	})
-}
-
-// selectAll is selectSeries for a query, with the evicted series that may have samples in its range. Unless keys is
-// empty, it selects only series with one of them. The index is read before the catalog, so that a series that returns
-// in between is found.
-func (t *Table) selectAll(ctx context.Context, q aggregate.Query, keys []string) (selection, error) {
-	var read *evictedState // from which selected was found
-	var selected *catalog.Selected
-	var ids []catalog.SeriesID
-	for range evictedAttemptsMax {
-		s, err := t.selectSeries(ctx, q.Metric(), q.Matchers())
-		if err != nil {
-			return selection{}, err
-		}
-		if len(keys) > 0 {
-			s.ids = t.withKeys(s.ids, keys)
-		}
-		switch {
-		case !s.evicted.Reaches(int64(q.Range().From())):
-			return s, nil
-		case read.isOf(&s):
-			if len(ids) > 0 {
-				s.ids, s.all = catalog.Union(s.ids, ids), catalog.Union(s.all, ids)
-				s.selected, s.list = selected, s.list.With(selected)
-			}
-			return s, nil
-		}
-		read = t.evictedStateOfLocked(&s)
-		t.mu.RUnlock()
-		if selected, err = t.selectEvicted(ctx, read, q, keys); err != nil {
-			return selection{}, err
-		}
-		ids = selected.Finish()
-	}
-	return selection{}, errEvicting
-}
-
-// chargeBytes is the step in which selected series are charged to their query.
-const chargeBytes = 64 << 10
-
-// selectEvicted returns the evicted part of selectAll. Its memory is charged to the query.
-func (t *Table) selectEvicted(
-	ctx context.Context, state *evictedState, q aggregate.Query, keys []string,
-) (*catalog.Selected, error) {
-	filter := state.filter()
-	filter.LastFrom, filter.FirstTo, filter.Keys = int64(q.Range().From()), int64(q.Range().To()), keys
-	selected, charged := catalog.NewSelected(), int64(0)
-	return selected, t.scanMatching(ctx, state, filter, q.Matchers(), func(row catalog.Row, _ []metric.Tag) error {
-		if err := selected.Add(row); err != nil {
-			return errIndex(err)
-		}
-		if more := selected.Bytes() - charged; more >= chargeBytes && q.MemoryBudget() != nil {
-			charged += more
-			return q.MemoryBudget().Take(more)
-		}
-		return nil
 	})
 }
 

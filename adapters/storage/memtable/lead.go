@@ -86,10 +86,13 @@ func (t *Table) viewBefore(ctx context.Context, v *View) (*View, error) {
 		return nil, err
 	}
 	defer t.mu.RUnlock()
-	if s.evicted.Count > 0 {
+	if v.isBatch {
+		s.ids, s.all = v.ids, v.ids
+	} else if s.evicted.Count > 0 {
 		s.ids, s.all = catalog.Union(s.ids, v.ids), catalog.Union(s.all, v.ids)
 	}
 	past := t.viewLocked(v.query.Earlier(), s)
+	past.isBatch = v.isBatch
 	// A day that is being loaded from the archive may still lack its newest samples.
 	past.from = max(past.from, int64(t.mu.retention.Boundary().Of(v.query.Metric()).Dropped))
 	return past, nil

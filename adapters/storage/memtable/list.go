@@ -124,6 +124,7 @@ type lister struct {
 	listing   metric.Listing
 	items     *items
 	visited   catalog.VisitedTags // for listings of tags
+	tagKeys   []string            // unless nil, all that the evicted series can add
 	undecided []catalog.SeriesID  // see isListedLocked
 }
 

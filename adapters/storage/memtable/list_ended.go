@@ -45,8 +45,13 @@ func (r *lister) addEvicted(ctx context.Context) error {
 		filter.Metrics = slices.Collect(maps.Keys(metrics))
 	}
 	if l.Kind() == metric.ListTagValues {
-		withoutValue := metric.AppendTag(nil, metric.Tag{Key: l.Key()})
-		filter.Contains = []string{string(withoutValue[:len(withoutValue)-1])}
+		filter.Contains = []string{startOfTag(l.Key())}
+	}
+	if l.Kind() == metric.ListTagKeys && len(metrics) == 1 {
+		state.metric = filter.Metrics[0]
+		if done, err := r.addKnownKeys(ctx, state, metrics[state.metric]); done || err != nil {
+			return err
+		}
 	}
 	postponed, err := r.addRows(ctx, state, filter, metrics)
 	for i := 0; i < len(postponed) && err == nil; i++ {
@@ -54,6 +59,26 @@ func (r *lister) addEvicted(ctx context.Context) error {
 		_, err = r.addRows(ctx, state, filter, metrics)
 	}
 	return err
+}
+
+// startOfTag returns what the key of a series contains if it has a tag with this key.
+func startOfTag(key string) string {
+	withoutValue := metric.AppendTag(nil, metric.Tag{Key: key})
+	return string(withoutValue[:len(withoutValue)-1])
+}
+
+// addKnownKeys lists the tag keys of one metric's evicted series, unless only some of these count.
+func (r *lister) addKnownKeys(ctx context.Context, state *evictedState, e catalog.Evicted) (done bool, err error) {
+	if l := r.listing; l.Since() != 0 || l.Before() != 0 {
+		return false, nil
+	}
+	if r.tagKeys, err = r.table.evictedTagKeys(ctx, state, e); err != nil || !r.listing.Matchers().IsZero() {
+		return !slices.ContainsFunc(r.tagKeys, r.items.needs), err
+	}
+	for _, key := range r.tagKeys {
+		r.items.addDeduplicated(key)
+	}
+	return true, nil
 }
 
 // addRows adds the items of the evicted series of metrics that filter selects. The history cannot be read during a
@@ -89,6 +114,9 @@ func (r *lister) addRows(
 	} else {
 		err = r.table.scanMatching(ctx, state, filter, l.Matchers(), func(row catalog.Row, tags []metric.Tag) error {
 			add(row, tags)
+			if r.tagKeys != nil && !slices.ContainsFunc(r.tagKeys, r.items.needs) {
+				return errEnough
+			}
 			return nil
 		})
 	}

@@ -4,46 +4,47 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// NewestIn returns the newest samples in q's range of the series that q selects, as far as the catalog has them: a
-// series whose newest sample is before the range has none. rest are the others, ascending: those with later samples,
-// and those that end with a payload, which is several samples.
-func (t *Table) NewestIn(
-	ctx context.Context, q aggregate.Query,
-) (found []rawdata.Series, rest []catalog.SeriesID, err error) {
-	s, err := t.selectAll(ctx, q, nil)
-	if err != nil {
-		return nil, nil, err
-	}
-	from, to := int64(q.Range().From()), int64(q.Range().To())
-	if s.known {
-		from = max(from, t.mu.catalog.Cutoff(s.metric))
-	}
-	ids, times, values := make([]catalog.SeriesID, 0, len(s.ids)), make([]int64, 0, len(s.ids)), make([]float64,
-		0, len(s.ids))
+// newestSample is the newest sample of a series.
+type newestSample struct {
+	Point
+	series catalog.SeriesID
+}
+
+// takeNewestLocked returns the newest samples between two times, as far as they are known: a series whose newest sample
+// is earlier has none. It leaves the others in s: those with later samples, and those that end with a payload, which is
+// several samples.
+func (t *Table) takeNewestLocked(s *selection, from, to int64) []newestSample {
+	found := make([]newestSample, 0, len(s.ids))
+	var rest []catalog.SeriesID
 	for _, id := range s.ids {
-		at, value, ok := t.newestOfLocked(&s, id)
+		at, value, ok := t.newestOfLocked(s, id)
 		switch {
 		case !ok || at < from:
 		case at > to || rawdata.RecordTime(at, value) < at:
 			rest = append(rest, id)
 		default:
-			ids, times, values = append(ids, id), append(times, at), append(values, value)
+			found = append(found, newestSample{Point{At: at, Value: value}, id})
 		}
 	}
-	t.mu.RUnlock()
-	found, columns := make([]rawdata.Series, len(ids)), make([]rawdata.Column, len(ids))
-	for i, id := range ids {
-		columns[i] = rawdata.NewRegularColumn(times[i], 1, values[i:i+1:i+1])
-		found[i].Series = s.list.Series(id)
-		found[i].Columns = columns[i : i+1 : i+1]
+	s.ids = rest
+	return found
+}
+
+// Newest returns the series that Needs.Newest has set apart, each with its newest sample.
+func (v *View) Newest() []rawdata.Series {
+	n := len(v.newest)
+	found, columns, values := make([]rawdata.Series, n), make([]rawdata.Column, n), make([]float64, n)
+	for i, s := range v.newest {
+		values[i] = s.Value
+		columns[i] = rawdata.NewRegularColumn(s.At, 1, values[i:i+1:i+1])
+		found[i] = rawdata.Series{Series: v.list.Series(s.series), Columns: columns[i : i+1 : i+1]}
 	}
-	return found, rest, nil
+	return found
 }
 
 // NewestSince implements outbound.ShardWriter for one shard.

@@ -55,7 +55,7 @@ func TestMatchingDoesNotBlockAppends(t *testing.T) {
 			t.Error("an append waits for a pattern to be matched")
 		}
 	}}
-	v, err := table.View(ctx, q)
+	v, err := table.View(ctx, q, memtable.Needs{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -178,7 +178,7 @@ func TestSeriesRemovedWhileMatching(t *testing.T) {
 			removed = table.RemoveEmpty()
 			mustAppend(t, table, one(`cpu{host="2"}`, memtable.Point{At: 1, Value: 1}))
 		}
-	}}, q)
+	}}, q, memtable.Needs{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,6 +48,10 @@ type Table struct {
 		sync.Mutex
 		index *catalog.TagIndex
 	}
+	tagKeys struct { // locked before mu
+		sync.Mutex
+		of map[catalog.MetricID]*evictedKeys
+	}
 
 	mu struct {
 		sync.RWMutex
@@ -74,6 +78,7 @@ type Table struct {
 func New(durable uint64, seriesMax int) *Table {
 	t := &Table{cutoffNewest: int64(metric.TimestampMin)}
 	t.epoch.Store(epochs.Add(1))
+	t.tagKeys.of = map[catalog.MetricID]*evictedKeys{}
 	t.mu.catalog = catalog.New(seriesMax)
 	t.mu.active = newGeneration(durable + 1)
 	t.mu.durable, t.mu.cut = durable, durable

@@ -53,7 +53,7 @@ func mustQuery(tb testing.TB, spec aggregate.QuerySpec) aggregate.Query {
 
 func viewOf(tb testing.TB, table *memtable.Table, q aggregate.Query) *memtable.View {
 	tb.Helper()
-	v, err := table.View(tb.Context(), q)
+	v, err := table.View(tb.Context(), q, memtable.Needs{})
 	if err != nil {
 		tb.Fatalf("View: %v", err)
 	}

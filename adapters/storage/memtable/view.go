@@ -25,6 +25,10 @@ type View struct {
 	selection
 	parts []part
 	leads map[catalog.SeriesID]Point // see Table.FindLeads
+
+	newest  []newestSample // see Needs.Newest
+	batches *batches       // nil if no evicted series may be selected
+	isBatch bool
 }
 
 // part is one series' samples in one generation: a frozen column, or a copy of an active one.
@@ -47,19 +51,39 @@ type selection struct {
 	selected *catalog.Selected // the evicted series among ids, or nil
 }
 
-// View returns the view for q. If ctx is canceled, it returns the cause.
-func (t *Table) View(ctx context.Context, q aggregate.Query) (*View, error) {
-	return t.ViewOf(ctx, q, nil)
+// Needs says what a view has to hold. The zero value is all that its query selects.
+type Needs struct {
+	Keys []string // unless empty, of the only series
+	// Newest moves the series whose newest sample in the range is known from View.Selected to View.Newest.
+	Newest bool
+	// OnlyFolds lets evicted series lack the tags that View.Fold does not use.
+	OnlyFolds bool
+	// EvictedBytes bounds the evicted series in the view itself, which stay charged to the query. See View.EachBatch.
+	EvictedBytes int64
 }
 
-// ViewOf is View for only those selected series that have one of keys, unless keys is empty.
-func (t *Table) ViewOf(ctx context.Context, q aggregate.Query, keys []string) (*View, error) {
-	selected, err := t.selectAll(ctx, q, keys)
+// View returns the view for q. If ctx is canceled, it returns the cause.
+func (t *Table) View(ctx context.Context, q aggregate.Query, needs Needs) (*View, error) {
+	s, err := t.selectSeries(ctx, q.Metric(), q.Matchers())
 	if err != nil {
 		return nil, err
 	}
-	defer t.mu.RUnlock()
-	return t.viewLocked(q, selected), nil
+	if len(needs.Keys) > 0 {
+		s.ids = t.withKeys(s.ids, needs.Keys)
+	}
+	var newest []newestSample
+	if needs.Newest && s.known {
+		from := max(int64(q.Range().From()), t.mu.catalog.Cutoff(s.metric))
+		newest = t.takeNewestLocked(&s, from, int64(q.Range().To()))
+	}
+	v := t.viewLocked(q, s)
+	v.newest = newest
+	v.batches = t.batchesLocked(v, needs)
+	t.mu.RUnlock()
+	if v.batches == nil {
+		return v, nil
+	}
+	return v, v.takeEvicted(ctx)
 }
 
 // viewLocked returns the view of series that were selected under the same lock.
@@ -207,7 +231,10 @@ func (v *View) Selected() []catalog.SeriesID { return v.ids }
 func (v *View) OfMetric() []catalog.SeriesID { return v.all }
 
 // HasAllSince reports whether OfMetric certainly has every series with samples from a time on.
-func (v *View) HasAllSince(from int64) bool { return !v.evicted.Reaches(from) }
+func (v *View) HasAllSince(from int64) bool { return !v.isBatch && !v.evicted.Reaches(from) }
+
+// IsBatch reports whether the view is one of EachBatch, whose samples are not worth caching.
+func (v *View) IsBatch() bool { return v.isBatch }
 
 // Series returns the catalog's series as of the view. Its methods Series and Tags know all selected ones.
 func (v *View) Series() catalog.List { return v.list }

@@ -1,7 +1,7 @@
 // Package analysis serves SQL queries, in which every metric is a table.
 //
 // Service is the use case that clients call. An outbound.StatementEngine runs the statement and requests the tables
-// that it names: as partial aggregates, as the result of PromQL, or page by page (scan.go). The service reads them
+// that it names: as partial aggregates, as the result of PromQL, or page by page. The service reads them
 // through inbound.Queries, so permissions and the limits on memory hold here as well.
 package analysis
 
@@ -45,7 +45,7 @@ func New(reader inbound.Queries, promQL outbound.PromQLEvaluator, engine outboun
 func (s *Service) RunStatement(
 	ctx context.Context, req inbound.StatementRequest, to io.Writer,
 ) (samplesRead int64, err error) {
-	t := &tables{reader: s.reader, promQL: s.promQL, need: req.Requirement, pageSamples: pageSamples, warn: req.Warn}
+	t := &tables{reader: s.reader, promQL: s.promQL, need: req.Requirement, warn: req.Warn}
 	err = s.run(ctx, req.Statement, t, to)
 	return t.samplesRead, t.explain(err)
 }

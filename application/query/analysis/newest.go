@@ -128,7 +128,6 @@ func (s *newestSearch) count(
 	}
 	query := aggregate.Request{
 		Aggregations: []aggregate.Aggregation{aggregate.Count, aggregate.First, aggregate.Last},
-		Limit:        aggregate.GroupsComputedMax,
 	}
 	if query.Query, err = aggregate.NewQuery(spec); err != nil {
 		return nil, 0, err

@@ -29,7 +29,6 @@ type tables struct {
 	reader      inbound.Queries
 	promQL      outbound.PromQLEvaluator
 	need        consistency.Requirement
-	pageSamples int64 // that a page of a scan should have at most
 	samplesRead int64
 	warn        func(warnings []string) // may be nil
 	schema      optional.Archive        // of tables and columns, which are listed for all time
@@ -91,59 +90,49 @@ func (t *tables) listFor(ctx context.Context, spec metric.ListingSpec, r aggrega
 		return inbound.Listed{}, err
 	}
 	listing = listing.Needing(r.From(), r.To())
-	ctx, release := context.WithCancel(ctx) // a scan may need many listings, which must not all stay reserved
+	ctx, release := context.WithCancel(ctx) // a statement may need many listings, which must not all stay reserved
 	defer release()
 	return t.reader.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: t.need})
 }
 
 // Count implements outbound.TableSource.
 func (t *tables) Count(ctx context.Context, selector rawdata.Selector) (int64, error) {
-	counts, err := t.countBy(ctx, selector, 0)
-	if len(counts) == 0 {
+	query, err := selector.Query()
+	if err != nil {
 		return 0, err
-	}
-	return counts[0].samples, err
-}
-
-// windowCount is the number of samples in a window, [start, end).
-type windowCount struct {
-	start, end metric.Timestamp
-	samples    int64
-}
-
-// countBy returns the windows of so many microseconds that have samples, ascending. The width 0 makes one window.
-func (t *tables) countBy(ctx context.Context, selector rawdata.Selector, width int64) ([]windowCount, error) {
-	window, err := aggregate.WindowOf(width)
-	if err != nil {
-		return nil, err
-	}
-	query, err := aggregate.NewQuery(aggregate.QuerySpec{
-		Metric: selector.Metric, Matchers: selector.Matchers, Range: selector.Range, Window: window,
-	})
-	if err != nil {
-		return nil, err
 	}
 	count := aggregate.Request{Query: query, Aggregations: []aggregate.Aggregation{aggregate.Count}}
 	result, err := t.reader.Aggregate(ctx, inbound.AggregateRequest{Request: count, Requirement: t.need})
-	if err != nil && fault.KindOf(err) == fault.NotFound { // the metric was deleted while the statement ran
-		return nil, nil
+	if fault.KindOf(err) == fault.NotFound { // the metric was deleted while the statement ran
+		return 0, nil
 	}
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
 	defer result.Release()
-	var counts []windowCount
-	for r := result.Read(); r.NextGroup(); {
-		for r.NextWindow() {
-			counts = append(counts, windowCount{start: r.Start, end: r.End, samples: int64(r.Values[0].Number)})
-		}
+	if r := result.Read(); r.NextGroup() && r.NextWindow() {
+		return int64(r.Values[0].Number), nil
 	}
-	return counts, nil
+	return 0, nil
 }
 
 // Scan implements outbound.TableSource.
 func (t *tables) Scan(selector rawdata.Selector) outbound.SampleScan {
-	return &scan{tables: t, pending: []part{{selector: selector}}}
+	return scan{tables: t, cursor: t.reader.Scan(inbound.ScanRequest{Selector: selector, Requirement: t.need})}
+}
+
+// scan counts the samples of a cursor.
+type scan struct {
+	tables *tables
+	cursor inbound.Cursor
+}
+
+// Next implements outbound.SampleScan.
+func (s scan) Next(ctx context.Context, use func(*rawdata.Series) error) (more bool, err error) {
+	return s.cursor.Next(ctx, func(series *rawdata.Series) error {
+		s.tables.samplesRead += int64(series.Len())
+		return use(series)
+	})
 }
 
 // Aggregate implements outbound.TableSource.

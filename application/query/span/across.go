@@ -2,61 +2,48 @@ package span
 
 import (
 	"context"
+	"errors"
 	"slices"
-	"strings"
 
+	"github.com/raftmetrics/raftmetrics/application/query/cursor"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Limits on the samples that computeAcross reads at a time. A longer series is read by itself.
-const (
-	batchSamplesMax = 1 << 19
-	batchSeriesMax  = 4096
-)
-
-// computeAcross computes a query whose ranges lie on both sides of the boundary from its samples, in batches of series.
-// It rejects the query if that exceeds a limit, since PromQL's engine can read smaller batches.
-func (a *attempt) computeAcross(ctx context.Context, q rangefunc.Query) (rangefunc.Result, error) {
-	c := across{attempt: a, query: q, builder: rangefunc.NewBuilder(q)}
-	if err := c.addAll(ctx); err != nil {
-		if fault.KindOf(err) == fault.Unprocessable {
-			return q.Rejected(), nil
-		}
-		return nil, err
-	}
-	return c.builder.Result(), nil
-}
-
-// across is the state of computeAcross.
-type across struct {
-	*attempt
-	query   rangefunc.Query
-	builder *rangefunc.Builder
-	scratch rangefunc.Scratch
-}
-
-func (c *across) addAll(ctx context.Context) error {
-	result, err := c.samples(ctx, c.query.Samples().Deferring(batchSamplesMax))
-	if err != nil {
-		return err
-	}
-	for part, found := range result {
-		if err := c.add(ctx, part, found); err != nil {
+// eachSeries passes the selected series to use, from shards and archive. With rawdata.BySeries each comes whole, and
+// otherwise in pieces.
+func (a *attempt) eachSeries(
+	ctx context.Context, of rawdata.Selector, order rawdata.Order, budget aggregate.MemoryBudget,
+	use func(rawdata.Series) error,
+) error {
+	memory := outbound.NewMemoryScope(budget)
+	defer memory.Release()
+	var open []rawdata.Series // the last one, which the next page may continue
+	for c := cursor.New(a, reads.Target{}, of, order); c.More(); {
+		memory.Release()
+		if err := memory.Take(int64(rawdata.Result{open}.Len()) * rawdata.SampleBytes); err != nil {
 			return err
 		}
-		deferred := slices.DeleteFunc(found, func(s rawdata.Series) bool { return !s.IsDeferred() })
-		// Neighbours by key are in the same files.
-		slices.SortFunc(
-			deferred,
-			func(a, b rawdata.Series) int { return strings.Compare(a.Series.Key(), b.Series.Key()) },
-		)
-		for len(deferred) > 0 && !c.builder.IsRejected(part) {
-			keys := nextBatch(deferred)
-			deferred = deferred[len(keys):]
-			if err := c.addBatch(ctx, part, keys); err != nil {
+		page, err := c.Next(ctx, cursor.Full, memory)
+		if err != nil {
+			return err
+		}
+		if len(open) > 0 && len(page) > 0 && open[0].Series.Key() == page[0].Series.Key() {
+			page[0].Columns = slices.Concat(open[0].Columns, page[0].Columns)
+		} else {
+			page = append(open, page...)
+		}
+		if order == rawdata.BySeries && c.More() {
+			open = []rawdata.Series{page[len(page)-1]}
+			page = page[:len(page)-1]
+		}
+		for _, s := range page {
+			if err := use(s); err != nil {
 				return err
 			}
 		}
@@ -64,42 +51,55 @@ func (c *across) addAll(ctx context.Context) error {
 	return nil
 }
 
-// nextBatch returns the keys of the first series.
-func nextBatch(deferred []rawdata.Series) (keys []string) {
-	samples := 0
-	for _, s := range deferred[:min(len(deferred), batchSeriesMax)] {
-		samples += s.Deferred.Samples
-		if samples > batchSamplesMax && len(keys) > 0 {
-			break
+// computeAcross computes a query from its samples, because no other node has all of a series at once. It rejects the
+// query if that exceeds a limit, since PromQL's engine can read a series in pieces.
+func (a *attempt) computeAcross(ctx context.Context, q rangefunc.Query) (rangefunc.Result, error) {
+	b := rangefunc.NewBuilder(q)
+	var scratch rangefunc.Scratch
+	for part, selector := range q.Samples().Selectors() {
+		order := rawdata.BySeries
+		if q.Parts()[part].IsSeparable() {
+			order = rawdata.AnyOrder
 		}
-		keys = append(keys, s.Series.Key())
+		err := a.eachSeries(ctx, selector, order, q.MemoryBudget(), func(s rawdata.Series) error {
+			if b.IsRejected(part) {
+				return errRejected
+			}
+			return b.Add(part, rangefunc.Series{Tags: s.Series.Tags(), Columns: s.Columns}, &scratch, ctx.Err)
+		})
+		if fault.KindOf(err) == fault.Unprocessable {
+			return q.Rejected(), nil
+		}
+		if err != nil && !errors.Is(err, errRejected) {
+			return nil, err
+		}
 	}
-	return keys
+	return b.Result(), nil
 }
 
-func (c *across) addBatch(ctx context.Context, part int, keys []string) error {
-	selector := c.query.Samples().Selectors()[part]
-	selector.Keys = keys
-	q, err := rawdata.NewQuery(selector)
-	if err != nil {
-		return err
+// foldAcross computes partials from samples, one series after the other.
+func (a *attempt) foldAcross(ctx context.Context, q aggregate.Query) (aggregate.Table, error) {
+	selector := rawdata.Selector{Metric: q.Metric(), Matchers: q.Matchers(), Range: q.Range()}
+	if q.NeedsLead() {
+		selector.Range, _ = aggregate.NewTimeRange(nil, new(q.Range().To())) // wider than a valid one
 	}
-	memory := outbound.NewMemoryScope(c.query.MemoryBudget())
-	defer memory.Release()
-	result, err := c.samples(ctx, q.WithMemoryBudget(memory))
-	if err != nil {
-		return err
-	}
-	return c.add(ctx, part, result[0])
-}
-
-// add adds series. Those that are deferred have no samples yet, and so no effect.
-func (c *across) add(ctx context.Context, part int, found []rawdata.Series) error {
-	for _, s := range found {
-		series := rangefunc.Series{Tags: s.Series.Tags(), Columns: s.Columns}
-		if err := c.builder.Add(part, series, &c.scratch, ctx.Err); err != nil {
+	b := aggregate.NewBuilder(q)
+	err := a.eachSeries(ctx, selector, rawdata.BySeries, q.MemoryBudget(), func(s rawdata.Series) error {
+		before, inside := s.Run().Cut(q.Range().From())
+		if len(inside.Times) == 0 {
+			return nil
+		}
+		fold, err := b.Fold(s.Series)
+		if err != nil {
 			return err
 		}
-	}
-	return ctx.Err()
+		for i, value := range slices.Backward(before.Values) {
+			if metric.IsFinite(value) && q.Where().Passes(value) {
+				fold.Lead(metric.Timestamp(before.Times[i]), value)
+				break
+			}
+		}
+		return fold.AddAll(inside.Times, inside.Values)
+	})
+	return b.Table(), err
 }

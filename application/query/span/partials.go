@@ -4,15 +4,30 @@ import (
 	"context"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/query/cursor"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
+// partials joins the tables of the nodes. Steps and newest samples need memory for each series there, so with too many
+// series this node folds their samples instead.
 func (a *attempt) partials(ctx context.Context, q aggregate.Query) (aggregate.Table, error) {
+	memory := outbound.NewMemoryScope(q.MemoryBudget())
+	table, err := a.joinPartials(ctx, q.WithMemoryBudget(memory))
+	if cursor.IsTooLarge(err) && (q.HasSteps() || q.OnlyNewest()) {
+		memory.Release()
+		return a.foldAcross(ctx, q)
+	}
+	return table, err
+}
+
+func (a *attempt) joinPartials(ctx context.Context, q aggregate.Query) (aggregate.Table, error) {
 	from := q.Range().From()
-	local, err := a.localPartials(ctx, q)
+	memory := outbound.NewMemoryScope(q.MemoryBudget())
+	local, err := a.localPartials(ctx, q.WithMemoryBudget(memory))
 	if err != nil {
 		return aggregate.Table{}, err
 	}
@@ -28,6 +43,7 @@ func (a *attempt) partials(ctx context.Context, q aggregate.Query) (aggregate.Ta
 	if err := scan(ctx, a, a.divide(view, orderOf(q)), op, joiner.Add); err != nil {
 		return aggregate.Table{}, err
 	}
+	memory.Release() // The joiner charges what it keeps.
 	if err := joiner.Add(local); err != nil {
 		return aggregate.Table{}, err
 	}

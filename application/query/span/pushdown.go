@@ -133,7 +133,12 @@ func (s *slicer) joinDays(ctx context.Context, next int) error {
 		}
 	}
 	err = s.scanEach(ctx, pieces, func(i int, result reads.Result) error {
-		if err := s.builder.Join(sliced[i], reads.Pushdown{}.Typed(result)); err != nil || len(s.remaining()) > 0 {
+		tables := reads.Pushdown{}.Typed(result)
+		// With more steps, PromQL's engine first tries fewer days at a time.
+		if s.query.Steps() == 1 && slices.ContainsFunc(tables, func(t rangefunc.Table) bool { return t.Crowded }) {
+			return s.join(ctx, rangefunc.Steps{Next: 1}, s.computeAcross)
+		}
+		if err := s.builder.Join(sliced[i], tables); err != nil || len(s.remaining()) > 0 {
 			return err
 		}
 		return errRejected

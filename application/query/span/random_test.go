@@ -31,6 +31,7 @@ func TestQueriesDoNotNotice(t *testing.T) {
 		dropped := archive.Day(rapid.Int32Range(0, days).Draw(r, "dropped"))
 		w := newWorld(t.Context(), samples, dropped, rapid.IntRange(1, 4).Draw(r, "nodes"))
 		w.drop(t.Context(), archive.Day(rapid.Int32Range(0, int32(dropped)).Draw(r, "dropped by the shard")))
+		w.crowded = rapid.Bool().Draw(r, "crowded")
 		known := archive.Day(rapid.Int32Range(0, int32(dropped)).Draw(r, "known to the gateway"))
 		whole, divided := serviceOf(localOf(storeOf(t.Context(), samples))), serviceOf(w.querier())
 		for range 12 {
@@ -226,7 +227,8 @@ var anyPushdown = rapid.Custom(func(r *rapid.T) check {
 		parts = append(parts, twin)
 	}
 	step := rapid.SampledFrom([]int64{1, 12, 24, 130}).Draw(r, "hours") * time.Hour.Milliseconds()
-	q := must(rangefunc.NewQuery(step, rapid.SampledFrom([]int{50, 3, 1}).Draw(r, "steps"), parts...))
+	steps := rapid.SampledFrom([]int{50, 3, 1}).Draw(r, "steps")
+	q := must(rangefunc.NewQuery(step*int64(min(steps-1, 1)), steps, parts...))
 	return func(ctx context.Context, s *query.Service) (lines []string) {
 		for i, table := range must(s.Pushdown(ctx, inbound.PushdownRequest{Query: q})) {
 			for _, g := range table.Groups {

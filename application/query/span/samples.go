@@ -88,3 +88,21 @@ func (a *attempt) samples(ctx context.Context, q rawdata.Query) (rawdata.Result,
 	}
 	return joiner.Result(), nil
 }
+
+// planPage asks the node of the first archived day, and the shards only if all days fit into the page.
+func (a *attempt) planPage(ctx context.Context, op reads.PlanPage) (rawdata.PagePlan, error) {
+	plan := rawdata.OnePage
+	view, err := a.archived(ctx, selection{op.Range.From(), op.Range.To(), []metric.Metric{op.Metric}})
+	if pieces := a.divide(view, anyOrder); len(pieces) > 0 {
+		err = scan(ctx, a, []piece{{view: view, nodes: pieces[0].nodes}}, op, func(p rawdata.PagePlan) error {
+			plan = p
+			return nil
+		})
+	}
+	local, some := op.Range.Since(a.boundary.Dropped)
+	if err != nil || plan != rawdata.OnePage || !some {
+		return plan, err
+	}
+	op.Range = local
+	return readShards(ctx, a, op)
+}

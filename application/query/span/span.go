@@ -108,16 +108,16 @@ func (a *attempt) try(ctx context.Context, op reads.Op) (result reads.Result, er
 			}
 		}()
 	}
-	result, err = a.run(ctx, op)
+	result, err = a.Read(ctx, reads.Target{}, op)
 	if partials, ok := op.(reads.Partials); ok && err == nil {
 		return a.withKnown(ctx, partials.Metric(), partials.Typed(result))
 	}
 	return result, err
 }
 
-// run leaves a read to the shards unless it reaches into the archive. Results of consecutive times have the same
-// series, so each kind is joined in its own way.
-func (a *attempt) run(ctx context.Context, op reads.Op) (reads.Result, error) {
+// Read implements outbound.Reader, for the attempt's own target. It leaves a read to the shards unless it reaches into
+// the archive. Results of consecutive times have the same series, so each kind is joined in its own way.
+func (a *attempt) Read(ctx context.Context, _ reads.Target, op reads.Op) (reads.Result, error) {
 	if from := earliest(op); from >= a.boundary.Dropped {
 		return a.Shards.Read(ctx, a.shardsFrom(from), op)
 	}
@@ -126,6 +126,8 @@ func (a *attempt) run(ctx context.Context, op reads.Op) (reads.Result, error) {
 		return a.partials(ctx, op.Query)
 	case reads.Samples:
 		return a.samples(ctx, op.Query)
+	case reads.PlanPage:
+		return a.planPage(ctx, op)
 	case reads.Pushdown:
 		return a.pushdown(ctx, op.Query)
 	case reads.Latest:

@@ -309,9 +309,9 @@ func TestRangesAcrossTheBoundary(t *testing.T) {
 	if sum := got.Groups[0].Sums[0].High; sum != float64(len(samples)) {
 		t.Errorf("counted %v samples, want %d", sum, len(samples))
 	}
-	q = q.WithMemoryBudget(outbound.NewLimitedMemoryScope(outbound.NewMemoryScope(nil), 3000))
+	q = q.WithMemoryBudget(outbound.NewLimitedMemoryScope(outbound.NewMemoryScope(nil), 1000))
 	if got := must(outbound.Read(t.Context(), reader, linearizable, reads.Pushdown{Query: q}))[0]; !got.Rejected {
-		t.Errorf("without memory for a batch: %+v, want it rejected", got)
+		t.Errorf("without memory for a millisecond: %+v, want it rejected", got)
 	}
 }
 

@@ -73,6 +73,7 @@ type world struct {
 	deletions []archive.Deletion
 	damaged   []archive.Day
 	noLeader  error
+	crowded   bool
 	fetched   int // calls of Fence
 }
 
@@ -123,11 +124,15 @@ func (w *world) Fence(context.Context) error {
 }
 
 func (w *world) At(cluster.NodeID) outbound.Node {
+	var store outbound.ArchiveReader = files(w.samples)
+	if w.crowded {
+		store = crowded{w.samples}
+	}
 	type others struct{ outbound.Node }
 	return struct {
 		others
 		*query.Scanner
-	}{Scanner: query.NewScanner(files(w.samples), query.NewResultMemory(1<<30, nil), never{})}
+	}{Scanner: query.NewScanner(store, query.NewResultMemory(1<<30, nil), never{})}
 }
 
 func (w *world) ChangeArchive(_ context.Context, c archive.Change) error {
@@ -171,4 +176,27 @@ func (f files) ArchiveSeries(ctx context.Context, view archive.View, l metric.Li
 
 func (f files) ArchivePushdown(ctx context.Context, view archive.View, q rangefunc.Query) (rangefunc.Result, error) {
 	return f.of(ctx, view).Pushdown(ctx, onlyShard, q)
+}
+
+// ArchivePlanPage ends each page with its first day.
+func (files) ArchivePlanPage(_ context.Context, view archive.View, q rawdata.PageQuery) (rawdata.PagePlan, error) {
+	day := view.Versions[0].Day
+	return rawdata.PagePlan{End: (day + 1).Start(), Crowded: q.Unordered && day%2 == 0}, nil
+}
+
+// crowded is an archive with too many series for the queries that need memory for each.
+type crowded struct{ files }
+
+func (c crowded) ArchivePartials(ctx context.Context, view archive.View, q aggregate.Query) (aggregate.Table, error) {
+	if q.HasSteps() || q.OnlyNewest() {
+		return aggregate.Table{}, query.ErrTableTooLarge
+	}
+	return c.files.ArchivePartials(ctx, view, q)
+}
+
+func (c crowded) ArchivePushdown(ctx context.Context, view archive.View, q rangefunc.Query) (rangefunc.Result, error) {
+	if q.Step() == 0 {
+		return slices.Repeat(rangefunc.Result{{Rejected: true, Crowded: true}}, len(q.Parts())), nil
+	}
+	return c.files.ArchivePushdown(ctx, view, q)
 }

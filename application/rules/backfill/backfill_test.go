@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/samplestore"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -68,9 +69,7 @@ type store struct {
 	samples map[string]map[metric.Timestamp]bool
 }
 
-func (*store) SamplesPage(context.Context, inbound.PageRequest) (inbound.Page, func(), error) {
-	return inbound.Page{}, func() {}, nil
-}
+func (*store) Scan(inbound.ScanRequest) inbound.Cursor { return &samplestore.Pages{} }
 
 func (s *store) Record(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	for _, o := range req.Observations {
@@ -159,16 +158,12 @@ func TestForeignSamplesMustBeConfirmed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			g, start := oneRule()
 			r := newRig(t, g)
-			page := func(at ...int64) []rawdata.Series {
+			page := func(at ...int64) rawdata.Series {
 				column := rawdata.NewColumn(at, make([]float64, len(at)))
-				return []rawdata.Series{{Series: r.output(), Columns: []rawdata.Column{column}}}
+				return rawdata.Series{Series: r.output(), Columns: []rawdata.Column{column}}
 			}
 			own, next := start.UnixMicro(), start.Add(2*time.Second)
-			r.queries.SamplesPage(anything, anything).
-				Return(inbound.Page{Series: page(own, own+1e6), More: true, Next: stamp(next), Skip: 3}, func() {}, nil)
-			r.queries.SamplesPage(anything, gomock.Cond(func(req inbound.PageRequest) bool {
-				return req.Selector.Range.From() == stamp(next) && req.Skip == 3
-			})).Return(inbound.Page{Series: page(next.UnixMicro())}, func() {}, nil)
+			r.queries.Scan(anything).Return(&samplestore.Pages{page(own, own+1e6), page(next.UnixMicro())})
 			if accepted {
 				r.noForeign()
 				r.expectRange(anything, anything)
@@ -360,8 +355,10 @@ func TestLeftoversAreReported(t *testing.T) {
 			r := newRig(t, g)
 			r.config.Registry.Set("files", []rule.Group{g, {File: "other", Interval: time.Second, Rules: others}})
 			column := rawdata.NewRegularColumn(start.UnixMicro(), 60e6, make([]float64, 6))
-			page := inbound.Page{Series: []rawdata.Series{{Series: r.output(), Columns: []rawdata.Column{column}}}}
-			r.queries.SamplesPage(anything, anything).Return(page, func() {}, nil).Times(2)
+			for range 2 {
+				r.queries.Scan(anything).
+					Return(&samplestore.Pages{{Series: r.output(), Columns: []rawdata.Column{column}}})
+			}
 			for _, minutes := range reproducedByRule {
 				var times []time.Time
 				for _, n := range minutes {

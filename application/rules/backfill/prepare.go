@@ -113,9 +113,6 @@ func (r *run) rejectForeign(ctx context.Context, confirmed int64) error {
 		WithDetail("samples", foreign)
 }
 
-// pageSamples bounds the number of samples that are read at once.
-const pageSamples = 1_000_000
-
 // countForeign counts the samples of a metric at timestamps at which no group writes it.
 func (r *run) countForeign(ctx context.Context, name string) (foreign int64, err error) {
 	groups := r.groupsRecording(name)
@@ -153,28 +150,18 @@ func (r *run) eachStored(
 	}
 	// Backfills cover only open days, so the archive would only be asked whether a new metric exists.
 	ctx = new(optional.Archive).Allow(ctx)
-	for skip := 0; ; {
-		times, err := aggregate.NewTimeRange(&from, &to)
-		if err != nil {
-			return err
-		}
-		page, release, err := r.config.Queries.SamplesPage(ctx, inbound.PageRequest{
-			Selector: rawdata.Selector{Metric: of, Range: times}, Skip: skip, Limit: pageSamples,
-		})
-		if err != nil {
-			return err
-		}
-		for i := range page.Series {
-			for _, c := range page.Series[i].Columns {
-				for k := range c.Len() {
-					visit(page.Series[i].Series, metric.Timestamp(c.At(k)))
+	times, err := aggregate.NewTimeRange(&from, &to)
+	if err != nil {
+		return err
+	}
+	stored := r.config.Queries.Scan(inbound.ScanRequest{Selector: rawdata.Selector{Metric: of, Range: times}})
+	return inbound.Drain(ctx, stored, func(s *rawdata.Series) {
+		for _, c := range s.Columns {
+			for k, value := range c.Values() {
+				if metric.IsFinite(value) {
+					visit(s.Series, metric.Timestamp(c.At(k)))
 				}
 			}
 		}
-		release()
-		if !page.More {
-			return nil
-		}
-		from, skip = page.Next, page.Skip
-	}
+	})
 }

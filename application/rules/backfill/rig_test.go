@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/samplestore"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -96,7 +97,7 @@ func (r *rig) backfill(req inbound.BackfillRequest) (inbound.BackfillReply, erro
 
 // noForeign lets the output metrics be empty.
 func (r *rig) noForeign() {
-	r.queries.SamplesPage(anything, anything).Return(inbound.Page{}, func() {}, nil).AnyTimes()
+	r.queries.Scan(anything).Return(&samplestore.Pages{}).AnyTimes()
 }
 
 // expectRange expects a range query of any rule between two timestamps, or matchers of them.

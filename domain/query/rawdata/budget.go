@@ -19,7 +19,16 @@ type Budget struct {
 	taken     int64 // samples
 	inlineMax int64
 	memory    aggregate.MemoryBudget
+	starts    Summary
 }
+
+// OverflowError is the error of a result that has exceeded its memory. It shows where a smaller read could end.
+type OverflowError struct {
+	error
+	Starts Summary // the first samples of the series up to then
+}
+
+func (e OverflowError) Unwrap() error { return e.error }
 
 // Budget returns an empty budget for a result of q.
 func (q Query) Budget() *Budget {
@@ -36,18 +45,16 @@ func (b *Budget) Admit(s *Series) error {
 	if b.Defers(s.Len()) {
 		s.Deferred, s.Columns = s.Summary(), nil
 	}
-	if err := b.TakeSeries(s.Series); err != nil {
+	if err := b.TakeSeries(s.Series, s.Summary().First); err != nil {
 		return err
 	}
 	return b.Take(s.Len())
 }
 
-// TakeSeries accounts for one more series, without its samples.
-func (b *Budget) TakeSeries(s metric.Series) error {
-	if b.memory == nil {
-		return nil
-	}
-	return b.memory.Take(seriesBytes + tagBytes*int64(s.Tags().Len()) + int64(len(s.Key())))
+// TakeSeries accounts for one more series, without its samples, which begin at about the time first.
+func (b *Budget) TakeSeries(s metric.Series, first int64) error {
+	b.starts.Add(Summary{Samples: 1, First: first, Last: first})
+	return b.charge(seriesBytes + tagBytes*int64(s.Tags().Len()) + int64(len(s.Key())))
 }
 
 // Take accounts for n more samples, and returns an error if they are too many.
@@ -56,8 +63,15 @@ func (b *Budget) Take(n int) error {
 	if b.inlineMax == 0 && b.taken > SamplesMax {
 		return ErrTooMany
 	}
-	if b.memory == nil || n == 0 {
+	return b.charge(int64(n) * SampleBytes)
+}
+
+func (b *Budget) charge(bytes int64) error {
+	if b.memory == nil || bytes == 0 {
 		return nil
 	}
-	return b.memory.Take(int64(n) * SampleBytes)
+	if err := b.memory.Take(bytes); err != nil {
+		return OverflowError{err, b.starts}
+	}
+	return nil
 }

@@ -26,11 +26,12 @@ func (j *Joiner) Add(later Result, selectors []int) error {
 		if j.places[i] == nil {
 			j.places[i] = make(map[string]int, len(found))
 		}
+		j.result[i] = slices.Grow(j.result[i], len(found))
 		for _, s := range found {
 			place, known := j.places[i][s.Series.Key()]
 			switch {
 			case !known:
-				if err := j.budget.TakeSeries(s.Series); err != nil {
+				if err := j.budget.TakeSeries(s.Series, s.Summary().First); err != nil {
 					return err
 				}
 				s.Columns = slices.Clip(s.Columns) // Storage may share the slice.

@@ -34,14 +34,14 @@ func TestBudgetCountsSeries(t *testing.T) {
 	}
 	b, count := q.WithMemoryBudget(p).Budget(), 0
 	for ; err == nil; count++ {
-		if err = b.TakeSeries(series); err == nil {
+		if err = b.TakeSeries(series, 0); err == nil {
 			err = b.Take(1)
 		}
 	}
 	if !errors.Is(err, errEmpty) || count < 1000 || count > 4000 {
 		t.Errorf("%d series fit 1 MiB, %v, want some 3,000", count, err)
 	}
-	if err := q.Budget().TakeSeries(series); err != nil {
+	if err := q.Budget().TakeSeries(series, 0); err != nil {
 		t.Errorf("%v, want no bound without an allowance", err)
 	}
 }

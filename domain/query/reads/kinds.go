@@ -1,6 +1,9 @@
 package reads
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -75,6 +78,26 @@ func (o Samples) Merge(results []Result) (Result, error) {
 		all.Merge(o.Typed(result))
 	}
 	return all, nil
+}
+
+// PlanPage estimates where a page of samples ends.
+type PlanPage struct {
+	yields[rawdata.PagePlan]
+	rawdata.PageQuery
+}
+
+// Extents implements Op.
+func (o PlanPage) Extents() []Extent { return []Extent{{Metric: o.Metric, From: o.Range.From()}} }
+
+// Restrict implements Op.
+func (o PlanPage) Restrict(p metric.Part) (_ Op, err error) {
+	o.Selector, err = o.OfPart(p)
+	return o, err
+}
+
+// Merge implements Op.
+func (o PlanPage) Merge(results []Result) (Result, error) {
+	return slices.MinFunc(results, func(a, b Result) int { return cmp.Compare(o.Typed(a).End, o.Typed(b).End) }), nil
 }
 
 // Pushdown reads functions of sliding ranges, aggregated over series.

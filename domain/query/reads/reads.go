@@ -67,6 +67,10 @@ func (e Extent) shards(placement shard.Map) (shards []shard.ID) {
 	if e.Metric.IsZero() {
 		return placement.All()
 	}
+	const parsedMax = 1000 // More keys are in all shards of the metric anyway.
+	if len(e.Keys) > parsedMax {
+		return placement.OfMetric(e.Metric)
+	}
 	for _, key := range e.Keys {
 		if series, err := metric.ParseSeriesKey(key); err == nil {
 			shards = append(shards, placement.Of(series))
@@ -112,10 +116,15 @@ func Charge(op Op, memory aggregate.MemoryBudget) Op {
 	return op
 }
 
-// Share returns op for a reader of the fraction some/all of its data, which gets that much of the inline limit.
+// Share returns op for a reader of the fraction some/all of its data, which gets that much of an inline limit or page.
 func Share(op Op, some, all int) Op {
-	if s, ok := op.(Samples); ok {
-		return Samples{Query: s.Deferring((s.InlineMax()*some + all - 1) / all)}
+	share := func(n int) int { return (n*some + all - 1) / all }
+	switch o := op.(type) {
+	case Samples:
+		return Samples{Query: o.Deferring(share(o.InlineMax()))}
+	case PlanPage:
+		o.Samples, o.Series = share(o.Samples), share(o.Series)
+		return o
 	}
 	return op
 }

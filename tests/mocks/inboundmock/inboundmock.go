@@ -1240,6 +1240,44 @@ func (c *MockQueriesSamplesPageCall) DoAndReturn(f func(context.Context, inbound
 	return c
 }
 
+// Scan mocks base method.
+func (m *MockQueries) Scan(req inbound.ScanRequest) inbound.Cursor {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Scan", req)
+	ret0, _ := ret[0].(inbound.Cursor)
+	return ret0
+}
+
+// Scan indicates an expected call of Scan.
+func (mr *MockQueriesMockRecorder) Scan(req any) *MockQueriesScanCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Scan", reflect.TypeOf((*MockQueries)(nil).Scan), req)
+	return &MockQueriesScanCall{Call: call}
+}
+
+// MockQueriesScanCall wrap *gomock.Call
+type MockQueriesScanCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockQueriesScanCall) Return(arg0 inbound.Cursor) *MockQueriesScanCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockQueriesScanCall) Do(f func(inbound.ScanRequest) inbound.Cursor) *MockQueriesScanCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockQueriesScanCall) DoAndReturn(f func(inbound.ScanRequest) inbound.Cursor) *MockQueriesScanCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // MockRecorder is a mock of Recorder interface.
 type MockRecorder struct {
 	ctrl     *gomock.Controller

@@ -6355,6 +6355,45 @@ func (c *MockShardReaderPinContentCall) DoAndReturn(f func(shard.ID) (func(conte
 	return c
 }
 
+// PlanPage mocks base method.
+func (m *MockShardReader) PlanPage(ctx context.Context, shards []shard.ID, q rawdata.PageQuery) (rawdata.PagePlan, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "PlanPage", ctx, shards, q)
+	ret0, _ := ret[0].(rawdata.PagePlan)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// PlanPage indicates an expected call of PlanPage.
+func (mr *MockShardReaderMockRecorder) PlanPage(ctx, shards, q any) *MockShardReaderPlanPageCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "PlanPage", reflect.TypeOf((*MockShardReader)(nil).PlanPage), ctx, shards, q)
+	return &MockShardReaderPlanPageCall{Call: call}
+}
+
+// MockShardReaderPlanPageCall wrap *gomock.Call
+type MockShardReaderPlanPageCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardReaderPlanPageCall) Return(arg0 rawdata.PagePlan, arg1 error) *MockShardReaderPlanPageCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardReaderPlanPageCall) Do(f func(context.Context, []shard.ID, rawdata.PageQuery) (rawdata.PagePlan, error)) *MockShardReaderPlanPageCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardReaderPlanPageCall) DoAndReturn(f func(context.Context, []shard.ID, rawdata.PageQuery) (rawdata.PagePlan, error)) *MockShardReaderPlanPageCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Pushdown mocks base method.
 func (m *MockShardReader) Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error) {
 	m.ctrl.T.Helper()

@@ -110,3 +110,15 @@ func (s *Store) Count(metricName string) (n int) {
 	}
 	return n
 }
+
+// Pages is an inbound.Cursor with one series in each page.
+type Pages []rawdata.Series
+
+// Next implements inbound.Cursor.
+func (p *Pages) Next(_ context.Context, use func(*rawdata.Series) error) (more bool, err error) {
+	if len(*p) > 0 {
+		err = use(&(*p)[0])
+		*p = (*p)[1:]
+	}
+	return len(*p) > 0, err
+}

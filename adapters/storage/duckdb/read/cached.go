@@ -94,8 +94,16 @@ func (w *lookup[T]) fill(s *Reader, p *selection, i int, windows []shardfile.Win
 	return nil
 }
 
+// areBatch reports whether selections are of a batch of evicted series, which bypasses the cache.
+func areBatch(selections []selection) bool {
+	return len(selections) > 0 && selections[0].view.IsBatch()
+}
+
 // hours returns the hours of selections, by selection and window. It returns nil if they are too many for the cache.
 func (s *Reader) hours(ctx context.Context, selections []selection) ([][]*cache.Block[cache.Hours], error) {
+	if areBatch(selections) {
+		return nil, nil
+	}
 	w := newLookup[cache.Hours](s, selections)
 	if w.missing == 0 {
 		return w.blocks, nil
@@ -151,7 +159,7 @@ func (p *selection) hoursMax() (n int64) {
 // samples returns the samples of selections, by selection and window. It returns nil if they have not been queried
 // before or are too many for the cache.
 func (s *Reader) samples(ctx context.Context, selections []selection) ([][]*cache.Block[rawdata.Column], error) {
-	if blocks, err := s.fewRecent(ctx, selections); blocks != nil || err != nil {
+	if blocks, err := s.fewRecent(ctx, selections); blocks != nil || err != nil || areBatch(selections) {
 		return blocks, err
 	}
 	w := newLookup[rawdata.Column](s, selections)

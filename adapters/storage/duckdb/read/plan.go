@@ -27,10 +27,19 @@ type collector struct {
 
 // collect adds the samples of sources, in memory and in their files.
 func (r *collector) collect(ctx context.Context, sources []source) error {
+	if err := r.reader.findLeads(ctx, sources); err != nil {
+		return err
+	}
 	together := make([]selection, 0, len(sources))
 	var apart []selection
 	for i := range sources {
 		src := &sources[i]
+		if r.query.OnlyNewest() {
+			if err := src.view.AddLeads(r.builder); err != nil {
+				return err
+			}
+			continue
+		}
 		plain, single := src.selections()
 		if merged := seriesOf(single); len(merged) < len(src.view.Selected()) || len(merged) == 0 {
 			if err := src.view.AddExcept(ctx, r.builder, merged); err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Shard is an open shard: its recent samples, its file, and a guard of the file's rows.
@@ -100,31 +101,25 @@ func (s *Reader) Partials(
 ) (aggregate.Table, error) {
 	all, release := watch(shards, how.Hold)
 	defer release()
-	sources, err := all.sources(ctx, q)
+	series := outbound.NewMemoryScope(q.MemoryBudget())
+	defer series.Release()
+	sources, err := all.sources(ctx, q.WithMemoryBudget(series), memtable.Needs{OnlyFolds: true})
 	if err != nil {
 		return aggregate.Table{}, err
 	}
-	if err := s.findLeads(ctx, sources); err != nil {
-		return aggregate.Table{}, err
-	}
-	b := aggregate.NewBuilder(q)
-	b.Expect(seriesIn(sources))
-	if q.OnlyNewest() {
-		for i := range sources {
-			if err := sources[i].view.AddLeads(b); err != nil {
-				return aggregate.Table{}, err
-			}
-		}
-		return b.Table(), all.unchanged()
-	}
+	c := &collector{reader: s, query: q, builder: aggregate.NewBuilder(q)}
+	c.builder.Expect(seriesIn(sources))
 	step := len(sources)
 	if how.PerFile {
 		step = 1
 	}
 	for group := range slices.Chunk(sources, max(1, step)) {
-		if err := (&collector{reader: s, query: q, builder: b}).collect(ctx, group); err != nil {
+		if err := c.collect(ctx, group); err != nil {
 			return aggregate.Table{}, err
 		}
 	}
-	return b.Table(), all.unchanged()
+	if err := eachBatch(ctx, sources, func(batch []source) error { return c.collect(ctx, batch) }); err != nil {
+		return aggregate.Table{}, err
+	}
+	return c.builder.Table(), all.unchanged()
 }

@@ -2,13 +2,14 @@ package read
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Samples executes a raw sample query on shards, which must be sorted. It returns ErrRewritten if rows were removed in
@@ -29,7 +30,7 @@ type receiver interface {
 	defers(samples int) bool
 	// isDone reports whether the selector's further series are not needed.
 	isDone(selector int) bool
-	// newest takes the series whose newest sample is enough, before the selector's others.
+	// newest takes the series whose newest sample is enough.
 	newest(selector int, found []rawdata.Series) error
 	// series takes the columns of a series, or its summary. found.Series is not set.
 	series(ctx context.Context, selector int, p *selection, id catalog.SeriesID, found rawdata.Series) error
@@ -46,21 +47,34 @@ const groupSeriesMax = 1 << 16
 func (s *Reader) readInto(ctx context.Context, shards []Shard, q rawdata.Query, hold bool, to receiver) error {
 	watched, release := watch(shards, hold)
 	defer release()
+	evicted := outbound.NewMemoryScope(q.MemoryBudget())
+	defer evicted.Release()
 	var group []samplesPart // Their views are taken first, so that they are almost simultaneous.
 	series := 0
 	for i, selector := range q.Selectors() {
-		part, err := watched.part(ctx, selector, q.MemoryBudget())
+		query, err := selector.Query()
 		if err != nil {
 			return err
 		}
-		part.selector, part.windows, part.memory = i, selector.Windows, q.MemoryBudget()
-		group, series = append(group, part), series+part.seriesCount()
+		needs := memtable.Needs{Keys: selector.Keys, Newest: selector.Newest}
+		sources, err := watched.sources(ctx, query.WithMemoryBudget(evicted), needs)
+		if err != nil {
+			return err
+		}
+		if err := eachBatch(ctx, sources, func(batch []source) error {
+			return s.readGroup(ctx, []samplesPart{partOf(q, i, batch)}, to)
+		}); err != nil {
+			return err
+		}
+		part := partOf(q, i, sources)
+		group, series = append(group, part), series+len(part.newest)+seriesIn(sources)
 		if series < groupSeriesMax && i < len(q.Selectors())-1 {
 			continue
 		}
 		if err := s.readGroup(ctx, group, to); err != nil {
 			return err
 		}
+		evicted.Release()
 		group, series = nil, 0
 	}
 	return watched.unchanged()
@@ -166,12 +180,12 @@ func (a *resultReceiver) defers(samples int) bool { return a.budget.defers(sampl
 func (a *resultReceiver) isDone(int) bool         { return false }
 
 func (a *resultReceiver) newest(selector int, found []rawdata.Series) error {
-	a.result[selector] = found
 	for i := range found {
 		if err := a.budget.admit(&found[i]); err != nil {
 			return err
 		}
 	}
+	a.result[selector] = append(a.result[selector], found...)
 	return nil
 }
 
@@ -180,6 +194,9 @@ func (a *resultReceiver) series(
 ) error {
 	found.Series = p.view.Series().Series(id)
 	err := a.budget.admit(&found)
+	if all := a.result[selector]; len(all) == cap(all) { // append alone would copy a long list five times
+		a.result[selector] = slices.Grow(all, len(all))
+	}
 	a.result[selector] = append(a.result[selector], found)
 	return err
 }
@@ -204,54 +221,20 @@ type samplesPart struct {
 	isPiece  bool                   // part of a long read, which is not worth caching
 }
 
-func (p *samplesPart) seriesCount() int {
-	n := len(p.newest)
-	for i := range p.others {
-		n += len(p.others[i].ids)
-	}
-	return n
-}
-
-// part returns what a selector selects in the shards.
-func (all watchedShards) part(
-	ctx context.Context, selector rawdata.Selector, memory aggregate.MemoryBudget,
-) (p samplesPart, err error) {
-	q, err := selector.Query()
-	if err != nil {
-		return p, err
-	}
-	q = q.WithMemoryBudget(memory)
+// partOf returns what sources have for the i-th selector of a query.
+func partOf(q rawdata.Query, i int, sources []source) samplesPart {
+	selector := &q.Selectors()[i]
+	p := samplesPart{selector: i, windows: selector.Windows, memory: q.MemoryBudget()}
 	if !selector.Newest {
-		p.others = make([]selection, 0, len(all))
+		p.others = make([]selection, 0, len(sources))
 	}
-	for i := range all {
-		var rest []catalog.SeriesID
-		if selector.Newest {
-			var found []rawdata.Series
-			if found, rest, err = all[i].shard.Memtable().NewestIn(ctx, q); err != nil {
-				return p, fmt.Errorf("read shard %d: %w", all[i].shard.ID(), err)
-			}
-			p.newest = append(p.newest, found...)
-			if len(rest) == 0 {
-				continue
-			}
-		}
-		view, err := all[i].shard.Memtable().ViewOf(ctx, q, selector.Keys)
-		if err != nil {
-			return p, fmt.Errorf("read shard %d: %w", all[i].shard.ID(), err)
-		}
-		src := newSource(all[i], q, view)
-		ids := view.Selected()
-		if selector.Newest {
-			ids = slices.DeleteFunc(slices.Clone(ids), func(id catalog.SeriesID) bool {
-				_, left := slices.BinarySearch(rest, id)
-				return !left
-			})
-		}
-		p.others = src.appendSelections(p.others, ids)
+	for k := range sources {
+		p.newest = append(p.newest, sources[k].view.Newest()...)
+		p.others = sources[k].appendSelections(p.others, sources[k].view.Selected())
 	}
-	p.samples, p.isPiece = estimateSamples(withSpans(p.others)), len(selector.Keys) > 0
-	return p, nil
+	p.samples = estimateSamples(withSpans(p.others))
+	p.isPiece = len(selector.Keys) > 0 || areBatch(p.others)
+	return p
 }
 
 // cacheableSamplesMax bounds the samples of a selector that are cached decoded. More would evict the samples of many

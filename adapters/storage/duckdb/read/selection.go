@@ -141,6 +141,10 @@ func (a *parameters) where(p *selection, f filtering) string {
 		text += a.bind(int64(p.metric))
 	}
 	text += " AND gen <= " + a.bind(int64(p.durable))
+	// The rows of evicted series that are not selected may be nearly all.
+	if f == filterRange || f == filterBatch || !p.view.HasAllSince(p.spans[0].From) {
+		text += " AND series_id BETWEEN " + a.bind(int64(p.ids[0])) + " AND " + a.bind(int64(p.ids[len(p.ids)-1]))
+	}
 	switch f {
 	case filterOne:
 		text += " AND series_id = " + a.bind(int64(p.ids[0]))
@@ -152,12 +156,9 @@ func (a *parameters) where(p *selection, f filtering) string {
 		text += " AND series_id IN (" + few(a, p.ids) + ")"
 	case filterList:
 		text += " AND series_id IN (" + a.listed(p.ids) + ")"
-	case filterRange, filterBatch:
-		text += " AND series_id BETWEEN " + a.bind(int64(p.ids[0])) + " AND " + a.bind(int64(p.ids[len(p.ids)-1]))
-		if f == filterBatch {
-			text += " AND list_contains(" + list(a, p.ids) + ", series_id)"
-		}
-	case filterNone:
+	case filterBatch:
+		text += " AND list_contains(" + list(a, p.ids) + ", series_id)"
+	case filterNone, filterRange:
 	}
 	return text
 }

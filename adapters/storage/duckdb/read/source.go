@@ -59,17 +59,37 @@ func watch(shards []Shard, hold bool) (all watchedShards, release func()) {
 	}
 }
 
-// sources returns each shard's data for q.
-func (all watchedShards) sources(ctx context.Context, q aggregate.Query) ([]source, error) {
+// evictedBytesMax bounds the evicted series that a selector reads together with active ones, and so through the cache.
+const evictedBytesMax = 8 << 20
+
+// sources returns each shard's data for q, without that of eachBatch.
+func (all watchedShards) sources(ctx context.Context, q aggregate.Query, needs memtable.Needs) ([]source, error) {
+	needs.EvictedBytes = evictedBytesMax / int64(max(1, len(all)))
 	sources := make([]source, len(all))
 	for i, w := range all {
-		view, err := w.shard.Memtable().View(ctx, q)
+		view, err := w.shard.Memtable().View(ctx, q, needs)
 		if err != nil {
 			return nil, fmt.Errorf("read shard %d: %w", w.shard.ID(), err)
 		}
 		sources[i] = newSource(w, q, view)
 	}
 	return sources, nil
+}
+
+// eachBatch calls use with the evicted series that sources lack, one batch of one shard at a time.
+func eachBatch(ctx context.Context, sources []source, use func([]source) error) error {
+	for _, src := range sources {
+		if err := src.view.EachBatch(ctx, func(batch *memtable.View) error {
+			if !src.shard.Unchanged(src.since) {
+				return ErrRewritten
+			}
+			src.view = batch
+			return use([]source{src})
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // seriesIn returns the number of selected series.

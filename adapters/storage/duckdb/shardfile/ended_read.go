@@ -53,6 +53,10 @@ func (t EndedTable) Scan(ctx context.Context, f memtable.EndedFilter, use func(c
 	for _, text := range f.Contains {
 		where.and("contains(key, ", text, ")")
 	}
+	if f.Nth > 0 {
+		where.args = append(where.args, int64(f.Nth))
+		where.text += " ORDER BY last_at LIMIT 1 OFFSET $" + strconv.Itoa(len(where.args))
+	}
 	return t.rows(ctx, where, f.WithKeys, use)
 }
 

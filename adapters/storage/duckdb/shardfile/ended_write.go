@@ -166,27 +166,34 @@ func (w *endedWriter) add(ended []catalog.Ended) error {
 }
 
 // findFirst returns for each series the start of the first window in which it has samples. The exact time would take
-// reading the samples.
+// reading the samples, except for a series that has only one, such as an event with an ID in its tags.
 func (w *endedWriter) findFirst(ended []catalog.Ended) (map[catalog.SeriesID]int64, error) {
 	first := make(map[catalog.SeriesID]int64, len(ended))
+	samples := make(map[catalog.SeriesID]int64, len(ended))
 	low, high := ended[0].ID, ended[0].ID
 	for _, e := range ended {
 		first[e.ID], low, high = e.Last, min(low, e.ID), max(high, e.ID)
 	}
 	for _, f := range formsOf(append(w.runsIn(Always), Run{Form: w.format.form()})) { // also of the runs just written
-		text := "SELECT series_id, min(since) FROM " + f.Table(w.database) +
+		text := "SELECT series_id, min(since), " + f.countSQL() + " FROM " + f.Table(w.database) +
 			" WHERE series_id >= $1 AND series_id <= $2 AND " +
 			"series_id IN (SELECT unnest($3::BIGINT[])) GROUP BY series_id"
 		args := []any{int64(low), int64(high), int64sOf(slices.Collect(maps.Keys(first)))}
 		err := w.conn.Query(w.ctx, text, args, func(chunk engine.DataChunk) error {
-			since := chunk.Int64s(1)
+			since, counts := chunk.Int64s(1), chunk.Int64s(2)
 			for row, id := range chunk.Int64s(0) {
 				first[catalog.SeriesID(id)] = min(first[catalog.SeriesID(id)], since[row])
+				samples[catalog.SeriesID(id)] += counts[row]
 			}
 			return nil
 		})
 		if err != nil {
 			return nil, err
+		}
+	}
+	for _, e := range ended {
+		if samples[e.ID] == 1 {
+			first[e.ID] = e.Last
 		}
 	}
 	return first, nil

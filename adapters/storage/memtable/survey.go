@@ -1,0 +1,53 @@
+package memtable
+
+import (
+	"context"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+const (
+	// surveyedMin is how many series of the catalog any page may have, so that most selections need only one.
+	surveyedMin = 2048
+	// surveyedMax bounds the rows of the index that are sorted for a Survey.
+	surveyedMax = 1 << 16
+)
+
+// Survey estimates how much a selector selects. end is a time in its range by which about n series have had their last
+// sample, or else the end of the range. share is the selected fraction of the shard's series.
+func (t *Table) Survey(ctx context.Context, of rawdata.Selector, n int) (end int64, share float64, err error) {
+	s, err := t.selectSeries(ctx, of.Metric, of.Matchers)
+	if err != nil {
+		return 0, 0, err
+	}
+	from, end := int64(of.Range.From()), int64(of.Range.To())
+	var times []int64
+	for _, id := range s.ids {
+		if at, _, ok := t.mu.catalog.Newest(id); ok && at >= from {
+			times = append(times, at)
+		}
+	}
+	selected, all := len(times), s.list.Stored()
+	state := t.evictedStateOfLocked(&s)
+	if s.evicted.Reaches(from) {
+		selected += s.evicted.Count
+		all += t.mu.catalog.CountEvicted()
+	}
+	t.mu.RUnlock()
+	if s.evicted.Reaches(from) && s.evicted.Count > n { // Matchers would cost as much as reading the page.
+		filter := state.filter()
+		filter.LastFrom, filter.LastTo, filter.Nth = from, end, min(n, surveyedMax)
+		err = t.scan(ctx, nil, filter, func(row catalog.Row) error {
+			end = row.Last
+			return nil
+		})
+	}
+	times = slices.DeleteFunc(times, func(at int64) bool { return at > end })
+	if len(times) > max(n, surveyedMin) {
+		slices.Sort(times)
+		end = times[n]
+	}
+	return end, float64(selected) / float64(max(1, all)), err
+}
