@@ -35,7 +35,7 @@ func (s *Service) SamplesPage(
 		return page, nil, err
 	}
 	c := s.newCursor(req.Selector, req.Requirement, order)
-	c.Resume(req.After)
+	c.Resume(from, req.After)
 	found, count, err := s.gather(ctx, c, req, outbound.NewMemoryScope(memory))
 	if err != nil {
 		release()
@@ -69,7 +69,7 @@ func (s *Service) gather(
 	joiner := rawdata.NewJoiner(q)
 	for read := 0; err == nil && c.More() && memory.Taken() < min(s.pool.limit/2, pageBytesMax); {
 		missing := req.Skip + req.Limit - count
-		_, after := c.Position()
+		at, after := c.Position()
 		if (req.AsStored && missing <= count && after == "") || (!req.AsStored && missing < 0) {
 			break
 		}
@@ -82,7 +82,9 @@ func (s *Service) gather(
 		}
 		var found []rawdata.Series
 		found, err = c.Next(ctx, size, memory)
-		if cursor.IsTooLarge(err) && read > 0 {
+		exceeds := req.AsStored && after == "" && rawdata.Result{found}.Len() > missing
+		if read > 0 && (exceeds || cursor.IsTooLarge(err)) {
+			c.Resume(at, after)
 			return joiner.Result()[0], count, nil
 		}
 		for _, series := range found {

@@ -84,10 +84,11 @@ func (c *Cursor) Position() (at metric.Timestamp, after string) {
 	return c.pending[0].from, c.pending[0].after
 }
 
-// Resume makes a new cursor, whose range begins at the time of a Position, continue after its key.
-func (c *Cursor) Resume(after string) {
+// Resume continues at a Position, of this cursor or of an earlier one.
+func (c *Cursor) Resume(at metric.Timestamp, after string) {
+	c.pending = []part{{from: at, to: c.selector.Range.To()}}
 	if after != "" {
-		c.pending = c.cut(c.pending[0], c.pending[0].from+c.unit())
+		c.pending = c.cut(c.pending[0], at+c.unit())
 		c.pending[0].step, c.pending[0].after = list, after
 	}
 }

@@ -126,9 +126,8 @@ func TestPagesHaveEachSampleOnce(t *testing.T) {
 			earlier = slices.Sorted(slices.Values(append(earlier, places...)))
 			if order >= rawdata.ByMillisecond && c.More() && len(page)%3 == 1 && !s.remote {
 				at, after := c.Position()
-				selector.Range, _ = selector.Range.Since(at)
 				c = cursor.New(s, reads.Target{}, selector, order)
-				c.Resume(after)
+				c.Resume(at, after)
 			}
 		}
 		if !maps.EqualFunc(got, want, slices.Equal) {
