@@ -246,7 +246,7 @@ func TestGoldenAdvancedAggregate(t *testing.T) {
 		"metric=a&top=5",
 		"metric=a&top=0&group_by=host",
 		"metric=a&top=1&bottom=1&group_by=host",
-		"metric=a&limit=10001&group_by=host",
+		"metric=a&limit=1000001&group_by=host",
 		"metric=a&limit=5",
 		"metric=a&approx=yes",
 		"metric=a&agg=p100",

@@ -138,7 +138,9 @@ func TestQueriesAreNarrowed(t *testing.T) {
 			expect(gomock.Cond(func(op reads.Latest) bool { return allowed(op.Matchers) })).
 				Return(reads.Newest{Found: true}, nil)
 			expect(gomock.Cond(func(op reads.Partials) bool { return allowed(op.Matchers()) })).
-				Return(aggregate.Table{SeriesKnown: true}, nil).MinTimes(2)
+				Return(aggregate.Table{SeriesKnown: true}, nil)
+			expect(gomock.Cond(func(op reads.PlanPage) bool { return allowed(op.Matchers) })).
+				Return(rawdata.OnePage, nil)
 			expect(gomock.Cond(func(op reads.Samples) bool { return allowed(op.Selectors()[0].Matchers) })).
 				Return(rawdata.Result{nil}, nil).Times(2)
 			expect(gomock.Cond(func(op reads.Pushdown) bool { return allowed(op.Parts()[0].Matchers) }))
@@ -154,7 +156,9 @@ func TestQueriesAreNarrowed(t *testing.T) {
 			var errs [6]error
 			_, errs[0] = q.Latest(ctx, inbound.LatestRequest{Metric: m})
 			_, errs[1] = q.Aggregate(ctx, aggregateOf(m))
-			_, _, errs[2] = q.SamplesPage(ctx, inbound.PageRequest{Selector: selector, Limit: 1})
+			_, _, errs[2] = q.SamplesPage(ctx, inbound.PageRequest{
+				Selector: rawdata.Selector{Metric: m, Range: aggregate.AllTime()}, Limit: 1,
+			})
 			_, _, errs[3] = q.Samples(ctx, inbound.SamplesRequest{Query: must(rawdata.NewQuery(selector))})
 			_, errs[4] = q.Pushdown(ctx, inbound.PushdownRequest{Query: must(rangefunc.NewQuery(0, 1, sum))})
 			_, errs[5] = q.ListSeries(ctx, inbound.ListRequest{Listing: listing})

@@ -16,6 +16,7 @@ import (
 // TestExportBeyondQueryMemory exports more series than a query may hold, half of them with one timestamp, and imports
 // each format again.
 func TestExportBeyondQueryMemory(t *testing.T) {
+	nodetest.Long(t)
 	t.Parallel()
 	const events = 5000
 	p := start(t, t.TempDir(), "SHARDS=2", "QUERY_MEMORY_LIMIT=16MiB")
@@ -47,7 +48,11 @@ func TestExportBeyondQueryMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 		do(t, c, 204, "DELETE", "/metrics/calls", "")
-		run("import", file)
+		if format == "native" {
+			run("import", file)
+		} else {
+			run("import", file, "--metric", "calls")
+		}
 		if got := slices.Sorted(strings.Lines(run("export", "calls"))); len(got) != events || !slices.Equal(got, want) {
 			t.Errorf("%s: %d events, want the same %d", format, len(got), events)
 		}

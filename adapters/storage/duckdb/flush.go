@@ -84,7 +84,7 @@ func (r *replica) write(
 		// Compaction may already have removed deleted samples from the file, but not from the cache.
 		if !done.Erased && len(memtable.Erasures(frozen)) == 0 {
 			if len(memtable.Reopened(frozen)) > 0 { // Their rows leave the index, in which a query may expect them.
-				return r.guard.rearrange(ctx, commit)
+				return r.guard.reindex(ctx, commit)
 			}
 			return commit()
 		}

@@ -19,6 +19,7 @@ type readGuard struct {
 	commits  sync.RWMutex  // locked while a commit removes rows
 	sequence atomic.Uint64 // odd while a commit removes rows
 	changes  atomic.Uint64 // commits that may have removed samples (compaction does not); for the cache
+	indexes  atomic.Uint64 // commits that removed only rows of ended series
 }
 
 // current returns the sequence number for unchanged. It waits for a running commit.
@@ -54,6 +55,16 @@ func (w *readGuard) rearrange(ctx context.Context, commit func() error) error {
 	}
 	w.sequence.Add(1)
 	defer w.end()
+	return commit()
+}
+
+// reindex is rearrange for a commit that removes only rows of ended series, on which queries depend, but no digest.
+func (w *readGuard) reindex(ctx context.Context, commit func() error) error {
+	if !tryUntil(ctx, w.commits.TryLock) {
+		return context.Cause(ctx)
+	}
+	w.indexes.Add(1)
+	w.commits.Unlock() // Later views have these series in the catalog.
 	return commit()
 }
 

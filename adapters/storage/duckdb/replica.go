@@ -104,11 +104,14 @@ func (r *replica) Watch(hold bool) (now read.Rows, release func()) {
 		now.Removals = r.guard.current()
 	}
 	now.Changes = r.guard.changes.Load()
+	now.Indexes = r.guard.indexes.Load()
 	return now, release
 }
 
 // Unchanged implements read.Shard.
-func (r *replica) Unchanged(then read.Rows) bool { return r.guard.unchanged(then.Removals) }
+func (r *replica) Unchanged(then read.Rows) bool {
+	return r.guard.unchanged(then.Removals) && r.guard.indexes.Load() == then.Indexes
+}
 
 // usable returns an open shard that is not known to be corrupt.
 func (s *Store) usable(id shard.ID) (*replica, error) {

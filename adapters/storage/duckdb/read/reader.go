@@ -46,6 +46,7 @@ type Shard interface {
 type Rows struct {
 	Removals uint64 // counts row removals, including compactions, which preserve samples
 	Changes  uint64 // number of times that the file may have lost samples
+	Indexes  uint64 // counts other removals from the index of ended series
 }
 
 // Files runs statements on the files of shards.
