@@ -89,7 +89,7 @@ func (r *Records) Next() bool {
 			}
 			return true
 		case at > r.last:
-			r.beginMarks(at)
+			r.beginMarks(RecordTime(at, p.value))
 		default:
 			p.advance()
 		}
@@ -104,17 +104,17 @@ func (r *Records) readNumber() {
 	r.numbers.advance()
 }
 
-func (r *Records) beginMarks(at int64) {
-	r.marks = r.numbers
-	r.last = int64(metric.Timestamp(at).MillisecondEnd())
+func (r *Records) beginMarks(start int64) {
+	r.marks.set(&r.numbers)
+	r.last = start + tailOffset
 	r.readsMarks = true
 	r.passedNumber = false
 }
 
 // nextMarked reads the millisecond's next record that has marks. A further delta takes the next of the tied numbers.
 func (r *Records) nextMarked() bool {
-	r.Record = Record{At: metric.Timestamp(r.last - tailOffset), Payload: r.Payload}
-	for r.findMarks() {
+	for r.marks.at <= r.last && r.findMarks() {
+		r.At, r.Number, r.HasNumber = metric.Timestamp(r.last-tailOffset), 0, false
 		isFurther := r.marks.at == r.last
 		if !r.readMarks() {
 			continue
@@ -130,7 +130,7 @@ func (r *Records) nextMarked() bool {
 	}
 	r.readsMarks = false
 	if !r.passedNumber {
-		r.numbers = r.marks
+		r.numbers.set(&r.marks)
 	}
 	return false
 }
@@ -181,6 +181,11 @@ type position struct {
 	index   int // in the first column
 	at      int64
 	value   float64
+}
+
+// set copies field by field, which is faster than *p = *o for fields that have just been written.
+func (p *position) set(o *position) {
+	p.columns, p.index, p.at, p.value = o.columns, o.index, o.at, o.value
 }
 
 func (p *position) advance() { p.moveTo(p.index + 1) }
