@@ -77,6 +77,19 @@ func (s *source) newest(n *wire.Newest) (periods [][2]int64) {
 	return periods
 }
 
+// sessions returns weekSource for HTTP, and for the PostgreSQL port in UTC and in other zones.
+func sessions() []func() *source {
+	all := []func() *source{weekSource}
+	for _, zone := range []string{"UTC", "Europe/Berlin", "Pacific/Kiritimati", "Pacific/Pago_Pago"} {
+		all = append(all, func() *source {
+			s := weekSource()
+			s.dialect, s.zone = statement.PostgreSQL, zone
+			return s
+		})
+	}
+	return all
+}
+
 var metricMark = regexp.MustCompile(`@(\w)`)
 
 // compareWithFullScans runs a statement, in which @ marks the metrics, with and without pushdown. It returns the
@@ -105,8 +118,10 @@ func TestStatementsReadWhatTheyNeed(t *testing.T) {
 	f := func(most int, text string) {
 		t.Helper()
 		text = strings.ReplaceAll(text, "$t", "TIMESTAMP '2024-11-01 20:00:00'")
-		if read, _ := compareWithFullScans(t, weekSource, text); read > most || read == 0 {
-			t.Errorf("%s read %d samples, want 1 to %d", text, read, most)
+		for i, session := range sessions()[:2] {
+			if read, _ := compareWithFullScans(t, session, text); read > most || read == 0 {
+				t.Errorf("session %d: %s read %d samples, want 1 to %d", i, text, read, most)
+			}
 		}
 	}
 	const newest = 9 // the samples at the last times of all hosts
@@ -239,7 +254,7 @@ func TestSelectionsKeepResults(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		text := fmt.Sprintf("/* seed %d */ SELECT %s FROM %s x WHERE %s", seed, pick(r, "*", "*", "value", "1"),
 			randomTable(r, 1+r.IntN(3)), pick(r, "true", randomCondition(r, "x")))
-		if some, all := compareWithFullScans(t, weekSource, text); some < all {
+		if some, all := compareWithFullScans(t, sessions()[r.IntN(len(sessions()))], text); some < all {
 			narrowed++
 		}
 	}
