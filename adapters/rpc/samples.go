@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"math"
@@ -26,6 +27,7 @@ func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Que
 	request := &workerpb.SamplesRequest{
 		Read: read, Selectors: encodeSelectors(q.Selectors()...), InlineMax: uint32(q.InlineMax()),
 	}
+	var rejected error // by this node, as for its memory: the other one is not unreachable
 	// The call holds its connection until the last part has arrived.
 	receive := func(ctx context.Context, request *workerpb.SamplesRequest) (*rawdata.Result, error) {
 		parts, err := c.rpc.Samples(ctx, request)
@@ -34,9 +36,9 @@ func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Que
 		}
 		response := newSamplesAssembler(q)
 		for parts.Receive() {
-			if err := response.add(parts.Msg()); err != nil {
+			if rejected = response.add(parts.Msg()); rejected != nil {
 				_ = parts.Close()
-				return nil, err
+				return nil, rejected
 			}
 		}
 		if err := parts.Err(); err != nil {
@@ -46,7 +48,7 @@ func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Que
 	}
 	response, _, err := call(ctx, c, receive, request)
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(rejected, err)
 	}
 	return *response, nil
 }

@@ -103,4 +103,10 @@ func TestSamplesAreStreamedInParts(t *testing.T) {
 		"too_many_samples" {
 		t.Errorf("error=%v, want too_many_samples", err)
 	}
+	r.EXPECT().Read(gomock.Any(), reads.InShards(read), gomock.Any()).Return(want, nil)
+	q = q.WithMemoryBudget(outbound.NewLimitedMemoryScope(outbound.NewMemoryScope(nil), 1000))
+	_, err = outbound.Read(t.Context(), r.peers(t).Client(r.id), reads.InShards(read), reads.Samples{Query: q})
+	if fault.KindOf(err) != fault.Unprocessable {
+		t.Errorf("beyond the caller's memory: error=%v, want that of its budget", err)
+	}
 }
