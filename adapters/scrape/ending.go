@@ -11,6 +11,9 @@ import (
 // pausePerTarget spaces the attempts to resolve endings, each of which reads the up series of all targets.
 const pausePerTarget = 250 * time.Microsecond
 
+// takeoverLead is how long before a takeover its ending lies, so that it precedes the timestamp of the first scrape.
+const takeoverLead = jitterMax + time.Millisecond
+
 // seriesSet has the labels of series by their hash.
 type seriesSet map[uint64]labels.Labels
 
@@ -30,6 +33,7 @@ type ending struct {
 	cause   cause
 	at      time.Time
 	series  seriesSet // read from the store, unless the cause is stopped
+	markAt  time.Time // the timestamp of the first scrape that lacks the ended series
 	due     time.Time // of the next attempt to resolve it
 	expires time.Time
 	// handedOver is set once a target with the same labels has been scraped in a later slot.
@@ -39,10 +43,19 @@ type ending struct {
 // staleAt returns when the loop would have scraped next.
 func (e *ending) staleAt() time.Time { return slotAt(e.hash, e.interval, e.at).Add(e.interval) }
 
+// noteLastScrape moves the markers of a takeover to the scrape that catches up on its slot, if there is one. It
+// stores the series that replace the ended ones.
+func (e *ending) noteLastScrape(at time.Time) {
+	if due := slotAt(e.hash, e.interval, e.at); e.cause == takenOver && at.Before(due) {
+		e.markAt = due.Add(min((e.at.Sub(due) + takeoverLead).Truncate(jitterMax), e.interval))
+	}
+}
+
 // schedule sets the time of the ending, and of the first attempt to resolve it.
 func (e *ending) schedule(at time.Time) {
 	e.at = at.Truncate(time.Millisecond)
-	e.due = e.staleAt().Add(e.interval / 10)
+	e.markAt = e.staleAt()
+	e.due = e.markAt.Add(e.interval / 10)
 	switch e.cause {
 	case takenOver:
 	case stopped: // Any other target has an interval to continue the series, as in Prometheus.

@@ -80,6 +80,24 @@ func TestVerdicts(t *testing.T) {
 	f(removed, Scrape{}, false, forget)
 }
 
+func TestMarkersPrecedeTheFirstScrapeAfterATakeover(t *testing.T) {
+	t.Parallel()
+	of := someTarget(t, "scrape_interval: 1m", "a:1")
+	due := slotAt(of.hash, of.interval, time.Now())
+	f := func(lastScrape, takeover, want time.Duration) {
+		t.Helper()
+		e := &ending{activeTarget: of, cause: takenOver}
+		e.schedule(due.Add(takeover - takeoverLead))
+		e.noteLastScrape(due.Add(lastScrape))
+		if got := e.markAt.Sub(due); got != want {
+			t.Errorf("the series end %v into the slot, want %v", got, want)
+		}
+	}
+	f(-time.Minute, 2600*time.Millisecond, 2500*time.Millisecond)
+	f(-time.Hour, 100*time.Millisecond, 0)
+	f(0, 2600*time.Millisecond, time.Minute)
+}
+
 func TestEndingsDoNotAccumulate(t *testing.T) {
 	t.Parallel()
 	f, now := someTarget(t, "scrape_interval: 1m", "a:1"), time.Unix(1000, 0)

@@ -87,7 +87,7 @@ func (s *Scraper) markEnded(ctx context.Context, batch []*ending) error {
 		for _, e := range batch {
 			for hash, ls := range e.series {
 				if _, ended := all[hash]; ended && (ls.Get(model.MetricNameLabel) == target.HealthMetric) == ofHealth {
-					markStale(to, ls, e.staleAt().UnixMilli(), storage.AOptions{RejectOutOfOrder: true})
+					markStale(to, ls, e.markAt.UnixMilli(), storage.AOptions{RejectOutOfOrder: true})
 				}
 			}
 		}
@@ -132,6 +132,7 @@ func (s *Scraper) readSeries(ctx context.Context, batch []*ending) error {
 			byInstance[instance] = append(byInstance[instance], sample)
 		}
 		for _, e := range some {
+			e.noteLastScrape(scrapedAt(e))
 			maps.Copy(e.series, e.ownSeries(byInstance[e.target.GetValue(model.InstanceLabel)]))
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 )
@@ -98,10 +97,9 @@ func (s *Scraper) startLoops(ctx, store context.Context, fresh []*activeTarget, 
 		case scraped && !last.Failed && !s.c.Cluster.IsAlone(): // a single node commits up with the other samples
 			l.done = last.At
 		}
-		// The series of targets with equal labels are indistinguishable. A scrape that begins now may have a timestamp
-		// up to jitterMax ago.
+		// The series of targets with equal labels are indistinguishable.
 		if former[f.key] == nil && s.sharing[f.health] == 1 && (scraped || err != nil) {
-			s.endings.add(f, takenOver, now.Add(-jitterMax-time.Millisecond), seriesSet{})
+			s.endings.add(f, takenOver, now.Add(-takeoverLead), seriesSet{})
 		}
 		run, stop := context.WithCancel(ctx)
 		s.loops[f.key] = &runningLoop{l, stop}
