@@ -78,6 +78,7 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 		setup: &Setup{included: map[string][]*config.ScrapeConfig{}}, previous: previous,
 		dir: filepath.Dir(path), file: filepath.Base(path), jobs: map[string]bool{},
 	}
+	r.findSkipped(root)
 	jobs, _ := take(root, "scrape_configs")
 	alerting, _ := take(root, "alerting")
 	otlp, _ := take(root, "otlp")

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/discovery"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/spelling"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
 // A slip is a key of Prometheus in the wrong place, or a near miss of one. Unlike a foreign key it cannot be skipped,
@@ -23,6 +24,9 @@ const (
 	// longKey is the length from which a key with two typos is a near miss. Shorter ones may have one.
 	longKey = 10
 )
+
+// sections are the top-level keys that have an effect.
+var sections = []string{"global", "alerting", "otlp", "rule_files", "scrape_configs", "scrape_config_files"}
 
 // knownKeys returns the sorted keys of all sections, including the kinds of discovery that plugins have registered.
 var knownKeys = sync.OnceValue(func() []string {
@@ -60,6 +64,8 @@ func slipIn(n *node, name string) string {
 		return ""
 	case slices.Contains(knownKeys(), name):
 		return misplaced
+	case name == "aws_sd_configs": // a kind that only Prometheus has, two letters from dns_sd_configs
+		return ""
 	}
 	name = strings.TrimLeft(name, "- \u00a0")
 	if near := spelling.Nearest(name, knownKeys(), min(1+len(name)/longKey, 2)); near != "" {
@@ -89,14 +95,33 @@ func (r *reader) slip(of subject, text string) {
 	r.slips = errors.Join(r.slips, fmt.Errorf("%s: %s", r.file, text))
 }
 
+func (r *reader) misplace(of subject, key *node) {
+	r.slip(of, fmt.Sprintf("line %d: %s is not supported%s", key.Line, key.Value, misplaced))
+}
+
 // findSwallowed records the sections and jobs that indentation has made part of an invalid n, for example of its
 // labels. own is the name of n if it is a job.
 func (r *reader) findSwallowed(of subject, n, own *node) {
-	keys := []string{"global", "alerting", "otlp", "rule_files", "scrape_configs", "scrape_config_files", "job_name"}
 	for i, part := range n.Content {
-		if !isList(n) && i%2 == 0 && slices.Contains(keys, part.Value) && n.Content[i+1] != own {
-			r.slip(of, fmt.Sprintf("line %d: %s is not supported%s", part.Line, part.Value, misplaced))
+		isPart := part.Value == "job_name" || slices.Contains(sections, part.Value)
+		if !isList(n) && i%2 == 0 && isPart && n.Content[i+1] != own {
+			r.misplace(of, part)
 		}
 		r.findSwallowed(of, part, own)
+	}
+}
+
+// findSkipped records the sections that a file lacks because indentation has added them to the fields of a foreign key,
+// with which they would be skipped.
+func (r *reader) findSkipped(root *node) {
+	for pair := range slices.Chunk(root.Content, 2) {
+		if slices.Contains(knownKeys(), pair[0].Value) || isList(pair[1]) || child(root, "<<") != nil {
+			continue
+		}
+		for i := 2; i < len(pair[1].Content); i += 2 { // A section that comes first has been put aside on purpose.
+			if key := pair[1].Content[i]; slices.Contains(sections, key.Value) && child(root, key.Value) == nil {
+				r.misplace(subject{part: target.PartFile}, key)
+			}
+		}
 	}
 }

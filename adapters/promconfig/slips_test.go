@@ -51,6 +51,7 @@ func TestSlipsChangeNothing(t *testing.T) {
 	f("rule_files", "  rule_files", "line 16: rule_files")
 	f("rule_files", "      rule_files", "line 16: rule_files")
 	f("alerting:\n  alertmanagers", "  alertmanagers", "line 6: alertmanagers")
+	f("rule_files", "x-defaults:\n  scheme: http\n  rule_files", "line 18: rule_files")
 	f("alertmanagers", "alertmanager", "did you mean alertmanagers?")
 	f("scrape_configs:\n", "scrape_config:\n", "line 9")
 	f("scrape_interval", "scrapeInterval", "line 2")
@@ -65,7 +66,7 @@ func TestSlipsChangeNothing(t *testing.T) {
 func TestForeignKeysKeepLoading(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder
-	text.WriteString("x-global: {}\ndefaults: {scheme: http}\n" +
+	text.WriteString("x-global: {}\nx-old: {rule_files: []}\ndefaults: {scheme: http}\n" +
 		"global: {relabel_configs: [], metric_relabel_configs: []}\n" +
 		"scrape_configs:\n- job_name: a\n  static_configs: [{targets: ['a:1']}]\n")
 	for key := range strings.FieldsSeq(`headers disable_compression disable_keepalive stream_parse scrape_offset
@@ -78,6 +79,15 @@ func TestForeignKeysKeepLoading(t *testing.T) {
 	for range 2 {
 		if err := use(t, s, dir, text.String()); err != nil || len(s.Failures()) > 0 || len(s.JobNames()) != 1 {
 			t.Errorf("%v, failures %v, jobs %q", err, s.Failures(), s.JobNames())
+		}
+	}
+}
+
+func TestUnsupportedDiscoveryIsNoSlip(t *testing.T) {
+	t.Parallel()
+	for kind := range strings.FieldsSeq("aws azure ec2 gce kuma nerve nomad oci uyuni vultr") {
+		if advice := slipIn(nil, kind+"_sd_configs"); advice != "" {
+			t.Error(kind + advice)
 		}
 	}
 }
