@@ -77,7 +77,7 @@ bin/prometheus: go.mod
 DIFFERENTIAL = $(GO) test -count=1 -vet=off -v ./tests/differential -reference $(CURDIR)/bin/prometheus
 .PHONY: test-prometheus
 test-prometheus: bin/prometheus ## compare real nodes with Prometheus under random edits: two minutes of fixed seeds
-	$(DIFFERENTIAL) -timeout 30m -seed 1 -lanes 3 -duration 100s
+	$(DIFFERENTIAL) -timeout 30m -seed 1 -lanes 3 -steps 6 -duration 100s
 
 .PHONY: soak soak-model soak-prometheus
 soak: ## run both with fresh seeds for an hour; SOAK='-duration 8h -clusters 4' and SOAK_PROMETHEUS pass flags

@@ -113,8 +113,12 @@ func (w *world) checkSums(p period) (err error) {
 				key, below, above, belowMax, aboveMax))
 		}
 	}
-	reference = w.graphs(w.prometheus, "sessions", p)
-	for key, g := range w.graphs(ours, "sessions", p) {
+	spanning := "sessions"
+	if p.failover { // The others may pass to a new target, whose first scrape the failover delays.
+		spanning = `sessions{instance!=""}`
+	}
+	reference = w.graphs(w.prometheus, spanning, p)
+	for key, g := range w.graphs(ours, spanning, p) {
 		hole, _ := g.excursions()
 		want, found := reference[key]
 		if _, excused := failed[g.source]; !excused && hole > resolution && found && !slices.Contains(want.values, 0) {
