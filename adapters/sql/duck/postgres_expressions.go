@@ -2,6 +2,7 @@ package duck
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
@@ -46,7 +47,16 @@ func (t *translation) markOperands(n node) {
 	}
 }
 
+// looseSign matches the signs in an interval that DuckDB rejects, as in '1 month - 1 day'.
+var looseSign = regexp.MustCompile(`(^| )(?:\+ *|(-) +)(\d)`)
+
 func (t *translation) markCast(cast, operand node) {
+	if castsTo(cast, plainTimestamps[1:]...) { // DuckDB does not compare these with a TIMESTAMPTZ
+		wrap(cast, "$1::TIMESTAMP")
+	}
+	if text := stringOf(operand); text != "" && castsTo(cast, "INTERVAL") {
+		operand.child("value")["value"] = looseSign.ReplaceAllString(text, "$1$2$3")
+	}
 	switch to := cast.child("cast_type").child("type_info"); {
 	case castsTo(cast, "LIST"):
 		operand[arrayOperand] = true

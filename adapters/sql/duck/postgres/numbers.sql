@@ -3,15 +3,19 @@
 
 CREATE MACRO pg_digits(x) AS list_transform([x], lambda _d: if(abs(_d) < 1e14, printf('%.15g', _d)::DOUBLE, _d))[1];
 
--- These two return anything but a double unchanged.
-CREATE MACRO pg_rounded(x, n) AS list_transform([x], lambda _x:
-  if(typeof(_x) = 'DOUBLE' AND abs(_x::DOUBLE * 10 ^ n) < 1e14,
-    cast_to_type(round(pg_digits(_x::DOUBLE * 10 ^ n)) / 10 ^ n + 0, coalesce(_x, '0')), _x))[1];
-CREATE MACRO pg_truncated(x, n) AS list_transform([x], lambda _x:
-  if(typeof(_x) = 'DOUBLE' AND abs(_x::DOUBLE * 10 ^ n) < 1e14,
-    cast_to_type(trunc(pg_digits(_x::DOUBLE * 10 ^ n)) / 10 ^ n + 0, coalesce(_x, 0)), trunc(_x, n)))[1];
+-- These two correct only doubles. n may be a subquery, which DuckDB rejects inside a lambda.
+CREATE MACRO pg_rounded(x, n) AS list_transform([{x: x, scale: 10 ^ n}], lambda _r:
+  if(typeof(_r['x']) = 'DOUBLE' AND abs(_r['x']::DOUBLE * _r['scale']) < 1e14,
+    cast_to_type(round(pg_digits(_r['x']::DOUBLE * _r['scale'])) / _r['scale'] + 0,
+      replace_type(_r['x'], NULL, 0)), _r['x']))[1];
+CREATE MACRO pg_truncated(x, n) AS coalesce(list_transform([{x: x, scale: 10 ^ n}], lambda _r:
+  if(typeof(_r['x']) = 'DOUBLE' AND abs(_r['x']::DOUBLE * _r['scale']) < 1e14,
+    cast_to_type(trunc(pg_digits(_r['x']::DOUBLE * _r['scale'])) / _r['scale'] + 0,
+      replace_type(_r['x'], NULL, 0)), NULL))[1],
+  trunc(x, n));
 CREATE MACRO "round/2"(x, n) AS round(pg_rounded(x, n::INT), n::INT);
 CREATE MACRO "trunc/2"(x, n) AS round(pg_truncated(x, n::INT), n::INT);
+CREATE MACRO "trunc/2(epoch, int)"(x, n) AS if(abs(x) < 1e9, "trunc/2"(x, n), trunc(x, n::INT));
 
 -- A tie goes to the even number for a float, and away from zero for a numeric.
 CREATE MACRO "round(float)"(x) AS if(abs(x - trunc(x)) = 0.5, 2 * round(x / 2), round(x));

@@ -65,6 +65,7 @@ CREATE MACRO pg_rows_string_to_table(s, separator) AS string_to_array(s, separat
 
 CREATE MACRO string_to_array(s, separator) AS if(s::TEXT = '', [], string_split(s, coalesce(separator, '')));
 CREATE MACRO "array_length/2"(items, dimension) AS nullif(array_length(items, dimension), 0);
+CREATE MACRO "array_to_string/2"(items, separator) AS array_to_string(array_remove(items::TEXT[], NULL), separator);
 CREATE MACRO "array_to_string/3"(items, separator, missing) AS
   array_to_string(list_transform(items, lambda _e: coalesce(_e::TEXT, missing)), separator);
 CREATE MACRO array_lower(items, dimension) AS if(len(items) > 0, 1, NULL);
