@@ -16,8 +16,8 @@ import (
 // r.sql. It rejects the calls that statements may not make.
 func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 	tokens := tokenList(slices.Collect(pgsql.Tokens(text)))
-	if tokens.hasComputedSimilar() { // DuckDB would read its pattern as a regular expression
-		return nil, fault.New(fault.Unsupported, CodeInvalid, "SIMILAR TO takes only a plain string; use LIKE or ~")
+	if hint := tokens.unsupported(); hint != "" {
+		return nil, fault.New(fault.Unsupported, CodeInvalid, hint)
 	}
 	if err := r.beginPostgres(start); err != nil {
 		return nil, err

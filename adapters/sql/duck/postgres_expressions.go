@@ -63,6 +63,9 @@ func (t *translation) markCast(cast, operand node) {
 	case castsTo(cast, typeLimitedText):
 		cast["cast_type"] = map[string]any{"id": "VARCHAR"}
 		wrap(cast, fmt.Sprintf("left($1, %d)", to.item("user_type_modifiers", 0).number("value")))
+	case castsTo(cast, typeInstant) && to.item("user_type_modifiers", 0).number("value") == 0:
+		cast["cast_type"] = map[string]any{"id": typeInstant}
+		wrap(cast, "to_timestamp(round(epoch($1)))")
 	case castsTo(cast, "BIGINT") && castsTo(operand, "REGCLASS"):
 		wrap(operand, "pg_table_oid($1)")
 	case !isVariable(operand), isSeries(operand), isParameter(operand) && t.start.Format == statement.Schema:

@@ -20,7 +20,8 @@ const typeLimitedText = "PG_VARCHAR"
 var (
 	limitedTypes = setOf("varchar char character bpchar")
 	// bareAliases are keywords before which only DuckDB requires AS.
-	bareAliases = setOf("value name time timestamp label type key position share range rows first last level percent")
+	bareAliases = setOf(`value name time timestamp label type key position share range rows first last level percent
+		start current next data text index`)
 )
 
 // tokenList is the tokens of a statement.
@@ -81,6 +82,8 @@ func (l tokenList) translate(i int, brackets []int) string {
 		return " pg_similar(" + l[i].Text + ")"
 	case l.has(i, "-", ">", ">") && !l.hasArrow(): // for DuckDB, a AND j ->> k is (a AND j) ->> k
 		return "@-"
+	case word == "?" && i+1 < len(l) && l[i+1].Text[0] == '\'':
+		return "@@@"
 	case l.has(i, "#", ">"):
 		return "@@"
 	case bareAliases[word] && l.has(i-1, ")") && (l.has(i+1, ",") || l.has(i+1, "FROM")):
@@ -99,15 +102,20 @@ func (l tokenList) hasArrow() bool {
 	return false
 }
 
-// hasComputedSimilar reports whether a pattern of SIMILAR TO is more than one string or parameter.
-func (l tokenList) hasComputedSimilar() bool {
+// unsupported returns a hint for syntax that DuckDB would misread or reject without one, or "".
+func (l tokenList) unsupported() string {
 	for i, token := range l {
-		if l.has(i-2, "SIMILAR", "TO") &&
-			(!strings.ContainsAny(token.Text[:1], "'$") || l.has(i+1, "|") || l.has(i+1, "ESCAPE")) {
-			return true
+		switch {
+		case l.has(i-2, "SIMILAR", "TO") &&
+			(!strings.ContainsAny(token.Text[:1], "'$") || l.has(i+1, "|") || l.has(i+1, "ESCAPE")):
+			return "SIMILAR TO takes only a plain string; use LIKE or ~"
+		case l.has(i, "BETWEEN", "SYMMETRIC"):
+			return "BETWEEN SYMMETRIC is not supported; use least and greatest"
+		case l.has(i, "ROWS", "WITH", "TIES"), l.has(i, "ROW", "WITH", "TIES"):
+			return "WITH TIES is not supported; filter by rank()"
 		}
 	}
-	return false
+	return ""
 }
 
 // isType reports whether token i is the type of a cast or a literal.

@@ -16,3 +16,4 @@ SELECT to_char(time, 'YYYY'), round(value::numeric, -2), grouping(to_char(time, 
 SELECT (SELECT count(*) FROM rates) / 7, (SELECT 7)::int / 2, round((SELECT 2.5::float)::numeric), round((SELECT 2.5::float)), (SELECT n / 2), (SELECT round(v) FROM generate_series(1, n) LIMIT 1), h FROM (SELECT 5 AS n, 0.5::float AS v) s, LATERAL (SELECT n / 3 AS h) l;
 SELECT n / 2, greatest(n, 1) / 2, nullif(n, 0) / 2, CASE WHEN n > 0 THEN n END / 2, -n / 2, abs(n) / 2, max(n) OVER () / 2, sum(n) OVER (ORDER BY n / 2) FROM generate_series(1, 5) a (n) FULL JOIN generate_series(3, 7) b (n) USING (n) ORDER BY n;
 SELECT count(*) FROM generate_series(1, 9) a (n) LEFT JOIN generate_series(1, 9) b (m) ON n / 2 = m / 3 OR m = n / 4 WHERE n / 2 IN (SELECT i / 3 FROM generate_series(4, 8) i) AND n / 2 BETWEEN 1 AND 2;
+SELECT sum(i) / count(*), min(i) start FROM generate_series(1, 4) i;

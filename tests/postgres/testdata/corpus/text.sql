@@ -26,3 +26,4 @@ SELECT max(value) value, min(host) name FROM usage;
 SELECT store FROM sales WHERE value > 290 INTERSECT SELECT store FROM sales WHERE value > ALL (SELECT value FROM usage) UNION ALL SELECT NULL ORDER BY 1 DESC;
 SELECT DISTINCT ON (store, date_trunc('month', time)) store, to_char(time, 'Mon'), value FROM sales ORDER BY store, date_trunc('month', time), value DESC;
 SELECT s.time, round((s.value * r.value)::numeric, 2) FROM sales s CROSS JOIN LATERAL (SELECT value FROM rates WHERE time <= s.time AND time::date > s.time::date - 2 ORDER BY time DESC LIMIT 1) r ORDER BY 1;
+SELECT '{"a": null}'::jsonb ? 'a', '["a"]'::jsonb ? 'a', '{"b": "a"}'::jsonb ? 'a';

@@ -35,3 +35,4 @@ BEGIN; SET TIME ZONE 'Europe/Rome'; SET LOCAL TIME ZONE 'Asia/Tokyo'; COMMIT; SH
 BEGIN; SET TIME ZONE 'Asia/Tokyo'; ROLLBACK; SHOW timezone;
 SET TIME ZONE 'Asia/Tokyo'; SET TIME ZONE DEFAULT; SHOW timezone;
 SELECT count(*) FROM usage WHERE time >= $1::date AND time < $2::timestamp; -- $ 2025-10-26 +09 | 2025-11-01 10:00:00+09
+SELECT time::timestamptz(0) AS t FROM sales ORDER BY 1;
