@@ -69,6 +69,11 @@ func findKinds(parsed, plan node) *operandKinds {
 		}
 	})
 	k.operator(plan)
+	for _, cast := range parsed.find(func(n node) bool { return castsTo(n, "INTERVAL") }) {
+		if at := cast.number("query_location"); k.kinds[at] != "" { // interval '…' shares its offset with its string
+			k.kinds[at] = "interval"
+		}
+	}
 	return k
 }
 

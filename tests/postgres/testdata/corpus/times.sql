@@ -36,3 +36,4 @@ BEGIN; SET TIME ZONE 'Asia/Tokyo'; ROLLBACK; SHOW timezone;
 SET TIME ZONE 'Asia/Tokyo'; SET TIME ZONE DEFAULT; SHOW timezone;
 SELECT count(*) FROM usage WHERE time >= $1::date AND time < $2::timestamp; -- $ 2025-10-26 +09 | 2025-11-01 10:00:00+09
 SELECT time::timestamptz(0) AS t FROM sales ORDER BY 1;
+SET TIME ZONE 'Europe/Berlin'; SELECT time - interval '1 day 3 hours' AS t FROM usage ORDER BY time;
