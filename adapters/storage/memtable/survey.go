@@ -13,6 +13,10 @@ const (
 	surveyedMin = 2048
 	// surveyedMax bounds the rows of the index that are sorted for a Survey.
 	surveyedMax = 1 << 16
+	// liveSpan, in microseconds, is how close the newest samples of series are while all of them are written.
+	liveSpan = 60_000_000
+	// liveMargin is how far a page of such series reaches ahead. A reader of shorter ones might never catch up.
+	liveMargin = 5 * liveSpan
 )
 
 // Survey estimates how much a selector selects. end is a time in its range by which about n series have had their last
@@ -47,7 +51,11 @@ func (t *Table) Survey(ctx context.Context, of rawdata.Selector, n int) (end int
 	times = slices.DeleteFunc(times, func(at int64) bool { return at > end })
 	if len(times) > max(n, surveyedMin) {
 		slices.Sort(times)
-		end = times[n]
+		cut := times[n]
+		if times[len(times)/2]-cut < liveSpan {
+			cut += liveMargin
+		}
+		end = min(end, cut)
 	}
 	return end, float64(selected) / float64(max(1, all)), err
 }

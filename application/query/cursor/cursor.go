@@ -48,7 +48,7 @@ const (
 	plan      step = iota // cutting off the time of one page
 	list                  // listing its series
 	try                   // a read that defers series if they have too many samples
-	readWhole             // a read of all samples, which are known to be few enough
+	readWhole             // a read that defers no series
 )
 
 // part selects the samples between two times, both included, of the series after a key.

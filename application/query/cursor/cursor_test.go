@@ -29,6 +29,8 @@ type store struct {
 	r      *rapid.T
 	remote bool
 	reads  int
+	// spanning fails every read that may defer series, as an archive does in which too many span the whole day.
+	spanning bool
 }
 
 var anyTime = rapid.Custom(func(r *rapid.T) int64 {
@@ -47,6 +49,9 @@ func (s *store) Read(ctx context.Context, _ reads.Target, op reads.Op) (reads.Re
 	case reads.List:
 		return s.ListSeries(ctx, []shard.ID{0}, op.Listing)
 	case reads.Samples:
+		if s.spanning && op.InlineMax() > 0 {
+			return nil, outbound.ErrMemoryScope
+		}
 		result, err := s.ReadSamples(ctx, []shard.ID{0}, op.Query)
 		if err != nil && s.remote {
 			return nil, fault.From(err)
@@ -97,6 +102,7 @@ func TestPagesHaveEachSampleOnce(t *testing.T) {
 		s := &store{Store: memory.New(memory.Options{}), r: r, remote: rapid.Bool().Draw(r, "remote")}
 		want, got := s.fill(t.Context()), map[string][]int64{}
 		order := rawdata.Order(rapid.IntRange(0, int(rawdata.ByMicrosecond)).Draw(r, "order"))
+		s.spanning = order >= rawdata.ByMillisecond && rapid.Bool().Draw(r, "spanning")
 		size := cursor.Size{
 			Samples: rapid.IntRange(1, 200).Draw(r, "samples"), Series: rapid.IntRange(1, 9).Draw(r, "series"),
 			Bytes: rapid.SampledFrom([]int64{500, 2000, 1e6}).Draw(r, "bytes"),

@@ -179,9 +179,14 @@ func (c *Cursor) divideDeferred(p part, found []rawdata.Series, size Size) (page
 	return page, p
 }
 
-// divideOverflow returns smaller parts for one that has exceeded the memory. starts is that of its
+// divideOverflow returns parts that need less memory than one that has exceeded it. starts is that of its
 // rawdata.OverflowError, and empty if the memory was another node's.
 func (c *Cursor) divideOverflow(p part, starts rawdata.Summary) []part {
+	// To defer series, the archive holds all that span the time, however short that is. No division by time would help.
+	if p.step == try && !c.prefersSeries(0) && !c.isInstant(p.from, p.to) {
+		p.step = readWhole
+		return []part{p}
+	}
 	c.scale, p.estimated = 1, false
 	first, last := p.bounds(starts)
 	switch {
@@ -191,6 +196,8 @@ func (c *Cursor) divideOverflow(p part, starts rawdata.Summary) []part {
 		p.step = list
 		return []part{p}
 	}
-	// The first instant is set apart, since halving would take long to find that it has all these series.
-	return c.cut(p, first.MillisecondStart(), first, first+c.unit(), first+(last-first)/2, first+(p.to-first)/2)
+	// The first instant is set apart, since halving would take long to find that it has all these series. It
+	// would also take long to come back from an open end.
+	middle := min(first+(p.to-first)/2, last+day)
+	return c.cut(p, first.MillisecondStart(), first, first+c.unit(), first+(last-first)/2, middle)
 }
