@@ -15,8 +15,9 @@ const LogFolder = "raftlog"
 const DamagedLogFolder = LogFolder + ".damaged"
 
 // SetLogAside durably moves the Raft log of a data directory to DamagedLogFolder. An older log there gets a number.
-// salvage copies the intact beginning of a log to a new folder and reports whether it could. That becomes the log.
-func SetLogAside(directory string, salvage func(from, to string) bool) error {
+// salvage copies the intact beginning of a log to a new folder and reports whether there is one. That becomes the log.
+// If salvage fails, the log stays where it is.
+func SetLogAside(directory string, salvage func(from, to string) (bool, error)) error {
 	names, err := list(directory)
 	if err != nil || !slices.Contains(names, LogFolder) {
 		return err
@@ -32,7 +33,13 @@ func SetLogAside(directory string, salvage func(from, to string) bool) error {
 	if err := os.RemoveAll(log + newSuffix); err != nil {
 		return err
 	}
-	salvaged := salvage(log, log+newSuffix) && syncFiles(log+newSuffix) == nil
+	salvaged, err := salvage(log, log+newSuffix)
+	if err == nil && salvaged {
+		err = syncFiles(log + newSuffix)
+	}
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(log+newSuffix))
+	}
 	if err := move(log, kept); err != nil {
 		return err
 	}
@@ -49,5 +56,5 @@ func syncFiles(folder string) error {
 		path := filepath.Join(folder, name)
 		err = errors.Join(err, os.Chmod(path, 0o600), syncDir(path))
 	}
-	return errors.Join(err, os.Chmod(folder, 0o700), syncDir(folder))
+	return errors.Join(err, os.Chmod(folder, 0o700), syncDir(folder)) //nolint:gosec // a directory
 }

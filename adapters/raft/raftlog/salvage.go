@@ -27,8 +27,11 @@ func OpenCopy(opts Options) (*Store, error) {
 		return store, damage
 	}
 	if err := os.Truncate(at.path, at.offset); err != nil {
-		return nil, errors.Join(damage, err)
+		return nil, err
 	}
 	store, err := Open(opts)
-	return store, errors.Join(damage, err)
+	if err != nil {
+		return nil, err
+	}
+	return store, damage
 }

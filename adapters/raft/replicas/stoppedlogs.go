@@ -37,14 +37,18 @@ func OpenStoppedLogs(folder, scratch string) (*StoppedLogs, error) {
 	return &StoppedLogs{store}, err
 }
 
-// SalvageLogs copies what precedes the damage in the logs of a folder to a new one, and reports whether it could.
-func SalvageLogs(from, to string) bool {
-	logs, damage := OpenStoppedLogs(from, to)
-	if logs == nil {
-		return false
+// SalvageLogs copies what precedes the damage in the logs of a folder to a new one, and reports whether the copy is
+// intact. Corruption is not an error.
+func SalvageLogs(from, to string) (bool, error) {
+	logs, err := OpenStoppedLogs(from, to)
+	isCorrupt := fault.KindOf(err) == fault.Corrupt
+	switch {
+	case logs != nil:
+		return isCorrupt, logs.Close() // Damage that opening has not met is still in the copy.
+	case isCorrupt:
+		return false, nil
 	}
-	err := logs.Close()
-	return err == nil && damage != nil // Damage that opening has not met is still in the copy.
+	return false, err
 }
 
 // Close closes the copy.
