@@ -24,7 +24,8 @@ func salvageFormat(ctx context.Context, c *engine.Conn, database, cluster string
 	}
 	err := c.Query(ctx, "SELECT format FROM "+database+".meta WHERE shard = $1", []any{int64(id)},
 		func(chunk engine.DataChunk) error {
-			format, damage = Format(chunk.Int64s(0)[0]), nil
+			format = Format(chunk.Int64s(0)[0])
+			damage = format.checkKnown(id)
 			return nil
 		})
 	return format, errors.Join(damage, err)

@@ -11,6 +11,7 @@
 package shardfile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -157,19 +158,25 @@ var ErrContent = errors.New("the tables contradict each other")
 // CheckIdentity returns the format of a file. It rejects one of an unknown format, or of another cluster or shard.
 func CheckIdentity(ctx context.Context, c *engine.Conn, database, cluster string, id shard.ID) (Format, error) {
 	format, of, number, err := identity(ctx, c, database)
-	switch {
-	case err != nil:
+	if err := cmp.Or(err, format.checkKnown(id)); err != nil {
 		return 0, err
-	case format != formatWithoutPages && format != FormatPlain && (format < FormatChunks || format > FormatRecords):
-		return 0, fault.Newf(fault.Conflict, "format_unknown",
-			"the file of shard %d has format %d, this version reads %d, %d and %d to %d; use the version that wrote it",
-			id, format, formatWithoutPages, FormatPlain, FormatChunks, FormatRecords)
-	case of != cluster || number != int64(id):
+	}
+	if of != cluster || number != int64(id) {
 		return 0, fault.Newf(fault.Conflict, "foreign_data",
 			"the file of shard %d belongs to shard %d of cluster %q; use the data directory of this cluster",
 			id, number, of)
 	}
 	return format, nil
+}
+
+// checkKnown returns an error if this version cannot read the format of a shard's file.
+func (f Format) checkKnown(id shard.ID) error {
+	if f == formatWithoutPages || f == FormatPlain || (FormatChunks <= f && f <= FormatRecords) {
+		return nil
+	}
+	return fault.Newf(fault.Conflict, "format_unknown",
+		"the file of shard %d has format %d, this version reads %d, %d and %d to %d; use the version that wrote it",
+		id, f, formatWithoutPages, FormatPlain, FormatChunks, FormatRecords)
 }
 
 // identity returns the format, cluster and shard of a file.
