@@ -116,7 +116,13 @@ func TestGateRejectsOnlyReplacingWrites(t *testing.T) {
 			Keys: []string{"m"}, Series: []uint32{0}, Timestamps: []int64{1}, Values: []float64{1}, Replace: replace,
 		})
 		c := outbound.ShardCommand{Command: frame.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1})}
-		if err := newGate(t, func() error { return read }, corrupt...).AdmitWrite(t.Context(), c); !errors.Is(err, want) {
+		if err := newGate(
+			t,
+			func() error { return read },
+			corrupt...).AdmitWrite(t.Context(), c); !errors.Is(
+			err,
+			want,
+		) {
 			t.Errorf("AdmitWrite=%v with %v corrupt, want %v", err, corrupt, want)
 		}
 	}

@@ -39,7 +39,7 @@ type Quarantine struct {
 
 // Attach allows removals, once the node has joined its cluster and opened its data.
 func (q *Quarantine) Attach(self cluster.NodeID, view outbound.ClusterView, peers outbound.Peers, replicas Replicas) {
-	q.member.Store(&quorums{self: self, view: view, peers: peers, replicas: replicas, searches: map[shard.ID]*search{}})
+	q.member.Store(&quorums{self: self, view: view, peers: peers, replicas: replicas, observer: q.Observer})
 }
 
 // IsReplaceable reports, without blocking, whether another node can refill this node's corrupt replica of a group.
@@ -81,9 +81,9 @@ func (q *Quarantine) round(ctx context.Context) error {
 	if member == nil {
 		return nil
 	}
+	member.beginRound()
 	corrupt := member.replicas.Corrupt()
 	if len(removable) == 0 && len(corrupt) == 0 {
-		clear(member.searches)
 		q.replaceable.Store(nil)
 		return nil
 	}

@@ -24,9 +24,15 @@ type surroundings struct {
 	voters  []string // the other nodes have learners
 	damaged []string // nodes with bad blocks that no read has met
 	settled bool
+	corrupt shard.ID // on this node
+	failure string   // the last one reported
 }
 
-func (*surroundings) Corrupt() []cluster.RaftGroup { return []cluster.RaftGroup{cluster.ShardGroup(0)} }
+func (s *surroundings) Corrupt() []cluster.RaftGroup {
+	return []cluster.RaftGroup{cluster.ShardGroup(s.corrupt)}
+}
+
+func (s *surroundings) TaskFailed(action string, err error) { s.failure = action + ": " + err.Error() }
 
 func (s *surroundings) FreeBytes() (int64, error) { return s.free, nil }
 
@@ -71,7 +77,7 @@ func TestQuarantineIsRemovedOnlyWithProof(t *testing.T) {
 			if s.settled {
 				err = errors.Join(err, state.Settle(cluster.ShardGroup(0), 2))
 			}
-			q := &node.Quarantine{Store: &s, Disk: &s, Timer: states.Clock{}}
+			q := &node.Quarantine{Store: &s, Disk: &s, Timer: states.Clock{}, Observer: &s}
 			q.Attach(a, meta.NewView(state), &s, &s)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
@@ -92,4 +98,28 @@ func TestQuarantineIsRemovedOnlyWithProof(t *testing.T) {
 	f("two thirds full, none intact", replica, surroundings{voters: quorum, damaged: quorum, free: 100}, 2)
 	f("repaired", replica, surroundings{voters: quorum, free: 1000, settled: true}, 0)
 	f("diverged", outbound.QuarantinedUnique, surroundings{voters: quorum, settled: true}, 2)
+}
+
+func TestEachRepairNeedsItsOwnProof(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &surroundings{voters: []string{"b"}}
+		q := &node.Quarantine{Store: s, Disk: s, Timer: states.Clock{}, Observer: s}
+		q.Attach(states.ID(t, "a"), meta.NewView(states.New(t, "a", "b", "c")), s, s)
+		f := func(corrupt shard.ID, want bool) {
+			t.Helper()
+			s.corrupt = corrupt
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if err := q.Run(ctx); err != nil || q.IsReplaceable(cluster.ShardGroup(corrupt)) != want {
+				t.Errorf("shard %d: %v, want IsReplaceable=%v", corrupt, err, want)
+			}
+		}
+		f(0, true)
+		f(1, false) // which no other node serves
+		s.damaged = s.voters
+		f(0, false)
+		if want := "verify shard 0 on node b: a bad block"; s.failure != want {
+			t.Errorf("reported %q, want %q", s.failure, want)
+		}
+	})
 }

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"sync"
@@ -25,13 +27,21 @@ type quorums struct {
 	view     outbound.ClusterView
 	peers    outbound.Peers
 	replicas Replicas
-	searches map[shard.ID]*search
+	observer outbound.TaskObserver
+
+	searches, previous map[shard.ID]*search // of this round and of the last one
 }
 
 // search is the state of the search for an intact replica of a shard.
 type search struct {
 	found             cluster.NodeID
 	failures, skipped int
+}
+
+// beginRound forgets the searches that the last round did not need, so that a later repair gets a proof of its own.
+func (q *quorums) beginRound() {
+	q.previous = q.searches
+	q.searches = map[shard.ID]*search{}
 }
 
 // poll returns the replicas of the nodes that respond.
@@ -74,10 +84,8 @@ func serves(id shard.ID, statuses []outbound.ShardStatus) bool {
 // hasIntact reports whether another node serves a replica that is proven to be intact. A quorum alone may have damage
 // that no read has met.
 func (q *quorums) hasIntact(ctx context.Context, id shard.ID, statuses map[cluster.NodeID][]outbound.ShardStatus) bool {
-	if q.searches[id] == nil {
-		q.searches[id] = &search{}
-	}
-	s := q.searches[id]
+	s := cmp.Or(q.searches[id], q.previous[id], &search{})
+	q.searches[id] = s
 	if serves(id, statuses[s.found]) {
 		return true
 	}
@@ -89,10 +97,12 @@ func (q *quorums) hasIntact(ctx context.Context, id shard.ID, statuses map[clust
 		if node == q.self || !serves(id, shards) {
 			continue
 		}
-		if q.verify(ctx, node, id) == nil {
+		err := q.verify(ctx, node, id)
+		if err == nil {
 			*s = search{found: node}
 			return true
 		}
+		q.observer.TaskFailed(fmt.Sprintf("verify shard %d on node %s", id, node), err)
 		*s = search{failures: s.failures + 1}
 	}
 	return false
