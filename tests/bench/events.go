@@ -120,8 +120,9 @@ func (e *events) measure(ctx context.Context, stage string, q eventQuery) (err e
 		slices.Sort(seconds[1:])
 		line += fmt.Sprintf(", then %.4f", seconds[1+q.repetitions/2])
 	}
-	_, errPrint := fmt.Fprintln(e.out, line)
-	return errors.Join(err, errPrint)
+	ofGo, native, errShares := e.memoryShares(ctx)
+	_, errPrint := fmt.Fprintf(e.out, "%s; afterwards %.0f MiB in Go, %.0f outside\n", line, ofGo, native)
+	return errors.Join(err, errShares, errPrint)
 }
 
 func (e *events) load(ctx context.Context) error {

@@ -63,6 +63,13 @@ func (n archivedNode) soakStep(ctx context.Context, step int) error {
 }
 
 func (n archivedNode) printMemory(ctx context.Context, minute int, flush string) error {
+	ofGo, native, err := n.memoryShares(ctx)
+	_, _ = fmt.Fprintf(os.Stderr, "| %d | %s | %.0f | %.0f | %.0f |\n", minute, flush, ofGo+native, ofGo, native)
+	return err
+}
+
+// memoryShares divides the node's anonymous memory, in MiB, between Go's runtime and the rest, mostly DuckDB.
+func (n archivedNode) memoryShares(ctx context.Context) (ofGo, native float64, _ error) {
 	response, err := n.api.Do(ctx, "GET", "/metrics", "")
 	gauge := func(name string) (value float64) {
 		_, rest, _ := strings.Cut(response.Body, "\n"+name+" ")
@@ -70,8 +77,6 @@ func (n archivedNode) printMemory(ctx context.Context, minute int, flush string)
 		err = errors.Join(err, missing)
 		return value / (1 << 20)
 	}
-	ofGo := gauge("go_memstats_sys_bytes") - gauge("go_memstats_heap_released_bytes")
-	all := float64(n.anonymous()) / (1 << 20)
-	_, _ = fmt.Fprintf(os.Stderr, "| %d | %s | %.0f | %.0f | %.0f |\n", minute, flush, all, ofGo, all-ofGo)
-	return err
+	ofGo = gauge("go_memstats_sys_bytes") - gauge("go_memstats_heap_released_bytes")
+	return ofGo, float64(n.anonymous())/(1<<20) - ofGo, err
 }
