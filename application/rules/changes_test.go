@@ -84,6 +84,7 @@ func TestRestoredGroupGetsNoStaleMarkers(t *testing.T) {
 		r.observer.Evaluated(anything)
 		r.runFor(time.Second)
 		r.store(journal, slot, 0)
+		r.store("a", slot, 1)
 		r.registry.Set("files", nil)
 		r.runFor(time.Second)
 		g.Interval = 24 * time.Hour

@@ -17,7 +17,7 @@ import (
 type State struct {
 	last      time.Time
 	alerts    map[string]rule.Alerts // by rule key
-	series    map[string]seriesSet   // by rule key: the series that it wrote
+	series    map[string]seriesSet   // by rule key: the series that it wrote; nil if it fails and they are unknown
 	suspended map[string]*suspension // by rule key
 	noInput   map[string]time.Time   // by rule key: the last evaluation without input, see holdAlerts
 	streak    map[string]time.Time   // by rule key: since when scrape gaps affect it, see holder.held

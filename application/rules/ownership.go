@@ -34,12 +34,8 @@ func (e *Evaluator) offer(groups []rule.Group) {
 	}
 }
 
-// owns reports whether this node is responsible for the group. The last owner of a removed group writes its stale
-// markers even if another node still has the group: markers are omitted for series that have newer samples.
+// owns reports whether this node is responsible for the group.
 func (gr *groupRunner) owns() bool {
-	if gr.plan == nil {
-		return true
-	}
 	task := ownership.Task{Kind: kindOf(&gr.plan.group), ID: ownership.ID(gr.key.String()), Shard: gr.shard}
 	return gr.config.Ownership.Owns(task)
 }

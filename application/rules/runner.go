@@ -36,7 +36,7 @@ type groupRunner struct {
 	current    *evaluation // the evaluation in progress
 	unnotified *evaluation // finished, but its alerts are not notified yet
 	early      early
-	stale      []staleBatch
+	stale      map[output]staleCheck
 	skipped    int
 	// failures counts consecutive failed steps.
 	failures int
@@ -45,7 +45,7 @@ type groupRunner struct {
 }
 
 func newGroupRunner(e *Evaluator, key rule.Key) *groupRunner {
-	gr := &groupRunner{Evaluator: e, key: key}
+	gr := &groupRunner{Evaluator: e, key: key, stale: map[output]staleCheck{}}
 	gr.mu.changed = make(chan struct{}, 1)
 	if journal, err := journalOf(key); err != nil {
 		gr.invalid = fault.New(fault.Invalid, "group_name", "its name cannot be stored: "+reasonOf(err))
@@ -106,6 +106,7 @@ func (gr *groupRunner) runStep(ctx context.Context) (wait time.Duration) {
 	gr.progress.begin(gr.config.Clock.Monotonic())
 	err := panics.Catch(func() (err error) {
 		gr.switchPlan(next)
+		gr.markStale(ctx)
 		wait, err = gr.step(ctx)
 		return err
 	})
@@ -137,7 +138,6 @@ func (gr *groupRunner) reset() {
 	gr.current = nil
 	gr.unnotified = nil
 	gr.early = early{}
-	gr.stale = nil
 	gr.skipped = 0
 	gr.publish(nil)
 }
@@ -148,8 +148,8 @@ func (gr *groupRunner) switchPlan(next *plan) {
 		return
 	}
 	gr.current = nil // restart it with the new rules
-	if gr.state != nil {
-		gr.scheduleStale(next)
+	if gr.plan != nil {
+		gr.scheduleStale()
 	}
 	if next == nil { // If the group is restored, it continues from the journal, as after a failover.
 		gr.state = nil
@@ -160,8 +160,12 @@ func (gr *groupRunner) switchPlan(next *plan) {
 
 // step does the work that is due, and returns the time until the next step.
 func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error) {
+	if gr.plan == nil {
+		return pollInterval, nil
+	}
 	if !gr.owns() {
-		if gr.state != nil || len(gr.stale) > 0 {
+		if gr.state != nil { // The next owner may not have seen its last results.
+			gr.scheduleStale()
 			gr.reset()
 		}
 		if gr.config.Leaders != nil && gr.config.Leaders.Leader(gr.shard).IsZero() {
@@ -178,9 +182,6 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 	ctx, cancel := context.WithTimeout(ctx, stepMax)
 	defer cancel()
 	now := gr.config.Clock.Now()
-	if gr.plan == nil {
-		return pollInterval, gr.markStale(ctx, now)
-	}
 	if gr.state == nil || gr.state.last.After(now.Add(aheadMax)) { // the latter after the clocks were set back
 		failover := gr.state == nil
 		gr.state, err = gr.takeOver(ctx, now)
@@ -189,6 +190,7 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 			return 0, err
 		}
 		gr.progress.advance(gr.config.Clock.Monotonic())
+		gr.scheduleStale()
 		// The previous owner may not have delivered the alerts, and the next evaluation may be far off.
 		// The router also needs to know that there are none.
 		if failover && gr.state.alerts != nil {
@@ -201,9 +203,6 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 		}
 	}
 	gr.notifyEarly(ctx, now)
-	if err := gr.markStale(ctx, now); err != nil {
-		return 0, err
-	}
 	if gr.current == nil {
 		due := gr.due(now)
 		if due.After(now) {

@@ -126,6 +126,7 @@ func TestStaleMarkersOfARemovedGroupWait(t *testing.T) {
 		r.registry.Set("files", nil)
 		r.runFor(2 * time.Minute)
 		r.wantWrites(`a=1 a{moved="1"}=1`, "__rules__")
+		r.store("a", slot, 1)
 		r.store(`a{moved="1"}`, slot.Add(2*time.Minute), 1)
 		r.runFor(time.Minute)
 		r.wantWrites("a=stale")

@@ -69,3 +69,53 @@ func TestRemovedRulesAreMarkedStale(t *testing.T) {
 	f("the rule was moved", false, group("a", steps), group("b", steps, twice))
 	f("the group got another name", false, group("c", steps, twice), group("b", steps))
 }
+
+func TestStaleMarkersSurviveAChangeOfOwners(t *testing.T) {
+	for name, change := range map[string][]string{
+		"handover after the edit":  {"edit", "move"},
+		"handover before the edit": {"move", "edit"},
+		"edit without an owner":    {"resign", "edit", "move"},
+		"removal without an owner": {"resign", "remove"},
+	} {
+		inSite(t, 10*time.Second, func(s *site) {
+			edited := s.group
+			edited.Rules = []rule.Rule{{Record: "other"}}
+			for _, step := range change {
+				map[string]func(){
+					"edit":   func() { s.registry.Set("files", []rule.Group{edited}) },
+					"remove": func() { s.registry.Set("files", nil) },
+					"move":   func() { s.lead(1) },
+					"resign": func() { s.lead() },
+				}[step]()
+				time.Sleep(time.Second)
+			}
+			time.Sleep(time.Minute)
+			s.Lock()
+			defer s.Unlock()
+			samples := s.samples[`ALERTS{alertname="A",alertstate="firing"}`]
+			if last := slices.Max(slices.Collect(maps.Keys(samples))); !metric.IsStale(samples[last]) {
+				t.Errorf("%s: the alert's series has no stale marker", name)
+			}
+		})
+	}
+}
+
+// TestTakeoverMarksOnlyWhatTheGroupHasLeft finds series that the rule no longer returns for their timestamps, as after
+// late samples or an edit of its expression.
+func TestTakeoverMarksOnlyWhatTheGroupHasLeft(t *testing.T) {
+	inRig(t, func(r *rig) {
+		g := groupOf(rule.Rule{Record: "a"}, rule.Rule{Record: "failing"})
+		slot := r.configure(g)
+		for _, key := range []string{journal, `a{of="group"}`, `a{of="slower"}`, "failing"} {
+			r.store(key, slot, 1)
+		}
+		r.store(`a{of="slower"}`, slot.Add(-10*time.Minute), 1)
+		r.store(`a{of="client"}`, slot.Add(-time.Second), 1)
+		r.acceptWrites()
+		r.engine.Record(anything, anything, &g.Rules[0], anything).AnyTimes()
+		r.engine.Record(anything, anything, &g.Rules[1], anything).Return(nil, errPermanent).AnyTimes()
+		r.observer.Evaluated(anything).AnyTimes()
+		r.runFor(3 * time.Minute)
+		r.wantWrites("__rules__", "__rules__", `a{of="group"}=stale`, "__rules__")
+	})
+}

@@ -29,8 +29,8 @@ func (e *Evaluator) latest(
 ) (last metric.Timestamp, err error) {
 	last = from
 	err = e.read(ctx, tags, name, true, from, metric.Timestamp(now.UnixMicro()), func(s rawdata.Series) {
-		c := &s.Columns[len(s.Columns)-1]
-		last = max(last, metric.Timestamp(c.At(c.Len()-1)))
+		at, _ := newestOf(s)
+		last = max(last, at)
 	})
 	return last, err
 }
@@ -97,6 +97,12 @@ func (e *Evaluator) selectSeries(
 		}
 	}
 	return nil
+}
+
+// newestOf returns the last sample of a series.
+func newestOf(s rawdata.Series) (metric.Timestamp, float64) {
+	c := &s.Columns[len(s.Columns)-1]
+	return metric.Timestamp(c.At(c.Len() - 1)), c.Values()[c.Len()-1]
 }
 
 // valuesOf returns a copy of the values of a series.
@@ -207,11 +213,14 @@ func (e *Evaluator) alertsAt(
 // markers.
 func (e *Evaluator) recordedSeries(ctx context.Context, p *plan, i int, last time.Time) (seriesSet, error) {
 	found, err := e.config.Engine.Record(ctx, &p.group, &p.group.Rules[i], last)
+	if err != nil {
+		return nil, err
+	}
 	set := seriesSet{}
 	for _, r := range found {
 		set[r.Series.Key()] = r.Series.Attach(&inbound.SeriesMemo{})
 	}
-	return set, err
+	return set, nil
 }
 
 // alertSeries returns the series of ALERTS and ALERTS_FOR_STATE that were written for alerts.
