@@ -36,8 +36,6 @@ type ending struct {
 	markAt  time.Time // the timestamp of the first scrape that lacks the ended series
 	due     time.Time // of the next attempt to resolve it
 	expires time.Time
-	// handedOver is set once a target with the same labels has been scraped in a later slot.
-	handedOver bool
 }
 
 // staleAt returns when the loop would have scraped next.
@@ -77,16 +75,16 @@ const (
 // judge decides between a handover and stale markers. last is the newest scrape by any node of a target with the same
 // labels, and discovered is whether this node knows such a target.
 func (e *ending) judge(last Scrape, discovered bool) verdict {
-	e.handedOver = !last.At.Before(e.staleAt())
+	handedOver := !last.At.Before(e.staleAt())
 	switch {
 	case e.cause == removed && (discovered || last.At.IsZero()):
 		return forget
 	case e.cause == removed && last.At.After(e.at): // Another node still had it.
 		e.schedule(last.At)
 		return wait
-	case discovered && !e.handedOver: // Only the successor's scrape shows which series have ended.
+	case discovered && !handedOver: // Only the successor's scrape shows which series have ended.
 		return wait
-	case e.handedOver && e.cause == stopped && e.job.config.TrackTimestampsStaleness:
+	case handedOver && e.cause == stopped && e.job.config.TrackTimestampsStaleness:
 		return forget // Exposed timestamps do not show whether a series has continued.
 	}
 	return markRest

@@ -1,6 +1,7 @@
 package scrape_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // owner is an ownership that a test decides.
@@ -74,6 +76,27 @@ func TestHandoverEndsOnlyWhatDoesNotContinue(t *testing.T) {
 	if values := r.values("scrape_series_added"); slices.Contains(values, "ended") {
 		t.Errorf("a series that continues is %q", values)
 	}
+}
+
+// limitedHistory can read only one metric at a time, and not the metric large.
+type limitedHistory struct{ history }
+
+func (limitedHistory) SeriesIn(_ context.Context, selector string, _, _ time.Time) ([]labels.Labels, error) {
+	if strings.Count(selector, "__name__") == 1 || strings.Contains(selector, "large") {
+		return nil, rawdata.ErrTooMany
+	}
+	return seriesOf("moved")[:1], nil
+}
+
+func TestQueryLimitCausesNoFalseMarkers(t *testing.T) {
+	t.Parallel()
+	r := start(t, jobOf(t, "", exporter(t, plain, "gone 1\nmoved 1\nlarge 1\n")), func(c *scrape.Config) {
+		c.History = limitedHistory{}
+	})
+	r.awaitLast("1", "gone")
+	r.use("")
+	r.awaitLast("ended", "gone", "up")
+	r.awaitLast("1", "moved", "large")
 }
 
 func TestEditsEndSeries(t *testing.T) {

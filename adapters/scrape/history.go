@@ -49,16 +49,17 @@ func lookbackOf[T interface{ lookback() time.Duration }](targets []T) (longest t
 	return longest
 }
 
-// selectorOf returns a PromQL selector for the jobs and instances of some series, which may lack both.
-func selectorOf(series seriesSet) string {
-	anyOf := func(name string) string {
+// selectorOf returns a PromQL selector for the jobs, instances and more labels of some series, which may lack them.
+func selectorOf(series seriesSet, more ...string) string {
+	matchers := []string{`__name__=~".+"`}
+	for _, name := range append(more, model.JobLabel, model.InstanceLabel) {
 		values := map[string]bool{}
 		for _, ls := range series {
 			values[regexp.QuoteMeta(ls.Get(name))] = true
 		}
-		return strings.Join(slices.Sorted(maps.Keys(values)), "|")
+		matchers = append(matchers, fmt.Sprintf("%s=~%q", name, strings.Join(slices.Sorted(maps.Keys(values)), "|")))
 	}
-	return fmt.Sprintf(`{__name__=~".+",job=~%q,instance=~%q}`, anyOf(model.JobLabel), anyOf(model.InstanceLabel))
+	return "{" + strings.Join(matchers, ",") + "}"
 }
 
 // Rules identifies the series that have a target's labels but are written by rules.

@@ -21,6 +21,8 @@ import (
 const (
 	// jitterMax is how late a scrape may start and still get its scheduled timestamp.
 	jitterMax = 250 * time.Millisecond
+	// stallMin is how long after its deadline a request must end to show that this node has stalled.
+	stallMin = 100 * time.Millisecond
 	// commitsMax bounds the pending commits of a target.
 	commitsMax = 8
 )
@@ -40,6 +42,7 @@ type loop struct {
 
 	done     time.Time     // a time in the newest slot that needs no further scrape
 	scraped  bool          // at least once
+	stalled  bool          // during the last request
 	pending  chan struct{} // holds an item per pending commit
 	released chan struct{} // signaled when a commit is done
 	ended    chan struct{} // closed after the last scrape
@@ -116,7 +119,8 @@ func (l *loop) scrape(ctx, store context.Context) {
 	batch := l.s.rounds.join(start)
 	defer batch.leave()
 	l.body = l.s.takeBody()
-	contentType, bodyMemory, err := l.fetch(ctx, began.Add(min(l.timeout, left)))
+	deadline := began.Add(min(l.timeout, left))
+	contentType, bodyMemory, err := l.fetch(ctx, deadline)
 	defer func() { // a target keeps no memory between its scrapes
 		l.s.returnBody(l.body)
 		l.body = nil
@@ -130,6 +134,13 @@ func (l *loop) scrape(ctx, store context.Context) {
 	// A response after the slot may be newer than the next slot's sample from another node. And a late scrape that is
 	// cut short says nothing about the target.
 	if time.Since(began) >= left && (err == nil || start.After(due)) {
+		return
+	}
+	// Nor does a request during which this node was paused. It is repeated once: a dead target must not stay up on a
+	// node that is always slow.
+	isRepeated := l.stalled
+	l.stalled = err != nil && time.Since(deadline) > stallMin
+	if l.stalled && !isRepeated {
 		return
 	}
 	l.done = start

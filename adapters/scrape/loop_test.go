@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
@@ -35,12 +36,41 @@ func TestScrapeEndsWithItsSlot(t *testing.T) {
 			Clock:   stoppedClock{now: slotAt(f.hash, f.interval, time.Now()).Add(late)},
 		})
 		l := newLoop(s, f)
+		l.stalled = true // The result counts on a busy machine, too.
 		l.scrape(t.Context(), t.Context())
 		s.running.Wait()
 		if got := l.status().Health; got != want {
 			t.Errorf("after a scrape that is %v late the target is %s, want %s", late, got, want)
 		}
 	}
+}
+
+// pausedTransport notices the end of a request late, as a paused process does.
+type pausedTransport struct{}
+
+func (pausedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	<-r.Context().Done()
+	time.Sleep(2 * stallMin)
+	return nil, r.Context().Err()
+}
+
+func TestPausedNodeRepeatsAFailedScrapeOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := someTarget(t, "", "a:1")
+		f.job.mu.clients = map[string]*http.Client{"": {Transport: pausedTransport{}}}
+		s := New(Config{
+			Storage: nopStorage{}, Cluster: meta.NewView(states.New(t, "a", "b")),
+			Clock: stoppedClock{now: slotAt(f.hash, f.interval, time.Now())},
+		})
+		l := newLoop(s, f)
+		for _, want := range []target.Health{target.Unknown, target.Down} {
+			l.scrape(t.Context(), t.Context())
+			s.running.Wait()
+			if got := l.status().Health; got != want {
+				t.Errorf("the target is %s, want %s", got, want)
+			}
+		}
+	})
 }
 
 type notOwner struct{ outbound.Ownership }

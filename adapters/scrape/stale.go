@@ -1,7 +1,6 @@
 package scrape
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -69,14 +68,8 @@ func (s *Scraper) markEnded(ctx context.Context, batch []*ending) error {
 	if err != nil || len(all) == 0 {
 		return err
 	}
-	continued, err := s.c.History.SeriesIn(ctx, selectorOf(all), batch[0].at, s.now())
-	switch {
-	case err == nil:
-	case fault.IsTransient(err) && fault.KindOf(err) != fault.Exhausted:
-		return err
-	case len(batch) > 1: // The query may be too large.
-		return cmp.Or(s.markEnded(ctx, batch[:len(batch)/2]), s.markEnded(ctx, batch[len(batch)/2:]))
-	case batch[0].handedOver: // Otherwise all series count as ended.
+	continued, err := s.findContinued(ctx, all, batch[0].at)
+	if err != nil {
 		return err
 	}
 	for _, ls := range continued {
@@ -96,6 +89,37 @@ func (s *Scraper) markEnded(ctx context.Context, batch []*ending) error {
 		}
 	}
 	return nil
+}
+
+// findContinued returns at least those of some series that have a sample after a time. If that query exceeds a limit,
+// it reads one metric at a time. A metric that is still too large counts as continued, since a missing stale marker
+// does less harm than a false one.
+func (s *Scraper) findContinued(ctx context.Context, series seriesSet, after time.Time) ([]labels.Labels, error) {
+	continued, err := s.c.History.SeriesIn(ctx, selectorOf(series), after, s.now())
+	if err == nil || fault.IsTransient(err) {
+		return continued, err
+	}
+	byMetric := map[string]seriesSet{}
+	for hash, ls := range series {
+		name := ls.Get(model.MetricNameLabel)
+		if byMetric[name] == nil {
+			byMetric[name] = seriesSet{}
+		}
+		byMetric[name][hash] = ls
+	}
+	for name, some := range byMetric {
+		selector := selectorOf(some, model.MetricNameLabel)
+		found, err := s.c.History.SeriesIn(ctx, selector, after, s.now())
+		if fault.IsTransient(err) {
+			return nil, err
+		}
+		if err != nil {
+			s.c.Logger.Warn("ended series get no stale markers", "metric", name, "err", err)
+			found = slices.Collect(maps.Values(some))
+		}
+		continued = append(continued, found...)
+	}
+	return continued, nil
 }
 
 // markStale appends a stale marker for a series that the scrape at a time lacks. Another target may write it now, even
