@@ -64,12 +64,25 @@ func slipIn(n *node, name string) string {
 		return ""
 	case slices.Contains(knownKeys(), name):
 		return misplaced
-	case name == "aws_sd_configs": // a kind that only Prometheus has, two letters from dns_sd_configs
-		return ""
 	}
 	name = strings.TrimLeft(name, "- \u00a0")
-	if near := spelling.Nearest(name, knownKeys(), min(1+len(name)/longKey, 2)); near != "" {
+	length := len(strings.TrimSuffix(name, "_sd_configs")) // Kinds of discovery, such as aws and dns, share the rest.
+	near := spelling.Nearest(name, knownKeys(), min(1+length/longKey, 2))
+	if near == "" && child(n, "job_name") != nil {
+		near = abbreviated(name, knownKeys())
+	}
+	if near != "" {
 		return "; did you mean " + near + "?"
+	}
+	return ""
+}
+
+// abbreviated returns the key for which a name such as alert, rules or file_sd is short, or "".
+func abbreviated(name string, keys []string) string {
+	for _, ending := range []string{"ing", "_files", "_configs"} {
+		if key := strings.TrimSuffix(name, "s") + ending; slices.Contains(keys, key) {
+			return key
+		}
 	}
 	return ""
 }
@@ -111,10 +124,15 @@ func (r *reader) findSwallowed(of subject, n, own *node) {
 	}
 }
 
-// findSkipped records the sections that a file lacks because indentation has added them to the fields of a foreign key,
-// with which they would be skipped.
+// findSkipped records the sections that a file lacks because they are abbreviated, or because indentation has added
+// them to the fields of a foreign key, with which they would be skipped.
 func (r *reader) findSkipped(root *node) {
 	for pair := range slices.Chunk(root.Content, 2) {
+		section := abbreviated(pair[0].Value, []string{"alerting", "rule_files", "scrape_configs"})
+		if section != "" && child(root, section) == nil {
+			r.slip(subject{part: target.PartFile},
+				fmt.Sprintf("line %d: %s is not supported; did you mean %s?", pair[0].Line, pair[0].Value, section))
+		}
 		if slices.Contains(knownKeys(), pair[0].Value) || isList(pair[1]) || child(root, "<<") != nil {
 			continue
 		}

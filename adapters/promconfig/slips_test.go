@@ -54,6 +54,11 @@ func TestSlipsChangeNothing(t *testing.T) {
 	f("rule_files", "x-defaults:\n  scheme: http\n  rule_files", "line 18: rule_files")
 	f("alertmanagers", "alertmanager", "did you mean alertmanagers?")
 	f("scrape_configs:\n", "scrape_config:\n", "line 9")
+	f("alerting", "alert", "did you mean alerting?")
+	f("alerting", "alerts", "did you mean alerting?")
+	f("rule_files", "rules", "did you mean rule_files?")
+	f("  static_configs:\n", "  static:\n", "did you mean static_configs?")
+	f("  static_configs:\n", "  fiel_sd_configs:\n", "did you mean file_sd_configs?")
 	f("scrape_interval", "scrapeInterval", "line 2")
 	f("labels", "lables", "line 14")
 	f("    labels", "  labels", "line 14")
@@ -67,6 +72,7 @@ func TestForeignKeysKeepLoading(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder
 	text.WriteString("x-global: {}\nx-old: {rule_files: []}\ndefaults: {scheme: http}\n" +
+		"scrape: &s {scheme: http}\nrelabel: {none: &r []}\n" +
 		"global: {relabel_configs: [], metric_relabel_configs: []}\n" +
 		"scrape_configs:\n- job_name: a\n  static_configs: [{targets: ['a:1']}]\n")
 	for key := range strings.FieldsSeq(`headers disable_compression disable_keepalive stream_parse scrape_offset
