@@ -64,6 +64,9 @@ func TestSettingsAreEqualHarmlessOrDifferent(t *testing.T) {
 	f(shown{"flags": "hidden", "config": "hidden"}, nil, "all flags, all sections")
 	f(shown{"enable-feature": "old-ui,exemplar-storage,st-synthesis,promql-experimental-functions"}, nil,
 		"enable-feature=st-synthesis, enable-feature=promql-experimental-functions")
+	const feature = "promql-experimental-functions"
+	f(shown{"enable-feature": feature}, shown{"enable-feature": "exemplar-storage, " + feature}, "")
+	f(shown{"enable-feature": feature}, shown{"enable-feature": feature + "-2"}, "enable-feature="+feature)
 	f(shown{"retention": "15d or 1GiB"}, shown{"retention": "30d"}, "")
 	f(shown{"retention": "1y"}, shown{"retention": "30d"}, "storage.tsdb.retention")
 	f(shown{"config": "remote_write: [{url: 'http://a?token=hunter2', headers: {A: hunter2}}]"}, nil, "remote_write")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/prometheus/common/model"
@@ -60,13 +61,14 @@ func (r *round) compareFlags(ctx context.Context) error {
 }
 
 func (r *round) compareFeatures(theirs, ours string) {
+	enabled := strings.Fields(strings.ReplaceAll(ours, ",", " "))
 	for name := range strings.SplitSeq(theirs, ",") {
 		d := Difference{Kind: "flag", Subject: "enable-feature=" + name, Prometheus: "on", Cluster: "off"}
 		switch needed, err := promconfig.ParseFeatures([]string{name}); {
 		case err != nil && !harmlessFeatures.MatchString(name):
 			d.Explanation = "RaftMetrics has no such feature flag"
 			r.add(d)
-		case needed != promconfig.Features{} && !strings.Contains(ours, name):
+		case needed != promconfig.Features{} && !slices.Contains(enabled, name):
 			d.Explanation = "add it to ENABLE_FEATURE"
 			r.add(d)
 		}
