@@ -14,24 +14,26 @@ import (
 const (
 	resolution = 100 * time.Millisecond
 	timeFormat = "15:04:05.000"
-	// phaseMax is by how much the times may differ at which servers end an old series and begin a new one: each has its
-	// own offsets within the interval, and each node polls its files and its peers once a second.
-	phaseMax = intervalMax + 3*time.Second
+	// updateMax is how long a node may take to pass a change from discovery to its loops.
+	updateMax = 500 * time.Millisecond
+	// nodePoll is how often a node polls its files, and its peers.
+	nodePoll = time.Second
 	// failoverMax is the interval that docs/prometheus.md calls long enough for a failover.
 	failoverMax = 5 * time.Second
 )
 
 // period is the time from one agreement of the servers to the next.
 type period struct {
-	step        int
-	from, until time.Time
-	editing     time.Duration // that the edits, reloads and faults took
-	failover    bool
+	step             int
+	from, until      time.Time
+	editing          time.Duration // that the edits, reloads and faults took
+	failover, polled bool
+	before, after    map[string]time.Duration // the interval of each exporter
 }
 
 // graph is a series over a period. It is 0 where the series is absent.
 type graph struct {
-	source string // the labels by which sums are grouped
+	source string // the name of its exporter
 	values []float64
 }
 
@@ -62,7 +64,7 @@ func (w *world) graphs(c *node.Client, expression string, p period) map[string]g
 		for _, v := range s.Values {
 			values[v.Timestamp.Sub(from).Round(resolution)/resolution] = float64(v.Value)
 		}
-		graphs[s.Metric.String()] = graph{model.Metric{"source": s.Metric["source"]}.String(), values}
+		graphs[s.Metric.String()] = graph{string(s.Metric["source"]), values}
 	}
 	return graphs
 }
@@ -94,22 +96,43 @@ func (w *world) checkCounters(p period) (err error) {
 	return err
 }
 
-// checkSums compares the sum of each exporter. If a series spans the period, its sum does not depend on offsets or
-// owners, so it may have no hole at all.
+// failedExporters returns those with a failed scrape, as any may have on a busy machine. A scrape that has outlasted
+// every timeout is the failure of a paused node, and does not count.
+func (w *world) failedExporters(p period) map[string]bool {
+	failed := map[string]bool{}
+	down := fmt.Sprint("min_over_time(up[3s]) == 0 unless max_over_time(scrape_duration_seconds[3s]) > ",
+		(intervalMax + 2*resolution).Seconds())
+	for _, g := range w.graphs(w.nodes[0], down, p) {
+		failed[g.source] = true
+	}
+	for name := range p.after { // If another node then succeeds in the slot, up becomes 1.
+		stored, _ := w.exporters.abandoned.Load(name)
+		at, _ := stored.(time.Time)
+		failed[name] = failed[name] || (w.cluster != nil && at.After(p.from))
+	}
+	return failed
+}
+
+// checkSums checks the sum of each exporter. Prometheus ends a replaced series when its next scrape is due, and begins
+// the new one within its interval. So, depending on the offsets, a sum dips or is doubled for less than an
+// interval. If a series spans the period, it may have no hole at all.
 func (w *world) checkSums(p period) (err error) {
 	const sums = "sum by (source) (sessions)"
 	ours := w.nodes[0]
-	// Any scrape may time out on a busy machine. If another node then succeeds in its slot, only its up becomes 1.
-	failed := w.graphs(ours, "count by (source) (min_over_time(up[3s]) == 0 or "+
-		"(time() - timestamp(up) < 0.2 unless on (source) sessions))", p)
-	tolerance := w.tolerance(p)
+	failed := w.failedExporters(p)
+	dipDelay, doublingDelay := w.delays(p)
 	reference := w.graphs(w.prometheus, sums, p)
 	for key, g := range w.graphs(ours, sums, p) {
+		if min(g.values[0], g.values[len(g.values)-1]) == 0 {
+			continue
+		}
 		below, above := g.excursions()
-		belowMax, aboveMax := reference[key].excursions()
-		if _, excused := failed[key]; !excused && (below > belowMax+tolerance || above > aboveMax+tolerance) &&
-			min(g.values[0], g.values[len(g.values)-1]) > 0 {
-			err = errors.Join(err, fmt.Errorf("the sum %s dips for %v and is doubled for %v, in Prometheus %v and %v",
+		belowReference, _ := reference[key].excursions()
+		interval := max(p.before[g.source], p.after[g.source])
+		belowMax := max(belowReference, interval) + dipDelay
+		aboveMax := interval + doublingDelay
+		if (below > belowMax && !failed[g.source]) || above > aboveMax {
+			err = errors.Join(err, fmt.Errorf("the sum %s dips for %v and is doubled for %v, want at most %v and %v",
 				key, below, above, belowMax, aboveMax))
 		}
 	}
@@ -121,7 +144,7 @@ func (w *world) checkSums(p period) (err error) {
 	for key, g := range w.graphs(ours, spanning, p) {
 		hole, _ := g.excursions()
 		want, found := reference[key]
-		if _, excused := failed[g.source]; !excused && hole > resolution && found && !slices.Contains(want.values, 0) {
+		if !failed[g.source] && hole > resolution && found && !slices.Contains(want.values, 0) {
 			at := p.from.Add(time.Duration(slices.Index(g.values, 0)) * resolution)
 			err = errors.Join(err,
 				fmt.Errorf("%s has a hole of %v at %s, and none in Prometheus", key, hole, at.Format(timeFormat)))
@@ -130,16 +153,23 @@ func (w *world) checkSums(p period) (err error) {
 	return err
 }
 
-// tolerance returns for how much longer than in Prometheus a sum may be wrong. It grows by the time in which the
+// delays returns for how much longer than an interval a sum may dip or be doubled. Both grow by the time in which the
 // machine kept the nodes from scraping.
-func (w *world) tolerance(p period) time.Duration {
-	tolerance := phaseMax + p.editing
-	if p.failover {
-		tolerance += failoverMax
-	}
+func (w *world) delays(p period) (dip, doubling time.Duration) {
+	delay := updateMax
 	const overdue = `group(time() - timestamp(up{job="steady"}) > 2)`
 	for _, v := range w.graphs(w.nodes[0], overdue, p)["{}"].values {
-		tolerance += time.Duration(v) * resolution
+		delay += time.Duration(v) * resolution
 	}
-	return tolerance
+	if w.cluster != nil { // The nodes read the files at different times.
+		delay += p.editing
+		if p.polled {
+			delay += nodePoll
+		}
+	}
+	dip = delay + nodePoll // A new loop waits for the offers of peers, and for the time of the last scrape.
+	if p.failover {
+		dip += failoverMax
+	}
+	return dip, delay
 }

@@ -13,23 +13,35 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-const allSeries = `{__name__=~".+"}`
-
 // varying are the metrics whose values depend on when a server scrapes.
 var varying = []model.LabelValue{
 	"work_total", "scrape_duration_seconds", "scrape_series_added", "scrape_body_size_bytes", "ALERTS_FOR_STATE",
 }
 
 type activeTarget struct {
-	Labels, DiscoveredLabels                         model.LabelSet
-	ScrapeURL, Health, ScrapeInterval, ScrapeTimeout string
-	LastScrape                                       time.Time
+	Labels, DiscoveredLabels      model.LabelSet
+	ScrapeURL, Health             string
+	ScrapeInterval, ScrapeTimeout model.Duration
+	LastScrape                    time.Time
 }
 
 func (w *world) targetsOf(c *node.Client) ([]activeTarget, error) {
 	var data struct{ ActiveTargets []activeTarget }
 	err := w.get(c, "targets", &data, "state", "active")
 	return data.ActiveTargets, err
+}
+
+// intervals returns the scrape interval of each exporter in Prometheus.
+func (w *world) intervals() map[string]time.Duration {
+	intervals := map[string]time.Duration{}
+	w.await(func() error {
+		targets, err := w.targetsOf(w.prometheus)
+		for _, t := range targets {
+			intervals[string(t.Labels["source"])] = time.Duration(t.ScrapeInterval)
+		}
+		return err
+	})
+	return intervals
 }
 
 // settle waits until both servers have acted on the files, and then until they agree.
@@ -41,11 +53,11 @@ func (w *world) settle() {
 	w.agree(ours, func(c *node.Client) ([]string, error) {
 		w.settled = time.Now()
 		if c == ours {
-			return w.ourSeries(c)
+			return w.liveSeries(c)
 		}
 		// Series from before the step must not agree merely because both servers have yet to end them.
 		lookback := min(time.Since(applied), referenceLookback)
-		return w.liveSeries(c, allSeries, "lookback_delta", fmt.Sprintf("%.3f", lookback.Seconds()))
+		return w.liveSeries(c, "lookback_delta", fmt.Sprintf("%.3f", lookback.Seconds()))
 	})
 	w.agree(ours, w.firingAlerts)
 }
@@ -117,19 +129,9 @@ func (w *world) health(c *node.Client, since time.Time) (lines []string, err err
 	return lines, err
 }
 
-// ourSeries lets the results of rules expire in a cluster, where a group may change its owner at any time.
-func (w *world) ourSeries(c *node.Client) ([]string, error) {
-	if w.cluster == nil {
-		return w.liveSeries(c, allSeries)
-	}
-	scraped, scrapedErr := w.liveSeries(c, `{__name__=~".+",__name__!~"total|ALERTS.*"}`)
-	results, err := w.liveSeries(c, `{__name__=~"total|ALERTS.*"}`, "lookback_delta", "30")
-	return append(scraped, results...), errors.Join(scrapedErr, err)
-}
-
-func (w *world) liveSeries(c *node.Client, selector string, parameters ...string) (lines []string, err error) {
+func (w *world) liveSeries(c *node.Client, parameters ...string) (lines []string, err error) {
 	var data struct{ Result model.Vector }
-	err = w.get(c, "query", &data, append(parameters, "query", selector)...)
+	err = w.get(c, "query", &data, append(parameters, "query", `{__name__=~".+"}`)...)
 	for _, s := range data.Result {
 		line := "series " + s.Metric.String()
 		if !slices.Contains(varying, s.Metric[model.MetricNameLabel]) {

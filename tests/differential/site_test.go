@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -50,10 +51,10 @@ func (s *site) files() map[string]string {
 	var steady []*target
 	for i := range steadyTargets {
 		steady = append(steady, &target{
-			name: fmt.Sprint("steady", i), labels: map[string]string{"__meta_config": fmt.Sprint(s.configVersion)},
+			name: fmt.Sprint("steady", i), labels: map[string]string{"__meta_config": strconv.Itoa(s.configVersion)},
 		})
 	}
-	steady[0].labels = map[string]string{"__meta_discovery": fmt.Sprint(s.discoveryVersion)}
+	steady[0].labels = map[string]string{"__meta_discovery": strconv.Itoa(s.discoveryVersion)}
 	files := map[string]string{markerFile: s.groups(steady[:1]), includedFile: "scrape_configs:\n"}
 	files[mainFile] = fmt.Sprintf(`global:
   scrape_interval: %s

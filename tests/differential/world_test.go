@@ -142,21 +142,21 @@ func (w *world) await(check func() error) {
 // step makes some changes, and waits until the servers agree.
 func (w *world) step() {
 	w.steps++
-	p := period{step: w.steps, from: w.settled}
+	p := period{step: w.steps, from: w.settled, before: w.intervals()}
 	if w.oneIn(5) {
 		w.slip()
 	} else {
-		began := time.Now()
-		p.failover = w.change()
-		p.editing = time.Since(began)
+		w.change(&p)
 	}
 	w.settle()
 	p.until = w.settled
+	p.after = w.intervals()
 	w.periods = append(w.periods, p)
 }
 
-// change edits each job at most once, and reports whether a node failed meanwhile.
-func (w *world) change() (failover bool) {
+// change edits each job at most once, and records what may delay the nodes.
+func (w *world) change(p *period) {
+	began := time.Now()
 	fault := ""
 	if w.cluster != nil {
 		fault = pick(w, "", "", "", "kill", "pause", "pause")
@@ -178,13 +178,15 @@ func (w *world) change() (failover bool) {
 	case w.oneIn(3):
 		w.notef("the nodes poll")
 		w.reload(nil)
+		p.polled = true
 	default:
 		w.reload(w.nodes)
 	}
 	if fault != "" {
 		w.fail(pick(w, w.cluster.Nodes...), fault)
 	}
-	return fault != ""
+	p.failover = fault != ""
+	p.editing = time.Since(began)
 }
 
 // fail kills or pauses a node for a while, before or while it acts on the edits.
