@@ -72,15 +72,18 @@ func (r *result) Describe(d statement.Description) error {
 	if err := p.formats.check(len(d.Columns)); err != nil {
 		return err
 	}
-	zone, err := time.LoadLocation(c.settings[pgsql.TimeZone])
-	if err != nil {
-		return err
+	if name := c.settings[pgsql.TimeZone]; name != c.zone.String() {
+		zone, err := time.LoadLocation(name)
+		if err != nil {
+			return err
+		}
+		c.zone = zone
 	}
 	for i, column := range d.Columns {
 		if p.formats.isBinary(i) {
 			r.encoders = append(r.encoders, binaryEncoder(column.Type, c.types))
 		} else {
-			r.encoders = append(r.encoders, textEncoder(column.Type, zone))
+			r.encoders = append(r.encoders, textEncoder(column.Type, c.zone))
 		}
 	}
 	if r.describe {

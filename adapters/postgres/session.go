@@ -59,6 +59,7 @@ type session struct {
 	settings, initial    map[string]string // now and after login
 	onCommit, onRollback map[string]string // the settings after the transaction
 	reported             map[string]string // the settings as the client knows them
+	zone                 *time.Location    // of the last result
 
 	transaction byte
 	statements  map[string]*prepared
@@ -77,7 +78,7 @@ func (s *Server) serve(ctx context.Context, conn net.Conn) {
 		key: pgproto3.BackendKeyData{ProcessID: binary.BigEndian.Uint32(key[:]) >> 1, SecretKey: key[4:]},
 		end: end, server: s, types: pgtype.NewMap(), settings: maps.Clone(defaultSettings), initial: defaultSettings,
 		transaction: noTransaction, statements: map[string]*prepared{}, portals: map[string]*portal{},
-		reported: map[string]string{},
+		reported: map[string]string{}, zone: time.UTC,
 	}
 	c.idleSince.Store(new(time.Now()))
 	c.attach(conn)
