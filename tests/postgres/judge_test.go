@@ -100,6 +100,10 @@ func (j *judge) compare(line string) {
 	}
 }
 
+// splitsConversion matches a mark between two AT TIME ZONE in a row. Over HTTP they are documented as one conversion, so
+// moving half of it makes another statement.
+var splitsConversion = regexp.MustCompile(`AT TIME ZONE '[^']*'\)» AT TIME ZONE`)
+
 func (j *judge) verdict(c testCase) (verdict, why string) {
 	forms := c.forms()
 	if j.statements%*formsOf != 0 {
@@ -125,6 +129,9 @@ func (j *judge) verdict(c testCase) (verdict, why string) {
 		if why := got.difference(want); why != "" {
 			return "different", why + as
 		}
+	}
+	if splitsConversion.MatchString(c.sql) {
+		valid = valid[:min(len(valid), 2)]
 	}
 	if len(valid) > 1 && c.parameters == nil {
 		if why := j.differenceOverHTTP(valid); why != "" {
@@ -188,6 +195,7 @@ func TestCatalogHasAllColumns(t *testing.T) {
 			for _, field := range described.Fields {
 				names = append(names, field.Name)
 			}
+			slices.Sort(names)
 			return names
 		}
 		got, want := columns(j.port), columns(j.postgres)

@@ -3,6 +3,7 @@ package postgres
 import (
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -29,7 +30,7 @@ func sampleMetrics() []sampleMetric {
 		at := time.Date(2024, 12, 1, 30*i, 0, dice.IntN(30*3600), dice.IntN(4)*250e6, time.UTC)
 		sales.samples = append(sales.samples, sample{at, float64(dice.IntN(32000)-2000) / 100, []string{
 			fmt.Sprint(pick("tea-", "mug-", "KIT-"), 1+dice.IntN(12)), pick("", "", "", "SPRING_25", "vip"),
-			pick("Lisbon", "san jose", "Malmö", "king's cross"), fmt.Sprint(1 + dice.IntN(12)),
+			pick("Lisbon", "san jose", "Malmö", "king's cross"), strconv.Itoa(1 + dice.IntN(12)),
 		}})
 	}
 	usage := sampleMetric{name: "usage", keys: []string{"dc", "host"}}

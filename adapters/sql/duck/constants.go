@@ -5,8 +5,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-
-	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // stableFunctions are the functions used to build times that return the same value on every call within a statement.
@@ -30,7 +28,7 @@ type constants struct {
 func (r *run) newConstants(parsed node) *constants {
 	c := &constants{
 		renderer: r.renderer, keywords: setOf("current_date current_timestamp"), macros: r.macros, zone: r.zone,
-		instants: r.dialect == statement.PostgreSQL,
+		instants: r.instants,
 	}
 	c.values = map[string]string{}
 	for _, table := range r.columns {

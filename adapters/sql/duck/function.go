@@ -24,8 +24,6 @@ import (
 	"unsafe"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
-
-	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // tableFunction is a function in FROM whose rows come from Go.
@@ -138,7 +136,7 @@ func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 		return
 	}
 	for _, c := range t.columns {
-		if c.kind == mapping.TypeTimestamp && f.db.current.dialect == statement.PostgreSQL {
+		if c.kind == mapping.TypeTimestamp && f.db.current.instants {
 			c.kind = mapping.TypeTimestampTZ
 		}
 		kind := mapping.CreateLogicalType(c.kind)

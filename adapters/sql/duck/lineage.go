@@ -194,10 +194,8 @@ func (l *lineage) tableFunction(get node, arguments []origin) (columns []origin)
 		from := originAt(arguments, 0) | l.generators[generatorKey(get)]
 		if hasSamples && c.number("index") == 0 {
 			from = fromUTC
-		} else if name == "generate_series" {
-			from |= fromInteger
-		} else if len(arguments) == 0 {
-			from |= fromFloat
+		} else if name != "generate_series" && len(arguments) == 0 {
+			from |= fromFloat | fromBigint
 		}
 		columns = append(columns, from)
 	}

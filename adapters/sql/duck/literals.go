@@ -1,6 +1,10 @@
 package duck
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/duckdb/duckdb-go/v2/mapping"
+)
 
 const warningUntyped = "a literal in PIVOT, in a row, or in lag or lead may be compared as a string or lose its UTC " +
 	"offset in this statement; write times in UTC, as '2025-10-26 00:00:00'"
@@ -24,7 +28,12 @@ func (r *run) typeLiterals(original node) (node, error) {
 	}
 	for _, n := range slices.Backward(parsed.find(needsCasts)) {
 		for _, c := range missingCasts(n) {
-			cast, err := r.substitute("cast_to_type($1, $2)", []node{c.value, c.like})
+			value := "$1"
+			if text := stringOf(c.value); r.instants && zoned.MatchString(text) { // DuckDB's own cast needs the seconds
+				canonical := quoteString(canonicalTime(text, mapping.TypeTimestampTZ))
+				value = "if(typeof($2) = '" + typeInstant + "', " + canonical + ", $1)"
+			}
+			cast, err := r.substitute("cast_to_type("+value+", $2)", []node{c.value, c.like})
 			if err != nil {
 				return nil, err
 			}

@@ -2,6 +2,8 @@ package duck
 
 import (
 	"cmp"
+	"errors"
+	"math"
 	"slices"
 	"strings"
 
@@ -62,23 +64,88 @@ func (p *planner) delegate(f *reference, in row, condition node) (can bool) {
 
 // search returns a part of a selection that has its newest samples of each group, and all that tie with them.
 func (p *planner) search(t *table, within selection, groups wire.Aggregate, samples int) selection {
-	if len(within.periods) != 1 || p.failure != nil {
+	if len(within.periods) != 1 || p.failure != nil || !p.run.maySearch {
 		return within
 	}
 	groups.Select = within.reads(t.metric)[0]
 	groups.GroupBy = slices.DeleteFunc(slices.Sorted(slices.Values(groups.GroupBy)), func(tag string) bool {
 		return slices.ContainsFunc(within.tags, func(m wire.Match) bool { return m.Key == tag && len(m.Values) == 1 })
 	})
-	var found wire.Response
-	found, p.failure = p.run.do(wire.Request{Newest: &wire.Newest{Groups: groups, Samples: samples, Now: p.run.now}})
-	if found.Declined != "" {
-		return within
+	request := wire.Newest{Groups: groups, Samples: samples, Now: p.run.now}
+	if samples == math.MaxInt { // no other samples can replace deleted ones
+		return within.and(during(p.newest(request)...))
 	}
-	var periods []period
+	// Both the search and its repetition end at the newest sample, so that those that arrive later change neither.
+	first := request
+	if samples > 1 {
+		first = wire.Newest{Groups: wire.Aggregate{Select: groups.Select}, Samples: 1, Now: p.run.now}
+	}
+	found := during(p.newest(first)...)
+	if len(found.periods) > 0 {
+		request.Groups.Select.To = found.periods[len(found.periods)-1].to
+		if samples > 1 {
+			found = during(p.newest(request)...)
+		}
+		if found.lacks(period{from: groups.Select.From, to: request.Groups.Select.To}) {
+			p.searches = append(p.searches, search{table: t, request: request, found: found})
+		}
+	}
+	return within.and(found)
+}
+
+// newest returns the periods that a search finds, or its whole range if it exceeds a limit.
+func (p *planner) newest(request wire.Newest) (periods []period) {
+	found, err := p.run.do(wire.Request{Newest: &request})
+	p.failure = cmp.Or(p.failure, err)
+	if found.Declined != "" {
+		return []period{{from: request.Groups.Select.From, to: request.Groups.Select.To}}
+	}
 	for _, times := range found.Periods {
 		periods = append(periods, period{from: times[0], to: times[1]})
 	}
-	return within.and(during(periods...))
+	return periods
+}
+
+// search is a request that has narrowed a table.
+type search struct {
+	table   *table
+	request wire.Newest
+	found   selection
+}
+
+// errUnconfirmed restarts a statement. After searchAttemptsMax attempts it runs without searches.
+var errUnconfirmed = errors.New("the newest samples are not confirmed")
+
+const searchAttemptsMax = 2
+
+// confirmSearches reads the narrowed tables into memory, and then repeats their searches. If samples were deleted in the
+// meantime, older ones take their place, which the tables lack.
+func (p *planner) confirmSearches() error {
+	for _, s := range p.searches {
+		if err := p.run.load(s.table); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(p.newest(s.request), s.found.lacks) {
+			return errUnconfirmed
+		}
+	}
+	return p.failure
+}
+
+// load reads a table into memory if the statement scans it. Its partials are there already.
+func (r *run) load(t *table) error {
+	s := newScan(r, t)
+	defer s.close()
+	s.keptBytesMax = r.heldBytesLeft.Load()
+	for t.scanned && len(s.mu.reads) > 0 {
+		if err := s.nextPage(); err != nil {
+			return err
+		}
+		if s.mu.bytes > s.keptBytesMax {
+			return errUnconfirmed
+		}
+	}
+	return nil
 }
 
 // keepNewest narrows a reference to what an operator needs that keeps the newest rows for each value of keys.

@@ -15,7 +15,7 @@ const (
 	fromZoneless                    // a cast to PostgreSQL's timestamp, which yields to an instant
 	fromFloat                       // a double that is no numeric in PostgreSQL
 	fromEpoch                       // a Unix time, which has 16 digits
-	fromInteger                     // an integer that is no bigint in PostgreSQL
+	fromBigint                      // an integer that is at least a bigint in PostgreSQL
 	// Only the results of sum and avg themselves have one of these.
 	sumOfDoubles
 	sumOfExactType

@@ -18,6 +18,7 @@ type planner struct {
 	filters    []filter
 	ctes       map[int]row // by table index
 	correlated row         // the outer columns that the current subquery reads
+	searches   []search
 	failure    error
 }
 

@@ -27,31 +27,33 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 	if err != nil {
 		return nil, r.withClientPosition(err, "")
 	}
-	original := parsed.clone()
+	r.written = written{sql: r.sql, tree: parsed.clone(), rounded: map[string]bool{}}
 	r.parameterCount = countParameters(parsed)
 	t := &translation{run: r, start: start, withNames: withNames(parsed)}
 	for _, step := range []func(node) error{
-		t.foldTableNames, t.foldEmpty, t.resolveImplicitNames, t.nameSizedCasts, t.expressions,
-		r.db.rejectCalls, r.defineMacros, t.catalog,
+		t.foldTableNames, t.foldEmpty, t.resolveImplicitNames, t.expressions, r.db.rejectCalls, r.defineMacros, t.catalog,
 	} {
 		if err := step(parsed); err != nil {
 			return nil, err
 		}
 	}
-	unlocated := func(n node) bool { // a literal such as timestamp '…' gets an offset once it is written as a cast
-		return castsTo(n, "TIMESTAMP", "DOUBLE", "FLOAT") && stringOf(n.child("child")) != "" &&
-			n.number("query_location") < 0
-	}
-	if reflect.DeepEqual(parsed, original) && len(parsed.find(unlocated)) == 0 {
+	if reflect.DeepEqual(parsed, r.written.tree) && len(parsed.find(isUnlocated)) == 0 {
 		return parsed, nil
 	}
 	return r.replace(parsed)
+}
+
+// isUnlocated reports whether n is a literal such as timestamp '…', which gets an offset once it is written as a cast.
+func isUnlocated(n node) bool {
+	return castsTo(n, "TIMESTAMP", "DOUBLE", "FLOAT") && stringOf(n.child("child")) != "" &&
+		n.number("query_location") < 0
 }
 
 // beginPostgres applies the settings of the dialect and of the session.
 func (r *run) beginPostgres(start wire.Start) error {
 	r.session = start.Session
 	r.zone = cmp.Or(r.session.Settings[pgsql.TimeZone], zoneUTC)
+	r.instants = true
 	r.macros = map[string]bool{}
 	r.arrays = map[int]bool{}
 	r.renderer.numeric = typeNumeric
@@ -82,7 +84,7 @@ func wrap(n node, sql string) {
 func (r *run) rewriteEach(parsed node, replacementOf func(node) (sql string, arguments []node)) error {
 	err := r.keepNames(parsed, func(n node) bool {
 		sql, _ := replacementOf(n)
-		return sql != "" || n[wrapper] != nil
+		return sql != "" || (n[wrapper] != nil && !isSeries(n)) // the name of a series includes its unnest
 	})
 	for _, n := range slices.Backward(parsed.find(func(n node) bool { return n["class"] != nil })) {
 		apply := func(sql string, arguments []node) {

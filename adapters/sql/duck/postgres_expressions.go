@@ -29,6 +29,11 @@ func (t *translation) markOperands(n node) {
 		t.markCast(n, n.child("child"))
 	case n.text("type") == typeSelect:
 		markSeries(nodes(n.list("select_list")))
+		for _, condition := range conjuncts(n.child("where_clause")) {
+			if isRow(condition.child("child")) {
+				condition[required] = true
+			}
+		}
 	case n.text("type") == typeTableFunction:
 		markTableFunction(n, n.child("function"))
 	case name == "@->>":
@@ -87,6 +92,13 @@ func markTableFunction(item, call node) {
 			}
 		}
 		return
+	case name == "histogram", name == "histogram_values": // they would count each TIMESTAMPTZ on its own
+		for i, argument := range nodes(call.list("children")) {
+			if alias := argument.text("alias"); alias == "col_name" || (i == 1 && alias == "") {
+				wrap(argument, "pg_local($1)")
+			}
+		}
+		return
 	case isSeries(call) && valueType(call.item("children", 2)) == "DECIMAL":
 		wrap(call, "unnest($1)")
 	case isSeries(call), name == "unnest", isMacro("pg_rows_" + name):
@@ -110,6 +122,12 @@ func (t *translation) replacementOf(n node) (sql string, arguments []node) {
 		return callOf(cast, operand)
 	case n.text("function_name") != "" && isPlainCall(n):
 		return t.replacementOfCall(n)
+	case n.text("subquery_type") == "ANY" && isRow(operand):
+		return t.rowInSubquery(n)
+	case nullTests[n.text("type")] != "" && t.namesTable(n.item("children", 0)):
+		return nullTests[n.text("type")], nodes(n.list("children"))
+	case comparedRows(n) != nil:
+		return compareFields(n.text("type"), comparedRows(n))
 	}
 	return t.replacementOfArray(n)
 }
@@ -119,6 +137,10 @@ var patternOperators = map[string]string{
 	"~~": `like_escape($1, $2, '\')`, "!~~": `not_like_escape($1, $2, '\')`,
 	"~~*": `ilike_escape($1, $2, '\')`, "!~~*": `not_ilike_escape($1, $2, '\')`,
 	"~": "regexp_matches($1, $2, 's')",
+}
+
+func mayEscape(pattern node) bool {
+	return isVariable(pattern) || strings.Contains(stringOf(pattern), `\`)
 }
 
 // sortsDistinct are the aggregates whose results show that PostgreSQL sorts to remove duplicates.
@@ -133,8 +155,7 @@ func (t *translation) replacementOfCall(n node) (sql string, arguments []node) {
 	case matches != "" && takesArray[pattern.text("function_name")] && isMacro(pattern.text("function_name")):
 		return pattern.text("function_name") + "(list_transform($2, lambda _pattern: " +
 			strings.Replace(matches, "$2", "_pattern", 1) + "))", []node{arguments[0], pattern.item("children", 0)}
-	case matches != "" && pattern != nil &&
-		(name == "~" || isVariable(pattern) || strings.Contains(stringOf(pattern), `\`)):
+	case matches != "" && pattern != nil && (name == "~" || mayEscape(pattern)):
 		return matches, arguments
 	case isSeries(n):
 		return t.typedSeries(arguments), arguments

@@ -23,7 +23,7 @@ func isInteger(n node) bool { return integerTypes[valueType(n)] }
 // kindOf returns the name that overloads have for a type of DuckDB.
 func kindOf(duckType string, from origin) string {
 	switch isDouble := duckType == "DOUBLE" || duckType == "FLOAT"; {
-	case integerTypes[duckType]:
+	case integerTypes[duckType], duckType == "UBIGINT" && from&fromBigint == 0:
 		return "int"
 	case isDouble && from&fromFloat != 0:
 		return "float"
@@ -46,24 +46,26 @@ func kindOf(duckType string, from origin) string {
 // are floats in PostgreSQL. The others are numerics, as is avg(1). All keys are byte offsets.
 type operandKinds struct {
 	*lineage
-	declared map[int]origin // fromFloat or 0, where the syntax decides
+	declared map[int]origin // where the syntax decides
 	kinds    map[int]string
 	targets  map[int]string // the kinds to which string literals are cast
-	small    map[int]bool   // integers that are no bigint in PostgreSQL
+	small    map[int]string // the types of the integers that are no bigint in PostgreSQL
 	varying  map[int]bool   // one expression stands for several kinds, as COLUMNS(*) may
 }
 
 func findKinds(parsed, plan node) *operandKinds {
 	k := &operandKinds{
 		lineage: newLineage(), declared: map[int]origin{}, kinds: map[int]string{}, targets: map[int]string{},
-		small: map[int]bool{}, varying: map[int]bool{},
+		small: map[int]string{}, varying: map[int]bool{},
 	}
 	k.originOf = k.record
 	parsed.walk(func(n node) {
 		switch at := n.number("query_location"); {
 		case at < 0:
-		case castsTo(n, typeNumeric, "BIGINT"):
+		case castsTo(n, typeNumeric):
 			k.declared[at] = 0
+		case castsTo(n, "BIGINT", "UBIGINT"):
+			k.declared[at] = fromBigint
 		case castsTo(n, "DOUBLE", "FLOAT"), n.text("function_name") == "date_part" && !isExtract(n):
 			k.declared[at] = fromFloat
 		}
@@ -87,7 +89,10 @@ func (k *operandKinds) record(n node) origin {
 	if at >= 0 && at != offsetOf(operand) { // a cast that the binder adds has the offset of its operand
 		k.varying[at] = k.varying[at] || cmp.Or(k.kinds[at], kind) != kind
 		k.kinds[at] = kind
-		k.small[at] = from&fromInteger != 0
+		k.small[at] = ""
+		if from&fromBigint == 0 {
+			k.small[at] = valueType(n)
+		}
 	}
 	return from
 }
@@ -96,16 +101,20 @@ var (
 	// PostgreSQL's floatFunctions always return a float, and its floatOfIntegers unless they receive a numeric.
 	floatFunctions = setOf(`quantile_cont median random pi cbrt degrees radians sin cos tan corr covar_pop covar_samp
 		regr_avgx regr_avgy regr_slope regr_intercept WINDOW_PERCENT_RANK WINDOW_CUME_DIST`)
-	floatOfIntegers  = setOf("floor ceil ceiling sqrt exp ln log log10 pow power ^")
-	integerFunctions = setOf("length char_length strpos position array_length WINDOW_NTILE")
-	selectingParts   = setOf("orders order_bys partitions when_expr filter filter_expr")
-	floatCarriers    = setOf("DOUBLE FLOAT HUGEINT LIST STRUCT")
+	floatOfIntegers = setOf("floor ceil ceiling sqrt exp ln log log10 pow power ^")
+	// Its integerFunctions never return a bigint, and its integerCarriers only if they receive one.
+	integerFunctions = setOf(`length char_length character_length bit_length octet_length strlen strpos position
+		array_length json_array_length WINDOW_NTILE`)
+	integerCarriers = setOf(`+ - * // % & | abs mod gcd lcm greatest least min max mode quantile_disc BOUND_COLUMN_REF
+		CASE_EXPR OPERATOR_CAST OPERATOR_COALESCE WINDOW_LAG WINDOW_LEAD WINDOW_FIRST_VALUE WINDOW_LAST_VALUE`)
+	selectingParts = setOf("orders order_bys partitions when_expr filter filter_expr")
+	floatCarriers  = setOf("DOUBLE FLOAT HUGEINT LIST STRUCT")
 )
 
 func (k *operandKinds) numberOrigin(n node) origin {
 	binding := n.child("binding")
 	column := originAt(k.tables[binding.number("table_index")], binding.number("column_index"))
-	from := (column | k.operandOrigins(n)) & (fromFloat | fromEpoch)
+	from := (column | k.operandOrigins(n)) & (fromFloat | fromEpoch | fromBigint)
 	declared, isDeclared := k.declared[offsetOf(n)]
 	name, kind := cmp.Or(n.text("name"), n.text("type")), valueType(n)
 	if name == "epoch" {
@@ -114,11 +123,14 @@ func (k *operandKinds) numberOrigin(n node) origin {
 	switch {
 	case isDeclared:
 		return declared | from&fromEpoch
-	case kind == "INTEGER", kind == "SMALLINT", integerFunctions[name],
-		kind == "BIGINT" && name == "-" && typeOf(n.item("children", 0)) == "DATE":
-		return fromInteger
+	case kind == "INTEGER", kind == "SMALLINT", integerFunctions[name]:
+		return 0
+	case (kind == "BIGINT" || kind == "UBIGINT") && integerCarriers[name]:
+		return from & fromBigint
+	case integerTypes[kind], kind == "UBIGINT":
+		return fromBigint
 	case kind != "" && !floatCarriers[kind]:
-		return column & fromInteger
+		return 0
 	case name == "BOUND_REF":
 		return k.parameter
 	case floatFunctions[name], offsetOf(n) >= 0 && floatOfIntegers[name] &&

@@ -113,7 +113,7 @@ func (r *run) placeholder(name string) (sql string, err error) {
 	case "$zone":
 		return quoteString(r.zone), nil
 	case "$session":
-		return fmt.Sprint(r.session.ID), nil
+		return strconv.FormatUint(uint64(r.session.ID), 10), nil
 	case "$settings":
 		return "[" + joined(slices.Sorted(maps.Keys(r.session.Settings)), func(name string) string {
 			return "[" + quoteString(name) + ", " + quoteString(r.session.Settings[name]) + "]"

@@ -2,7 +2,6 @@ package duck
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,7 +68,11 @@ func (t *translation) resolveImplicitNames(parsed node) error {
 			mayBeShown := slices.ContainsFunc(shown, func(n node) bool {
 				return n.text(position) == item.text(position) || (isStar(n) && len(item.find(refers)) > 0)
 			})
-			if name != "" && isUnnamed(item) && !mayBeShown && len(parsed.find(refers)) > len(query.find(refers)) {
+			taken := slices.ContainsFunc(nodes(query.list("select_list")), func(n node) bool {
+				return (!isUnnamed(n) && sameName(outputName(n), name)) || (isStar(n) && len(item.find(refers)) > 0)
+			})
+			if name != "" && isUnnamed(item) && !mayBeShown && !taken &&
+				len(parsed.find(refers)) > len(query.find(refers)) {
 				item["alias"] = name
 			}
 		}
@@ -95,22 +98,4 @@ func orderByOutput(query, modifier node) {
 		}
 		wrap(key, strconv.Itoa(at+1))
 	}
-}
-
-var decimalPrecision = regexp.MustCompile(`DECIMAL\(\d+,`)
-
-// nameSizedCasts names the columns with a cast to numeric(p, s) or varchar(n), as DuckDB does without a translation.
-func (t *translation) nameSizedCasts(parsed node) error {
-	for _, item := range nodes(parsed.top().list("select_list")) {
-		if !isUnnamed(item) || !hasCast(item, "DECIMAL", typeLimitedText) || item.has("STAR") {
-			continue
-		}
-		name, err := t.renderer.name(item)
-		if err != nil {
-			return err
-		}
-		name = decimalPrecision.ReplaceAllString(name, "$0 ")
-		item["alias"] = strings.ReplaceAll(name, quoteName(typeLimitedText), "VARCHAR")
-	}
-	return nil
 }

@@ -42,11 +42,16 @@ func (r *run) applies(file string) bool {
 
 func isDivision(n node) bool { return n.text("function_name") == "/" }
 
+// sumOfWidened is the signature of a sum whose operand is a BIGINT only in DuckDB, as length(host) is. As a column of
+// the result it keeps its type, on which programs rely.
+const sumOfWidened = "sum(widened)"
+
 // retyping lists the overloads that change a type on which others depend, in the order in which they are applied. Those
 // without a macro matter only to a division, for which they get PostgreSQL's type.
 var (
 	retyping = []string{
-		"round(int", "trunc(int", "round/2(int", "trunc/2(int", "sum(int)", "/(int, int)", "date_trunc(text, date)",
+		"cardinality(map)", "round(int", "trunc(int", "round/2(int", "trunc/2(int", "sum(int)", sumOfWidened,
+		"/(int, int)", "date_trunc(text, date)",
 	}
 	retypedOperands = map[string]string{
 		"round": "$1::DOUBLE", "trunc": "$1::DOUBLE", "round/2": "$1::HUGEINT", "trunc/2": "$1::HUGEINT",
@@ -57,7 +62,9 @@ var (
 // typedExpressions returns the test for the expressions that may have an overload. It saves most statements a plan.
 func (r *run) typedExpressions(parsed node) func(node) bool {
 	divides, hasNumerics := len(parsed.find(isDivision)) > 0, hasCast(parsed, typeNumeric)
-	hasJSON := strings.Contains(strings.ToLower(r.sql), "json")
+	hasJSON := len(parsed.find(func(n node) bool {
+		return castsTo(n, "JSON") || n.text("type") == "LAMBDA" || strings.Contains(n.text("function_name"), "json")
+	})) > 0
 	hasDifferences := len(parsed.find(func(n node) bool {
 		return n.text("function_name") == "-" && n.item("children", 1).has(typeColumn)
 	})) > 0
@@ -188,11 +195,15 @@ func (r *run) markSignatures(parsed node, isTyped func(node) bool) (err error) {
 		switch {
 		case name == "literal":
 			return "literal(" + k.targets[first] + ")", k.kinds[first] != ""
+		case isDivision(n) && isInteger(operands[0]) && isInteger(n.item("children", 1)): // the binder may fold it
+			return "/(int, int)", true
 		case k.varying[first] && n.has("STAR"):
 			err = fault.New(fault.Unsupported, CodeInvalid,
 				"the columns of COLUMNS have different types; write an expression for each")
-		case name == "sum" && !k.small[first]:
+		case name == "sum" && k.small[first] == "":
 			return "", k.kinds[first] != ""
+		case name == "sum" && k.small[first] == "BIGINT":
+			return sumOfWidened, true
 		}
 		kinds := joined(operands, func(n node) string { return k.kinds[n.number("query_location")] })
 		return name + "(" + kinds + ")", k.kinds[first] != ""
@@ -219,6 +230,7 @@ func (r *run) replaceCalls(parsed node, chosen []node) (node, error) {
 		return parsed, nil
 	}
 	for _, n := range chosen {
+		r.written.record(n)
 		switch name, operands := operation(n); {
 		case name == "::int":
 			wrap(operands[0], quoteName(n.text(overload))+"($1)")
@@ -226,7 +238,7 @@ func (r *run) replaceCalls(parsed node, chosen []node) (node, error) {
 			wrap(n, quoteString(canonicalTime(stringOf(n), mapping.TypeTimestampTZ)))
 		case isMacro(n.text(overload)):
 			n[macro] = n[overload]
-		case name == "sum":
+		case name == "sum" && (n.text(overload) != sumOfWidened || !isResultColumn(parsed, n)):
 			wrap(n, retypedOperands[name])
 			fallthrough
 		default:
@@ -234,6 +246,12 @@ func (r *run) replaceCalls(parsed node, chosen []node) (node, error) {
 		}
 	}
 	return r.rewriteMarked(parsed)
+}
+
+func isResultColumn(parsed, expression node) bool {
+	return slices.ContainsFunc(nodes(parsed.top().list("select_list")), func(item node) bool {
+		return item.number("query_location") == expression.number("query_location")
+	})
 }
 
 // rewriteMarked applies the macros and wrappers that a tree has.

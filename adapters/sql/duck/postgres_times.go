@@ -68,6 +68,18 @@ func (r *run) translateZones(parsed node) (node, error) {
 	return r.rewriteMarked(parsed)
 }
 
+var mayReturnNanoseconds = setOf("make_timestamp_ns strptime try_strptime")
+
+// admitNanoseconds makes time a TIMESTAMP if a statement combines it with a TIMESTAMP_NS, which DuckDB rejects for a
+// TIMESTAMPTZ. In UTC, and without AT TIME ZONE, both types mean the same.
+func (r *run) admitNanoseconds(parsed node) {
+	isSource := func(n node) bool { return castsTo(n, "TIMESTAMP_NS") || mayReturnNanoseconds[n.text("function_name")] }
+	if r.zone == zoneUTC && len(parsed.find(isSource)) > 0 && len(parsed.find(isAtTimeZone)) == 0 {
+		_, err := r.db.describe(r.sql)
+		r.instants = err == nil || !strings.Contains(err.Error(), "TIMESTAMP_NS")
+	}
+}
+
 // isExtract reports whether a call of date_part was written as extract, which returns a numeric.
 func isExtract(call node) bool { return call.text("schema") != "" }
 
@@ -125,16 +137,15 @@ func markSeries(expressions []node) {
 }
 
 // withoutCalendar returns a replacement for a bucket of the column time that is several times as fast in a scan. The
-// macros check the column's type, but do not handle infinity.
+// macros check the column's type.
 func (r *run) withoutCalendar(n node) (sql string, arguments []node) {
 	name, arguments := operation(n)
 	if castsTo(n, "DATE", "TIMESTAMP") {
 		arguments = []node{n.child("child")}
 	}
 	switch unit := strings.ToLower(stringOf(n.item("children", 0))); {
-	case r.dialect != statement.PostgreSQL, r.zone != zoneUTC, len(arguments) == 0,
-		!sameName(lastName(arguments[len(arguments)-1]), columnTime), n["try_cast"] == true,
-		strings.Contains(strings.ToLower(r.sql), "infinity"):
+	case !r.instants, r.zone != zoneUTC, len(arguments) == 0,
+		!sameName(lastName(arguments[len(arguments)-1]), columnTime), n["try_cast"] == true:
 	case castsTo(n, "DATE", "TIMESTAMP"):
 		return "pg_utc_local($1)::" + valueType(n), arguments
 	case name == "date_trunc" && units[unit] > 0:

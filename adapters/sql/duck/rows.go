@@ -44,6 +44,9 @@ func (r *run) describeResult() (d statement.Description, selectList string, err 
 	if err != nil {
 		return d, "", r.withClientPosition(err, "")
 	}
+	if err := r.restoreNames(columns); err != nil {
+		return d, "", err
+	}
 	for i, p := range r.parameters {
 		if r.arrays[i] {
 			p.Type = cmp.Or(p.Type, statement.Text) | statement.Array

@@ -43,6 +43,8 @@ type run struct {
 	now            time.Time
 	zone           string // of the session
 	dialect        statement.Dialect
+	instants       bool // the column time is a TIMESTAMPTZ
+	written        written
 	parameters     []statement.Parameter // as they were bound
 	arrays         map[int]bool          // the indexes of those that stand for an element of an array
 	parameterCount int                   // before the translation, which may drop some
@@ -61,6 +63,8 @@ type run struct {
 
 	steps []step // what the nodes computed, for EXPLAIN
 
+	maySearch bool // for the newest samples
+
 	streams bool // the plan neither joins, groups nor sorts
 
 	heldBytesLeft atomic.Int64
@@ -75,10 +79,18 @@ type run struct {
 // Run writes the result of a statement to the output. Once it returns, the statement neither writes nor calls source.
 // After an Internal error the database must not be used again.
 func (d *Database) Run(start wire.Start, source Source) error {
+	err := errUnconfirmed
+	for attempt := 0; errors.Is(err, errUnconfirmed); attempt++ {
+		err = d.attempt(start, source, attempt)
+	}
+	return err
+}
+
+func (d *Database) attempt(start wire.Start, source Source, number int) error {
 	r := &run{
 		db: d, renderer: &renderer{instance: d.instance, templates: map[string]node{}},
 		columns: map[string][]column{}, tables: map[string]*table{}, results: map[statement.PromQL]*table{},
-		dialect: start.Dialect, now: start.Now, zone: zoneUTC,
+		dialect: start.Dialect, now: start.Now, zone: zoneUTC, maySearch: number < searchAttemptsMax,
 	}
 	r.source.Source = source
 	r.heldBytesLeft.Store(HeldBytesMax(d.options.MemoryBytesMax))
@@ -123,6 +135,7 @@ func (r *run) prepare(text string, start wire.Start) (node, error) {
 		return nil, err
 	}
 	if r.dialect == statement.PostgreSQL {
+		r.admitNanoseconds(parsed)
 		if parsed, err = r.supplyMissing(parsed); err != nil {
 			return nil, err
 		}
@@ -164,7 +177,8 @@ func (r *run) execute(start wire.Start) error {
 	if parsed, err = r.typeLiterals(parsed); err != nil {
 		return err
 	}
-	if err := r.selectSamples(); err != nil {
+	p := &planner{run: r, ctes: map[int]row{}}
+	if err := r.selectSamples(p); err != nil {
 		return err
 	}
 	if parsed, err = r.rewrite(parsed); err != nil {
@@ -178,9 +192,12 @@ func (r *run) execute(start wire.Start) error {
 		return err
 	}
 	if explain != "" {
-		if err := r.explain(explain); err != nil {
-			return err
-		}
+		err = r.explain(explain)
+	} else {
+		err = p.confirmSearches()
+	}
+	if err != nil {
+		return err
 	}
 	return r.writeResult(parsed, start.Format)
 }

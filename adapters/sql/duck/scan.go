@@ -9,9 +9,10 @@ import (
 
 // scan is one pass over a table, shared by several threads. It holds one page at a time.
 type scan struct {
-	run     *run
-	table   *table
-	columns []int // index in table.columns of each output column
+	run          *run
+	table        *table
+	columns      []int // index in table.columns of each output column
+	keptBytesMax int64
 
 	mu struct {
 		sync.Mutex
@@ -28,7 +29,7 @@ type scan struct {
 const keptBytesMax = 16 << 20
 
 func newScan(r *run, t *table) *scan {
-	s := &scan{run: r, table: t}
+	s := &scan{run: r, table: t, keptBytesMax: keptBytesMax}
 	if held := t.held.Load(); held != nil {
 		s.mu.series = *held
 	} else {
@@ -77,7 +78,7 @@ func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
 	return pieces, rows, nil
 }
 
-// nextPage reads a page. The caller holds the lock.
+// nextPage reads a page. The caller holds the lock, unless no other thread has the scan.
 func (s *scan) nextPage() error {
 	m := &s.mu
 	if m.number == 0 {
@@ -100,7 +101,7 @@ func (s *scan) nextPage() error {
 	if !page.More {
 		m.reads, m.number = m.reads[1:], 0
 	}
-	if m.bytes > keptBytesMax {
+	if m.bytes > s.keptBytesMax {
 		m.kept = nil
 	} else if len(m.reads) == 0 && s.run.hold(m.kept) {
 		s.table.held.Store(&m.kept)

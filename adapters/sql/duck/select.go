@@ -56,7 +56,7 @@ const obscuringOptimizers = "in_clause,column_lifetime,join_order,build_side_pro
 	"window_self_join,common_subplan,compressed_materialization,late_materialization"
 
 // selectSamples narrows each table to the samples that r.sql needs.
-func (r *run) selectSamples() error {
+func (r *run) selectSamples(p *planner) error {
 	if len(r.tables) == 0 {
 		return nil
 	}
@@ -69,8 +69,7 @@ func (r *run) selectSamples() error {
 		return err
 	}
 	r.streams = !collectsRows(found.item("plans", 0))
-	p := &planner{run: r, ctes: map[int]row{}}
-	if r.zone != "UTC" {
+	if r.zone != zoneUTC {
 		p.zoneOffset = zoneOffsetMax
 	}
 	p.operator(found.item("plans", 0))

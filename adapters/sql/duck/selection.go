@@ -84,6 +84,11 @@ func (s selection) or(other selection) selection {
 	return either
 }
 
+// lacks reports whether any part of p is not selected.
+func (s selection) lacks(p period) bool {
+	return !slices.ContainsFunc(s.periods, func(q period) bool { return q.from <= p.from && p.to <= q.to })
+}
+
 // lacksLowerBound also holds for a bound that comes from shifting the beginning of all time.
 func (s selection) lacksLowerBound() bool {
 	return len(s.periods) > 0 && s.periods[0].from < always.from/2

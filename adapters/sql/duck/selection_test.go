@@ -165,6 +165,44 @@ func TestStatementsReadWhatTheyNeed(t *testing.T) {
 	f(72, "FROM @a x JOIN @b y USING (host) WHERE host IN ('X', 'z')")
 }
 
+// TestNewestRowsAfterDeletions deletes the last hours of a metric between each search and its scan.
+func TestNewestRowsAfterDeletions(t *testing.T) {
+	f := func(text, want string) {
+		t.Helper()
+		for _, deletions := range []int{1, 20} {
+			s := weekSource()
+			end := s.now
+			s.beforePage = func() {
+				if s.pages <= deletions {
+					end = end.Add(-3 * time.Hour)
+					s.tables["b"] = s.selected(wire.Select{Metric: "b", To: end.UnixMicro()})
+				}
+			}
+			got, err := run(t, s, "SELECT count(value) AS n FROM ("+text+")", statement.CSV)
+			if got != "n\n"+want+"\n" || err != nil {
+				t.Errorf("%s with up to %d deletions: %q, %v, want %s rows", text, deletions, got, err, want)
+			}
+		}
+	}
+	f("FROM b ORDER BY time DESC LIMIT 10", "10")
+	f("FROM b ORDER BY time DESC LIMIT 1", "1")
+	f("SELECT DISTINCT ON (host) * FROM b ORDER BY host, time DESC", "4")
+	f("SELECT b.value FROM d ASOF JOIN b ON d.host = b.host AND d.time + INTERVAL 3 HOUR >= b.time", "1")
+}
+
+func TestArrivingSamplesRestartNoSearch(t *testing.T) {
+	for _, limit := range []string{"1", "10"} {
+		s := weekSource()
+		s.beforePage = func() {
+			column := rawdata.NewRegularColumn(s.now.UnixMicro(), 1, []float64{1})
+			s.tables["b"] = append(s.tables["b"], wire.Series{Columns: []rawdata.Column{column}})
+		}
+		if _, err := run(t, s, "FROM b ORDER BY time DESC LIMIT "+limit, statement.CSV); err != nil || s.pages != 1 {
+			t.Errorf("LIMIT %s: %v after %d pages, want one", limit, err, s.pages)
+		}
+	}
+}
+
 var boundSeeds = flag.Uint64("bound-seeds", 30, "statements of TestSelectionsKeepResults")
 
 func pick(r *rand.Rand, choices ...string) string { return choices[r.IntN(len(choices))] }

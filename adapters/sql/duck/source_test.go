@@ -23,10 +23,11 @@ import (
 // source serves metrics by name and records the requests. It declines to aggregate, and ignores what a scan selects.
 // The result of PromQL is the metric that the query names.
 type source struct {
-	tables  map[string][]wire.Series
-	paged   bool // each series is a page
-	now     time.Time
-	selects bool // see weekSource
+	tables     map[string][]wire.Series
+	paged      bool // each series is a page
+	now        time.Time
+	selects    bool // see weekSource
+	beforePage func()
 
 	dialect statement.Dialect
 	zone    string // of the session
@@ -87,6 +88,9 @@ func (s *source) record(read wire.Select) {
 func (s *source) page(p wire.Page) (series []wire.Series, more bool) {
 	s.record(p.Select)
 	s.pages++
+	if s.beforePage != nil {
+		s.beforePage()
+	}
 	series = s.tables[p.Select.Metric]
 	if s.selects {
 		series = s.selected(p.Select)

@@ -1,4 +1,5 @@
 -- The catalog, with all columns of PostgreSQL 15. $metrics() and $columns() list what the caller may read.
+-- Programs read SELECT * by position, so a new column goes last, whatever its place in PostgreSQL.
 
 CREATE MACRO pg_column_types() AS TABLE FROM (VALUES
   ('TIMESTAMP', 1184, 'timestamptz', 'timestamp with time zone', 8), ('DOUBLE', 701, 'float8', 'double precision', 8),
@@ -8,19 +9,19 @@ CREATE MACRO pg_types() AS TABLE
   FROM unnest($types) u(t) UNION ALL SELECT t[6], '_' || t[2], -1, 'A', t[1], 0 FROM unnest($types) u(t);
 
 CREATE VIEW pg_class AS SELECT pg_metric_oid(table_name) AS oid, table_name AS relname, 2200 AS relnamespace,
-  0 AS reltype, 0 AS reloftype, 10 AS relowner, 0 AS relam, 0 AS relfilenode, 0 AS reltablespace, 0 AS relpages,
-  -1 AS reltuples, 0 AS relallvisible, 0 AS reltoastrelid, false AS relhasindex, false AS relisshared,
-  'p' AS relpersistence, 'r' AS relkind, NULL::INT AS relnatts, 0 AS relchecks, false AS relhasrules,
-  false AS relhastriggers, false AS relhassubclass, false AS relrowsecurity, false AS relforcerowsecurity,
-  true AS relispopulated, 'd' AS relreplident, false AS relispartition, 0 AS relrewrite, 0 AS relfrozenxid,
-  0 AS relminmxid, NULL::TEXT[] AS relacl, NULL::TEXT[] AS reloptions, NULL::TEXT AS relpartbound FROM $metrics();
+  'r' AS relkind, 10 AS relowner, 0 AS relam, 0 AS reltype, 0 AS reloftype, 0 AS reltablespace, 0 AS relpages,
+  -1 AS reltuples, 0 AS reltoastrelid, 0 AS relchecks, 'p' AS relpersistence, 'd' AS relreplident, false AS relhasindex,
+  false AS relhasrules, false AS relhastriggers, false AS relhassubclass, false AS relrowsecurity,
+  false AS relforcerowsecurity, false AS relispartition, NULL::TEXT AS relpartbound, NULL::TEXT[] AS relacl,
+  NULL::TEXT[] AS reloptions, 0 AS relfilenode, 0 AS relallvisible, false AS relisshared, NULL::INT AS relnatts,
+  true AS relispopulated, 0 AS relrewrite, 0 AS relfrozenxid, 0 AS relminmxid FROM $metrics();
 
 CREATE VIEW pg_attribute AS SELECT pg_metric_oid(table_name) AS attrelid, column_name AS attname, type_oid AS atttypid,
-  -1 AS attstattarget, bytes AS attlen, ordinal_position::SMALLINT AS attnum, 0 AS attndims, -1 AS attcacheoff,
-  -1 AS atttypmod, bytes > 0 AS attbyval, if(bytes > 0, 'd', 'i') AS attalign, 'p' AS attstorage, '' AS attcompression,
-  bytes > 0 AS attnotnull, false AS atthasdef, false AS atthasmissing, '' AS attidentity, '' AS attgenerated,
-  false AS attisdropped, true AS attislocal, 0 AS attinhcount, 0 AS attcollation, NULL::TEXT[] AS attacl,
-  NULL::TEXT[] AS attoptions, NULL::TEXT[] AS attfdwoptions, NULL::TEXT AS attmissingval
+  ordinal_position::SMALLINT AS attnum, bytes AS attlen, -1 AS atttypmod, bytes > 0 AS attnotnull, false AS atthasdef,
+  false AS attisdropped, '' AS attidentity, '' AS attgenerated, 0 AS attcollation, 'p' AS attstorage,
+  '' AS attcompression, -1 AS attstattarget, NULL::TEXT[] AS attacl, 0 AS attndims, -1 AS attcacheoff,
+  bytes > 0 AS attbyval, if(bytes > 0, 'd', 'i') AS attalign, false AS atthasmissing, true AS attislocal,
+  0 AS attinhcount, NULL::TEXT[] AS attoptions, NULL::TEXT[] AS attfdwoptions, NULL::TEXT AS attmissingval
   FROM $columns() JOIN pg_column_types() USING (data_type);
 
 CREATE VIEW pg_tables AS SELECT 'public' AS schemaname, table_name AS tablename, 'raftmetrics' AS tableowner,
@@ -38,17 +39,18 @@ CREATE VIEW pg_stat_user_tables AS SELECT pg_metric_oid(table_name) AS relid, 'p
 CREATE VIEW pg_namespace AS SELECT unnest([11, 2200]) AS oid, unnest(['pg_catalog', 'public']) AS nspname,
   10 AS nspowner, NULL::TEXT[] AS nspacl;
 
-CREATE VIEW pg_database AS SELECT 1 AS oid, 'memory' AS datname, 10 AS datdba, 6 AS encoding, 'c' AS datlocprovider,
-  false AS datistemplate, true AS datallowconn, -1 AS datconnlimit, 0 AS datfrozenxid, 0 AS datminmxid,
-  1663 AS dattablespace, 'C' AS datcollate, 'C' AS datctype, NULL::TEXT AS daticulocale, NULL::TEXT AS datcollversion,
-  NULL::TEXT[] AS datacl;
+CREATE VIEW pg_database AS SELECT 1 AS oid, 'memory' AS datname, 10 AS datdba, 6 AS encoding, 'C' AS datcollate,
+  'C' AS datctype, NULL::TEXT AS daticulocale, 'c' AS datlocprovider, true AS datallowconn, false AS datistemplate,
+  NULL::TEXT[] AS datacl, 1663 AS dattablespace, -1 AS datconnlimit, 0 AS datfrozenxid, 0 AS datminmxid,
+  NULL::TEXT AS datcollversion;
 
 CREATE VIEW pg_tablespace AS SELECT 1663 AS oid, 'pg_default' AS spcname, 10 AS spcowner, NULL::TEXT[] AS spcacl,
   NULL::TEXT[] AS spcoptions;
 
-CREATE VIEW pg_roles AS SELECT 'raftmetrics' AS rolname, false AS rolsuper, true AS rolinherit, false AS rolcreaterole,
-  false AS rolcreatedb, true AS rolcanlogin, false AS rolreplication, -1 AS rolconnlimit, NULL::TEXT AS rolpassword,
-  NULL::TIMESTAMPTZ AS rolvaliduntil, false AS rolbypassrls, NULL::TEXT[] AS rolconfig, 10 AS oid;
+CREATE VIEW pg_roles AS SELECT 10 AS oid, 'raftmetrics' AS rolname, false AS rolsuper, true AS rolinherit,
+  false AS rolcreaterole, false AS rolcreatedb, true AS rolcanlogin, -1 AS rolconnlimit,
+  NULL::TIMESTAMPTZ AS rolvaliduntil, false AS rolreplication, false AS rolbypassrls, NULL::TEXT AS rolpassword,
+  NULL::TEXT[] AS rolconfig;
 
 CREATE VIEW pg_user AS SELECT 'raftmetrics' AS usename, 10 AS usesysid, false AS usecreatedb, false AS usesuper,
   false AS userepl, false AS usebypassrls, NULL::TEXT AS passwd, NULL::TIMESTAMPTZ AS valuntil,
@@ -60,14 +62,13 @@ CREATE VIEW pg_settings AS SELECT s[1] AS name, s[2] AS setting, NULL::TEXT AS u
   NULL::TEXT AS reset_val, NULL::TEXT AS sourcefile, 0 AS sourceline, false AS pending_restart
   FROM unnest($settings) u(s);
 
-CREATE VIEW pg_type AS SELECT oid, typname, 11 AS typnamespace, 10 AS typowner, typlen,
-  typlen BETWEEN 1 AND 8 AS typbyval, 'b' AS typtype, typcategory, false AS typispreferred, true AS typisdefined,
-  ',' AS typdelim, 0 AS typrelid, NULL::TEXT AS typsubscript, typelem, typarray,
-  if(typelem > 0, 'array_in', typname || 'in') AS typinput, NULL::TEXT AS typoutput,
-  if(typelem > 0, 2400, 0) AS typreceive, NULL::TEXT AS typsend, NULL::TEXT AS typmodin, NULL::TEXT AS typmodout,
-  NULL::TEXT AS typanalyze, NULL::TEXT AS typalign, NULL::TEXT AS typstorage, false AS typnotnull, 0 AS typbasetype,
-  -1 AS typtypmod, 0 AS typndims, 0 AS typcollation, NULL::TEXT AS typdefaultbin, NULL::TEXT AS typdefault,
-  NULL::TEXT[] AS typacl FROM pg_types();
+CREATE VIEW pg_type AS SELECT oid, typname, typlen, 11 AS typnamespace, 'b' AS typtype, 0 AS typbasetype,
+  -1 AS typtypmod, false AS typnotnull, 0 AS typcollation, typarray, typelem, 0 AS typrelid, NULL::TEXT AS typdefault,
+  if(typelem > 0, 'array_in', typname || 'in') AS typinput, 10 AS typowner, typlen BETWEEN 1 AND 8 AS typbyval,
+  typcategory, false AS typispreferred, true AS typisdefined, ',' AS typdelim, NULL::TEXT AS typsubscript,
+  NULL::TEXT AS typoutput, if(typelem > 0, 2400, 0) AS typreceive, NULL::TEXT AS typsend, NULL::TEXT AS typmodin,
+  NULL::TEXT AS typmodout, NULL::TEXT AS typanalyze, NULL::TEXT AS typalign, NULL::TEXT AS typstorage, 0 AS typndims,
+  NULL::TEXT AS typdefaultbin, NULL::TEXT[] AS typacl FROM pg_types();
 
 -- Npgsql recognizes array types by an outer join with this row. For listings the table counts as empty.
 CREATE VIEW pg_proc AS SELECT 2400 AS oid, 'array_recv' AS proname, 11 AS pronamespace, 10 AS proowner, 0 AS prolang,
@@ -87,25 +88,24 @@ CREATE VIEW information_schema.schemata AS SELECT 'memory' AS catalog_name, 'pub
   NULL::TEXT AS default_character_set_schema, NULL::TEXT AS default_character_set_name, NULL::TEXT AS sql_path;
 
 CREATE VIEW information_schema.tables AS SELECT 'memory' AS table_catalog, 'public' AS table_schema, table_name,
-  'BASE TABLE' AS table_type, NULL::TEXT AS self_referencing_column_name, NULL::TEXT AS reference_generation,
-  NULL::TEXT AS user_defined_type_catalog, NULL::TEXT AS user_defined_type_schema, NULL::TEXT AS user_defined_type_name,
-  'NO' AS is_insertable_into, 'NO' AS is_typed, NULL::TEXT AS commit_action FROM $metrics();
+  'BASE TABLE' AS table_type, 'NO' AS is_insertable_into, NULL::TEXT AS self_referencing_column_name,
+  NULL::TEXT AS reference_generation, NULL::TEXT AS user_defined_type_catalog, NULL::TEXT AS user_defined_type_schema,
+  NULL::TEXT AS user_defined_type_name, 'NO' AS is_typed, NULL::TEXT AS commit_action FROM $metrics();
 
 CREATE VIEW information_schema.columns AS SELECT 'memory' AS table_catalog, 'public' AS table_schema, table_name,
   column_name, ordinal_position::INT AS ordinal_position, NULL::TEXT AS column_default,
   if(bytes > 0, 'NO', 'YES') AS is_nullable, sql_name AS data_type, NULL::INT AS character_maximum_length,
-  NULL::INT AS character_octet_length, if(type_oid = 701, 53, NULL) AS numeric_precision,
-  if(type_oid = 701, 2, NULL) AS numeric_precision_radix, NULL::INT AS numeric_scale,
+  if(type_oid = 701, 53, NULL) AS numeric_precision, NULL::INT AS numeric_scale, type_name AS udt_name,
+  NULL::INT AS character_octet_length, if(type_oid = 701, 2, NULL) AS numeric_precision_radix,
   if(type_oid = 1184, 6, NULL) AS datetime_precision, NULL::TEXT AS interval_type, NULL::INT AS interval_precision,
   NULL::TEXT AS character_set_catalog, NULL::TEXT AS character_set_schema, NULL::TEXT AS character_set_name,
   NULL::TEXT AS collation_catalog, NULL::TEXT AS collation_schema, NULL::TEXT AS collation_name,
   NULL::TEXT AS domain_catalog, NULL::TEXT AS domain_schema, NULL::TEXT AS domain_name, 'memory' AS udt_catalog,
-  'pg_catalog' AS udt_schema, type_name AS udt_name, NULL::TEXT AS scope_catalog, NULL::TEXT AS scope_schema,
-  NULL::TEXT AS scope_name, NULL::INT AS maximum_cardinality, NULL::TEXT AS dtd_identifier, 'NO' AS is_self_referencing,
-  'NO' AS is_identity, NULL::TEXT AS identity_generation, NULL::TEXT AS identity_start,
-  NULL::TEXT AS identity_increment, NULL::TEXT AS identity_maximum, NULL::TEXT AS identity_minimum,
-  'NO' AS identity_cycle, 'NEVER' AS is_generated, NULL::TEXT AS generation_expression, 'NO' AS is_updatable
-  FROM $columns() JOIN pg_column_types() USING (data_type);
+  'pg_catalog' AS udt_schema, NULL::TEXT AS scope_catalog, NULL::TEXT AS scope_schema, NULL::TEXT AS scope_name,
+  NULL::INT AS maximum_cardinality, NULL::TEXT AS dtd_identifier, 'NO' AS is_self_referencing, 'NO' AS is_identity,
+  NULL::TEXT AS identity_generation, NULL::TEXT AS identity_start, NULL::TEXT AS identity_increment,
+  NULL::TEXT AS identity_maximum, NULL::TEXT AS identity_minimum, 'NO' AS identity_cycle, 'NEVER' AS is_generated,
+  NULL::TEXT AS generation_expression, 'NO' AS is_updatable FROM $columns() JOIN pg_column_types() USING (data_type);
 
 -- These describe what metrics do not have, and are always empty.
 

@@ -21,5 +21,6 @@ CREATE MACRO "@>(json, json)"(a, b) AS pg_json_contains(a, b);
 
 -- DuckDB has these only for the type that time has over HTTP.
 CREATE MACRO "add(timestamptz, interval)"(t, i) AS t + i;
+CREATE MACRO "add(interval, timestamptz)"(i, t) AS t + i;
 CREATE MACRO "subtract(timestamptz, interval)"(t, i) AS t - i;
 CREATE MACRO "subtract(timestamptz, timestamptz)"(a, b) AS a - b;

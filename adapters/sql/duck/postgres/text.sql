@@ -72,6 +72,7 @@ CREATE MACRO array_lower(items, dimension) AS if(len(items) > 0, 1, NULL);
 CREATE MACRO array_upper(items, dimension) AS nullif(len(items), 0);
 -- DuckDB's takes only maps.
 CREATE MACRO cardinality(items) AS len(json_extract(items::JSON, if(typeof(items) LIKE 'MAP%', '$.*', '$[*]')))::INT;
+CREATE MACRO "cardinality(map)"(items) AS len(map_keys(items))::UBIGINT;
 CREATE MACRO array_remove(items, x) AS list_filter(items, lambda _e: _e IS DISTINCT FROM x);
 CREATE MACRO array_replace(items, old, new) AS list_transform(items, lambda _e: if(_e IS DISTINCT FROM old, _e, new));
 CREATE MACRO array_positions(items, x) AS
@@ -80,3 +81,7 @@ CREATE MACRO pg_rows_generate_subscripts(items, dimension) AS generate_series(1,
 CREATE MACRO pg_any(results) AS list_reduce(results, lambda _a, _b: _a OR _b, false);
 CREATE MACRO pg_all(results) AS list_reduce(results, lambda _a, _b: _a AND _b, true);
 CREATE MACRO pg_aggregate_every(items) AS list_bool_and(items);
+
+-- Whether each field of a row is NULL. A column may have the name of its table, and is then the only field.
+CREATE MACRO pg_null_fields(x) AS if(typeof(x) LIKE 'STRUCT%' AND x IS NOT NULL,
+  list_transform(json_type(system.to_json(x), '$.*'), lambda _t: _t = 'NULL'), [x IS NULL]);

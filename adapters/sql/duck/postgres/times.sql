@@ -12,6 +12,7 @@ CREATE MACRO pg_zone(z) AS CASE
 CREATE MACRO pg_typed(t) AS replace_type(t, NULL::TEXT, NULL::TIMESTAMPTZ);
 CREATE MACRO local_time(t, z) AS timezone(z, t::TIMESTAMPTZ);
 CREATE MACRO pg_local(t) AS replace_type(t, NULL::TIMESTAMPTZ, NULL::TIMESTAMP);
+CREATE MACRO "equi_width_bins/4"(low, high, n, nice) AS equi_width_bins(pg_local(low), pg_local(high), n, nice);
 
 -- Strings that DuckDB does not read as times: words, a zone after the minutes, an offset after a space.
 CREATE MACRO pg_named_time(s) AS CASE s WHEN 'now' THEN now() WHEN 'today' THEN today()
@@ -63,8 +64,8 @@ CREATE MACRO promql
   (query, "from", "to", step) AS TABLE
     (FROM promql_range(query::TEXT, pg_in_utc("from"), pg_in_utc("to"), step::TEXT::INTERVAL));
 
--- In a UTC session these equal pg_local and date_trunc for finite times, and need no calendar.
-CREATE MACRO pg_utc_local(t) AS
-  if(typeof(t) = 'TIMESTAMP WITH TIME ZONE', cast_to_type(pg_in_utc(t), pg_local(t)), pg_local(t));
-CREATE MACRO pg_utc_trunc(unit, t) AS if(typeof(t) = 'TIMESTAMP WITH TIME ZONE',
+-- In a UTC session pg_utc_local and pg_utc_trunc equal pg_local and date_trunc, and need no calendar.
+CREATE MACRO pg_is_finite_instant(t) AS if(typeof(t) = 'TIMESTAMP WITH TIME ZONE', isfinite(t::TIMESTAMPTZ), false);
+CREATE MACRO pg_utc_local(t) AS if(pg_is_finite_instant(t), cast_to_type(pg_in_utc(t), pg_local(t)), pg_local(t));
+CREATE MACRO pg_utc_trunc(unit, t) AS if(pg_is_finite_instant(t),
   cast_to_type(make_timestamptz(epoch_us(date_trunc(unit, pg_in_utc(t)))), date_trunc(unit, t)), date_trunc(unit, t));
