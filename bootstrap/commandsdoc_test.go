@@ -48,7 +48,7 @@ func TestCommandsAreDocumented(t *testing.T) {
 // common are options that the document explains once, or leaves to --help.
 var common = []string{
 	"--help", "--server", "--token", "--ca", "--output", "--config-file", "--port", "--bind-addr", "--auth-token",
-	"--metric-spread",
+	"--metric-spread", "--client-cert", "--client-key",
 	"--replication-factor", "--duckdb-memory-limit", "--memtable-memory-limit", "--duckdb-threads", "--node-id",
 }
 

@@ -9,7 +9,8 @@ import (
 
 // ConnectionFlags are the flags of every command that connects to a server.
 type ConnectionFlags struct {
-	Server, Token, CA string
+	Server, Token, CA     string
+	ClientCert, ClientKey string
 }
 
 // AddTo adds the flags to cmd.
@@ -20,6 +21,8 @@ func (f *ConnectionFlags) AddTo(cmd *cobra.Command) {
 	flags.StringVar(&f.Token, "token", "",
 		"bearer `token`; default: AUTH_TOKEN, or for the local server one from its token files")
 	flags.StringVar(&f.CA, "ca", "", "PEM `file` with the CA certificates to trust; default: those of the system")
+	flags.StringVar(&f.ClientCert, "client-cert", "", "PEM `file` with the client certificate to present")
+	flags.StringVar(&f.ClientKey, "client-key", "", "PEM `file` with its key; default: the certificate's file")
 }
 
 // applyConventions gives cmd and its subcommands the help header and the argument check that all commands share.

@@ -68,6 +68,27 @@ func (c Config) isLocal(address string) bool {
 // ServerOf returns the server that a command connects to. Tokens in files are for the node on this machine, and are
 // never sent to another server.
 func ServerOf(flags cli.ConnectionFlags, getenv func(string) string) (client.Server, error) {
+	server, err := selectServer(flags, getenv)
+	if err != nil || (flags.ClientCert == "" && flags.ClientKey == "") {
+		return server, err
+	}
+	if flags.ClientCert == "" {
+		return server, fault.Field("--client-key", "is given without --client-cert", "both")
+	}
+	pair, err := tls.LoadX509KeyPair(flags.ClientCert, cmp.Or(flags.ClientKey, flags.ClientCert))
+	if err != nil {
+		return server, fault.Field("--client-cert", "cannot be used: "+err.Error(),
+			"a certificate in PEM, with its key in the same file or in --client-key")
+	}
+	if server.TLS == nil {
+		server.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
+	}
+	server.TLS.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+	return server, nil
+}
+
+// selectServer is ServerOf without the client certificate of the flags.
+func selectServer(flags cli.ConnectionFlags, getenv func(string) string) (client.Server, error) {
 	server := client.Server{URL: flags.Server, Token: flags.Token}
 	if server.URL == "" {
 		server.URL = getenv(serverVariable)

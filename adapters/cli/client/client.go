@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -136,6 +137,11 @@ func (c *Client) try(ctx context.Context, r Request, token string, use func(io.R
 			return 0, fault.Newf(fault.Unavailable, "untrusted_server",
 				"the certificate of %s is not trusted: %v; pass the certificate of its CA with --ca",
 				c.URL(), cause(err))
+		}
+		if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" { // a TLS alert
+			return 0, fault.Newf(fault.Unavailable, "tls_rejected",
+				"%s rejected the connection: %v; pass a certificate that it trusts with --client-cert and --client-key",
+				c.URL(), alert.Err)
 		}
 		return 0, fault.Newf(fault.Unavailable, "no_server",
 			"no server responds at %s: %v; start one with `raftmetrics`, or select another one with --server",
