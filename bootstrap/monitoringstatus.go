@@ -84,6 +84,7 @@ func (l localStatus) Status() ownership.Status {
 			monitoring.OptionRouting:    n.routes.Digest(),
 			monitoring.OptionWebhook:    monitoring.Digest(string(n.config.AlertWebhook)),
 			monitoring.OptionHeartbeat:  monitoring.Digest(string(n.config.AlertHeartbeat)),
+			health.OptionToken:          n.tokens.AdminFingerprint(n.keyring.ClusterID()),
 			health.SettingLoopback:      health.NameTargets(l.monitor.scraper.LoopbackTargets()),
 		},
 		Rejected: n.reloader.IsRejected(monitoring.OptionPrometheus) ||

@@ -32,6 +32,9 @@ func (n *Node) checks() []health.Check {
 		{Code: "retention_size_ignored", Informational: true, Find: n.ofMember(
 			func(m *member) string { return m.trimmer.FindIgnored() },
 		)},
+		{Code: "auth_token_differs", After: clusterAfter, Informational: true, Find: n.ofMember(
+			func(m *member) string { return health.TokensDiffer(m.owners.View()) },
+		)},
 		{Code: "trial_mode", Informational: true, Find: n.inspect((*monitoring.Inspector).TrialMode)},
 		{Code: "link_down", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).LinksDown)},
 		{Code: "prometheus_failing", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).ConfigurationFails)},

@@ -75,6 +75,30 @@ func SettingsDiffer(settings map[cluster.NodeID]map[string]string, options ...st
 		"; configure all alike, so that any of them can take over from another"
 }
 
+// OptionToken is the key in ownership.Status.Settings of the fingerprint of a node's admin token.
+const OptionToken = "AUTH_TOKEN"
+
+// TokensDiffer names the groups of live nodes that share an admin token, if there are several. It ignores nodes that
+// report none, as those of earlier releases.
+func TokensDiffer(v *ownership.View) string {
+	nodes := map[string][]cluster.NodeID{}
+	for _, r := range v.Live {
+		if fingerprint := r.Settings[OptionToken]; fingerprint != "" {
+			nodes[fingerprint] = append(nodes[fingerprint], r.Node)
+		}
+	}
+	if len(nodes) < 2 {
+		return ""
+	}
+	var groups []string
+	for _, ids := range nodes {
+		groups = append(groups, nodeList(ids))
+	}
+	slices.Sort(groups) // by name, so that the order says nothing about the tokens
+	return "AUTH_TOKEN has one value on " + strings.Join(groups, " and another on ") +
+		", so clients may get 401 from some nodes; give all the same token, unless this is intended"
+}
+
 // OptionTrial is the key in ownership.Status.Settings of a node that is in trial mode.
 const OptionTrial = "ALERT_TRIAL"
 

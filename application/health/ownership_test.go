@@ -26,6 +26,19 @@ func TestOwnershipProblems(t *testing.T) {
 	f(SettingsDiffer(settings, "Y"), "")
 	f(SettingsDiffer(settings, "X", "Y"), "nodes differ in X (a; b without any; c);")
 
+	tokens := func(fingerprints ...string) string {
+		live := make([]ownership.Report, len(fingerprints))
+		for i, id := range []cluster.NodeID{a, b, c} {
+			live[i].Node = id
+			live[i].Settings = map[string]string{OptionToken: fingerprints[i]}
+		}
+		return TokensDiffer(ownership.NewView(ownership.Reports{Live: live}))
+	}
+	f(tokens("x", "x", "x"), "")
+	f(tokens("x", "", "x"), "")
+	f(tokens("x", "y", "x"), "one value on a, c and another on b,")
+	f(tokens("z", "w", "z"), tokens("x", "y", "x"))
+
 	f(LinksDown(nil), "")
 	f(LinksDown([]ownership.Link{{a, c}}), "between a and c is down")
 

@@ -4,6 +4,7 @@ package access
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 	"strings"
 	"sync"
@@ -153,6 +154,7 @@ type Tokens struct {
 	mu struct {
 		sync.RWMutex
 		fixed  callers
+		admin  string  // the key of the first fixed token
 		listed callers // from the file
 	}
 }
@@ -172,6 +174,7 @@ func (t *Tokens) AddAdmin(name, token string) {
 	if IsPublic(token) {
 		same = developmentTokens
 	}
+	t.mu.admin = cmp.Or(t.mu.admin, keyOf(same[0]))
 	for _, s := range same {
 		t.mu.fixed[sha256.Sum256([]byte(s))] = Caller{
 			name: name, key: keyOf(s), scopes: [Admin + 1]bool{Admin: true}, public: IsPublic(s),
@@ -186,6 +189,19 @@ func (t *Tokens) ReplaceAdmin(name, token string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.mu.fixed = next.mu.fixed
+	t.mu.admin = next.mu.admin
+}
+
+// AdminFingerprint returns a short salted hash of the first token added by AddAdmin, or "" without one. It lets the
+// members of a cluster compare their tokens. It can test guesses, so it must not be logged or shown to clients.
+func (t *Tokens) AdminFingerprint(salt string) string {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if t.mu.admin == "" {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(salt + t.mu.admin))
+	return hex.EncodeToString(sum[:4])
 }
 
 // Replace replaces the tokens from the token file with those in text, the file's new content. If text is invalid, it

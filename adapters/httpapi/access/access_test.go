@@ -161,3 +161,25 @@ func TestKeyFollowsTheLineOfAToken(t *testing.T) {
 		t.Error("another token or pattern has the same key")
 	}
 }
+
+func TestAdminFingerprint(t *testing.T) {
+	a, b := NewTokens(), NewTokens()
+	if got := a.AdminFingerprint("cluster"); got != "" {
+		t.Errorf("without a token: %q, want none", got)
+	}
+	f := func(salt string, want bool) {
+		t.Helper()
+		if got := a.AdminFingerprint("cluster") == b.AdminFingerprint(salt); got != want {
+			t.Errorf("equal=%v, want %v", got, want)
+		}
+	}
+	a.AddAdmin("a", "one-token")
+	a.AddAdmin("a", `"one-token"`)
+	b.AddAdmin("b", "one-token")
+	f("cluster", true)
+	f("another cluster", false)
+	b.ReplaceAdmin("b", developmentTokens[0])
+	f("cluster", false)
+	a.ReplaceAdmin("a", developmentTokens[1])
+	f("cluster", true)
+}
