@@ -198,6 +198,11 @@ generate: ## regenerate the mocks of all ports and the code of worker.proto (nee
 	@if command -v protoc >/dev/null; then $(GO) generate ./adapters/rpc/workerpb; else \
 	echo "protoc (package protobuf-compiler) is not installed: the code of worker.proto was left as it is"; fi
 
+.PHONY: reference
+reference: ## regenerate docs/configuration.md and docs/reference
+	$(GO) test -vet=off ./tests/reference ./adapters/telemetry ./bootstrap/config ./bootstrap \
+		-run 'Reference$$|ConfigurationIsDocumented' -rewrite
+
 .PHONY: check-generated
 check-generated: ## fail when the committed mocks and code are out of date
 	@before=$$(mktemp -d) && trap 'rm -rf "$$before"' EXIT && cp -r tests/mocks adapters/rpc/workerpb "$$before" && \

@@ -80,12 +80,14 @@ type Query struct {
 	Requirement consistency.Requirement
 }
 
+// ErrTooManySteps rejects a range query with more than StepsMax steps, in Prometheus' words.
+var ErrTooManySteps = fault.New(fault.Invalid, "too_many_steps",
+	"exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)")
+
 // Exec evaluates q. The caller must call the result's Close after reading it.
 func (e *Engine) Exec(ctx context.Context, q Query) (r *Result, err error) {
 	if q.Step > 0 && q.End.Sub(q.Start)/q.Step > StepsMax {
-		return nil, fault.Newf(fault.Invalid, "too_many_steps",
-			"exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query "+
-				"resolution (?step=XX)")
+		return nil, ErrTooManySteps
 	}
 	if q.Lookback == 0 {
 		q.Lookback = e.options.Lookback

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var rewrite = flag.Bool("rewrite", false, "add the metrics of a release to testdata/names.txt")
+var rewrite = flag.Bool("rewrite", false, "write testdata/names.txt and docs/reference/metrics.md")
 
 // TestNamesAreStable compares the metrics with testdata/names.txt, which lists the metrics and labels of all releases.
 func TestNamesAreStable(t *testing.T) {

@@ -2,58 +2,71 @@ package config
 
 import (
 	"flag"
-	"os"
-	"path/filepath"
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/tests/support/docpage"
 )
 
 var rewriteDocument = flag.Bool("rewrite", false, "write the generated part of docs/configuration.md")
 
+// topics are the sections of the page. An option belongs to the first one whose pattern matches its name.
+var topics = []struct{ title, pattern string }{
+	{"Node", `^(CONFIG_FILE|NODE_ID|PORT|BIND_ADDR)$`},
+	{"Tokens and TLS", `^(AUTH|TOKENS|TLS)_`},
+	{"Cluster", `^(NODE_ROLE|ADVERTISE_ADDR|CLUSTER_|SHARDS|METRIC_SPREAD|REPLICATION_|REPAIR_|RAFT_)|_HOSTS$`},
+	{"Storage and retention", `^(DATA_DIR|STORAGE|RETENTION|FUTURE_MAX|FLUSH_|RECOVER_)`},
+	{"Cardinality", `SERIES_`},
+	{"Memory", `_MEMORY_LIMIT$`},
+	{"Queries and SQL", `^(QUERY|PROMQL|SQL|POSTGRES|DUCKDB)_`},
+	{"Scraping and alerting", `^(PROMETHEUS_|ENABLE_FEATURE|ALERT|EXTERNAL_URL)`},
+	{"Archive", `^ARCHIVE_`},
+	{"Backups", `^BACKUP_`},
+	{"Object stores", `^(AWS|S3)_`},
+	{"Logging", `^(LOG_|SLOW_QUERY)`},
+}
+
 // TestConfigurationIsDocumented compares the tables in docs/configuration.md with the options and limits.
 func TestConfigurationIsDocumented(t *testing.T) {
-	path := filepath.Join("..", "..", "docs", "configuration.md")
-	document, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	const mark = "-rewrite` -->\n"
-	written, tables, found := strings.Cut(string(document), mark)
-	if !found {
-		t.Fatalf("%s has no line that ends with %q", path, mark)
-	}
-	if want := "\n" + optionTable() + "\n" + limitTable(); tables != want {
-		if *rewriteDocument {
-			err = os.WriteFile(path, []byte(written+mark+want), 0o600)
-		} else {
-			t.Errorf("%s is out of date: go test ./bootstrap/config -run TestConfigurationIsDocumented -rewrite", path)
+	var b strings.Builder
+	options := Options()
+	for _, topic := range topics {
+		fmt.Fprintf(&b, "\n## %s\n\n| Option | Default | Meaning |\n|---|---|---|\n", topic.title)
+		pattern := regexp.MustCompile(topic.pattern)
+		for _, o := range options {
+			if pattern.MatchString(o.Name) {
+				b.WriteString(optionRow(o))
+			}
 		}
+		options = slices.DeleteFunc(options, func(o cli.Option) bool { return pattern.MatchString(o.Name) })
 	}
-	if err != nil {
-		t.Fatal(err)
+	for _, o := range options {
+		t.Errorf("%s belongs to no topic", o.Name)
 	}
+	b.WriteString("\n## Limits\n")
+	titles := map[int]string{0: "Writes and stored objects", len(writeLimits): "Queries and connections"}
+	for i, l := range Limits() {
+		if title := titles[i]; title != "" {
+			fmt.Fprintf(&b, "\n### %s\n\n| Limit | Value | Response beyond it |\n|---|---|---|\n", title)
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", l.Name, l.Max, l.Error)
+	}
+	page := docpage.Open(t, "../../docs/configuration.md")
+	page.SetTail(b.String())
+	page.Check(*rewriteDocument)
 }
 
-func optionTable() string {
-	table := []string{"| Option | Default | Meaning |", "|---|---|---|"}
+func optionRow(o cli.Option) string {
 	names := regexp.MustCompile(`\b[A-Z]+(_[A-Z]+)+\b`)
-	for _, o := range Options() {
-		// Defaults that depend on the machine are at the end of the help.
-		meaning, standard, _ := strings.Cut(o.Help, "; default: ")
-		if o.Default != "" {
-			standard = "`" + o.Default + "`"
-		}
-		meaning = names.ReplaceAllString(strings.ReplaceAll(meaning, "*", `\*`), "`$0`")
-		table = append(table, "| `"+o.Name+"` | "+names.ReplaceAllString(standard, "`$0`")+" | "+meaning+" |")
+	// Defaults that depend on the machine are at the end of the help.
+	meaning, standard, _ := strings.Cut(o.Help, "; default: ")
+	if o.Default != "" {
+		standard = "`" + o.Default + "`"
 	}
-	return strings.Join(table, "\n") + "\n"
-}
-
-func limitTable() string {
-	table := []string{"## Limits", "", "| Limit | Value | Response beyond it |", "|---|---|---|"}
-	for _, l := range Limits() {
-		table = append(table, "| "+l.Name+" | "+l.Max+" | "+l.Error+" |")
-	}
-	return strings.Join(table, "\n") + "\n"
+	meaning = names.ReplaceAllString(strings.ReplaceAll(meaning, "*", `\*`), "`$0`")
+	return "| `" + o.Name + "` | " + names.ReplaceAllString(standard, "`$0`") + " | " + meaning + " |\n"
 }

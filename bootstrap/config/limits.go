@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/alertmanager"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/adapters/parquet"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
@@ -29,6 +30,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
 	"github.com/raftmetrics/raftmetrics/application/routing"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	alerting "github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -71,9 +73,27 @@ var writeLimits = []limit{
 	{"rule files and other config objects of the cluster, compressed", ByteSize(
 		cluster.ConfigObjectsBytesMax,
 	), cluster.ErrConfigObjectsFull},
+	{"their number", cluster.ConfigObjectsMax, cluster.ErrConfigObjectsFull},
+	{"one of them, compressed", ByteSize(cluster.ConfigObjectBytesMax), errDocument},
+	{"a rule file, uncompressed", ByteSize(rulegroups.FileBytesMax), rulegroups.ErrTooLarge},
 	{"rules and groups of a rule file", rulegroups.RulesMax, errRules},
 	{"keys, list items, commas and brackets of a YAML file", yamllimit.IndicatorsMax, errRules},
+	{"values of a YAML file with its aliases expanded", yamllimit.ValuesMax, errRules},
 	{"alerts posted to /api/v2/alerts that fire at once", routing.PostedAlertsMax, routing.ErrTooManyAlerts},
+	{"alerts in one such request", alertmanager.PostedMax, alertmanager.ErrTooManyPosted},
+	{"labels and annotations of a posted alert", ByteSize(alerting.AlertBytesMax), errArgument},
+	{"matchers of a silence", silence.MatchersMax, errArgument},
+	{"a matcher of a silence", ByteSize(silence.MatcherBytesMax), errArgument},
+	{"the author or comment of a silence", ByteSize(silence.TextBytesMax), errArgument},
+	{"charts of a dashboard", inbound.DashboardChartsMax, errArgument},
+	{"a chart's title, bytes", inbound.ChartTitleBytesMax, errArgument},
+	{"a chart's queries, bytes", inbound.ChartQueriesBytesMax, errArgument},
+	{"variables of a dashboard", inbound.DashboardVariablesMax, errArgument},
+	{"a variable's name, bytes", inbound.VariableNameBytesMax, errArgument},
+	{"a variable's label, bytes", inbound.VariableLabelBytesMax, errArgument},
+	{"a variable's selector, bytes", inbound.VariableMatchBytesMax, errArgument},
+	{"retention rules", metric.RetentionRulesMax, errArgument},
+	{"a retention rule's pattern, bytes", metric.RetentionPatternBytesMax, errArgument},
 	{"active series of a shard, " +
 		"unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
 	{"time for a body to arrive", admission.ReadTimeoutMax, admission.ErrReadTimeout},
@@ -90,6 +110,7 @@ var writeLimits = []limit{
 // queryLimits are the limits on queries.
 var queryLimits = []limit{
 	{"windows of a group", aggregate.WindowsMax, aggregate.ErrTooManyWindows},
+	{"steps of a PromQL range query", promql.StepsMax, promql.ErrTooManySteps},
 	{"groups x windows of a result", aggregate.CellsMax, aggregate.ErrTooManyCells},
 	{"values held in one round of a quantile search", aggregate.HeldMax, aggregate.ErrTooManyHeld},
 	{"samples read one by one on a node", aggregate.SamplesMax, aggregate.ErrTooManySamples},
@@ -125,7 +146,6 @@ var queryLimits = []limit{
 	{"values of a condition", metric.MatcherValuesMax, errArgument},
 	{"a condition's pattern, bytes", metric.PatternBytesMax, errArgument},
 	{"a condition's pattern, states besides lists of values", metric.PatternStatesMax, errArgument},
-	{"a matcher of a silence", ByteSize(silence.MatcherBytesMax), errArgument},
 	{"items of a listing in the native API", metric.ListingMax, errArgument},
 	{"time for a query (QUERY_TIMEOUT)", httpapi.QueryTimeoutDefault, query.ErrTimeout},
 	{"memory that a query holds at once (QUERY_MEMORY_LIMIT): an eighth of all, at most", ByteSize(
@@ -151,3 +171,6 @@ func Limits() (list []cli.Limit) {
 
 // errRules has the kind and code of the error for an invalid rule file.
 var errRules = fault.New(fault.Invalid, "invalid_rules", "")
+
+// errDocument has the kind and code of the error for a config object that is too large.
+var errDocument = fault.New(fault.Invalid, "document_too_large", "")

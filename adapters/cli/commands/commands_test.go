@@ -108,11 +108,11 @@ b     worker   silent           b:1           1      0    7          -  -`, "GET
 	f.expect("node ls -o csv", 0, `node,role,state,version,address,copies,leads,lag,disk_free,clock
 a,control,alive,v1,a:1,2,1,0,1610612736,-3
 b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
-	f.results["GET /health"] = `503 {"status":"degraded","problems":[{"message":"the disk is ` +
+	f.results["GET /health"] = `503 {"status":"degraded","problems":[{"code":"disk_full","message":"the disk is ` +
 		`full","since":"2026-01-02T03:04:05Z"}]}`
 	f.expect("status", 1, "the cluster is degraded", "GET /health", "GET /cluster")
 	if _, out, _ := f.run("status", "--output", "table"); !strings.Contains(out,
-		"since 2026-01-02 03:04: the disk is full") {
+		"since 2026-01-02 03:04: the disk is full (docs/reference/health.md#disk_full)") {
 		t.Errorf("no problem in %s", out)
 	}
 }
@@ -124,7 +124,8 @@ func TestStatusCoversAllNodes(t *testing.T) {
 			{"id":"b","problems":{"rules_failing":"rules fail"}}]}`,
 	}}
 	code, out, _ := f.run("status", "-o", "table")
-	if code != 1 || !strings.HasPrefix(out, "DEGRADED") || !strings.Contains(out, "on b: rules fail") ||
+	if code != 1 || !strings.HasPrefix(out, "DEGRADED") ||
+		!strings.Contains(out, "on b: rules fail (docs/reference/health.md#rules_failing)") ||
 		strings.Contains(out, "outdated") {
 		t.Errorf("exit code %d, want 1 and only the problem of b:\n%s", code, out)
 	}

@@ -23,6 +23,7 @@ type (
 		Message  string `json:"message"`
 		NodeID   string `json:"node_id"`
 		Problems []struct {
+			Code    string    `json:"code"`
 			Message string    `json:"message"`
 			Since   time.Time `json:"since"`
 		} `json:"problems"`
@@ -70,6 +71,9 @@ func fetchHealth(ctx context.Context, c *client.Client) ([]byte, error) {
 	return health, err
 }
 
+// healthEntry returns a suffix that names the manual's entry for a problem.
+func healthEntry(code string) string { return " (docs/reference/health.md#" + code + ")" }
+
 // peerProblems returns the problems of the other nodes, without those that the responding node has in the same words.
 func peerProblems(h healthResponse, c clusterResponse) (lines []string) {
 	shown := map[string]bool{}
@@ -79,7 +83,7 @@ func peerProblems(h healthResponse, c clusterResponse) (lines []string) {
 	for _, n := range c.Nodes {
 		for _, code := range sortedKeys(n.Problems) {
 			if message := n.Problems[code]; n.ID != h.NodeID && !shown[message] {
-				lines = append(lines, "on "+n.ID+": "+message)
+				lines = append(lines, "on "+n.ID+": "+message+healthEntry(code))
 			}
 		}
 	}
@@ -169,7 +173,7 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 	}
 	for _, p := range h.Problems {
 		if err := s.outf("\nsince %s: %s", p.Since.UTC().Format("2006-01-02 15:04"),
-			show.Escape(p.Message)); err != nil {
+			show.Escape(p.Message+healthEntry(p.Code))); err != nil {
 			return err
 		}
 	}

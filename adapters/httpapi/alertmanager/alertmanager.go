@@ -128,7 +128,7 @@ func (a *API) decodeBody(x *response.Exchange, r *http.Request, bytesMax int64, 
 	text, err := io.ReadAll(body)
 	if err == nil {
 		err = json.Unmarshal(text, into)
-		if errors.Is(err, errTooManyPosted) {
+		if errors.Is(err, ErrTooManyPosted) {
 			return err
 		}
 	}

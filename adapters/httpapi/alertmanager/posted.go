@@ -6,11 +6,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// postedMax bounds the alerts of one request, at five times as many as may fire.
-const postedMax = 50_000
+// PostedMax bounds the alerts of one request, at five times as many as may fire.
+const PostedMax = 50_000
 
-var errTooManyPosted = fault.Newf(fault.TooLarge, "body_too_large",
-	"the body has more than %d alerts; send them in parts", postedMax)
+// ErrTooManyPosted rejects a request with more than PostedMax alerts.
+var ErrTooManyPosted = fault.Newf(fault.TooLarge, "body_too_large",
+	"the body has more than %d alerts; send them in parts", PostedMax)
 
 // postedAlertsJSON is a list of alerts that is counted before it is decoded.
 type postedAlertsJSON []postedAlertJSON
@@ -21,8 +22,8 @@ func (p *postedAlertsJSON) UnmarshalJSON(text []byte) error {
 	if err := json.Unmarshal(text, &items); err != nil {
 		return err
 	}
-	if len(items) > postedMax {
-		return errTooManyPosted
+	if len(items) > PostedMax {
+		return ErrTooManyPosted
 	}
 	return json.Unmarshal(text, (*[]postedAlertJSON)(p))
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestPostedAlertsAreCountedFirst(t *testing.T) {
-	for count, want := range map[int]int{postedMax: postedMax, postedMax + 1: 0} {
+	for count, want := range map[int]int{PostedMax: PostedMax, PostedMax + 1: 0} {
 		var posted postedAlertsJSON
 		err := json.Unmarshal([]byte("[{}"+strings.Repeat(",{}", count-1)+"]"), &posted)
 		if len(posted) != want || (err == nil) != (want > 0) {
