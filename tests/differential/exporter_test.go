@@ -27,7 +27,6 @@ var modes = []string{"sound", "sound", "slow", "slow", "erratic", "erratic", "ha
 type exporters struct {
 	began     time.Time
 	behaviors sync.Map // by name
-	abandoned sync.Map // by name: the last time at which a server gave up before the response
 }
 
 func (e *exporters) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -35,11 +34,6 @@ func (e *exporters) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	stored, _ := e.behaviors.Load(name)
 	b, _ := stored.(behavior)
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-	defer func() {
-		if r.Context().Err() != nil {
-			e.abandoned.Store(name, time.Now())
-		}
-	}()
 	switch b.mode {
 	case "slow":
 		_ = fleet.Pause(r.Context(), slowResponse)

@@ -28,7 +28,16 @@ type period struct {
 	from, until      time.Time
 	editing          time.Duration // that the edits, reloads and faults took
 	failover, polled bool
-	before, after    map[string]time.Duration // the interval of each exporter
+	before, after    map[string]timing // by exporter
+	paused, resumed  time.Time
+}
+
+// isInterrupted reports whether a scrape of an exporter began before a node's pause, and had its deadline within it.
+func (p period) isInterrupted(source string, began time.Time) bool {
+	const margin = 3 * resolution
+	before, after := p.before[source].timeout, p.after[source].timeout
+	return began.Before(p.paused) && began.Add(min(before, after)-margin).After(p.paused) &&
+		began.Add(max(before, after)+margin).Before(p.resumed)
 }
 
 // graph is a series over a period. It is 0 where the series is absent.
@@ -96,19 +105,22 @@ func (w *world) checkCounters(p period) (err error) {
 	return err
 }
 
-// failedExporters returns those with a failed scrape, as any may have on a busy machine. A scrape that has outlasted
-// every timeout is the failure of a paused node, and does not count.
+// failedExporters returns those with a failed scrape, as any may have on a busy machine. A scrape that has failed
+// because of a pause does not count.
 func (w *world) failedExporters(p period) map[string]bool {
 	failed := map[string]bool{}
-	down := fmt.Sprint("min_over_time(up[3s]) == 0 unless max_over_time(scrape_duration_seconds[3s]) > ",
-		(intervalMax + 2*resolution).Seconds())
+	down := fmt.Sprint("up == 0 unless scrape_duration_seconds > ", (intervalMax + 2*resolution).Seconds())
 	for _, g := range w.graphs(w.nodes[0], down, p) {
 		failed[g.source] = true
 	}
-	for name := range p.after { // If another node then succeeds in the slot, up becomes 1.
-		stored, _ := w.exporters.abandoned.Load(name)
-		at, _ := stored.(time.Time)
-		failed[name] = failed[name] || (w.cluster != nil && at.After(p.from))
+	// If another node succeeds later in the slot, the reports keep their timestamp and get its values.
+	const repeated = "timestamp(up) > time() - 0.2 and up == 1 unless on (source) sessions"
+	for _, g := range w.graphs(w.nodes[0], repeated, p) {
+		for _, at := range g.values {
+			if at > 0 && !p.isInterrupted(g.source, time.UnixMilli(int64(at*1000))) {
+				failed[g.source] = true
+			}
+		}
 	}
 	return failed
 }
@@ -120,7 +132,10 @@ func (w *world) checkSums(p period) (err error) {
 	const sums = "sum by (source) (sessions)"
 	ours := w.nodes[0]
 	failed := w.failedExporters(p)
-	dipDelay, doublingDelay := w.delays(p)
+	overdue := w.overdue(p)
+	dipDelay, doublingDelay := w.delays(p, overdue)
+	// Nodes that stall again and again store failures, and may lose the up that shows them.
+	isStarved := overdue > failoverMax || (overdue > nodePoll && !p.failover)
 	reference := w.graphs(w.prometheus, sums, p)
 	for key, g := range w.graphs(ours, sums, p) {
 		if min(g.values[0], g.values[len(g.values)-1]) == 0 {
@@ -128,10 +143,10 @@ func (w *world) checkSums(p period) (err error) {
 		}
 		below, above := g.excursions()
 		belowReference, _ := reference[key].excursions()
-		interval := max(p.before[g.source], p.after[g.source])
+		interval := max(p.before[g.source].interval, p.after[g.source].interval)
 		belowMax := max(belowReference, interval) + dipDelay
 		aboveMax := interval + doublingDelay
-		if (below > belowMax && !failed[g.source]) || above > aboveMax {
+		if (below > belowMax && !failed[g.source] && !isStarved) || above > aboveMax {
 			err = errors.Join(err, fmt.Errorf("the sum %s dips for %v and is doubled for %v, want at most %v and %v",
 				key, below, above, belowMax, aboveMax))
 		}
@@ -146,21 +161,37 @@ func (w *world) checkSums(p period) (err error) {
 		want, found := reference[key]
 		if !failed[g.source] && hole > resolution && found && !slices.Contains(want.values, 0) {
 			at := p.from.Add(time.Duration(slices.Index(g.values, 0)) * resolution)
-			err = errors.Join(err,
-				fmt.Errorf("%s has a hole of %v at %s, and none in Prometheus", key, hole, at.Format(timeFormat)))
+			finding := fmt.Errorf("%s has a hole of %v at %s, and none in Prometheus:\n%v",
+				key, hole, at.Format(timeFormat), w.scrapesAround(g.source, at))
+			if isStarved {
+				w.t.Logf("excused, since scrapes were overdue for %v: %v", overdue, finding)
+				continue
+			}
+			err = errors.Join(err, finding)
 		}
 	}
 	return err
 }
 
-// delays returns for how much longer than an interval a sum may dip or be doubled. Both grow by the time in which the
-// machine kept the nodes from scraping.
-func (w *world) delays(p period) (dip, doubling time.Duration) {
-	delay := updateMax
-	const overdue = `group(time() - timestamp(up{job="steady"}) > 2)`
-	for _, v := range w.graphs(w.nodes[0], overdue, p)["{}"].values {
-		delay += time.Duration(v) * resolution
+// scrapesAround returns what the nodes have stored of an exporter around a time.
+func (w *world) scrapesAround(source string, at time.Time) model.Matrix {
+	var data struct{ Result model.Matrix }
+	query := fmt.Sprintf(`{__name__=~"up|sessions|scrape_duration_seconds",source=%q}[12s] @ %d`, source, at.Unix()+6)
+	w.await(func() error { return w.get(w.nodes[0], "query", &data, "query", query) })
+	return data.Result
+}
+
+// overdue returns for how long the machine or a failover has kept the nodes from scraping.
+func (w *world) overdue(p period) (total time.Duration) {
+	for _, v := range w.graphs(w.nodes[0], `group(time() - timestamp(up{job="steady"}) > 2)`, p)["{}"].values {
+		total += time.Duration(v) * resolution
 	}
+	return total
+}
+
+// delays returns for how much longer than an interval a sum may dip or be doubled.
+func (w *world) delays(p period, overdue time.Duration) (dip, doubling time.Duration) {
+	delay := updateMax + overdue
 	if w.cluster != nil { // The nodes read the files at different times.
 		delay += p.editing
 		if p.polled {

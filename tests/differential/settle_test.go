@@ -31,17 +31,20 @@ func (w *world) targetsOf(c *node.Client) ([]activeTarget, error) {
 	return data.ActiveTargets, err
 }
 
-// intervals returns the scrape interval of each exporter in Prometheus.
-func (w *world) intervals() map[string]time.Duration {
-	intervals := map[string]time.Duration{}
+// timing is how an exporter is scraped.
+type timing struct{ interval, timeout time.Duration }
+
+// timings returns those of Prometheus, by exporter.
+func (w *world) timings() map[string]timing {
+	all := map[string]timing{}
 	w.await(func() error {
 		targets, err := w.targetsOf(w.prometheus)
 		for _, t := range targets {
-			intervals[string(t.Labels["source"])] = time.Duration(t.ScrapeInterval)
+			all[string(t.Labels["source"])] = timing{time.Duration(t.ScrapeInterval), time.Duration(t.ScrapeTimeout)}
 		}
 		return err
 	})
-	return intervals
+	return all
 }
 
 // settle waits until both servers have acted on the files, and then until they agree.

@@ -142,7 +142,7 @@ func (w *world) await(check func() error) {
 // step makes some changes, and waits until the servers agree.
 func (w *world) step() {
 	w.steps++
-	p := period{step: w.steps, from: w.settled, before: w.intervals()}
+	p := period{step: w.steps, from: w.settled, before: w.timings()}
 	if w.oneIn(5) {
 		w.slip()
 	} else {
@@ -150,7 +150,7 @@ func (w *world) step() {
 	}
 	w.settle()
 	p.until = w.settled
-	p.after = w.intervals()
+	p.after = w.timings()
 	w.periods = append(w.periods, p)
 }
 
@@ -183,14 +183,14 @@ func (w *world) change(p *period) {
 		w.reload(w.nodes)
 	}
 	if fault != "" {
-		w.fail(pick(w, w.cluster.Nodes...), fault)
+		w.fail(p, pick(w, w.cluster.Nodes...), fault)
 	}
 	p.failover = fault != ""
 	p.editing = time.Since(began)
 }
 
 // fail kills or pauses a node for a while, before or while it acts on the edits.
-func (w *world) fail(n *fleet.Node, fault string) {
+func (w *world) fail(p *period, n *fleet.Node, fault string) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), startMax)
 	defer cancel()
 	w.must(fleet.Pause(ctx, time.Duration(w.rand.IntN(2)*w.rand.IntN(2500))*time.Millisecond))
@@ -201,7 +201,10 @@ func (w *world) fail(n *fleet.Node, fault string) {
 		w.must(errors.Join(fleet.Pause(ctx, length), n.Restart(ctx)))
 		return
 	}
-	w.must(errors.Join(n.Process.Signal(syscall.SIGSTOP), fleet.Pause(ctx, length), n.Process.Signal(syscall.SIGCONT)))
+	w.must(n.Process.Signal(syscall.SIGSTOP))
+	p.paused = time.Now()
+	p.resumed = p.paused.Add(length)
+	w.must(errors.Join(fleet.Pause(ctx, length), n.Process.Signal(syscall.SIGCONT)))
 }
 
 // slip damages a file until the servers agree, and then restores it.
