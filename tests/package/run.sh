@@ -2,8 +2,9 @@
 # run.sh PACKAGE.deb boots a copy of this machine, in which checks.sh installs the package, uses and purges it. The copy
 # is an overlay in memory over the root file system, with its own systemd, network and processes: this machine does not
 # change, and nothing is left behind. Needs root, Debian and the package systemd, which need not run this machine.
+# CHECKS names another script to run, NETWORK an existing network namespace, and SECONDS_MAX another time limit.
 set -euo pipefail
-seconds_max=120
+seconds_max=${SECONDS_MAX:-120}
 here=$(cd "$(dirname "$0")" && pwd)
 package=$(realpath "$1")
 
@@ -33,7 +34,8 @@ ln -s pts/ptmx root/dev/ptmx
 touch root/dev/console
 
 mkdir root/opt/checks
-cp "$here/checks.sh" "$package" root/opt/checks
+cp "${CHECKS:-$here/checks.sh}" root/opt/checks/checks.sh
+cp "$package" root/opt/checks
 cat >root/etc/systemd/system/checks.service <<EOF
 [Unit]
 SuccessAction=exit
@@ -69,10 +71,12 @@ boot='
 	umount --lazy /mnt
 	exec env -i container=test PATH=/usr/sbin:/usr/bin:/sbin:/bin \
 		setpriv --bounding-set=-sys_module,-sys_time /lib/systemd/systemd --unit=checks.service'
+network=(unshare --net)
+if [ -n "${NETWORK:-}" ]; then network=(nsenter "--net=/run/netns/$NETWORK"); fi
 code=0
-timeout --signal KILL "$seconds_max" bash -c '
+timeout --signal KILL "$seconds_max" "${network[@]}" bash -c '
 	echo $$ >"$0/cgroup.procs"
-	exec unshare --mount --cgroup --pid --fork --kill-child --uts --ipc --net bash -ec "$1"' "$group" "$boot" || code=$?
+	exec unshare --mount --cgroup --pid --fork --kill-child --uts --ipc bash -ec "$1"' "$group" "$boot" || code=$?
 cat root/opt/checks/output
 if [ "$code" != 0 ]; then echo "the package failed its checks (exit code $code)" >&2; fi
 exit "$code"
