@@ -6,6 +6,7 @@ STAMP = -X github.com/raftmetrics/raftmetrics/bootstrap.tagged=$(VERSION)
 SBOM = $(GO) run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 NFPM = $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 GOLANGCI = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+ACTIONLINT = $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 COVER_MIN = 90
 
 .PHONY: help
@@ -44,8 +45,8 @@ package: ## build bin/raftmetrics_VERSION_ARCH.deb, with a service for systemd
 	$(NFPM) package --config deploy/nfpm.yaml --packager deb --target bin/
 
 .PHONY: release
-release: ## make archives, packages, checksums and the image of the version that this commit is tagged with
-	deploy/release.sh $(VERSION)
+release: ## make archives, packages, checksums and the image of this commit's tag; SKIP='arm64 image' omits steps
+	deploy/release.sh $(VERSION) $(SKIP)
 
 .PHONY: run
 run: build ## build and start a single node on :8080 with its data in ./data; PORT=8081 make run takes another port
@@ -106,8 +107,9 @@ test-compose: build ## the same with bin/raftmetrics in the image, which saves c
 	tests/docker/prebuilt.sh bin/raftmetrics
 
 .PHONY: test-package
-test-package: package ## install the package, start its service and purge it, on a copy of this machine (needs root and Debian)
+test-package: package ## install the package, alone and as a cluster of three, on copies of this machine (needs root and Debian)
 	tests/package/run.sh bin/raftmetrics_*.deb
+	tests/package/cluster.sh bin/raftmetrics_*.deb
 
 .PHONY: test-upgrade
 test-upgrade: ## upgrade a cluster of the last release to this version, node by node under load, and roll back
@@ -161,6 +163,10 @@ lint-js: ## lint and type-check the console's typed modules (needs Debian's esli
 	echo 'these files must begin with "// @ts-check"'; exit 1; fi
 	cd $(CONSOLE) && NODE_PATH=/usr/share/nodejs eslint --format unix static
 	tsc --project $(CONSOLE)
+
+.PHONY: lint-workflows
+lint-workflows: ## check the GitHub workflows
+	$(ACTIONLINT) .github/workflows/*.yml
 
 .PHONY: fmt
 fmt: ## format the Go code as make lint expects: gofumpt, sorted imports, lines of at most 120 columns

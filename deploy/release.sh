@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# release.sh VERSION makes what a release consists of, in bin/release: archives and Debian packages for each architecture
-# that there is a compiler for, checksums, and the notes from CHANGELOG.md. It also builds the container image. What
-# can't be built here is listed at the end. Call it by `make release`, on the commit with the tag of the version.
+# release.sh VERSION [STEP...] makes a release in bin/release: archives and Debian packages for each architecture,
+# checksums, and the notes from CHANGELOG.md. It also builds the container image. It skips the steps that are named, and
+# fails if any other cannot be done. Call it by `make release`, on the commit with the tag of the version.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=$1
+skipped=("${@:2}")
+steps="vulnerabilities amd64 arm64 image digests"
 out=bin/release
 
 fail() {
@@ -21,48 +23,61 @@ reproducible() {
 	tar --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$(git log -1 --format=%ct)" "$@" | gzip -n
 }
 
+wanted() { [[ " ${skipped[*]} " != *" $1 "* ]]; }
+impossible() { fail "$2; to release without this step, add it to SKIP: make release SKIP=$1"; }
+
+# Check what each step needs before the first long build.
+for step in "${skipped[@]}"; do
+	[[ " $steps " == *" $step "* ]] || fail "SKIP names '$step'; the steps are: $steps"
+done
+architectures=()
+for arch in amd64 arm64; do
+	wanted $arch || continue
+	compiler=$([ $arch = arm64 ] && echo aarch64 || echo x86-64)
+	[ $arch = "$(go env GOHOSTARCH)" ] || command -v "${compiler/-/_}-linux-gnu-g++" >/dev/null ||
+		impossible $arch "linux/$arch needs Debian's package g++-$compiler-linux-gnu"
+	architectures+=("$arch")
+done
+[ ${#architectures[@]} != 0 ] || fail "SKIP leaves no architecture"
+if wanted image; then
+	docker version >/dev/null 2>&1 || impossible image "no container engine responds"
+fi
+# Tags of base images move. Digests say later what was in a release.
+bases=()
+if wanted image && wanted digests; then
+	while read -r argument image; do
+		docker pull --quiet "$image" >/dev/null || impossible digests "the base image $image cannot be pulled"
+		digest=$(docker image inspect --format '{{index .RepoDigests 0}}' "$image")
+		bases+=("$argument=$digest")
+	done < <(sed -n 's/^ARG \([A-Z]*_IMAGE\)=/\1 /p' Dockerfile)
+fi
+if wanted vulnerabilities; then
+	make --no-print-directory bin/govulncheck
+	bin/govulncheck ./... || impossible vulnerabilities "govulncheck found vulnerabilities, or could not look them up"
+fi
+
 rm -rf "$out" bin/raftmetrics_*.deb
 mkdir -p "$out"
-missing=()
-for arch in amd64 arm64; do
-	if [ "$arch" != "$(go env GOHOSTARCH)" ]; then
-		compiler=$([ $arch = arm64 ] && echo aarch64 || echo x86-64)
-		if ! command -v "${compiler/-/_}-linux-gnu-g++" >/dev/null; then
-			missing+=("linux/$arch (Debian's package g++-$compiler-linux-gnu compiles for it)")
-			continue
-		fi
-	fi
+for arch in "${architectures[@]}"; do
 	make --no-print-directory package ARCH="$arch" VERSION="$version"
 	mv bin/raftmetrics_*.deb "$out"
 	name=raftmetrics-$version-linux-$arch
-	mkdir -p "bin/package/$name/deploy"
-	cp -r bin/package/raftmetrics README.md CHANGELOG.md SECURITY.md docs "bin/package/$name"
-	cp -r deploy/raftmetrics.service deploy/*.yml deploy/grafana "bin/package/$name/deploy"
-	cp bin/package/THIRD_PARTY_NOTICES "bin/package/$name"
+	mkdir -p "bin/package/$name"
+	git archive HEAD docs deploy '*.md' | tar -x -C "bin/package/$name" # the manual, and the pages that it links
+	cp bin/package/raftmetrics bin/package/THIRD_PARTY_NOTICES "bin/package/$name"
 	reproducible -C bin/package -c "$name" >"$out/$name.tar.gz"
 	rm -r "bin/package/$name"
 done
 echo "$notes" >"$out/NOTES.md"
 (cd "$out" && sha256sum -- *.tar.gz *.deb >SHA256SUMS)
 
-if docker version >/dev/null 2>&1; then
-	# Tags of base images move. Digests say later what was in a release.
-	bases=()
-	while read -r argument image; do
-		if docker pull --quiet "$image" >/dev/null; then
-			digest=$(docker image inspect --format '{{index .RepoDigests 0}}' "$image")
-			bases+=(--build-arg "$argument=$digest")
-			echo "$argument=$digest" >>"$out/BASE_IMAGES"
-		else
-			missing+=("the digest of the base image $image (it cannot be pulled)")
-		fi
-	done < <(sed -n 's/^ARG \([A-Z]*_IMAGE\)=/\1 /p' Dockerfile)
-	docker build "${bases[@]}" --build-arg VERSION="$version" --tag "raftmetrics:$version" --tag raftmetrics:latest .
-else
-	missing+=("the container image (no container engine responds)")
+if [ ${#bases[@]} != 0 ]; then printf '%s\n' "${bases[@]}" >"$out/BASE_IMAGES"; fi
+if wanted image; then
+	docker build "${bases[@]/#/--build-arg=}" --build-arg VERSION="$version" \
+		--tag "raftmetrics:$version" --tag raftmetrics:latest .
 fi
 printf '\n%s is in %s:\n' "$version" "$out"
 ls -sh "$out"
-for m in "${missing[@]}"; do
-	echo "SKIPPED: $m"
+for step in "${skipped[@]}"; do
+	echo "SKIPPED: $step"
 done
