@@ -232,6 +232,11 @@ var anyPushdown = rapid.Custom(func(r *rapid.T) check {
 	return func(ctx context.Context, s *query.Service) (lines []string) {
 		for i, table := range must(s.Pushdown(ctx, inbound.PushdownRequest{Query: q})) {
 			for _, g := range table.Groups {
+				for step, n := range g.Counts {
+					if parts[i].IsSeparable() { // Pieces of series are counted, and only show that there is a value.
+						g.Counts[step] = min(n, 1)
+					}
+				}
 				lines = append(lines, fmt.Sprint(i, *g))
 			}
 		}
