@@ -1,6 +1,7 @@
 package scrape
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"time"
@@ -36,6 +37,7 @@ type ending struct {
 	markAt  time.Time // the timestamp of the first scrape that lacks the ended series
 	due     time.Time // of the next attempt to resolve it
 	expires time.Time
+	later   *ending // the newest takeover since this one, which is resolved next
 }
 
 // staleAt returns when the loop would have scraped next.
@@ -110,7 +112,8 @@ func (all *endings) add(f *activeTarget, why cause, at time.Time, series seriesS
 	all.merge(e)
 }
 
-// merge combines endings of one target and cause. Of two takeovers the first counts, since it has the older series.
+// merge combines endings of one target and cause. Of several takeovers the first and the last count: the first has the
+// oldest series, but takes for continued what an owner in between has stored.
 func (all *endings) merge(e *ending) {
 	id := endingID{e.key, e.cause}
 	if other := all.pending[id]; other != nil {
@@ -118,6 +121,9 @@ func (all *endings) merge(e *ending) {
 			e, other = other, e
 		}
 		maps.Copy(e.series, other.series)
+		if e.cause == takenOver {
+			e.later = cmp.Or(other.later, other)
+		}
 	}
 	all.pending[id] = e
 }

@@ -21,8 +21,8 @@ import (
 const (
 	// jitterMax is how late a scrape may start and still get its scheduled timestamp.
 	jitterMax = 250 * time.Millisecond
-	// stallMin is how long after its deadline a request must end to show that this node has stalled.
-	stallMin = 100 * time.Millisecond
+	// stallAfter is how long after its deadline a request must end to show that this node has stalled.
+	stallAfter = 100 * time.Millisecond
 	// commitsMax bounds the pending commits of a target.
 	commitsMax = 8
 )
@@ -139,7 +139,7 @@ func (l *loop) scrape(ctx, store context.Context) {
 	// Nor does a request during which this node was paused. It is repeated once: a dead target must not stay up on a
 	// node that is always slow.
 	isRepeated := l.stalled
-	l.stalled = err != nil && time.Since(deadline) > stallMin
+	l.stalled = err != nil && time.Since(deadline) > stallAfter
 	if l.stalled && !isRepeated {
 		return
 	}

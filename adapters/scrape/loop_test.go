@@ -1,12 +1,15 @@
 package scrape
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/prometheus/prometheus/promql"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
@@ -50,7 +53,7 @@ type pausedTransport struct{}
 
 func (pausedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	<-r.Context().Done()
-	time.Sleep(2 * stallMin)
+	time.Sleep(2 * stallAfter)
 	return nil, r.Context().Err()
 }
 
@@ -140,5 +143,33 @@ func TestEndingsDoNotAccumulate(t *testing.T) {
 	first, last := all.pending[endingID{f.key, takenOver}], all.pending[endingID{f.key, stopped}]
 	if len(all.pending) != 2 || first.at.Unix() != 1000 || last.at.Unix() != 1099 || len(last.series) != 100 {
 		t.Errorf("%d endings, with %+v and %+v", len(all.pending), first, last)
+	}
+}
+
+// scrapedHistory has no samples, but a scrape of one target at any time.
+type scrapedHistory struct {
+	History
+	of *activeTarget
+}
+
+func (h scrapedHistory) LastScrapes(_ context.Context, at time.Time, _ time.Duration) (map[string]Scrape, error) {
+	return map[string]Scrape{h.of.health: {At: at}}, nil
+}
+
+func (scrapedHistory) SamplesAt(context.Context, string, time.Time) (promql.Vector, error) {
+	return promql.Vector{}, nil
+}
+
+// TestLastTakeoverIsResolvedToo matters if the owner before it has died.
+func TestLastTakeoverIsResolvedToo(t *testing.T) {
+	t.Parallel()
+	f := someTarget(t, "", "a:1")
+	s := New(Config{History: scrapedHistory{of: f}, Clock: states.Clock{}})
+	for _, at := range []int64{1000, 1100, 1200} {
+		s.endings.add(f, takenOver, time.Unix(at, 0), seriesSet{})
+	}
+	rest, err := s.resolve(t.Context(), []*ending{s.endings.pending[endingID{f.key, takenOver}]}, nil)
+	if err != nil || len(rest) != 1 || rest[0].at.Unix() != 1200 {
+		t.Errorf("%v, with %+v left, want the takeover at 1200", err, rest)
 	}
 }

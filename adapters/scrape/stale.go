@@ -39,6 +39,12 @@ func (s *Scraper) resolve(ctx context.Context, due []*ending, sharing map[string
 		if failed := s.markEnded(ctx, batch); failed != nil {
 			err = failed
 			rest = append(rest, batch...)
+			continue
+		}
+		for _, e := range batch {
+			if e.later != nil {
+				rest = append(rest, e.later)
+			}
 		}
 	}
 	return rest, err
