@@ -31,7 +31,6 @@ type site struct {
 	today   archive.Day
 	process *node.Process
 	client  *node.Client
-	second  *node.Process
 }
 
 func newSite(t *testing.T) *site {
@@ -98,14 +97,11 @@ func (s *site) count(name string) string {
 	return strconv.Itoa(result.Aggregations.Count)
 }
 
-// run runs a command with the placeholders of the documentation, and returns its output.
+// run runs a command in which URL stands for the store and DAY for the first day, and returns its output.
 func (s *site) run(wantCode int, line, stdin string) string {
 	s.t.Helper()
-	if s.second != nil {
-		line = strings.ReplaceAll(line, "SECOND", s.second.URL)
-	}
-	line, file, redirected := strings.Cut(strings.NewReplacer("NEW_URL", s.path("new"), "URL", s.path("store"),
-		"DAY", (s.today-40).String(), "METRIC", "m").Replace(line), " > ")
+	line = strings.NewReplacer("URL", s.path("store"), "DAY", (s.today - 40).String()).Replace(line)
+	line, file, redirected := strings.Cut(line, " > ")
 	if strings.HasPrefix(line, "archive") {
 		line += " --yes"
 	}
@@ -133,53 +129,81 @@ func (s *site) lose(names ...string) {
 	s.start("data")
 }
 
-const wrongURL = "A new cluster has another's URL"
+// follow types a guide to the archive, with the site's names and dates in place of the documented ones.
+func (s *site) follow(text string) {
+	s.t.Helper()
+	documentedToday := time.Date(2026, time.December, 29, 0, 0, 0, 0, time.UTC)
+	text = regexp.MustCompile(`\d{4}-\d\d-\d\d`).ReplaceAllStringFunc(text, func(date string) string {
+		day, err := time.Parse(time.DateOnly, date)
+		s.check(err)
+		return (s.today - archive.Day(documentedToday.Sub(day)/(24*time.Hour))).String()
+	})
+	text = strings.NewReplacer("/srv/archive-2", "/srv/new", "/srv/archive", "/srv/store", "orders", "m").Replace(text)
+	r := newReader(s.t)
+	r.folder = s.folder
+	select {
+	case <-s.process.Exited(): // the guide starts its successor
+		r.follow(text)
+		s.process = r.servers[r.port]
+		s.client = connect(s.t, s.process)
+	default:
+		r.environment = append(r.environment, "RAFTMETRICS_SERVER="+s.process.URL, "AUTH_TOKEN="+node.Token)
+		r.follow(text)
+	}
+}
 
-var accidents = map[string]func(*site){
-	"A day is lost":     func(s *site) { s.lose("store/day=" + (s.today - 40).String()) },
-	"The store is lost": func(s *site) { s.lose("store") },
+const wrongURL = "A new cluster has the wrong URL"
 
-	"The store has lost `writers/` or `index/`": func(s *site) { s.lose("store/writers", "store/index") },
+// accidents has, for each heading of the guide, the cause and the counts that survive must return.
+var accidents = map[string]struct {
+	cause  func(*site)
+	counts string
+}{
+	"A day is lost":     {func(s *site) { s.lose("store/day=" + (s.today - 40).String()) }, "960 error 936"},
+	"The store is lost": {func(s *site) { s.lose("store") }, "960 error 720"},
 
-	"The cluster is lost, and its backup is older than the archive": func(s *site) { s.process.Kill() },
-	wrongURL: func(s *site) {
+	"The store has lost its index": {func(s *site) { s.lose("store/writers", "store/index") }, "960 960 960"},
+
+	"The cluster is lost": {func(s *site) { s.process.Kill() }, "960 error 792"},
+	wrongURL: {func(s *site) {
 		s.process.Kill()
 		s.start("other", "ARCHIVE_URL="+s.path("store"))
 		awaitArchive(s.t, s.client, "the attachment", func(a archiveStatus) bool { return a.Role == archive.Reader })
-	},
-	"The archive was detached by mistake": func(s *site) { s.run(0, "archive detach", "") },
-	"A metric was deleted a month ago": func(s *site) {
+	}, "24 816 24"},
+	"The archive was detached by mistake": {func(s *site) { s.run(0, "archive detach", "") }, "960 720 960"},
+	"A metric was deleted by mistake": {func(s *site) {
 		s.run(0, "rm m --yes --to "+((s.today-30).Start()-1).String(), "")
-	},
+	}, "960 720 960"},
+	// Followed on intact shards, the steps must neither lose nor double a sample.
+	"The shards lack archived samples": {func(*site) {}, "960 960 960"},
 }
 
-// TestAccidents runs the table of that name in docs/archive.md.
+// TestAccidents follows each procedure of docs/operations/archive-recovery.md.
 func TestAccidents(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/archive.md")
-	rows := regexp.MustCompile(`(?m)^\| (.+) \| (.+) \| (\d+) \| (\w+) \| (\d+) \|$`).
-		FindAllStringSubmatch(string(page), -1)
-	if err != nil || len(rows) != len(accidents) {
-		t.Fatalf("%d rows, %v; want %d", len(rows), err, len(accidents))
-	}
-	for _, row := range rows {
-		t.Run(row[1], func(t *testing.T) {
+	page := readOperation(t, "archive-recovery")
+	for name, accident := range accidents {
+		var steps string
+		steps, page = cutSection(t, page, name)
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := newSite(t).survive(row[1], strings.Split(row[2], ", "))
-			if t.Log("samples:", got); !slices.Equal(got, row[3:]) {
-				t.Errorf("want %v", row[3:])
+			if got := newSite(t).survive(name, steps); !slices.Equal(got, strings.Fields(accident.counts)) {
+				t.Errorf("samples: %v, want %s", got, accident.counts)
 			}
 		})
+	}
+	if left := examples(page); len(left) > 0 {
+		t.Errorf("no accident has the step %s", left[0].typed)
 	}
 }
 
 // survive returns the samples before an accident, after it, and after the steps.
-func (s *site) survive(accident string, steps []string) (counts []string) {
+func (s *site) survive(accident, steps string) (counts []string) {
 	s.write(40, 30)
 	s.run(0, "archive set URL --after 33d --keep-local 35d", "")
 	s.awaitDrop(35)
-	s.run(0, "backup create BACKUP", "")
+	s.run(0, "backup create nightly.tar", "")
 	s.write(30, 0)
 	s.run(0, "archive set --after 7d --keep-local 30d", "")
 	s.awaitDrop(30)
@@ -188,19 +212,9 @@ func (s *site) survive(accident string, steps []string) (counts []string) {
 		s.write(1, 0)
 	}
 	counts = append(counts, s.count("m"))
-	accidents[accident](s)
+	accidents[accident].cause(s)
 	counts = append(counts, s.count("m"))
-	for _, step := range steps {
-		switch step {
-		case "start a node there":
-			s.start("DIR")
-		case "start a second node there":
-			s.second = start(s.t, s.path("DIR"))
-			connect(s.t, s.second)
-		default:
-			s.run(0, strings.Trim(step, "`"), "")
-		}
-	}
+	s.follow(steps)
 	counts = append(counts, s.count("m"))
 	s.run(0, "archive set --after 5d --keep-local 5d --start", "")
 	s.awaitDrop(5)

@@ -227,13 +227,26 @@ func splice(t *testing.T, backups ...string) []byte {
 	return out.Bytes()
 }
 
-// typeArchive sets an archive up as docs/archive.md does, in the test's bucket.
+// typeArchive sets an archive up in a directory, corrects and moves it, and leaves it with all samples.
 func typeArchive(t *testing.T) {
 	nodetest.Long(t)
-	found, m, s3 := readExamples(t, "docs/archive.md", 2), newMachine(t), s3test.Start(t)
-	for i := range found {
-		found[i].typed = strings.ReplaceAll(found[i].typed, "s3://metrics/", s3.URL(""))
+	s := newSite(t)
+	s.write(40, 0)
+	s.check(os.Remove(s.path("store")))
+	s.check(os.Remove(s.path("new")))
+	_, page := cutSection(t, readOperation(t, "archive"), "Archive to a bucket")
+	s.follow(page)
+	if all, corrected := s.count("m"), s.count("m&where=value>1"); all != "960" || corrected != "1" {
+		t.Errorf("%s of %s samples are corrected, want 1 of 960", corrected, all)
 	}
+}
+
+// typeBucket sets an archive up as docs/operations/archive.md does, in the test's bucket.
+func typeBucket(t *testing.T) {
+	nodetest.Long(t)
+	m, s3 := newMachine(t), s3test.Start(t)
+	section, _ := cutSection(t, readOperation(t, "archive"), "Archive to a bucket")
+	found := examples(substitute(t, section, "s3://metrics/", s3.URL("")))
 	environment := []string{"PORT=" + m.port}
 	for name, value := range s3.Env() {
 		environment = append(environment, name+"="+value)

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,16 +23,24 @@ func TestExamples(t *testing.T) {
 	t.Run("API", func(t *testing.T) { typeExamples(t, "docs/api.md", 30) })
 	t.Run("Events", func(t *testing.T) { typeExamples(t, "docs/events.md", 10) })
 	t.Run("Commands", func(t *testing.T) { nodetest.Long(t); typeExamples(t, "docs/commands.md", 9) })
+	t.Run("Writes", func(t *testing.T) { typeExamples(t, "docs/explanation/writes.md", 5) })
+	t.Run("FirstChart", typeFirstChart)
+	t.Run("MonitorHost", typeMonitorHost)
+	t.Run("ThreeNodes", typeThreeNodes)
 	t.Run("Operation", typeOperation)
+	t.Run("SingleNode", typeSingleNode)
+	t.Run("Growth", typeGrowth)
 	t.Run("Access", typeAccess)
 	t.Run("Alerts", typeAlerts)
 	t.Run("Archive", typeArchive)
+	t.Run("Bucket", typeBucket)
 }
 
-// typedDocuments are those whose examples TestExamples and TestMigration type.
+// typedDocuments are those whose examples TestExamples, TestAccidents and TestMigration type.
 var typedDocuments = []string{
-	"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/archive.md", "docs/commands.md",
-	"docs/events.md", "docs/migration.md", "docs/operations.md",
+	"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/commands.md", "docs/events.md",
+	"docs/explanation/writes.md", "docs/migration.md", "docs/operations.md", "docs/tutorials/first-chart.md",
+	"docs/tutorials/monitor-a-host.md", "docs/tutorials/three-nodes.md",
 }
 
 // TestAllExamplesAreRun finds documents with examples that no test runs.
@@ -66,7 +76,15 @@ type example struct {
 }
 
 // elsewhere are commands that other tests run, or that need programs or machines which a test has not.
-var elsewhere = regexp.MustCompile(`^(make|docker-compose|kubectl|amtool|raftmetrics prove) | --watch `)
+var elsewhere = regexp.MustCompile(`^(make|go run|sudo|docker-compose|kubectl|amtool|raftmetrics prove) | --watch `)
+
+func (e example) runsElsewhere() bool { return elsewhere.MatchString(e.typed) }
+
+// confirmation matches a prompt with the reader's response, for which a test passes --yes.
+var confirmation = regexp.MustCompile(`(?m)^.* \[y/N\] y\n`)
+
+// failure matches output that ends in the program's error message, and so calls for an exit code other than 0.
+var failure = regexp.MustCompile(`(^|\n)raftmetrics: .*\n$`)
 
 func readPage(t *testing.T, file string) string {
 	t.Helper()
@@ -96,9 +114,7 @@ func readExamples(t *testing.T, file string, atLeast int) []example {
 	for _, page := range documentPages(t, file) {
 		found = append(found, examples(readPage(t, page))...)
 	}
-	found = slices.DeleteFunc(found, func(e example) bool {
-		return elsewhere.MatchString(e.typed)
-	})
+	found = slices.DeleteFunc(found, example.runsElsewhere)
 	if len(found) < atLeast {
 		t.Fatalf("%s has %d examples, want at least %d", file, len(found), atLeast)
 	}
@@ -106,15 +122,17 @@ func readExamples(t *testing.T, file string, atLeast int) []example {
 }
 
 // examples returns the examples of a document. In a console block, commands have a prompt and their output has none. In
-// an sh block, a command's output is the comment right below it.
+// an sh block, a command's output is the comment right below it. Blocks may be indented, as in a list.
 func examples(document string) (all []example) {
-	for _, block := range regexp.MustCompile("(?ms)^```(sh|console)\n(.*?)^```").FindAllStringSubmatch(document, -1) {
+	blocks := regexp.MustCompile("(?ms)^( *)```(sh|console)\n(.*?)^ *```")
+	for _, block := range blocks.FindAllStringSubmatch(document, -1) {
 		inResponse, first := false, len(all)
-		for line := range strings.Lines(block[2]) {
+		for line := range strings.Lines(block[3]) {
+			line = strings.TrimPrefix(line, block[1])
 			typed, isCommand := strings.CutPrefix(line, "$ ")
 			text, isComment := strings.CutPrefix(line, "#")
 			switch {
-			case block[1] == "console" && !isCommand:
+			case block[2] == "console" && !isCommand:
 				all[len(all)-1].printed += line
 			case len(all) > first && unfinished(all[len(all)-1].typed):
 				all[len(all)-1].typed += line
@@ -167,7 +185,7 @@ func newMachine(t *testing.T) *machine {
 	}
 	m := &machine{folder: t.TempDir()}
 	var replaced []string
-	for _, documented := range []string{"8080", "8081", "8082", "8083"} {
+	for _, documented := range []string{"8080", "8081", "8082", "8083", "8090", "9101"} {
 		address, err := fleet.FreeAddress(t.Context(), fleet.Loopback)
 		if err != nil {
 			t.Fatal(err)
@@ -177,7 +195,7 @@ func newMachine(t *testing.T) *machine {
 			m.port = port
 		}
 		replaced = append(replaced, "localhost:"+documented, "localhost:"+port, "PORT="+documented, "PORT="+port,
-			"worker-3:"+documented, "localhost:"+port)
+			"--port "+documented, "--port "+port)
 	}
 	m.ports = strings.NewReplacer(replaced...)
 	m.environment = []string{"PATH=" + filepath.Join(m.folder, "bin") + ":" + os.Getenv("PATH"), "HOME=" +
@@ -196,14 +214,26 @@ func (m *machine) write(t *testing.T, name, content string) {
 	}
 }
 
-// typeAll types examples into a shell in a terminal. Each must succeed and print what same finds the same as in the
-// document.
+// typeAll types examples into a shell in a terminal. Each must end as documented, and print what same finds the same as
+// in the document.
 func (m *machine) typeAll(t *testing.T, typed []example, same func(printed, said string) bool) {
+	t.Helper()
+	if err := m.try(t, typed, same); err != nil {
+		t.Error(err)
+	}
+}
+
+// try is like typeAll, but returns the differences. The documents' /srv is the machine's folder.
+func (m *machine) try(t *testing.T, typed []example, same func(printed, said string) bool) error {
 	t.Helper()
 	const mark = "=== exit code "
 	var commands strings.Builder
 	for _, e := range typed {
-		commands.WriteString(m.ports.Replace(e.typed) + "printf '\\n" + mark + "%d\\n' $?\n")
+		command := strings.ReplaceAll(m.ports.Replace(e.typed), "/srv", m.folder)
+		if confirmation.MatchString(e.printed) {
+			command = strings.TrimSuffix(command, "\n") + " --yes\n"
+		}
+		commands.WriteString(command + "printf '\\n" + mark + "%d\\n' $?\n")
 	}
 	m.write(t, "typed.sh", commands.String())
 	// The output is a terminal, but the input is not, because nobody would respond to prompts.
@@ -216,14 +246,18 @@ func (m *machine) typeAll(t *testing.T, typed []example, same func(printed, said
 	}
 	screen := strings.ReplaceAll(regexp.MustCompile(`\x1b\[[0-9;]*m|\r`).ReplaceAllString(string(shown), ""),
 		m.folder, "/srv")
+	var differences []error
 	for _, e := range typed {
 		printed, rest, _ := strings.Cut(screen, mark)
 		code, rest, _ := strings.Cut(rest, "\n")
 		screen = rest
-		if code != "0" || !same(printed, e.printed) {
-			t.Errorf("%sended with exit code %s and printed\n%s\nwant\n%s", e.typed, code, printed, e.printed)
+		said := confirmation.ReplaceAllString(m.ports.Replace(e.printed), "")
+		if failed := code != "0"; failed != failure.MatchString(said) || !same(printed, said) {
+			differences = append(differences,
+				fmt.Errorf("%sended with exit code %s and printed\n%s\nwant\n%s", e.typed, code, printed, said))
 		}
 	}
+	return errors.Join(differences...)
 }
 
 // shows reports whether a command printed what the document says, after its progress. Spaces do not count, and of
@@ -235,8 +269,11 @@ func shows(printed, said string) bool {
 	return endsIn(strings.Fields(printed), strings.Fields(said))
 }
 
-// showsWords is like shows, for output whose figures, addresses and versions vary.
+// showsWords is like shows, for output whose figures, addresses and versions vary. JSON must match in full.
 func showsWords(printed, said string) bool {
+	if strings.HasPrefix(said, "{") {
+		return shows(printed, said)
+	}
 	words := func(text string) []string {
 		text = regexp.MustCompile(`\S+:\d+|\(devel\)`).ReplaceAllString(text, "")
 		return regexp.MustCompile(`\b[a-zA-Z_]{4,}\b|…`).FindAllString(text, -1)
@@ -245,6 +282,6 @@ func showsWords(printed, said string) bool {
 }
 
 func endsIn(printed, said []string) bool {
-	pattern := strings.ReplaceAll(regexp.QuoteMeta(strings.Join(said, " ")), "…", ".*")
+	pattern := regexp.MustCompile(` ?… ?`).ReplaceAllString(regexp.QuoteMeta(strings.Join(said, " ")), ".*")
 	return regexp.MustCompile(pattern + "$").MatchString(strings.Join(printed, " "))
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,8 +19,14 @@ import (
 
 const listeningMax = 30 * time.Second
 
-// startsServer matches a command that runs until it is stopped.
-var startsServer = regexp.MustCompile(`(^|\s)raftmetrics\n$`)
+// portOf returns the port of the server that a command starts.
+func (m *machine) portOf(typed string) string {
+	option := regexp.MustCompile(`(?:PORT=|--port |listen-address localhost:)(\d+)`)
+	if named := option.FindStringSubmatch(m.ports.Replace(typed)); named != nil {
+		return named[1]
+	}
+	return m.port
+}
 
 // serve runs the server of an example as in a terminal of its own, with the commands above it, and waits until it
 // listens.
@@ -38,11 +43,7 @@ func (m *machine) serve(t *testing.T, e example) *node.Process {
 			t.Logf("the log of %s\n%s", e.typed, p.Log())
 		}
 	})
-	port := m.port
-	if named := regexp.MustCompile(`PORT=(\d+)`).FindStringSubmatch(script); named != nil {
-		port = named[1]
-	}
-	c := node.NewClient("http://localhost:"+port, 1)
+	c := node.NewClient("http://localhost:"+m.portOf(e.typed), 1)
 	defer c.Close()
 	if err := fleet.Await(t.Context(), listeningMax, func(ctx context.Context) error {
 		_, err := c.Do(ctx, "GET", "/livez", "")
@@ -53,94 +54,86 @@ func (m *machine) serve(t *testing.T, e example) *node.Process {
 	return p
 }
 
-// typeOperation starts the processes of the cluster in docs/operations/deploy.md and runs the other pages of that
-// folder on it: a fourth node joins, another one leaves, and in the end all nodes are killed.
-func typeOperation(t *testing.T) {
-	nodetest.Long(t)
-	var servers, alive, afterwards, alike []example
-	for _, e := range readExamples(t, "docs/operations.md", 15) {
-		switch {
-		case strings.Contains(e.before+e.typed, "CONTROL_HOSTS="):
-			alike = append(alike, e)
-		case startsServer.MatchString(e.typed):
-			exports, _, _ := strings.Cut(e.before, "\n") // without the nodes of other terminals
-			e.before = exports + "\n"
-			servers = append(servers, e)
-		case strings.HasPrefix(e.typed, "raftmetrics recover "):
-			afterwards = append(afterwards, e)
-		default:
-			alive = append(alive, e)
-		}
-	}
-	if len(servers) != 3 || len(afterwards) != 1 {
-		t.Fatalf("%d servers and %d recoveries, want 3 and 1", len(servers), len(afterwards))
-	}
-	third := servers[1]
-	third.typed = strings.NewReplacer("worker-2", "worker-3", "8082", "8083").Replace(third.typed)
-	m := newMachine(t)
-	m.environment = append(m.environment, "AUTH=Authorization: Bearer choose-a-token", "BIND_ADDR=127.0.0.1")
-	var running []*node.Process
-	for _, e := range slices.Insert(servers, 0, third) {
-		running = append(running, m.serve(t, e))
-	}
-	for _, p := range running[1:] { // the third worker waits
-		if err := p.AwaitReady(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	m.typeAll(t, alive, showsWords)
-	for _, p := range running {
-		p.Kill()
-	}
-	m.typeAll(t, afterwards, showsWords)
-	typeAlike(t, alike)
+func readOperation(t *testing.T, name string) string {
+	t.Helper()
+	return readPage(t, "docs/operations/"+name+".md")
 }
 
-// typeAlike starts the cluster in which all nodes are control nodes, of which each lists all.
-func typeAlike(t *testing.T, typed []example) {
+// typeOperation starts the processes of the cluster in docs/operations/deploy.md and runs other pages of that folder
+// on it: a fourth node joins, another one leaves, and in the end all nodes are killed and recovered.
+func typeOperation(t *testing.T) {
+	nodetest.Long(t)
+	r := newReader(t)
+	r.follow(readOperation(t, "deploy"))
+	r.follow(readPage(t, "docs/operations.md"))
+	for _, name := range []string{"replication", "sizing", "upgrade"} {
+		r.follow(readOperation(t, name))
+	}
+	r.same = showsWords
+	r.follow(readOperation(t, "status"))
+	scaling, _ := cutSection(t, readOperation(t, "membership"), "Adding and removing nodes")
+	r.follow(scaling)
+	r.follow(readOperation(t, "retention"))
+	recovery, backups := cutSection(t, readOperation(t, "backup"), "Disaster recovery")
+	r.follow(backups)
+	r.killServers()
+	r.follow(recovery)
+}
+
+// newSingleNode returns a reader whose node has flushed an old and a recent sample.
+func newSingleNode(t *testing.T) *reader {
 	t.Helper()
-	m := newMachine(t)
-	m.environment = append(m.environment, "BIND_ADDR=127.0.0.1")
-	var running []*node.Process
-	for _, e := range typed[1:] { // below the variables for all
-		e.before = typed[0].typed
-		running = append(running, m.serve(t, e))
+	r := newReader(t)
+	r.startServer("raftmetrics serve\n")
+	r.typeBatch([]example{
+		{typed: "raftmetrics write cpu_usage=70 --time 2025-11-27T10:00:00Z\n"},
+		{typed: "raftmetrics write cpu_usage=75.5\n"},
+		{typed: "raftmetrics flush\n"},
+	})
+	return r
+}
+
+// typeSingleNode follows the guides that need no cluster. tests/docker has the rest of docs/operations/damage.md.
+func typeSingleNode(t *testing.T) {
+	nodetest.Long(t)
+	r := newSingleNode(t)
+	badBlocks, _ := cutSection(t, readOperation(t, "damage"), "Bad blocks")
+	r.follow(badBlocks)
+	r.follow(readOperation(t, "monitoring"))
+	recovery, running := cutSection(t, readOperation(t, "node"), "WAL corruption on a single node")
+	r.follow(running)
+	r.killServers()
+	logs, err := filepath.Glob(filepath.Join(r.folder, "data", "raftlog", "*.log"))
+	r.check(err)
+	for _, name := range logs {
+		r.check(os.Remove(name))
 	}
-	for _, p := range running {
-		if err := p.AwaitReady(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	c := running[0].NewClient(1)
-	defer c.Close()
-	cluster := do(t, c, http.StatusOK, http.MethodGet, "/cluster", "", "Authorization", "Bearer choose-a-token").Body
-	if n := strings.Count(cluster, `"role":"control"`); n != len(running) {
-		t.Errorf("%d control nodes, want %d, in %s", n, len(running), cluster)
-	}
+	r.follow(recovery)
+}
+
+// typeGrowth grows a single node into a cluster, and replaces one of the new nodes.
+func typeGrowth(t *testing.T) {
+	nodetest.Long(t)
+	_, page := cutSection(t, readOperation(t, "membership"), "Adding and removing nodes")
+	newSingleNode(t).follow(page)
 }
 
 // typeAccess starts the servers of docs/access.md. The tokens of the first allow what the document says.
 func typeAccess(t *testing.T) {
 	nodetest.Long(t)
-	found := readExamples(t, "docs/access.md", 6)
-	secure := slices.IndexFunc(found, func(e example) bool { return strings.HasPrefix(e.typed, "TLS_CERT_FILE=") })
-	if secure < 0 {
-		t.Fatal("no example has a certificate")
-	}
-	typeAuthority(t, found[secure:])
-	found = found[:secure]
-	m := newMachine(t)
-	if err := m.serve(t, found[len(found)-1]).AwaitReady(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	tokens, err := os.ReadFile(filepath.Join(m.folder, "tokens"))
+	secure, page := cutSection(t, readPage(t, "docs/access.md"), "TLS")
+	typeAuthority(t, examples(secure))
+	r := newReader(t)
+	r.follow(page)
+	r.await(example{typed: "AUTH_TOKEN=$agent raftmetrics write m=1\n", printed: "raftmetrics: …token…\n"})
+	tokens, err := os.ReadFile(filepath.Join(r.folder, "tokens"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := node.NewClient("http://localhost:"+m.port, 1)
+	c := node.NewClient("http://localhost:"+r.port, 1)
 	defer c.Close()
 	for name, allowed := range map[string]struct{ writes, reads int }{
-		"me": {201, 200}, "agent": {201, 403}, "anna": {403, 200},
+		"me": {201, 200}, "agent": {201, 403}, "grafana": {403, 200},
 	} {
 		token := regexp.MustCompile(`(?m)^` + name + ` +\w+ +(\w+)$`).FindStringSubmatch(string(tokens))
 		if token == nil {
@@ -191,23 +184,9 @@ func typeAuthority(t *testing.T, typed []example) {
 // typeAlerts follows docs/alerts.md with a chat and a mail server of its own, which get the documented messages.
 func typeAlerts(t *testing.T) {
 	nodetest.Long(t)
-	in, found := newInbox(t), readExamples(t, "docs/alerts.md", 5)
-	for documented, own := range map[string]string{
-		"https://hooks.slack.com/services/…": in.url + "/slack",
-		"mail.example.org:587":               in.smtp + ", smtp_require_tls: false",
-	} {
-		if !strings.Contains(found[0].typed, documented) {
-			t.Fatalf("the first example does not name %s", documented)
-		}
-		found[0].typed = strings.Replace(found[0].typed, documented, own, 1)
-	}
-	server := found[1]
-	server.before = found[0].typed
-	m := newMachine(t)
-	if err := m.serve(t, server).AwaitReady(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	m.typeAll(t, append(found[2:], example{typed: "raftmetrics alerts test\n", printed: "…"}), shows)
+	in := newInbox(t)
+	page := substitute(t, readPage(t, "docs/alerts.md"), documentedChat, in.url+"/slack")
+	newReader(t).follow(substitute(t, page, "mail.example.org:587", in.smtp+", smtp_require_tls: false"))
 	for _, want := range []string{"TestAlert", "[FIRING:2] Warm (warning)", "[FIRING:1] Hot (kitchen critical)"} {
 		awaitText(t, want, func() string { return strings.Join(in.await(t, 1), "") })
 	}

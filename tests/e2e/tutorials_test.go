@@ -1,0 +1,44 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tool"
+)
+
+// documentedChat is the address that the manual gives for a chat.
+const documentedChat = "https://hooks.slack.com/services/…"
+
+// substitute replaces a text that a page must have, such as an address that no test may contact.
+func substitute(t *testing.T, page, documented, own string) string {
+	t.Helper()
+	if !strings.Contains(page, documented) {
+		t.Fatalf("the page does not name %s", documented)
+	}
+	return strings.ReplaceAll(page, documented, own)
+}
+
+func typeFirstChart(t *testing.T) {
+	newReader(t).follow(readPage(t, "docs/tutorials/first-chart.md"))
+}
+
+func typeMonitorHost(t *testing.T) {
+	nodetest.Long(t)
+	const exporter = "prometheus-node-exporter"
+	tool.Find(t, exporter, exporter)
+	in, r := newInbox(t), newReader(t)
+	page := substitute(t, readPage(t, "docs/tutorials/monitor-a-host.md"), documentedChat, in.url+"/slack")
+	// Some default collectors query the machine's services.
+	page = substitute(t, page, exporter+" --", exporter+" --collector.disable-defaults --collector.uname --")
+	cleanUp, steps := cutSection(t, page, "6. Clean up")
+	r.follow(steps)
+	awaitText(t, "[FIRING:1] HostDown", func() string { return strings.Join(in.await(t, 1), "") })
+	r.follow(cleanUp)
+}
+
+func typeThreeNodes(t *testing.T) {
+	nodetest.Long(t)
+	newReader(t).follow(readPage(t, "docs/tutorials/three-nodes.md"))
+}
