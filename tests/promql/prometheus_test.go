@@ -89,13 +89,15 @@ func (l *limited) Take(bytes int64) error {
 }
 
 func (l *limited) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
-	switch streamed := len(req.Query.Selectors()[0].Keys) > 0; {
-	case streamed && req.Query.InlineMax() == 0:
+	if len(req.Query.Selectors()[0].Keys) > 0 {
 		l.batches++
-	case streamed:
-		l.pages++
 	}
 	return l.store.Samples(ctx, req)
+}
+
+func (l *limited) Scan(req inbound.ScanRequest) inbound.Cursor {
+	l.pages++
+	return l.store.Scan(req)
 }
 
 var hasSubquery = regexp.MustCompile(`:\w*]`)

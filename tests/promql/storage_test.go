@@ -15,10 +15,12 @@ import (
 	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -86,6 +88,16 @@ func open(tb testing.TB, data outbound.Storage, closeIt func() error) *store {
 func (s *store) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
 	response, err := s.data.ReadSamples(ctx, s.shards.All(), req.Query)
 	return response, func() {}, err
+}
+
+// Scan implements inbound.Queries with the real cursor.
+func (s *store) Scan(req inbound.ScanRequest) inbound.Cursor {
+	return query.New(s.shards, s, query.NewResultMemory(1<<30, nil), cluster.RecordChunks.Level()).Scan(req)
+}
+
+// Read implements outbound.Reader for a cursor over known series, which needs no plan and no listing.
+func (s *store) Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error) {
+	return s.data.ReadSamples(ctx, target.Shards, op.(reads.Samples).Query)
 }
 
 // Aggregate implements inbound.Queries.
