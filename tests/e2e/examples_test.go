@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -218,13 +219,13 @@ func (m *machine) write(t *testing.T, name, content string) {
 // in the document.
 func (m *machine) typeAll(t *testing.T, typed []example, same func(printed, said string) bool) {
 	t.Helper()
-	if err := m.try(t, typed, same); err != nil {
+	if err := m.try(t.Context(), t, typed, same); err != nil {
 		t.Error(err)
 	}
 }
 
 // try is like typeAll, but returns the differences. The documents' /srv is the machine's folder.
-func (m *machine) try(t *testing.T, typed []example, same func(printed, said string) bool) error {
+func (m *machine) try(ctx context.Context, t *testing.T, typed []example, same func(printed, said string) bool) error {
 	t.Helper()
 	const mark = "=== exit code "
 	var commands strings.Builder
@@ -237,12 +238,12 @@ func (m *machine) try(t *testing.T, typed []example, same func(printed, said str
 	}
 	m.write(t, "typed.sh", commands.String())
 	// The output is a terminal, but the input is not, because nobody would respond to prompts.
-	terminal := exec.CommandContext(t.Context(), "script", "--quiet", "--return", "--command",
+	terminal := exec.CommandContext(ctx, "script", "--quiet", "--return", "--command",
 		"stty cols 100; sh typed.sh </dev/null", os.DevNull)
 	terminal.Dir, terminal.Env = m.folder, m.environment
 	shown, err := terminal.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v: %s", err, shown)
+		return fmt.Errorf("%w: %s", err, shown)
 	}
 	screen := strings.ReplaceAll(regexp.MustCompile(`\x1b\[[0-9;]*m|\r`).ReplaceAllString(string(shown), ""),
 		m.folder, "/srv")

@@ -99,7 +99,7 @@ func (r *reader) typeBatch(batch []example) {
 	if !strings.HasPrefix(batch[0].typed, "raftmetrics node add ") { // without which the new node never gets ready
 		r.awaitServers()
 	}
-	r.check(r.try(r.t, batch, r.same))
+	r.check(r.try(r.t.Context(), r.t, batch, r.same))
 }
 
 // startServer starts a server in place of the one on its port.
@@ -152,7 +152,7 @@ func (r *reader) killServers() {
 func (r *reader) await(e example) {
 	r.awaitServers()
 	r.check(fleet.Await(r.t.Context(), 2*time.Minute, func(ctx context.Context) error {
-		if err := r.try(r.t, []example{e}, r.same); err != nil {
+		if err := r.try(ctx, r.t, []example{e}, r.same); err != nil {
 			return errors.Join(err, fleet.Pause(ctx, time.Second)) // each attempt starts several processes
 		}
 		return nil
