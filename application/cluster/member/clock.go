@@ -44,7 +44,8 @@ type comparison struct {
 
 // Now returns the cluster time, or what this node's clock shows if that is unknown or not plainly different.
 func (c *Clock) Now() time.Time {
-	now, passed := c.Clock.Now(), c.Clock.Monotonic()
+	passed := c.Clock.Monotonic() // first, so that compare sees every stall after the next line
+	now := c.Clock.Now()
 	last := c.last.Load()
 	if last == nil || passed-last.at >= compareInterval || distance(offsetOf(now, passed), last.offset) > clockTrusted {
 		last = c.compare(last, now, passed)
@@ -71,7 +72,11 @@ func (c *Clock) compare(last *comparison, now time.Time, passed time.Duration) *
 	if at := c.Replies.Times().Cluster; at == 0 {
 		next.at -= compareInterval // so that the time is right as soon as it is known
 	} else {
-		switch behind := at - metric.Timestamp(now.UnixMicro()); {
+		// The time for which this goroutine has stalled since it read now is no difference between the clocks.
+		stalled := metric.Timestamp((c.Clock.Monotonic() - passed).Microseconds())
+		behind := at - metric.Timestamp(now.UnixMicro())
+		behind -= min(max(behind-next.behind, 0), stalled)
+		switch {
 		case distance(behind, 0) <= clockTrusted/2:
 			next.behind = 0
 		case next.known && behind < next.behind-clockTrusted && last.late+1 < lateComparisonsMax:

@@ -112,6 +112,18 @@ func TestLateMessagesSetNoClockBack(t *testing.T) {
 	f(time.Minute, 1, time.Minute) // no message comes early
 }
 
+func TestStallSetsNoClockForward(t *testing.T) {
+	start := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	h := &hands{own: start, cluster: start}
+	c := &member.Clock{Clock: h, Replies: states.Replies(func() outbound.Times {
+		h.pass(3 * time.Second)
+		return h.times()
+	})}
+	if got := c.Now(); !got.Equal(start) {
+		t.Errorf("%v, want the node's own %v", got, start)
+	}
+}
+
 func BenchmarkClock(b *testing.B) {
 	h := &hands{own: time.Now(), cluster: time.Now()}
 	c := &member.Clock{Clock: h, Replies: states.Replies(h.times)}

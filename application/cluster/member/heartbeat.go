@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -239,8 +240,6 @@ func (h *Heartbeat) report(state *cluster.State) outbound.NodeReport {
 		DiskFree: h.Host.DiskFree(),
 		Witness:  h.Witness.Seen(), Confirmed: h.takeConfirmed(), Setup: h.Host.Setup(),
 	}
-	// A clock outside the range of timestamps is not reported.
-	r.Clock, _ = metric.TimestampOf(h.Clock.Now())
 	for _, group := range h.Sync.Corrupt() {
 		// A replica whose placement is changing may be replaced already. It is reported later, if it is still there.
 		if p := state.Placement(group); p.Settled && h.Host.IsReplaceable(group) {
@@ -283,7 +282,17 @@ func (h *Heartbeat) send(
 ) (outbound.ReportReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, reportMax)
 	defer cancel()
-	return h.Peers.At(node).Report(ctx, report)
+	sent := h.Clock.Monotonic()
+	report.Clock, _ = metric.TimestampOf(h.Clock.Now()) // A clock outside the range of timestamps is not reported.
+	reply, err := h.Peers.At(node).Report(ctx, report)
+	if reply.Clock != 0 {
+		// A time that seems early by no more than the round trip may have been delayed, and so sets nothing back.
+		roundTrip := metric.Timestamp((h.Clock.Monotonic() - sent).Microseconds())
+		expected := cmp.Or(h.Times().Cluster, report.Clock+roundTrip)
+		reply.Clock += min(max(expected-reply.Clock, 0), roundTrip)
+		reply.ClockLate = max(reply.ClockLate, reply.Clock)
+	}
+	return reply, err
 }
 
 // wasReached reports whether the other node was reached, whatever it returned.

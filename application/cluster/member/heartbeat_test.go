@@ -246,3 +246,24 @@ func TestTheRetentionTimePassesWhileANodeStarts(t *testing.T) {
 		}
 	})
 }
+
+func TestDelayedReplySetsNoClockBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _, peers := heartbeat(t)
+		f := func(ahead, delay, want time.Duration) {
+			t.Helper()
+			peers.EXPECT().Report(gomock.Any(), gomock.Any()).DoAndReturn(
+				func(_ context.Context, r outbound.NodeReport) (outbound.ReportReply, error) {
+					time.Sleep(delay) // virtual
+					return outbound.ReportReply{Clock: r.Clock - metric.Timestamp(ahead.Microseconds())}, nil
+				})
+			if err := h.Round(t.Context()); err != nil || h.ClockOffset() != want {
+				t.Errorf("%v ahead, %v delayed: offset %v, %v, want %v", ahead, delay, h.ClockOffset(), err, want)
+			}
+		}
+		f(0, 3*time.Second, 0)
+		f(0, time.Second, 0)
+		f(time.Hour, time.Second, time.Hour)
+		f(-time.Hour, 0, -time.Hour)
+	})
+}
