@@ -11,8 +11,9 @@ import (
 func TestSomeOfManyHosts(t *testing.T) {
 	const hosts = 12_000
 	c := connect(t, start(t, t.TempDir()))
-	lines := make([]string, hosts)
+	lines, all := make([]string, hosts), make([]string, hosts)
 	for i := range lines {
+		all[i] = fmt.Sprintf("h%05d", i)
 		lines[i] = fmt.Sprintf("load,host=h%05d value=%d 1764239400", i, i*7919%hosts)
 	}
 	do(t, c, 204, "POST", "/write?precision=s", strings.Join(lines, "\n"))
@@ -46,7 +47,7 @@ func TestSomeOfManyHosts(t *testing.T) {
 			f([]string{host(hosts - 1), host(hosts - 2), host(hosts - 3)}, "agg", "max", "top", "3")
 			f([]string{host(0), host(1)}, "agg", "p50,last", "bottom", "2")
 			f([]string{"h00000", "h00001"}, "agg", "avg", "limit", "2", "window", "1h")
-			do(t, c, 422, "GET", "/aggregate?metric=load&group_by=host", "")
+			f(all)
 		})
 		do(t, c, 200, "POST", "/cluster/flush", "")
 	}
