@@ -64,7 +64,7 @@ func batchesOf(all []*ending, timeOf func(*ending) time.Time) (batches [][]*endi
 }
 
 // markEnded marks the series of simultaneous endings stale, except those that any node has continued. As in a scrape,
-// up is stored last.
+// up is stored last. Only the store decides: RejectOutOfOrder would count samples that were rolled back.
 func (s *Scraper) markEnded(ctx context.Context, batch []*ending) error {
 	err := s.readSeries(ctx, batch)
 	all := seriesSet{}
@@ -86,7 +86,7 @@ func (s *Scraper) markEnded(ctx context.Context, batch []*ending) error {
 		for _, e := range batch {
 			for hash, ls := range e.series {
 				if _, ended := all[hash]; ended && (ls.Get(model.MetricNameLabel) == target.HealthMetric) == ofHealth {
-					markStale(to, ls, e.markAt.UnixMilli(), storage.AOptions{RejectOutOfOrder: true})
+					markStale(to, ls, e.markAt.UnixMilli(), storage.AOptions{})
 				}
 			}
 		}

@@ -142,3 +142,16 @@ func TestTakeoverMarksEndedSeries(t *testing.T) {
 		}
 	}
 }
+
+// The new owner appends the series in each scrape, and then rolls it back.
+func TestTakeoverMarksTheSeriesOfARejectedResponse(t *testing.T) {
+	t.Parallel()
+	past := history{last: map[string]time.Time{targetOfJob: {}}, continued: seriesOf()}
+	for _, ls := range seriesOf("a") {
+		past.samples = append(past.samples, promql.Sample{Metric: ls, F: 1})
+	}
+	r := start(t, jobOf(t, "sample_limit: 1", exporter(t, plain, "a 1\nb 1\n")), func(c *scrape.Config) {
+		c.History = past
+	})
+	r.awaitLast("ended", "a")
+}
