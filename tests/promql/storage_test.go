@@ -97,7 +97,11 @@ func (s *store) Scan(req inbound.ScanRequest) inbound.Cursor {
 
 // Read implements outbound.Reader for a cursor over known series, which needs no plan and no listing.
 func (s *store) Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error) {
-	return s.data.ReadSamples(ctx, target.Shards, op.(reads.Samples).Query)
+	samples, ok := op.(reads.Samples)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	return s.data.ReadSamples(ctx, target.Shards, samples.Query)
 }
 
 // Aggregate implements inbound.Queries.
