@@ -136,7 +136,18 @@ func (gr *groupRunner) checkStale(
 			continue
 		}
 		maps.DeleteFunc(ended, func(key string, _ metric.Series) bool { return state.writes(key) })
-		if err := gr.writeStale(ctx, c, ended, at); err != nil {
+		// A series with a longer interval may belong to another writer, whose timestamp has coincided.
+		err := gr.eachLive(ctx, c, at.Add(-staleCheckMax), at.Add(-time.Microsecond),
+			func(s metric.Series, previous time.Time) {
+				if _, found := ended[s.Key()]; found && now.Sub(at) < 2*at.Sub(previous) {
+					delete(ended, s.Key())
+					again = true
+				}
+			})
+		if err == nil && len(ended) > 0 {
+			err = gr.writeStale(ctx, c, ended, at)
+		}
+		if err != nil {
 			return false, err
 		}
 	}
@@ -155,18 +166,8 @@ func (e *Evaluator) eachLive(
 	})
 }
 
-// writeStale marks series stale after their last evaluation, except those that have a longer interval than the group:
-// they belong to another writer, whose timestamp has coincided.
+// writeStale marks series stale after their last evaluation.
 func (e *Evaluator) writeStale(ctx context.Context, c staleCheck, ended seriesSet, last time.Time) error {
-	err := e.eachLive(ctx, c, last.Add(-staleCheckMax), last.Add(-time.Microsecond),
-		func(s metric.Series, previous time.Time) {
-			if last.Sub(previous) > c.interval {
-				delete(ended, s.Key())
-			}
-		})
-	if err != nil || len(ended) == 0 {
-		return err
-	}
 	var batch []metric.Observation
 	end := metric.Timestamp(last.Add(c.interval - c.offset).UnixMicro())
 	for _, series := range ended {
@@ -177,7 +178,7 @@ func (e *Evaluator) writeStale(ctx context.Context, c staleCheck, ended seriesSe
 		batch = append(batch, o)
 	}
 	batch = batch[:min(len(batch), metric.BatchSamplesMax)] // The others expire with the lookback.
-	_, err = e.config.Recorder.Record(ctx,
+	_, err := e.config.Recorder.Record(ctx,
 		inbound.RecordRequest{Observations: batch, Replace: true, Special: true, Rejections: &inbound.Rejections{}})
 	return err
 }

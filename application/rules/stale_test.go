@@ -110,6 +110,7 @@ func TestTakeoverMarksOnlyWhatTheGroupHasLeft(t *testing.T) {
 			r.store(key, slot, 1)
 		}
 		r.store(`a{of="slower"}`, slot.Add(-10*time.Minute), 1)
+		r.store(`a{of="group"}`, slot.Add(-80*time.Second), 1) // a gap, as when the rule has moved
 		r.store(`a{of="client"}`, slot.Add(-time.Second), 1)
 		r.acceptWrites()
 		r.engine.Record(anything, anything, &g.Rules[0], anything).AnyTimes()
