@@ -41,12 +41,12 @@ type ending struct {
 }
 
 // staleAt returns when the loop would have scraped next.
-func (e *ending) staleAt() time.Time { return slotAt(e.hash, e.interval, e.at).Add(e.interval) }
+func (e *ending) staleAt() time.Time { return e.slotAt(e.at).Add(e.interval) }
 
 // noteLastScrape moves the markers of a takeover to the scrape that catches up on its slot, if there is one. It
 // stores the series that replace the ended ones.
 func (e *ending) noteLastScrape(at time.Time) {
-	if due := slotAt(e.hash, e.interval, e.at); e.cause == takenOver && at.Before(due) {
+	if due := e.slotAt(e.at); e.cause == takenOver && at.Before(due) {
 		e.markAt = due.Add(min((e.at.Sub(due) + takeoverLead).Truncate(jitterMax), e.interval))
 	}
 }

@@ -88,8 +88,8 @@ func (l *loop) followSchedule(ctx, store context.Context) {
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		now := l.s.now()
-		slot := slotAt(l.hash, l.interval, now)
-		if !slot.Equal(slotAt(l.hash, l.interval, l.done)) {
+		slot := l.slotAt(now)
+		if !slot.Equal(l.slotAt(l.done)) {
 			l.scrape(ctx, store)
 			continue
 		}
@@ -113,7 +113,7 @@ func (l *loop) scrape(ctx, store context.Context) {
 		}
 	}()
 	began, now := time.Now(), l.s.now()
-	due := slotAt(l.hash, l.interval, now)
+	due := l.slotAt(now)
 	left := due.Add(l.interval).Sub(now)
 	start := due.Add(now.Sub(due).Truncate(jitterMax)) // Late scrapes share their writes, too.
 	batch := l.s.rounds.join(start)

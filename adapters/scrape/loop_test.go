@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -36,7 +37,7 @@ func TestScrapeEndsWithItsSlot(t *testing.T) {
 		s := New(Config{
 			Storage: nopStorage{}, Logger: slog.New(slog.DiscardHandler),
 			Cluster: meta.NewView(states.New(t, "a", "b")),
-			Clock:   stoppedClock{now: slotAt(f.hash, f.interval, time.Now()).Add(late)},
+			Clock:   stoppedClock{now: f.slotAt(time.Now()).Add(late)},
 		})
 		l := newLoop(s, f)
 		l.stalled = true // The result counts on a busy machine, too.
@@ -63,7 +64,7 @@ func TestPausedNodeRepeatsAFailedScrapeOnce(t *testing.T) {
 		f.job.mu.clients = map[string]*http.Client{"": {Transport: pausedTransport{}}}
 		s := New(Config{
 			Storage: nopStorage{}, Cluster: meta.NewView(states.New(t, "a", "b")),
-			Clock: stoppedClock{now: slotAt(f.hash, f.interval, time.Now())},
+			Clock: stoppedClock{now: f.slotAt(time.Now())},
 		})
 		l := newLoop(s, f)
 		for _, want := range []target.Health{target.Unknown, target.Down} {
@@ -116,7 +117,7 @@ func TestVerdicts(t *testing.T) {
 func TestMarkersPrecedeTheFirstScrapeAfterATakeover(t *testing.T) {
 	t.Parallel()
 	of := someTarget(t, "scrape_interval: 1m", "a:1")
-	due := slotAt(of.hash, of.interval, time.Now())
+	due := of.slotAt(time.Now())
 	f := func(lastScrape, takeover, want time.Duration) {
 		t.Helper()
 		e := &ending{activeTarget: of, cause: takenOver}
@@ -171,5 +172,19 @@ func TestLastTakeoverIsResolvedToo(t *testing.T) {
 	rest, err := s.resolve(t.Context(), []*ending{s.endings.pending[endingID{f.key, takenOver}]}, nil)
 	if err != nil || len(rest) != 1 || rest[0].at.Unix() != 1200 {
 		t.Errorf("%v, with %+v left, want the takeover at 1200", err, rest)
+	}
+}
+
+func TestChangedURLKeepsTheSlots(t *testing.T) {
+	t.Parallel()
+	before := someTarget(t, "scrape_interval: 1h", "127.0.0.1:1")
+	after := someTarget(t, "scrape_interval: 1h, metrics_path: /other", "127.0.0.1:1")
+	now := time.Now()
+	if got, want := after.slotAt(now), before.slotAt(now); !got.Equal(want) {
+		t.Errorf("due at %v, want %v", got, want)
+	}
+	after.job.features = cluster.SlotsByLabels.Level() - 1
+	if got, want := after.slotAt(now), slotAt(after.hash, time.Hour, now); !got.Equal(want) {
+		t.Errorf("beside earlier releases due at %v, want %v", got, want)
 	}
 }

@@ -54,7 +54,7 @@ func TestNoMemoryBetweenScrapes(t *testing.T) {
 		server.Listener.Addr().String()), &trackedMemory{}
 	s := New(Config{
 		Storage: nopStorage{}, Logger: slog.New(slog.DiscardHandler),
-		Clock:       stoppedClock{now: slotAt(f.hash, f.interval, time.Now())},
+		Clock:       stoppedClock{now: f.slotAt(time.Now())},
 		Cluster:     meta.NewView(states.New(t, "a", "b")),
 		ReserveBody: func(func()) (BodyReservation, bool) { return share, true },
 	})

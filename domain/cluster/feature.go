@@ -72,6 +72,8 @@ const (
 	SizeExemptions
 	// WholeRecords lets deletions in the logs of shards and in the archive's state select records, not stored values.
 	WholeRecords
+	// SlotsByLabels lets the schedule of a target depend only on its labels, and not on its URL.
+	SlotsByLabels
 )
 
 var featureLevels = [...]FormatLevel{
@@ -91,7 +93,7 @@ var featureLevels = [...]FormatLevel{
 	RetentionSize: 5, LongMatchers: 5, ConfirmedTime: 5,
 	ArchiveEpochs: 5,
 
-	SizeExemptions: 6, WholeRecords: 6,
+	SizeExemptions: 6, WholeRecords: 6, SlotsByLabels: 6,
 }
 
 // ErrLongMatchers rejects a deletion or silence that needs LongMatchers.
