@@ -209,7 +209,7 @@ func (r *reader) skipSections(root *node) {
 		if slices.Contains(ignoredSections, section) && child(root, section) != nil {
 			n, line := take(root, section)
 			r.skipf("line %d: %s has no effect here%s", line, section, ignoredReasons[section])
-			if f.Type.Kind() == reflect.Struct && isList(n) && len(n.Content) > 0 {
+			if f.Type.Kind() == reflect.Struct && isList(n) && slices.ContainsFunc(n.Content, beginsWithKnownKey) {
 				r.slip(subject{part: target.PartFile}, fmt.Sprintf("line %d: %s is not a list", n.Line, section))
 			}
 			_ = r.decode(subject{part: target.PartFile}, n, func(text []byte) error {

@@ -77,6 +77,11 @@ func slipIn(n *node, name string) string {
 	return ""
 }
 
+// beginsWithKnownKey reports whether the first field of n has the name of one of Prometheus.
+func beginsWithKnownKey(n *node) bool {
+	return !isList(n) && len(n.Content) > 0 && slices.Contains(knownKeys(), n.Content[0].Value)
+}
+
 // abbreviated returns the key for which a name such as alert, rules or file_sd is short, or "".
 func abbreviated(name string, keys []string) string {
 	for _, ending := range []string{"ing", "_files", "_configs"} {

@@ -61,6 +61,7 @@ func TestSlipsChangeNothing(t *testing.T) {
 	f("  static_configs:\n", "  fiel_sd_configs:\n", "did you mean file_sd_configs?")
 	f("scrape_interval", "scrapeInterval", "line 2")
 	f("  tsdb", "- tsdb", "line 5: storage is not a list")
+	f("rule_files", "runtime:\n- gogc: 200\nrule_files", "line 17: runtime is not a list")
 	f("labels", "lables", "line 14")
 	f("    labels", "  labels", "line 14")
 	f("- job_name: b", "  job_name: b", "line 11")
