@@ -10,8 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 )
 
 // loginTimeout bounds the time from connecting to the password.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
 )
 
 // TestLocalTokensAreNotSentElsewhere checks which token a command sends to a server.

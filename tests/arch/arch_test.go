@@ -112,10 +112,10 @@ func adapterFamily(rel string) string {
 	return parts[1]
 }
 
-// sharedAdapters may be imported by every adapter: wire and file formats, the PromQL engine, Prometheus'
+// sharedAdapters may be imported by every adapter: tokens, wire and file formats, the PromQL engine, Prometheus'
 // configuration file, and the calls of DuckDB's C API.
 var sharedAdapters = []string{
-	"adapters/format", "adapters/promql", "adapters/promconfig", "adapters/storage/duckdb/engine",
+	"adapters/access", "adapters/format", "adapters/promql", "adapters/promconfig", "adapters/storage/duckdb/engine",
 }
 
 // plugins has the kinds of service discovery with large dependencies.
@@ -164,7 +164,6 @@ func forbidden(from, to string) (reason string, ok bool) {
 		case inside && under(rel, "bootstrap"):
 			return "wiring points inward", true
 		case inside && under(rel, sharedAdapters...):
-		case from == "adapters/postgres" && rel == "adapters/httpapi/access": // both ports have the same tokens
 		case inside && under(rel, "adapters") && adapterFamily(rel) != adapterFamily(from):
 			return "an adapter imports only its own family and the shared adapters", true
 		}
@@ -216,7 +215,8 @@ func TestRuleRejects(t *testing.T) {
 		{"adapters/rpc/stream", m("adapters/raft/multiraft"), true},
 		{"adapters/scrape", m("adapters/format/appender"), false},
 		{"adapters/scrape", m("adapters/promql"), false},
-		{"adapters/promql", m("adapters/httpapi/access"), true},
+		{"adapters/postgres", m("adapters/access"), false},
+		{"adapters/postgres", m("adapters/httpapi/routes"), true},
 		{"adapters/httpapi", m("application/ingest"), true},
 		{"adapters/httpapi", m("bootstrap"), true},
 		{"adapters/httpapi", m("tests/mocks/inboundmock"), true},

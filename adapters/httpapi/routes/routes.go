@@ -5,7 +5,7 @@ package routes
 import (
 	"net/http"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/access"
+	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 )
 
