@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
 	"github.com/raftmetrics/raftmetrics/application/dashboards"
 	"github.com/raftmetrics/raftmetrics/application/deletion"
+	"github.com/raftmetrics/raftmetrics/application/importing"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/application/node"
@@ -150,9 +151,11 @@ func (m *member) ports() httpapi.Ports {
 	deletions := deletion.New(deletion.Config{
 		Recorder: recorder, Queries: m.authorizedQueries, Features: m.view, Cluster: m.view,
 	})
+	importer := importing.Service{Recorder: recorder, Queries: m.queries, Features: m.view, Archive: m.view}
+	counted := tally.Deletions{Deletions: m.awaitingArchive(deletions), Queries: m.authorizedQueries}
 	return httpapi.Ports{
-		Recorder:  recorder,
-		Deletions: tally.Deletions{Deletions: m.awaitingArchive(deletions), Queries: m.authorizedQueries},
+		Recorder: recorder, Importer: importer,
+		Deletions: deletion.Events{Deletions: counted, Queries: m.authorizedQueries, Importer: importer},
 		Queries:   m.authorizedQueries, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 		Routing: authz.NewRouting(m.monitoring.routing), Features: m.view, Archive: &authz.Archive{Next: m.archive},

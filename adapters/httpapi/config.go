@@ -67,6 +67,7 @@ const NodeLinkPath = "/internal/link"
 // Ports are the use cases behind the API. Server.SetPorts takes them once the node has opened its data.
 type Ports struct {
 	Recorder      inbound.Recorder
+	Importer      inbound.Importer
 	Deletions     inbound.Deletions
 	Queries       inbound.Queries
 	Statements    inbound.Statements
@@ -89,7 +90,7 @@ type Ports struct {
 // isComplete reports whether every port is set.
 func (p Ports) isComplete() bool {
 	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil &&
-		p.Running != nil && p.Deletions != nil && p.Archive != nil &&
+		p.Running != nil && p.Deletions != nil && p.Archive != nil && p.Importer != nil &&
 		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Routing != nil &&
 		p.Now != nil
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// deleteMetric deletes a metric's samples: all, or those of some series or in a time range.
+// deleteMetric deletes a metric's samples: all, or those of some series, in a time range or with an ID.
 func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[string]string) error {
-	p, err := s.timedParams(r, "from", "to", params.TagPrefix, deletion.DryRun, "timeout")
+	p, err := s.timedParams(r, "from", "to", "id", params.TagPrefix, deletion.DryRun, "timeout")
 	if err != nil {
 		return err
 	}
@@ -29,9 +29,9 @@ func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[st
 	if err != nil {
 		return err
 	}
-	for _, end := range []string{"from", "to"} {
-		if text, given := p.Get(end); given {
-			x.Changes(end, text)
+	for _, name := range []string{"from", "to", "id"} {
+		if text, given := p.Get(name); given {
+			x.Changes(name, text)
 		}
 	}
 	if selector.Matchers, err = p.Matchers(); err != nil {
@@ -39,6 +39,11 @@ func (s *Server) deleteMetric(x *response.Exchange, r *http.Request, vars map[st
 	}
 	d := inbound.SeriesDeletion{
 		Selectors: []metric.Selector{selector}, Range: span, AllowClusterState: selector.Matchers.IsZero(),
+	}
+	if text, given := p.Get("id"); given {
+		if d.Event, err = metric.NewEventID([]byte(text)); err != nil {
+			return err
+		}
 	}
 	preview, err := deletion.Run(x, r, p, s.ports.Deletions, d)
 	if preview == nil {

@@ -24,6 +24,17 @@ func appendSample(b []byte, s metric.Sample) []byte {
 	return append(b, '}')
 }
 
+// withEventID adds an ID, unless it is zero, to the sample at the end of b.
+func withEventID(b []byte, id metric.EventID) []byte {
+	if id.IsZero() {
+		return b
+	}
+	return append(response.AppendText(append(reopenObject(b), `"id":`...), id.String()), '}')
+}
+
+// reopenObject prepares the object at the end of b for a further member.
+func reopenObject(b []byte) []byte { return append(b[:len(b)-len("}")], ',') }
+
 // appendTimestamp appends a timestamp, which needs no escapes.
 func appendTimestamp(b []byte, at metric.Timestamp) []byte {
 	b = append(b, '"')

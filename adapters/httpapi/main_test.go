@@ -50,6 +50,7 @@ type rig struct {
 	rules      *fakeRules
 	dashboards fakeDashboards
 	deletions  fakeDeletions
+	importer   fixedImporter
 	log        *syncBuffer
 }
 
@@ -138,7 +139,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	err = rg.SetPorts(Ports{
 		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
 		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards,
-		Archive:   fixedArchive{},
+		Archive: fixedArchive{}, Importer: &rg.importer,
 		Deletions: &rg.deletions, Notifications: &notifications{}, Routing: &routedAlerts{}, Now: received.Time,
 	})
 	if err != nil {

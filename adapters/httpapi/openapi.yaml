@@ -34,7 +34,7 @@ paths:
       description: One sample, a JSON array, or one object per line. The write is atomic.
       parameters:
         - {name: Idempotency-Key, in: header, schema: {type: string, maxLength: 255}, description: A retry with the same key and body is applied once}
-        - {name: replace, in: query, schema: {type: boolean, default: false}, description: The samples replace all stored samples with their series and timestamp}
+        - {name: replace, in: query, schema: {type: boolean, default: false}, description: "A sample with an id replaces that event; the others replace all samples without one at their series and timestamp"}
         - $ref: "#/components/parameters/timeout"
       requestBody:
         required: true
@@ -84,6 +84,7 @@ paths:
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/to"
         - $ref: "#/components/parameters/tags"
+        - {name: id, in: query, schema: {type: string}, description: Only the event with this ID; needs from and to}
         - &dryRun {name: dry_run, in: query, schema: {type: string, enum: ["true", "false"]}, description: With true it deletes nothing and returns what it would delete}
         - $ref: "#/components/parameters/timeout"
       responses:
@@ -144,6 +145,7 @@ paths:
         - $ref: "#/components/parameters/to"
         - {name: format, in: query, schema: {type: string, enum: [ndjson, csv, parquet, native], default: ndjson}, description: native needs limit}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000000}, description: The page size in samples; by default all samples are returned}
+        - {name: ids, in: query, schema: {type: boolean}, description: CSV and Parquet get the column __id__ even if no sample has an event ID}
         - {name: cursor, in: query, schema: {type: string}, description: "With limit: X-RaftMetrics-Next of the previous page, or empty for the first page"}
         - $ref: "#/components/parameters/tags"
         - $ref: "#/components/parameters/level"
@@ -154,6 +156,7 @@ paths:
           description: NDJSON that POST /metrics accepts, CSV, Parquet, or the native format of POST /samples
           headers:
             X-RaftMetrics-Next: {schema: {type: string}, description: The cursor of the next page; absent on the last page}
+            X-RaftMetrics-IDs: {schema: {type: string}, description: Present if a table has the column __id__}
             X-RaftMetrics-Omitted: {schema: {type: string}, description: The kinds of data that the format cannot hold}
           content:
             application/x-ndjson: {schema: {type: string}}
@@ -2005,6 +2008,7 @@ components:
         metric_name: {type: string, minLength: 1, maxLength: 4096}
         value: {type: number, format: double}
         timestamp: {type: string, format: date-time, description: Defaults to the time of receipt}
+        id: {type: string, nullable: true, minLength: 1, maxLength: 128, description: An event counts once for its series and timestamp and this ID}
         tags: {$ref: "#/components/schemas/Tags"}
     Sample:
       type: object
@@ -2015,11 +2019,30 @@ components:
         value: {type: number, format: double}
         timestamp: {type: string, format: date-time}
         tags: {$ref: "#/components/schemas/Tags"}
+        id: {type: string}
+        added: &added {type: integer, description: This and the following counts come with an ID or a correction}
+        present: &present {type: integer, description: Stored before}
+        replaced: &replaced {type: integer, description: Stored in the place of others}
+        overwritten: &overwritten {type: integer, description: The number of those others}
+        unknown: &unknown {type: integer, description: "Added, present or replaced: a shard's response was lost, or the token may not read"}
+        conflicts: &conflicts {type: integer, description: "Not stored, because their IDs have other values"}
     Stored:
       type: object
       required: [stored]
       additionalProperties: false
-      properties: {stored: {type: integer}}
+      properties:
+        stored: {type: integer, description: By this request or before}
+        added: *added
+        present: *present
+        replaced: *replaced
+        overwritten: *overwritten
+        unknown: *unknown
+        conflicts: *conflicts
+        errors:
+          type: array
+          items:
+            type: object
+            properties: {index: {type: integer}, id: {type: string}, reason: {type: string}}
     Aggregations:
       type: object
       description: By name; null if there are no samples

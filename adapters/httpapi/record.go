@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -40,6 +41,9 @@ func (s *Server) postMetrics(x *response.Exchange, r *http.Request, _ map[string
 	}
 	ctx, cancel := admission.Bounded(r, timeout, admission.RecordTimeoutMax)
 	defer cancel()
+	if req.Merge != 0 {
+		return s.mergeMetrics(x, r.WithContext(ctx), req, many)
+	}
 	reply, err := s.ports.Recorder.Record(ctx, req)
 	if err != nil {
 		return err
@@ -75,12 +79,13 @@ func (s *Server) readWrite(
 	if req.Idempotency, err = admission.Idempotency(x, r.Header); err != nil {
 		return req, false, err
 	}
-	if req.Replace, err = p.Bool("replace"); err != nil {
+	replace, err := p.Bool("replace")
+	if err != nil {
 		return req, false, err
 	}
 	hashPrefix := ""
-	if req.Replace {
-		req.KeepTies = true
+	if replace {
+		req.Merge = merge.Replace
 		hashPrefix = "replace"
 	}
 	b, err := s.bodies.OpenBody(x, r, req.Idempotency != nil, hashPrefix)
@@ -89,6 +94,10 @@ func (s *Server) readWrite(
 	}
 	defer b.Close()
 	req.Observations, many, err = decodeBody(b, scratch, lines, r.ContentLength)
+	req.Identities = scratch.decoder.Identities()
+	if req.Identities != nil && !replace {
+		req.Merge = merge.Append
+	}
 	if err == nil && req.Idempotency != nil {
 		req.Idempotency.Digest = b.Digest()
 	}

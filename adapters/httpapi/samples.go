@@ -25,11 +25,14 @@ const (
 // headerOmitted lists the kinds of selected data that the formats of GET /samples cannot hold.
 const headerOmitted = "X-RaftMetrics-Omitted"
 
+// headerIDs says that the samples have event IDs, and so a table a column for them.
+const headerIDs = "X-RaftMetrics-IDs"
+
 // getSamples serves the raw samples of a metric, series by series, as NDJSON that POST /metrics accepts, as CSV, as
 // Parquet or in the native format. With a limit it serves one page.
 func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
 	p, err := s.timedParams(r, "metric", "from", "to", "format", "limit", "cursor", params.TagPrefix, "level",
-		"freshness", "timeout")
+		"ids", "freshness", "timeout")
 	if err != nil {
 		return err
 	}
@@ -42,6 +45,10 @@ func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]
 		return err
 	}
 	page, err := pageRequest(p, req, contentType == native.ContentType)
+	if err != nil {
+		return err
+	}
+	withIDs, err := p.Bool("ids")
 	if err != nil {
 		return err
 	}
@@ -71,14 +78,18 @@ func (s *Server) getSamples(x *response.Exchange, r *http.Request, _ map[string]
 		}
 		found = append(found, columns...)
 	}
+	table := statement.Samples{Series: found, IDs: withIDs || rawdata.HasEventIDs(found)}
+	if table.IDs {
+		x.Header()[headerIDs] = []string{"true"}
+	}
 	return x.Stream(ctx, r, contentType, response.ShortBytes, func(t *response.Encoder) {
 		switch contentType {
 		case response.ContentTypeParquet:
-			t.Finish(s.ports.Statements.WriteSamples(ctx, found, statement.Parquet, t))
+			t.Finish(s.ports.Statements.WriteSamples(ctx, table, statement.Parquet, t))
 		case native.ContentType:
 			t.Finish(writeNative(t, found))
 		case contentTypeCSV:
-			writeCSV(t, found)
+			writeCSV(t, table)
 		default:
 			writeLines(t, found)
 		}
@@ -141,19 +152,21 @@ func sampleFormat(p params.Params, r *http.Request) (string, error) {
 
 // eachSample calls add for each sample with a finite value, after terminating any preceding line.
 func eachSample(
-	t *response.Encoder, found []rawdata.Series, add func(series metric.Series, at metric.Timestamp, value float64),
+	t *response.Encoder, found []rawdata.Series, add func(metric.Series, metric.Timestamp, float64, metric.EventID),
 ) {
 	for i := range found {
+		var ids metric.EventIDReader
 		for c := range found[i].Columns {
 			column := &found[i].Columns[c]
 			for k, value := range column.Values() {
+				id, _ := ids.Read(value)
 				if !metric.IsFinite(value) {
 					continue
 				}
 				if t.HasData() {
 					t.Buf = append(t.Buf, '\n')
 				}
-				add(found[i].Series, metric.Timestamp(column.At(k)), value)
+				add(found[i].Series, metric.Timestamp(column.At(k)), value, id)
 				if !t.FlushIfFull() {
 					return
 				}
@@ -187,19 +200,19 @@ func writeNative(t *response.Encoder, found []rawdata.Series) error {
 
 // writeLines appends one JSON object per line.
 func writeLines(t *response.Encoder, found []rawdata.Series) {
-	eachSample(t, found, func(series metric.Series, at metric.Timestamp, value float64) {
+	eachSample(t, found, func(series metric.Series, at metric.Timestamp, value float64, id metric.EventID) {
 		sample, err := metric.NewSample(series, at, value)
 		if err != nil {
 			t.Err = errNotFinite.WithCause(err)
 			return
 		}
-		t.Buf = appendSample(t.Buf, sample)
+		t.Buf = withEventID(appendSample(t.Buf, sample), id)
 	})
 }
 
 // writeCSV appends CSV (RFC 4180) with a column for each tag key of the series.
-func writeCSV(t *response.Encoder, found []rawdata.Series) {
-	keys, err := statement.TagColumns(found)
+func writeCSV(t *response.Encoder, table statement.Samples) {
+	keys, err := table.TagColumns()
 	if err != nil {
 		t.Err = err
 		return
@@ -208,13 +221,19 @@ func writeCSV(t *response.Encoder, found []rawdata.Series) {
 	for _, key := range keys {
 		t.Buf = appendCSV(append(t.Buf, ','), key)
 	}
-	eachSample(t, found, func(series metric.Series, at metric.Timestamp, value float64) {
+	if table.IDs {
+		t.Buf = append(t.Buf, ","+metric.EventIDColumn...)
+	}
+	eachSample(t, table.Series, func(series metric.Series, at metric.Timestamp, value float64, id metric.EventID) {
 		t.Buf, _ = at.AppendText(t.Buf) // never fails
 		t.Buf = response.AppendNumber(append(t.Buf, ','), value)
 		tags := series.Tags()
 		for _, key := range keys {
 			value, _ := tags.Get(key)
 			t.Buf = appendCSV(append(t.Buf, ','), value)
+		}
+		if table.IDs {
+			t.Buf = appendCSV(append(t.Buf, ','), id.String())
 		}
 	})
 }

@@ -23,8 +23,8 @@ func TestGoldenSamples(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.statements.EXPECT().WriteSamples(gomock.Any(), gomock.Any(), statement.Parquet, gomock.Any()).AnyTimes().
 		DoAndReturn(
-			func(_ context.Context, found []rawdata.Series, _ statement.Format, to io.Writer) error {
-				_, err := fmt.Fprintf(to, "PAR1…%d series…PAR1", len(found))
+			func(_ context.Context, found statement.Samples, _ statement.Format, to io.Writer) error {
+				_, err := fmt.Fprintf(to, "PAR1…%d series…PAR1", len(found.Series))
 				return err
 			})
 	all := []rawdata.Series{storedSeries(t, `cpu{host="b"}`, 10, metric.StaleMarker), storedSeries(t,
@@ -65,8 +65,8 @@ func TestGoldenSamplePages(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.statements.EXPECT().WriteSamples(gomock.Any(), gomock.Any(), statement.Parquet, gomock.Any()).AnyTimes().
 		DoAndReturn(
-			func(_ context.Context, found []rawdata.Series, _ statement.Format, to io.Writer) error {
-				columns, err := statement.TagColumns(found)
+			func(_ context.Context, found statement.Samples, _ statement.Format, to io.Writer) error {
+				columns, err := found.TagColumns()
 				if err == nil {
 					_, err = fmt.Fprintf(to, "PAR1…%s…PAR1", columns)
 				}

@@ -79,11 +79,15 @@ func (m *machine) plan(ctx context.Context, e *edge) error {
 			}
 		}
 	}
-	read := func(q rawdata.Query) (rawdata.Result, func(), error) {
-		result, err := m.read(ctx, q.Deferring(cmp.Or(q.InlineMax(), math.MaxInt32))) // No single slot is too large.
+	return rawdata.SlotReader{Read: m.slotRead(ctx), Visit: e.add}.ReadAll(deferred)
+}
+
+// slotRead returns the Read of a rawdata.SlotReader for which no single slot is too large.
+func (m *machine) slotRead(ctx context.Context) func(rawdata.Query) (rawdata.Result, func(), error) {
+	return func(q rawdata.Query) (rawdata.Result, func(), error) {
+		result, err := m.read(ctx, q.Deferring(cmp.Or(q.InlineMax(), math.MaxInt32)))
 		return result, func() {}, err
 	}
-	return rawdata.SlotReader{Read: read, Visit: e.add}.ReadAll(deferred)
 }
 
 // add plans one series. Its spans are as wide as the values that stay allow, so that most series share one.
@@ -145,6 +149,7 @@ func (m *machine) trim(ctx context.Context, e *edge) error {
 	}
 	// These values are stored already, so neither a closed day nor a limit may reject them.
 	e.kept.Replace, e.kept.KeepTies, e.kept.FromArchive = true, true, true
+	e.kept.ReplaceEvents = true
 	e.kept.Limits.Shard = math.MaxInt32
 	return m.writer.Append(ctx, m.id, e.kept)
 }

@@ -166,7 +166,8 @@ func (m *machine) command(ctx context.Context, index uint64, data []byte) (comma
 // that it was applied: the key has the rest.
 func recorded(kind command.Kind, v command.Verdict) command.Verdict {
 	switch {
-	case v == command.Duplicate, v == command.Deleted, kind == command.Write && v == command.KeyKnown:
+	case v == command.Duplicate, v == command.Deleted, v == command.Merged,
+		kind == command.Write && v == command.KeyKnown:
 		return command.Applied
 	case v == command.SeriesRejected:
 		return command.SeriesLimit
@@ -230,12 +231,8 @@ func (m *machine) write(ctx context.Context, h command.Header, body []byte) (com
 			return command.Outcome{}, err
 		}
 	}
-	store := m.append
-	if columns.KeepValues && rawdata.HasPendingDeltas(columns.Values...) {
-		store = m.appendDeltas
-	}
-	outcome, err := store(ctx, columns)
-	if err == nil && outcome.Verdict == command.Applied {
+	outcome, err := m.store(ctx, columns)
+	if err == nil && outcome.Verdict.Fault() == nil {
 		m.ledger.applied(identity)
 	}
 	return outcome, err
@@ -260,10 +257,22 @@ func (m *machine) open(
 		return known, err
 	}
 	samples := len(columns.Values)
-	if outcome, err := m.append(ctx, columns); err != nil || outcome.Verdict != command.Applied {
+	outcome, err := m.store(ctx, columns)
+	if err != nil || outcome.Verdict.Fault() != nil {
 		return outcome, err
 	}
-	return command.Outcome{Verdict: command.Applied}, m.ledger.record(o, samples)
+	return outcome, m.ledger.record(o, samples)
+}
+
+// store stores samples by the rule of their write.
+func (m *machine) store(ctx context.Context, columns outbound.Columns) (command.Outcome, error) {
+	switch {
+	case columns.Merge != 0:
+		return m.merge(ctx, columns)
+	case columns.KeepValues && rawdata.HasPendingDeltas(columns.Values...):
+		return m.appendDeltas(ctx, columns)
+	}
+	return m.append(ctx, columns)
 }
 
 // append stores samples and returns Applied, or the verdict for a rejection by storage.

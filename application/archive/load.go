@@ -15,6 +15,8 @@ import (
 const (
 	// loadBytesDefault is the size from which a shard's batch is sent, at sampleBytes for each sample.
 	loadBytesDefault, sampleBytes = 512 << 10, 20
+	// loadValuesMax ends a batch, but for the rest of an event: no flush may separate an ID from its number.
+	loadValuesMax = metric.BatchSamplesMax - metric.EventIDBytesMax
 	// loadTriesMax bounds the tries of a batch, so that an election does not restart a large day.
 	loadTriesMax = 10
 	// loadMax bounds one try, which may wait for a flush.
@@ -65,12 +67,12 @@ func (a *Archiver) loadDay(ctx context.Context, s archive.State, v archive.Versi
 		for b := &batches[id]; len(times) > 0; {
 			// A series stays in one batch if it fits, so that no flush cuts its chunks.
 			full := b.bytes >= a.loadBytes && b.Keys[len(b.Keys)-1] != series.Key()
-			if full || len(b.Values) == metric.BatchSamplesMax {
+			if full || (len(b.Values) >= loadValuesMax && !metric.IsEventIDPart(b.Values[len(b.Values)-1])) {
 				if err := a.send(ctx, id, b); err != nil {
 					return err
 				}
 			}
-			n := min(len(times), metric.BatchSamplesMax-len(b.Values))
+			n := min(len(times), max(1, loadValuesMax-len(b.Values)))
 			b.add(series.Key(), times[:n], values[:n])
 			times, values = times[n:], values[n:]
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -31,6 +32,8 @@ const (
 	KeyHeld Verdict = 6
 	// Deleted is Applied for a Delete; the outcome has how many samples it deleted.
 	Deleted Verdict = 7
+	// Merged is Applied for a merge; the outcome has the fate of each sample, and how many it overwrote.
+	Merged Verdict = 8
 
 	// Malformed rejects bytes that are not a command.
 	Malformed Verdict = 16
@@ -99,7 +102,7 @@ var errVerdict = fault.New(fault.Internal, "unknown_outcome",
 // Fault returns the error of a rejection, or nil for success.
 func (v Verdict) Fault() *fault.Error {
 	switch v {
-	case Applied, Duplicate, Registered, KeyKnown, Absent, KeyHeld, Deleted:
+	case Applied, Duplicate, Registered, KeyKnown, Absent, KeyHeld, Deleted, Merged:
 		return nil
 	case SeriesRejected:
 		return rejections[SeriesLimit]
@@ -128,10 +131,11 @@ func (r KeyRecord) IsWhole() bool { return r.Finished && r.Stored > 0 }
 // Outcome is the state machine's result for one command.
 type Outcome struct {
 	Verdict Verdict
-	Session uint64    // of Registered
-	Key     KeyRecord // of KeyKnown and KeyHeld
-	Home    shard.ID  // of KeyHeld: the shard that has the record
-	Samples uint64    // of Deleted
+	Session uint64       // of Registered
+	Key     KeyRecord    // of KeyKnown and KeyHeld
+	Home    shard.ID     // of KeyHeld: the shard that has the record
+	Samples uint64       // of Deleted and Merged
+	Fates   []merge.Fate // of Merged
 	// Missing names series as indexes in outbound.Columns.Keys, ascending. Those of SeriesRejected do not fit. Those of
 	// KeyKnown are not in the shard: they were rejected when the write was applied.
 	Missing []uint32
@@ -154,6 +158,7 @@ const outcomeVersion = 1
 //	  stored+1, 0 if open           uvarint
 //	  home                          uvarint, only of KeyHeld
 //	Deleted: samples                uvarint
+//	Merged: samples, fates          uvarint, and a byte each
 //	KeyKnown, SeriesRejected: missing   uvarint count, then each as uvarint difference to the one before
 func AppendOutcome(dst []byte, o Outcome) []byte {
 	dst = append(dst, outcomeVersion, byte(o.Verdict))
@@ -162,6 +167,11 @@ func AppendOutcome(dst []byte, o Outcome) []byte {
 		dst = binary.AppendUvarint(dst, o.Session)
 	case Deleted:
 		dst = binary.AppendUvarint(dst, o.Samples)
+	case Merged:
+		dst = binary.AppendUvarint(dst, o.Samples)
+		for _, fate := range o.Fates {
+			dst = append(dst, byte(fate))
+		}
 	case KeyKnown, KeyHeld:
 		dst = binary.AppendUvarint(dst, o.Key.Number)
 		dst = binary.AppendVarint(dst, int64(o.Key.Received))
@@ -213,7 +223,7 @@ func (r *reader) missing() (missing []uint32) {
 
 // HasContent reports whether outcomes with this verdict have more than the verdict.
 func (v Verdict) HasContent() bool {
-	return v == Registered || v == KeyHeld || v == Deleted || v.namesSeries()
+	return v == Registered || v == KeyHeld || v == Deleted || v == Merged || v.namesSeries()
 }
 
 // DecodeOutcome reads an outcome.
@@ -234,6 +244,9 @@ func DecodeOutcome(data []byte) (Outcome, error) {
 		}
 	case Deleted:
 		o.Samples = r.Uvarint()
+	case Merged:
+		o.Samples = r.Uvarint()
+		o.Fates = r.fates()
 	case KeyKnown, KeyHeld:
 		o.Key.Number = r.Uvarint()
 		o.Key.Received = metric.Timestamp(r.Varint())

@@ -64,7 +64,7 @@ const (
 // outbound.Columns defines it: equal lengths, at most metric.BatchSamplesMax samples, indexes within Keys,
 // valid timestamps.
 func (f *Frame) EncodeWrite(identity Identity, columns outbound.Columns) {
-	f.begin(Write)
+	f.beginWrite(columns.Merge)
 	if identity.IsNone() {
 		f.data = append(f.data, flagsOf(columns)|flag(columns.KeepValues, flagKeepValues))
 	} else {
@@ -77,7 +77,7 @@ func (f *Frame) EncodeWrite(identity Identity, columns outbound.Columns) {
 
 // EncodeOpening sets the frame's body to a Write of columns that records a key. The columns are as for EncodeWrite.
 func (f *Frame) EncodeOpening(o Opening, columns outbound.Columns) {
-	f.begin(Write)
+	f.beginWrite(columns.Merge)
 	f.data = append(f.data,
 		flagOpening|flagsOf(columns)|flag(o.Whole, flagWhole)|flag(o.OnlyKnown, flagOnlyKnown)|flag(o.Also != (KeyID{}),
 			flagAlso))
@@ -116,6 +116,7 @@ func (f *Frame) appendColumns(columns outbound.Columns) {
 		f.data = binary.AppendUvarint(f.data, uint64(columns.Limits.Metric))
 	}
 	f.data = appendRuns(appendTable(f.data, columns.Keys, columns.Numbers), columns)
+	f.data = appendIdentities(f.data, columns.Identities)
 }
 
 func flag(set bool, f byte) byte {
@@ -219,6 +220,10 @@ func (d *Decoder) Write(_ Header, body []byte) (Identity, outbound.Columns, erro
 		return Identity{}, outbound.Columns{}, ErrMalformed
 	}
 	d.runs(&r, int(count))
+	d.columns.Identities = nil
+	if d.columns.Merge != 0 && len(r.Rest) > 0 {
+		d.columns.Identities = r.identities(int(count))
+	}
 	if r.failed() || len(r.Rest) != 0 {
 		return Identity{}, outbound.Columns{}, ErrMalformed
 	}
@@ -227,16 +232,18 @@ func (d *Decoder) Write(_ Header, body []byte) (Identity, outbound.Columns, erro
 
 // DecodeOpening returns the Opening of a Write with header h, false if it has none or cannot be decoded.
 func DecodeOpening(h Header, body []byte) (Opening, bool) {
-	if h.Kind != Write || h.Version < 4 || len(body) == 0 || body[0]&flagOpening == 0 {
+	r := newReader(body)
+	r.mode()
+	if h.Kind != Write || h.Version < 4 || len(r.Rest) == 0 || r.Rest[0]&flagOpening == 0 {
 		return Opening{}, false
 	}
-	r := newReader(body)
 	_, opening := r.origin(&outbound.Columns{})
 	return opening, !r.failed()
 }
 
 // origin reads the fields before the series of a Write, and sets those of c that the flags stand for.
 func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening) {
+	c.Merge = r.mode()
 	flags := r.Byte()
 	c.KeepValues = flags&(flagKeepValues|flagReplace|flagOpening|flagIdentity) == flagKeepValues|flagReplace
 	if c.KeepValues {
@@ -247,6 +254,7 @@ func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening
 		flags ^= flagKeepTies | flagReplace
 	}
 	if flags&flagSlot != 0 && flags&^flagLimits != flagSlot|flagReplace ||
+		(c.Merge != 0 && flags&flagReplace != 0) ||
 		flags&flagIdentity != 0 && flags&flagOpening != 0 ||
 		flags&flagOpening == 0 && flags&(flagWhole|flagOnlyKnown|flagAlso) != 0 {
 		r.fail()

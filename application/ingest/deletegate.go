@@ -56,7 +56,7 @@ func (g *DeletionGate) Admit(ctx context.Context, d outbound.Deletion, ids ...sh
 	return nil
 }
 
-// AdmitWrite returns an error if a command would replace samples in a known bad block.
+// AdmitWrite returns an error if a command would replace or compare samples in a known bad block.
 func (g *DeletionGate) AdmitWrite(ctx context.Context, c outbound.ShardCommand) error {
 	if !g.Files.HasBadBlocks(c.Shard) {
 		return nil
@@ -65,7 +65,7 @@ func (g *DeletionGate) AdmitWrite(ctx context.Context, c outbound.ShardCommand) 
 	if h, body, err := command.DecodeHeader(c.Command); err == nil && h.Kind == command.Write {
 		_, columns, _ = new(command.Decoder).Write(h, body) // The state machine rejects a malformed command.
 	}
-	if !columns.Replace {
+	if !columns.Replace && columns.Merge == 0 {
 		return nil
 	}
 	err := g.admit(c.Shard, func() error { return g.Files.VerifyReplacement(ctx, c.Shard, columns) })

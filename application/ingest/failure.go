@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -142,6 +143,10 @@ func (w *Write) advice(worst *Task) string {
 	}
 	if w.request.Idempotency != nil {
 		return "send the same request with the same Idempotency-Key to complete it, nothing is counted twice"
+	}
+	lacksID := func(i merge.Identity) bool { return i.ID.IsZero() }
+	if ids := w.request.Identities; w.request.Merge > merge.Append || (ids != nil && !slices.ContainsFunc(ids, lacksID)) {
+		return "send the same request to complete it, nothing is counted twice"
 	}
 	return "sending it again may count samples twice; an Idempotency-Key makes that safe"
 }

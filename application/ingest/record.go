@@ -36,6 +36,8 @@ const (
 	reserveSeriesMin = 10_000
 	// sampleBytes estimates the memory of a sample until it is flushed.
 	sampleBytes = 24
+	// eventIDFactor does the same for each byte of an event ID.
+	eventIDFactor = 4
 )
 
 // Options configure a Recorder. All ports but Series are required.
@@ -149,7 +151,11 @@ func (r *Recorder) admit(ctx context.Context, req inbound.RecordRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout-r.options.Timeout/4)
 	defer cancel()
 	var err error
-	if bytes := sampleBytes * len(req.Observations); req.UseReserve {
+	bytes := sampleBytes * len(req.Observations)
+	for _, identity := range req.Identities {
+		bytes += eventIDFactor * len(identity.ID.Packed())
+	}
+	if req.UseReserve {
 		err = r.options.WriteGate.AdmitToReserve(ctx, bytes)
 	} else {
 		err = r.options.WriteGate.Admit(ctx, bytes)

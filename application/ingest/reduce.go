@@ -158,7 +158,7 @@ func (t *Task) Encode() {
 func only(c outbound.Columns, series []uint32) outbound.Columns {
 	kept := c
 	kept.Keys, kept.Numbers = make([]string, len(series)), make([]uint32, len(series))
-	kept.Series, kept.Timestamps, kept.Values = nil, nil, nil
+	kept.Series, kept.Timestamps, kept.Values, kept.Identities = nil, nil, nil, nil
 	place := make([]uint32, len(c.Keys)) // by old index: the new one plus one
 	for i, old := range series {
 		place[old] = uint32(i) + 1
@@ -171,6 +171,9 @@ func only(c outbound.Columns, series []uint32) outbound.Columns {
 		if place[old] > 0 {
 			kept.Series = append(kept.Series, place[old]-1)
 			kept.Timestamps, kept.Values = append(kept.Timestamps, c.Timestamps[i]), append(kept.Values, c.Values[i])
+			if c.Identities != nil {
+				kept.Identities = append(kept.Identities, c.Identities[i])
+			}
 		}
 	}
 	return kept

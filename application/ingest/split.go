@@ -141,6 +141,7 @@ func (s *splitter) release() {
 		s.ofShard[p.shard] = 0
 		clear(p.columns.Keys)
 		p.columns.Keys, p.columns.Numbers = p.columns.Keys[:0], p.columns.Numbers[:0]
+		p.columns.Identities = nil
 		p.samples, p.entries = 0, p.entries[:0]
 	}
 	s.parts = s.parts[:0]
@@ -234,6 +235,7 @@ func (w *Write) Prepare(shards shard.Map, numberer outbound.ShardWriter) {
 	if w.err != nil {
 		return
 	}
+	w.splitter.identify(w.request.Identities)
 	parts := w.splitter.parts
 	if w.escaped {
 		w.stores = nil
@@ -244,6 +246,7 @@ func (w *Write) Prepare(shards shard.Map, numberer outbound.ShardWriter) {
 			w.request.Slot, w.limits
 		parts[i].columns.KeepValues = w.keepValues
 		parts[i].columns.KeepTies = w.request.KeepTies
+		parts[i].columns.Merge = w.request.Merge
 		w.stores[i].reset(w, parts[i].shard, len(parts[i].columns.Values))
 		w.stores[i].part = uint32(i)
 		if i == 0 || w.settled {

@@ -26,7 +26,7 @@ func (r *Recorder) groupTies(req inbound.RecordRequest) (inbound.RecordRequest, 
 			cmp.Compare(a.Series().Key(), b.Series().Key()),
 		)
 	}
-	if !req.Special {
+	if !req.Special && req.Rejections == nil {
 		req.Observations = slices.SortedStableFunc(slices.Values(req.Observations), order)
 	}
 	req.KeepTies = false

@@ -177,7 +177,7 @@ func (s *stepper) stored(w *Write) {
 	for i := range w.stores {
 		t := &w.stores[i]
 		switch o := &t.outcome; {
-		case t.state == idle, w.request.Rejections != nil && t.isFull():
+		case t.state == idle, (w.request.Rejections != nil || (w.request.Merge != 0 && w.settled)) && t.isFull():
 		case t.result != succeeded:
 			w.err = w.storeFailure()
 			s.complete(w)
@@ -205,7 +205,7 @@ func (s *stepper) stored(w *Write) {
 	for i := range w.stores {
 		lost += w.stores[i].lost()
 	}
-	if lost > 0 {
+	if lost > 0 && w.request.Merge == 0 {
 		w.err = w.storeFailure()
 	} else {
 		w.succeed(len(w.request.Observations))
@@ -214,7 +214,7 @@ func (s *stepper) stored(w *Write) {
 }
 
 func (w *Write) succeed(stored int) {
-	w.reply = inbound.RecordReply{Received: w.received, Stored: stored}
+	w.reply = inbound.RecordReply{Received: w.received, Stored: stored, Merged: w.merged()}
 	if w.timed {
 		w.reply.Received = 0
 	}

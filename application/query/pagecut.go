@@ -15,6 +15,7 @@ import (
 func cutPage(found []rawdata.Series, from metric.Timestamp, skip, limit int) (page inbound.Page) {
 	cursor.SortByKey(found)
 	page.Omitted = rawdata.CountMarked(found)
+	stored := slices.Clone(found)
 	for i := range found {
 		found[i].Columns = finite(found[i].Columns)
 	}
@@ -24,9 +25,15 @@ func cutPage(found []rawdata.Series, from metric.Timestamp, skip, limit int) (pa
 		page.More, page.Next, page.Skip = true, metric.Timestamp(end), atEnd
 	}
 	for i := range found {
-		if columns := c.of(found[i].Columns); len(columns) > 0 {
-			page.Series = append(page.Series, rawdata.Series{Series: found[i].Series, Columns: columns})
+		skip := c.skip
+		columns := c.of(found[i].Columns)
+		if len(columns) == 0 {
+			continue
 		}
+		if stored[i].Len() > found[i].Len() {
+			columns = withIDs(stored[i].Columns, skip-c.skip, rawdata.LenOf(columns))
+		}
+		page.Series = append(page.Series, rawdata.Series{Series: found[i].Series, Columns: columns})
 	}
 	return page
 }
@@ -81,6 +88,23 @@ func (p *pageCut) of(columns []rawdata.Column) (cut []rawdata.Column) {
 		}
 	}
 	return cut
+}
+
+// withIDs returns count finite values of columns, after the first skip ones, each with its event ID.
+func withIDs(columns []rawdata.Column, skip, count int) []rawdata.Column {
+	var kept rawdata.Run
+	passed := 0
+	for _, c := range columns {
+		for i, value := range c.Values() {
+			if passed >= skip && passed < skip+count && (metric.IsFinite(value) || metric.IsEventIDPart(value)) {
+				kept.Times, kept.Values = append(kept.Times, c.At(i)), append(kept.Values, value)
+			}
+			if metric.IsFinite(value) {
+				passed++
+			}
+		}
+	}
+	return []rawdata.Column{rawdata.NewColumn(kept.Times, kept.Values)}
 }
 
 // finite returns columns without the values that are not finite, and without empty columns. It changes none of them.

@@ -66,6 +66,7 @@ var writeLimits = []limit{
 	{"buckets of a histogram in OTLP", otlp.BucketsMax, otlp.ErrTooManyBuckets},
 	{"a metric name, bytes", metric.NameBytesMax, errArgument},
 	{"tags of a series", metric.TagsMax, errArgument},
+	{"bytes of an event ID", metric.EventIDBytesMax, errArgument},
 	{"a tag key, bytes", metric.TagKeyBytesMax, errArgument},
 	{"a metric name and its tags together", ByteSize(metric.SeriesKeyBytesMax), errArgument},
 	{"an Idempotency-Key, bytes", inbound.IdempotencyKeyBytesMax, errArgument},

@@ -74,6 +74,8 @@ const (
 	WholeRecords
 	// SlotsByLabels lets the schedule of a target depend only on its labels, and not on its URL.
 	SlotsByLabels
+	// MergeWrites lets shards compare a write with their samples, and store event IDs.
+	MergeWrites
 )
 
 var featureLevels = [...]FormatLevel{
@@ -93,7 +95,7 @@ var featureLevels = [...]FormatLevel{
 	RetentionSize: 5, LongMatchers: 5, ConfirmedTime: 5,
 	ArchiveEpochs: 5,
 
-	SizeExemptions: 6, WholeRecords: 6, SlotsByLabels: 6,
+	SizeExemptions: 6, WholeRecords: 6, SlotsByLabels: 6, MergeWrites: 6,
 }
 
 // ErrLongMatchers rejects a deletion or silence that needs LongMatchers.

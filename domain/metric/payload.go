@@ -114,3 +114,36 @@ func DeltaIDOf(value float64) (DeltaID, bool) {
 func IsPendingDelta(value float64) bool {
 	return math.Float64bits(value)&^deltaIDMask == deltaIDTag|deltaIDPending
 }
+
+// An EventID is stored in the values just before its sample's number, at the same time. Each carries 6 of its bytes,
+// the first as the most significant, so that consecutive IDs differ little.
+const eventIDTag = 0xFFFE << 48
+
+// IsEventIDPart reports whether value belongs to the ID of the next number.
+func IsEventIDPart(value float64) bool { return math.Float64bits(value)&payloadMask == eventIDTag }
+
+// AppendEventID appends the values that carry id: none for the zero EventID.
+func AppendEventID(values []float64, id EventID) []float64 {
+	for rest := id.packed; rest != ""; {
+		var word [8]byte
+		rest = rest[copy(word[len(word)-payloadStep:], rest):]
+		values = append(values, math.Float64frombits(eventIDTag|binary.BigEndian.Uint64(word[:])))
+	}
+	return values
+}
+
+// EventIDReader finds the IDs in the stored values of a series. The zero value is ready for use.
+type EventIDReader struct{ packed []byte }
+
+// Read takes the next value. It returns false for a part of an ID, and otherwise the value's ID, which may be zero.
+func (r *EventIDReader) Read(value float64) (EventID, bool) {
+	if IsEventIDPart(value) {
+		var word [8]byte
+		binary.BigEndian.PutUint64(word[:], math.Float64bits(value))
+		r.packed = append(r.packed, word[len(word)-payloadStep:]...)
+		return EventID{}, false
+	}
+	id := UnpackEventID(r.packed)
+	r.packed = r.packed[:0]
+	return id, true
+}

@@ -29,14 +29,15 @@ func (p *points) load(columns []rawdata.Column, f Function) bool {
 	first := 0
 	for ; i < len(p.times); i = nextSpecial(p.times, p.values, i+1) {
 		v := p.values[i]
-		if !metric.IsFinite(v) && !metric.IsStale(v) {
+		isID := metric.IsEventIDPart(v)
+		if !metric.IsFinite(v) && !metric.IsStale(v) && !isID {
 			return false
 		}
-		shadowed := i+1 < len(p.times) && millis(p.times[i+1]) == millis(p.times[i])
+		shadowed := !isID && i+1 < len(p.times) && millis(p.times[i+1]) == millis(p.times[i])
 		if shadowed && f.needsDistinctTimes() {
 			return false
 		}
-		if (shadowed && f == LastOverTime) || (v != v && f != Newest) {
+		if isID || (shadowed && f == LastOverTime) || (v != v && f != Newest) {
 			times, values, first = append(times, p.times[first:i]...), append(values, p.values[first:i]...), i+1
 		}
 	}

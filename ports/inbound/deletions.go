@@ -14,6 +14,8 @@ const DeletionSelectorsMax = 100
 type SeriesDeletion struct {
 	Selectors []metric.Selector
 	Range     aggregate.TimeRange // not zero
+	// Event, unless zero, restricts the deletion to the samples with this ID. It needs one selector with a metric.
+	Event metric.EventID
 	// AllowClusterState lets a selector name a metric of the cluster's own state.
 	AllowClusterState bool
 }

@@ -44,7 +44,8 @@ type PageRequest struct {
 	AsStored bool
 }
 
-// Page holds the finite raw samples of a time span. It is complete except at the span's first and last timestamps.
+// Page holds the finite raw samples of a time span, with their event IDs. It is complete except at the span's first and
+// last timestamps.
 type Page struct {
 	Series []rawdata.Series // ascending by key
 	// Omitted is what the span has besides finite samples. It may include some of the next page.

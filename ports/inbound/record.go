@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -29,9 +30,12 @@ type RecordRequest struct {
 	Idempotency  *Idempotency         // nil: a retry by the client counts as a new write
 	Replace      bool                 // replace samples with the same series and timestamp, see outbound.Columns
 	// KeepTies limits Replace to stored samples: all Observations are kept, also with the same series and timestamp.
-	// Each needs a timestamp. It excludes Slot and Rejections. With Special, the samples are a copy of stored ones,
-	// whose ties are adjacent.
+	// Each needs a timestamp. It excludes Slot. With Special or Rejections, ties must be adjacent.
 	KeepTies bool
+	// Merge has the shards compare the observations with their samples. It excludes Replace, and callers set it only
+	// with cluster.MergeWrites. Identities is nil, or has one for each observation.
+	Merge      merge.Mode
+	Identities []merge.Identity
 	// Slot identifies the scrape that the samples are from. It requires Replace and excludes Idempotency. Samples that
 	// are dropped as duplicates of the slot count as stored. Callers set it only once the whole cluster can read it.
 	Slot target.Slot
@@ -44,6 +48,26 @@ type RecordRequest struct {
 	// Rejections makes Record store all samples that it can, and list the others there. If it is nil, one sample that
 	// can never be stored fails the whole write.
 	Rejections *Rejections
+}
+
+// Only returns the request for some of the observations, whose indexes are ascending.
+func (r RecordRequest) Only(indexes []int) RecordRequest {
+	if len(indexes) < len(r.Observations) {
+		r.Observations = pick(r.Observations, indexes)
+		r.Identities = pick(r.Identities, indexes)
+	}
+	return r
+}
+
+func pick[T any](all []T, indexes []int) []T {
+	if all == nil {
+		return nil
+	}
+	some := make([]T, len(indexes))
+	for i, index := range indexes {
+		some[i] = all[index]
+	}
+	return some
 }
 
 // Rejections are the samples of a write that can never be stored.
@@ -67,6 +91,9 @@ type RecordReply struct {
 	Received metric.Timestamp
 	// Stored is the number of samples that this write and its earlier attempts stored.
 	Stored int
+	// Merged replaces Stored for a request with Merge, unless nothing is known. Its fates are those of the observations
+	// that are not in Rejections, in their order. Without Rejections, a series limit gives the fate merge.Rejected.
+	Merged *merge.Result
 }
 
 // SeriesMemo is where a Recorder caches what it looked up about one series. Adapters that keep series between requests

@@ -5,7 +5,6 @@ import (
 	"io"
 
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -25,5 +24,5 @@ type Statements interface {
 	RunStatement(ctx context.Context, req StatementRequest, to io.Writer) (samplesRead int64, err error)
 	// WriteSamples writes samples that were read as a table, with the columns that statements see, series by series. It
 	// omits values that are not finite.
-	WriteSamples(ctx context.Context, found []rawdata.Series, format statement.Format, to io.Writer) error
+	WriteSamples(ctx context.Context, found statement.Samples, format statement.Format, to io.Writer) error
 }

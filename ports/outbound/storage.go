@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
@@ -59,6 +60,12 @@ type Columns struct {
 	// Replace makes each sample replace all earlier samples in the log with the same series and timestamp,
 	// including earlier ones in these columns. Influx and Prometheus promise this to their clients.
 	Replace bool
+	// ReplaceEvents extends Replace to the samples with event IDs, which otherwise stay. It is no part of a command.
+	ReplaceEvents bool
+	// Merge has the state machine decide what to store. It excludes Replace. Identities is nil, or has one for each
+	// sample. Storage ignores both.
+	Merge      merge.Mode
+	Identities []merge.Identity
 	// KeepTies is the exception to Replace that a sample replaces nothing if the one just before it in these columns
 	// has the same series and timestamp. It excludes KeepValues and Slot.
 	KeepTies bool

@@ -9,7 +9,7 @@ import (
 
 // usesMarks matches the functions that read or write the marks of payloads and IDs, and their bits.
 var usesMarks = regexp.MustCompile(`\b(IsPayload|PayloadLen|AppendPayload(Part)?|DeltaIDOf|IsPendingDelta|` +
-	`(Stored|Pending)Value|payload(First|More|Mask)|deltaID(Tag|Pending))\b|(?i:0xFFF[CD])( ?<<|_?0000)`)
+	`(Stored|Pending)Value|payload(First|More|Mask)|deltaID(Tag|Pending))\b|(?i:0xFFF[CDE])( ?<<|_?0000)`)
 
 // TestMarksAreConfined keeps the way in which records are stored from spreading: other code uses rawdata.Records.
 func TestMarksAreConfined(t *testing.T) {

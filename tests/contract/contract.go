@@ -67,6 +67,7 @@ func Run(t *testing.T, f Factory) {
 		{"Series by number", testNumbers},
 		{"Large flushes", testLarge},
 		{"Replacing samples", testReplace},
+		{"Replacing samples beside events", testEvents},
 		{"Deletions", testDelete},
 		{"Deletions by label", testDeleteByLabel},
 		{"Deletions by label and rankings", testDeleteRankings},

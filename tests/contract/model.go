@@ -15,6 +15,7 @@ import (
 type operation struct {
 	samples []sample
 	replace bool // the samples replace
+	events  bool // also those with event IDs
 	ties    bool // but not their predecessor in samples
 	drop    bool // samples before a cut-off are dropped
 	delete  *outbound.Deletion
@@ -80,7 +81,10 @@ func (c *content) apply(o operation) {
 				c.numbers[s.series.Key()] = c.last
 			}
 			if !c.expired(s) {
-				c.add(s, o.replace && !(o.ties && tie))
+				if o.replace && (!o.ties || !tie) {
+					c.removeReplaced(s, o)
+				}
+				c.samples = append(c.samples, s)
 			}
 		}
 	}
@@ -157,13 +161,13 @@ func (c *content) expired(s sample) bool {
 	})
 }
 
-func (c *content) add(s sample, replace bool) {
-	if replace {
-		c.samples = slices.DeleteFunc(c.samples, func(o sample) bool {
-			return o.at == s.at && o.series.Key() == s.series.Key()
-		})
-	}
-	c.samples = append(c.samples, s)
+func (c *content) removeReplaced(by sample, o operation) {
+	followsID := false
+	c.samples = slices.DeleteFunc(c.samples, func(s sample) bool {
+		isEvent := followsID || metric.IsEventIDPart(s.value)
+		followsID = metric.IsEventIDPart(s.value)
+		return s.at == by.at && s.series.Key() == by.series.Key() && (o.events || !isEvent)
+	})
 }
 
 // knows reports whether one of the metrics has a series with samples.

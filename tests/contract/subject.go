@@ -94,7 +94,7 @@ func (s *subject) write(id shard.ID, o operation, rejected bool) {
 	s.Helper()
 	c := columnsOf(o.samples)
 	c.Replace, c.DropExpired = o.replace, o.drop
-	c.KeepTies = o.ties
+	c.KeepTies, c.ReplaceEvents = o.ties, o.events
 	err := s.store.Append(s.ctx, id, c)
 	if rejected && !errors.Is(err, errExpired) && !errors.Is(err, archive.ErrClosed) {
 		s.Fatalf("Append(%d) of samples behind a cut-off: %v, want a rejection", id, err)

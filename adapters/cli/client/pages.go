@@ -34,5 +34,8 @@ func (c *Client) EachPage(ctx context.Context, query url.Values, limit int, use 
 			return err
 		}
 		r.Query.Set("cursor", page.Next)
+		if page.Header.Get("X-RaftMetrics-IDs") != "" { // Later tables need the column, too.
+			r.Query.Set("ids", "true")
+		}
 	}
 }

@@ -21,8 +21,8 @@ import (
 )
 
 type exportOptions struct {
-	all, spreadsheet, silences, strict bool
-	boundsFrom                         string
+	all, spreadsheet, silences, strict, ids bool
+	boundsFrom                              string
 }
 
 func (c *factory) export() *cobra.Command {
@@ -39,6 +39,8 @@ func (c *factory) export() *cobra.Command {
 		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
 	cmd.Flags().BoolVar(&o.strict, "strict", false,
 		"fail if ndjson, csv or parquet omits data, such as native histograms; default: warn")
+	cmd.Flags().BoolVar(&o.ids, "ids", false,
+		"with -o csv or parquet: always add the column __id__; default: if the first samples have event IDs")
 	c.addOutputFlag(cmd, "output `format`: ndjson, csv, parquet, openmetrics or native (lossless); default: ndjson",
 		formatNDJSON, formatCSV, formatParquet, formatOpenMetrics, formatNative)
 	c.addFilterFlags(cmd)
@@ -58,6 +60,9 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	format, given := s.flags.output, s.isSet("output")
 	if given {
 		query.Set("format", format)
+	}
+	if o.ids {
+		query.Set("ids", "true")
 	}
 	switch {
 	case o.all == (len(s.args) > 0):
@@ -156,7 +161,7 @@ func (s *session) checkMetric(ctx context.Context, name string) error {
 }
 
 var errColumnsChanged = fault.New(fault.Conflict, "export_incomplete",
-	"the metric's tag keys changed during the export; export again, or as ndjson")
+	"later samples have event IDs, or tag keys changed during the export; export again with --ids, or as ndjson")
 
 // copySamples writes all samples that a query selects: series by series if they fit into one response, and otherwise in
 // pages by time.

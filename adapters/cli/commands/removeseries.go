@@ -75,7 +75,8 @@ func (s *session) confirmDeletion(ctx context.Context, samples int, counted bool
 	return s.confirm(ctx, "Delete them? This cannot be undone.")
 }
 
-// removeSeries deletes the series that --tag selects, in the range that times has as from and to.
+// removeSeries deletes the series that --tag selects, in the range that times has as from and to; or only the
+// event with its id.
 func (s *session) removeSeries(ctx context.Context, times url.Values) error {
 	req, err := s.seriesDeletion(times)
 	if err != nil {
@@ -87,6 +88,9 @@ func (s *session) removeSeries(ctx context.Context, times url.Values) error {
 	}
 	found := preview.Selectors[0]
 	selector := show.Plain(found.Selector)
+	if times.Has("id") {
+		selector += " with the ID " + show.Plain(times.Get("id"))
+	}
 	span := "from " + cmp.Or(preview.From, "the oldest") + " to " + cmp.Or(preview.To, "the newest")
 	isEmpty := found.Series == 0 && found.Exact
 	const nothing = "%s has no series %s; nothing was deleted"

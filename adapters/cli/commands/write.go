@@ -24,11 +24,12 @@ type sample struct {
 	Value     json.Number       `json:"value"`
 	Timestamp string            `json:"timestamp,omitempty"`
 	Tags      map[string]string `json:"tags,omitempty"`
+	ID        *string           `json:"id,omitempty"`
 }
 
 type writeOptions struct {
-	timestamp string
-	replace   bool
+	timestamp, id string
+	replace       bool
 }
 
 func (c *factory) write() *cobra.Command {
@@ -36,7 +37,9 @@ func (c *factory) write() *cobra.Command {
 	cmd := &cobra.Command{Use: "write METRIC=VALUE [TAG=VALUE...]", Short: "store one sample"}
 	cmd.Flags().StringVar(&o.timestamp, "time", "",
 		"`time` of the sample, such as 2025-11-27T10:30:00Z or -1h; default: now")
-	cmd.Flags().BoolVar(&o.replace, "replace", false, "replace all stored samples of the series at --time")
+	cmd.Flags().BoolVar(&o.replace, "replace", false,
+		"replace the event with this --id, or else all samples of the series at --time that have no ID")
+	cmd.Flags().StringVar(&o.id, "id", "", "event `ID`, with which the sample counts once; needs --time")
 	return c.clientCommand(cmd, o.run)
 }
 
@@ -52,6 +55,9 @@ func (o *writeOptions) run(ctx context.Context, s *session) error {
 		return fault.Field("the value", "is "+strconv.Quote(value), "a number, as in cpu_usage=75.5")
 	}
 	one := sample{Metric: name, Value: json.Number(value), Tags: map[string]string{}}
+	if s.isSet("id") {
+		one.ID = &o.id
+	}
 	if s.isSet("time") {
 		at, err := s.parseTime(ctx, "time", o.timestamp)
 		if err != nil {
@@ -75,10 +81,21 @@ func (o *writeOptions) run(ctx context.Context, s *session) error {
 	}
 	req := client.Request{Method: http.MethodPost, Path: "/metrics", Body: body}
 	if o.replace {
-		req.Query = replacingQuery()
+		req.Query = url.Values{"replace": {"true"}}
 	}
-	if _, err := s.Fetch(ctx, req); err != nil {
+	result, err := fetchJSON[struct{ Added, Present, Overwritten, Unknown int }](ctx, s, req)
+	if err != nil {
 		return err
+	}
+	switch {
+	case result.Overwritten > 0:
+		s.notef("it replaces %s", plural(result.Overwritten, "sample"))
+	case result.Present > 0:
+		s.notef("it was stored already")
+	case o.replace && result.Added > 0:
+		s.warn([]string{"nothing was replaced, so it is a further sample; time, tags and ID must match exactly"})
+	case o.replace && result.Unknown > 0:
+		s.notef("it is unknown whether it replaces a sample")
 	}
 	return s.outf("stored %s", strings.Join(s.args, " "))
 }
@@ -101,10 +118,14 @@ func (c *factory) remove() *cobra.Command {
 	c.addRangeFlags(cmd)
 	c.addTagFlag(cmd)
 	c.addYesFlag(cmd)
-	return c.clientCommand(cmd, runRemove)
+	id := cmd.Flags().String("id", "", "delete only the event with this `ID`; needs METRIC, --from and --to")
+	return c.clientCommand(cmd, func(ctx context.Context, s *session) error { return runRemove(ctx, s, *id) })
 }
 
-func runRemove(ctx context.Context, s *session) error {
+func runRemove(ctx context.Context, s *session, id string) error {
+	if len(s.args) == 0 && s.isSet("id") {
+		return fault.Field("--id", "is given without METRIC", "both")
+	}
 	if len(s.args) == 0 && len(s.flags.tags) == 0 {
 		return fault.New(fault.Invalid, "invalid_argument", "rm needs METRIC, --tag or both")
 	}
@@ -119,7 +140,10 @@ func runRemove(ctx context.Context, s *session) error {
 		}
 		query.Set(bound.flag, at.String())
 	}
-	if len(s.flags.tags) > 0 {
+	if s.isSet("id") {
+		query.Set("id", id)
+	}
+	if len(s.flags.tags) > 0 || s.isSet("id") {
 		return s.removeSeries(ctx, query)
 	}
 	name := s.args[0]

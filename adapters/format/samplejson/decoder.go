@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -40,6 +41,7 @@ type Decoder struct {
 	resolver     *seriescache.Resolver
 	scan         scanner
 	observations []metric.Observation
+	identities   []merge.Identity
 	cacheKey     []byte // scratch: the cache key of the current sample
 	unescaped    []byte // scratch: a string with its escapes replaced
 	chunk        []byte // scratch: the part of a stream of lines that is being read
@@ -57,6 +59,7 @@ func NewDecoder(cache *seriescache.Cache, index *seriescache.Index) *Decoder {
 func (d *Decoder) Reset() {
 	clear(d.observations)
 	d.observations = d.observations[:0]
+	d.identities = nil
 	d.resolver.Reset()
 	if cap(d.observations) > observationsKeptMax {
 		d.observations = nil
@@ -72,6 +75,9 @@ func (d *Decoder) Reset() {
 	}
 	d.scan, d.badCount, d.reported = scanner{}, 0, nil
 }
+
+// Identities returns one for each of the decoded observations, or nil if none has an ID.
+func (d *Decoder) Identities() []merge.Identity { return d.identities }
 
 // Decode reads one sample or an array of samples; many is true for an array. The observations are valid until the next
 // Reset. Decode does not keep body. It returns these errors:

@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -17,6 +18,7 @@ const (
 	memberValue
 	memberTimestamp
 	memberTags
+	memberID
 )
 
 // fields holds the members of one sample while they are read.
@@ -29,6 +31,7 @@ type fields struct {
 	value   float64
 	at      metric.Timestamp
 	timed   bool
+	id      metric.EventID
 	problem error // the first error of the sample
 }
 
@@ -97,8 +100,10 @@ func (d *Decoder) readMember(f *fields) error {
 		return d.readTimestamp(f)
 	case memberTags:
 		return s.readTags(f)
+	case memberID:
+		return d.readID(f)
 	}
-	f.bad(name, "is an unknown member", "only metric_name, value, timestamp and tags")
+	f.bad(name, "is an unknown member", "only metric_name, value, timestamp, tags and id")
 	return s.skipValue(0)
 }
 
@@ -125,6 +130,8 @@ func (d *Decoder) memberName() (member, string, error) {
 		return memberTimestamp, "timestamp", nil
 	case "tags":
 		return memberTags, "tags", nil
+	case "id":
+		return memberID, "id", nil
 	}
 	return 0, fault.Excerpt(raw), nil
 }
@@ -152,34 +159,41 @@ func (s *scanner) readValue(f *fields) error {
 	return err
 }
 
-func (d *Decoder) readTimestamp(f *fields) error {
+// optionalText reads a member that is a string or null. The text is valid until the next member is read.
+func (d *Decoder) optionalText(f *fields, name, expected string) (text []byte, given bool, err error) {
 	s := &d.scan
 	if s.takeNull() {
-		return nil
+		return nil, false, nil
 	}
 	if s.peek() != '"' {
-		f.bad("timestamp", "is "+s.kind(), "a string such as \"2024-08-01T12:00:00Z\"")
-		return s.skipValue(0)
+		f.bad(name, "is "+s.kind(), expected)
+		return nil, false, s.skipValue(0)
 	}
 	raw, escaped, err := s.scanString()
-	if err != nil {
-		return err
+	if err != nil || !escaped {
+		return raw, err == nil, err
 	}
-	if escaped {
-		var ok bool
-		d.unescaped, ok = unescape(d.unescaped[:0], raw)
-		if !ok {
-			f.bad("timestamp", "holds a bad escape", "a valid JSON string")
-			return nil
-		}
-		raw = d.unescaped
+	if d.unescaped, given = unescape(d.unescaped[:0], raw); !given {
+		f.bad(name, "holds a bad escape", "a valid JSON string")
 	}
-	at, err := metric.ParseTimestamp("timestamp", raw)
-	if err != nil && f.problem == nil {
-		f.problem = err
+	return d.unescaped, given, nil
+}
+
+func (d *Decoder) readTimestamp(f *fields) error {
+	text, given, err := d.optionalText(f, "timestamp", `a string such as "2024-08-01T12:00:00Z"`)
+	if given && f.problem == nil {
+		f.at, f.problem = metric.ParseTimestamp("timestamp", text)
+		f.timed = true
 	}
-	f.at, f.timed = at, true
-	return nil
+	return err
+}
+
+func (d *Decoder) readID(f *fields) error {
+	text, given, err := d.optionalText(f, "id", "a string")
+	if given && f.problem == nil {
+		f.id, f.problem = metric.NewEventID(text)
+	}
+	return err
 }
 
 func (s *scanner) readTags(f *fields) error {
@@ -211,6 +225,8 @@ func (d *Decoder) finish(f *fields) (problem, err error) {
 			"a string of 1 to "+strconv.Itoa(metric.NameBytesMax)+" bytes"), nil
 	case f.seen&memberValue == 0:
 		return fault.Field("value", "is missing", "a finite number"), nil
+	case !f.id.IsZero() && !f.timed:
+		return fault.Field("timestamp", "is missing", "the event's own time, since the sample has an id"), nil
 	}
 	// The name contains no unescaped quote, so no other name and tags produce the same key.
 	d.cacheKey = append(append(append(d.cacheKey[:0], f.name...), '"'), f.tags...)
@@ -233,6 +249,10 @@ func (d *Decoder) finish(f *fields) (problem, err error) {
 	}
 	if problem == nil {
 		d.observations = append(d.observations, o)
+	}
+	if problem == nil && (d.identities != nil || !f.id.IsZero()) {
+		d.identities = append(d.identities, make([]merge.Identity, len(d.observations)-len(d.identities))...)
+		d.identities[len(d.identities)-1].ID = f.id
 	}
 	return problem, nil
 }

@@ -229,6 +229,8 @@ func (p *pushdown) visitColumn(n node, in clause) {
 		p.reject(needsTime)
 	case c.name == columnValue:
 		p.reject(needsValue)
+	case c == idColumn:
+		p.reject("the event IDs are used")
 	default:
 		p.reject(name + " is not a column of the metric")
 	}

@@ -149,7 +149,7 @@ func (r *run) pushDown(query node, p *pushdown, t *table) error {
 // partialColumns returns the columns of the table of partials.
 func (p *pushdown) partialColumns() []column {
 	columns := slices.DeleteFunc(slices.Clone(p.columns), func(c column) bool {
-		return c.tag != "" && !slices.Contains(p.request.GroupBy, c.tag)
+		return c == idColumn || (c.tag != "" && !slices.Contains(p.request.GroupBy, c.tag))
 	})
 	for i, m := range p.request.Measures {
 		c := column{name: measurePrefix + string(m), kind: mapping.TypeDouble, measure: i + 1}

@@ -362,7 +362,7 @@ func (r *run) makeTables(parsed node) error {
 	}
 	for n, name := range names {
 		if known.Tables[n].Exists {
-			r.columns[name] = columnsOf(known.Tables[n].TagKeys)
+			r.columns[name] = withIDs(columnsOf(known.Tables[n].TagKeys), parsed)
 		}
 	}
 	if unknown := unknownTables(parsed, r.columns, nil); len(unknown) > 0 {

@@ -68,7 +68,7 @@ func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
 		samples := &series.Columns[m.column]
 		count := min(samples.Len()-m.row, rowsMax-rows)
 		if count > 0 {
-			pieces = append(pieces, piece{series: series, samples: samples, lo: m.row, hi: m.row + count})
+			pieces = append(pieces, piece{series: series, column: m.column, lo: m.row, hi: m.row + count})
 		}
 		rows, m.row = rows+count, m.row+count
 		if m.row == samples.Len() {
@@ -91,6 +91,9 @@ func (s *scan) nextPage() error {
 	}
 	for i := range page.Series {
 		columns := page.Series[i].Columns
+		if s.table.columns[len(s.table.columns)-1] == idColumn {
+			page.Series[i].IDs = idsOf(columns)
+		}
 		for j := range columns {
 			columns[j] = finite(columns[j]) // as aggregations do
 		}

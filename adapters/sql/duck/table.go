@@ -108,19 +108,24 @@ func finite(c rawdata.Column) rawdata.Column {
 
 // piece has rows lo to hi, exclusive, of a column of a series.
 type piece struct {
-	series  *wire.Series
-	samples *rawdata.Column
-	lo, hi  int
+	series *wire.Series
+	column int
+	lo, hi int
 }
 
 // fill writes a column of the rows of pieces, which fit into one vector.
 func (c *column) fill(to mapping.Vector, pieces []piece, rows int) {
+	if *c == idColumn {
+		fillIDs(to, pieces)
+		return
+	}
 	if c.tag != "" {
 		c.fillTag(to, pieces, rows)
 		return
 	}
 	left := unsafe.Slice((*uint64)(mapping.VectorGetData(to)), rows) //nolint:gosec // DuckDB's memory for a full vector
 	for _, p := range pieces {
+		samples := &p.series.Columns[p.column]
 		numbers := left[:p.hi-p.lo]
 		left = left[len(numbers):]
 		switch {
@@ -128,10 +133,10 @@ func (c *column) fill(to mapping.Vector, pieces []piece, rows int) {
 			copy(numbers, p.series.Measures[c.measure-1][p.lo:p.hi])
 		case c.kind == mapping.TypeTimestamp:
 			for i := range numbers {
-				numbers[i] = uint64(p.samples.At(p.lo + i))
+				numbers[i] = uint64(samples.At(p.lo + i))
 			}
 		default:
-			for i, value := range p.samples.Values()[p.lo:p.hi] {
+			for i, value := range samples.Values()[p.lo:p.hi] {
 				numbers[i] = math.Float64bits(value)
 			}
 		}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/panics"
@@ -65,7 +64,7 @@ func (s *Statements) RunStatement(
 
 // WriteSamples implements inbound.Statements.
 func (s *Statements) WriteSamples(
-	ctx context.Context, found []rawdata.Series, format statement.Format, to io.Writer,
+	ctx context.Context, found statement.Samples, format statement.Format, to io.Writer,
 ) error {
 	return s.run(ctx, to, func(ctx context.Context, spool io.Writer) error {
 		return s.next.WriteSamples(ctx, found, format, spool)

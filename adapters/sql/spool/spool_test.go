@@ -100,7 +100,7 @@ func TestErrorOfClientEndsStatement(t *testing.T) {
 	for _, bytesMax := range []int64{0, 1000} {
 		from, to := io.Pipe()
 		from.CloseWithError(io.ErrShortWrite)
-		err := newRig(t, bytesMax).statements.WriteSamples(t.Context(), nil, statement.Parquet, to)
+		err := newRig(t, bytesMax).statements.WriteSamples(t.Context(), statement.Samples{}, statement.Parquet, to)
 		if !errors.Is(err, io.ErrShortWrite) {
 			t.Errorf("%v, want the error of the client", err)
 		}

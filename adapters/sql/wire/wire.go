@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
@@ -143,6 +144,8 @@ type Series struct {
 	// Measures holds the bits of additional numbers for each row. A series with measures has exactly one entry in
 	// Columns.
 	Measures [][]uint64
+	// IDs has, for each of Columns, the event ID of each row. The process sets it if the statement needs them.
+	IDs [][]metric.EventID
 }
 
 // Tag returns the value of a tag.
@@ -168,6 +171,11 @@ func (s *Series) Bytes() int64 {
 			numbers--
 		}
 		bytes += numberBytes * numbers * s.Columns[i].Len()
+	}
+	for _, ids := range s.IDs {
+		for _, id := range ids {
+			bytes += stringBytes + len(id.Packed())
+		}
 	}
 	return int64(bytes)
 }

@@ -12,8 +12,9 @@ import (
 )
 
 // records encodes and decodes chunks of records. A record is what one data point is stored as, in consecutive
-// microseconds: a number, its interval or start timestamp; or a histogram; and then the ID of a delta. Any other sample
-// is a record by itself. Each part goes to a column, where it is compressed like the values of a series:
+// microseconds: a number, its interval or start timestamp; or a histogram; and then the ID of a delta. An event's ID
+// precedes its number, in the same microsecond. Any other sample is a record by itself. Each part goes to a column,
+// where it is compressed like the values of a series:
 //
 //	0                          1 byte, with which no chunk of samples begins
 //	count of samples           uvarint, 1 to recordSamplesMax
@@ -42,17 +43,18 @@ const (
 
 // The columns of a record, besides those of a histogram's fields.
 const (
-	keyParts  key = iota // hasNumber and so on
-	keyMilli             // the time, in milliseconds
-	keyMicro             // the rest of it
-	keyNumber            // a finite value
-	keyMark              // the bits of any other value
-	keyGap               // from the previous record to the beginning of the interval
-	keyStart             // the start timestamp
-	keyIDEnd             // the bits of an ID that depend on the end of its interval
-	keyIDRest            // its other bits, without what the records predict
-	keyFields            // a bit for each field of the histogram
-	keyBounds            // the number of its custom bounds
+	keyParts   key = iota // hasNumber and so on
+	keyMilli              // the time, in milliseconds
+	keyMicro              // the rest of it
+	keyNumber             // a finite value
+	keyMark               // the bits of any other value
+	keyGap                // from the previous record to the beginning of the interval
+	keyStart              // the start timestamp
+	keyIDEnd              // the bits of an ID that depend on the end of its interval
+	keyIDRest             // its other bits, without what the records predict
+	keyFields             // a bit for each field of the histogram
+	keyBounds             // the number of its custom bounds
+	keyEventID            // the first value of an event ID; each further one has the next key
 )
 
 // The parts of a record.
@@ -63,11 +65,15 @@ const (
 	hasStart
 	hasHistogram
 	hasID
+	hasEventID // times the number of its values; since format level 6
 )
+
+// eventIDValuesMax exceeds the values of any event ID.
+const eventIDValuesMax = 32
 
 func isPayload(value float64) bool {
 	part, _ := metric.IsPayload(value)
-	return part
+	return part || metric.IsEventIDPart(value)
 }
 
 func isRecords(data []byte) bool { return len(data) > 0 && data[0] == 0 }
@@ -134,6 +140,8 @@ func (r *reader) recordsHead() Head {
 func (c *records) putRecord(s Samples) (n int) {
 	var parts, interval int64
 	var number float64
+	idValues := c.putEventID(s)
+	s = s.Slice(idValues, s.Len())
 	milli := s.Times[0] / milliMicros
 	if metric.IsFinite(s.Values[0]) {
 		number = s.Values[0]
@@ -167,10 +175,19 @@ func (c *records) putRecord(s Samples) (n int) {
 		parts |= hasID
 		n++
 	}
-	c.put(keyParts, parts)
+	c.put(keyParts, parts+hasEventID*int64(idValues))
 	c.put(keyMilli, milli)
 	c.put(keyMicro, s.Times[0]%milliMicros)
 	c.milli = milli
+	return idValues + n
+}
+
+// putEventID adds the values of an event ID with which s begins, and returns their number. It leaves one sample at least.
+func (c *records) putEventID(s Samples) (n int) {
+	for n < min(eventIDValuesMax, s.Len()-1) && metric.IsEventIDPart(s.Values[n]) && s.Times[n+1] == s.Times[0] {
+		c.put(keyEventID+key(n), bitsOf(s.Values[n]))
+		n++
+	}
 	return n
 }
 
@@ -213,16 +230,21 @@ func (c *records) decode(s *Samples, data []byte, windows rawdata.Windows) error
 	last := int64(0)
 	for left > 0 && !c.exhausted {
 		var at int64
-		at, values = c.appendRecord(values)
+		parts := c.take(keyParts)
+		idValues := min(max(parts/hasEventID, 0), eventIDValuesMax)
+		for i := range key(idValues) {
+			values = append(values, floatOf(c.take(keyEventID+i)))
+		}
+		at, values = c.appendRecord(values, parts%hasEventID)
 		n := len(values) - len(times)
 		if left == h.Count && at != h.First {
 			r.fail()
 		}
 		left -= n
-		last = at + int64(n) - 1
+		last = at + int64(n) - idValues - 1
 		if windows.Overlap(at, last) {
 			for i := range int64(n) {
-				times = append(times, at+i)
+				times = append(times, at+max(0, i-idValues))
 			}
 		}
 		values = values[:len(times)]
@@ -235,10 +257,9 @@ func (c *records) decode(s *Samples, data []byte, windows rawdata.Windows) error
 }
 
 // appendRecord is the inverse of putRecord. It also returns the time of the first value.
-func (c *records) appendRecord(values []float64) (at int64, _ []float64) {
+func (c *records) appendRecord(values []float64, parts int64) (at int64, _ []float64) {
 	var interval int64
 	var number float64
-	parts := c.take(keyParts)
 	milli := c.take(keyMilli)
 	if parts&hasNumber != 0 {
 		number = floatOf(c.take(keyNumber))

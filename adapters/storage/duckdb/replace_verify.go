@@ -45,13 +45,17 @@ func (s *Store) readReplaced(ctx context.Context, r *replica, columns outbound.C
 	metrics := map[catalog.MetricID]bool{}
 	replaced := shardfile.Span{From: math.MaxInt64, To: math.MinInt64}
 	for i, at := range columns.Timestamps {
-		if at < in.From || at > in.To {
+		if columns.Merge == 0 && (at < in.From || at > in.To) { // A merge also reads between its samples.
 			continue
 		}
 		if of, may := r.table.MayReplace(columns, i); may {
 			metrics[of] = true
 			replaced = replaced.With(shardfile.Span{From: at, To: at})
 		}
+	}
+	replaced = shardfile.Span{From: max(replaced.From, in.From), To: min(replaced.To, in.To)}
+	if replaced.From > replaced.To {
+		return nil
 	}
 	source := s.source(r, replaced, r.table.Durable())
 	if len(source.Runs) == 0 {

@@ -74,7 +74,7 @@ func (t *Table) appendLocked(ids []catalog.SeriesID, columns outbound.Columns) {
 			t.scratch.newest[key] = Point{At: times[len(times)-1], Value: values[len(values)-1]}
 			c.single = true
 		default:
-			t.replaceLocked(ids, key, times, values, columns.KeepTies)
+			t.replaceLocked(ids, key, times, values, &columns)
 		}
 		at = end
 	}
@@ -121,18 +121,24 @@ func (t *Table) isPlainLocked(ids []catalog.SeriesID, key uint32, times []int64)
 // replaceLocked appends a run of replacing samples one by one. A sample later than all of its series replaces nothing.
 // One that equals the newest is skipped if that is the only one of its time. The others are marked, and resolved when
 // they are read.
-func (t *Table) replaceLocked(ids []catalog.SeriesID, key uint32, times []int64, values []float64, keepTies bool) {
+func (t *Table) replaceLocked(
+	ids []catalog.SeriesID, key uint32, times []int64, values []float64, of *outbound.Columns,
+) {
+	effect := Replaces
+	if of.ReplaceEvents {
+		effect = ReplacesAll
+	}
 	g := t.mu.active
 	newest := &t.scratch.newest[key]
 	for i := range times {
 		p := Point{At: times[i], Value: values[i]}
 		c := t.columnLocked(ids, key)
-		replaces := !keepTies || i == 0 || times[i-1] != p.At
-		if replaces && c.single && p.Equal(c.newest) {
+		replaces := !of.KeepTies || i == 0 || times[i-1] != p.At
+		if replaces && effect == Replaces && c.single && p.Equal(c.newest) {
 			continue
 		}
 		if replaces && p.At <= newest.At {
-			g.bytes += c.mark(Replaces)
+			g.bytes += c.mark(effect)
 		}
 		g.bytes += c.append(p)
 		if p.At >= c.newest.At {

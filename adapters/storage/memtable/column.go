@@ -45,7 +45,7 @@ type column struct {
 	series  catalog.SeriesID
 	ordered bool // timestamps never decrease
 	marked  bool // there are marks, see mark
-	single  bool // no other sample of the series has the time of newest, here or before
+	single  bool // no other sample without an event ID has the time of newest, here or before
 }
 
 // markAt is a time that no sample has. A point with it is a mark: its value is the Effect of the next sample. So series

@@ -3,6 +3,8 @@ package memtable
 import (
 	"cmp"
 	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Effect says how a sample affects earlier ones in the log with the same series and timestamp.
@@ -11,14 +13,29 @@ type Effect uint8
 const (
 	// Adds means that all of them count.
 	Adds Effect = iota
-	// Replaces means that the earlier ones do not count any more, see outbound.Columns.Replace.
+	// Replaces means that the earlier ones count only if they have an event ID, see outbound.Columns.Replace.
 	Replaces
+	// ReplacesAll means that none of them counts any more.
+	ReplacesAll
 )
+
+// appendKept appends those of the earlier samples that still count.
+func (e Effect) appendKept(to, earlier []Point) []Point {
+	followsID := false
+	for _, p := range earlier {
+		isID := metric.IsEventIDPart(p.Value)
+		if e == Adds || (e == Replaces && (isID || followsID)) {
+			to = append(to, p)
+		}
+		followsID = isID
+	}
+	return to
+}
 
 // Resolve removes the samples of one series that others replace. points are ascending by time, ties in log order.
 // effects are theirs, or nil if all are Adds. Both are changed in place and returned shortened.
 //
-// In the result only the first sample of a timestamp may be Replaces: it replaces samples that were stored before all
+// In the result only the first sample of a timestamp may have an effect, on the samples that were stored before all
 // of points. Ignore that if there are none. effects is nil if none is left. Resolving in parts gives the same result:
 // first the earlier samples, then these and the later ones by Overlay.
 func Resolve(points []Point, effects []Effect) ([]Point, []Effect) {
@@ -28,13 +45,16 @@ func Resolve(points []Point, effects []Effect) ([]Point, []Effect) {
 	kept, open := 0, false
 	for i := 0; i < len(points); {
 		first := kept // of this timestamp, among those kept
+		strongest := Adds
 		for at := points[i].At; i < len(points) && points[i].At == at; i++ {
-			if effects[i] == Replaces {
-				kept = first
+			if e := effects[i]; e != Adds {
+				kept = len(e.appendKept(points[:first], points[first:kept]))
+				strongest = max(strongest, e)
 			}
-			points[kept], effects[kept] = points[i], effects[i]
+			points[kept], effects[kept] = points[i], Adds
 			kept++
 		}
+		effects[first] = strongest
 		open = open || effects[first] != Adds
 	}
 	if !open {
@@ -67,10 +87,7 @@ func Overlay(scratch, stored, recent []Point, effects []Effect) []Point {
 		if effects != nil {
 			e, effects = effects[0], effects[n:]
 		}
-		if e == Replaces {
-			same = nil
-		}
-		all = append(append(all, same...), recent[:n]...)
+		all = append(e.appendKept(all, same), recent[:n]...)
 		recent = recent[n:]
 	}
 	return append(all, stored...)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -27,7 +28,7 @@ type Deltas struct {
 
 // Record implements inbound.Recorder.
 func (d Deltas) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-	if req.KeepTies && !req.Special {
+	if (req.KeepTies || req.Merge == merge.Replace) && !req.Special {
 		if err := d.checkCorrection(ctx, req.Observations); err != nil {
 			return inbound.RecordReply{}, err
 		}

@@ -212,19 +212,20 @@ func RecordOthers(
 	if len(rejected) == 0 {
 		return next.Record(ctx, req)
 	}
-	others, indexes := make([]metric.Observation, 0, len(req.Observations)), make([]int, 0, len(req.Observations))
-	for i, o := range req.Observations {
+	indexes := make([]int, 0, len(req.Observations))
+	for i := range req.Observations {
 		if len(rejected) > 0 && rejected[0] == i {
 			rejected = rejected[1:]
 			continue
 		}
-		others, indexes = append(others, o), append(indexes, i)
+		indexes = append(indexes, i)
 	}
-	if len(others) == 0 {
+	if len(indexes) == 0 {
 		return inbound.RecordReply{}, nil
 	}
 	noted := req.Rejections
-	req.Observations, req.Rejections = others, &inbound.Rejections{}
+	req = req.Only(indexes)
+	req.Rejections = &inbound.Rejections{}
 	reply, err := next.Record(ctx, req)
 	for _, i := range req.Rejections.Observations {
 		noted.Note(req.Rejections.First, indexes[i])

@@ -12,7 +12,7 @@ import (
 	"io"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -52,9 +52,13 @@ func (s *Service) RunStatement(
 
 // WriteSamples implements inbound.Statements, with the same errors as RunStatement.
 func (s *Service) WriteSamples(
-	ctx context.Context, found []rawdata.Series, format statement.Format, to io.Writer,
+	ctx context.Context, found statement.Samples, format statement.Format, to io.Writer,
 ) error {
-	everything, err := statement.New("FROM samples", format)
+	text := "FROM samples"
+	if found.IDs {
+		text = fmt.Sprintf("SELECT * EXCLUDE (%[1]s), %[1]s FROM samples", metric.EventIDColumn)
+	}
+	everything, err := statement.New(text, format)
 	if err != nil {
 		return err
 	}

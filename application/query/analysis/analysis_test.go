@@ -173,7 +173,7 @@ func TestWriteSamples(t *testing.T) {
 		}
 		return statement.ErrTooLarge
 	}))
-	if err := s.WriteSamples(t.Context(), found, statement.Parquet,
+	if err := s.WriteSamples(t.Context(), statement.Samples{Series: found}, statement.Parquet,
 		io.Discard); !errors.Is(err, statement.ErrTooLarge) {
 		t.Errorf("%v, want the engine's error", err)
 	}

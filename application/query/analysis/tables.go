@@ -150,11 +150,11 @@ func (t *tables) PromQL(ctx context.Context, query statement.PromQL, use outboun
 }
 
 // given is a table of samples that were read already, whatever its name. It can only be scanned.
-type given []rawdata.Series
+type given statement.Samples
 
 // TagKeys implements outbound.TableSource.
 func (g given) TagKeys(context.Context, metric.Metric) (keys []string, exists bool, err error) {
-	keys, err = statement.TagColumns(g)
+	keys, err = statement.Samples(g).TagColumns()
 	return keys, true, err
 }
 
@@ -163,8 +163,8 @@ func (g given) Scan(rawdata.Selector) outbound.SampleScan { return g }
 
 // Next implements outbound.SampleScan.
 func (g given) Next(_ context.Context, use func(*rawdata.Series) error) (more bool, err error) {
-	for i := range g {
-		if err := use(&g[i]); err != nil {
+	for i := range g.Series {
+		if err := use(&g.Series[i]); err != nil {
 			return false, err
 		}
 	}

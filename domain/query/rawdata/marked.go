@@ -59,3 +59,15 @@ func (m *Marked) add(r *Record) {
 		m.Records++
 	}
 }
+
+// HasEventIDs reports whether a sample of the series has one.
+func HasEventIDs(found []Series) bool {
+	for i := range found {
+		for _, c := range found[i].Columns {
+			if slices.ContainsFunc(c.values, metric.IsEventIDPart) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -36,7 +36,7 @@ func isMark(value float64) bool {
 }
 
 // Records iterates over the records of a series, millisecond by millisecond. It skips incomplete payloads, which a
-// replacement leaves behind. The zero Records has none.
+// replacement leaves behind, and event IDs. The zero Records has none.
 type Records struct {
 	Record // the current one; Next reuses the memory of its payload
 
@@ -79,6 +79,8 @@ func (r *Records) Next() bool {
 		switch at := p.at; {
 		case len(p.columns) == 0:
 			return false
+		case metric.IsEventIDPart(p.value):
+			p.advance()
 		case !isMark(p.value):
 			r.readNumber()
 			if p.at <= at+tailOffset && at > r.last && r.At%metric.Millisecond == 0 {
@@ -120,7 +122,7 @@ func (r *Records) nextMarked() bool {
 			continue
 		}
 		for isFurther && !r.IsHistogram() && !r.HasNumber && r.numbers.at == int64(r.At) {
-			if isMark(r.numbers.value) {
+			if isMark(r.numbers.value) || metric.IsEventIDPart(r.numbers.value) {
 				r.numbers.advance()
 			} else {
 				r.readNumber()

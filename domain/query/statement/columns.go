@@ -3,8 +3,10 @@ package statement
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
@@ -13,11 +15,20 @@ var ErrTooWide = fault.Newf(fault.Unprocessable, "too_many_columns",
 	"a metric has more than %d different tags, too many for a table with a column for each", TagsMax).
 	WithDetail("limit", TagsMax)
 
-// TagColumns returns the distinct tag keys of found, ascending, or ErrTooWide.
-func TagColumns(found []rawdata.Series) ([]string, error) {
+// Samples is a table of samples that were read.
+type Samples struct {
+	Series []rawdata.Series
+	IDs    bool // its last column is metric.EventIDColumn
+}
+
+// TagColumns returns the distinct tag keys of the series, ascending, or ErrTooWide.
+func (s Samples) TagColumns() ([]string, error) {
 	distinct := map[string]struct{}{}
-	for i := range found {
-		for _, tag := range found[i].Series.Tags().All() {
+	for i := range s.Series {
+		for _, tag := range s.Series[i].Series.Tags().All() {
+			if s.IDs && strings.EqualFold(tag.Key, metric.EventIDColumn) {
+				return nil, fault.Field("format", "has one column for the event IDs and the tag "+tag.Key, "ndjson")
+			}
 			distinct[tag.Key] = struct{}{}
 		}
 		if len(distinct) > TagsMax {

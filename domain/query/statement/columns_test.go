@@ -33,17 +33,21 @@ func TestTagColumns(t *testing.T) {
 		return rawdata.Series{Series: s}
 	}
 	found := []rawdata.Series{series("host", "zone"), series(), series("az", "host")}
-	if got, err := statement.TagColumns(found); !slices.Equal(got, []string{"az", "host", "zone"}) || err != nil {
+	if got, err := tagColumns(found); !slices.Equal(got, []string{"az", "host", "zone"}) || err != nil {
 		t.Errorf("%q, %v, want each key once, ascending", got, err)
 	}
 	found = nil
 	for i := range statement.TagsMax {
 		found = append(found, series(fmt.Sprintf("k%04d", i)))
 	}
-	if got, err := statement.TagColumns(found); len(got) != statement.TagsMax || err != nil {
+	if got, err := tagColumns(found); len(got) != statement.TagsMax || err != nil {
 		t.Errorf("%d columns, %v, want %d", len(got), err, statement.TagsMax)
 	}
-	if _, err := statement.TagColumns(append(found, series("more"))); !errors.Is(err, statement.ErrTooWide) {
+	if _, err := tagColumns(append(found, series("more"))); !errors.Is(err, statement.ErrTooWide) {
 		t.Errorf("%v, want %v", err, statement.ErrTooWide)
 	}
+}
+
+func tagColumns(found []rawdata.Series) ([]string, error) {
+	return statement.Samples{Series: found}.TagColumns()
 }

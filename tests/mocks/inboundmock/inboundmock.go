@@ -2135,7 +2135,7 @@ func (c *MockStatementsRunStatementCall) DoAndReturn(f func(context.Context, inb
 }
 
 // WriteSamples mocks base method.
-func (m *MockStatements) WriteSamples(ctx context.Context, found []rawdata.Series, format statement.Format, to io.Writer) error {
+func (m *MockStatements) WriteSamples(ctx context.Context, found statement.Samples, format statement.Format, to io.Writer) error {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "WriteSamples", ctx, found, format, to)
 	ret0, _ := ret[0].(error)
@@ -2161,13 +2161,13 @@ func (c *MockStatementsWriteSamplesCall) Return(arg0 error) *MockStatementsWrite
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockStatementsWriteSamplesCall) Do(f func(context.Context, []rawdata.Series, statement.Format, io.Writer) error) *MockStatementsWriteSamplesCall {
+func (c *MockStatementsWriteSamplesCall) Do(f func(context.Context, statement.Samples, statement.Format, io.Writer) error) *MockStatementsWriteSamplesCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockStatementsWriteSamplesCall) DoAndReturn(f func(context.Context, []rawdata.Series, statement.Format, io.Writer) error) *MockStatementsWriteSamplesCall {
+func (c *MockStatementsWriteSamplesCall) DoAndReturn(f func(context.Context, statement.Samples, statement.Format, io.Writer) error) *MockStatementsWriteSamplesCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

@@ -209,7 +209,8 @@ func (e *eraser) erase(removals ...removal) error {
 			return !overlaps(x.spans, Span{From: r.From, To: r.To}) || slices.ContainsFunc(x.spans, r.isWithin)
 		})
 		from := e.source(ends, x.where.text, x.where.args...)
-		if err := e.removeFrom(from, func([]Chunk) ([]Span, error) { return x.spans, nil }); err != nil {
+		choose := func([]Chunk) (choice, error) { return choice{spans: x.spans}, nil }
+		if err := e.removeFrom(from, choose); err != nil {
 			return err
 		}
 	}

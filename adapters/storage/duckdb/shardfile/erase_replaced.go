@@ -35,6 +35,7 @@ func (e *eraser) spans() []Span {
 type replacing struct {
 	series  Place
 	point   memtable.Point
+	effect  memtable.Effect
 	ordinal int
 }
 
@@ -54,7 +55,8 @@ func (r *replacer) series(id catalog.SeriesID, points []memtable.Point, effects 
 		if !overlaps(r.stored, Span{From: points[i].At, To: points[i].At}) {
 			continue
 		}
-		r.batch = append(r.batch, replacing{series: PlaceOf(metric, id), point: points[i], ordinal: ordinal})
+		r.batch = append(r.batch,
+			replacing{series: PlaceOf(metric, id), point: points[i], effect: effect, ordinal: ordinal})
 		if len(r.batch) == replacingMax {
 			if err := r.flush(); err != nil {
 				return err
@@ -89,7 +91,7 @@ func (r *replacer) flush() error {
 
 // replaced returns the times at which the batch replaces samples in a series' chunks, and records the replacements that
 // change nothing.
-func (r *replacer) replaced(chunks []Chunk) (removed []Span, err error) {
+func (r *replacer) replaced(chunks []Chunk) (removed choice, err error) {
 	from := func(series Place) int {
 		return sort.Search(len(r.batch), func(i int) bool { return r.batch[i].series >= series })
 	}
@@ -113,8 +115,13 @@ func (r *replacer) replaced(chunks []Chunk) (removed []Span, err error) {
 		return nil
 	})
 	for _, b := range found {
-		if !r.unchanged[b.ordinal] {
-			removed = append(removed, Span{From: b.point.At, To: b.point.At})
+		if r.unchanged[b.ordinal] {
+			continue
+		}
+		instant := Span{From: b.point.At, To: b.point.At}
+		removed.spans = append(removed.spans, instant)
+		if b.effect == memtable.Replaces {
+			removed.sparing = append(removed.sparing, instant)
 		}
 	}
 	return removed, err

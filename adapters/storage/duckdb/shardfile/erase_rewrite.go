@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Individual samples are removed by rewriting the rest of their series and run, including the rollups. This preserves
@@ -17,12 +18,18 @@ import (
 type remainder struct {
 	run     *Run
 	chunks  []Chunk
-	removed []Span // ascending and disjoint
+	removed choice
 }
 
-// removeFrom removes samples from a source. choose receives the chunks of a series and returns the spans to remove,
-// sorted and disjoint. It does not read the windows between those of the source, which may have bad blocks.
-func (e *eraser) removeFrom(from Source, choose func([]Chunk) ([]Span, error)) error {
+// choice has the times at which a series loses samples. Both lists are ascending and disjoint.
+type choice struct {
+	spans   []Span
+	sparing []Span // those of spans in which the samples with event IDs stay
+}
+
+// removeFrom removes samples from a source. choose receives the chunks of a series and returns what to remove.
+// It does not read the windows between those of the source, which may have bad blocks.
+func (e *eraser) removeFrom(from Source, choose func([]Chunk) (choice, error)) error {
 	runs, windows := from.Runs, make([]Span, len(from.Runs))
 	for i, r := range runs {
 		windows[i] = r.span()
@@ -37,7 +44,7 @@ func (e *eraser) removeFrom(from Source, choose func([]Chunk) ([]Span, error)) e
 	return nil
 }
 
-func (e *eraser) removeFromAdjacent(from Source, choose func([]Chunk) ([]Span, error)) error {
+func (e *eraser) removeFromAdjacent(from Source, choose func([]Chunk) (choice, error)) error {
 	parts, _, err := from.Parts(e.ctx)
 	for i := 0; i < len(parts) && err == nil; i++ {
 		var left []remainder
@@ -52,7 +59,7 @@ func (e *eraser) removeFromAdjacent(from Source, choose func([]Chunk) ([]Span, e
 }
 
 // remainders returns those series and runs of a part that may lose samples.
-func (e *eraser) remainders(part Source, choose func([]Chunk) ([]Span, error)) (left []remainder, err error) {
+func (e *eraser) remainders(part Source, choose func([]Chunk) (choice, error)) (left []remainder, err error) {
 	series, err := part.Series(e.ctx)
 	if err != nil {
 		return nil, err
@@ -64,7 +71,7 @@ func (e *eraser) remainders(part Source, choose func([]Chunk) ([]Span, error)) (
 		}
 		slices.SortFunc(all, func(a, b Chunk) int { return cmp.Or(cmp.Compare(a.Since, b.Since), compareLog(&a, &b)) })
 		for _, chunks := range groupAdjacent(all, (*Chunk).run) {
-			if slices.ContainsFunc(chunks, func(p Chunk) bool { return overlaps(removed, p.Span) }) {
+			if slices.ContainsFunc(chunks, func(p Chunk) bool { return overlaps(removed.spans, p.Span) }) {
 				left = append(left, remainder{run: e.runs[chunks[0].run()], chunks: chunks, removed: removed})
 			}
 		}
@@ -121,12 +128,15 @@ func (e *eraser) rewrite(left []remainder) (err error) {
 		if err := w.begin(*l.run); err != nil {
 			return err
 		}
+		followsID := false
 		err := sorter.Each(l.chunks, func(s chunk.Samples) error {
 			kept.Reset()
 			for i, at := range s.Times {
-				if !overlaps(l.removed, Span{From: at, To: at}) {
+				instant, isID := Span{From: at, To: at}, metric.IsEventIDPart(s.Values[i])
+				if !overlaps(l.removed.spans, instant) || ((isID || followsID) && overlaps(l.removed.sparing, instant)) {
 					kept.Add(at, s.Values[i])
 				}
+				followsID = isID
 			}
 			return errors.Join(e.countRemoved(l.run.key(), int64(s.Len()-kept.Len())), w.add(l.chunks[0].Of, kept))
 		})

@@ -1,0 +1,91 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// merge compares columns with the shard's samples, and stores what changes: all of that, or nothing.
+func (m *machine) merge(ctx context.Context, columns outbound.Columns) (command.Outcome, error) {
+	earliest := metric.Timestamp(slices.Min(columns.Timestamps)).MillisecondStart()
+	newest, err := m.writer.NewestSince(ctx, m.id, columns, earliest)
+	if err != nil {
+		return command.Outcome{}, fmt.Errorf("find the series of a merge: %w", err)
+	}
+	stored := merge.Stored{Series: make([]merge.Extent, len(columns.Keys)), Read: m.slotRead(ctx)}
+	for _, s := range newest {
+		stored.Series[s.Key] = merge.Extent{Series: s.Series, Newest: s.At}
+	}
+	plan, err := merge.Decide(columns.Merge, rowsOf(columns), stored)
+	if err != nil {
+		return command.Outcome{}, fmt.Errorf("read the samples of a merge: %w", err)
+	}
+	for _, r := range plan.Emptied {
+		if boundary, _ := m.reader.Boundary(m.id); r.At < boundary.Closed {
+			return command.Outcome{Verdict: command.Archived}, nil
+		}
+	}
+	changes, keys := changesOf(columns, plan)
+	outcome, err := m.append(ctx, changes)
+	if err != nil || outcome.Verdict != command.Applied {
+		for i, key := range outcome.Missing {
+			outcome.Missing[i] = keys[key]
+		}
+		return outcome, err
+	}
+	for _, r := range plan.Emptied {
+		series := stored.Series[r.Series].Series
+		d := outbound.Deletion{Metric: series.Name(), Keys: []string{series.Key()}}
+		if _, err := m.deleteSpan(ctx, d, timeSpan{r.At, r.At}); err != nil {
+			return command.Outcome{}, fmt.Errorf("delete an event: %w", err)
+		}
+	}
+	return command.Outcome{Verdict: command.Merged, Fates: plan.Fates, Samples: uint64(plan.Overwritten)}, nil
+}
+
+func rowsOf(c outbound.Columns) []merge.Row {
+	rows := make([]merge.Row, len(c.Values))
+	for i := range rows {
+		rows[i] = merge.Row{Series: c.Series[i], At: metric.Timestamp(c.Timestamps[i]), Value: c.Values[i]}
+	}
+	for i, identity := range c.Identities {
+		rows[i].Identity = identity
+	}
+	return rows
+}
+
+// changesOf returns what a plan appends, and for each of its series the index in the keys of the write. It omits the
+// keys of unchanged series, since a replay must not revive ended ones. Numbers stay, for storage to check them.
+func changesOf(write outbound.Columns, plan merge.Plan) (c outbound.Columns, keys []uint32) {
+	c = outbound.Columns{
+		Limits: write.Limits, Replace: plan.Rewrites, KeepTies: plan.Rewrites, ReplaceEvents: plan.Rewrites,
+	}
+	c.Resize(len(plan.Write))
+	c.Resize(0)
+	rows := plan.Write
+	for key, text := range write.Keys {
+		before := len(c.Values)
+		for ; len(rows) > 0 && int(rows[0].Series) == key; rows = rows[1:] {
+			c.Values = append(metric.AppendEventID(c.Values, rows[0].ID), rows[0].Value)
+			for len(c.Timestamps) < len(c.Values) {
+				c.Series = append(c.Series, uint32(len(keys)))
+				c.Timestamps = append(c.Timestamps, int64(rows[0].At))
+			}
+		}
+		if len(c.Values) == before && text != "" {
+			continue
+		}
+		keys = append(keys, uint32(key))
+		c.Keys = append(c.Keys, text)
+		if write.Numbers != nil {
+			c.Numbers = append(c.Numbers, write.Numbers[key])
+		}
+	}
+	return c, keys
+}

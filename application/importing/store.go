@@ -1,0 +1,121 @@
+package importing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// store writes the batch. Rows that would change a closed day are written by themselves: the recorder says why it
+// rejects them, or finds that the day has been reopened.
+func (b *batch) store(ctx context.Context) error {
+	closed := b.Archive.Archive().Boundary().Closed
+	writes := inbound.PermissionOf(ctx).Writes
+	isClosed := func(i int) bool {
+		o := b.req.Observations[i]
+		return o.At(metric.TimestampMax).Timestamp() < closed && writes.Has(o.Series()) &&
+			(b.hasID(i) || (b.isCompared(i) && b.req.MayRead && b.req.Rejections != nil))
+	}
+	archived := b.rows(isClosed)
+	found, err := b.compare(ctx, archived)
+	if err != nil {
+		return err
+	}
+	b.note(archived, merge.Result{Fates: found.Fates})
+	missing := b.withFate(merge.Added, merge.Replaced)
+	if err := b.write(ctx, b.req.RecordRequest, b.withFate(merge.Unknown)); err != nil {
+		return err
+	}
+	apart := b.req.RecordRequest
+	apart.Idempotency, apart.Rejections = nil, &inbound.Rejections{}
+	if err := b.write(ctx, apart, missing); err != nil {
+		return err
+	}
+	return b.findConflicts(ctx)
+}
+
+// write has the shards merge rows. If they cannot yet, it compares first, and writes the difference once.
+func (b *batch) write(ctx context.Context, req inbound.RecordRequest, rows []int) error {
+	if b.Features.Enabled(cluster.MergeWrites) {
+		b.setFate(rows, merge.Unknown)
+		return b.record(ctx, req, rows)
+	}
+	appending := req
+	appending.Merge, appending.Identities = 0, nil
+	replacing := appending
+	replacing.Replace, replacing.KeepTies = true, true
+	switch {
+	case req.Merge == merge.Append:
+		return b.record(ctx, appending, rows)
+	case req.Merge == merge.Replace && req.Rejections == nil: // A correction must not depend on an earlier read.
+		return b.record(ctx, replacing, rows)
+	}
+	writes := inbound.PermissionOf(ctx).Writes
+	allowed := slices.DeleteFunc(slices.Clone(rows), func(i int) bool { return !writes.Has(b.req.Observations[i].Series()) })
+	found, err := b.compare(ctx, allowed)
+	if err != nil {
+		return err
+	}
+	b.note(allowed, found)
+	var added, replaced []int
+	for _, i := range rows {
+		switch fate := b.reply.Fates[i]; {
+		case fate == merge.Present || fate == merge.Conflict:
+		case fate == merge.Replaced || req.Merge == merge.Replace:
+			replaced = append(replaced, i)
+		default:
+			added = append(added, i)
+		}
+	}
+	if err := b.record(ctx, appending, added); err != nil {
+		return err
+	}
+	return b.record(ctx, replacing, replaced)
+}
+
+// record writes rows, and notes the fates that the shards report. It repeats those that a series limit has rejected as
+// long as others are stored, since the series of these may end and make room.
+func (b *batch) record(ctx context.Context, all inbound.RecordRequest, rows []int) error {
+	for len(rows) > 0 {
+		var rejections inbound.Rejections
+		req := all.Only(rows)
+		if req.Rejections != nil {
+			req.Rejections = &rejections
+		}
+		reply, err := b.Recorder.Record(ctx, req)
+		if err != nil {
+			return err
+		}
+		slices.Sort(rejections.Observations)
+		var rejected []int
+		stored := make([]int, 0, len(rows))
+		for i, row := range rows {
+			if _, is := slices.BinarySearch(rejections.Observations, i); is {
+				rejected = append(rejected, row)
+			} else {
+				stored = append(stored, row)
+			}
+		}
+		b.reply.Received = cmp.Or(b.reply.Received, reply.Received)
+		if reply.Merged != nil {
+			b.note(stored, *reply.Merged)
+			if slices.Contains(reply.Merged.Fates, merge.Rejected) {
+				b.reply.Rejection = command.SeriesLimit.Fault()
+			}
+		}
+		if len(stored) == 0 || !errors.Is(rejections.First, command.SeriesLimit.Fault()) {
+			b.setFate(rejected, merge.Rejected)
+			b.reply.Rejection = cmp.Or(b.reply.Rejection, rejections.First)
+			return nil
+		}
+		rows = rejected
+	}
+	return nil
+}

@@ -1,0 +1,172 @@
+// Package merge compares the rows of a write with stored samples, and decides what changes. Shards use it for merge
+// writes; gateways use it where they can only read. application/importing/DESIGN.md gives the reasons.
+package merge
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+// Mode is the rule for the rows without an event ID, which never affect a sample that has one. A row with an ID is added
+// unless its series has that ID at its timestamp. The numbers are part of the format of commands.
+type Mode uint8
+
+// The modes. The zero Mode is no merge.
+const (
+	// Append adds all rows.
+	Append Mode = 1
+	// Union adds the k-th copy of a series, timestamp and value unless k copies are stored.
+	Union Mode = 2
+	// Restore is Union, except that the rows of a timestamp conflict if each side has a value that the other lacks.
+	Restore Mode = 3
+	// Replace makes the rows the only samples of their timestamp. A row with an ID replaces that event.
+	Replace Mode = 4
+	// Remove deletes the events with the rows' IDs, whatever their values.
+	Remove Mode = 5
+)
+
+// Identity tells a row from the others of its series and timestamp.
+type Identity struct {
+	ID metric.EventID
+	// Copy is k for the k-th copy of a value in an input that spans several writes. With 0 the row follows the previous
+	// copy in its write. A row adds one sample at most, so the copies of a value must be written in order.
+	Copy uint32
+}
+
+// Row is a sample, or one of the values in which a payload is stored.
+type Row struct {
+	Identity
+
+	Series uint32 // index in Stored.Series
+	At     metric.Timestamp
+	Value  float64
+}
+
+// Fate is what became of a row. The numbers are part of the format of outcomes.
+type Fate uint8
+
+// The fates.
+const (
+	// Unknown means that the shard has merged the row, but its response was lost.
+	Unknown Fate = 0
+	// Added means that the row is a further sample.
+	Added Fate = 1
+	// Present means that nothing had to change.
+	Present Fate = 2
+	// Replaced means that the row has replaced or removed samples.
+	Replaced Fate = 3
+	// Conflict means that the row is not stored, because another value is.
+	Conflict Fate = 4
+	// Rejected means that the row never reached the comparison.
+	Rejected Fate = 5
+)
+
+// Result is what a merge reports.
+type Result struct {
+	Fates       []Fate // one for each row
+	Overwritten int    // stored samples that were replaced or removed
+}
+
+// Plan is the decision about a write.
+type Plan struct {
+	Result
+
+	// Write has the rows to store, by series and time. With Rewrites they replace all values of their timestamps.
+	Write    []Row
+	Rewrites bool
+	// Emptied has a row for each timestamp that loses all values.
+	Emptied []Row
+}
+
+// Stored is the samples with which rows are compared.
+type Stored struct {
+	Series []Extent // by Row.Series
+	// Read is that of rawdata.SlotReader.
+	Read func(rawdata.Query) (_ rawdata.Result, release func(), _ error)
+}
+
+// Extent is a series that has no values after Newest. The zero Extent has none at all.
+type Extent struct {
+	Series metric.Series
+	Newest metric.Timestamp
+}
+
+// Decide returns the plan for rows. It depends only on them and on the stored samples.
+func Decide(mode Mode, rows []Row, stored Stored) (Plan, error) {
+	p := planner{mode: mode}
+	p.Fates = make([]Fate, len(rows))
+	p.Write = make([]Row, 0, len(rows))
+	rest := make([]input, len(rows))
+	for i := range rows {
+		rest[i] = input{&rows[i], &p.Fates[i]}
+	}
+	sortStable(rest, func(a, b input) int { return compareRows(*a.Row, *b.Row) })
+	var slots []rawdata.Slot
+	waiting := map[rawdata.Slot][]input{}
+	for len(rest) > 0 {
+		key, start := rest[0].Series, rest[0].At.MillisecondStart()
+		want := takeWhile(&rest, func(r input) bool { return r.Series == key && r.At < start+metric.Millisecond })
+		if e := stored.Series[key]; !e.Series.IsZero() && e.Newest >= start {
+			slot := rawdata.SlotOf(e.Series, start)
+			slots = append(slots, slot)
+			waiting[slot] = want
+		} else {
+			p.millisecond(want, nil)
+		}
+	}
+	var have []Row
+	err := rawdata.SlotReader{Read: stored.Read, Visit: func(s rawdata.Slot, columns []rawdata.Column) {
+		want := waiting[s]
+		have = AppendRows(have[:0], want[0].Series, columns...)
+		p.millisecond(want, have)
+		delete(waiting, s)
+	}}.ReadAll(slots)
+	if err != nil {
+		return Plan{}, err
+	}
+	for _, want := range waiting {
+		p.millisecond(want, nil)
+	}
+	sortStable(p.Write, compareRows)
+	return p.Plan, nil
+}
+
+// AppendRows appends stored values as rows of a series.
+func AppendRows(rows []Row, series uint32, columns ...rawdata.Column) []Row {
+	var ids metric.EventIDReader
+	for _, c := range columns {
+		for i, value := range c.Values() {
+			if id, ok := ids.Read(value); ok {
+				rows = append(rows, Row{Identity{ID: id}, series, metric.Timestamp(c.At(i)), value})
+			}
+		}
+	}
+	return rows
+}
+
+func compareRows(a, b Row) int {
+	if a.Series != b.Series {
+		return cmp.Compare(a.Series, b.Series)
+	}
+	return cmp.Compare(a.At, b.At)
+}
+
+// sortStable is slices.SortStableFunc for lists that are mostly sorted already.
+func sortStable[T any](list []T, compare func(a, b T) int) {
+	if !slices.IsSortedFunc(list, compare) {
+		slices.SortStableFunc(list, compare)
+	}
+}
+
+// takeWhile cuts off and returns the first elements for which holds is true.
+func takeWhile[T any](list *[]T, holds func(T) bool) (taken []T) {
+	n := 0
+	for n < len(*list) && holds((*list)[n]) {
+		n++
+	}
+	taken, *list = (*list)[:n:n], (*list)[n:]
+	return taken
+}
