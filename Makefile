@@ -2,7 +2,8 @@
 GO ?= go
 # The version that the program reports.
 VERSION ?= $(shell git describe --tags --always --dirty)
-STAMP = -X github.com/raftmetrics/raftmetrics/bootstrap.tagged=$(VERSION)
+MODULE = github.com/raftmetrics/raftmetrics
+STAMP = -X $(MODULE)/bootstrap.tagged=$(VERSION)
 SBOM = $(GO) run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 NFPM = $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 GOLANGCI = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
@@ -30,14 +31,16 @@ image: ## build the container image raftmetrics
 ARCH ?= $(shell $(GO) env GOHOSTARCH)
 TRIPLE = $(if $(filter arm64,$(ARCH)),aarch64,x86_64)-linux-gnu
 CROSS = $(if $(filter-out $(shell $(GO) env GOHOSTARCH),$(ARCH)),CGO_ENABLED=1 GOARCH=$(ARCH) CC=$(TRIPLE)-gcc CXX=$(TRIPLE)-g++)
-# Debian's versions begin with a digit and rise: without a release, that is the commit's date.
-PACKAGE_VERSION = $(if $(filter v%,$(VERSION)),$(VERSION:v%=%),0~$(shell git log -1 --format=%cd --date=format:%Y%m%d%H%M%S).$(VERSION))
+# Debian's versions begin with a digit and rise: without a release, that is the commit's date. 1.0~rc1 comes before 1.0.
+RELEASE_VERSION = $(subst -alpha,~alpha,$(subst -beta,~beta,$(subst -rc,~rc,$(VERSION:v%=%))))
+PACKAGE_VERSION = $(if $(filter v%,$(VERSION)),$(RELEASE_VERSION),0~$(shell git log -1 --format=%cd --date=format:%Y%m%d%H%M%S).$(VERSION))
 # PACKAGE_CACHE names a separate build cache for the package. The image is compiled with the same flags, so make
 # test-docker starts from a copy of it.
 PACKAGE_GO = $(if $(PACKAGE_CACHE),GOCACHE='$(PACKAGE_CACHE)') $(GO)
 .PHONY: package
 package: ## build bin/raftmetrics_VERSION_ARCH.deb, with a service for systemd
-	@rm -f bin/raftmetrics_*.deb
+	@rm -rf bin/raftmetrics_*.deb bin/package/manual
+	deploy/manual.sh bin/package/manual
 	$(CROSS) $(PACKAGE_GO) build -trimpath -buildmode=pie -ldflags '-s -w $(STAMP)' -o bin/package/raftmetrics .
 	$(CROSS) GO=$(GO) deploy/notices.sh >bin/package/THIRD_PARTY_NOTICES
 	PACKAGE_VERSION='$(PACKAGE_VERSION)' PACKAGE_ARCH=$(ARCH) \
@@ -52,30 +55,64 @@ release: ## make archives, packages, checksums and the image of this commit's ta
 run: build ## build and start a single node on :8080 with its data in ./data; PORT=8081 make run takes another port
 	@exec ./bin/raftmetrics
 
-# Many packages wait more than they compute, so four run at once, the slowest first. make lint vets the code.
-# The suites that are left out run in make test-long and make test-faults.
-QUICK = $(shell $(GO) list ./... | grep -vE '/tests/(console|differential|discovery|e2e|faults|hostile|hostile/links|postgres)$$')
+# Many test programs contain DuckDB, which mold links faster. make lint vets the code.
+TEST = $(GO) test -vet=off $(if $(shell command -v mold),-ldflags=-extldflags=-fuse-ld=mold)
+# Many packages wait more than they compute, so several run at once, the slowest first.
+PACKAGES = ./tests/cluster ./adapters/storage/duckdb ./bootstrap ./tests/releases \
+	$(patsubst $(MODULE)%,.%,$(shell $(GO) list ./...))
+SHORT = $(TEST) -short -p 4 -parallel 4 -timeout 30m
+OWN_TARGET = ./tests/differential ./tests/discovery ./tests/faults
+
 .PHONY: test
 test: ## run the quick tests, including one for each guarantee
-	@$(GO) test -short -vet=off -p 4 -parallel 4 -timeout 30m ./tests/cluster ./adapters/storage/duckdb ./bootstrap \
-		./tests/releases $(QUICK)
+	@$(SHORT) $(filter-out $(OWN_TARGET) ./tests/console ./tests/e2e ./tests/hostile% ./tests/postgres,$(PACKAGES))
 
-# The packages that make test leaves out, or whose tests do less with -short.
-LONG = ./tests/e2e ./tests/console ./adapters/storage/duckdb ./tests/hostile ./tests/hostile/links ./tests/promql ./tests/discovery ./tests/postgres ./adapters/parquet ./adapters/promconfig/plugins ./adapters/storage/memory ./tests/wire ./bootstrap ./tests/cluster
 .PHONY: test-long
-test-long: ## run everything that make test skips or shortens, except containers and upgrades
-	$(GO) test -vet=off -p 3 -parallel 3 -timeout 30m $(filter-out ./tests/cluster,$(LONG))
-	$(GO) test -vet=off -parallel 4 -timeout 30m ./tests/cluster # alone, because it checks latency bounds
+test-long: cover test-suites test-cluster test-slow test-discovery ## run the tests that -short skips or shortens
 
-.PHONY: test-model
+# The packages whose tests do less with -short. .ci/run runs SUITES in full and SLOW with -short, and .ci/long runs SLOW
+# in full.
+SUITES = ./tests/e2e ./tests/postgres ./bootstrap ./tests/hostile/links ./tests/wire ./adapters/promconfig/plugins ./adapters/storage/memory ./tests/arch
+SLOW = ./adapters/storage/duckdb ./tests/console ./tests/promql ./tests/hostile ./adapters/parquet
+.PHONY: test-short test-suites test-cluster test-slow
+test-short: # what no other step of .ci/run covers
+	@$(SHORT) $(filter-out $(OWN_TARGET) $(SUITES) ./tests/cluster ./tests/model ./domain/% ./application/%,$(PACKAGES))
+	$(TEST) -tags clockoffset ./adapters/system -run Offset
+test-suites:
+	$(TEST) -p 3 -parallel 3 -timeout 30m $(SUITES)
+test-cluster: # alone, because it checks latency bounds
+	$(TEST) -parallel 4 -timeout 30m ./tests/cluster
+test-slow:
+	$(TEST) -p 3 -parallel 3 -timeout 45m $(SLOW)
+
+.PHONY: test-discovery
+test-discovery: bin/prometheus
+	$(TEST) -count=1 -timeout 30m ./tests/discovery -prometheus $(CURDIR)/bin/prometheus
+
+.PHONY: test-large
+test-large: ## run the tests that need a size or -long, at modest sizes
+	$(TEST) -count=1 -timeout 30m -v ./adapters/storage/duckdb -run '^Test(Churn|ReplacedSeries)$$' -churn 100000
+	$(TEST) -count=1 -parallel 3 -timeout 30m -v ./tests/cluster -shard-mb 100 -outage-mb 40 -archive-size-pods 100 \
+		-run '^Test(LargeShardMoves|BytesAfterAnOutage|ArchiveBoundsLocalSize)$$'
+	$(TEST) -count=1 -parallel 3 -timeout 30m -v ./tests/cluster -long \
+		-run '^Test(BytesToGateway|NodeWithoutWebhook|WorkThatNoNodeCanDo)$$'
+
+bin/released: tests/cluster/release tests/build-release.sh
+	tests/build-release.sh $$(cat $<) $@
+
+MODEL = $(TEST) -count=1 -timeout 30m -v ./tests/model -seed 16
+.PHONY: test-model test-model-size test-model-upgrade
 test-model: ## compare real nodes with a model under random operations and faults: three minutes of fixed seeds
-	$(GO) test -count=1 -vet=off -timeout 30m -v ./tests/model -seed 16 -clusters 3 -duration 150s \
-		-with scrape -size -script 'testdata/*.txt'
+	$(MODEL) -clusters 3 -duration 150s -with scrape -script 'testdata/*.txt'
+test-model-size:
+	$(MODEL) -size -skip '^TestModel$$'
+test-model-upgrade: bin/released
+	$(MODEL) -run '^TestModel$$' -clusters 2 -duration 90s -with upgrade -release $(CURDIR)/bin/released
 
-bin/prometheus: go.mod
+bin/prometheus: go.mod tests/build-prometheus.sh
 	tests/build-prometheus.sh $@
 
-DIFFERENTIAL = $(GO) test -count=1 -vet=off -v ./tests/differential -reference $(CURDIR)/bin/prometheus
+DIFFERENTIAL = $(TEST) -count=1 -v ./tests/differential -reference $(CURDIR)/bin/prometheus
 .PHONY: test-prometheus
 test-prometheus: bin/prometheus ## compare real nodes with Prometheus under random edits: two minutes of fixed seeds
 	$(DIFFERENTIAL) -timeout 30m -seed 1 -lanes 3 -steps 6 -duration 100s
@@ -84,18 +121,18 @@ test-prometheus: bin/prometheus ## compare real nodes with Prometheus under rand
 soak: ## run both with fresh seeds for an hour; SOAK='-duration 8h -clusters 4' and SOAK_PROMETHEUS pass flags
 	$(MAKE) --keep-going --jobs 2 soak-model soak-prometheus
 soak-model:
-	$(GO) test -count=1 -vet=off -timeout 0 -v ./tests/model -duration 1h -clusters 2 -steps 1000 -continue \
+	$(TEST) -count=1 -timeout 0 -v ./tests/model -duration 1h -clusters 2 -steps 1000 -continue \
 		-logs $(CURDIR)/bin/soak $(SOAK)
 soak-prometheus: bin/prometheus
 	$(DIFFERENTIAL) -timeout 0 -duration 1h -lanes 2 -continue $(SOAK_PROMETHEUS)
 
 .PHONY: test-faults
 test-faults: ## inject I/O errors, power cuts and flipped bits into real nodes: a fixed sample of the points
-	$(GO) test -count=1 -vet=off -parallel 6 -timeout 30m -v ./tests/faults
+	$(TEST) -count=1 -parallel 6 -timeout 30m -v ./tests/faults
 
 .PHONY: test-faults-all
 test-faults-all: ## the same at every point; FAULTS='-depth 8 -seed 2' passes flags
-	$(GO) test -count=1 -vet=off -parallel 4 -timeout 0 -v ./tests/faults -percent 100 -lanes 3 $(FAULTS)
+	$(TEST) -count=1 -parallel 4 -timeout 0 -v ./tests/faults -percent 100 -lanes 3 $(FAULTS)
 
 .PHONY: test-docker
 test-docker: ## build the image, start the three containers and break each of them (needs a container engine)
@@ -103,7 +140,7 @@ test-docker: ## build the image, start the three containers and break each of th
 	RAFTMETRICS_DOCKER=1 $(GO) test -count=1 -timeout 45m -v ./tests/docker -build-cache '$(PACKAGE_CACHE)'
 
 .PHONY: test-compose
-test-compose: build ## the same with bin/raftmetrics in the image, which saves compiling it again (needs Debian 12)
+test-compose: build ## start the three containers once, with bin/raftmetrics in the image (needs Debian 12)
 	tests/docker/prebuilt.sh bin/raftmetrics
 
 .PHONY: test-package
@@ -112,8 +149,8 @@ test-package: package ## install the package, alone and as a cluster of three, o
 	tests/package/cluster.sh bin/raftmetrics_*.deb
 
 .PHONY: test-upgrade
-test-upgrade: ## upgrade a cluster of the last release to this version, node by node under load, and roll back
-	tests/cluster/upgrade.sh
+test-upgrade: bin/released ## upgrade a cluster of the last release to this version, node by node under load, and roll back
+	tests/cluster/upgrade.sh bin/released
 
 .PHONY: demo
 demo: build ## fill the running node with real data, and show example queries
@@ -190,13 +227,16 @@ vulncheck: bin/govulncheck ## fail when the code calls something with a known vu
 # or synchronize.
 CONCURRENT = ^\s*go \w|\.Go\W|"sync(/atomic)?"|AfterFunc|httptest\.New\w*Server|contract\.Run
 RACE = $(sort $(dir $(shell grep -rlE --include='*.go' '$(CONCURRENT)' ./application ./adapters ./bootstrap)))
+# Most of the time goes into compiling everything again, which is faster without debug information, and without
+# optimizing the Kubernetes client.
+RACE_FLAGS = -race -gcflags=all=-dwarf=false -gcflags='k8s.io/...=-dwarf=false -N -l'
 .PHONY: race
 race: ## run the tests of concurrent packages under the race detector
-	$(GO) test -race -short -vet=off -p 3 -timeout 30m $(RACE)
+	$(TEST) $(RACE_FLAGS) -short -p 3 -timeout 30m ./adapters/storage/duckdb ./bootstrap $(RACE)
 
-.PHONY: compile-ahead
-compile-ahead: # fills the build cache for race; .ci/run calls it in the background
-	$(GO) list -export -deps -test -race $(RACE) >/dev/null
+.PHONY: compile-race
+compile-race: # fills the build cache for race; .ci/run calls it in the background
+	$(GO) list -export -deps -test $(RACE_FLAGS) $(RACE) >/dev/null
 
 .PHONY: generate
 generate: ## regenerate the mocks of all ports and the code of worker.proto (needs protoc)
@@ -206,7 +246,7 @@ generate: ## regenerate the mocks of all ports and the code of worker.proto (nee
 
 .PHONY: reference
 reference: ## regenerate docs/configuration.md and docs/reference
-	$(GO) test -vet=off ./tests/reference ./adapters/telemetry ./bootstrap/config ./bootstrap \
+	$(TEST) ./tests/reference ./adapters/telemetry ./bootstrap/config ./bootstrap \
 		-run 'Reference$$|ConfigurationIsDocumented' -rewrite
 
 .PHONY: check-generated
@@ -218,6 +258,6 @@ check-generated: ## fail when the committed mocks and code are out of date
 .PHONY: cover
 cover: ## fail when the tests cover less than 90 % of domain and application
 	@mkdir -p bin
-	$(GO) test -vet=off -timeout 20m -coverpkg=./domain/...,./application/... -coverprofile=bin/cover.out ./domain/... ./application/...
+	$(TEST) -timeout 20m -coverpkg=./domain/...,./application/... -coverprofile=bin/cover.out ./domain/... ./application/...
 	@$(GO) tool cover -func=bin/cover.out | awk -v min=$(COVER_MIN) '/^total:/ { \
 		sub("%", "", $$3); printf "coverage of domain and application: %s %% (at least %d %%)\n", $$3, min; exit $$3 + 0 < min }'

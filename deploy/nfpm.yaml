@@ -23,13 +23,10 @@ contents:
   - src: deploy/raftmetrics.conf
     dst: /etc/raftmetrics/raftmetrics.conf
     type: config
-  - src: README.md
-    dst: /usr/share/doc/raftmetrics/README.md
-  - src: docs
-    dst: /usr/share/doc/raftmetrics/docs
+  - src: bin/package/manual
+    dst: /usr/share/doc/raftmetrics
     type: tree
-  - src: SECURITY.md
-    dst: /usr/share/doc/raftmetrics/SECURITY.md
+  # The manual has these four in deploy. Users' configurations may name them here.
   - src: deploy/alerts.yml
     dst: /usr/share/doc/raftmetrics/alerts.yml
   - src: deploy/prometheus.yml

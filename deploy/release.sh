@@ -18,11 +18,6 @@ fail() {
 notes=$(awk -v heading="## $version " 'index($0 " ", heading) == 1 { found = 1; next } /^## / { found = 0 } found' CHANGELOG.md)
 [ -n "$notes" ] || fail "CHANGELOG.md has no section '## $version'; rename 'Unreleased' and commit"
 
-# reproducible makes an archive that depends on nothing but the commit.
-reproducible() {
-	tar --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$(git log -1 --format=%ct)" "$@" | gzip -n
-}
-
 wanted() { [[ " ${skipped[*]} " != *" $1 "* ]]; }
 impossible() { fail "$2; to release without this step, add it to SKIP: make release SKIP=$1"; }
 
@@ -62,11 +57,7 @@ for arch in "${architectures[@]}"; do
 	make --no-print-directory package ARCH="$arch" VERSION="$version"
 	mv bin/raftmetrics_*.deb "$out"
 	name=raftmetrics-$version-linux-$arch
-	mkdir -p "bin/package/$name"
-	git archive HEAD docs deploy '*.md' | tar -x -C "bin/package/$name" # the manual, and the pages that it links
-	cp bin/package/raftmetrics bin/package/THIRD_PARTY_NOTICES "bin/package/$name"
-	reproducible -C bin/package -c "$name" >"$out/$name.tar.gz"
-	rm -r "bin/package/$name"
+	deploy/archive.sh "$name" bin/package/raftmetrics bin/package/THIRD_PARTY_NOTICES >"$out/$name.tar.gz"
 done
 echo "$notes" >"$out/NOTES.md"
 (cd "$out" && sha256sum -- *.tar.gz *.deb >SHA256SUMS)

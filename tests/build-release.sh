@@ -11,4 +11,4 @@ source=$(mktemp -d)
 trap 'rm -rf "$source"' EXIT
 git archive "$commit" | tar -x -C "$source"
 cd "$source"
-go build -ldflags "-X github.com/raftmetrics/raftmetrics/bootstrap.tagged=release-${commit:0:12}" -o "$file" .
+go build -ldflags "-w -X github.com/raftmetrics/raftmetrics/bootstrap.tagged=release-${commit:0:12}" -o "$file" .

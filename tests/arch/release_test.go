@@ -18,6 +18,8 @@ func TestReleaseSkipsOnlyNamedSteps(t *testing.T) {
 	const fake = "#!/bin/sh\n"
 	for name, content := range map[string]string{
 		"deploy/release.sh":      read(t, "deploy/release.sh"),
+		"deploy/archive.sh":      read(t, "deploy/archive.sh"),
+		"deploy/manual.sh":       read(t, "deploy/manual.sh"),
 		"Dockerfile":             read(t, "Dockerfile"),
 		"CHANGELOG.md":           "## v1.2.3 (date)\nnotes\n",
 		"docs/page.md":           "",

@@ -78,18 +78,17 @@ func TestForeignPatternsMatch(t *testing.T) {
 	}
 }
 
-// TestLongTestsHaveATarget finds the packages whose tests do less with -short. make test-long or make cover must run
-// them without it.
+// TestLongTestsHaveATarget finds the packages whose tests do less with -short. A target of the Makefile must run them
+// without it; make cover does for domain and application.
 func TestLongTestsHaveATarget(t *testing.T) {
-	list := regexp.MustCompile(`(?m)^LONG = (.*)$`).FindStringSubmatch(read(t, "Makefile"))
-	if list == nil {
-		t.Fatal("the Makefile has no LONG")
+	long := []string{"./tests/cluster", "./tests/discovery", "./tests/docker"} // have targets of their own
+	for _, list := range regexp.MustCompile(`(?m)^(SUITES|SLOW) = .*$`).FindAllString(read(t, "Makefile"), -1) {
+		long = append(long, strings.Fields(list)...)
 	}
-	long := strings.Fields(list[1])
 	for _, name := range trackedFiles(t) {
 		folder := filepath.ToSlash(filepath.Dir(name))
 		if !strings.HasSuffix(name, "_test.go") || strings.HasPrefix(folder, "application/") ||
-			strings.HasPrefix(folder, "domain/") || folder == "tests/arch" {
+			strings.HasPrefix(folder, "domain/") {
 			continue
 		}
 		content, err := os.ReadFile(filepath.Join(root(t), name))
@@ -99,7 +98,7 @@ func TestLongTestsHaveATarget(t *testing.T) {
 		shorter := bytes.Contains(content, []byte("testing.Short()")) ||
 			bytes.Contains(content, []byte("nodetest.Long(")) || bytes.Contains(content, []byte("contract.Run("))
 		if shorter && !slices.Contains(long, "./"+folder) {
-			t.Errorf("%s checks -short, but LONG in the Makefile does not name ./%s", name, folder)
+			t.Errorf("%s checks -short, but neither SUITES nor SLOW in the Makefile names ./%s", name, folder)
 		}
 	}
 }

@@ -21,18 +21,23 @@ const (
 )
 
 // TestCompose starts the stack with the documented command alone, uses the documented API through all
-// three ports, then breaks each container in turn under load: what was acknowledged is there, once.
+// three ports, then breaks each container in turn under load: what was acknowledged is there, once. With -short it
+// breaks nothing.
 func TestCompose(t *testing.T) {
 	ctx, compose := engine(t)
 	requirePorts(ctx, t)
 	s := newStack(ctx, t, compose)
 	t.Run("notification over https", func(t *testing.T) { checkHTTPS(ctx, t, s) }) // here, to build the image once
+	checkStart(ctx, t, s)
+	if testing.Short() {
+		return
+	}
 	checkBreakages(ctx, t, s)
 	t.Run("damaged logs", func(t *testing.T) { checkDamagedLogs(ctx, t, s) })
 }
 
-// checkBreakages starts the stack, and leaves it running.
-func checkBreakages(ctx context.Context, t *testing.T, s *stack) {
+// checkStart starts the stack, and leaves it running.
+func checkStart(ctx context.Context, t *testing.T, s *stack) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, stackMax)
 	defer cancel()
@@ -43,7 +48,13 @@ func checkBreakages(ctx context.Context, t *testing.T, s *stack) {
 	checkDocumented(ctx, t, s)
 	checkCrossReads(ctx, t, s)
 	typeOriginal(ctx, t, s)
+}
 
+// checkBreakages breaks and repairs each container of the running stack, and then restarts all.
+func checkBreakages(ctx context.Context, t *testing.T, s *stack) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(ctx, stackMax)
+	defer cancel()
 	l, err := s.fleet.StartLoad(context.WithoutCancel(ctx),
 		fleet.LoadOptions{Shards: shards, Spread: shards, Writers: writers, Pace: pace, Tag: "w"})
 	if err != nil {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs TestCompose on the Dockerfile's last stage, with a binary that is already built: tests/docker/prebuilt.sh FILE
+# Starts the stack on the Dockerfile's last stage, with a binary that is already built: tests/docker/prebuilt.sh FILE
 set -euo pipefail
 binary=$(realpath "$1")
 cd "$(dirname "$0")/../.."
@@ -12,4 +12,4 @@ cp --parents /etc/ssl/certs/ca-certificates.crt "$context"
 deploy/notices.sh >"$context/THIRD_PARTY_NOTICES"
 sed -n -e 's/--from=build //' -e '/^ARG RUNTIME_IMAGE/p' -e '/^FROM ${RUNTIME_IMAGE}/,$p' Dockerfile >"$context/Dockerfile"
 docker build --quiet --tag "$image" "$context"
-RAFTMETRICS_DOCKER=1 go test -count=1 -vet=off -timeout 30m -v ./tests/docker -run TestCompose -image "$image"
+RAFTMETRICS_DOCKER=1 go test -count=1 -vet=off -timeout 30m -v ./tests/docker -short -image "$image"

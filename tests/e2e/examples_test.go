@@ -25,7 +25,6 @@ func TestExamples(t *testing.T) {
 	t.Run("Events", func(t *testing.T) { typeExamples(t, "docs/events.md", 10) })
 	t.Run("Commands", func(t *testing.T) { nodetest.Long(t); typeExamples(t, "docs/commands.md", 9) })
 	t.Run("Writes", func(t *testing.T) { typeExamples(t, "docs/explanation/writes.md", 5) })
-	t.Run("FirstChart", typeFirstChart)
 	t.Run("MonitorHost", typeMonitorHost)
 	t.Run("ThreeNodes", typeThreeNodes)
 	t.Run("Operation", typeOperation)
@@ -37,7 +36,7 @@ func TestExamples(t *testing.T) {
 	t.Run("Bucket", typeBucket)
 }
 
-// typedDocuments are those whose examples TestExamples, TestAccidents and TestMigration type.
+// typedDocuments are those whose examples TestExamples, TestAccidents, TestReleaseArchive and TestMigration type.
 var typedDocuments = []string{
 	"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/commands.md", "docs/events.md",
 	"docs/explanation/writes.md", "docs/migration.md", "docs/operations.md", "docs/tutorials/first-chart.md",

@@ -20,10 +20,6 @@ func substitute(t *testing.T, page, documented, own string) string {
 	return strings.ReplaceAll(page, documented, own)
 }
 
-func typeFirstChart(t *testing.T) {
-	newReader(t).follow(readPage(t, "docs/tutorials/first-chart.md"))
-}
-
 func typeMonitorHost(t *testing.T) {
 	nodetest.Long(t)
 	const exporter = "prometheus-node-exporter"

@@ -19,7 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var churnFlag = flag.Bool("churn", false, "run the tests that replace millions of series, which take minutes")
+var churnFlag = flag.Int("churn", 0, "series that TestReplacedSeries and TestChurn replace; 0 skips them")
 
 // churner writes series to one shard, and drives it as its state machine does.
 type churner struct {
@@ -32,8 +32,8 @@ type churner struct {
 
 func newChurner(t *testing.T) *churner {
 	t.Helper()
-	if !*churnFlag {
-		t.Skip("add -churn")
+	if *churnFlag == 0 {
+		t.Skip("takes minutes; run it with -churn 1000000")
 	}
 	c := &churner{T: t, node: newNode(t, duckdb.Options{MemoryBytesMax: 256 << 20, CacheBytesMax: -1})}
 	c.open()
@@ -91,6 +91,13 @@ func (c *churner) settle() {
 	}
 }
 
+func (c *churner) wantSeries(want int) {
+	c.Helper()
+	if got := c.store.CountSeries(0).Stored; got != want {
+		c.Fatalf("%d series are stored, want %d", got, want)
+	}
+}
+
 // report logs the number of series, the process's memory and the size of the shard's files.
 func (c *churner) report(what string) {
 	c.Helper()
@@ -122,14 +129,15 @@ func residentNow(t *testing.T) int {
 	return pages * os.Getpagesize() >> 20
 }
 
-// TestReplacedSeries writes a million series, deletes them and writes others, repeatedly, with restarts.
+// TestReplacedSeries writes many series, deletes them and writes others, repeatedly, with restarts.
 func TestReplacedSeries(t *testing.T) {
 	c := newChurner(t)
 	name, err := metric.New("requests")
 	c.must(err)
 	for round := range 6 {
-		c.write(1_000_000, 1, time.Unix(1_700_000_000, 0))
+		c.write(*churnFlag, 1, time.Unix(1_700_000_000, 0))
 		c.settle()
+		c.wantSeries(*churnFlag)
 		c.report(fmt.Sprint("round ", round))
 		_, err := c.store.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
 		c.must(err)
@@ -137,19 +145,22 @@ func TestReplacedSeries(t *testing.T) {
 		c.must(c.node.Stop())
 		c.open()
 	}
+	c.wantSeries(0)
 	c.report("at the end")
 }
 
-// TestChurn simulates 30 days with 100,000 new series a day and a retention of 3 days.
+// TestChurn simulates 30 days with a tenth of -churn as new series each day, and a retention of 3 days.
 func TestChurn(t *testing.T) {
 	c := newChurner(t)
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	daily := *churnFlag / 10
 	for day := range 30 {
 		now := start.AddDate(0, 0, day)
 		c.must(c.store.Retain(t.Context(), 0,
 			metric.Cutoffs{Epoch: 1, Default: metric.Timestamp(now.AddDate(0, 0, -3).UnixMicro())}))
-		c.write(100_000, 10, now)
+		c.write(daily, 10, now)
 		c.settle()
+		c.wantSeries(min(day+1, 4) * daily)
 		if day%3 == 2 {
 			c.report(fmt.Sprint("day ", day+1))
 		}

@@ -29,7 +29,7 @@ func require(tb testing.TB, err error, name, debianPackage string) {
 	switch {
 	case err == nil:
 	case os.Getenv("CI") == "true":
-		tb.Fatalf("there is no %s; .ci/run installs it with Debian's package %s", name, debianPackage)
+		tb.Fatalf("there is no %s; install Debian's package %s", name, debianPackage)
 	default:
 		tb.Skipf("SKIPPED: %s is not installed; Debian has it in the package %s", name, debianPackage)
 	}
