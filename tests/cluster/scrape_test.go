@@ -125,9 +125,9 @@ func awaitTargets(ctx context.Context, t *testing.T, f *fleet.Fleet, targets int
 
 // TestScrapesWhileNodesStutter freezes all nodes repeatedly, as on overloaded machines. Leaders change while scrapes
 // are late and their writes are in flight. A scrape may then be missing, but none is duplicated.
-// It is not parallel, because the nodes need spare CPU time to catch up.
 func TestScrapesWhileNodesStutter(t *testing.T) {
 	nodetest.Long(t)
+	t.Parallel()
 	const targets, length = 100, time.Minute
 	ctx, cancel := context.WithTimeout(t.Context(), length+3*healMax)
 	defer cancel()
