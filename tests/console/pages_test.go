@@ -12,12 +12,16 @@ import (
 
 // TestTheDemo looks around in the data of the demo.
 func TestTheDemo(t *testing.T) {
-	nodetest.Long(t)
 	p := serve(t)
 	if err := node.FillWithDemo(t.Context(), nodetest.Binary(), p.URL); err != nil {
 		t.Fatal(err)
 	}
 	u := open(t, p.URL)
+	u.run("the first page has charts", func(_ *testing.T, u *user) {
+		u.await(`document.querySelectorAll(".glance .panel:not(.empty, .outdated) .chart").length === 3`)
+		u.click("demo_cpu_utilization")
+		u.await("document.title.startsWith('Explore')")
+	})
 	u.run("metrics and queries", metricsAndQueries)
 	u.run("explore with the keyboard", exploreWithTheKeyboard)
 	u.run("explore with the mouse", exploreWithTheMouse)

@@ -1,4 +1,4 @@
-// The Overview page: firing alerts, targets that are down, the cluster's health, ingest, and built-in dashboards.
+// The Overview page: firing alerts, targets that are down, the cluster's health, ingest, dashboards and charts.
 
 import { request, url } from "./api.js";
 import { naturalOrder, severityBadge, severityRank } from "./alertlist.js";
@@ -7,6 +7,7 @@ import { clusterFacts, problemList } from "./cluster.js";
 import { availableBuiltIn } from "./dashboards.js";
 import { el, facts, update } from "./dom.js";
 import { number } from "./format.js";
+import { glance } from "./glance.js";
 import { matchersOf, writeMatchers } from "./matchers.js";
 import { firstSample, hasMetrics, waysIn } from "./start.js";
 import { isForbidden, poll, status, watch } from "./status.js";
@@ -35,7 +36,8 @@ function showSections(main, signal) {
     section("Alerts", "#/alerts", alerts, delivery),
     section("Targets", "#/targets", targets),
     section("Cluster", "#/cluster", health, nodes),
-    el("div", {}, section("Ingest", "#/metrics", ingest), section("Dashboards", "#/dashboards", dashboards))));
+    el("div", {}, section("Ingest", "#/metrics", ingest), section("Dashboards", "#/dashboards", dashboards))),
+  glance(signal));
   watch(signal, () => {
     fill(alerts, status.alerts, alertsView);
     fill(targets, status.targets, targetsView);

@@ -1,0 +1,57 @@
+// @ts-check
+// The charts of the Overview page: a few metrics, for which nobody has to build a dashboard.
+
+import { request } from "./api.js";
+import { el } from "./dom.js";
+import { functionFor, labelOf } from "./functions.js";
+import { loadPanels, Panel } from "./panel.js";
+import { isForbidden, poll } from "./status.js";
+
+const chartsMax = 3;
+const seriesMax = 100; // of a metric, so that an open page adds little load
+// Bookkeeping, parts of histograms, and the metrics of the built-in dashboards.
+const omitted = /^(ALERTS|up$|(go|node|probe|process|promhttp|raftmetrics|scrape)_)|_(bucket|created|info)$/;
+
+/** @param {AbortSignal} signal */
+async function chooseMetrics(signal) {
+  /** @type {{metrics: {metric_name: string, series: number}[]}} */
+  const { metrics } = await request("/series/top?limit=1000", { signal, deadline: 10 });
+  return metrics.filter(({ series }) => series <= seriesMax).map((metric) => metric.metric_name)
+    .filter((name) => !omitted.test(name)).slice(0, chartsMax);
+}
+
+/** @param {string} metric */
+function panelOf(metric) {
+  const agg = functionFor(metric);
+  const questions = new URLSearchParams({ metric, agg, legend: labelOf(agg), span: "1d" }).toString();
+  const panel = new Panel({ title: metric, questions });
+  panel.select(new Map(), null);
+  panel.showRange(true);
+  return panel;
+}
+
+/**
+ * glance returns the charts, and keeps them up to date until signal ends.
+ * @param {AbortSignal} signal
+ */
+export function glance(signal) {
+  const root = el("div", { class: "chart-grid glance" });
+  /** @type {Panel[]} */
+  let panels = [];
+  const show = (/** @type {string[]} */ names) => {
+    panels.forEach((panel) => panel.close());
+    panels = names.map(panelOf);
+    root.replaceChildren(...panels.map((panel) => panel.root));
+  };
+  signal.addEventListener("abort", () => show([]));
+  poll(15, signal, async () => {
+    const names = await chooseMetrics(signal);
+    if (panels.length === 0 || names.join() !== panels.map((panel) => panel.saved.title).join()) show(names);
+    await loadPanels(panels, signal);
+  }, (/** @type {{failure: Error | undefined}} */ part) => {
+    if (part.failure === undefined) return;
+    show([]);
+    if (!isForbidden(part)) root.append(el("p", { class: "problem" }, `No charts. ${part.failure.message}`));
+  });
+  return root;
+}
