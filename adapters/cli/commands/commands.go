@@ -5,7 +5,7 @@
 // fetchAndPrint, which prints the response as a table, JSON or CSV.
 //
 // To add a command, write a method of factory next to a similar one, such as flush in admin.go, list it in All, and
-// describe it in docs/commands.md. Tests run it against a fake server; see commands_test.go.
+// run make reference. Tests run it against a fake server; see commands_test.go.
 //
 // Package cli builds the root command, client sends requests, and show renders tables and charts.
 package commands
