@@ -167,9 +167,13 @@ $(PEER):
 # Prometheus 3, to compare with.
 PROMETHEUS ?= prometheus
 .PHONY: bench
-bench: bench-peers bench-shapes bench-failover bench-sql ## measure everything in docs/performance.md
+bench: bench-peers bench-shapes bench-everyday bench-failover bench-sql ## measure everything in docs/performance.md
 	$(GO) run ./tests/bench/rules -prometheus $(PROMETHEUS)
 	$(GO) run ./tests/bench/targets -prometheus $(PROMETHEUS)
+
+.PHONY: bench-everyday
+bench-everyday: build $(PEER) ## measure 0, 5 and 50 scraped hosts beside Prometheus and VictoriaMetrics, in 7 minutes
+	$(GO) run ./tests/bench -shapes everyday -peer $(PEER) -prometheus $(PROMETHEUS) $(BENCH)
 
 .PHONY: bench-failover
 bench-failover: ## kill a node 20 times, and print how long writes pause

@@ -3,8 +3,8 @@
 //
 // Without -shapes it measures one node and three with hosts that report ten metrics every ten seconds (package
 // workload, engine.go). With -shapes it measures what Prometheus sends (package scrape, shapes.go), queries over a
-// month of that (package month, month.go), a year with an archive (package aged, aged.go), or many series
-// (cardinality.go). docs/performance.md has the results.
+// month of that (package month, month.go), a year with an archive (package aged, aged.go), many series
+// (cardinality.go), or a few scraped hosts (everyday.go). docs/performance.md has the results.
 package main
 
 import (
@@ -15,6 +15,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strconv"
 	"syscall"
 	"text/tabwriter"
 	"time"
@@ -49,6 +50,10 @@ type options struct {
 	sizes          []int
 	scrapes, ended int
 
+	// Of the shape everyday.
+	targets                      []int
+	prometheus, prometheusConfig string
+
 	settings []string // of nodes, from -env
 
 	environment, peerFlags []string // further settings of nodes and of VictoriaMetrics
@@ -62,7 +67,7 @@ const samplesMax = 1_000_000_000
 const stepMax = 1_000
 
 func main() {
-	o := options{sizes: []int{100_000}}
+	o := options{sizes: []int{100_000}, targets: []int{0, 5, 50}}
 	flag.StringVar(&o.binary, "binary", "bin/raftmetrics", "the server to measure")
 	flag.StringVar(&o.before, "before", "", "another version's binary, which is measured too")
 	flag.StringVar(&o.peer, "peer", "", "VictoriaMetrics' binary, which is measured too")
@@ -99,6 +104,12 @@ func main() {
 	flag.IntVar(&o.scrapes, "scrapes", 12,
 		"measured scrapes of known series in the shapes series and six; more where that is under a million samples")
 	flag.IntVar(&o.ended, "ended", 1_000_000, "ended series of the shape churn")
+	flag.StringVar(&o.prometheus, "prometheus", "", "the binary of Prometheus 3, for the shape everyday")
+	flag.Func("targets", "hosts of the shape everyday (default: 0, 5 and 50 in turn)", func(text string) error {
+		count, err := strconv.ParseUint(text, 10, 16)
+		o.targets = []int{int(count)}
+		return err
+	})
 	flag.Func("env", "a setting of the nodes, as NAME=value; may be repeated", func(setting string) error {
 		o.settings = append(o.settings, setting)
 		return nil

@@ -56,7 +56,7 @@ func (s *system) writeProfile(ctx context.Context, url, name string) error {
 	client := node.NewClient(url, 1)
 	defer client.Close()
 	path := "/debug/pprof/cpu"
-	if s.peer {
+	if s.peer || s.name == prometheusName {
 		path = "/debug/pprof/profile"
 	}
 	a, err := client.Do(ctx, http.MethodGet, fmt.Sprintf("%s?seconds=%d", path, profileSeconds), "")

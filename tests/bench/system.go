@@ -19,6 +19,7 @@ import (
 )
 
 const (
+	prometheusName    = "Prometheus"
 	clusterNodes      = 3
 	shards            = 8
 	settleDurationMax = 15 * time.Minute
@@ -299,6 +300,20 @@ func startPeer(ctx context.Context, o options, folder string) (*system, error) {
 	if err != nil {
 		p.kill(ctx)
 		return nil, fmt.Errorf("%w; its log:\n%s", err, p.Log())
+	}
+	return s, nil
+}
+
+// startPrometheus starts Prometheus with its data in folder.
+func startPrometheus(ctx context.Context, o options, folder string) (*system, error) {
+	p, err := node.StartPrometheus(ctx, o.prometheus, folder, o.prometheusConfig, "--storage.tsdb.path="+folder)
+	if err != nil {
+		return nil, err
+	}
+	s := &system{name: prometheusName, urls: []string{p.URL}, pids: []int{p.PID()}, folder: folder}
+	s.stop = func() error {
+		_, err := p.Stop()
+		return err
 	}
 	return s, nil
 }

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/tests/bench/scrape"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
@@ -68,24 +69,6 @@ type system struct {
 	samples   atomic.Int64  // that it got
 }
 
-// response returns a target's exposition: mostly idle counters, gauges and the buckets of a histogram, with realistic
-// labels.
-func (o options) response(target, round int) string {
-	var b strings.Builder
-	for i := range o.series {
-		v := 100 * i
-		switch i % 5 {
-		case 0:
-			v += round * (i%17 + 1)
-		case 1:
-			v += (round*7919 + i*31 + target) % 100
-		}
-		fmt.Fprintf(&b, "app_part%02d_requests_total{code=\"%d\",method=\"GET\",path=\"/api/v1/things/%d\"} %d\n",
-			i%20, 200+i%4, i/20, v)
-	}
-	return b.String()
-}
-
 // systems returns what is measured, by the path of its targets.
 func (o options) systems() map[string]*system {
 	systems := map[string]*system{"/node": {name: "RaftMetrics", binary: o.binary}}
@@ -111,11 +94,9 @@ func run(ctx context.Context, o options) error {
 	}
 	defer func() { _ = os.RemoveAll(folder) }()
 	systems := o.systems()
+	hosts := scrape.Hosts{Count: o.targets, Series: o.series, Interval: o.interval}
 	exporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var target int
-		_, _ = fmt.Sscan(r.URL.Query().Get("target"), &target)
-		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-		_, _ = w.Write([]byte(o.response(target, int(time.Now().UnixNano()/int64(o.interval)))))
+		hosts.ServeHTTP(w, r)
 		systems[r.URL.Path].samples.Add(int64(o.series))
 	}))
 	defer exporter.Close()
@@ -127,7 +108,8 @@ func run(ctx context.Context, o options) error {
 		}
 	}()
 	for path, s := range systems {
-		if err := o.start(ctx, s, folder+path, o.configuration(exporter.Listener.Addr().String(), path)); err != nil {
+		configuration := hosts.Configuration(exporter.Listener.Addr().String(), path)
+		if err := o.start(ctx, s, folder+path, configuration); err != nil {
 			return err
 		}
 	}
@@ -230,17 +212,6 @@ func (s *system) used() (used time.Duration) {
 		used += node.CPUOf(p.PID())
 	}
 	return used
-}
-
-func (o options) configuration(address, path string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b,
-		"global: {scrape_interval: %v}\nscrape_configs:\n- job_name: app\n  metrics_path: %s\n  static_configs:\n",
-		o.interval, path)
-	for i := range o.targets {
-		fmt.Fprintf(&b, "  - {targets: [%q], labels: {__param_target: '%d', instance: app-%d}}\n", address, i, i)
-	}
-	return b.String()
 }
 
 // start starts what scrapes, and what stores.
