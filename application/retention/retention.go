@@ -31,6 +31,8 @@ const (
 	// firstWait is the pause before a leader's first round, and before another try when not all shards
 	// could be reached.
 	firstWait = 5 * time.Second
+	// saveAfter is how far the stored retention time may lag. After a crash, samples expire that much later.
+	saveAfter = metric.Timestamp(15 * time.Minute / time.Microsecond)
 	// proposalMax bounds one shard's proposal.
 	proposalMax = 10 * time.Second
 	// proposalsMax bounds the proposals under way at once.
@@ -89,6 +91,7 @@ type Keeper struct {
 	epoch  uint64           // of the policy of the last round
 	taken  []metric.Cutoffs // by shard: the last that it took from this leader; zero before
 	closed closedDays       // at the last round
+	saved  outbound.RetentionTime
 }
 
 // closedDays identifies the days of an archive. It records cut-offs only for those that it has when they are proposed.
@@ -111,30 +114,29 @@ func NewKeeper(c KeeperConfig) *Keeper {
 // Run works until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
 	wait := firstWait
-	for {
-		goesOn := k.pause(ctx, wait)
-		if goesOn {
-			wait = roundLeast + time.Duration(k.config.Entropy.Uint64()%uint64(roundSpread))
-			if err := k.Round(ctx); err != nil && ctx.Err() == nil {
-				k.config.Observer.TaskFailed("forget what is too old", err)
-				wait = firstWait
-			}
+	for k.pause(ctx, wait) {
+		wait = roundLeast + time.Duration(k.config.Entropy.Uint64()%uint64(roundSpread))
+		if err := k.Round(ctx); err != nil && ctx.Err() == nil {
+			k.config.Observer.TaskFailed("forget what is too old", err)
+			wait = firstWait
 		}
-		if err := k.save(); err != nil {
-			k.config.Observer.TaskFailed("store the retention time", err)
-		}
-		if !goesOn {
-			return nil
-		}
+		k.save(saveAfter)
 	}
+	k.save(0)
+	return nil
 }
 
-// save stores the retention time, if this node knows it.
-func (k *Keeper) save() error {
-	if r := k.config.Replies.Times().Retention; r.At != 0 {
-		return k.config.Store.SaveRetentionTime(r)
+// save stores the retention time, unless it is unknown or has merely advanced by less than lagMax.
+func (k *Keeper) save(lagMax metric.Timestamp) {
+	r := k.config.Replies.Times().Retention
+	if lag := r.At - k.saved.At; r.At == 0 || (r.Young == k.saved.Young && lag >= 0 && lag < lagMax) {
+		return
 	}
-	return nil
+	if err := k.config.Store.SaveRetentionTime(r); err != nil {
+		k.config.Observer.TaskFailed("store the retention time", err)
+		return
+	}
+	k.saved = r
 }
 
 // pause waits, or until the policy or the closed days differ from those of the last round; false when ctx ends.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -449,5 +450,39 @@ func TestMedianTimes(t *testing.T) {
 		if fmt.Sprint(clocks) != before {
 			t.Fatalf("the clocks were changed from %s to %v", before, clocks)
 		}
+	})
+}
+
+type countingStore struct{ saves atomic.Int64 }
+
+func (s *countingStore) SaveRetentionTime(outbound.RetentionTime) error {
+	s.saves.Add(1)
+	return nil
+}
+
+func TestTheTimeIsStoredSeldomUnlessItIsSetBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, store := newRig(metric.RetentionPolicy{}), &countingStore{}
+		k := retention.NewKeeper(retention.KeeperConfig{
+			Policy: r, Time: r, Timer: r, Entropy: r, Store: store, View: states.View(r.State),
+			Replies: states.Replies(func() (times outbound.Times) {
+				times.Retention.At, _ = r.RetentionTime()
+				return times
+			}),
+		})
+		go func() { _ = k.Run(t.Context()) }()
+		f := func(wait time.Duration, want int64) {
+			t.Helper()
+			time.Sleep(wait) // fake time
+			if got := store.saves.Load(); got != want {
+				t.Errorf("%d saves, want %d", got, want)
+			}
+		}
+		f(14*time.Minute, 1)
+		f(4*time.Minute, 2)
+		r.mu.Lock()
+		r.skew = -metric.Timestamp(time.Hour.Microseconds())
+		r.mu.Unlock()
+		f(2*time.Minute, 3)
 	})
 }
