@@ -36,7 +36,7 @@ func (m *member) buildCluster() {
 	m.replicaSync = clustermember.NewReplicaSync(self.ID(), m.view, m.replicas, n.identity, n.clock, n.events)
 	m.owners = owners.New(owners.Config{
 		Self: self.ID(), Cluster: m.view, Peers: m.members, Replicas: m.replication,
-		Clock: n.clock, Timer: n.clock.Beat(),
+		Clock: n.clock, Timer: n.clock.Beat(), LeaderChanges: m.replication.LeaderChanges(),
 	})
 	m.leadership = clustermember.NewLeadership(m.view, m.replication, m.owners, n.clock.Beat(), n.events)
 	m.heartbeat = clustermember.NewHeartbeat(clustermember.HeartbeatConfig{

@@ -42,7 +42,7 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 	single := n.config.Role() == cluster.Embedded
 	m.replicas, err = replicas.New(replicas.Config{
 		Raft: multiraft.Config{
-			Clock: n.clock, Timer: n.clock.Beat(), Entropy: system.Entropy{},
+			Clock: n.clock, Timer: n.clock, Entropy: system.Entropy{},
 			Transport: bridge, Observer: n.metrics.Replication(), Logger: n.logger,
 			RetainedBytesMax: func() uint64 { return m.storage.log.RetentionLimit(uint64(n.config.LogRetention)) },
 			DiskShort:        n.disk.IsShort,

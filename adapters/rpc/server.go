@@ -31,8 +31,9 @@ import (
 const (
 	PeerSilenceMax = pingAfter + pingMax
 
-	pingAfter = time.Second
-	pingMax   = 1500 * time.Millisecond
+	// pingAfter exceeds the second between two polls for reports, so that a working connection needs no pings.
+	pingAfter = 1100 * time.Millisecond
+	pingMax   = 1400 * time.Millisecond
 	// callMax is the timeout of a call that arrives without a deadline.
 	callMax = 30 * time.Second
 	// requestBytesMax bounds a request. The largest ones carry a command.

@@ -23,6 +23,7 @@ type owner struct{ offered, owns atomic.Bool }
 
 func (o *owner) Offer(_ ownership.Kind, ids []uint64) { o.offered.CompareAndSwap(false, len(ids) > 0) }
 func (o *owner) Owns(ownership.Task) bool             { return o.owns.Load() }
+func (*owner) Changed() <-chan struct{}               { return nil }
 func (*owner) Unassigned(ownership.Kind) bool         { return false }
 
 const targetOfJob = `{instance="i", job="j"}`

@@ -24,13 +24,14 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/finder"
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 const (
-	// syncInterval is how often a node checks which targets it owns.
-	syncInterval = 250 * time.Millisecond
+	// syncInterval is how often a node looks for endings that are due.
+	syncInterval = time.Second
 	// lastScrapesTimeout bounds how long new loops wait for the times of other nodes' last scrapes.
 	lastScrapesTimeout = 500 * time.Millisecond
 	// shutdownGrace is how long pending commits may continue after the scraper stops.
@@ -148,16 +149,6 @@ func (s *Scraper) returnBody(body *bytes.Buffer) {
 // now returns the cluster's time. It is known while a loop runs.
 func (s *Scraper) now() time.Time { return s.c.Clock.Now() }
 
-// untilSync returns the time until the next sync, aligned with the scrapes so that the process wakes up once for both.
-func (s *Scraper) untilSync() time.Duration {
-	every := syncInterval
-	if s.c.Cluster.IsAlone() {
-		every = time.Second
-	}
-	now := time.Now()
-	return now.Truncate(every).Add(every).Sub(now)
-}
-
 // Run scrapes until ctx ends.
 func (s *Scraper) Run(ctx context.Context) error {
 	targets, err := finder.New(s.c.Logger)
@@ -177,6 +168,10 @@ func (s *Scraper) Run(ctx context.Context) error {
 		s.configure(ctx, targets)
 		retry := s.updateTargets(groups, targets.Failures())
 		for again := true; again; {
+			var moved <-chan struct{}
+			if s.c.Ownership != nil {
+				moved = s.c.Ownership.Changed()
+			}
 			s.sync(ctx, store)
 			select {
 			case <-ctx.Done():
@@ -188,9 +183,10 @@ func (s *Scraper) Run(ctx context.Context) error {
 				retry = s.updateTargets(groups, targets.Failures())
 			case unresolved := <-s.endings.unresolved:
 				s.endings.requeue(unresolved)
+			case <-moved:
 			case <-retry:
 				retry = s.updateFailures(targets.Failures())
-			case <-time.After(s.untilSync()):
+			case <-time.After(beat.Until(time.Now(), syncInterval)):
 			}
 		}
 	}

@@ -219,6 +219,9 @@ func (w *world) turn() {
 			n.problems = append(n.problems, err.Error())
 		}
 		n.recruiter.Round(ctx)
+		for _, other := range n.view.State().Nodes() {
+			n.peer(other.ID()) // as owners.Tracker polls every member
+		}
 		n.locator.Round(ctx)
 		if err := n.balancer.Round(ctx); err != nil {
 			n.problems = append(n.problems, err.Error())

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -61,11 +62,12 @@ func (m *DiskMonitor) Status() ownership.Disk {
 func (m *DiskMonitor) Run(ctx context.Context) error {
 	detector := ownership.DiskDetector{Self: m.Self}
 	for {
-		due := m.Clock.Monotonic() + ownership.DiskSampleInterval
+		wait := beat.Until(m.Clock.Now(), ownership.DiskSampleInterval)
+		due := m.Clock.Monotonic() + wait
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-m.Timer.After(ownership.DiskSampleInterval):
+		case <-m.Timer.After(wait):
 		}
 		latency, idle := m.Log.LogLatency()
 		if idle > latencyMaxAge {

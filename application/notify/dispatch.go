@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 )
 
 const (
@@ -56,7 +57,7 @@ func (q *queue) idle(ctx context.Context, due <-chan time.Time) {
 	for {
 		var check <-chan time.Time
 		if q.c.Handover > 0 {
-			check = q.c.Timer.After(q.c.Handover / 3)
+			check = q.c.Timer.After(beat.Until(q.c.Clock.Now(), q.c.Handover/3))
 		}
 		select {
 		case <-ctx.Done():

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/notify/delivery"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -50,7 +51,7 @@ func (s *Service) Run(ctx context.Context) error {
 	defer s.exiting.Store(true)
 	since := s.c.Clock.Monotonic() // when this node last was not the owner
 	ended := since                 // when its last term ended
-	for s.sleep(ctx, roundSpacing) {
+	for s.sleep(ctx, beat.Until(s.c.Clock.Now(), beat.Interval)) {
 		switch now := s.c.Clock.Monotonic(); {
 		case !s.c.Owners.Owns(routerTask):
 			since = now

@@ -19,8 +19,10 @@ import (
 )
 
 const (
-	// pollInterval is how often a node checks whether it owns a group.
-	pollInterval = 250 * time.Millisecond
+	// recheckInterval is how often a runner compares its schedule with the clock, which may have been set.
+	recheckInterval = time.Second
+	// retryFirst is the delay after the first failure.
+	retryFirst = 250 * time.Millisecond
 	// retryMax bounds the backoff between two attempts of a failing evaluation.
 	retryMax = 2 * time.Second
 	// panicDelay is the pause before a group that panicked starts over.

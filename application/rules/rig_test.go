@@ -48,8 +48,9 @@ type rig struct {
 	notifier *outboundmock.MockNotifierMockRecorder
 	observer *outboundmock.MockRuleObserverMockRecorder
 
-	inputs  []rule.Input // of every rule
-	readErr error        // of every query
+	inputs  []rule.Input  // of every rule
+	readErr error         // of every query
+	moved   chan struct{} // a value wakes one runner, like Ownership.Changed
 	offered [ownership.Kinds][]uint64
 
 	start                    sync.Once
@@ -69,7 +70,7 @@ func inRig(t *testing.T, test func(r *rig)) {
 		recorder, queries := inboundmock.NewMockRecorder(ctrl), inboundmock.NewMockQueries(ctrl)
 		r := &rig{
 			t: t, registry: rules.NewRegistry(), engine: engine.EXPECT(), recorder: recorder.EXPECT(),
-			notifier: notifier.EXPECT(), observer: observer.EXPECT(),
+			notifier: notifier.EXPECT(), observer: observer.EXPECT(), moved: make(chan struct{}),
 		}
 		r.Evaluator = rules.New(rules.Config{
 			Node: "n", Registry: r.registry, Engine: engine, Shards: states.New(t, "n").Blueprint().Shards,
@@ -82,6 +83,7 @@ func inRig(t *testing.T, test func(r *rig)) {
 		owners.EXPECT().Offer(anything, anything).Do(func(kind ownership.Kind, ids []uint64) { r.offered[kind] = ids }).
 			AnyTimes()
 		owners.EXPECT().Unassigned(anything).AnyTimes()
+		owners.EXPECT().Changed().Return(r.moved).AnyTimes()
 		owners.EXPECT().Owns(anything).DoAndReturn(func(ownership.Task) bool { return !r.notOwner.Load() }).AnyTimes()
 		queries.EXPECT().Samples(anything, anything).DoAndReturn(r.read).AnyTimes()
 		test(r)

@@ -41,6 +41,7 @@ type node struct {
 	inbound.Recorder
 	began   time.Time
 	leads   bool
+	moved   chan struct{}
 	offset  time.Duration // of its clock
 	alerted map[time.Time]bool
 }
@@ -138,6 +139,16 @@ func (n *node) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.Del
 
 // Offer implements outbound.Ownership.
 func (n *node) Offer(ownership.Kind, []uint64) {}
+
+// Changed implements outbound.Ownership.
+func (n *node) Changed() <-chan struct{} {
+	n.Lock()
+	defer n.Unlock()
+	if n.moved == nil {
+		n.moved = make(chan struct{})
+	}
+	return n.moved
+}
 
 // Unassigned implements outbound.Ownership.
 func (n *node) Unassigned(ownership.Kind) bool { return false }
@@ -325,6 +336,10 @@ func (w *world) lead(nodes ...int) {
 	defer w.Unlock()
 	for i, n := range w.nodes {
 		n.leads = slices.Contains(nodes, i)
+		if n.moved != nil {
+			close(n.moved)
+			n.moved = nil
+		}
 	}
 }
 

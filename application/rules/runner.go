@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/panics"
@@ -79,6 +80,7 @@ func (gr *groupRunner) update(g *rule.Group) {
 // run evaluates the group until ctx ends, or until the group is removed and its series are marked stale.
 func (gr *groupRunner) run(ctx context.Context) {
 	for {
+		moved := gr.config.Ownership.Changed()
 		wait := gr.runStep(ctx)
 		if ctx.Err() != nil {
 			return
@@ -93,6 +95,7 @@ func (gr *groupRunner) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-gr.mu.changed:
+		case <-moved:
 		case <-gr.config.Timer.After(wait):
 		}
 	}
@@ -129,7 +132,7 @@ func (gr *groupRunner) runStep(ctx context.Context) (wait time.Duration) {
 
 // retryDelay returns how long to wait after consecutive failures.
 func retryDelay(failures int) time.Duration {
-	return backoff.Exponential{First: pollInterval, Max: retryMax}.Delay(failures)
+	return backoff.Exponential{First: retryFirst, Max: retryMax}.Delay(failures)
 }
 
 // reset discards the state of the group. The next evaluation on this node begins with a takeover.
@@ -160,8 +163,9 @@ func (gr *groupRunner) switchPlan(next *plan) {
 
 // step does the work that is due, and returns the time until the next step.
 func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error) {
+	recheck := beat.Until(gr.config.Clock.Now(), recheckInterval)
 	if gr.plan == nil {
-		return pollInterval, nil
+		return recheck, nil
 	}
 	if !gr.owns() {
 		if gr.state != nil { // The next owner may not have seen its last results.
@@ -169,15 +173,15 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 			gr.reset()
 		}
 		if gr.config.Leaders != nil && gr.config.Leaders.Leader(gr.shard).IsZero() {
-			return pollInterval, errNoOwner
+			return recheck, errNoOwner
 		}
-		return pollInterval, nil
+		return recheck, nil
 	}
 	if gr.invalid != nil {
 		return 0, gr.invalid
 	}
 	if !gr.config.Clock.IsSynchronized() {
-		return pollInterval, errUnsynchronized
+		return retryFirst, errUnsynchronized
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepMax)
 	defer cancel()
@@ -206,7 +210,7 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 	if gr.current == nil {
 		due := gr.due(now)
 		if due.After(now) {
-			return min(pollInterval, due.Sub(now)), nil
+			return min(recheck, due.Sub(now)), nil
 		}
 		gr.current = gr.newEvaluation(gr.plan, gr.state, due, &gr.progress)
 		gr.retried = false

@@ -26,7 +26,8 @@ func TestNothingIsEvaluatedWithoutOwnershipOrClusterTime(t *testing.T) {
 			r.observer.Evaluated(anything)
 			r.notOwner.Store(false)
 			r.unsynchronized.Store(false)
-			r.runFor(time.Second)
+			r.moved <- struct{}{}
+			r.runFor(0)
 		})
 	}
 }

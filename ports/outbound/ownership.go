@@ -11,6 +11,8 @@ type Ownership interface {
 	// Owns reports whether this node is to do the task now. While ownership moves, a task may have two owners or none
 	// for a moment. A task that no node offers has an owner too, which cleans up after it.
 	Owns(t ownership.Task) bool
+	// Changed returns a channel that is closed when the results of Owns may have changed.
+	Changed() <-chan struct{}
 	// Unassigned reports whether there are configured tasks of a kind that no node can do at the moment.
 	Unassigned(kind ownership.Kind) bool
 }

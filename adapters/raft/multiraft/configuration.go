@@ -40,7 +40,7 @@ func (r *Replica) Configuration() (cluster.Configuration, bool) {
 // isActive reports whether a message from the replica arrived within an election timeout.
 func (r *Replica) isActive(id uint64) bool {
 	heard, ever := r.lastContact[id]
-	return id == r.id || ever && r.now-heard <= electionTicks*TickInterval
+	return id == r.id || ever && r.now-heard <= electionTimeout
 }
 
 // transfer processes TransferLeader. A transfer to the leader itself makes raft cancel the pending one. Only a leader

@@ -40,7 +40,7 @@ func (r *Replica) filterAfterLoss(m *raftpb.Message, out *Effects) bool {
 			*l = loss{leader: m.GetFrom(), term: m.GetTerm(), index: l.index}
 		}
 		l.index = max(l.index, m.GetCommit())
-		if m.GetTerm() == l.term && (l.heartbeats == 0 || r.now-l.lastHeartbeat >= heartbeatTicks*TickInterval) {
+		if m.GetTerm() == l.term && (l.heartbeats == 0 || r.now/heartbeatInterval > l.lastHeartbeat/heartbeatInterval) {
 			l.heartbeats++
 			l.lastHeartbeat = r.now
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -26,6 +25,8 @@ type Node struct {
 	makes    chan *group // Raft groups that need a new snapshot, each at most once
 	renewals chan *group // Raft groups that offered a snapshot, each at most once
 	fetches  chan *group // Raft groups that were offered a snapshot, each at most once
+
+	leaderChanges chan struct{}
 
 	fail context.CancelCauseFunc // ends the run with an error
 
@@ -61,7 +62,7 @@ func New(cfg Config) (*Node, error) {
 		ready: make(chan *group, groupsMax), toApply: make(chan *group, groupsMax),
 		makes: make(chan *group, groupsMax), renewals: make(chan *group, groupsMax),
 		fetches: make(chan *group, groupsMax),
-		idle:    make(chan struct{}, 1),
+		idle:    make(chan struct{}, 1), leaderChanges: make(chan struct{}, 1),
 	}
 	n.log.init(n)
 	n.groups.Store(newGroupSet(nil))
@@ -132,26 +133,5 @@ func (n *Node) drain(running context.Context) {
 	}
 }
 
-// tickGroups advances raft's clock. After the process was suspended it adds only a few ticks, so that the leaders'
-// messages arrive before an election starts.
-func (n *Node) tickGroups(ctx context.Context) {
-	last, pause := n.cfg.Clock.Monotonic(), TickInterval
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-n.cfg.Timer.After(pause):
-		}
-		passed := int((n.cfg.Clock.Monotonic() - last) / TickInterval)
-		last += time.Duration(passed) * TickInterval
-		pause = electionTicks * TickInterval // an idle single node rarely wakes up
-		for _, g := range n.groups.Load().list {
-			if g.tick(min(passed, ticksWaitingMax)) {
-				pause = TickInterval
-			}
-		}
-	}
-}
-
-// ticksWaitingMax bounds the ticks queued for a Raft group. It is too few to start an election.
-const ticksWaitingMax = electionTicks / 2
+// LeaderChanges returns a channel, for one receiver, that is signaled when a replica gains or loses a leader.
+func (n *Node) LeaderChanges() <-chan struct{} { return n.leaderChanges }

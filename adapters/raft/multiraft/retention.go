@@ -12,7 +12,7 @@ import (
 const (
 	// inactiveAfter is how long after its last message a follower counts as active. (Raft's own record of active
 	// followers is reset at every quorum check.)
-	inactiveAfter = 2 * electionTicks * TickInterval
+	inactiveAfter = 2 * electionTimeout
 	// absentAfter is how long after its last message a follower counts as catching up rather than absent.
 	absentAfter = 30 * time.Second
 	// absenceMax is how long the log is retained for an absent follower.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
@@ -35,6 +36,7 @@ type group struct {
 		status  Status
 
 		configuration cluster.Configuration // while Settled, as of the last tick
+		leaderHeard   time.Duration         // when the last message of the leader arrived; 0 without a leader
 		leaderChanged chan struct{}         // closed and replaced when this replica gains or loses leadership
 	}
 	apply struct {
@@ -73,19 +75,6 @@ func (g *group) offer(e Event, ticket Ticket, w *waiter) bool {
 		g.mu.waiters[ticket] = w
 	}
 	g.mu.events = append(g.mu.events, e)
-	g.wakeLocked()
-	return true
-}
-
-// tick adds to the group's pending ticks, unless it needs none: a leader without peers or waiting callers has no
-// heartbeats to send and nothing that expires.
-func (g *group) tick(count int) (needed bool) {
-	g.mu.Lock()
-	if g.mu.status.Alone && len(g.mu.waiters) == 0 {
-		g.mu.Unlock()
-		return false
-	}
-	g.mu.ticks = min(g.mu.ticks+count, ticksWaitingMax)
 	g.wakeLocked()
 	return true
 }
@@ -187,7 +176,14 @@ func (g *group) publish(members bool) {
 		close(g.mu.leaderChanged)
 		g.mu.leaderChanged = make(chan struct{})
 	}
+	if status.Leader != g.mu.status.Leader || status.Settled != g.mu.status.Settled {
+		select {
+		case g.node.leaderChanges <- struct{}{}:
+		default:
+		}
+	}
 	g.mu.status = status
+	g.mu.leaderHeard = g.core.lastContact[status.Leader]
 	if members {
 		g.mu.configuration = configuration
 	}

@@ -12,8 +12,10 @@ import (
 
 const (
 	// deferredWait is how long a message off the critical path may be delayed: entries for a follower outside the
-	// quorum, commit notifications and heartbeats. A read contacts the leader, whose response flushes them.
+	// quorum, and commit notifications. A read contacts the leader, whose response flushes them.
 	deferredWait = 100 * time.Millisecond
+	// responseWait lets the response to a heartbeat travel with this node's own next heartbeats.
+	responseWait = heartbeatInterval + TickInterval/5
 	// ackLatencyMax is how quickly the quorum's followers must acknowledge entries. Otherwise no entries are delayed.
 	ackLatencyMax = 10 * time.Millisecond
 	// deferredEntriesMax bounds the delayed entries. Raft counts them as in flight, and a follower that lags far behind
@@ -108,9 +110,9 @@ func (t *sendDelay) delayFor(m *raftpb.Message, now time.Duration) time.Duration
 		return 0
 	}
 	switch m.GetType() {
-	case raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp:
+	case raftpb.MsgHeartbeatResp:
 		if len(m.GetContext()) == 0 { // not part of a read
-			return deferredWait
+			return responseWait
 		}
 	case raftpb.MsgApp:
 		if t.mayDefer(m, now) || len(m.GetEntries()) == 0 && m.GetCommit() == m.GetIndex() {

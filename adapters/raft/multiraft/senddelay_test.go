@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
@@ -32,6 +33,7 @@ func TestOnlyEntriesOutsideQuorumAreDelayed(t *testing.T) {
 		})
 		write := func(when string, wantWait, wantTook time.Duration) {
 			t.Helper()
+			time.Sleep(beat.Until(time.Now(), beat.Interval) + time.Millisecond) // A heartbeat flushes entries.
 			began := time.Now()
 			if _, err := net.rigs[leader].node.Propose(t.Context(), 0, []byte(when)); err != nil {
 				t.Fatalf("%s: %v", when, err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 )
 
 // A proposal connection multiplexes many proposals, because an HTTP/2 call costs each end many times the work of a
@@ -33,7 +34,7 @@ const (
 	// ProposerSilenceMax is how long either end of a proposal connection waits for the other.
 	ProposerSilenceMax = 2500 * time.Millisecond
 	// aliveInterval is the interval of the server's heartbeats.
-	aliveInterval = ProposerSilenceMax / 4
+	aliveInterval = 3 * beat.Interval
 	// proposalMax is the timeout of a proposal without a deadline.
 	proposalMax = 30 * time.Second
 	// proposalsMax bounds the claims and writes that one connection has in flight on the server.

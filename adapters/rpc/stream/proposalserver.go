@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -93,7 +94,7 @@ func (s *ProposalServer) Serve(ctx context.Context, from cluster.NodeID, conn ne
 	p.mu.cancels = map[uint64]context.CancelFunc{}
 	read := make(chan error, 1)
 	go func() { read <- p.read(conn) }() //nolint:contextcheck // proposals have the connection's context
-	alive := time.NewTicker(aliveInterval)
+	alive := time.NewTimer(aliveInterval)
 	defer alive.Stop()
 	var failure error
 	stopping := s.stopping
@@ -114,6 +115,7 @@ func (s *ProposalServer) Serve(ctx context.Context, from cluster.NodeID, conn ne
 			stopping = nil
 			_ = conn.SetReadDeadline(time.Now()) // interrupts read; fails only on a closed connection
 		case <-alive.C:
+			alive.Reset(beat.Until(time.Now(), aliveInterval))
 			p.outbox.add(frame.Alive, nil)
 		case <-p.outbox.wake:
 			if err := p.outbox.flush(); err != nil {

@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -27,10 +28,11 @@ import (
 // A peer that is stopped, partitioned or gone is detected within PeerSilenceMax. The sender pings every pingInterval
 // and waits pongMax for the pong; the receiver waits PeerSilenceMax for any bytes.
 const (
-	PeerSilenceMax = pingInterval + pongMax
+	PeerSilenceMax = 5 * time.Second
 
-	pingInterval = time.Second
-	pongMax      = 4 * time.Second
+	// pingInterval ends between two beats, so that the heartbeats before it take the ping along.
+	pingInterval = time.Second + beat.Interval/2
+	pongMax      = PeerSilenceMax - pingInterval
 	// dialMax bounds one connection attempt, regardless of the dialer's own timeouts.
 	dialMax = 10 * time.Second
 	// streamStable is how long a connection must have lasted to reset the backoff.

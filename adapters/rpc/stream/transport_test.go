@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
@@ -322,6 +323,27 @@ func TestUnresponsiveSenderIsDetected(t *testing.T) {
 	})
 }
 
+func TestPingsTravelWithHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		far := make(chan net.Conn, 4)
+		seen := &counter{}
+		a := start(t, stream.Config{Dial: pipes(far), Observer: seen})
+		send(a, appendTo(2, 1, nil))
+		s := newSink(t)
+		s.serve(t, <-far)
+		for beats := range int64(50) {
+			<-s.got
+			synctest.Wait()
+			if got := seen.pongs.Load(); got != beats/5 {
+				t.Fatalf("%d pongs after %d beats, want one with every fifth", got, beats)
+			}
+			time.Sleep(beat.Interval)
+			send(a, appendTo(2, 1, nil))
+		}
+		<-s.got
+	})
+}
+
 func TestIdleStreamStaysOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far := make(chan net.Conn, 4)
@@ -334,7 +356,7 @@ func TestIdleStreamStaysOpen(t *testing.T) {
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		send(a, appendTo(2, 2, nil))
-		if got := <-s.got; got.Message.GetIndex() != 2 || seen.disconnected.Load() != 0 || seen.pongs.Load() < 59 {
+		if got := <-s.got; got.Message.GetIndex() != 2 || seen.disconnected.Load() != 0 || seen.pongs.Load() != 54 {
 			t.Errorf("index=%d disconnected=%d pongs=%d", got.Message.GetIndex(), seen.disconnected.Load(),
 				seen.pongs.Load())
 		}

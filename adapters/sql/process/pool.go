@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -46,14 +47,12 @@ func newPool(setup wire.Setup, idleBytesMax int64, account aggregate.MemoryBudge
 // run keeps a spare process ready while statements keep arriving, and retires idle ones, until ctx ends.
 func (p *pool) run(ctx context.Context) {
 	defer p.close()
-	ticker := time.NewTicker(sweepInterval)
-	defer ticker.Stop()
 	var unused <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-time.After(beat.Until(time.Now(), sweepInterval)):
 			p.sweep()
 		case <-unused:
 			p.discardSpare()

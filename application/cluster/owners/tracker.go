@@ -7,6 +7,7 @@ package owners
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -46,6 +47,8 @@ type Config struct {
 	Replicas outbound.ReplicaStatus
 	Clock    outbound.Clock
 	Timer    outbound.Timer
+	// LeaderChanges is signaled when one of Replicas gains or loses a leader.
+	LeaderChanges <-chan struct{}
 }
 
 // Tracker keeps an up-to-date ownership.View. It is safe for concurrent use.
@@ -55,6 +58,7 @@ type Tracker struct {
 	view   atomic.Pointer[ownership.View]
 	mu     struct {
 		sync.Mutex
+		changed  chan struct{}
 		own      ownership.Report
 		peers    map[cluster.NodeID]*peer
 		followed map[cluster.NodeID]bool  // the nodes that this node's replicas follow
@@ -66,6 +70,7 @@ type Tracker struct {
 func New(c Config) *Tracker {
 	t := &Tracker{c: c, shards: c.Cluster.State().Blueprint().Shards}
 	t.mu.own.Node = c.Self
+	t.mu.changed = make(chan struct{})
 	t.mu.peers, t.mu.dropped = map[cluster.NodeID]*peer{}, map[uint64]time.Duration{}
 	t.update(func() {})
 	return t
@@ -106,6 +111,19 @@ func (t *Tracker) Offer(kind ownership.Kind, ids []uint64) {
 func (t *Tracker) Owns(task ownership.Task) bool {
 	view := t.View()
 	return view.Owner(task, t.leader(view, task.Home(t.shards))) == t.c.Self
+}
+
+// Changed implements outbound.Ownership.
+func (t *Tracker) Changed() <-chan struct{} {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.mu.changed
+}
+
+// announce wakes those who wait for Changed. The caller holds the lock.
+func (t *Tracker) announce() {
+	close(t.mu.changed)
+	t.mu.changed = make(chan struct{})
 }
 
 // Leader returns the leader of a shard as this node knows it, or the zero ID. Without one, its tasks have no owner.
@@ -153,6 +171,8 @@ func (t *Tracker) Run(ctx context.Context, local Local) error {
 		case <-ctx.Done():
 			return nil
 		case <-t.c.Timer.After(pollInterval):
+		case <-t.c.LeaderChanges:
+			t.update(t.announce)
 		}
 	}
 }
@@ -178,5 +198,16 @@ func (t *Tracker) update(change func()) {
 	defer t.mu.Unlock()
 	change()
 	t.setMembers(members)
-	t.view.Store(ownership.NewView(t.collect(members, now)))
+	view := ownership.NewView(t.collect(members, now))
+	if before := t.view.Swap(view); before != nil && !slices.EqualFunc(before.Live, view.Live, isEquivalent) {
+		t.announce()
+	}
+}
+
+// isEquivalent reports whether two reports are equal, except for what changes all the time and decides no owner.
+func isEquivalent(a, b ownership.Report) bool {
+	a.Disk.Peak = b.Disk.Peak
+	a.InFlight = b.InFlight
+	a.Problems = b.Problems
+	return reflect.DeepEqual(a, b)
 }

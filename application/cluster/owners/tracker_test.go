@@ -49,6 +49,7 @@ type node struct {
 	w           *world
 	name        string
 	stop        func()
+	elections   chan struct{}
 	legacy      bool
 	webhook     ownership.Delivery
 	rejects     bool   // the webhook, when this node calls it
@@ -71,10 +72,10 @@ func inWorld(t *testing.T, holders string, do func(w *world)) {
 }
 
 func (w *world) start(name string) *node {
-	n := &node{w: w, name: name, webhook: ownership.Working}
+	n := &node{w: w, name: name, webhook: ownership.Working, elections: make(chan struct{}, 1)}
 	n.Tracker = owners.New(owners.Config{
 		Self: states.ID(w.t, name), Cluster: meta.NewView(w.state), Peers: n, Replicas: n,
-		Clock: states.Clock{}, Timer: states.Clock{},
+		Clock: states.Clock{}, Timer: states.Clock{}, LeaderChanges: n.elections,
 	})
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var running sync.WaitGroup
@@ -353,4 +354,24 @@ func TestTargetEndsWhileANodeDies(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyChangesAreAnnounced(t *testing.T) {
+	inWorld(t, "abc", func(w *world) {
+		f := func(what string, wait time.Duration, want bool, change func()) {
+			changed, got := w.nodes["b"].Changed(), true
+			w.after(wait, change)
+			select {
+			case <-changed:
+			default:
+				got = false
+			}
+			if got != want {
+				w.t.Errorf("%s: announced=%v, want %v", what, got, want)
+			}
+		}
+		f("nothing", time.Minute, false, func() {})
+		f("an election", 0, true, func() { w.nodes["b"].elections <- struct{}{} })
+		f("a peer's failure", 2*time.Second, true, func() { w.nodes["a"].webhook = ownership.Failing })
+	})
 }

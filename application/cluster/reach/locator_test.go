@@ -269,3 +269,14 @@ func TestObservedAddressDoesNotReplaceAName(t *testing.T) {
 	r.proposer.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return([]byte(`{"format":1}`), nil)
 	r.Round(t.Context())
 }
+
+func TestOnlyNewAndSuspectAddressesAreProbed(t *testing.T) {
+	r := newRig(t, true)
+	r.prober.EXPECT().Probe(gomock.Any(), gomock.Any(), "b:1").Times(2)
+	r.prober.EXPECT().Probe(gomock.Any(), gomock.Any(), "c:1")
+	r.Round(t.Context())
+	r.Round(t.Context())
+	r.Suspect(states.ID(t, "b"))
+	r.Round(t.Context())
+	r.Round(t.Context())
+}

@@ -34,8 +34,8 @@ func (l *Locator) Run(ctx context.Context) error {
 	}
 }
 
-// Round looks for the nodes that did not respond. On the meta group's leader it checks all nodes, and corrects the
-// addresses in the cluster state.
+// Round looks for the nodes that did not respond. On the meta group's leader it also checks new addresses and
+// nodes that do not report, and corrects the addresses in the cluster state.
 func (l *Locator) Round(ctx context.Context) {
 	leads := l.leader.LeadsMeta()
 	var probes sync.WaitGroup
@@ -60,14 +60,15 @@ func (l *Locator) Round(ctx context.Context) {
 }
 
 // targets returns the nodes to probe, each with the address in the cluster state and then the learnt ones.
-func (l *Locator) targets(all bool) map[cluster.NodeID][]string {
+func (l *Locator) targets(leads bool) map[cluster.NodeID][]string {
 	targets := map[cluster.NodeID][]string{}
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	for _, n := range l.View.State().Nodes() {
-		if p := l.place(n.ID()); p != nil && (all || p.suspect || p.failed > 0) {
+		silent := leads && l.leader.Silent(n.ID())
+		l.mu.Lock()
+		if p := l.place(n.ID()); p != nil && (silent || p.suspect || p.failed > 0 || (leads && p.contact == nil)) {
 			targets[n.ID()] = append([]string{p.listed}, p.learnt...)
 		}
+		l.mu.Unlock()
 	}
 	return targets
 }

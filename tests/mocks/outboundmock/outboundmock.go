@@ -4040,6 +4040,44 @@ func (m *MockOwnership) EXPECT() *MockOwnershipMockRecorder {
 	return m.recorder
 }
 
+// Changed mocks base method.
+func (m *MockOwnership) Changed() <-chan struct{} {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Changed")
+	ret0, _ := ret[0].(<-chan struct{})
+	return ret0
+}
+
+// Changed indicates an expected call of Changed.
+func (mr *MockOwnershipMockRecorder) Changed() *MockOwnershipChangedCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Changed", reflect.TypeOf((*MockOwnership)(nil).Changed))
+	return &MockOwnershipChangedCall{Call: call}
+}
+
+// MockOwnershipChangedCall wrap *gomock.Call
+type MockOwnershipChangedCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockOwnershipChangedCall) Return(arg0 <-chan struct{}) *MockOwnershipChangedCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockOwnershipChangedCall) Do(f func() <-chan struct{}) *MockOwnershipChangedCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockOwnershipChangedCall) DoAndReturn(f func() <-chan struct{}) *MockOwnershipChangedCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Offer mocks base method.
 func (m *MockOwnership) Offer(kind ownership.Kind, ids []uint64) {
 	m.ctrl.T.Helper()
