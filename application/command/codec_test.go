@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -89,6 +90,15 @@ func vectors() (names []string, data [][]byte) {
 	add("write special", f.Seal(h))
 	f.EncodeWrite(command.Identity{}, slotted())
 	add("write slot", f.Seal(h))
+	c = columns()
+	c.Merge = merge.Replace
+	f.EncodeWrite(command.Identity{}, c)
+	add("write merge", f.Seal(h))
+	c.Merge, c.Identities = merge.Union, make([]merge.Identity, len(c.Values))
+	c.Identities[0].ID, _ = metric.NewEventID([]byte("order-1"))
+	c.Identities[1].Copy = 300
+	f.EncodeOpening(openings()[0], c)
+	add("write merge with identities", f.Seal(h))
 	for _, o := range outcomes() {
 		add(fmt.Sprint("outcome ", o.Verdict, o.Key.Finished), command.AppendOutcome(nil, o))
 	}
@@ -204,6 +214,10 @@ func outcomes() []command.Outcome {
 		{Verdict: command.SeriesRejected, Missing: []uint32{0, 1, 300}},
 		{Verdict: command.KeyKnown, Key: finished, Missing: []uint32{7}},
 		{Verdict: command.Deleted, Samples: 300},
+		{
+			Verdict: command.Merged, Samples: 2,
+			Fates: []merge.Fate{merge.Added, merge.Present, merge.Replaced, merge.Conflict},
+		},
 	}
 }
 
@@ -643,7 +657,8 @@ func FuzzDecode(f *testing.F) {
 			t.Fatal(err)
 		}
 		gotIdentity, got, err := new(command.Decoder).Write(h, body)
-		if err != nil || gotIdentity != identity || !cmp.Equal(got, columns, bitwise) {
+		sameID := cmp.Comparer(func(a, b metric.EventID) bool { return a == b })
+		if err != nil || gotIdentity != identity || !cmp.Equal(got, columns, bitwise, sameID) {
 			t.Fatalf("%+v %+v came back as %+v %+v, %v", identity, columns, gotIdentity, got, err)
 		}
 	})

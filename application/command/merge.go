@@ -9,7 +9,8 @@ import (
 //
 //	mergePrefix, mode               bytes
 //	the body of any other Write
-//	nothing, or for each sample:
+//	0, or 1 with identities         byte
+//	with those, for each sample:
 //	  2 × its copy, + 1 with an ID  uvarint
 //	  the ID                        see metric.EventID.Packed
 
@@ -36,6 +37,7 @@ func (r *reader) mode() merge.Mode {
 }
 
 func appendIdentities(d []byte, identities []merge.Identity) []byte {
+	d = append(d, flag(len(identities) > 0, 1))
 	for _, one := range identities {
 		d = appendUvarint(d, uint64(one.Copy)<<1|uint64(flag(!one.ID.IsZero(), 1)))
 		d = append(d, one.ID.Packed()...)
@@ -44,6 +46,9 @@ func appendIdentities(d []byte, identities []merge.Identity) []byte {
 }
 
 func (r *reader) identities(count int) []merge.Identity {
+	if r.upTo(1) == 0 {
+		return nil
+	}
 	identities := make([]merge.Identity, count)
 	for i := range identities {
 		head := r.upTo(1<<33 - 1)
@@ -60,9 +65,8 @@ func (r *reader) identities(count int) []merge.Identity {
 	return identities
 }
 
-// fates reads the rest of an outcome.
 func (r *reader) fates() (fates []merge.Fate) {
-	for _, b := range r.Take(len(r.Rest)) {
+	for _, b := range r.Take(r.upTo(metric.BatchSamplesMax)) {
 		if merge.Fate(b) > merge.Conflict {
 			r.fail()
 		}

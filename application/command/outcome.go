@@ -158,7 +158,7 @@ const outcomeVersion = 1
 //	  stored+1, 0 if open           uvarint
 //	  home                          uvarint, only of KeyHeld
 //	Deleted: samples                uvarint
-//	Merged: samples, fates          uvarint, and a byte each
+//	Merged: samples, fates          uvarint each, then a byte for each fate
 //	KeyKnown, SeriesRejected: missing   uvarint count, then each as uvarint difference to the one before
 func AppendOutcome(dst []byte, o Outcome) []byte {
 	dst = append(dst, outcomeVersion, byte(o.Verdict))
@@ -169,6 +169,7 @@ func AppendOutcome(dst []byte, o Outcome) []byte {
 		dst = binary.AppendUvarint(dst, o.Samples)
 	case Merged:
 		dst = binary.AppendUvarint(dst, o.Samples)
+		dst = binary.AppendUvarint(dst, uint64(len(o.Fates)))
 		for _, fate := range o.Fates {
 			dst = append(dst, byte(fate))
 		}

@@ -116,7 +116,9 @@ func (f *Frame) appendColumns(columns outbound.Columns) {
 		f.data = binary.AppendUvarint(f.data, uint64(columns.Limits.Metric))
 	}
 	f.data = appendRuns(appendTable(f.data, columns.Keys, columns.Numbers), columns)
-	f.data = appendIdentities(f.data, columns.Identities)
+	if columns.Merge != 0 {
+		f.data = appendIdentities(f.data, columns.Identities)
+	}
 }
 
 func flag(set bool, f byte) byte {
@@ -221,7 +223,7 @@ func (d *Decoder) Write(_ Header, body []byte) (Identity, outbound.Columns, erro
 	}
 	d.runs(&r, int(count))
 	d.columns.Identities = nil
-	if d.columns.Merge != 0 && len(r.Rest) > 0 {
+	if d.columns.Merge != 0 {
 		d.columns.Identities = r.identities(int(count))
 	}
 	if r.failed() || len(r.Rest) != 0 {

@@ -12,9 +12,11 @@ import (
 )
 
 // cpu returns the CPU time of the server and all its sandboxes.
-func (s server) cpu() time.Duration {
-	total := node.CPUOfEndedChildren(s.PID())
-	for _, pid := range node.WithChildren([]int{s.PID()}) {
+func (s server) cpu() time.Duration { return cpuOfTree(s.PID()) }
+
+func cpuOfTree(parent int) time.Duration {
+	total := node.CPUOfEndedChildren(parent)
+	for _, pid := range node.WithChildren([]int{parent}) {
 		total += node.CPUOf(pid)
 	}
 	return total

@@ -68,6 +68,8 @@ const flushed = `POST /metrics
 {"metric_name":"room","value":9007199254740991,"timestamp":"2025-11-27T10:00:02Z"},
 {"metric_name":"room","value":0.1,"timestamp":"1990-01-01T10:00:00Z","tags":{"host":"a"}},
 {"metric_name":"room","value":0.2,"timestamp":"1990-01-01T10:00:00Z","tags":{"host":"a"}},
+{"metric_name":"room","value":0.3,"timestamp":"1990-01-01T10:00:00Z","tags":{"host":"a"},"id":"archived"},
+{"metric_name":"room","value":0.4,"timestamp":"2025-11-27T10:00:02Z","id":"0192f3a4-5b6c-7d8e-9fa0-b1c2d3e4f506"},
 {"metric_name":"gone","value":1,"timestamp":"2025-11-27T10:00:00Z"},
 {"metric_name":"partly","value":1,"timestamp":"2025-11-27T10:00:00Z"},
 {"metric_name":"partly","value":2,"timestamp":"2025-11-27T10:01:00Z"},
@@ -105,6 +107,9 @@ POST /metrics
 [{"metric_name":"partly","value":4,"timestamp":"2025-11-27T10:03:00Z"},{"metric_name":"partly","value":5,"timestamp":"2025-11-27T10:04:00Z"}]
 
 DELETE /metrics/partly?from=2025-11-27T10:04:00Z
+
+POST /metrics?replace=true
+{"metric_name":"room","value":0.5,"timestamp":"2025-11-27T10:00:02Z","id":"0192f3a4-5b6c-7d8e-9fa0-b1c2d3e4f506"}
 
 POST /metrics
 Idempotency-Key: order-2

@@ -64,6 +64,7 @@ func TestRecordSizes(t *testing.T) {
 	f(payloads.Deltas, 1.5)
 	f(payloads.NanoDeltas, 4.6)
 	f(payloads.Starts, 1.4)
+	f(payloads.Events, 19)
 }
 
 func TestRecordsGolden(t *testing.T) {

@@ -2,7 +2,9 @@
 package payloads
 
 import (
+	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/prompb"
@@ -25,10 +27,13 @@ const (
 	NanoDeltas      Kind = "nano-deltas"      // the same with 2 ms of jitter, in nanoseconds
 	Starts          Kind = "starts"           // a counter with its start timestamp
 	Exemplars       Kind = "exemplars"
+	Events          Kind = "events" // with random UUIDs
 )
 
 // Kinds lists all kinds.
-var Kinds = []Kind{Histograms, FloatHistograms, Irregular, UnknownFields, Deltas, NanoDeltas, Starts, Exemplars}
+var Kinds = []Kind{
+	Histograms, FloatHistograms, Irregular, UnknownFields, Deltas, NanoDeltas, Starts, Exemplars, Events,
+}
 
 // Series returns the times and values of so many data points, one every 15 seconds after begin, in milliseconds.
 func Series(r *rand.Rand, kind Kind, begin int64, points int) (times []int64, values []float64) {
@@ -61,6 +66,15 @@ func Series(r *rand.Rand, kind Kind, begin int64, points int) (times []int64, va
 			values = append(values, payload.DeltaID(stream, number, uint64(start), uint64(end)).StoredValue())
 		case Starts:
 			values = payload.AppendValue(values, float64(100*i+r.Int64N(100)), begin)
+		case Events:
+			var id metric.EventID
+			text := fmt.Sprintf("%016x%016x", r.Uint64(), r.Uint64())
+			id, err = metric.NewEventID([]byte(strings.Join(
+				[]string{text[:8], text[8:12], text[12:16], text[16:20], text[20:]}, "-")))
+			values = append(metric.AppendEventID(values, id), float64(r.IntN(100)))
+			for len(times) < len(values) {
+				times = append(times, end/1000)
+			}
 		case Exemplars:
 			values, err = payload.AppendExemplar(values, prompb.Exemplar{Value: r.Float64()})
 		}

@@ -1,0 +1,236 @@
+package importing_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/authz"
+	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/application/deletion"
+	"github.com/raftmetrics/raftmetrics/application/importing"
+	"github.com/raftmetrics/raftmetrics/application/ingest"
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/samplestore"
+)
+
+// shardRig is a Service over the real write path of one shard, which has room for three series.
+type shardRig struct {
+	outbound.BatchProposer
+	outbound.Heartbeat
+	inbound.Queries
+
+	t       *testing.T
+	service importing.Service
+	store   *memory.Store
+	machine *apply.StateMachine
+	archive archive.State
+
+	// These apply to the next requests.
+	request    inbound.ImportRequest
+	permission inbound.Permission
+	loses      bool // each write is applied twice, and the first outcome lost
+
+	applying sync.Mutex
+}
+
+func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
+	t.Helper()
+	r := &shardRig{t: t, store: memory.New(memory.Options{})}
+	r.request.MayRead = true
+	r.machine = apply.New(apply.Options{Writer: r.store, Keeper: r.store, Reader: r.store})
+	state, err := r.store.Open(t.Context(), 0)
+	if err != nil || r.machine.Restore(t.Context(), 0, state) != nil {
+		t.Fatal("cannot open the shard:", err)
+	}
+	shards, _ := shard.NewMap(1, 1)
+	writer := ingest.New(ingest.Options{
+		Shards: shards, Series: r.store, Proposer: r, WriteGate: r.store, Clock: r, Timer: r, Entropy: r,
+		Features: level, Limits: outbound.SeriesLimits{Shard: 3}, Timeout: time.Minute,
+	})
+	filter := intake.New(intake.Config{Next: writer, Heartbeat: r, Checks: []intake.Check{intake.Archived(r)}})
+	r.service = importing.Service{Recorder: authz.NewRecorder(filter), Queries: r, Features: level, Archive: r}
+	return r
+}
+
+func (r *shardRig) Now() time.Time                         { return time.Unix(1e9, 0) }
+func (r *shardRig) Monotonic() time.Duration               { return 0 }
+func (r *shardRig) After(d time.Duration) <-chan time.Time { return time.After(d) }
+func (r *shardRig) Uint64() uint64                         { return 1 }
+func (r *shardRig) Times() outbound.Times                  { return outbound.Times{} }
+func (r *shardRig) Refresh(context.Context) error          { return nil }
+func (r *shardRig) Archive() archive.State                 { return r.archive }
+
+func (r *shardRig) Claim(context.Context, shard.ID, []byte) ([]byte, error) {
+	return command.AppendOutcome(nil, command.Outcome{Verdict: command.Applied}), nil
+}
+
+func (r *shardRig) Propose(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {
+	r.applying.Lock()
+	defer r.applying.Unlock()
+	entry := inbound.Entry{Index: r.machine.Applied(id) + 1, Commands: [][]byte{data}}
+	if r.loses {
+		entry.Commands = append(entry.Commands, data)
+	}
+	outcomes, err := r.machine.Apply(ctx, id, []inbound.Entry{entry})
+	if err != nil {
+		return nil, err
+	}
+	return outcomes[len(outcomes)-1], nil
+}
+
+func (r *shardRig) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+	result, err := r.store.ReadSamples(ctx, []shard.ID{0}, req.Query)
+	return result, func() {}, err
+}
+
+func (r *shardRig) Scan(req inbound.ScanRequest) inbound.Cursor {
+	q, _ := rawdata.NewQuery(req.Selector)
+	result, _, _ := r.Samples(r.t.Context(), inbound.SamplesRequest{Query: q})
+	return new(samplestore.Pages(result[0]))
+}
+
+// send imports words of the form CUSTOMER,DAY,VALUE[,ID]. want has the initial of each fate, with X for Rejected, and
+// the code of an error or a rejection.
+func (r *shardRig) send(mode merge.Mode, words, want string) {
+	r.t.Helper()
+	req := r.request
+	req.Merge = mode
+	for word := range strings.FieldsSeq(words) {
+		var customer, text string
+		var day archive.Day
+		var value float64
+		_, _ = fmt.Sscan(strings.ReplaceAll(word, ",", " "), &customer, &day, &value, &text)
+		series, _ := metric.ParseSeriesKey(`m{c="` + customer + `"}`)
+		o, _ := metric.NewObservationAt(series, day.Start(), value)
+		id, _ := metric.NewEventID([]byte(text))
+		req.Observations, req.Identities = append(req.Observations, o), append(req.Identities, merge.Identity{ID: id})
+	}
+	reply, err := r.service.Import(inbound.WithPermission(r.t.Context(), r.permission), req)
+	var got []byte
+	for _, fate := range reply.Fates {
+		got = append(got, "UAPRCX"[fate])
+		reply.Samples[fate]--
+	}
+	for _, problem := range []error{err, reply.Rejection} {
+		if problem != nil {
+			got = append(got, " "+fault.From(problem).Code()...)
+		}
+	}
+	if strings.TrimSpace(string(got)) != want || slices.Max(reply.Samples[:]) != 0 {
+		r.t.Errorf("%s: %s, with the counts off by %v, want %s", words, got, reply.Samples, want)
+	}
+}
+
+func (r *shardRig) expect(want string) {
+	r.t.Helper()
+	name, _ := metric.New("m")
+	var words []string
+	all := r.Scan(inbound.ScanRequest{Selector: rawdata.Selector{Metric: name}})
+	err := inbound.Drain(r.t.Context(), all, func(s *rawdata.Series) {
+		customer, _ := s.Series.Tags().Get("c")
+		for _, row := range merge.AppendRows(nil, 0, s.Columns...) {
+			word := fmt.Sprintf("%s,%d,%v,%s", customer, archive.DayOf(row.At), row.Value, row.ID)
+			words = append(words, strings.TrimSuffix(word, ","))
+		}
+	})
+	slices.Sort(words)
+	if got := strings.Join(words, " "); got != want || err != nil {
+		r.t.Errorf("stored: %s (%v), want %s", got, err, want)
+	}
+}
+
+func TestImportsAtBothLevels(t *testing.T) {
+	t.Parallel()
+	for level, withID := range map[cluster.FormatLevel]string{5: "upgrade_needed", 6: "A"} {
+		r := newShardRig(t, level)
+		r.request.Rejections = &inbound.Rejections{}
+		r.send(merge.Union, "a,1,5 b,1,5 a,1,5", "AAA")
+		r.send(merge.Union, "a,1,5 c,1,1 d,1,1 a,1,5 a,1,5 b,1,5", "PAXPAP series_limit")
+		r.send(merge.Restore, "b,1,5 b,1,6 c,1,2", "PAC")
+		r.send(merge.Replace, "d,2,1 a,1,7 a,1,8 b,2,1 c,1,1", "XRRAP series_limit")
+		r.request.DryRun = true
+		r.send(merge.Replace, "a,1,9 a,3,9", "RA")
+		r.expect("a,1,7 a,1,8 b,1,5 b,1,6 b,2,1 c,1,1")
+		r.send(merge.Append, "a,1,1,x", withID)
+	}
+}
+
+func TestEventsCountOnce(t *testing.T) {
+	t.Parallel()
+	r := newShardRig(t, 6)
+	r.send(merge.Append, "a,1,5,x b,1,5,x a,1,5,y a,1,5", "AAAA")
+	r.send(merge.Replace, "a,1,6,x a,1,7", "RR")
+	r.send(merge.Append, "c,1,1,x d,1,1,x a,1,5,x a,1,5,y", "AXCP series_limit")
+	r.loses = true
+	r.send(merge.Append, "a,1,5,x a,1,5,z", "CU")
+	r.loses, r.request.Idempotency = false, &inbound.Idempotency{Key: "k"}
+	r.send(merge.Append, "a,1,5,x a,2,1", "CA")
+	r.send(merge.Append, "a,1,5,x a,2,1", "CU")
+	r.expect("a,1,5,y a,1,5,z a,1,6,x a,1,7 a,2,1 b,1,5,x c,1,1,x")
+
+	events := deletion.Events{Queries: r, Importer: r.service}
+	name, _ := metric.New("m")
+	d := inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}, Range: aggregate.AllTime()}
+	d.Event, _ = metric.NewEventID([]byte("x"))
+	if _, err := events.Delete(t.Context(), d); fault.KindOf(err) != fault.Invalid {
+		t.Errorf("a deletion by ID alone: %v, want a rejection", err)
+	}
+	d.Range, _ = aggregate.NewTimeRange(new(archive.Day(1).Start()), new(archive.Day(1).Start()))
+	preview, _ := events.Preview(t.Context(), d)
+	if reply, err := events.Delete(t.Context(), d); err != nil || reply.Samples != 3 || preview[0].Metrics[0].Samples != 3 {
+		t.Errorf("deleted %+v (%v) after the preview %+v, want 3", reply, err, preview)
+	}
+	r.expect("a,1,5,y a,1,5,z a,1,7 a,2,1")
+}
+
+func TestReplayRevivesNoSeries(t *testing.T) {
+	t.Parallel()
+	r := newShardRig(t, 6)
+	r.send(merge.Append, "a,1,5,x", "A")
+	_, _ = r.Propose(t.Context(), 0, command.EncodeEnd(outbound.Ending{Before: archive.Day(2).Start(), Limit: 9}))
+	r.send(merge.Append, "a,1,5,x b,1,1,x c,1,1,x d,1,1,x e,1,1,x", "PAAAX series_limit")
+	if got := r.store.CountSeries(0); got.Ended != 1 {
+		t.Errorf("series: %+v, want one ended", got)
+	}
+}
+
+func TestReplayIntoClosedDays(t *testing.T) {
+	t.Parallel()
+	r := newShardRig(t, 6)
+	r.send(merge.Append, "a,1,5,x a,1,5,y", "AA")
+	r.archive.URL, r.archive.Closed, r.archive.Dropped = "file:///archive", 2, archive.DayMin
+	r.send(merge.Append, "a,1,5,x a,1,6,y a,1,5,z a,2,5,z", "PCXA timestamp_archived")
+	r.send(merge.Remove, "a,1,5,x", "X timestamp_archived")
+	r.send(merge.Append, "a,1,5 a,3,5,z", "timestamp_archived")
+	r.expect("a,1,5,x a,1,5,y a,2,5,z")
+}
+
+func TestCountsNeedTheRightToRead(t *testing.T) {
+	t.Parallel()
+	r := newShardRig(t, 6)
+	r.send(merge.Append, "a,1,5 b,1,5 b,1,5,x", "AAA")
+	r.permission.Reads, _ = metric.NewPart([]metric.Matcher{{Key: "c", Op: metric.MatchAnyOf, Values: []string{"a"}}})
+	r.send(merge.Union, "a,1,5", "P")
+	r.send(merge.Union, "b,1,5 b,1,6 b,1,6,x", "UUC")
+	r.request.MayRead = false
+	r.send(merge.Replace, "a,1,6", "U")
+	r.request.DryRun = true
+	r.send(merge.Union, "a,1,6", "series_not_allowed")
+}
