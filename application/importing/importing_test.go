@@ -215,7 +215,7 @@ func TestReplayIntoClosedDays(t *testing.T) {
 	t.Parallel()
 	r := newShardRig(t, 6)
 	r.send(merge.Append, "a,1,5,x a,1,5,y", "AA")
-	r.archive.URL, r.archive.Closed, r.archive.Dropped = "file:///archive", 2, archive.DayMin
+	r.archive.URL, r.archive.Closing, r.archive.Dropped = "file:///archive", 2, archive.DayMin
 	r.send(merge.Append, "a,1,5,x a,1,6,y a,1,5,z a,2,5,z", "PCXA timestamp_archived")
 	r.send(merge.Remove, "a,1,5,x", "X timestamp_archived")
 	r.send(merge.Append, "a,1,5 a,3,5,z", "timestamp_archived")
