@@ -16,7 +16,10 @@ import (
 	"github.com/klauspost/compress/snappy"
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/native"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // attempt is a request of a caller who may only read and write {team="alpha"}.
@@ -59,6 +62,12 @@ var attempts = map[string][]attempt{
 		{"/samples?metric=shared&format=native&limit=1000", "", ok, true},
 		{"/samples?metric=__exemplars__&format=native&limit=1000", "", ok, true},
 		{"/samples?metric=__metadata__&format=native&limit=1000", "", ok, true},
+	},
+	"POST /import": {
+		{"/import?mode=restore", importBody(`shared{team="alpha"}`, 1), rejected, false},
+		{"/import?mode=union", importBody(`shared{team="alpha"}`, math.NaN()), http.StatusBadRequest, false},
+		{"/import?mode=union&dry_run=true", importBody("stolen", 1), rejected, false},
+		{"/import?mode=replace", importBody("stolen", 1), ok, false},
 	},
 	"POST /samples": {{"/samples", "", rejected, false}},
 	"GET /sql":      {{"/sql?q=TABLE+shared", "", ok, true}},
@@ -430,4 +439,10 @@ func TestTokenRateLimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func importBody(key string, value float64) string {
+	series, _ := metric.ParseSeriesKey(key)
+	body, _ := native.EncodeRequest([]merge.InputRow{{Series: series, At: 1_700_000_000_000_000, Value: value}})
+	return string(body)
 }

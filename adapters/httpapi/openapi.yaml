@@ -177,19 +177,31 @@ paths:
         content:
           application/vnd.raftmetrics.samples: {schema: {type: string, format: binary}}
       responses:
-        "200":
-          description: Numbers of samples
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [stored, present, conflicts]
-                properties:
-                  stored: {type: integer}
-                  present: {type: integer, description: Stored before}
-                  conflicts: {type: integer, description: "Not stored, because their times have other values"}
-                  oldest: {type: string, format: date-time, description: The time of the oldest one that was missing}
-                  conflict: {type: string, description: The series and time of the first conflict}
+        "200": {$ref: "#/components/responses/Imported"}
+        default: {$ref: "#/components/responses/Error"}
+
+  /import:
+    post:
+      operationId: importBatch
+      tags: [Samples]
+      summary: Merge one batch of an import with the stored samples
+      parameters:
+        - name: mode
+          in: query
+          required: true
+          example: union
+          schema: {type: string, enum: [union, replace, append, restore]}
+          description: restore needs the scope admin, and append takes an Idempotency-Key
+        - {name: copies, in: query, schema: {type: integer}, description: How many occurrence numbers precede the file}
+        - {name: dry_run, in: query, schema: {type: boolean}, description: Only compare; needs the scope read}
+        - $ref: "#/components/parameters/timeout"
+      requestBody:
+        required: true
+        description: Up to 100,000 values, in one record for each series
+        content:
+          application/vnd.raftmetrics.samples: {schema: {type: string, format: binary}}
+      responses:
+        "200": {$ref: "#/components/responses/Imported"}
         default: {$ref: "#/components/responses/Error"}
 
   /sql:
@@ -1802,6 +1814,28 @@ components:
         text/plain: {schema: {type: string}, example: "cpu,host=web-1 usage=75.5"}
 
   responses:
+    Imported:
+      description: Numbers of samples
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [stored, added, present, replaced, conflicts]
+            properties:
+              stored: {type: integer, description: The sum of added and replaced}
+              added: {type: integer}
+              present: {type: integer, description: Stored before}
+              replaced: {type: integer, description: Stored in place of others}
+              overwritten: {type: integer, description: Those others}
+              unknown: {type: integer, description: "Added, present or replaced"}
+              conflicts: {type: integer, description: "Not stored, because their times or IDs have other values"}
+              rejected: {type: integer, description: Not stored for another reason}
+              oldest: {type: string, format: date-time, description: The time of the oldest one that was missing}
+              conflict: {type: string, description: "The series, time and ID of the first conflict"}
+              rejection:
+                type: object
+                description: The error of the first rejected sample
+                properties: {code: {type: string}, message: {type: string}}
     Text:
       description: Plain text
       content: {text/plain: {schema: {type: string}}}

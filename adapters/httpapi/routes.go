@@ -44,6 +44,7 @@ func (s *Server) route() {
 			Post(access.Admin, s.needsPorts(s.postSamples)), Tabular: true},
 		"/sql": {Methods: routes.Get(access.Read, s.needsPorts(s.getSQL)).
 			Post(access.Read, s.needsPorts(s.postSQL)), Tabular: true},
+		"/import":     {Methods: routes.Post(access.Write, s.needsPorts(s.postImport))},
 		"/series/top": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getSeriesTop))},
 
 		"/queries":      {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getQueries))},

@@ -3,7 +3,9 @@ package httpapi
 import (
 	"cmp"
 	"net/http"
+	"slices"
 
+	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
@@ -11,67 +13,101 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// postSamples stores the samples of a native export that are missing. It is for admins, since payloads are stored
-// without the validation that their protocols apply.
+// postImport merges one batch of an import with the stored samples.
+func (s *Server) postImport(x *response.Exchange, r *http.Request, _ map[string]string) error {
+	p, err := params.Parse(r, "timeout", "dry_run", "mode", "copies")
+	if err != nil {
+		return err
+	}
+	name, _ := p.Get("mode")
+	mode := slices.Index(native.ModeNames, name)
+	if mode <= 0 {
+		return fault.Field("mode", "is missing or unknown", "union, replace, append or restore")
+	}
+	result, err := s.importBody(x, r, p, merge.Mode(mode))
+	if err != nil {
+		return err
+	}
+	return x.SendValue(r, http.StatusOK, result)
+}
+
+// postSamples is postImport with mode=restore, for which a rejected sample is an error.
 func (s *Server) postSamples(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	p, err := params.Parse(r, "timeout", "dry_run")
 	if err != nil {
 		return err
 	}
-	timeout, err := p.Timeout()
-	if err != nil {
-		return err
-	}
-	dryRun, err := p.Bool("dry_run")
-	if err != nil {
-		return err
-	}
-	body, err := s.bodies.OpenBody(x, r, false, "")
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	batch := importBatch{keys: map[string]bool{}}
-	if err := native.Each(body, batch.add); err != nil {
-		return admission.ReadFault(err)
-	}
-	ctx, cancel := admission.Bounded(r, timeout, s.config.QueryTimeout+admission.RecordTimeoutMax)
-	defer cancel()
-	batch.Merge, batch.Special, batch.Rejections = merge.Restore, true, &inbound.Rejections{}
-	reply, err := s.ports.Importer.Import(ctx,
-		inbound.ImportRequest{RecordRequest: batch.RecordRequest, DryRun: dryRun, MayRead: true})
-	if err != nil || reply.Rejection != nil {
-		return cmp.Or(err, reply.Rejection)
-	}
-	result := restoredOf(batch.Observations, reply)
-	if !dryRun {
-		s.config.Observer.SamplesRecorded(result.Stored)
+	result, err := s.importBody(x, r, p, merge.Restore)
+	if err != nil || result.rejection != nil {
+		return cmp.Or(err, result.rejection)
 	}
 	return x.SendValue(r, http.StatusOK, result)
 }
 
-// restored is the response of postSamples.
-type restored struct {
-	Stored int `json:"stored"` // by this request
-	mergeCounts
-	Oldest   string `json:"oldest,omitempty"`   // of the stored samples
-	Conflict string `json:"conflict,omitempty"` // the first
+func (s *Server) importBody(x *response.Exchange, r *http.Request, p params.Params, mode merge.Mode) (imported, error) {
+	timeout, errTimeout := p.Timeout()
+	dryRun, errDryRun := p.Bool("dry_run")
+	copies, errCopies := p.PositiveInt("copies", metric.BatchSamplesMax)
+	batch, err := newImportBatch(x, r, mode)
+	if err := cmp.Or(err, errTimeout, errDryRun, errCopies); err != nil {
+		return imported{}, err
+	}
+	body, err := s.bodies.OpenBody(x, r, batch.Idempotency != nil, "")
+	if err != nil {
+		return imported{}, err
+	}
+	defer body.Close()
+	if err := native.EachInRequest(body, copies, batch.add); err != nil {
+		return imported{}, admission.ReadFault(err)
+	}
+	if batch.Idempotency != nil {
+		batch.Idempotency.Digest = body.Digest()
+	}
+	ctx, cancel := admission.Bounded(r, timeout, s.config.QueryTimeout+admission.RecordTimeoutMax)
+	defer cancel()
+	reply, err := s.ports.Importer.Import(ctx,
+		inbound.ImportRequest{RecordRequest: batch.RecordRequest, DryRun: dryRun, MayRead: x.Caller.May(access.Read)})
+	if err != nil {
+		return imported{}, err
+	}
+	result := batch.resultOf(reply)
+	if !dryRun {
+		s.config.Observer.SamplesRecorded(result.Stored + result.Unknown)
+	}
+	return result, nil
 }
 
-func restoredOf(all []metric.Observation, reply inbound.ImportReply) restored {
-	result := restored{mergeCounts: countsOf(reply)}
+// imported is the response to an import.
+type imported struct {
+	Stored int `json:"stored"` // by this request
+	mergeCounts
+	Oldest    string            `json:"oldest,omitempty"`    // of the stored samples
+	Conflict  string            `json:"conflict,omitempty"`  // the first
+	Rejection map[string]string `json:"rejection,omitempty"` // the first
+
+	rejection error
+}
+
+func (b *importBatch) resultOf(reply inbound.ImportReply) imported {
+	result := imported{mergeCounts: countsOf(reply), rejection: reply.Rejection}
+	if reply.Rejection != nil {
+		e := fault.From(reply.Rejection)
+		result.Rejection = map[string]string{"code": e.Code(), "message": e.Message()}
+	}
 	result.Stored = result.Added + result.Replaced
 	oldest := metric.TimestampMax
 	for i, fate := range reply.Fates {
-		switch at := all[i].At(0).Timestamp(); {
+		switch at := b.Observations[i].At(reply.Received).Timestamp(); {
 		case fate == merge.Added || fate == merge.Replaced:
 			oldest = min(oldest, at)
 		case fate == merge.Conflict && result.Conflict == "":
-			result.Conflict = all[i].Series().Key() + " at " + at.String()
+			result.Conflict = b.Observations[i].Series().Key() + " at " + at.String()
+			if b.Identities != nil && !b.Identities[i].ID.IsZero() {
+				result.Conflict += " with the ID " + b.Identities[i].ID.String()
+			}
 		}
 	}
 	if result.Stored > 0 {
@@ -88,21 +124,52 @@ type importBatch struct {
 	keys map[string]bool
 }
 
-func (b *importBatch) add(r rawdata.Run) error {
-	if b.keys[r.Series.Key()] || len(b.Observations)+len(r.Times) > metric.BatchSamplesMax ||
-		(len(b.keys) > 0 && r.Series.Name() != b.name) {
-		return fault.Newf(fault.Invalid, "invalid_batch", "a request takes up to %d values of one metric, and one "+
-			"record for each series; raftmetrics import sends any native export", metric.BatchSamplesMax)
+func newImportBatch(x *response.Exchange, r *http.Request, mode merge.Mode) (b *importBatch, err error) {
+	b = &importBatch{keys: map[string]bool{}}
+	b.Merge = mode
+	if mode == merge.Restore { // Payloads are stored without the validation that their protocols apply.
+		b.Special = true
+		err = x.Caller.Require(access.Admin)
 	}
-	b.name = r.Series.Name()
-	b.keys[r.Series.Key()] = true
-	for _, row := range merge.AppendRows(nil, 0, rawdata.ColumnOf(r.Times, r.Values)) {
-		o, err := metric.NewRawObservationAt(r.Series, row.At, row.Value)
+	if mode == merge.Append { // The others are idempotent.
+		b.Idempotency, err = admission.Idempotency(x, r.Header)
+	}
+	if b.Idempotency == nil {
+		b.Rejections = &inbound.Rejections{}
+	}
+	return b, err
+}
+
+func (b *importBatch) add(series metric.Series, rows []merge.Row) error {
+	if b.keys[series.Key()] || len(b.Observations)+len(rows) > metric.BatchSamplesMax ||
+		(b.Merge == merge.Restore && len(b.keys) > 0 && series.Name() != b.name) {
+		return fault.Newf(fault.Invalid, "invalid_batch", "a request takes up to %d values in one record for each "+
+			"series, and restores one metric; raftmetrics import sends any native export", metric.BatchSamplesMax)
+	}
+	b.name = series.Name()
+	b.keys[series.Key()] = true
+	for _, row := range rows {
+		o, err := b.observationOf(series, row)
 		if err != nil {
 			return err
 		}
+		if b.Identities == nil && row.Identity != (merge.Identity{}) {
+			b.Identities = make([]merge.Identity, len(b.Observations))
+		}
+		if b.Identities != nil {
+			b.Identities = append(b.Identities, row.Identity)
+		}
 		b.Observations = append(b.Observations, o)
-		b.Identities = append(b.Identities, row.Identity)
 	}
 	return nil
+}
+
+func (b *importBatch) observationOf(series metric.Series, row merge.Row) (metric.Observation, error) {
+	switch {
+	case b.Special:
+		return metric.NewRawObservationAt(series, row.At, row.Value)
+	case row.At == merge.Untimed:
+		return metric.NewObservation(series, row.Value)
+	}
+	return metric.NewObservationAt(series, row.At, row.Value)
 }

@@ -26,5 +26,8 @@ func TestGoldenImport(t *testing.T) {
 	f("/samples", "truncated", "", "cpu")
 	f("/samples", "a series twice", native.End, "cpu", "cpu")
 	f("/samples", "two metrics", native.End, "cpu", "load")
+	f("/import?mode=union", "", native.End, "cpu")
+	f("/import?mode=remove", "", native.End, "cpu")
+	f("/import?mode=union&copies=2", "without them", native.End, "cpu")
 	golden(t, "import.txt", tr.String())
 }

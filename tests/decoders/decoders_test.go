@@ -38,33 +38,26 @@ func errorOf[T any](decode func([]byte) (T, error)) decoder {
 	}
 }
 
-func samplesOf(decode samplefile.Decoder) decoder {
-	return func(input []byte) error {
-		_, _, err := decode(input)
+func lines() decoder {
+	d := lineprotocol.NewDecoder(must(lineprotocol.NewCache(seriescache.Config{})), nil)
+	return func(text []byte) error {
+		d.Reset()
+		_, _, err := d.Decode(bytes.NewReader(text), lineprotocol.Options{})
 		return err
 	}
 }
 
-func lines() samplefile.Decoder {
-	d := lineprotocol.NewDecoder(must(lineprotocol.NewCache(seriescache.Config{})), nil)
-	return func(text []byte) ([]metric.Observation, int, error) {
-		d.Reset()
-		samples, _, err := d.Decode(bytes.NewReader(text), lineprotocol.Options{})
-		return samples, 0, err
-	}
-}
-
-func objects() samplefile.Decoder {
+func objects() decoder {
 	d := samplejson.NewDecoder(must(seriescache.New(seriescache.Config{})), nil)
-	return func(text []byte) ([]metric.Observation, int, error) {
+	return func(text []byte) error {
 		d.Reset()
-		samples, _, err := d.Decode(text)
-		return samples, 0, err
+		_, _, err := d.Decode(text)
+		return err
 	}
 }
 
 func files() decoder {
-	options := samplefile.Options{Metric: "m", Zone: time.UTC, Influx: lines(), JSON: objects()}
+	options := samplefile.Options{Metric: "m", Zone: time.UTC, Decoders: must(samplefile.NewDecoders("ns"))}
 	return func(text []byte) error {
 		open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(text)), nil }
 		f, err := samplefile.Open(open, options)

@@ -31,9 +31,9 @@ func run[T string | []byte](t *testing.T, name string, factor int, decode decode
 
 func TestMutatedText(t *testing.T) {
 	const group = "{name: g, labels: &l {a: b}, rules: [{alert: A, expr: up == 0, labels: *l}, {record: r, expr: m}]}"
-	run(t, "JSON", 200, samplesOf(objects()),
+	run(t, "JSON", 200, objects(),
 		`[{"metric_name":"m\u00e9","value":1e3,"timestamp":"2024-08-01T12:00:00Z","tags":{"a":"b","c":"d"}}]`)
-	run(t, "line protocol", 500, samplesOf(lines()), "m,a=b,c=\\ d x=1,y=2i,s=\"t\" 1700000000000000000\nn value=t\n")
+	run(t, "line protocol", 500, lines(), "m,a=b,c=\\ d x=1,y=2i,s=\"t\" 1700000000000000000\nn value=t\n")
 	run(t, "series key", 100, errorOf(func(key []byte) (metric.Series, error) {
 		return metric.ParseSeriesKey(string(key))
 	}), `m{a="b",c="d\"e"}`)

@@ -39,8 +39,8 @@ func TestOversizedInputIsRejectedCheaply(t *testing.T) {
 			t.Errorf("%s: %.300v after %d MiB, want %q within %d", name, err, got>>20, want, allocatedMax>>20)
 		}
 	}
-	f("JSON tags", samplesOf(objects()), `{"metric_name":"m","value":1,"tags":{`+many(`"a":"",`)+`"b":""}}`, "tags")
-	f("line protocol tags", samplesOf(lines()), "m"+many(",a=b")+" value=1", "tags")
+	f("JSON tags", objects(), `{"metric_name":"m","value":1,"tags":{`+many(`"a":"",`)+`"b":""}}`, "tags")
+	f("line protocol tags", lines(), "m"+many(",a=b")+" value=1", "tags")
 
 	one := remoteWrite(remotewrite.Version1)
 	name := field(1, field(1, "__name__")+field(2, "m"))

@@ -65,7 +65,7 @@ func TestNativeExportRestoresEverything(t *testing.T) {
 	f(1, "import m", "", "archive reopen "+(s.today-4).String())
 	s.run(0, "archive reopen DAY", "")
 	writeDeltas("2000000000") // A retry, which is now the first of its millisecond.
-	f(0, "import h d g m", "", "stored 144 of 192")
+	f(0, "import h d g m", "", "of __exemplars__, __metadata__, d, g, h and 1 more")
 	f(0, "import -", string(all), "stored 0 of")
 	writeDeltas("1", "2000000000") // retries
 	if got := results(); got != before {

@@ -49,9 +49,11 @@ func (c *closedDays) learn(err error) bool {
 	return true
 }
 
+func (c *closedDays) has(at metric.Timestamp) bool { return c.before != nil && at < *c.before }
+
 // skip counts a sample if its day is closed, and reports that.
 func (c *closedDays) skip(at metric.Timestamp) bool {
-	if c.before == nil || at >= *c.before {
+	if !c.has(at) {
 		return false
 	}
 	if c.skipped == 0 || at < c.oldest {

@@ -38,8 +38,8 @@ const (
 type Connector func(cli.ConnectionFlags) (client.Server, error)
 
 // All returns the commands. alerts is the rule file with the alerts about the cluster itself.
-func All(connect Connector, decoders Decoders, alerts []byte) []*cobra.Command {
-	c := &factory{connect: connect, decoders: decoders, alerts: alerts}
+func All(connect Connector, parseRules RuleParser, newUploader UploaderFactory, alerts []byte) []*cobra.Command {
+	c := &factory{connect: connect, parseRules: parseRules, newUploader: newUploader, alerts: alerts}
 	data := []*cobra.Command{
 		c.query(), c.promql(), c.sql(), c.write(), c.list(), c.importCommand(), c.export(), c.remove(),
 		c.demo(), c.prove(),
@@ -59,10 +59,11 @@ func All(connect Connector, decoders Decoders, alerts []byte) []*cobra.Command {
 
 // factory builds the commands and holds their dependencies.
 type factory struct {
-	connect  Connector
-	decoders Decoders
-	alerts   []byte
-	flags    sharedFlags
+	connect     Connector
+	parseRules  RuleParser
+	newUploader UploaderFactory
+	alerts      []byte
+	flags       sharedFlags
 }
 
 // sharedFlags holds the flags that several commands have. They can share the variables because only one command runs.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/application/importing/upload"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -73,7 +74,7 @@ func (f *fake) run(args ...string) (code int, out, errs string) {
 		Groups: []string{Data, Cluster},
 		Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
 			return client.Server{URL: server.URL + "/", Token: "t0ken"}, nil
-		}, decoders, []byte("groups: []")),
+		}, parseRules, upload.New, []byte("groups: []")),
 	}
 	code = cli.Run(f.t.Context(), args, program, &stdout, &stderr)
 	return code, stdout.String(), stderr.String()
@@ -463,9 +464,9 @@ func TestExport(t *testing.T) {
 
 // TestExportPaginates exports more samples and metrics than fit into one response.
 func TestExportPaginates(t *testing.T) {
-	was, wasListed := importLimits, listedMax
-	defer func() { importLimits, listedMax = was, wasListed }()
-	importLimits.page, listedMax = 2, 3
+	was, wasListed := pageSamples, listedMax
+	defer func() { pageSamples, listedMax = was, wasListed }()
+	pageSamples, listedMax = 2, 3
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		names := []string{"a", "a b", "a.b", "ab", "b", "b1", "ü", "üb"}
@@ -504,7 +505,7 @@ func TestExportPaginates(t *testing.T) {
 		program := cli.Program{
 			Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
 				return client.Server{URL: server.URL}, nil
-			}, decoders, nil),
+			}, parseRules, upload.New, nil),
 		}
 		code := cli.Run(t.Context(), strings.Fields(line), program, &out, &errs)
 		if got := strings.Join(strings.Split(strings.TrimSpace(out.String()), "\n"), " "); code != 0 ||
@@ -539,7 +540,7 @@ func TestNoServer(t *testing.T) {
 	program := cli.Program{
 		Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
 			return client.Server{URL: server.URL}, nil
-		}, decoders, nil),
+		}, parseRules, upload.New, nil),
 	}
 	if code := cli.Run(t.Context(), []string{"status"}, program, &out, &errs); code != 1 ||
 		!strings.Contains(errs.String(), "no server responds at "+server.URL) {
@@ -549,7 +550,7 @@ func TestNoServer(t *testing.T) {
 
 func TestHelpHasOnlyOwnOptions(t *testing.T) {
 	f := &fake{t: t}
-	for _, c := range All(nil, decoders, nil) {
+	for _, c := range All(nil, parseRules, upload.New, nil) {
 		_, out, _ := f.run(c.Name(), "--help")
 		if strings.Contains(out, "DATA_DIR") || len(c.Commands()) == 0 && !strings.Contains(out, "--server URL") {
 			t.Errorf("%s --help: %s", c.Name(), out)

@@ -163,6 +163,9 @@ func (s *session) checkMetric(ctx context.Context, name string) error {
 var errColumnsChanged = fault.New(fault.Conflict, "export_incomplete",
 	"later samples have event IDs, or tag keys changed during the export; export again with --ids, or as ndjson")
 
+// pageSamples is the size of a page of samples. Tests lower it.
+var pageSamples = 200_000
+
 // copySamples writes all samples that a query selects: series by series if they fit into one response, and otherwise in
 // pages by time.
 func (s *session) copySamples(
@@ -192,7 +195,7 @@ func (s *session) copySamples(
 	err := s.EachPage(ctx, query, 0, write)
 	tooLarge := []string{"too_many_samples", "question_too_large", "question_memory", "query_timeout"}
 	if err != nil && slices.Contains(tooLarge, fault.From(err).Code()) {
-		return s.EachPage(ctx, query, importLimits.page, write)
+		return s.EachPage(ctx, query, pageSamples, write)
 	}
 	return err
 }

@@ -2,62 +2,33 @@ package commands
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
-	"github.com/raftmetrics/raftmetrics/adapters/format/lineprotocol"
-	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
-	"github.com/raftmetrics/raftmetrics/adapters/format/samplejson"
-	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
+	"github.com/raftmetrics/raftmetrics/adapters/format/native"
+	"github.com/raftmetrics/raftmetrics/application/importing/upload"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// decoders are the same as the program's.
-var decoders = Decoders{
-	Rules: func(file string, text []byte) ([]rule.Group, error) {
-		if bytes.HasPrefix(text, []byte("wrong")) {
-			return nil, errors.New(file + ": line 1 is wrong")
-		}
-		return []rule.Group{{Name: "g", Rules: []rule.Rule{{}, {}, {Alert: "Slow", Expression: string(text)}}}}, nil
-	},
-	JSON: func() (samplefile.Decoder, error) {
-		cache, err := seriescache.New(seriescache.Config{})
-		decoder := samplejson.NewDecoder(cache, nil)
-		return func(text []byte) ([]metric.Observation, int, error) {
-			decoder.Reset()
-			samples, _, err := decoder.Decode(text)
-			return samples, 0, err
-		}, err
-	},
-	Influx: func(precision string) (samplefile.Decoder, error) {
-		unit, _ := lineprotocol.ParsePrecision(precision)
-		cache, err := lineprotocol.NewCache(seriescache.Config{})
-		decoder := lineprotocol.NewDecoder(cache, nil)
-		return func(text []byte) ([]metric.Observation, int, error) {
-			decoder.Reset()
-			samples, skipped, err := decoder.Decode(bytes.NewReader(text),
-				lineprotocol.Options{Precision: unit, Assumed: precision == ""})
-			return samples, skipped.Fields, err
-		}, err
-	},
+func parseRules(file string, text []byte) ([]rule.Group, error) {
+	if bytes.HasPrefix(text, []byte("wrong")) {
+		return nil, errors.New(file + ": line 1 is wrong")
+	}
+	return []rule.Group{{Name: "g", Rules: []rule.Rule{{}, {}, {Alert: "Slow", Expression: string(text)}}}}, nil
 }
 
 // write returns the path of a new file.
@@ -70,19 +41,15 @@ func write(t *testing.T, name, content string) string {
 	return path
 }
 
-// store is an in-memory server for the requests of an import.
+// store is a server that appends whatever is imported. tests/e2e imports into a real one.
 type store struct {
-	closedBefore string // a date
-	archiveDown  bool   // listings without a start fail
-	rejectedHost string // its series exceed the limit
+	closedBefore string                                       // a date
+	archiveDown  bool                                         // listings without a start fail
+	respond      func(w http.ResponseWriter, r *http.Request) // to imports instead, unless nil
 
 	mu struct {
 		sync.Mutex
-		samples []metric.Sample
-		keys    map[string]string
-		posts   int
-		removed bool                                // whether the series of deleted samples are gone, too
-		fail    func(post int) (before, after bool) // whether a request fails before or after it is stored
+		samples []string
 	}
 }
 
@@ -90,129 +57,35 @@ type store struct {
 func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	body, _ := io.ReadAll(r.Body)
-	from, to := metric.TimestampMin, metric.TimestampMax
-	q := r.URL.Query()
-	for name, at := range map[string]*metric.Timestamp{"from": &from, "to": &to} {
-		if text := q.Get(name); text != "" {
-			*at, _ = metric.ParseTimestamp(name, text)
-		}
-	}
-	selected := slices.DeleteFunc(slices.Clone(s.mu.samples), func(one metric.Sample) bool {
-		if host, _ := one.Series().Tags().Get("host"); q.Has("tag.host") && host != q.Get("tag.host") {
-			return true
-		}
-		return q.Has("metric") && one.Series().Name().String() != q.Get("metric") || one.Timestamp() < from ||
-			one.Timestamp() > to
-	})
-	switch r.Method + " " + r.URL.Path {
-	case "GET " + archivePath:
+	switch r.URL.Path {
+	case archivePath:
 		_ = json.NewEncoder(w).Encode(map[string]any{"closed_before": s.closedBefore, "dropped_before": s.closedBefore})
-	case "GET /api/v1/targets":
+	case "/api/v1/targets":
 		_, _ = io.WriteString(w, `{"data":{"activeTargets":[]}}`)
-	case "GET /series":
-		if s.archiveDown && !q.Has("from") {
-			w.WriteHeader(http.StatusServiceUnavailable)
-			_, _ = io.WriteString(w, `{"error":{"code":"object_store","message":"it is down"}}`)
-			return
+	case "/series":
+		if s.archiveDown && !r.URL.Query().Has("from") {
+			http.Error(w, `{"error":{"code":"object_store","message":"it is down"}}`, http.StatusServiceUnavailable)
 		}
-		names := map[string]bool{}
-		for _, one := range selected {
-			names[one.Series().Name().String()] = true
-		}
-		_ = json.NewEncoder(w).Encode(map[string]any{"metrics": sortedKeys(names)})
-	case "GET /cluster/retention":
+	case "/cluster/retention":
 		_, _ = io.WriteString(w, `{"default":"0","rules":[{"metric":"short*","keep":"30d"}]}`)
-	case "GET /health":
+	case "/health":
 		_, _ = io.WriteString(w, `{"time":"2026-02-01T00:30:00Z"}`)
-	case "GET /aggregate":
-		_ = json.NewEncoder(w).Encode(map[string]any{"aggregations": map[string]int{"count": len(selected)}})
-	case "GET /samples":
-		slices.SortStableFunc(selected, func(a, b metric.Sample) int {
-			return cmp.Compare(a.Timestamp(), b.Timestamp())
-		})
-		// A cursor is a timestamp, and how many of its samples were returned.
-		firstAt := func(at metric.Timestamp) int {
-			return slices.IndexFunc(selected, func(one metric.Sample) bool { return one.Timestamp() >= at })
-		}
-		done := 0
-		if _, err := fmt.Sscanf(strings.Replace(q.Get("cursor"), "_", " ", 1), "%d %d", &from, &done); err == nil {
-			done += firstAt(from)
-		}
-		limit, _ := strconv.Atoi(q.Get("limit"))
-		if end := done + limit; end < len(selected) {
-			at := selected[end].Timestamp()
-			w.Header()["X-RaftMetrics-Next"] = []string{fmt.Sprintf("%d_%d", at, end-firstAt(at))}
-			selected = selected[:end]
-		}
-		text, form := []byte(nil), jsonEncoding()
-		for _, one := range selected[done:] {
-			o, _ := metric.NewObservationAt(one.Series(), one.Timestamp(), one.Value())
-			text, _ = form.add(text, o)
-		}
-		_, _ = w.Write(text)
-	case "POST /metrics", "POST /write":
-		s.mu.posts++
-		before, after := s.mu.fail(s.mu.posts)
-		key := r.Header.Get("Idempotency-Key")
-		had, known := s.mu.keys[key]
-		if known && had != string(body) {
-			w.WriteHeader(http.StatusUnprocessableEntity)
-			_, _ = io.WriteString(w, `{"error":{"code":"idempotency_key_reused","message":"it is"}}`)
+	case "/import":
+		if s.respond != nil {
+			s.respond(w, r)
 			return
 		}
-		if known && s.mu.removed && len(s.mu.samples) == 0 {
-			w.WriteHeader(http.StatusUnprocessableEntity)
-			_, _ = io.WriteString(w, `{"error":{"code":"series_limit","message":"too many series"}}`)
-			return
-		}
-		if !before && !known {
-			s.mu.keys[key] = string(body)
-			if q.Has("replace") {
-				s.erase(body)
+		var added []string
+		_ = native.EachInRequest(r.Body, 0, func(series metric.Series, rows []merge.Row) error {
+			for _, row := range rows {
+				added = append(added, fmt.Sprintf("%s@%d=%v%s", series.Key(), row.At/1e6, row.Value, row.ID))
 			}
-			s.record(body, r.URL.Path == "/write")
+			return nil
+		})
+		if !r.URL.Query().Has("dry_run") {
+			s.mu.samples = append(s.mu.samples, added...)
 		}
-		if s.rejectedHost != "" && bytes.Contains(body, []byte(s.rejectedHost)) {
-			s.mu.samples = slices.DeleteFunc(s.mu.samples, func(one metric.Sample) bool {
-				return strings.Contains(one.Series().Key(), s.rejectedHost)
-			})
-			w.WriteHeader(http.StatusUnprocessableEntity)
-			_, _ = io.WriteString(w, `{"error":{"code":"series_limit","message":"too many series"}}`)
-		}
-		if before || after {
-			w.WriteHeader(http.StatusInternalServerError)
-		}
-	}
-}
-
-// erase deletes the samples at the series and timestamps of a JSON body.
-func (s *store) erase(body []byte) {
-	decode, _ := decoders.JSON()
-	for line := range bytes.Lines(body) {
-		read, _, _ := decode(line)
-		s.eraseAt(read[0].At(1))
-	}
-}
-
-func (s *store) eraseAt(one metric.Sample) {
-	s.mu.samples = slices.DeleteFunc(s.mu.samples, func(had metric.Sample) bool {
-		return had.Series().Key() == one.Series().Key() && had.Timestamp() == one.Timestamp()
-	})
-}
-
-func (s *store) record(body []byte, replace bool) {
-	decode, _ := decoders.JSON()
-	if replace {
-		decode, _ = decoders.Influx("us")
-	}
-	for line := range bytes.Lines(body) {
-		read, _, _ := decode(line)
-		one := read[0].At(1)
-		if replace {
-			s.eraseAt(one)
-		}
-		s.mu.samples = append(s.mu.samples, one)
+		_, _ = fmt.Fprintf(w, `{"added":%d}`, len(added))
 	}
 }
 
@@ -220,19 +93,10 @@ func (s *store) record(body []byte, replace bool) {
 func (s *store) text() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all := make([]string, len(s.mu.samples))
-	for i, one := range s.mu.samples {
-		all[i] = fmt.Sprintf("%s@%d=%v", one.Series().Key(), one.Timestamp()/1e6, one.Value())
-	}
-	slices.Sort(all)
-	return strings.Join(all, " ")
+	return strings.Join(slices.Sorted(slices.Values(s.mu.samples)), " ")
 }
 
-func newStore() *store {
-	s := &store{}
-	s.mu.keys, s.mu.fail = map[string]string{}, func(int) (bool, bool) { return false, false }
-	return s
-}
+func newStore() *store { return &store{} }
 
 // run executes an import of a file with this content.
 func (s *store) run(t *testing.T, content string, args ...string) (code int, out string) {
@@ -243,7 +107,7 @@ func (s *store) run(t *testing.T, content string, args ...string) (code int, out
 	program := cli.Program{
 		Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
 			return client.Server{URL: server.URL}, nil
-		}, decoders, nil),
+		}, parseRules, upload.New, nil),
 	}
 	code = cli.Run(t.Context(), append([]string{"import", write(t, "file", content)}, args...), program,
 		&stdout, &stderr)
@@ -251,191 +115,80 @@ func (s *store) run(t *testing.T, content string, args ...string) (code int, out
 }
 
 func TestImport(t *testing.T) {
-	s := newStore()
-	f := func(content, args, want, stored string) {
+	f := func(content, args string, wantCode int, want, stored string) {
 		t.Helper()
+		s := newStore()
 		code, out := s.run(t, content, strings.Fields(args)...)
-		if !strings.Contains(out, want) || (code == 0) != strings.Contains(out, "store") || s.text() != stored {
+		if !strings.Contains(out, want) || code != wantCode || s.text() != stored {
 			t.Errorf("%q %s: exit code %d\n got %s\nwant %s\n got %s\nwant %s",
 				content, args, code, out, want, s.text(), stored)
 		}
 	}
 	const two = "timestamp,value,host\n1767323045,1.5,a\n1767323046,2,\n1767323047,,a\n"
-	f(two, "--metric m --dry-run",
-		"would store 2 samples of m in 2 series; tags: host; skipped: 1 row without a value\n", "")
-	f(two, "--metric m", "stored 2 samples of m in 2 series; tags: host; skipped: 1 row without a value\n",
-		`m@1767323046=2 m{host="a"}@1767323045=1.5`)
-	f(two+"1767323048,3,\n", "--metric m", "stored 1 of 3 samples of m in 2 series; 2 were stored already;",
-		`m@1767323046=2 m@1767323048=3 m{host="a"}@1767323045=1.5`)
-	f("timestamp,value\n1767323046,4\n", "--metric m --replace",
-		"stored 1 sample of m in 1 series; replacing 1 stored sample",
-		`m@1767323046=4 m@1767323048=3 m{host="a"}@1767323045=1.5`)
-	s = newStore()
-	const phone, stored = "timestamp,value,host\n1767323045,", `m{host="+x"}@1767323045=1`
-	f(phone+"1,+x\n", "--metric m", "stored 1", stored)
-	f(phone+"2,+x\n", "--metric m --replace --dry-run", "replacing 1 stored sample", stored)
-	f(phone+"2,'+x\n", "--metric m --replace", "export --spreadsheet", stored)
-	s = newStore()
-	for _, again := range []string{"", "", "--again"} {
-		stored := "m@1767323045=1 m@1767323045=1"
-		if again != "" {
-			stored += " " + stored
-		}
-		f("timestamp,value\n1767323045,1\n1767323045,1\n", "--metric m "+again, "stored", stored)
+	const summary = " 2 samples of m in 2 series; from 2026-01-02T03:04:05Z to 2026-01-02T03:04:06Z; tags: host; " +
+		"skipped: 1 row without a value\n"
+	f(two, "--metric m --dry-run", 0, "would store"+summary, "")
+	f(two, "--metric m", 0, "stored"+summary, `m@1767323046=2 m{host="a"}@1767323045=1.5`)
+	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n", "--metric shorter", 0,
+		"skipped: 1 sample outside the retention;", "shorter@1767312000=2")
+	f("ts,a,b\n2026-01-02,1,2\n", "--time ts --value a --value b --metric m", 2, "is given with several --value", "")
+	f(two, write(t, "bad", "timestamp,value\n2026-01-02,1\nnoon,1\n2026-01-03,1\n")+" --metric m", 2, "bad: line 3", "")
+	f("x", "", 2, "expected a table", "")
+	f("{}", "--format xml", 2, "ndjson, csv, influx or prometheus", "")
+	f(two, "--time-zone Rome", 2, "Europe/Rome", "")
+	f(two, "--decimal-comma --decimal-point", 2, "one of them", "")
+
+	const at = "@1767323045="
+	f("m value=1 1767323045000000001\nm value=2 1767323045000000002\nm value=3 1767323045000000001\n", "", 0,
+		"1 sample that later lines replace", "m"+at+"2 m"+at+"3")
+	const eu = "# CONTEXT-DATABASE:eu\n# CONTEXT-RETENTION-POLICY:autogen\nm value=1 1767323045\n"
+	f(eu+"# CONTEXT-DATABASE:us\nm value=2 1767323045\n", "", 2, "two databases", "")
+	f(eu+"# CONTEXT-DATABASE:us\nm value=2 1767323046\n", "", 0, "eu, us become one", "m"+at+"1 m@1767323046=2")
+	f(eu+"# CONTEXT-RETENTION-POLICY:year\nm value=2 1767323045\n", "--tag db={database}", 0, "stored 2",
+		`m{db="eu"}`+at+`1 m{db="eu/year"}`+at+"2")
+	const exported = `{"metric":{"__name__":"m"},"values":[1],"timestamps":[%s]}`
+	for zeros := range 4 {
+		f(fmt.Sprintf(exported, "1767323045"+strings.Repeat("000", zeros)), "", 0, "stored 1", "m"+at+"1")
 	}
-	for i := range 2 * roundsMax {
-		s.mu.samples, s.mu.removed = nil, i%2 == 1 // deleted, but the server remembers the keys
-		f("timestamp,value\n1767323045,1\n1767323045,1\n",
-			"--metric m", "stored 2 samples", "m@1767323045=1 m@1767323045=1")
-	}
-	s = newStore()
-	// line protocol replaces
-	f("m value=1 1767323045\nm value=2 1767323045\n", "", "stored 2 samples", "m@1767323045=2")
-	s = newStore()
-	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n2026-01-03,3\n", "--metric shorter",
-		"stored 2 of 3 samples of shorter in 1 series; skipped: 1 sample outside the retention;",
-		"shorter@1767312000=2 shorter@1767398400=3")
-	s = newStore()
-	f("m value=2 1767323045\n", "", "stored", "m@1767323045=2")
-	s.mu.fail = func(int) (bool, bool) { return true, false }
-	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n", "--metric m --again",
-		"raftmetrics: lines 2 to 3: 500 Internal Server Error", "m@1767323045=2")
-	f("ts,a,b\n2026-01-02,1,2\n", "--time ts --value a --value b --metric m",
-		"--metric: is given with several --value", "m@1767323045=2")
-	f("timestamp,value\n2026-01-02,1\nnoon,1\n2026-01-03,1\n", "--metric m", "line 3", "m@1767323045=2")
-	f("x", "", "expected a table", "m@1767323045=2")
-	f("{}", "--format xml", "ndjson, csv, influx or prometheus", "m@1767323045=2")
-	f(two, "--time-zone Rome", "Europe/Rome", "m@1767323045=2")
-	f(two, "--decimal-comma --decimal-point", "one of them", "m@1767323045=2")
+	f(fmt.Sprintf(exported, "157766400000"), "", 0, "from 1975", "m@157766400=1")
+
+	f("timestamp,value,id,__id__\n1767323045,1,a,x\n1767323045,2,a,\n", "--metric m", 0, "stored 2",
+		`m{id="a"}`+at+`1x m{id="a"}`+at+"2")
+	f("timestamp,value,__id__\n1767323045,1,x\n", "--metric m --tag __id__", 0, "stored 1", `m{__id__="x"}`+at+"1")
+	f("order,time,m\n007,1767323045,1\n#8,1767323045,2\n", "--id order", 0, "stored 2", "m"+at+"1007 m"+at+"2#8")
+	f("order,time,m\n#7,1767323045,1\n#8,1767323045,2\n", "--id order", 0, "stored 2", "m"+at+"1#7 m"+at+"2#8")
+	f(`{"order":"x","time":1767323045,"m":1}`, "--id order", 0, "stored 1", "m"+at+"1x")
+	f(`{"metric_name":"m","value":1,"timestamp":"2026-01-02 03:04:05","id":"x"}`, "", 0, "stored 1", "m"+at+"1x")
+	f(two, "--metric m --id order", 2, "one of the columns", "")
+	f("time,m,__id__\n1767323045,1,"+strings.Repeat("x", 129), "", 2, "line 2: id", "")
 }
 
-func TestImportAtTheSeriesLimit(t *testing.T) {
-	const file = "timestamp,value,host\n1767323045,1,known\n1767323045,2,further\n"
-	s := newStore()
-	s.rejectedHost = "further"
-	for range 2 {
-		code, out := s.run(t, file, "--metric", "m")
-		if code != 1 || !strings.Contains(out, "too many series") || s.text() != `m{host="known"}@1767323045=1` {
-			t.Fatalf("exit code %d, %s; stored %s, want the known series once", code, out, s.text())
+func TestImportReportsTheResponse(t *testing.T) {
+	f := func(wantCode int, want string, statuses []int, response string) {
+		t.Helper()
+		s := &store{respond: func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, response, statuses[0])
+			statuses = statuses[1:]
+		}}
+		if code, out := s.run(t, "time,m\n1767323045,1\n"); code != wantCode || !strings.Contains(out, want) {
+			t.Errorf("exit code %d, %swant %d, %s", code, out, wantCode, want)
 		}
 	}
-	s.rejectedHost = ""
-	if code, out := s.run(t, file, "--metric", "m"); code != 0 || len(s.mu.samples) != 2 {
-		t.Errorf("without the limit: exit code %d, %s; stored %s", code, out, s.text())
-	}
-}
-
-// TestImportsAddUp imports growing parts of a file, several at once, while requests fail and samples are deleted. In
-// the end the server has each sample as often as the file has it.
-func TestImportsAddUp(t *testing.T) {
-	was := importLimits
-	defer func() { importLimits = was }()
-	rapid.Check(t, func(r *rapid.T) {
-		importLimits.batch, importLimits.page, importLimits.segment = rapid.IntRange(1, 9).Draw(r, "batch"),
-			rapid.IntRange(1, 9).Draw(r, "page"), rapid.IntRange(1, 20).Draw(r, "held")
-		rows := rapid.SliceOfN(rapid.Custom(func(r *rapid.T) string {
-			return fmt.Sprintf("%d,%d,%s\n", 1767323045+rapid.IntRange(0, 9).Draw(r, "at"),
-				rapid.IntRange(0, 2).Draw(r, "value"), rapid.SampledFrom([]string{"a", "b"}).Draw(r, "host"))
-		}), 1, 40).Draw(r, "rows")
-		file := func(rows []string) string { return "timestamp,value,host\n" + strings.Join(rows, "") }
-		want := newStore()
-		if code, out := want.run(t, file(rows), "--metric", "m", "--again"); code != 0 {
-			r.Fatal(out)
-		}
-		s := newStore()
-		deleting, atOnce := false, rapid.IntRange(1, 2).Draw(r, "at once")
-		if atOnce > 1 {
-			importLimits.page = 1000 // what is stored between two pages would shift the second one here
-		} else {
-			deleting = rapid.Bool().Draw(r, "deleting")
-		}
-		times := 1 // several at once begin with an empty server
-		if atOnce == 1 {
-			times = rapid.IntRange(0, 3).Draw(r, "times")
-		}
-		for range times {
-			size, failing, after := rapid.IntRange(1, len(rows)).Draw(r, "size"),
-				rapid.IntRange(0, 9).Draw(r, "failing"), rapid.Bool().Draw(r, "after")
-			s.mu.fail = func(post int) (bool, bool) { return post == failing && !after, post == failing && after }
-			s.mu.posts = 0
-			var both sync.WaitGroup
-			for range atOnce {
-				both.Go(func() { s.run(t, file(rows[:size]), "--metric", "m") })
-			}
-			both.Wait()
-			if deleting {
-				s.mu.samples = s.mu.samples[:rapid.IntRange(0, len(s.mu.samples)).Draw(r, "left")]
-			}
-		}
-		s.mu.fail = func(int) (bool, bool) { return false, false }
-		if code, out := s.run(t, file(rows), "--metric", "m"); code != 0 || s.text() != want.text() {
-			r.Fatalf("exit code %d %s\n got %s\nwant %s", code, out, s.text(), want.text())
-		}
-	})
-}
-
-// TestReplaceTouchesOnlyWhatDiffers imports random events over others. Each timestamp of the file then has the file's
-// rows, all others keep theirs, and the report counts what changed.
-func TestReplaceTouchesOnlyWhatDiffers(t *testing.T) {
-	was := importLimits
-	defer func() { importLimits = was }()
-	events := rapid.MapOfN(rapid.IntRange(0, 9), rapid.SliceOfN(rapid.IntRange(0, 1), 1, 3), 1, 10)
-	rapid.Check(t, func(r *rapid.T) {
-		importLimits.batch = rapid.IntRange(1, 9).Draw(r, "batch")
-		importLimits.page = rapid.IntRange(1, 9).Draw(r, "page")
-		importLimits.segment = rapid.IntRange(1, 20).Draw(r, "segment")
-		run := func(s *store, values map[int][]int, flag string) string {
-			var rows []string
-			for _, key := range slices.Sorted(maps.Keys(values)) {
-				slices.Sort(values[key])
-				for _, value := range values[key] {
-					rows = append(rows, fmt.Sprintf("%d,%d,h%d\n", 1767323045+key/2, value, key%2))
-				}
-			}
-			file := "timestamp,value,host\n" + strings.Join(rapid.Permutation(rows).Draw(r, "order"), "")
-			code, out := s.run(t, file, "--metric", "m", flag)
-			if code != 0 {
-				r.Fatal(out)
-			}
-			return out
-		}
-		model := events.Draw(r, "stored")
-		edited := events.Draw(r, "file")
-		got, want := newStore(), newStore()
-		run(got, model, "--again")
-		report := run(got, edited, "--replace")
-		written, replaced := 0, 0
-		for key, values := range edited {
-			if !slices.Equal(values, model[key]) {
-				written += len(values)
-				replaced += len(model[key])
-			}
-			model[key] = values
-		}
-		run(want, model, "--again")
-		if got.text() != want.text() || !strings.HasPrefix(report, fmt.Sprintf("stored %d ", written)) ||
-			strings.Contains(report, fmt.Sprintf("replacing %d ", replaced)) != (replaced > 0) {
-			r.Fatalf("%swant %d stored, %d replaced\n got %s\nwant %s",
-				report, written, replaced, got.text(), want.text())
-		}
-		got.mu.posts = 0
-		if run(got, edited, "--replace"); got.mu.posts > 0 {
-			r.Fatalf("the same import again made %d writes, want none", got.mu.posts)
-		}
-	})
+	f(0, "stored 0 of 1 sample of m in 1 series; 1 were stored already", []int{200}, `{"present":1}`)
+	f(0, "stored 1 sample of m in 1 series; 1 may have been stored already", []int{503, 200}, `{"present":1}`)
+	f(1, "not stored: 1 sample; first error: too many", []int{200},
+		`{"rejected":1,"rejection":{"code":"series_limit","message":"too many"}}`)
+	f(1, "upgrade it", []int{404}, `{"error":{"code":"route_not_found"}}`)
 }
 
 func TestDryRunKnowsClosedDays(t *testing.T) {
-	const unchanged = "timestamp,value\n1767323045,1\n"
-	s := newStore()
-	s.run(t, unchanged+"1767323046,2\n", "--metric=m")
-	s.closedBefore = "2026-01-03"
-	code, out := s.run(t, unchanged+"1767323046,3\n1767523046,4\n", "--metric=m", "--replace", "--dry-run")
-	if code != 0 || strings.Contains(out, "replacing") || !strings.Contains(out, "would store 1 of 3") ||
-		!strings.Contains(out, "not stored: 1 sample") {
+	s := &store{closedBefore: "2026-01-03"}
+	code, out := s.run(t, "time,m\n1767323046,3\n1767523046,4\n", "--dry-run")
+	if code != 0 || !strings.Contains(out, "would store 1 of 2") || !strings.Contains(out, "not stored: 1 sample") {
 		t.Errorf("exit code %d\n%swant one row stored, and one rejected", code, out)
 	}
-	if code, out := s.run(t, unchanged, "--metric=m", "--dry-run"); code != 0 || strings.Contains(out, "not stored") {
+	s.respond = func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"present":1}`) }
+	if code, out := s.run(t, "time,m\n1767323046,3\n", "--dry-run"); code != 0 || strings.Contains(out, "not stored") {
 		t.Errorf("exit code %d\n%swant no rejection of a row that is stored already", code, out)
 	}
 }

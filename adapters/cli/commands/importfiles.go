@@ -2,14 +2,11 @@ package commands
 
 import (
 	"context"
-	"errors"
-	"fmt"
+	"crypto/rand"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -23,24 +20,58 @@ func (o *importOptions) run(ctx context.Context, s *session) error {
 	} else if o.typesFrom != "" {
 		return fault.Field("--types-from", "is given without --normalize-bounds", "both")
 	}
-	if len(s.args) == 1 {
-		return o.importPath(ctx, s, s.args[0])
-	}
 	if err := o.checkPaths(s.args); err != nil {
 		return err
 	}
-	for i, path := range s.args {
-		s.notef("%s:", show.Plain(path))
-		if err := o.importPath(ctx, s, path); err != nil {
-			return fmt.Errorf("stopped at %s, file %d of %d: %w", path, i+1, len(s.args), err)
+	var files, directories []string
+	for _, path := range s.args {
+		if info, err := os.Stat(path); err == nil && info.IsDir() {
+			directories = append(directories, path)
+		} else {
+			files = append(files, path)
 		}
 	}
-	return nil
+	if len(files) > 0 {
+		if err := o.importFiles(ctx, s, files); err != nil || len(directories) == 0 {
+			return err
+		}
+	}
+	s.noteIgnored("a data directory", o.file.Tags,
+		"format", "metric", "time", "value", "id", "time-zone", "time-format", "decimal-comma", "decimal-point",
+		"precision", "again")
+	return s.importHistory(ctx, directories, o)
+}
+
+// importFiles imports files as one input.
+func (o *importOptions) importFiles(ctx context.Context, s *session, paths []string) error {
+	if err := o.completeFileOptions(s); err != nil {
+		return err
+	}
+	report := &importReport{survey: newSurvey(s.cutoffs(ctx)), closed: closedDays{before: s.closedBefore(ctx)}}
+	target := &importTarget{session: s, report: report, dryRun: o.dryRun}
+	if o.again {
+		target.salt = rand.Text()
+	}
+	var spool tempFile
+	defer spool.close()
+	rows := &fileRows{session: s, options: o, paths: paths, report: report, databases: map[string]uint32{}}
+	superseded, err := o.newUploader(target, &spool).Upload(ctx, rows)
+	if target.progress != nil {
+		target.progress.End()
+	}
+	if err != nil {
+		if report.stored() > 0 && !o.dryRun {
+			s.notef("%s had been stored; to resume, repeat the import without --again", plural(report.stored(), "sample"))
+		}
+		return err
+	}
+	report.superseded = superseded
+	return report.print(s, o)
 }
 
 // checkPaths rejects files that are missing, given twice, or not told apart by {file}.
 func (o *importOptions) checkPaths(paths []string) error {
-	tagged := slices.ContainsFunc(o.file.Tags, func(tag string) bool { return strings.Contains(tag, "{file}") })
+	tagged := o.hasPlaceholder(filePlaceholder)
 	seen, byStem := map[string]bool{}, map[string]string{}
 	for _, path := range paths {
 		if _, err := os.Stat(path); err != nil && path != "-" {
@@ -63,57 +94,15 @@ func (o *importOptions) checkPaths(paths []string) error {
 	return nil
 }
 
-// importedFile is a file that this command has stored.
-type importedFile struct {
-	path    string
-	metrics map[string]*span
-	series  map[uint64]bool // as in survey
-}
-
-// overlaps reports whether another file may have a sample with the same series and timestamp.
-func (f importedFile) overlaps(other *survey) bool {
-	sameTime := false
-	for name, a := range f.metrics {
-		b := other.metrics[name]
-		sameTime = sameTime || b != nil && a.from <= b.to && b.from <= a.to
-	}
-	if !sameTime {
-		return false
-	}
-	for hash := range f.series {
-		if other.series[hash] {
-			return true
-		}
-	}
-	return max(len(f.series), len(other.series)) >= seriesCountedMax
-}
-
-// earlierRows rereads the files that this command has stored and that overlap the current one.
-func (o *importOptions) earlierRows(ctx context.Context, s *session, current *survey) rowIterator {
-	return func(visit func(int, samplefile.Sample, uint64) error) error {
-		for _, file := range o.imported {
-			if !file.overlaps(current) {
-				continue
-			}
-			err := o.withInput(ctx, s, file.path, func(in *input) error {
-				return in.each(func(index int, one samplefile.Sample) error {
-					return errors.Join(ctx.Err(), visit(index, one, sampleKey(one.At(0))))
-				})
-			})
-			if err != nil {
-				return fmt.Errorf("reread %s: %w", file.path, err)
-			}
-		}
-		return nil
-	}
-}
-
 // noteIgnoredFor reports the flags that have no effect on a file.
 func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 	var flags, tags []string
 	if !in.IsTable() {
 		flags = []string{"time", "value", "time-format", "decimal-comma", "decimal-point"}
 		tags = o.file.Tags
+	}
+	if !in.IsTable() && in.Format != formatParquet {
+		flags = append(flags, "id")
 	}
 	switch in.Format {
 	case samplefile.FormatInflux:

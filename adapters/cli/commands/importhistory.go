@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 	"github.com/raftmetrics/raftmetrics/adapters/format/promtsdb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -36,21 +37,40 @@ const (
 	historySenders = 4
 )
 
-// importHistory imports a Prometheus data directory, oldest part first, so that the server need not search for samples
-// to replace. Samples replace those with the same series and timestamp, so the import is idempotent.
-func (s *session) importHistory(ctx context.Context, path string, o *importOptions) (err error) {
-	h := &historyImporter{
-		session: s, dryRun: o.dryRun, cutoffs: s.cutoffs(ctx),
-		series: map[uint64]bool{}, metrics: map[string]bool{},
+// importHistory imports data directories in turn. It uses remote write, whose rules for histograms and stale markers
+// they need.
+func (s *session) importHistory(ctx context.Context, paths []string, o *importOptions) error {
+	blocks := map[string]bool{}
+	for _, path := range paths {
+		if len(s.args) > 1 {
+			s.notef("%s:", show.Plain(path))
+		}
+		h := &historyImporter{session: s, survey: newSurvey(s.cutoffs(ctx)), dryRun: o.dryRun, blocks: blocks}
+		var isShipped bool
+		if h.external, isShipped = promtsdb.ShippedLabels(path, paths); h.external != nil {
+			s.warn([]string{"adding the labels of its uploads to Thanos: " + labels.FromMap(h.external).String()})
+		} else if isShipped && len(o.file.Tags) == 0 {
+			s.notef("Thanos uploads these blocks with external labels, so those of its bucket are other series; " +
+				"import both with one command, or give the labels with --tag")
+		}
+		if err := h.importDirectory(ctx, path, o); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+// importDirectory imports a Prometheus data directory, oldest part first, so that the server need not search for
+// samples to replace. Samples replace those with the same series and timestamp, so the import is idempotent.
+func (h *historyImporter) importDirectory(ctx context.Context, path string, o *importOptions) (err error) {
 	if h.relabeler, err = o.newRelabeler(path, o.file.Tags); err != nil {
 		return err
 	}
-	if h.from, h.to, err = s.rangeMillis(ctx, math.MinInt64, math.MaxInt64); err != nil {
+	if h.from, h.to, err = h.rangeMillis(ctx, math.MinInt64, math.MaxInt64); err != nil {
 		return err
 	}
 	if h.from > h.to { // Releases have accepted it.
-		s.notef("--from is after --to, so no sample is imported")
+		h.notef("--from is after --to, so no sample is imported")
 	}
 	parts, err := promtsdb.Open(path)
 	if err != nil {
@@ -58,9 +78,9 @@ func (s *session) importHistory(ctx context.Context, path string, o *importOptio
 	}
 	defer func() { err = errors.Join(err, promtsdb.Close(parts)) }()
 	if !o.dryRun {
-		h.rules, err = s.awaitSchedules(ctx, h.to)
+		h.rules, err = h.awaitSchedules(ctx, h.to)
 		if fault.KindOf(err) == fault.Forbidden {
-			s.notef("the token may not read the rules, so imported results are added to theirs")
+			h.notef("the token may not read the rules, so imported results are added to theirs")
 		} else if err != nil {
 			return fmt.Errorf("check which series rules write: %w", err)
 		}
@@ -72,12 +92,18 @@ func (s *session) importHistory(ctx context.Context, path string, o *importOptio
 	for _, p := range wanted {
 		total += p.Size()
 	}
-	progress := cli.NewProgress(s.stderr, total)
+	progress := cli.NewProgress(h.stderr, total)
 	defer progress.End()
 	var damaged []error
 	for i, p := range wanted {
 		progress.Step("import %s, part %d of %d", p.Name(), i+1, len(wanted))
+		block := fmt.Sprint(p.Name(), h.relabeler.constants)
+		if h.blocks[block] {
+			h.notef("skipped %s, which an earlier directory has, too", p.Name())
+			continue
+		}
 		err := h.store(ctx, p, progress)
+		h.blocks[block] = err == nil && promtsdb.IsBlock(p)
 		if errors.Is(err, promtsdb.ErrDownsampled) {
 			h.downsampled++
 			continue
@@ -89,7 +115,7 @@ func (s *session) importHistory(ctx context.Context, path string, o *importOptio
 		if err != nil {
 			progress.End()
 			if at := p.Begin(); i > 0 && at != math.MinInt64 && !o.dryRun {
-				s.notef("older samples are stored; resume the import with --from %s",
+				h.notef("older samples are stored; resume the import with --from %s",
 					time.UnixMilli(at).UTC().Format(time.RFC3339Nano))
 			}
 			return err
@@ -117,15 +143,14 @@ func (h *historyImporter) report() error {
 	if h.dryRun {
 		verb = "would store"
 	}
-	if h.expired > 0 {
-		left = "; skipped: " + plural(h.expired, "sample") + " outside the retention"
+	if h.samples > 0 {
+		left = fmt.Sprintf("; %d may have been stored already; from %s to %s", h.samples-h.mu.rejected, h.first, h.last)
 	}
-	series := pluralOf(len(h.series), "series", "series")
-	if len(h.series) >= seriesCountedMax {
-		series = "over " + series
+	if h.expired > 0 {
+		left += "; skipped: " + plural(h.expired, "sample") + " outside the retention"
 	}
 	if err := h.outf("%s %s of %s in %s%s", verb, plural(h.samples-h.mu.rejected, "sample"),
-		plural(len(h.metrics), "metric"), series, left); err != nil {
+		plural(len(h.metrics), "metric"), h.seriesCount(), left); err != nil {
 		return err
 	}
 	if h.mu.rejected > 0 {
@@ -138,21 +163,20 @@ func (h *historyImporter) report() error {
 // historyImporter imports a Prometheus data directory.
 type historyImporter struct {
 	*session
+	survey
+
 	dryRun   bool
-	cutoffs  metric.Cutoffs
 	rules    ruleSchedules
 	from, to int64 // Unix milliseconds
 
+	blocks      map[string]bool   // that the command has imported, with the added tags
+	external    map[string]string // labels for the parts that have none
 	relabeler   *relabeler
 	oldBounds   bool // some are stored in a spelling that scrapes do not continue
 	downsampled int  // blocks
 
-	batch   []prompb.TimeSeries
-	weight  int             // of the batch
-	series  map[uint64]bool // by hash
-	metrics map[string]bool
-	samples int
-	expired int
+	batch  []prompb.TimeSeries
+	weight int // of the batch
 
 	mu struct {
 		sync.Mutex
@@ -174,6 +198,9 @@ func (h *historyImporter) store(ctx context.Context, p promtsdb.Part, progress *
 	}
 	err := p.Each(sending, func(one promtsdb.Series) error {
 		set := one.Labels.Map()
+		if len(one.External) == 0 {
+			one.External = h.external
+		}
 		addLabels(set, one.External)
 		if err := h.relabeler.apply(set[model.MetricNameLabel], set); err != nil {
 			return err
@@ -200,7 +227,7 @@ func (h *historyImporter) add(one promtsdb.Series) {
 	name := one.Labels.Get(model.MetricNameLabel)
 	count := one.Cut(h.from, h.to)
 	if of, err := metric.New(name); err == nil {
-		kept := one.Cut((int64(h.cutoffs.Of(of))+999)/1000, h.to)
+		kept := one.Cut((int64(h.survey.cutoffs.Of(of))+999)/1000, h.to)
 		h.expired += count - kept
 		count = kept
 	}
@@ -208,7 +235,13 @@ func (h *historyImporter) add(one promtsdb.Series) {
 		return
 	}
 	h.samples += count
-	h.metrics[name] = true
+	h.metrics[name] = nil
+	for _, sample := range one.Samples {
+		h.addTime(metric.Timestamp(sample.Timestamp) * metric.Millisecond)
+	}
+	for i := range one.Histograms {
+		h.addTime(metric.Timestamp(one.Histograms[i].Timestamp) * metric.Millisecond)
+	}
 	if len(h.series) < seriesCountedMax {
 		h.series[one.Labels.Hash()] = true
 	}

@@ -26,6 +26,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/application/importing/upload"
 )
 
 // receiver accepts remote write requests and records the value of each series and timestamp.
@@ -92,7 +93,7 @@ func (r *receiver) run(t *testing.T, args ...string) (code int, out string, stor
 	program := cli.Program{
 		Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
 			return client.Server{URL: server.URL}, nil
-		}, decoders, nil),
+		}, parseRules, upload.New, nil),
 	}
 	code = cli.Run(t.Context(), append([]string{"import"}, args...), program, &stdout, &stderr)
 	r.mu.Lock()
@@ -144,9 +145,11 @@ func TestImportOfPrometheusData(t *testing.T) {
 			t.Errorf("%s: exit code %d, %d samples, want %d\n%swant\n%s", args, code, len(stored), samples, out, want)
 		}
 	}
-	f("--dry-run", "would store 540 samples of 2 metrics in 2 series; skipped: 420 samples outside the retention\n", 0)
+	f("--dry-run", "would store 540 samples of 2 metrics in 2 series; 540 may have been stored already; "+
+		"from 1970-01-01T00:00:00Z to 1970-01-01T07:59:00Z; skipped: 420 samples outside the retention\n", 0)
 	f("--from 1970-01-01T02:00 --to 1970-01-01T02:59:59",
-		"stored 60 samples of 1 metric in 1 series; skipped: 60 samples", 60)
+		"stored 60 samples of 1 metric in 1 series; 60 may have been stored already; "+
+			"from 1970-01-01T02:00:00Z to 1970-01-01T02:59:00Z; skipped: 60 samples", 60)
 	f("", "stored 540 samples", 540)
 	f("", "stored 540 samples", 540)
 	if got := r.mu.stored[fmt.Sprint([]prompb.Label{{Name: "__name__", Value: "long"}, {Name: "host", Value: "a"}},

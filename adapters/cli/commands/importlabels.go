@@ -2,15 +2,27 @@ package commands
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
+// The placeholders in the value of --tag key=value.
+const (
+	filePlaceholder     = "{file}"
+	databasePlaceholder = "{database}"
+)
+
+func (o *importOptions) hasPlaceholder(name string) bool {
+	return slices.ContainsFunc(o.file.Tags, func(tag string) bool { return strings.Contains(tag, name) })
+}
+
 // relabeler changes the tags of imported series.
 type relabeler struct {
 	constants  map[string]string
+	database   string
 	normalizer *normalizer // nil without --normalize-bounds
 	cached     map[metric.Series]metric.Series
 }
@@ -25,7 +37,7 @@ func (o *importOptions) newRelabeler(path string, tags []string) (*relabeler, er
 		if !found {
 			continue
 		}
-		value = strings.ReplaceAll(value, "{file}", fileStem(path))
+		value = strings.ReplaceAll(value, filePlaceholder, fileStem(path))
 		if key == "" || key == metric.NameKey || value == "" || r.constants[key] != "" {
 			return nil, fault.Field("--tag", "is "+tag, "key=value, once for each key")
 		}
@@ -56,32 +68,35 @@ func addLabels(set, added map[string]string) {
 }
 
 func (r *relabeler) apply(name string, set map[string]string) error {
+	constants := r.constants
+	if r.database != "" {
+		constants = map[string]string{}
+		for key, value := range r.constants {
+			constants[key] = strings.ReplaceAll(value, databasePlaceholder, r.database)
+		}
+	}
 	if r.normalizer == nil {
-		addLabels(set, r.constants)
+		addLabels(set, constants)
 		return nil
 	}
 	kind := r.normalizer.find(name, set)
-	addLabels(set, r.constants)
+	addLabels(set, constants)
 	return r.normalizer.apply(name, set, kind)
 }
 
-// observation returns a sample of a file with its final tags.
-func (r *relabeler) observation(one metric.Observation) (metric.Observation, error) {
-	if len(r.constants) == 0 && r.normalizer == nil {
-		return one, nil
+// setDatabase sets the value of {database}.
+func (r *relabeler) setDatabase(name string) {
+	if name != r.database {
+		r.database = name
+		clear(r.cached)
 	}
-	series, err := r.series(one.Series())
-	if err != nil {
-		return one, err
-	}
-	at := one.At(0)
-	if !one.Timed() {
-		return metric.NewObservation(series, at.Value())
-	}
-	return metric.NewObservationAt(series, at.Timestamp(), at.Value())
 }
 
+// series returns a series of a file with its final tags.
 func (r *relabeler) series(original metric.Series) (metric.Series, error) {
+	if len(r.constants) == 0 && r.normalizer == nil {
+		return original, nil
+	}
 	if series, known := r.cached[original]; known {
 		return series, nil
 	}

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -26,17 +27,6 @@ func TestImportWithConstantTags(t *testing.T) {
 	f("timestamp,value,s\n1767323045,1,own\n", "--metric m --tag s=a", 0, `m{exported_s="own",s="a"}`+at)
 	f("timestamp,value,on=1\n1767323045,1,0\n", "--metric m --tag on=1", 0, `m{on\=1="0"}`+at)
 	f(`m{le="5"} 1 1767323045`+"\n", "--normalize-bounds --tag s=a", 0, `m{le="5.0",s="a"}`+at)
-}
-
-func TestImportKeepsEqualRowsOfSeveralFiles(t *testing.T) {
-	const table = "timestamp,value\n1767323045,1\n1767323045,1\n"
-	s, other := newStore(), write(t, "b.csv", table)
-	for range 2 { // The second import adds nothing.
-		code, out := s.run(t, table, other, "--metric", "m")
-		if code != 0 || strings.Count(s.text(), "@1767323045=1") != 4 {
-			t.Fatalf("exit code %d: %s\nstored %s, want 4 samples", code, out, s.text())
-		}
-	}
 }
 
 func TestImportOfThanosBlocks(t *testing.T) {
@@ -66,4 +56,32 @@ func TestImportOfThanosBlocks(t *testing.T) {
 			t.Errorf("%d samples have %s, want %d", got, label, want)
 		}
 	}
+}
+
+func TestImportOfABucketAndItsPrometheus(t *testing.T) {
+	local, bucket := dataDirectory(t), t.TempDir()
+	metas, _ := filepath.Glob(filepath.Join(local, "*", "meta.json"))
+	block := filepath.Base(filepath.Dir(metas[0]))
+	meta, err := os.ReadFile(metas[0])
+	if err := errors.Join(err,
+		os.CopyFS(filepath.Join(bucket, block), os.DirFS(filepath.Join(local, block))),
+		os.WriteFile(filepath.Join(bucket, block, "meta.json"),
+			append([]byte(`{"thanos":{"labels":{"site":"eu"}},`), meta[1:]...), 0o600),
+		os.WriteFile(filepath.Join(local, "thanos.shipper.json"), []byte(`{"uploaded":["`+block+`"]}`), 0o600),
+	); err != nil {
+		t.Fatal(err)
+	}
+	f := func(want string, labeled int, paths ...string) {
+		t.Helper()
+		r := &receiver{}
+		r.mu.stored, r.mu.respond = map[string]uint64{}, func(int) string { return "" }
+		code, out, stored := r.run(t, paths...)
+		got := strings.Count(strings.Join(sortedKeys(stored), ""), "site eu")
+		if code != 0 || len(stored) != 540 || got != labeled || !strings.Contains(out, want) {
+			t.Errorf("exit code %d, %d of %d samples have the label, want %d of 540\n%s", code, got, len(stored), labeled, out)
+		}
+	}
+	f("skipped "+block, 540, bucket, local)
+	f("skipped "+block, 540, local, bucket)
+	f("give the labels with --tag", 0, local)
 }

@@ -79,7 +79,7 @@ func (c *factory) checkRules(cmd *cobra.Command, paths []string) error {
 		text, err := os.ReadFile(path)
 		var groups []rule.Group
 		if err == nil {
-			groups, err = c.decoders.Rules(path, text)
+			groups, err = c.parseRules(path, text)
 		}
 		if err != nil {
 			errs = append(errs, err)
@@ -126,7 +126,7 @@ func (c *factory) setRules(ctx context.Context, s *session, history string) (err
 	if err != nil {
 		return err
 	}
-	groups, err := c.decoders.Rules(path, text)
+	groups, err := c.parseRules(path, text)
 	if err != nil {
 		return fault.New(fault.Unprocessable, "invalid_rules", err.Error())
 	}

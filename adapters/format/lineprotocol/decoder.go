@@ -116,6 +116,14 @@ func (d *Decoder) Decode(r io.Reader, options Options) ([]metric.Observation, Sk
 	}
 }
 
+// Nanos returns the nanoseconds that were cut off the timestamp of the last line.
+func (d *Decoder) Nanos() uint16 {
+	if !d.point.timed {
+		return 0
+	}
+	return d.point.nanos
+}
+
 // parseLines parses the lines in text and returns the number of bytes consumed. It leaves an unterminated line for the
 // next call, unless text is the end of the body.
 func (d *Decoder) parseLines(text []byte, last bool) (read int, err error) {

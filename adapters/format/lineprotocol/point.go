@@ -19,6 +19,7 @@ type point struct {
 	stringCount int      // skipped string fields
 	stringKeys  [][]byte // their first few distinct keys
 	at          metric.Timestamp
+	nanos       uint16 // after at
 	timed       bool
 	innerLines  int // newlines inside strings
 

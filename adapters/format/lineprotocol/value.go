@@ -112,6 +112,7 @@ func (p *point) timestamp(text []byte, i int, options Options) (end int, problem
 	micros, fits := precision.micros(units)
 	if options.Assumed && micros < plausibleMin {
 		if unit, plain := inferUnit(units); plain {
+			precision = unit
 			micros, fits = unit.micros(units)
 		}
 	}
@@ -126,6 +127,10 @@ func (p *point) timestamp(text []byte, i int, options Options) (end int, problem
 			"a time in them, in units of precision= ("+precision.String()+")")
 	}
 	p.at, p.timed = at, true
+	p.nanos = 0
+	if precision == Nanoseconds {
+		p.nanos = uint16(units - 1000*micros)
+	}
 	return end, nil
 }
 

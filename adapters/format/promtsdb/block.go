@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
@@ -30,6 +28,7 @@ type block struct {
 		MinTime, MaxTime int64
 		Compaction       struct {
 			Hints   []string // set on out-of-order and other partial blocks
+			Sources []string
 			Parents []struct {
 				ID string `json:"ulid"`
 			}
@@ -44,6 +43,9 @@ type block struct {
 	deleted tombstones.Reader
 	failure error // why it could not be opened
 }
+
+// IsBlock reports whether a part is a block, whose name is the same wherever it is copied to.
+func IsBlock(p Part) bool { return len(p.Name()) == idLength }
 
 // exists reports whether the path is a block, even a damaged one, or a symbolic link to one.
 func (b *block) exists() bool {
@@ -168,8 +170,7 @@ func (b *block) each(
 		metas   []chunks.Meta
 		values  chunkenc.Iterator
 	)
-	// Mimir and Cortex keep the names of ingesters and shards here, which are no part of a series.
-	maps.DeleteFunc(b.meta.Thanos.Labels, func(name, _ string) bool { return strings.HasPrefix(name, "__") })
+	external := b.external()
 	for all.Next() {
 		if err := r.Series(all.At(), &builder, &metas); err != nil {
 			return err
@@ -178,7 +179,7 @@ func (b *block) each(
 		if err != nil {
 			return err
 		}
-		s := Series{Labels: builder.Labels(), External: b.meta.Thanos.Labels}
+		s := Series{Labels: builder.Labels(), External: external}
 		for i, m := range metas {
 			chunk, _, err := b.chunks.ChunkOrIterable(m)
 			if err != nil {

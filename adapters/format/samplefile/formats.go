@@ -22,10 +22,6 @@ const (
 	FormatParquet    = "parquet"
 )
 
-// Decoder decodes the samples of a line or an object, as the server does. skipped is the number of string fields that
-// it skipped.
-type Decoder func(text []byte) (samples []metric.Observation, skipped int, err error)
-
 var (
 	// influxLine matches the beginning of line protocol: a measurement with tags, and a field.
 	influxLine = regexp.MustCompile(`^(\\.|[^\\ ="])(\\.|[^\\ "])* +(\\.|[^\\ ="])+=["\-+.0-9tTfF]`)
@@ -71,11 +67,16 @@ type lineFormat struct {
 	line    int
 	pending []metric.Observation
 	found   Notes
+
+	nanos    uint16 // of pending
+	database string // see Sample
 }
 
 func (l *lineFormat) restart(text io.Reader) {
 	l.in, l.pending, l.found = newLineReader(text), nil, Notes{}
+	l.database = ""
 }
+
 func (l *lineFormat) notes() Notes { return l.found }
 
 // Next implements reader.
@@ -88,6 +89,7 @@ func (l *lineFormat) Next() (Sample, error) {
 		l.line = l.in.number
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
+			l.readComment(line)
 			continue
 		}
 		if l.pending, err = l.decode(line); err != nil {
@@ -96,7 +98,19 @@ func (l *lineFormat) Next() (Sample, error) {
 	}
 	o := l.pending[0]
 	l.pending = l.pending[1:]
-	return Sample{Observation: o, Line: l.line}, nil
+	return Sample{Observation: o, Line: l.line, Nanos: l.nanos, Database: l.database}, nil
+}
+
+// readComment follows the comments with which an export of InfluxDB begins each database.
+func (l *lineFormat) readComment(line string) {
+	key, name, _ := strings.Cut(line, ":")
+	switch name = strings.TrimSpace(name); key {
+	case "# CONTEXT-DATABASE":
+		l.database = name
+	case "# CONTEXT-RETENTION-POLICY":
+		database, _, _ := strings.Cut(l.database, "/")
+		l.database = strings.TrimSuffix(database+"/"+name, "/autogen")
+	}
 }
 
 // wrongLine matches a decoder's error for a single-line input.
@@ -113,7 +127,7 @@ func atLine(line int, err error) error {
 }
 
 // newInfluxReader reads line protocol, including the leading statements that influx_inspect writes.
-func newInfluxReader(decode Decoder) *lineFormat {
+func newInfluxReader(d Decoders) *lineFormat {
 	l := &lineFormat{}
 	l.decode = func(line string) ([]metric.Observation, error) {
 		if strings.HasPrefix(line, "CREATE ") && !influxLine.MatchString(line) {
@@ -126,8 +140,10 @@ func newInfluxReader(decode Decoder) *lineFormat {
 			}
 			line += "\n" + more
 		}
-		samples, skipped, err := decode([]byte(line))
-		l.found.Strings += skipped
+		d.lines.Reset()
+		samples, skipped, err := d.lines.Decode(strings.NewReader(line), d.options)
+		l.found.Strings += skipped.Fields
+		l.nanos = d.lines.Nanos()
 		return samples, err
 	}
 	return l

@@ -44,8 +44,8 @@ func (l *layout) annotate(cells []string) {
 	l.annotated = true
 }
 
-// layoutOf detects the separator and the header from the head of a table. The header must contain the wanted names.
-func layoutOf(head string, wanted []string) (best layout, err error) {
+// layoutOf detects the separator and the header from the head of a table. The header must contain the named columns.
+func layoutOf(head string, o Options) (best layout, err error) {
 	declared := byte(0)
 	for line := range strings.Lines(head) {
 		line = strings.TrimSpace(line)
@@ -80,7 +80,7 @@ func layoutOf(head string, wanted []string) (best layout, err error) {
 				"or ndjson, influx or prometheus",
 				read[0].line, quote(read[0].cells[0]))
 	}
-	at := headerOf(read, widest, wanted)
+	at := headerOf(read, widest, slices.Concat(o.Times, o.Values, o.Tags))
 	if at < 0 {
 		return best, invalid("line %d is %s; expected a line with the names of the columns first",
 			read[0].line, quote(strings.Join(read[0].cells, string(best.separator))))
@@ -98,8 +98,9 @@ func layoutOf(head string, wanted []string) (best layout, err error) {
 	}
 	best.annotated = best.annotated || !slices.ContainsFunc([]string{"_time", "_value", "_field", "_measurement"},
 		func(name string) bool { return !slices.Contains(best.header, name) })
+	beginsWithID := o.ID != "" && columnOf(best.header, o.ID) == 0 // such as #1001
 	for _, r := range read[at+1:] {
-		if !r.isComment() {
+		if !r.isComment() || (beginsWithID && len(r.cells) > 1) {
 			best.rows = append(best.rows, r.cells)
 		}
 	}

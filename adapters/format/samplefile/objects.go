@@ -7,11 +7,13 @@ import (
 	"errors"
 	"io"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/prometheus/common/model"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplejson"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -20,7 +22,7 @@ const objectBytesMax = 128 << 20
 
 // objectFormat reads JSON: a sequence of samples, in an array or not, and VictoriaMetrics exports.
 type objectFormat struct {
-	decode  Decoder
+	decoder *samplejson.Decoder
 	metric  string      // the name of series without one
 	times   *timeParser // parses time formats that the server rejects
 	in      *bufio.Reader
@@ -47,23 +49,24 @@ func (o *objectFormat) Next() (Sample, error) {
 		if err != nil {
 			return Sample{}, err
 		}
+		one, problem := o.decodeSample()
+		if problem == nil {
+			one.Line = o.began
+			return one, nil
+		}
 		var exported struct {
 			Metric     map[string]string
 			Values     []exportedValue
 			Timestamps []int64
 		}
-		if samples, _, problem := o.decode(o.object); problem == nil {
-			o.pending = samples
-		} else if one, ok := o.decodeLenient(); ok {
-			o.pending = []metric.Observation{one}
-		} else if json.Unmarshal(o.object, &exported) != nil || len(exported.Values) == 0 ||
+		if json.Unmarshal(o.object, &exported) != nil || len(exported.Values) == 0 ||
 			len(exported.Values) != len(exported.Timestamps) {
 			if is, err := o.addResponse(); err != nil {
 				return Sample{}, atLine(o.began, err)
 			} else if !is {
 				return Sample{}, atLine(o.began, problem)
 			}
-		} else if err := o.export(exported.Metric, exported.Values, exported.Timestamps); err != nil {
+		} else if err := o.export(exported.Metric, exported.Values, toMicros(exported.Timestamps)); err != nil {
 			return Sample{}, atLine(o.began, err)
 		}
 	}
@@ -72,13 +75,31 @@ func (o *objectFormat) Next() (Sample, error) {
 	return Sample{Observation: one, Line: o.began}, nil
 }
 
+// decodeSample decodes the object as one sample.
+func (o *objectFormat) decodeSample() (Sample, error) {
+	o.decoder.Reset()
+	samples, _, err := o.decoder.Decode(o.object)
+	if err != nil {
+		if one, ok := o.decodeLenient(); ok {
+			return one, nil
+		}
+		return Sample{}, err
+	}
+	one := Sample{Observation: samples[0]}
+	if identities := o.decoder.Identities(); identities != nil {
+		one.ID = identities[0].ID
+	}
+	return one, nil
+}
+
 // decodeLenient decodes a sample whose only defect is its time format: no offset, no T, or a Unix timestamp.
-func (o *objectFormat) decodeLenient() (one metric.Observation, ok bool) {
+func (o *objectFormat) decodeLenient() (one Sample, ok bool) {
 	var s struct {
 		Name      string            `json:"metric_name"`
 		Value     *float64          `json:"value"`
 		Timestamp json.RawMessage   `json:"timestamp"`
 		Tags      map[string]string `json:"tags"`
+		ID        *string           `json:"id"`
 	}
 	d := json.NewDecoder(bytes.NewReader(o.object))
 	d.DisallowUnknownFields()
@@ -95,7 +116,10 @@ func (o *objectFormat) decodeLenient() (one metric.Observation, ok bool) {
 	}
 	series, err := newSeries(s.Name, s.Tags)
 	if err == nil {
-		one, err = metric.NewObservationAt(series, at, *s.Value)
+		one.Observation, err = metric.NewObservationAt(series, at, *s.Value)
+	}
+	if err == nil && s.ID != nil {
+		one.ID, err = metric.NewEventID([]byte(*s.ID))
 	}
 	return one, err == nil
 }
@@ -183,7 +207,23 @@ func (v *exportedValue) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// export adds the samples of a series to pending.
+// toMicros converts the Unix times of a series in place. They are milliseconds, as VictoriaMetrics writes them, unless
+// another unit puts them all between 1980 and 2100.
+func toMicros(times []int64) []int64 {
+	const year1980, year2100 = 315_532_800, 4_102_444_800
+	perSecond := int64(1e3)
+	for _, unit := range []int64{1, 1e6, 1e9} {
+		if slices.Min(times) >= year1980*unit && slices.Max(times) < year2100*unit {
+			perSecond = unit
+		}
+	}
+	for i, at := range times {
+		times[i] = at/perSecond*1e6 + at%perSecond*1e6/perSecond
+	}
+	return times
+}
+
+// export adds the samples of a series to pending. The times are in microseconds.
 func (o *objectFormat) export(labels map[string]string, values []exportedValue, times []int64) error {
 	series, err := newSeries(labels[model.MetricNameLabel], labels)
 	if err != nil {
@@ -195,7 +235,7 @@ func (o *objectFormat) export(labels map[string]string, values []exportedValue, 
 			o.found.Gaps++
 			continue
 		}
-		one, err := metric.NewObservationAt(series, metric.Timestamp(times[i]*1000), float64(value))
+		one, err := metric.NewObservationAt(series, metric.Timestamp(times[i]), float64(value))
 		if err != nil {
 			return err
 		}

@@ -36,6 +36,9 @@ func OpenParquet(source ParquetSource, o Options) (_ *File, err error) {
 	if p.keys, err = tagKeysOf(p.file); err != nil {
 		return nil, err
 	}
+	if p.idColumn, err = idColumnOf(p.keys, o); err != nil {
+		return nil, err
+	}
 	f := &File{reader: p, Format: FormatParquet, opened: source}
 	o.Tags, f.ConstantTags = splitTags(o, "")
 	switch {
@@ -92,9 +95,10 @@ func recoverDamage(err *error) {
 
 // parquetExport reads an export, one row group at a time. Its rows count as lines.
 type parquetExport struct {
-	file   *file.Reader
-	metric metric.Metric
-	keys   []string
+	file     *file.Reader
+	metric   metric.Metric
+	keys     []string
+	idColumn int // in keys, or -1
 
 	row, nextGroup int
 	rowsLeft       int64 // in the current group
@@ -108,7 +112,7 @@ type parquetExport struct {
 
 func (p *parquetExport) restart(io.Reader) {
 	*p = parquetExport{
-		file: p.file, metric: p.metric, keys: p.keys,
+		file: p.file, metric: p.metric, keys: p.keys, idColumn: p.idColumn,
 		tags: make([]parquetColumn[parquet.ByteArray], len(p.keys)), lastTags: make([]metric.Tag, len(p.keys)),
 	}
 }
@@ -169,7 +173,7 @@ func (p *parquetExport) nextRow() error {
 func (p *parquetExport) updateSeries() error {
 	changed := p.row == 1
 	for i := range p.tags {
-		if string(p.tags[i].value) != p.lastTags[i].Value {
+		if i != p.idColumn && string(p.tags[i].value) != p.lastTags[i].Value {
 			p.lastTags[i] = metric.Tag{Key: p.keys[i], Value: string(p.tags[i].value)}
 			changed = true
 		}
@@ -188,9 +192,13 @@ func (p *parquetExport) updateSeries() error {
 
 func (p *parquetExport) sample() (Sample, error) {
 	at, err := metric.NewTimestamp(p.times.value)
+	var id metric.EventID
+	if err == nil && p.idColumn >= 0 {
+		id, err = eventIDOf(p.tags[p.idColumn].value)
+	}
 	if err != nil {
 		return Sample{}, atLine(p.row, err)
 	}
 	one, err := metric.NewObservationAt(p.lastSeries, at, p.values.value)
-	return Sample{Observation: one, Line: p.row}, err
+	return Sample{Observation: one, Line: p.row, ID: id}, err
 }

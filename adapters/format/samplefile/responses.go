@@ -77,7 +77,7 @@ func (o *objectFormat) addResponse() (bool, error) {
 		}
 		values, times := make([]exportedValue, len(s.Values)), make([]int64, len(s.Values))
 		for i, v := range s.Values {
-			values[i], times[i] = v.value, v.at
+			values[i], times[i] = v.value, 1000*v.at
 		}
 		if err := o.export(s.Metric, values, times); err != nil {
 			return true, err

@@ -29,10 +29,11 @@ type Options struct {
 	Format              string         // one of the format names
 	Metric              string         // the metric name
 	Times, Values, Tags []string       // names of columns
+	ID                  string         // name of the column with event IDs
 	Decimal             byte           // the decimal mark
 	Zone                *time.Location // of times without an offset; nil means the zone in the column name, or UTC
 	TimeFormat          string         // see newTimeParser
-	JSON, Influx        Decoder
+	Decoders            Decoders
 	// TagsOf returns the existing tag keys of a metric, and whether the metric exists. It may be nil.
 	TagsOf func(metric string) (keys []string, stored bool)
 	// isHead reports whether only the head of a stream is available so far, whose last object may be truncated.
@@ -46,6 +47,11 @@ func (o Options) infersColumns() bool { return len(o.Times)+len(o.Values)+len(o.
 type Sample struct {
 	metric.Observation
 	Line int // its line in the file
+	ID   metric.EventID
+	// Only line protocol has these: the nanoseconds after the timestamp, and in an export of InfluxDB the database, with
+	// a slash and the retention policy unless that is autogen.
+	Nanos    uint16
+	Database string
 }
 
 // Notes tell the user how a file was interpreted.
@@ -56,6 +62,24 @@ type Notes struct {
 	Ignored     []string // ignored columns
 	Zone        string   // of times without an offset, "" if there were none
 	Windows1252 bool     // whether the file was decoded as Windows-1252
+}
+
+// Add adds the notes of another file.
+func (n *Notes) Add(o Notes) {
+	n.Gaps += o.Gaps
+	n.Strings += o.Strings
+	n.Untimed += o.Untimed
+	for _, name := range o.Ignored {
+		if !slices.Contains(n.Ignored, name) {
+			n.Ignored = append(n.Ignored, name)
+		}
+	}
+	if n.Zone == "" {
+		n.Zone = o.Zone
+	} else if !strings.Contains(n.Zone, o.Zone) {
+		n.Zone += " or " + o.Zone
+	}
+	n.Windows1252 = n.Windows1252 || o.Windows1252
 }
 
 // reader reads the samples of one format, in one or more passes.
@@ -113,7 +137,7 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 		if !areRecords(head) {
 			var t *timeParser
 			if t, err = newTimeParser("timestamp", "", o.Zone); err == nil {
-				f.reader = &objectFormat{decode: o.JSON, metric: o.Metric, times: t}
+				f.reader = &objectFormat{decoder: o.Decoders.objects, metric: o.Metric, times: t}
 			}
 			break
 		}
@@ -122,7 +146,7 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 			f.reader, err = tableOf(l, f.text, o)
 		}
 	case FormatInflux:
-		f.reader = newInfluxReader(o.Influx)
+		f.reader = newInfluxReader(o.Decoders)
 	case FormatPrometheus:
 		f.reader = newPrometheusReader()
 	default:
@@ -135,7 +159,7 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 func splitTags(o Options, head string) (columns, constants []string) {
 	isColumn := func(tag string) bool {
 		if o.Format == FormatTable {
-			l, err := layoutOf(head, slices.Concat(o.Times, o.Values, o.Tags))
+			l, err := layoutOf(head, o)
 			return err == nil && columnOf(l.header, tag) >= 0
 		}
 		return o.Format == FormatJSON && areRecords(head) && strings.Contains(head, `"`+tag+`"`)

@@ -13,38 +13,17 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/raftmetrics/raftmetrics/adapters/format/lineprotocol"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
-	"github.com/raftmetrics/raftmetrics/adapters/format/samplejson"
-	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // options returns options with the production decoders.
 func options(tb testing.TB) samplefile.Options {
 	tb.Helper()
-	groups, err := lineprotocol.NewCache(seriescache.Config{})
+	decoders, err := samplefile.NewDecoders("")
 	if err != nil {
 		tb.Fatal(err)
 	}
-	series, err := seriescache.New(seriescache.Config{})
-	if err != nil {
-		tb.Fatal(err)
-	}
-	lines, objects := lineprotocol.NewDecoder(groups, nil), samplejson.NewDecoder(series, nil)
-	return samplefile.Options{
-		Metric: "m", Zone: time.UTC,
-		Influx: func(text []byte) ([]metric.Observation, int, error) {
-			lines.Reset()
-			samples, skipped, err := lines.Decode(bytes.NewReader(text), lineprotocol.Options{Assumed: true})
-			return samples, skipped.Fields, err
-		},
-		JSON: func(text []byte) ([]metric.Observation, int, error) {
-			objects.Reset()
-			samples, _, err := objects.Decode(text)
-			return samples, 0, err
-		},
-	}
+	return samplefile.Options{Metric: "m", Zone: time.UTC, Decoders: decoders}
 }
 
 // read returns the samples of a file, one per line, or the error.

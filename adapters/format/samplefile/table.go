@@ -21,11 +21,13 @@ type table struct {
 	times        *timeParser
 	hours        hourParser
 	options      Options
+	idColumn     int             // in the layout, or -1; columns and rows lack it
 	stringSeries map[string]bool // keys of the series that have strings instead of numbers
 	// State of the current pass.
 	rows    *rowReader
 	series  map[string][]metric.Series // by the cells of the tags and the metric name
 	key     []byte
+	id      string // of the current row
 	pending []Sample
 	untimed int // line of a row without a time that follows data rows, or 0
 	begun   bool
@@ -34,7 +36,7 @@ type table struct {
 
 // newTable analyzes a table. head is its beginning, and text reopens as much of it as can be read twice.
 func newTable(head string, text func() (io.Reader, error), o Options) (*table, error) {
-	l, err := layoutOf(head, slices.Concat(o.Times, o.Values, o.Tags))
+	l, err := layoutOf(head, o)
 	if err != nil {
 		return nil, err
 	}
@@ -44,6 +46,9 @@ func newTable(head string, text func() (io.Reader, error), o Options) (*table, e
 // tableOf analyzes a table whose layout is known.
 func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err error) {
 	t := &table{layout: l, options: o, times: &timeParser{}, stringSeries: map[string]bool{}}
+	if l, err = t.withoutIDs(l); err != nil {
+		return nil, err
+	}
 	if t.columns, err = columnsOf(l, o, func(c *columns, stats []columnStats) error {
 		return t.findRoles(c, stats, text)
 	}); err != nil {
@@ -199,6 +204,7 @@ func (t *table) next() ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
+		cells = t.takeID(cells)
 		if t.rows.first <= t.line || len(cells) == 1 && strings.TrimSpace(cells[0]) == "" || isEmptyRow(cells) {
 			continue
 		}
@@ -321,6 +327,10 @@ func (t *table) read(cells []string) error {
 	if err != nil {
 		return err
 	}
+	id, err := eventIDOf([]byte(t.id))
+	if err != nil {
+		return atLine(line, err)
+	}
 	t.pending = t.pending[:0]
 	for _, at := range t.columns.stringColumns {
 		if cells[at] != "" {
@@ -353,7 +363,7 @@ func (t *table) read(cells []string) error {
 		if err != nil {
 			return invalid("line %d: %v", line, err)
 		}
-		t.pending = append(t.pending, Sample{Observation: o, Line: line})
+		t.pending = append(t.pending, Sample{Observation: o, Line: line, ID: id})
 	}
 	return nil
 }

@@ -1,0 +1,123 @@
+package commands
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// importReport is what became of an input.
+type importReport struct {
+	survey
+	importResponse // the sum of all; with the first conflict and rejection
+
+	closed      closedDays
+	superseded  int
+	annotations int // conflicts of exemplars and metadata
+}
+
+// add adds the response to a request with this first row.
+func (r *importReport) add(o importResponse, first merge.InputRow) {
+	r.Added += o.Added
+	r.Present += o.Present
+	r.Replaced += o.Replaced
+	r.Overwritten += o.Overwritten
+	r.Conflicts += o.Conflicts
+	r.Rejected += o.Rejected
+	r.Unknown += o.Unknown
+	r.Rejection = cmp.Or(r.Rejection, o.Rejection)
+	switch name := first.Series.Name().String(); {
+	case name == metric.ExemplarsName || name == metric.MetadataName:
+		r.annotations += o.Conflicts
+	case r.Conflict != "" || o.Conflict == "":
+	case first.Mode == merge.Restore:
+		r.Conflict = "at whose times the server has other values, such as " + o.Conflict + "; to replace those, " +
+			"delete them with rm and import again; to keep both finite values, import an ndjson export"
+	default:
+		r.Conflict = "whose IDs the server has with other values, such as " + o.Conflict + "; --replace corrects those"
+	}
+}
+
+func (r *importReport) stored() int { return r.Added + r.Replaced + r.Unknown }
+
+// print prints the summary, and returns the command's result.
+func (r *importReport) print(s *session, o *importOptions) error {
+	if r.annotations > 0 {
+		s.notef("skipped %d of the exemplars and metadata, since the server has others at their times", r.annotations)
+	}
+	if o.replace && r.Added > 0 {
+		s.notef("no stored sample has the series, time and ID of %s; such rows are added", plural(r.Added, "row"))
+	}
+	if !o.dryRun {
+		return errors.Join(s.outf("stored %s", r.summary()), r.err())
+	}
+	if err := r.err(); err != nil {
+		s.warn([]string{"the import would report: " + err.Error()})
+	}
+	return s.outf("would store %s", r.summary())
+}
+
+// err names the samples that are not stored.
+func (r *importReport) err() error {
+	err := r.closed.err()
+	if r.Conflict != "" {
+		err = errors.Join(err, fault.Newf(fault.Conflict, "import_conflict", "not stored: %s %s",
+			plural(r.Conflicts-r.annotations, "sample"), r.Conflict))
+	}
+	if r.Rejection.Code != "" {
+		err = errors.Join(err, fault.Newf(fault.Unprocessable, r.Rejection.Code, "not stored: %s; first error: %s",
+			plural(r.Rejected, "sample"), r.Rejection.Message))
+	}
+	return err
+}
+
+// clauses are the parts of a summary.
+type clauses []string
+
+// add adds a clause unless its count is 0.
+func (c *clauses) add(count int, text string) {
+	if count > 0 {
+		*c = append(*c, text)
+	}
+}
+
+func (r *importReport) summary() string {
+	parts := clauses{plural(r.samples, "sample")}
+	if r.stored() != r.samples {
+		parts[0] = strconv.Itoa(r.stored()) + " of " + parts[0]
+	}
+	if r.samples > 0 {
+		parts[0] += " of " + abbreviate(sortedKeys(r.metrics)) + " in " + r.seriesCount()
+	}
+	rejected := r.Rejected + r.closed.skipped
+	parts.add(r.Present, strconv.Itoa(r.Present)+" were stored already")
+	parts.add(r.Unknown, strconv.Itoa(r.Unknown)+" may have been stored already")
+	parts.add(r.Overwritten, fmt.Sprintf("replacing %s with %d", plural(r.Overwritten, "stored sample"), r.Replaced))
+	parts.add(r.Conflicts, strconv.Itoa(r.Conflicts)+" in conflict")
+	parts.add(rejected, strconv.Itoa(rejected)+" rejected")
+	if r.first <= r.last {
+		parts = append(parts, fmt.Sprintf("from %s to %s", r.first, r.last))
+	}
+	parts.add(len(r.tags), "tags: "+abbreviate(sortedKeys(r.tags)))
+	var left clauses
+	notes := r.notes
+	left.add(notes.Gaps, plural(notes.Gaps, "row")+" without a value")
+	left.add(notes.Untimed, plural(notes.Untimed, "row")+" without a time")
+	left.add(r.expired, plural(r.expired, "sample")+" outside the retention")
+	left.add(r.superseded, plural(r.superseded, "sample")+" that later lines replace")
+	left.add(notes.Strings, plural(notes.Strings, "text field"))
+	left.add(len(notes.Ignored), "the columns "+abbreviate(notes.Ignored)+" (--value or --tag imports them)")
+	parts.add(len(left), "skipped: "+strings.Join(left, ", "))
+	parts.add(len(notes.Zone), "times taken as "+notes.Zone)
+	if notes.Windows1252 {
+		parts = append(parts, "text read as Windows-1252")
+	}
+	return show.Plain(strings.Join(parts, "; "))
+}

@@ -1,0 +1,216 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+// shownMax is how many samples of a file --dry-run shows.
+const shownMax = 10
+
+// fileRows implements inbound.ImportInput.
+type fileRows struct {
+	*session
+	options *importOptions
+	paths   []string
+	report  *importReport
+
+	streamed  []*input
+	databases map[string]uint32 // of line protocol, numbered from 0
+	records   uint32            // of native exports
+}
+
+func (o *importOptions) modeOf(in *input) merge.Mode {
+	switch {
+	case in.Format == formatNative:
+		return merge.Restore
+	case in.Format == samplefile.FormatInflux || o.replace:
+		return merge.Replace
+	case in.stream || o.again:
+		return merge.Append
+	}
+	return merge.Union
+}
+
+// Read implements inbound.ImportInput.
+func (f *fileRows) Read(ctx context.Context, visit func(merge.InputRow) error) error {
+	for _, path := range f.paths {
+		in, err := f.open(ctx, path)
+		if err == nil {
+			err = errors.Join(f.readFile(ctx, in, visit), in.Close())
+		}
+		if err != nil {
+			return f.inFile(path, err)
+		}
+	}
+	if len(f.databases) > 1 && !f.options.hasPlaceholder(databasePlaceholder) {
+		f.warn([]string{"equal series of the databases " + abbreviate(sortedKeys(f.databases)) +
+			" become one; --tag 'db={database}' keeps them apart"})
+	}
+	return nil
+}
+
+func (f *fileRows) open(ctx context.Context, path string) (*input, error) {
+	options := f.options.file
+	options.Name = path
+	options.TagsOf = func(name string) ([]string, bool) { // The earlier files count as stored.
+		keys, stored := f.tagsOf(ctx, name)
+		earlier, isEarlier := f.report.metrics[name]
+		return append(keys, sortedKeys(earlier)...), stored || isEarlier
+	}
+	return openInput(f.session, options, f.options.replace)
+}
+
+func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.InputRow) error) (err error) {
+	o := f.options
+	f.noteIgnoredFor(in, o)
+	in.progress.Step("import %s", show.Plain(in.path))
+	defer in.progress.End()
+	if in.relabeler, err = o.newRelabeler(in.path, in.ConstantTags); err != nil {
+		return err
+	}
+	switch mode := o.modeOf(in); {
+	case mode == merge.Restore && (o.replace || o.again || o.normalizeBounds):
+		return fault.New(fault.Invalid, "invalid_file", "a native export takes no --replace, --again or "+
+			"--normalize-bounds; to replace samples, delete them with rm first")
+	case mode == merge.Restore && !in.stream:
+		f.streamed = append(f.streamed, in)
+		return in.EachRecord(func(rawdata.Run) error { return ctx.Err() })
+	case mode != merge.Replace && in.stream:
+		f.streamed = append(f.streamed, in)
+		return nil
+	}
+	return f.eachSample(ctx, in, func(r merge.InputRow) error {
+		if f.report.isExpired(r) {
+			return nil
+		}
+		return visit(r)
+	})
+}
+
+// Stream implements inbound.ImportInput.
+func (f *fileRows) Stream(ctx context.Context, visit func(merge.InputRow) error) error {
+	for _, in := range f.streamed {
+		each := f.eachSample
+		if in.Format == formatNative {
+			each = f.eachStored
+		} else if !f.options.again && !f.options.dryRun {
+			f.notef("identical input within an hour is stored only once, even if it was deleted since; see --again")
+		}
+		if err := errors.Join(each(ctx, in, visit), in.Close()); err != nil {
+			return f.inFile(in.path, err)
+		}
+	}
+	return nil
+}
+
+func (f *fileRows) inFile(path string, err error) error {
+	if len(f.args) == 1 {
+		return err
+	}
+	return fmt.Errorf("%s: %w", path, err)
+}
+
+// eachStored visits the rows of a native export.
+func (f *fileRows) eachStored(_ context.Context, in *input, visit func(merge.InputRow) error) error {
+	return in.EachRecord(func(run rawdata.Run) (err error) {
+		if run.Series.Name().String() != metric.MetadataName {
+			if run.Series, err = in.relabeler.series(run.Series); err != nil {
+				return err
+			}
+		}
+		f.records++
+		run = f.report.surveyRun(run)
+		for _, r := range merge.AppendRows(nil, 0, rawdata.ColumnOf(run.Times, run.Values)) {
+			if err := visit(merge.InputRow{
+				Identity: r.Identity, Series: run.Series, At: r.At, Value: r.Value, Source: f.records, Mode: merge.Restore,
+			}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// eachSample visits the rows of any other file.
+func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.InputRow) error) error {
+	in.counted = true
+	if err := in.Restart(); err != nil {
+		return err
+	}
+	shown := &show.Table{Columns: []string{"line", "time", "metric", "value", "tags"}}
+	for count := 0; ctx.Err() == nil; count++ {
+		one, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return err
+		}
+		r, err := f.rowOf(in, one)
+		if err != nil {
+			return err
+		}
+		if count < shownMax {
+			showRow(shown, one.Line, r)
+		}
+		f.report.surveyRow(r)
+		if err := visit(r); err != nil {
+			return err
+		}
+	}
+	f.report.notes.Add(in.Notes())
+	if !f.options.dryRun || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return shown.Text(f.stdout)
+}
+
+func (f *fileRows) rowOf(in *input, one samplefile.Sample) (r merge.InputRow, err error) {
+	r = merge.InputRow{Mode: f.options.modeOf(in), IsPoint: in.Format == samplefile.FormatInflux, Nanos: one.Nanos}
+	sample := one.At(in.modified)
+	if r.Mode == merge.Append && in.stream {
+		sample = one.At(merge.Untimed)
+		if want, name := f.options.file.Metric, one.Series().Name().String(); want != "" && want != name && !in.IsTable() {
+			return r, fault.Field("--metric", "is "+want+", but the input would be added to "+name,
+				"no --metric; to copy a metric, pipe export -o csv")
+		}
+	}
+	if r.IsPoint {
+		in.relabeler.setDatabase(one.Database)
+	}
+	if one.Database != "" {
+		if _, known := f.databases[one.Database]; !known {
+			f.databases[one.Database] = uint32(len(f.databases))
+		}
+		r.Source = f.databases[one.Database]
+	}
+	r.ID, r.At, r.Value = one.ID, sample.Timestamp(), sample.Value()
+	r.Series, err = in.relabeler.series(one.Series())
+	return r, err
+}
+
+func showRow(t *show.Table, line int, r merge.InputRow) {
+	var tags []string
+	for _, tag := range r.Series.Tags().All() {
+		tags = append(tags, tag.Key+"="+strconv.Quote(tag.Value))
+	}
+	if !r.ID.IsZero() {
+		tags = append(tags, "ID "+strconv.Quote(r.ID.String()))
+	}
+	time := r.At.String()
+	if r.At == merge.Untimed {
+		time = "when it is stored"
+	}
+	t.Add(line, time, r.Series.Name().String(), strconv.FormatFloat(r.Value, 'g', -1, 64), strings.Join(tags, ","))
+}

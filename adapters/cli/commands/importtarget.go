@@ -1,0 +1,174 @@
+package commands
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/format/native"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+var (
+	errOldServer = fault.New(fault.Conflict, "upgrade_needed",
+		"the server is older than this program; upgrade it, or import with the program of its version")
+	errPartlyImported = fault.New(fault.Conflict, "import_partial", "a part of this input was imported within the "+
+		"last hour; import it from a file, which stores only what is missing")
+)
+
+// importTarget implements outbound.ImportTarget by POST /import, and adds up the responses.
+type importTarget struct {
+	*session
+	report   *importReport
+	progress *cli.Progress
+	dryRun   bool
+	isBlind  bool   // a comparison has failed
+	salt     string // makes the idempotency keys differ from those of other runs
+	appended int    // requests
+}
+
+// importResponse is that of POST /import.
+type importResponse struct {
+	Added, Present, Replaced, Overwritten, Conflicts, Rejected, Unknown int
+
+	Oldest    time.Time
+	Conflict  string
+	Rejection struct{ Code, Message string }
+}
+
+// Send implements outbound.ImportTarget.
+func (t *importTarget) Send(ctx context.Context, rows []merge.InputRow) error {
+	if t.progress == nil { // The files have had theirs.
+		t.progress = cli.NewProgress(t.stderr, -1)
+	}
+	key := ""
+	if rows[0].Mode == merge.Append { // The key covers skipped rows, too, so that equal input has equal keys.
+		body, _ := native.EncodeRequest(rows)
+		t.appended++
+		key = fmt.Sprintf("import-%s-%d-%x", t.salt, t.appended, sha256.Sum256(body))
+	}
+	return t.store(ctx, rows, key)
+}
+
+// store only compares the rows of closed days, since they would fail an append, and a dry run would accept them.
+func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key string) error {
+	var closed []merge.InputRow
+	open := make([]merge.InputRow, 0, len(rows))
+	for _, r := range rows {
+		switch {
+		case t.report.isExpired(r):
+		case t.report.closed.has(r.At):
+			closed = append(closed, r)
+		default:
+			open = append(open, r)
+		}
+	}
+	var result importResponse
+	var err error
+	if t.dryRun {
+		result, err = t.compare(ctx, open)
+	} else {
+		result, err = t.post(ctx, open, client.Request{Key: key, Query: url.Values{}})
+	}
+	// The server holds the key of a rejected request. Another is safe only if no later import uses the first.
+	if key != "" && t.salt != "" && t.report.closed.learn(err) {
+		return t.store(ctx, rows, rand.Text())
+	}
+	if err != nil {
+		return err
+	}
+	t.report.add(result, rows[0])
+	if result, err = t.compare(ctx, closed); err != nil {
+		return err
+	}
+	for range result.Added + result.Replaced + result.Unknown {
+		t.report.closed.skip(metric.Timestamp(result.Oldest.UnixMicro()))
+	}
+	t.report.add(importResponse{Present: result.Present, Conflicts: result.Conflicts, Conflict: result.Conflict}, rows[0])
+	return nil
+}
+
+// compare is a dry run. Its counts are unknown if the import can do without them.
+func (t *importTarget) compare(ctx context.Context, rows []merge.InputRow) (importResponse, error) {
+	result, err := t.post(ctx, rows, client.Request{Query: url.Values{"dry_run": {"true"}}})
+	if err == nil || rows[0].Mode == merge.Restore {
+		return result, err
+	}
+	return importResponse{Unknown: len(rows), Oldest: rows[0].At.Time()}, t.tolerate(ctx, err)
+}
+
+// tolerate reports the first failed read of a dry run, or of a token that may only write. It returns other errors.
+func (t *importTarget) tolerate(ctx context.Context, err error) error {
+	if !t.dryRun && fault.KindOf(err) != fault.Forbidden && fault.From(err).Code() != native.ErrTooManyTies.Code() {
+		return err
+	}
+	if !t.isBlind {
+		t.warn([]string{"cannot tell what is stored already: " + err.Error()})
+	}
+	t.isBlind = true
+	return ctx.Err()
+}
+
+func (t *importTarget) post(
+	ctx context.Context, rows []merge.InputRow, r client.Request,
+) (result importResponse, err error) {
+	if len(rows) == 0 {
+		return result, nil
+	}
+	body, copies := native.EncodeRequest(rows)
+	r.Method, r.Path, r.ContentType, r.Body = http.MethodPost, "/import", native.ContentType, body
+	r.Query.Set("mode", native.ModeNames[rows[0].Mode])
+	if copies > 0 {
+		r.Query.Set("copies", strconv.Itoa(copies))
+	}
+	text, err := t.Fetch(ctx, r)
+	// For a dry run, retries would only delay the message about an archive that hangs.
+	isRepeated := isBusy(err) && !r.Query.Has("dry_run")
+	if isRepeated {
+		text, err = t.retry(ctx, r, err)
+	}
+	switch {
+	case err == nil:
+	case fault.From(err).Code() == "route_not_found":
+		return result, errOldServer
+	case fault.From(err).Code() == "idempotency_key_reused":
+		return result, errPartlyImported
+	default:
+		return result, err
+	}
+	t.progress.Count(int64(len(body)))
+	err = json.Unmarshal(text, &result)
+	if isRepeated { // An earlier attempt may have stored them.
+		result.Unknown += result.Present
+		result.Present = 0
+	}
+	return result, err
+}
+
+// Scan implements outbound.ImportTarget.
+func (t *importTarget) Scan(
+	ctx context.Context, name metric.Metric, from, to metric.Timestamp, visit func(rawdata.Run),
+) error {
+	query := url.Values{"metric": {name.String()}, "from": {from.String()}, "to": {to.String()}, "format": {formatNative}}
+	err := t.EachPage(ctx, query, pageSamples, func(page client.Page) error {
+		return native.Each(page.Body, func(r rawdata.Run) error {
+			visit(r)
+			return nil
+		})
+	})
+	if err == nil || fault.KindOf(err) == fault.NotFound {
+		return nil
+	}
+	return t.tolerate(ctx, err)
+}

@@ -1,0 +1,151 @@
+package upload
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+const (
+	// windowBits makes windows of about four minutes, within which the rows of a series stay together.
+	windowBits = 28
+	// rowBytes and seriesBytes estimate the memory of a row without its ID, and of a series without its key.
+	rowBytes    = 72
+	seriesBytes = 300
+)
+
+// sorter is an external merge sort. Rows that compare equal keep their order. An input of one run needs no spool.
+type sorter struct {
+	spool  outbound.Spool
+	limits limits
+
+	pending      []entry
+	pendingBytes int
+	runEnds      []int64 // offsets in the spool
+	spoolBytes   int64
+
+	dictionary      []metric.Series
+	numbers         map[string]uint32 // by key: 1 + the index in dictionary
+	dictionaryBytes int
+}
+
+type entry struct {
+	row
+
+	number uint32 // of the series; 0 if the dictionary was full
+	order  uint32 // in the run while it is sorted, of the run while runs are merged
+}
+
+func compare(a, b *entry) int {
+	switch {
+	case a.Mode != b.Mode:
+		return cmp.Compare(a.Mode, b.Mode)
+	case a.At>>windowBits != b.At>>windowBits:
+		return cmp.Compare(a.At, b.At)
+	case a.number != b.number:
+		return cmp.Compare(a.number, b.number)
+	case a.number == 0 && a.Series.Key() != b.Series.Key():
+		return strings.Compare(a.Series.Key(), b.Series.Key())
+	case a.At != b.At:
+		return cmp.Compare(a.At, b.At)
+	}
+	return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.order, b.order))
+}
+
+// rank orders the rows that replace a timestamp: equal points become adjacent, and events, each of which replaces only
+// itself, come last.
+func (e *entry) rank() int {
+	switch {
+	case e.IsPoint:
+		return int(e.Nanos) - 1000
+	case e.Mode == merge.Replace && !e.ID.IsZero():
+		return 1
+	}
+	return 0
+}
+
+func (s *sorter) add(r row) error {
+	key := r.Series.Key()
+	number := s.numbers[key]
+	switch {
+	case number > 0:
+		r.Series = s.dictionary[number-1]
+	case s.dictionaryBytes < s.limits.dictionaryBytes:
+		s.dictionary = append(s.dictionary, r.Series)
+		s.dictionaryBytes += seriesBytes + len(key)
+		number = uint32(len(s.dictionary))
+		s.numbers[key] = number
+	default:
+		s.pendingBytes += seriesBytes + len(key)
+	}
+	s.pending = append(s.pending, entry{r, number, uint32(len(s.pending))})
+	s.pendingBytes += rowBytes + len(r.ID.Packed())
+	if s.pendingBytes < s.limits.runBytes {
+		return nil
+	}
+	n, err := s.spool.Write(s.encodePending())
+	s.spoolBytes += int64(n)
+	s.runEnds = append(s.runEnds, s.spoolBytes)
+	s.pending = s.pending[:0]
+	s.pendingBytes = 0
+	return err
+}
+
+// encodePending returns the rows that are not in the spool as a run.
+func (s *sorter) encodePending() []byte {
+	sorted := make([]*entry, len(s.pending))
+	for i := range sorted {
+		sorted[i] = &s.pending[i]
+	}
+	slices.SortFunc(sorted, compare)
+	data := make([]byte, 0, headerBytes*len(sorted))
+	for _, e := range sorted {
+		data = e.append(data)
+	}
+	return data
+}
+
+// each visits all rows in order. It may be called again.
+func (s *sorter) each(visit func(row) error) error {
+	var sources []io.Reader
+	start := int64(0)
+	for _, end := range s.runEnds {
+		sources = append(sources, io.NewSectionReader(s.spool, start, end-start))
+		start = end
+	}
+	sources = append(sources, bytes.NewReader(s.encodePending()))
+	var queue []*run // descending by their current entries
+	advance := func(r *run) error {
+		if err := r.next(s.dictionary); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		i, _ := slices.BinarySearchFunc(queue, r, func(a, b *run) int { return compare(&b.entry, &a.entry) })
+		queue = slices.Insert(queue, i, r)
+		return nil
+	}
+	for i, source := range sources {
+		r := &run{in: bufio.NewReaderSize(source, s.limits.runBytes/len(sources))}
+		r.order = uint32(i)
+		if err := advance(r); err != nil {
+			return err
+		}
+	}
+	for len(queue) > 0 {
+		first := queue[len(queue)-1]
+		queue = queue[:len(queue)-1]
+		if err := cmp.Or(visit(first.row), advance(first)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,25 @@
+package merge
+
+import "github.com/raftmetrics/raftmetrics/domain/metric"
+
+// Untimed is the time of an appended InputRow that gets the time of its arrival. It is not metric.TimestampMax, which
+// tables use for "never".
+const Untimed = metric.TimestampMax - 1
+
+// InputRow is a row of an import on its way to the server.
+type InputRow struct {
+	Identity
+
+	Series metric.Series
+	At     metric.Timestamp
+	Value  float64
+	// Source numbers the database of a point, or the record of a native export.
+	Source uint32
+	Nanos  uint16 // of a point, after At
+	// IsPoint marks line protocol, in which the last row of a series and nanosecond wins.
+	IsPoint bool
+	Mode    Mode
+}
+
+// IsTied reports whether two rows have the same series and timestamp.
+func (r InputRow) IsTied(o InputRow) bool { return r.At == o.At && r.Series.Key() == o.Series.Key() }

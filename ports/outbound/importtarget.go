@@ -1,0 +1,24 @@
+package outbound
+
+import (
+	"context"
+	"io"
+
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+)
+
+// ImportTarget is the server into which a client imports.
+type ImportTarget interface {
+	// Send imports rows, which have one mode, in one request. It neither changes nor keeps them.
+	Send(ctx context.Context, rows []merge.InputRow) error
+	// Scan visits the stored values of a metric between two times, inclusive, as far as the client may read them.
+	Scan(ctx context.Context, name metric.Metric, from, to metric.Timestamp, visit func(rawdata.Run)) error
+}
+
+// Spool is a temporary file, which is empty at first.
+type Spool interface {
+	io.Writer
+	io.ReaderAt
+}

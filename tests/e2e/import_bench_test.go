@@ -1,0 +1,79 @@
+package e2e
+
+import (
+	"bufio"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+)
+
+var (
+	importBefore  = flag.String("import.before", "", "another version for BenchmarkImport to measure")
+	importSamples = flag.Int("import.samples", 10_000_000, "samples of BenchmarkImport")
+	importSeries  = flag.Int("import.series", 1000, "series of BenchmarkImport, each with a sample a minute")
+)
+
+// BenchmarkImport imports a file into an empty node, and then again.
+func BenchmarkImport(b *testing.B) {
+	for _, format := range []struct{ name, header, line string }{
+		{"csv", "host,cpu,time\n", "web-%d,%d,%d\n"},
+		{"influx", "", "cpu,host=web-%d value=%d %d\n"},
+	} {
+		b.Run(format.name, func(b *testing.B) {
+			file, err := os.Create(filepath.Join(b.TempDir(), "input"))
+			if err != nil {
+				b.Fatal(err)
+			}
+			out := bufio.NewWriter(file)
+			_, _ = out.WriteString(format.header) // Flush returns the error.
+			series := *importSeries
+			for i := range *importSamples {
+				_, _ = fmt.Fprintf(out, format.line, i%series, i*7919%10007, 1_700_000_000+i/series*60)
+			}
+			if err := errors.Join(out.Flush(), file.Close()); err != nil {
+				b.Fatal(err)
+			}
+			if *importBefore != "" {
+				b.Run("before", func(b *testing.B) { measureImport(b, *importBefore, file.Name()) })
+			}
+			b.Run("now", func(b *testing.B) { measureImport(b, nodetest.Binary(), file.Name()) })
+		})
+	}
+}
+
+func measureImport(b *testing.B, binary, file string) {
+	b.Helper()
+	for b.Loop() {
+		p, err := node.Start(b.Context(), binary, b.TempDir())
+		if err != nil {
+			b.Fatal(err)
+		}
+		for _, pass := range []struct{ name, want string }{{"first", "stored %d "}, {"again", "stored 0 of %d "}} {
+			cmd := exec.CommandContext(b.Context(), binary, "import", file, "--server", p.URL, "--token", node.Token)
+			began, cpu := time.Now(), p.CPU()
+			out, err := cmd.CombinedOutput()
+			if err != nil || !strings.Contains(string(out), fmt.Sprintf(pass.want, *importSamples)) {
+				b.Errorf("%v: %s", err, out)
+				break
+			}
+			client := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+			b.ReportMetric(time.Since(began).Seconds(), pass.name+"-s")
+			b.ReportMetric(client.Seconds(), pass.name+"-client-cpu-s")
+			b.ReportMetric((p.CPU() - cpu).Seconds(), pass.name+"-server-cpu-s")
+			if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
+				b.ReportMetric(float64(usage.Maxrss>>10), pass.name+"-client-MiB")
+			}
+		}
+		p.Kill()
+	}
+}

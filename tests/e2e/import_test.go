@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// imports imports content, which is both the file F and standard input, and checks the output and the count of m.
+func (s *site) imports(content, args string, code int, count string, wants ...string) {
+	s.t.Helper()
+	s.check(os.WriteFile(s.path("F"), []byte(content), 0o600))
+	out := s.run(code, "import "+args, content)
+	for _, want := range wants {
+		if got := s.count("m"); got != count || !strings.Contains(out, want) {
+			s.t.Errorf("import %s: %s samples, %swant %s, %s", args, got, out, count, want)
+		}
+	}
+}
+
+func TestImportCountsOnce(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	ties := func(n int) string { return "time,m\n" + strings.Repeat("1767323045,1\n1767323045,2\n", n/2) }
+	s.check(os.WriteFile(s.path("page"), []byte(ties(2)), 0o600))
+	s.imports(ties(12_000), "F", 0, "12000", "stored 12000 samples")
+	s.imports(ties(22_000), "F page --dry-run", 0, "12000", "would store 10002 of 22002")
+	s.imports(ties(22_000), "F page", 0, "22002", "stored 10002 of 22002", "12000 were stored already")
+	s.imports(ties(22_000), "F page --replace", 0, "22002", "stored 0 of 22002")
+	s.imports(ties(2), "F page --replace", 0, "4", "replacing 22002 stored samples with 4")
+	s.imports(ties(2), "F --again", 0, "6", "stored 2 samples")
+	s.imports("m 1\n", "-", 0, "7", "stored 1 sample of m in 1 series\n")
+	s.imports("m 1\n", "-", 0, "7", "1 may have been stored already")
+	s.imports("m 2\n", "- --metric copy", 2, "7", "export -o csv")
+}
+
+func TestImportOfEventIDs(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	const orders = "time,m,order,shop\n1767323045,1,007,a\n1767323045,1,008,a\n1767323045,1,,b\n"
+	edited := strings.Replace(orders, "1,008", "2,008", 1) + "1767323045,1,009,a\n"
+	s.imports(orders, "F --id order", 0, "3", "stored 3 samples")
+	s.imports(edited, "F --id order", 1, "4", "stored 1 of 4", "1 in conflict", "with the ID 008")
+	s.imports(edited, "F --id order --replace", 0, "4", "replacing 1 stored sample with 1")
+	s.imports(edited, "F --value m --tag shop --replace", 2, "4", "nothing was stored")
+	s.imports(strings.ReplaceAll(edited, ",00", ","), "F --id order --replace", 2, "4", `with the ID "007"`)
+	for _, format := range []string{"ndjson", "csv", "parquet", "native"} {
+		s.run(0, "export m -o "+format+" > export", "")
+		s.run(0, "rm m --yes", "")
+		s.imports("", "export --metric m", 0, "4", "stored 4 samples")
+		s.imports(edited, "F --id order", 0, "4", "4 were stored already")
+	}
+}
+
+func TestImportAtTheSeriesLimit(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.start("limited", "SERIES_PER_METRIC_MAX=10")
+	var file strings.Builder
+	for i := range 100 {
+		fmt.Fprintf(&file, "m{customer=\"%d\"} 1 1767323045\n", i)
+	}
+	s.imports(file.String(), "F", 1, "20", "stored 20 of 100", "80 rejected")
+	s.imports(file.String(), "F", 1, "20", "20 were stored already", "80 rejected")
+}
