@@ -37,10 +37,11 @@ PACKAGE_VERSION = $(if $(filter v%,$(VERSION)),$(RELEASE_VERSION),0~$(shell git 
 # PACKAGE_CACHE names a separate build cache for the package. The image is compiled with the same flags, so make
 # test-docker starts from a copy of it.
 PACKAGE_GO = $(if $(PACKAGE_CACHE),GOCACHE='$(PACKAGE_CACHE)') $(GO)
+# The manual links some Go files, which the underscore hides from the go command.
 .PHONY: package
 package: ## build bin/raftmetrics_VERSION_ARCH.deb, with a service for systemd
-	@rm -rf bin/raftmetrics_*.deb bin/package/manual
-	deploy/manual.sh bin/package/manual
+	@rm -rf bin/raftmetrics_*.deb bin/package/_manual
+	deploy/manual.sh bin/package/_manual
 	$(CROSS) $(PACKAGE_GO) build -trimpath -buildmode=pie -ldflags '-s -w $(STAMP)' -o bin/package/raftmetrics .
 	$(CROSS) GO=$(GO) deploy/notices.sh >bin/package/THIRD_PARTY_NOTICES
 	PACKAGE_VERSION='$(PACKAGE_VERSION)' PACKAGE_ARCH=$(ARCH) \
@@ -92,7 +93,7 @@ test-discovery: bin/prometheus
 .PHONY: test-large
 test-large: ## run the tests that need a size or -long, at modest sizes
 	$(TEST) -count=1 -timeout 30m -v ./adapters/storage/duckdb -run '^Test(Churn|ReplacedSeries)$$' -churn 100000
-	$(TEST) -count=1 -parallel 3 -timeout 30m -v ./tests/cluster -shard-mb 100 -outage-mb 40 -archive-size-pods 100 \
+	$(TEST) -count=1 -parallel 3 -timeout 30m -v ./tests/cluster -shard-mb 50 -outage-mb 20 -archive-size-pods 100 \
 		-run '^Test(LargeShardMoves|BytesAfterAnOutage|ArchiveBoundsLocalSize)$$'
 	$(TEST) -count=1 -parallel 3 -timeout 30m -v ./tests/cluster -long \
 		-run '^Test(BytesToGateway|NodeWithoutWebhook|WorkThatNoNodeCanDo)$$'

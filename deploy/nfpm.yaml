@@ -23,7 +23,7 @@ contents:
   - src: deploy/raftmetrics.conf
     dst: /etc/raftmetrics/raftmetrics.conf
     type: config
-  - src: bin/package/manual
+  - src: bin/package/_manual
     dst: /usr/share/doc/raftmetrics
     type: tree
   # The manual has these four in deploy. Users' configurations may name them here.

@@ -149,6 +149,7 @@ func TestScrapesWhileNodesStutter(t *testing.T) {
 	}
 	must(t, nodes.Wait())
 	ended := time.Now()
+	awaitWhole(t, f)
 	must(t, fleet.Pause(ctx, 4*scrapeEvery)) // for samples that show when each series is due
 	sum := count(ctx, t, f.Nodes[0].Client.WithTimeout(healMax), scraped(), targets, began, ended, 0)
 	t.Log(sum)
