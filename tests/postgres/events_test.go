@@ -154,7 +154,7 @@ func (s shop) produce(key string, orders []order, size int, within time.Duration
 
 func (s shop) importFile(path string) {
 	s.retry(func(ctx context.Context, c *node.Client) error {
-		cmd := exec.CommandContext(ctx, nodetest.Binary(), "import", path, "--url", c.URL(), "--token", node.Token)
+		cmd := exec.CommandContext(ctx, nodetest.Binary(), "import", path, "--server", c.URL(), "--token", node.Token)
 		out, err := cmd.CombinedOutput()
 		s.t.Logf("import: %s", out)
 		return err
