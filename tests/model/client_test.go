@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,17 +70,23 @@ func (w *world) isExcused(r reach) bool {
 
 // await repeats a request while it fails transiently, for the product's documented delay and -patience.
 func (w *world) await(delay time.Duration, do request) error {
-	limit := delay + *patienceFlag
-	ctx, cancel := context.WithTimeout(w.ctx, limit)
+	return retry(w.ctx, delay+*patienceFlag, func(ctx context.Context) error {
+		err := do(ctx, w.gateway().Client)
+		if isTransient(err) {
+			return cmp.Or(w.checkProcesses(), err)
+		}
+		return err
+	})
+}
+
+func retry(ctx context.Context, limit time.Duration, do func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var last error
 	for pause := 20 * time.Millisecond; ; pause = min(pause*3/2, 2*time.Second) {
-		err := do(ctx, w.gateway().Client)
+		err := do(ctx)
 		if !isTransient(err) {
 			return err
-		}
-		if crash := w.checkProcesses(); crash != nil {
-			return crash
 		}
 		if ctx.Err() == nil || last == nil {
 			last = err

@@ -20,6 +20,7 @@ func (w *world) readOpenMetrics() error {
 	if len(w.samples[q.Kind]) == 0 {
 		return errSkip
 	}
+	q.Function = "" // An export needs no samples before its range.
 	args := []string{
 		"export", string(q.Kind), "-o", "openmetrics",
 		"--from", stamp(q.From), "--to", stamp(q.Until.Add(-time.Millisecond)),
@@ -27,9 +28,8 @@ func (w *world) readOpenMetrics() error {
 	if q.Host != "" {
 		args = append(args, "--tag", "host="+q.Host)
 	}
-	// The command first looks the metric up in all days.
-	return w.read(archived, func(ctx context.Context, c *node.Client) error {
-		out, err := output(ctx, c, args...)
+	return w.read(w.reachOf(q), func(ctx context.Context, c *node.Client) error {
+		out, err := output(ctx, c, nodetest.Binary(), args...)
 		if err != nil {
 			return err
 		}
@@ -37,15 +37,15 @@ func (w *world) readOpenMetrics() error {
 	})
 }
 
-// output runs a command and returns its standard output.
-func output(ctx context.Context, c *node.Client, args ...string) ([]byte, error) {
+// output runs a command and returns its standard output, also if it fails.
+func output(ctx context.Context, c *node.Client, program string, args ...string) ([]byte, error) {
 	var errs strings.Builder
-	cmd := exec.CommandContext(ctx, nodetest.Binary(), args...)
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = []string{"RAFTMETRICS_SERVER=" + c.URL(), "AUTH_TOKEN=" + node.Token}
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%v: %w: %s", args, err, &errs)
+		return out, fmt.Errorf("%v: %w: %s", args, err, &errs)
 	}
 	return out, nil
 }

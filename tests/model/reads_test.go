@@ -53,14 +53,6 @@ func (w *world) reachOf(q oracle.Query) reach {
 	return reach(!q.From.After(w.droppedBefore()) || q.Function == "increase" || len(selected(w.samples, q)) == 0)
 }
 
-// unlessAbsent drops the error about an unknown metric if the model has no sample of it.
-func (w *world) unlessAbsent(kind oracle.Kind, err error) error {
-	if len(w.samples[kind]) == 0 && hasStatus(err, http.StatusNotFound) {
-		return nil
-	}
-	return err
-}
-
 // aggregating returns the step that compares a random aggregation through one interface.
 func aggregating(reader oracle.Reader) func(*world) error {
 	return func(w *world) error {
@@ -122,28 +114,33 @@ func compareSamples(m oracle.Model, q oracle.Query) request {
 		if err != nil && !hasStatus(err, http.StatusNotFound) {
 			return err
 		}
-		want := describe(selected(m, q))
-		var surplus []string
-		for _, s := range describe(got) {
-			if i := slices.Index(want, s); i >= 0 {
-				want = slices.Delete(want, i, i+1)
-			} else {
-				surplus = append(surplus, s)
-			}
-		}
-		if len(want)+len(surplus) > 0 {
-			return fmt.Errorf("%s lacks %d samples and has %d too many: %v and %v",
-				q.Kind, len(want), len(surplus), want[:min(9, len(want))], surplus[:min(9, len(surplus))])
-		}
-		return nil
+		return compare(m, q, got)
 	}
 }
 
-// describe returns samples as lines of CSV.
+func compare(m oracle.Model, q oracle.Query, got []oracle.Sample) error {
+	want := describe(selected(m, q))
+	var surplus []string
+	for _, s := range describe(got) {
+		if i := slices.Index(want, s); i >= 0 {
+			want = slices.Delete(want, i, i+1)
+		} else {
+			surplus = append(surplus, s)
+		}
+	}
+	if len(want)+len(surplus) > 0 {
+		return fmt.Errorf("%s lacks %d samples and has %d too many: %v and %v",
+			q.Kind, len(want), len(surplus), want[:min(9, len(want))], surplus[:min(9, len(surplus))])
+	}
+	return nil
+}
+
+// describe returns the samples as sorted lines.
 func describe(samples []oracle.Sample) (lines []string) {
 	for _, s := range samples {
-		lines = append(lines, s.Host+","+stamp(s.At)+","+strconv.FormatFloat(s.Value, 'f', -1, 64))
+		lines = append(lines, s.Host+","+stamp(s.At)+","+strconv.FormatFloat(s.Value, 'f', -1, 64)+","+s.ID)
 	}
+	slices.Sort(lines)
 	return lines
 }
 
@@ -151,17 +148,26 @@ type nativeSample struct {
 	Tags      struct{ Host string }
 	Timestamp time.Time
 	Value     float64
+	ID        string
 }
 
-// export reads half of all ranges in pages.
-func export(ctx context.Context, c *node.Client, q oracle.Query) (samples []oracle.Sample, err error) {
-	params := url.Values{
+func samplesParams(q oracle.Query) url.Values {
+	return url.Values{
 		"metric": {string(q.Kind)}, "match.host": {q.Host + ".*"},
 		"from": {stamp(q.From)}, "to": {stamp(q.Until.Add(-time.Microsecond))},
 	}
+}
+
+// export reads half of all ranges in pages.
+func export(ctx context.Context, c *node.Client, q oracle.Query) ([]oracle.Sample, error) {
+	params := samplesParams(q)
 	if q.From.Unix()/3600%2 == 0 {
 		params.Set("limit", "200")
 	}
+	return exportPages(ctx, c, params)
+}
+
+func exportPages(ctx context.Context, c *node.Client, params url.Values) (samples []oracle.Sample, err error) {
 	var pages []string
 	for len(pages) == 0 || params.Get("cursor") != "" {
 		page, err := c.Do(ctx, http.MethodGet, "/samples?"+params.Encode(), "")
@@ -179,7 +185,7 @@ func export(ctx context.Context, c *node.Client, q oracle.Query) (samples []orac
 		if err := json.Unmarshal([]byte(line), &s); err != nil {
 			return nil, err
 		}
-		samples = append(samples, oracle.Sample{Host: s.Tags.Host, At: s.Timestamp, Value: s.Value})
+		samples = append(samples, oracle.Sample{Host: s.Tags.Host, At: s.Timestamp, Value: s.Value, ID: s.ID})
 	}
 	return samples, nil
 }
@@ -207,7 +213,11 @@ func (w *world) readLatest() error {
 	if all := selected(w.samples, q); len(all) > 0 {
 		q.From = all[len(all)-1].At
 	}
-	want := describe(selected(w.samples, q))
+	latest := selected(w.samples, q)
+	for i := range latest {
+		latest[i].ID = "" // The response has none.
+	}
+	want := describe(latest)
 	return w.read(w.reachOf(q), func(ctx context.Context, c *node.Client) error {
 		var s nativeSample
 		err := c.Get(ctx, "/metrics/"+string(q.Kind), &s, "tag.host", q.Host)

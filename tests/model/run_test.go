@@ -105,7 +105,8 @@ func (w *world) report(done script, finding error) {
 		w.t.Logf("%s\nreplay this with -script FILE, and add -shorten:\n%s", &logs, done)
 		return
 	}
-	dir := filepath.Join(*logsFlag, fmt.Sprint(filepath.Base(w.t.Name()), "-", len(done.steps)))
+	name := strings.NewReplacer("TestModel/", "", "/", "-").Replace(w.t.Name())
+	dir := filepath.Join(*logsFlag, fmt.Sprint(name, "-", len(done.steps)))
 	files := map[string]string{"script": done.String(), "notifications": fmt.Sprint(w.inbox.received())}
 	for _, n := range w.Nodes {
 		files[n.Name+".log"] = w.pastLogs[n]

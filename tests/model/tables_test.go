@@ -49,6 +49,8 @@ var operations = []row{
 	{name: "write-late", weight: 4, do: (*world).writeLate},
 	{name: "write-untimed", weight: 2, do: func(w *world) error { return w.writeUntimed(nil) }},
 	{name: "correct", weight: 2, do: (*world).correct},
+	{name: "event-replay", weight: 2, do: (*world).replayEvents},
+	{name: "event-delete", weight: 1.5, do: (*world).deleteEvent},
 	{name: "import", weight: 1, do: (*world).importNew},
 	{name: "import-replace", weight: 1, do: (*world).importEdited},
 	{name: "undelete", weight: 2, do: (*world).undelete},
@@ -57,6 +59,11 @@ var operations = []row{
 	{name: "retention-undo", weight: 0.3, do: (*world).undoRetention},
 	{name: "days-pass", weight: 1, do: (*world).passDays},
 	{name: "flush", weight: 1, do: (*world).flush},
+
+	{name: "concurrent-imports", weight: 0.7, do: concurrently((*world).overlapImports)},
+	{name: "concurrent-restore", weight: 0.5, do: concurrently((*world).overlapRestore)},
+	{name: "concurrent-limit", weight: 0.5, do: concurrently((*world).overlapAtLimit)},
+	{name: "concurrent-all", weight: 2, do: concurrently((*world).overlapAll), essential: true},
 
 	{name: "rules-set", weight: 4, needs: "rules", do: (*world).setRules, essential: true},
 	{name: "rules-remove", weight: 1.5, needs: "rules", do: (*world).removeRules},
@@ -131,6 +138,7 @@ var readers = []row{
 	{name: "read-postgres", weight: 1, do: (*world).readPostgres},
 	{name: "read-cli", weight: 0.5, do: aggregating(queryCommand)},
 	{name: "read-samples", weight: 5, do: (*world).readSamples},
+	{name: "read-ids", weight: 2, do: (*world).readIDs},
 	{name: "read-openmetrics", weight: 0.5, do: (*world).readOpenMetrics},
 	{name: "read-latest", weight: 2, do: (*world).readLatest},
 	{name: "read-series", weight: 2, do: (*world).readSeries},

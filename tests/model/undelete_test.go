@@ -1,32 +1,24 @@
 package model
 
 import (
-	"context"
-	"net/http"
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
 )
 
-// undelete exports a metric, deletes one of its series, and restores that. The model stays as it is.
+// undelete exports a metric, deletes one of its series, and restores that.
 func (w *world) undelete() error {
 	kind, host := pick(w, protocols...).kind, pick(w, hosts...)
-	samples := w.samples[kind]
+	samples := slices.Clone(w.samples[kind])
 	if len(samples) == 0 {
 		return errSkip
 	}
-	w.notef("%s %s", kind, host)
-	var export []byte
-	if err := w.change(archived, func(ctx context.Context, c *node.Client) (err error) {
-		export, err = output(ctx, c, "export", string(kind), "-o", "native")
-		return err
-	}); err != nil {
+	export, err := w.exportNative(kind)
+	if err != nil {
 		return err
 	}
-	err := w.change(local, call(http.MethodDelete, "/metrics/"+string(kind)+"?tag.host="+host, ""))
-	if err != nil && !mentions(err, "metric_not_found") { // An earlier attempt may have deleted the last series.
+	if err := w.perform(local, rangeDeletion(oracle.Query{Kind: kind, Host: host, Until: w.daysAgo(-1)})); err != nil {
 		return err
 	}
 	if w.canRewind() {
@@ -37,7 +29,7 @@ func (w *world) undelete() error {
 			return err
 		}
 	}
-	if err := w.change(archived, command("import", w.writeFile("export", string(export)))); err != nil {
+	if err := w.perform(archived, w.nativeImport(kind, export, samples)); err != nil {
 		return err
 	}
 	return w.audit(kind)

@@ -66,7 +66,7 @@ func newWorld(t *testing.T, s script, total *tally) *world {
 		doomed: map[*fleet.Node]bool{}, samples: oracle.Model{},
 	}
 	w.options = []string{"DUCKDB_THREADS=1", "QUERY_TIMEOUT=50s", "CLOCK_OFFSET_FILE=" + w.writeFile("clock", "0s")}
-	w.options = append(w.options, "POSTGRES_PORT=0")
+	w.options = append(w.options, "POSTGRES_PORT=0", fmt.Sprint("SERIES_PER_METRIC_MAX=", seriesPerMetricMax))
 	for name, value := range w.store.Env() {
 		w.options = append(w.options, name+"="+value)
 	}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +24,9 @@ func (p protocol) draw(w *world, count int) (samples []oracle.Sample) {
 	for range count {
 		date := w.daysAgo(1 + w.rand.IntN(historyDays))
 		s := oracle.Sample{Host: pick(w, hosts...), At: w.timeIn(date, p.unit), Value: w.value()}
+		if p.kind == oracle.Events && w.oneIn(2) {
+			s.ID = w.eventID()
+		}
 		collides := func(o oracle.Sample) bool { return o.Host == s.Host && o.At.Equal(s.At) }
 		if p.kind == oracle.Events || p.kind == oracle.Deltas || !slices.ContainsFunc(samples, collides) {
 			samples = append(samples, s)
@@ -51,6 +53,9 @@ func (p protocol) request(w *world, samples []oracle.Sample) request {
 		body, err := send(ctx, c, http.MethodPost, p.path, p.encode(p.kind, samples), header...)
 		if err == nil && strings.Contains(body, "rejectedDataPoints") && !strings.Contains(body, `Points":"0"`) {
 			err = fmt.Errorf("POST %s: %s", p.path, body)
+		}
+		if err == nil && p.path == events.path {
+			_, err = parseBatch(body, samples, len(identified(samples)) > 0)
 		}
 		return err
 	}
@@ -94,7 +99,7 @@ func (w *world) writeLate() error {
 	}
 	w.notef("%s %v", p.kind, describe(samples))
 	do, attempts := p.request(w, samples), 0
-	err := w.change(local, func(ctx context.Context, c *node.Client) error {
+	err := w.change(w.reachOfEvents(samples), func(ctx context.Context, c *node.Client) error {
 		attempts++
 		return do(ctx, c)
 	})
@@ -133,62 +138,16 @@ func (w *world) writeUntimed(through *node.Client) error {
 	})
 }
 
-func (w *world) correct() error {
-	p := events
-	p.path += "?replace=true"
-	p.apply = oracle.Model.Replace
-	return p.writeOpen(w)
-}
-
-func (w *world) importNew() error {
-	samples := w.open(oracle.Events, events.draw(w, 20))
-	w.samples.Add(oracle.Events, samples)
-	return w.importEvents(samples)
-}
-
-// importEdited imports the stored events again, with one value changed.
-func (w *world) importEdited() error {
-	samples := w.open(oracle.Events, w.samples[oracle.Events])
-	if len(samples) == 0 {
-		return errSkip
-	}
-	samples[w.rand.IntN(len(samples))].Value = w.value()
-	w.samples.Replace(oracle.Events, samples)
-	return w.importEvents(samples, "--replace")
-}
-
-func (w *world) importEvents(samples []oracle.Sample, args ...string) error {
-	if len(samples) == 0 {
-		return errSkip
-	}
-	w.notef("%d rows", len(samples))
-	file := w.writeFile("import.csv", "host,timestamp,value\n"+strings.Join(describe(samples), "\n"))
-	args = append([]string{"import", file, "--metric", string(oracle.Events)}, args...)
-	if err := w.change(archived, command(args...)); err != nil {
-		return err
-	}
-	return w.audit(oracle.Events)
-}
-
 // deleteSamples deletes up to three days of a metric or series, and sometimes all.
 func (w *world) deleteSamples() error {
 	q := oracle.Query{Kind: pick(w, protocols...).kind, Host: pick(w, "", pick(w, hosts...)), Until: w.daysAgo(-1)}
-	params := url.Values{}
 	if !w.oneIn(8) {
 		q.From = w.timeIn(w.daysAgo(1+w.rand.IntN(historyDays)), time.Second)
 		const tick = time.Microsecond // An end that is this far from a timestamp lies amid the values of its record.
 		ends := pick(w, [][2]time.Duration{{0, tick}, {tick, day / 2}, {0, day + tick}, {0, 3 * day}}...)
 		q.From, q.Until = q.From.Add(ends[0]), q.From.Add(ends[1])
-		params.Set("from", stamp(q.From))
-		params.Set("to", stamp(q.Until.Add(-time.Microsecond)))
 	}
-	if q.Host != "" {
-		params.Set("tag.host", q.Host)
-	}
-	w.notef("%s %v", q.Kind, params)
-	err := w.change(local, call(http.MethodDelete, "/metrics/"+string(q.Kind)+"?"+params.Encode(), ""))
-	w.samples[q.Kind] = slices.DeleteFunc(w.samples[q.Kind], func(s oracle.Sample) bool { return selects(q, s) })
-	return w.unlessAbsent(q.Kind, err)
+	return w.perform(local, rangeDeletion(q))
 }
 
 // flush needs every node.

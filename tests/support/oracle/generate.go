@@ -24,22 +24,22 @@ func (g Generator) Samples(kind Kind) (samples []Sample) {
 		for at := g.From; at.Before(g.Until); at = at.Add(30 * time.Minute) {
 			switch kind {
 			case Gauge:
-				samples = append(samples, Sample{host, at, g.NormFloat64() * 20})
+				samples = append(samples, Sample{Host: host, At: at, Value: g.NormFloat64() * 20})
 			case Counter:
 				if g.IntN(200) == 0 {
 					total = 0
 				}
 				total += g.IntN(1000)
-				samples = append(samples, Sample{host, at, float64(total)})
+				samples = append(samples, Sample{Host: host, At: at, Value: float64(total)})
 			case Events:
 				for range g.IntN(5) {
-					offset := pick(g, 0, 0, -1, 1, 999, g.Int64N(1800e6))
-					samples = append(samples, Sample{host, at.Add(time.Duration(offset) * time.Microsecond), g.money()})
+					offset := time.Duration(pick(g, 0, 0, -1, 1, 999, g.Int64N(1800e6))) * time.Microsecond
+					samples = append(samples, Sample{Host: host, At: at.Add(offset), Value: g.money()})
 				}
 			case Deltas:
 				if g.IntN(3) == 0 {
 					offset := time.Duration(pick(g, 0, -1, g.Int64N(1700e3))) * time.Millisecond
-					samples = append(samples, Sample{host, at.Add(offset), float64(1 + g.IntN(9))})
+					samples = append(samples, Sample{Host: host, At: at.Add(offset), Value: float64(1 + g.IntN(9))})
 				}
 			}
 		}

@@ -29,6 +29,7 @@ type Sample struct {
 	Host  string
 	At    time.Time
 	Value float64
+	ID    string // of an event, or ""
 }
 
 // Model holds the samples that a cluster has acknowledged, by time.

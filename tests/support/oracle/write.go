@@ -49,8 +49,12 @@ func Lines(kind Kind, samples []Sample) string {
 // NativeJSON encodes samples for POST /metrics.
 func NativeJSON(kind Kind, samples []Sample) string {
 	return "[" + join(samples, ",", func(s Sample) string {
-		return fmt.Sprintf(`{"metric_name":%q,"tags":{"host":%q},"value":%v,"timestamp":%q}`,
-			kind, s.Host, s.Value, s.At.Format(time.RFC3339Nano))
+		id := ""
+		if s.ID != "" {
+			id = fmt.Sprintf(`,"id":%q`, s.ID)
+		}
+		return fmt.Sprintf(`{"metric_name":%q,"tags":{"host":%q},"value":%v,"timestamp":%q%s}`,
+			kind, s.Host, s.Value, s.At.Format(time.RFC3339Nano), id)
 	}) + "]"
 }
 

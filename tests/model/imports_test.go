@@ -1,0 +1,132 @@
+package model
+
+import (
+	"context"
+	"encoding/csv"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
+)
+
+// importNew imports new events together with some stored ones.
+func (w *world) importNew() error {
+	samples := append(events.draw(w, 20), w.some(w.samples[oracle.Events])...)
+	return w.importEvents(uniting, w.open(oracle.Events, samples))
+}
+
+// importEdited imports the stored events again, with one value changed.
+func (w *world) importEdited() error {
+	samples := w.open(oracle.Events, w.samples[oracle.Events])
+	if len(samples) > 0 {
+		samples[w.rand.IntN(len(samples))].Value = w.value()
+	}
+	return w.importEvents(replacing, samples)
+}
+
+func (w *world) importEvents(m mode, samples []oracle.Sample) error {
+	if len(samples) == 0 {
+		return errSkip
+	}
+	if err := w.perform(local, w.textImport(oracle.Events, m, samples)); err != nil {
+		return err
+	}
+	return w.audit(oracle.Events)
+}
+
+// textImport spreads rows over up to three files of NDJSON or CSV.
+func (w *world) textImport(kind oracle.Kind, m mode, rows []oracle.Sample) *edit {
+	var args []string
+	format, files := pick(w, "ndjson", "csv"), pick(w, 1, 1, 2, 3)
+	if m == replacing && w.runsRelease() { // There each file replaces the previous one's rows.
+		files = 1
+	}
+	for part := range slices.Chunk(rows, 1+len(rows)/files) {
+		text := encodeNDJSON(kind, part)
+		if format == "csv" {
+			text = encodeCSV(part)
+		}
+		args = append(args, w.writeFile(w.unique("import")+"."+format, text))
+	}
+	name := fmt.Sprint(len(args), " ", format)
+	if format == "csv" {
+		args = append(args, "--metric", string(kind))
+	}
+	if m == replacing {
+		name += " --replace"
+		args = append(args, "--replace")
+	}
+	return w.importing(&edit{name: name, kind: kind, mode: m}, rows, args...)
+}
+
+// nativeImport restores a native export, which holds rows.
+func (w *world) nativeImport(kind oracle.Kind, file string, rows []oracle.Sample) *edit {
+	return w.importing(&edit{name: "native", kind: kind, mode: restoring}, rows, file)
+}
+
+// importing completes an edit by the import command.
+func (w *world) importing(e *edit, rows []oracle.Sample, args ...string) *edit {
+	e.name = fmt.Sprint("import ", e.name, " of ", len(rows))
+	e.rows = cellsOf(rows)
+	program := nodetest.Binary()
+	if w.runsRelease() { // The current one asks for the upgrade.
+		program = *releaseFlag
+	}
+	// The last release, which -binary may name too, does not print the shards' counts.
+	isCounted := w.hasMerges() || (w.isUpgrading() && !w.runsRelease())
+	e.send = func(ctx context.Context, c *node.Client) (outcome, error) {
+		out, failure := output(ctx, c, program, append([]string{"import"}, args...)...)
+		atLimit := mentions(failure, "series limit")
+		switch {
+		case failure != nil && len(out) == 0 && (isCounted || !atLimit):
+			return outcome{}, failure
+		case !isCounted:
+			return outcome{atLimit: atLimit}, nil
+		}
+		o, err := parseSummary(string(out), len(rows))
+		o.atLimit = atLimit
+		if err == nil && (failure != nil) != (o.figures[conflicts]+o.figures[rejected] > 0) {
+			err = fmt.Errorf("the exit code does not match the summary %q: %s", out, fmt.Sprint(failure))
+		}
+		return o, err
+	}
+	return e
+}
+
+// exportNative returns the path of a native export.
+func (w *world) exportNative(kind oracle.Kind, flags ...string) (string, error) {
+	args := append([]string{"export", string(kind), "-o", "native"}, flags...)
+	var export []byte
+	err := w.change(archived, func(ctx context.Context, c *node.Client) (err error) {
+		export, err = output(ctx, c, nodetest.Binary(), args...)
+		return err
+	})
+	return w.writeFile(w.unique("export"), string(export)), err
+}
+
+func encodeNDJSON(kind oracle.Kind, samples []oracle.Sample) string {
+	var text strings.Builder
+	for one := range slices.Chunk(samples, 1) {
+		text.WriteString(strings.Trim(oracle.NativeJSON(kind, one), "[]") + "\n")
+	}
+	return text.String()
+}
+
+func encodeCSV(samples []oracle.Sample) string {
+	header := []string{"host", "timestamp", "value"}
+	if len(identified(samples)) > 0 {
+		header = append(header, idColumn)
+	}
+	records := [][]string{header}
+	for _, s := range samples {
+		record := []string{s.Host, stamp(s.At), strconv.FormatFloat(s.Value, 'f', -1, 64), s.ID}
+		records = append(records, record[:len(header)])
+	}
+	var text strings.Builder
+	_ = csv.NewWriter(&text).WriteAll(records) // A strings.Builder does not fail.
+	return text.String()
+}
