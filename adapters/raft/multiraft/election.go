@@ -31,6 +31,8 @@ func (r *Replica) tickRaft() {
 		e.backoffTicks = 0
 	case e.unsyncedVote != nil:
 		return
+	case r.role == raft.StateFollower && r.isSoleVoter(): // Step decides when it campaigns.
+		return
 	case r.role == raft.StateCandidate && e.backoffTicks > 0:
 		e.backoffTicks--
 		return

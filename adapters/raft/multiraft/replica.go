@@ -222,9 +222,10 @@ func (r *Replica) Step(now time.Duration, events []Event, out *Effects) (err err
 	if r.retired != nil {
 		return nil
 	}
-	if !r.diverged && r.role == raft.StateFollower && r.leader == raft.None && r.isSoleVoter() {
-		// A sole voter need not wait for an election timeout. Raft does not campaign while a committed configuration
-		// change is unapplied; the next Step retries.
+	if !r.diverged && r.role == raft.StateFollower && r.leader == raft.None && r.isSoleVoter() &&
+		r.applied >= r.commit {
+		// A sole voter need not wait for an election timeout. It replays its log first, since a campaign reads all
+		// unapplied entries in search of configuration changes.
 		if err := r.node.Campaign(); err != nil {
 			return fmt.Errorf("campaign for %s: %w", r.group, err)
 		}

@@ -45,6 +45,42 @@ func TestSoloRestartKeepsAllEntries(t *testing.T) {
 	c.wantDone(m, 1, nil, "did more")
 }
 
+// entryCounter counts the entries that are read from a log.
+type entryCounter struct {
+	Log
+	read uint64
+}
+
+func (l *entryCounter) Entries(group GroupID, lo, hi, bytesMax uint64) ([]*raftpb.Entry, error) {
+	entries, err := l.Log.Entries(group, lo, hi, bytesMax)
+	l.read += uint64(len(entries))
+	return entries, err
+}
+
+func TestSoloReadsEachEntryOnceDuringLongReplay(t *testing.T) {
+	c := newCluster(t, Limits{}, 1)
+	m := c.members[1]
+	c.flush(m)
+	for i := range 10 {
+		c.step(m, Propose{Ticket: Ticket(i), Command: fmt.Append(nil, i)})
+	}
+	rec, err := Recover(m.log, testGroup, m.durable)
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := &entryCounter{Log: m.log}
+	r, err := NewReplica(ReplicaConfig{Group: testGroup, Log: log, Recovery: rec})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := r.Step(0, []Event{Tick{Count: 5 * electionTicks}}, &Effects{}); err != nil {
+		t.Fatal(err)
+	}
+	if want := r.Status().Commit - m.durable.Index; log.read != want || want == 0 {
+		t.Errorf("read %d entries, want the %d unapplied ones", log.read, want)
+	}
+}
+
 func TestReadOfSoloWaitsForOwnTerm(t *testing.T) {
 	c := newCluster(t, Limits{}, 1)
 	m := c.members[1]
