@@ -136,8 +136,14 @@ type Plan struct {
 	ids       []SeriesID
 	unknown   []int // indexes in ids of new series
 	returning []int // indexes in ids of ended series
-	created   []metric.Series
+	created   []newSeries
 	perName   map[string]int // number of new series by metric, if that is limited
+}
+
+// newSeries is a series with a valid key that is not defined yet.
+type newSeries struct {
+	name metric.Metric
+	key  string
 }
 
 var (
@@ -216,13 +222,13 @@ func (c *Catalog) plan(p *Plan, keys []string, limits outbound.SeriesLimits) err
 		admit(i, c.content.name(c.metricOf(p.ids[i])), returningFactor)
 	}
 	for _, i := range p.unknown {
-		series, err := metric.ParseSeriesKey(keys[i])
+		name, err := checkKey(keys[i])
 		if err != nil {
 			return err
 		}
-		if admit(i, series.Name(), 1) {
+		if admit(i, name, 1) {
 			p.ids[i] = SeriesID(c.Len() + len(p.created))
-			p.created = append(p.created, series)
+			p.created = append(p.created, newSeries{name, keys[i]})
 		}
 	}
 	if int64(c.Len())+int64(len(p.created)) > math.MaxUint32 {
@@ -281,7 +287,7 @@ func (c *Catalog) Define(p *Plan) (returned []SeriesID) {
 		return returned
 	}
 	for _, series := range p.created {
-		c.add(series)
+		c.add(series.key)
 	}
 	clear(p.created)
 	clear(p.perName)
@@ -374,7 +380,7 @@ func (c *Catalog) PlannedCutoff(p *Plan, key uint32) int64 {
 	if int(id) < c.Len() {
 		return c.metric(c.metricOf(id)).cutoff
 	}
-	name := p.created[int(id)-c.Len()].Name()
+	name := p.created[int(id)-c.Len()].name
 	if known, _, ok := c.Metric(name); ok {
 		return c.metric(known).cutoff
 	}
@@ -387,7 +393,7 @@ func (c *Catalog) PlannedName(p *Plan, key uint32) metric.Metric {
 	if int(id) < c.Len() {
 		return c.content.name(c.metricOf(id))
 	}
-	return p.created[int(id)-c.Len()].Name()
+	return p.created[int(id)-c.Len()].name
 }
 
 // Index returns the index of a metric's series.

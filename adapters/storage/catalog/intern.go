@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/maphash"
 	"slices"
 
@@ -14,10 +15,13 @@ func (c *Catalog) find(key string) (SeriesID, bool) {
 	return SeriesID(n), ok
 }
 
-// add adds a new series. It copies its strings.
-func (c *Catalog) add(series metric.Series) {
-	c.addEntry(entry{metric: c.internMetric(series.Name()), set: c.internSet(series.Tags())},
-		maphash.String(c.seed, series.Key()))
+// add adds a new series, whose key has passed checkKey. It copies its strings.
+func (c *Catalog) add(key string) {
+	e, err := c.internKey(key)
+	if err != nil {
+		panic(fmt.Sprintf("catalog: the checked key %q: %v", key, err))
+	}
+	c.addEntry(e, maphash.String(c.seed, key))
 }
 
 // addEntry adds a new series whose key has the given hash.
@@ -54,17 +58,7 @@ func (c *Catalog) internMetric(name metric.Metric) MetricID {
 	return MetricID(n)
 }
 
-// internSet returns the offset of a tag set in content.sets, adding the set if it is new.
-func (c *Catalog) internSet(tags metric.Tags) uint32 {
-	run := append(c.scratch.run[:0], uint32(tags.Len()))
-	for i := range tags.Len() {
-		run = append(run, c.internTag(tags.Checked(i)))
-	}
-	c.scratch.run = run
-	return c.internRun(run)
-}
-
-// internRun is internSet for a set in the form of content.sets.
+// internRun returns the offset in content.sets of a tag set in that form, adding the set if it is new.
 func (c *Catalog) internRun(run []uint32) uint32 {
 	text := c.scratch.text[:0]
 	for _, n := range run[1:] {

@@ -3,6 +3,7 @@ package catalog
 import (
 	"errors"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -45,6 +46,36 @@ func SplitKey(key string, tags []metric.Tag) (name string, _ []metric.Tag, err e
 		}
 		rest = rest[1:]
 	}
+}
+
+// checkKey returns the metric of a key, or the error of metric.ParseSeriesKey. It accepts the usual keys without
+// building a series, which would take a third of the time of a replay.
+func checkKey(key string) (metric.Metric, error) {
+	var buf [2 * stackTags]metric.Tag
+	name, tags, err := SplitKey(key, buf[:0])
+	usual := err == nil && isWord(name) && len(tags) <= metric.TagsMax && len(key) <= metric.SeriesKeyBytesMax &&
+		utf8.ValidString(key)
+	for i, tag := range tags {
+		usual = usual && isWord(tag.Key) && tag.Value != "" && (i == 0 || tags[i-1].Key < tag.Key)
+	}
+	if usual {
+		return metric.New(name)
+	}
+	series, err := metric.ParseSeriesKey(key)
+	if err != nil {
+		return metric.Metric{}, err
+	}
+	return series.Name(), nil
+}
+
+// isWord reports whether text is a valid name of ASCII characters, none of which a key escapes.
+func isWord(text string) bool {
+	for i := range len(text) {
+		if c := text[i]; c < '-' || c > 'z' || c == '=' || c == '\\' {
+			return false
+		}
+	}
+	return text != "" && len(text) <= metric.NameBytesMax
 }
 
 // keyMemo remembers the parts of the key that was interned last. Adjacent stored keys share most of them, and a
