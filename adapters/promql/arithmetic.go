@@ -12,15 +12,32 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// operators are the binary operators that keep all steps and drop the metric name.
+// operators are the binary operators that keep all steps and drop the metric name, as comparisons do with "bool".
 var operators = map[parser.ItemType]func(a, b float64) float64{
 	parser.ADD: func(a, b float64) float64 { return a + b }, parser.SUB: func(a, b float64) float64 { return a - b },
 	parser.MUL: func(a, b float64) float64 { return a * b }, parser.DIV: func(a, b float64) float64 { return a / b },
 	parser.POW: math.Pow, parser.MOD: math.Mod, parser.ATAN2: math.Atan2,
+
+	parser.EQLC: func(a, b float64) float64 { return oneIf(a == b) },
+	parser.NEQ:  func(a, b float64) float64 { return oneIf(a != b) },
+	parser.GTR:  func(a, b float64) float64 { return oneIf(a > b) },
+	parser.GTE:  func(a, b float64) float64 { return oneIf(a >= b) },
+	parser.LSS:  func(a, b float64) float64 { return oneIf(a < b) },
+	parser.LTE:  func(a, b float64) float64 { return oneIf(a <= b) },
+}
+
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
+	}
+	return 0
 }
 
 // isArithmetic reports whether combine supports a binary expression.
 func isArithmetic(n *parser.BinaryExpr) bool {
+	if n.Op.IsComparisonOperator() && !n.ReturnBool {
+		return false
+	}
 	m := n.VectorMatching
 	return operators[n.Op] != nil && (m == nil || m.FillValues == parser.VectorMatchFillValues{} &&
 		!slices.ContainsFunc(m.Include, schema.IsMetadataLabel))

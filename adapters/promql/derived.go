@@ -11,7 +11,7 @@ import (
 
 // The engine matches and groups series again at each step, which costs more than reading them. Results of Pushdown have
 // a value or a stale marker at every step, so the expressions that dashboards commonly derive from them are computed
-// here, with series matched or grouped only once: see arithmetic.go, top.go and quantile.go.
+// here, with series matched or grouped only once: see arithmetic.go, aggregation.go, top.go and quantile.go.
 
 // operandsOf returns what an expression is derived from, or nil if it is left to the engine.
 func operandsOf(e parser.Expr) []*parser.Expr {
@@ -21,7 +21,7 @@ func operandsOf(e parser.Expr) []*parser.Expr {
 			return []*parser.Expr{&n.LHS, &n.RHS}
 		}
 	case *parser.AggregateExpr:
-		if _, ok := topCount(n); ok && !groupsByName(n) {
+		if _, ok := topCount(n); ok || pushdownAggregations[n.Op] != 0 {
 			return []*parser.Expr{&n.Expr}
 		}
 	case *parser.Call:
@@ -41,8 +41,12 @@ func (q *queryable) derive(e parser.Expr, steps int, results map[parser.Expr]*se
 	case *parser.BinaryExpr:
 		set, err = q.arithmetic(n, steps, results)
 	case *parser.AggregateExpr:
-		set = first
-		if set != nil {
+		switch {
+		case first == nil:
+		case pushdownAggregations[n.Op] != 0:
+			set = aggregated(n, first, steps) // It is no larger than the series that it replaces.
+		default:
+			set = first
 			keepTop(n, set)
 		}
 	case *parser.Call:

@@ -55,7 +55,6 @@ type pushdownFinder struct {
 	found     []pushdownExpr
 	// derived are the expressions that may be computed from the pushed-down ones, in post-order.
 	derived []*parser.Expr
-	names   int // how many enclosing expressions may need metric names
 }
 
 // steps returns the number of times at which the statement is evaluated.
@@ -68,7 +67,13 @@ func (f *pushdownFinder) steps() int {
 
 // visit examines an expression that is evaluated at each step.
 func (f *pushdownFinder) visit(at *parser.Expr) {
-	if operands := operandsOf(*at); operands != nil && f.statement.Interval != 0 && f.names == 0 {
+	if n, ok := (*at).(*parser.AggregateExpr); ok {
+		if found, ok := f.aggregation(n); ok {
+			f.record(found, at)
+			return
+		}
+	}
+	if operands := operandsOf(*at); operands != nil && f.statement.Interval != 0 {
 		for _, one := range operands {
 			f.visitOperand(one)
 		}
@@ -97,22 +102,10 @@ func (f *pushdownFinder) visit(at *parser.Expr) {
 			f.record(found, at)
 			return
 		}
-		if n.Func.Name == "label_replace" || n.Func.Name == "label_join" {
-			f.names++
-			defer func() { f.names-- }()
-		}
 		for i := range n.Args {
 			f.visit(&n.Args[i])
 		}
 	case *parser.AggregateExpr:
-		if found, ok := f.aggregation(n); ok {
-			f.record(found, at)
-			return
-		}
-		if groupsByName(n) {
-			f.names++
-			defer func() { f.names-- }()
-		}
 		f.visit(&n.Expr)
 	}
 }
@@ -148,10 +141,6 @@ func (f *pushdownFinder) bareSelector(n *parser.VectorSelector) (found pushdownE
 	return found, ok
 }
 
-func groupsByName(n *parser.AggregateExpr) bool {
-	return !n.Without && slices.ContainsFunc(n.Grouping, schema.IsMetadataLabel)
-}
-
 // record adds a pushdown to those found.
 func (f *pushdownFinder) record(found pushdownExpr, at *parser.Expr) {
 	found.at = at
@@ -164,9 +153,6 @@ const minUnaggregatedStep = time.Minute
 
 // bareCall returns the pushdown for a function without an aggregation, and whether package rangefunc can compute it.
 func (f *pushdownFinder) bareCall(n *parser.Call) (found pushdownExpr, ok bool) {
-	if f.names > 0 { // the engine may drop names only at the end
-		return found, false
-	}
 	found.unaggregated = true
 	found.part.Aggregation, found.part.Without = rangefunc.Max, true
 	ok = f.call(&found, n)
@@ -187,7 +173,6 @@ func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushdownExp
 	if n.Without {
 		p.Tags = append(p.Tags, reserved...)
 	}
-	found.byName = !n.Without && slices.Contains(n.Grouping, model.MetricNameLabel)
 	switch of := unwrapParentheses(n.Expr).(type) {
 	case *parser.VectorSelector:
 		p.Function, p.Range = rangefunc.Newest, f.statement.LookbackDelta
@@ -197,7 +182,11 @@ func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushdownExp
 	default:
 		return found, false
 	}
-	return found, ok && (p.Function.KeepsName() || !groupsByName(n))
+	if !n.Without && !p.Function.KeepsName() {
+		p.Tags = slices.DeleteFunc(p.Tags, schema.IsMetadataLabel)
+	}
+	found.byName = !n.Without && slices.Contains(p.Tags, model.MetricNameLabel)
+	return found, ok
 }
 
 // call sets the function of a pushdown, and reports whether package rangefunc can compute it.

@@ -93,7 +93,7 @@ func (b *Builder) add(part int, s Series, steps Steps, scratch *Scratch, ended f
 	b.tags = p.appendTags(b.tags[:0], s.Tags)
 	g, err := b.group(part, b.tags)
 	if err == nil {
-		g.add(first, row, p.Aggregation)
+		g.Add(first, row, p.Aggregation)
 	}
 	return err
 }

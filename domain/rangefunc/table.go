@@ -85,8 +85,8 @@ func (g *Group) Values(a Aggregation) (values []float64, ok bool) {
 	return values, true
 }
 
-// add adds the values of a series from step first on; NaN means no value.
-func (g *Group) add(first int, row []float64, a Aggregation) {
+// Add adds the values of a series from step first on; NaN means no value.
+func (g *Group) Add(first int, row []float64, a Aggregation) {
 	for k, v := range row {
 		if v != v {
 			continue

@@ -133,11 +133,11 @@ func (r random) one(of ...string) string { return of[r.IntN(len(of))] }
 
 func (r random) query() adapter.Query {
 	text := r.aggregation()
-	switch r.IntN(14) {
+	switch r.IntN(18) {
 	case 0:
 		text += " " + r.one("+", "/", "* on (dc) group_left", "and", "or", "> bool") + " " + r.aggregation()
 	case 1:
-		text = r.unordered("topk(2, " + text + ")")
+		text = "min(topk(2, " + text + "))" // Which of equal counts topk keeps depends on the order of series.
 	case 2:
 		text = "-(" + text + ") * 100"
 	case 3:
@@ -152,6 +152,10 @@ func (r random) query() adapter.Query {
 		text = r.subquery(text)
 	case 10:
 		text = r.others()
+	case 11, 12:
+		text = r.relabeled(r.one(text, text, r.arithmetic(1), r.top()))
+	case 13, 14:
+		text = r.regrouped()
 	}
 	q := adapter.Query{
 		Text: text, Start: time.UnixMilli(r.Int64N(4 * hour)), Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute,
@@ -165,6 +169,32 @@ func (r random) query() adapter.Query {
 		q.End = q.Start.Add(time.Duration(r.IntN(200))*q.Step + time.Duration(r.IntN(2))*time.Second/2)
 	}
 	return q
+}
+
+// relabeled returns an expression with other labels, also from and to the name that a function may have dropped.
+func (r random) relabeled(of string) string {
+	to, from := r.one("node", "node", "host", "__name__"), r.one("host", "dc", "__name__", "__type__")
+	return r.one(
+		fmt.Sprintf(`label_replace(%s, %q, "x$1", %q, "(.*)")`, of, to, from),
+		fmt.Sprintf(`label_join(%s, %q, "_", %q, "host")`, of, to, from),
+	)
+}
+
+// regrouped returns an aggregation of what is no selector or range function.
+func (r random) regrouped() string {
+	op, of := r.one("min", "max", "count"), r.one(r.arithmetic(2), r.aggregation(), r.quantile())
+	if r.IntN(2) == 0 { // These have no negative values, whose sum could cancel out and show its rounding.
+		op = r.one("sum", "avg")
+		of = r.one("8 * rate(requests_total[5m])", "max by (host, dc, __name__) (requests_total)", "1 / requests_total",
+			"topk(99, requests_total)", "count by (dc, rack, __type__) (level)", "requests_total / requests_total",
+			"requests_total * on (dc) group_left () topk by (dc) (1, count by (dc) (level))")
+	}
+	return fmt.Sprintf("%s %s (%s)", op, r.grouping(), of)
+}
+
+func (r random) grouping() string {
+	return r.one("", "by (dc)", "by (host)", "by (rack, dc)", "without (host)", "without (dc, rack)", "by ()",
+		"without ()", "by (nothing)", "by (__name__, dc)", "by (__type__, __unit__)", "by (dc, dc)")
 }
 
 // unordered returns a topk or bottomk, or what does not depend on which of equal values it keeps.
@@ -216,6 +246,9 @@ func (r random) arithmetic(depth int) string {
 			"min without (rack) (%s)", "count(%s)", "abs(%s)"), of)
 	}
 	op := r.one("+", "-", "*", "/", "%", "^", "atan2")
+	if r.IntN(4) == 0 {
+		op = r.one("==", "!=", ">", ">=", "<", "<=") + r.one(" bool", " bool", "")
+	}
 	switch r.IntN(6) {
 	case 0:
 		return side() + " " + op + " " + r.one("0", "2.5", "NaN", "time()")
@@ -275,7 +308,5 @@ func (r random) aggregation() string {
 		return of
 	}
 	op := r.one("sum", "avg", "min", "max", "count", "stddev")
-	grouping := r.one("", "by (dc)", "by (host)", "by (rack, dc)", "without (host)", "without (dc, rack)", "by ()",
-		"without ()", "by (nothing)")
-	return strings.TrimSpace(fmt.Sprintf("%s %s (%s)", op, grouping, of))
+	return strings.TrimSpace(fmt.Sprintf("%s %s (%s)", op, r.grouping(), of))
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -27,6 +28,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
+
+var releaseFlag = flag.String("release", "", "the binary of the last release, which one of three nodes then runs")
 
 func TestMain(m *testing.M) { os.Exit(nodetest.Run(m)) }
 
@@ -83,6 +86,7 @@ func startNodes(t *testing.T, count int) []*fleet.Node {
 	})
 	if count > 1 {
 		f.Nodes[1].Environment = append(f.Nodes[1].Environment, "PROMQL_PUSHDOWN=false")
+		f.Nodes[0].Binary = *releaseFlag
 	}
 	if err := f.Start(t.Context()); err != nil {
 		t.Fatal(err)
