@@ -23,6 +23,7 @@ var cardinalityShapes = []struct {
 	measure func(ctx context.Context, o options, folder string, out io.Writer) error
 }{
 	{"series", measureSeries},
+	{"restart", measureRestart},
 	{"churn", measureChurn},
 	{"events", measureEvents},
 	{"six", measureSix},

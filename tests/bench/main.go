@@ -45,6 +45,7 @@ type options struct {
 	refreshes    int
 	idle         time.Duration
 	data         string // keeps the data directories of the shape month
+	dashboards   string // a pattern of files, whose queries the shape month runs
 
 	// Of cardinalityShapes.
 	sizes          []int
@@ -95,16 +96,18 @@ func main() {
 	flag.BoolVar(&o.watched, "watched", false, "people look at dashboards every minute while a shape is sent")
 	flag.StringVar(&o.data, "data", "",
 		"keep the data of the shape month in this folder; what is there is not loaded again")
+	flag.StringVar(&o.dashboards, "dashboards", "",
+		"the shape month runs the queries of these Grafana dashboards, such as 'dir/*.json', over data made for them")
 	flag.StringVar(&o.memory, "memory", "", "run each system in a container with this much memory, such as 512m")
-	flag.Func("series", "series of the shapes series, churn, events and six, as a comma list of sizes (default 100000)",
+	flag.Func("series", "series of the shapes series, restart, churn, events and six, as a comma list (default 100000)",
 		func(text string) (err error) {
 			o.sizes, err = parseSizes(text)
 			return err
 		})
 	flag.IntVar(&o.scrapes, "scrapes", 12,
-		"measured scrapes of known series in the shapes series and six; more where that is under a million samples")
+		"scrapes of known series in the shapes series, restart and six; more where that is under a million samples")
 	flag.IntVar(&o.ended, "ended", 1_000_000, "ended series of the shape churn")
-	flag.StringVar(&o.prometheus, "prometheus", "", "the binary of Prometheus 3, for the shape everyday")
+	flag.StringVar(&o.prometheus, "prometheus", "", "the binary of Prometheus 3, for the shapes everyday and restart")
 	flag.Func("targets", "hosts of the shape everyday (default: 0, 5 and 50 in turn)", func(text string) error {
 		count, err := strconv.ParseUint(text, 10, 16)
 		o.targets = []int{int(count)}

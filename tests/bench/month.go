@@ -31,8 +31,11 @@ type monthTrial struct {
 // measureMonth loads the systems that do not have the month yet, runs the queries, and prints in Markdown what they
 // took. A wrong result is an error; a rejected query is only counted.
 func measureMonth(ctx context.Context, o options, folder string, out io.Writer) (err error) {
-	t := &monthTrial{trial: trial{options: o}, samples: month.New(o.seed, cmp.Or(o.span, month.Span))}
-	queries, err := t.chosenQueries()
+	t := &monthTrial{trial: trial{options: o}}
+	queries, err := t.generate()
+	if err == nil {
+		queries, err = t.chosenQueries(queries)
+	}
 	if err != nil {
 		return err
 	}
@@ -66,11 +69,26 @@ func measureMonth(ctx context.Context, o options, folder string, out io.Writer) 
 	return report.print(out)
 }
 
+// generate sets the samples, and returns all queries over them.
+func (t *monthTrial) generate() (queries []month.Query, err error) {
+	span := cmp.Or(t.span, month.Span)
+	if t.options.dashboards == "" {
+		t.samples = month.New(t.seed, span)
+		return t.samples.Queries(), nil
+	}
+	files, err := filepath.Glob(t.options.dashboards)
+	if err != nil || len(files) == 0 {
+		return nil, fmt.Errorf("-dashboards is %q, expected a pattern that matches files", t.options.dashboards)
+	}
+	t.samples, queries, err = month.FromDashboards(t.seed, span, files)
+	return queries, err
+}
+
 // chosenQueries returns the queries that -ask names.
-func (t *monthTrial) chosenQueries() (chosen []month.Query, err error) {
+func (t *monthTrial) chosenQueries(all []month.Query) (chosen []month.Query, err error) {
 	var names []string
 	wanted := strings.Split(t.options.chosen, ",")
-	for _, q := range t.samples.Queries() {
+	for _, q := range all {
 		names = append(names, q.Name)
 		if t.options.chosen == "" || slices.Contains(wanted, q.Name) {
 			chosen = append(chosen, q)
@@ -137,6 +155,9 @@ func (t *monthTrial) measure(ctx context.Context, q month.Query) ([]queryCost, e
 	want, err := t.expected(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("compute the expected result: %w", err)
+	}
+	if len(want) == 0 && t.options.dashboards != "" {
+		return nil, fmt.Errorf("the generated data has no result for %s", q.Path)
 	}
 	costs := make([]queryCost, len(t.systems))
 	for i, s := range t.systems {

@@ -18,6 +18,8 @@ const (
 	// afterResponse is how long after a response CPU time still counts for the query: a system may collect garbage, or
 	// start the process for the next statement.
 	afterResponse = 100 * time.Millisecond
+	// afterSmallResponse replaces it for small queries, which cost little more than idling for that long.
+	afterSmallResponse = time.Millisecond
 )
 
 // queryCost is what a query took of one system.
@@ -50,7 +52,12 @@ func (s *system) measureQuery(ctx context.Context, q month.Query, want month.Res
 	if s.peer {
 		tolerance = month.Similar
 	}
+	pause := afterResponse
+	if q.Small {
+		pause = afterSmallResponse
+	}
 	var cost queryCost
+	verified := map[string]bool{}
 	var latencies []time.Duration
 	for run := 0; run <= rounds && cost.valid(); run++ {
 		highest := watchHighest(ctx, memoryPoll, s.residentWithChildren)
@@ -60,7 +67,7 @@ func (s *system) measureQuery(ctx context.Context, q month.Query, want month.Res
 		latency := time.Since(began)
 		cost.memory = max(cost.memory, highest())
 		if err == nil {
-			err = fleet.Pause(ctx, afterResponse)
+			err = fleet.Pause(ctx, pause)
 		}
 		if err != nil {
 			return cost, err
@@ -78,6 +85,10 @@ func (s *system) measureQuery(ctx context.Context, q month.Query, want month.Res
 			cost.rejected = fmt.Sprintf("%d %.200s", response.Status, response.Body)
 			break
 		}
+		if verified[response.Body] {
+			continue
+		}
+		verified[response.Body] = true
 		got, err := q.Parse(response.Body)
 		if err == nil {
 			err = got.Compare(want, tolerance)

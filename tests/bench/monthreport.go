@@ -83,10 +83,10 @@ func (r monthReport) printTable(out io.Writer, system int) {
 			case cost.rejected != "":
 				return "rejected"
 			case found:
-				return fmt.Sprintf("**%.2f** (%.0f / %.0f)", figure(cost)/figure(baseline), figure(cost),
-					figure(baseline))
+				return fmt.Sprintf("**%.2f** (%s / %s)", figure(cost)/figure(baseline), formatFigure(figure(cost)),
+					formatFigure(figure(baseline)))
 			}
-			return fmt.Sprintf("%.0f", figure(cost))
+			return formatFigure(figure(cost))
 		}
 		latency := cell(func(c queryCost) float64 { return float64(c.latency) / milliseconds })
 		_, _ = fmt.Fprintf(out, "| %s \t| %s \t| %s \t| %s \t| %d \t|\n",

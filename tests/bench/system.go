@@ -306,7 +306,8 @@ func startPeer(ctx context.Context, o options, folder string) (*system, error) {
 
 // startPrometheus starts Prometheus with its data in folder.
 func startPrometheus(ctx context.Context, o options, folder string) (*system, error) {
-	p, err := node.StartPrometheus(ctx, o.prometheus, folder, o.prometheusConfig, "--storage.tsdb.path="+folder)
+	p, err := node.StartPrometheus(ctx, o.prometheus, folder, o.prometheusConfig, "--storage.tsdb.path="+folder,
+		"--web.enable-remote-write-receiver")
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,8 @@
 //
 // data.go and values.go generate the series from a seed, load.go encodes them as remote writes, and queries.go lists
 // the queries. The expected result of each comes from the generator: in PromQL from Prometheus' engine (engine.go),
-// in SQL from a plain loop (grouping.go).
+// in SQL from a plain loop (grouping.go). grafana.go takes the queries from dashboard files instead, and schema.go
+// derives series that they select.
 package month
 
 import (
