@@ -65,7 +65,12 @@ func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) 
 func (b *Builder) add(part int, s Series, steps Steps, scratch *Scratch, ended func() error) error {
 	t, p := &b.tables[part], &b.query.parts[part]
 	w := &scratch.window
-	if t.Rejected || s.Tags.IsDelta() || !w.load(s.Columns, p.Function) {
+	if p.Function == Newest && rawdata.LenOf(s.Columns) > denseSamples*b.query.steps {
+		w.gatherNewest(s.Columns, &b.query, p)
+	} else {
+		w.gather(s.Columns)
+	}
+	if t.Rejected || s.Tags.IsDelta() || !w.filter(p.Function) {
 		t.reject()
 		return nil
 	}

@@ -16,10 +16,9 @@ type points struct {
 	ownValues []float64
 }
 
-// load replaces p with the samples in columns, without stale markers unless f needs them. It returns false if they have
-// values that only the PromQL engine can handle, or if f would have to drop some, of which only the engine warns.
-func (p *points) load(columns []rawdata.Column, f Function) bool {
-	p.gather(columns)
+// filter removes the stale markers unless f needs them. It returns false if there are values that only the PromQL
+// engine can handle, or if f would have to drop some, of which only the engine warns.
+func (p *points) filter(f Function) bool {
 	i := nextSpecial(p.times, p.values, 0)
 	if i == len(p.times) {
 		return true
@@ -60,6 +59,33 @@ func (p *points) gather(columns []rawdata.Column) {
 		c := &columns[i]
 		times = append(times, c.Times(0, c.Len(), times[len(times):])...)
 		values = append(values, c.Values()...)
+	}
+	p.times, p.values, p.ownTimes, p.ownValues = times, values, times, values
+}
+
+// denseSamples is the number of samples per step beyond which searching the newest costs less than visiting all.
+const denseSamples = 8
+
+// gatherNewest is gather for a plain selector. It takes only the last sample that each column has up to each step.
+func (p *points) gatherNewest(columns []rawdata.Column, q *Query, part *Part) {
+	times, values := p.ownTimes[:0], p.ownValues[:0]
+	first, stride := 0, 0 // the next sample of columns[0], and how far it last moved
+	for step := 0; step < q.steps && len(columns) > 0; {
+		c := &columns[0]
+		end := (part.First + int64(step)*q.step + 1) * microsPerMilli
+		next := first + stride
+		if next == 0 || next >= c.Len() || c.At(next-1) >= end || c.At(next) < end {
+			next = c.From(first, end)
+		}
+		if next > first {
+			times, values = append(times, c.At(next-1)), append(values, c.Values()[next-1])
+		}
+		first, stride = next, next-first
+		if next == c.Len() {
+			columns, first = columns[1:], 0
+		} else {
+			step++
+		}
 	}
 	p.times, p.values, p.ownTimes, p.ownValues = times, values, times, values
 }
