@@ -121,6 +121,27 @@ func TestRollupsReplaceSamples(t *testing.T) {
 	}
 }
 
+// TestMediumSelectorIsReadOnce removes the chunks of a file after the first query. The second must not need them.
+func TestMediumSelectorIsReadOnce(t *testing.T) {
+	const hours = 96
+	r := rand.New(rand.NewPCG(1, 5))
+	p := newPairOf(t, duckdb.Options{Features: cluster.Chunks.Level(), CacheBytesMax: 512 << 10})
+	p.append(minutely(0, hours, r.Float64))
+	p.flush()
+	p.duck.Forget()
+	part := rangefunc.Part{Function: rangefunc.Newest, Range: 5 * time.Minute}
+	want := pushdownOf(t, p.memory, part, hour/1000, hours)
+	for query := range 2 {
+		if got := pushdownOf(t, p.duck, part, hour/1000, hours); len(got) != 3 || !reflect.DeepEqual(got, want) {
+			t.Errorf("query %d: %x, want %x", query, got, want)
+		}
+		err := p.duck.QueryFile(t.Context(), 0, "DELETE FROM file.packs", func(engine.DataChunk) error { return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // TestScanOfSeveralBatches reads series that exceed a batch together, and one that does so alone. Their values are
 // random bits, so they are larger than their sample count suggests.
 func TestScanOfSeveralBatches(t *testing.T) {

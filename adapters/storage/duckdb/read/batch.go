@@ -104,7 +104,7 @@ func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc
 			return c.inWorkspace(ctx, func() error { return c.addCachedChunks(ctx, &all, w.blocks[0], skip) })
 		}
 		missing, _ := w.missingSelections([]selection{all})
-		caching = w.missing < len(w.windows[0]) || c.reader.queriedBefore(missing)
+		caching = c.isMedium || w.missing < len(w.windows[0]) || c.reader.queriedBefore(missing)
 	}
 	ids := all.ids
 	size := c.seriesPerBatch(len(ids), int(estimateSamples([]selection{all}))*typicalSampleBytes)

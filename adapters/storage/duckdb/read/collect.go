@@ -26,6 +26,7 @@ type sampleCollector struct {
 	to       receiver
 	// cachesChunks is set if a scan uses the cache of chunks.
 	cachesChunks bool
+	isMedium     bool // see Reader.isMedium
 	memory       *outbound.MemoryScope
 	longest      int // the longest series charged to memory, in samples
 
@@ -46,8 +47,8 @@ var sampleCollectors = sync.Pool{New: func() any { return new(sampleCollector) }
 func (s *Reader) newSampleCollector(p *samplesPart, to receiver) *sampleCollector {
 	c, _ := sampleCollectors.Get().(*sampleCollector)
 	c.reader, c.selector, c.windows, c.to = s, p.selector, p.windows, to
-	c.cachesChunks = p.samples >= s.cacheableSamplesMax() && p.samples*typicalSampleBytes <= s.cacheBytesMax/2 &&
-		!p.isPiece
+	c.cachesChunks = !s.cachesSamples(p) && p.samples*typicalSampleBytes <= s.cacheBytesMax/2 && !p.isPiece
+	c.isMedium = p.isMedium
 	c.memory, c.longest = outbound.NewMemoryScope(p.memory), freeSamples
 	return c
 }

@@ -84,6 +84,7 @@ func (s *Reader) readInto(ctx context.Context, shards []Shard, q rawdata.Query, 
 func (s *Reader) readGroup(ctx context.Context, parts []samplesPart, to receiver) error {
 	var stored []selection
 	for i := range parts {
+		parts[i].isMedium = s.isMedium(&parts[i])
 		stored = append(stored, s.cacheable(&parts[i])...)
 	}
 	w := newLookup[rawdata.Column](s, stored)
@@ -219,6 +220,7 @@ type samplesPart struct {
 	others   []selection            // ascending by shard; they may have no spans
 	samples  int64                  // estimated samples of others in the files
 	isPiece  bool                   // part of a long read, which is not worth caching
+	isMedium bool                   // see Reader.isMedium
 }
 
 // partOf returns what sources have for the i-th selector of a query.
@@ -241,9 +243,16 @@ func partOf(q rawdata.Query, i int, sources []source) samplesPart {
 // small queries, and are decoded from their chunks in about the time that it takes to copy them.
 func (s *Reader) cacheableSamplesMax() int64 { return min(1<<20, s.cacheBytesMax/rawdata.SampleBytes) }
 
+// isMedium reports whether a part has too many samples for fetchFew, but so few chunks in its windows that they are
+// cached on first use, as for a week of ten series. That saves reading them again for the second query.
+func (s *Reader) isMedium(p *samplesPart) bool {
+	return p.samples > s.fewSamples() && p.samples < s.cacheableSamplesMax() && !p.isPiece &&
+		!areRecent(p.others) && needsMostOfWindows(withSpans(p.others))
+}
+
 // cachesSamples reports whether a part is read through the cache of decoded samples.
 func (s *Reader) cachesSamples(p *samplesPart) bool {
-	return p.samples < s.cacheableSamplesMax() && !p.isPiece
+	return p.samples < s.cacheableSamplesMax() && !p.isPiece && !p.isMedium
 }
 
 // cacheable returns the selections that need data from their files, unless all of it is in memory or it is too large.
