@@ -271,6 +271,9 @@ func runSetRetention(ctx context.Context, s *session, size string) error {
 	}
 	policy.Size = cmp.Or(size, policy.Size)
 	if len(s.args) > 0 {
+		if err := s.confirmRemovedRules(ctx, policy.Rules, rules); err != nil {
+			return err
+		}
 		policy.Default = s.args[0]
 		policy.Rules = rules
 	}
@@ -284,6 +287,23 @@ func runSetRetention(ctx context.Context, s *session, size string) error {
 	_, err = fetchAndPrint(ctx, s, client.Request{Method: http.MethodPut, Path: "/cluster/retention", Body: body},
 		retentionTable)
 	return err
+}
+
+// confirmRemovedRules names the rules that a new policy omits, and prompts in a terminal. The preview does not show
+// them while their samples are still young.
+func (s *session) confirmRemovedRules(ctx context.Context, before, after []retentionRule) error {
+	var removed []string
+	for _, old := range before {
+		if !slices.ContainsFunc(after, func(r retentionRule) bool { return r.Metric == old.Metric }) {
+			removed = append(removed, "'"+show.Plain(old.Metric+"="+old.Keep)+"'")
+		}
+	}
+	if len(removed) == 0 {
+		return nil
+	}
+	s.notef("Warning: this removes %s from the policy. To keep a rule, list it after the period.",
+		strings.Join(removed, " "))
+	return s.confirmIfTerminal(ctx, "Remove "+plural(len(removed), "rule")+"?")
 }
 
 // previewRetention prints what a new policy would delete at once. If that is anything, or unknown, it prompts for

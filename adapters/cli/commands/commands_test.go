@@ -354,6 +354,25 @@ func TestNodeRemovalPrintsRemainingReplicas(t *testing.T) {
 	says(unreachable, "No node other than c is reachable.")
 }
 
+func TestRetentionNamesRemovedRules(t *testing.T) {
+	server := &fake{t: t, results: map[string]string{
+		"GET /cluster/retention":          `{"default":"30d","rules":[{"metric":"billing_*","keep":"0"}]}`,
+		"POST /cluster/retention/preview": `{"exact":true}`,
+		"PUT /cluster/retention":          `{}`,
+	}}
+	f := func(args string, want bool) {
+		t.Helper()
+		code, _, notes := server.run(strings.Fields("retention set " + args)...)
+		if code != 0 || strings.Contains(notes, "removes 'billing_*=0'") != want {
+			t.Errorf("%s: exit code %d with %q, want 0 and a warning: %v", args, code, notes, want)
+		}
+	}
+	f("14d", true)
+	f("14d debug_*=1d --yes", true)
+	f("14d billing_*=10y", false)
+	f("--size 1GiB", false)
+}
+
 func TestAdministration(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"GET /cluster":             `{"nodes":[{"id":"a"},{"id":"b"},{"id":"c"}]}`,
