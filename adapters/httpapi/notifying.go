@@ -2,9 +2,13 @@ package httpapi
 
 import (
 	"net/http"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -12,6 +16,7 @@ import (
 type (
 	responsesJSON struct {
 		Receivers []receiverJSON `json:"receivers"`
+		Untested  []string       `json:"untested,omitempty"`
 	}
 	receiverJSON struct {
 		Receiver string  `json:"receiver"`
@@ -32,7 +37,21 @@ func responsesJSONOf(responses []notification.Response) responsesJSON {
 	return j
 }
 
-// postTestAlert sends a test alert to all receivers.
+// untestedReceivers returns the receivers of the routing configuration to which a test alert was not routed. The name
+// of an integration ends with the quoted name of its receiver.
+func untestedReceivers(config routing.Config, responses []notification.Response) (names []string) {
+	for _, receiver := range config.Receivers {
+		tested := slices.ContainsFunc(responses, func(r notification.Response) bool {
+			return strings.HasSuffix(r.Receiver, strconv.Quote(receiver.Name))
+		})
+		if config.Generation > 0 && !tested && !slices.Contains(config.EmptyReceivers, receiver.Name) {
+			names = append(names, receiver.Name)
+		}
+	}
+	return names
+}
+
+// postTestAlert sends a test alert, and names the receivers that are not on its route.
 func (s *Server) postTestAlert(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	ctx, cancel, err := adminContextWithDefault(x, r, testAlertTimeout)
 	if err != nil {
@@ -43,5 +62,11 @@ func (s *Server) postTestAlert(x *response.Exchange, r *http.Request, _ map[stri
 	if err != nil {
 		return err
 	}
-	return x.SendValue(r, http.StatusOK, responsesJSONOf(responses))
+	status, err := s.ports.Routing.RoutingStatus(ctx)
+	if err != nil {
+		return err
+	}
+	result := responsesJSONOf(responses)
+	result.Untested = untestedReceivers(status.Config, responses)
+	return x.SendValue(r, http.StatusOK, result)
 }

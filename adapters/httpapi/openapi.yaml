@@ -986,7 +986,7 @@ paths:
     post:
       operationId: sendTestAlert
       tags: [Alerts]
-      summary: Send a test alert to all receivers
+      summary: Send a test alert to the receivers on its route
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
         "200":
@@ -1005,6 +1005,10 @@ paths:
                       required: [receiver, accepted, error]
                       additionalProperties: false
                       properties: {receiver: {type: string}, accepted: {type: boolean}, error: {type: string, nullable: true}}
+                  untested:
+                    type: array
+                    description: The receivers of alertmanager.yml that are not on the route of the test alert
+                    items: {type: string}
         default: {$ref: "#/components/responses/Error"}
 
   /summary/alerts:

@@ -294,3 +294,34 @@ func TestRoutingReloadsAndRestarts(t *testing.T) {
 		t.Errorf("got %d messages, want those of Hot, Cold, and the end of Cold:\n%s", len(messages), messages)
 	}
 }
+
+func TestAlertsTestNamesUntestedReceivers(t *testing.T) {
+	t.Parallel()
+	in := newInbox(t)
+	f := func(root string, wantUntested int, want string) {
+		t.Helper()
+		path := filepath.Join(t.TempDir(), "alertmanager.yml")
+		writeRoutingFile(t, path, fmt.Sprintf(`
+route:
+  receiver: %s
+  routes: [{matchers: [severity=critical], receiver: pager}, {matchers: [severity=info], receiver: nobody}]
+receivers:
+- {name: nobody}
+- {name: chat, slack_configs: [{api_url: %[2]q}]}
+- {name: pager, slack_configs: [{api_url: %[2]q}]}
+`, root, in.url+"/slack"))
+		p := start(t, t.TempDir(), "ALERTMANAGER_CONFIG="+path)
+		var out []byte
+		awaitText(t, want, func() string {
+			cmd := exec.CommandContext(t.Context(), nodetest.Binary(), "alerts", "test", "--server", p.URL)
+			cmd.Env = []string{"AUTH_TOKEN=" + node.Token}
+			out, _ = cmd.CombinedOutput() // It fails until the node routes.
+			return string(out)
+		})
+		if got := strings.Count(string(out), "was not tested"); got != wantUntested {
+			t.Errorf("%d untested receivers, want %d: %s", got, wantUntested, out)
+		}
+	}
+	f("chat", 1, `"accepted":true,"error":null}],"untested":["pager"]`)
+	f("nobody", 0, "to one without integrations")
+}

@@ -18,11 +18,12 @@ type receiversResponse struct {
 		Accepted bool
 		Error    *string
 	}
+	Untested []string
 }
 
 func (c *factory) testAlert() *cobra.Command {
 	return c.tableCommand(&cobra.Command{
-		Use: "test", Short: "send a test alert to all receivers and show their responses",
+		Use: "test", Short: "send a test alert and show the responses of its receivers",
 	}, runTestAlert)
 }
 
@@ -30,6 +31,10 @@ func runTestAlert(ctx context.Context, s *session) error {
 	response, err := fetchAndPrint(ctx, s, client.Request{Method: http.MethodPost, Path: "/alerts/test"}, receiverTable)
 	if err != nil {
 		return err
+	}
+	for _, name := range response.Untested {
+		s.notef("Warning: the receiver %q was not tested, because TestAlert is not routed to it. "+
+			"Post an alert with the labels of its route, as with amtool alert add.", name)
 	}
 	for _, r := range response.Receivers {
 		if !r.Accepted {

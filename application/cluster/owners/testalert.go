@@ -21,6 +21,10 @@ var ErrNoReceiver = fault.New(fault.Conflict, "no_receiver",
 	"alerts are sent to nobody: set ALERTMANAGER_CONFIG or ALERT_WEBHOOK_URL, or name Alertmanagers in "+
 		"PROMETHEUS_CONFIG")
 
+var errEmptyRoute = fault.New(fault.Conflict, "no_receiver",
+	`no receiver was tested: ALERTMANAGER_CONFIG routes alertname="TestAlert", severity="none" to one without `+
+		"integrations; post an alert with the labels of another route, as with amtool alert add")
+
 // Store is where alerts and deliveries are recorded.
 type Store interface {
 	// CheckWrites returns an error unless every shard accepts a write within a few seconds.
@@ -59,6 +63,9 @@ func (t Tester) TryNotifying(ctx context.Context) ([]notification.Response, erro
 	errs := slices.DeleteFunc([]error{directErr, routedErr}, func(err error) bool {
 		return err == nil || errors.Is(err, ErrNoReceiver)
 	})
+	if len(results) == 0 && len(errs) == 0 && len(view.Routers(leader)) > 0 {
+		return nil, errEmptyRoute
+	}
 	if len(results) == 0 {
 		return nil, cmp.Or[error](errors.Join(errs...), ErrNoReceiver)
 	}
