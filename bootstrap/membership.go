@@ -151,7 +151,7 @@ func (n *Node) recoverWithoutLog(
 	ctx context.Context, membership outbound.Membership, view *meta.View, why error,
 ) (*member, error) {
 	n.logger.Warn().Err(why).Str("kept", filepath.Join(n.directory, datadir.DamagedLogFolder)).
-		Msg("RECOVER_WITHOUT_LOG: the Raft log is set aside; samples that only its unreadable part had are lost")
+		Msg("RECOVER_WITHOUT_LOG: the Raft log is set aside; samples and deletions in its unreadable part are lost")
 	membership.LogCreated = false
 	if err := n.identity.SaveMembership(membership); err != nil {
 		return nil, err

@@ -49,6 +49,7 @@ func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
 			damage(t, filepath.Join(environment["DATA_DIR"], "raftlog"))
 			err := newNode(t, environment).Run(t.Context())
 			if err == nil || fault.From(err).Code() != "log_lost" ||
+				!strings.Contains(fault.From(err).Message(), "samples and deletions") ||
 				!strings.Contains(fault.From(err).Message(), "RECOVER_WITHOUT_LOG=true") {
 				t.Fatalf("Run=%v, want what is lost and what to do", err)
 			}

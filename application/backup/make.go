@@ -120,6 +120,8 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 	m.warning.Store(warning)
 	if warning != nil {
 		b.Warning = warning.Message()
+	} else if kind == manualPin {
+		b.Warning = m.c.Pins.expiryWarning(state, at)
 	}
 	b.Archive = state.Archive()
 	b.Retention, b.Documents, b.Chunks = state.Retention(), state.ConfigObjects(), state.Enabled(cluster.Chunks)

@@ -94,6 +94,22 @@ func (p Pins) pin(ctx context.Context, state *cluster.State, kind string, at tim
 		"the cluster writes it when the archive's store is back, and deletes nothing there until then: "+cause)
 }
 
+// expiryWarning says until when a manual backup can rely on its archived days, or returns "" if it needs none.
+func (p Pins) expiryWarning(state *cluster.State, at time.Time) string {
+	s := state.Archive()
+	isDropped := func(v archive.Version) bool { return v.Day < s.Dropped }
+	switch {
+	case !slices.ContainsFunc(s.Versions, isDropped):
+		return ""
+	case s.Role != archive.Writer:
+		return "this cluster only reads the archive, so the backup has no pin there, " +
+			"and loses archived days 14 days after the writer rewrites or expires them"
+	}
+	return fmt.Sprintf("after %s the backup can lose archived days that are rewritten or expire; to prevent that, "+
+		"copy its pin in the archive, %sTIME%s, to a name such as pins/keep.json before then",
+		at.Add(manualPinLife).UTC().Format(time.DateOnly), p.prefix(manualPin, state), pinSuffix)
+}
+
 // write stores a pin, and removes the manual ones from before a time.
 func (p Pins) write(ctx context.Context, state *cluster.State, name string, expired time.Time) error {
 	s := state.Archive()

@@ -250,3 +250,24 @@ func TestManualPinsExpireByRetentionTime(t *testing.T) {
 		t.Error("the pin of another cluster is gone")
 	}
 }
+
+func TestManualBackupSaysWhenItsPinExpires(t *testing.T) {
+	t.Parallel()
+	a, end := newArchiving(t), archive.Day(11)
+	f := func(want string, steps ...archive.Step) {
+		t.Helper()
+		a.step(t, steps...)
+		if err := a.WriteBackup(t.Context(), io.Discard); err != nil {
+			t.Fatal(err)
+		}
+		b := a.file.finished
+		want = strings.ReplaceAll(want, "DATE", b.TakenAt.AddDate(0, 0, 90).Format(time.DateOnly))
+		if !strings.Contains(b.Warning, want) || (b.Warning == "") != (want == "") {
+			t.Errorf("the warning is %q, want %q", b.Warning, want)
+		}
+	}
+	f("", archive.Step{Closing: &end}, archive.Step{Closed: &end},
+		archive.Step{Commit: &archive.Version{Day: 10, Attempt: "x", Checksum: "00"}})
+	f("after DATE the backup can lose", archive.Step{Dropped: &end})
+	f("has no pin", archive.Step{Fence: true})
+}

@@ -27,7 +27,8 @@ func QuarantineChecks(q QuarantineLister) []Check {
 			"it may hold samples that no replica has; save them with raftmetrics recover before you delete it",
 			outbound.QuarantinedUnique)},
 		{Code: "damaged_log_kept", Informational: true, Find: findQuarantined(q,
-			"RECOVER_WITHOUT_LOG has replaced that Raft log; delete it when you no longer need it",
+			"RECOVER_WITHOUT_LOG has replaced that Raft log; send recent samples again, repeat recent deletions, "+
+				"whose samples may be back, and delete the log when you no longer need it",
 			outbound.QuarantinedLog)},
 	}
 }

@@ -51,8 +51,8 @@ const (
 )
 
 var errLogNeeded = fault.New(fault.Corrupt, "log_lost",
-	"the Raft log in DATA_DIR is lost or corrupt, and with it the samples that were not in the shard files yet: "+
-		"mostly those of the last hour. Restore the whole DATA_DIR from a backup, or start once "+
+	"the Raft log in DATA_DIR is lost or corrupt, and with it the samples and deletions that were not in the shard "+
+		"files yet: mostly those of the last hour. Restore the whole DATA_DIR from a backup, or start once "+
 		"with RECOVER_WITHOUT_LOG=true to continue with what the shard files hold")
 
 var errOnlyReplica = fault.New(fault.Corrupt, "log_lost",

@@ -90,9 +90,7 @@ func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlag
 	if err != nil {
 		return err
 	}
-	if made.Warning != "" {
-		cmd.PrintErrln("Warning:", show.Plain(made.Warning))
-	}
+	printWarning(cmd, made)
 	if path == standardStream {
 		return describe(cmd.ErrOrStderr(), "standard output", made)
 	}
@@ -122,6 +120,12 @@ func estimating(p *cli.Progress, to io.Writer, count int) func(shard.ID, int64) 
 		p.Step("shard %v", id)
 		p.Expect(begun * int64(count) / (int64(id) + 1))
 		outbound.AnnounceSize(to, bytes*int64(count))
+	}
+}
+
+func printWarning(cmd *cobra.Command, b outbound.Backup) {
+	if b.Warning != "" {
+		cmd.PrintErrln("Warning:", show.Plain(b.Warning))
 	}
 }
 
@@ -167,6 +171,7 @@ func verifyBackup(cmd *cobra.Command, source location) (err error) {
 	if len(wrong) > 0 {
 		return wrongChecksums(wrong)
 	}
+	printWarning(cmd, b)
 	return describe(cmd.OutOrStdout(), source.String(), b)
 }
 
@@ -204,6 +209,11 @@ func restoreBackup(
 	p.End()
 	if err != nil {
 		return errors.Join(err, to.discard())
+	}
+	printWarning(cmd, b)
+	if to.state.Blueprint().Shards != b.Placement {
+		cmd.PrintErrln("Warning: resharding discards the idempotency keys, " +
+			"so a write from before the backup counts twice if its client retries it.")
 	}
 	if err := describe(cmd.OutOrStdout(), source.String(), b); err != nil {
 		return err

@@ -153,8 +153,12 @@ func inherit(t *testing.T, folder string, environment []string, line string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), nodetest.Binary(), strings.Fields(line)...)
 	cmd.Dir, cmd.Env = folder, environment
-	if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("only reads the archive")) {
+	out, err := cmd.CombinedOutput()
+	if err != nil || !bytes.Contains(out, []byte("only reads the archive")) {
 		t.Fatalf("%s: %v\n%s", line, err, out)
+	}
+	if want := strings.Contains(line, "--shards"); bytes.Contains(out, []byte("idempotency keys")) != want {
+		t.Errorf("%s: printed %s, want a warning about idempotency keys: %v", line, out, want)
 	}
 }
 
