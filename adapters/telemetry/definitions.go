@@ -148,7 +148,7 @@ var definitions = map[Metric]definition{
 		counter, "String fields of line protocol that were skipped, because samples are numbers.", nil, nil,
 	},
 	PointsCollided: {
-		counter, "OTLP data points that fell into a series of another resource of their request.", nil, nil,
+		counter, "OTLP data points that fell into a series of another resource.", nil, nil,
 	},
 	CommandsProposed:   {counter, "Commands that this node proposed to its shards.", nil, nil},
 	EntriesCommitted:   {counter, "Raft entries that this node saw committed.", nil, nil},

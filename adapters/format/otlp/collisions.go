@@ -27,6 +27,11 @@ type collisions struct {
 	series         map[uint64]uint64 // by the hash of a series: the attributes of its first resource
 	points         map[slot]occupant
 
+	// The first data point of each resource is also compared with earlier requests. All would cost too much.
+	senders *Senders
+	caller  uint64
+	sampled bool // the current resource
+
 	count   int
 	example string // the metric of the first
 }
@@ -59,10 +64,8 @@ type occupant struct {
 
 // nextResource starts the data points of a resource.
 func (c *collisions) nextResource(attributes []*common.KeyValue) {
-	if !c.enabled {
-		return
-	}
-	if c.series == nil {
+	c.sampled = false
+	if c.enabled && c.series == nil {
 		c.series, c.points = map[uint64]uint64{}, map[slot]occupant{}
 	}
 	c.resource = origin{index: c.resource.index + 1}
@@ -73,7 +76,8 @@ func (c *collisions) nextResource(attributes []*common.KeyValue) {
 
 // add notes a data point. It returns the unit of the data point of another resource that it replaces, or 0.
 func (c *collisions) add(name string, labels []label, p arrival) (replaced int32) {
-	if !c.enabled {
+	sample := c.senders != nil && !c.sampled && !p.isDelta
+	if !c.enabled && !sample {
 		return 0
 	}
 	series := maphash.String(hashSeed, name)
@@ -92,13 +96,18 @@ func (c *collisions) add(name string, labels []label, p arrival) (replaced int32
 		replaced = before.unit
 	}
 	first, known := c.series[series]
-	if replaced != 0 || known && first != now.attributes {
+	alternates := false
+	if sample {
+		c.sampled = true
+		alternates = c.senders.alternates(series+c.caller, now.attributes, p.at)
+	}
+	if replaced != 0 || alternates || (known && first != now.attributes) {
 		if c.count == 0 {
 			c.example = name
 		}
 		c.count++
 	}
-	if taken || len(c.points) < trackedMax {
+	if c.enabled && (taken || len(c.points) < trackedMax) {
 		c.points[slot{series, p.at}] = now
 		if !known {
 			c.series[series] = now.attributes
@@ -110,7 +119,7 @@ func (c *collisions) add(name string, labels []label, p arrival) (replaced int32
 // release frees the memory and keeps the findings.
 func (c *collisions) release() { c.series, c.points = nil, nil }
 
-// Collisions returns how many data points of the last request fell into a series of another of its resources, and a
+// Collisions returns how many data points of the last request were found in a series of another resource, and a
 // message for the sender if any did. Those that were replaced are also rejected in the batch.
 func (d *Decoder) Collisions() (count int, message string) {
 	c := &d.collisions

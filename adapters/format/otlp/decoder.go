@@ -11,6 +11,7 @@
 package otlp
 
 import (
+	"hash/maphash"
 	"math"
 	"slices"
 	"time"
@@ -55,6 +56,10 @@ type Options struct {
 	Deltas bool
 	// Memory is charged with the decoded messages. It may be nil.
 	Memory Memory
+	// Senders finds collisions with earlier requests of the same Caller, who must learn nothing about others. It may
+	// be nil.
+	Senders *Senders
+	Caller  string
 }
 
 // Memory is the budget for decoding.
@@ -118,7 +123,10 @@ func (d *Decoder) Decode(body []byte, asJSON bool, now time.Time) error {
 	d.repaired = scan.repaired
 	d.replaced = scan.replaced
 	d.labelBytes = 0
-	d.collisions = collisions{enabled: len(resources) > 1 || scan.repaired, withinResource: scan.repaired}
+	d.collisions = collisions{
+		enabled: len(resources) > 1 || scan.repaired, withinResource: scan.repaired,
+		senders: d.options.Senders, caller: maphash.String(hashSeed, d.options.Caller),
+	}
 	defer d.collisions.release()
 	if err != nil {
 		return err

@@ -51,6 +51,41 @@ func TestCollisionsAreReported(t *testing.T) {
 	f("promoted", 0, 0, gauge("a", 1, 1), gauge("b", 1, 2))
 }
 
+func TestCollisionsAcrossRequestsAreReported(t *testing.T) {
+	t.Parallel()
+	// A request is a letter for its caller, one for its host, and its minute.
+	f := func(name, requests, want string) {
+		t.Helper()
+		fx, senders := newFixture(t), &otlp.Senders{}
+		var reported []string
+		for request := range strings.FieldsSeq(requests) {
+			var caller, host rune
+			var minute int
+			if _, err := fmt.Sscanf(request, "%c%c%d", &caller, &host, &minute); err != nil {
+				t.Fatal(err)
+			}
+			fx.decoder.Configure(otlp.Options{
+				Translation: config.DefaultOTLPConfig, Senders: senders, Caller: string(caller),
+			})
+			gauge := fmt.Sprintf(`"gauge":{"dataPoints":[{"asInt":1,"timeUnixNano":"%d000000000"}]}`, 60*minute)
+			if err := fx.decode(requestOf(ofHost(string(host), gauge)), true); err != nil {
+				t.Fatal(err)
+			}
+			if count, _ := fx.decoder.Collisions(); count > 0 {
+				reported = append(reported, request)
+			}
+		}
+		if got := strings.Join(reported, " "); got != want {
+			t.Errorf("%s: collisions in %q, want %q", name, got, want)
+		}
+	}
+	f("at the same times", "Xa1 Xb1 Xa2 Xb2 Xa3 Xa4", "Xa2 Xa3")
+	f("three take turns", "Xa1 Xb2 Xc3 Xa4", "Xa4")
+	f("a restart with late requests", "Xa1 Xb3 Xa1 Xa2 Xb4 Xb20 Xa2 Xb21", "")
+	f("after the first has left", "Xa1 Xb20 Xc21 Xb22", "Xb22")
+	f("another caller", "Xa1 Yb2 Xa3", "")
+}
+
 func TestDeltasAreStoredAsTheyCome(t *testing.T) {
 	t.Parallel()
 	fx := newFixture(t)

@@ -59,7 +59,7 @@ func (a *API) export(r *http.Request, b *admission.Body, contentType string) ([]
 			return nil, admission.ErrTooManyBytes
 		}
 	}
-	w.otlp.Configure(a.otlpOptions())
+	w.otlp.Configure(a.otlpOptions(r))
 	w.batch.Begin(a.ports.Now(), storable(r), a.recordFor(r))
 	err := w.otlp.Decode(w.sent.Bytes(), asJSON, a.ports.Now())
 	a.reportStored(w.batch)
@@ -83,9 +83,11 @@ func (a *API) export(r *http.Request, b *admission.Body, contentType string) ([]
 	return otlp.Response(w.batch.RejectedUnits(), strings.Join(messages, ". "), asJSON), nil
 }
 
-func (a *API) otlpOptions() otlp.Options {
+func (a *API) otlpOptions(r *http.Request) otlp.Options {
 	o := otlp.Options{
 		Memory:      a.config.Bodies,
+		Senders:     &a.senders,
+		Caller:      r.Header.Get("Authorization"),
 		Translation: config.DefaultOTLPConfig,
 		Deltas:      a.ports.Features == nil || a.ports.Features.Enabled(cluster.DeltaSeries),
 	}

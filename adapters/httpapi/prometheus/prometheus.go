@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
+	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
@@ -58,6 +59,8 @@ type API struct {
 	ports  Ports // set once, before an endpoint that needs them runs
 	promql *promql.Engine
 	writes sync.Pool // of *write
+
+	senders otlp.Senders
 }
 
 // New returns an API without ports.
