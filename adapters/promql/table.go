@@ -2,6 +2,7 @@ package promql
 
 import (
 	"context"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
@@ -37,12 +38,18 @@ func (e *Engine) Evaluate(
 		for _, s := range value {
 			if s.H == nil {
 				matrix = append(matrix, promql.Series{Metric: s.Metric, Floats: []promql.FPoint{{T: s.T, F: s.F}}})
+			} else {
+				matrix = append(matrix, promql.Series{Metric: s.Metric, Histograms: []promql.HPoint{{T: s.T, H: s.H}}})
 			}
 		}
 	case promql.Scalar:
 		matrix = promql.Matrix{{Floats: []promql.FPoint{{T: value.T, F: value.V}}}}
 	default:
 		return 0, nil, errNoTable
+	}
+	if slices.ContainsFunc(matrix, func(s promql.Series) bool { return len(s.Histograms) > 0 }) {
+		result.Warnings = append(result.Warnings,
+			"promql() omits native histograms; use histogram_count, histogram_sum or histogram_quantile")
 	}
 	return result.SamplesRead, result.Warnings, passSeries(matrix, use)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -146,7 +147,11 @@ func TestDeltasReadLikeTotals(t *testing.T) {
 			deltaQuery(text, 40*minute, 2*hour+20*minute, 47_000),
 			deltaQuery(text, 2*hour+40*minute, 2*hour+40*minute, 0),
 		} {
-			if compareResponses(t, q, want, got) == 0 {
+			ofDeltas := execQuery(t.Context(), got, q)
+			ofDeltas.remarks = slices.DeleteFunc(ofDeltas.remarks, func(remark string) bool {
+				return strings.Contains(remark, "falls when old ones expire") // see TestDeltaWarnings
+			})
+			if compare(t, q, ofDeltas, execQuery(t.Context(), want, q)) == 0 {
 				t.Errorf("%s: nothing was compared", describe(q))
 			}
 		}
@@ -195,6 +200,8 @@ func TestDeltaWarnings(t *testing.T) {
 			t.Errorf("%s: %v and %q (%v), want %v and %q", text, got, r.remarks, r.err, want, warnings)
 		}
 	}
+	f("sum(d)", 6, "falls when old ones expire")
+	f("increase(d[5m])", 6, "might not be a counter")
 	f("min_over_time(d[5m])", 2, "running total")
 	f("avg_over_time(d[5m])", 4, "running total")
 	f("max(max_over_time(d[5m]))", 6, "running total")
@@ -202,6 +209,25 @@ func TestDeltaWarnings(t *testing.T) {
 	f("sum_over_time(d[5m]) / count_over_time(d[5m])", 3)
 	f("sum_over_time(both[5m])", 5, "same labels")
 	f(`sum_over_time(both{__temporality__="delta"}[5m]) + sum_over_time(both{__temporality__=""}[5m])`, 10)
+}
+
+func TestTableWarnsOfOmittedHistograms(t *testing.T) {
+	t.Parallel()
+	s := deltaStore(t)
+	storeTotals(t, s, randomDeltas(t, 0)...)
+	at := metric.Timestamp((deltaEpoch + hour) * 1000)
+	f := func(text string, step time.Duration, want int) {
+		t.Helper()
+		_, warnings, err := adapter.New(s, adapter.Options{}).Evaluate(t.Context(),
+			statement.PromQL{Text: text, From: at, To: at, Step: step}, consistency.Requirement{},
+			func([]metric.Tag, rawdata.Column) error { return nil })
+		if err != nil || strings.Count(fmt.Sprint(warnings), "omits native histograms") != want {
+			t.Errorf("%s with the step %v: %q, %v, want %d warnings", text, step, warnings, err, want)
+		}
+	}
+	f("h", 0, 1)
+	f("h", time.Minute, 1)
+	f("histogram_count(h)", 0, 0)
 }
 
 // TestSparseDeltasAreExact checks every window over intervals that are empty, short, or separated by pauses.
