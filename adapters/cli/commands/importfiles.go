@@ -61,7 +61,10 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	}
 	if err != nil {
 		if report.stored() > 0 && !o.dryRun {
-			s.notef("%s had been stored; to resume, repeat the import without --again", plural(report.stored(), "sample"))
+			s.notef(
+				"%s had been stored; to resume, repeat the import without --again",
+				plural(report.stored(), "sample"),
+			)
 		}
 		return err
 	}

@@ -78,7 +78,14 @@ func TestImportOfABucketAndItsPrometheus(t *testing.T) {
 		code, out, stored := r.run(t, paths...)
 		got := strings.Count(strings.Join(sortedKeys(stored), ""), "site eu")
 		if code != 0 || len(stored) != 540 || got != labeled || !strings.Contains(out, want) {
-			t.Errorf("exit code %d, %d of %d samples have the label, want %d of 540\n%s", code, got, len(stored), labeled, out)
+			t.Errorf(
+				"exit code %d, %d of %d samples have the label, want %d of 540\n%s",
+				code,
+				got,
+				len(stored),
+				labeled,
+				out,
+			)
 		}
 	}
 	f("skipped "+block, 540, bucket, local)

@@ -134,7 +134,12 @@ func (f *fileRows) eachStored(_ context.Context, in *input, visit func(merge.Inp
 		run = f.report.surveyRun(run)
 		for _, r := range merge.AppendRows(nil, 0, rawdata.ColumnOf(run.Times, run.Values)) {
 			if err := visit(merge.InputRow{
-				Identity: r.Identity, Series: run.Series, At: r.At, Value: r.Value, Source: f.records, Mode: merge.Restore,
+				Identity: r.Identity,
+				Series:   run.Series,
+				At:       r.At,
+				Value:    r.Value,
+				Source:   f.records,
+				Mode:     merge.Restore,
 			}); err != nil {
 				return err
 			}
@@ -181,7 +186,10 @@ func (f *fileRows) rowOf(in *input, one samplefile.Sample) (r merge.InputRow, er
 	sample := one.At(in.modified)
 	if r.Mode == merge.Append && in.stream {
 		sample = one.At(merge.Untimed)
-		if want, name := f.options.file.Metric, one.Series().Name().String(); want != "" && want != name && !in.IsTable() {
+		if want, name := f.options.file.Metric, one.Series().
+			Name().
+			String(); want != "" && want != name &&
+			!in.IsTable() {
 			return r, fault.Field("--metric", "is "+want+", but the input would be added to "+name,
 				"no --metric; to copy a metric, pipe export -o csv")
 		}

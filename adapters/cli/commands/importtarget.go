@@ -36,6 +36,7 @@ type importTarget struct {
 	isBlind  bool   // a comparison has failed
 	salt     string // makes the idempotency keys differ from those of other runs
 	appended int    // requests
+	buffer   []merge.InputRow
 }
 
 // importResponse is that of POST /import.
@@ -64,7 +65,7 @@ func (t *importTarget) Send(ctx context.Context, rows []merge.InputRow) error {
 // store only compares the rows of closed days, since they would fail an append, and a dry run would accept them.
 func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key string) error {
 	var closed []merge.InputRow
-	open := make([]merge.InputRow, 0, len(rows))
+	open := t.buffer[:0]
 	for _, r := range rows {
 		switch {
 		case t.report.isExpired(r):
@@ -74,6 +75,7 @@ func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key str
 			open = append(open, r)
 		}
 	}
+	t.buffer = open
 	var result importResponse
 	var err error
 	if t.dryRun {
@@ -95,7 +97,10 @@ func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key str
 	for range result.Added + result.Replaced + result.Unknown {
 		t.report.closed.skip(metric.Timestamp(result.Oldest.UnixMicro()))
 	}
-	t.report.add(importResponse{Present: result.Present, Conflicts: result.Conflicts, Conflict: result.Conflict}, rows[0])
+	t.report.add(
+		importResponse{Present: result.Present, Conflicts: result.Conflicts, Conflict: result.Conflict},
+		rows[0],
+	)
 	return nil
 }
 
@@ -160,7 +165,12 @@ func (t *importTarget) post(
 func (t *importTarget) Scan(
 	ctx context.Context, name metric.Metric, from, to metric.Timestamp, visit func(rawdata.Run),
 ) error {
-	query := url.Values{"metric": {name.String()}, "from": {from.String()}, "to": {to.String()}, "format": {formatNative}}
+	query := url.Values{
+		"metric": {name.String()},
+		"from":   {from.String()},
+		"to":     {to.String()},
+		"format": {formatNative},
+	}
 	err := t.EachPage(ctx, query, pageSamples, func(page client.Page) error {
 		return native.Each(page.Body, func(r rawdata.Run) error {
 			visit(r)

@@ -27,9 +27,10 @@ type table struct {
 	rows    *rowReader
 	series  map[string][]metric.Series // by the cells of the tags and the metric name
 	key     []byte
-	id      string // of the current row
-	pending []Sample
-	untimed int // line of a row without a time that follows data rows, or 0
+	id      string   // of the current row
+	pending []Sample // of the current row
+	taken   int      // of pending
+	untimed int      // line of a row without a time that follows data rows, or 0
 	begun   bool
 	found   Notes
 }
@@ -279,7 +280,8 @@ func (t *table) hourOf(cells []string) string { return strings.TrimSpace(cells[t
 
 // Next implements reader.
 func (t *table) Next() (Sample, error) {
-	for len(t.pending) == 0 {
+	for t.taken >= len(t.pending) {
+		t.pending, t.taken = t.pending[:0], 0
 		cells, err := t.next()
 		if err != nil {
 			return Sample{}, err
@@ -288,9 +290,8 @@ func (t *table) Next() (Sample, error) {
 			return Sample{}, err
 		}
 	}
-	s := t.pending[0]
-	t.pending = t.pending[1:]
-	return s, nil
+	t.taken++
+	return t.pending[t.taken-1], nil
 }
 
 // read adds the samples of a row to pending.
@@ -331,7 +332,6 @@ func (t *table) read(cells []string) error {
 	if err != nil {
 		return atLine(line, err)
 	}
-	t.pending = t.pending[:0]
 	for _, at := range t.columns.stringColumns {
 		if cells[at] != "" {
 			t.found.Strings++

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// windowBits makes windows of about four minutes, within which the rows of a series stay together.
-	windowBits = 28
+	// windowBits makes windows of 18 minutes, within which the rows of a series stay together.
+	windowBits = 30
 	// rowBytes and seriesBytes estimate the memory of a row without its ID, and of a series without its key.
 	rowBytes    = 72
 	seriesBytes = 300

@@ -79,7 +79,9 @@ func (s *server) Send(_ context.Context, rows []row) error {
 func (s *server) Scan(_ context.Context, _ metric.Metric, from, to metric.Timestamp, visit func(rawdata.Run)) error {
 	for _, r := range s.scanned {
 		if values := append(metric.AppendEventID(nil, r.ID), r.Value); from <= r.At && r.At <= to {
-			visit(rawdata.Run{Series: r.Series, Times: slices.Repeat([]int64{int64(r.At)}, len(values)), Values: values})
+			visit(
+				rawdata.Run{Series: r.Series, Times: slices.Repeat([]int64{int64(r.At)}, len(values)), Values: values},
+			)
 		}
 	}
 	return nil
@@ -98,7 +100,7 @@ func TestAnyLimitsActLikeOneRequest(t *testing.T) {
 		mode := rapid.SampledFrom([]merge.Mode{merge.Union, merge.Replace}).Draw(t, "mode")
 		rows := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) row {
 			r := newRow(rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "tag"),
-				rapid.SampledFrom([]metric.Timestamp{-1, 0, 1, 9 * minute}).Draw(t, "at"),
+				rapid.SampledFrom([]metric.Timestamp{-1, 0, 1, 20 * minute}).Draw(t, "at"),
 				float64(rapid.IntRange(0, 2).Draw(t, "value")),
 				rapid.SampledFrom([]string{"", "", "", "x", "y"}).Draw(t, "id"))
 			r.Mode = mode
@@ -146,13 +148,25 @@ func TestGuard(t *testing.T) {
 		s.scanned = []row{stored}
 		_, err := New(s, nil).Upload(t.Context(), input{read: file})
 		if (fault.KindOf(err) == fault.Invalid) != stops || (len(s.requests) == 0) != stops {
-			t.Errorf("%v over %v: %v after %d requests, want stops=%v", slotOf(file[0]), slotOf(stored), err, len(s.requests), stops)
+			t.Errorf(
+				"%v over %v: %v after %d requests, want stops=%v",
+				slotOf(file[0]),
+				slotOf(stored),
+				err,
+				len(s.requests),
+				stops,
+			)
 		}
 	}
 	const at = minute + 1_123_756
 	for _, c := range [][2]string{
-		{"00042", "42"}, {"1.10", "1.1"}, {"+49170", "49170"}, {"+x", "'+x"}, {"true", "TRUE"},
-		{"1234567890123456789", "1234567890123450000"}, {"1234567890123", "1.23457E+12"},
+		{"00042", "42"},
+		{"1.10", "1.1"},
+		{"+49170", "49170"},
+		{"+x", "'+x"},
+		{"true", "TRUE"},
+		{"1234567890123456789", "1234567890123450000"},
+		{"1234567890123", "1.23457E+12"},
 	} {
 		stored := newRow(c[0], at, 1, "")
 		f(true, stored, newRow(c[1], at, 2, ""))
