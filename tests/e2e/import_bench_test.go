@@ -60,7 +60,7 @@ func measureImport(b *testing.B, binary, file string) {
 		}
 		for _, pass := range []struct{ name, want string }{{"first", "stored %d "}, {"again", "stored 0 of %d "}} {
 			cmd := exec.CommandContext(b.Context(), binary, "import", file, "--server", p.URL, "--token", node.Token)
-			began, cpu := time.Now(), p.CPU()
+			began, cpu := time.Now(), node.CPUOf(p.PID())
 			out, err := cmd.CombinedOutput()
 			if err != nil || !strings.Contains(string(out), fmt.Sprintf(pass.want, *importSamples)) {
 				b.Errorf("%v: %s", err, out)
@@ -69,7 +69,7 @@ func measureImport(b *testing.B, binary, file string) {
 			client := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 			b.ReportMetric(time.Since(began).Seconds(), pass.name+"-s")
 			b.ReportMetric(client.Seconds(), pass.name+"-client-cpu-s")
-			b.ReportMetric((p.CPU() - cpu).Seconds(), pass.name+"-server-cpu-s")
+			b.ReportMetric((node.CPUOf(p.PID()) - cpu).Seconds(), pass.name+"-server-cpu-s")
 			if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
 				b.ReportMetric(float64(usage.Maxrss>>10), pass.name+"-client-MiB")
 			}
