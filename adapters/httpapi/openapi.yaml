@@ -192,6 +192,7 @@ paths:
           example: union
           schema: {type: string, enum: [union, replace, append, restore]}
           description: restore needs the scope admin, and append takes an Idempotency-Key
+        - {name: points, in: query, schema: {type: boolean}, description: The rows are line protocol}
         - {name: copies, in: query, schema: {type: integer}, description: How many occurrence numbers precede the file}
         - {name: dry_run, in: query, schema: {type: boolean}, description: Only compare; needs the scope read}
         - $ref: "#/components/parameters/timeout"

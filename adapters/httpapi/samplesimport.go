@@ -18,7 +18,7 @@ import (
 
 // postImport merges one batch of an import with the stored samples.
 func (s *Server) postImport(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	p, err := params.Parse(r, "timeout", "dry_run", "mode", "copies")
+	p, err := params.Parse(r, "timeout", "dry_run", "mode", "copies", "points")
 	if err != nil {
 		return err
 	}
@@ -51,10 +51,12 @@ func (s *Server) importBody(x *response.Exchange, r *http.Request, p params.Para
 	timeout, errTimeout := p.Timeout()
 	dryRun, errDryRun := p.Bool("dry_run")
 	copies, errCopies := p.PositiveInt("copies", metric.BatchSamplesMax)
+	points, errPoints := p.Bool("points")
 	batch, err := newImportBatch(x, r, mode)
-	if err := cmp.Or(err, errTimeout, errDryRun, errCopies); err != nil {
+	if err := cmp.Or(err, errTimeout, errDryRun, errCopies, errPoints); err != nil {
 		return imported{}, err
 	}
+	batch.Special = mode == merge.Restore || points // Neither is a correction, which is checked against deltas.
 	body, err := s.bodies.OpenBody(x, r, batch.Idempotency != nil, "")
 	if err != nil {
 		return imported{}, err
@@ -128,7 +130,6 @@ func newImportBatch(x *response.Exchange, r *http.Request, mode merge.Mode) (b *
 	b = &importBatch{keys: map[string]bool{}}
 	b.Merge = mode
 	if mode == merge.Restore { // Payloads are stored without the validation that their protocols apply.
-		b.Special = true
 		err = x.Caller.Require(access.Admin)
 	}
 	if mode == merge.Append { // The others are idempotent.
@@ -166,7 +167,7 @@ func (b *importBatch) add(series metric.Series, rows []merge.Row) error {
 
 func (b *importBatch) observationOf(series metric.Series, row merge.Row) (metric.Observation, error) {
 	switch {
-	case b.Special:
+	case b.Merge == merge.Restore:
 		return metric.NewRawObservationAt(series, row.At, row.Value)
 	case row.At == merge.Untimed:
 		return metric.NewObservation(series, row.Value)

@@ -64,3 +64,11 @@ func TestImportAtTheSeriesLimit(t *testing.T) {
 	s.imports(file.String(), "F", 1, "20", "stored 20 of 100", "80 rejected")
 	s.imports(file.String(), "F", 1, "20", "20 were stored already", "80 rejected")
 }
+
+func TestLineProtocolIsNoCorrectionOfDeltas(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.imports("m,__temporality__=delta value=1 1767323045\n", "F", 0, "1", "stored 1")
+	s.imports("time,m\n1767323045,2\n", "F --replace", 1, "1", "nothing was replaced")
+	s.imports("m value=2 1767323045\n", "F", 0, "2", "stored 1")
+}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -136,6 +137,9 @@ func (t *importTarget) post(
 	r.Query.Set("mode", native.ModeNames[rows[0].Mode])
 	if copies > 0 {
 		r.Query.Set("copies", strconv.Itoa(copies))
+	}
+	if !slices.ContainsFunc(rows, func(r merge.InputRow) bool { return !r.IsPoint }) {
+		r.Query.Set("points", "true")
 	}
 	text, err := t.Fetch(ctx, r)
 	// For a dry run, retries would only delay the message about an archive that hangs.
