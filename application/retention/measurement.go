@@ -22,7 +22,7 @@ type countedReplicas struct {
 // level 6 the state does not record consent, so the node has to witness the change.
 func (c *countedReplicas) observe(state *cluster.State, self cluster.NodeID) {
 	policy := state.Retention()
-	changed := c.policy != nil && (!c.policy.Equal(policy) || c.policy.Confirmed != policy.Confirmed)
+	changed := c.policy != nil && (c.policy.Size != policy.Size || c.policy.Confirmed != policy.Confirmed)
 	_, takenOver := state.SplitShardsOn(self, c.below)
 	if len(takenOver) == 0 || (changed && !state.Enabled(cluster.SizeExemptions)) {
 		c.below = state.NextReplica()

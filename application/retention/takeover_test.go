@@ -3,6 +3,7 @@ package retention_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"go.uber.org/mock/gomock"
 
@@ -123,7 +124,9 @@ func TestRemovalExpiresOnlyWithConsent(t *testing.T) {
 	f(5, confirm)
 	f(6, confirm)
 	f(6, func(n *oneOfFour) {
-		n.must(n.state.SetRetention(n.state.Retention()))
+		policy := n.state.Retention()
+		policy.Size++
+		n.must(n.state.SetRetention(policy))
 		n.trimmer = n.newTrimmer()
 	})
 }
@@ -173,4 +176,17 @@ func TestUpgradeIsNoConsent(t *testing.T) {
 	n.rebalance("d")
 	n.must(n.state.SetFormatLevel(6))
 	n.wantDays(10, "taken over")
+}
+
+func TestAnUnchangedLimitIsNoConsent(t *testing.T) {
+	for _, level := range []cluster.FormatLevel{5, 6} {
+		n := newOneOfFour(t, level, 30<<20)
+		n.rebalance("d")
+		policy := n.state.Retention()
+		n.must(n.state.SetRetention(policy))
+		n.wantDays(10, "taken over")
+		policy.Default = 365 * 24 * time.Hour
+		n.must(n.state.SetRetention(policy))
+		n.wantDays(10, "taken over")
+	}
 }

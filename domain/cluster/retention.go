@@ -16,15 +16,19 @@ func (s *State) CheckRetention(p metric.RetentionPolicy) error {
 	return p.Check("retention")
 }
 
-// SetRetention replaces the retention policy. Setting the same policy again only moves CountedBelow.
+// SetRetention replaces the retention policy. Only another size limit moves CountedBelow: a script that repeats the
+// policy during an outage must not expire days.
 func (s *State) SetRetention(p metric.RetentionPolicy) error {
 	if err := s.CheckRetention(p); err != nil {
 		return err
 	}
+	resized := p.Size != s.retention.Size
 	if s.retention.Epoch == 0 || !s.retention.Equal(p) {
 		s.beginRetention(p)
 	}
-	s.countReplicas()
+	if resized {
+		s.countReplicas()
+	}
 	return nil
 }
 

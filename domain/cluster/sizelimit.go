@@ -11,7 +11,7 @@ type Counted struct {
 	Below ReplicaID `json:"below"`
 }
 
-// CountedBelow returns NextReplica as of the last time that an operator set or confirmed a size limit, or that the
+// CountedBelow returns NextReplica as of the last time that an operator changed or confirmed a size limit, or that the
 // replicas of a node were found to fit it; or 0.
 func (s *State) CountedBelow(node NodeID) ReplicaID { return s.counted[node] }
 

@@ -153,7 +153,7 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 // noteDaysOverSize prints the days that do not fit the size limit without a node.
 func (s *session) noteDaysOverSize(ctx context.Context, node string) {
 	const kept = "They are kept, and /health reports the excess, until you run raftmetrics retention confirm " +
-		"after the removal, or set the limit again."
+		"after the removal, or change the limit."
 	b, err := fetchJSON[backlogResponse](ctx, s,
 		client.Request{Path: "/cluster/retention/confirm", Query: url.Values{"without": {node}}})
 	switch {
