@@ -82,14 +82,6 @@ func (m *machine) plan(ctx context.Context, e *edge) error {
 	return rawdata.SlotReader{Read: m.slotRead(ctx), Visit: e.add}.ReadAll(deferred)
 }
 
-// slotRead returns the Read of a rawdata.SlotReader for which no single slot is too large.
-func (m *machine) slotRead(ctx context.Context) func(rawdata.Query) (rawdata.Result, func(), error) {
-	return func(q rawdata.Query) (rawdata.Result, func(), error) {
-		result, err := m.read(ctx, q.Deferring(cmp.Or(q.InlineMax(), math.MaxInt32)))
-		return result, func() {}, err
-	}
-}
-
 // add plans one series. Its spans are as wide as the values that stay allow, so that most series share one.
 func (e *edge) add(s rawdata.Slot, columns []rawdata.Column) {
 	_, rest := (&rawdata.Series{Columns: columns}).Run().Cut(e.from)

@@ -47,6 +47,7 @@ type machine struct {
 		decoder command.Decoder
 		applied outbound.AppliedState // without Machine and Pages
 		cut     uint64                // index of the newest cut, or of the restored state
+		read    int                   // values that slotRead has cost since then
 		broken  error                 // set once an entry was left half applied
 	}
 }
@@ -87,7 +88,7 @@ func (m *machine) apply(ctx context.Context, entries []inbound.Entry) (outcomes 
 			m.mu.broken = fmt.Errorf("apply entry %d of shard %v: %w", entries[i].Index, m.id, err)
 			return nil, cut, m.mu.broken
 		}
-		if m.keeper.NeedsCut(m.id) || m.ledger.keys.fresh >= freshPagesMax {
+		if m.keeper.NeedsCut(m.id) || m.ledger.keys.fresh >= freshPagesMax || m.mu.read >= readValuesMax {
 			m.freeze()
 			cut = true
 		}
@@ -430,6 +431,7 @@ func (m *machine) bound(ctx context.Context, body []byte) (command.Outcome, erro
 func (m *machine) freeze() {
 	m.keeper.Cut(m.id, m.state())
 	m.mu.cut = m.mu.applied.Index
+	m.mu.read = 0
 }
 
 func (m *machine) state() outbound.AppliedState {

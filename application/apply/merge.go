@@ -1,13 +1,16 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -47,6 +50,26 @@ func (m *machine) merge(ctx context.Context, columns outbound.Columns) (command.
 		}
 	}
 	return command.Outcome{Verdict: command.Merged, Fates: plan.Fates, Samples: uint64(plan.Overwritten)}, nil
+}
+
+const (
+	// readValuesMax is how many values read make a cut. A restart repeats those reads, and a replay of events would
+	// never fill the memtable.
+	readValuesMax = 32 << 20
+	// seriesReadValues is the cost of reading a series at all: about one chunk.
+	seriesReadValues = 1024
+)
+
+// slotRead returns the Read of a rawdata.SlotReader for which no single slot is too large.
+func (m *machine) slotRead(ctx context.Context) func(rawdata.Query) (rawdata.Result, func(), error) {
+	return func(q rawdata.Query) (rawdata.Result, func(), error) {
+		result, err := m.read(ctx, q.Deferring(cmp.Or(q.InlineMax(), math.MaxInt32)))
+		m.mu.read += result.Len()
+		for _, s := range q.Selectors() {
+			m.mu.read += seriesReadValues * len(s.Keys)
+		}
+		return result, func() {}, err
+	}
 }
 
 func rowsOf(c outbound.Columns) []merge.Row {

@@ -64,7 +64,13 @@ func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
 		Shards: shards, Series: r.store, Proposer: r, WriteGate: r.store, Clock: r, Timer: r, Entropy: r,
 		Features: level, Limits: outbound.SeriesLimits{Shard: 3}, Timeout: time.Minute,
 	})
-	filter := intake.New(intake.Config{Next: writer, Heartbeat: r, Checks: []intake.Check{intake.Archived(r)}})
+	expired := func(outbound.Times) intake.Rule {
+		return intake.Rule{
+			Rejects: func(at metric.Timestamp, _ metric.Series) bool { return at < 0 },
+			Why:     func(intake.Rejected) error { return command.Expired.Fault() },
+		}
+	}
+	filter := intake.New(intake.Config{Next: writer, Heartbeat: r, Checks: []intake.Check{expired, intake.Archived(r)}})
 	r.service = importing.Service{Recorder: authz.NewRecorder(filter), Queries: r, Features: level, Archive: r}
 	return r
 }
@@ -214,7 +220,7 @@ func TestReplayRevivesNoSeries(t *testing.T) {
 func TestReplayIntoClosedDays(t *testing.T) {
 	t.Parallel()
 	r := newShardRig(t, 6)
-	r.send(merge.Append, "a,1,5,x a,1,5,y", "AA")
+	r.send(merge.Append, "a,1,5,x a,-1,5,x a,1,5,y", "AXA timestamp_expired")
 	r.archive.URL, r.archive.Closing, r.archive.Dropped = "file:///archive", 2, archive.DayMin
 	r.send(merge.Append, "a,1,5,x a,1,6,y a,1,5,z a,2,5,z", "PCXA timestamp_archived")
 	r.send(merge.Remove, "a,1,5,x", "X timestamp_archived")
@@ -233,4 +239,17 @@ func TestCountsNeedTheRightToRead(t *testing.T) {
 	r.send(merge.Replace, "a,1,6", "U")
 	r.request.DryRun = true
 	r.send(merge.Union, "a,1,6", "series_not_allowed")
+}
+
+// A replay stores nothing, so only its reads can bound the log that a restart has to repeat.
+func TestLongReplayCutsTheShard(t *testing.T) {
+	t.Parallel()
+	r := newShardRig(t, 6)
+	r.send(merge.Union, "a,1,5 b,1,5 c,1,5", "AAA")
+	for sent := 0; len(r.machine.TakeCut()) == 0; sent++ {
+		if sent > 12_000 {
+			t.Fatal("the shard is never cut")
+		}
+		r.send(merge.Union, "a,1,5 b,1,5 c,1,5", "PPP")
+	}
 }

@@ -30,11 +30,16 @@ func (b *batch) store(ctx context.Context) error {
 	}
 	b.note(archived, merge.Result{Fates: found.Fates})
 	missing := b.withFate(merge.Added, merge.Replaced)
-	if err := b.write(ctx, b.req.RecordRequest, b.withFate(merge.Unknown)); err != nil {
-		return err
-	}
 	apart := b.req.RecordRequest
 	apart.Idempotency, apart.Rejections = nil, &inbound.Rejections{}
+	open := b.withFate(merge.Unknown)
+	err = b.write(ctx, b.req.RecordRequest, open)
+	if errors.Is(err, command.Expired.Fault()) && len(b.rows(b.hasID)) == len(b.req.Observations) {
+		err = b.write(ctx, apart, open) // A replay must not get stuck at its oldest events.
+	}
+	if err != nil {
+		return err
+	}
 	if err := b.write(ctx, apart, missing); err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	if err != nil {
 		if report.stored() > 0 && !o.dryRun {
 			s.notef(
-				"%s had been stored; to resume, repeat the import without --again",
+				"%s had been stored; to resume, import the same rows from files, without --again",
 				plural(report.stored(), "sample"),
 			)
 		}

@@ -55,6 +55,10 @@ func (r *importReport) print(s *session, o *importOptions) error {
 	if o.replace && r.Added > 0 {
 		s.notef("no stored sample has the series, time and ID of %s; such rows are added", plural(r.Added, "row"))
 	}
+	if o.replace && r.Replaced > r.Overwritten {
+		s.warn([]string{"the input has more rows than it replaces at some times, and all count; " +
+			"if its files overlap, import them again one by one"})
+	}
 	if !o.dryRun {
 		return errors.Join(s.outf("stored %s", r.summary()), r.err())
 	}

@@ -186,10 +186,8 @@ func (f *fileRows) rowOf(in *input, one samplefile.Sample) (r merge.InputRow, er
 	sample := one.At(in.modified)
 	if r.Mode == merge.Append && in.stream {
 		sample = one.At(merge.Untimed)
-		if want, name := f.options.file.Metric, one.Series().
-			Name().
-			String(); want != "" && want != name &&
-			!in.IsTable() {
+		want, name := f.options.file.Metric, one.Series().Name().String()
+		if want != "" && want != name && in.Format == formatNDJSON && !in.IsTable() {
 			return r, fault.Field("--metric", "is "+want+", but the input would be added to "+name,
 				"no --metric; to copy a metric, pipe export -o csv")
 		}

@@ -55,7 +55,8 @@ func (t *importTarget) Send(ctx context.Context, rows []merge.InputRow) error {
 		t.progress = cli.NewProgress(t.stderr, -1)
 	}
 	key := ""
-	if rows[0].Mode == merge.Append { // The key covers skipped rows, too, so that equal input has equal keys.
+	// The key covers skipped rows, too, so that equal input has equal keys. Events with IDs need none.
+	if rows[0].Mode == merge.Append && slices.ContainsFunc(rows, func(r merge.InputRow) bool { return r.ID.IsZero() }) {
 		body, _ := native.EncodeRequest(rows)
 		t.appended++
 		key = fmt.Sprintf("import-%s-%d-%x", t.salt, t.appended, sha256.Sum256(body))

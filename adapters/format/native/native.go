@@ -16,6 +16,7 @@ import (
 	"hash/crc32"
 	"io"
 	"math"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -32,6 +33,8 @@ const (
 
 	bodyBytesMax = 4 << 20
 	valueBytes   = 8
+	// tiedValuesMax bounds the values of one millisecond with their event IDs, of which a UUID has three.
+	tiedValuesMax = 4 * metric.BatchSamplesMax
 )
 
 var (
@@ -52,10 +55,15 @@ func Split(s rawdata.Series) (records []rawdata.Run, _ error) {
 		}
 		var record rawdata.Run
 		record, rest = rest.Cut(metric.Timestamp(rest.Times[metric.BatchSamplesMax]).MillisecondStart())
-		if len(record.Times) == 0 {
+		if len(record.Times) == 0 { // Event IDs may make the millisecond larger.
+			record, rest = rest.Cut(metric.Timestamp(rest.Times[0]).MillisecondEnd() + 1)
+		}
+		samples := slices.DeleteFunc(slices.Clone(record.Values), metric.IsEventIDPart)
+		if len(samples) > metric.BatchSamplesMax || len(record.Values) > tiedValuesMax {
 			return nil, fault.Newf(fault.Unprocessable, ErrTooManyTies.Code(),
-				"%.300s has more than %d samples in the millisecond at %s; export it as ndjson",
-				s.Series.Key(), metric.BatchSamplesMax, metric.Timestamp(rest.Times[0]))
+				"%.300s has more than %d samples in the millisecond at %s, or too many with long IDs; "+
+					"export it as ndjson",
+				s.Series.Key(), metric.BatchSamplesMax, metric.Timestamp(record.Times[0]))
 		}
 		records = append(records, record)
 	}

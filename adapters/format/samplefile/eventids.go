@@ -66,7 +66,7 @@ func (t *table) takeID(cells []string) []string {
 	}
 	t.id = cells[t.idColumn]
 	if !t.layout.records {
-		if t.options.ID != "" && !t.rows.quoted[t.idColumn] {
+		if t.options.ID != "" && t.options.ID != metric.EventIDColumn && !t.rows.quoted[t.idColumn] {
 			t.id = stripFormula(strings.TrimSpace(t.id))
 		}
 		t.rows.quoted = without(t.rows.quoted, t.idColumn)

@@ -13,8 +13,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// guardRowsMax bounds the rows that a guard compares at once.
-const guardRowsMax = 200_000
+const (
+	// guardRowsMax bounds the rows that a guard compares at once.
+	guardRowsMax = 200_000
+	// pairedMin is the number of rows from which it is no chance that each has exactly one original.
+	pairedMin = 10
+)
 
 // guard finds new rows that are stored samples after a trip through a spreadsheet, and so would count twice.
 type guard struct {
@@ -22,8 +26,10 @@ type guard struct {
 	pending map[metric.Metric][]row
 	count   int // of pending
 
-	added, rounded int   // new rows, and those that differ from a stored sample only by a rounded time
-	firstRounded   error // describes one
+	added   int   // rows beyond the samples of their slots
+	similar int   // of these, in slots with an original of an equal value
+	paired  int   // of these, in slots with as many originals
+	suspect error // describes one of both
 }
 
 // slot is what a correction must hit.
@@ -43,13 +49,20 @@ func (s slot) String() string {
 
 // evidence is what the stored samples say about a slot of the input.
 type evidence struct {
-	isStored bool
-	original *slot // a stored one that the input lacks, and that a spreadsheet would turn into this one
+	surplus int // rows of the input minus stored samples
+	// An original is a stored sample that the input lacks, and that a spreadsheet would move into this slot.
+	originals  int
+	original   *slot
+	equalValue bool // of an original and a row
+	isCertain  bool // the original has a tag in another spelling, or an ID that is kept, respelled or dropped
 }
 
-// isGuarded selects corrections, and rows with a tag that export --spreadsheet may have escaped.
+// isGuarded selects corrections, and rows with a tag or ID that export --spreadsheet may have escaped.
 func isGuarded(r row) bool {
-	return (r.Mode == merge.Replace && !r.IsPoint) || (r.Mode == merge.Union && strings.Contains(r.Series.Key(), "'"))
+	if r.Mode == merge.Union {
+		return strings.Contains(r.Series.Key(), "'") || strings.HasPrefix(r.ID.String(), "'")
+	}
+	return r.Mode == merge.Replace && !r.IsPoint
 }
 
 func (g *guard) add(ctx context.Context, r row) error {
@@ -69,10 +82,10 @@ func (g *guard) add(ctx context.Context, r row) error {
 
 // finish checks the remaining rows. A few rounded times prove nothing, since neighboring samples are often equal.
 func (g *guard) finish(ctx context.Context) error {
-	if err := g.check(ctx); err != nil || 2*g.rounded < g.added {
+	if err := g.check(ctx); err != nil || (2*g.similar < g.added && g.paired < max(g.added, pairedMin)) {
 		return err
 	}
-	return g.firstRounded
+	return g.suspect
 }
 
 func (g *guard) check(ctx context.Context) error {
@@ -82,19 +95,8 @@ func (g *guard) check(ctx context.Context) error {
 			return err
 		}
 		for _, r := range rows {
-			s := slotOf(r)
-			e := found[s]
-			if e.isStored {
-				continue
-			}
-			g.added++
-			switch {
-			case e.original == nil, r.Mode == merge.Union && e.original.key == s.key:
-			case e.original.key != s.key || e.original.id != s.id:
-				return changedError(s, *e.original)
-			default:
-				g.rounded++
-				g.firstRounded = cmp.Or(g.firstRounded, changedError(s, *e.original))
+			if err := g.weigh(r, found[slotOf(r)]); err != nil {
+				return err
 			}
 		}
 	}
@@ -103,24 +105,55 @@ func (g *guard) check(ctx context.Context) error {
 	return nil
 }
 
+// weigh counts a row, unless the other rows of its slot have used up the surplus.
+func (g *guard) weigh(r row, e *evidence) error {
+	if e.surplus <= 0 {
+		return nil
+	}
+	g.added++
+	e.surplus--
+	e.originals--
+	s := slotOf(r)
+	switch {
+	case e.originals < 0, r.Mode == merge.Union && !e.isCertain:
+		return nil
+	case e.isCertain:
+		return changedError(s, *e.original)
+	case e.equalValue:
+		g.similar++
+	}
+	if e.originals == e.surplus && e.original.id == s.id {
+		g.paired++
+	}
+	if g.suspect == nil {
+		g.suspect = changedError(s, *e.original)
+	}
+	return nil
+}
+
 func changedError(added, original slot) error {
 	return fault.Newf(fault.Invalid, "invalid_file", "the input has %s where the server has %s; both would count, so "+
 		"nothing was stored. If a spreadsheet or export --spreadsheet has changed the rows, edit a plain export with "+
-		"all its columns opened as text; if they are new, import only them, with --again", added, original)
+		"all its columns opened as text; to give samples IDs, delete them first; if the rows are new, import only "+
+		"them, with --again", added, original)
 }
 
 // gather compares the rows of one metric with its stored samples.
 func (g *guard) gather(ctx context.Context, rows []row) (map[slot]*evidence, error) {
 	type sample struct {
-		slot  *evidence
+		slot
 		value float64
 	}
-	found, samples := map[slot]*evidence{}, map[sample]bool{}
+	found, samples := map[slot]*evidence{}, map[sample]*evidence{}
 	from, to := metric.TimestampMax, metric.TimestampMin
 	for _, r := range rows {
 		s := slotOf(r)
 		found[s] = cmp.Or(found[s], &evidence{})
-		samples[sample{found[s], r.Value}] = true
+		found[s].surplus++
+		samples[sample{s, r.Value}] = found[s]
+		if anonymous := (sample{slot{key: s.key, at: s.at}, r.Value}); samples[anonymous] == nil {
+			samples[anonymous] = found[s] // Its original may lack the ID.
+		}
 		from = min(from, max(r.At-minute/2, metric.TimestampMin))
 		to = max(to, min(r.At+minute, metric.TimestampMax))
 	}
@@ -129,14 +162,24 @@ func (g *guard) gather(ctx context.Context, rows []row) (map[slot]*evidence, err
 		for _, r := range merge.AppendRows(nil, 0, rawdata.ColumnOf(stored.Times, stored.Values)) {
 			original := slot{key: stored.Series.Key(), id: r.ID.String(), at: r.At}
 			if e := found[original]; e != nil {
-				e.isStored = true
+				e.surplus--
 				continue
 			}
+			isPlaced := false
 			eachRewritten(original, keys, func(s slot) {
-				isRespelled := s.key != original.key || (s.id != original.id && s.id != "")
-				if e := found[s]; e != nil && (isRespelled || samples[sample{e, r.Value}]) {
-					e.original = new(original)
+				equal := samples[sample{s, r.Value}]
+				if original.id != "" && equal != found[s] {
+					equal = nil // The row has another ID.
 				}
+				e := cmp.Or(found[s], equal)
+				if e == nil || e.isCertain || (isPlaced && equal == nil && s.key == original.key) || e.original == &original {
+					return
+				}
+				isPlaced = s.id == original.id && s.key == original.key
+				e.originals++
+				e.original = &original
+				e.equalValue = e.equalValue || equal != nil
+				e.isCertain = s.key != original.key || s.id != "" || (original.id != "" && equal != nil)
 			})
 		}
 	})

@@ -182,7 +182,28 @@ func TestGuard(t *testing.T) {
 	f(false, plain, newRow("a", at, 2, ""), newRow("b", at, 1, ""))
 	f(true, newRow("a", at, 1, "x"), plain)
 	f(false, newRow("a", at, 1, "x"), newRow("a", at, 1, "y"))
+	f(true, newRow("a", at, 1, "x"), newRow("a", minute, 2, "x"))
+	f(true, plain, newRow("a", at, 1, "x"))
+	f(false, plain, newRow("a", at, 2, "x"))
 	added := newRow("'+x", at, 1, "")
 	added.Mode = merge.Union
 	f(true, newRow("+x", at, 1, ""), added)
+	added = newRow("a", at, 1, "'-5")
+	added.Mode = merge.Union
+	f(true, newRow("a", at, 1, "-5"), added)
+}
+
+func TestGuardFindsDroppedSeconds(t *testing.T) {
+	for _, raise := range []float64{0, 1000} {
+		s := newServer()
+		var file []row
+		for i := range metric.Timestamp(100) {
+			at := i * 7 * second
+			s.scanned = append(s.scanned, newRow("a", at, float64(i), ""))
+			file = append(file, newRow("a", at/minute*minute, float64(i)+raise, ""))
+		}
+		if _, err := New(s, nil).Upload(t.Context(), input{read: file}); err == nil || len(s.requests) > 0 {
+			t.Errorf("values raised by %v: %v after %d requests, want a stop", raise, err, len(s.requests))
+		}
+	}
 }
