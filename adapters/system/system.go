@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -33,21 +34,17 @@ func (c *Clock) Monotonic() time.Duration { return time.Since(c.start) }
 // After implements outbound.Timer.
 func (c *Clock) After(d time.Duration) <-chan time.Time { return time.After(d) }
 
-// beat is the interval to which the wake-ups of a node's periodic loops are aligned.
-const beat = 500 * time.Millisecond
-
-// Beat returns a timer for periodic loops that coalesces their wake-ups, because waking the process costs more than
-// such a loop does. Waits of whole beats end at the nearest beat, and waits of whole seconds at the nearest second, so
-// up to half of that early or late.
+// Beat returns a timer for periodic loops that coalesces their wake-ups (package beat). Waits of whole seconds end at
+// the nearest second, and those of half seconds at the beat of the nearest half second, so they may be early or late.
 func (*Clock) Beat() outbound.Timer { return beatTimer{} }
 
 type beatTimer struct{}
 
 // After implements outbound.Timer.
 func (beatTimer) After(d time.Duration) <-chan time.Time {
-	for _, grid := range [...]time.Duration{time.Second, beat} {
+	for _, grid := range [...]time.Duration{time.Second, time.Second / 2} {
 		if now := time.Now(); d > 0 && d%grid == 0 {
-			return time.After(d + now.Round(grid).Sub(now))
+			return time.After(now.Round(grid).Add(d).Round(beat.Interval).Sub(now))
 		}
 	}
 	return time.After(d)

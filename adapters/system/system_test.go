@@ -86,7 +86,7 @@ func TestLoopsWakeUpTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := NewClock()
 		for _, step := range [][2]int64{
-			{100, 100}, {1000, 1000}, {300, 1300}, {0, 1300}, {500, 2000}, {500, 2500}, {100, 2600}, {1000, 4000},
+			{100, 100}, {1000, 1000}, {300, 1300}, {0, 1300}, {500, 2000}, {500, 2600}, {100, 2700}, {1000, 4000},
 		} {
 			<-clock.Beat().After(time.Duration(step[0]) * time.Millisecond)
 			if got := clock.Monotonic(); got.Milliseconds() != step[1] {

@@ -7,7 +7,12 @@ import "time"
 // Interval is how often an idle member of a cluster wakes up. An idle single node does so once a second.
 const Interval = 200 * time.Millisecond
 
-// Until returns the time from now to the next multiple of period. It is positive, and at most period.
+// Until returns the time from now to the next multiple of period. If period is longer than Interval, that moment is
+// rounded up to a beat. The result is positive.
 func Until(now time.Time, period time.Duration) time.Duration {
-	return now.Truncate(period).Add(period).Sub(now)
+	next := now.Truncate(period).Add(period)
+	if period > Interval {
+		next = next.Add(Interval - 1).Truncate(Interval)
+	}
+	return next.Sub(now)
 }
