@@ -172,6 +172,10 @@ func (s *Scraper) Run(ctx context.Context) error {
 			if s.c.Ownership != nil {
 				moved = s.c.Ownership.Changed()
 			}
+			period := syncInterval
+			if !s.c.Clock.IsSynchronized() { // No loop starts before it is.
+				period = beat.Interval
+			}
 			s.sync(ctx, store)
 			select {
 			case <-ctx.Done():
@@ -186,7 +190,7 @@ func (s *Scraper) Run(ctx context.Context) error {
 			case <-moved:
 			case <-retry:
 				retry = s.updateFailures(targets.Failures())
-			case <-time.After(beat.Until(time.Now(), syncInterval)):
+			case <-time.After(beat.Until(time.Now(), period)):
 			}
 		}
 	}

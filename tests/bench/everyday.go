@@ -20,8 +20,8 @@ import (
 
 const (
 	everydayShape = "everyday"
-	// everydayWarmUp, from the start of the systems, lets leaders settle and gives each series two samples.
-	everydayWarmUp = 45 * time.Second
+	// everydayWarmUp lets leaders settle and gives each series two samples.
+	everydayWarmUp = 2 * everydayInterval
 	everydaySpan   = 3 * everydayRefresh
 )
 
@@ -46,13 +46,12 @@ func measureHosts(ctx context.Context, o options, hosts scrape.Hosts, folder str
 			return err
 		}
 	}
-	warm := time.Now().Add(everydayWarmUp)
 	t := &trial{options: o, folder: filepath.Join(folder, strconv.Itoa(hosts.Count)), starters: o.everydaySystems()}
 	defer func() { err = errors.Join(err, t.stop()) }() //nolint:contextcheck // what was started ends in any case
 	if err := t.startTogether(ctx); err != nil {
 		return err
 	}
-	if err := fleet.Pause(ctx, time.Until(warm)); err != nil {
+	if err := fleet.Pause(ctx, everydayWarmUp); err != nil {
 		return err
 	}
 	used := make([]usage, len(t.systems))
@@ -92,7 +91,10 @@ func (t *trial) startTogether(ctx context.Context) error {
 	for i, s := range t.starters {
 		group.Go(func() (err error) {
 			started[i], err = s.start(ctx, t.options, filepath.Join(t.folder, s.name))
-			return err
+			if err != nil {
+				return fmt.Errorf("start %s: %w", s.name, err)
+			}
+			return nil
 		})
 	}
 	err := group.Wait()
