@@ -18,7 +18,9 @@ type InputRow struct {
 	Nanos  uint16 // of a point, after At
 	// IsPoint marks line protocol, in which the last row of a series and nanosecond wins.
 	IsPoint bool
-	Mode    Mode
+	// BeginsPart has the rows before this one stored, because they come from a pipe that may never end.
+	BeginsPart bool
+	Mode       Mode
 }
 
 // IsTied reports whether two rows have the same series and timestamp.

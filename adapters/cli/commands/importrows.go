@@ -7,6 +7,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
@@ -18,6 +19,9 @@ import (
 
 // shownMax is how many samples of a file --dry-run shows.
 const shownMax = 10
+
+// pipePartRows is about how many points of line protocol from a pipe wait for each other.
+const pipePartRows = 10_000
 
 // fileRows implements inbound.ImportInput.
 type fileRows struct {
@@ -155,7 +159,8 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 		return err
 	}
 	shown := &show.Table{Columns: []string{"line", "time", "metric", "value", "tags"}}
-	for count := 0; ctx.Err() == nil; count++ {
+	var last metric.Timestamp
+	for count, partEnd := 0, pipePartRows; ctx.Err() == nil; count++ {
 		one, err := in.Next()
 		if errors.Is(err, io.EOF) {
 			break
@@ -166,6 +171,13 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 		if err != nil {
 			return err
 		}
+		// A collector's pipe is stored as it arrives, in parts that divide no microsecond.
+		if r.IsPoint && in.stream && len(f.paths) == 1 && len(f.databases) == 0 && count >= partEnd &&
+			(r.At != last || !one.Timed()) {
+			r.BeginsPart, partEnd = true, count+pipePartRows
+			in.modified = metric.Timestamp(time.Now().UnixMicro())
+		}
+		last = r.At
 		if count < shownMax {
 			showRow(shown, one.Line, r)
 		}
@@ -214,9 +226,9 @@ func showRow(t *show.Table, line int, r merge.InputRow) {
 	if !r.ID.IsZero() {
 		tags = append(tags, "ID "+strconv.Quote(r.ID.String()))
 	}
-	time := r.At.String()
+	at := r.At.String()
 	if r.At == merge.Untimed {
-		time = "when it is stored"
+		at = "when it is stored"
 	}
-	t.Add(line, time, r.Series.Name().String(), strconv.FormatFloat(r.Value, 'g', -1, 64), strings.Join(tags, ","))
+	t.Add(line, at, r.Series.Name().String(), strconv.FormatFloat(r.Value, 'g', -1, 64), strings.Join(tags, ","))
 }

@@ -37,29 +37,53 @@ func New(target outbound.ImportTarget, spool outbound.Spool) inbound.Uploader {
 
 // Upload implements inbound.Uploader.
 func (u uploader) Upload(ctx context.Context, input inbound.ImportInput) (superseded int, err error) {
-	sorted := &sorter{spool: u.spool, limits: u.limits, numbers: map[string]uint32{}}
-	needsCheck := false
+	b := &batcher{target: u.target, limits: u.limits, sources: map[string]uint32{}}
+	p := u.newPart()
 	if err := input.Read(ctx, func(r row) error {
-		needsCheck = needsCheck || r.Source > 0 || isGuarded(r)
-		return sorted.add(r)
+		if r.BeginsPart && p.spoolBytes == 0 { // The spool is for one part.
+			n, err := p.store(ctx, b)
+			if err != nil {
+				return err
+			}
+			superseded += n
+			p = u.newPart()
+		}
+		p.needsCheck = p.needsCheck || r.Source > 0 || isGuarded(r)
+		return p.add(r)
 	}); err != nil {
 		return 0, err
 	}
-	if needsCheck {
-		g := &guard{target: u.target}
-		if _, err := eachWinner(sorted, func(r row) error { return g.add(ctx, r) }); err != nil {
+	n, err := p.store(ctx, b)
+	if err != nil {
+		return 0, err
+	}
+	if err := input.Stream(ctx, func(r row) error { return b.add(ctx, r) }); err != nil {
+		return 0, err
+	}
+	return superseded + n, b.flush(ctx)
+}
+
+// part has the rows that are sorted and checked together: usually all.
+type part struct {
+	*sorter
+	needsCheck bool
+}
+
+func (u uploader) newPart() part {
+	return part{sorter: &sorter{spool: u.spool, limits: u.limits, numbers: map[string]uint32{}}}
+}
+
+func (p part) store(ctx context.Context, b *batcher) (superseded int, err error) {
+	if p.needsCheck {
+		g := &guard{target: b.target}
+		if _, err := eachWinner(p.sorter, func(r row) error { return g.add(ctx, r) }); err != nil {
 			return 0, err
 		}
 		if err := g.finish(ctx); err != nil {
 			return 0, err
 		}
 	}
-	b := &batcher{target: u.target, limits: u.limits, sources: map[string]uint32{}}
-	add := func(r row) error { return b.add(ctx, r) }
-	if superseded, err = eachWinner(sorted, add); err != nil {
-		return 0, err
-	}
-	if err := input.Stream(ctx, add); err != nil {
+	if superseded, err = eachWinner(p.sorter, func(r row) error { return b.add(ctx, r) }); err != nil {
 		return 0, err
 	}
 	return superseded, b.flush(ctx)

@@ -207,3 +207,15 @@ func TestGuardFindsDroppedSeconds(t *testing.T) {
 		}
 	}
 }
+
+func TestPartsOfAPipeAreStoredOneByOne(t *testing.T) {
+	rows := []row{newRow("a", 2, 1, ""), newRow("a", 2, 2, ""), newRow("a", 1, 3, ""), newRow("a", 2, 4, "")}
+	for i := range rows {
+		rows[i].IsPoint, rows[i].BeginsPart = true, i == 2
+	}
+	s := newServer()
+	superseded, err := New(s, nil).Upload(t.Context(), input{read: rows})
+	if err != nil || superseded != 1 || !slices.Equal(s.requests, []int{1, 2}) || s.values[slotOf(rows[0])][0] != 4 {
+		t.Errorf("%v in requests of %v rows, %d superseded, %v", s.values, s.requests, superseded, err)
+	}
+}
