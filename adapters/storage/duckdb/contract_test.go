@@ -62,7 +62,6 @@ func long(t *testing.T) {
 // TestContract runs the suite with a cache that must evict blocks and, without -short, with a large one, with none, and
 // with files of the format that the last release writes.
 func TestContract(t *testing.T) {
-	t.Parallel()
 	for name, options := range map[string]duckdb.Options{
 		"cache": {}, "tiny cache": {CacheBytesMax: 16 << 10}, "no cache": {CacheBytesMax: -1},
 		"plain": {CacheBytesMax: -1, Features: cluster.Chunks.Level() - 1},
