@@ -9,15 +9,18 @@ import { isForbidden, poll } from "./status.js";
 
 const chartsMax = 3;
 const seriesMax = 100; // of a metric, so that an open page adds little load
-// Bookkeeping, parts of histograms, and the metrics of the built-in dashboards.
-const omitted = /^(ALERTS|up$|(go|node|probe|process|promhttp|raftmetrics|scrape)_)|_(bucket|created|info)$/;
+const omitted = [
+  /^(__|ALERTS|up$|scrape_)|_(created|info)$/, // bookkeeping
+  /_(bucket|sum|seconds_count|bytes_count)$/, // parts of histograms
+  /^(alertmanager|go|node|probe|process|prometheus|promhttp|raftmetrics)_/, // of the nodes and the built-in dashboards
+];
 
 /** @param {AbortSignal} signal */
 async function chooseMetrics(signal) {
   /** @type {{metrics: {metric_name: string, series: number}[]}} */
   const { metrics } = await request("/series/top?limit=1000", { signal, deadline: 10 });
   return metrics.filter(({ series }) => series <= seriesMax).map((metric) => metric.metric_name)
-    .filter((name) => !omitted.test(name)).slice(0, chartsMax);
+    .filter((name) => !omitted.some((pattern) => pattern.test(name))).slice(0, chartsMax);
 }
 
 /** @param {string} metric */
