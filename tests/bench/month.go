@@ -156,7 +156,7 @@ func (t *monthTrial) measure(ctx context.Context, q month.Query) ([]queryCost, e
 	if err != nil {
 		return nil, fmt.Errorf("compute the expected result: %w", err)
 	}
-	if len(want) == 0 && t.options.dashboards != "" {
+	if len(want) == 0 && q.OfDashboard {
 		return nil, fmt.Errorf("the generated data has no result for %s", q.Path)
 	}
 	costs := make([]queryCost, len(t.systems))

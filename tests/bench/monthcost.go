@@ -18,7 +18,7 @@ const (
 	// afterResponse is how long after a response CPU time still counts for the query: a system may collect garbage, or
 	// start the process for the next statement.
 	afterResponse = 100 * time.Millisecond
-	// afterSmallResponse replaces it for small queries, which cost little more than idling for that long.
+	// afterSmallResponse replaces it for the queries of dashboards, which cost little more than idling for that long.
 	afterSmallResponse = time.Millisecond
 )
 
@@ -49,11 +49,14 @@ func (s *system) measureQuery(ctx context.Context, q month.Query, want month.Res
 	client := node.NewClient(s.urls[0], 1).WithTimeout(queryDurationMax)
 	defer client.Close()
 	tolerance := month.Exact
-	if s.peer {
+	switch {
+	case s.peer && q.OfDashboard:
+		tolerance = month.Rough
+	case s.peer:
 		tolerance = month.Similar
 	}
 	pause := afterResponse
-	if q.Small {
+	if q.OfDashboard {
 		pause = afterSmallResponse
 	}
 	var cost queryCost

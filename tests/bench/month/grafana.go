@@ -71,7 +71,7 @@ func FromDashboards(seed uint64, span time.Duration, files []string) (*Data, []Q
 			if target.Instant {
 				q = d.promQL(name, expr.String(), 0)
 			}
-			q.Small = true
+			q.OfDashboard = true
 			if !seen[q.Path] {
 				seen[q.Path] = true
 				queries = append(queries, q)

@@ -18,8 +18,8 @@ type Query struct {
 	Method, Path, Body string
 	// PromQL says that VictoriaMetrics has the query, too.
 	PromQL bool
-	// Small says that it is one of hundreds that take milliseconds each.
-	Small bool
+	// OfDashboard says that it is from a dashboard file: one of hundreds that take milliseconds each.
+	OfDashboard bool
 	// SameAs is the name of an earlier query that has the same result, and that this one is compared with.
 	SameAs string
 	// Parse reads the body of a response.

@@ -30,6 +30,8 @@ var (
 	// Similar is for VictoriaMetrics, whose rate and increase differ from Prometheus' by design. It shows that the same
 	// work was done.
 	Similar = Tolerance{Relative: 0.1, Outliers: 0.25}
+	// Rough replaces Similar for arbitrary dashboards, where a difference of two rates magnifies the deviation.
+	Rough = Tolerance{Relative: 1, Outliers: 0.25}
 )
 
 // Compare returns an error unless r is within the tolerance of want.
