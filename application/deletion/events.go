@@ -30,7 +30,9 @@ func (e Events) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound.D
 		return inbound.DeleteReply{}, err
 	}
 	reply, err := e.Importer.Import(ctx, inbound.ImportRequest{MayRead: true, RecordRequest: inbound.RecordRequest{
-		Observations: found, Merge: merge.Remove, Identities: slices.Repeat([]merge.Identity{{ID: d.Event}}, len(found)),
+		Observations: found,
+		Merge:        merge.Remove,
+		Identities:   slices.Repeat([]merge.Identity{{ID: d.Event}}, len(found)),
 	}})
 	deleted := inbound.DeleteReply{Samples: uint64(reply.Overwritten), Counted: reply.Samples[merge.Unknown] == 0}
 	return deleted, cmp.Or(err, reply.Rejection)

@@ -200,7 +200,8 @@ func TestEventsCountOnce(t *testing.T) {
 	}
 	d.Range, _ = aggregate.NewTimeRange(new(archive.Day(1).Start()), new(archive.Day(1).Start()))
 	preview, _ := events.Preview(t.Context(), d)
-	if reply, err := events.Delete(t.Context(), d); err != nil || reply.Samples != 3 || preview[0].Metrics[0].Samples != 3 {
+	reply, err := events.Delete(t.Context(), d)
+	if err != nil || reply.Samples != 3 || preview[0].Metrics[0].Samples != 3 {
 		t.Errorf("deleted %+v (%v) after the preview %+v, want 3", reply, err, preview)
 	}
 	r.expect("a,1,5,y a,1,5,z a,1,7 a,2,1")

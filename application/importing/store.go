@@ -63,7 +63,8 @@ func (b *batch) write(ctx context.Context, req inbound.RecordRequest, rows []int
 		return b.record(ctx, replacing, rows)
 	}
 	writes := inbound.PermissionOf(ctx).Writes
-	allowed := slices.DeleteFunc(slices.Clone(rows), func(i int) bool { return !writes.Has(b.req.Observations[i].Series()) })
+	isForbidden := func(i int) bool { return !writes.Has(b.req.Observations[i].Series()) }
+	allowed := slices.DeleteFunc(slices.Clone(rows), isForbidden)
 	found, err := b.compare(ctx, allowed)
 	if err != nil {
 		return err

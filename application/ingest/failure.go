@@ -145,7 +145,8 @@ func (w *Write) advice(worst *Task) string {
 		return "send the same request with the same Idempotency-Key to complete it, nothing is counted twice"
 	}
 	lacksID := func(i merge.Identity) bool { return i.ID.IsZero() }
-	if ids := w.request.Identities; w.request.Merge > merge.Append || (ids != nil && !slices.ContainsFunc(ids, lacksID)) {
+	ids := w.request.Identities
+	if w.request.Merge > merge.Append || (ids != nil && !slices.ContainsFunc(ids, lacksID)) {
 		return "send the same request to complete it, nothing is counted twice"
 	}
 	return "sending it again may count samples twice; an Idempotency-Key makes that safe"

@@ -22,7 +22,8 @@ func testEvents(t env) {
 			o.samples = slices.Concat(events...)
 			step(o)
 		}
-		adding, replacing, rewriting := operation{}, operation{replace: true}, operation{replace: true, ties: true, events: true}
+		adding, replacing := operation{}, operation{replace: true}
+		rewriting := operation{replace: true, ties: true, events: true}
 		write(adding, event("", 10, 1), event("order-0001", 10, 2), event("", 10, 3), event("b", 20, 4))
 		write(replacing, event("", 10, 5), event("", 20, 4))
 		write(adding, event("order-0002", 10, 6))

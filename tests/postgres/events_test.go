@@ -28,8 +28,8 @@ import (
 var (
 	eventCount = flag.Int("events", 30_000, "events of TestBill and BenchmarkEvents")
 	killEvery  = flag.Duration("kill-every", 2*time.Second, "time between the kills of TestBill")
-	sendFor    = flag.Duration("send-for", 5*time.Second, "time over which each producer of TestBill spreads its batches")
-	keyWait    = flag.Duration("key-wait", 0, "TestBill replays after this time under the same keys; with 0 under new ones")
+	sendFor    = flag.Duration("send-for", 5*time.Second, "time that each producer of TestBill takes")
+	keyWait    = flag.Duration("key-wait", 0, "TestBill replays its keys after this time; 0: it takes new keys")
 )
 
 type order struct {
@@ -282,7 +282,8 @@ func BenchmarkEvents(b *testing.B) {
 		return err
 	}))
 	report("bytes/event", float64(own), float64(peer))
-	if got := s.post(b, "/sql?format=csv", "SELECT count(*) n FROM order_cents"); got != fmt.Sprintf("n\n%d\n", len(all)) {
+	got := s.post(b, "/sql?format=csv", "SELECT count(*) n FROM order_cents")
+	if got != fmt.Sprintf("n\n%d\n", len(all)) {
 		b.Fatalf("the node has %q events, want %d", got, len(all))
 	}
 }

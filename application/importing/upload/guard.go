@@ -165,14 +165,15 @@ func (g *guard) gather(ctx context.Context, rows []row) (map[slot]*evidence, err
 				e.surplus--
 				continue
 			}
-			isPlaced := false
+			isPlaced := false // at a rounded time; only an equal value makes it the original of another
 			eachRewritten(original, keys, func(s slot) {
 				equal := samples[sample{s, r.Value}]
 				if original.id != "" && equal != found[s] {
 					equal = nil // The row has another ID.
 				}
 				e := cmp.Or(found[s], equal)
-				if e == nil || e.isCertain || (isPlaced && equal == nil && s.key == original.key) || e.original == &original {
+				if e == nil || e.isCertain || (isPlaced && equal == nil && s.key == original.key) ||
+					e.original == &original {
 					return
 				}
 				isPlaced = s.id == original.id && s.key == original.key

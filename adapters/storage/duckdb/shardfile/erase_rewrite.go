@@ -133,7 +133,8 @@ func (e *eraser) rewrite(left []remainder) (err error) {
 			kept.Reset()
 			for i, at := range s.Times {
 				instant, isID := Span{From: at, To: at}, metric.IsEventIDPart(s.Values[i])
-				if !overlaps(l.removed.spans, instant) || ((isID || followsID) && overlaps(l.removed.sparing, instant)) {
+				if !overlaps(l.removed.spans, instant) ||
+					((isID || followsID) && overlaps(l.removed.sparing, instant)) {
 					kept.Add(at, s.Values[i])
 				}
 				followsID = isID
