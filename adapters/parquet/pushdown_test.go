@@ -33,8 +33,9 @@ func (w *world) comparePushdown(t *testing.T) {
 	}
 	got := must(w.ArchivePushdown(t.Context(), w.view, q))[0]
 	want := must(w.shards.Pushdown(t.Context(), worldShards, q))[0]
-	if (got.Rejected || want.Rejected) && q.Samples().Selectors()[0].Windows.HaveGaps() {
-		return // Either may have looked between the ranges.
+	skips := q.Samples().Selectors()[0].Windows.HaveGaps() || part.Function == rangefunc.Newest
+	if (got.Rejected || want.Rejected) && skips {
+		return // Either may have looked at samples that no step needs.
 	}
 	if got.Rejected != want.Rejected || !reflect.DeepEqual(byTags(got), byTags(want)) {
 		t.Fatalf("%+v\ngot  %v\nwant %v", part, byTags(got), byTags(want))
