@@ -29,7 +29,6 @@ func (gr *groupRunner) notify(ctx context.Context) error {
 		return err
 	}
 	gr.unnotified = nil
-	gr.missed.since = done.after.last
 	if newest.After(done.after.last) {
 		return nil
 	}
@@ -41,9 +40,8 @@ func (gr *groupRunner) notify(ctx context.Context) error {
 	return nil
 }
 
-// send passes all alerts that are not pending, and the missed ones, to the notifier.
+// send passes all alerts that are not pending to the notifier.
 func (gr *groupRunner) send(alerts map[string]rule.Alerts, p *plan, at time.Time) {
-	alerts = gr.missed.replay(alerts, at)
 	var list []rule.Alert
 	for _, key := range p.keys {
 		for _, a := range alerts[key].Sorted() {

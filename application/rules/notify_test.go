@@ -82,40 +82,6 @@ func TestAlertsDoNotWaitForEvaluations(t *testing.T) {
 	})
 }
 
-func TestAlertWithinACatchUpIsNotified(t *testing.T) {
-	t.Parallel()
-	const interval = 15 * time.Second
-	f := func(name string, beforeOutage, lasts, want time.Duration) {
-		t.Helper()
-		inSite(t, interval, func(s *site) {
-			begins := s.group.Next(time.Now().Add(2 * time.Minute))
-			s.set(func() {
-				s.mu.begins = begins
-				s.mu.ends = begins.Add(lasts)
-			})
-			time.Sleep(time.Until(begins.Add(beforeOutage)))
-			s.lead()
-			time.Sleep(time.Hour)
-			back := time.Now()
-			s.lead(1)
-			time.Sleep(time.Hour)
-			var got time.Duration
-			for _, one := range s.since(back) {
-				if fired([]notified{one}).Equal(begins) {
-					got += interval
-				}
-			}
-			if got != want {
-				s.t.Errorf("%s: notified as firing for %v after the outage, want %v", name, got, want)
-			}
-		})
-	}
-	f("one evaluation", -time.Minute, interval, interval)
-	f("as long as it fired", -time.Minute, 2*time.Minute, 2*time.Minute)
-	f("at most five minutes", -time.Minute, 50*time.Minute, 5*time.Minute)
-	f("notified before the outage", time.Minute, 10*time.Minute, 0)
-}
-
 // TestNotificationIsRetried fails the read of the journal after an evaluation. The next evaluation is an hour later.
 func TestNotificationIsRetried(t *testing.T) {
 	t.Parallel()

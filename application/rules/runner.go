@@ -37,7 +37,6 @@ type groupRunner struct {
 	current    *evaluation // the evaluation in progress
 	unnotified *evaluation // finished, but its alerts are not notified yet
 	early      early
-	missed     missedAlerts
 	stale      map[output]staleCheck
 	skipped    int
 	// failures counts consecutive failed steps.
@@ -142,7 +141,6 @@ func (gr *groupRunner) reset() {
 	gr.current = nil
 	gr.unnotified = nil
 	gr.early = early{}
-	gr.missed = missedAlerts{}
 	gr.skipped = 0
 	gr.publish(nil)
 }
@@ -195,7 +193,6 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 		if err != nil {
 			return 0, err
 		}
-		gr.missed = missedAlerts{since: gr.state.last, alerts: map[alertKey]*missedAlert{}}
 		gr.progress.advance(gr.config.Clock.Monotonic())
 		gr.scheduleStale()
 		// The previous owner may not have delivered the alerts, and the next evaluation may be far off.
@@ -224,7 +221,6 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 	}
 	done := gr.current
 	gr.state, gr.current, gr.unnotified = done.after, nil, done
-	gr.missed.observe(done, gr.early)
 	if !gr.retried {
 		gr.pace += (min(gr.config.Clock.Monotonic()-done.began, 2*done.plan.group.Interval) - gr.pace) / paceLength
 	}

@@ -24,7 +24,7 @@ type alertmanager struct {
 	// resolve during the first failover before it is sent.
 	started time.Time
 	// outage is the start of a period in which no node could send, or zero. During it the Alertmanager may consider an
-	// alert resolved, and it may not receive one that fired and resolved before the rules caught up.
+	// alert resolved, and it never receives one that fired and resolved before the rules caught up.
 	outage time.Time
 	mu     struct {
 		sync.Mutex

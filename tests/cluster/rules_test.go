@@ -147,7 +147,7 @@ func checkEvaluations(
 
 // TestRulesSurviveFailover injects all faults while the nodes evaluate rules. No evaluation is missed or repeated. An
 // Alertmanager is notified once when each alert fires and resolves. The alerts outlast a failover, because one that
-// resolves during it is sent late.
+// resolves during it is never sent.
 func TestRulesSurviveFailover(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
