@@ -1835,6 +1835,7 @@ components:
               unknown: {type: integer, description: "Added, present or replaced"}
               conflicts: {type: integer, description: "Not stored, because their times or IDs have other values"}
               rejected: {type: integer, description: Not stored for another reason}
+              differing: {type: integer, description: Added beside other samples of their series and time}
               oldest: {type: string, format: date-time, description: The time of the oldest one that was missing}
               conflict: {type: string, description: "The series, time and ID of the first conflict"}
               rejection:

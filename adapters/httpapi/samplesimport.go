@@ -86,6 +86,7 @@ func (s *Server) importBody(x *response.Exchange, r *http.Request, p params.Para
 type imported struct {
 	Stored int `json:"stored"` // by this request
 	mergeCounts
+	Differing int               `json:"differing,omitempty"` // added beside other values
 	Oldest    string            `json:"oldest,omitempty"`    // of the stored samples
 	Conflict  string            `json:"conflict,omitempty"`  // the first
 	Rejection map[string]string `json:"rejection,omitempty"` // the first
@@ -94,7 +95,7 @@ type imported struct {
 }
 
 func (b *importBatch) resultOf(reply inbound.ImportReply) imported {
-	result := imported{mergeCounts: countsOf(reply), rejection: reply.Rejection}
+	result := imported{mergeCounts: countsOf(reply), Differing: reply.Differing, rejection: reply.Rejection}
 	if reply.Rejection != nil {
 		e := fault.From(reply.Rejection)
 		result.Rejection = map[string]string{"code": e.Code(), "message": e.Message()}

@@ -49,7 +49,7 @@ func (m *machine) merge(ctx context.Context, columns outbound.Columns) (command.
 			return command.Outcome{}, fmt.Errorf("delete an event: %w", err)
 		}
 	}
-	return command.Outcome{Verdict: command.Merged, Fates: plan.Fates, Samples: uint64(plan.Overwritten)}, nil
+	return command.Outcome{Verdict: command.Merged, Merge: plan.Result}, nil
 }
 
 const (

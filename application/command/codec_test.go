@@ -214,10 +214,10 @@ func outcomes() []command.Outcome {
 		{Verdict: command.SeriesRejected, Missing: []uint32{0, 1, 300}},
 		{Verdict: command.KeyKnown, Key: finished, Missing: []uint32{7}},
 		{Verdict: command.Deleted, Samples: 300},
-		{
-			Verdict: command.Merged, Samples: 2,
+		{Verdict: command.Merged, Merge: merge.Result{
+			Overwritten: 2, Differing: 1,
 			Fates: []merge.Fate{merge.Added, merge.Present, merge.Replaced, merge.Conflict},
-		},
+		}},
 	}
 }
 

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"math"
+
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -65,12 +67,25 @@ func (r *reader) identities(count int) []merge.Identity {
 	return identities
 }
 
-func (r *reader) fates() (fates []merge.Fate) {
+// appendMergeResult appends the two counts and the number of fates as uvarints, and a byte for each fate.
+func appendMergeResult(d []byte, result merge.Result) []byte {
+	for _, n := range []int{result.Overwritten, result.Differing, len(result.Fates)} {
+		d = appendUvarint(d, uint64(n))
+	}
+	for _, fate := range result.Fates {
+		d = append(d, byte(fate))
+	}
+	return d
+}
+
+func (r *reader) mergeResult() (result merge.Result) {
+	result.Overwritten = r.upTo(math.MaxInt)
+	result.Differing = r.upTo(metric.BatchSamplesMax)
 	for _, b := range r.Take(r.upTo(metric.BatchSamplesMax)) {
 		if merge.Fate(b) > merge.Conflict {
 			r.fail()
 		}
-		fates = append(fates, merge.Fate(b))
+		result.Fates = append(result.Fates, merge.Fate(b))
 	}
-	return fates
+	return result
 }

@@ -32,7 +32,7 @@ const (
 	KeyHeld Verdict = 6
 	// Deleted is Applied for a Delete; the outcome has how many samples it deleted.
 	Deleted Verdict = 7
-	// Merged is Applied for a merge; the outcome has the fate of each sample, and how many it overwrote.
+	// Merged is Applied for a merge; the outcome has its result.
 	Merged Verdict = 8
 
 	// Malformed rejects bytes that are not a command.
@@ -134,8 +134,8 @@ type Outcome struct {
 	Session uint64       // of Registered
 	Key     KeyRecord    // of KeyKnown and KeyHeld
 	Home    shard.ID     // of KeyHeld: the shard that has the record
-	Samples uint64       // of Deleted and Merged
-	Fates   []merge.Fate // of Merged
+	Samples uint64       // of Deleted
+	Merge   merge.Result // of Merged
 	// Missing names series as indexes in outbound.Columns.Keys, ascending. Those of SeriesRejected do not fit. Those of
 	// KeyKnown are not in the shard: they were rejected when the write was applied.
 	Missing []uint32
@@ -158,7 +158,7 @@ const outcomeVersion = 1
 //	  stored+1, 0 if open           uvarint
 //	  home                          uvarint, only of KeyHeld
 //	Deleted: samples                uvarint
-//	Merged: samples, fates          uvarint each, then a byte for each fate
+//	Merged                          see appendMergeResult
 //	KeyKnown, SeriesRejected: missing   uvarint count, then each as uvarint difference to the one before
 func AppendOutcome(dst []byte, o Outcome) []byte {
 	dst = append(dst, outcomeVersion, byte(o.Verdict))
@@ -168,11 +168,7 @@ func AppendOutcome(dst []byte, o Outcome) []byte {
 	case Deleted:
 		dst = binary.AppendUvarint(dst, o.Samples)
 	case Merged:
-		dst = binary.AppendUvarint(dst, o.Samples)
-		dst = binary.AppendUvarint(dst, uint64(len(o.Fates)))
-		for _, fate := range o.Fates {
-			dst = append(dst, byte(fate))
-		}
+		dst = appendMergeResult(dst, o.Merge)
 	case KeyKnown, KeyHeld:
 		dst = binary.AppendUvarint(dst, o.Key.Number)
 		dst = binary.AppendVarint(dst, int64(o.Key.Received))
@@ -246,8 +242,7 @@ func DecodeOutcome(data []byte) (Outcome, error) {
 	case Deleted:
 		o.Samples = r.Uvarint()
 	case Merged:
-		o.Samples = r.Uvarint()
-		o.Fates = r.fates()
+		o.Merge = r.mergeResult()
 	case KeyKnown, KeyHeld:
 		o.Key.Number = r.Uvarint()
 		o.Key.Received = metric.Timestamp(r.Varint())

@@ -59,7 +59,7 @@ func (s Service) Import(ctx context.Context, req inbound.ImportRequest) (inbound
 		return inbound.ImportReply{}, err
 	}
 	if !b.req.MayRead {
-		b.reply.Overwritten = 0
+		b.reply.Result = merge.Result{Fates: b.reply.Fates}
 		b.setFate(b.withFate(merge.Added, merge.Present, merge.Replaced), merge.Unknown)
 	}
 	b.count()
@@ -117,6 +117,7 @@ func (b *batch) note(rows []int, result merge.Result) {
 		b.reply.Fates[rows[i]] = fate
 	}
 	b.reply.Overwritten += result.Overwritten
+	b.reply.Differing += result.Differing
 }
 
 // count fills in Samples. The values of a payload are adjacent, and share their fate.

@@ -178,6 +178,18 @@ func TestImportsAtBothLevels(t *testing.T) {
 	}
 }
 
+func TestCorrectedSamplesAreReportedAsDiffering(t *testing.T) {
+	t.Parallel()
+	r := newShardRig(t, 6)
+	r.send(merge.Union, "a,0,5", "A")
+	series, _ := metric.ParseSeriesKey(`m{c="a"}`)
+	o, _ := metric.NewObservationAt(series, 0, 6)
+	r.request.Merge, r.request.Observations = merge.Union, []metric.Observation{o}
+	if reply, err := r.service.Import(t.Context(), r.request); err != nil || reply.Differing != 1 {
+		t.Errorf("%+v, %v, want one that differs", reply, err)
+	}
+}
+
 func TestEventsCountOnce(t *testing.T) {
 	t.Parallel()
 	r := newShardRig(t, 6)

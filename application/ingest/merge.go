@@ -47,7 +47,8 @@ func (w *Write) merged() *merge.Result {
 	byPart := make([][]merge.Fate, len(w.stores))
 	for i := range w.stores {
 		byPart[i] = w.stores[i].fates()
-		result.Overwritten += int(w.stores[i].outcome.Samples)
+		result.Overwritten += w.stores[i].outcome.Merge.Overwritten
+		result.Differing += w.stores[i].outcome.Merge.Differing
 	}
 	for i, p := range w.splitter.places() {
 		result.Fates[i] = byPart[p.part][p.index]
@@ -61,7 +62,7 @@ func (w *Write) merged() *merge.Result {
 // fates returns those of the task's columns. Only the first outcome of a command has them.
 func (t *Task) fates() []merge.Fate {
 	fates := make([]merge.Fate, t.samples)
-	rejected, reported := t.rejectedSeries(), t.outcome.Fates
+	rejected, reported := t.rejectedSeries(), t.outcome.Merge.Fates
 	for i, key := range t.columns().Series {
 		switch {
 		case rejected[key] && t.result != pending:

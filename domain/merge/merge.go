@@ -68,6 +68,7 @@ const (
 type Result struct {
 	Fates       []Fate // one for each row
 	Overwritten int    // stored samples that were replaced or removed
+	Differing   int    // rows that a Union has added beside stored samples that it lacks
 }
 
 // Plan is the decision about a write.

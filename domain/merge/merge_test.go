@@ -105,6 +105,15 @@ func TestRules(t *testing.T) {
 	f(merge.Remove, "1 a=1 b=1 a=2@1", "a=0 c=0 a=0@1 a=0@2", "1 b=1", "RPRP2")
 }
 
+func TestUnionReportsDifferingRows(t *testing.T) {
+	t.Parallel()
+	for rows, want := range map[string]int{"2": 1, "1 2": 0, "b=1": 1, "1@1": 1, "b=1@1": 0, "1@2": 0} {
+		if _, got := apply(t, merge.Union, rowsOf("1 a=1@1"), rowsOf(rows)); got.Differing != want {
+			t.Errorf("%s: %d differ, want %d", rows, got.Differing, want)
+		}
+	}
+}
+
 // TestUnionInAnyBatches interleaves and repeats the batches of several inputs.
 func TestUnionInAnyBatches(t *testing.T) {
 	t.Parallel()

@@ -45,12 +45,14 @@ func (p *planner) unit(want []input, have []Row) {
 		return
 	}
 	plain := slices.DeleteFunc(slices.Clone(want), input.hasID)
-	kept := have
+	kept, differs := have, false
 	switch p.mode {
 	case Append:
 		setFate(plain, Added)
 	case Union:
-		union(plain, have)
+		_, unmatched := union(plain, have)
+		lacksIDs := len(plain) == len(want) && slices.ContainsFunc(have, Row.hasID)
+		differs = (unmatched > 0 || lacksIDs) && !slices.ContainsFunc(want, func(w input) bool { return w.Copy > 0 })
 	case Restore:
 		kept = p.restore(plain, have)
 	case Replace:
@@ -63,6 +65,9 @@ func (p *planner) unit(want []input, have []Row) {
 	case !slices.ContainsFunc(want, input.changes):
 	case p.mode == Append || p.mode == Union:
 		p.Write = append(p.Write, all[len(have):]...)
+		if differs {
+			p.Differing += len(all) - len(have)
+		}
 	case len(all) == 0:
 		p.Emptied = append(p.Emptied, *want[0].Row)
 	default:

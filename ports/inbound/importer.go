@@ -20,7 +20,7 @@ type ImportRequest struct {
 }
 
 // ImportReply says what became of the observations. For a caller that may not read them all, the only fates are
-// merge.Unknown, merge.Conflict and merge.Rejected, and Overwritten is 0.
+// merge.Unknown, merge.Conflict and merge.Rejected, and the counts of Result are 0.
 type ImportReply struct {
 	merge.Result
 

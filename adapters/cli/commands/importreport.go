@@ -29,6 +29,7 @@ func (r *importReport) add(o importResponse, first merge.InputRow) {
 	r.Present += o.Present
 	r.Replaced += o.Replaced
 	r.Overwritten += o.Overwritten
+	r.Differing += o.Differing
 	r.Conflicts += o.Conflicts
 	r.Rejected += o.Rejected
 	r.Unknown += o.Unknown
@@ -41,7 +42,8 @@ func (r *importReport) add(o importResponse, first merge.InputRow) {
 		r.Conflict = "at whose times the server has other values, such as " + o.Conflict + "; to replace those, " +
 			"delete them with rm and import again; to keep both finite values, import an ndjson export"
 	default:
-		r.Conflict = "whose IDs the server has with other values, such as " + o.Conflict + "; --replace corrects those"
+		r.Conflict = "whose IDs the server has with other values, such as " + o.Conflict + "; " +
+			"if the file is newer, --replace corrects those"
 	}
 }
 
@@ -51,6 +53,10 @@ func (r *importReport) stored() int { return r.Added + r.Replaced + r.Unknown }
 func (r *importReport) print(s *session, o *importOptions) error {
 	if r.annotations > 0 {
 		s.notef("skipped %d of the exemplars and metadata, since the server has others at their times", r.annotations)
+	}
+	if r.Differing > 0 {
+		s.warn([]string{"the server has other samples at the series and time of " + plural(r.Differing, "new row") +
+			", and both count; --replace corrects samples, and --id tells events apart"})
 	}
 	if o.replace && r.Added > 0 {
 		s.notef("no stored sample has the series, time and ID of %s; such rows are added", plural(r.Added, "row"))

@@ -42,7 +42,7 @@ type importTarget struct {
 
 // importResponse is that of POST /import.
 type importResponse struct {
-	Added, Present, Replaced, Overwritten, Conflicts, Rejected, Unknown int
+	Added, Present, Replaced, Overwritten, Differing, Conflicts, Rejected, Unknown int
 
 	Oldest    time.Time
 	Conflict  string

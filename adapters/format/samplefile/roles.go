@@ -105,7 +105,8 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 			c.roles[i] = asTag
 		case isKey[i] && len(o.Values) == 0 && (known || ambiguous):
 			return fault.Field("--tag", "is missing", "the columns that distinguish series, such as "+quote(name)+
-				", whose numbers differ at equal times; or --value with those that have values")
+				", whose numbers differ at equal times; or --value with those that have values; "+
+				"or --id with one that identifies events")
 		case k.integers < k.filled && k.isRowID(name):
 			c.roles[i] = asIgnored
 		case k.integers < k.filled:
