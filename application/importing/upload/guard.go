@@ -28,7 +28,7 @@ type guard struct {
 
 	added   int   // rows beyond the samples of their slots
 	similar int   // of these, in slots with an original of an equal value
-	paired  int   // of these, in slots with as many originals
+	paired  int   // of these, in slots with as many originals, or with one that lacks only the ID
 	suspect error // describes one of both
 }
 
@@ -119,10 +119,10 @@ func (g *guard) weigh(r row, e *evidence) error {
 		return nil
 	case e.isCertain:
 		return changedError(s, *e.original)
-	case e.equalValue:
+	case e.equalValue && e.original.id == s.id: // A few new events may well equal samples without IDs.
 		g.similar++
 	}
-	if e.originals == e.surplus && e.original.id == s.id {
+	if e.originals == e.surplus || e.original.id != s.id {
 		g.paired++
 	}
 	if g.suspect == nil {

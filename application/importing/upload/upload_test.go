@@ -183,7 +183,7 @@ func TestGuard(t *testing.T) {
 	f(true, newRow("a", at, 1, "x"), plain)
 	f(false, newRow("a", at, 1, "x"), newRow("a", at, 1, "y"))
 	f(true, newRow("a", at, 1, "x"), newRow("a", minute, 2, "x"))
-	f(true, plain, newRow("a", at, 1, "x"))
+	f(false, plain, newRow("a", at, 1, "x"))
 	f(false, plain, newRow("a", at, 2, "x"))
 	added := newRow("'+x", at, 1, "")
 	added.Mode = merge.Union
@@ -217,5 +217,17 @@ func TestPartsOfAPipeAreStoredOneByOne(t *testing.T) {
 	superseded, err := New(s, nil).Upload(t.Context(), input{read: rows})
 	if err != nil || superseded != 1 || !slices.Equal(s.requests, []int{1, 2}) || s.values[slotOf(rows[0])][0] != 4 {
 		t.Errorf("%v in requests of %v rows, %d superseded, %v", s.values, s.requests, superseded, err)
+	}
+}
+
+func TestGuardFindsAddedIDs(t *testing.T) {
+	s := newServer()
+	var file []row
+	for i := range metric.Timestamp(pairedMin) {
+		s.scanned = append(s.scanned, newRow("a", i*second, 5, ""))
+		file = append(file, newRow("a", i*second, 5, fmt.Sprint("A", int(i))))
+	}
+	if _, err := New(s, nil).Upload(t.Context(), input{read: file}); err == nil || len(s.requests) > 0 {
+		t.Errorf("%v after %d requests, want a stop", err, len(s.requests))
 	}
 }
