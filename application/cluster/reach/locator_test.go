@@ -280,3 +280,13 @@ func TestOnlyNewAndSuspectAddressesAreProbed(t *testing.T) {
 	r.Round(t.Context())
 	r.Round(t.Context())
 }
+
+func TestWorkingAddressesAreProbedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, true)
+		r.prober.EXPECT().Probe(gomock.Any(), gomock.Any(), gomock.Any()).Times(4)
+		r.Round(t.Context())
+		time.Sleep(time.Minute) // fake time
+		r.Round(t.Context())
+	})
+}

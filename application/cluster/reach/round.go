@@ -13,6 +13,8 @@ import (
 const (
 	// roundInterval is the time between two rounds.
 	roundInterval = 3 * time.Second
+	// recheckAfter is when the leader probes a working address again: open links outlive a new firewall rule.
+	recheckAfter = 30 * time.Second
 	// probeMax bounds one probe.
 	probeMax = 2 * time.Second
 	// lastingRounds is how many rounds a node must not respond at its address before the cluster state is changed, or
@@ -65,12 +67,16 @@ func (l *Locator) targets(leads bool) map[cluster.NodeID][]string {
 	for _, n := range l.View.State().Nodes() {
 		silent := leads && l.leader.Silent(n.ID())
 		l.mu.Lock()
-		if p := l.place(n.ID()); p != nil && (silent || p.suspect || p.failed > 0 || (leads && p.contact == nil)) {
+		if p := l.place(n.ID()); p != nil && (silent || p.suspect || p.failed > 0 || (leads && l.isUnchecked(p))) {
 			targets[n.ID()] = append([]string{p.listed}, p.learnt...)
 		}
 		l.mu.Unlock()
 	}
 	return targets
+}
+
+func (l *Locator) isUnchecked(p *place) bool {
+	return p.contact == nil || l.Clock.Monotonic()-p.contact.since >= recheckAfter
 }
 
 func (l *Locator) probe(ctx context.Context, id cluster.NodeID, address string) error {
