@@ -114,13 +114,16 @@ func NewKeeper(c KeeperConfig) *Keeper {
 // Run works until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
 	wait := firstWait
+	var uptime time.Duration
 	for k.pause(ctx, wait) {
+		uptime += wait
 		wait = roundLeast + time.Duration(k.config.Entropy.Uint64()%uint64(roundSpread))
 		if err := k.Round(ctx); err != nil && ctx.Err() == nil {
 			k.config.Observer.TaskFailed("forget what is too old", err)
 			wait = firstWait
 		}
-		k.save(saveAfter)
+		// What crashes lose adds up, so a young process saves sooner.
+		k.save(min(saveAfter, metric.Timestamp(uptime.Microseconds()*2/3)))
 	}
 	k.save(0)
 	return nil

@@ -478,11 +478,11 @@ func TestTheTimeIsStoredSeldomUnlessItIsSetBack(t *testing.T) {
 				t.Errorf("%d saves, want %d", got, want)
 			}
 		}
-		f(14*time.Minute, 1)
-		f(4*time.Minute, 2)
+		f(90*time.Second, 2)
+		f(20*time.Minute, 4)
 		r.mu.Lock()
 		r.skew = -metric.Timestamp(time.Hour.Microseconds())
 		r.mu.Unlock()
-		f(2*time.Minute, 3)
+		f(2*time.Minute, 5)
 	})
 }
