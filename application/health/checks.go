@@ -58,7 +58,8 @@ func (i *Inspector) Checks() []Check {
 		{Code: "disk_filling", Find: i.Disk.findFilling()},
 		{Code: "disk_failed", Find: i.ofMember((*Member).findFailedDisks)},
 		{Code: "disk_slow", After: ClusterAfter, Find: i.ofMember((*Member).findSlowDisks)},
-		{Code: "shards_unavailable", Rejects: true, Find: i.findImpeded},
+		// One look may fall into a handover of leadership. The status itself never waits.
+		{Code: "shards_unavailable", After: watchInterval / 2, Rejects: true, Find: i.findImpeded},
 		{Code: "not_a_member", Rejects: true, Find: i.ofMember((*Member).findRejection)},
 		{Code: "replica_corrupt", After: ClusterAfter, Find: i.ofMember((*Member).findCorrupt)},
 		{Code: "log_shortened", Informational: true, Find: i.ofMember((*Member).findShortened)},
