@@ -16,7 +16,7 @@ import (
 
 // Ownership implements workerpb.WorkerHandler.
 func (s *Server) Ownership(ctx context.Context, req *workerpb.OwnershipRequest) (*workerpb.OwnershipResponse, error) {
-	reports, err := s.local.Ownership(ctx, req.GetKnown())
+	reports, err := s.local.Ownership(ctx, req.GetKnown(), req.GetSeen())
 	if err != nil {
 		return nil, encodeFault(err)
 	}
@@ -27,9 +27,14 @@ func (s *Server) Ownership(ctx context.Context, req *workerpb.OwnershipRequest) 
 	return m, nil
 }
 
-// Ownership implements outbound.Node.
-func (c *Client) Ownership(ctx context.Context, known []uint64) ([]ownership.Relayed, error) {
-	response, _, err := call(ctx, c, c.rpc.Ownership, &workerpb.OwnershipRequest{Known: known})
+// Ownership implements outbound.Node. While the call waits, the connection's pings detect a silent node.
+func (c *Client) Ownership(ctx context.Context, known []uint64, seen uint64) ([]ownership.Relayed, error) {
+	connecting, cancel := context.WithTimeout(ctx, PeerSilenceMax)
+	defer cancel()
+	if _, err := c.conn.get(connecting); err != nil {
+		return nil, c.unreachable(err)
+	}
+	response, _, err := call(ctx, c, c.rpc.Ownership, &workerpb.OwnershipRequest{Known: known, Seen: seen})
 	if isUnknownCall(err) {
 		return []ownership.Relayed{{Report: ownership.Report{Node: c.node, Legacy: true}, Current: true}}, nil
 	}
@@ -53,7 +58,7 @@ func encodeOwnership(r ownership.Relayed) *workerpb.OwnershipReport {
 		InventoryDigest: r.Inventory.Digest, Leads: make(map[uint32]uint64, len(r.Leads)), Files: uint32(r.Files),
 		DiskFull: r.DiskFull, Jobs: r.Jobs, RoutingFailure: r.RoutingFailure, InFlight: r.InFlight,
 		FailingIntegrations: uint32(r.FailingIntegrations), RouterFailover: r.RouterFailover, Storing: r.Storing,
-		Problems: r.Problems,
+		Problems: r.Problems, Version: r.Version,
 	}
 	for _, ids := range r.Inventory.IDs {
 		m.Inventory = append(m.Inventory, &workerpb.TaskIDs{Ids: ids})
@@ -87,6 +92,7 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 	r.Storing = m.GetStoring()
 	r.InFlight = m.GetInFlight()
 	r.Problems = m.GetProblems()
+	r.Version = m.GetVersion()
 	for kind := range min(len(m.GetInventory()), len(r.Inventory.IDs)) {
 		r.Inventory.IDs[kind] = m.GetInventory()[kind].GetIds()
 	}

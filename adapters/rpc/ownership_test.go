@@ -16,7 +16,7 @@ import (
 
 func TestOwnershipOfAnotherNode(t *testing.T) {
 	r := newRemote(t)
-	want := []ownership.Relayed{{Current: true, Report: ownership.Report{
+	want := []ownership.Relayed{{Current: true, Version: 8, Report: ownership.Report{
 		Node: r.id, Legacy: true, Leads: map[shard.ID]uint64{3: 9}, Cut: []cluster.NodeID{newNode(t, "other", 1).ID()},
 		Inventory: ownership.Inventory{}.With(ownership.AlertingGroup, []uint64{1, 1 << 63}),
 		Status: ownership.Status{
@@ -31,8 +31,8 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 			Problems: map[string]string{"disk_full": "the disk is full"}, Corrupt: []shard.ID{3},
 		},
 	}}}
-	r.EXPECT().Ownership(gomock.Any(), []uint64{5}).Return(want, nil)
-	got, err := r.peers(t).Client(r.id).Ownership(t.Context(), []uint64{5})
+	r.EXPECT().Ownership(gomock.Any(), []uint64{5}, uint64(7)).Return(want, nil)
+	got, err := r.peers(t).Client(r.id).Ownership(t.Context(), []uint64{5}, 7)
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("Ownership = %+v, %v, want %+v", got, err, want)
 	}

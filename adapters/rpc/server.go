@@ -31,7 +31,7 @@ import (
 const (
 	PeerSilenceMax = pingAfter + pingMax
 
-	// pingAfter exceeds the second between two polls for reports, so that a working connection needs no pings.
+	// pingAfter exceeds the second between two reports to the meta group's leader, whose connections need no pings.
 	pingAfter = 1100 * time.Millisecond
 	pingMax   = 1400 * time.Millisecond
 	// callMax is the timeout of a call that arrives without a deadline.

@@ -67,7 +67,7 @@ type Owners interface {
 	// View returns the current assignment.
 	View() *ownership.View
 	// Reports is Ownership of outbound.Node.
-	Reports(known []uint64) []ownership.Relayed
+	Reports(ctx context.Context, known []uint64, seen uint64) []ownership.Relayed
 }
 
 // Rules implements outbound.Node.
@@ -87,8 +87,8 @@ func evaluatesAlerts(g rule.GroupStatus) bool {
 }
 
 // Ownership implements outbound.Node.
-func (m *Monitoring) Ownership(_ context.Context, known []uint64) ([]ownership.Relayed, error) {
-	return m.Owners.Reports(known), nil
+func (m *Monitoring) Ownership(ctx context.Context, known []uint64, seen uint64) ([]ownership.Relayed, error) {
+	return m.Owners.Reports(ctx, known, seen), nil
 }
 
 // TestAlert implements outbound.Node.

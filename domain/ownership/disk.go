@@ -44,6 +44,11 @@ type Disk struct {
 	Peak time.Duration
 }
 
+// IsFast reports whether the disk is so much faster than any slow one that its exact Peak decides nothing.
+func (d Disk) IsFast() bool {
+	return d.State == DiskHealthy && d.Peak > 0 && slowerFactor*d.Peak <= DiskSlowLatency
+}
+
 // DiskSample is one measurement of a disk.
 type DiskSample struct {
 	At      time.Duration // monotonic

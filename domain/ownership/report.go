@@ -100,4 +100,7 @@ type Relayed struct {
 	// Current is set when the report is the sender's own, or the sender can reach its node. Otherwise it is the last
 	// one that the sender knows.
 	Current bool
+	// Version is set in the sender's own report, and changes with any report that it passes on. It is 0 if the sender
+	// lets no poll wait, like release b49fa00.
+	Version uint64
 }

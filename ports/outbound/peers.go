@@ -74,7 +74,9 @@ type Node interface {
 	Metrics(ctx context.Context) ([]byte, error)
 	// Ownership returns the node's own report and the newest ones that it has of other members. An inventory whose
 	// digest is in known comes without its IDs. A node whose version has no reports yields one that is marked Legacy.
-	Ownership(ctx context.Context, known []uint64) ([]ownership.Relayed, error)
+	// If seen is the current Version, the node waits some time for a change. The call still fails within three seconds
+	// if the node stops responding.
+	Ownership(ctx context.Context, known []uint64, seen uint64) ([]ownership.Relayed, error)
 	// TestAlert sends a test alert from the node to the selected receivers, and returns their responses. It returns
 	// Conflict (no_receiver) if there is none. A node of release 5060d31 sends to all of its receivers.
 	TestAlert(ctx context.Context, test notification.Test) ([]notification.Response, error)

@@ -4860,6 +4860,7 @@ func (x *DroppedTarget) GetDiscovered() map[string]string {
 type OwnershipRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Known         []uint64               `protobuf:"fixed64,1,rep,packed,name=known,proto3" json:"known,omitempty"` // digests of the inventories that the caller has
+	Seen          uint64                 `protobuf:"fixed64,2,opt,name=seen,proto3" json:"seen,omitempty"`          // the version of the last response
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4899,6 +4900,13 @@ func (x *OwnershipRequest) GetKnown() []uint64 {
 		return x.Known
 	}
 	return nil
+}
+
+func (x *OwnershipRequest) GetSeen() uint64 {
+	if x != nil {
+		return x.Seen
+	}
+	return 0
 }
 
 type OwnershipResponse struct {
@@ -4972,6 +4980,7 @@ type OwnershipReport struct {
 	InFlight            []uint64               `protobuf:"fixed64,19,rep,packed,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	Problems            map[string]string      `protobuf:"bytes,23,rep,name=problems,proto3" json:"problems,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // messages by code
 	CorruptShards       []uint32               `protobuf:"varint,24,rep,packed,name=corrupt_shards,json=corruptShards,proto3" json:"corrupt_shards,omitempty"`
+	Version             uint64                 `protobuf:"fixed64,25,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -5172,6 +5181,13 @@ func (x *OwnershipReport) GetCorruptShards() []uint32 {
 		return x.CorruptShards
 	}
 	return nil
+}
+
+func (x *OwnershipReport) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
 }
 
 // ConfigFailure is target.Failure.
@@ -6217,11 +6233,12 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"discovered\x1a=\n" +
 	"\x0fDiscoveredEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"(\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"<\n" +
 	"\x10OwnershipRequest\x12\x14\n" +
-	"\x05known\x18\x01 \x03(\x06R\x05known\"U\n" +
+	"\x05known\x18\x01 \x03(\x06R\x05known\x12\x12\n" +
+	"\x04seen\x18\x02 \x01(\x06R\x04seen\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\x81\t\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\x9b\t\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
@@ -6248,7 +6265,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\astoring\x18\x12 \x01(\bR\astoring\x12\x1b\n" +
 	"\tin_flight\x18\x13 \x03(\x06R\binFlight\x12P\n" +
 	"\bproblems\x18\x17 \x03(\v24.raftmetrics.worker.v1.OwnershipReport.ProblemsEntryR\bproblems\x12%\n" +
-	"\x0ecorrupt_shards\x18\x18 \x03(\rR\rcorruptShards\x1a;\n" +
+	"\x0ecorrupt_shards\x18\x18 \x03(\rR\rcorruptShards\x12\x18\n" +
+	"\aversion\x18\x19 \x01(\x06R\aversion\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +

@@ -63,27 +63,6 @@ func (p *peer) observe(cut bool, now time.Duration) {
 	}
 }
 
-// Reports is outbound.Node.Ownership for this node.
-func (t *Tracker) Reports(known []uint64) []ownership.Relayed {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	reports := []ownership.Relayed{{Report: t.mu.own, Current: true}}
-	for _, p := range t.mu.peers {
-		switch {
-		case p.exclusive != nil:
-			reports = append(reports, ownership.Relayed{Report: *p.exclusive})
-		case p.report != nil:
-			reports = append(reports, ownership.Relayed{Report: *p.report, Current: p.response != nil})
-		}
-	}
-	for i := range reports {
-		if inv := &reports[i].Inventory; slices.Contains(known, inv.Digest) {
-			*inv = ownership.Inventory{Digest: inv.Digest}
-		}
-	}
-	return reports
-}
-
 // startPolls returns the peers that are not being polled, and marks them as being polled.
 func (t *Tracker) startPolls() map[cluster.NodeID]*peer {
 	t.mu.Lock()
@@ -97,12 +76,19 @@ func (t *Tracker) startPolls() map[cluster.NodeID]*peer {
 	return idle
 }
 
-// poll fetches the reports that a peer has.
+// poll fetches the reports that a peer has. After a successful poll, it waits until they change.
 func (t *Tracker) poll(ctx context.Context, id cluster.NodeID, p *peer) {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	t.mu.Lock()
+	last, _ := p.relayed(id)
+	t.mu.Unlock()
+	timeout := pollTimeout
+	if last.Version != 0 {
+		timeout += pollWaitMax
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	known := t.inventories()
-	response, err := t.c.Peers.At(id).Ownership(ctx, slices.Collect(maps.Keys(known)))
+	response, err := t.c.Peers.At(id).Ownership(ctx, slices.Collect(maps.Keys(known)), last.Version)
 	if err != nil {
 		response = nil // /health shows the peer as down, or the link as cut
 	}

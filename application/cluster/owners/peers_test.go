@@ -28,8 +28,8 @@ func TestAHangingPeerGetsOnePollAtATime(t *testing.T) {
 		replicas.EXPECT().Shards().AnyTimes()
 		replicas.EXPECT().Shard(gomock.Any()).AnyTimes()
 		var polls atomic.Int32
-		peer.EXPECT().Ownership(gomock.Any(), gomock.Any()).MinTimes(3).
-			DoAndReturn(func(ctx context.Context, _ []uint64) ([]ownership.Relayed, error) {
+		peer.EXPECT().Ownership(gomock.Any(), gomock.Any(), uint64(0)).MinTimes(3).
+			DoAndReturn(func(ctx context.Context, _ []uint64, _ uint64) ([]ownership.Relayed, error) {
 				defer polls.Add(-1)
 				if polls.Add(1) > 1 {
 					t.Error("two polls of one peer at a time")

@@ -1,6 +1,6 @@
 // Package owners tracks which targets and rule groups a node owns.
 //
-// Tracker polls every other member once a second for its ownership.Report and for the reports that it has collected.
+// Tracker long-polls every other member for its ownership.Report and for the reports that it has collected.
 // So two nodes whose link is down still know of each other through a third, and neither counts the other as dead. The
 // decisions are in domain/ownership; application/cluster/DESIGN.md gives the reasons.
 package owners
@@ -23,9 +23,11 @@ import (
 var _ outbound.Ownership = (*Tracker)(nil)
 
 const (
-	// pollInterval is the time between two polls of a peer, and pollTimeout bounds one.
+	// pollInterval is the least time between two polls of a peer, and pollTimeout bounds one that does not wait.
 	pollInterval = time.Second
 	pollTimeout  = 2 * time.Second
+	// pollWaitMax is how long a poll waits for a change.
+	pollWaitMax = 20 * time.Second
 	// Handover is how long the previous owner of a task may take to learn of the change and finish what it has begun.
 	Handover = 3 * time.Second
 	// droppedFor is how long a node remembers a target that it no longer has. It is longer than the time in which all
@@ -63,6 +65,8 @@ type Tracker struct {
 		peers    map[cluster.NodeID]*peer
 		followed map[cluster.NodeID]bool  // the nodes that this node's replicas follow
 		dropped  map[uint64]time.Duration // the targets that this node had recently, and the monotonic time until which
+
+		published publication
 	}
 }
 
@@ -71,6 +75,7 @@ func New(c Config) *Tracker {
 	t := &Tracker{c: c, shards: c.Cluster.State().Blueprint().Shards}
 	t.mu.own.Node = c.Self
 	t.mu.changed = make(chan struct{})
+	t.mu.published.outdated = make(chan struct{})
 	t.mu.peers, t.mu.dropped = map[cluster.NodeID]*peer{}, map[uint64]time.Duration{}
 	t.update(func() {})
 	return t
@@ -162,6 +167,9 @@ func (t *Tracker) followed(s outbound.ShardStatus) (_ cluster.NodeID, known bool
 func (t *Tracker) Run(ctx context.Context, local Local) error {
 	var polls sync.WaitGroup
 	defer polls.Wait()
+	first := uint64(t.c.Clock.Now().UnixNano()) // unlike the versions from before a restart
+	t.update(func() { t.mu.published.setVersion(first) })
+	defer t.update(func() { t.mu.published.setVersion(0) })
 	for {
 		t.refresh(local.Status())
 		for id, p := range t.startPolls() {
@@ -199,6 +207,7 @@ func (t *Tracker) update(change func()) {
 	change()
 	t.setMembers(members)
 	view := ownership.NewView(t.collect(members, now))
+	t.publish(members)
 	if before := t.view.Swap(view); before != nil && !slices.EqualFunc(before.Live, view.Live, isEquivalent) {
 		t.announce()
 	}

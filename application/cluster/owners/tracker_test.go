@@ -34,6 +34,9 @@ type world struct {
 	nodes map[string]*node
 	// broken has the directed links on which calls hang, such as "ab".
 	broken map[string]bool
+	// changed is closed and replaced by after.
+	changed chan struct{}
+	polls   int
 	// sentIDs counts the task IDs in all responses.
 	sentIDs int
 	// tested has the nodes that sent a test alert.
@@ -51,6 +54,7 @@ type node struct {
 	stop        func()
 	elections   chan struct{}
 	legacy      bool
+	diskPeak    time.Duration // grows a little with each report
 	webhook     ownership.Delivery
 	rejects     bool   // the webhook, when this node calls it
 	unreachable string // a routed integration
@@ -61,6 +65,7 @@ func inWorld(t *testing.T, holders string, do func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, state: states.New(t, names...), nodes: map[string]*node{}, broken: map[string]bool{}}
+		w.changed = make(chan struct{})
 		for _, name := range names {
 			if n := w.start(name); strings.Contains(holders, name) {
 				n.Offer(group.Kind, []uint64{group.ID})
@@ -97,6 +102,8 @@ func (w *world) kill(name string) {
 func (w *world) after(d time.Duration, change func()) {
 	w.mu.Lock()
 	change()
+	close(w.changed)
+	w.changed = make(chan struct{})
 	w.mu.Unlock()
 	time.Sleep(d)
 	synctest.Wait()
@@ -125,6 +132,8 @@ func (n *node) Status() (s ownership.Status) {
 	defer n.w.mu.Unlock()
 	s.Delivery[ownership.Webhook] = n.webhook
 	s.RouterFailover = true
+	n.diskPeak += time.Microsecond
+	s.Disk.Peak = n.diskPeak
 	return s
 }
 
@@ -150,9 +159,11 @@ type link struct {
 	to   string
 }
 
-func (l link) Ownership(ctx context.Context, known []uint64) (reports []ownership.Relayed, _ error) {
+func (l link) Ownership(ctx context.Context, known []uint64, seen uint64) (reports []ownership.Relayed, _ error) {
 	w := l.from.w
 	w.mu.Lock()
+	w.polls++
+	changed := w.changed
 	to, broken := w.nodes[l.to], w.broken[l.from.name+l.to]
 	legacy := to != nil && to.legacy
 	w.mu.Unlock()
@@ -160,20 +171,36 @@ func (l link) Ownership(ctx context.Context, known []uint64) (reports []ownershi
 	case to == nil:
 		return nil, errors.New("connection refused")
 	case broken:
-		<-ctx.Done()
-		return nil, ctx.Err()
+		return nil, awaitLostPing(ctx)
 	case legacy:
 		return []ownership.Relayed{
 			{Report: ownership.Report{Node: states.ID(w.t, l.to), Legacy: true}, Current: true},
 		}, nil
 	}
-	reports = to.Reports(known)
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	response := make(chan []ownership.Relayed, 1)
+	go func() { response <- to.Reports(waiting, known, seen) }()
+	select {
+	case <-changed: // The link may be broken now.
+		cancel()
+		return l.Ownership(ctx, known, seen)
+	case reports = <-response:
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range reports {
 		w.sentIDs += len(r.Inventory.IDs[group.Kind])
 	}
 	return reports, nil
+}
+
+// awaitLostPing fails as late as a call on a silent connection can.
+func awaitLostPing(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 2500*time.Millisecond)
+	defer cancel()
+	<-ctx.Done()
+	return ctx.Err()
 }
 
 func (w *world) CheckWrites(context.Context) error { return w.storeErr }

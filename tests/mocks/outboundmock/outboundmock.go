@@ -2325,18 +2325,18 @@ func (c *MockNodeMetricsCall) DoAndReturn(f func(context.Context) ([]byte, error
 }
 
 // Ownership mocks base method.
-func (m *MockNode) Ownership(ctx context.Context, known []uint64) ([]ownership.Relayed, error) {
+func (m *MockNode) Ownership(ctx context.Context, known []uint64, seen uint64) ([]ownership.Relayed, error) {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Ownership", ctx, known)
+	ret := m.ctrl.Call(m, "Ownership", ctx, known, seen)
 	ret0, _ := ret[0].([]ownership.Relayed)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
 
 // Ownership indicates an expected call of Ownership.
-func (mr *MockNodeMockRecorder) Ownership(ctx, known any) *MockNodeOwnershipCall {
+func (mr *MockNodeMockRecorder) Ownership(ctx, known, seen any) *MockNodeOwnershipCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Ownership", reflect.TypeOf((*MockNode)(nil).Ownership), ctx, known)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Ownership", reflect.TypeOf((*MockNode)(nil).Ownership), ctx, known, seen)
 	return &MockNodeOwnershipCall{Call: call}
 }
 
@@ -2352,13 +2352,13 @@ func (c *MockNodeOwnershipCall) Return(arg0 []ownership.Relayed, arg1 error) *Mo
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockNodeOwnershipCall) Do(f func(context.Context, []uint64) ([]ownership.Relayed, error)) *MockNodeOwnershipCall {
+func (c *MockNodeOwnershipCall) Do(f func(context.Context, []uint64, uint64) ([]ownership.Relayed, error)) *MockNodeOwnershipCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockNodeOwnershipCall) DoAndReturn(f func(context.Context, []uint64) ([]ownership.Relayed, error)) *MockNodeOwnershipCall {
+func (c *MockNodeOwnershipCall) DoAndReturn(f func(context.Context, []uint64, uint64) ([]ownership.Relayed, error)) *MockNodeOwnershipCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
