@@ -87,6 +87,15 @@ containers() {
 	fi
 }
 
+# vulnerabilities runs make vulncheck, which also succeeds when it could not check anything.
+vulnerabilities() {
+	step "vulnerabilities" bash -o pipefail -c 'make vulncheck | tee bin/vulncheck.log'
+	if grep -q SKIPPED bin/vulncheck.log; then
+		unset 'results[-1]'
+		skip "vulnerabilities" "govulncheck could not look them up"
+	fi
+}
+
 go version
 need mold mold # see the Makefile
 need curl curl # for the examples of the documentation
