@@ -13,7 +13,7 @@ type InputRow struct {
 	Series metric.Series
 	At     metric.Timestamp
 	Value  float64
-	// Source numbers the database of a point, or the record of a native export.
+	// Source numbers the database of a point, the record of a native export, or the file of a row of a Union.
 	Source uint32
 	Nanos  uint16 // of a point, after At
 	// IsPoint marks line protocol, in which the last row of a series and nanosecond wins.

@@ -35,6 +35,17 @@ func TestImportCountsOnce(t *testing.T) {
 	s.imports("m 2\n", "- --metric copy", 0, "8", "--metric is ignored")
 }
 
+func TestImportOfOverlappingFiles(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	const earlier = "time,m\n1767323045,1\n1767323046,2\n"
+	const grown = earlier + "1767323046,3\n1767323047,4\n1767323047,4\n"
+	s.check(os.WriteFile(s.path("earlier"), []byte(earlier), 0o600))
+	s.imports(grown, "earlier F", 0, "7", "the files have 2 rows in common")
+	s.imports(grown, "earlier --replace", 0, "4", "replacing")
+	s.imports(grown, "F --replace", 0, "5", "replacing")
+}
+
 func TestImportOfEventIDs(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -21,6 +21,28 @@ type importReport struct {
 	closed      closedDays
 	superseded  int
 	annotations int // conflicts of exemplars and metadata
+	shared      int // rows that an earlier file has, too
+}
+
+// countShared looks for overlapping files in the rows of a request, whose ties are in the order of the files.
+func (r *importReport) countShared(rows []merge.InputRow) {
+	for len(rows) > 0 && rows[0].Mode == merge.Union {
+		n := 1
+		for n < len(rows) && rows[n].IsTied(rows[0]) {
+			n++
+		}
+		firstFiles := map[float64]uint32{} // by value
+		for _, row := range rows[:n] {
+			switch file, seen := firstFiles[row.Value]; {
+			case n == 1 || !row.ID.IsZero():
+			case !seen:
+				firstFiles[row.Value] = row.Source
+			case file != row.Source:
+				r.shared++
+			}
+		}
+		rows = rows[n:]
+	}
 }
 
 // add adds the response to a request with this first row.
@@ -53,6 +75,10 @@ func (r *importReport) stored() int { return r.Added + r.Replaced + r.Unknown }
 func (r *importReport) print(s *session, o *importOptions) error {
 	if r.annotations > 0 {
 		s.notef("skipped %d of the exemplars and metadata, since the server has others at their times", r.annotations)
+	}
+	if r.shared > 0 {
+		s.warn([]string{"the files have " + plural(r.shared, "row") + " in common, and every copy counts; " +
+			"if they are overlapping exports, import them one by one with --replace, the newest last"})
 	}
 	if r.Differing > 0 {
 		s.warn([]string{"the server has other samples at the series and time of " + plural(r.Differing, "new row") +

@@ -33,6 +33,7 @@ type fileRows struct {
 	streamed  []*input
 	databases map[string]uint32 // of line protocol, numbered from 0
 	records   uint32            // of native exports
+	file      uint32            // index in paths of the one being read
 }
 
 func (o *importOptions) modeOf(in *input) merge.Mode {
@@ -49,7 +50,8 @@ func (o *importOptions) modeOf(in *input) merge.Mode {
 
 // Read implements inbound.ImportInput.
 func (f *fileRows) Read(ctx context.Context, visit func(merge.InputRow) error) error {
-	for _, path := range f.paths {
+	for i, path := range f.paths {
+		f.file = uint32(i)
 		in, err := f.open(ctx, path)
 		if err == nil {
 			err = errors.Join(f.readFile(ctx, in, visit), in.Close())
@@ -203,6 +205,9 @@ func (f *fileRows) rowOf(in *input, one samplefile.Sample) (r merge.InputRow, er
 			return r, fault.Field("--metric", "is "+want+", but the input would be added to "+name,
 				"no --metric; to copy a metric, pipe export -o csv")
 		}
+	}
+	if r.Mode == merge.Union {
+		r.Source = f.file
 	}
 	if r.IsPoint {
 		in.relabeler.setDatabase(one.Database)

@@ -54,6 +54,7 @@ func (t *importTarget) Send(ctx context.Context, rows []merge.InputRow) error {
 	if t.progress == nil { // The files have had theirs.
 		t.progress = cli.NewProgress(t.stderr, -1)
 	}
+	t.report.countShared(rows)
 	key := ""
 	// The key covers skipped rows, too, so that equal input has equal keys. Events with IDs need none.
 	if rows[0].Mode == merge.Append && slices.ContainsFunc(rows, func(r merge.InputRow) bool { return r.ID.IsZero() }) {

@@ -48,7 +48,7 @@ func (u uploader) Upload(ctx context.Context, input inbound.ImportInput) (supers
 			superseded += n
 			p = u.newPart()
 		}
-		p.needsCheck = p.needsCheck || r.Source > 0 || isGuarded(r)
+		p.needsCheck = p.needsCheck || (r.IsPoint && r.Source > 0) || isGuarded(r)
 		return p.add(r)
 	}); err != nil {
 		return 0, err
