@@ -69,7 +69,7 @@ test: ## run the quick tests, including one for each guarantee
 	@$(SHORT) $(filter-out $(OWN_TARGET) ./tests/console ./tests/e2e ./tests/hostile% ./tests/postgres,$(PACKAGES))
 
 .PHONY: test-long
-test-long: cover test-suites test-cluster test-slow test-discovery ## run the tests that -short skips or shortens
+test-long: cover test-suites test-cluster test-slow test-discovery ## run the unit, end-to-end and cluster tests without -short
 
 # The packages whose tests do less with -short. .ci/run runs SUITES in full and SLOW with -short, and .ci/long runs SLOW
 # in full.
@@ -152,6 +152,7 @@ test-package: package ## install the package, alone and as a cluster of three, o
 .PHONY: test-upgrade
 test-upgrade: bin/released ## upgrade a cluster of the last release to this version, node by node under load, and roll back
 	tests/cluster/upgrade.sh bin/released
+	$(TEST) -count=1 ./tests/promql -run '^TestNodesAgreeWithPrometheus$$/nodes=3' -release $(CURDIR)/bin/released
 
 .PHONY: demo
 demo: build ## fill the running node with real data, and show example queries
