@@ -85,19 +85,30 @@ func (t *Tracker) poll(ctx context.Context, id cluster.NodeID, p *peer) {
 	if last.Version != 0 {
 		timeout += pollWaitMax
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	response := t.fetch(ctx, id, last.Version, timeout)
+	if response == nil && last.Version != 0 { // The peer may have outlived the connection.
+		response = t.fetch(ctx, id, 0, retryTimeout)
+	}
+	if ctx.Err() == nil { // A node that stops must not report its peers as down.
+		t.update(func() { p.polling, p.response = false, response })
+	}
+}
+
+// fetch makes one call. It returns nil if that fails: /health then shows the peer as down, or the link as cut.
+func (t *Tracker) fetch(ctx context.Context, id cluster.NodeID, seen uint64, limit time.Duration) []ownership.Relayed {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	known := t.inventories()
-	response, err := t.c.Peers.At(id).Ownership(ctx, slices.Collect(maps.Keys(known)), last.Version)
+	response, err := t.c.Peers.At(id).Ownership(ctx, slices.Collect(maps.Keys(known)), seen)
 	if err != nil {
-		response = nil // /health shows the peer as down, or the link as cut
+		return nil
 	}
 	for i := range response {
 		if inv, omitted := known[response[i].Inventory.Digest]; omitted {
 			response[i].Inventory = inv
 		}
 	}
-	t.update(func() { p.polling, p.response = false, response })
+	return response
 }
 
 // inventories returns the inventories that no peer needs to send, by digest.

@@ -3,6 +3,7 @@ package owners_test
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
@@ -35,5 +36,20 @@ func TestNoPollWaitsAcrossARestart(t *testing.T) {
 		if waited := time.Since(began); waited != time.Second {
 			t.Errorf("the polls waited %v, want the second until the stop", waited)
 		}
+	})
+}
+
+func TestAnEndedPollMarksNoPeerAsDown(t *testing.T) {
+	inWorld(t, "c", func(w *world) {
+		w.after(5500*time.Millisecond, func() {})
+		w.nodes["b"].stop()
+		w.expect("c", 0, 0)
+		w.kill("b")
+		w.after(5*time.Second, func() {})
+		for range 2 { // both directions between a and c
+			w.reset <- struct{}{}
+			synctest.Wait()
+		}
+		w.expect("c", 0, 0)
 	})
 }

@@ -28,6 +28,8 @@ const (
 	pollTimeout  = 2 * time.Second
 	// pollWaitMax is how long a poll waits for a change.
 	pollWaitMax = 20 * time.Second
+	// retryTimeout bounds the retry of a poll that failed while it waited.
+	retryTimeout = 400 * time.Millisecond
 	// Handover is how long the previous owner of a task may take to learn of the change and finish what it has begun.
 	Handover = 3 * time.Second
 	// droppedFor is how long a node remembers a target that it no longer has. It is longer than the time in which all

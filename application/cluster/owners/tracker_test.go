@@ -37,6 +37,8 @@ type world struct {
 	// changed is closed and replaced by after.
 	changed chan struct{}
 	polls   int
+	// reset fails one poll that waits.
+	reset chan struct{}
 	// sentIDs counts the task IDs in all responses.
 	sentIDs int
 	// tested has the nodes that sent a test alert.
@@ -65,7 +67,7 @@ func inWorld(t *testing.T, holders string, do func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, state: states.New(t, names...), nodes: map[string]*node{}, broken: map[string]bool{}}
-		w.changed = make(chan struct{})
+		w.changed, w.reset = make(chan struct{}), make(chan struct{})
 		for _, name := range names {
 			if n := w.start(name); strings.Contains(holders, name) {
 				n.Offer(group.Kind, []uint64{group.ID})
@@ -185,7 +187,12 @@ func (l link) Ownership(ctx context.Context, known []uint64, seen uint64) (repor
 	case <-changed: // The link may be broken now.
 		cancel()
 		return l.Ownership(ctx, known, seen)
+	case <-w.reset:
+		return nil, errors.New("connection reset")
 	case reports = <-response:
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
