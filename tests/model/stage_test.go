@@ -35,11 +35,23 @@ func (w *world) newStage(kind oracle.Kind, series []string, timestamps int) *sta
 			values := []float64{w.value(), w.value()}
 			for _, id := range pick(w, [][]string{{""}, {""}, {"", "", ""}, {first}, {"", first, second}}...) {
 				at := from.Add(time.Duration(i) * interval)
+				if own := fmt.Sprint(i, "~"); id != "" && isRound(at, interval) {
+					id = own + id[len(own):]
+				}
 				s.pool = append(s.pool, oracle.Sample{Host: host, At: at, Value: pick(w, values...), ID: id})
 			}
 		}
 	}
 	return s
+}
+
+// isRound reports whether a spreadsheet could round neighbouring timestamps to this one. Its events need IDs of their
+// own, since an import rightly stops at a stored event's series and ID with a rounded time.
+func isRound(at time.Time, interval time.Duration) bool {
+	if interval < time.Millisecond {
+		return at.Truncate(time.Millisecond).Equal(at)
+	}
+	return at.Second() == 0
 }
 
 // fill stores rows, and exports the range.
