@@ -44,7 +44,7 @@ func (s *session) exportNative(
 
 func (s *session) copyRecords(ctx context.Context, query url.Values, p *cli.Progress, out *bufio.Writer) error {
 	return s.EachPage(ctx, query, nativePageValues, func(page client.Page) error {
-		return native.Each(p.Reader(page.Body), func(record rawdata.Run) error {
+		return eachRecord(p.Reader(page.Body), func(record rawdata.Run) error {
 			_, err := out.Write(native.Append(out.AvailableBuffer(), record))
 			return err
 		})

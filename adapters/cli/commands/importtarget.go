@@ -178,7 +178,7 @@ func (t *importTarget) Scan(
 		"format": {formatNative},
 	}
 	err := t.EachPage(ctx, query, pageSamples, func(page client.Page) error {
-		return native.Each(page.Body, func(r rawdata.Run) error {
+		return eachRecord(page.Body, func(r rawdata.Run) error {
 			visit(r)
 			return nil
 		})

@@ -1,0 +1,14 @@
+package commands
+
+import (
+	"errors"
+	"io"
+	"testing"
+	"testing/iotest"
+)
+
+func TestACutResponseIsNoInvalidInput(t *testing.T) {
+	if err := eachRecord(iotest.ErrReader(io.ErrUnexpectedEOF), nil); !errors.Is(err, errBrokenResponse) {
+		t.Errorf("error %v, want %v", err, errBrokenResponse)
+	}
+}
