@@ -31,17 +31,21 @@ func (r *importReport) countShared(rows []merge.InputRow) {
 		for n < len(rows) && rows[n].IsTied(rows[0]) {
 			n++
 		}
+		ties := rows[:n]
+		rows = rows[n:]
+		if ties[0].Source == ties[n-1].Source {
+			continue
+		}
 		firstFiles := map[float64]uint32{} // by value
-		for _, row := range rows[:n] {
+		for _, row := range ties {
 			switch file, seen := firstFiles[row.Value]; {
-			case n == 1 || !row.ID.IsZero():
+			case !row.ID.IsZero():
 			case !seen:
 				firstFiles[row.Value] = row.Source
 			case file != row.Source:
 				r.shared++
 			}
 		}
-		rows = rows[n:]
 	}
 }
 
