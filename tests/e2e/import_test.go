@@ -32,6 +32,7 @@ func TestImportCountsOnce(t *testing.T) {
 	s.imports(ties(2), "F --again", 0, "6", "stored 2 samples")
 	s.imports("m 1\n", "-", 0, "7", "stored 1 sample of m in 1 series\n")
 	s.imports("m 1\n", "-", 0, "7", "1 may have been stored already")
+	s.imports(`{"metric_name":"m","value":2}`+"\n", "- --metric copy", 2, "7", "export -o csv")
 	s.imports("m 2\n", "- --metric copy", 0, "8", "--metric is ignored")
 }
 
