@@ -27,7 +27,7 @@ func (w *world) comparePushdown(t *testing.T) {
 	byTags := func(table rangefunc.Table) map[string]rangefunc.Group {
 		groups := map[string]rangefunc.Group{}
 		for _, g := range table.Groups {
-			groups[fmt.Sprint(g.Tags)] = rangefunc.Group{Counts: g.Counts, Extremes: g.Extremes}
+			groups[fmt.Sprint(g.Tags)] = rangefunc.Group{First: g.First, Counts: g.Counts, Extremes: g.Extremes}
 		}
 		return groups
 	}

@@ -13,19 +13,22 @@ import (
 
 // aggregated computes one of pushdownAggregations as the nodes do. Like them, it leaves NaNs and infinite results to
 // the engine, and returns nil then.
-func aggregated(n *parser.AggregateExpr, of *seriesSet, steps int) *seriesSet {
-	part := rangefunc.Part{Aggregation: pushdownAggregations[n.Op]}
+func aggregated(n *parser.AggregateExpr, of *seriesSet) *seriesSet {
+	aggregation := pushdownAggregations[n.Op]
 	set := &seriesSet{fetched: true, next: -1, warnings: of.warnings}
 	for _, members := range groupsOf(of.series, signatureOf(!n.Without, n.Grouping, reserved...)) {
-		group := part.NewGroup(nil, steps)
+		var group rangefunc.Group
 		for _, s := range members {
-			row := s.columns[0].Values()
-			if slices.ContainsFunc(row, func(v float64) bool { return math.IsNaN(v) && !metric.IsStale(v) }) {
+			r := s.row()
+			if slices.ContainsFunc(r.values, func(v float64) bool { return math.IsNaN(v) && !metric.IsStale(v) }) {
 				return nil
 			}
-			group.Add(0, row, part.Aggregation)
+			group.Add(r.first, r.values, aggregation)
 		}
-		values, ok := group.Values(part.Aggregation)
+		if len(group.Counts) == 0 {
+			continue
+		}
+		values, ok := group.Values(aggregation)
 		if !ok {
 			return nil
 		}
@@ -35,7 +38,7 @@ func aggregated(n *parser.AggregateExpr, of *seriesSet, steps int) *seriesSet {
 		} else {
 			b.Keep(n.Grouping...)
 		}
-		set.series = append(set.series, members[0].with(b.Labels(), values))
+		set.series = append(set.series, members[0].with(b.Labels(), row{group.First, values}))
 	}
 	return set
 }

@@ -162,14 +162,19 @@ func combine(op parser.ItemType, all []pair, left, right operand) *seriesSet {
 		}
 	}
 	for _, p := range all {
+		one, other := cmp.Or(p.left, p.right).row(), cmp.Or(p.right, p.left).row()
+		first, next := max(one.first, other.first), min(one.next(), other.next())
+		if first >= next {
+			continue
+		}
 		valuesOf := func(s *series) []float64 {
 			if s == nil {
 				return nil
 			}
-			return s.columns[0].Values()
+			return s.row().values[first-s.firstStep:]
 		}
 		as, bs := valuesOf(p.left), valuesOf(p.right)
-		values := make([]float64, max(len(as), len(bs)))
+		values := make([]float64, next-first)
 		a, b := left.number, right.number
 		for i := range values {
 			if as != nil {
@@ -183,7 +188,7 @@ func combine(op parser.ItemType, all []pair, left, right operand) *seriesSet {
 				values[i] = metric.Canonical(compute(a, b))
 			}
 		}
-		set.series = append(set.series, cmp.Or(p.left, p.right).with(p.labels, values))
+		set.series = append(set.series, cmp.Or(p.left, p.right).with(p.labels, row{first, values}))
 	}
 	return set
 }

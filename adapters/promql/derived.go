@@ -6,12 +6,14 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // The engine matches and groups series again at each step, which costs more than reading them. Results of Pushdown have
-// a value or a stale marker at every step, so the expressions that dashboards commonly derive from them are computed
-// here, with series matched or grouped only once: see arithmetic.go, aggregation.go, top.go and quantile.go.
+// a value or a stale marker at every step of their lifetime, so the expressions that dashboards commonly derive from
+// them are computed here, with series matched or grouped only once: see arithmetic.go, aggregation.go, top.go and
+// quantile.go.
 
 // operandsOf returns what an expression is derived from, or nil if it is left to the engine.
 func operandsOf(e parser.Expr) []*parser.Expr {
@@ -44,7 +46,7 @@ func (q *queryable) derive(e parser.Expr, steps int, results map[parser.Expr]*se
 		switch {
 		case first == nil:
 		case pushdownAggregations[n.Op] != 0:
-			set = aggregated(n, first, steps) // It is no larger than the series that it replaces.
+			set = aggregated(n, first) // It fits into the reservation of the series that it replaces.
 		default:
 			set = first
 			keepTop(n, set)
@@ -64,10 +66,39 @@ func (q *queryable) derive(e parser.Expr, steps int, results map[parser.Expr]*se
 	return nil
 }
 
-// with returns a series with other labels and values at the steps of s.
-func (s *series) with(ls labels.Labels, values []float64) *series {
+// row is the values of a computed series from a step on. It has at least one.
+type row struct {
+	first  int
+	values []float64
+}
+
+func (s *series) row() row { return row{s.firstStep, s.columns[0].Values()} }
+
+// next returns the step after the last value.
+func (r row) next() int { return r.first + len(r.values) }
+
+// has reports whether there is a value at a step.
+func (r row) has(step int) bool {
+	return step >= r.first && step < r.next() && !metric.IsStale(r.values[step-r.first])
+}
+
+// rowsOf returns the rows of a group, and the steps that they span together.
+func rowsOf(group []*series) (rows []row, first, next int) {
+	first = group[0].firstStep
+	for _, s := range group {
+		rows = append(rows, s.row())
+		first = min(first, s.firstStep)
+		next = max(next, s.row().next())
+	}
+	return rows, first, next
+}
+
+// with returns a series with other labels and values, in the same query as s.
+func (s *series) with(ls labels.Labels, r row) *series {
 	step, _ := s.columns[0].Step()
-	return &series{labels: ls, columns: []rawdata.Column{rawdata.NewRegularColumn(s.columns[0].At(0), step, values)}}
+	at := s.columns[0].At(0) + int64(r.first-s.firstStep)*step
+	column := rawdata.NewRegularColumn(at, step, r.values)
+	return &series{labels: ls, columns: []rawdata.Column{column}, firstStep: r.first}
 }
 
 // signature returns the grouping key of a series, reusing the memory of buf.

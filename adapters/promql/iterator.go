@@ -13,8 +13,9 @@ import (
 
 // series implements storage.Series.
 type series struct {
-	labels  labels.Labels
-	columns []rawdata.Column
+	labels    labels.Labels
+	columns   []rawdata.Column
+	firstStep int // of a result of Pushdown
 
 	// The remaining fields are set only for stored series, not for computed ones.
 	source        *source

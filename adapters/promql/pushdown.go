@@ -53,7 +53,8 @@ func Pushdown(ctx context.Context, from storage.Queryable, s *parser.EvalStmt) e
 	}
 	for _, at := range append(places, f.derived...) {
 		if set := results[*at]; set != nil {
-			if err := q.replace(at, set, s.Interval != 0 && *at == unwrapParentheses(s.Expr)); err != nil {
+			isResult := s.Interval != 0 && *at == unwrapParentheses(s.Expr)
+			if err := q.replace(at, set, f.steps(), isResult); err != nil {
 				return err
 			}
 		}

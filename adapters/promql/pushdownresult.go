@@ -14,8 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
-// result returns the series of a table, with a stale marker at each step without a value. It returns false if the
-// engine must compute them.
+// result returns the series of a table, with stale markers in their gaps. It returns false if the engine must compute
+// them.
 func (f *pushdownFinder) result(of pushdownExpr, table rangefunc.Table) (set *seriesSet, ok bool) {
 	if table.Rejected {
 		return nil, false
@@ -36,8 +36,9 @@ func (f *pushdownFinder) result(of pushdownExpr, table rangefunc.Table) (set *se
 			b.Add(t.Key, t.Value)
 		}
 		b.Sort()
+		column := rawdata.NewRegularColumn(first+int64(g.First)*step, step, values)
 		set.series = append(set.series, &series{
-			labels: b.Labels(), columns: []rawdata.Column{rawdata.NewRegularColumn(first, step, values)},
+			labels: b.Labels(), columns: []rawdata.Column{column}, firstStep: g.First,
 		})
 	}
 	if of.warn != nil && len(set.series) > 0 {
@@ -51,13 +52,16 @@ const valueBytes = 8
 
 // replace replaces an expression by a selector for which Select returns set. isResult means that the expression is the
 // root of a range query.
-func (q *queryable) replace(at *parser.Expr, set *seriesSet, isResult bool) error {
+func (q *queryable) replace(at *parser.Expr, set *seriesSet, steps int, isResult bool) error {
 	bytes := 0.0
 	for _, s := range set.series {
-		if points := int64(s.columns[0].Len()); isResult {
-			bytes += float64(points) * pointBytes
+		if r := s.row(); r.next() < steps { // The engine would look back to the last value.
+			*s = *s.with(s.labels, row{r.first, append(r.values, metric.StaleMarker)})
+		}
+		if isResult {
+			bytes += float64(s.columns[0].Len()) * pointBytes
 		} else {
-			bytes += q.cost.ofSeries(s.labels, points, s.columns)
+			bytes += q.cost.ofSeries(s.labels, int64(steps), s.columns)
 		}
 	}
 	if err := q.take(bytes); err != nil {
@@ -108,12 +112,12 @@ const pointsKeptMax = 1 << 16
 
 var pointBuffers = sync.Pool{New: func() any { return new([]promql.FPoint) }}
 
-// points returns a buffer with a point for each step of each series of a result. It is valid until the query ends.
+// points returns a buffer with a point for each value of each series of a result. It is valid until the query ends.
 func (q *queryable) points(set *seriesSet) []promql.FPoint {
-	if len(set.series) == 0 {
-		return nil
+	count := 0
+	for _, s := range set.series {
+		count += s.columns[0].Len()
 	}
-	count := len(set.series) * set.series[0].columns[0].Len()
 	if count > pointsKeptMax {
 		return make([]promql.FPoint, count)
 	}

@@ -32,34 +32,35 @@ func quantiles(n *parser.Call, buckets *seriesSet) *seriesSet {
 	set := &seriesSet{fetched: true, next: -1, warnings: buckets.warnings}
 	seen := map[uint64]bool{}
 	for _, group := range groupsOf(buckets.series, signatureOf(false, nil, model.BucketLabel)) {
-		values := quantileRow(quantile, group)
+		r, ok := quantileRow(quantile, group)
 		ls := labels.NewBuilder(group[0].labels).Del(reserved...).Del(model.BucketLabel).Labels()
-		if values == nil || seen[ls.Hash()] {
+		if !ok || seen[ls.Hash()] {
 			return nil
 		}
 		seen[ls.Hash()] = true
-		set.series = append(set.series, group[0].with(ls, values))
+		set.series = append(set.series, group[0].with(ls, r))
 	}
 	return set
 }
 
-// quantileRow returns the quantile of one histogram at each step, or nil if a bound is not a number or the bucket
+// quantileRow returns the quantile of one histogram at each step, or false if a bound is not a number or the bucket
 // counts are not monotonic.
-func quantileRow(quantile float64, group []*series) []float64 {
+func quantileRow(quantile float64, group []*series) (row, bool) {
 	bounds := make([]float64, len(group))
 	for i, s := range group {
 		var err error
 		if bounds[i], err = strconv.ParseFloat(s.labels.Get(model.BucketLabel), 64); err != nil ||
 			math.IsNaN(bounds[i]) {
-			return nil
+			return row{}, false
 		}
 	}
-	values, buckets := make([]float64, group[0].columns[0].Len()), make(promql.Buckets, 0, len(group))
+	rows, first, next := rowsOf(group)
+	values, buckets := make([]float64, next-first), make(promql.Buckets, 0, len(group))
 	for step := range values {
 		buckets = buckets[:0]
-		for i, s := range group {
-			if count := s.columns[0].Values()[step]; !metric.IsStale(count) {
-				buckets = append(buckets, promql.Bucket{UpperBound: bounds[i], Count: count})
+		for i, r := range rows {
+			if r.has(first + step) {
+				buckets = append(buckets, promql.Bucket{UpperBound: bounds[i], Count: r.values[first+step-r.first]})
 			}
 		}
 		values[step] = metric.StaleMarker
@@ -68,9 +69,9 @@ func quantileRow(quantile float64, group []*series) []float64 {
 		}
 		value, nonMonotonic, _, _, _, _ := promql.BucketQuantile(quantile, buckets)
 		if nonMonotonic {
-			return nil
+			return row{}, false
 		}
 		values[step] = metric.Canonical(value)
 	}
-	return values
+	return row{first, values}, true
 }

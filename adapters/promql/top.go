@@ -28,11 +28,8 @@ func keepTop(n *parser.AggregateExpr, set *seriesSet) {
 		t.sign = -1
 	}
 	for _, group := range groupsOf(set.series, signatureOf(!n.Without, n.Grouping, reserved...)) {
-		rows := make([][]float64, len(group))
-		for i, s := range group {
-			rows[i] = s.columns[0].Values()
-		}
-		for step := range rows[0] {
+		rows, first, next := rowsOf(group)
+		for step := first; step < next; step++ {
 			t.keep(k, rows, step)
 		}
 	}
@@ -49,11 +46,13 @@ type top struct {
 }
 
 // keep replaces all but k values of a step by stale markers.
-func (t *top) keep(k int, rows [][]float64, step int) {
+func (t *top) keep(k int, rows []row, step int) {
 	t.values = t.values[:0]
-	for _, row := range rows {
-		switch v := &row[step]; {
-		case metric.IsStale(*v):
+	for _, r := range rows {
+		if !r.has(step) {
+			continue
+		}
+		switch v := &r.values[step-r.first]; {
 		case len(t.values) < k:
 			heap.Push(t, v)
 		case *v == *v && t.isBelow(*t.values[0], *v):

@@ -123,7 +123,7 @@ func encodePushdownTables(result rangefunc.Result, steps int) []*workerpb.SweepT
 			for _, t := range g.Tags {
 				group.Tags = append(group.Tags, t.Key, t.Value)
 			}
-			raw = appendColumns(raw[:0], g)
+			raw = appendColumns(raw[:0], g, steps)
 			group.Columns = s2.Encode(nil, raw)
 			bytes += len(group.GetColumns())
 			if bytes > pushdownBytesMax || len(result[i].Groups)*steps > pushdownCellsMax {
@@ -137,18 +137,31 @@ func encodePushdownTables(result rangefunc.Result, steps int) []*workerpb.SweepT
 	return tables
 }
 
-func appendColumns(raw []byte, g *rangefunc.Group) []byte {
-	for _, n := range g.Counts {
-		raw = binary.LittleEndian.AppendUint32(raw, n)
+// appendColumns appends the columns of a group, with zeros for the steps that it does not cover.
+func appendColumns(raw []byte, g *rangefunc.Group, steps int) []byte {
+	column := func(width int) []byte {
+		raw = append(raw, make([]byte, width*steps)...)
+		return raw[len(raw)-width*(steps-g.First):]
 	}
-	for _, s := range g.Sums {
-		raw = binary.LittleEndian.AppendUint64(raw, math.Float64bits(s.High))
+	counts := column(4)
+	for i, n := range g.Counts {
+		binary.LittleEndian.PutUint32(counts[4*i:], n)
 	}
-	for _, s := range g.Sums { // compensations need little precision
-		raw = binary.LittleEndian.AppendUint32(raw, math.Float32bits(float32(s.Low)))
+	if g.Sums != nil {
+		highs := column(8)
+		for i, s := range g.Sums {
+			binary.LittleEndian.PutUint64(highs[8*i:], math.Float64bits(s.High))
+		}
+		lows := column(4) // compensations need little precision
+		for i, s := range g.Sums {
+			binary.LittleEndian.PutUint32(lows[4*i:], math.Float32bits(float32(s.Low)))
+		}
 	}
-	for _, v := range g.Extremes {
-		raw = binary.LittleEndian.AppendUint64(raw, math.Float64bits(v))
+	if g.Extremes != nil {
+		extremes := column(8)
+		for i, v := range g.Extremes {
+			binary.LittleEndian.PutUint64(extremes[8*i:], math.Float64bits(v))
+		}
 	}
 	return raw
 }
@@ -158,6 +171,7 @@ func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (ran
 		return nil, errMessage
 	}
 	result := make(rangefunc.Result, len(tables))
+	buffer := make([]byte, stepBytesMax*q.Steps())
 	for i, table := range tables {
 		result[i].Crowded = table.GetCrowded()
 		result[i].Rejected, result[i].SamplesRead = table.GetRefused(),
@@ -174,7 +188,7 @@ func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (ran
 			return nil, err
 		}
 		for _, m := range table.GetGroups() {
-			g, err := decodePushdownGroup(m, &q.Parts()[i], q.Steps())
+			g, err := decodePushdownGroup(m, q.Parts()[i].Aggregation, q.Steps(), buffer)
 			if err != nil {
 				return nil, err
 			}
@@ -184,7 +198,12 @@ func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (ran
 	return result, nil
 }
 
-func decodePushdownGroup(m *workerpb.SweepGroup, part *rangefunc.Part, steps int) (*rangefunc.Group, error) {
+// stepBytesMax is the size of a step in all columns of a group with sums.
+const stepBytesMax = 4 + 8 + 4
+
+func decodePushdownGroup(
+	m *workerpb.SweepGroup, a rangefunc.Aggregation, steps int, buffer []byte,
+) (*rangefunc.Group, error) {
 	pairs := m.GetTags()
 	if len(pairs)%2 != 0 {
 		return nil, errMessage
@@ -193,33 +212,48 @@ func decodePushdownGroup(m *workerpb.SweepGroup, part *rangefunc.Part, steps int
 	for i := range tags {
 		tags[i] = metric.Tag{Key: pairs[2*i], Value: pairs[2*i+1]}
 	}
-	g := part.NewGroup(tags, steps)
 	size, err := s2.DecodedLen(m.GetColumns())
-	if err != nil || size != 4*len(g.Counts)+12*len(g.Sums)+8*len(g.Extremes) {
+	if err != nil || size < 4*steps || size > len(buffer) {
 		return nil, errMessage.WithCause(err)
 	}
-	raw, err := s2.Decode(nil, m.GetColumns())
+	raw, err := s2.Decode(buffer, m.GetColumns())
 	if err != nil {
 		return nil, errMessage.WithCause(err)
 	}
-	readColumns(raw, g)
+	g := &rangefunc.Group{Tags: tags}
+	g.Cover(countedSteps(raw[:4*steps]), a)
+	if size*len(g.Counts) != steps*(4*len(g.Counts)+12*len(g.Sums)+8*len(g.Extremes)) {
+		return nil, errMessage
+	}
+	readColumns(raw, g, steps)
 	return g, nil
 }
 
-// readColumns fills a group from columns of the right length.
-func readColumns(raw []byte, g *rangefunc.Group) {
-	for i := range g.Counts {
-		g.Counts[i] = binary.LittleEndian.Uint32(raw[4*i:])
+// countedSteps returns the steps from the first count that is not 0 to the last, and at least one.
+func countedSteps(counts []byte) rangefunc.Steps {
+	s := rangefunc.Steps{Next: len(counts) / 4}
+	for s.Next > 1 && binary.LittleEndian.Uint32(counts[4*(s.Next-1):]) == 0 {
+		s.Next--
 	}
-	raw = raw[4*len(g.Counts):]
-	lows := raw[8*len(g.Sums):]
+	for s.First < s.Next-1 && binary.LittleEndian.Uint32(counts[4*s.First:]) == 0 {
+		s.First++
+	}
+	return s
+}
+
+// readColumns fills a group from columns with all steps.
+func readColumns(raw []byte, g *rangefunc.Group, steps int) {
+	for i := range g.Counts {
+		g.Counts[i] = binary.LittleEndian.Uint32(raw[4*(g.First+i):])
+	}
+	raw = raw[4*steps:]
 	for i := range g.Sums {
 		g.Sums[i] = aggregate.Compensated{
-			High: math.Float64frombits(binary.LittleEndian.Uint64(raw[8*i:])),
-			Low:  float64(math.Float32frombits(binary.LittleEndian.Uint32(lows[4*i:]))),
+			High: math.Float64frombits(binary.LittleEndian.Uint64(raw[8*(g.First+i):])),
+			Low:  float64(math.Float32frombits(binary.LittleEndian.Uint32(raw[8*steps+4*(g.First+i):]))),
 		}
 	}
 	for i := range g.Extremes {
-		g.Extremes[i] = math.Float64frombits(binary.LittleEndian.Uint64(raw[8*i:]))
+		g.Extremes[i] = math.Float64frombits(binary.LittleEndian.Uint64(raw[8*(g.First+i):]))
 	}
 }

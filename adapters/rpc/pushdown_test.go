@@ -50,9 +50,10 @@ func TestPushdownGroupsRoundTrip(t *testing.T) {
 			{Tags: tags, Counts: []uint32{1, 0, math.MaxUint32}, Sums: []aggregate.Compensated{
 				{High: 0.1}, {}, {High: 1e300, Low: 0.5},
 			}},
+			{Tags: []metric.Tag{}, First: 2, Counts: []uint32{4}, Sums: []aggregate.Compensated{{High: 3, Low: 0.25}}},
 		}},
 		{Groups: []*rangefunc.Group{{Tags: tags, Counts: []uint32{1, 2, 3}, Extremes: []float64{-1, 0, 5}}, {
-			Tags: []metric.Tag{}, Counts: []uint32{1, 0, 0}, Extremes: []float64{1, 0, 0},
+			Tags: []metric.Tag{}, First: 1, Counts: []uint32{1}, Extremes: []float64{7},
 		}}},
 		{Rejected: true, SamplesRead: 7},
 	}

@@ -111,7 +111,7 @@ func (b *Builder) group(part int, tags []metric.Tag) (*Group, error) {
 		if err := b.query.ReserveGroups(part, 1); err != nil {
 			return nil, err
 		}
-		g = b.query.parts[part].NewGroup(slices.Clone(tags), b.query.steps)
+		g = &Group{Tags: slices.Clone(tags)}
 		b.insert(t, g)
 	}
 	return g, nil
@@ -195,7 +195,7 @@ func metadataOf(tags metric.Tags) string {
 // groupBytes is the memory of a group without steps.
 const groupBytes = 512
 
-// ReserveGroups reserves the memory for count groups of a part.
+// ReserveGroups reserves the memory for count groups of a part, which may grow to all steps.
 func (q Query) ReserveGroups(part, count int) error {
 	if q.MemoryBudget() == nil {
 		return nil

@@ -54,7 +54,12 @@ func valuesOf(tb rapid.TB, q rangefunc.Query, result rangefunc.Result, part int)
 		if !ok {
 			tb.Fatalf("group %v has results that are not finite", g.Tags)
 		}
-		all[fmt.Sprint(g.Tags)] = values
+		row := slices.Repeat([]float64{metric.StaleMarker}, q.Steps())
+		copy(row[g.First:], values)
+		if metric.IsStale(values[0]) || metric.IsStale(values[len(values)-1]) {
+			tb.Fatalf("group %v covers steps outside its lifetime: %v", g.Tags, values)
+		}
+		all[fmt.Sprint(g.Tags)] = row
 	}
 	return all
 }

@@ -2,6 +2,7 @@ package rangefunc
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -27,10 +28,11 @@ type Table struct {
 	SamplesRead int64
 }
 
-// Group has the partial results of series with equal tags, for each step. Columns that the part's aggregation does not
-// need are nil.
+// Group has the partial results of series with equal tags, from the first step with a value to the last: a pod lives
+// for a small part of a dashboard's range. Columns that the part's aggregation does not need are nil.
 type Group struct {
 	Tags     []metric.Tag            // ascending by key
+	First    int                     // the step at which the columns begin
 	Counts   []uint32                // of series with a value
 	Sums     []aggregate.Compensated // for Sum and Avg
 	Extremes []float64               // for Min and Max
@@ -47,20 +49,34 @@ func (a Aggregation) cellBytes() int {
 	return 4
 }
 
-// NewGroup returns an empty group of p with the given number of steps.
-func (p *Part) NewGroup(tags []metric.Tag, steps int) *Group {
-	g := &Group{Tags: tags, Counts: make([]uint32, steps)}
-	if p.Aggregation.needsSums() {
-		g.Sums = make([]aggregate.Compensated, steps)
+// Cover extends the columns to further steps.
+func (g *Group) Cover(steps Steps, a Aggregation) {
+	if len(g.Counts) == 0 {
+		g.First = steps.First
 	}
-	if p.Aggregation.needsExtremes() {
-		g.Extremes = make([]float64, steps)
+	before, after := max(g.First-steps.First, 0), max(steps.Next-g.First-len(g.Counts), 0)
+	g.First -= before
+	g.Counts = padded(g.Counts, before, after)
+	if a.needsSums() {
+		g.Sums = padded(g.Sums, before, after)
 	}
-	return g
+	if a.needsExtremes() {
+		g.Extremes = padded(g.Extremes, before, after)
+	}
 }
 
-// Values returns the result of each step, and metric.StaleMarker where no series had a value. It returns false if a
-// result is not finite. Nothing may be added to the group afterwards, since the values may be in its memory.
+// padded adds zeros at both ends of a column.
+func padded[T any](column []T, before, after int) []T {
+	column = append(column, make([]T, before+after)...)
+	if before > 0 {
+		copy(column[before:], column)
+		clear(column[:before])
+	}
+	return column
+}
+
+// Values returns the results from the step First on, and metric.StaleMarker where no series had a value. It returns
+// false if a result is not finite. Nothing may be added to the group afterwards, since the values may be in its memory.
 func (g *Group) Values(a Aggregation) (values []float64, ok bool) {
 	values = g.Extremes
 	if values == nil {
@@ -87,6 +103,15 @@ func (g *Group) Values(a Aggregation) (values []float64, ok bool) {
 
 // Add adds the values of a series from step first on; NaN means no value.
 func (g *Group) Add(first int, row []float64, a Aggregation) {
+	for len(row) > 0 && math.IsNaN(row[len(row)-1]) {
+		row = row[:len(row)-1]
+	}
+	if len(row) == 0 {
+		return
+	}
+	skipped := slices.IndexFunc(row, func(v float64) bool { return v == v })
+	g.Cover(Steps{First: first + skipped, Next: first + len(row)}, a)
+	first -= g.First
 	for k, v := range row {
 		if v != v {
 			continue
@@ -118,6 +143,9 @@ func (g *Group) set(i int, v float64) {
 
 // merge adds the group of another node, whose steps begin at offset.
 func (g *Group) merge(offset int, o *Group, a Aggregation) {
+	offset += o.First
+	g.Cover(Steps{First: offset, Next: offset + len(o.Counts)}, a)
+	offset -= g.First
 	for k, n := range o.Counts {
 		if n == 0 {
 			continue

@@ -40,6 +40,7 @@ func pushdownOf(t *testing.T, s outbound.ShardReader, part rangefunc.Part, step 
 	}
 	found := map[string][]uint64{}
 	for _, g := range result[0].Groups {
+		g.Cover(rangefunc.Steps{Next: q.Steps()}, rangefunc.Max)
 		values, _ := g.Values(rangefunc.Max)
 		for _, v := range values {
 			found[fmt.Sprint(g.Tags)] = append(found[fmt.Sprint(g.Tags)], math.Float64bits(v))
