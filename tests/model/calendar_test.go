@@ -136,11 +136,7 @@ func (w *world) passDays() error {
 				return fmt.Errorf("%s %w shows %v", n.Name, errNotYet, shown.ClusterTime)
 			}
 		}
-		err := call(http.MethodPost, path, `{"cluster_time":"`+stamp(shown.ClusterTime)+`"}`)(ctx, c)
-		if err != nil && strings.Contains(err.Error(), "time_not_confirmed") { // It says to look at the time again.
-			return fmt.Errorf("the leader %w rejects the time: %s", errNotYet, err.Error())
-		}
-		return err
+		return call(http.MethodPost, path, `{"cluster_time":"`+stamp(shown.ClusterTime)+`"}`)(ctx, c)
 	})
 }
 

@@ -267,3 +267,36 @@ func TestDelayedReplySetsNoClockBack(t *testing.T) {
 		f(-time.Hour, 0, -time.Hour)
 	})
 }
+
+// TestConfirmWaitsForANewLeader has a leader that has no time until most nodes have reported to it.
+func TestConfirmWaitsForANewLeader(t *testing.T) {
+	const shown, day = metric.Timestamp(1e15), metric.Timestamp(86400e6)
+	f := func(delay time.Duration, confirmed metric.Timestamp, want string) {
+		synctest.Test(t, func(t *testing.T) {
+			h, _, peers := heartbeat(t)
+			time.Sleep(time.Minute) // virtual
+			began := time.Now()
+			peers.EXPECT().Report(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+				func(_ context.Context, r outbound.NodeReport) (reply outbound.ReportReply, _ error) {
+					if time.Since(began) >= delay {
+						reply.Clock, reply.Retention.At = shown, shown-day
+						if r.Confirmed == shown {
+							reply.Retention.At = shown
+						}
+					}
+					return reply, nil
+				})
+			go func() { _ = h.Run(t.Context()) }()
+			got := ""
+			if err := h.Confirm(t.Context(), confirmed); err != nil {
+				got = fault.From(err).Code()
+			}
+			if got != want {
+				t.Errorf("with a delay of %v: %q, want %q", delay, got, want)
+			}
+		})
+	}
+	f(time.Second, shown, "")
+	f(time.Hour, shown, "no_leader")
+	f(0, shown+day, "time_not_confirmed")
+}

@@ -95,3 +95,10 @@ func (r *Replies) ClockOffset() time.Duration {
 
 // Retained returns the retention time, which continues while no node leads. It may be ahead of the cluster time.
 func (r *Replies) Retained() outbound.RetentionTime { return r.Times().Retention }
+
+// isRetainedSince reports whether a reply has had the retention time at or after a monotonic time.
+func (r *Replies) isRetainedSince(at time.Duration) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mu.retainedAt >= at
+}
