@@ -98,6 +98,12 @@ test-large: ## run the tests that need a size or -long, at modest sizes
 	$(TEST) -count=1 -parallel 3 -timeout 30m -v ./tests/cluster -long \
 		-run '^Test(BytesToGateway|NodeWithoutWebhook|WorkThatNoNodeCanDo)$$'
 
+.PHONY: test-latency
+test-latency: ## check the strict bounds on failover, and scrape beside a pair of Prometheus servers; needs an idle machine
+	$(TEST) -count=1 -parallel 1 -timeout 45m -v ./tests/cluster -long \
+		-run '^Test(Failures|Kills|RollingRestart|QuorumLoss|Levels)$$'
+	$(TEST) -count=1 -timeout 15m -v ./tests/cluster -pair -run '^TestScrapesWhileNodesFail$$'
+
 bin/released: tests/cluster/release tests/build-release.sh
 	tests/build-release.sh $$(cat $<) $@
 
