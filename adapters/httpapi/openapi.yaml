@@ -190,7 +190,7 @@ paths:
           in: query
           required: true
           example: union
-          schema: {type: string, enum: [union, replace, append, restore]}
+          schema: {type: string, enum: [union, replace, append, restore, history]}
           description: restore needs the scope admin, and append takes an Idempotency-Key
         - {name: points, in: query, schema: {type: boolean}, description: The rows are line protocol}
         - {name: copies, in: query, schema: {type: integer}, description: How many occurrence numbers precede the file}
@@ -198,9 +198,10 @@ paths:
         - $ref: "#/components/parameters/timeout"
       requestBody:
         required: true
-        description: Up to 100,000 values, in one record for each series
+        description: Up to 100,000 values, in one record for each series; for history, a remote write 1.0 request
         content:
           application/vnd.raftmetrics.samples: {schema: {type: string, format: binary}}
+          application/x-protobuf: {schema: {type: string, format: binary}}
       responses:
         "200": {$ref: "#/components/responses/Imported"}
         default: {$ref: "#/components/responses/Error"}

@@ -25,7 +25,10 @@ func (s *Server) postImport(x *response.Exchange, r *http.Request, _ map[string]
 	name, _ := p.Get("mode")
 	mode := slices.Index(native.ModeNames, name)
 	if mode <= 0 {
-		return fault.Field("mode", "is missing or unknown", "union, replace, append or restore")
+		return fault.Field("mode", "is missing or unknown", "union, replace, append, restore or history")
+	}
+	if merge.Mode(mode) == merge.History {
+		return s.postHistory(x, r, p)
 	}
 	result, err := s.importBody(x, r, p, merge.Mode(mode))
 	if err != nil {
@@ -94,13 +97,18 @@ type imported struct {
 	rejection error
 }
 
-func (b *importBatch) resultOf(reply inbound.ImportReply) imported {
+func importedOf(reply inbound.ImportReply) imported {
 	result := imported{mergeCounts: countsOf(reply), Differing: reply.Differing, rejection: reply.Rejection}
 	if reply.Rejection != nil {
 		e := fault.From(reply.Rejection)
 		result.Rejection = map[string]string{"code": e.Code(), "message": e.Message()}
 	}
 	result.Stored = result.Added + result.Replaced
+	return result
+}
+
+func (b *importBatch) resultOf(reply inbound.ImportReply) imported {
+	result := importedOf(reply)
 	oldest := metric.TimestampMax
 	for i, fate := range reply.Fates {
 		switch at := b.Observations[i].At(reply.Received).Timestamp(); {

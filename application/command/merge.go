@@ -32,7 +32,7 @@ func (r *reader) mode() merge.Mode {
 	}
 	r.Byte()
 	mode := merge.Mode(r.Byte())
-	if mode < merge.Append || mode > merge.Remove {
+	if mode < merge.Append || mode > merge.History {
 		r.fail()
 	}
 	return mode

@@ -3,6 +3,7 @@ package importing
 import (
 	"context"
 
+	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -39,6 +40,15 @@ func (b *batch) preview(ctx context.Context) error {
 	found, err := b.compare(ctx, rows)
 	b.note(rows, found)
 	b.setFate(b.withFate(merge.Unknown), merge.Added)
+	if b.req.Merge == merge.History { // The other modes' clients compare closed days by dry runs.
+		closed := b.Archive.Archive().Boundary().Closed
+		for _, i := range b.withFate(merge.Added, merge.Replaced) {
+			if b.req.Observations[i].At(0).Timestamp() < closed {
+				b.reply.Fates[i] = merge.Rejected
+				b.reply.Rejection = command.Archived.Fault()
+			}
+		}
+	}
 	return err
 }
 

@@ -125,7 +125,10 @@ func (b *batch) count() {
 	var record rawdata.Run
 	for i, fate := range b.reply.Fates {
 		sample := b.req.Observations[i].At(0)
-		if metric.IsFinite(sample.Value()) {
+		if b.req.Merge == merge.History && sample.Timestamp()%metric.Millisecond != 0 {
+			continue
+		}
+		if b.req.Merge == merge.History || metric.IsFinite(sample.Value()) {
 			b.reply.Samples[fate]++
 			continue
 		}

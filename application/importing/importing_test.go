@@ -178,6 +178,21 @@ func TestImportsAtBothLevels(t *testing.T) {
 	}
 }
 
+func TestHistoryAtBothLevels(t *testing.T) {
+	t.Parallel()
+	for _, level := range []cluster.FormatLevel{5, 6} {
+		r := newShardRig(t, level)
+		r.request.Rejections = &inbound.Rejections{}
+		r.send(merge.Union, "a,1,4 a,1,5 b,1,5", "AAA")
+		r.send(merge.History, "a,1,5 b,1,6 c,1,1 d,1,1", "PRAX series_limit")
+		r.archive.URL, r.archive.Closing, r.archive.Dropped = "file:///archive", 2, archive.DayMin
+		for _, r.request.DryRun = range []bool{true, false} {
+			r.send(merge.History, "a,1,5 b,1,7 c,0,1 c,2,1", "PXXA timestamp_archived")
+		}
+		r.expect("a,1,4 a,1,5 b,1,6 c,1,1 c,2,1")
+	}
+}
+
 func TestCorrectedSamplesAreReportedAsDiffering(t *testing.T) {
 	t.Parallel()
 	r := newShardRig(t, 6)

@@ -55,7 +55,7 @@ func (b *batch) write(ctx context.Context, req inbound.RecordRequest, rows []int
 	appending := req
 	appending.Merge, appending.Identities = 0, nil
 	replacing := appending
-	replacing.Replace, replacing.KeepTies = true, true
+	replacing.Replace, replacing.KeepTies = true, req.Merge != merge.History
 	switch {
 	case req.Merge == merge.Append:
 		return b.record(ctx, appending, rows)
@@ -74,7 +74,7 @@ func (b *batch) write(ctx context.Context, req inbound.RecordRequest, rows []int
 	for _, i := range rows {
 		switch fate := b.reply.Fates[i]; {
 		case fate == merge.Present || fate == merge.Conflict:
-		case fate == merge.Replaced || req.Merge == merge.Replace:
+		case fate == merge.Replaced || req.Merge == merge.Replace || req.Merge == merge.History:
 			replaced = append(replaced, i)
 		default:
 			added = append(added, i)

@@ -5,6 +5,7 @@ package merge
 import (
 	"cmp"
 	"slices"
+	"sort"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -26,6 +27,9 @@ const (
 	Replace Mode = 4
 	// Remove deletes the events with the rows' IDs, whatever their values.
 	Remove Mode = 5
+	// History is for the samples of a Prometheus, which has one record in a millisecond, and no IDs. A record replaces
+	// the samples of its timestamp, unless its millisecond has it. A stale marker replaces nothing.
+	History Mode = 6
 )
 
 // Identity tells a row from the others of its series and timestamp.
@@ -100,39 +104,57 @@ func Decide(mode Mode, rows []Row, stored Stored) (Plan, error) {
 	p := planner{mode: mode}
 	p.Fates = make([]Fate, len(rows))
 	p.Write = make([]Row, 0, len(rows))
-	rest := make([]input, len(rows))
+	inputs := make([]input, len(rows))
 	for i := range rows {
-		rest[i] = input{&rows[i], &p.Fates[i]}
+		inputs[i] = input{&rows[i], &p.Fates[i]}
 	}
-	sortStable(rest, func(a, b input) int { return compareRows(*a.Row, *b.Row) })
-	var slots []rawdata.Slot
-	waiting := map[rawdata.Slot][]input{}
-	for len(rest) > 0 {
-		key, start := rest[0].Series, rest[0].At.MillisecondStart()
-		want := takeWhile(&rest, func(r input) bool { return r.Series == key && r.At < start+metric.Millisecond })
-		if e := stored.Series[key]; !e.Series.IsZero() && e.Newest >= start {
-			slot := rawdata.SlotOf(e.Series, start)
-			slots = append(slots, slot)
-			waiting[slot] = want
-		} else {
-			p.millisecond(want, nil)
-		}
-	}
+	sortStable(inputs, func(a, b input) int { return compareRows(*a.Row, *b.Row) })
+	slots, byKey := stored.slotsOf(inputs)
 	var have []Row
 	err := rawdata.SlotReader{Read: stored.Read, Visit: func(s rawdata.Slot, columns []rawdata.Column) {
-		want := waiting[s]
-		have = AppendRows(have[:0], want[0].Series, columns...)
-		p.millisecond(want, have)
-		delete(waiting, s)
-	}}.ReadAll(slots)
+		own := byKey[s.Key]
+		own = own[sort.Search(len(own), func(i int) bool { return own[i].At >= s.From }):]
+		have = AppendRows(have[:0], own[0].Series, columns...)
+		p.millisecond(takeMillisecond(&own), have)
+	}}.ReadBySeries(slots)
 	if err != nil {
 		return Plan{}, err
 	}
-	for _, want := range waiting {
-		p.millisecond(want, nil)
+	for len(inputs) > 0 {
+		if want := takeMillisecond(&inputs); *want[0].fate == Unknown {
+			p.millisecond(want, nil)
+		}
 	}
 	sortStable(p.Write, compareRows)
 	return p.Plan, nil
+}
+
+// slotsOf returns the slots of sorted rows that may have values, and the rows of their series.
+func (s Stored) slotsOf(rows []input) (slots []rawdata.Slot, byKey map[string][]input) {
+	byKey = map[string][]input{}
+	for len(rows) > 0 {
+		number := rows[0].Series
+		own := takeWhile(&rows, func(r input) bool { return r.Series == number })
+		extent := s.Series[number]
+		if extent.Series.IsZero() {
+			continue
+		}
+		slot := rawdata.SlotOf(extent.Series, 0)
+		byKey[slot.Key] = own
+		for len(own) > 0 && own[0].At.MillisecondStart() <= extent.Newest {
+			slots = slices.Grow(slots, len(own)+len(rows))
+			slot.From = takeMillisecond(&own)[0].At.MillisecondStart()
+			slots = append(slots, slot)
+		}
+	}
+	return slots, byKey
+}
+
+// takeMillisecond cuts off and returns the rows of the first series and millisecond.
+func takeMillisecond(rows *[]input) []input {
+	first := (*rows)[0]
+	end := first.At.MillisecondStart() + metric.Millisecond
+	return takeWhile(rows, func(r input) bool { return r.Series == first.Series && r.At < end })
 }
 
 // AppendRows appends stored values as rows of a series.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -28,6 +29,8 @@ func rowsOf(text string) (rows []merge.Row) {
 		values := metric.AppendPayload(nil, []byte(word))
 		if number, err := strconv.ParseFloat(word, 64); err == nil {
 			values = []float64{number}
+		} else if word == "stale" {
+			values = []float64{metric.StaleMarker}
 		}
 		for i, value := range values {
 			row.At, row.Value = metric.Timestamp(at+i), value
@@ -68,6 +71,10 @@ func apply(t *testing.T, mode merge.Mode, stored, rows []merge.Row) ([]merge.Row
 	return sorted(append(stored, plan.Write...)), plan.Result
 }
 
+func isSame(a, b merge.Row) bool {
+	return a.ID == b.ID && a.At == b.At && math.Float64bits(a.Value) == math.Float64bits(b.Value)
+}
+
 func TestRules(t *testing.T) {
 	t.Parallel()
 	// report has the initial of each fate, and the number of overwritten samples.
@@ -79,7 +86,7 @@ func TestRules(t *testing.T) {
 			got = append(got, "UAPRC"[fate])
 		}
 		got = fmt.Append(got, result.Overwritten)
-		if string(got) != report || fmt.Sprint(after) != fmt.Sprint(rowsOf(want)) {
+		if string(got) != report || !slices.EqualFunc(after, rowsOf(want), isSame) {
 			t.Errorf("%s with %v, want %s with %s", got, after, report, want)
 		}
 	}
@@ -103,6 +110,15 @@ func TestRules(t *testing.T) {
 	f(merge.Replace, "ha", "hb", "hb", "RR1")
 
 	f(merge.Remove, "1 a=1 b=1 a=2@1", "a=0 c=0 a=0@1 a=0@2", "1 b=1", "RPRP2")
+
+	f(merge.History, "1 2@1000 9@9000", "1 3@1000 4@2000", "1 3@1000 4@2000 9@9000", "PRA1")
+	f(merge.History, "1 2 3@1250 a=4@2000", "2 3@1000 4@2000", "1 2 3@1250 a=4@2000", "PPP0")
+	f(merge.History, "1 a=2 3 4@1", "5", "a=2 5 4@1", "R2")
+	f(merge.History, "1 stale@1000", "stale 2@1000 stale@2000", "1 2@1000 stale@2000", "PAA0")
+	f(merge.History, "NaN ha@1000", "NaN stale@1000", "NaN ha@1000", "PP0")
+	f(merge.History, "ha hb@1000 1@2000", "ha hc@1000 hd@2000", "ha hc@1000 hd@2000", "PPRRRR2")
+	f(merge.History, "haaaaabbbbbbcccccc", "haaaaaccccccbbbbbb", "haaaaaccccccbbbbbb", "RRRR1")
+	f(merge.History, "", "1 2 stale ha@1000 hbbbbbbbb@1000", "2 hbbbbbbbb@1000", "PAPPAPAA0")
 }
 
 func TestUnionReportsDifferingRows(t *testing.T) {

@@ -24,6 +24,10 @@ type planner struct {
 }
 
 func (p *planner) millisecond(want []input, have []Row) {
+	if p.mode == History {
+		p.history(want, have)
+		return
+	}
 	if slices.ContainsFunc(want, input.isContinuation) ||
 		(p.mode == Restore && slices.ContainsFunc(have, Row.isContinuation)) {
 		p.unit(want, have)
@@ -59,6 +63,7 @@ func (p *planner) unit(want []input, have []Row) {
 		kept = p.replace(plain, have)
 	case Remove:
 		setFate(plain, Present)
+	case History: // It has no units.
 	}
 	all := p.join(want, kept)
 	switch {

@@ -25,7 +25,8 @@ type ImportReply struct {
 	merge.Result
 
 	Received metric.Timestamp // as in RecordReply
-	// Samples counts by fate, as users do: a histogram is one sample, and a stale marker none.
+	// Samples counts by fate, as users do: a histogram is one sample, and a stale marker none. With merge.History a
+	// marker counts, as it does in Prometheus.
 	Samples [merge.Rejected + 1]int
 	// Rejection says why the first rejected observation is not stored.
 	Rejection error

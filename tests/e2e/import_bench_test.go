@@ -13,8 +13,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/promblock"
 )
 
 var (
@@ -43,12 +47,37 @@ func BenchmarkImport(b *testing.B) {
 			if err := errors.Join(out.Flush(), file.Close()); err != nil {
 				b.Fatal(err)
 			}
-			if *importBefore != "" {
-				b.Run("before", func(b *testing.B) { measureImport(b, *importBefore, file.Name()) })
-			}
-			b.Run("now", func(b *testing.B) { measureImport(b, nodetest.Binary(), file.Name()) })
+			compareImports(b, file.Name())
 		})
 	}
+	b.Run("prometheus", func(b *testing.B) { compareImports(b, writeBlocks(b)) })
+}
+
+// writeBlocks returns a data directory of Prometheus with the samples of BenchmarkImport.
+func writeBlocks(b *testing.B) string {
+	b.Helper()
+	const samplesPerSeries = 480 // in a block
+	directory, series := b.TempDir(), *importSeries
+	for i := 0; i < *importSamples; {
+		if err := promblock.Write(b.Context(), directory, func(a storage.Appender) (err error) {
+			for end := min(i+samplesPerSeries*series, *importSamples); i < end && err == nil; i++ {
+				_, err = a.Append(0, labels.FromStrings("__name__", "cpu", "host", fmt.Sprint("web-", i%series)),
+					int64(1_700_000_000+i/series*60)*1000, float64(i*7919%10007))
+			}
+			return err
+		}); err != nil {
+			b.Fatal(err)
+		}
+	}
+	return directory
+}
+
+func compareImports(b *testing.B, path string) {
+	b.Helper()
+	if *importBefore != "" {
+		b.Run("before", func(b *testing.B) { measureImport(b, *importBefore, path) })
+	}
+	b.Run("now", func(b *testing.B) { measureImport(b, nodetest.Binary(), path) })
 }
 
 func measureImport(b *testing.B, binary, file string) {
@@ -59,6 +88,9 @@ func measureImport(b *testing.B, binary, file string) {
 			b.Fatal(err)
 		}
 		for _, pass := range []struct{ name, want string }{{"first", "stored %d "}, {"again", "stored 0 of %d "}} {
+			if binary == *importBefore { // It may not tell added from present.
+				pass.want = " %d samples"
+			}
 			cmd := exec.CommandContext(b.Context(), binary, "import", file, "--server", p.URL, "--token", node.Token)
 			began, cpu := time.Now(), node.CPUOf(p.PID())
 			out, err := cmd.CombinedOutput()

@@ -24,7 +24,9 @@ func TestImportCountsOnce(t *testing.T) {
 	s := newSite(t)
 	ties := func(n int) string { return "time,m\n" + strings.Repeat("1767323045,1\n1767323045,2\n", n/2) }
 	s.check(os.WriteFile(s.path("page"), []byte(ties(2)), 0o600))
-	s.imports(ties(12_000), "F", 0, "12000", "stored 12000 samples")
+	s.imports(ties(10_000), "F", 0, "10000", "stored 10000 samples")
+	s.imports(ties(10_000), "F page", 0, "10002", "2 rows in common")
+	s.imports(ties(12_000), "F", 0, "12000", "stored 1998 of 12000 samples")
 	s.imports(ties(22_000), "F page --dry-run", 0, "12000", "would store 10002 of 22002")
 	s.imports(ties(22_000), "F page", 0, "22002", "stored 10002 of 22002", "12000 were stored already")
 	s.imports(ties(22_000), "F page --replace", 0, "22002", "stored 0 of 22002")

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
@@ -292,7 +293,7 @@ func samplesOf(t *testing.T, c *node.Client, at time.Time) map[string][][2]any {
 	return samples
 }
 
-// TestOwnExportImportsUnchanged goes to Prometheus and returns, with events that Prometheus cannot hold.
+// TestOwnExportImportsUnchanged goes to Prometheus and returns, with events and deltas that Prometheus cannot hold.
 func TestOwnExportImportsUnchanged(t *testing.T) {
 	t.Parallel()
 	tool.Find(t, "promtool", "prometheus")
@@ -303,8 +304,13 @@ func TestOwnExportImportsUnchanged(t *testing.T) {
 			`{"metric_name":"orders","tags":{"shop":"a.(b"},"value":%d,"timestamp":"2026-01-01T00:00:%sZ"}`, i, seconds,
 		))
 	}
+	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	deltas := []oracle.Sample{{Host: "a", At: at, Value: 2}, {Host: "a", At: at.Add(time.Second), Value: 3}}
+	do(t, c, http.StatusOK, http.MethodPost, "/v1/metrics", oracle.OTLPDeltas(oracle.Deltas, deltas),
+		"Content-Type", "application/json")
 	samples := func() string {
-		return do(t, c, http.StatusOK, http.MethodGet, "/samples?metric=orders&format=csv", "").Body
+		return do(t, c, http.StatusOK, http.MethodGet, "/samples?format=csv&metric="+string(oracle.Deltas), "").Body +
+			do(t, c, http.StatusOK, http.MethodGet, "/samples?format=csv&metric=orders", "").Body
 	}
 	before := samples()
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", `"$0" export --all -o openmetrics | grep -v EOF > history.om
@@ -313,8 +319,9 @@ promtool tsdb create-blocks-from openmetrics history.om data
 "$0" import data`, nodetest.Binary())
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(cmd.Environ(), "RAFTMETRICS_SERVER="+p.URL, "AUTH_TOKEN="+node.Token)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s%v", out, err)
+	const summary = "stored 1 of 6 samples of 2 metrics in 2 series; 5 were stored already"
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), summary) {
+		t.Fatalf("%s%v, want %s", out, err, summary)
 	}
 	added, kept := strings.CutPrefix(samples(), before)
 	if !kept || strings.Count(added, "\n") != 1 || !strings.Contains(added, ",77,") {

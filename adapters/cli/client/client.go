@@ -210,22 +210,6 @@ var kinds = map[int]fault.Kind{
 // DetailSamples is the error detail with the number of affected samples.
 const DetailSamples = "samples"
 
-// detailRejected is the error detail with the number of rejected samples in a partly stored request.
-const detailRejected = "refused"
-
-// RejectedIn returns how many samples of a request were rejected. If that is not 0, the others were stored.
-func RejectedIn(err error) int {
-	if err == nil {
-		return 0
-	}
-	for _, d := range fault.From(err).Details() {
-		if rejected, ok := d.Value.(int); ok && d.Name == detailRejected {
-			return rejected
-		}
-	}
-	return 0
-}
-
 // faultOf parses an error response: {"error":{"code","message"}}, {"code","message"} for line protocol, or
 // {"errorType","error":"message"} for Prometheus.
 func faultOf(resp *http.Response) error {
@@ -233,7 +217,6 @@ func faultOf(resp *http.Response) error {
 	type report struct {
 		Code, Message, Scope string
 		Samples              json.RawMessage // a count, or the positions of rejected samples
-		Refused              int
 	}
 	var response struct {
 		Error     json.RawMessage
@@ -260,9 +243,6 @@ func faultOf(resp *http.Response) error {
 	}
 	if samples, err := strconv.ParseInt(string(found.Samples), 10, 64); err == nil && samples > 0 {
 		e = e.WithDetail(DetailSamples, samples)
-	}
-	if found.Refused > 0 {
-		e = e.WithDetail(detailRejected, found.Refused)
 	}
 	if seconds, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
 		e = e.WithRetryAfter(time.Duration(seconds) * time.Second)

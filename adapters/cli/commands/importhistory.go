@@ -1,12 +1,14 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
-	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,6 +24,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 	"github.com/raftmetrics/raftmetrics/adapters/format/promtsdb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -30,15 +33,13 @@ const (
 	historyBatch = 100_000
 	// histogramWeight is the number of samples that a histogram counts as.
 	histogramWeight = 20
-	// labelBytesPerSample is the number of label bytes that count as one sample. It limits a request to 8 MB of labels,
-	// because the server rejects more than 16 MiB of new series.
-	labelBytesPerSample = 80
+	// historyLabelBytesMax bounds the labels of a request, which the server may pass on in a query.
+	historyLabelBytesMax = 256 << 10
 	// historySenders is the number of concurrent requests.
 	historySenders = 4
 )
 
-// importHistory imports data directories in turn. It uses remote write, whose rules for histograms and stale markers
-// they need.
+// importHistory imports data directories in turn.
 func (s *session) importHistory(ctx context.Context, paths []string, o *importOptions) error {
 	blocks := map[string]bool{}
 	for _, path := range paths {
@@ -61,7 +62,7 @@ func (s *session) importHistory(ctx context.Context, paths []string, o *importOp
 }
 
 // importDirectory imports a Prometheus data directory, oldest part first, so that the server need not search for
-// samples to replace. Samples replace those with the same series and timestamp, so the import is idempotent.
+// samples to replace.
 func (h *historyImporter) importDirectory(ctx context.Context, path string, o *importOptions) (err error) {
 	if h.relabeler, err = o.newRelabeler(path, o.file.Tags); err != nil {
 		return err
@@ -77,13 +78,8 @@ func (h *historyImporter) importDirectory(ctx context.Context, path string, o *i
 		return err
 	}
 	defer func() { err = errors.Join(err, promtsdb.Close(parts)) }()
-	if !o.dryRun {
-		h.rules, err = h.awaitSchedules(ctx, h.to)
-		if fault.KindOf(err) == fault.Forbidden {
-			h.notef("the token may not read the rules, so imported results are added to theirs")
-		} else if err != nil {
-			return fmt.Errorf("check which series rules write: %w", err)
-		}
+	if err := h.findOverlaps(ctx); err != nil {
+		return err
 	}
 	wanted := slices.DeleteFunc(slices.Clone(parts), func(p promtsdb.Part) bool {
 		return p.End() <= h.from || p.Begin() > h.to
@@ -137,27 +133,20 @@ func (h *historyImporter) report() error {
 		h.notef(`some series have bounds such as le="1", which scrapes store as "1.0"; see --normalize-bounds`)
 	}
 	if h.mu.unread != nil {
-		h.notef("samples were written without checking whether the server has them: %v", h.mu.unread)
+		h.warn([]string{"cannot tell what is stored already: " + h.mu.unread.Error()})
 	}
-	verb, left := "stored", ""
-	if h.dryRun {
-		verb = "would store"
+	total := importReport{survey: h.survey, importResponse: h.mu.total}
+	parts := total.counts(plural(len(h.metrics), "metric"))
+	var left clauses
+	left.add(h.expired, plural(h.expired, "sample")+" outside the retention")
+	left.add(h.mu.leftToRules, plural(h.mu.leftToRules, "recent result")+" of rules that the cluster evaluates")
+	parts.add(len(left), "skipped: "+strings.Join(left, ", "))
+	var err error
+	if total.Rejected > 0 {
+		err = fault.Newf(fault.Unprocessable, "samples_refused", "%s can't be stored; first error: %s",
+			plural(total.Rejected, "sample"), total.Rejection.Message)
 	}
-	if h.samples > 0 {
-		left = fmt.Sprintf("; %d may have been stored already; from %s to %s", h.samples-h.mu.rejected, h.first, h.last)
-	}
-	if h.expired > 0 {
-		left += "; skipped: " + plural(h.expired, "sample") + " outside the retention"
-	}
-	if err := h.outf("%s %s of %s in %s%s", verb, plural(h.samples-h.mu.rejected, "sample"),
-		plural(len(h.metrics), "metric"), h.seriesCount(), left); err != nil {
-		return err
-	}
-	if h.mu.rejected > 0 {
-		return fault.Newf(fault.Unprocessable, "samples_refused", "%s can't be stored; first error: %v",
-			plural(h.mu.rejected, "sample"), h.mu.reason)
-	}
-	return nil
+	return h.printSummary(strings.Join(parts, "; "), h.dryRun, err)
 }
 
 // historyImporter imports a Prometheus data directory.
@@ -167,7 +156,8 @@ type historyImporter struct {
 
 	dryRun   bool
 	rules    ruleSchedules
-	from, to int64 // Unix milliseconds
+	deltas   []string // the sorted names of the metrics that have delta series
+	from, to int64    // Unix milliseconds
 
 	blocks      map[string]bool   // that the command has imported, with the added tags
 	external    map[string]string // labels for the parts that have none
@@ -175,14 +165,15 @@ type historyImporter struct {
 	oldBounds   bool // some are stored in a spelling that scrapes do not continue
 	downsampled int  // blocks
 
-	batch  []prompb.TimeSeries
-	weight int // of the batch
+	batch      []prompb.TimeSeries
+	weight     int // of the batch
+	labelBytes int // of the batch
 
 	mu struct {
 		sync.Mutex
-		rejected int
-		reason   error
-		unread   error // why a batch could not be compared with the stored samples
+		total       importResponse
+		leftToRules int
+		unread      error // why a batch could not be compared with the stored samples
 	}
 }
 
@@ -191,10 +182,10 @@ func (h *historyImporter) store(ctx context.Context, p promtsdb.Part, progress *
 	group, sending := errgroup.WithContext(ctx)
 	group.SetLimit(historySenders)
 	flush := func() {
-		if batch := h.batch; len(batch) > 0 && !h.dryRun {
+		if batch := h.batch; len(batch) > 0 {
 			group.Go(func() error { return h.send(sending, batch) })
 		}
-		h.batch, h.weight = nil, 0
+		h.batch, h.weight, h.labelBytes = nil, 0, 0
 	}
 	err := p.Each(sending, func(one promtsdb.Series) error {
 		set := one.Labels.Map()
@@ -210,7 +201,7 @@ func (h *historyImporter) store(ctx context.Context, p promtsdb.Part, progress *
 			h.oldBounds = bounds.Normalize(set)
 		}
 		h.add(one)
-		if h.weight >= historyBatch {
+		if h.weight >= historyBatch || h.labelBytes >= historyLabelBytesMax {
 			flush()
 		}
 		return sending.Err()
@@ -245,41 +236,67 @@ func (h *historyImporter) add(one promtsdb.Series) {
 	if len(h.series) < seriesCountedMax {
 		h.series[one.Labels.Hash()] = true
 	}
-	h.weight += len(one.Samples) + histogramWeight*len(one.Histograms) + int(one.Labels.ByteSize())/labelBytesPerSample
+	h.weight += len(one.Samples) + histogramWeight*len(one.Histograms)
+	h.labelBytes += int(one.Labels.ByteSize())
 	h.batch = append(h.batch,
 		prompb.TimeSeries{Labels: prompb.FromLabels(one.Labels, nil), Samples: one.Samples, Histograms: one.Histograms})
 }
 
-// send sends a batch, and counts the samples that the server rejects permanently.
+// send sends a batch, and adds up what became of it.
 func (h *historyImporter) send(ctx context.Context, batch []prompb.TimeSeries) error {
-	if err := h.dropStored(ctx, batch); client.MissingScope(err) != "" { // the write scope is enough
-		h.mu.Lock()
-		h.mu.unread = err
-		h.mu.Unlock()
-	} else if err != nil {
+	if err := h.tolerate(h.resolveOverlaps(ctx, batch)); err != nil {
 		return fmt.Errorf("check which samples the server has: %w", err)
 	}
-	batch = slices.DeleteFunc(batch, func(s prompb.TimeSeries) bool { return len(s.Samples)+len(s.Histograms) == 0 })
-	if len(batch) == 0 {
-		return nil
+	result, err := h.post(ctx, batch)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.mu.total.addCounts(result)
+	return err
+}
+
+func (h *historyImporter) post(ctx context.Context, batch []prompb.TimeSeries) (importResponse, error) {
+	unknown := importResponse{Unknown: countSamples(batch...)}
+	if h.dryRun && h.isBlind() {
+		return unknown, nil
 	}
 	body, err := (&prompb.WriteRequest{Timeseries: batch}).Marshal()
 	if err != nil {
-		return err
+		return unknown, err
 	}
-	_, err = h.sendBatch(ctx, client.Request{
-		Method: http.MethodPost, Path: "/api/v1/write", Body: snappy.Encode(nil, body),
-		ContentType: "application/x-protobuf", Encoding: "snappy",
-	})
-	rejected := client.RejectedIn(err)
-	if rejected == 0 {
+	r := client.Request{
+		Query: url.Values{}, Body: snappy.Encode(nil, body), ContentType: "application/x-protobuf", Encoding: "snappy",
+	}
+	if h.dryRun {
+		r.Query.Set("dry_run", "true")
+	}
+	result, err := h.postImport(ctx, merge.History, r)
+	if err != nil && h.dryRun {
+		return unknown, h.tolerate(err)
+	}
+	return result, err
+}
+
+// tolerate notes a failed read of a dry run, or of a token that may only write. It returns other errors.
+func (h *historyImporter) tolerate(err error) error {
+	if errors.Is(err, context.Canceled) || (!h.dryRun && client.MissingScope(err) == "") {
 		return err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.mu.rejected += rejected
-	if h.mu.reason == nil {
-		h.mu.reason = err
-	}
+	h.mu.unread = cmp.Or(h.mu.unread, err)
 	return nil
+}
+
+// isBlind reports whether a read has failed, so that no further one is tried.
+func (h *historyImporter) isBlind() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.mu.unread != nil
+}
+
+func countSamples(batch ...prompb.TimeSeries) (n int) {
+	for _, series := range batch {
+		n += len(series.Samples) + len(series.Histograms)
+	}
+	return n
 }

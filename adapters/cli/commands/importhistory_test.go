@@ -29,14 +29,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/importing/upload"
 )
 
-// receiver accepts remote write requests and records the value of each series and timestamp.
+// receiver accepts imports and records the value of each series and timestamp.
 type receiver struct {
-	now  time.Time
-	read http.HandlerFunc // if nil, the token may only write
-	mu   struct {
+	now    time.Time
+	deltas string           // quoted names of metrics
+	read   http.HandlerFunc // if nil, the token may only write
+	mu     struct {
 		sync.Mutex
 		stored  map[string]uint64
-		respond func(request int) string // the error to respond with, if not empty
+		respond func(request int) string // the response, if not empty
 		count   int
 		labels  int // the most label bytes in a request
 	}
@@ -51,13 +52,15 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		_, _ = io.WriteString(w, `{"default":"0","rules":[{"metric":"short","keep":"1h"}]}`)
 	case "/health":
 		_, _ = fmt.Fprintf(w, `{"time":%q}`, cmp.Or(r.now, time.Unix(8*3600, 0)).Format(time.RFC3339))
+	case "/api/v1/label/__name__/values":
+		_, _ = fmt.Fprintf(w, `{"data":[%s]}`, r.deltas)
 	case "/api/v1/query", "/api/v1/targets", "/api/v1/rules":
 		if r.read == nil {
 			http.Error(w, `{"errorType":"forbidden","error":"no","scope":"read"}`, http.StatusForbidden)
 			return
 		}
 		r.read(w, request)
-	case "/api/v1/write":
+	case "/import":
 		r.mu.count++
 		packed, _ := io.ReadAll(request.Body)
 		body, _ := snappy.Decode(nil, packed)
@@ -67,9 +70,15 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 			return
 		}
 		if text := r.mu.respond(r.mu.count); text != "" {
-			w.WriteHeader(http.StatusBadRequest)
+			if strings.Contains(text, `"error"`) {
+				w.WriteHeader(http.StatusBadRequest)
+			}
 			_, _ = io.WriteString(w, text)
 			return
+		}
+		stored, before := r.mu.stored, len(r.mu.stored)
+		if request.URL.Query().Has("dry_run") {
+			stored = maps.Clone(stored)
 		}
 		size := 0
 		for _, s := range all.Timeseries {
@@ -77,10 +86,12 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 				size += len(l.Name) + len(l.Value)
 			}
 			for _, one := range s.Samples {
-				r.mu.stored[fmt.Sprint(s.Labels, one.Timestamp)] = math.Float64bits(one.Value)
+				stored[fmt.Sprint(s.Labels, one.Timestamp)] = math.Float64bits(one.Value)
 			}
 		}
 		r.mu.labels = max(r.mu.labels, size)
+		added := len(stored) - before
+		_, _ = fmt.Fprintf(w, `{"added":%d,"present":%d}`, added, countSamples(all.Timeseries...)-added)
 	}
 }
 
@@ -145,19 +156,19 @@ func TestImportOfPrometheusData(t *testing.T) {
 			t.Errorf("%s: exit code %d, %d samples, want %d\n%swant\n%s", args, code, len(stored), samples, out, want)
 		}
 	}
-	f("--dry-run", "would store 540 samples of 2 metrics in 2 series; 540 may have been stored already; "+
+	f("--dry-run", "would store 540 samples of 2 metrics in 2 series; "+
 		"from 1970-01-01T00:00:00Z to 1970-01-01T07:59:00Z; skipped: 420 samples outside the retention\n", 0)
 	f("--from 1970-01-01T02:00 --to 1970-01-01T02:59:59",
-		"stored 60 samples of 1 metric in 1 series; 60 may have been stored already; "+
+		"stored 60 samples of 1 metric in 1 series; "+
 			"from 1970-01-01T02:00:00Z to 1970-01-01T02:59:00Z; skipped: 60 samples", 60)
-	f("", "stored 540 samples", 540)
-	f("", "stored 540 samples", 540)
+	f("", "stored 480 of 540 samples of 2 metrics in 2 series; 60 were stored already", 540)
+	f("", "stored 0 of 540 samples", 540)
 	if got := r.mu.stored[fmt.Sprint([]prompb.Label{{Name: "__name__", Value: "long"}, {Name: "host", Value: "a"}},
 		0)]; got != value.StaleNaN {
 		t.Errorf("the stale marker is %x", got)
 	}
 	r.mu.respond = func(int) string {
-		return `{"status":"error","errorType":"bad_data","error":"too many series","refused":7}`
+		return `{"rejected":7,"rejection":{"code":"series_limit","message":"too many series"}}`
 	}
 	f("", "can't be stored; first error: too many series", 540)
 	// The second part fails.
@@ -186,7 +197,9 @@ func TestImportOfPrometheusData(t *testing.T) {
 func TestImportReportsIgnoredFlags(t *testing.T) {
 	f := func(path, args, want string) {
 		t.Helper()
-		code, out, _ := (&receiver{}).run(t, append(strings.Fields(args), path, "--dry-run")...)
+		r := &receiver{}
+		r.mu.respond = func(int) string { return `{"error":"no"}` }
+		code, out, _ := r.run(t, append(strings.Fields(args), path, "--dry-run")...)
 		if code != 0 || !strings.Contains(out, want) ||
 			strings.Count(out, "ignored") != strings.Count(want, "ignored") {
 			t.Errorf("%s: exit code %d\n%swant %s", args, code, out, want)
@@ -208,7 +221,7 @@ func TestImportReportsIgnoredFlags(t *testing.T) {
 	f(file(`{"metric_name":"m","value":1}`), "--time-zone UTC --value v", "--value is ignored")
 }
 
-// TestImportOfManySeries uses few samples and long labels, since the server accepts 16 MiB of new series per request.
+// TestImportOfManySeries uses few samples and long labels, of which a request may have only so many.
 func TestImportOfManySeries(t *testing.T) {
 	db, err := tsdb.Open(t.TempDir(), nil, nil, tsdb.DefaultOptions(), nil)
 	if err != nil {
@@ -229,7 +242,7 @@ func TestImportOfManySeries(t *testing.T) {
 	if code, out, stored := r.run(t, db.Dir()); code != 0 || len(stored) != 25_000 {
 		t.Errorf("exit code %d, %d samples\n%s", code, len(stored), out)
 	}
-	if r.mu.labels > 10<<20 {
+	if r.mu.labels > 300<<10 {
 		t.Errorf("a request has labels of %d bytes", r.mu.labels)
 	}
 }
@@ -238,7 +251,7 @@ func TestImportAfterFailedRead(t *testing.T) {
 	path := dataDirectory(t)
 	f := func(failing string, status, samples int) {
 		t.Helper()
-		r := &receiver{read: func(w http.ResponseWriter, request *http.Request) {
+		r := &receiver{deltas: `"long","short"`, read: func(w http.ResponseWriter, request *http.Request) {
 			if strings.Contains(request.FormValue("query"), failing) {
 				w.WriteHeader(status)
 				return

@@ -13,28 +13,100 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// overlapSeriesMax is the number of series that one query of dropStored selects.
+// A shard compares a sample only with its own series and millisecond. This file handles the three cases in which the
+// cluster has it elsewhere: as a rule's result at another time, as the total of a delta series, which the OpenMetrics
+// export writes, and with another spelling of its bound.
+
+// overlapSeriesMax is the number of series that one query of resolveOverlaps selects.
 const overlapSeriesMax = 500
 
 // histogramBits stands for a stored histogram. It is a NaN that no sample has.
 const histogramBits = math.MaxUint64
 
-// dropStored removes the samples from a batch that PromQL already returns. A history can stem from this cluster's
-// OpenMetrics export, which has one sample for each millisecond, and totals for deltas. Writing those back would
-// replace or duplicate the original events. Results of rules are aligned first.
-func (h *historyImporter) dropStored(ctx context.Context, batch []prompb.TimeSeries) error {
+// findOverlaps finds the metrics that have deltas or rules. A dry run waits neither for a server nor for rules.
+func (h *historyImporter) findOverlaps(ctx context.Context) error {
+	err := h.tolerate(h.findDeltas(ctx))
+	switch {
+	case err != nil:
+		return err
+	case !h.dryRun:
+		h.rules, err = h.awaitSchedules(ctx, h.to)
+	case !h.isBlind():
+		h.rules, err = h.fetchSchedules(ctx)
+	}
+	if fault.KindOf(err) == fault.Forbidden {
+		h.notef("the token may not read the rules, so imported results are added to theirs")
+	} else if err != nil {
+		return h.tolerate(fmt.Errorf("check which series rules write: %w", err))
+	}
+	return nil
+}
+
+func (h *historyImporter) findDeltas(ctx context.Context) error {
+	fetch := h.sendBatch
+	if h.dryRun {
+		fetch = h.Fetch
+	}
+	selector := fmt.Sprintf("{%s=%q}", metric.TemporalityTag, metric.TemporalityDelta)
+	body, err := fetch(ctx,
+		client.Request{Path: "/api/v1/label/__name__/values", Query: url.Values{"match[]": {selector}}})
+	var names struct{ Data []string }
+	if err == nil {
+		err = json.Unmarshal(body, &names)
+	}
+	if err != nil {
+		return fmt.Errorf("check which metrics have deltas: %w", err)
+	}
+	h.deltas = names.Data
+	return nil
+}
+
+// overlap is where else the cluster may have the samples of a series.
+type overlap struct {
+	series *prompb.TimeSeries
+	key    string
+	groups []*rule.GroupStatus
+	copies []string // the keys under which PromQL returns them
+}
+
+func (h *historyImporter) overlapsOf(batch []prompb.TimeSeries) (all []overlap) {
 	var builder labels.ScratchBuilder
-	for size := overlapSeriesMax; len(batch) > 0; {
-		chunk := batch[:min(size, len(batch))]
-		stored, err := h.fetchStored(ctx, chunk, h.rules)
+	for i := range batch {
+		set := batch[i].ToLabels(&builder, nil)
+		o := overlap{series: &batch[i], groups: h.rules.groupsOf(set)}
+		if _, hasDeltas := slices.BinarySearch(h.deltas, set.Get(model.MetricNameLabel)); hasDeltas {
+			o.copies = append(o.copies, set.String())
+		}
+		if h.relabeler.normalizer != nil {
+			if other := set.Map(); bounds.Normalize(other) { // An earlier import may not have known its type.
+				o.copies = append(o.copies, labels.FromMap(other).String())
+			}
+		}
+		if len(o.groups)+len(o.copies) > 0 {
+			o.key = set.String()
+			all = append(all, o)
+		}
+	}
+	return all
+}
+
+// resolveOverlaps changes a batch so that none of its samples counts twice.
+func (h *historyImporter) resolveOverlaps(ctx context.Context, batch []prompb.TimeSeries) error {
+	rest := h.overlapsOf(batch)
+	for size := overlapSeriesMax; len(rest) > 0 && !h.isBlind(); {
+		chunk := rest[:min(size, len(rest))]
+		stored, err := h.fetchStored(ctx, chunk)
 		if err != nil {
 			if len(chunk) == 1 || isBusy(err) || fault.KindOf(err) == fault.Forbidden {
 				return err
@@ -42,24 +114,29 @@ func (h *historyImporter) dropStored(ctx context.Context, batch []prompb.TimeSer
 			size = len(chunk) / 2 // The query or its result may exceed a limit.
 			continue
 		}
-		batch = batch[len(chunk):]
-		for i := range chunk {
-			set := chunk[i].ToLabels(&builder, nil)
-			values := stored[set.String()]
-			for _, g := range h.rules.groupsOf(set) {
-				alignResults(chunk[i], g, values)
-				dropLaterResults(&chunk[i], g, values)
-			}
-			dropEqual(&chunk[i], values)
-			if h.relabeler.normalizer == nil {
-				continue
-			}
-			if other := set.Map(); bounds.Normalize(other) { // An earlier import may not have known its type.
-				dropEqual(&chunk[i], stored[labels.FromMap(other).String()])
-			}
+		rest = rest[len(chunk):]
+		for _, o := range chunk {
+			h.resolve(o, stored)
 		}
 	}
 	return nil
+}
+
+// resolve aligns the results of rules, drops copies, and counts what is not sent.
+func (h *historyImporter) resolve(o overlap, stored map[string]map[int64]uint64) {
+	all := countSamples(*o.series)
+	for _, g := range o.groups {
+		alignResults(*o.series, g, stored[o.key])
+		dropLaterResults(o.series, g, stored[o.key])
+	}
+	due := countSamples(*o.series)
+	for _, key := range o.copies {
+		dropEqual(o.series, stored[key])
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.mu.leftToRules += all - due
+	h.mu.total.Present += due - countSamples(*o.series)
 }
 
 func dropEqual(series *prompb.TimeSeries, stored map[int64]uint64) {
@@ -70,11 +147,9 @@ func dropEqual(series *prompb.TimeSeries, stored map[int64]uint64) {
 }
 
 // fetchStored returns the bits of the stored values by series and timestamp, in the time range of the given samples.
-func (s *session) fetchStored(
-	ctx context.Context, series []prompb.TimeSeries, rules ruleSchedules,
-) (map[string]map[int64]uint64, error) {
+func (s *session) fetchStored(ctx context.Context, overlaps []overlap) (map[string]map[int64]uint64, error) {
 	stored := map[string]map[int64]uint64{}
-	query := coveringQuery(series, rules)
+	query := coveringQuery(overlaps)
 	if query == nil {
 		return stored, nil
 	}
@@ -111,13 +186,12 @@ func (s *session) fetchStored(
 
 // coveringQuery returns a query for a superset of the floats, and of the results of rules that the samples may replace:
 // it restricts the labels that all those series have, except bounds. It returns nil if there are none.
-func coveringQuery(series []prompb.TimeSeries, rules ruleSchedules) url.Values {
-	var builder labels.ScratchBuilder
+func coveringQuery(overlaps []overlap) url.Values {
 	covered := 0
 	from, to := int64(math.MaxInt64), int64(math.MinInt64)
 	patterns := map[string][]string{}
-	for _, one := range series {
-		groups := rules.groupsOf(one.ToLabels(&builder, nil))
+	for _, o := range overlaps {
+		one, groups := *o.series, o.groups
 		if len(one.Samples)+len(groups) == 0 {
 			continue
 		}

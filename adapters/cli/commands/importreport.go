@@ -22,6 +22,10 @@ type importReport struct {
 	superseded  int
 	annotations int // conflicts of exemplars and metadata
 	shared      int // rows that an earlier file has, too
+
+	// The last ties of a request may continue in the next one.
+	tie        merge.InputRow
+	firstFiles map[float64]uint32 // of its values
 }
 
 // countShared looks for overlapping files in the rows of a request, whose ties are in the order of the files.
@@ -33,15 +37,17 @@ func (r *importReport) countShared(rows []merge.InputRow) {
 		}
 		ties := rows[:n]
 		rows = rows[n:]
-		if ties[0].Source == ties[n-1].Source {
-			continue
+		if r.firstFiles == nil || !r.tie.IsTied(ties[0]) {
+			if len(rows) > 0 && ties[0].Source == ties[n-1].Source {
+				continue
+			}
+			r.tie, r.firstFiles = ties[0], map[float64]uint32{}
 		}
-		firstFiles := map[float64]uint32{} // by value
 		for _, row := range ties {
-			switch file, seen := firstFiles[row.Value]; {
+			switch file, seen := r.firstFiles[row.Value]; {
 			case !row.ID.IsZero():
 			case !seen:
-				firstFiles[row.Value] = row.Source
+				r.firstFiles[row.Value] = row.Source
 			case file != row.Source:
 				r.shared++
 			}
@@ -49,8 +55,8 @@ func (r *importReport) countShared(rows []merge.InputRow) {
 	}
 }
 
-// add adds the response to a request with this first row.
-func (r *importReport) add(o importResponse, first merge.InputRow) {
+// addCounts adds the counts of another response, and keeps the first rejection.
+func (r *importResponse) addCounts(o importResponse) {
 	r.Added += o.Added
 	r.Present += o.Present
 	r.Replaced += o.Replaced
@@ -60,6 +66,11 @@ func (r *importReport) add(o importResponse, first merge.InputRow) {
 	r.Rejected += o.Rejected
 	r.Unknown += o.Unknown
 	r.Rejection = cmp.Or(r.Rejection, o.Rejection)
+}
+
+// add adds the response to a request with this first row.
+func (r *importReport) add(o importResponse, first merge.InputRow) {
+	r.addCounts(o)
 	switch name := first.Series.Name().String(); {
 	case name == metric.ExemplarsName || name == metric.MetadataName:
 		r.annotations += o.Conflicts
@@ -73,7 +84,7 @@ func (r *importReport) add(o importResponse, first merge.InputRow) {
 	}
 }
 
-func (r *importReport) stored() int { return r.Added + r.Replaced + r.Unknown }
+func (r *importResponse) stored() int { return r.Added + r.Replaced + r.Unknown }
 
 // print prints the summary, and returns the command's result.
 func (r *importReport) print(s *session, o *importOptions) error {
@@ -95,13 +106,18 @@ func (r *importReport) print(s *session, o *importOptions) error {
 		s.warn([]string{"the input has more rows than it replaces at some times, and all count; " +
 			"if its files overlap, import them again one by one"})
 	}
-	if !o.dryRun {
-		return errors.Join(s.outf("stored %s", r.summary()), r.err())
+	return s.printSummary(r.summary(), o.dryRun, r.err())
+}
+
+// printSummary returns the error about the samples that are not stored, of which a dry run only warns.
+func (s *session) printSummary(summary string, dryRun bool, unstored error) error {
+	if !dryRun {
+		return errors.Join(s.outf("stored %s", summary), unstored)
 	}
-	if err := r.err(); err != nil {
-		s.warn([]string{"the import would report: " + err.Error()})
+	if unstored != nil {
+		s.warn([]string{"the import would report: " + unstored.Error()})
 	}
-	return s.outf("would store %s", r.summary())
+	return s.outf("would store %s", summary)
 }
 
 // err names the samples that are not stored.
@@ -128,13 +144,14 @@ func (c *clauses) add(count int, text string) {
 	}
 }
 
-func (r *importReport) summary() string {
+// counts begins a summary. metrics describes those of the input.
+func (r *importReport) counts(metrics string) clauses {
 	parts := clauses{plural(r.samples, "sample")}
 	if r.stored() != r.samples {
 		parts[0] = strconv.Itoa(r.stored()) + " of " + parts[0]
 	}
 	if r.samples > 0 {
-		parts[0] += " of " + abbreviate(sortedKeys(r.metrics)) + " in " + r.seriesCount()
+		parts[0] += " of " + metrics + " in " + r.seriesCount()
 	}
 	rejected := r.Rejected + r.closed.skipped
 	parts.add(r.Present, strconv.Itoa(r.Present)+" were stored already")
@@ -145,6 +162,11 @@ func (r *importReport) summary() string {
 	if r.first <= r.last {
 		parts = append(parts, fmt.Sprintf("from %s to %s", r.first, r.last))
 	}
+	return parts
+}
+
+func (r *importReport) summary() string {
+	parts := r.counts(abbreviate(sortedKeys(r.metrics)))
 	parts.add(len(r.tags), "tags: "+abbreviate(sortedKeys(r.tags)))
 	var left clauses
 	notes := r.notes

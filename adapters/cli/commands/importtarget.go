@@ -135,19 +135,28 @@ func (t *importTarget) post(
 		return result, nil
 	}
 	body, copies := native.EncodeRequest(rows)
-	r.Method, r.Path, r.ContentType, r.Body = http.MethodPost, "/import", native.ContentType, body
-	r.Query.Set("mode", native.ModeNames[rows[0].Mode])
+	r.ContentType, r.Body = native.ContentType, body
 	if copies > 0 {
 		r.Query.Set("copies", strconv.Itoa(copies))
 	}
 	if !slices.ContainsFunc(rows, func(r merge.InputRow) bool { return !r.IsPoint }) {
 		r.Query.Set("points", "true")
 	}
-	text, err := t.Fetch(ctx, r)
+	t.progress.Count(int64(len(body)))
+	return t.postImport(ctx, rows[0].Mode, r)
+}
+
+// postImport sends the body and query of r, and repeats them while the server is busy.
+func (s *session) postImport(
+	ctx context.Context, mode merge.Mode, r client.Request,
+) (result importResponse, _ error) {
+	r.Method, r.Path = http.MethodPost, "/import"
+	r.Query.Set("mode", native.ModeNames[mode])
+	text, err := s.Fetch(ctx, r)
 	// For a dry run, retries would only delay the message about an archive that hangs.
 	isRepeated := isBusy(err) && !r.Query.Has("dry_run")
 	if isRepeated {
-		text, err = t.retry(ctx, r, err)
+		text, err = s.retry(ctx, r, err)
 	}
 	switch {
 	case err == nil:
@@ -158,7 +167,6 @@ func (t *importTarget) post(
 	default:
 		return result, err
 	}
-	t.progress.Count(int64(len(body)))
 	err = json.Unmarshal(text, &result)
 	if isRepeated { // An earlier attempt may have stored them.
 		result.Unknown += result.Present

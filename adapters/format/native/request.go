@@ -19,6 +19,7 @@ import (
 // ModeNames has the values of a request's parameter mode.
 var ModeNames = []string{
 	merge.Append: "append", merge.Union: "union", merge.Restore: "restore", merge.Replace: "replace",
+	merge.History: "history",
 }
 
 // EncodeRequest returns the body for rows, and the number of copies with which it begins.

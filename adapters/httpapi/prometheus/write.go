@@ -47,20 +47,13 @@ func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]stri
 	if err != nil {
 		return err
 	}
-	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "snappy") {
-		return fault.Newf(fault.Unsupported, "unsupported_encoding",
-			"cannot read Content-Encoding %.100q; send snappy", encoding)
-	}
 	w := a.takeWrite()
 	defer a.putWrite(w)
-	b, err := a.config.Bodies.OpenRaw(x, r)
+	b, err := a.openWrite(x, r, w)
 	if err != nil {
 		return err
 	}
 	defer b.Close()
-	if err := w.read(b, r.ContentLength); err != nil {
-		return err
-	}
 	w.batch.Begin(a.ports.Now(), storable(r), a.recordFor(r))
 	err = w.decoder.Decode(version, w.plain)
 	stored := a.reportStored(w.batch)
@@ -77,6 +70,45 @@ func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]stri
 	}
 	x.WriteHeader(http.StatusNoContent)
 	return nil
+}
+
+// DecodeWrite passes the samples of a remote write 1.0 request to record, in parts. It reports those that are invalid
+// to reject.
+func (a *API) DecodeWrite(
+	x *response.Exchange, r *http.Request, record func(inbound.RecordRequest) error, reject func(int, error),
+) error {
+	w := a.takeWrite()
+	defer a.putWrite(w)
+	b, err := a.openWrite(x, r, w)
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	w.batch.Begin(a.ports.Now(), storable(r), func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+		return inbound.RecordReply{}, record(req)
+	})
+	err = w.decoder.Decode(remotewrite.Version1, w.plain)
+	if counts, why := w.batch.Rejected(); why != nil {
+		reject(counts[appender.Number]+counts[appender.Histogram], why)
+	}
+	return err
+}
+
+// openWrite reads a remote write request into w. Its memory is reserved until the body is closed.
+func (a *API) openWrite(x *response.Exchange, r *http.Request, w *write) (*admission.Body, error) {
+	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "snappy") {
+		return nil, fault.Newf(fault.Unsupported, "unsupported_encoding",
+			"cannot read Content-Encoding %.100q; send snappy", encoding)
+	}
+	b, err := a.config.Bodies.OpenRaw(x, r)
+	if err != nil {
+		return nil, err
+	}
+	if err := w.read(b, r.ContentLength); err != nil {
+		b.Close()
+		return nil, err
+	}
+	return b, nil
 }
 
 // storable returns the series that the caller may store.

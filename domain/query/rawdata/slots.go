@@ -51,6 +51,27 @@ func (r SlotReader) ReadAll(slots []Slot) error {
 	return nil
 }
 
+// ReadBySeries is ReadAll, in any order, for slots that are grouped by series. They are usually dense, and then need
+// one read, however many a series has.
+func (r SlotReader) ReadBySeries(slots []Slot) error {
+	if len(slots) > 0 && len(firstOfEachSeries(slots)) <= slotsPerReadMax {
+		if err := r.readOnce(slots); err == nil || fault.KindOf(err) != fault.Unprocessable {
+			return err
+		}
+	}
+	return r.ReadAll(slots)
+}
+
+// firstOfEachSeries omits the slots that follow one of their series.
+func firstOfEachSeries(slots []Slot) (first []Slot) {
+	for i, s := range slots {
+		if i == 0 || s.Key != slots[i-1].Key {
+			first = append(first, s)
+		}
+	}
+	return first
+}
+
 func (r SlotReader) readHalving(slots []Slot) error {
 	err := r.readOnce(slots)
 	half := len(slots) / 2
@@ -97,9 +118,14 @@ func (r SlotReader) readOnce(slots []Slot) error {
 }
 
 func slotQuery(slots []Slot) (Query, error) {
-	span, errRange := aggregate.NewTimeRange(&slots[0].From, new(slots[len(slots)-1].From+tailOffset))
-	keys := map[metric.Metric][]string{}
+	first, last := slots[0].From, slots[0].From
 	for _, s := range slots {
+		first = min(first, s.From)
+		last = max(last, s.From)
+	}
+	span, errRange := aggregate.NewTimeRange(&first, new(last+tailOffset))
+	keys := map[metric.Metric][]string{}
+	for _, s := range firstOfEachSeries(slots) {
 		keys[s.Metric] = append(keys[s.Metric], s.Key)
 	}
 	selectors := make([]Selector, 0, len(keys))
