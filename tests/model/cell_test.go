@@ -75,6 +75,15 @@ func cellsOf(samples []oracle.Sample) cells {
 	return all
 }
 
+// lastOfEachCell returns what a format without ties and IDs keeps of samples.
+func lastOfEachCell(samples []oracle.Sample) cells {
+	all := cells{}
+	for _, s := range samples {
+		all[cellOf(s)] = content{{value: s.Value}}
+	}
+	return all
+}
+
 // samples returns them in a fixed order, so that seeds repeat.
 func (all cells) samples() (samples []oracle.Sample) {
 	for c, entries := range all {

@@ -140,10 +140,7 @@ func (w *world) batch(kind oracle.Kind, m mode, rows []oracle.Sample) *edit {
 
 // lineWrite replaces by line protocol, with one of the rows of each cell.
 func lineWrite(kind oracle.Kind, rows []oracle.Sample) *edit {
-	e := &edit{name: "POST /write", kind: kind, mode: replacing, rows: cells{}}
-	for _, s := range rows {
-		e.rows[cellOf(s)] = content{{value: s.Value}}
-	}
+	e := &edit{name: "POST /write", kind: kind, mode: replacing, rows: lastOfEachCell(rows)}
 	body := oracle.Lines(kind, e.rows.samples())
 	write := call(http.MethodPost, lineProtocol.path, body, "Content-Type", lineProtocol.contentType)
 	e.send = func(ctx context.Context, c *node.Client) (outcome, error) { return outcome{}, write(ctx, c) }

@@ -3,10 +3,12 @@ package model
 import (
 	"context"
 	"encoding/csv"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
@@ -26,6 +28,26 @@ func (w *world) importEdited() error {
 		samples[w.rand.IntN(len(samples))].Value = w.value()
 	}
 	return w.importEvents(replacing, samples)
+}
+
+// importRounded corrects an event whose time a spreadsheet has rounded. The command must refuse, and store nothing.
+func (w *world) importRounded() error {
+	rounded := oracle.Sample{Host: pick(w, hosts...), At: w.timeIn(w.daysAgo(1), time.Second), ID: w.unique("order")}
+	if !w.hasMerges() || !w.isOpen(oracle.Events, rounded.At) {
+		return errSkip
+	}
+	original := rounded
+	original.At = rounded.At.Add(pick(w, 300*time.Microsecond, 300*time.Millisecond))
+	original.Value, rounded.Value = w.value(), w.value()
+	if err := events.write(w, []oracle.Sample{original}); err != nil {
+		return err
+	}
+	rows := append(w.open(oracle.Events, events.draw(w, 5)), rounded)
+	err := w.change(archived, w.textImport(oracle.Events, replacing, rows).attempt)
+	if !mentions(err, "exit status 2") || !mentions(err, "both would count") {
+		return errors.Join(errors.New("an event with a rounded time is not refused"), err)
+	}
+	return w.audit(oracle.Events)
 }
 
 func (w *world) importEvents(m mode, samples []oracle.Sample) error {

@@ -46,7 +46,7 @@ func (w *world) newStage(kind oracle.Kind, series []string, timestamps int) *sta
 }
 
 // isRound reports whether a spreadsheet could round neighbouring timestamps to this one. Its events need IDs of their
-// own, since an import rightly stops at a stored event's series and ID with a rounded time.
+// own, since an import rightly stops at a stored event's series and ID with a rounded time (importRounded).
 func isRound(at time.Time, interval time.Duration) bool {
 	if interval < time.Millisecond {
 		return at.Truncate(time.Millisecond).Equal(at)

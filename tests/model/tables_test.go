@@ -53,6 +53,8 @@ var operations = []row{
 	{name: "event-delete", weight: 1.5, do: (*world).deleteEvent},
 	{name: "import", weight: 1, do: (*world).importNew},
 	{name: "import-replace", weight: 1, do: (*world).importEdited},
+	{name: "import-rounded", weight: 0.5, do: (*world).importRounded},
+	{name: "import-history", weight: 1, do: (*world).importHistory},
 	{name: "undelete", weight: 2, do: (*world).undelete},
 	{name: "delete", weight: 3, do: (*world).deleteSamples},
 	{name: "retention", weight: 1, do: (*world).setRetention},
@@ -61,6 +63,7 @@ var operations = []row{
 	{name: "flush", weight: 1, do: (*world).flush},
 
 	{name: "concurrent-imports", weight: 0.7, do: concurrently((*world).overlapImports)},
+	{name: "concurrent-histories", weight: 0.5, do: concurrently((*world).overlapHistories)},
 	{name: "concurrent-restore", weight: 0.5, do: concurrently((*world).overlapRestore)},
 	{name: "concurrent-limit", weight: 0.5, do: concurrently((*world).overlapAtLimit)},
 	{name: "concurrent-all", weight: 2, do: concurrently((*world).overlapAll), essential: true},
