@@ -151,7 +151,9 @@ func (m *member) ports() httpapi.Ports {
 	deletions := deletion.New(deletion.Config{
 		Recorder: recorder, Queries: m.authorizedQueries, Features: m.view, Cluster: m.view,
 	})
-	importer := importing.Service{Recorder: recorder, Queries: m.queries, Features: m.view, Archive: m.view}
+	importer := importing.Service{
+		Recorder: recorder, Queries: m.queries, Features: m.view, Archive: m.view, Heartbeat: m.heartbeat,
+	}
 	counted := tally.Deletions{Deletions: m.awaitingArchive(deletions), Queries: m.authorizedQueries}
 	return httpapi.Ports{
 		Recorder: recorder, Importer: importer,

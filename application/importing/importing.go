@@ -7,6 +7,7 @@ package importing
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -22,16 +23,20 @@ var (
 	errEventIDs = fault.New(fault.Conflict, "upgrade_needed",
 		"event IDs need format level 6, and nothing was stored; once all nodes run this version, "+
 			"send POST /cluster/upgrade")
+	errClosing = fault.New(fault.Unavailable, "archive_closing",
+		"a day was closed for the archive during the request; send the same request again, nothing is counted twice").
+		WithRetryAfter(time.Second)
 	errBlindDryRun = fault.New(fault.Forbidden, "series_not_allowed",
 		"a dry run compares with stored samples; use a token that may read these series")
 )
 
 // Service implements inbound.Importer.
 type Service struct {
-	Recorder inbound.Recorder // enforces the caller's permission
-	Queries  inbound.Queries  // reads all series
-	Features outbound.Features
-	Archive  intake.ArchiveSource
+	Recorder  inbound.Recorder // enforces the caller's permission
+	Queries   inbound.Queries  // reads all series
+	Features  outbound.Features
+	Archive   intake.ArchiveSource
+	Heartbeat outbound.Heartbeat
 }
 
 var _ inbound.Importer = Service{}

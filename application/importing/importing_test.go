@@ -46,6 +46,7 @@ type shardRig struct {
 	request    inbound.ImportRequest
 	permission inbound.Permission
 	loses      bool // each write is applied twice, and the first outcome lost
+	lags       bool // days close just after the first look at the archive
 
 	applying sync.Mutex
 }
@@ -71,7 +72,9 @@ func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
 		}
 	}
 	filter := intake.New(intake.Config{Next: writer, Heartbeat: r, Checks: []intake.Check{expired, intake.Archived(r)}})
-	r.service = importing.Service{Recorder: authz.NewRecorder(filter), Queries: r, Features: level, Archive: r}
+	r.service = importing.Service{
+		Recorder: authz.NewRecorder(filter), Queries: r, Features: level, Archive: r, Heartbeat: r,
+	}
 	return r
 }
 
@@ -81,7 +84,14 @@ func (r *shardRig) After(d time.Duration) <-chan time.Time { return time.After(d
 func (r *shardRig) Uint64() uint64                         { return 1 }
 func (r *shardRig) Times() outbound.Times                  { return outbound.Times{} }
 func (r *shardRig) Refresh(context.Context) error          { return nil }
-func (r *shardRig) Archive() archive.State                 { return r.archive }
+
+func (r *shardRig) Archive() archive.State {
+	if r.lags {
+		r.lags = false
+		return archive.State{}
+	}
+	return r.archive
+}
 
 func (r *shardRig) Claim(context.Context, shard.ID, []byte) ([]byte, error) {
 	return command.AppendOutcome(nil, command.Outcome{Verdict: command.Applied}), nil
@@ -250,6 +260,8 @@ func TestReplayIntoClosedDays(t *testing.T) {
 	r := newShardRig(t, 6)
 	r.send(merge.Append, "a,1,5,x a,-1,5,x a,1,5,y", "AXA timestamp_expired")
 	r.archive.URL, r.archive.Closing, r.archive.Dropped = "file:///archive", 2, archive.DayMin
+	r.lags = true
+	r.send(merge.Append, "a,1,5,x a,1,6,y a,1,5,z a,2,5,z", "archive_closing")
 	r.send(merge.Append, "a,1,5,x a,1,6,y a,1,5,z a,2,5,z", "PCXA timestamp_archived")
 	r.send(merge.Remove, "a,1,5,x", "X timestamp_archived")
 	r.send(merge.Append, "a,1,5 a,3,5,z", "timestamp_archived")

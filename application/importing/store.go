@@ -37,6 +37,9 @@ func (b *batch) store(ctx context.Context) error {
 	if errors.Is(err, command.Expired.Fault()) && len(b.rows(b.hasID)) == len(b.req.Observations) {
 		err = b.write(ctx, apart, open) // A replay must not get stuck at its oldest events.
 	}
+	if errors.Is(err, command.Archived.Fault()) && b.isRepeatable() && b.hasClosedSince(ctx, closed) {
+		return errClosing // Clients take the rejection as final, although it has failed the other rows, too.
+	}
 	if err != nil {
 		return err
 	}
@@ -44,6 +47,15 @@ func (b *batch) store(ctx context.Context) error {
 		return err
 	}
 	return b.findConflicts(ctx)
+}
+
+func (b *batch) isRepeatable() bool {
+	return b.req.Idempotency != nil || len(b.rows(b.isCompared)) == len(b.req.Observations)
+}
+
+// hasClosedSince reports whether the closed days may end later by now.
+func (b *batch) hasClosedSince(ctx context.Context, closed metric.Timestamp) bool {
+	return b.Heartbeat.Refresh(ctx) != nil || b.Archive.Archive().Boundary().Closed > closed
 }
 
 // write has the shards merge rows. If they cannot yet, it compares first, and writes the difference once.
