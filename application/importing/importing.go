@@ -100,7 +100,7 @@ func (b *batch) isCompared(row int) bool { return b.req.Merge != merge.Append ||
 func (b *batch) rows(holds func(row int) bool) (rows []int) {
 	for i := range b.req.Observations {
 		if holds(i) {
-			rows = append(rows, i)
+			rows = append(slices.Grow(rows, len(b.req.Observations)-i), i)
 		}
 	}
 	return rows

@@ -29,8 +29,9 @@ import (
 )
 
 const (
-	// historyBatch is the number of samples per request when importing a Prometheus data directory.
-	historyBatch = 100_000
+	// historyBatch is the number of samples per request when importing a Prometheus data directory. A server splits
+	// larger ones than metric.BatchSamplesMax, and does not reuse their buffers.
+	historyBatch = 50_000
 	// histogramWeight is the number of samples that a histogram counts as.
 	histogramWeight = 20
 	// historyLabelBytesMax bounds the labels of a request, which the server may pass on in a query.
