@@ -199,6 +199,8 @@ func TestHistoryAtBothLevels(t *testing.T) {
 		for _, r.request.DryRun = range []bool{true, false} {
 			r.send(merge.History, "a,1,5 b,1,7 c,0,1 c,2,1", "PXXA timestamp_archived")
 		}
+		r.request.MayRead = false
+		r.send(merge.History, "a,1,5 b,1,7 c,2,1", "XXU timestamp_archived")
 		r.expect("a,1,4 a,1,5 b,1,6 c,1,1 c,2,1")
 	}
 }

@@ -75,8 +75,11 @@ func (b *batch) write(ctx context.Context, req inbound.RecordRequest, rows []int
 		return b.record(ctx, replacing, rows)
 	}
 	writes := inbound.PermissionOf(ctx).Writes
-	isForbidden := func(i int) bool { return !writes.Has(b.req.Observations[i].Series()) }
-	allowed := slices.DeleteFunc(slices.Clone(rows), isForbidden)
+	closed := b.Archive.Archive().Boundary().Closed
+	allowed := slices.DeleteFunc(slices.Clone(rows), func(i int) bool { // A rejection must not reveal stored values.
+		o := b.req.Observations[i]
+		return !writes.Has(o.Series()) || (!b.req.MayRead && o.At(closed).Timestamp() < closed)
+	})
 	found, err := b.compare(ctx, allowed)
 	if err != nil {
 		return err
