@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/klauspost/compress/snappy"
@@ -79,7 +80,7 @@ func (h *historyImporter) importDirectory(ctx context.Context, path string, o *i
 		return err
 	}
 	defer func() { err = errors.Join(err, promtsdb.Close(parts)) }()
-	if err := h.findOverlaps(ctx); err != nil {
+	if err := h.findRules(ctx); err != nil {
 		return err
 	}
 	wanted := slices.DeleteFunc(slices.Clone(parts), func(p promtsdb.Part) bool {
@@ -157,8 +158,8 @@ type historyImporter struct {
 
 	dryRun   bool
 	rules    ruleSchedules
-	deltas   []string // the sorted names of the metrics that have delta series
-	from, to int64    // Unix milliseconds
+	deltas   atomic.Pointer[deltaListing]
+	from, to int64 // Unix milliseconds
 
 	blocks      map[string]bool   // that the command has imported, with the added tags
 	external    map[string]string // labels for the parts that have none

@@ -53,6 +53,9 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	case "/health":
 		_, _ = fmt.Fprintf(w, `{"time":%q}`, cmp.Or(r.now, time.Unix(8*3600, 0)).Format(time.RFC3339))
 	case "/api/v1/label/__name__/values":
+		if request.FormValue("start") == "" { // That needs the whole archive.
+			w.WriteHeader(http.StatusInternalServerError)
+		}
 		_, _ = fmt.Fprintf(w, `{"data":[%s]}`, r.deltas)
 	case "/api/v1/query", "/api/v1/targets", "/api/v1/rules":
 		if r.read == nil {
@@ -162,6 +165,12 @@ func TestImportOfPrometheusData(t *testing.T) {
 		"stored 60 samples of 1 metric in 1 series; "+
 			"from 1970-01-01T02:00:00Z to 1970-01-01T02:59:00Z; skipped: 60 samples", 60)
 	f("", "stored 480 of 540 samples of 2 metrics in 2 series; 60 were stored already", 540)
+	r.mu.count, r.mu.respond = 0, func(request int) string {
+		if request > 1 {
+			return ""
+		}
+		return `{"error":{"code":"token_requests","message":"wait"}}`
+	}
 	f("", "stored 0 of 540 samples", 540)
 	if got := r.mu.stored[fmt.Sprint([]prompb.Label{{Name: "__name__", Value: "long"}, {Name: "host", Value: "a"}},
 		0)]; got != value.StaleNaN {

@@ -34,15 +34,11 @@ const overlapSeriesMax = 500
 // histogramBits stands for a stored histogram. It is a NaN that no sample has.
 const histogramBits = math.MaxUint64
 
-// findOverlaps finds the metrics that have deltas or rules. A dry run waits neither for a server nor for rules.
-func (h *historyImporter) findOverlaps(ctx context.Context) error {
-	err := h.tolerate(h.findDeltas(ctx))
-	switch {
-	case err != nil:
-		return err
-	case !h.dryRun:
+// findRules finds the metrics that rules write. A dry run waits neither for a server nor for the rules.
+func (h *historyImporter) findRules(ctx context.Context) (err error) {
+	if !h.dryRun {
 		h.rules, err = h.awaitSchedules(ctx, h.to)
-	case !h.isBlind():
+	} else if _, err = h.now(ctx); err == nil {
 		h.rules, err = h.fetchSchedules(ctx)
 	}
 	if fault.KindOf(err) == fault.Forbidden {
@@ -53,23 +49,51 @@ func (h *historyImporter) findOverlaps(ctx context.Context) error {
 	return nil
 }
 
-func (h *historyImporter) findDeltas(ctx context.Context) error {
-	fetch := h.sendBatch
-	if h.dryRun {
-		fetch = h.Fetch
+// findDeltas returns the sorted names of the metrics that have delta series in the hours of a batch. Other times
+// may be in an archive that is down.
+func (h *historyImporter) findDeltas(ctx context.Context, batch []prompb.TimeSeries) ([]string, error) {
+	from, to := int64(math.MaxInt64), int64(math.MinInt64)
+	for _, series := range batch {
+		for _, sample := range series.Samples {
+			from, to = min(from, sample.Timestamp), max(to, sample.Timestamp)
+		}
 	}
-	selector := fmt.Sprintf("{%s=%q}", metric.TemporalityTag, metric.TemporalityDelta)
-	body, err := fetch(ctx,
-		client.Request{Path: "/api/v1/label/__name__/values", Query: url.Values{"match[]": {selector}}})
-	var names struct{ Data []string }
-	if err == nil {
-		err = json.Unmarshal(body, &names)
+	if from > to {
+		return nil, nil
 	}
+	start, end := time.UnixMilli(from).Truncate(time.Hour), time.UnixMilli(to).Truncate(time.Hour).Add(time.Hour)
+	form := url.Values{
+		"match[]": {fmt.Sprintf("{%s=%q}", metric.TemporalityTag, metric.TemporalityDelta)},
+		"start":   {strconv.FormatInt(start.Unix(), 10)},
+		"end":     {strconv.FormatInt(end.Unix(), 10)},
+	}
+	last := h.deltas.Load()
+	if last == nil || last.request != form.Encode() {
+		last = &deltaListing{request: form.Encode()}
+		if err := h.read(ctx, "/api/v1/label/__name__/values", form, last); err != nil {
+			return nil, err
+		}
+		h.deltas.Store(last)
+	}
+	return last.Names, nil
+}
+
+// deltaListing is a response to findDeltas. Most batches of a block have the same hours, and share one.
+type deltaListing struct {
+	Names   []string `json:"data"`
+	request string
+}
+
+// read decodes a response of Prometheus' API.
+func (h *historyImporter) read(ctx context.Context, path string, form url.Values, response any) error {
+	body, err := h.sendBatch(ctx, client.Request{
+		Method: http.MethodPost, Path: path, ContentType: "application/x-www-form-urlencoded",
+		Body: []byte(form.Encode()),
+	})
 	if err != nil {
-		return fmt.Errorf("check which metrics have deltas: %w", err)
+		return err
 	}
-	h.deltas = names.Data
-	return nil
+	return json.Unmarshal(body, response)
 }
 
 // overlap is where else the cluster may have the samples of a series.
@@ -80,12 +104,12 @@ type overlap struct {
 	copies []string // the keys under which PromQL returns them
 }
 
-func (h *historyImporter) overlapsOf(batch []prompb.TimeSeries) (all []overlap) {
+func (h *historyImporter) overlapsOf(batch []prompb.TimeSeries, deltas []string) (all []overlap) {
 	var builder labels.ScratchBuilder
 	for i := range batch {
 		set := batch[i].ToLabels(&builder, nil)
 		o := overlap{series: &batch[i], groups: h.rules.groupsOf(set)}
-		if _, hasDeltas := slices.BinarySearch(h.deltas, set.Get(model.MetricNameLabel)); hasDeltas {
+		if _, hasDeltas := slices.BinarySearch(deltas, set.Get(model.MetricNameLabel)); hasDeltas {
 			o.copies = append(o.copies, set.String())
 		}
 		if h.relabeler.normalizer != nil {
@@ -103,8 +127,15 @@ func (h *historyImporter) overlapsOf(batch []prompb.TimeSeries) (all []overlap) 
 
 // resolveOverlaps changes a batch so that none of its samples counts twice.
 func (h *historyImporter) resolveOverlaps(ctx context.Context, batch []prompb.TimeSeries) error {
-	rest := h.overlapsOf(batch)
-	for size := overlapSeriesMax; len(rest) > 0 && !h.isBlind(); {
+	if h.isBlind() {
+		return nil
+	}
+	deltas, err := h.findDeltas(ctx, batch)
+	if err != nil {
+		return err
+	}
+	rest := h.overlapsOf(batch, deltas)
+	for size := overlapSeriesMax; len(rest) > 0; {
 		chunk := rest[:min(size, len(rest))]
 		stored, err := h.fetchStored(ctx, chunk)
 		if err != nil {
@@ -147,25 +178,18 @@ func dropEqual(series *prompb.TimeSeries, stored map[int64]uint64) {
 }
 
 // fetchStored returns the bits of the stored values by series and timestamp, in the time range of the given samples.
-func (s *session) fetchStored(ctx context.Context, overlaps []overlap) (map[string]map[int64]uint64, error) {
+func (h *historyImporter) fetchStored(ctx context.Context, overlaps []overlap) (map[string]map[int64]uint64, error) {
 	stored := map[string]map[int64]uint64{}
 	query := coveringQuery(overlaps)
 	if query == nil {
 		return stored, nil
-	}
-	body, err := s.sendBatch(ctx, client.Request{
-		Method: http.MethodPost, Path: "/api/v1/query", ContentType: "application/x-www-form-urlencoded",
-		Body: []byte(query.Encode()),
-	})
-	if err != nil {
-		return nil, err
 	}
 	type result struct {
 		Metric             map[string]string
 		Values, Histograms [][2]any
 	}
 	var response struct{ Data struct{ Result []result } }
-	if err := json.Unmarshal(body, &response); err != nil {
+	if err := h.read(ctx, "/api/v1/query", query, &response); err != nil {
 		return nil, err
 	}
 	for _, one := range response.Data.Result {

@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
@@ -22,22 +23,23 @@ func isBusy(err error) bool {
 	return kind == fault.Exhausted || kind == fault.Unavailable || kind == fault.Timeout
 }
 
-// sendBatch sends an idempotent request, and repeats it while the server is busy.
-func (s *session) sendBatch(ctx context.Context, r client.Request) ([]byte, error) {
-	response, err := s.Fetch(ctx, r)
-	if err != nil {
-		return s.retry(ctx, r, err)
-	}
-	return response, nil
+// isThrottled reports whether a limit of the token has refused a request, which then has had no effect.
+func isThrottled(err error) bool {
+	return err != nil && slices.Contains([]string{"token_requests", "token_samples"}, fault.From(err).Code())
 }
 
-// retry is sendBatch after a first attempt that has failed with err.
-func (s *session) retry(ctx context.Context, r client.Request, err error) (response []byte, _ error) {
-	for attempt := 1; attempt < attemptsMax && isBusy(err); attempt++ {
-		if pause(ctx, cmp.Or(fault.From(err).RetryAfter(), retryDefault)) != nil {
-			break
+// sendBatch sends an idempotent request, and repeats it while the server is busy.
+func (s *session) sendBatch(ctx context.Context, r client.Request) ([]byte, error) {
+	return s.repeat(ctx, r, isBusy)
+}
+
+// repeat sends a request, and again after each error that is transient.
+func (s *session) repeat(ctx context.Context, r client.Request, isTransient func(error) bool) ([]byte, error) {
+	for attempt := 1; ; attempt++ {
+		response, err := s.Fetch(ctx, r)
+		if err == nil || attempt == attemptsMax || !isTransient(err) ||
+			pause(ctx, cmp.Or(fault.From(err).RetryAfter(), retryDefault)) != nil {
+			return response, err
 		}
-		response, err = s.Fetch(ctx, r)
 	}
-	return response, err
 }

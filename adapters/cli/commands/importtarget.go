@@ -152,12 +152,15 @@ func (s *session) postImport(
 ) (result importResponse, _ error) {
 	r.Method, r.Path = http.MethodPost, "/import"
 	r.Query.Set("mode", native.ModeNames[mode])
-	text, err := s.Fetch(ctx, r)
-	// For a dry run, retries would only delay the message about an archive that hangs.
-	isRepeated := isBusy(err) && !r.Query.Has("dry_run")
-	if isRepeated {
-		text, err = s.retry(ctx, r, err)
-	}
+	isRepeated := false
+	text, err := s.repeat(ctx, r, func(err error) bool {
+		if isThrottled(err) {
+			return true
+		}
+		isRepeated = true
+		// For a dry run, retries would only delay the message about an archive that hangs.
+		return isBusy(err) && !r.Query.Has("dry_run")
+	})
 	switch {
 	case err == nil:
 	case fault.From(err).Code() == "route_not_found":
