@@ -83,6 +83,15 @@ expect "the sample once the configuration is right" "$(request "$url/metrics/cpu
 rm -r "$folder"
 systemctl daemon-reload
 
+cd /tmp
+raftmetrics backup create nightly.tar
+request "$url/metrics" -o /dev/null -d '{"metric_name": "cpu_usage", "value": 1}'
+raftmetrics backup restore nightly.tar --data-dir restored
+bash -c "$(sed -n '/^## Put the new node into service/,/^## /s/^ *sudo //p' /opt/checks/backup.md)"
+ready
+expect "the sample after a restore" "$(request "$url/metrics/cpu_usage" | grep -o '"value":75.5')" '"value":75.5'
+rm -r /var/lib/raftmetrics.old
+
 systemctl stop raftmetrics
 expect "exit code after a stop" "$(property Result) $(property ExecMainStatus)" "success 0"
 

@@ -35,7 +35,7 @@ touch root/dev/console
 
 mkdir root/opt/checks
 cp "${CHECKS:-$here/checks.sh}" root/opt/checks/checks.sh
-cp "$package" root/opt/checks
+cp "$package" "$here/../../docs/operations/backup.md" root/opt/checks
 cat >root/etc/systemd/system/checks.service <<EOF
 [Unit]
 SuccessAction=exit
