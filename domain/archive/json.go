@@ -28,7 +28,7 @@ type indexRecord struct {
 // Encode returns the content of the index's object.
 func (x Index) Encode() ([]byte, error) {
 	x.Trouble = Trouble{}
-	x.Owed, x.Unpurged, x.Months = nil, nil, nil
+	x.Owed, x.Unpurged, x.Months, x.Removals = nil, nil, nil, nil
 	x.Versions, x.Former = append(slices.Clip(x.Versions), x.Former...), nil // readers of the files need both
 	return json.Marshal(indexRecord{Format: indexFormat, Index: x})
 }

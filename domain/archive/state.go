@@ -121,6 +121,8 @@ type State struct {
 	FormerDeletions []Deletion `json:"former_deletions,omitempty"` // hide samples only in Former
 	FormerCutoffs   []Cutoffs  `json:"former_cutoffs,omitempty"`   // likewise
 	Unpurged        []Unpurged `json:"unpurged,omitempty"`         // of detached archives, the latest first
+
+	Removals []Removal `json:"removals,omitempty"` // since format level 6
 }
 
 // Enabled reports whether the cluster has an archive.

@@ -86,3 +86,20 @@ func TestLineProtocolIsNoCorrectionOfDeltas(t *testing.T) {
 	s.imports("time,m\n1767323045,2\n", "F --replace", 1, "1", "nothing was replaced")
 	s.imports("m value=2 1767323045\n", "F", 0, "2", "stored 1")
 }
+
+// TestEventDeletedInReopenedDay expects the day to be archived again, although its former version has more samples.
+func TestEventDeletedInReopenedDay(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.run(0, "import - --metric m", "time,value,__id__\n"+s.hours("%d,1,a", 4, 0))
+	s.run(0, "archive set URL --after 1d --keep-local 2d", "")
+	s.awaitDrop(2)
+	s.run(0, "archive reopen DAY", "")
+	at := (s.today - 3).Start().String()
+	s.run(0, "rm m --yes --id a --from "+at+" --to "+at, "")
+	s.run(0, "archive set --start", "")
+	s.awaitDrop(2)
+	if got := s.count("m"); got != "95" {
+		t.Errorf("%s events are left, want 95", got)
+	}
+}

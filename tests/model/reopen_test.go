@@ -33,7 +33,7 @@ func (w *world) beginReopening() error {
 	return err
 }
 
-// reopenAndWrite expects the reopened days to accept samples by every protocol.
+// reopenAndWrite expects the reopened days to accept samples by every protocol, and deletes events.
 func (w *world) reopenAndWrite() error {
 	if !w.canRewind() {
 		return errSkip
@@ -51,7 +51,7 @@ func (w *world) reopenAndWrite() error {
 			return err
 		}
 	}
-	return nil
+	return inOrder(w.deleteEvent, w.deleteEvent) // Their days must be archived again nevertheless.
 }
 
 // stopArchiving returns the time before which only the archive has the days, and keeps that from moving.
