@@ -44,7 +44,7 @@ func (p *adoption) compare(ctx context.Context, v archive.Version) (day inbound.
 	if err := p.readOwn(ctx, v.Day, &own); err != nil {
 		return day, err
 	}
-	if own == stored {
+	if own.samples == stored.samples && own.sum == stored.sum {
 		day.Effect = ""
 	}
 	day.ClusterSamples, day.StoreSamples = &own.samples, &stored.samples
@@ -106,11 +106,15 @@ type digest struct {
 	seed    maphash.Seed
 	samples int64
 	sum     uint64
+	ids     metric.EventIDReader
 }
 
 func (d *digest) addOne(key uint64, at int64, value float64) {
-	d.samples++
-	d.sum += maphash.Comparable(d.seed, [3]uint64{key, uint64(at), math.Float64bits(value)})
+	if id, isSample := d.ids.Read(value); isSample {
+		d.samples++
+		d.sum += maphash.Comparable(d.seed,
+			[4]uint64{key, uint64(at), math.Float64bits(value), maphash.String(d.seed, id.Packed())})
+	}
 }
 
 // add is an outbound.SampleVisitor.
