@@ -154,10 +154,13 @@ func (m *member) ports() httpapi.Ports {
 	importer := importing.Service{
 		Recorder: recorder, Queries: m.queries, Features: m.view, Archive: m.view, Heartbeat: m.heartbeat,
 	}
-	counted := tally.Deletions{Deletions: m.awaitingArchive(deletions), Queries: m.authorizedQueries}
+	events := deletion.Events{
+		Deletions: tally.Deletions{Deletions: deletions, Queries: m.authorizedQueries},
+		Queries:   m.authorizedQueries, Importer: importer, Recorder: recorder, Cluster: m.view,
+	}
 	return httpapi.Ports{
 		Recorder: recorder, Importer: importer,
-		Deletions: deletion.Events{Deletions: counted, Queries: m.authorizedQueries, Importer: importer},
+		Deletions: m.awaitingArchive(events),
 		Queries:   m.authorizedQueries, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 		Routing: authz.NewRouting(m.monitoring.routing), Features: m.view, Archive: &authz.Archive{Next: m.archive},

@@ -37,7 +37,7 @@ func (r *reader) eachNewest(
 		for _, t := range targets {
 			switch {
 			case t.total.Count() == 0 || !wanted(t.Key):
-			case !t.spans.contains(t.newest.at) || !where.Passes(t.newest.value):
+			case len(t.deleted) > 0 || !t.spans.contains(t.newest.at) || !where.Passes(t.newest.value):
 				undecided = append(undecided, t)
 			default:
 				if err := use(&t, t.newest); err != nil {

@@ -133,7 +133,7 @@ func (f *folder) addHours(ctx context.Context, p *part, targets []target) (rest 
 			if n := len(rest); n > 0 && rest[n-1].piece == t.piece {
 				rest[n-1].spans = append(rest[n-1].spans, open...)
 			} else if len(open) > 0 {
-				rest = append(rest, target{piece: t.piece, candidate: t.candidate, spans: open})
+				rest = append(rest, target{piece: t.piece, candidate: t.candidate, spans: open, deleted: t.deleted})
 			}
 		}
 		return nil
@@ -143,7 +143,7 @@ func (f *folder) addHours(ctx context.Context, p *part, targets []target) (rest 
 
 // isWhole reports whether all samples of a target in extent count, and lie in one window.
 func (f *folder) isWhole(t *target, extent span) bool {
-	return f.inOneWindow(extent) && t.spans.covers(extent)
+	return f.inOneWindow(extent) && t.spans.covers(extent) && len(t.deleted.in(extent)) == 0
 }
 
 func (f *folder) inOneWindow(extent span) bool {

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -87,6 +88,10 @@ func newWorld(t *testing.T, seed uint64) *world {
 			Metric: w.metric(), Matchers: w.matchers(), Range: r, WholeRecords: w.IntN(3) > 0,
 		})
 	}
+	for range w.IntN(6) {
+		w.view.Hidden.Tombstones = append(w.view.Hidden.Tombstones,
+			archive.Tombstone{Metric: w.metric(), Matchers: w.matchers(), Range: w.timeRange(), Event: w.eventID()})
+	}
 	for range w.IntN(3) {
 		c := metric.Cutoffs{
 			Default: pick(w, metric.TimestampMin, metric.Timestamp(hourOf(w.time()-48*hourMicros))),
@@ -102,9 +107,8 @@ func newWorld(t *testing.T, seed uint64) *world {
 		series := w.series()
 		w.keys = append(w.keys, series.Key())
 		times, values := w.samples()
-		appendTo(t, all, series, times, values, func(int64, float64) bool { return true })
-		appendTo(t, w.shards, series, times, values,
-			func(at int64, value float64) bool { return w.isVisible(series, at, value) })
+		appendTo(t, all, series, times, values, func(merge.Row) bool { return true })
+		appendTo(t, w.shards, series, times, values, func(r merge.Row) bool { return w.isVisible(series, r) })
 	}
 	for day := w.first; day < w.first+worldDays; day++ {
 		var found []rawdata.Series
@@ -121,14 +125,19 @@ func newWorld(t *testing.T, seed uint64) *world {
 
 func appendTo(
 	t *testing.T, s *memory.Store, series metric.Series, times []int64, values []float64,
-	keep func(int64, float64) bool,
+	keep func(merge.Row) bool,
 ) {
 	t.Helper()
 	c := outbound.Columns{Keys: []string{series.Key()}}
+	var ids metric.EventIDReader
 	for i, at := range times {
-		if keep(at, values[i]) {
+		id, isSample := ids.Read(values[i])
+		row := merge.Row{Identity: merge.Identity{ID: id}, At: metric.Timestamp(at), Value: values[i]}
+		if isSample && keep(row) {
+			c.Values = append(metric.AppendEventID(c.Values, id), values[i])
+		}
+		for len(c.Series) < len(c.Values) {
 			c.Series, c.Timestamps = append(c.Series, 0), append(c.Timestamps, at)
-			c.Values = append(c.Values, values[i])
 		}
 	}
 	if len(c.Values) > 0 {
@@ -136,16 +145,21 @@ func appendTo(
 	}
 }
 
-func (w *world) isVisible(s metric.Series, at int64, value float64) bool {
+func (w *world) isVisible(s metric.Series, r merge.Row) bool {
 	return !slices.ContainsFunc(w.view.Hidden.Cutoffs, func(c archive.Cutoffs) bool {
-		return c.Hides(s.Name(), metric.Timestamp(at))
+		return c.Hides(s.Name(), r.At)
 	}) && !slices.ContainsFunc(w.view.Hidden.Tombstones, func(t archive.Tombstone) bool {
-		at := at
+		at := int64(r.At)
 		if t.WholeRecords {
-			at = rawdata.RecordTime(at, value)
+			at = rawdata.RecordTime(at, r.Value)
 		}
-		return t.Metric == s.Name() && t.Matchers.Match(s.Tags()) && t.Range.Contains(metric.Timestamp(at))
+		return t.Metric == s.Name() && t.Matchers.Match(s.Tags()) && t.Range.Contains(metric.Timestamp(at)) &&
+			(t.Event.IsZero() || t.Event == r.ID)
 	})
+}
+
+func (w *world) eventID() metric.EventID {
+	return must(metric.NewEventID([]byte(pick(w, "a", "an ID of several values"))))
 }
 
 func (w *world) metric() metric.Metric { return named(pick(w, "m", pick(w, worldMetrics...))) }
@@ -188,7 +202,8 @@ func (w *world) matchers() metric.Matchers {
 // samples are in no order, and many have equal times.
 func (w *world) samples() (times []int64, values []float64) {
 	a, b := w.time(), w.time()
-	scale, special := pick(w, 1, 1, 0.1, 1e-300, 1e306), pick(w, 0, 0.1, 0.1, 1)
+	scale, special := pick(w, 1, 1, 0.1, 1e-300, 1e305), pick(w, 0, 0.1, 0.1, 1)
+	identified := pick(w, 0, 0.5, 1)
 	for range pick(w, 1, 10, 300) {
 		at := pick(w, min(a, b)+w.Int64N(max(a-b, b-a)+1), min(max(w.time(), min(a, b)), max(a, b)))
 		more := []float64{float64(w.IntN(100)-20) * scale}
@@ -197,6 +212,9 @@ func (w *world) samples() (times []int64, values []float64) {
 			if w.IntN(4) == 0 {
 				at, more = at-(at%1000+1000)%1000, metric.AppendPayload(nil, fmt.Append(nil, w.Uint64()))
 			}
+		} else if w.Float64() < identified {
+			values = metric.AppendEventID(values, w.eventID())
+			times = append(times, slices.Repeat([]int64{at}, len(values)-len(times))...)
 		}
 		for i, v := range more {
 			times, values = append(times, at+int64(i)), append(values, v)

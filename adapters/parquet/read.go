@@ -178,9 +178,17 @@ func (r *reader) hours(ctx context.Context, p *part, targets []target, use func(
 
 func samplesOf(t *target) rows { return t.samples }
 
-// samples calls use with the samples in the spans of each target, in order and possibly in several steps. times and
+// samples calls use with the samples of each target that count, in order and possibly in several steps. times and
 // values are not empty, must not be changed, and are valid until use returns.
 func (r *reader) samples(
+	ctx context.Context, p *part, targets []target, use func(t *target, times []int64, values []float64) error,
+) error {
+	filter := eventFilter{next: use}
+	return r.samplesInSpans(ctx, p, targets, filter.use)
+}
+
+// samplesInSpans is samples, including deleted events.
+func (r *reader) samplesInSpans(
 	ctx context.Context, p *part, targets []target, use func(t *target, times []int64, values []float64) error,
 ) error {
 	defer r.cache.hold(p.Samples)()
@@ -312,7 +320,7 @@ func eachBatch(
 func (r *reader) occupied(ctx context.Context, p *part, targets []target) (found []target, err error) {
 	var undecided []target
 	for _, t := range targets {
-		if !t.byRecord && (t.spans.contains(t.first) || t.spans.contains(t.last)) {
+		if !t.byRecord && len(t.deleted) == 0 && (t.spans.contains(t.first) || t.spans.contains(t.last)) {
 			found = append(found, t)
 		} else if len(t.spans) > 0 || t.byRecord {
 			undecided = append(undecided, t)

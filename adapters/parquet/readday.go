@@ -47,6 +47,7 @@ func (r *reader) partition(p *part, pieces []piece) (visible, hidden []target, _
 		}
 		t.spans = spans{{t.first, t.last}}.without(t.spans)
 		t.restSpans = spans{{t.first, t.last}}.without(t.restSpans)
+		t.deleted = nil
 		hidden = append(hidden, t)
 	}
 	return visible, hidden, nil

@@ -46,7 +46,11 @@ func (r *reader) rewritePart(ctx context.Context, p *part, w *dayWriter) (rewrit
 	if hidden, err = r.occupied(ctx, p, hidden); err != nil {
 		return false, err
 	}
-	if len(hidden) == 0 {
+	hasEvents, err := r.hasDeletedEvents(ctx, p, visible)
+	if err != nil {
+		return false, err
+	}
+	if len(hidden) == 0 && !hasEvents {
 		return false, w.list(p, pieces)
 	}
 	if err := r.samples(ctx, p, visible, func(t *target, times []int64, values []float64) error {

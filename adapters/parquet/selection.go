@@ -72,7 +72,8 @@ type candidate struct {
 	series    metric.Series
 	visible   spans // none if the series does not match
 	continued spans // visible, for the values that continue an earlier record
-	settled   bool  // set by a visitor that needs no more of it; the selection may forget that
+	events    deletedEvents
+	settled   bool // set by a visitor that needs no more of it; the selection may forget that
 }
 
 // target is a piece of a selected series, with the times in it that count.
@@ -83,6 +84,7 @@ type target struct {
 	// If a tombstone begins or ends within a millisecond, the values that continue a record count in restSpans instead.
 	byRecord  bool
 	restSpans spans
+	deleted   deletedEvents // do not count, although they are in spans
 }
 
 // extent returns the span from the first to the last time that counts.
@@ -170,12 +172,12 @@ func (s *selection) target(p *piece) (target, error) {
 			s.candidates, s.candidateBytes = map[string]*candidate{}, 0
 		}
 		c = &candidate{series: series}
-		c.visible, c.continued = s.visible(series)
+		c.visible, c.continued, c.events = s.visible(series)
 		s.candidates[p.Key] = c
 		s.candidateBytes += seriesBytes + len(p.Key)
 	}
 	within := s.within.and(span{p.first, p.last})
-	t := target{piece: p, candidate: c, spans: c.visible.and(within)}
+	t := target{piece: p, candidate: c, spans: c.visible.and(within), deleted: c.events.in(within)}
 	if !slices.Equal(c.visible, c.continued) && int64(p.total.Count()) < p.samples.to-p.samples.from {
 		t.restSpans = c.continued.and(within)
 		t.byRecord = !slices.Equal(t.spans, t.restSpans)
@@ -183,21 +185,25 @@ func (s *selection) target(p *piece) (target, error) {
 	return t, nil
 }
 
-func (s *selection) visible(series metric.Series) (visible, continued spans) {
+func (s *selection) visible(series metric.Series) (visible, continued spans, events deletedEvents) {
 	if !s.matchers.Match(series.Tags()) {
-		return nil, nil
+		return nil, nil, nil
 	}
 	if s.mask.name != series.Name() {
 		s.mask = maskOf(s.hidden, series.Name())
 	}
 	var deleted, rests []span
 	for _, t := range s.mask.tombstones {
-		if t.Matchers.Match(series.Tags()) {
+		switch {
+		case !t.Matchers.Match(series.Tags()):
+		case !t.Event.IsZero():
+			events = append(events, deletedEvent{t.Event, spanOfRange(t.Range)})
+		default:
 			deleted = append(deleted, spanOfRange(t.Range))
 			rests = append(rests, restOf(t))
 		}
 	}
-	return s.mask.kept.without(deleted), s.mask.kept.without(rests)
+	return s.mask.kept.without(deleted), s.mask.kept.without(rests), events
 }
 
 // restOf returns the times at which a tombstone hides the values that continue a record.

@@ -20,6 +20,7 @@ func encodeView(view archive.View) *workerpb.Read {
 		m.Tombstones = append(m.Tombstones, &workerpb.Selector{
 			Metric: t.Metric.String(), Matchers: encodeMatchers(t.Matchers),
 			From: int64(t.Range.From()), To: int64(t.Range.To()), WholeRecords: t.WholeRecords,
+			EventId: t.Event.String(),
 		})
 	}
 	for _, c := range view.Hidden.Cutoffs {
@@ -55,12 +56,16 @@ func decodeView(m *workerpb.ArchiveView) (archive.View, error) {
 	}
 	for _, t := range m.GetTombstones() {
 		q, err := decodeSelectors([]*workerpb.Selector{t})
+		var event metric.EventID
+		if err == nil && t.GetEventId() != "" {
+			event, err = metric.NewEventID([]byte(t.GetEventId()))
+		}
 		if err != nil {
 			return archive.View{}, err
 		}
 		s := q.Selectors()[0]
 		view.Hidden.Tombstones = append(view.Hidden.Tombstones, archive.Tombstone{
-			Metric: s.Metric, Matchers: s.Matchers, Range: s.Range, WholeRecords: t.GetWholeRecords(),
+			Metric: s.Metric, Matchers: s.Matchers, Range: s.Range, WholeRecords: t.GetWholeRecords(), Event: event,
 		})
 	}
 	for _, c := range m.GetCutoffs() {

@@ -28,6 +28,7 @@ func TestReadsOfTheArchiveCarryTheirView(t *testing.T) {
 		Hidden: archive.Hidden{
 			Tombstones: []archive.Tombstone{
 				{Metric: q.Metric(), Matchers: q.Matchers(), Range: q.Range(), WholeRecords: true},
+				{Metric: q.Metric(), Range: q.Range(), Event: metric.UnpackEventID([]byte("\x01a"))},
 			},
 			Cutoffs: []archive.Cutoffs{
 				{Cutoffs: metric.Cutoffs{Default: 5, Rules: []metric.CutoffRule{{Pattern: "a*", Before: -7}}}},

@@ -9,7 +9,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -21,32 +20,6 @@ type Recorder struct {
 	inbound.Recorder // of the shards
 	Cluster          Cluster
 	Queries          inbound.Queries // of shards and archive
-}
-
-// Record implements inbound.Recorder. A deletion by ID is noted first, since a repetition would not find the event.
-func (r Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-	if req.Merge == merge.Remove && r.Cluster.State().Archive().Enabled() {
-		if err := r.noteRemovals(ctx, req.Observations); err != nil {
-			return inbound.RecordReply{}, err
-		}
-	}
-	return r.Recorder.Record(ctx, req)
-}
-
-func (r Recorder) noteRemovals(ctx context.Context, events []metric.Observation) error {
-	if err := r.Cluster.Fence(ctx); err != nil {
-		return err
-	}
-	var c archive.Change
-	for _, o := range events {
-		at := o.At(0).Timestamp()
-		c.Removals = append(c.Removals, archive.Removal{Metric: o.Series().Name().String(), From: at, To: at})
-	}
-	next, changed, _ := r.Cluster.State().Archive().Apply(c) // It fails only without an archive.
-	if !changed {
-		return nil
-	}
-	return r.Cluster.ChangeArchive(ctx, archive.Change{Removals: next.Removals})
 }
 
 // Delete implements inbound.Recorder. The tombstone comes last, and covers the days that are closed by then: any day
@@ -122,6 +95,7 @@ func inactiveChange(s archive.State, req inbound.DeleteRequest) (archive.Change,
 func deletionOf(req inbound.DeleteRequest) *archive.Deletion {
 	return &archive.Deletion{
 		Metrics: req.Metrics(), Matchers: req.Matchers, Range: req.Range, WholeRecords: req.WholeRecords,
+		Event: req.Event,
 	}
 }
 

@@ -28,22 +28,14 @@ func (a *Archiver) checkReplaceable(ctx context.Context, s archive.State, day ar
 	}
 	// The day was reopened. A correction changes the number of samples in a millisecond, but never empties it.
 	shards := dayCursor{source: a.Shards.Read(day)}
-	var ids metric.EventIDReader
-	check := func(of metric.Series, times []int64, values []float64) error {
-		for i, value := range values {
-			id, isSample := ids.Read(value)
-			if !isSample {
-				continue
-			}
-			at := metric.Timestamp(times[i])
-			has, err := shards.seek(ctx, of, at.MillisecondStart())
-			if err != nil || (!has && (id.IsZero() || !s.HasRemoval(of.Name().String(), at))) {
+	err := a.Files.ReadDay(ctx, s.URL, v, all.View().Hidden, func(of metric.Series, times []int64, _ []float64) error {
+		for _, at := range times {
+			if has, err := shards.seek(ctx, of, metric.Timestamp(at).MillisecondStart()); err != nil || !has {
 				return cmp.Or(err, errShardsLack(day, of.Key()))
 			}
 		}
 		return nil
-	}
-	err := a.Files.ReadDay(ctx, s.URL, v, all.View().Hidden, check)
+	})
 	if isDamage(err) { // The shards have the only readable copy.
 		return nil
 	}

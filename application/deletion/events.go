@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -18,6 +19,8 @@ type Events struct {
 	inbound.Deletions
 	Queries  inbound.Queries
 	Importer inbound.Importer
+	Recorder inbound.Recorder
+	Cluster  Cluster
 }
 
 // Delete implements inbound.Deletions.
@@ -35,7 +38,28 @@ func (e Events) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound.D
 		Identities:   slices.Repeat([]merge.Identity{{ID: d.Event}}, len(found)),
 	}})
 	deleted := inbound.DeleteReply{Samples: uint64(reply.Overwritten), Counted: reply.Samples[merge.Unknown] == 0}
+	if err != nil || (reply.Rejection != nil && reply.Samples[merge.Rejected] == len(found)) {
+		return deleted, cmp.Or(err, reply.Rejection)
+	}
+	hasUnseen, err := e.hide(ctx, d)
+	if hasUnseen && deleted.Samples == 0 {
+		deleted.Counted = false // A count would say that nothing was deleted.
+	}
 	return deleted, cmp.Or(err, reply.Rejection)
+}
+
+// hide extends a deletion to the archive's inactive versions, such as those of reopened days. It does not depend on
+// what was found, so that a repetition completes a deletion that has failed here.
+func (e Events) hide(ctx context.Context, d inbound.SeriesDeletion) (hasUnseen bool, _ error) {
+	state := e.Cluster.State()
+	if state == nil || !state.Enabled(cluster.MergeWrites) || !state.Archive().Used() {
+		return false, nil
+	}
+	selector := d.Selectors[0]
+	_, err := e.Recorder.Delete(ctx, inbound.DeleteRequest{
+		Metric: selector.Metric, Matchers: selector.Matchers, Range: d.Range, UnseenOnly: true, Event: d.Event,
+	})
+	return state.Archive().HasUnseen(d.Range), err
 }
 
 // Preview implements inbound.Deletions.

@@ -81,6 +81,7 @@ func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
 func (r *shardRig) Now() time.Time                         { return time.Unix(1e9, 0) }
 func (r *shardRig) Monotonic() time.Duration               { return 0 }
 func (r *shardRig) After(d time.Duration) <-chan time.Time { return time.After(d) }
+func (r *shardRig) State() *cluster.State                  { return nil }
 func (r *shardRig) Uint64() uint64                         { return 1 }
 func (r *shardRig) Times() outbound.Times                  { return outbound.Times{} }
 func (r *shardRig) Refresh(context.Context) error          { return nil }
@@ -230,7 +231,7 @@ func TestEventsCountOnce(t *testing.T) {
 	r.send(merge.Append, "a,1,5,x a,2,1", "CU")
 	r.expect("a,1,5,y a,1,5,z a,1,6,x a,1,7 a,2,1 b,1,5,x c,1,1,x")
 
-	events := deletion.Events{Queries: r, Importer: r.service}
+	events := deletion.Events{Queries: r, Importer: r.service, Cluster: r}
 	name, _ := metric.New("m")
 	d := inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}, Range: aggregate.AllTime()}
 	d.Event, _ = metric.NewEventID([]byte("x"))

@@ -95,6 +95,8 @@ type Tombstone struct {
 	Range    aggregate.TimeRange
 	// WholeRecords applies Range to the times of records, not of their stored values.
 	WholeRecords bool
+	// Event, unless zero, limits it to the samples with this ID. It needs format level 6.
+	Event metric.EventID
 }
 
 // Hidden selects the archived samples that no longer count, although objects may still have them.

@@ -47,7 +47,6 @@ type Change struct {
 	Checked *Checked `json:"checked,omitempty"`
 	Trouble *Trouble `json:"trouble,omitempty"`
 
-	Removals      []Removal `json:"removals,omitempty"`
 	Owe           *OwedPins `json:"owe,omitempty"`
 	Pinned        []string  `json:"pinned,omitempty"` // the names of owed pins that the store has now
 	Unconditional *string   `json:"unconditional,omitempty"`
@@ -111,9 +110,6 @@ func (s State) note(c Change) (_ State, changed bool, err error) {
 			return s, false, nil
 		}
 		return s.withDamage(v.Day, c.Checked.Damaged), true, nil
-	case c.Removals != nil:
-		s, changed = s.withRemovals(c.Removals)
-		return s, changed, nil
 	case c.Owe != nil:
 		return s.owe(*c.Owe)
 	case c.Pinned != nil:

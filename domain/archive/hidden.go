@@ -38,7 +38,8 @@ func (h Hidden) Includes(o Hidden, name metric.Metric, day Day) bool {
 		from, to := max(first, t.Range.From()), min(last, t.Range.To())
 		if t.Metric == name && from <= to && !slices.ContainsFunc(h.Tombstones, func(own Tombstone) bool {
 			return own.Metric == name && own.Range.Contains(from) && own.Range.Contains(to) &&
-				own.WholeRecords == t.WholeRecords && equalMatchers(own.Matchers, t.Matchers)
+				own.WholeRecords == t.WholeRecords && equalMatchers(own.Matchers, t.Matchers) &&
+				(own.Event.IsZero() || own.Event == t.Event)
 		}) {
 			return false
 		}

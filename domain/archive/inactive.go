@@ -89,7 +89,7 @@ func (d Deletion) within(first, end Day) (Deletion, bool) {
 
 func (d Deletion) selectsSame(o Deletion) bool {
 	return d.Range == o.Range && d.WholeRecords == o.WholeRecords && slices.Equal(d.Metrics, o.Metrics) &&
-		equalMatchers(d.Matchers, o.Matchers)
+		d.Event == o.Event && equalMatchers(d.Matchers, o.Matchers)
 }
 
 // hiding returns the state with further deletions, limited to the closed days.

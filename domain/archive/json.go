@@ -28,7 +28,7 @@ type indexRecord struct {
 // Encode returns the content of the index's object.
 func (x Index) Encode() ([]byte, error) {
 	x.Trouble = Trouble{}
-	x.Owed, x.Unpurged, x.Months, x.Removals = nil, nil, nil, nil
+	x.Owed, x.Unpurged, x.Months = nil, nil, nil
 	x.Versions, x.Former = append(slices.Clip(x.Versions), x.Former...), nil // readers of the files need both
 	return json.Marshal(indexRecord{Format: indexFormat, Index: x})
 }
@@ -64,6 +64,10 @@ type deletionRecord struct {
 	From         metric.Timestamp `json:"from"`
 	To           metric.Timestamp `json:"to"`
 	WholeRecords bool             `json:"whole_records,omitempty"`
+
+	// A deletion by ID has EventMetrics instead of Metrics, so that releases without IDs do not hide its whole range.
+	Event        string   `json:"event,omitempty"`
+	EventMetrics []string `json:"event_metrics,omitempty"`
 }
 
 type matcherRecord struct {
@@ -78,6 +82,10 @@ func (d Deletion) MarshalJSON() ([]byte, error) {
 	for _, name := range d.Metrics {
 		r.Metrics = append(r.Metrics, name.String())
 	}
+	if !d.Event.IsZero() {
+		r.Event = d.Event.String()
+		r.EventMetrics, r.Metrics = r.Metrics, nil
+	}
 	for _, m := range d.Matchers.List() {
 		r.Matchers = append(r.Matchers, matcherRecord{Key: m.Key, Op: m.Op, Values: m.Values})
 	}
@@ -91,6 +99,11 @@ func (d *Deletion) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	*d = Deletion{Revision: r.Revision, WholeRecords: r.WholeRecords}
+	var errEvent error
+	if r.Event != "" {
+		r.Metrics = r.EventMetrics
+		d.Event, errEvent = metric.NewEventID([]byte(r.Event))
+	}
 	for _, text := range r.Metrics {
 		name, err := metric.New(text)
 		if err != nil {
@@ -105,7 +118,7 @@ func (d *Deletion) UnmarshalJSON(data []byte) error {
 	var errMatchers, errRange error
 	d.Matchers, errMatchers = metric.NewSelection(list)
 	d.Range, errRange = aggregate.NewTimeRange(&r.From, &r.To)
-	return errors.Join(errMatchers, errRange)
+	return errors.Join(errEvent, errMatchers, errRange)
 }
 
 func encodedBytes(deletions []Deletion) int {

@@ -72,6 +72,7 @@ type Deletion struct {
 	Matchers     metric.Matchers
 	Range        aggregate.TimeRange
 	WholeRecords bool
+	Event        metric.EventID
 }
 
 // Overlaps reports whether the deletion covers a part of the day.
@@ -121,8 +122,6 @@ type State struct {
 	FormerDeletions []Deletion `json:"former_deletions,omitempty"` // hide samples only in Former
 	FormerCutoffs   []Cutoffs  `json:"former_cutoffs,omitempty"`   // likewise
 	Unpurged        []Unpurged `json:"unpurged,omitempty"`         // of detached archives, the latest first
-
-	Removals []Removal `json:"removals,omitempty"` // since format level 6
 }
 
 // Enabled reports whether the cluster has an archive.
@@ -185,7 +184,9 @@ func (s State) View(names ...metric.Metric) View {
 func (d Deletion) Tombstones() []Tombstone {
 	list := make([]Tombstone, len(d.Metrics))
 	for i, name := range d.Metrics {
-		list[i] = Tombstone{Metric: name, Matchers: d.Matchers, Range: d.Range, WholeRecords: d.WholeRecords}
+		list[i] = Tombstone{
+			Metric: name, Matchers: d.Matchers, Range: d.Range, WholeRecords: d.WholeRecords, Event: d.Event,
+		}
 	}
 	return list
 }

@@ -127,7 +127,6 @@ func (s State) advance(c Step) State {
 	}
 	s.Former = Days{First: DayMin, Last: s.Written - 1}.removeFrom(s.Former)
 	s.FormerDeletions = deletionsWithin(s.FormerDeletions, s.Written, s.formerEnd())
-	s.Removals = s.neededRemovals()
 	if len(s.Former) == 0 {
 		s.FormerCutoffs = nil
 	}

@@ -115,6 +115,8 @@ type DeleteRequest struct {
 	Range    aggregate.TimeRange // zero: all time
 	// UnseenOnly skips the samples that queries see, see archive.State.HasUnseen.
 	UnseenOnly bool
+	// Event, unless zero, selects only the samples with this ID. It needs UnseenOnly and cluster.MergeWrites.
+	Event metric.EventID
 	// WholeRecords applies Range to the times of records, not of their stored values. It needs cluster.WholeRecords.
 	WholeRecords bool
 }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 )
 
 // imports imports content, which is both the file F and standard input, and checks the output and the count of m.
@@ -87,19 +89,25 @@ func TestLineProtocolIsNoCorrectionOfDeltas(t *testing.T) {
 	s.imports("m value=2 1767323045\n", "F", 0, "2", "stored 1")
 }
 
-// TestEventDeletedInReopenedDay expects the day to be archived again, although its former version has more samples.
+// TestEventDeletedInReopenedDay expects the day to be archived again, and its former version not to bring events back.
 func TestEventDeletedInReopenedDay(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.run(0, "import - --metric m", "time,value,__id__\n"+s.hours("%d,1,a", 4, 0))
+	s.run(0, "import - --metric m", "time,value,__id__\n"+s.hours("%d,1,a", 4, 0)+s.hours("%d,2,b", 4, 3))
 	s.run(0, "archive set URL --after 1d --keep-local 2d", "")
 	s.awaitDrop(2)
-	s.run(0, "archive reopen DAY", "")
-	at := (s.today - 3).Start().String()
-	s.run(0, "rm m --yes --id a --from "+at+" --to "+at, "")
-	s.run(0, "archive set --start", "")
-	s.awaitDrop(2)
-	if got := s.count("m"); got != "95" {
-		t.Errorf("%s events are left, want 95", got)
+	f := func(day archive.Day, want string, commands ...string) {
+		t.Helper()
+		s.run(0, "archive reopen DAY", "")
+		s.run(0, "rm m --yes --id a --from "+day.Start().String()+" --to "+day.Start().String(), "")
+		for _, command := range commands {
+			s.run(0, "archive "+command, "")
+		}
+		s.awaitDrop(2)
+		if got := s.count("m"); got != want {
+			t.Errorf("after %q, %s events are left, want %s", commands, got, want)
+		}
 	}
+	f(s.today-3, "119", "set --start")
+	f(s.today-4, "118", "detach", "set URL --after 1d --keep-local 2d", "adopt --keep store")
 }

@@ -1451,6 +1451,7 @@ type Selector struct {
 	WindowWidth   int64    `protobuf:"varint,8,opt,name=window_width,json=windowWidth,proto3" json:"window_width,omitempty"`
 	Keys          []string `protobuf:"bytes,9,rep,name=keys,proto3" json:"keys,omitempty"`
 	WholeRecords  bool     `protobuf:"varint,15,opt,name=whole_records,json=wholeRecords,proto3" json:"whole_records,omitempty"` // of a tombstone; since format level 6
+	EventId       string   `protobuf:"bytes,16,opt,name=event_id,json=eventId,proto3" json:"event_id,omitempty"`                 // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1553,6 +1554,13 @@ func (x *Selector) GetWholeRecords() bool {
 		return x.WholeRecords
 	}
 	return false
+}
+
+func (x *Selector) GetEventId() string {
+	if x != nil {
+		return x.EventId
+	}
+	return ""
 }
 
 type SamplesRequest struct {
@@ -5922,7 +5930,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\n" +
 	"bin_maxima\x18\f \x03(\x01R\tbinMaxima\x12\x16\n" +
 	"\x06values\x18\r \x03(\x01R\x06values\x12\x12\n" +
-	"\x04sums\x18\x0e \x03(\x01R\x04sums\"\xba\x02\n" +
+	"\x04sums\x18\x0e \x03(\x01R\x04sums\"\xd5\x02\n" +
 	"\bSelector\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12:\n" +
 	"\bmatchers\x18\x02 \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\bmatchers\x12\x12\n" +
@@ -5934,7 +5942,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"windowStep\x12!\n" +
 	"\fwindow_width\x18\b \x01(\x03R\vwindowWidth\x12\x12\n" +
 	"\x04keys\x18\t \x03(\tR\x04keys\x12#\n" +
-	"\rwhole_records\x18\x0f \x01(\bR\fwholeRecords\"\x9f\x01\n" +
+	"\rwhole_records\x18\x0f \x01(\bR\fwholeRecords\x12\x19\n" +
+	"\bevent_id\x18\x10 \x01(\tR\aeventId\"\x9f\x01\n" +
 	"\x0eSamplesRequest\x12/\n" +
 	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x12=\n" +
 	"\tselectors\x18\x02 \x03(\v2\x1f.raftmetrics.worker.v1.SelectorR\tselectors\x12\x1d\n" +

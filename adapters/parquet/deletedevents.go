@@ -1,0 +1,67 @@
+package parquet
+
+import (
+	"context"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// deletedEvent is a tombstone with an ID, for a series that it matches.
+type deletedEvent struct {
+	id     metric.EventID
+	within span
+}
+
+type deletedEvents []deletedEvent
+
+// in returns those that reach into a span. Its rollups may include them.
+func (d deletedEvents) in(s span) (some deletedEvents) {
+	for _, e := range d {
+		if !e.within.and(s).isEmpty() {
+			some = append(some, e)
+		}
+	}
+	return some
+}
+
+// eventFilter omits the deleted events of targets. It holds an ID back until its number arrives, which may be in the
+// next batch.
+type eventFilter struct {
+	next    func(t *target, times []int64, values []float64) error
+	ids     metric.EventIDReader
+	omitted bool // any event
+}
+
+func (f *eventFilter) use(t *target, times []int64, values []float64) error {
+	if len(t.deleted) == 0 {
+		return f.next(t, times, values)
+	}
+	var kept columns
+	for i, at := range times {
+		id, isSample := f.ids.Read(values[i])
+		hides := func(e deletedEvent) bool { return e.within.covers(span{at, at}) && e.id == id }
+		switch {
+		case !isSample:
+		case slices.ContainsFunc(t.deleted, hides):
+			f.omitted = true
+		default:
+			kept.values = append(metric.AppendEventID(kept.values, id), values[i])
+			for len(kept.times) < len(kept.values) {
+				kept.times = append(kept.times, at)
+			}
+		}
+	}
+	if len(kept.times) == 0 {
+		return nil
+	}
+	return f.next(t, kept.times, kept.values)
+}
+
+// hasDeletedEvents reports whether the spans of the targets have any.
+func (r *reader) hasDeletedEvents(ctx context.Context, p *part, targets []target) (bool, error) {
+	targets = slices.DeleteFunc(slices.Clone(targets), func(t target) bool { return len(t.deleted) == 0 })
+	filter := eventFilter{next: func(*target, []int64, []float64) error { return nil }}
+	err := r.samplesInSpans(ctx, p, targets, filter.use)
+	return filter.omitted, err
+}
