@@ -27,8 +27,12 @@ var _ inbound.Archive = (*Admin)(nil)
 // NewAdmin returns the administration of the cluster's archive.
 func NewAdmin(c Config) *Admin { return &Admin{Config: c} }
 
-// Status implements inbound.Archive.
-func (a *Admin) Status(context.Context) (inbound.ArchiveStatus, error) { return a.Known(), nil }
+// Status implements inbound.Archive. An import skips the days that it shows as closed, so it must show a reopening
+// through another node.
+func (a *Admin) Status(ctx context.Context) (inbound.ArchiveStatus, error) {
+	_ = a.Refresh(ctx) // The status is needed without a leader, too.
+	return a.Known(), nil
+}
 
 // Known returns, at once, the status as this node knows it.
 func (a *Admin) Known() inbound.ArchiveStatus {

@@ -71,6 +71,7 @@ type Config struct {
 	Files    outbound.ArchiveFiles
 	Time     Time
 	Replies  outbound.LeaderReplies
+	Refresh  func(context.Context) error // that of outbound.Heartbeat; unlike a fence, it writes nothing
 	Clock    outbound.Clock
 	Timer    outbound.Timer
 	Entropy  outbound.Entropy

@@ -107,6 +107,7 @@ func newWorld(t *testing.T, id string) *world {
 func (w *world) config() Config {
 	return Config{
 		Cluster: w, Nodes: w, Stores: w, Files: w, Time: w, Replies: w, Clock: w, Timer: w, Entropy: w.random,
+		Refresh:  w.Fence,
 		Observer: w, Prober: w, Loader: w,
 		Shards: ShardSource{
 			Placement: w.cluster.Blueprint().Shards, Querier: w, Binder: w,

@@ -67,8 +67,10 @@ type Admin struct {
 // NewAdmin returns an administration of retention that changes the policy in c.Store.
 func NewAdmin(c AdminConfig) *Admin { return &Admin{config: c} }
 
-// Retention implements inbound.Cluster.
+// Retention implements inbound.Cluster. An import skips what the policy does not keep, so it must show a change through
+// another node.
 func (a *Admin) Retention(ctx context.Context) (metric.RetentionPolicy, error) {
+	_ = a.config.Heartbeat.Refresh(ctx) // The policy is needed without a leader, too.
 	return a.config.Store.Policy(ctx)
 }
 

@@ -209,7 +209,7 @@ type Cluster interface {
 	// without a cluster.
 	ChangeKey(ctx context.Context) (KeyChange, error)
 
-	// Retention returns the policy that this node knows. It may be about a second old. It returns Unavailable
+	// Retention returns the current policy or, without a leader, the one that this node knows. It returns Unavailable
 	// (not_adopted) on a node without a cluster.
 	Retention(ctx context.Context) (metric.RetentionPolicy, error)
 	// SetRetention replaces the policy and returns once all shards follow it: samples that it does not keep are deleted

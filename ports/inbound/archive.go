@@ -85,7 +85,7 @@ type ArchiveOutcome struct {
 // Archive shows and changes the cluster's archive, on every node. All methods but Status return Conflict
 // (upgrade_needed) below its format level, and Unavailable without a leader of the meta group or without the store.
 type Archive interface {
-	// Status returns what this node knows. It may be about a second old.
+	// Status returns the current status or, without a leader, what this node knows.
 	Status(ctx context.Context) (ArchiveStatus, error)
 	// Set configures the archive. Once days are archived, it returns Conflict (archive_unrecognized) for a new URL that
 	// lacks any of their objects.
