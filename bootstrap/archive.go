@@ -21,13 +21,12 @@ const scrubFailingAfter = 10 * time.Minute
 func (m *member) buildArchive() {
 	n := m.node
 	c := archive.Config{
-		Initial: n.config.ArchiveSettings, Cluster: m.documents,
+		Initial: n.config.ArchiveSettings, Cluster: m.documents, Refresh: m.heartbeat.Refresh,
 		Shards: archive.ShardSource{Placement: m.view.State().Blueprint().Shards, Querier: m.shards, Binder: m.writer},
 		Loader: m.writer,
 		Nodes:  archive.LiveNodes{Self: n.self().ID(), Peers: m.members},
 		Stores: n.config.ObjectStores(), Files: n.parquet, Time: m.timekeeper, Replies: m.replies,
-		Refresh: m.heartbeat.Refresh,
-		Clock:   n.clock, Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events, Prober: n.config.ObjectStores(),
+		Clock: n.clock, Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events, Prober: n.config.ObjectStores(),
 	}
 	m.archiver, m.archive = archive.NewArchiver(c), archive.NewAdmin(c)
 	m.scrubber = archive.NewScrubber(c, n.config.ScrubPeriod)
