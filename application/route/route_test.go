@@ -397,6 +397,26 @@ func TestLostShardsAreNamedInTime(t *testing.T) {
 	})
 }
 
+// Just after a failure, the local replicas still know their leaders, and wait for a whole election.
+func TestLocalWaitCountsTowardsTheSearch(t *testing.T) {
+	const election = 4 * time.Second
+	for _, failed := range [][]string{{"here", "b", "c"}, {"here", "b"}} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newFakeCluster(t, 6, 3, "here", "b", "c")
+			start := time.Now()
+			w.respond = func(ctx context.Context, node string, shards []shard.ID) error {
+				<-w.After(election - time.Since(start))
+				return down(failed...)(ctx, node, shards)
+			}
+			_, q := w.router(t)
+			_, err := partials(t.Context(), t, q, w.read())
+			if took := time.Since(start); took != election || (err != nil) != slices.Contains(failed, "c") {
+				t.Errorf("without %v: error %v after %v, want the outcome after %v", failed, err, took, election)
+			}
+		})
+	}
+}
+
 func TestReadIsStaleWithoutAFreshReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFakeCluster(t, 2, 2, "here", "b")

@@ -17,7 +17,7 @@ import (
 
 const (
 	// searchTimeout is how long a read searches for a node that can serve a shard before it fails: about the duration
-	// of an election with one failed round.
+	// of an election with one failed round. Every holder is tried once, however long the others took.
 	searchTimeout = 3 * time.Second
 	// retryWait is the pause before the holders of a shard are tried again.
 	retryWait = 100 * time.Millisecond
@@ -36,6 +36,7 @@ type reply struct {
 
 // spread has every shard of read served by exactly one node and returns the results, in no particular order.
 func (q *Querier) spread(ctx context.Context, read consistency.Read, call nodeCall) ([]reads.Result, error) {
+	deadline := q.clock.Monotonic() + searchTimeout
 	var here error
 	if q.canServeAll(read) { // the usual case on one node, served on this goroutine
 		value, err := call(ctx, q.where.self, read)
@@ -48,7 +49,6 @@ func (q *Querier) spread(ctx context.Context, read consistency.Read, call nodeCa
 		here = err
 	}
 	var results []reads.Result
-	deadline := q.clock.Monotonic() + searchTimeout
 	open, tried := slices.Clone(read.Shards), map[shard.ID][]cluster.NodeID{}
 	stale := map[shard.ID]bool{} // some node responded, but its replica was too old
 	faults := storageFaults{}
