@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"net/http"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
@@ -27,7 +28,7 @@ func (s *Server) postHistory(x *response.Exchange, r *http.Request, p params.Par
 	}
 	var total inbound.ImportReply
 	record := func(part inbound.RecordRequest) error {
-		if hasAnnotations(part.Observations) {
+		if slices.ContainsFunc(part.Observations, isAnnotation) {
 			return errHistoryAnnotations
 		}
 		part.Replace, part.Merge = false, merge.History
@@ -56,14 +57,11 @@ func (s *Server) postHistory(x *response.Exchange, r *http.Request, p params.Par
 	return x.SendValue(r, http.StatusOK, result)
 }
 
-func hasAnnotations(observations []metric.Observation) bool {
-	for i, o := range observations {
-		if i > 0 && o.Series() == observations[i-1].Series() {
-			continue
-		}
-		if name := o.Series().Name().String(); name == metric.ExemplarsName || name == metric.MetadataName {
-			return true
-		}
+// isAnnotation reports whether o begins an exemplar or metadata. A Prometheus may hold numbers under their names.
+func isAnnotation(o metric.Observation) bool {
+	if _, first := metric.IsPayload(o.At(0).Value()); !first {
+		return false
 	}
-	return false
+	name := o.Series().Name().String()
+	return name == metric.ExemplarsName || name == metric.MetadataName
 }
