@@ -46,10 +46,7 @@ func (f *eventFilter) use(t *target, times []int64, values []float64) error {
 		case slices.ContainsFunc(t.deleted, hides):
 			f.omitted = true
 		default:
-			kept.values = append(metric.AppendEventID(kept.values, id), values[i])
-			for len(kept.times) < len(kept.values) {
-				kept.times = append(kept.times, at)
-			}
+			kept.times, kept.values = metric.AppendEvent(kept.times, kept.values, at, id, values[i])
 		}
 	}
 	if len(kept.times) == 0 {

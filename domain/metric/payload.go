@@ -132,6 +132,15 @@ func AppendEventID(values []float64, id EventID) []float64 {
 	return values
 }
 
+// AppendEvent appends a sample and its ID, if it has one, to the columns of a series.
+func AppendEvent(times []int64, values []float64, at int64, id EventID, value float64) ([]int64, []float64) {
+	values = append(AppendEventID(values, id), value)
+	for len(times) < len(values) {
+		times = append(times, at)
+	}
+	return times, values
+}
+
 // EventIDReader finds the IDs in the stored values of a series. The zero value is ready for use.
 type EventIDReader struct{ packed []byte }
 

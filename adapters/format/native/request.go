@@ -44,10 +44,7 @@ func EncodeRequest(rows []merge.InputRow) (body []byte, copies int) {
 		slices.SortStableFunc(group, func(a, b *merge.InputRow) int { return cmp.Compare(a.At, b.At) })
 		run = rawdata.Run{Series: group[0].Series, Times: run.Times[:0], Values: run.Values[:0]}
 		for _, r := range group {
-			run.Values = append(metric.AppendEventID(run.Values, r.ID), r.Value)
-			for len(run.Times) < len(run.Values) {
-				run.Times = append(run.Times, int64(r.At))
-			}
+			run.Times, run.Values = metric.AppendEvent(run.Times, run.Values, int64(r.At), r.ID, r.Value)
 			if copies > 0 {
 				body = binary.AppendUvarint(body, uint64(r.Copy))
 			}

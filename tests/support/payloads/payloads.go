@@ -71,10 +71,7 @@ func Series(r *rand.Rand, kind Kind, begin int64, points int) (times []int64, va
 			text := fmt.Sprintf("%016x%016x", r.Uint64(), r.Uint64())
 			id, err = metric.NewEventID([]byte(strings.Join(
 				[]string{text[:8], text[8:12], text[12:16], text[16:20], text[20:]}, "-")))
-			values = append(metric.AppendEventID(values, id), float64(r.IntN(100)))
-			for len(times) < len(values) {
-				times = append(times, end/1000)
-			}
+			times, values = metric.AppendEvent(times, values, end/1000, id, float64(r.IntN(100)))
 		case Exemplars:
 			values, err = payload.AppendExemplar(values, prompb.Exemplar{Value: r.Float64()})
 		}
