@@ -95,7 +95,10 @@ func TestBackupUnderLoad(t *testing.T) {
 
 	grown := prepare(t, 2)
 	control := grown.Node("c1")
-	succeed(t, "backup", "restore", file, "--data-dir", control.Dir, "--node-id", control.Name)
+	options := filepath.Join(t.TempDir(), "options") // Without its address, the workers would try the default port.
+	must(t, os.WriteFile(options, []byte("ADVERTISE_ADDR="+control.Peers+"\n"), 0o600))
+	succeed(t, "backup", "restore", file, "--data-dir", control.Dir, "--node-id", control.Name,
+		"--config-file", options)
 	must(t, grown.Start(t.Context()))
 	awaitWhole(t, grown)
 	check(grown.Node("w2").Client)

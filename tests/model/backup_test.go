@@ -38,9 +38,9 @@ func (w *world) createBackup() error {
 	})
 }
 
-func (w *world) restore(dir string, args ...string) error {
+func (w *world) restore(dir string, environment []string, args ...string) error {
 	args = append([]string{"backup", "restore", w.backup.file, "--data-dir", dir}, args...)
-	return command(args...)(w.ctx, w.Nodes[0].Client)
+	return commandWith(environment, args...)(w.ctx, w.Nodes[0].Client)
 }
 
 // restoreBeside starts a node from the last backup, whatever has happened since, and compares all its samples.
@@ -50,7 +50,7 @@ func (w *world) restoreBeside() error {
 	}
 	dir, shards := filepath.Join(w.dir, w.unique("restored")), pick(w, "1", "2", "2", "3")
 	w.notef("%s shards", shards)
-	if err := w.restore(dir, "--shards", shards); err != nil {
+	if err := w.restore(dir, nil, "--shards", shards); err != nil {
 		return err
 	}
 	restored, err := node.Start(w.ctx, nodetest.Binary(), dir, w.options...)
@@ -81,7 +81,8 @@ func (w *world) restoreInstead() error {
 	for _, n := range w.Nodes {
 		w.wipe(n)
 	}
-	if err := w.restore(w.Nodes[0].Dir, "--node-id", w.Nodes[0].Name); err != nil {
+	first := w.Nodes[0] // Without its address, the others would try the default port.
+	if err := w.restore(first.Dir, []string{"ADVERTISE_ADDR=" + first.Peers}, "--node-id", first.Name); err != nil {
 		return err
 	}
 	return inOrder(w.heal, w.adoptArchive, w.healAndAudit)

@@ -149,10 +149,12 @@ func call(method, path, body string, header ...string) request {
 }
 
 // command is a request by the command line.
-func command(args ...string) request {
+func command(args ...string) request { return commandWith(nil, args...) }
+
+func commandWith(environment []string, args ...string) request {
 	return func(ctx context.Context, c *node.Client) error {
 		cmd := exec.CommandContext(ctx, nodetest.Binary(), args...)
-		cmd.Env = []string{"RAFTMETRICS_SERVER=" + c.URL(), "AUTH_TOKEN=" + node.Token}
+		cmd.Env = append([]string{"RAFTMETRICS_SERVER=" + c.URL(), "AUTH_TOKEN=" + node.Token}, environment...)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("%v: %w: %s", args, err, out)
 		}
