@@ -28,7 +28,7 @@ func (s *Server) postHistory(x *response.Exchange, r *http.Request, p params.Par
 	}
 	var total inbound.ImportReply
 	record := func(part inbound.RecordRequest) error {
-		if slices.ContainsFunc(part.Observations, isAnnotation) {
+		if slices.ContainsFunc(part.Observations, metric.Observation.IsAnnotation) {
 			return errHistoryAnnotations
 		}
 		part.Replace, part.Merge = false, merge.History
@@ -55,13 +55,4 @@ func (s *Server) postHistory(x *response.Exchange, r *http.Request, p params.Par
 		s.config.Observer.SamplesRecorded(result.Stored + result.Unknown)
 	}
 	return x.SendValue(r, http.StatusOK, result)
-}
-
-// isAnnotation reports whether o begins an exemplar or metadata. A Prometheus may hold numbers under their names.
-func isAnnotation(o metric.Observation) bool {
-	if _, first := metric.IsPayload(o.At(0).Value()); !first {
-		return false
-	}
-	name := o.Series().Name().String()
-	return name == metric.ExemplarsName || name == metric.MetadataName
 }

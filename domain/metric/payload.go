@@ -71,6 +71,15 @@ func IsPayload(value float64) (part, first bool) {
 	return tag == payloadFirst || tag == payloadMore, tag == payloadFirst
 }
 
+// IsAnnotation reports whether o begins an exemplar or metadata. Numbers under their names do not.
+func (o Observation) IsAnnotation() bool {
+	if _, first := IsPayload(o.sample.Value()); !first {
+		return false
+	}
+	name := o.Series().Name().String()
+	return name == ExemplarsName || name == MetadataName
+}
+
 // PayloadLen returns the number of bytes of the payload whose first value is value.
 func PayloadLen(value float64) int { return int(math.Float64bits(value) &^ payloadMask) }
 
