@@ -157,6 +157,7 @@ func (m *member) ports() httpapi.Ports {
 	events := deletion.Events{
 		Deletions: tally.Deletions{Deletions: deletions, Queries: m.authorizedQueries},
 		Queries:   m.authorizedQueries, Importer: importer, Recorder: recorder, Cluster: m.view,
+		Archive: m.archiveRecorder(),
 	}
 	return httpapi.Ports{
 		Recorder: recorder, Importer: importer,

@@ -32,6 +32,11 @@ func (m *member) buildArchive() {
 	m.scrubber = archive.NewScrubber(c, n.config.ScrubPeriod)
 }
 
+// archiveRecorder returns the recorder that extends deletions to the archive.
+func (m *member) archiveRecorder() archive.Recorder {
+	return archive.Recorder{Recorder: m.writer, Cluster: m.documents, Queries: m.queries}
+}
+
 // archiveChecks returns the archive's problems for /health.
 func (n *Node) archiveChecks() []health.Check {
 	find := func(f func(*archive.Admin) string) func() string {

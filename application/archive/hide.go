@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -39,12 +40,21 @@ func (r Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inboun
 	return reply, err
 }
 
+// Admit returns an error if the inactive versions could not record a deletion now. It precedes the deletion in the
+// shards.
+func (r Recorder) Admit(ctx context.Context, req inbound.DeleteRequest) error {
+	if err := r.Cluster.Fence(ctx); err != nil {
+		return err
+	}
+	return r.Cluster.State().Archive().CheckInactive(*deletionOf(req))
+}
+
 func (r Recorder) delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
 	if req.Metric.IsZero() || req.Metric.IsClusterState() && len(req.Others) == 0 ||
 		!r.Cluster.State().Archive().Enabled() {
 		return r.deleteWithout(ctx, req)
 	}
-	if err := r.Cluster.Fence(ctx); err != nil {
+	if err := r.Admit(ctx, req); err != nil {
 		return inbound.DeleteReply{}, err
 	}
 	s := r.Cluster.State().Archive()
@@ -79,17 +89,19 @@ func (r Recorder) deleteWithout(ctx context.Context, req inbound.DeleteRequest) 
 		return reply, err
 	}
 	s := r.Cluster.State().Archive()
-	if _, needed := inactiveChange(s, req); !needed && !s.Enabled() {
+	if _, needed := r.inactiveChange(s, req); !needed && !s.Enabled() {
 		return reply, err
 	}
 	return reply, cmp.Or(r.hide(ctx, req, s), err)
 }
 
-// inactiveChange returns the change that extends a deletion to the inactive versions, and whether it has an effect.
-func inactiveChange(s archive.State, req inbound.DeleteRequest) (archive.Change, bool) {
-	c := archive.Change{DeleteInactive: deletionOf(req), Rewinds: s.Rewinds}
-	_, changed, _ := s.Apply(c) // It fails only in a state with other Rewinds.
-	return c, changed
+// inactiveChange returns the change that extends a deletion to the inactive versions, and whether they need it.
+func (r Recorder) inactiveChange(s archive.State, req inbound.DeleteRequest) (archive.Change, bool) {
+	c := archive.Change{
+		DeleteInactive: deletionOf(req), Required: r.Cluster.State().Enabled(cluster.MergeWrites), Rewinds: s.Rewinds,
+	}
+	_, changed, err := s.Apply(c)
+	return c, changed || err != nil
 }
 
 func deletionOf(req inbound.DeleteRequest) *archive.Deletion {
@@ -109,7 +121,7 @@ func (r Recorder) hide(ctx context.Context, req inbound.DeleteRequest, before ar
 		return archive.ErrRewound // The shards may have got days in which they have not deleted.
 	}
 	// Inactive versions come first, so that the tombstone covers those that become active meanwhile.
-	if c, needed := inactiveChange(s, req); needed {
+	if c, needed := r.inactiveChange(s, req); needed {
 		if err := r.Cluster.ChangeArchive(ctx, c); err != nil {
 			return err
 		}

@@ -6,8 +6,10 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -178,4 +180,26 @@ func TestArchiverOvertakesReopening(t *testing.T) {
 			t.Errorf("at %s: %v, %+v; want open days", call, err, w.state())
 		}
 	}
+}
+
+func TestTooManyDeletionsInReopenedDays(t *testing.T) {
+	w := archived(t)
+	must(0, w.cluster.SetFormatLevel(cluster.MergeWrites.Level()))
+	must(0, w.reopen(today-7))
+	w.settle()
+	filler := archive.Deletion{Range: aggregate.AllTime()}
+	for i := range archive.DeletionsBytesMax / 100 {
+		filler.Metrics = append(filler.Metrics, must(metric.New(fmt.Sprintf("m%099d", i))))
+	}
+	fill := archive.Change{DeleteInactive: &filler, Required: true, Rewinds: w.state().Rewinds}
+	must(0, w.cluster.ChangeArchive(fill))
+	wantCode(t, errOf(w.remove("b", today-7, today)), "archive_backlog")
+	w.checkVisible()
+
+	w.wait(2 * day)
+	w.settle()
+	if reply := must(w.remove("b", today-7, today)); reply.Samples == 0 {
+		t.Error("nothing was left to delete")
+	}
+	w.checkVisible()
 }

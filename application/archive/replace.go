@@ -31,7 +31,7 @@ func (a *Archiver) checkReplaceable(ctx context.Context, s archive.State, day ar
 	err := a.Files.ReadDay(ctx, s.URL, v, all.View().Hidden, func(of metric.Series, times []int64, _ []float64) error {
 		for _, at := range times {
 			if has, err := shards.seek(ctx, of, metric.Timestamp(at).MillisecondStart()); err != nil || !has {
-				return cmp.Or(err, errShardsLack(day, of.Key()))
+				return cmp.Or(err, errShardsLack(day, of.Key()+" at "+metric.Timestamp(at).String()))
 			}
 		}
 		return nil

@@ -21,6 +21,13 @@ type Events struct {
 	Importer inbound.Importer
 	Recorder inbound.Recorder
 	Cluster  Cluster
+	Archive  Archive
+}
+
+// Archive records deletions for the days that it has.
+type Archive interface {
+	// Admit returns an error if a deletion could not be recorded now.
+	Admit(ctx context.Context, req inbound.DeleteRequest) error
 }
 
 // Delete implements inbound.Deletions.
@@ -31,6 +38,11 @@ func (e Events) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound.D
 	found, err := e.find(ctx, d)
 	if err != nil {
 		return inbound.DeleteReply{}, err
+	}
+	if tombstone, needed := e.tombstoneOf(d); needed {
+		if err := e.Archive.Admit(ctx, tombstone); err != nil {
+			return inbound.DeleteReply{}, err
+		}
 	}
 	reply, err := e.Importer.Import(ctx, inbound.ImportRequest{MayRead: true, RecordRequest: inbound.RecordRequest{
 		Observations: found,
@@ -51,15 +63,24 @@ func (e Events) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound.D
 // hide extends a deletion to the archive's inactive versions, such as those of reopened days. It does not depend on
 // what was found, so that a repetition completes a deletion that has failed here.
 func (e Events) hide(ctx context.Context, d inbound.SeriesDeletion) (hasUnseen bool, _ error) {
-	state := e.Cluster.State()
-	if state == nil || !state.Enabled(cluster.MergeWrites) || !state.Archive().Used() {
+	tombstone, needed := e.tombstoneOf(d)
+	if !needed {
 		return false, nil
 	}
+	hasUnseen = e.Cluster.State().Archive().HasUnseen(d.Range)
+	_, err := e.Recorder.Delete(ctx, tombstone)
+	return hasUnseen, err
+}
+
+// tombstoneOf returns the request for the inactive versions, and whether there may be any.
+func (e Events) tombstoneOf(d inbound.SeriesDeletion) (_ inbound.DeleteRequest, needed bool) {
+	if state := e.Cluster.State(); state != nil && state.Enabled(cluster.MergeWrites) {
+		needed = state.Archive().Enabled() || state.Archive().HasUnseen(d.Range)
+	}
 	selector := d.Selectors[0]
-	_, err := e.Recorder.Delete(ctx, inbound.DeleteRequest{
+	return inbound.DeleteRequest{
 		Metric: selector.Metric, Matchers: selector.Matchers, Range: d.Range, UnseenOnly: true, Event: d.Event,
-	})
-	return state.Archive().HasUnseen(d.Range), err
+	}, needed
 }
 
 // Preview implements inbound.Deletions.

@@ -2,6 +2,7 @@ package importing_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,6 +29,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/samplestore"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // shardRig is a Service over the real write path of one shard, which has room for three series.
@@ -245,6 +247,37 @@ func TestEventsCountOnce(t *testing.T) {
 		t.Errorf("deleted %+v (%v) after the preview %+v, want 3", reply, err, preview)
 	}
 	r.expect("a,1,5,y a,1,5,z a,1,7 a,2,1")
+}
+
+// leaderless is a cluster whose archive can record no deletion.
+type leaderless struct{ state *cluster.State }
+
+func (l leaderless) State() *cluster.State { return l.state }
+
+func (leaderless) Admit(context.Context, inbound.DeleteRequest) error { return outbound.ErrNotProposed }
+
+func TestEventStaysUnlessItsTombstoneIsPossible(t *testing.T) {
+	t.Parallel()
+	f := func(archivedUntil archive.Day, want error, left string) {
+		t.Helper()
+		r, l := newShardRig(t, 6), leaderless{states.New(t, "a")}
+		r.send(merge.Append, "a,1,5,x a,1,6,y", "AA")
+		detached := archive.State{Epoch: 2, Unpurged: []archive.Unpurged{{URL: "/archive", End: archivedUntil}}}
+		if err := errors.Join(l.state.SetFormatLevel(6), l.state.InheritArchive(detached)); err != nil {
+			t.Fatal(err)
+		}
+		name, _ := metric.New("m")
+		d := inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}}
+		d.Event, _ = metric.NewEventID([]byte("x"))
+		d.Range, _ = aggregate.NewTimeRange(new(archive.Day(1).Start()), new(archive.Day(1).Start()))
+		events := deletion.Events{Queries: r, Importer: r.service, Cluster: l, Archive: l}
+		if _, err := events.Delete(t.Context(), d); !errors.Is(err, want) {
+			t.Errorf("error %v, want %v", err, want)
+		}
+		r.expect(left)
+	}
+	f(2, outbound.ErrNotProposed, "a,1,5,x a,1,6,y")
+	f(1, nil, "a,1,6,y")
 }
 
 func TestReplayRevivesNoSeries(t *testing.T) {

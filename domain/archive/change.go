@@ -40,7 +40,9 @@ type Change struct {
 	Delete *Deletion `json:"delete,omitempty"`
 	// DeleteInactive hides samples in the versions that queries do not read now. There are none below format level 5.
 	DeleteInactive *Deletion `json:"delete_inactive,omitempty"`
-	// Rewinds accompanies both: it is that of the state after the shards had deleted.
+	// Required accompanies DeleteInactive from format level 6: only detached archives may then go without the deletion.
+	Required bool `json:"required,omitempty"`
+	// Rewinds accompanies both deletions: it is that of the state after the shards had deleted.
 	Rewinds uint64 `json:"rewinds,omitempty"`
 	// Expire hides what the shards have expired in the closed days.
 	Expire  *Cutoffs `json:"expire,omitempty"`
@@ -77,8 +79,7 @@ func (s State) Apply(c Change) (_ State, changed bool, err error) {
 	case c.DeleteInactive != nil && c.Rewinds != s.Rewinds:
 		return s, false, ErrRewound
 	case c.DeleteInactive != nil:
-		s, changed = s.deleteInactive(*c.DeleteInactive)
-		return s, changed, nil
+		return s.deleteInactive(*c.DeleteInactive, c.Required)
 	case !s.Enabled():
 		return s, false, ErrNone
 	case c.Step != nil:

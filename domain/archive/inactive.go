@@ -4,17 +4,45 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // Inactive versions are those that queries do not read now, but may later: the former versions of reopened days, those
 // that are to be taken over, and those of detached archives. Their days may be open, so they have their own deletions.
 
-// deleteInactive hides samples in the inactive versions. Beyond DeletionsBytesMax it records nothing, because a store
-// that is gone for good must not block deletions.
-func (s State) deleteInactive(d Deletion) (State, bool) {
-	next := s
-	next.FormerDeletions = withDeletion(s.FormerDeletions, d, s.Written, s.formerEnd())
-	next.Takeover.Deletions = withDeletion(s.Takeover.Deletions, d, s.Closed, s.Takeover.End())
+var errInactiveBacklog = fault.New(fault.Exhausted, "archive_backlog",
+	"too many deletions wait for reopened or adopted days to be archived; run raftmetrics archive set --start, and "+
+		"try again when they are")
+
+// CheckInactive returns an error if the inactive versions in the current store have no room for a deletion. Without its
+// record, their days could not be archived again.
+func (s State) CheckInactive(d Deletion) error {
+	_, err := s.deleteInStore(d, DeletionsBytesMax)
+	return err
+}
+
+// deleteInStore hides samples in the inactive versions of the current store. It returns the result even if that has
+// grown beyond bytesMax, which is an error.
+func (s State) deleteInStore(d Deletion, bytesMax int) (State, error) {
+	before := len(s.FormerDeletions) + len(s.Takeover.Deletions)
+	s.FormerDeletions = withDeletion(s.FormerDeletions, d, s.Written, s.formerEnd())
+	s.Takeover.Deletions = withDeletion(s.Takeover.Deletions, d, s.Closed, s.Takeover.End())
+	all := slices.Concat(s.FormerDeletions, s.Takeover.Deletions)
+	if len(all) > before && encodedBytes(all) > bytesMax {
+		return s, errInactiveBacklog
+	}
+	return s, nil
+}
+
+// deleteInactive hides samples in the inactive versions. Beyond DeletionsBytesMax it records only what is required,
+// because a store that is gone for good must not block deletions.
+func (s State) deleteInactive(d Deletion, required bool) (State, bool, error) {
+	// The second half is for deletions that have passed CheckInactive at the same time.
+	inStore, err := s.deleteInStore(d, 2*DeletionsBytesMax)
+	if err != nil && required {
+		return s, false, err
+	}
+	next := inStore
 	next.Unpurged = slices.Clone(s.Unpurged)
 	for i, u := range s.Unpurged {
 		next.Unpurged[i].Deletions = withDeletion(u.Deletions, d, DayMin, u.End)
@@ -22,12 +50,17 @@ func (s State) deleteInactive(d Deletion) (State, bool) {
 			next.Step++ // A running adoption has planned without this deletion.
 		}
 	}
-	all := next.inactiveDeletions()
-	if len(all) == len(s.inactiveDeletions()) || encodedBytes(all) > DeletionsBytesMax {
-		return s, false
+	if encodedBytes(next.inactiveDeletions()) > DeletionsBytesMax {
+		if !required {
+			return s, false, nil
+		}
+		next = inStore
+	}
+	if len(next.inactiveDeletions()) == len(s.inactiveDeletions()) {
+		return s, false, nil
 	}
 	next.Revision++
-	return next, true
+	return next, true, nil
 }
 
 // expireFormer extends cut-offs to the former versions. Beyond PoliciesMax it records nothing.
