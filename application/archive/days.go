@@ -160,6 +160,6 @@ func (a *Archiver) writeAgain(ctx context.Context, s archive.State, day archive.
 	if err := a.writeDay(ctx, s, day); err != nil {
 		return err
 	}
-	return fault.Newf(fault.Unavailable, "archive_differs",
+	return fault.Newf(fault.Unavailable, archive.CodeDiffers,
 		"the archived day %s differed from the shards, and was written again", day)
 }

@@ -61,7 +61,7 @@ func (a *Archiver) checkCounts(ctx context.Context, s archive.State, v archive.V
 }
 
 func errShardsLack(day archive.Day, series string) error {
-	return fault.Newf(fault.Unavailable, "archive_differs",
+	return fault.Newf(fault.Unavailable, archive.CodeDiffers,
 		"the archived day %s is not replaced, because it has samples that the shards lack, first of %s; "+
 			"if their deletion failed, repeat it; otherwise choose a side with raftmetrics archive detach, "+
 			"archive set URL and archive adopt", day, series)

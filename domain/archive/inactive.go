@@ -10,14 +10,23 @@ import (
 // Inactive versions are those that queries do not read now, but may later: the former versions of reopened days, those
 // that are to be taken over, and those of detached archives. Their days may be open, so they have their own deletions.
 
+// inStoreBytesMax leaves a reserve beyond DeletionsBytesMax for deletions that the shards have carried out: those that
+// were admitted at the same time, and those that are repeated after a failure.
+const inStoreBytesMax = 2 * DeletionsBytesMax
+
 var errInactiveBacklog = fault.New(fault.Exhausted, "archive_backlog",
-	"too many deletions wait for reopened or adopted days to be archived; run raftmetrics archive set --start, and "+
-		"try again when they are")
+	"too many deletions wait for reopened or adopted days to be archived. Leave those days out of the range, or "+
+		"archive them first: resolve what /health reports of the archive, and run raftmetrics archive set --start, "+
+		"with an --after that makes them due")
 
 // CheckInactive returns an error if the inactive versions in the current store have no room for a deletion. Without its
 // record, their days could not be archived again.
 func (s State) CheckInactive(d Deletion) error {
-	_, err := s.deleteInStore(d, DeletionsBytesMax)
+	bytesMax := DeletionsBytesMax
+	if s.Trouble.Code == CodeDiffers {
+		bytesMax = inStoreBytesMax
+	}
+	_, err := s.deleteInStore(d, bytesMax)
 	return err
 }
 
@@ -37,8 +46,7 @@ func (s State) deleteInStore(d Deletion, bytesMax int) (State, error) {
 // deleteInactive hides samples in the inactive versions. Beyond DeletionsBytesMax it records only what is required,
 // because a store that is gone for good must not block deletions.
 func (s State) deleteInactive(d Deletion, required bool) (State, bool, error) {
-	// The second half is for deletions that have passed CheckInactive at the same time.
-	inStore, err := s.deleteInStore(d, 2*DeletionsBytesMax)
+	inStore, err := s.deleteInStore(d, inStoreBytesMax)
 	if err != nil && required {
 		return s, false, err
 	}

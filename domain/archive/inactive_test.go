@@ -26,6 +26,11 @@ func TestRequiredDeletionIsRecordedOrRejected(t *testing.T) {
 			if err := s.CheckInactive(*d); (err == nil) != (n < 10) {
 				t.Errorf("the check of deletion %d: %v, want room for 10", n, err)
 			}
+			stuck := s
+			stuck.Trouble.Code = CodeDiffers
+			if err := stuck.CheckInactive(*d); (err == nil) != (n < 20) {
+				t.Errorf("the check of deletion %d while a day differs: %v, want room for 20", n, err)
+			}
 			// Entries of format level 5 must apply as they did in its release.
 			if _, changed, err := s.Apply(Change{DeleteInactive: d}); err != nil || changed != (n < 5) {
 				t.Errorf("deletion %d, not required: recorded %v, %v; want the first 5", n, changed, err)

@@ -65,6 +65,9 @@ type Trouble struct {
 	Message string `json:"message"`
 }
 
+// CodeDiffers is the Trouble of a day that differs between shards and store, as after a deletion that failed halfway.
+const CodeDiffers = "archive_differs"
+
 // Deletion is the tombstones of one request.
 type Deletion struct {
 	Revision     uint64 // of the state that first had it
