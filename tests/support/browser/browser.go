@@ -103,8 +103,23 @@ func (p *Page) Look(width, height int64, dark bool) error {
 		}))
 }
 
-// Go opens an address.
-func (p *Page) Go(url string) error { return p.do("open "+url, chromedp.Navigate(url)) }
+// Go opens an address, and returns once the page has reacted to it. If only the fragment changes, the browser tells the
+// page in a later task, which the caller's next step could otherwise overtake.
+func (p *Page) Go(url string) error {
+	// A new document starts without the flag.
+	const expect = `((url) => {
+		window.navigating = url !== location.href;
+		window.onhashchange = (event) => { window.navigating &&= event.newURL !== url; };
+		return true;
+	})(new URL(%q).href)`
+	if _, err := Evaluate[bool](p, fmt.Sprintf(expect, url)); err != nil {
+		return fmt.Errorf("open %s: %w", url, err)
+	}
+	if err := p.do("open "+url, chromedp.Navigate(url)); err != nil {
+		return err
+	}
+	return p.Await("!window.navigating")
+}
 
 // Await waits until an expression in JavaScript is true.
 func (p *Page) Await(expression string) error {
