@@ -95,11 +95,11 @@ func changesOf(write outbound.Columns, plan merge.Plan) (c outbound.Columns, key
 	for key, text := range write.Keys {
 		before := len(c.Values)
 		for ; len(rows) > 0 && int(rows[0].Series) == key; rows = rows[1:] {
-			c.Values = append(metric.AppendEventID(c.Values, rows[0].ID), rows[0].Value)
-			for len(c.Timestamps) < len(c.Values) {
-				c.Series = append(c.Series, uint32(len(keys)))
-				c.Timestamps = append(c.Timestamps, int64(rows[0].At))
-			}
+			row := rows[0]
+			c.Timestamps, c.Values = metric.AppendEvent(c.Timestamps, c.Values, int64(row.At), row.ID, row.Value)
+		}
+		for len(c.Series) < len(c.Values) {
+			c.Series = append(c.Series, uint32(len(keys)))
 		}
 		if len(c.Values) == before && text != "" {
 			continue
