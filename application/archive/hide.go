@@ -25,17 +25,21 @@ type Recorder struct {
 
 // Delete implements inbound.Recorder. The tombstone comes last, and covers the days that are closed by then: any day
 // that is closed later is read from shards that have deleted.
-func (r Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+func (r Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply inbound.DeleteReply, err error) {
 	if req.Range == (aggregate.TimeRange{}) {
 		req.Range = aggregate.AllTime()
 	}
 	before := r.Cluster.State().Archive()
 	if req.UnseenOnly {
-		return inbound.DeleteReply{Counted: true}, r.hide(ctx, req, before)
+		reply.Counted, err = true, r.hide(ctx, req, before)
+	} else {
+		reply, err = r.delete(ctx, req)
+		if fault.KindOf(err) == fault.NotFound && !req.Metric.IsClusterState() && before.HasUnseen(req.Range) {
+			reply, err = inbound.DeleteReply{}, nil // The unseen days may have the metric.
+		}
 	}
-	reply, err := r.delete(ctx, req)
-	if fault.KindOf(err) == fault.NotFound && !req.Metric.IsClusterState() && before.HasUnseen(req.Range) {
-		return inbound.DeleteReply{}, nil // The deletion is recorded for days that may have the metric.
+	if err == nil && !req.Metric.IsClusterState() {
+		reply.Unrecorded = r.Cluster.State().Archive().Unrecorded(*deletionOf(req))
 	}
 	return reply, err
 }

@@ -76,6 +76,7 @@ func (s *Service) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound
 		switch {
 		case err == nil:
 			all.Samples, all.Counted = all.Samples+reply.Samples, all.Counted && reply.Counted
+			all.Unrecorded = all.Unrecorded || reply.Unrecorded
 		case fault.KindOf(err) != fault.NotFound:
 			return inbound.DeleteReply{}, err
 		case i < len(samples):

@@ -53,23 +53,25 @@ func (e Events) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound.D
 	if err != nil || (reply.Rejection != nil && reply.Samples[merge.Rejected] == len(found)) {
 		return deleted, cmp.Or(err, reply.Rejection)
 	}
-	hasUnseen, err := e.hide(ctx, d)
-	if hasUnseen && deleted.Samples == 0 {
-		deleted.Counted = false // A count would say that nothing was deleted.
-	}
+	deleted, err = e.hide(ctx, d, deleted)
 	return deleted, cmp.Or(err, reply.Rejection)
 }
 
 // hide extends a deletion to the archive's inactive versions, such as those of reopened days. It does not depend on
 // what was found, so that a repetition completes a deletion that has failed here.
-func (e Events) hide(ctx context.Context, d inbound.SeriesDeletion) (hasUnseen bool, _ error) {
+func (e Events) hide(
+	ctx context.Context, d inbound.SeriesDeletion, deleted inbound.DeleteReply,
+) (inbound.DeleteReply, error) {
 	tombstone, needed := e.tombstoneOf(d)
 	if !needed {
-		return false, nil
+		return deleted, nil
 	}
-	hasUnseen = e.Cluster.State().Archive().HasUnseen(d.Range)
-	_, err := e.Recorder.Delete(ctx, tombstone)
-	return hasUnseen, err
+	if deleted.Samples == 0 && e.Cluster.State().Archive().HasUnseen(d.Range) {
+		deleted.Counted = false // A count would say that nothing was deleted.
+	}
+	hidden, err := e.Recorder.Delete(ctx, tombstone)
+	deleted.Unrecorded = hidden.Unrecorded
+	return deleted, err
 }
 
 // tombstoneOf returns the request for the inactive versions, and whether there may be any.

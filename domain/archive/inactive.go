@@ -26,41 +26,53 @@ func (s State) CheckInactive(d Deletion) error {
 	if s.Trouble.Code == CodeDiffers {
 		bytesMax = inStoreBytesMax
 	}
-	_, err := s.deleteInStore(d, bytesMax)
-	return err
+	if outgrows(s.inStoreDeletions(), s.deleteInStore(d).inStoreDeletions(), bytesMax) {
+		return errInactiveBacklog
+	}
+	return nil
 }
 
-// deleteInStore hides samples in the inactive versions of the current store. It returns the result even if that has
-// grown beyond bytesMax, which is an error.
-func (s State) deleteInStore(d Deletion, bytesMax int) (State, error) {
-	before := len(s.FormerDeletions) + len(s.Takeover.Deletions)
+// Unrecorded reports whether some inactive versions lack a completed deletion, because there is no room for it.
+func (s State) Unrecorded(d Deletion) bool {
+	next := s.deleteInStore(d).deleteDetached(d)
+	return outgrows(s.inactiveDeletions(), next.inactiveDeletions(), DeletionsBytesMax)
+}
+
+// outgrows reports whether a list has grown, and now exceeds bytesMax.
+func outgrows(before, after []Deletion, bytesMax int) bool {
+	return len(after) > len(before) && encodedBytes(after) > bytesMax
+}
+
+// deleteInStore hides samples in the inactive versions of the current store.
+func (s State) deleteInStore(d Deletion) State {
 	s.FormerDeletions = withDeletion(s.FormerDeletions, d, s.Written, s.formerEnd())
 	s.Takeover.Deletions = withDeletion(s.Takeover.Deletions, d, s.Closed, s.Takeover.End())
-	all := slices.Concat(s.FormerDeletions, s.Takeover.Deletions)
-	if len(all) > before && encodedBytes(all) > bytesMax {
-		return s, errInactiveBacklog
+	return s
+}
+
+// deleteDetached hides samples in the detached archives.
+func (s State) deleteDetached(d Deletion) State {
+	s.Unpurged = slices.Clone(s.Unpurged)
+	for i, u := range s.Unpurged {
+		s.Unpurged[i].Deletions = withDeletion(u.Deletions, d, DayMin, u.End)
+		if u.URL == s.URL {
+			s.Step++ // A running adoption has planned without this deletion.
+		}
 	}
-	return s, nil
+	return s
 }
 
 // deleteInactive hides samples in the inactive versions. Beyond DeletionsBytesMax it records only what is required,
 // because a store that is gone for good must not block deletions.
 func (s State) deleteInactive(d Deletion, required bool) (State, bool, error) {
-	inStore, err := s.deleteInStore(d, inStoreBytesMax)
-	if err != nil && required {
-		return s, false, err
-	}
-	next := inStore
-	next.Unpurged = slices.Clone(s.Unpurged)
-	for i, u := range s.Unpurged {
-		next.Unpurged[i].Deletions = withDeletion(u.Deletions, d, DayMin, u.End)
-		if u.URL == s.URL {
-			next.Step++ // A running adoption has planned without this deletion.
-		}
-	}
-	if encodedBytes(next.inactiveDeletions()) > DeletionsBytesMax {
+	inStore := s.deleteInStore(d)
+	next := inStore.deleteDetached(d)
+	if outgrows(s.inactiveDeletions(), next.inactiveDeletions(), DeletionsBytesMax) {
 		if !required {
 			return s, false, nil
+		}
+		if outgrows(s.inStoreDeletions(), inStore.inStoreDeletions(), inStoreBytesMax) {
+			return s, false, errInactiveBacklog
 		}
 		next = inStore
 	}
@@ -91,8 +103,12 @@ func (s State) HasUnseen(r aggregate.TimeRange) bool {
 	return first < s.Takeover.End() || slices.ContainsFunc(s.Unpurged, func(u Unpurged) bool { return first < u.End })
 }
 
+func (s State) inStoreDeletions() []Deletion {
+	return slices.Concat(s.FormerDeletions, s.Takeover.Deletions)
+}
+
 func (s State) inactiveDeletions() []Deletion {
-	all := slices.Concat(s.FormerDeletions, s.Takeover.Deletions)
+	all := s.inStoreDeletions()
 	for _, u := range s.Unpurged {
 		all = append(all, u.Deletions...)
 	}

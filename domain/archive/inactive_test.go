@@ -40,6 +40,9 @@ func TestRequiredDeletionIsRecordedOrRejected(t *testing.T) {
 				t.Errorf("deletion %d: recorded %v, %v; want the first 20, and then errors", n, changed, err)
 			}
 			s = next
+			if got := s.Unrecorded(*d); got != (n >= 5) {
+				t.Errorf("deletion %d: unrecorded %v, want the first 5 in the detached archive", n, got)
+			}
 		}
 		if err := s.CheckInactive(*largeDeletion(0)); err != nil {
 			t.Errorf("a repetition needs no room, but got %v", err)

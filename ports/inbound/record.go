@@ -132,6 +132,8 @@ type DeleteReply struct {
 	Counted bool   // Samples is exact; otherwise a shard did not say how many it deleted
 	// ArchivePending is set if the archive's store is not known to have recorded the deletion.
 	ArchivePending bool
+	// Unrecorded is set if the samples may return from an archive, see archive.State.Unrecorded.
+	Unrecorded bool
 }
 
 // Recorder stores and deletes samples.

@@ -149,7 +149,7 @@ func runRemove(ctx context.Context, s *session, id string) error {
 	name := s.args[0]
 	count, exact, err := s.countForDeletion(ctx, name, query)
 	if fault.KindOf(err) == fault.NotFound && s.flags.yes { // A detached archive may have the metric.
-		if _, err := s.Fetch(ctx, metricDeletion(name, query)); err != nil {
+		if _, err := s.sendDeletion(ctx, metricDeletion(name, query), 0); err != nil {
 			return err
 		}
 		return s.outf("%s has no visible samples; the deletion applies to those in the archive", name)

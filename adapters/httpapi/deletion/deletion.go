@@ -24,6 +24,9 @@ const DryRun = "dry_run"
 // this capitalization, not Go's canonical one.
 const headerDeleted = "X-RaftMetrics-Deleted"
 
+const warningUnrecorded = "the cluster has no room to remember this deletion for detached archives; repeat it if " +
+	"you attach one again. Below format level 6 this also affects reopened days; repeat it after the upgrade"
+
 const warningArchivePending = "the archive's store has not recorded this deletion yet; if this cluster is lost " +
 	"before it has, repeat the deletion on the cluster that adopts the archive"
 
@@ -96,6 +99,9 @@ func Respond(x *response.Exchange, reply inbound.DeleteReply) {
 	}
 	if reply.ArchivePending {
 		x.Header()[response.HeaderWarning] = []string{warningArchivePending}
+	}
+	if reply.Unrecorded {
+		x.Header()[response.HeaderWarning] = append(x.Header()[response.HeaderWarning], warningUnrecorded)
 	}
 	x.WriteHeader(http.StatusNoContent)
 }
