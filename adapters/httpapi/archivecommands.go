@@ -18,6 +18,7 @@ type (
 	archiveOutcomeJSON struct {
 		archiveJSON
 		Affected []affectedDayJSON `json:"affected,omitempty"`
+		Warnings []string          `json:"warnings,omitempty"`
 	}
 	affectedDayJSON struct {
 		Day            archive.Day       `json:"day"`
@@ -81,6 +82,10 @@ func serveArchiveCommand(
 	j := archiveOutcomeJSON{archiveJSON: archiveJSONOf(outcome.ArchiveStatus)}
 	for _, day := range outcome.Affected {
 		j.Affected = append(j.Affected, affectedDayJSON(day))
+	}
+	for _, url := range outcome.Evicted {
+		j.Warnings = append(j.Warnings, "to make room, the cluster stops remembering deletions for the archive "+url+
+			", which was detached earlier; deleted or expired samples can return if you attach it again")
 	}
 	return x.SendValue(r, http.StatusOK, j)
 }

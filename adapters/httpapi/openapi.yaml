@@ -1891,6 +1891,7 @@ components:
         damaged: {type: array, items: {type: string, format: date}}
         reopening: {type: string, format: date, description: The first of the days that are about to be opened}
         days_to_take_over: {type: integer, description: Days of the former writer that queries do not see yet}
+        warnings: {type: array, items: {type: string}, description: "Of detach: the earlier archives whose deletions the cluster stops remembering"}
         affected:
           type: array
           description: The result of a dry run. A count is omitted if it is not known.

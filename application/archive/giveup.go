@@ -32,10 +32,12 @@ func (a *Admin) Forget(ctx context.Context, c inbound.ArchiveCommand) (inbound.A
 
 // Detach implements inbound.Archive.
 func (a *Admin) Detach(ctx context.Context, c inbound.ArchiveCommand) (inbound.ArchiveOutcome, error) {
-	return a.command(ctx, func(s archive.State) ([]inbound.AffectedDay, error) {
+	var evicted []string
+	outcome, err := a.command(ctx, func(s archive.State) ([]inbound.AffectedDay, error) {
 		if a.Cluster.State().Retention().Size != 0 {
 			return nil, errSizeLimited
 		}
+		evicted = s.EvictedByDetach()
 		if c.DryRun {
 			return a.previewLoss(ctx, s, archive.Days{First: archive.DayMin, Last: s.Closing}), nil
 		}
@@ -52,6 +54,8 @@ func (a *Admin) Detach(ctx context.Context, c inbound.ArchiveCommand) (inbound.A
 		}
 		return nil, a.Shards.Bound(ctx, a.state().Boundary())
 	})
+	outcome.Evicted = evicted
+	return outcome, err
 }
 
 // previewLoss lists those of some days that only the archive has.

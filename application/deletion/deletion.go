@@ -90,6 +90,7 @@ func (s *Service) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound
 	if all.Samples == 0 && len(unseen) > 0 {
 		all.Counted = false // A count would say that nothing was deleted.
 	}
+	all.NamesUnknown = len(unseen) > 0 && slices.ContainsFunc(d.Selectors, nameless)
 	return all, nil
 }
 

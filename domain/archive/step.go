@@ -67,7 +67,7 @@ func (s State) step(c Step) (State, error) {
 		next = next.forget(*c.Forget)
 	case c.Detach:
 		next = State{Revision: next.Revision, Step: next.Step, Epoch: s.Epoch + epochsPerStep, Rewinds: s.Rewinds + 1}
-		next.Unpurged = s.unpurgedAfterDetach()
+		next.Unpurged, _ = s.unpurgedAfterDetach()
 	case c.Closing != nil && (s.Role == Writer || s.Role == Attaching):
 		next.Closing = max(s.Closing, *c.Closing)
 	case c.Attach != nil && s.Role == Attaching:

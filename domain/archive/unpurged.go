@@ -20,11 +20,11 @@ type Unpurged struct {
 }
 
 // unpurgedAfterDetach adds the current archive to State.Unpurged. The oldest entries make room.
-func (s State) unpurgedAfterDetach() []Unpurged {
+func (s State) unpurgedAfterDetach() (kept, evicted []Unpurged) {
 	s = s.WithFormer()
 	end := max(s.Closed, s.Takeover.End())
 	if end == DayMin {
-		return s.Unpurged
+		return s.Unpurged, nil
 	}
 	list := []Unpurged{{URL: s.URL, End: end, Deletions: s.Deletions, Cutoffs: s.Detached().Cutoffs}}
 	if s.Role == Writer {
@@ -33,13 +33,24 @@ func (s State) unpurgedAfterDetach() []Unpurged {
 		list[0].Step = s.Step
 	}
 	size := encodedBytes(s.Deletions)
-	for _, u := range s.Unpurged {
+	for i, u := range s.Unpurged {
 		if size += encodedBytes(u.Deletions); size > DeletionsBytesMax || len(list) == unpurgedMax {
-			break
+			return list, s.Unpurged[i:]
 		}
 		list = append(list, u)
 	}
-	return list
+	return list, nil
+}
+
+// EvictedByDetach returns the URLs of the detached archives whose entries would make room for the current one.
+func (s State) EvictedByDetach() (urls []string) {
+	_, evicted := s.unpurgedAfterDetach()
+	for _, u := range evicted {
+		if !slices.Contains(urls, u.URL) {
+			urls = append(urls, u.URL)
+		}
+	}
+	return urls
 }
 
 // emptyDays returns the written days that have no version, and get none by a takeover.

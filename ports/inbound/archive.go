@@ -80,6 +80,7 @@ type AffectedDay struct {
 type ArchiveOutcome struct {
 	ArchiveStatus
 	Affected []AffectedDay // ascending; only of a dry run
+	Evicted  []string      // only of Detach, see archive.State.EvictedByDetach
 }
 
 // Archive shows and changes the cluster's archive, on every node. All methods but Status return Conflict

@@ -134,6 +134,8 @@ type DeleteReply struct {
 	ArchivePending bool
 	// Unrecorded is set if the samples may return from an archive, see archive.State.Unrecorded.
 	Unrecorded bool
+	// NamesUnknown is set if a selector without a name reaches days whose metrics cannot be listed.
+	NamesUnknown bool
 }
 
 // Recorder stores and deletes samples.

@@ -25,18 +25,10 @@ func TestUnrecordedDeletionWarns(t *testing.T) {
 		}
 	}
 	remove("early", false)
-	for n := range 60 { // Ever smaller deletions fill the room.
-		var values []string
-		for i := range max(1, 1024>>(n/4)) {
-			values = append(values, fmt.Sprintf("%0100d", i))
-		}
-		form := url.Values{"match[]": {fmt.Sprintf("f%d{a=~%q}", n, strings.Join(values, "|"))}}
-		do(t, s.client, http.StatusNoContent, http.MethodPost, "/api/v1/admin/tsdb/delete_series", form.Encode(),
-			"Content-Type", "application/x-www-form-urlencoded")
+	if out := s.run(0, "rm --yes --tag a=b", ""); !strings.Contains(out, "name each metric") {
+		t.Errorf("rm without a metric prints %q, want a warning", out)
 	}
-	for n := range 3 {
-		s.run(0, fmt.Sprintf("rm --yes g%d", n), "")
-	}
+	s.fillDetached()
 	remove("early", false)
 	remove("late --id a --from DAY --to "+s.today.String(), true)
 	remove("late", true)
@@ -51,5 +43,46 @@ func TestUnrecordedDeletionWarns(t *testing.T) {
 	remove("late --to "+(s.today-1).String(), false)
 	if late := s.count("late"); late != "1" {
 		t.Errorf("the repetition leaves %s samples, want only today's", late)
+	}
+}
+
+func TestDetachNamesTheArchiveThatItEvicts(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	archiveTo := func(store string) {
+		s.run(0, "import - --again --metric m", "time,value\n"+s.hours("%d,1", 4, 3))
+		s.run(0, "archive set "+s.path(store)+" --after 1d --keep-local 2d", "")
+		s.awaitDrop(2)
+	}
+	detach := func(flags string, wantWarning bool) {
+		t.Helper()
+		out := s.run(0, "archive detach"+flags, "")
+		if strings.Contains(out, "deletions for the archive "+s.path("store")) != wantWarning {
+			t.Errorf("detach%s prints %q, want a warning: %v", flags, out, wantWarning)
+		}
+	}
+	archiveTo("store")
+	detach("", false)
+	s.fillDetached()
+	archiveTo("new")
+	s.run(0, "archive reopen DAY", "")
+	s.run(0, "rm m --yes --tag a="+strings.Repeat("b", 200), "")
+	detach(" --dry-run", true)
+	detach("", true)
+}
+
+// fillDetached uses up the room for the deletions of detached archives, with ever smaller ones.
+func (s *site) fillDetached() {
+	for n := range 60 {
+		var values []string
+		for i := range max(1, 1024>>(n/4)) {
+			values = append(values, fmt.Sprintf("%0100d", i))
+		}
+		form := url.Values{"match[]": {fmt.Sprintf("f%d{a=~%q}", n, strings.Join(values, "|"))}}
+		do(s.t, s.client, http.StatusNoContent, http.MethodPost, "/api/v1/admin/tsdb/delete_series", form.Encode(),
+			"Content-Type", "application/x-www-form-urlencoded")
+	}
+	for n := range 3 {
+		s.run(0, fmt.Sprintf("rm --yes g%d", n), "")
 	}
 }

@@ -50,7 +50,8 @@ func (c *factory) archiveChangeCommand(cmd *cobra.Command, change func(*session)
 	return c.tableCommand(cmd, func(ctx context.Context, s *session) error {
 		change := change(s)
 		if *dryRun {
-			_, err := fetchAndPrint(ctx, s, change.previewRequest(), archivePreview.table)
+			preview, err := fetchAndPrint(ctx, s, change.previewRequest(), archivePreview.table)
+			s.warn(preview.Warnings)
 			return err
 		}
 		return change.run(ctx, s)
@@ -113,7 +114,10 @@ func (c *factory) archiveAdopt() *cobra.Command {
 	})
 }
 
-type archivePreview struct{ Affected []affectedDay }
+type archivePreview struct {
+	Affected []affectedDay
+	Warnings []string
+}
 
 func (p archivePreview) table() *show.Table {
 	t := &show.Table{Columns: []string{"day", "effect", "samples in the store", "in the cluster"}}
@@ -160,6 +164,7 @@ func (c archiveChange) run(ctx context.Context, s *session) error {
 		s.notef("In the purged days, the store will lose the samples that this cluster has deleted, forgotten or " +
 			"expired, even by a retention that was lifted since. To keep them, adopt from a new cluster.")
 	}
+	s.warn(preview.Warnings)
 	s.notef("%s", c.note)
 	if err := s.confirm(ctx, c.prompt); err != nil {
 		return err

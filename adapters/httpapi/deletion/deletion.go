@@ -27,6 +27,9 @@ const headerDeleted = "X-RaftMetrics-Deleted"
 const warningUnrecorded = "the cluster has no room to remember this deletion for detached archives; repeat it if " +
 	"you attach one again. Below format level 6 this also affects reopened days; repeat it after the upgrade"
 
+const warningNamesUnknown = "without a metric name, this deletion can miss metrics in an archive that is detached " +
+	"or being adopted; name each metric, or repeat the deletion after the adoption"
+
 const warningArchivePending = "the archive's store has not recorded this deletion yet; if this cluster is lost " +
 	"before it has, repeat the deletion on the cluster that adopts the archive"
 
@@ -97,11 +100,17 @@ func Respond(x *response.Exchange, reply inbound.DeleteReply) {
 	if reply.Counted {
 		x.Header()[headerDeleted] = []string{strconv.FormatUint(reply.Samples, 10)}
 	}
+	warn := func(text string) {
+		x.Header()[response.HeaderWarning] = append(x.Header()[response.HeaderWarning], text)
+	}
 	if reply.ArchivePending {
-		x.Header()[response.HeaderWarning] = []string{warningArchivePending}
+		warn(warningArchivePending)
 	}
 	if reply.Unrecorded {
-		x.Header()[response.HeaderWarning] = append(x.Header()[response.HeaderWarning], warningUnrecorded)
+		warn(warningUnrecorded)
+	}
+	if reply.NamesUnknown {
+		warn(warningNamesUnknown)
 	}
 	x.WriteHeader(http.StatusNoContent)
 }
