@@ -10,13 +10,14 @@ WORKDIR /src
 COPY . .
 # `make image` sets the version. The default is the commit, and the build context has only the part of .git that names it.
 ARG VERSION
-# Caches are removed in the step that creates them, or the layer would keep them.
+# Caches are removed in the step that creates them, or the layer would keep them. That only saves space, and can fail
+# on fuse-overlayfs.
 RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
     commit=$({ cat ".git/$head"; sed -n "s, $head\$,,p" .git/packed-refs; echo "$head"; } 2>/dev/null | head -n 1 | cut -c 1-12); \
     rm -rf .git \
  && go build -trimpath -buildmode=pie -ldflags "-s -w -X github.com/raftmetrics/raftmetrics/bootstrap.tagged=${VERSION:-${commit:-unknown}}" -o /raftmetrics . \
  && deploy/notices.sh >/THIRD_PARTY_NOTICES \
- && go clean -cache -modcache
+ && { go clean -cache -modcache || echo "a part of the caches stays in the build stage" >&2; }
 
 FROM ${RUNTIME_IMAGE}
 RUN useradd --uid 10001 --no-create-home --home-dir /data --shell /usr/sbin/nologin raftmetrics \

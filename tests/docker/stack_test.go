@@ -73,7 +73,7 @@ func newStack(ctx context.Context, t *testing.T, compose []string) *stack {
 // with what it left of the build stage.
 func (s *stack) build(ctx context.Context, t *testing.T) {
 	t.Helper()
-	build := []string{"docker", "build", "--tag", s.image, "."}
+	build := []string{"docker", "build", "--force-rm", "--tag", s.image, "."}
 	if *buildCacheFlag != "" {
 		build = append(build, "--build-arg", "BUILD_IMAGE="+s.cachedBuildImage(ctx, t))
 	}
