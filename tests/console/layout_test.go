@@ -35,6 +35,7 @@ func TestResponsesMoveNoButtons(t *testing.T) {
 	f := func(width int64, page string, textsAndButtons ...string) {
 		t.Helper()
 		u.visit("#/queries")
+		u.await("document.title.startsWith('Queries')")
 		u.visit(page)
 		for i, text := range textsAndButtons {
 			if i%2 == 0 {

@@ -26,6 +26,7 @@ func TestAnEmptyStoreLeadsToTheFirstChart(t *testing.T) {
 	u := open(t, p.URL)
 	u.see("Get data in", "scrape_configs", "remote_write", "alone is healthy")
 	u.visit("#/explore")
+	u.await("document.title.startsWith('Explore')")
 	u.see("Get data in", "Waiting")
 	command, err := browser.Evaluate[string](u.page, "document.querySelector('pre').textContent")
 	u.must(err)
