@@ -64,9 +64,6 @@ func (w *world) importEvents(m mode, samples []oracle.Sample) error {
 func (w *world) textImport(kind oracle.Kind, m mode, rows []oracle.Sample) *edit {
 	var args []string
 	format, files := pick(w, "ndjson", "csv"), pick(w, 1, 1, 2, 3)
-	if m == replacing && w.runsRelease() { // There each file replaces the previous one's rows.
-		files = 1
-	}
 	for part := range slices.Chunk(rows, 1+len(rows)/files) {
 		text := encodeNDJSON(kind, part)
 		if format == "csv" {
@@ -94,14 +91,9 @@ func (w *world) nativeImport(kind oracle.Kind, file string, rows []oracle.Sample
 func (w *world) importing(e *edit, rows []oracle.Sample, args ...string) *edit {
 	e.name = fmt.Sprint("import ", e.name, " of ", len(rows))
 	e.rows = cellsOf(rows)
-	program := nodetest.Binary()
-	if w.runsRelease() { // The current one asks for the upgrade.
-		program = *releaseFlag
-	}
-	// The last release, which -binary may name too, does not print the shards' counts.
-	isCounted := w.hasMerges() || (w.isUpgrading() && !w.runsRelease())
+	isCounted := w.hasMerges() // Earlier releases, which -binary may name, do not print the shards' counts.
 	e.send = func(ctx context.Context, c *node.Client) (outcome, error) {
-		out, failure := output(ctx, c, program, append([]string{"import"}, args...)...)
+		out, failure := output(ctx, c, nodetest.Binary(), append([]string{"import"}, args...)...)
 		atLimit := mentions(failure, "series limit")
 		switch {
 		case failure != nil && len(out) == 0 && (isCounted || !atLimit):

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
@@ -199,10 +200,9 @@ func (w *world) upgrade() error {
 		return err
 	}
 	w.upgraded = true
-	before := w.level
 	return w.await(0, func(ctx context.Context, c *node.Client) error {
 		err := errors.Join(call(http.MethodPost, "/cluster/upgrade", "")(ctx, c), w.readLevel(ctx, c))
-		if err != nil || w.level == before { // Versions and levels take a heartbeat to spread.
+		if err != nil || w.level < int(meta.FormatLevel()) { // Versions and levels take a heartbeat to spread.
 			return fmt.Errorf("%w at level %d: %w", errNotYet, w.level, err)
 		}
 		return nil

@@ -70,6 +70,8 @@ const flushed = `POST /metrics
 {"metric_name":"room","value":0.2,"timestamp":"1990-01-01T10:00:00Z","tags":{"host":"a"}},
 {"metric_name":"room","value":0.3,"timestamp":"1990-01-01T10:00:00Z","tags":{"host":"a"},"id":"archived"},
 {"metric_name":"room","value":0.4,"timestamp":"2025-11-27T10:00:02Z","id":"0192f3a4-5b6c-7d8e-9fa0-b1c2d3e4f506"},
+{"metric_name":"room","value":0.6,"timestamp":"2025-11-27T10:00:02Z","id":"cancelled"},
+{"metric_name":"room","value":0.7,"timestamp":"2025-11-27T10:00:02Z","id":"1001"},
 {"metric_name":"gone","value":1,"timestamp":"2025-11-27T10:00:00Z"},
 {"metric_name":"partly","value":1,"timestamp":"2025-11-27T10:00:00Z"},
 {"metric_name":"partly","value":2,"timestamp":"2025-11-27T10:01:00Z"},
@@ -97,8 +99,8 @@ POST /cluster/key
 
 POST /cluster/flush`
 
-// logged is what is in the Raft log only when the release is killed: deletions, of a whole metric and in part, keyed
-// writes, and a value that replaces another.
+// logged is what is in the Raft log only when the release is killed: deletions of a whole metric, of a part and of an
+// event, keyed writes, and a value that replaces another.
 const logged = `DELETE /metrics/gone
 
 DELETE /metrics/partly?from=2025-11-27T10:01:00Z&to=2025-11-27T10:01:30Z
@@ -110,6 +112,11 @@ DELETE /metrics/partly?from=2025-11-27T10:04:00Z
 
 POST /metrics?replace=true
 {"metric_name":"room","value":0.5,"timestamp":"2025-11-27T10:00:02Z","id":"0192f3a4-5b6c-7d8e-9fa0-b1c2d3e4f506"}
+
+DELETE /metrics/room?id=cancelled&from=2025-11-27T10:00:02Z&to=2025-11-27T10:00:02Z
+
+POST /metrics
+[{"metric_name":"room","value":0.7,"timestamp":"2025-11-27T10:00:02Z","id":"1001"},{"metric_name":"room","value":0.8,"timestamp":"2025-11-27T10:00:02Z","id":"1002"}]
 
 POST /metrics
 Idempotency-Key: order-2
