@@ -80,7 +80,7 @@ type Ports struct {
 	Targets       inbound.Targets
 	Notifications inbound.Notifications
 	Routing       inbound.Routing
-	// Features tells which formats the cluster may store. If it is nil, all are allowed.
+	// Features tells which formats the cluster may store.
 	Features outbound.Features
 	// Now returns the time for samples without a timestamp and for relative times such as from=-1h, so that a node with
 	// a skewed clock responds like the others.
@@ -92,7 +92,7 @@ func (p Ports) isComplete() bool {
 	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil &&
 		p.Running != nil && p.Deletions != nil && p.Archive != nil && p.Importer != nil &&
 		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Routing != nil &&
-		p.Now != nil
+		p.Features != nil && p.Now != nil
 }
 
 // Observer is notified of what the server does. Its methods are called concurrently and must not block.

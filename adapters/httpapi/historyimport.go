@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -31,7 +32,7 @@ func (s *Server) postHistory(x *response.Exchange, r *http.Request, p params.Par
 		if slices.ContainsFunc(part.Observations, metric.Observation.IsAnnotation) {
 			return errHistoryAnnotations
 		}
-		part.Replace, part.Merge = false, merge.History
+		part.Rule = write.Merge(merge.History)
 		ctx, cancel := admission.Bounded(r, timeout, s.config.QueryTimeout+admission.RecordTimeoutMax)
 		defer cancel()
 		reply, err := s.ports.Importer.Import(ctx,

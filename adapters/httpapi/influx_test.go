@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -39,7 +40,7 @@ func TestLinesReachTheRecorder(t *testing.T) {
 			}
 			rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(
 				func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-					if !req.Replace || len(req.Observations) != 2 ||
+					if req.Rule != write.Overwrite || len(req.Observations) != 2 ||
 						(req.Idempotency != nil) != (len(headers) > 0 && headers[0] == admission.HeaderIdempotencyKey) {
 						t.Errorf("%s: recorded %+v", target, req)
 					}

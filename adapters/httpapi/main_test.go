@@ -18,6 +18,7 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -137,6 +138,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	rg.queries.EXPECT().Pushdown(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(rejectPushdown)
 	rg.queries.EXPECT().Reserve(gomock.Any()).AnyTimes().DoAndReturn(rg.memory.reserve)
 	err = rg.SetPorts(Ports{
+		Features: meta.FormatLevel(),
 		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
 		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards,
 		Archive: fixedArchive{}, Importer: &rg.importer,

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -41,7 +42,7 @@ func (s *Server) postMetrics(x *response.Exchange, r *http.Request, _ map[string
 	}
 	ctx, cancel := admission.Bounded(r, timeout, admission.RecordTimeoutMax)
 	defer cancel()
-	if req.Merge != 0 {
+	if req.Rule.IsMerge() {
 		return s.mergeMetrics(x, r.WithContext(ctx), req, many)
 	}
 	reply, err := s.ports.Recorder.Record(ctx, req)
@@ -85,7 +86,7 @@ func (s *Server) readWrite(
 	}
 	hashPrefix := ""
 	if replace {
-		req.Merge = merge.Replace
+		req.Rule = write.Correct
 		hashPrefix = "replace"
 	}
 	b, err := s.bodies.OpenBody(x, r, req.Idempotency != nil, hashPrefix)
@@ -96,7 +97,7 @@ func (s *Server) readWrite(
 	req.Observations, many, err = decodeBody(b, scratch, lines, r.ContentLength)
 	req.Identities = scratch.decoder.Identities()
 	if req.Identities != nil && !replace {
-		req.Merge = merge.Append
+		req.Rule = write.Merge(merge.Append)
 	}
 	if err == nil && req.Idempotency != nil {
 		req.Idempotency.Digest = b.Digest()

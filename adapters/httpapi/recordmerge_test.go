@@ -16,7 +16,7 @@ type fixedImporter struct {
 }
 
 func (f *fixedImporter) Import(_ context.Context, req inbound.ImportRequest) (reply inbound.ImportReply, _ error) {
-	f.mode = req.Merge
+	f.mode = req.Rule.Mode()
 	reply.Fates = f.fates[:len(req.Observations)]
 	for _, fate := range reply.Fates {
 		reply.Samples[fate]++

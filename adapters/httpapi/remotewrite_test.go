@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -60,7 +61,7 @@ func TestRemoteWrite(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(
 		func(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-			if !req.Replace || !req.Special || req.Rejections == nil || req.Idempotency != nil {
+			if req.Rule != write.KeepValues || !req.Special || req.Rejections == nil || req.Idempotency != nil {
 				t.Errorf("the request is %+v, want one that replaces, with special values, and records rejections", req)
 			}
 			if first := req.Observations[0].At(0); first.Series().Key() != "up" || first.Timestamp() != 1_000_000 ||

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -59,7 +60,9 @@ func (s *Server) importBody(x *response.Exchange, r *http.Request, p params.Para
 	if err := cmp.Or(err, errTimeout, errDryRun, errCopies, errPoints); err != nil {
 		return imported{}, err
 	}
-	batch.Special = mode == merge.Restore || points // Neither is a correction, which is checked against deltas.
+	if mode == merge.Replace && !points { // Points of line protocol overwrite each other, and correct nothing.
+		batch.Rule = write.Correct
+	}
 	body, err := s.bodies.OpenBody(x, r, batch.Idempotency != nil, "")
 	if err != nil {
 		return imported{}, err
@@ -137,8 +140,9 @@ type importBatch struct {
 
 func newImportBatch(x *response.Exchange, r *http.Request, mode merge.Mode) (b *importBatch, err error) {
 	b = &importBatch{keys: map[string]bool{}}
-	b.Merge = mode
+	b.Rule = write.Merge(mode)
 	if mode == merge.Restore { // Payloads are stored without the validation that their protocols apply.
+		b.Special = true
 		err = x.Caller.Require(access.Admin)
 	}
 	if mode == merge.Append { // The others are idempotent.
@@ -152,7 +156,7 @@ func newImportBatch(x *response.Exchange, r *http.Request, mode merge.Mode) (b *
 
 func (b *importBatch) add(series metric.Series, rows []merge.Row) error {
 	if b.keys[series.Key()] || len(b.Observations)+len(rows) > metric.BatchSamplesMax ||
-		(b.Merge == merge.Restore && len(b.keys) > 0 && series.Name() != b.name) {
+		(b.Rule.Mode() == merge.Restore && len(b.keys) > 0 && series.Name() != b.name) {
 		return fault.Newf(fault.Invalid, "invalid_batch", "a request takes up to %d values in one record for each "+
 			"series, and restores one metric; raftmetrics import sends any native export", metric.BatchSamplesMax)
 	}
@@ -176,7 +180,7 @@ func (b *importBatch) add(series metric.Series, rows []merge.Row) error {
 
 func (b *importBatch) observationOf(series metric.Series, row merge.Row) (metric.Observation, error) {
 	switch {
-	case b.Merge == merge.Restore:
+	case b.Rule.Mode() == merge.Restore:
 		return metric.NewRawObservationAt(series, row.At, row.Value)
 	case row.At == merge.Untimed:
 		return metric.NewObservation(series, row.Value)

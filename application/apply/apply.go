@@ -24,17 +24,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Options configure a StateMachine.
+// Options configure a StateMachine. All ports are required.
 type Options struct {
 	Writer outbound.ShardWriter
 	Keeper outbound.ShardKeeper
-	// Reader pins the content at marks, reads under late scrapes and stale markers, and counts the samples of deletions
-	// while cluster.DeletedCount reports that all members read such outcomes. Without those it may be nil: then marks
-	// are ignored and nothing is counted.
-	Reader   outbound.ShardReader
-	Features outbound.Features // nil: none
-	Timer    outbound.Timer    // nil: a failed read of a slot is not retried
-	Limits   Limits            // zero fields take defaults; equal on all replicas
+	// Reader pins the content at marks, reads the samples that a write is compared with, and counts those of deletions.
+	Reader outbound.ShardReader
+	// Features decides only what outcomes tell clients. What a command stores never depends on it, since replicas
+	// learn of a format level at different times.
+	Features outbound.Features
+	Timer    outbound.Timer
+	Limits   Limits // zero fields take defaults; equal on all replicas
 }
 
 // StateMachine has the state machines of a node's shards. It is safe for concurrent use. Calls for one shard are

@@ -20,6 +20,7 @@ import (
 type nowhere struct {
 	outbound.ShardWriter
 	outbound.ShardKeeper
+	outbound.ShardReader
 }
 
 func (nowhere) Append(context.Context, shard.ID, outbound.Columns) error { return nil }
@@ -30,7 +31,7 @@ func (nowhere) Cut(shard.ID, outbound.AppliedState)                      {}
 func BenchmarkApply(b *testing.B) {
 	for _, shape := range []struct{ commands, samples int }{{1, 1250}, {64, 1}, {1, 1}} {
 		b.Run(fmt.Sprintf("commands=%d/samples=%d", shape.commands, shape.samples), func(b *testing.B) {
-			m := apply.New(apply.Options{Writer: nowhere{}, Keeper: nowhere{}})
+			m := apply.New(optionsOver(nowhere{}))
 			if err := m.Restore(b.Context(), 0, outbound.AppliedState{}); err != nil {
 				b.Fatal(err)
 			}
@@ -99,7 +100,7 @@ func (f *filed) ReadPage(_ context.Context, _ shard.ID, number uint64) ([]byte, 
 // pages, and how large a state is that a cut encodes while the shard waits.
 func BenchmarkKeys(b *testing.B) {
 	f := &filed{pages: map[uint64][]byte{}}
-	m := apply.New(apply.Options{Writer: f, Keeper: f})
+	m := apply.New(optionsOver(f))
 	if err := m.Restore(b.Context(), 0, outbound.AppliedState{}); err != nil {
 		b.Fatal(err)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -55,7 +54,7 @@ func forgetting(t *testing.T) (*rig, *outboundmock.MockShardWriter) {
 	t.Helper()
 	r := newRig(t, apply.Limits{})
 	remover := outboundmock.NewMockShardWriter(gomock.NewController(t))
-	r.machine = apply.New(apply.Options{Writer: forgetful{r, remover}, Keeper: r})
+	r.machine = apply.New(optionsOver(forgetful{r, remover}))
 	if err := r.machine.Restore(t.Context(), 0, outbound.AppliedState{}); err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +75,7 @@ func TestADeletionAppliesOnce(t *testing.T) {
 	r.verdict(write(at(session, 2, 1), command.Identity{}, 1, "m"), command.Malformed)
 
 	state := r.state()
-	restored := apply.New(apply.Options{Writer: forgetful{r, remover}, Keeper: r})
+	restored := apply.New(optionsOver(forgetful{r, remover}))
 	if err := restored.Restore(t.Context(), 0, state); err != nil {
 		t.Fatal(err)
 	}
@@ -90,9 +89,9 @@ func TestWritesWaitLittleForACount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, apply.Limits{})
 		counter := outboundmock.NewMockShardReader(gomock.NewController(t))
-		r.machine = apply.New(apply.Options{
-			Writer: r, Keeper: r, Reader: counter, Features: cluster.DeletedCount.Level(),
-		})
+		options := r.options()
+		options.Reader = counter
+		r.machine = apply.New(options)
 		if err := r.machine.Restore(t.Context(), 0, outbound.AppliedState{}); err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -140,8 +141,8 @@ func (m *machine) trim(ctx context.Context, e *edge) error {
 		return nil
 	}
 	// These values are stored already, so neither a closed day nor a limit may reject them.
-	e.kept.Replace, e.kept.KeepTies, e.kept.FromArchive = true, true, true
-	e.kept.ReplaceEvents = true
+	e.kept.Rule = write.Rewrite
+	e.kept.FromArchive = true
 	e.kept.Limits.Shard = math.MaxInt32
 	return m.writer.Append(ctx, m.id, e.kept)
 }

@@ -55,7 +55,10 @@ func (s *scraped) checkDeletion(d outbound.Deletion, from, to metric.Timestamp) 
 	var f command.Frame
 	f.EncodeDeleteSeries(d)
 	s.sequence++
-	s.verdict(f.Seal(at1(s.sequence)), command.Applied)
+	// Whether the samples were counted in time depends on the machine.
+	if v := s.apply(f.Seal(at1(s.sequence)))[0].Verdict; v != command.Deleted && v != command.Applied {
+		s.t.Fatalf("verdict %d, want that of a deletion", v)
+	}
 	got, count := s.valuesWithout(nil), s.store.CountSeries(0)
 	if len(got) != len(want) || count.Stored+count.Ended != len(want) {
 		s.t.Fatalf("%d series have values, of %+v, want %d", len(got), count, len(want))

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -22,8 +23,9 @@ func (m *machine) appendDeltas(ctx context.Context, columns outbound.Columns) (c
 	if err != nil {
 		return command.Outcome{}, fmt.Errorf("read the stored deltas: %w", err)
 	}
-	replacing := outbound.Columns{Keys: columns.Keys, Numbers: columns.Numbers, Limits: columns.Limits, Replace: true}
 	added := outbound.Columns{Keys: columns.Keys, Numbers: columns.Numbers, Limits: columns.Limits}
+	replacing := added
+	replacing.Rule = write.Overwrite
 	next := 0
 	keepBefore := func(end int) {
 		replacing.Series = append(replacing.Series, columns.Series[next:end]...)

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -24,7 +25,7 @@ func addDelta(c *outbound.Columns, p deltaPosition, value float64, ids ...float6
 	if !slices.Contains(c.Keys, p.key) {
 		c.Keys = append(c.Keys, p.key)
 	}
-	c.KeepValues = true
+	c.Rule = rules.KeepValues
 	for i, v := range append(metric.AppendPayload([]float64{value}, []byte("i1")), ids...) {
 		c.Series = append(c.Series, uint32(slices.Index(c.Keys, p.key)))
 		c.Timestamps = append(c.Timestamps, p.at+int64(i))

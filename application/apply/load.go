@@ -10,7 +10,7 @@ import (
 // load stores samples that return from the archive, if they are the batch that the shard's boundary expects.
 func (m *machine) load(ctx context.Context, body []byte) (command.Outcome, error) {
 	at, columns, err := m.mu.decoder.Load(body)
-	if err != nil || m.reader == nil {
+	if err != nil {
 		return command.Outcome{Verdict: command.Malformed}, nil //nolint:nilerr // the verdict reports it
 	}
 	boundary, open := m.reader.Boundary(m.id)

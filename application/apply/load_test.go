@@ -12,7 +12,7 @@ import (
 func TestLoadsApplyOnce(t *testing.T) {
 	t.Parallel()
 	r := &rig{t: t}
-	r.machine = apply.New(apply.Options{Writer: r, Keeper: r, Reader: r})
+	r.machine = apply.New(r.options())
 	if err := r.machine.Restore(t.Context(), 0, r.cut); err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ type machine struct {
 	writer   outbound.ShardWriter
 	keeper   outbound.ShardKeeper
 	reader   outbound.ShardReader
-	features outbound.Features // nil: none
+	features outbound.Features
 	timer    outbound.Timer
 	marks    marks
 	ledger   *ledger // changed with mu
@@ -221,12 +221,12 @@ func (m *machine) write(ctx context.Context, h command.Header, body []byte) (com
 		return command.Outcome{Verdict: v}, nil
 	}
 	columns.DropExpired = h.DropsExpired()
-	if !columns.Slot.IsZero() {
+	if !columns.Rule.Slot().IsZero() {
 		if columns, err = m.settle(ctx, columns); err != nil {
 			return command.Outcome{}, err
 		}
 	}
-	if columns.KeepValues {
+	if columns.Rule.KeepsValues() {
 		columns, err = m.dropCoveringMarkers(ctx, columns)
 		if err != nil {
 			return command.Outcome{}, err
@@ -268,9 +268,9 @@ func (m *machine) open(
 // store stores samples by the rule of their write.
 func (m *machine) store(ctx context.Context, columns outbound.Columns) (command.Outcome, error) {
 	switch {
-	case columns.Merge != 0:
+	case columns.Rule.IsMerge():
 		return m.merge(ctx, columns)
-	case columns.KeepValues && rawdata.HasPendingDeltas(columns.Values...):
+	case columns.Rule.KeepsValues() && rawdata.HasPendingDeltas(columns.Values...):
 		return m.appendDeltas(ctx, columns)
 	}
 	return m.append(ctx, columns)
@@ -382,7 +382,7 @@ const countMax = 250 * time.Millisecond
 
 // count returns how many finite samples d selects, unless that takes too long.
 func (m *machine) count(ctx context.Context, d outbound.Deletion) (samples uint64, counted bool) {
-	if m.reader == nil || m.features == nil || !m.features.Enabled(cluster.DeletedCount) {
+	if !m.features.Enabled(cluster.DeletedCount) {
 		return 0, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, countMax)

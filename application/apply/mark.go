@@ -48,9 +48,6 @@ func (m *marks) init(id shard.ID, reader outbound.ShardReader) {
 
 // set pins the content at a mark. It must not run concurrently with Append.
 func (m *marks) set(number, index uint64, now time.Duration) {
-	if m.reader == nil {
-		return
-	}
 	digest, err := m.reader.PinContent(m.id)
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -26,7 +26,7 @@ func (r *rig) PinContent(shard.ID) (func(context.Context) ([]byte, error), error
 }
 
 func (r *rig) openPinned() {
-	r.machine = apply.New(apply.Options{Writer: r, Keeper: r, Reader: r})
+	r.machine = apply.New(r.options())
 	if err := r.machine.Restore(context.Background(), 0, r.cut); err != nil {
 		r.t.Fatalf("restore: %v", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -25,7 +26,7 @@ func (m *machine) merge(ctx context.Context, columns outbound.Columns) (command.
 	for _, s := range newest {
 		stored.Series[s.Key] = merge.Extent{Series: s.Series, Newest: s.At}
 	}
-	plan, err := merge.Decide(columns.Merge, rowsOf(columns), stored)
+	plan, err := merge.Decide(columns.Rule.Mode(), rowsOf(columns), stored)
 	if err != nil {
 		return command.Outcome{}, fmt.Errorf("read the samples of a merge: %w", err)
 	}
@@ -85,14 +86,15 @@ func rowsOf(c outbound.Columns) []merge.Row {
 
 // changesOf returns what a plan appends, and for each of its series the index in the keys of the write. It omits the
 // keys of unchanged series, since a replay must not revive ended ones. Numbers stay, for storage to check them.
-func changesOf(write outbound.Columns, plan merge.Plan) (c outbound.Columns, keys []uint32) {
-	c = outbound.Columns{
-		Limits: write.Limits, Replace: plan.Rewrites, KeepTies: plan.Rewrites, ReplaceEvents: plan.Rewrites,
+func changesOf(merged outbound.Columns, plan merge.Plan) (c outbound.Columns, keys []uint32) {
+	c.Limits = merged.Limits
+	if plan.Rewrites {
+		c.Rule = write.Rewrite
 	}
 	c.Resize(len(plan.Write))
 	c.Resize(0)
 	rows := plan.Write
-	for key, text := range write.Keys {
+	for key, text := range merged.Keys {
 		before := len(c.Values)
 		for ; len(rows) > 0 && int(rows[0].Series) == key; rows = rows[1:] {
 			row := rows[0]
@@ -106,8 +108,8 @@ func changesOf(write outbound.Columns, plan merge.Plan) (c outbound.Columns, key
 		}
 		keys = append(keys, uint32(key))
 		c.Keys = append(c.Keys, text)
-		if write.Numbers != nil {
-			c.Numbers = append(c.Numbers, write.Numbers[key])
+		if merged.Numbers != nil {
+			c.Numbers = append(c.Numbers, merged.Numbers[key])
 		}
 	}
 	return c, keys

@@ -40,8 +40,8 @@ var errPage = errors.New("a page fails its check")
 // pageStore reads the pages that are not in memory any more.
 type pageStore struct {
 	id     shard.ID
-	reader outbound.ShardKeeper // nil: all pages stay in memory
-	last   outbound.Page        // the one read last: clients that retry an old write mostly retry its neighbours
+	reader outbound.ShardKeeper
+	last   outbound.Page // the one read last: clients that retry an old write mostly retry its neighbours
 }
 
 func (s *pageStore) data(ctx context.Context, p *page) ([]byte, error) {
@@ -50,8 +50,6 @@ func (s *pageStore) data(ctx context.Context, p *page) ([]byte, error) {
 		return p.Data, nil
 	case s.last.Number == p.Number:
 		return s.last.Data, nil
-	case s.reader == nil:
-		return nil, errState.WithCause(fmt.Errorf("page %d: %w", p.Number, errPage))
 	}
 	data, err := s.reader.ReadPage(ctx, s.id, p.Number)
 	if err != nil {
@@ -65,9 +63,4 @@ func (s *pageStore) data(ctx context.Context, p *page) ([]byte, error) {
 }
 
 // stored returns the number of the newest page that storage has.
-func (s *pageStore) stored() uint64 {
-	if s.reader == nil {
-		return 0
-	}
-	return s.reader.PagesStored(s.id)
-}
+func (s *pageStore) stored() uint64 { return s.reader.PagesStored(s.id) }

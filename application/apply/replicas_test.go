@@ -94,7 +94,7 @@ func applyMarked(
 	if err != nil {
 		return nil, err
 	}
-	machine := apply.New(apply.Options{Writer: store, Keeper: store, Reader: store})
+	machine := apply.New(optionsOver(store))
 	if err := machine.Restore(ctx, 0, state); err != nil {
 		return nil, err
 	}

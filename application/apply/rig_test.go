@@ -4,18 +4,22 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // rig is one state machine over storage that remembers every sample in order, and the newest cut.
@@ -52,10 +56,28 @@ func newRig(t fatalfer, limits apply.Limits) *rig {
 	return r
 }
 
+// storage is what a state machine needs of it.
+type storage interface {
+	outbound.ShardWriter
+	outbound.ShardKeeper
+	outbound.ShardReader
+}
+
+// optionsOver returns the options that a node has.
+func optionsOver(s storage) apply.Options {
+	return apply.Options{Writer: s, Keeper: s, Reader: s, Features: meta.FormatLevel(), Timer: states.Clock{}}
+}
+
+func (r *rig) options() apply.Options {
+	o := optionsOver(r)
+	o.Limits = r.limits
+	return o
+}
+
 // open takes the shard up at the newest cut, as a restart does: what was appended since is gone.
 func (r *rig) open() {
 	r.t.Helper()
-	r.machine = apply.New(apply.Options{Writer: r, Keeper: r, Limits: r.limits})
+	r.machine = apply.New(r.options())
 	if err := r.machine.Restore(context.Background(), 0, r.cut); err != nil {
 		r.t.Fatalf("restore: %v", err)
 	}
@@ -92,6 +114,11 @@ func (r *rig) Delete(context.Context, shard.ID, outbound.Deletion) (bool, error)
 func (r *rig) Retain(context.Context, shard.ID, metric.Cutoffs) error   { return r.broken }
 func (r *rig) RemoveEmptySeries(context.Context, shard.ID) (int, error) { return 0, r.broken }
 func (r *rig) SeriesEpoch(shard.ID) uint32                              { return 1 }
+
+// Partials fails, so deletions are not counted.
+func (r *rig) Partials(context.Context, []shard.ID, aggregate.Query) (aggregate.Table, error) {
+	return aggregate.Table{}, errors.ErrUnsupported
+}
 
 // NewestSince knows no samples, so no slot is taken.
 func (r *rig) NewestSince(

@@ -18,7 +18,7 @@ import (
 // settle returns the samples of a scrape without those whose series have one in the slot already, see target.Slot. It
 // changes columns.
 func (m *machine) settle(ctx context.Context, columns outbound.Columns) (outbound.Columns, error) {
-	slot := columns.Slot
+	slot := columns.Rule.Slot()
 	taken, err := m.taken(ctx, columns)
 	if err != nil || len(taken) == 0 {
 		return columns, err
@@ -43,7 +43,7 @@ func (m *machine) settle(ctx context.Context, columns outbound.Columns) (outboun
 // taken returns the last sample in the slot of each series that has one, by its index in the keys. A stale marker is no
 // sample.
 func (m *machine) taken(ctx context.Context, columns outbound.Columns) (map[uint32]outbound.SeriesSample, error) {
-	slot := columns.Slot
+	slot := columns.Rule.Slot()
 	newest, err := m.writer.NewestSince(ctx, m.id, columns, slot.From)
 	if len(newest) == 0 { // as for nearly all scrapes
 		return nil, err
@@ -127,7 +127,7 @@ func (m *machine) read(ctx context.Context, q rawdata.Query) (rawdata.Result, er
 	defer cancel()
 	for {
 		result, err := m.reader.ReadSamples(ctx, []shard.ID{m.id}, q)
-		if err == nil || m.timer == nil || errors.Is(err, rawdata.ErrTooMany) || fault.KindOf(err) == fault.Corrupt {
+		if err == nil || errors.Is(err, rawdata.ErrTooMany) || fault.KindOf(err) == fault.Corrupt {
 			return result, err
 		}
 		select {

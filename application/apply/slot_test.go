@@ -12,12 +12,14 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -33,7 +35,9 @@ type scraped struct {
 
 func newScraped(t fatalfer) *scraped {
 	s := &scraped{rig: &rig{t: t}, store: &busy{Store: memory.New(memory.Options{})}}
-	s.machine = apply.New(apply.Options{Writer: s.store, Keeper: s.store, Reader: s.store, Timer: s.store})
+	s.machine = apply.New(apply.Options{
+		Writer: s.store, Keeper: s.store, Reader: s.store, Timer: s.store, Features: meta.FormatLevel(),
+	})
 	state, err := s.store.Open(context.Background(), 0)
 	if err == nil {
 		err = s.machine.Restore(context.Background(), 0, state)
@@ -56,9 +60,9 @@ type scrapedSample struct {
 func (s *scraped) scrape(at int64, succeeded bool, samples ...scrapedSample) {
 	s.t.Helper()
 	from := metric.Timestamp((at - at%slotMillis) * 1000)
-	c := outbound.Columns{Replace: true, Slot: target.Slot{
+	c := outbound.Columns{Rule: rules.Scrape(target.Slot{
 		From: from, At: metric.Timestamp(at * 1000), Until: from + slotMillis*1000, Succeeded: succeeded,
-	}}
+	})}
 	for _, r := range samples {
 		if !slices.Contains(c.Keys, r.key) {
 			c.Keys = append(c.Keys, r.key)

@@ -20,7 +20,7 @@ type marker struct {
 }
 
 // dropCoveringMarkers returns columns without the stale markers that would replace a value, see
-// outbound.Columns.KeepValues. It changes columns. The result depends only on the shard's content, not on which
+// write.KeepValues. It changes columns. The result depends only on the shard's content, not on which
 // part of it is in files, so all replicas drop the same markers.
 func (m *machine) dropCoveringMarkers(ctx context.Context, columns outbound.Columns) (outbound.Columns, error) {
 	positionOf := func(i int) marker { return marker{columns.Series[i], metric.Timestamp(columns.Timestamps[i])} }

@@ -11,13 +11,13 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // replace applies a write of replacing samples.
 func (s *scraped) replace(c outbound.Columns) {
 	s.t.Helper()
-	c.Replace = true
 	s.sequence++
 	var f command.Frame
 	f.EncodeWrite(none, c)
@@ -32,7 +32,10 @@ func TestStaleMarkersReplaceNoValue(t *testing.T) {
 		s := newScraped(t)
 		model := []map[int64]float64{{}, {}}
 		for range rapid.IntRange(1, 8).Draw(t, "writes") {
-			c := outbound.Columns{KeepValues: rapid.IntRange(0, 3).Draw(t, "level") > 0}
+			c := outbound.Columns{Rule: rules.KeepValues}
+			if rapid.IntRange(0, 3).Draw(t, "level") == 0 {
+				c.Rule = rules.Overwrite
+			}
 			for range rapid.IntRange(1, 5).Draw(t, "samples") {
 				series, at := rapid.IntRange(0, 1).Draw(t, "series"), rapid.Int64Range(1, 4).Draw(t, "at")
 				value := rapid.SampledFrom([]float64{1, 2, metric.StaleMarker}).Draw(t, "value")
@@ -41,7 +44,7 @@ func TestStaleMarkersReplaceNoValue(t *testing.T) {
 				}
 				c.Series = append(c.Series, uint32(slices.Index(c.Keys, keys[series])))
 				c.Timestamps, c.Values = append(c.Timestamps, at), append(c.Values, value)
-				if _, taken := model[series][at]; !taken || !c.KeepValues || !metric.IsStale(value) {
+				if _, taken := model[series][at]; !taken || !c.Rule.KeepsValues() || !metric.IsStale(value) {
 					model[series][at] = value
 				}
 			}

@@ -122,7 +122,7 @@ func (r *rig) remembersFull() {
 
 func TestDamagedStateIsCorrupt(t *testing.T) {
 	good := full(t).state()
-	m := apply.New(apply.Options{})
+	m := apply.New(new(rig).options())
 	f := func(what string, state outbound.AppliedState) {
 		t.Helper()
 		if err := m.Restore(t.Context(), 0, state); fault.KindOf(err) != fault.Corrupt {
@@ -155,7 +155,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add(good.Machine, int64(good.LogTime))
 	f.Add([]byte{}, int64(0))
 	f.Fuzz(func(t *testing.T, machine []byte, logTime int64) {
-		m := apply.New(apply.Options{})
+		m := apply.New(new(rig).options())
 		if m.Restore(t.Context(), 0, outbound.AppliedState{LogTime: time.Duration(logTime), Machine: machine}) != nil {
 			return
 		}
@@ -322,6 +322,6 @@ func TestMutatedState(t *testing.T) {
 	good := full(t).state()
 	mutate.Run(t, 100, func(machine []byte) {
 		state := outbound.AppliedState{LogTime: good.LogTime, Machine: machine}
-		_ = apply.New(apply.Options{}).Restore(t.Context(), 0, state)
+		_ = apply.New(new(rig).options()).Restore(t.Context(), 0, state)
 	}, good.Machine)
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
 )
@@ -51,7 +52,7 @@ func vectors() (names []string, data [][]byte) {
 	key := command.KeyOf("order-1")
 	add("mark", command.EncodeMark(0x0123456789abcdef))
 	c := columns()
-	c.Replace = true
+	c.Rule = write.Overwrite
 	f.EncodeWrite(command.Identity{}, c)
 	add("write replace", f.Seal(h))
 	f.EncodeWrite(command.Identity{}, grouped())
@@ -84,17 +85,17 @@ func vectors() (names []string, data [][]byte) {
 	f.EncodeWrite(command.Identity{}, c)
 	add("write limited", f.Seal(h))
 	f.EncodeWrite(command.Identity{}, outbound.Columns{
-		Keys: []string{"m"}, Series: make([]uint32, 4), Timestamps: []int64{1000, 2000, 3000, 4000}, Replace: true,
+		Keys: []string{"m"}, Series: make([]uint32, 4), Timestamps: []int64{1000, 2000, 3000, 4000}, Rule: write.Overwrite,
 		Values: []float64{math.Inf(1), math.Inf(-1), metric.NaN, metric.StaleMarker},
 	})
 	add("write special", f.Seal(h))
 	f.EncodeWrite(command.Identity{}, slotted())
 	add("write slot", f.Seal(h))
 	c = columns()
-	c.Merge = merge.Replace
+	c.Rule = write.Merge(merge.Replace)
 	f.EncodeWrite(command.Identity{}, c)
 	add("write merge", f.Seal(h))
-	c.Merge, c.Identities = merge.Union, make([]merge.Identity, len(c.Values))
+	c.Rule, c.Identities = write.Merge(merge.Union), make([]merge.Identity, len(c.Values))
 	c.Identities[0].ID, _ = metric.NewEventID([]byte("order-1"))
 	c.Identities[1].Copy = 300
 	f.EncodeOpening(openings()[0], c)
@@ -122,32 +123,10 @@ func grouped() outbound.Columns {
 func slotted() outbound.Columns {
 	const at = 1_700_000_001_200_000
 	return outbound.Columns{
-		Keys: []string{"up"}, Series: []uint32{0}, Timestamps: []int64{at}, Values: []float64{1}, Replace: true,
-		Slot: target.Slot{From: at - 1_200_000, At: at, Until: at + 3_800_000, Succeeded: true},
+		Keys: []string{"up"}, Series: []uint32{0}, Timestamps: []int64{at}, Values: []float64{1},
+		Rule: write.Scrape(target.Slot{From: at - 1_200_000, At: at, Until: at + 3_800_000, Succeeded: true}).
+			WithoutKeepValues(),
 	}
-}
-
-func TestSlots(t *testing.T) {
-	f := func(change func(*outbound.Columns), want error) {
-		t.Helper()
-		c := slotted()
-		change(&c)
-		var frame command.Frame
-		frame.EncodeWrite(command.Identity{}, c)
-		h, body, _ := command.DecodeHeader(frame.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1}))
-		if _, got, err := new(command.Decoder).Write(h, body); !errors.Is(err, want) ||
-			err == nil && !cmp.Equal(got, c) {
-			t.Errorf("%+v came back as %+v, %v; want %v", c, got, err, want)
-		}
-	}
-	f(func(*outbound.Columns) {}, nil)
-	f(func(c *outbound.Columns) { c.Slot.Succeeded, c.Limits.Shard = false, 7 }, nil)
-	f(func(c *outbound.Columns) { c.KeepValues = true }, nil)
-	f(func(c *outbound.Columns) { c.KeepValues, c.Slot = true, target.Slot{} }, nil)
-	f(func(c *outbound.Columns) { c.KeepValues, c.Slot, c.Replace = true, target.Slot{}, false }, command.ErrMalformed)
-	f(func(c *outbound.Columns) { c.Replace = false }, command.ErrMalformed)
-	f(func(c *outbound.Columns) { c.Slot.At = c.Slot.From - 1 }, command.ErrMalformed)
-	f(func(c *outbound.Columns) { c.Slot.Until = c.Slot.At }, command.ErrMalformed)
 }
 
 func openings() []command.Opening {
@@ -366,7 +345,7 @@ func TestBodiesRoundTrip(t *testing.T) {
 			t.Fatalf("opening=%+v, %v, want %+v", opening, ok, o)
 		}
 		if identity, c, err := new(command.Decoder).Write(got, body); err != nil || !identity.IsNone() ||
-			!cmp.Equal(c, columns()) {
+			!cmp.Equal(c, columns(), sameRules) {
 			t.Fatalf("%+v %+v, %v, want %+v", identity, c, err, columns())
 		}
 	}
@@ -399,8 +378,8 @@ func TestAnyColumnsRoundTrip(t *testing.T) {
 		}
 		n := rapid.IntRange(1, 60).Draw(t, "samples")
 		unit := rapid.SampledFrom([]int64{1, 1000, 1_000_000}).Draw(t, "unit")
-		want := outbound.Columns{Keys: keys, Numbers: numbers, Replace: rapid.Bool().Draw(t, "replace")}
-		want.KeepTies = want.Replace && rapid.Bool().Draw(t, "ties")
+		want := outbound.Columns{Keys: keys, Numbers: numbers}
+		want.Rule = rapid.SampledFrom([]write.Rule{write.Append, write.Overwrite, write.KeepTies}).Draw(t, "rule")
 		for len(want.Series) < n {
 			series := uint32(rapid.IntRange(0, len(keys)-1).Draw(t, "series"))
 			at := rapid.Int64Range(int64(metric.TimestampMin), int64(metric.TimestampMax)).Draw(t, "at") / unit * unit
@@ -436,7 +415,7 @@ func TestAnyColumnsRoundTrip(t *testing.T) {
 		if err != nil || gotIdentity != identity {
 			t.Fatalf("identity=%+v, %v, want %+v", gotIdentity, err, identity)
 		}
-		if diff := cmp.Diff(want, got, bitwise); diff != "" {
+		if diff := cmp.Diff(want, got, bitwise, sameRules); diff != "" {
 			t.Fatalf("columns differ (-want +got):\n%s", diff)
 		}
 	})
@@ -658,7 +637,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		gotIdentity, got, err := new(command.Decoder).Write(h, body)
 		sameID := cmp.Comparer(func(a, b metric.EventID) bool { return a == b })
-		if err != nil || gotIdentity != identity || !cmp.Equal(got, columns, bitwise, sameID) {
+		if err != nil || gotIdentity != identity || !cmp.Equal(got, columns, bitwise, sameID, sameRules) {
 			t.Fatalf("%+v %+v came back as %+v %+v, %v", identity, columns, gotIdentity, got, err)
 		}
 	})

@@ -32,7 +32,7 @@ func TestWriteRoundTrip(t *testing.T) {
 		if err != nil || got != identity {
 			t.Fatalf("identity=%+v, %v, want %+v", got, err, identity)
 		}
-		if diff := cmp.Diff(columns(), c); diff != "" {
+		if diff := cmp.Diff(columns(), c, sameRules); diff != "" {
 			t.Fatalf("columns differ (-want +got):\n%s", diff)
 		}
 	}

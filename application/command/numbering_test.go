@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 )
 
 func TestCompactNumbersKnownSeries(t *testing.T) {
@@ -22,7 +23,7 @@ func TestCompactNumbersKnownSeries(t *testing.T) {
 	columns := grouped()
 	columns.Keys = []string{"mem", "", "new", "cpu"}
 	columns.Numbers = []uint32{0, 5, 0, 0}
-	columns.Replace = true
+	columns.Rule = write.Overwrite
 	f.EncodeWrite(command.Identity{Home: 3, Number: 4}, columns)
 	before := bytes.Clone(f.Seal(h))
 	for range 2 {
@@ -38,7 +39,7 @@ func TestCompactNumbersKnownSeries(t *testing.T) {
 		identity, decoded, err := new(command.Decoder).Write(got, body)
 		want := columns
 		want.Keys, want.Numbers = []string{"", "", "new", ""}, []uint32{1_000_000, 5, 0, 9}
-		if diff := cmp.Diff(want, decoded); diff != "" || err != nil ||
+		if diff := cmp.Diff(want, decoded, sameRules); diff != "" || err != nil ||
 			identity != (command.Identity{Home: 3, Number: 4}) {
 			t.Fatalf("%v %v (-want +got):\n%s", identity, err, diff)
 		}

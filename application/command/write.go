@@ -6,7 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -31,23 +31,20 @@ import (
 //	  times                         unless headSameTimes, see appendTimes
 //	  values                        see appendValues
 
-// The flags of a Write.
+// The flags of a Write. Those of its rule come only in the combinations of ruleFlags.
 const (
 	flagIdentity  = 1 << iota // an identity follows
-	flagReplace               // outbound.Columns.Replace
+	flagReplace               // of the rule
 	flagOpening               // an Opening follows; since version 4, as the flags below
 	flagWhole                 // only with an Opening
 	flagOnlyKnown             // only with an Opening
 	flagLimits                // outbound.Columns.Limits follow
 	flagAlso                  // only with an Opening, which has Also; since format level 3
-	// outbound.Columns.Slot follows; only with flagReplace alone or flagLimits, since format level 3.
-	flagSlot
+	flagSlot                  // of the rule, whose slot follows; without identity and Opening; since format level 3
 
-	// flagKeepValues is outbound.Columns.KeepValues, since format level 4. It comes with flagReplace and without an
-	// Opening, so it can share a bit.
+	// flagKeepValues is of the rule, since format level 4. It comes without identity and Opening, so it can share a bit.
 	flagKeepValues = flagWhole
-	// flagKeepTies is outbound.Columns.Replace with KeepTies, since format level 5. It comes without flagReplace, so
-	// it can share a bit.
+	// flagKeepTies is of the rule, since format level 5. It comes without flagReplace, so it can share a bit.
 	flagKeepTies = flagSlot
 )
 
@@ -62,11 +59,11 @@ const (
 
 // EncodeWrite sets the frame's body to a Write of columns, which it does not keep. The columns must be valid as
 // outbound.Columns defines it: equal lengths, at most metric.BatchSamplesMax samples, indexes within Keys,
-// valid timestamps.
+// valid timestamps. With an identity, their rule must not exclude a key.
 func (f *Frame) EncodeWrite(identity Identity, columns outbound.Columns) {
-	f.beginWrite(columns.Merge)
+	f.beginWrite(columns.Rule.Mode())
 	if identity.IsNone() {
-		f.data = append(f.data, flagsOf(columns)|flag(columns.KeepValues, flagKeepValues))
+		f.data = append(f.data, flagsOf(columns))
 	} else {
 		f.data = append(f.data, flagIdentity|flagsOf(columns))
 		f.data = binary.AppendUvarint(f.data, uint64(identity.Home))
@@ -75,9 +72,10 @@ func (f *Frame) EncodeWrite(identity Identity, columns outbound.Columns) {
 	f.appendColumns(columns)
 }
 
-// EncodeOpening sets the frame's body to a Write of columns that records a key. The columns are as for EncodeWrite.
+// EncodeOpening sets the frame's body to a Write of columns that records a key. The columns are as for EncodeWrite
+// with an identity.
 func (f *Frame) EncodeOpening(o Opening, columns outbound.Columns) {
-	f.beginWrite(columns.Merge)
+	f.beginWrite(columns.Rule.Mode())
 	f.data = append(f.data,
 		flagOpening|flagsOf(columns)|flag(o.Whole, flagWhole)|flag(o.OnlyKnown, flagOnlyKnown)|flag(o.Also != (KeyID{}),
 			flagAlso))
@@ -92,11 +90,7 @@ func (f *Frame) EncodeOpening(o Opening, columns outbound.Columns) {
 
 // flagsOf returns the flags for columns.
 func flagsOf(columns outbound.Columns) byte {
-	if columns.KeepTies {
-		return flagKeepTies | flag(hasLimits(columns), flagLimits)
-	}
-	return flag(columns.Replace, flagReplace) | flag(hasLimits(columns),
-		flagLimits) | flag(!columns.Slot.IsZero(), flagSlot)
+	return flagsOfRule(columns.Rule) | flag(hasLimits(columns), flagLimits)
 }
 
 // hasLimits reports whether limits must be encoded. Known series need none.
@@ -106,7 +100,7 @@ func hasLimits(columns outbound.Columns) bool {
 }
 
 func (f *Frame) appendColumns(columns outbound.Columns) {
-	if s := columns.Slot; !s.IsZero() {
+	if s := columns.Rule.Slot(); !s.IsZero() {
 		f.data = appendUvarint(appendUvarint(appendVarint(f.data, int64(s.From)), uint64(s.At-s.From)),
 			uint64(s.Until-s.From))
 		f.data = append(f.data, flag(s.Succeeded, 1))
@@ -116,7 +110,7 @@ func (f *Frame) appendColumns(columns outbound.Columns) {
 		f.data = binary.AppendUvarint(f.data, uint64(columns.Limits.Metric))
 	}
 	f.data = appendRuns(appendTable(f.data, columns.Keys, columns.Numbers), columns)
-	if columns.Merge != 0 {
+	if columns.Rule.IsMerge() {
 		f.data = appendIdentities(f.data, columns.Identities)
 	}
 }
@@ -223,7 +217,7 @@ func (d *Decoder) Write(_ Header, body []byte) (Identity, outbound.Columns, erro
 	}
 	d.runs(&r, int(count))
 	d.columns.Identities = nil
-	if d.columns.Merge != 0 {
+	if d.columns.Rule.IsMerge() {
 		d.columns.Identities = r.identities(int(count))
 	}
 	if r.failed() || len(r.Rest) != 0 {
@@ -245,20 +239,15 @@ func DecodeOpening(h Header, body []byte) (Opening, bool) {
 
 // origin reads the fields before the series of a Write, and sets those of c that the flags stand for.
 func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening) {
-	c.Merge = r.mode()
+	mode := r.mode()
 	flags := r.Byte()
-	c.KeepValues = flags&(flagKeepValues|flagReplace|flagOpening|flagIdentity) == flagKeepValues|flagReplace
-	if c.KeepValues {
-		flags &^= flagKeepValues
+	ofRule := flags & (flagReplace | flagSlot | flagKeepValues)
+	if flags&flagOpening != 0 {
+		ofRule &^= flagKeepValues // The bit is flagWhole.
 	}
-	c.KeepTies = flags&(flagKeepTies|flagReplace) == flagKeepTies
-	if c.KeepTies {
-		flags ^= flagKeepTies | flagReplace
-	}
-	if flags&flagSlot != 0 && flags&^flagLimits != flagSlot|flagReplace ||
-		(c.Merge != 0 && flags&flagReplace != 0) ||
-		flags&flagIdentity != 0 && flags&flagOpening != 0 ||
-		flags&flagOpening == 0 && flags&(flagWhole|flagOnlyKnown|flagAlso) != 0 {
+	hasKey := flags&(flagIdentity|flagOpening) != 0
+	if flags&(flagIdentity|flagOpening) == flagIdentity|flagOpening ||
+		(flags&flagOpening == 0 && flags&(flagOnlyKnown|flagAlso) != 0) {
 		r.fail()
 	}
 	if flags&flagIdentity != 0 {
@@ -280,27 +269,18 @@ func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening
 	if flags&flagAlso != 0 {
 		copy(opening.Also[:], r.Take(len(opening.Also)))
 	}
-	c.Replace, c.Slot, c.Limits = flags&flagReplace != 0, target.Slot{}, outbound.SeriesLimits{}
-	if flags&flagSlot != 0 {
-		c.Slot = r.slot()
+	c.Rule = r.rule(ofRule)
+	if (hasKey && c.Rule.ExcludesKey()) || (mode != 0 && c.Rule != write.Append) {
+		r.fail()
 	}
+	if mode != 0 {
+		c.Rule = write.Merge(mode)
+	}
+	c.Limits = outbound.SeriesLimits{}
 	if flags&flagLimits != 0 {
 		c.Limits = outbound.SeriesLimits{Shard: r.limit(), Metric: r.limit()}
 	}
 	return identity, opening
-}
-
-// slot reads the slot of a scrape.
-func (r *reader) slot() (s target.Slot) {
-	s.From = metric.Timestamp(r.Varint())
-	s.At = s.From + metric.Timestamp(r.Uvarint())
-	s.Until = s.From + metric.Timestamp(r.Uvarint())
-	succeeded := r.Byte()
-	s.Succeeded = succeeded == 1
-	if succeeded > 1 || !s.IsValid() {
-		r.fail()
-	}
-	return s
 }
 
 // limit reads a limit of series.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // compactions is the compaction state of one Run. Flushes have priority: a compaction begins only while no flush is
@@ -133,10 +132,3 @@ func (r *run) settleCompaction(done compactionResult) {
 	}
 	r.respond()
 }
-
-// noCompactor is the compactor of storage that has nothing to compact.
-type noCompactor struct{ outbound.ShardKeeper }
-
-func (noCompactor) NeedsCompaction(shard.ID) bool { return false }
-
-func (noCompactor) Compact(context.Context, shard.ID, bool) (more bool, err error) { return false, nil }

@@ -56,7 +56,7 @@ var retryBackoff = backoff.Exponential{First: time.Second, Max: time.Minute}
 type Options struct {
 	Machine     Machine
 	Flusher     outbound.ShardKeeper
-	Compactor   outbound.ShardKeeper // nil: there is nothing to compact
+	Compactor   outbound.ShardKeeper
 	Replication outbound.Replication // is told what is durable
 	// Short has a value when a write waits for memory that only a cut can free; nil: none ever does.
 	Short       <-chan struct{}
@@ -87,9 +87,6 @@ func New(o Options) *Maintainer {
 	}
 	if o.StopTimeout == 0 {
 		o.StopTimeout = StopTimeoutDefault
-	}
-	if o.Compactor == nil {
-		o.Compactor = noCompactor{}
 	}
 	return &Maintainer{options: o, requests: make(chan request)}
 }

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/compaction"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -97,7 +98,10 @@ func (r *rig) flush(takes time.Duration) func(context.Context, shard.ID) (uint64
 
 func newRig(t *testing.T, shards int) *rig {
 	t.Helper()
-	return newCompactingRig(t, shards, nil)
+	compactor := outboundmock.NewMockShardKeeper(gomock.NewController(t))
+	compactor.EXPECT().NeedsCompaction(gomock.Any()).AnyTimes()
+	compactor.EXPECT().Compact(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes()
+	return newCompactingRig(t, shards, compactor)
 }
 
 func newCompactingRig(t *testing.T, shards int, compactor outbound.ShardKeeper) *rig {
@@ -105,7 +109,10 @@ func newCompactingRig(t *testing.T, shards int, compactor outbound.ShardKeeper) 
 	ctrl := gomock.NewController(t)
 	r := &rig{t: t, started: time.Now(), ended: make(chan error, 1), flusher: outboundmock.NewMockShardKeeper(ctrl)}
 	r.mu.wants, r.mu.cuts, r.mu.durable = map[shard.ID]bool{}, map[shard.ID]uint64{}, map[shard.ID]uint64{}
-	r.machine = apply.New(apply.Options{Writer: outboundmock.NewMockShardWriter(ctrl), Keeper: cutter{rig: r}})
+	r.machine = apply.New(apply.Options{
+		Writer: outboundmock.NewMockShardWriter(ctrl), Keeper: cutter{rig: r},
+		Reader: outboundmock.NewMockShardReader(ctrl), Features: meta.FormatLevel(), Timer: r,
+	})
 	for id := range shard.ID(shards) {
 		if err := r.machine.Restore(context.Background(), id, outbound.AppliedState{}); err != nil {
 			t.Fatal(err)

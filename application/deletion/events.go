@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -46,7 +47,7 @@ func (e Events) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound.D
 	}
 	reply, err := e.Importer.Import(ctx, inbound.ImportRequest{MayRead: true, RecordRequest: inbound.RecordRequest{
 		Observations: found,
-		Merge:        merge.Remove,
+		Rule:         write.Merge(merge.Remove),
 		Identities:   slices.Repeat([]merge.Identity{{ID: d.Event}}, len(found)),
 	}})
 	deleted := inbound.DeleteReply{Samples: uint64(reply.Overwritten), Counted: reply.Samples[merge.Unknown] == 0}

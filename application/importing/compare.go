@@ -30,7 +30,7 @@ func (b *batch) compare(ctx context.Context, rows []int) (merge.Result, error) {
 			want[i].Identity = b.req.Identities[row]
 		}
 	}
-	plan, err := merge.Decide(b.req.Merge, want, stored)
+	plan, err := merge.Decide(b.mode, want, stored)
 	return plan.Result, err
 }
 
@@ -40,7 +40,7 @@ func (b *batch) preview(ctx context.Context) error {
 	found, err := b.compare(ctx, rows)
 	b.note(rows, found)
 	b.setFate(b.withFate(merge.Unknown), merge.Added)
-	if b.req.Merge == merge.History { // The other modes' clients compare closed days by dry runs.
+	if b.mode == merge.History { // The other modes' clients compare closed days by dry runs.
 		closed := b.Archive.Archive().Boundary().Closed
 		for _, i := range b.withFate(merge.Added, merge.Replaced) {
 			if b.req.Observations[i].At(0).Timestamp() < closed {
@@ -54,11 +54,11 @@ func (b *batch) preview(ctx context.Context) error {
 
 // findConflicts looks for those that a lost response would have named.
 func (b *batch) findConflicts(ctx context.Context) error {
-	if b.req.Merge == merge.Replace {
+	if b.mode == merge.Replace {
 		return nil
 	}
 	rows := b.rows(func(i int) bool {
-		return b.reply.Fates[i] == merge.Unknown && (b.hasID(i) || b.req.Merge == merge.Restore)
+		return b.reply.Fates[i] == merge.Unknown && (b.hasID(i) || b.mode == merge.Restore)
 	})
 	found, err := b.compare(ctx, rows)
 	for i, fate := range found.Fates {

@@ -46,12 +46,13 @@ type batch struct {
 	Service
 
 	req   inbound.ImportRequest
+	mode  merge.Mode // of its rule
 	reply inbound.ImportReply
 }
 
 // Import implements inbound.Importer.
 func (s Service) Import(ctx context.Context, req inbound.ImportRequest) (inbound.ImportReply, error) {
-	b := &batch{Service: s, req: req}
+	b := &batch{Service: s, req: req, mode: req.Rule.Mode()}
 	b.reply.Fates = make([]merge.Fate, len(req.Observations))
 	if err := b.check(ctx); err != nil {
 		return inbound.ImportReply{}, err
@@ -94,7 +95,7 @@ func (b *batch) hasID(row int) bool {
 	return b.req.Identities != nil && !b.req.Identities[row].ID.IsZero()
 }
 
-func (b *batch) isCompared(row int) bool { return b.req.Merge != merge.Append || b.hasID(row) }
+func (b *batch) isCompared(row int) bool { return b.mode != merge.Append || b.hasID(row) }
 
 // rows returns those for which holds is true.
 func (b *batch) rows(holds func(row int) bool) (rows []int) {
@@ -130,10 +131,10 @@ func (b *batch) count() {
 	var record rawdata.Run
 	for i, fate := range b.reply.Fates {
 		sample := b.req.Observations[i].At(0)
-		if b.req.Merge == merge.History && sample.Timestamp()%metric.Millisecond != 0 {
+		if b.mode == merge.History && sample.Timestamp()%metric.Millisecond != 0 {
 			continue
 		}
-		if b.req.Merge == merge.History || metric.IsFinite(sample.Value()) {
+		if b.mode == merge.History || metric.IsFinite(sample.Value()) {
 			b.reply.Samples[fate]++
 			continue
 		}

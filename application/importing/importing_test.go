@@ -26,6 +26,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/samplestore"
@@ -57,7 +58,7 @@ func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
 	t.Helper()
 	r := &shardRig{t: t, store: memory.New(memory.Options{})}
 	r.request.MayRead = true
-	r.machine = apply.New(apply.Options{Writer: r.store, Keeper: r.store, Reader: r.store})
+	r.machine = apply.New(apply.Options{Writer: r.store, Keeper: r.store, Reader: r.store, Features: level, Timer: r})
 	state, err := r.store.Open(t.Context(), 0)
 	if err != nil || r.machine.Restore(t.Context(), 0, state) != nil {
 		t.Fatal("cannot open the shard:", err)
@@ -65,7 +66,7 @@ func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
 	shards, _ := shard.NewMap(1, 1)
 	writer := ingest.New(ingest.Options{
 		Shards: shards, Series: r.store, Proposer: r, WriteGate: r.store, Clock: r, Timer: r, Entropy: r,
-		Features: level, Limits: outbound.SeriesLimits{Shard: 3}, Timeout: time.Minute,
+		Features: level, Limits: outbound.SeriesLimits{Shard: 3}, Timeout: time.Minute, Leader: states.Replies(nil),
 	})
 	expired := func(outbound.Times) intake.Rule {
 		return intake.Rule{
@@ -73,7 +74,9 @@ func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
 			Why:     func(intake.Rejected) error { return command.Expired.Fault() },
 		}
 	}
-	filter := intake.New(intake.Config{Next: writer, Heartbeat: r, Checks: []intake.Check{expired, intake.Archived(r)}})
+	filter := intake.New(intake.Config{
+		Next: writer, Features: level, Heartbeat: r, Checks: []intake.Check{expired, intake.Archived(r)},
+	})
 	r.service = importing.Service{
 		Recorder: authz.NewRecorder(filter), Queries: r, Features: level, Archive: r, Heartbeat: r,
 	}
@@ -130,7 +133,7 @@ func (r *shardRig) Scan(req inbound.ScanRequest) inbound.Cursor {
 func (r *shardRig) send(mode merge.Mode, words, want string) {
 	r.t.Helper()
 	req := r.request
-	req.Merge = mode
+	req.Rule = write.Merge(mode)
 	for word := range strings.FieldsSeq(words) {
 		var customer, text string
 		var day archive.Day
@@ -214,7 +217,7 @@ func TestCorrectedSamplesAreReportedAsDiffering(t *testing.T) {
 	r.send(merge.Union, "a,0,5", "A")
 	series, _ := metric.ParseSeriesKey(`m{c="a"}`)
 	o, _ := metric.NewObservationAt(series, 0, 6)
-	r.request.Merge, r.request.Observations = merge.Union, []metric.Observation{o}
+	r.request.Rule, r.request.Observations = write.Merge(merge.Union), []metric.Observation{o}
 	if reply, err := r.service.Import(t.Context(), r.request); err != nil || reply.Differing != 1 {
 		t.Errorf("%+v, %v, want one that differs", reply, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -64,14 +65,15 @@ func (b *batch) write(ctx context.Context, req inbound.RecordRequest, rows []int
 		b.setFate(rows, merge.Unknown)
 		return b.record(ctx, req, rows)
 	}
+	mode := req.Rule.Mode()
 	appending := req
-	appending.Merge, appending.Identities = 0, nil
+	appending.Rule, appending.Identities = write.Append, nil
 	replacing := appending
-	replacing.Replace, replacing.KeepTies = true, req.Merge != merge.History
+	replacing.Rule = req.Rule.Replacing()
 	switch {
-	case req.Merge == merge.Append:
+	case mode == merge.Append:
 		return b.record(ctx, appending, rows)
-	case req.Merge == merge.Replace && req.Rejections == nil: // A correction must not depend on an earlier read.
+	case mode == merge.Replace && req.Rejections == nil: // A correction must not depend on an earlier read.
 		return b.record(ctx, replacing, rows)
 	}
 	writes := inbound.PermissionOf(ctx).Writes
@@ -89,7 +91,7 @@ func (b *batch) write(ctx context.Context, req inbound.RecordRequest, rows []int
 	for _, i := range rows {
 		switch fate := b.reply.Fates[i]; {
 		case fate == merge.Present || fate == merge.Conflict:
-		case fate == merge.Replaced || req.Merge == merge.Replace || req.Merge == merge.History:
+		case fate == merge.Replaced || mode == merge.Replace || mode == merge.History:
 			replaced = append(replaced, i)
 		default:
 			added = append(added, i)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -34,7 +36,7 @@ func TestEndTakesBackWhatWasHandedOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := New(Options{Shards: shards, Entropy: constant{}})
+	r := New(Options{Shards: shards, Entropy: constant{}, Features: meta.FormatLevel(), Series: memory.New(memory.Options{})})
 	begin := func() *call {
 		c := newCall(r)
 		c.write.reset(inbound.RecordRequest{Observations: []metric.Observation{observation}}, 1, OwnKeys)

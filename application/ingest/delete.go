@@ -66,7 +66,7 @@ var ErrDeleteByLabel = fault.New(fault.Conflict, "upgrade_needed",
 // deleteKind returns the kind of the commands for req. The cluster deletes its own state all the time, and its series
 // come back, so they are not removed at once.
 func (r *Recorder) deleteKind(req inbound.DeleteRequest) (command.Kind, error) {
-	enabled := r.options.Features != nil && r.options.Features.Enabled(cluster.DeleteByLabel)
+	enabled := r.options.Features.Enabled(cluster.DeleteByLabel)
 	whole := len(req.Others) == 0 && req.Matchers.IsZero()
 	switch {
 	case len(req.Others) >= outbound.DeletionMetricsMax:
@@ -88,7 +88,7 @@ func (r *Recorder) Retain(ctx context.Context, id shard.ID, cutoffs metric.Cutof
 // Bound moves a shard's boundary of the archive, and returns once that is durable on a quorum and applied. It is
 // idempotent. It returns Unavailable (format_level) without cluster.Archive.
 func (r *Recorder) Bound(ctx context.Context, id shard.ID, b archive.Boundary) error {
-	if r.options.Features == nil || !r.options.Features.Enabled(cluster.Archive) {
+	if !r.options.Features.Enabled(cluster.Archive) {
 		return errArchiveLevel
 	}
 	return r.proposeOutside(ctx, id, command.EncodeBound(b))
@@ -129,7 +129,7 @@ const idleAtLimit = time.Hour
 // endingAtLimit returns when series end before a write is rejected at a limit.
 func (r *Recorder) endingAtLimit() outbound.EndingPolicy {
 	policy := r.options.Ending
-	if policy.Limit == 0 || r.options.Features == nil || !r.options.Features.Enabled(cluster.EndedSeries) {
+	if policy.Limit == 0 || !r.options.Features.Enabled(cluster.EndedSeries) {
 		return outbound.EndingPolicy{}
 	}
 	policy.After = min(policy.After, idleAtLimit)

@@ -83,7 +83,7 @@ func TestDeleteCountsSamples(t *testing.T) {
 	lost := false
 	n.onPropose(func(_ context.Context, id shard.ID, data []byte, applied bool) error {
 		header, _, err := command.DecodeHeader(data)
-		if err == nil && header.Kind == command.Delete && id == ids[3] && applied && !lost {
+		if err == nil && header.Kind == command.DeleteSeries && id == ids[3] && applied && !lost {
 			lost = true
 			return outbound.ErrAmbiguous
 		}
@@ -133,17 +133,6 @@ func TestRetainReachesItsShard(t *testing.T) {
 	wantFault(t, n.recorder.Retain(t.Context(), 2, c), fault.Unavailable, "no_leader")
 }
 
-func TestReplaceReachesStorage(t *testing.T) {
-	n := newNode(t, 1)
-	for _, replace := range []bool{true, false} {
-		_, err := n.recorder.Record(t.Context(),
-			inbound.RecordRequest{Observations: observations(t, 1), Replace: replace})
-		if err != nil || n.mu.replace != replace {
-			t.Errorf("storage got replace=%v, %v, want %v", n.mu.replace, err, replace)
-		}
-	}
-}
-
 func TestBoundNeedsItsFormatLevel(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, 1)
@@ -165,17 +154,18 @@ func TestDeleteByLabel(t *testing.T) {
 	req := inbound.DeleteRequest{
 		Metric: metricName(t, "a"), Others: []metric.Metric{metricName(t, "b"), metricName(t, "c")}, Matchers: matchers,
 	}
+	options := n.options()
+	options.Features = cluster.DeleteByLabel.Level() - 1
 	for _, old := range []inbound.DeleteRequest{req, {Metric: req.Metric, Matchers: matchers}} {
-		_, err = n.recorder.Delete(t.Context(), old)
+		_, err = ingest.New(options).Delete(t.Context(), old)
 		wantFault(t, err, fault.Conflict, "upgrade_needed")
 	}
 	if len(n.mu.deletes) > 0 {
 		t.Fatalf("below the format level, shards had to delete %v", n.mu.deletes)
 	}
-	options, removals := n.options(), 0
-	options.Features = onlyFeature(cluster.DeleteByLabel)
+	removals := 0
 	n.mu.holds[n.shards.OfMetric(req.Metric)[0]], n.mu.removed = true, func() { removals++ }
-	if _, err := ingest.New(options).Delete(t.Context(), req); err != nil || removals != 1 {
+	if _, err := n.recorder.Delete(t.Context(), req); err != nil || removals != 1 {
 		t.Fatalf("Delete=%v with %d removals of empty series, want 1", err, removals)
 	}
 	for _, id := range n.shards.All() {

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -65,7 +66,7 @@ func (g *DeletionGate) AdmitWrite(ctx context.Context, c outbound.ShardCommand) 
 	if h, body, err := command.DecodeHeader(c.Command); err == nil && h.Kind == command.Write {
 		_, columns, _ = new(command.Decoder).Write(h, body) // The state machine rejects a malformed command.
 	}
-	if !columns.Replace && columns.Merge == 0 {
+	if columns.Rule == write.Append {
 		return nil
 	}
 	err := g.admit(c.Shard, func() error { return g.Files.VerifyReplacement(ctx, c.Shard, columns) })

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
@@ -109,11 +110,11 @@ func TestDeletionRejectedByItsLeaderIsNotRetried(t *testing.T) {
 }
 
 func TestGateRejectsOnlyReplacingWrites(t *testing.T) {
-	f := func(replace bool, read, want error, corrupt ...string) {
+	f := func(rule write.Rule, read, want error, corrupt ...string) {
 		t.Helper()
 		var frame command.Frame
 		frame.EncodeWrite(command.Identity{}, outbound.Columns{
-			Keys: []string{"m"}, Series: []uint32{0}, Timestamps: []int64{1}, Values: []float64{1}, Replace: replace,
+			Keys: []string{"m"}, Series: []uint32{0}, Timestamps: []int64{1}, Values: []float64{1}, Rule: rule,
 		})
 		c := outbound.ShardCommand{Command: frame.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1})}
 		if err := newGate(
@@ -126,8 +127,8 @@ func TestGateRejectsOnlyReplacingWrites(t *testing.T) {
 			t.Errorf("AdmitWrite=%v with %v corrupt, want %v", err, corrupt, want)
 		}
 	}
-	f(true, errBadBlock, errBadBlock, "b", "c")
-	f(true, context.DeadlineExceeded, outbound.ErrNotProposed, "b", "c")
-	f(true, errBadBlock, nil)
-	f(false, errBadBlock, nil, "b", "c")
+	f(write.Overwrite, errBadBlock, errBadBlock, "b", "c")
+	f(write.Overwrite, context.DeadlineExceeded, outbound.ErrNotProposed, "b", "c")
+	f(write.Overwrite, errBadBlock, nil)
+	f(write.Append, errBadBlock, nil, "b", "c")
 }

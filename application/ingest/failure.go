@@ -146,7 +146,7 @@ func (w *Write) advice(worst *Task) string {
 	}
 	lacksID := func(i merge.Identity) bool { return i.ID.IsZero() }
 	ids := w.request.Identities
-	if w.request.Merge > merge.Append || (ids != nil && !slices.ContainsFunc(ids, lacksID)) {
+	if w.request.Rule.Mode() > merge.Append || (ids != nil && !slices.ContainsFunc(ids, lacksID)) {
 		return "send the same request to complete it, nothing is counted twice"
 	}
 	return "sending it again may count samples twice; an Idempotency-Key makes that safe"

@@ -24,12 +24,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/authz"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
@@ -97,6 +99,7 @@ func newPipeline(t rapid.TB, level cluster.FormatLevel, limits outbound.SeriesLi
 	p.writer = ingest.New(ingest.Options{
 		Shards: p.shards, Series: p, Proposer: p, WriteGate: memory.New(memory.Options{}), Limits: limits,
 		Clock: states.Clock{}, Timer: states.Clock{}, Entropy: rand.NewPCG(2, 2), Features: level, Timeout: time.Minute,
+		Leader: states.Replies(nil),
 	})
 	p.recorder = authz.NewRecorder(p.writer)
 	return p
@@ -113,7 +116,9 @@ func (p *pipeline) must(err error) {
 func (p *pipeline) rebuild() {
 	p.store = memory.New(memory.Options{})
 	p.ShardWriter = p.store
-	p.log = &leaderLog{machine: apply.New(apply.Options{Writer: p.store, Keeper: p.store, Reader: p.store})}
+	p.log = &leaderLog{machine: apply.New(apply.Options{
+		Writer: p.store, Keeper: p.store, Reader: p.store, Features: meta.FormatLevel(), Timer: states.Clock{},
+	})}
 	for _, id := range p.shards.All() {
 		state, err := p.store.Open(context.Background(), id)
 		p.must(err)
@@ -237,7 +242,7 @@ func (p *pipeline) write(ctx context.Context, format string, samples []sent) (re
 		return rejected
 	}
 	_, err := record(inbound.RecordRequest{
-		Observations: observations, Replace: true, Rejections: &inbound.Rejections{},
+		Observations: observations, Rule: write.Overwrite, Rejections: &inbound.Rejections{},
 	})
 	p.must(err)
 	return rejected

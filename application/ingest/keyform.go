@@ -47,29 +47,29 @@ const hearWait = 50 * time.Millisecond
 
 // keyForms knows which form to use. It is safe for concurrent use.
 type keyForms struct {
-	features outbound.Features      // nil: OwnKeys from the beginning
-	leader   outbound.LeaderReplies // nil: features are always up to date
+	features outbound.Features
+	leader   outbound.LeaderReplies
 	clock    outbound.Clock
 	timer    outbound.Timer
-	until    atomic.Int64 // the monotonic time at which JoinedKeys end, plus one; 0: not known yet
+	// wasOwn says that the cluster had cluster.OwnKeys before this node started, so no gateway needs JoinedKeys.
+	wasOwn bool
+	until  atomic.Int64 // the monotonic time at which JoinedKeys end, plus one; 0: not known yet
 }
 
 func newKeyForms(o Options) *keyForms {
-	if o.Features == nil || o.Features.Enabled(cluster.OwnKeys) { // the level was switched on before this node started
-		return &keyForms{}
+	return &keyForms{
+		features: o.Features, leader: o.Leader, clock: o.Clock, timer: o.Timer,
+		wasOwn: o.Features.Enabled(cluster.OwnKeys),
 	}
-	return &keyForms{features: o.Features, leader: o.Leader, clock: o.Clock, timer: o.Timer}
 }
-
-func (f *keyForms) isCurrent() bool { return f.leader == nil || f.leader.HasLeader() }
 
 // now returns the form for a write that begins now. While the leader does not reply to this node, others may use
 // OwnKeys and would not be found: then it waits, and returns an error when ctx ends.
 func (f *keyForms) now(ctx context.Context) (KeyForm, error) {
-	if f.features == nil {
+	if f.wasOwn {
 		return OwnKeys, nil
 	}
-	for heard := f.isCurrent(); !f.features.Enabled(cluster.OwnKeys); heard = f.isCurrent() {
+	for heard := f.leader.HasLeader(); !f.features.Enabled(cluster.OwnKeys); heard = f.leader.HasLeader() {
 		if heard {
 			return SharedKeys, nil
 		}

@@ -40,7 +40,7 @@ func (s *splitter) identify(identities []merge.Identity) {
 
 // merged returns inbound.RecordReply.Merged, once all parts are over.
 func (w *Write) merged() *merge.Result {
-	if w.request.Merge == 0 || len(w.stores) == 0 {
+	if !w.request.Rule.IsMerge() || len(w.stores) == 0 {
 		return nil
 	}
 	result := &merge.Result{Fates: make([]merge.Fate, len(w.request.Observations))}

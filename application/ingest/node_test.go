@@ -11,14 +11,16 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 var errSeriesLimit = fault.New(fault.Unprocessable, "series_limit", "too many series")
@@ -47,7 +49,6 @@ type node struct {
 		deletes map[shard.ID][]outbound.Deletion
 		cutoffs map[shard.ID]metric.Cutoffs
 		holds   map[shard.ID]bool // shards that have series of any metric that is deleted
-		replace bool              // of the latest columns
 		removed func()            // called when series without samples are removed
 		columns func(outbound.Columns)
 		// fail is called before (applied false) and after each proposal; its error becomes the proposal's.
@@ -66,7 +67,7 @@ func newNode(tb testing.TB, shards int) *node {
 	n.mu.deletes = map[shard.ID][]outbound.Deletion{}
 	n.mu.cutoffs = map[shard.ID]metric.Cutoffs{}
 	n.mu.holds = map[shard.ID]bool{}
-	n.machine = apply.New(apply.Options{Writer: n, Keeper: n, Reader: n, Features: cluster.DeletedCount.Level()})
+	n.machine = apply.New(apply.Options{Writer: n, Keeper: n, Reader: n, Features: meta.FormatLevel(), Timer: n})
 	for _, id := range n.shards.All() {
 		if err := n.machine.Restore(context.Background(), id, outbound.AppliedState{}); err != nil {
 			tb.Fatal(err)
@@ -80,8 +81,14 @@ func newNode(tb testing.TB, shards int) *node {
 func (n *node) options() ingest.Options {
 	return ingest.Options{
 		Shards: n.shards, Proposer: n, WriteGate: n, Clock: n, Timer: n, Entropy: n,
+		Series: noReplica{}, Features: meta.FormatLevel(), Leader: states.Replies(nil),
 	}
 }
+
+// noReplica is the storage of a gateway that knows no numbers of series.
+type noReplica struct{ outbound.ShardWriter }
+
+func (noReplica) SeriesEpoch(shard.ID) uint32 { return 0 }
 
 func (n *node) Now() time.Time {
 	n.mu.Lock()
@@ -125,7 +132,6 @@ func (n *node) Append(_ context.Context, id shard.ID, c outbound.Columns) error 
 			return err
 		}
 	}
-	n.mu.replace = c.Replace
 	if n.mu.columns != nil {
 		n.mu.columns(c)
 	}
@@ -164,6 +170,13 @@ func (n *node) Retain(_ context.Context, id shard.ID, c metric.Cutoffs) error {
 	defer n.mu.Unlock()
 	n.mu.cutoffs[id] = c
 	return nil
+}
+
+// NewestSince knows no samples, so nothing is compared.
+func (n *node) NewestSince(
+	context.Context, shard.ID, outbound.Columns, metric.Timestamp,
+) ([]outbound.SeriesSample, error) {
+	return nil, nil
 }
 
 func (n *node) SeriesEpoch(shard.ID) uint32 { return 1 }
@@ -211,18 +224,19 @@ func proposeEach(
 	work.Wait()
 }
 
-func (n *node) Propose(ctx context.Context, id shard.ID, command []byte) ([]byte, error) {
+func (n *node) Propose(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {
+	_, data = command.Unwrap(data) // This leader returns no numbers, so none come back.
 	n.mu.Lock()
 	fail := n.mu.fail
 	n.mu.Unlock()
 	if fail != nil {
-		if err := fail(ctx, id, command, false); err != nil {
+		if err := fail(ctx, id, data, false); err != nil {
 			return nil, err
 		}
 	}
-	outcome, err := n.applyOne(ctx, id, command)
+	outcome, err := n.applyOne(ctx, id, data)
 	if err == nil && fail != nil {
-		err = fail(ctx, id, command, true)
+		err = fail(ctx, id, data, true)
 	}
 	if err != nil {
 		return nil, err

@@ -40,21 +40,21 @@ const (
 	eventIDFactor = 4
 )
 
-// Options configure a Recorder. All ports but Series are required.
+// Options configure a Recorder. All ports are required.
 type Options struct {
 	Shards    shard.Map
-	Series    outbound.ShardWriter  // nil: commands identify all series by their keys
+	Series    outbound.ShardWriter  // knows the numbers of series
 	Limits    outbound.SeriesLimits // of new series; they are proposed with the samples
 	Ending    outbound.EndingPolicy // for shards at their limits, where series end after idleAtLimit at the latest
 	Proposer  outbound.BatchProposer
 	WriteGate outbound.ShardWriter
-	// DeletionGate may be nil.
+	// DeletionGate is nil for storage without files.
 	DeletionGate *DeletionGate
 	Clock        outbound.Clock
 	Timer        outbound.Timer
 	Entropy      outbound.Entropy
-	Features     outbound.Features      // nil: those up to format level 3
-	Leader       outbound.LeaderReplies // nil: Features are always up to date
+	Features     outbound.Features
+	Leader       outbound.LeaderReplies // tells whether Features are up to date
 	Timeout      time.Duration          // 0: TimeoutDefault
 	WritesMax    int                    // 0: WritesMaxDefault
 }
@@ -96,14 +96,12 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	if err := check(req); err != nil {
 		return inbound.RecordReply{}, err
 	}
-	if req.Special && r.options.Features != nil && !r.options.Features.Enabled(cluster.SpecialValues) {
+	if req.Special && !r.options.Features.Enabled(cluster.SpecialValues) {
 		return inbound.RecordReply{}, errLevel
 	}
-	if req.KeepTies {
-		var err error
-		if req, err = r.groupTies(req); err != nil {
-			return inbound.RecordReply{}, err
-		}
+	req, err := r.withLoggedRule(req)
+	if err != nil {
+		return inbound.RecordReply{}, err
 	}
 	if err := r.enter(); err != nil {
 		return inbound.RecordReply{}, err
@@ -116,7 +114,6 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	}
 	var keys KeyForm
 	if req.Idempotency != nil {
-		var err error
 		if keys, err = r.keys.now(ctx); err != nil {
 			return inbound.RecordReply{}, err
 		}
@@ -128,13 +125,11 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	c, _ := r.calls.Get().(*call)
 	c.write.reset(req, received, keys)
 	c.write.limits, c.write.ending = r.options.Limits, r.endingAtLimit()
-	c.write.keepValues = req.Special && req.Replace && !req.KeepTies && req.Idempotency == nil &&
-		r.options.Features != nil && r.options.Features.Enabled(cluster.KeepValues)
 	if req.UseReserve {
 		c.write.limits.Shard = withReserve(c.write.limits.Shard)
 		c.write.limits.Metric = withReserve(c.write.limits.Metric)
 	}
-	if r.options.Features != nil && r.options.Features.Enabled(cluster.LeaderNumbers) {
+	if r.options.Features.Enabled(cluster.LeaderNumbers) {
 		c.write.leaders = &r.leaders
 	}
 	reply, err := c.run(ctx)
@@ -181,14 +176,17 @@ func check(req inbound.RecordRequest) error {
 	case n > metric.BatchSamplesMax:
 		return metric.ErrTooManySamples
 	}
-	if !req.Slot.IsZero() && (!req.Slot.IsValid() || !req.Replace || req.Idempotency != nil) {
-		return fault.Field("slot", "is not that of a scrape", "times in order, for samples that replace others")
+	if slot := req.Rule.Slot(); !slot.IsZero() && !slot.IsValid() {
+		return fault.Field("slot", "is not that of a scrape", "times in order")
 	}
 	if req.Idempotency == nil {
 		return nil
 	}
 	if req.Rejections != nil {
 		return errKeyedPart
+	}
+	if req.Rule.ExcludesKey() {
+		return fault.Field("Idempotency-Key", "is given for a write that can be repeated without one", "no key")
 	}
 	if n := len(req.Idempotency.Key); n == 0 || n > inbound.IdempotencyKeyBytesMax {
 		return fault.Field("Idempotency-Key", "is "+strconv.Itoa(n)+" bytes long",

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -202,7 +203,9 @@ func TestRequestsAreChecked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := ingest.New(ingest.Options{Shards: shards, Proposer: outboundmock.NewMockBatchProposer(ctrl)}) // is not called
+	r := ingest.New(ingest.Options{
+		Shards: shards, Features: meta.FormatLevel(), Proposer: outboundmock.NewMockBatchProposer(ctrl), // is not called
+	})
 	f := func(req inbound.RecordRequest, kind fault.Kind, code string, details ...fault.Detail) {
 		t.Helper()
 		_, err := r.Record(t.Context(), req)

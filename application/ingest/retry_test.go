@@ -17,7 +17,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-func kindOf(data []byte) command.Kind { return command.Kind(data[1]) }
+func kindOf(data []byte) command.Kind {
+	_, inner := command.Unwrap(data)
+	return command.Kind(inner[1])
+}
 
 // times fails the first n proposals of a kind, before or after they were applied.
 func times(n int, kind command.Kind, after bool, err error) func(context.Context, shard.ID, []byte, bool) error {
@@ -374,7 +377,7 @@ func TestEndedBeforePreparedStoresNothing(t *testing.T) {
 	if len(effects) != 1 || effects[0].Kind != ingest.Prepare {
 		t.Fatalf("effects %+v", effects)
 	}
-	w.Prepare(shards, nil)
+	w.Prepare(shards, noReplica{})
 	effects = g.Step(ingest.Event{Kind: ingest.Interrupted, Write: w, Err: context.Canceled}, nil)
 	if len(effects) != 1 || effects[0].Kind != ingest.Done {
 		t.Fatalf("effects %+v", effects)

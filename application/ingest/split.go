@@ -205,10 +205,7 @@ func (s *splitter) addPart(id shard.ID, numberer outbound.ShardWriter) {
 	}
 	s.ofShard[id] = uint32(len(s.parts))
 	p := &s.parts[len(s.parts)-1]
-	p.shard, p.epoch = id, 0
-	if numberer != nil {
-		p.epoch = numberer.SeriesEpoch(id)
-	}
+	p.shard, p.epoch = id, numberer.SeriesEpoch(id)
 	p.forwarded = p.epoch == 0 && s.leaders != nil
 	if p.forwarded {
 		current := s.leaders.current(id)
@@ -217,8 +214,8 @@ func (s *splitter) addPart(id shard.ID, numberer outbound.ShardWriter) {
 }
 
 // Prepare splits the write by shard and encodes a command for each part that can be stored next. numberer returns the
-// series numbers that this node has applied; it may be nil. Prepare is the expensive part of a write. It changes only
-// the write and the memos of its series, so drivers call it without a lock.
+// series numbers that this node has applied. Prepare is the expensive part of a write. It changes only the write
+// and the memos of its series, so drivers call it without a lock.
 func (w *Write) Prepare(shards shard.Map, numberer outbound.ShardWriter) {
 	if w.deletion != nil {
 		w.prepareDeletion(shards)
@@ -242,11 +239,8 @@ func (w *Write) Prepare(shards shard.Map, numberer outbound.ShardWriter) {
 	}
 	w.makeStores(len(parts))
 	for i := range parts {
-		parts[i].columns.Replace, parts[i].columns.Slot, parts[i].columns.Limits = w.request.Replace,
-			w.request.Slot, w.limits
-		parts[i].columns.KeepValues = w.keepValues
-		parts[i].columns.KeepTies = w.request.KeepTies
-		parts[i].columns.Merge = w.request.Merge
+		parts[i].columns.Rule = w.request.Rule
+		parts[i].columns.Limits = w.limits
 		w.stores[i].reset(w, parts[i].shard, len(parts[i].columns.Values))
 		w.stores[i].part = uint32(i)
 		if i == 0 || w.settled {

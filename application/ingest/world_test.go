@@ -14,12 +14,14 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // world drives gateways and state machines from one heap of events in virtual time. Proposals may be rejected or lost,
@@ -28,6 +30,7 @@ import (
 type world struct {
 	outbound.ShardWriter
 	outbound.ShardKeeper
+	outbound.ShardReader
 	outbound.Replication
 	t       *rapid.T
 	shards  shard.Map
@@ -82,7 +85,9 @@ func newWorld(t *rapid.T, shards int) *world {
 		t.Fatal(err)
 	}
 	w.gateway = ingest.NewGateway(w.shards, w)
-	w.machine = apply.New(apply.Options{Writer: w, Keeper: w, Limits: worldLimits})
+	w.machine = apply.New(apply.Options{
+		Writer: w, Keeper: w, Reader: w, Features: meta.FormatLevel(), Timer: states.Clock{}, Limits: worldLimits,
+	})
 	w.keys = ingest.NewRegistrar(w, w.machine)
 	for _, id := range w.shards.All() {
 		if err := w.machine.Restore(context.Background(), id, outbound.AppliedState{}); err != nil {
@@ -136,7 +141,7 @@ func (w *world) step(ev ingest.Event) {
 	for _, e := range w.gateway.Step(ev, nil) {
 		switch e.Kind {
 		case ingest.Prepare:
-			e.Write.Prepare(w.shards, nil)
+			e.Write.Prepare(w.shards, noReplica{})
 			w.after(0, func() { w.step(ingest.Event{Kind: ingest.Prepared, Write: e.Write}) })
 		case ingest.Encode:
 			e.Task.Encode()

@@ -24,14 +24,16 @@ type Write struct {
 	received   metric.Timestamp
 	limits     outbound.SeriesLimits // of the shards, for new series
 	ending     outbound.EndingPolicy // makes room at a limit; zero: no series ends
-	keepValues bool                  // see outbound.Columns
 	leaders    *leaderEpochs         // nil: no numbers are learnt from leaders
 	key        command.KeyID
 	also       command.KeyID    // see command.Opening
 	identity   command.Identity // of a key that a Begin has opened
 	timed      bool             // all observations of a write with a key have timestamps
-	settled    bool             // received does not matter, or is that of the first attempt for certain
-	begun      bool             // the first part is stored, and settled received
+	// settled says that all parts may be stored with received as their time of receipt. It is false while an earlier
+	// attempt with the same key may have stored another time: then only the first part is proposed, and its shard
+	// decides.
+	settled bool
+	begun   bool // the first part is stored, and settled received
 
 	stage    stage
 	control  Task // the claim
@@ -78,7 +80,7 @@ func (w *Write) reset(req inbound.RecordRequest, received metric.Timestamp, keys
 		w.key, w.also = keys.idsOf(req.Idempotency)
 		w.timed = !slices.ContainsFunc(req.Observations, func(o metric.Observation) bool { return !o.Timed() })
 	}
-	w.settled = w.timed && !req.Idempotency.OnlyKnown || req.Idempotency == nil
+	w.settled = req.Idempotency == nil || (w.timed && !req.Idempotency.OnlyKnown)
 }
 
 // Result returns the reply of Record, once the write is done.
@@ -177,7 +179,8 @@ func (s *stepper) stored(w *Write) {
 	for i := range w.stores {
 		t := &w.stores[i]
 		switch o := &t.outcome; {
-		case t.state == idle, (w.request.Rejections != nil || (w.request.Merge != 0 && w.settled)) && t.isFull():
+		case t.state == idle: // It waits for the first part, see settled.
+		case t.isFull() && w.reportsRejected(): // Its samples are reported below, and the other parts stay stored.
 		case t.result != succeeded:
 			w.err = w.storeFailure()
 			s.complete(w)
@@ -205,12 +208,18 @@ func (s *stepper) stored(w *Write) {
 	for i := range w.stores {
 		lost += w.stores[i].lost()
 	}
-	if lost > 0 && w.request.Merge == 0 {
+	if lost > 0 && !w.request.Rule.IsMerge() {
 		w.err = w.storeFailure()
 	} else {
 		w.succeed(len(w.request.Observations))
 	}
 	s.complete(w)
+}
+
+// reportsRejected reports whether a part that a series limit rejects is named in the reply instead of failing the
+// write. A merge names it by its fates, but not while it is the first part that should have settled the others' time.
+func (w *Write) reportsRejected() bool {
+	return w.request.Rejections != nil || (w.request.Rule.IsMerge() && w.settled)
 }
 
 func (w *Write) succeed(stored int) {

@@ -38,8 +38,8 @@ type PrunerConfig struct {
 	Series        outbound.ShardWriter
 	PruneProposer PruneProposer
 	Ending        outbound.EndingPolicy
-	Features      outbound.Features // needed only with an Ending
-	Clock         outbound.Clock    // as Features
+	Features      outbound.Features
+	Clock         outbound.Clock
 	Timer         outbound.Timer
 	Entropy       outbound.Entropy
 	Observer      outbound.TaskObserver

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -47,7 +48,7 @@ func (gr *groupRunner) saveSent(ctx context.Context, at time.Time) {
 	for len(batch) > 0 {
 		n := min(len(batch), metric.BatchSamplesMax)
 		_, err := gr.config.Recorder.Record(ctx, inbound.RecordRequest{
-			Observations: batch[:n], Replace: true, Rejections: &inbound.Rejections{}, UseReserve: true,
+			Observations: batch[:n], Rule: write.Overwrite, Rejections: &inbound.Rejections{}, UseReserve: true,
 		})
 		if err != nil {
 			return

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -136,7 +137,7 @@ func (v *evaluation) store(ctx context.Context) error {
 		var rejections inbound.Rejections
 		special := slices.ContainsFunc(v.batch[:n], isSpecial)
 		_, err := v.config.Recorder.Record(ctx, inbound.RecordRequest{
-			Observations: v.batch[:n], Replace: true, Special: special, Rejections: &rejections,
+			Observations: v.batch[:n], Rule: write.KeepValues, Special: special, Rejections: &rejections,
 			UseReserve: v.plan.group.MonitorsCluster(),
 		})
 		if special && isFormatLevel(err) {
@@ -195,7 +196,7 @@ func (v *evaluation) journal(ctx context.Context) error {
 		return err
 	}
 	_, err = v.config.Recorder.Record(ctx, inbound.RecordRequest{
-		Observations: []metric.Observation{done}, Replace: true, Rejections: &inbound.Rejections{},
+		Observations: []metric.Observation{done}, Rule: write.Overwrite, Rejections: &inbound.Rejections{},
 		UseReserve: v.plan.group.MonitorsCluster(),
 	})
 	return err

@@ -152,7 +152,7 @@ func (r *rig) wantWrites(want ...string) {
 			}
 		}
 		got = append(got, strings.Join(samples, " "))
-		if !req.Replace {
+		if !req.Rule.Replaces() {
 			r.t.Errorf("the write %q is not idempotent", samples)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -178,8 +179,9 @@ func (e *Evaluator) writeStale(ctx context.Context, c staleCheck, ended seriesSe
 		batch = append(batch, o)
 	}
 	batch = batch[:min(len(batch), metric.BatchSamplesMax)] // The others expire with the lookback.
-	_, err := e.config.Recorder.Record(ctx,
-		inbound.RecordRequest{Observations: batch, Replace: true, Special: true, Rejections: &inbound.Rejections{}})
+	_, err := e.config.Recorder.Record(ctx, inbound.RecordRequest{
+		Observations: batch, Rule: write.KeepValues, Special: true, Rejections: &inbound.Rejections{},
+	})
 	return err
 }
 

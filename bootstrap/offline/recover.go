@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -64,6 +65,7 @@ func recoverNode(cmd *cobra.Command, o recoverOptions, program Program) (err err
 	}
 	defer func() { err = errors.Join(err, from.close()) }()
 	from.Stores = s.Stores
+	from.Timer = system.NewClock()
 	p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 	err = from.Survey(ctx, p)
 	p.End()

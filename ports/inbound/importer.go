@@ -9,9 +9,9 @@ import (
 
 // ImportRequest is a write whose effect depends on the stored samples.
 type ImportRequest struct {
-	// RecordRequest has Merge, and neither Replace nor Slot. Only with merge.Append may observations lack a timestamp,
-	// and then only those without an ID. With merge.Restore and merge.Replace, all rows without an ID of one series and
-	// timestamp must be adjacent in one request; if there are payloads, all of one millisecond.
+	// RecordRequest has the rule of a merge. Only with merge.Append may observations lack a timestamp, and then only
+	// those without an ID. With merge.Restore and merge.Replace, all rows without an ID of one series and timestamp
+	// must be adjacent in one request; if there are payloads, all of one millisecond.
 	RecordRequest
 
 	DryRun bool // only compare; this needs MayRead

@@ -7,7 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 )
 
 // IdempotencyKeyBytesMax bounds a client's Idempotency-Key, in bytes.
@@ -28,19 +28,16 @@ type Idempotency struct {
 type RecordRequest struct {
 	Observations []metric.Observation // 1 to metric.BatchSamplesMax
 	Idempotency  *Idempotency         // nil: a retry by the client counts as a new write
-	Replace      bool                 // replace samples with the same series and timestamp, see outbound.Columns
-	// KeepTies limits Replace to stored samples: all Observations are kept, also with the same series and timestamp.
-	// Each needs a timestamp. It excludes Slot. With Special or Rejections, ties must be adjacent.
-	KeepTies bool
-	// Merge has the shards compare the observations with their samples. It excludes Replace, and callers set it only
-	// with cluster.MergeWrites. Identities is nil, or has one for each observation.
-	Merge      merge.Mode
+	// Rule says what becomes of stored samples with the same series and timestamp.
+	//
+	// With write.KeepTies and Rejections, ties must be adjacent. Samples that a scrape drops as duplicates of its slot
+	// count as stored. Callers use a slot only with cluster.Slots, and a merge only with cluster.MergeWrites. Some
+	// rules exclude Idempotency, see write.Rule.ExcludesKey.
+	Rule write.Rule
+	// Identities is nil, or has one for each observation of a merge.
 	Identities []merge.Identity
-	// Slot identifies the scrape that the samples are from. It requires Replace and excludes Idempotency. Samples that
-	// are dropped as duplicates of the slot count as stored. Callers set it only once the whole cluster can read it.
-	Slot target.Slot
 	// Special says that values may be NaNs and infinities. Record returns Unavailable (format_level) until the whole
-	// cluster can read them.
+	// cluster can read them. It has no other effect.
 	Special bool
 	// UseReserve lets the write exceed the series limits by a margin, and use part of the disk space that is kept free.
 	// It is for the small writes of the cluster itself on which alerts depend.
@@ -91,7 +88,7 @@ type RecordReply struct {
 	Received metric.Timestamp
 	// Stored is the number of samples that this write and its earlier attempts stored.
 	Stored int
-	// Merged replaces Stored for a request with Merge, unless nothing is known. Its fates are those of the observations
+	// Merged replaces Stored for a merge, unless nothing is known. Its fates are those of the observations
 	// that are not in Rejections, in their order. Without Rejections, a series limit gives the fate merge.Rejected.
 	Merged *merge.Result
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 )
 
 // Storage stores the shards of one node.
@@ -57,24 +57,11 @@ type Columns struct {
 	Series     []uint32  // for each sample: index into Keys
 	Timestamps []int64   // for each sample: metric.Timestamp
 	Values     []float64 // for each sample: finite, or one of the special values of package metric
-	// Replace makes each sample replace all earlier samples in the log with the same series and timestamp,
-	// including earlier ones in these columns. Influx and Prometheus promise this to their clients.
-	Replace bool
-	// ReplaceEvents extends Replace to the samples with event IDs, which otherwise stay. It is no part of a command.
-	ReplaceEvents bool
-	// Merge has the state machine decide what to store. It excludes Replace. Identities is nil, or has one for each
-	// sample. Storage ignores both.
-	Merge      merge.Mode
+	// Rule says what becomes of earlier samples with the same series and timestamp. Storage follows Rule.Replaces,
+	// KeepsTies and ReplacesEvents; the state machine resolves everything else first.
+	Rule write.Rule
+	// Identities is nil, or has one for each sample of a merge. Storage ignores it.
 	Identities []merge.Identity
-	// KeepTies is the exception to Replace that a sample replaces nothing if the one just before it in these columns
-	// has the same series and timestamp. It excludes KeepValues and Slot.
-	KeepTies bool
-	// KeepValues is the exception to Replace that a stale marker replaces no value. The state machine drops such
-	// markers; storage ignores it.
-	KeepValues bool
-	// Slot identifies the scrape that the samples are from, if any. It comes with Replace. The state machine drops what
-	// the slot has already; storage ignores it.
-	Slot target.Slot
 	// DropExpired drops the samples before their metric's cut-off and stores the rest, where Append would reject the
 	// columns as a whole. It is for writes that were acknowledged on that condition.
 	DropExpired bool

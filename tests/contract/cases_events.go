@@ -6,7 +6,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// testEvents tests that samples with IDs are replaced only with outbound.Columns.ReplaceEvents.
+// testEvents tests that samples with IDs are replaced only with write.Rewrite.
 func testEvents(t env) {
 	a := seriesOf(t, `m{h="a"}`)
 	event := func(text string, at int64, value float64) (values []sample) {

@@ -134,7 +134,7 @@ func (s *script) checkAll() {
 	}
 }
 
-// testReplace tests the rule of outbound.Columns.Replace sample by sample.
+// testReplace tests the rule write.Overwrite sample by sample.
 func testReplace(t env) {
 	a, b := seriesOf(t, `m{h="a"}`), seriesOf(t, `m{h="b"}`)
 	runScript(t, func(step func(operation)) {

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -63,7 +64,7 @@ func (l *forgetLoad) write(ctx context.Context, cuts chan<- struct{}) error {
 			l.samples[i].value = float64(round)
 		}
 		c := columnsOf(l.samples)
-		c.Replace = true
+		c.Rule = write.Overwrite
 		if err := l.store.Append(ctx, 0, c); err != nil {
 			return fmt.Errorf("append: %w", err)
 		}

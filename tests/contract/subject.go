@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -89,12 +90,24 @@ func (s *subject) append(id shard.ID, samples ...sample) {
 	s.write(id, operation{samples: samples}, false)
 }
 
+// rule returns the rule by which o appends its samples.
+func (o operation) rule() write.Rule {
+	switch {
+	case o.events:
+		return write.Rewrite
+	case o.ties:
+		return write.KeepTies
+	case o.replace:
+		return write.Overwrite
+	}
+	return write.Append
+}
+
 // write appends the samples of o. If rejected is set, the store must reject them as too old.
 func (s *subject) write(id shard.ID, o operation, rejected bool) {
 	s.Helper()
 	c := columnsOf(o.samples)
-	c.Replace, c.DropExpired = o.replace, o.drop
-	c.KeepTies, c.ReplaceEvents = o.ties, o.events
+	c.Rule, c.DropExpired = o.rule(), o.drop
 	err := s.store.Append(s.ctx, id, c)
 	if rejected && !errors.Is(err, errExpired) && !errors.Is(err, archive.ErrClosed) {
 		s.Fatalf("Append(%d) of samples behind a cut-off: %v, want a rejection", id, err)

@@ -22,6 +22,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -229,7 +230,7 @@ func (a *appender) commit(ctx context.Context) error {
 			b.begins = b.begins[n:]
 			part := outbound.Columns{
 				Keys: b.Keys, Series: b.Series[first:end], Timestamps: b.Timestamps[first:end],
-				Values: b.Values[first:end], Replace: true,
+				Values: b.Values[first:end], Rule: write.Overwrite,
 			}
 			if err := a.store.data.Append(ctx, id, part); err != nil {
 				return err

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -102,7 +103,10 @@ func (op *operation) try() {
 	if op.attempts == 1 {
 		op.began = op.now
 	}
-	request := inbound.RecordRequest{Idempotency: op.key, Replace: op.replaces}
+	request := inbound.RecordRequest{Idempotency: op.key}
+	if op.replaces {
+		request.Rule = write.Overwrite
+	}
 	for _, s := range op.samples {
 		request.Observations = append(request.Observations, s.observation)
 	}

@@ -11,11 +11,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // replica is one node's replica of one shard: the real core, state machine and storage, and the queues between
@@ -126,7 +128,10 @@ func (r *replica) open() (outbound.AppliedState, error) {
 	if err != nil {
 		return state, err
 	}
-	r.machine = apply.New(apply.Options{Writer: r.store, Keeper: cutter{r.store, r.mutant}, Limits: r.swarm.machine})
+	r.machine = apply.New(apply.Options{
+		Writer: r.store, Keeper: cutter{r.store, r.mutant}, Reader: r.store, Features: meta.FormatLevel(),
+		Timer: states.Clock{}, Limits: r.swarm.machine,
+	})
 	return state, r.machine.Restore(context.Background(), r.shard, state)
 }
 

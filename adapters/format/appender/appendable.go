@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -139,7 +140,7 @@ func (r *refs) evictInactive(now int64) {
 // may still be unstored when ctx ends or after commitMax.
 func (a *Appendable) Appender(ctx context.Context, slot target.Slot) storage.AppenderV2 {
 	p := a.appender(func(req inbound.RecordRequest) (inbound.RecordReply, error) {
-		req.Slot = slot
+		req.Rule = write.Scrape(slot)
 		return a.record(ctx, req)
 	})
 	p.slot = slot

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -235,7 +236,7 @@ func (b *Batch) Flush() error {
 	}
 	var rejections inbound.Rejections
 	_, err := b.record(inbound.RecordRequest{
-		Observations: b.observations, Replace: true, Special: b.special, Rejections: &rejections,
+		Observations: b.observations, Rule: write.KeepValues, Special: b.special, Rejections: &rejections,
 	})
 	if err != nil {
 		return err

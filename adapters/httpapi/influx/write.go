@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -152,7 +153,7 @@ func (a *API) readLines(
 		return req, skipped, err
 	}
 	defer b.Close()
-	req.Replace = true
+	req.Rule = write.Overwrite
 	var bad error
 	req.Observations, skipped, bad = decoder.Decode(b, options)
 	if bad != nil && !errors.Is(bad, lineprotocol.ErrBadLines) {

@@ -89,7 +89,7 @@ func (a *API) otlpOptions(r *http.Request) otlp.Options {
 		Senders:     &a.senders,
 		Caller:      r.Header.Get("Authorization"),
 		Translation: config.DefaultOTLPConfig,
-		Deltas:      a.ports.Features == nil || a.ports.Features.Enabled(cluster.DeltaSeries),
+		Deltas:      a.ports.Features.Enabled(cluster.DeltaSeries),
 	}
 	if a.config.Setup != nil {
 		o.Translation = a.config.Setup.Current().Config.OTLPConfig

@@ -44,7 +44,7 @@ type Ports struct {
 	Queries   inbound.Queries
 	Rules     inbound.Rules
 	Targets   inbound.Targets
-	Features  outbound.Features // may be nil
+	Features  outbound.Features
 	Now       func() time.Time
 	// BeginRead returns the context of a read, which is tracked until end is called with its error; end returns the
 	// error to respond with.

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -293,7 +294,10 @@ func (p *twins) each(t *testing.T, do func(*duckdb.Store) error) {
 
 // columns returns samples of a few series in three days, with few timestamps, so that some are equal.
 func (p *twins) columns() outbound.Columns {
-	c := outbound.Columns{Replace: p.random.IntN(2) == 0}
+	var c outbound.Columns
+	if p.random.IntN(2) == 0 {
+		c.Rule = rules.Overwrite
+	}
 	for i := range 8 {
 		c.Keys = append(c.Keys, fmt.Sprintf(`m%d{host="%d"}`, i%2, i/2))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
@@ -32,7 +33,7 @@ func TestLongSeriesInBothForms(t *testing.T) {
 		c := randomColumns(r, 1+r.IntN(6000))
 		if r.IntN(3) == 0 {
 			c = randomColumns(r, 1+r.IntN(20))
-			c.Replace = true
+			c.Rule = rules.Overwrite
 		}
 		spread := []int64{1, hour / 60, hour}[r.IntN(3)]
 		for i := range c.Series {
@@ -75,7 +76,7 @@ func TestSeriesLargerThanAPart(t *testing.T) {
 		p.flush()
 	}
 	p.append(outbound.Columns{
-		Replace: true, Keys: []string{`m0{a="2"}`}, Series: []uint32{0, 0}, Timestamps: []int64{40_000, day},
+		Rule: rules.Overwrite, Keys: []string{`m0{a="2"}`}, Series: []uint32{0, 0}, Timestamps: []int64{40_000, day},
 		Values: []float64{-1, -2},
 	})
 	p.flush()

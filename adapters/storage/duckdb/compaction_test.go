@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
@@ -80,7 +81,9 @@ func compactionKeepsContent(t *testing.T, o duckdb.Options) {
 		for i := range c.Timestamps {
 			c.Timestamps[i] *= spread
 		}
-		c.Replace = r.IntN(3) == 0
+		if r.IntN(3) == 0 {
+			c.Rule = rules.Overwrite
+		}
 		p.append(c)
 		switch r.IntN(8) {
 		case 0, 1, 2:

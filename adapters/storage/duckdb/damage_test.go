@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -190,7 +191,7 @@ func TestReplacementsAroundDamage(t *testing.T) {
 	f := func(name string, at int64, rejected bool) {
 		t.Helper()
 		c := columns(10, 100, 0)
-		c.Replace = true
+		c.Rule = rules.Overwrite
 		for i := range c.Keys {
 			c.Keys[i] = strings.Replace(c.Keys[i], "cpu", name, 1)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -74,7 +75,9 @@ func TestRollupsMatchSamplesExactly(t *testing.T) {
 	for round := range 24 {
 		first := r.Int64N(60) - 30
 		late := minutely(first, first+1, func() float64 { return float64(r.IntN(3000) - 1000) })
-		late.Replace = r.IntN(3) == 0
+		if r.IntN(3) == 0 {
+			late.Rule = rules.Overwrite
+		}
 		for i := range late.Series {
 			late.Timestamps[i] += []int64{0, 1, 999, 1000}[round%4]
 			if r.IntN(30) == 0 {

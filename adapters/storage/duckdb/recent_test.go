@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -58,7 +59,7 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 	for n := range flushes {
 		// As line protocol writes: a sample may replace an earlier one. The samples of one series come between earlier
 		// ones.
-		c := outbound.Columns{Replace: true, Keys: []string{`m{host="a"}`, `m{host="b"}`, `m{host="c"}`}}
+		c := outbound.Columns{Rule: rules.Overwrite, Keys: []string{`m{host="a"}`, `m{host="b"}`, `m{host="c"}`}}
 		for i := range hosts {
 			for k := range ticks {
 				at := int64(n*ticks + k)

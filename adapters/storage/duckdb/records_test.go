@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/payloads"
 )
@@ -20,7 +21,7 @@ func TestRecordsFromTheirLevel(t *testing.T) {
 	level := cluster.RecordChunks.Level() - 1
 	p := newPairOf(t, duckdb.Options{Features: &level})
 	write := func(minute int64) {
-		c := outbound.Columns{Replace: true}
+		c := outbound.Columns{Rule: rules.Overwrite}
 		for i, kind := range payloads.Kinds {
 			times, values := payloads.Series(r, kind, minute*60_000, 100)
 			c.Keys = append(c.Keys, fmt.Sprintf("m0{kind=%q}", kind))

@@ -45,7 +45,7 @@ func (s *Store) readReplaced(ctx context.Context, r *replica, columns outbound.C
 	metrics := map[catalog.MetricID]bool{}
 	replaced := shardfile.Span{From: math.MaxInt64, To: math.MinInt64}
 	for i, at := range columns.Timestamps {
-		if columns.Merge == 0 && (at < in.From || at > in.To) { // A merge also reads between its samples.
+		if !columns.Rule.IsMerge() && (at < in.From || at > in.To) { // A merge also reads between its samples.
 			continue
 		}
 		if of, may := r.table.MayReplace(columns, i); may {

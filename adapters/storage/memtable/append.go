@@ -7,6 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -54,7 +55,8 @@ func (t *Table) withoutExpired(plan *catalog.Plan, columns outbound.Columns) (ou
 // newest one of their series.
 func (t *Table) appendLocked(ids []catalog.SeriesID, columns outbound.Columns) {
 	t.scratch.slots = append(t.scratch.slots[:0], make([]uint32, len(ids))...)
-	if columns.Replace {
+	replaces := columns.Rule.Replaces()
+	if replaces {
 		t.scratch.newest = append(t.scratch.newest[:0], make([]Point, len(ids))...)
 	}
 	trickle := len(columns.Series) <= trickleMax*len(ids)
@@ -65,16 +67,16 @@ func (t *Table) appendLocked(ids []catalog.SeriesID, columns outbound.Columns) {
 			end++
 		}
 		times, values := columns.Timestamps[at:end], columns.Values[at:end]
-		plain := !columns.Replace || t.isPlainLocked(ids, key, times)
+		plain := !replaces || t.isPlainLocked(ids, key, times)
 		switch c := t.columnLocked(ids, key); {
-		case !columns.Replace:
+		case !replaces:
 			t.appendRunLocked(c, times, values, trickle)
 		case plain:
 			t.appendRunLocked(c, times, values, trickle)
 			t.scratch.newest[key] = Point{At: times[len(times)-1], Value: values[len(values)-1]}
 			c.single = true
 		default:
-			t.replaceLocked(ids, key, times, values, &columns)
+			t.replaceLocked(ids, key, times, values, columns.Rule)
 		}
 		at = end
 	}
@@ -122,10 +124,10 @@ func (t *Table) isPlainLocked(ids []catalog.SeriesID, key uint32, times []int64)
 // One that equals the newest is skipped if that is the only one of its time. The others are marked, and resolved when
 // they are read.
 func (t *Table) replaceLocked(
-	ids []catalog.SeriesID, key uint32, times []int64, values []float64, of *outbound.Columns,
+	ids []catalog.SeriesID, key uint32, times []int64, values []float64, rule write.Rule,
 ) {
 	effect := Replaces
-	if of.ReplaceEvents {
+	if rule.ReplacesEvents() {
 		effect = ReplacesAll
 	}
 	g := t.mu.active
@@ -133,7 +135,7 @@ func (t *Table) replaceLocked(
 	for i := range times {
 		p := Point{At: times[i], Value: values[i]}
 		c := t.columnLocked(ids, key)
-		replaces := !of.KeepTies || i == 0 || times[i-1] != p.At
+		replaces := !rule.KeepsTies() || i == 0 || times[i-1] != p.At
 		if replaces && effect == Replaces && c.single && p.Equal(c.newest) {
 			continue
 		}

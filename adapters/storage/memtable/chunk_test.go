@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -21,8 +22,9 @@ func TestEncodedTableMatchesRaw(t *testing.T) {
 		plain, encoded := memtable.New(0, 0), memtable.New(0, 0)
 		at := int64(0)
 		for range rapid.IntRange(1, 12).Draw(r, "batches") {
-			c := outbound.Columns{
-				Keys: []string{"cpu", `cpu{host="a"}`}, Replace: rapid.IntRange(0, 3).Draw(r, "replace") == 0,
+			c := outbound.Columns{Keys: []string{"cpu", `cpu{host="a"}`}}
+			if rapid.IntRange(0, 3).Draw(r, "replace") == 0 {
+				c.Rule = write.Overwrite
 			}
 			step := rapid.Int64Range(1, 3).Draw(r, "step")
 			for range rapid.IntRange(0, 700).Draw(r, "samples") {

@@ -11,11 +11,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 func replacing(c outbound.Columns) outbound.Columns {
-	c.Replace = true
+	c.Rule = write.Overwrite
 	return c
 }
 

@@ -13,7 +13,7 @@ type Effect uint8
 const (
 	// Adds means that all of them count.
 	Adds Effect = iota
-	// Replaces means that the earlier ones count only if they have an event ID, see outbound.Columns.Replace.
+	// Replaces means that the earlier ones count only if they have an event ID, see write.Overwrite.
 	Replaces
 	// ReplacesAll means that none of them counts any more.
 	ReplacesAll

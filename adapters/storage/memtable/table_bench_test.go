@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -28,13 +29,14 @@ func batch(width int, at int64) outbound.Columns {
 func BenchmarkAppend(b *testing.B) {
 	const width, depth = 1000, 10
 	for _, shape := range []struct {
-		name              string
-		bySeries, replace bool
-	}{{"times", false, false}, {"series", true, false}, {"replace", true, true}} {
+		name     string
+		bySeries bool
+		rule     write.Rule
+	}{{"times", false, write.Append}, {"series", true, write.Append}, {"replace", true, write.Overwrite}} {
 		b.Run(shape.name, func(b *testing.B) {
 			c := batch(width, 0)
 			c.Series, c.Values = make([]uint32, width*depth), make([]float64, width*depth)
-			c.Timestamps, c.Replace = make([]int64, width*depth), shape.replace
+			c.Timestamps, c.Rule = make([]int64, width*depth), shape.rule
 			keys := c.Keys
 			table := memtable.New(0, 0)
 			b.ReportAllocs()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -14,6 +15,7 @@ import (
 // rebuilding fills a new node. It applies the logs of replicas that do not run any more, as these would have done.
 type rebuilding struct {
 	to      Builder
+	timer   outbound.Timer
 	storage outbound.Storage // nil until a shard is opened
 	machine *apply.StateMachine
 	// boundary is the highest of the shards so far. It is complete only in a cluster with an archive.
@@ -36,7 +38,10 @@ func (b *rebuilding) rebuild(ctx context.Context, from *salvage, r recovered) er
 			return err
 		}
 		b.storage = storage
-		b.machine = apply.New(apply.Options{Writer: storage, Keeper: storage, Reader: storage})
+		b.machine = apply.New(apply.Options{
+			Writer: storage, Keeper: storage, Reader: storage, Timer: b.timer,
+			Features: cluster.FormatLevel(0), // No client waits for what the outcomes of a replay could tell.
+		})
 	}
 	state, err := b.storage.Open(ctx, r.shard)
 	if err == nil && r.choice.Log != nil {

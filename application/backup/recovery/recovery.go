@@ -19,6 +19,8 @@ type Recovery struct {
 	ArchiveLost bool
 	// Stores opens the archive, which is read only if the directories lack its newest days.
 	Stores outbound.ObjectStores
+	// Timer paces the repetition of reads that fail while a log is replayed.
+	Timer outbound.Timer
 
 	from salvage
 	plan []recovered
@@ -91,7 +93,7 @@ func (r *Recovery) Show(out io.Writer) (missing []string, err error) {
 
 // Fill rebuilds the shards as Survey has chosen. Those without a replica stay empty.
 func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
-	b, total := rebuilding{to: to, boundary: archive.Unbounded()}, int64(0)
+	b, total := rebuilding{to: to, timer: r.Timer, boundary: archive.Unbounded()}, int64(0)
 	for _, one := range r.plan {
 		total += r.from.chosenBytes(one)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
@@ -151,7 +152,7 @@ func (p *progress) Count(bytes int64)  { p.done += bytes }
 
 func surveyed(t *testing.T, nodes ...*left) *recovery.Recovery {
 	t.Helper()
-	r := &recovery.Recovery{}
+	r := &recovery.Recovery{Timer: states.Clock{}}
 	for _, n := range nodes {
 		if err := r.Add(t.Context(), n.node, n); err != nil {
 			t.Fatal(err)
@@ -233,8 +234,8 @@ func TestLateScrapesAreReplayed(t *testing.T) {
 	log := writes(3)
 	var f command.Frame
 	f.EncodeWrite(command.Identity{}, outbound.Columns{
-		Keys: []string{"cpu"}, Series: []uint32{0}, Timestamps: []int64{0}, Values: []float64{7}, Replace: true,
-		Slot: target.Slot{Until: 2},
+		Keys: []string{"cpu"}, Series: []uint32{0}, Timestamps: []int64{0}, Values: []float64{7},
+		Rule: write.Scrape(target.Slot{Until: 2}),
 	})
 	log = append(log, inbound.Entry{
 		Index: 6, Term: 1, Commands: [][]byte{f.Seal(command.Header{Session: 1, Sequence: 4, Lowest: 4})},
@@ -272,7 +273,7 @@ func TestAFileThatIsEnoughIsPlaced(t *testing.T) {
 
 // TestDirectoriesAreOfOneCluster adds one without a cluster, and one of another.
 func TestDirectoriesAreOfOneCluster(t *testing.T) {
-	r := &recovery.Recovery{}
+	r := &recovery.Recovery{Timer: states.Clock{}}
 	if err := r.Add(t.Context(), "a", newLeft(t, "a", nil)); err != nil {
 		t.Fatal(err)
 	}

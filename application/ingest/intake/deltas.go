@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -28,12 +27,12 @@ type Deltas struct {
 
 // Record implements inbound.Recorder.
 func (d Deltas) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-	if (req.KeepTies || req.Merge == merge.Replace) && !req.Special {
+	if req.Rule.IsCorrection() {
 		if err := d.checkCorrection(ctx, req.Observations); err != nil {
 			return inbound.RecordReply{}, err
 		}
 	}
-	if req.Special && req.Rejections != nil && !d.Features.Enabled(cluster.DeltaIDs) &&
+	if req.Rule.KeepsValues() && req.Rejections != nil && !d.Features.Enabled(cluster.DeltaIDs) &&
 		slices.ContainsFunc(req.Observations, endsDelta) {
 		return d.recordSums(ctx, req)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
@@ -72,7 +73,7 @@ func rawObservation(key string, at metric.Timestamp, value float64) metric.Obser
 
 // send records deltas of the second millisecond, whose values are their IDs.
 func (s *deltaStore) send(ctx context.Context, ids ...metric.DeltaID) (*inbound.Rejections, error) {
-	req := inbound.RecordRequest{Replace: true, Special: true, Rejections: &inbound.Rejections{}}
+	req := inbound.RecordRequest{Rule: write.KeepValues, Special: true, Rejections: &inbound.Rejections{}}
 	for _, id := range ids {
 		req.Observations = append(req.Observations,
 			rawObservation(deltaKey, 1000, float64(id)), rawObservation(deltaKey, 1001, id.PendingValue()))
@@ -120,7 +121,7 @@ func TestCorrectionsMustHitTheirDeltas(t *testing.T) {
 		s := newDeltaStore(t)
 		s.samples = map[int64]float64{1000: 5, 1001: metric.DeltaID(1).StoredValue(), 1700: 2}
 		_, err := s.Record(t.Context(), inbound.RecordRequest{
-			Replace: true, KeepTies: true, Observations: []metric.Observation{rawObservation(key, at, 4)},
+			Rule: write.Correct, Observations: []metric.Observation{rawObservation(key, at, 4)},
 		})
 		if (err == nil) != (advice == "") || (err != nil && !strings.Contains(err.Error(), advice)) {
 			t.Errorf("%s at %d: %v, want %q", key, at, err, advice)

@@ -69,10 +69,11 @@ type Config struct {
 	Next inbound.Recorder
 	// Checks run in this order. Without Rejections, the first one that rejects samples of a write gives the error.
 	Checks []Check
-	// Features decides about extended series. Nil allows them.
+	// Features decides about extended series.
 	Features  outbound.Features
 	Heartbeat outbound.Heartbeat
-	// Witness sees every write, and the samples that were rejected as too old. It may be nil.
+	// Witness sees every write, and the samples that were rejected as too old. It is nil for the cluster's own
+	// samples, whose timestamps are no evidence of the time.
 	Witness outbound.ClockWitness
 }
 

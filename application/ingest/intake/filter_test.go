@@ -11,9 +11,11 @@ import (
 	"go.uber.org/goleak"
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
@@ -42,7 +44,7 @@ func (n *node) Times() outbound.Times {
 
 // filter returns a filter before next.
 func (n *node) filter(next inbound.Recorder, checks ...intake.Check) *intake.Filter {
-	return intake.New(intake.Config{Next: next, Heartbeat: n, Witness: n, Checks: checks})
+	return intake.New(intake.Config{Next: next, Features: meta.FormatLevel(), Heartbeat: n, Witness: n, Checks: checks})
 }
 
 func (n *node) Refresh(context.Context) error {
@@ -94,7 +96,7 @@ func TestSamplesThatAreTooOldAreRejected(t *testing.T) {
 		ago := func(d time.Duration) *metric.Timestamp { return new(now - metric.Timestamp(d.Microseconds())) }
 		takes := func(observations ...metric.Observation) {
 			t.Helper()
-			req := inbound.RecordRequest{Observations: observations, Replace: true}
+			req := inbound.RecordRequest{Observations: observations, Rule: write.Overwrite}
 			want := inbound.RecordReply{Stored: len(observations)}
 			next.EXPECT().Record(gomock.Any(), req).Return(want, nil)
 			if got, err := recorder.Record(t.Context(), req); err != nil || got != want {

@@ -12,7 +12,7 @@ import (
 
 // allowsExtended reports whether all nodes can read extended series (see metric.Series.IsExtended).
 func (f *Filter) allowsExtended() bool {
-	return f.config.Features == nil || f.config.Features.Enabled(cluster.ExtendedSeries)
+	return f.config.Features.Enabled(cluster.ExtendedSeries)
 }
 
 // extended is the Check for extended series. Its error is Invalid, as on older nodes, so that agents do not retry.

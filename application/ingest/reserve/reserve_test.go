@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
@@ -52,7 +53,7 @@ var (
 // record writes a value to series, and returns what is stored and the indexes of what is rejected.
 func record(t *testing.T, reason *fault.Error, value float64, keys ...string) (map[string]float64, []int) {
 	t.Helper()
-	req := inbound.RecordRequest{Slot: slot, Rejections: &inbound.Rejections{}}
+	req := inbound.RecordRequest{Rule: write.Scrape(slot), Rejections: &inbound.Rejections{}}
 	for _, key := range keys {
 		series, err := metric.ParseSeriesKey(key)
 		if err != nil {
@@ -120,7 +121,7 @@ func TestOnlyAFullDiskIsRetried(t *testing.T) {
 	next := inboundmock.NewMockRecorder(gomock.NewController(t))
 	record := func() error {
 		req := inbound.RecordRequest{
-			Observations: []metric.Observation{o}, Slot: slot, Rejections: &inbound.Rejections{},
+			Observations: []metric.Observation{o}, Rule: write.Scrape(slot), Rejections: &inbound.Rejections{},
 		}
 		_, err := reserve.Scrapes{Recorder: next, OwnJob: "own"}.Record(t.Context(), req)
 		return err

@@ -30,7 +30,7 @@ func (s Scrapes) Record(ctx context.Context, req inbound.RecordRequest) (inbound
 	entries := logEntries(req)
 	if len(req.Observations)+len(entries) > metric.BatchSamplesMax {
 		if _, err := s.record(ctx, inbound.RecordRequest{
-			Replace: true, Slot: req.Slot, Special: req.Special, Rejections: &inbound.Rejections{},
+			Rule: req.Rule, Special: req.Special, Rejections: &inbound.Rejections{},
 		}, entries); err != nil {
 			return inbound.RecordReply{}, err
 		}
@@ -89,6 +89,7 @@ func (s Scrapes) recordOnFullDisk(
 
 // logEntries returns the log entries for the scrapes in a write, and for the targets whose series it ends.
 func logEntries(req inbound.RecordRequest) (entries []metric.Observation) {
+	slot := req.Rule.Slot()
 	for _, o := range req.Observations {
 		if o.Series().Name().String() != durationMetric {
 			continue
@@ -96,10 +97,10 @@ func logEntries(req inbound.RecordRequest) (entries []metric.Observation) {
 		sample := o.At(0)
 		value := sample.Value()
 		if !metric.IsStale(value) {
-			if req.Slot.IsZero() || sample.Timestamp() != req.Slot.At {
+			if slot.IsZero() || sample.Timestamp() != slot.At {
 				continue // The target exposes the metric itself, or the format level has no slots.
 			}
-			value = req.Slot.Until.Time().Sub(req.Slot.From.Time()).Seconds()
+			value = slot.Until.Time().Sub(slot.From.Time()).Seconds()
 		}
 		series, err := target.IdentityOf(o.Series().Tags()).LogSeries()
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -200,7 +201,7 @@ func (l *Ledger) record(ctx context.Context, batch []metric.Observation) error {
 	defer cancel()
 	var rejected inbound.Rejections
 	_, err := l.recorder.Record(ctx, inbound.RecordRequest{
-		Observations: batch, Replace: true, UseReserve: true, Rejections: &rejected,
+		Observations: batch, Rule: write.Overwrite, UseReserve: true, Rejections: &rejected,
 	})
 	if err != nil {
 		return err

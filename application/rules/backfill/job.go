@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -116,7 +117,7 @@ func (w *writer) flush() error {
 	}
 	var rejections inbound.Rejections
 	_, err := w.recorder.Record(w.ctx,
-		inbound.RecordRequest{Observations: w.batch, Replace: true, Special: true, Rejections: &rejections})
+		inbound.RecordRequest{Observations: w.batch, Rule: write.KeepValues, Special: true, Rejections: &rejections})
 	w.samples += len(w.batch) - len(rejections.Observations)
 	w.batch = w.batch[:0]
 	return err

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
@@ -138,7 +139,7 @@ type recordRange = func(
 func (r *rig) logWrites(start time.Time) *[]string {
 	var log []string
 	record := func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-		if !req.Replace || !req.Special {
+		if req.Rule != write.KeepValues || !req.Special {
 			r.t.Error("a write is not idempotent, or does not allow stale markers")
 		}
 		for _, o := range req.Observations {
