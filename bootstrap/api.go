@@ -29,7 +29,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
 	"github.com/raftmetrics/raftmetrics/application/query/running"
 	"github.com/raftmetrics/raftmetrics/application/query/span"
-	"github.com/raftmetrics/raftmetrics/application/query/tally"
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/application/route"
 	"github.com/raftmetrics/raftmetrics/application/rules"
@@ -146,22 +145,17 @@ func (m *member) ports() httpapi.Ports {
 		Targets: m.monitors,
 	})
 	deltas := intake.Deltas{Recorder: m.intake, Queries: m.queries, Features: m.view, Add: appender.AddDeltas}
-	whole := intake.WholePayloads{Recorder: deltas, Queries: m.queries, Features: m.view}
-	recorder := authz.NewRecorder(m.node.metrics.Recorder(whole))
-	deletions := deletion.New(deletion.Config{
-		Recorder: recorder, Queries: m.authorizedQueries, Features: m.view, Cluster: m.view,
-	})
+	recorder := authz.NewRecorder(deltas)
 	importer := importing.Service{
 		Recorder: recorder, Queries: m.queries, Features: m.view, Archive: m.view, Heartbeat: m.heartbeat,
 	}
-	events := deletion.Events{
-		Deletions: tally.Deletions{Deletions: deletions, Queries: m.authorizedQueries},
-		Queries:   m.authorizedQueries, Importer: importer, Recorder: recorder, Cluster: m.view,
-		Archive: m.archiveRecorder(),
-	}
+	deletions := deletion.New(deletion.Config{
+		Shards: m.writer, Importer: importer, Queries: m.authorizedQueries, Features: m.view, Cluster: m.documents,
+		Archive: m.archive,
+	})
 	return httpapi.Ports{
 		Recorder: recorder, Importer: importer,
-		Deletions: m.awaitingArchive(events),
+		Deletions: authz.NewDeletions(m.node.metrics.Deletions(deletions)),
 		Queries:   m.authorizedQueries, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 		Routing: authz.NewRouting(m.monitoring.routing), Features: m.view, Archive: &authz.Archive{Next: m.archive},

@@ -8,7 +8,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/archive"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	domain "github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 // archiveBehindAfter is how long the archive may be behind: it is when it is first given years of history.
@@ -30,11 +29,6 @@ func (m *member) buildArchive() {
 	}
 	m.archiver, m.archive = archive.NewArchiver(c), archive.NewAdmin(c)
 	m.scrubber = archive.NewScrubber(c, n.config.ScrubPeriod)
-}
-
-// archiveRecorder returns the recorder that extends deletions to the archive.
-func (m *member) archiveRecorder() archive.Recorder {
-	return archive.Recorder{Recorder: m.writer, Cluster: m.documents, Queries: m.queries}
 }
 
 // archiveChecks returns the archive's problems for /health.
@@ -79,9 +73,4 @@ func (m *member) showArchive() {
 	flag(telemetry.ArchiveReadOnly, func(s domain.State) bool {
 		return s.Role == domain.Reader || s.Role == domain.Fenced
 	})
-}
-
-// awaitingArchive returns deletions that wait for the archive's store.
-func (m *member) awaitingArchive(next inbound.Deletions) inbound.Deletions {
-	return archive.Deletions{Deletions: next, Archive: m.archive}
 }

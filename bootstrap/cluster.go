@@ -88,7 +88,7 @@ func (m *member) buildRetention() {
 		Self: n.self().ID(),
 	})
 	m.intake = intake.New(intake.Config{
-		Next:     m.archiveRecorder(),
+		Next:     m.writer,
 		Features: m.view, Heartbeat: m.heartbeat, Witness: n.metrics.Witness(m.witness),
 		Checks: []intake.Check{
 			intake.Ahead(n.config.FutureMax, m.witness), intake.Expired(m.view), intake.Archived(m.view),

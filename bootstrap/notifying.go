@@ -89,7 +89,7 @@ func (n *Node) buildWebhook() (err error) {
 // buildNotifying builds what sends the alerts of the rules in a registry.
 func (m *member) buildNotifying(registry *rules.Registry) (*notifying, error) {
 	n, parts := m.node, &notifying{}
-	store := ledger.New(m.ownRecorder(), m.queries.For(workload.State), m.clock)
+	store := ledger.New(m.ownRecorder(), m.writer, m.queries.For(workload.State), m.clock)
 	parts.inFlight = &delivery.InFlight{Self: n.self().ID(), Owners: m.owners, Clock: m.clock}
 	c := notify.Config{
 		Alertmanagers: &parts.managers, Ledger: store, Store: store, Silencer: m.silences, InFlight: parts.inFlight,

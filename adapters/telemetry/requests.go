@@ -11,22 +11,22 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// recorder is a Recorder whose deletions are counted.
-type recorder struct {
-	inbound.Recorder
-	deletions prometheus.Counter
+// deletions wraps Deletions to count those that succeed.
+type deletions struct {
+	inbound.Deletions
+	succeeded prometheus.Counter
 }
 
-// Recorder wraps next to count its deletions.
-func (t *Telemetry) Recorder(next inbound.Recorder) inbound.Recorder {
-	return recorder{next, t.Counter(Deletions)}
+// Deletions wraps next to count its deletions.
+func (t *Telemetry) Deletions(next inbound.Deletions) inbound.Deletions {
+	return deletions{next, t.Counter(Deletions)}
 }
 
-// Delete implements inbound.Recorder.
-func (r recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-	reply, err := r.Recorder.Delete(ctx, req)
+// Delete implements inbound.Deletions.
+func (w deletions) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound.DeleteReply, error) {
+	reply, err := w.Deletions.Delete(ctx, d)
 	if err == nil {
-		r.deletions.Inc()
+		w.succeeded.Inc()
 	}
 	return reply, err
 }

@@ -72,13 +72,13 @@ func TestSnapshotBytesAreCounted(t *testing.T) {
 
 func TestRequestsAreCounted(t *testing.T) {
 	tel, control, ctx := New("test"), gomock.NewController(t), t.Context()
-	deletions, queries := inboundmock.NewMockRecorder(control), inboundmock.NewMockQueries(control)
+	deletions, queries := inboundmock.NewMockDeletions(control), inboundmock.NewMockQueries(control)
 	deletions.EXPECT().Delete(ctx, gomock.Any()).Return(inbound.DeleteReply{}, nil)
 	deletions.EXPECT().Delete(ctx, gomock.Any()).Return(inbound.DeleteReply{}, errDisk)
 	queries.EXPECT().Aggregate(ctx, gomock.Any()).Return(aggregate.Result{}, aggregate.ErrTooManyCells)
 	queries.EXPECT().Aggregate(ctx, gomock.Any()).Return(aggregate.Result{}, errDisk)
 	for _, want := range []error{nil, errDisk} {
-		if _, err := tel.Recorder(deletions).Delete(ctx, inbound.DeleteRequest{}); !errors.Is(err, want) {
+		if _, err := tel.Deletions(deletions).Delete(ctx, inbound.SeriesDeletion{}); !errors.Is(err, want) {
 			t.Errorf("Delete=%v, want %v", err, want)
 		}
 	}

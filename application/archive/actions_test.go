@@ -1,17 +1,20 @@
 package archive
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/deletion"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // withHistory returns a cluster with the metrics a and b on each of the ten days before today. Its archive closes days
@@ -73,16 +76,28 @@ func (w *world) record(key string, at metric.Timestamp) bool {
 	return true
 }
 
-// remove deletes a metric in the days from first until before end.
+// published is a store that has recorded every deletion.
+type published struct{}
+
+func (published) AwaitPublished(context.Context, aggregate.TimeRange) bool { return true }
+
+// remove deletes a metric in the days from first until before end, without waiting for the store.
 func (w *world) remove(name string, first, end archive.Day, tags ...metric.Tag) (inbound.DeleteReply, error) {
-	req := inbound.DeleteRequest{
+	return w.removeAwaiting(published{}, outbound.Deletion{
 		Metric: must(metric.New(name)), Matchers: must(metric.NewMatchers(tags)),
 		Range: must(aggregate.NewTimeRange(new(first.Start()), new(end.Start()-1))),
-	}
-	queries := query.New(w.cluster.Blueprint().Shards, w, query.NewResultMemory(1<<30, nil), w.cluster)
-	reply, err := Recorder{Recorder: w, Cluster: w, Queries: queries}.Delete(w.t.Context(), req)
+	})
+}
+
+func (w *world) removeAwaiting(store deletion.Archive, d outbound.Deletion) (inbound.DeleteReply, error) {
+	deletions := deletion.New(deletion.Config{
+		Shards: w, Features: w.cluster, Cluster: w, Archive: store,
+		Queries: query.New(w.cluster.Blueprint().Shards, w, query.NewResultMemory(1<<30, nil), w.cluster),
+	})
+	reply, err := deletions.Delete(w.t.Context(),
+		inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: d.Metric, Matchers: d.Matchers}}, Range: d.Range})
 	if err == nil || fault.KindOf(err) == fault.NotFound {
-		w.want = without(w.want, archive.Hidden{Tombstones: deletionOf(req).Tombstones()})
+		w.want = without(w.want, hiddenBy(d))
 	}
 	return reply, err
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 // publishWaitMax is how long the response to a deletion waits for the store.
@@ -15,21 +15,14 @@ const publishWaitMax = 2 * time.Second
 
 var publishBackoff = backoff.Exponential{First: 20 * time.Millisecond, Max: 400 * time.Millisecond}
 
-// Deletions reports whether a deletion has reached the store. Until then, it is lost with the cluster.
-type Deletions struct {
-	inbound.Deletions
-	Archive *Admin
-}
-
-// Delete implements inbound.Deletions.
-func (d Deletions) Delete(ctx context.Context, req inbound.SeriesDeletion) (inbound.DeleteReply, error) {
-	reply, err := d.Deletions.Delete(ctx, req)
-	s := d.Archive.state().WithFormer()
-	stored := s.Between(archive.DayOf(req.Range.From()), archive.DayOf(req.Range.To())+1)
-	if err == nil && len(stored) > 0 {
-		reply.ArchivePending = s.Role != archive.Writer || !d.Archive.awaitIndex(ctx, s)
+// AwaitPublished reports whether the deletions so far have reached the store, as far as it has days of span. Until then,
+// they are lost with the cluster. It waits for a short time.
+func (a *Admin) AwaitPublished(ctx context.Context, span aggregate.TimeRange) bool {
+	s := a.state().WithFormer()
+	if len(s.Between(archive.DayOf(span.From()), archive.DayOf(span.To())+1)) == 0 {
+		return true
 	}
-	return reply, err
+	return s.Role == archive.Writer && a.awaitIndex(ctx, s)
 }
 
 // awaitIndex reports whether the store gets an index of this state, or of a later one, in time.

@@ -1,39 +1,32 @@
 package archive
 
 import (
-	"context"
 	"testing"
 	"testing/synctest"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
-
-// deleter deletes the metric a.
-type deleter struct {
-	inbound.Deletions
-	w *world
-}
-
-func (d deleter) Delete(_ context.Context, req inbound.SeriesDeletion) (inbound.DeleteReply, error) {
-	//nolint:contextcheck // it has the test's
-	return d.w.remove("a", archive.DayOf(req.Range.From()), archive.DayOf(req.Range.To())+1)
-}
 
 func TestDeletionWaitsForTheIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := archived(t)
+		deleting := outbound.Deletion{Metric: must(metric.New("a"))}
 		f := func(when string, d archive.Day, want bool) {
 			t.Helper()
 			from, to := d.Start(), (d+1).Start()-1
-			reply := must(Deletions{deleter{w: w}, w.admin}.Delete(t.Context(),
-				inbound.SeriesDeletion{Range: must(aggregate.NewTimeRange(&from, &to))}))
+			deleting.Range = must(aggregate.NewTimeRange(&from, &to))
+			reply := must(w.removeAwaiting(w.admin, deleting))
 			if reply.ArchivePending != want {
 				t.Errorf("%s: ArchivePending=%v, want %v", when, reply.ArchivePending, want)
 			}
 		}
-		w.on("list done", "", w.settle)
+		w.on("list done", "", func() {
+			w.want = without(w.want, hiddenBy(deleting))
+			w.settle()
+		})
 		f("the archiver publishes", today-10, false)
 		f("the archiver is busy", today-9, true)
 		w.fail("list")

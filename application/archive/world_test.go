@@ -26,7 +26,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -69,7 +68,6 @@ func (s sample) hiddenBy(h archive.Hidden) bool {
 // world is a cluster with its store. It implements every port of the package, in one goroutine: at each call another
 // party may act, and the call may fail before or after it has had its effect.
 type world struct {
-	inbound.Recorder
 	t         *testing.T
 	objects   map[string][]byte // by URL and name; shared by the clusters of a test
 	cluster   *cluster.State
@@ -279,13 +277,13 @@ func (w *world) Partials(_ context.Context, _ consistency.Read, q aggregate.Quer
 	return b.Table(), w.call("partials")
 }
 
-func (w *world) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+func (w *world) Delete(_ context.Context, req outbound.Deletion) (outbound.Deleted, error) {
 	if !slices.ContainsFunc(w.local, func(s sample) bool { return s.name() == req.Metric }) {
-		return inbound.DeleteReply{}, fault.New(fault.NotFound, "metric_not_found", "no series")
+		return outbound.Deleted{}, fault.New(fault.NotFound, "metric_not_found", "no series")
 	}
 	before := len(w.local)
-	w.local = without(w.local, archive.Hidden{Tombstones: deletionOf(req).Tombstones()})
-	return inbound.DeleteReply{Samples: uint64(before - len(w.local)), Counted: true}, w.call("delete done")
+	w.local = without(w.local, hiddenBy(req))
+	return outbound.Deleted{Samples: uint64(before - len(w.local)), Counted: true}, w.call("delete done")
 }
 
 func (w *world) Retain(_ context.Context, _ shard.ID, c metric.Cutoffs) error {
@@ -294,6 +292,11 @@ func (w *world) Retain(_ context.Context, _ shard.ID, c metric.Cutoffs) error {
 	}
 	w.local = without(w.local, expiredBy(c))
 	return w.call("retain done")
+}
+
+func hiddenBy(d outbound.Deletion) archive.Hidden {
+	tombstone := archive.Deletion{Metrics: d.Metrics(), Matchers: d.Matchers, Range: d.Range}
+	return archive.Hidden{Tombstones: tombstone.Tombstones()}
 }
 
 func without(list []sample, h archive.Hidden) []sample {

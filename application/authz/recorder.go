@@ -48,11 +48,6 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	return inbound.RecordReply{}, err
 }
 
-// Delete implements inbound.Recorder. Only unrestricted callers may delete.
-func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-	return guard(ctx, func(ctx context.Context) (inbound.DeleteReply, error) { return r.next.Delete(ctx, req) })
-}
-
 // checkPattern returns the indexes of the observations that are not in part, and the error for them.
 func checkPattern(part metric.Part, observations []metric.Observation) (rejected []int, rejection error) {
 	var last metric.Series

@@ -96,15 +96,15 @@ func TestClusterStateIsNotWritable(t *testing.T) {
 }
 
 func TestOnlyUnrestrictedCallersDelete(t *testing.T) {
-	next := inboundmock.NewMockRecorder(gomock.NewController(t))
-	r := authz.NewRecorder(next)
+	next := inboundmock.NewMockDeletions(gomock.NewController(t))
+	r := authz.NewDeletions(next)
 	for _, ctx := range restricted(t) {
-		if _, err := r.Delete(ctx, inbound.DeleteRequest{}); fault.KindOf(err) != fault.Forbidden {
+		if _, err := r.Delete(ctx, inbound.SeriesDeletion{}); fault.KindOf(err) != fault.Forbidden {
 			t.Errorf("Delete = %v, want Forbidden", err)
 		}
 	}
 	next.EXPECT().Delete(anything, anything).Return(inbound.DeleteReply{Samples: 3}, nil)
-	if reply, err := r.Delete(t.Context(), inbound.DeleteRequest{}); err != nil || reply.Samples != 3 {
+	if reply, err := r.Delete(t.Context(), inbound.SeriesDeletion{}); err != nil || reply.Samples != 3 {
 		t.Errorf("Delete = %+v, %v, want 3 samples", reply, err)
 	}
 }

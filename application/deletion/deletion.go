@@ -1,44 +1,50 @@
-// Package deletion deletes series by their tags, and previews that.
+// Package deletion deletes samples for clients, in the shards and in the archive, and previews that.
 //
-// A selector without a name is resolved to metrics here, by a listing. The shards then get the names and the matchers,
-// and find the series themselves.
+// A deletion is first planned, which only reads: a selector without a name is resolved to metrics, and an event ID to
+// its samples. Service.carryOut then takes each part of the plan through the same steps. The shards get names and
+// matchers, and find the series themselves.
 package deletion
 
 import (
 	"context"
-	"errors"
 	"slices"
-	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 var _ inbound.Deletions = (*Service)(nil)
 
-// ErrTooManyMetrics is the error of a selector that matches more metrics than one listing has.
-var ErrTooManyMetrics = fault.Newf(fault.Unprocessable, "too_many_selectors",
-	"a selector matches more than %d metrics, and nothing was deleted; delete them in parts, by __name__",
-	metric.ListingMax).WithDetail("limit", metric.ListingMax)
-
-// Config is what a Service needs. Recorder and Queries enforce the caller's permission.
+// Config is what a Service needs.
 type Config struct {
-	Recorder inbound.Recorder
-	Queries  inbound.Queries
+	Shards   outbound.ShardDeleter
+	Importer inbound.Importer // removes events
+	Queries  inbound.Queries  // of shards and archive
 	Features outbound.Features
 	Cluster  Cluster
+	Archive  Archive
 }
 
-// Cluster provides the archive's state.
+// Cluster has the archive's state.
 type Cluster interface {
-	// State returns the newest known state, or nil if there is none yet.
+	// State returns, without blocking, the newest state that this node knows.
 	State() *cluster.State
+	// Fence makes State at least as new as the leader's was at the call.
+	Fence(ctx context.Context) error
+	// ChangeArchive returns once State shows the change. After an error it may still be applied.
+	ChangeArchive(ctx context.Context, c archive.Change) error
+}
+
+// Archive writes the archive's state to its store.
+type Archive interface {
+	// AwaitPublished reports whether the store has recorded the deletions so far, or has no day of span.
+	AwaitPublished(ctx context.Context, span aggregate.TimeRange) bool
 }
 
 // Service implements inbound.Deletions.
@@ -49,197 +55,115 @@ func New(c Config) *Service { return &Service{config: c} }
 
 // Delete implements inbound.Deletions.
 func (s *Service) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbound.DeleteReply, error) {
-	if err := s.check(d); err != nil {
+	parts, err := s.plan(ctx, d)
+	if err != nil {
 		return inbound.DeleteReply{}, err
-	}
-	var samples, exemplars, unseen []inbound.DeleteRequest
-	for _, selector := range d.Selectors {
-		own, err := s.requestsOf(ctx, selector, d.Range)
-		if err != nil {
-			return inbound.DeleteReply{}, err
-		}
-		about, err := s.exemplarsOf(ctx, selector, d.Range)
-		if err != nil {
-			return inbound.DeleteReply{}, err
-		}
-		samples, exemplars = append(samples, own...), append(exemplars, about...)
-		further, err := s.unseenOf(ctx, selector, d.Range)
-		if err != nil {
-			return inbound.DeleteReply{}, err
-		}
-		unseen = append(unseen, further...)
 	}
 	all := inbound.DeleteReply{Counted: true}
 	var notFound []error
-	for i, req := range slices.Concat(samples, exemplars, unseen) {
-		reply, err := s.config.Recorder.Delete(ctx, req)
+	for _, p := range parts {
+		reply, err := s.carryOut(ctx, p)
 		switch {
 		case err == nil:
-			all.Samples, all.Counted = all.Samples+reply.Samples, all.Counted && reply.Counted
+			all.Samples += reply.Samples
+			all.Counted = all.Counted && reply.Counted
 			all.Unrecorded = all.Unrecorded || reply.Unrecorded
-		case fault.KindOf(err) != fault.NotFound:
+		case !isNotFound(err):
 			return inbound.DeleteReply{}, err
-		case i < len(samples):
+		case p.kind == samples:
 			notFound = append(notFound, err)
 		}
 	}
-	nameless := func(s metric.Selector) bool { return s.Metric.IsZero() }
-	if len(notFound) == len(d.Selectors) && !slices.ContainsFunc(d.Selectors, nameless) {
+	hasNameless := slices.ContainsFunc(d.Selectors, func(s metric.Selector) bool { return s.Metric.IsZero() })
+	if len(notFound) == len(d.Selectors) && !hasNameless {
 		return inbound.DeleteReply{}, notFound[0]
 	}
-	if all.Samples == 0 && len(unseen) > 0 {
-		all.Counted = false // A count would say that nothing was deleted.
+	if len(parts) > 0 && s.archive().HasUnseen(d.Range) {
+		all.Counted = all.Counted && all.Samples > 0 // A count of 0 would say that nothing was deleted.
+		all.NamesUnknown = hasNameless
 	}
-	all.NamesUnknown = len(unseen) > 0 && slices.ContainsFunc(d.Selectors, nameless)
+	all.ArchivePending = !s.config.Archive.AwaitPublished(ctx, d.Range)
 	return all, nil
 }
 
-// check returns the error for a deletion that must not start.
-func (s *Service) check(d inbound.SeriesDeletion) error {
-	if n := len(d.Selectors); n == 0 || n > inbound.DeletionSelectorsMax {
-		return fault.Field("match[]", "has "+strconv.Itoa(n)+" selectors",
-			"1 to "+strconv.Itoa(inbound.DeletionSelectorsMax)+`; one selector can list values, as in {host=~"a|b"}`)
+// carryOut deletes one part. A repetition completes a part that has failed at any step.
+func (s *Service) carryOut(ctx context.Context, p part) (inbound.DeleteReply, error) {
+	// 1. The range must not cut through a record, such as a native histogram.
+	p, selectsRecords, err := s.alignToRecords(ctx, p)
+	if err != nil || !selectsRecords {
+		return inbound.DeleteReply{Counted: true}, err
 	}
-	for _, selector := range d.Selectors {
-		whole := !selector.Metric.IsZero() && selector.Matchers.IsZero()
-		switch {
-		case selector.Metric.IsClusterState() && !d.AllowClusterState:
-			return fault.Newf(fault.Forbidden, "series_not_allowed",
-				"the metric %s holds the cluster's own state, whose series cannot be deleted by selector",
-				selector.Metric)
-		case !whole && !s.config.Features.Enabled(cluster.DeleteByLabel):
-			return ingest.ErrDeleteByLabel
-		case (selector.Matchers.IsLong() || selector.Names.IsLong()) &&
-			!s.config.Features.Enabled(cluster.LongMatchers):
-			return cluster.ErrLongMatchers
+	reachesUnseen := !p.Metric.IsClusterState() && s.archive().HasUnseen(p.Range)
+
+	// 2. Nothing is deleted unless the archive has room for the tombstone.
+	active, err := s.admit(ctx, p)
+	if err != nil {
+		return inbound.DeleteReply{}, err
+	}
+
+	// 3. The samples that only the archive has are counted while queries still see them.
+	dropped := s.countDropped(ctx, p, active)
+
+	// 4. The shards delete.
+	local, err := s.deleteInShards(ctx, p, active)
+	if err != nil {
+		return inbound.DeleteReply{}, err
+	}
+
+	// 5. The tombstone comes last, and covers the days that are closed by then: any day that is closed later is read
+	// from shards that have deleted.
+	unrecorded, err := s.recordTombstone(ctx, p, active)
+	if err != nil {
+		return inbound.DeleteReply{}, err
+	}
+
+	reply := inbound.DeleteReply{Samples: dropped.Samples + local.Samples, Unrecorded: unrecorded}
+	// If days were dropped meanwhile, their samples may be in neither count.
+	reply.Counted = dropped.Counted && (active == nil || s.archive().Dropped == active.Dropped)
+	switch {
+	case !isNotFound(local.incomplete):
+		reply.Counted = reply.Counted && local.Counted
+		return reply, local.incomplete
+	case dropped.mayHaveMetric:
+		return reply, nil
+	case reachesUnseen: // Those days may have the metric, and cannot be counted.
+		return inbound.DeleteReply{Unrecorded: unrecorded}, nil
+	}
+	return inbound.DeleteReply{}, local.incomplete
+}
+
+// removal is the result of a part in the shards.
+type removal struct {
+	outbound.Deleted
+
+	// incomplete is an error that the later steps do not wait for: the shards lack the metrics, which the archive may
+	// still have, or have rejected some of the events.
+	incomplete error
+}
+
+// deleteInShards deletes from the days that are not dropped, so that a shard which is behind counts no sample again.
+func (s *Service) deleteInShards(ctx context.Context, p part, active *archive.State) (_ removal, err error) {
+	switch {
+	case p.kind == unseen:
+		return removal{Deleted: outbound.Deleted{Counted: true}}, nil
+	case p.kind == events:
+		return s.removeEvents(ctx, p)
+	case active != nil:
+		from, to := max(p.Range.From(), active.Dropped.Start()), p.Range.To()
+		if from > to {
+			return removal{incomplete: ingest.NoSeriesError(p.Metric)}, nil
+		}
+		if p.Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
+			return removal{}, err
 		}
 	}
-	return nil
+	deleted, err := s.config.Shards.Delete(ctx, p.Deletion)
+	if isNotFound(err) {
+		return removal{incomplete: err}, nil
+	}
+	return removal{Deleted: deleted}, err
 }
 
-// requestsOf returns the requests that delete what a selector selects.
-func (s *Service) requestsOf(
-	ctx context.Context, selector metric.Selector, span aggregate.TimeRange,
-) (requests []inbound.DeleteRequest, err error) {
-	names := []metric.Metric{selector.Metric}
-	if selector.Metric.IsZero() {
-		if names, err = s.resolve(ctx, selector, span); err != nil {
-			return nil, err
-		}
-	}
-	return requestsFor(names, inbound.DeleteRequest{Matchers: selector.Matchers, Range: span}), nil
-}
+func (s *Service) archive() archive.State { return s.config.Cluster.State().Archive() }
 
-// requestsFor returns copies of req that name the metrics.
-func requestsFor(names []metric.Metric, req inbound.DeleteRequest) (requests []inbound.DeleteRequest) {
-	for some := range slices.Chunk(names, outbound.DeletionMetricsMax) {
-		req.Metric, req.Others = some[0], some[1:]
-		requests = append(requests, req)
-	}
-	return requests
-}
-
-// unseenOf returns the requests for days that no listing covers, such as those of a detached archive. There a selector
-// may match exemplars, and one without a name any of the cluster's metrics.
-func (s *Service) unseenOf(
-	ctx context.Context, selector metric.Selector, span aggregate.TimeRange,
-) ([]inbound.DeleteRequest, error) {
-	if state := s.config.Cluster.State(); state == nil || !state.Archive().HasUnseen(span) {
-		return nil, nil
-	}
-	about, err := selector.OfExemplars()
-	if err != nil {
-		return nil, err
-	}
-	requests := []inbound.DeleteRequest{{Metric: about.Metric, Matchers: about.Matchers, Range: span, UnseenOnly: true}}
-	if !selector.Metric.IsZero() {
-		return requests, nil
-	}
-	var archived optional.Archive
-	names, err := s.metricsOf(archived.Allow(ctx), metric.Selector{Names: selector.Names}, aggregate.AllTime())
-	if err != nil && !errors.Is(err, ErrTooManyMetrics) { // A store that is gone must not block deletions.
-		return nil, err
-	}
-	req := inbound.DeleteRequest{Matchers: selector.Matchers, Range: span, UnseenOnly: true}
-	return append(requests, requestsFor(names, req)...), nil
-}
-
-// exemplarsOf returns the request that deletes the exemplars of the selected series, if there may be any.
-func (s *Service) exemplarsOf(
-	ctx context.Context, selector metric.Selector, span aggregate.TimeRange,
-) ([]inbound.DeleteRequest, error) {
-	if !s.config.Features.Enabled(cluster.DeleteByLabel) {
-		return nil, nil
-	}
-	about, err := selector.OfExemplars()
-	if err != nil {
-		return nil, err
-	}
-	var archived optional.Archive
-	found, err := s.metricsOf(archived.Allow(ctx), about, span)
-	if err != nil || (len(found) == 0 && archived.Omitted() == nil) {
-		return nil, err
-	}
-	return s.requestsOf(ctx, about, span)
-}
-
-// resolve is metricsOf for a selector that may lack a name. Tombstones need names, which only the store has for
-// archived days.
-func (s *Service) resolve(
-	ctx context.Context, selector metric.Selector, span aggregate.TimeRange,
-) ([]metric.Metric, error) {
-	var archived optional.Archive
-	names, err := s.metricsOf(archived.Allow(ctx), selector, span)
-	switch cause := fault.From(archived.Omitted()); {
-	case err != nil || cause == nil:
-		return names, err
-	case !selector.Metric.IsZero():
-		return []metric.Metric{selector.Metric}, nil
-	default:
-		return nil, cause.WithKindAndMessage(cause.Kind(), "nothing was deleted, because the archived metrics cannot "+
-			"be listed; name the metrics, or start the range at a day that the shards have: "+cause.Message())
-	}
-}
-
-// metricsOf returns the metrics that have a selected series that reaches into span, ascending.
-func (s *Service) metricsOf(
-	ctx context.Context, selector metric.Selector, span aggregate.TimeRange,
-) ([]metric.Metric, error) {
-	listed, err := s.list(ctx, metric.ListMetrics, selector, span)
-	if err != nil {
-		return nil, err
-	}
-	if listed.Truncated {
-		return nil, ErrTooManyMetrics
-	}
-	names := make([]metric.Metric, len(listed.Items))
-	for i, text := range listed.Items {
-		if names[i], err = metric.New(text); err != nil {
-			return nil, err
-		}
-	}
-	return names, nil
-}
-
-// list lists items of the selected series that reach into span.
-func (s *Service) list(
-	ctx context.Context, kind metric.ListingKind, selector metric.Selector, span aggregate.TimeRange,
-) (inbound.Listed, error) {
-	spec := metric.ListingSpec{
-		Kind: kind, Metric: selector.Metric, Names: selector.Names, Matchers: selector.Matchers,
-		Limit: metric.ListingMax,
-	}
-	if span.From() > metric.TimestampMin {
-		spec.Since = span.From()
-	}
-	if span.To() < metric.TimestampMax {
-		spec.Before = span.To() + 1
-	}
-	listing, err := metric.NewListing(spec)
-	if err != nil {
-		return inbound.Listed{}, err
-	}
-	ctx, release := context.WithCancel(ctx) // Canceling releases the items' memory.
-	defer release()
-	return s.config.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing})
-}
+func isNotFound(err error) bool { return err != nil && fault.KindOf(err) == fault.NotFound }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -16,9 +17,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/optional"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -30,34 +34,63 @@ var (
 // rig is a service over mocks.
 type rig struct {
 	*deletion.Service
-	recorder *inboundmock.MockRecorder
-	queries  *inboundmock.MockQueries
-	stored   []string // the metrics, each of which has two series that match
-	deleted  []string // a line for each request to the recorder
-	state    *cluster.State
+	shards  *outboundmock.MockShardDeleter
+	queries *inboundmock.MockQueries
+	stored  []string // the metrics, each of which has two series that match
+	deleted []string // a line for each request to the shards
+	state   *cluster.State
+	changes []archive.Change
+	read    func(context.Context, inbound.SamplesRequest) (rawdata.Result, func(), error)
 }
 
 func (r *rig) State() *cluster.State { return r.state }
 
+func (r *rig) Fence(context.Context) error { return nil }
+
+func (r *rig) ChangeArchive(_ context.Context, c archive.Change) error {
+	r.changes = append(r.changes, c)
+	return r.state.ChangeArchive(c)
+}
+
+func (r *rig) AwaitPublished(context.Context, aggregate.TimeRange) bool { return true }
+
 func newRig(t *testing.T, level cluster.FormatLevel, stored ...string) *rig {
 	t.Helper()
 	ctrl := gomock.NewController(t)
-	r := &rig{recorder: inboundmock.NewMockRecorder(ctrl), queries: inboundmock.NewMockQueries(ctrl), stored: stored}
-	r.Service = deletion.New(deletion.Config{Recorder: r.recorder, Queries: r.queries, Features: level, Cluster: r})
+	r := &rig{
+		shards: outboundmock.NewMockShardDeleter(ctrl), queries: inboundmock.NewMockQueries(ctrl), stored: stored,
+		state: states.New(t, "a"),
+	}
+	r.queries.EXPECT().Samples(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+			return r.read(ctx, req)
+		})
+	r.read = func(context.Context, inbound.SamplesRequest) (rawdata.Result, func(), error) {
+		return rawdata.Result{nil}, func() {}, nil
+	}
+	r.queries.EXPECT().Scan(gomock.Any()).AnyTimes().Return(noPages{})
+	r.Service = deletion.New(deletion.Config{
+		Shards: r.shards, Queries: r.queries, Features: level, Cluster: r, Archive: r,
+	})
 	return r
 }
 
-// working makes the recorder and the listings succeed.
+// noPages is a scan that finds nothing.
+type noPages struct{}
+
+func (noPages) Next(context.Context, func(*rawdata.Series) error) (bool, error) { return false, nil }
+
+// working makes the shards and the listings succeed.
 func (r *rig) working() *rig {
 	r.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(r.list)
-	r.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+	r.shards.EXPECT().Delete(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(_ context.Context, req outbound.Deletion) (outbound.Deleted, error) {
 			if !slices.Contains(r.stored, req.Metric.String()) {
-				return inbound.DeleteReply{}, errNotFound
+				return outbound.Deleted{}, errNotFound
 			}
 			selector := metric.Selector{Metric: req.Metric, Matchers: req.Matchers}
 			r.deleted = append(r.deleted, fmt.Sprintf("%s +%d to %d", selector, len(req.Others), req.Range.To()))
-			return inbound.DeleteReply{Samples: 3, Counted: true}, nil
+			return outbound.Deleted{Samples: 3, Counted: true}, nil
 		})
 	return r
 }
@@ -132,6 +165,9 @@ func TestDeleteChecksEverySelectorFirst(t *testing.T) {
 	mixed.Selectors = mixed.Selectors[:1]
 	f(level-1, mixed, "", 1)
 	f(level, ofHost("m", metric.NotificationLedgerName), "series_not_allowed", 0)
+	long := inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: nameOf(strings.Repeat("n", 256))}}, Range: mixed.Range}
+	f(cluster.ExtendedSeries.Level()-1, long, "invalid_argument", 0)
+	f(cluster.ExtendedSeries.Level(), long, "metric_not_found", 0)
 	f(level, ofHost(), "invalid_argument", 0)
 	f(level, ofHost(slices.Repeat([]string{"m"}, inbound.DeletionSelectorsMax+1)...), "invalid_argument", 0)
 	f(level, ofHost("none", "nothing"), "metric_not_found", 0)
@@ -155,7 +191,7 @@ func TestFailuresAreReturned(t *testing.T) {
 		t.Errorf("Preview=%v, want %v", err, errDown)
 	}
 	r.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).Return(inbound.Listed{}, nil)
-	r.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).Return(inbound.DeleteReply{}, errDown)
+	r.shards.EXPECT().Delete(gomock.Any(), gomock.Any()).Return(outbound.Deleted{}, errDown)
 	f(ofHost("m"), errDown)
 }
 
@@ -227,7 +263,6 @@ func TestDeletionWithoutTheStore(t *testing.T) {
 
 func TestSelectorReachesDetachedArchive(t *testing.T) {
 	r := newRig(t, cluster.ArchiveEpochs.Level())
-	r.state = states.New(t, "a")
 	detached := archive.State{Epoch: 2, Unpurged: []archive.Unpurged{{URL: "/archive", End: 1}}}
 	err := errors.Join(r.state.SetFormatLevel(cluster.ArchiveEpochs.Level()), r.state.InheritArchive(detached))
 	if err != nil {
@@ -240,18 +275,14 @@ func TestSelectorReachesDetachedArchive(t *testing.T) {
 			}
 			return listed, nil
 		})
-	var last inbound.DeleteRequest
-	r.recorder.EXPECT().Delete(gomock.Any(), gomock.Any()).Times(2).DoAndReturn( // exemplars and samples
-		func(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-			last = req
-			return inbound.DeleteReply{Counted: true}, nil
-		})
 	d := ofHost("")
-	reply, err := r.Delete(t.Context(), d)
-	if reply.Counted {
-		t.Error("the response says that nothing was deleted")
+	reply, err := r.Delete(t.Context(), d)                                         // The shards have nothing to delete.
+	if err != nil || reply.Counted || !reply.NamesUnknown || len(r.changes) != 2 { // exemplars and samples
+		t.Fatalf("%+v, %v with the changes %+v, want two, and no count that says that nothing was deleted",
+			reply, err, r.changes)
 	}
-	if err != nil || last.Metric != nameOf("m") || last.Matchers.IsZero() || last.Range != d.Range || !last.UnseenOnly {
-		t.Errorf("%+v, %v; want the host to be deleted from m", last, err)
+	last := r.changes[1].DeleteInactive
+	if !slices.Equal(last.Metrics, []metric.Metric{nameOf("m")}) || last.Matchers.IsZero() || last.Range != d.Range {
+		t.Errorf("%+v; want the host to be deleted from m", last)
 	}
 }

@@ -4,9 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/query/tally"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/optional"
 )
@@ -16,6 +17,9 @@ const countMax = 15 * time.Second
 
 // Preview implements inbound.Deletions.
 func (s *Service) Preview(ctx context.Context, d inbound.SeriesDeletion) ([]inbound.DeletionPreview, error) {
+	if !d.Event.IsZero() {
+		return s.previewEvents(ctx, d)
+	}
 	if err := s.check(d); err != nil {
 		return nil, err
 	}
@@ -29,7 +33,28 @@ func (s *Service) Preview(ctx context.Context, d inbound.SeriesDeletion) ([]inbo
 		}
 		previews[i].Exact = previews[i].Exact && err == nil
 	}
+	s.addMarked(ctx, d, previews)
 	return previews, nil
+}
+
+// addMarked completes previews, which count finite samples, with the others.
+func (s *Service) addMarked(ctx context.Context, d inbound.SeriesDeletion, previews []inbound.DeletionPreview) {
+	var counts []*tally.Count
+	for i, p := range previews {
+		for _, m := range p.Metrics {
+			selector := rawdata.Selector{Metric: m.Name, Matchers: d.Selectors[i].Matchers, Range: d.Range}
+			counts = append(counts, &tally.Count{Selector: selector, Samples: m.Samples})
+		}
+	}
+	tally.AddMarked(ctx, s.config.Queries, counts)
+	for i := range previews {
+		p := &previews[i]
+		for k := range p.Metrics {
+			p.Metrics[k].Samples = counts[k].Samples
+			p.Exact = p.Exact && counts[k].Exact
+		}
+		counts = counts[len(p.Metrics):]
+	}
 }
 
 // preview fills p for one selector. After an error p has the metrics that were counted before.
@@ -49,11 +74,11 @@ func (s *Service) preview(
 		if err != nil {
 			return err
 		}
-		samples, err := s.countSamples(ctx, one, span)
-		if err != nil {
+		count, err := s.countSamples(ctx, one, span)
+		if err != nil && !isNotFound(err) { // The metric may have been deleted meanwhile.
 			return err
 		}
-		p.Metrics = append(p.Metrics, inbound.MetricPreview{Name: name, Series: len(series.Items), Samples: samples})
+		p.Metrics = append(p.Metrics, inbound.MetricPreview{Name: name, Series: len(series.Items), Samples: count})
 		p.Exact = p.Exact && !series.Truncated && archived.Omitted() == nil
 	}
 	return nil
@@ -68,9 +93,6 @@ func (s *Service) countSamples(ctx context.Context, of metric.Selector, span agg
 	result, err := s.config.Queries.Aggregate(ctx, inbound.AggregateRequest{
 		Request: aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count}},
 	})
-	if err != nil && fault.KindOf(err) == fault.NotFound {
-		return 0, nil // deleted meanwhile
-	}
 	if err != nil {
 		return 0, err
 	}

@@ -236,7 +236,7 @@ func TestEventsCountOnce(t *testing.T) {
 	r.send(merge.Append, "a,1,5,x a,2,1", "CU")
 	r.expect("a,1,5,y a,1,5,z a,1,6,x a,1,7 a,2,1 b,1,5,x c,1,1,x")
 
-	events := deletion.Events{Queries: r, Importer: r.service, Cluster: r}
+	events := r.deletions(leaderless{states.New(t, "a")})
 	name, _ := metric.New("m")
 	d := inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}, Range: aggregate.AllTime()}
 	d.Event, _ = metric.NewEventID([]byte("x"))
@@ -257,7 +257,19 @@ type leaderless struct{ state *cluster.State }
 
 func (l leaderless) State() *cluster.State { return l.state }
 
-func (leaderless) Admit(context.Context, inbound.DeleteRequest) error { return outbound.ErrNotProposed }
+func (leaderless) Fence(context.Context) error { return outbound.ErrNotProposed }
+
+func (leaderless) ChangeArchive(context.Context, archive.Change) error {
+	return outbound.ErrNotProposed
+}
+
+func (leaderless) AwaitPublished(context.Context, aggregate.TimeRange) bool { return true }
+
+func (r *shardRig) deletions(l leaderless) *deletion.Service {
+	return deletion.New(deletion.Config{
+		Importer: r.service, Queries: r, Features: r.service.Features, Cluster: l, Archive: l,
+	})
+}
 
 func TestEventStaysUnlessItsTombstoneIsPossible(t *testing.T) {
 	t.Parallel()
@@ -273,7 +285,7 @@ func TestEventStaysUnlessItsTombstoneIsPossible(t *testing.T) {
 		d := inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}}
 		d.Event, _ = metric.NewEventID([]byte("x"))
 		d.Range, _ = aggregate.NewTimeRange(new(archive.Day(1).Start()), new(archive.Day(1).Start()))
-		events := deletion.Events{Queries: r, Importer: r.service, Cluster: l, Archive: l}
+		events := r.deletions(l)
 		if _, err := events.Delete(t.Context(), d); !errors.Is(err, want) {
 			t.Errorf("error %v, want %v", err, want)
 		}

@@ -6,28 +6,23 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-var _ inbound.Recorder = (*Recorder)(nil)
+var _ outbound.ShardDeleter = (*Recorder)(nil)
 
-// Delete implements inbound.Recorder. It takes the path of a write, so that each shard applies the deletion once,
+// Delete implements outbound.ShardDeleter. It takes the path of a write, so that each shard applies the deletion once,
 // however often it was proposed: a late duplicate would delete what was written after it.
-func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply inbound.DeleteReply, err error) {
-	if req.Metric.IsZero() {
+func (r *Recorder) Delete(ctx context.Context, d outbound.Deletion) (reply outbound.Deleted, err error) {
+	if d.Metric.IsZero() {
 		return reply, fault.Field("metric_name", "is empty", "a metric name")
 	}
-	if req.Range == (aggregate.TimeRange{}) {
-		req.Range = aggregate.AllTime()
-	}
-	kind, err := r.deleteKind(req)
+	kind, err := r.deleteKind(d)
 	if err != nil {
 		return reply, err
 	}
@@ -35,8 +30,6 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 		return reply, err
 	}
 	defer r.leave()
-	d := outbound.Deletion{Metric: req.Metric, Others: req.Others, Matchers: req.Matchers, Range: req.Range}
-	d.WholeRecords = req.WholeRecords
 	if gate := r.options.DeletionGate; gate != nil {
 		if err := gate.Admit(ctx, d, r.options.Shards.All()...); err != nil {
 			return reply, err
@@ -52,10 +45,14 @@ func (r *Recorder) Delete(ctx context.Context, req inbound.DeleteRequest) (reply
 	}
 	reply, existed := c.write.Deleted()
 	if !existed {
-		return reply, fault.Newf(fault.NotFound, "metric_not_found",
-			"metric %q has no series; check the name", req.Metric)
+		return reply, NoSeriesError(d.Metric)
 	}
 	return reply, nil
+}
+
+// NoSeriesError returns the error of a deletion whose metrics have no series.
+func NoSeriesError(name metric.Metric) error {
+	return fault.Newf(fault.NotFound, "metric_not_found", "metric %q has no series; check the name", name)
 }
 
 // ErrDeleteByLabel is the error of a deletion that needs cluster.DeleteByLabel.
@@ -63,15 +60,15 @@ var ErrDeleteByLabel = fault.New(fault.Conflict, "upgrade_needed",
 	"a deletion by label needs format level 4, and nothing was deleted; once all nodes run this version, "+
 		"send POST /cluster/upgrade")
 
-// deleteKind returns the kind of the commands for req. The cluster deletes its own state all the time, and its series
+// deleteKind returns the kind of the commands for d. The cluster deletes its own state all the time, and its series
 // come back, so they are not removed at once.
-func (r *Recorder) deleteKind(req inbound.DeleteRequest) (command.Kind, error) {
+func (r *Recorder) deleteKind(d outbound.Deletion) (command.Kind, error) {
 	enabled := r.options.Features.Enabled(cluster.DeleteByLabel)
-	whole := len(req.Others) == 0 && req.Matchers.IsZero()
+	whole := len(d.Others) == 0 && d.Matchers.IsZero()
 	switch {
-	case len(req.Others) >= outbound.DeletionMetricsMax:
-		return 0, fault.Newf(fault.Internal, "internal", "a deletion has %d metrics", len(req.Others)+1)
-	case whole && (!enabled || req.Metric.IsClusterState()):
+	case len(d.Others) >= outbound.DeletionMetricsMax:
+		return 0, fault.Newf(fault.Internal, "internal", "a deletion has %d metrics", len(d.Others)+1)
+	case whole && (!enabled || d.Metric.IsClusterState()):
 		return command.Delete, nil
 	case !enabled:
 		return 0, ErrDeleteByLabel

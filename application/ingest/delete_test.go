@@ -18,7 +18,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -46,7 +45,7 @@ func TestDeleteReachesEveryShardOfTheMetricOnce(t *testing.T) {
 		}
 		return nil
 	})
-	if _, err := n.recorder.Delete(t.Context(), inbound.DeleteRequest{Metric: name}); err != nil {
+	if _, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: aggregate.AllTime()}); err != nil {
 		t.Fatal(err)
 	}
 	want := outbound.Deletion{Metric: name, Range: aggregate.AllTime()}
@@ -76,8 +75,8 @@ func TestDeleteCountsSamples(t *testing.T) {
 		failed[id] = true
 		return outbound.ErrNotProposed
 	})
-	reply, err := n.recorder.Delete(t.Context(), inbound.DeleteRequest{Metric: name})
-	if want := (inbound.DeleteReply{Samples: 6, Counted: true}); err != nil || reply != want {
+	reply, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
+	if want := (outbound.Deleted{Samples: 6, Counted: true}); err != nil || reply != want {
 		t.Errorf("Delete=%+v, %v, want %+v", reply, err, want)
 	}
 	lost := false
@@ -89,7 +88,7 @@ func TestDeleteCountsSamples(t *testing.T) {
 		}
 		return err
 	})
-	reply, err = n.recorder.Delete(t.Context(), inbound.DeleteRequest{Metric: name})
+	reply, err = n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
 	if err != nil || reply.Counted || !lost {
 		t.Errorf("Delete=%+v, %v, want no count after a response was lost", reply, err)
 	}
@@ -97,9 +96,9 @@ func TestDeleteCountsSamples(t *testing.T) {
 
 func TestDeleteOfWhatIsNotThere(t *testing.T) {
 	n := newNode(t, 8)
-	_, err := n.recorder.Delete(t.Context(), inbound.DeleteRequest{Metric: metricName(t, "m")})
+	_, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: metricName(t, "m"), Range: aggregate.AllTime()})
 	wantFault(t, err, fault.NotFound, "metric_not_found")
-	_, err = n.recorder.Delete(t.Context(), inbound.DeleteRequest{})
+	_, err = n.recorder.Delete(t.Context(), outbound.Deletion{})
 	wantFault(t, err, fault.Invalid, "invalid_argument")
 }
 
@@ -115,7 +114,7 @@ func TestDeleteNamesUnreachableShards(t *testing.T) {
 			}
 			return nil
 		})
-		_, err := n.recorder.Delete(t.Context(), inbound.DeleteRequest{Metric: name})
+		_, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
 		wantFault(t, err, fault.Unavailable, "no_leader", fault.Detail{Name: "shards", Value: []uint32{uint32(gone)}})
 	})
 }
@@ -151,12 +150,13 @@ func TestDeleteByLabel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	req := inbound.DeleteRequest{
+	req := outbound.Deletion{
 		Metric: metricName(t, "a"), Others: []metric.Metric{metricName(t, "b"), metricName(t, "c")}, Matchers: matchers,
+		Range: aggregate.AllTime(),
 	}
 	options := n.options()
 	options.Features = cluster.DeleteByLabel.Level() - 1
-	for _, old := range []inbound.DeleteRequest{req, {Metric: req.Metric, Matchers: matchers}} {
+	for _, old := range []outbound.Deletion{req, {Metric: req.Metric, Matchers: matchers}} {
 		_, err = ingest.New(options).Delete(t.Context(), old)
 		wantFault(t, err, fault.Conflict, "upgrade_needed")
 	}

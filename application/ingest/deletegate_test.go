@@ -15,7 +15,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/write"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
@@ -103,7 +102,7 @@ func TestDeletionRejectedByItsLeaderIsNotRetried(t *testing.T) {
 	n.onPropose(func(context.Context, shard.ID, []byte, bool) error { return errBadBlock })
 	ctx, cancel := context.WithTimeout(t.Context(), ingest.TimeoutDefault)
 	defer cancel()
-	_, err := n.recorder.Delete(ctx, inbound.DeleteRequest{Metric: metricName(t, "m")})
+	_, err := n.recorder.Delete(ctx, outbound.Deletion{Metric: metricName(t, "m"), Range: aggregate.AllTime()})
 	if fault.KindOf(err) != fault.Corrupt || ctx.Err() != nil {
 		t.Fatalf("Delete=%v, context: %v, want Corrupt before the deadline", err, ctx.Err())
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -341,7 +342,7 @@ func TestEverySampleReachesItsOwnSeries(t *testing.T) {
 				p.must(err)
 				p.loseNext = 0
 				// It may have no series.
-				_, _ = p.writer.Delete(context.Background(), inbound.DeleteRequest{Metric: name})
+				_, _ = p.writer.Delete(context.Background(), outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
 				for _, id := range p.shards.All() {
 					p.must(p.writer.RemoveEmptySeries(context.Background(), id))
 				}

@@ -46,7 +46,7 @@ type Write struct {
 	cause   error // why it was interrupted
 	reply   inbound.RecordReply
 	existed bool // of a deletion: a shard had series of the metric
-	deleted inbound.DeleteReply
+	deleted outbound.Deleted
 	err     error
 }
 
@@ -87,7 +87,7 @@ func (w *Write) reset(req inbound.RecordRequest, received metric.Timestamp, keys
 func (w *Write) Result() (inbound.RecordReply, error) { return w.reply, w.err }
 
 // Deleted returns, once a deletion is done without error, its reply, and whether one of its metrics existed.
-func (w *Write) Deleted() (reply inbound.DeleteReply, existed bool) { return w.deleted, w.existed }
+func (w *Write) Deleted() (reply outbound.Deleted, existed bool) { return w.deleted, w.existed }
 
 // submit starts the first stage.
 func (s *stepper) submit(w *Write) {

@@ -77,7 +77,7 @@ func TestOldEntriesAreDeleted(t *testing.T) {
 func TestOldStatesAreDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		samples, e := &samplestore.Store{}, &environment{}
-		l := ledger.New(samples, samples, clock{})
+		l := ledger.New(samples, samples, samples, clock{})
 		name, errName := metric.New(metric.AlertStateName)
 		series, errSeries := metric.NewSeries(name, metric.Tags{})
 		state, errState := metric.NewObservationAt(series, metric.Timestamp(time.Now().UnixMicro()), 1)

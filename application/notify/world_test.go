@@ -198,7 +198,7 @@ func inWorld(t *testing.T, test func(*world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, alerts: map[string]rule.Alert{}}
-		l := ledger.New(&w.samples, &w.samples, clock{})
+		l := ledger.New(&w.samples, &w.samples, &w.samples, clock{})
 		w.ledger, w.store = l, l
 		w.inFlight = w.config().InFlight
 		w.failOver()

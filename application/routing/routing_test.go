@@ -60,7 +60,7 @@ type world struct {
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	samples := &samplestore.Store{}
-	w := &world{t: t, NotificationStore: ledger.New(samples, samples, clock{time.Now()})}
+	w := &world{t: t, NotificationStore: ledger.New(samples, samples, samples, clock{time.Now()})}
 	w.mu.owner, w.mu.generation, w.mu.groups = "a", 1, []uint64{1, 2}
 	w.mu.alerts, w.mu.terms = map[routing.Source][]string{1: nil, 2: nil}, map[string]outbound.RoutingTerm{}
 	return w
@@ -482,7 +482,7 @@ func TestLimitOfPostedAlerts(t *testing.T) {
 	samples, router := &samplestore.Store{}, outboundmock.NewMockAlertRouter(gomock.NewController(t))
 	router.EXPECT().Config().Return(routing.Config{Generation: 1, ResolveTimeout: time.Hour}).AnyTimes()
 	store := &mapStore{
-		NotificationStore: ledger.New(samples, samples, clock{}), alerts: map[string]outbound.NotificationRecord{},
+		NotificationStore: ledger.New(samples, samples, samples, clock{}), alerts: map[string]outbound.NotificationRecord{},
 	}
 	stored := store.alerts
 	s := routingservice.New(routingservice.Config{Node: "a", Router: router, Store: store, Clock: clock{time.Now()}})

@@ -56,6 +56,7 @@ type Config struct {
 	Ownership outbound.Ownership // may be nil unless Run is called
 	Leaders   Leaders            // nil: every shard has a leader
 	Recorder  inbound.Recorder
+	Deleter   outbound.ShardDeleter // for the journal
 	Queries   inbound.Queries
 	Notifier  outbound.Notifier
 	Clock     outbound.ClusterClock // nothing is evaluated until it is synchronized

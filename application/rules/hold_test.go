@@ -130,7 +130,8 @@ func (s *scenario) run(t *testing.T) string {
 	registry.Set("files", []rule.Group{{Interval: time.Minute, Rules: []rule.Rule{{Record: "recorded"}}}})
 	var changes []string
 	e := rules.New(rules.Config{
-		Registry: registry, Engine: s, Recorder: s.node, Queries: catalog{s.node, s}, Clock: s.node, Timer: s.node,
+		Registry: registry, Engine: s, Recorder: s.node, Deleter: s.node,
+		Queries: catalog{s.node, s}, Clock: s.node, Timer: s.node,
 		Ownership: assignments{s.node, s}, Observer: observer{},
 	})
 	var state *rules.State

@@ -74,7 +74,8 @@ func inRig(t *testing.T, test func(r *rig)) {
 		}
 		r.Evaluator = rules.New(rules.Config{
 			Node: "n", Registry: r.registry, Engine: engine, Shards: states.New(t, "n").Blueprint().Shards,
-			Ownership: owners, Recorder: recorder, Queries: queries, Notifier: notifier, Observer: observer,
+			Ownership: owners, Recorder: recorder, Deleter: outboundmock.NewMockShardDeleter(ctrl),
+			Queries: queries, Notifier: notifier, Observer: observer,
 			Clock: r, Timer: r, Leaders: r,
 		})
 		r.engine.Inputs(anything).DoAndReturn(func(*rule.Rule) []rule.Input { return r.inputs }).AnyTimes()

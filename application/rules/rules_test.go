@@ -124,9 +124,9 @@ func (w *world) find(selector rawdata.Selector) (found []rawdata.Series) {
 	return found
 }
 
-// Delete implements inbound.Recorder.
-func (n *node) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-	return inbound.DeleteReply{}, n.request(func() {
+// Delete implements outbound.ShardDeleter.
+func (n *node) Delete(_ context.Context, req outbound.Deletion) (outbound.Deleted, error) {
+	return outbound.Deleted{}, n.request(func() {
 		for key, series := range n.series {
 			if series.Name() == req.Metric {
 				maps.DeleteFunc(n.samples[key], func(at metric.Timestamp, _ float64) bool {
@@ -305,7 +305,8 @@ func (w *world) run(t *testing.T) error {
 		n := &node{world: w, began: time.Now(), alerted: map[time.Time]bool{}}
 		w.nodes = append(w.nodes, n)
 		e := rules.New(rules.Config{
-			Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Queries: n,
+			Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Deleter: n,
+			Queries:  n,
 			Notifier: n, Clock: n, Timer: n,
 			Observer: observer{},
 		})

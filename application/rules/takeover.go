@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // lastEvaluation returns the timestamp of a group's last evaluation on any node, or the zero time. It ignores those
@@ -53,7 +54,7 @@ func (e *Evaluator) deleteFuture(ctx context.Context, now time.Time) error {
 		!found {
 		return err
 	}
-	_, err = e.config.Recorder.Delete(ctx, inbound.DeleteRequest{Metric: name, Range: times})
+	_, err = e.config.Deleter.Delete(ctx, outbound.Deletion{Metric: name, Range: times})
 	return err
 }
 

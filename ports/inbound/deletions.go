@@ -20,6 +20,18 @@ type SeriesDeletion struct {
 	AllowClusterState bool
 }
 
+// DeleteReply is the result of a deletion.
+type DeleteReply struct {
+	Samples uint64 // that this call deleted, without those whose values are not finite
+	Counted bool   // Samples is exact; otherwise a shard did not say how many it deleted
+	// ArchivePending is set if the archive's store is not known to have recorded the deletion.
+	ArchivePending bool
+	// Unrecorded is set if the samples may return from an archive, see archive.State.Unrecorded.
+	Unrecorded bool
+	// NamesUnknown is set if a selector without a name reaches days whose metrics cannot be listed.
+	NamesUnknown bool
+}
+
 // DeletionPreview is what one selector of a SeriesDeletion would delete.
 type DeletionPreview struct {
 	Metrics []MetricPreview // those with selected series, ascending by name
@@ -33,13 +45,15 @@ type MetricPreview struct {
 	Samples uint64 // without stale markers
 }
 
-// Deletions deletes series by their tags.
+// Deletions deletes samples for clients, in the shards and in the archive.
 //
 // Both methods return Forbidden (series_not_allowed) for a metric of the cluster's own state, and Conflict
 // (upgrade_needed) if the cluster does not have cluster.DeleteByLabel and a selector is more than a metric's name.
 type Deletions interface {
-	// Delete is Recorder.Delete for each selector. It checks all of them before it deletes anything. It returns
-	// NotFound (metric_not_found) only if every selector names a metric without series.
+	// Delete deletes every selected sample that was acknowledged before the call. When it returns, the deletion is
+	// durable on a majority of replicas and visible to all reads. It checks all selectors before it deletes anything,
+	// and returns NotFound (metric_not_found) only if each names a metric without series. It is idempotent, so callers
+	// retry it after an error of kind Unavailable.
 	Delete(ctx context.Context, d SeriesDeletion) (DeleteReply, error)
 	// Preview counts what Delete would delete now, for each selector.
 	Preview(ctx context.Context, d SeriesDeletion) ([]DeletionPreview, error)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/write"
@@ -104,38 +103,7 @@ type SeriesMemo struct {
 	Number atomic.Uint64
 }
 
-// DeleteRequest selects samples to delete: those in Range of the series of its Metrics that match.
-type DeleteRequest struct {
-	Metric   metric.Metric
-	Others   []metric.Metric     // further metrics, each once; outbound.DeletionMetricsMax bounds all together
-	Matchers metric.Matchers     // zero: all series
-	Range    aggregate.TimeRange // zero: all time
-	// UnseenOnly skips the samples that queries see, see archive.State.HasUnseen.
-	UnseenOnly bool
-	// Event, unless zero, selects only the samples with this ID. It needs UnseenOnly and cluster.MergeWrites.
-	Event metric.EventID
-	// WholeRecords applies Range to the times of records, not of their stored values. It needs cluster.WholeRecords.
-	WholeRecords bool
-}
-
-// Metrics returns Metric and Others.
-func (r DeleteRequest) Metrics() []metric.Metric {
-	return append([]metric.Metric{r.Metric}, r.Others...)
-}
-
-// DeleteReply is the result of a deletion.
-type DeleteReply struct {
-	Samples uint64 // that this call deleted, without those whose values are not finite
-	Counted bool   // Samples is exact; otherwise a shard did not say how many it deleted
-	// ArchivePending is set if the archive's store is not known to have recorded the deletion.
-	ArchivePending bool
-	// Unrecorded is set if the samples may return from an archive, see archive.State.Unrecorded.
-	Unrecorded bool
-	// NamesUnknown is set if a selector without a name reaches days whose metrics cannot be listed.
-	NamesUnknown bool
-}
-
-// Recorder stores and deletes samples.
+// Recorder stores samples.
 type Recorder interface {
 	// Record returns once every sample is durable on a majority of replicas and visible to reads.
 	//
@@ -147,9 +115,4 @@ type Recorder interface {
 	// timestamp_in_future (Unprocessable),
 	// no_leader (Unavailable), write_timeout (Unavailable), clock_unset (Unavailable).
 	Record(ctx context.Context, req RecordRequest) (RecordReply, error)
-	// Delete deletes every selected sample that was acknowledged before the call. When it returns, the deletion is
-	// durable on a majority of replicas and visible to all reads. It returns NotFound (metric_not_found) if none
-	// of the metrics has a series, matching or not. It is idempotent, so callers retry it after an error of kind
-	// Unavailable. Without cluster.DeleteByLabel it returns Conflict (upgrade_needed) for Others or Matchers.
-	Delete(ctx context.Context, req DeleteRequest) (DeleteReply, error)
 }

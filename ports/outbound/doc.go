@@ -7,6 +7,7 @@
 //   - storage.go: Storage, the sum of all interfaces that a storage adapter implements
 //   - snapshot.go: how a shard's content moves to another replica
 //   - replication.go: Raft on this node, and how commands reach any shard
+//   - deleter.go: how a deletion reaches the shards
 //   - peers.go: all calls between nodes
 //   - cluster.go: replicas, membership, and the cluster state
 //   - documents.go: config objects that the whole cluster stores
@@ -20,4 +21,4 @@
 // error's kind and, in brackets, its code.
 package outbound
 
-//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound AlertRouter,BackfillEngine,BatchProposer,Clock,ClockWitness,DiskGauge,Dispatcher,Documents,Entropy,GroupController,Heartbeat,HeartbeatReceiver,Locator,MemberProber,MetaGroup,Node,NotificationLedger,NotificationStore,Notifier,ObjectStore,ObjectStores,Observer,Ownership,Peers,Proposer,Reader,Recruiter,ReplicaManager,Replication,RuleEngine,RuleObserver,RuleParser,Scraper,ShardKeeper,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore,Webhook
+//go:generate go tool mockgen -typed -package outboundmock -destination ../../tests/mocks/outboundmock/outboundmock.go github.com/raftmetrics/raftmetrics/ports/outbound AlertRouter,BackfillEngine,BatchProposer,Clock,ClockWitness,DiskGauge,Dispatcher,Documents,Entropy,GroupController,Heartbeat,HeartbeatReceiver,Locator,MemberProber,MetaGroup,Node,NotificationLedger,NotificationStore,Notifier,ObjectStore,ObjectStores,Observer,Ownership,Peers,Proposer,Reader,Recruiter,ReplicaManager,Replication,RuleEngine,RuleObserver,RuleParser,Scraper,ShardDeleter,ShardKeeper,ShardReader,ShardWriter,SnapshotWriter,Snapshots,StateStore,Webhook

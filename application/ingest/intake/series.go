@@ -1,23 +1,15 @@
 package intake
 
 import (
-	"context"
-
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// allowsExtended reports whether all nodes can read extended series (see metric.Series.IsExtended).
-func (f *Filter) allowsExtended() bool {
-	return f.config.Features.Enabled(cluster.ExtendedSeries)
-}
-
 // extended is the Check for extended series. Its error is Invalid, as on older nodes, so that agents do not retry.
 func (f *Filter) extended(outbound.Times) Rule {
-	if f.allowsExtended() {
+	if f.config.Features.Enabled(cluster.ExtendedSeries) {
 		return Rule{}
 	}
 	var last metric.Series
@@ -38,13 +30,8 @@ func errExtended(field, subject string) error {
 		metric.BasicLimits+"; or send POST /cluster/upgrade once all nodes run this version")
 }
 
-// Delete implements inbound.Recorder. It rejects a name that older nodes could not decode.
-func (f *Filter) Delete(ctx context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-	if req.Metric.IsExtended() && !f.allowsExtended() {
-		return inbound.DeleteReply{}, errExtended("metric_name", "needs")
-	}
-	return f.config.Next.Delete(ctx, req)
-}
+// ErrExtendedName rejects a request for a metric whose name older nodes could not decode.
+var ErrExtendedName = errExtended("metric_name", "needs")
 
 // ClusterState rejects samples of the metrics that hold the cluster's monitoring state.
 func ClusterState(outbound.Times) Rule {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
@@ -22,11 +21,6 @@ func (s *sink) Record(_ context.Context, req inbound.RecordRequest) (inbound.Rec
 		s.keys = append(s.keys, o.Series().Key())
 	}
 	return inbound.RecordReply{}, nil
-}
-
-func (s *sink) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
-	s.keys = append(s.keys, req.Metric.String())
-	return inbound.DeleteReply{}, nil
 }
 
 func TestSeriesChecks(t *testing.T) {
@@ -49,10 +43,6 @@ func TestSeriesChecks(t *testing.T) {
 		_, err := filter.Record(t.Context(), req)
 		if err != nil || !slices.Equal(next.keys, want) || len(req.Rejections.Observations) != len(keys)-len(want) {
 			t.Errorf("level %d: stored %.20q, rejected %v, %v, want %.20q", level, next.keys, req.Rejections, err, want)
-		}
-		_, err = filter.Delete(t.Context(), inbound.DeleteRequest{Metric: req.Observations[1].Series().Name()})
-		if (fault.KindOf(err) == fault.Invalid) == slices.Contains(want, long) {
-			t.Errorf("level %d: the deletion of a long name: %v", level, err)
 		}
 	}
 	f(cluster.ExtendedSeries.Level()-1, nil, "plain", metric.JournalName)

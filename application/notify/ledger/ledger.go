@@ -34,14 +34,17 @@ const (
 // Ledger implements outbound.NotificationLedger and outbound.NotificationStore. It is safe for concurrent use.
 type Ledger struct {
 	recorder inbound.Recorder
+	deleter  outbound.ShardDeleter
 	queries  inbound.Queries
 	clock    outbound.Clock
 	damage   damage
 }
 
-// New returns a ledger in the store that recorder writes and queries read.
-func New(recorder inbound.Recorder, queries inbound.Queries, clock outbound.Clock) *Ledger {
-	return &Ledger{recorder: recorder, queries: queries, clock: clock}
+// New returns a ledger in the store that recorder and deleter change, and queries read.
+func New(
+	recorder inbound.Recorder, deleter outbound.ShardDeleter, queries inbound.Queries, clock outbound.Clock,
+) *Ledger {
+	return &Ledger{recorder: recorder, deleter: deleter, queries: queries, clock: clock}
 }
 
 // Read implements outbound.NotificationLedger.
@@ -104,7 +107,7 @@ func (l *Ledger) DeleteBefore(ctx context.Context, metricName string, before met
 	if err != nil {
 		return err
 	}
-	_, err = l.recorder.Delete(ctx, inbound.DeleteRequest{Metric: name, Range: times})
+	_, err = l.deleter.Delete(ctx, outbound.Deletion{Metric: name, Range: times})
 	if fault.KindOf(err) == fault.NotFound {
 		return nil
 	}

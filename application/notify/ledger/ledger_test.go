@@ -30,7 +30,7 @@ func newLedger(t *testing.T) *ledger.Ledger {
 	clock.EXPECT().Now().DoAndReturn(func() time.Time { now = now.Add(-time.Second); return now }).AnyTimes()
 	began := time.Now()
 	clock.EXPECT().Monotonic().DoAndReturn(func() time.Duration { return time.Since(began) }).AnyTimes()
-	return ledger.New(store, store, clock)
+	return ledger.New(store, store, store, clock)
 }
 
 func randomBytes(n int) []byte {

@@ -1,4 +1,4 @@
-// Package tally completes the previews of deletions with the samples that aggregations skip, such as native histograms.
+// Package tally completes the previews of deletions and retention with the samples that aggregations skip, such as native histograms.
 //
 // No rollup counts those, so they are read. Previews count finite samples first, and keep that count if time runs out.
 package tally
@@ -42,35 +42,4 @@ func AddMarked(ctx context.Context, queries inbound.Queries, counts []*Count) {
 		})
 		c.Exact = err == nil && archived.Omitted() == nil
 	}
-}
-
-// Deletions completes previews that count only finite samples.
-type Deletions struct {
-	inbound.Deletions
-	Queries inbound.Queries
-}
-
-// Preview implements inbound.Deletions.
-func (t Deletions) Preview(ctx context.Context, d inbound.SeriesDeletion) ([]inbound.DeletionPreview, error) {
-	previews, err := t.Deletions.Preview(ctx, d)
-	if err != nil {
-		return nil, err
-	}
-	var counts []*Count
-	for i, p := range previews {
-		for _, m := range p.Metrics {
-			selector := rawdata.Selector{Metric: m.Name, Matchers: d.Selectors[i].Matchers, Range: d.Range}
-			counts = append(counts, &Count{Selector: selector, Samples: m.Samples})
-		}
-	}
-	AddMarked(ctx, t.Queries, counts)
-	for i := range previews {
-		p := &previews[i]
-		for k := range p.Metrics {
-			p.Metrics[k].Samples = counts[k].Samples
-			p.Exact = p.Exact && counts[k].Exact
-		}
-		counts = counts[len(p.Metrics):]
-	}
-	return previews, nil
 }

@@ -12,12 +12,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // ErrDown is what a Store returns while it is down.
 var ErrDown = fault.New(fault.Unavailable, "no_leader", "no leader")
 
-// Store implements inbound.Recorder, with replacing writes, and Samples of inbound.Queries. The zero value is empty.
+// Store implements inbound.Recorder, with replacing writes, outbound.ShardDeleter, and Samples of inbound.Queries. The
+// zero value is empty.
 type Store struct {
 	inbound.Queries
 	Down atomic.Bool
@@ -53,8 +55,8 @@ func (s *Store) Record(_ context.Context, req inbound.RecordRequest) (inbound.Re
 	return inbound.RecordReply{Stored: len(req.Observations)}, nil
 }
 
-// Delete implements inbound.Recorder.
-func (s *Store) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.DeleteReply, error) {
+// Delete implements outbound.ShardDeleter.
+func (s *Store) Delete(_ context.Context, req outbound.Deletion) (outbound.Deleted, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, one := range s.all {
@@ -67,7 +69,7 @@ func (s *Store) Delete(_ context.Context, req inbound.DeleteRequest) (inbound.De
 			delete(s.all, key)
 		}
 	}
-	return inbound.DeleteReply{}, nil
+	return outbound.Deleted{}, nil
 }
 
 // Samples implements inbound.Queries.

@@ -1,4 +1,4 @@
-package intake_test
+package deletion_test
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 
 	"go.uber.org/mock/gomock"
 
-	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -15,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/optional"
-	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 func TestDeletionsKeepPayloadsWhole(t *testing.T) {
@@ -45,20 +44,19 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 		return result, func() {}, readErr
 	}
 	name, _ := metric.New("latency")
-	// f deletes a range, and expects that the next recorder deletes want, or nothing.
+	// f deletes a range, and expects that the shards delete want, or nothing.
 	f := func(from, to metric.Timestamp, want ...metric.Timestamp) error {
 		t.Helper()
-		controller := gomock.NewController(t)
-		next, queries := inboundmock.NewMockRecorder(controller), inboundmock.NewMockQueries(controller)
-		queries.EXPECT().Samples(gomock.Any(), gomock.Any()).DoAndReturn(read).AnyTimes()
+		r := newRig(t, level)
+		r.read = read
+		r.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()) // of exemplars
 		if len(want) > 0 {
 			span, _ := aggregate.NewTimeRange(&want[0], &want[1])
-			req := inbound.DeleteRequest{Metric: name, Range: span, WholeRecords: level == 6}
-			next.EXPECT().Delete(gomock.Any(), req)
+			r.shards.EXPECT().Delete(gomock.Any(),
+				outbound.Deletion{Metric: name, Others: []metric.Metric{}, Range: span, WholeRecords: level == 6})
 		}
 		span, _ := aggregate.NewTimeRange(&from, &to)
-		recorder := intake.WholePayloads{Recorder: next, Queries: queries, Features: level}
-		_, err := recorder.Delete(t.Context(), inbound.DeleteRequest{Metric: name, Range: span})
+		_, err := r.Delete(t.Context(), inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}, Range: span})
 		return err
 	}
 	for _, err := range []error{

@@ -1,0 +1,55 @@
+package deletion
+
+import (
+	"context"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// droppedCount is what the days that only the archive has contribute to a part.
+type droppedCount struct {
+	outbound.Deleted
+
+	mayHaveMetric bool // one of the part's metrics exists, or the store could not say
+}
+
+// countDropped counts the selected samples that only the archive has. A store that is unreachable costs the count, not
+// the deletion. active is what admit has returned.
+func (s *Service) countDropped(ctx context.Context, p part, active *archive.State) (result droppedCount) {
+	result.Counted = true
+	if active == nil || active.Dropped == archive.DayMin {
+		return result
+	}
+	from, to := p.Range.From(), min(p.Range.To(), active.Dropped.Start()-1)
+	counts := from <= to
+	if !counts { // only whether the metric exists
+		to = from
+	}
+	span, err := aggregate.NewTimeRange(&from, &to)
+	if err != nil {
+		return droppedCount{mayHaveMetric: true}
+	}
+	if deadline, has := ctx.Deadline(); has { // The deletion itself gets the other half.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	var archived optional.Archive
+	for _, name := range p.Metrics() {
+		n, err := s.countSamples(archived.Allow(ctx), metric.Selector{Metric: name, Matchers: p.Matchers}, span)
+		switch {
+		case isNotFound(err) && archived.Omitted() == nil:
+			continue
+		case err != nil || archived.Omitted() != nil || !counts:
+			return droppedCount{Deleted: outbound.Deleted{Counted: !counts}, mayHaveMetric: true}
+		}
+		result.Samples += n
+		result.mayHaveMetric = true
+	}
+	return result
+}
