@@ -133,6 +133,9 @@ func TestImport(t *testing.T) {
 		"skipped: 1 sample outside the retention;", "shorter@1767312000=2")
 	f("ts,a,b\n2026-01-02,1,2\n", "--time ts --value a --value b --metric m", 2, "is given with several --value", "")
 	f(two, write(t, "bad", "timestamp,value\n2026-01-02,1\nnoon,1\n2026-01-03,1\n")+" --metric m", 2, "bad: line 3", "")
+	f("time,of,value\n1767323045,till,($2.50)\n1767323045,door,open\n", "--metric m", 0,
+		`skipped the series that have text instead of numbers: m{of="door"}`,
+		`m{of="till"}@1767323045=-2.5`)
 	f("x", "", 2, "expected a table", "")
 	f("{}", "--format xml", 2, "ndjson, csv, influx or prometheus", "")
 	f(two, "--time-zone Rome", 2, "Europe/Rome", "")

@@ -91,6 +91,9 @@ func (r *importReport) print(s *session, o *importOptions) error {
 	if r.annotations > 0 {
 		s.notef("skipped %d of the exemplars and metadata, since the server has others at their times", r.annotations)
 	}
+	if skipped := r.notes.StringSeries; len(skipped) > 0 {
+		s.warn([]string{"skipped the series that have text instead of numbers: " + abbreviate(sortedKeys(skipped))})
+	}
 	if r.shared > 0 {
 		s.warn([]string{"the files have " + plural(r.shared, "row") + " in common, and every copy counts; " +
 			"if they are overlapping exports, import them one by one with --replace, the newest last"})

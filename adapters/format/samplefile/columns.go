@@ -26,6 +26,18 @@ type columns struct {
 	stringColumns []int  // string columns, whose cells are skipped and counted
 	roles         []role // of numeric columns
 	export        bool   // the table is a RaftMetrics export
+	wide          bool   // no option or name says which columns have the values, so all numeric ones may
+}
+
+// hasStates reports whether the table is Home Assistant's history, where a state can be any string.
+func (c *columns) hasStates() bool {
+	return columnOf(c.names, "entity_id") >= 0 && columnOf(c.names, "state") >= 0
+}
+
+// isNumber reports whether a cell makes its column numeric. An amount such as -$25 does so only if the column can then
+// hold values. Beside named value columns it stays a tag, so that a file keeps its series.
+func (c *columns) isNumber(cell string) bool {
+	return isNumber(cell) || (c.wide && isAmount(cell))
 }
 
 type valueColumn struct {
@@ -63,7 +75,7 @@ type columnStats struct {
 	distinct                                 map[string]bool
 }
 
-func statsOf(rows [][]string, at int) columnStats {
+func (c *columns) statsOf(rows [][]string, at int) columnStats {
 	k, last := columnStats{distinct: map[string]bool{}}, 0
 	for _, cells := range rows {
 		if at >= len(cells) {
@@ -91,7 +103,7 @@ func statsOf(rows [][]string, at int) columnStats {
 			if strings.Trim(cell, "0123456789") == "" {
 				k.numeric, k.integers = k.numeric+1, k.integers+1
 			}
-		case isNumber(cell):
+		case c.isNumber(cell):
 			k.numeric++
 			if strings.Trim(cell, "0123456789") == "" {
 				k.integers++
@@ -118,10 +130,10 @@ func statsOf(rows [][]string, at int) columnStats {
 
 // statsOfColumns returns the statistics of each column. Rows without a timestamp count only if there is no time column,
 // since they are totals, units or a header repeated at the end.
-func statsOfColumns(names []string, rows [][]string) []columnStats {
-	stats, at := make([]columnStats, len(names)), -1
+func (c *columns) statsOfColumns(rows [][]string) []columnStats {
+	stats, at := make([]columnStats, len(c.names)), -1
 	for i := range stats {
-		stats[i] = statsOf(rows, i)
+		stats[i] = c.statsOf(rows, i)
 		if stats[i].isTimed() && (at < 0 || stats[i].timed > stats[at].timed) {
 			at = i
 		}
@@ -131,10 +143,10 @@ func statsOfColumns(names []string, rows [][]string) []columnStats {
 			return at >= len(cells) || !isTime(strings.TrimSpace(cells[at]))
 		})
 		for i := range stats {
-			stats[i] = statsOf(timed, i)
+			stats[i] = c.statsOf(timed, i)
 		}
 	}
-	for i, name := range names {
+	for i, name := range c.names {
 		if k := &stats[i]; strings.EqualFold(name, "cpu") {
 			k.integers += k.minusOnes // sar's number for all CPUs
 		} else if clockNames.MatchString(name) {
@@ -158,7 +170,8 @@ func (k columnStats) isClock() bool { return k.filled > 0 && k.clocks == k.fille
 // all rows.
 func columnsOf(l layout, o Options, findRoles func(*columns, []columnStats) error) (columns, error) {
 	c := columns{names: l.header, metric: -1, field: -1, roles: make([]role, len(l.header))}
-	stats := statsOfColumns(c.names, l.rows)
+	c.wide = len(o.Values) == 0 && valueColumnOf(c.names) < 0
+	stats := c.statsOfColumns(l.rows)
 	steps := []func([]columnStats, Options) error{c.findTimes, func(stats []columnStats, _ Options) error {
 		return findRoles(&c, stats)
 	}, c.findValues, func(stats []columnStats, o Options) error {
@@ -312,9 +325,8 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 	names := o.Values
 	if at := valueColumnOf(c.names); len(names) == 0 && at >= 0 {
 		names = []string{c.names[at]}
-	} else if len(names) == 0 && len(o.Tags) == 0 && columnOf(c.names, "entity_id") >= 0 &&
-		columnOf(c.names, "state") >= 0 {
-		names = []string{"state"} // Home Assistant, where many states are strings
+	} else if len(names) == 0 && len(o.Tags) == 0 && c.hasStates() {
+		names = []string{"state"}
 	}
 	at, err := c.find("--value", names...)
 	if err != nil {

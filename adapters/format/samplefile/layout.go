@@ -322,10 +322,7 @@ func isNumber(text string) bool {
 		return false
 	}
 	number, unit := splitUnit(text)
-	_, point := parseNumber(number, '.')
-	_, comma := parseNumber(number, ',')
-	return (point || comma) && (unit == "" || strings.Contains(units, " "+strings.ToLower(unit)+" ") ||
-		strings.IndexFunc(unit, unicode.IsLetter) < 0)
+	return isParsable(number) && isKnownUnit(unit)
 }
 
 // timePattern matches a lower-cased time format, such as dd.MM.yyyy HH:mm.

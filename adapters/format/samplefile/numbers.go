@@ -144,7 +144,7 @@ func (n *numberParser) observe(text string, line int) error {
 		}
 		return nil
 	}
-	number, unit := splitUnit(text)
+	number, unit := splitAmount(text)
 	point, isPoint := parseNumber(number, '.')
 	comma, isComma := parseNumber(number, ',')
 	switch {
@@ -188,7 +188,7 @@ func (n *numberParser) read(text string, line int) (float64, error) {
 	if value, ok := parseNumber(text, n.mark); ok && n.unit == "" {
 		return value, nil
 	}
-	number, unit := splitUnit(text)
+	number, unit := splitAmount(text)
 	if value, ok := parseNumber(number, n.mark); ok && (unit == n.unit || value == 0) {
 		return value, nil
 	}
@@ -237,7 +237,7 @@ func decideNumbers(columns []*numberParser, separator, given byte) error {
 		case n.ambiguous == "" || strings.Contains(n.ambiguous, ".") && separator == ',':
 			n.mark = '.'
 		default:
-			number, _ := splitUnit(n.ambiguous)
+			number, _ := splitAmount(n.ambiguous)
 			point, _ := parseNumber(number, '.')
 			comma, _ := parseNumber(number, ',')
 			return n.reject(n.ambiguous, n.ambiguousLine,

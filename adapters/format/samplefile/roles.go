@@ -75,14 +75,13 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 	if err != nil || len(o.Tags) > 0 {
 		return err
 	}
-	wide := len(o.Values) == 0 && valueColumnOf(c.names) < 0
-	only := len(free) == 1 && wide
+	only := len(free) == 1 && c.wide
 	free = slices.DeleteFunc(free, func(i int) bool { return !stats[i].isNumeric() })
 	isKey, ambiguous := map[int]bool{}, false
 	named := func(i int) bool {
 		return stats[i].isID(c.names[i]) && !c.isIdle(i) || identifierNames.MatchString(c.names[i])
 	}
-	if !wide || len(free) > 1 {
+	if !c.wide || len(free) > 1 {
 		var found []int
 		found, ambiguous = keys.find(func(i int) bool { return named(i) && stats[i].isNumeric() })
 		for _, i := range found {
@@ -117,8 +116,8 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 			c.roles[i] = asTag
 		case k.isRowNumber(name) && !only && !own:
 			c.roles[i] = asIgnored
-		case k.isID(name), looksExported(c.names), !wide && identifierNames.MatchString(name),
-			!wide && len(o.Values) == 0 && locationNames.MatchString(name),
+		case k.isID(name), looksExported(c.names), !c.wide && identifierNames.MatchString(name),
+			!c.wide && len(o.Values) == 0 && locationNames.MatchString(name),
 			identifierNames.MatchString(name) && len(k.distinct) == 1:
 			c.roles[i] = asTag
 			if settled {
@@ -235,7 +234,7 @@ func (t *table) survey(c *columns, stats []columnStats, free []int, text func() 
 	}
 	for i, first := range empty {
 		lettered := stats[i].lettered
-		stats[i] = statsOf(first, 0)
+		stats[i] = c.statsOf(first, 0)
 		stats[i].lettered = lettered
 	}
 	return keys, nil

@@ -62,6 +62,17 @@ type Notes struct {
 	Ignored     []string // ignored columns
 	Zone        string   // of times without an offset, "" if there were none
 	Windows1252 bool     // whether the file was decoded as Windows-1252
+
+	StringSeries map[string]bool // keys of the series of a table that were skipped because they have only strings
+}
+
+func (n *Notes) addStringSeries(key string) {
+	if n.StringSeries == nil {
+		n.StringSeries = map[string]bool{}
+	}
+	if len(n.StringSeries) < seriesCachedMax {
+		n.StringSeries[key] = true
+	}
 }
 
 // Add adds the notes of another file.
@@ -69,6 +80,9 @@ func (n *Notes) Add(o Notes) {
 	n.Gaps += o.Gaps
 	n.Strings += o.Strings
 	n.Untimed += o.Untimed
+	for key := range o.StringSeries {
+		n.addStringSeries(key)
+	}
 	for _, name := range o.Ignored {
 		if !slices.Contains(n.Ignored, name) {
 			n.Ignored = append(n.Ignored, name)

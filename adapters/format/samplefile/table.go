@@ -151,17 +151,18 @@ func (t *table) observe(text func() (io.Reader, error)) error {
 	return decideNumbers(all, t.separator, t.options.Decimal)
 }
 
-// isWord reports whether a cell holds a string that is not a number.
-func isWord(cell string) bool {
-	number, unit := splitUnit(cell)
-	_, point := parseNumber(number, '.')
-	_, comma := parseNumber(number, ',')
-	return !point && !comma || strings.ContainsAny(unit, "0123456789") && !isNumber(cell)
+// isWord reports whether a cell holds a string that is neither a number nor meant as one.
+func (t *table) isWord(cell string) bool {
+	number, unit := splitAmount(cell)
+	if isParsable(number) {
+		return strings.ContainsAny(unit, "0123456789") && !isKnownUnit(unit)
+	}
+	return !looksLikeMoney(cell) || t.hasStates()
 }
 
 // isText reports whether a cell is a string in a series that may have only strings, and records the series' key.
 func (t *table) isText(cell string, cells []string) bool {
-	if len(t.tags) == 0 || len(t.stringSeries) >= seriesCachedMax || !isWord(cell) {
+	if len(t.tags) == 0 || len(t.stringSeries) >= seriesCachedMax || !t.isWord(cell) {
 		return false
 	}
 	t.findKey(cells)
@@ -178,7 +179,7 @@ func (t *table) checkTexts(text func() (io.Reader, error)) error {
 		t.findKey(cells)
 		if t.stringSeries[string(t.key)] && slices.ContainsFunc(t.values, func(v valueColumn) bool {
 			cell := strings.TrimSpace(cells[v.at])
-			return !hasNoValue(cell) && !isWord(cell)
+			return !hasNoValue(cell) && !t.isWord(cell)
 		}) {
 			delete(t.stringSeries, string(t.key))
 		}
@@ -343,8 +344,9 @@ func (t *table) read(cells []string) error {
 			t.found.Gaps++
 			continue
 		}
-		if t.stringSeries[string(t.key)] && isWord(cell) {
+		if t.stringSeries[string(t.key)] && t.isWord(cell) {
 			t.found.Strings++
+			t.found.addStringSeries(series[i].Key())
 			continue
 		}
 		if v.isBool {
