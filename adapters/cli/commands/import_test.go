@@ -136,6 +136,8 @@ func TestImport(t *testing.T) {
 	f("time,of,value\n1767323045,till,($2.50)\n1767323045,door,open\n", "--metric m", 0,
 		`skipped the series that have text instead of numbers: m{of="door"}`,
 		`m{of="till"}@1767323045=-2.5`)
+	f("time,m\n1767323045,1\n#1767323046,2\n", "", 0, "\nskipped 1 comment below the header, the first on line 3;",
+		"m@1767323045=1")
 	f("x", "", 2, "expected a table", "")
 	f("{}", "--format xml", 2, "ndjson, csv, influx or prometheus", "")
 	f(two, "--time-zone Rome", 2, "Europe/Rome", "")

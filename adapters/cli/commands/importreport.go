@@ -94,6 +94,10 @@ func (r *importReport) print(s *session, o *importOptions) error {
 	if skipped := r.notes.StringSeries; len(skipped) > 0 {
 		s.warn([]string{"skipped the series that have text instead of numbers: " + abbreviate(sortedKeys(skipped))})
 	}
+	if r.notes.Comments > 0 {
+		s.notef("skipped %s below the header, the first on line %d; to import a row that begins with #, "+
+			"put its first cell in quotes", plural(r.notes.Comments, "comment"), r.notes.FirstComment)
+	}
 	if r.shared > 0 {
 		s.warn([]string{"the files have " + plural(r.shared, "row") + " in common, and every copy counts; " +
 			"if they are overlapping exports, import them one by one with --replace, the newest last"})

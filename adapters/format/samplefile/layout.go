@@ -27,6 +27,7 @@ type layout struct {
 	annotated bool     // with lines such as #datatype, as InfluxDB 2 writes them
 	types     []string // of the columns, if it is annotated
 	groups    []string // "true" for each group key column, if it is annotated
+	comments  commentRule
 	rows      [][]string
 	records   bool // it is JSON, see records
 }
@@ -98,22 +99,21 @@ func layoutOf(head string, o Options) (best layout, err error) {
 	}
 	best.annotated = best.annotated || !slices.ContainsFunc([]string{"_time", "_value", "_field", "_measurement"},
 		func(name string) bool { return !slices.Contains(best.header, name) })
-	beginsWithID := o.ID != "" && columnOf(best.header, o.ID) == 0 // such as #1001
+	best.comments = newCommentRule(best, read[at+1:], o)
 	for _, r := range read[at+1:] {
-		if !r.isComment() || (beginsWithID && len(r.cells) > 1) {
+		if !best.comments.isComment(r) {
 			best.rows = append(best.rows, r.cells)
 		}
 	}
 	return best, nil
 }
 
-// row is a non-empty row of the head.
+// row is a non-empty row of a table.
 type row struct {
 	cells []string
 	line  int
+	quoted bool // whether the first cell was in quotes
 }
-
-func (r row) isComment() bool { return strings.HasPrefix(r.cells[0], "#") }
 
 func headRows(head string, separator byte) (found []row) {
 	in := rowReader{lineReader: &lineReader{in: bufio.NewReader(strings.NewReader(head))}, separator: separator}
@@ -123,7 +123,7 @@ func headRows(head string, separator byte) (found []row) {
 			return found
 		}
 		if !isEmptyRow(cells) && !strings.HasPrefix(strings.ToLower(cells[0]), "sep=") {
-			found = append(found, row{slices.Clone(cells), in.first})
+			found = append(found, row{cells: slices.Clone(cells), line: in.first, quoted: in.quoted[0]})
 		}
 	}
 	return found

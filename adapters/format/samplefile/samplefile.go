@@ -11,6 +11,7 @@ package samplefile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -64,6 +65,8 @@ type Notes struct {
 	Windows1252 bool     // whether the file was decoded as Windows-1252
 
 	StringSeries map[string]bool // keys of the series of a table that were skipped because they have only strings
+	Comments     int             // below the header of a table; they may be meant as rows
+	FirstComment int             // its line
 }
 
 func (n *Notes) addStringSeries(key string) {
@@ -80,6 +83,8 @@ func (n *Notes) Add(o Notes) {
 	n.Gaps += o.Gaps
 	n.Strings += o.Strings
 	n.Untimed += o.Untimed
+	n.Comments += o.Comments
+	n.FirstComment = cmp.Or(n.FirstComment, o.FirstComment)
 	for key := range o.StringSeries {
 		n.addStringSeries(key)
 	}

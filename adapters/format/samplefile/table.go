@@ -1,6 +1,7 @@
 package samplefile
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -206,16 +207,16 @@ func (t *table) next() ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		cells = t.takeID(cells)
-		if t.rows.first <= t.line || len(cells) == 1 && strings.TrimSpace(cells[0]) == "" || isEmptyRow(cells) {
+		if t.rows.first <= t.line || isEmptyRow(cells) {
 			continue
 		}
-		if cells[0] != "" && cells[0][0] == '#' && !t.rows.quoted[0] {
-			if t.annotated && (cells[0] == "#datatype" || cells[0] == "#group") {
-				if err := t.nextHeader(cells); err != nil {
-					return nil, err
-				}
+		if t.comments.isComment(row{cells: cells, quoted: t.rows.quoted[0]}) {
+			if err := t.skipComment(cells); err != nil {
+				return nil, err
 			}
+			continue
+		}
+		if cells = t.takeID(cells); isEmptyRow(cells) {
 			continue
 		}
 		if len(cells) > len(t.names) {
@@ -233,6 +234,18 @@ func (t *table) next() ([]string, error) {
 		}
 		return cells, nil
 	}
+}
+
+// skipComment counts a comment, or follows an annotation of InfluxDB.
+func (t *table) skipComment(cells []string) error {
+	switch {
+	case !t.annotated:
+		t.found.Comments++
+		t.found.FirstComment = cmp.Or(t.found.FirstComment, t.rows.first)
+	case cells[0] == "#datatype" || cells[0] == "#group":
+		return t.nextHeader(cells)
+	}
+	return nil
 }
 
 // isHeader reports whether a row repeats the header, as in concatenated files.

@@ -1,0 +1,71 @@
+package samplefile
+
+import (
+	"slices"
+	"strings"
+)
+
+// isHashed reports whether a row begins with a # outside quotes.
+func (r row) isHashed() bool { return !r.quoted && strings.HasPrefix(r.cells[0], "#") }
+
+// isNumbered reports whether a row begins like #1001.
+func (r row) isNumbered() bool { return r.isHashed() && len(r.cells[0]) > 1 && isDigit(r.cells[0][1]) }
+
+// isComment reports whether a row is a comment, as far as that shows before the header is known.
+func (r row) isComment() bool {
+	return r.isHashed() && (!r.isNumbered() || !isData(r.cells[1:], isTime))
+}
+
+// hasTimeAfterFirst reports whether a cell other than the first has a time.
+func (r row) hasTimeAfterFirst() bool {
+	return slices.ContainsFunc(r.cells[1:], func(cell string) bool { return isLooseTime(strings.TrimSpace(cell)) })
+}
+
+// commentRule tells the comments below a header from the rows whose first cell begins with #, such as the order #1001.
+// People also comment rows out, so such a row is data only if the table shows that the # belongs to the cell.
+type commentRule struct {
+	width        int  // of the header
+	annotated    bool // InfluxDB's first column has nothing but annotations
+	beginsWithID bool // an event ID may be any string
+	hasPlain     bool // some rows have no #
+	hasDigits    bool // some rows begin with a digit, so #1001 may be one of them, commented out
+}
+
+// newCommentRule inspects the rows below the header.
+func newCommentRule(l layout, rows []row, o Options) commentRule {
+	id, _ := idColumnOf(l.header, o) // tableOf reports the error
+	rule := commentRule{width: len(l.header), annotated: l.annotated, beginsWithID: id == 0}
+	for _, r := range rows {
+		first := strings.TrimSpace(r.cells[0])
+		if strings.HasPrefix(first, "#") {
+			continue
+		}
+		beginsWithDigit := first != "" && isDigit(first[0])
+		rule.hasDigits = rule.hasDigits || beginsWithDigit
+		// A total has no time.
+		rule.hasPlain = rule.hasPlain || beginsWithDigit || isLooseTime(first) || r.hasTimeAfterFirst()
+	}
+	return rule
+}
+
+func (c commentRule) isComment(r row) bool {
+	switch {
+	case !r.isHashed():
+		return false
+	case c.annotated || len(r.cells) == 1:
+		return true
+	case c.beginsWithID:
+		return false
+	case isGap(strings.TrimSpace(r.cells[0])): // a spreadsheet's #N/A
+		return !r.hasTimeAfterFirst()
+	case r.isNumbered():
+		return c.hasDigits || !c.fits(r)
+	}
+	return c.hasPlain || strings.HasPrefix(r.cells[0], "# ") || !r.hasTimeAfterFirst()
+}
+
+// fits reports whether a row looks like data. Its time may be wrong, or in a form that only an option explains.
+func (c commentRule) fits(r row) bool {
+	hasNumber := func(cell string) bool { return isNumber(strings.TrimSpace(cell)) }
+	return r.hasTimeAfterFirst() || (len(r.cells) >= c.width && slices.ContainsFunc(r.cells[1:], hasNumber))
+}
