@@ -90,9 +90,9 @@ func (f *folder) addRollups(ctx context.Context, kind rollupKind, files []object
 // returns for each the index of its window, or rejected.
 func windowsOf(w aggregate.Window, days month, width int64) (starts []metric.Timestamp, slots []int64) {
 	origin := int64(days.first().Start())
-	slots = slices.Repeat([]int64{rejected}, int((spanOf(days[len(days)-1].Day).to+1-origin)/width))
+	slots = slices.Repeat([]int64{rejected}, int((spanOf(days[len(days)-1].Day).To+1-origin)/width))
 	for _, v := range days {
-		for at := spanOf(v.Day).from; at < spanOf(v.Day).to; at += width {
+		for at := spanOf(v.Day).From; at < spanOf(v.Day).To; at += width {
 			if start := w.Start(metric.Timestamp(at)); len(starts) == 0 || starts[len(starts)-1] != start {
 				starts = append(starts, start)
 			}

@@ -10,15 +10,15 @@ import (
 // deletedEvent is a tombstone with an ID, for a series that it matches.
 type deletedEvent struct {
 	id     metric.EventID
-	within span
+	within metric.Interval
 }
 
 type deletedEvents []deletedEvent
 
 // in returns those that reach into a span. Its rollups may include them.
-func (d deletedEvents) in(s span) (some deletedEvents) {
+func (d deletedEvents) in(s metric.Interval) (some deletedEvents) {
 	for _, e := range d {
-		if !e.within.and(s).isEmpty() {
+		if e.within.Overlaps(s) {
 			some = append(some, e)
 		}
 	}
@@ -40,7 +40,7 @@ func (f *eventFilter) use(t *target, times []int64, values []float64) error {
 	var kept columns
 	for i, at := range times {
 		id, isSample := f.ids.Read(values[i])
-		hides := func(e deletedEvent) bool { return e.within.covers(span{at, at}) && e.id == id }
+		hides := func(e deletedEvent) bool { return e.within.Contains(at) && e.id == id }
 		switch {
 		case !isSample:
 		case slices.ContainsFunc(t.deleted, hides):

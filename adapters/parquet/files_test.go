@@ -150,7 +150,7 @@ func TestQueriesFetchOnlyWhatTheyNeed(t *testing.T) {
 	fetched(3, 0, 1)
 	partials("1h", aggregate.AllTime())
 	fetched(3, 1, 1)
-	if got := partials("1d", between(start+1, allTime.to)); got != 3 {
+	if got := partials("1d", between(start+1, metric.AllTime.To)); got != 3 {
 		t.Errorf("read %d samples, want the 3 of the first hour", got)
 	}
 	fetched(3, 1, 2)
@@ -160,8 +160,8 @@ func TestSeriesWithBothEndsHiddenIsListedByItsOtherSamples(t *testing.T) {
 	t.Parallel()
 	f, noon := threeParts(t, Options{}), int64(someDay.Start())+12*hourMicros
 	f.view.Hidden.Tombstones = []archive.Tombstone{
-		{Metric: named("m"), Range: between(allTime.from, noon-1)},
-		{Metric: named("m"), Range: between(noon+2, allTime.to)},
+		{Metric: named("m"), Range: between(metric.AllTime.From, noon-1)},
+		{Metric: named("m"), Range: between(noon+2, metric.AllTime.To)},
 		{Metric: named("m"), Range: between(noon, noon), Matchers: withN("1")},
 	}
 	listing := must(metric.NewListing(metric.ListingSpec{Kind: metric.ListSeries}))

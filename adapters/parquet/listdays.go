@@ -75,7 +75,9 @@ func (c *lister) monthlyMetrics(m monthly) (entries []monthMetric, days daySet, 
 }
 
 // spansWhole reports whether a day lies within the listing's times.
-func (c *lister) spansWhole(day archive.Day) bool { return c.recent.and(c.old).covers(spanOf(day)) }
+func (c *lister) spansWhole(day archive.Day) bool {
+	return c.recent.Intersect(c.old).Covers(spanOf(day))
+}
 
 // addDays lists from the series files of the days in which nothing is hidden. It returns the days that need a walk.
 func (c *lister) addDays(ctx context.Context, s *selection) ([]archive.Version, error) {
@@ -84,7 +86,7 @@ func (c *lister) addDays(ctx context.Context, s *selection) ([]archive.Version, 
 		return all, nil
 	}
 	// If there are samples on both sides of the listing's times, those of different days may list a series together.
-	twoSided := !c.recent.covers(spanOf(all[0].Day)) && !c.old.covers(spanOf(all[len(all)-1].Day))
+	twoSided := !c.recent.Covers(spanOf(all[0].Day)) && !c.old.Covers(spanOf(all[len(all)-1].Day))
 	return c.eachMonth(&s.within, func(days month) (daySet, error) {
 		defer c.narrow(s)
 		hiding, err := c.hiding(ctx, s, days)
@@ -93,9 +95,9 @@ func (c *lister) addDays(ctx context.Context, s *selection) ([]archive.Version, 
 		}
 		// Whole days get a statement of their own, whose result stays valid while the times move.
 		settled := days.where(c.spansWhole) &^ hiding
-		err = c.addPieces(ctx, s, days.only(settled), allTime)
+		err = c.addPieces(ctx, s, days.only(settled), metric.AllTime)
 		if err == nil && !twoSided {
-			err = c.addPieces(ctx, s, days.only(^(settled | hiding)), c.recent.and(c.old))
+			err = c.addPieces(ctx, s, days.only(^(settled | hiding)), c.recent.Intersect(c.old))
 			settled = ^hiding
 		}
 		if isOutOfMemory(err) {
@@ -130,13 +132,13 @@ func (c *lister) hiding(ctx context.Context, s *selection, days month) (set dayS
 }
 
 // addPieces lists the pieces of some days that neither end before times nor begin after them.
-func (c *lister) addPieces(ctx context.Context, s *selection, days month, times span) error {
+func (c *lister) addPieces(ctx context.Context, s *selection, days month, times metric.Interval) error {
 	files, err := c.dayFiles(ctx, days, s, func(p *part) object { return p.Series })
 	if err != nil || len(days) == 0 {
 		return err
 	}
 	return c.addItems(ctx, c.selectItems(slices.Concat(files...), s.metrics,
-		"epoch_us(last_time) >= $7 AND epoch_us(first_time) <= $8", times.from, times.to))
+		"epoch_us(last_time) >= $7 AND epoch_us(first_time) <= $8", times.From, times.To))
 }
 
 // selectItems returns the statement that lists the rows of series files that meet a condition, whose parameters begin

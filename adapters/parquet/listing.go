@@ -37,16 +37,16 @@ func (a *Archive) ArchiveSeries(ctx context.Context, view archive.View, l metric
 		return a.newReader(view).nextKeys(ctx, l)
 	}
 	c := &lister{
-		reader: a.newReader(view), listing: l, recent: allTime, old: allTime,
+		reader: a.newReader(view), listing: l, recent: metric.AllTime, old: metric.AllTime,
 		itemSet: newItemSet(l), partly: map[uint64]evidence{},
 	}
 	if l.Since() != 0 {
-		c.recent.from = int64(l.Since())
+		c.recent.From = int64(l.Since())
 	}
 	if l.Before() != 0 {
-		c.old.to = int64(l.Before()) - 1
+		c.old.To = int64(l.Before()) - 1
 	}
-	s := c.selection(l.Metric(), l.Matchers(), allTime)
+	s := c.selection(l.Metric(), l.Matchers(), metric.AllTime)
 	if l.Before() == 0 {
 		s.within = c.recent
 	} else if l.Since() == 0 {
@@ -86,7 +86,7 @@ type lister struct {
 	*reader
 	itemSet
 	listing     metric.Listing
-	recent, old span
+	recent, old metric.Interval
 	partly      map[uint64]evidence // by the hash of the series' key
 }
 
@@ -98,7 +98,7 @@ type listedMetric struct {
 }
 
 // metrics returns the metrics whose series have to be read. It lists those names for which the manifests are enough.
-func (c *lister) metrics(ctx context.Context, within span) (names []string, err error) {
+func (c *lister) metrics(ctx context.Context, within metric.Interval) (names []string, err error) {
 	all := map[string]*listedMetric{}
 	err = c.eachDay(ctx, &selection{within: within}, backward, func(v archive.Version) error {
 		day, err := c.manifest(ctx, v)
@@ -113,7 +113,7 @@ func (c *lister) metrics(ctx context.Context, within span) (names []string, err 
 				}
 				all[s.Name] = &listedMetric{mask: maskOf(c.view.Hidden, name), open: c.listing.Covers(name)}
 			}
-			c.addSummary(all[s.Name], span{int64(s.First), int64(s.Last)})
+			c.addSummary(all[s.Name], metric.Between(s.First, s.Last))
 		}
 		return nil
 	})
@@ -127,43 +127,43 @@ func (c *lister) metrics(ctx context.Context, within span) (names []string, err 
 }
 
 // addSummary takes in the times of a metric's first and last sample of a day.
-func (c *lister) addSummary(m *listedMetric, extent span) {
+func (c *lister) addSummary(m *listedMetric, extent metric.Interval) {
 	if !m.open {
 		return
 	}
-	if len(m.kept.and(extent.and(c.recent))) > 0 {
+	if len(m.kept.Intersect(extent.Intersect(c.recent))) > 0 {
 		m.evidence |= recentEnough
 	}
-	if len(m.kept.and(extent.and(c.old))) > 0 {
+	if len(m.kept.Intersect(extent.Intersect(c.old))) > 0 {
 		m.evidence |= oldEnough
 	}
 	if c.listing.Kind() != metric.ListMetrics || !c.listing.Matchers().IsZero() {
 		return
 	}
-	if certain := c.certain(m.mask); certain.contains(extent.from) || certain.contains(extent.to) {
+	if certain := c.certain(m.mask); certain.Contains(extent.From) || certain.Contains(extent.To) {
 		c.add(m.name.String())
 		m.open = false
 	}
 }
 
 // certain returns the times at which any sample of a metric is enough to list its series.
-func (c *lister) certain(m mask) spans {
-	certain := m.kept.and(c.recent).and(c.old)
+func (c *lister) certain(m mask) metric.Intervals {
+	certain := m.kept.Intersect(c.recent).Intersect(c.old)
 	for _, t := range m.tombstones {
-		certain = certain.without([]span{spanOfRange(t.Range), restOf(t)})
+		certain = certain.Without(t.Range.Interval(), restOf(t))
 	}
 	return certain
 }
 
 // addTagKeys lists the tag keys of one metric from manifests, since each SQL statement asks for those of all time. It
 // returns the days whose series have to be read, because not all of them may count.
-func (c *lister) addTagKeys(ctx context.Context, within span) (rest []archive.Version, err error) {
+func (c *lister) addTagKeys(ctx context.Context, within metric.Interval) (rest []archive.Version, err error) {
 	name := c.listing.Metric()
 	certain := c.certain(maskOf(c.view.Hidden, name))
 	s := &selection{metrics: []string{name.String()}, within: within, manifestsOnly: true}
 	err = c.eachDay(ctx, s, forward, func(v archive.Version) error {
 		e, err := c.excerpt(ctx, v, name.String())
-		if err != nil || !certain.covers(span{int64(e.First), int64(e.Last)}) {
+		if err != nil || !certain.Covers(metric.Between(e.First, e.Last)) {
 			rest = append(rest, v)
 			return err
 		}
@@ -177,11 +177,11 @@ func (c *lister) addTagKeys(ctx context.Context, within span) (rest []archive.Ve
 
 func (c *lister) addPart(ctx context.Context, s *selection, p *part, targets []target) error {
 	found := map[*piece]evidence{}
-	for kind, times := range map[evidence]span{recentEnough: c.recent, oldEnough: c.old} {
+	for kind, times := range map[evidence]metric.Interval{recentEnough: c.recent, oldEnough: c.old} {
 		narrowed := slices.Clone(targets)
 		for i := range narrowed {
-			narrowed[i].spans = narrowed[i].spans.and(times)
-			narrowed[i].restSpans = narrowed[i].restSpans.and(times)
+			narrowed[i].spans = narrowed[i].spans.Intersect(times)
+			narrowed[i].restSpans = narrowed[i].restSpans.Intersect(times)
 		}
 		occupied, err := c.occupied(ctx, p, narrowed)
 		if err != nil {
@@ -214,7 +214,7 @@ func (c *lister) narrow(s *selection) {
 		s.metrics = slices.DeleteFunc(s.metrics, c.has)
 	}
 	if len(s.metrics) == 0 {
-		s.within = never
+		s.within = metric.NoTime
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -51,12 +52,12 @@ func (r *reader) withDays(days []archive.Version) *reader {
 
 // eachMonth calls settle with the days of each month that within reaches, the latest month first. It returns the days
 // that were not settled.
-func (r *reader) eachMonth(within *span, settle func(month) (daySet, error)) ([]archive.Version, error) {
+func (r *reader) eachMonth(within *metric.Interval, settle func(month) (daySet, error)) ([]archive.Version, error) {
 	months := archive.ByMonth(r.view.Versions)
-	reached := func(day archive.Day) bool { return !within.and(spanOf(day)).isEmpty() }
+	reached := func(day archive.Day) bool { return within.Overlaps(spanOf(day)) }
 	for i := range slices.Backward(months) {
 		days := month(months[i])
-		if !within.covers(span{spanOf(days[0].Day).from, spanOf(days[len(days)-1].Day).to}) {
+		if !within.Covers(spanOf(days[0].Day).Hull(spanOf(days[len(days)-1].Day))) {
 			days = days.only(days.where(reached))
 		}
 		if len(days) > 0 {
@@ -82,7 +83,7 @@ type monthly struct {
 // eachMonthly is eachMonth for the months that have monthly files. Unreadable ones settle nothing, so settle
 // must have no effect if it fails.
 func (r *reader) eachMonthly(
-	ctx context.Context, within *span, settle func(monthly) (daySet, error),
+	ctx context.Context, within *metric.Interval, settle func(monthly) (daySet, error),
 ) ([]archive.Version, error) {
 	return r.eachMonth(within, func(days month) (settled daySet, _ error) {
 		m, err := r.monthly(ctx, days)

@@ -14,11 +14,11 @@ func (a *Archive) ArchiveLatest(
 	ctx context.Context, view archive.View, name metric.Metric, matchers metric.Matchers,
 ) (latest metric.Sample, found bool, err error) {
 	r := a.newReader(view)
-	s := r.selection(name, matchers, allTime)
+	s := r.selection(name, matchers, metric.AllTime)
 	err = r.eachNewest(ctx, s, aggregate.Where{}, func(string) bool { return true }, func(t *target, p point) error {
 		sample, err := metric.NewSample(t.series, metric.Timestamp(p.at), p.value)
 		if err == nil && (!found || sample.NewerThan(latest)) {
-			latest, found, s.within.from = sample, true, p.at
+			latest, found, s.within.From = sample, true, p.at
 		}
 		return err
 	})
@@ -37,7 +37,7 @@ func (r *reader) eachNewest(
 		for _, t := range targets {
 			switch {
 			case t.total.Count() == 0 || !wanted(t.Key):
-			case len(t.deleted) > 0 || !t.spans.contains(t.newest.at) || !where.Passes(t.newest.value):
+			case len(t.deleted) > 0 || !t.spans.Contains(t.newest.at) || !where.Passes(t.newest.value):
 				undecided = append(undecided, t)
 			default:
 				if err := use(&t, t.newest); err != nil {

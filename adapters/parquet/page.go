@@ -14,19 +14,19 @@ func (a *Archive) ArchivePlanPage(
 	ctx context.Context, view archive.View, q rawdata.PageQuery,
 ) (rawdata.PagePlan, error) {
 	r := a.newReader(view)
-	s := r.selection(q.Metric, q.Matchers, spanOfRange(q.Range))
+	s := r.selection(q.Metric, q.Matchers, q.Range.Interval())
 	plan, room := rawdata.OnePage, 1.0
 	err := r.eachDay(ctx, s, forward, func(v archive.Version) error {
 		e, err := r.excerpt(ctx, v, s.only())
-		times := s.within.and(span{int64(e.First), int64(e.Last)})
-		if err != nil || len(e.parts) == 0 || times.isEmpty() {
+		times := s.within.Intersect(metric.Between(e.First, e.Last))
+		if err != nil || len(e.parts) == 0 || times.IsEmpty() {
 			return err
 		}
 		pieces, err := r.pieces(ctx, e.parts[0], s.only())
 		if err != nil || len(pieces) == 0 {
 			return err
 		}
-		width := float64(times.to - times.from + 1)
+		width := float64(times.To - times.From + 1)
 		samples := float64(e.Samples) * width / float64(e.Last-e.First+1)
 		series := samples * float64(len(pieces)) / float64(pieces[len(pieces)-1].samples.to-pieces[0].samples.from)
 		pages := max(samples/float64(q.Samples), series/float64(q.Series))
@@ -35,13 +35,13 @@ func (a *Archive) ArchivePlanPage(
 			room -= pages
 			return nil
 		case !q.Unordered:
-			plan.End = metric.Timestamp(times.from + int64(width*room/pages))
+			plan.End = metric.Timestamp(times.From + int64(width*room/pages))
 		case room < 1:
 			plan.End = v.Day.Start()
 		default:
 			plan = rawdata.PagePlan{End: (v.Day + 1).Start(), Crowded: series > float64(q.Series)}
 		}
-		s.within = never
+		s.within = metric.NoTime
 		return nil
 	})
 	return plan, err
@@ -51,7 +51,7 @@ func (a *Archive) ArchivePlanPage(
 // so it reads only a few of each day.
 func (r *reader) nextKeys(ctx context.Context, l metric.Listing) (keys []string, err error) {
 	from, to := l.Times()
-	s := r.selection(l.Metric(), l.Matchers(), span{int64(from), int64(to)})
+	s := r.selection(l.Metric(), l.Matchers(), metric.Between(from, to))
 	s.after = l.After()
 	err = r.walk(ctx, s, forward, func(_ *part, targets []target) error {
 		found := make([]string, len(targets))

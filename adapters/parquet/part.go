@@ -35,6 +35,9 @@ type piece struct {
 	newest         point             // the last of them, if there is any
 }
 
+// times returns the interval from the first to the last sample.
+func (p *piece) times() metric.Interval { return metric.Interval{From: p.first, To: p.last} }
+
 type point struct {
 	at    int64
 	value float64

@@ -14,11 +14,11 @@ import (
 func (a *Archive) ArchivePartials(ctx context.Context, view archive.View, q aggregate.Query) (aggregate.Table, error) {
 	f := &folder{
 		reader: a.newReader(view), query: q, builder: aggregate.NewBuilder(q),
-		memory: outbound.NewMemoryScope(q.MemoryBudget()), window: never,
+		memory: outbound.NewMemoryScope(q.MemoryBudget()), window: metric.NoTime,
 	}
 	defer f.memory.Release()
 	var err error
-	switch s := f.selection(q.Metric(), q.Matchers(), spanOfRange(q.Range())); {
+	switch s := f.selection(q.Metric(), q.Matchers(), q.Range().Interval()); {
 	case q.NeedsLead():
 		err = errLead
 	case q.OnlyNewest():
@@ -46,7 +46,7 @@ type folder struct {
 	query   aggregate.Query
 	builder *aggregate.Builder
 	memory  *outbound.MemoryScope // for the state of each series
-	window  span                  // the last one that inOneWindow looked up
+	window  metric.Interval       // the last one that inOneWindow looked up
 }
 
 // addParts walks over the days. Hours and samples are queued separately, because the hours of a part decide whether its
@@ -97,7 +97,7 @@ func (f *folder) addTotals(targets []target) ([]target, error) {
 	rest := targets[:0]
 	for _, t := range targets {
 		enough := t.total.Count() == 0
-		if !enough && f.isWhole(&t, span{t.first, t.last}) {
+		if !enough && f.isWhole(&t, t.times()) {
 			fold, err := f.builder.Fold(t.series)
 			if err == nil {
 				enough, err = fold.AddBucket(metric.Timestamp(t.first), t.total)
@@ -121,15 +121,15 @@ func (f *folder) addHours(ctx context.Context, p *part, targets []target) (rest 
 			return err
 		}
 		for i := range hours {
-			extent := span{hours[i].start, hours[i].start + hourMicros - 1}.and(span{t.first, t.last})
+			extent := t.times().Intersect(metric.Interval{From: hours[i].start, To: hours[i].start + hourMicros - 1})
 			if f.isWhole(t, extent) {
-				if enough, err := fold.AddBucket(metric.Timestamp(extent.from), hours[i].partial); err != nil {
+				if enough, err := fold.AddBucket(extent.First(), hours[i].partial); err != nil {
 					return err
 				} else if enough {
 					continue
 				}
 			}
-			open := t.spans.and(extent)
+			open := t.spans.Intersect(extent)
 			if n := len(rest); n > 0 && rest[n-1].piece == t.piece {
 				rest[n-1].spans = append(rest[n-1].spans, open...)
 			} else if len(open) > 0 {
@@ -142,19 +142,19 @@ func (f *folder) addHours(ctx context.Context, p *part, targets []target) (rest 
 }
 
 // isWhole reports whether all samples of a target in extent count, and lie in one window.
-func (f *folder) isWhole(t *target, extent span) bool {
-	return f.inOneWindow(extent) && t.spans.covers(extent) && len(t.deleted.in(extent)) == 0
+func (f *folder) isWhole(t *target, extent metric.Interval) bool {
+	return f.inOneWindow(extent) && t.spans.Covers(extent) && len(t.deleted.in(extent)) == 0
 }
 
-func (f *folder) inOneWindow(extent span) bool {
-	if extent.from < f.window.from || extent.from > f.window.to {
-		f.window = allTime
+func (f *folder) inOneWindow(extent metric.Interval) bool {
+	if !f.window.Contains(extent.From) {
+		f.window = metric.AllTime
 		if w := f.query.Window(); !w.IsZero() {
-			start := w.Start(metric.Timestamp(extent.from))
-			f.window = span{int64(start), int64(w.End(start)) - 1}
+			start := w.Start(extent.First())
+			f.window = metric.Between(start, w.End(start)-1)
 		}
 	}
-	return f.window.covers(extent)
+	return f.window.Covers(extent)
 }
 
 func (f *folder) addNewest(ctx context.Context, s *selection) error {

@@ -17,7 +17,7 @@ func (a *Archive) ArchivePushdown(ctx context.Context, view archive.View, q rang
 	defer stream.Close()
 	if err := a.newReader(view).prefetching(func(f *prefetcher) error {
 		for days := range slices.Chunk(view.Versions, lookaheadMax) {
-			turn := span{spanOf(days[0].Day).from, spanOf(days[len(days)-1].Day).to}
+			turn := spanOf(days[0].Day).Hull(spanOf(days[len(days)-1].Day))
 			for i, selector := range q.Samples().Selectors() {
 				feed := feeder{prefetcher: f, stream: stream, index: i, selector: selector, day: archive.DayMin}
 				if err := feed.read(ctx, turn); err != nil {
@@ -41,15 +41,15 @@ type feeder struct {
 	day      archive.Day // of the last samples
 }
 
-func (f *feeder) read(ctx context.Context, within span) error {
+func (f *feeder) read(ctx context.Context, within metric.Interval) error {
 	if f.stream.IsRejected(f.index) {
 		return nil
 	}
-	s := f.selection(f.selector.Metric, f.selector.Matchers, spanOfRange(f.selector.Range).and(within))
+	s := f.selection(f.selector.Metric, f.selector.Matchers, f.selector.Range.Interval().Intersect(within))
 	s.exhaustive = true
 	return f.walk(ctx, s, forward, func(p *part, targets []target) error {
 		if f.stream.IsRejected(f.index) {
-			s.within = never
+			s.within = metric.NoTime
 			return nil
 		}
 		targets = slices.DeleteFunc(targets, func(t target) bool { return !t.overlaps(f.selector.Windows) })

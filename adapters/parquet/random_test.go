@@ -82,7 +82,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w.limits.samples, w.limits.series = pick[int64](w, 30, 200, 1e6), pick(w, 3, 1000)
 	for range w.IntN(5) {
 		r := w.timeRange() // Its ends move into the payloads at round times.
-		to := min(int64(r.To())+w.Int64N(3), allTime.to)
+		to := min(int64(r.To())+w.Int64N(3), metric.AllTime.To)
 		r = between(min(int64(r.From())+w.Int64N(3), to), to)
 		w.view.Hidden.Tombstones = append(w.view.Hidden.Tombstones, archive.Tombstone{
 			Metric: w.metric(), Matchers: w.matchers(), Range: r, WholeRecords: w.IntN(3) > 0,
@@ -114,7 +114,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		var found []rawdata.Series
 		for _, name := range worldMetrics {
 			q := must(rawdata.NewQuery(
-				rawdata.Selector{Metric: named(name), Range: between(spanOf(day).from, spanOf(day).to)}))
+				rawdata.Selector{Metric: named(name), Range: between(spanOf(day).From, spanOf(day).To)}))
 			found = append(found, must(all.ReadSamples(t.Context(), worldShards, q))[0]...)
 		}
 		sortByKey(found)
@@ -183,7 +183,7 @@ func (w *world) time() int64 {
 
 func (w *world) timeRange() aggregate.TimeRange {
 	a, b := w.time(), w.time()
-	return between(pick(w, min(a, b), min(a, b), allTime.from), pick(w, max(a, b), max(a, b), allTime.to))
+	return between(pick(w, min(a, b), min(a, b), metric.AllTime.From), pick(w, max(a, b), max(a, b), metric.AllTime.To))
 }
 
 func (w *world) matchers() metric.Matchers {
@@ -239,7 +239,7 @@ func (w *world) rewrite(t *testing.T) {
 		for _, got := range must(w.Manifest(t.Context(), "", v)).Metrics {
 			want := archive.MetricSummary{Name: got.Name, First: metric.TimestampMax, Last: metric.TimestampMin}
 			q := must(rawdata.NewQuery(
-				rawdata.Selector{Metric: named(got.Name), Range: between(spanOf(v.Day).from, spanOf(v.Day).to)}))
+				rawdata.Selector{Metric: named(got.Name), Range: between(spanOf(v.Day).From, spanOf(v.Day).To)}))
 			for _, series := range must(w.shards.ReadSamples(t.Context(), worldShards, q))[0] {
 				for _, s := range flatten(series) {
 					want.Samples++

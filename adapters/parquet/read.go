@@ -225,8 +225,8 @@ func (r *reader) samplesInSpans(
 			return useCounting(t, times, values, use)
 		}
 		for _, s := range t.spans {
-			from, _ := slices.BinarySearch(times, s.from)
-			to, _ := slices.BinarySearch(times, s.to+1)
+			from, _ := slices.BinarySearch(times, s.From)
+			to, _ := slices.BinarySearch(times, s.To+1)
 			if from == to {
 				continue
 			}
@@ -320,7 +320,7 @@ func eachBatch(
 func (r *reader) occupied(ctx context.Context, p *part, targets []target) (found []target, err error) {
 	var undecided []target
 	for _, t := range targets {
-		if !t.byRecord && len(t.deleted) == 0 && (t.spans.contains(t.first) || t.spans.contains(t.last)) {
+		if !t.byRecord && len(t.deleted) == 0 && (t.spans.Contains(t.first) || t.spans.Contains(t.last)) {
 			found = append(found, t)
 		} else if len(t.spans) > 0 || t.byRecord {
 			undecided = append(undecided, t)

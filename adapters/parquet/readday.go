@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -36,7 +37,7 @@ func (a *Archive) ReadDay(
 
 // partition divides the pieces of a part into their visible and their hidden times.
 func (r *reader) partition(p *part, pieces []piece) (visible, hidden []target, _ error) {
-	s := selection{hidden: r.view.Hidden, within: allTime}
+	s := selection{hidden: r.view.Hidden, within: metric.AllTime}
 	for i := range pieces {
 		t, err := s.target(&pieces[i])
 		if err != nil {
@@ -45,8 +46,8 @@ func (r *reader) partition(p *part, pieces []piece) (visible, hidden []target, _
 		if len(t.spans) > 0 || t.byRecord {
 			visible = append(visible, t)
 		}
-		t.spans = spans{{t.first, t.last}}.without(t.spans)
-		t.restSpans = spans{{t.first, t.last}}.without(t.restSpans)
+		t.spans = metric.Intervals{t.times()}.Without(t.spans...)
+		t.restSpans = metric.Intervals{t.times()}.Without(t.restSpans...)
 		t.deleted = nil
 		hidden = append(hidden, t)
 	}

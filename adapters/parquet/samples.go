@@ -46,7 +46,7 @@ type collector struct {
 }
 
 func (c *collector) selection() *selection {
-	s := c.reader.selection(c.selector.Metric, c.selector.Matchers, spanOfRange(c.selector.Range))
+	s := c.reader.selection(c.selector.Metric, c.selector.Matchers, c.selector.Range.Interval())
 	s.keys = slices.Sorted(slices.Values(c.selector.Keys))
 	s.exhaustive = !c.selector.Newest
 	return s
@@ -56,7 +56,7 @@ func (c *collector) selection() *selection {
 func (c *collector) seriesOf(t *target) (*rawdata.Series, error) {
 	i, known := c.indexes[t.Key]
 	if !known {
-		if err := c.budget.TakeSeries(t.series, t.extent().from); err != nil {
+		if err := c.budget.TakeSeries(t.series, t.extent().From); err != nil {
 			return nil, err
 		}
 		i = len(c.found)
@@ -100,13 +100,13 @@ func (c *collector) plan(ctx context.Context, planned *rawdata.Budget) error {
 func (c *collector) estimate(t *target) rawdata.Summary {
 	var share float64
 	for _, s := range t.spans {
-		share += float64(s.to-s.from+1) / float64(t.last-t.first+1)
+		share += float64(s.To-s.From+1) / float64(t.last-t.first+1)
 	}
 	if w := c.selector.Windows; w.HaveGaps() {
 		share *= float64(w.Width) / float64(w.Step)
 	}
 	samples := max(1, int(share*float64(t.samples.to-t.samples.from)))
-	return rawdata.Summary{Samples: samples, First: t.extent().from, Last: t.extent().to}
+	return rawdata.Summary{Samples: samples, First: t.extent().From, Last: t.extent().To}
 }
 
 // read adds the samples of all series that are not deferred.
@@ -128,7 +128,7 @@ func (c *collector) read(ctx context.Context) error {
 
 // overlaps reports whether the target may have samples in a window.
 func (t *target) overlaps(w rawdata.Windows) bool {
-	return w.Overlap(t.extent().from, t.extent().to)
+	return w.Overlap(t.extent().From, t.extent().To)
 }
 
 // inWindows returns the samples that lie in a window.

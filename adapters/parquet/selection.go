@@ -23,9 +23,9 @@ const (
 type selection struct {
 	metrics     []string // ascending; a walk needs at least one
 	matchers    metric.Matchers
-	keys        []string // if there are any, the only series of the one metric, ascending
-	after, upTo string   // unless empty, bounds of the keys of the one metric; a visitor may lower upTo
-	within      span     // a visitor may narrow it, which ends the walk early
+	keys        []string        // if there are any, the only series of the one metric, ascending
+	after, upTo string          // unless empty, bounds of the keys of the one metric; a visitor may lower upTo
+	within      metric.Interval // a visitor may narrow it, which ends the walk early
 	hidden      archive.Hidden
 
 	manifestsOnly bool // no series files are fetched ahead
@@ -41,15 +41,15 @@ type selection struct {
 // mask is what is hidden of one metric.
 type mask struct {
 	name       metric.Metric
-	kept       spans // not expired
+	kept       metric.Intervals // not expired
 	tombstones []archive.Tombstone
 }
 
 func maskOf(hidden archive.Hidden, name metric.Metric) mask {
-	m := mask{name: name, kept: spans{allTime}}
+	m := mask{name: name, kept: metric.Intervals{metric.AllTime}}
 	for _, c := range hidden.Cutoffs {
-		if expired := (span{int64(c.First().Start()), int64(c.Of(name)) - 1}); !expired.isEmpty() {
-			m.kept = m.kept.without([]span{expired})
+		if expired := metric.Between(c.First().Start(), c.Of(name)-1); !expired.IsEmpty() {
+			m.kept = m.kept.Without(expired)
 		}
 	}
 	for _, t := range hidden.Tombstones {
@@ -62,16 +62,16 @@ func maskOf(hidden archive.Hidden, name metric.Metric) mask {
 
 // touches reports whether samples of a day may be hidden.
 func (m mask) touches(day archive.Day) bool {
-	return !m.kept.covers(spanOf(day)) || slices.ContainsFunc(m.tombstones, func(t archive.Tombstone) bool {
-		return !spanOfRange(t.Range).and(spanOf(day)).isEmpty()
+	return !m.kept.Covers(spanOf(day)) || slices.ContainsFunc(m.tombstones, func(t archive.Tombstone) bool {
+		return t.Range.Interval().Overlaps(spanOf(day))
 	})
 }
 
 // candidate is a series that a selection has looked at.
 type candidate struct {
 	series    metric.Series
-	visible   spans // none if the series does not match
-	continued spans // visible, for the values that continue an earlier record
+	visible   metric.Intervals // none if the series does not match
+	continued metric.Intervals // visible, for the values that continue an earlier record
 	events    deletedEvents
 	settled   bool // set by a visitor that needs no more of it; the selection may forget that
 }
@@ -80,33 +80,27 @@ type candidate struct {
 type target struct {
 	*piece
 	*candidate
-	spans spans // between the piece's first and last sample
+	spans metric.Intervals // between the piece's first and last sample
 	// If a tombstone begins or ends within a millisecond, the values that continue a record count in restSpans instead.
 	byRecord  bool
-	restSpans spans
+	restSpans metric.Intervals
 	deleted   deletedEvents // do not count, although they are in spans
 }
 
 // extent returns the span from the first to the last time that counts.
-func (t *target) extent() span {
-	all := never
-	for _, some := range []spans{t.spans, t.restSpans} {
-		for _, s := range some {
-			all = span{min(all.from, s.from), max(all.to, s.to)}
-		}
-	}
-	return all
+func (t *target) extent() metric.Interval {
+	return t.spans.Hull().Hull(t.restSpans.Hull())
 }
 
 // counts reports whether a value of a target with byRecord counts.
 func (t *target) counts(at int64, value float64) bool {
 	if rawdata.RecordTime(at, value) < at {
-		return t.restSpans.contains(at)
+		return t.restSpans.Contains(at)
 	}
-	return t.spans.contains(at)
+	return t.spans.Contains(at)
 }
 
-func (r *reader) selection(name metric.Metric, matchers metric.Matchers, within span) *selection {
+func (r *reader) selection(name metric.Metric, matchers metric.Matchers, within metric.Interval) *selection {
 	s := &selection{metrics: []string{name.String()}, matchers: matchers, within: within, hidden: r.view.Hidden}
 	s.mask = maskOf(s.hidden, name)
 	required, _ := matchers.AppendTags(nil)
@@ -118,7 +112,7 @@ func (r *reader) selection(name metric.Metric, matchers metric.Matchers, within 
 
 // takesWhole reports whether all samples of a day count, for a selection of one metric.
 func (s *selection) takesWhole(day archive.Day) bool {
-	return s.within.covers(spanOf(day)) && !s.mask.touches(day)
+	return s.within.Covers(spanOf(day)) && !s.mask.touches(day)
 }
 
 // mayBeIn reports whether a part can have selected series.
@@ -139,7 +133,7 @@ func (s *selection) mayBeIn(p *part) bool {
 func (s *selection) mayMatch(p *piece) bool {
 	_, ofMetric := slices.BinarySearch(s.metrics, p.Metric)
 	_, listed := slices.BinarySearch(s.keys, p.Key)
-	return ofMetric && (listed || len(s.keys) == 0) && !s.within.and(span{p.first, p.last}).isEmpty() &&
+	return ofMetric && (listed || len(s.keys) == 0) && s.within.Overlaps(p.times()) &&
 		p.Key > s.after && (s.upTo == "" || p.Key <= s.upTo) &&
 		!slices.ContainsFunc(s.needles, func(needle string) bool { return !strings.Contains(p.Key, needle) })
 }
@@ -176,40 +170,40 @@ func (s *selection) target(p *piece) (target, error) {
 		s.candidates[p.Key] = c
 		s.candidateBytes += seriesBytes + len(p.Key)
 	}
-	within := s.within.and(span{p.first, p.last})
-	t := target{piece: p, candidate: c, spans: c.visible.and(within), deleted: c.events.in(within)}
+	within := s.within.Intersect(p.times())
+	t := target{piece: p, candidate: c, spans: c.visible.Intersect(within), deleted: c.events.in(within)}
 	if !slices.Equal(c.visible, c.continued) && int64(p.total.Count()) < p.samples.to-p.samples.from {
-		t.restSpans = c.continued.and(within)
+		t.restSpans = c.continued.Intersect(within)
 		t.byRecord = !slices.Equal(t.spans, t.restSpans)
 	}
 	return t, nil
 }
 
-func (s *selection) visible(series metric.Series) (visible, continued spans, events deletedEvents) {
+func (s *selection) visible(series metric.Series) (visible, continued metric.Intervals, events deletedEvents) {
 	if !s.matchers.Match(series.Tags()) {
 		return nil, nil, nil
 	}
 	if s.mask.name != series.Name() {
 		s.mask = maskOf(s.hidden, series.Name())
 	}
-	var deleted, rests []span
+	var deleted, rests []metric.Interval
 	for _, t := range s.mask.tombstones {
 		switch {
 		case !t.Matchers.Match(series.Tags()):
 		case !t.Event.IsZero():
-			events = append(events, deletedEvent{t.Event, spanOfRange(t.Range)})
+			events = append(events, deletedEvent{t.Event, t.Range.Interval()})
 		default:
-			deleted = append(deleted, spanOfRange(t.Range))
+			deleted = append(deleted, t.Range.Interval())
 			rests = append(rests, restOf(t))
 		}
 	}
-	return s.mask.kept.without(deleted), s.mask.kept.without(rests), events
+	return s.mask.kept.Without(deleted...), s.mask.kept.Without(rests...), events
 }
 
 // restOf returns the times at which a tombstone hides the values that continue a record.
-func restOf(t archive.Tombstone) span {
+func restOf(t archive.Tombstone) metric.Interval {
 	if !t.WholeRecords {
-		return spanOfRange(t.Range)
+		return t.Range.Interval()
 	}
-	return span{int64((t.Range.From() - 1).MillisecondEnd()) + 1, int64(t.Range.To().MillisecondEnd())}
+	return metric.Between((t.Range.From()-1).MillisecondEnd()+1, t.Range.To().MillisecondEnd())
 }

@@ -39,7 +39,7 @@ func (r *reader) walk(ctx context.Context, s *selection, d direction, visit func
 			if d == backward {
 				p = parts[len(parts)-1-i]
 			}
-			if s.within.isEmpty() || !s.mayBeIn(p) {
+			if s.within.IsEmpty() || !s.mayBeIn(p) {
 				continue
 			}
 			pieces, err := r.pieces(ctx, p, s.only())
@@ -74,7 +74,7 @@ func (s *selection) only() string {
 // eachDay calls visit for the days that the selection reaches. It loads the indexes of the next days concurrently, of
 // more and more of them, so that a walk that ends early has fetched little in vain.
 func (r *reader) eachDay(ctx context.Context, s *selection, d direction, visit func(archive.Version) error) error {
-	outside := func(v archive.Version) bool { return s.within.and(spanOf(v.Day)).isEmpty() }
+	outside := func(v archive.Version) bool { return !s.within.Overlaps(spanOf(v.Day)) }
 	days := slices.DeleteFunc(slices.Clone(r.view.Versions), outside)
 	if d == backward {
 		slices.Reverse(days)

@@ -98,7 +98,7 @@ func (w *dayWriter) addSeries(ctx context.Context, s *rawdata.Series) error {
 func (w *dayWriter) add(ctx context.Context, series metric.Series, times []int64, values []float64) error {
 	where := position{Metric: series.Name().String(), Key: series.Key()}
 	if where.before(w.last) || where == w.last && times[0] < w.lastAt || !slices.IsSorted(times) ||
-		!spanOf(w.version.Day).covers(span{times[0], times[len(times)-1]}) {
+		!spanOf(w.version.Day).Covers(metric.Interval{From: times[0], To: times[len(times)-1]}) {
 		return fmt.Errorf("archive %s: samples of %s are out of order or of another day", w.version.Day, where.Key)
 	}
 	for len(times) > 0 {
@@ -180,7 +180,7 @@ func (a *Archive) checkEncoding(ctx context.Context, o object, content []byte, b
 	}}
 	var decoded digest
 	var loaded columns
-	all := []target{{piece: &piece{samples: rows{0, b.samples.rows}}, spans: spans{allTime}}}
+	all := []target{{piece: &piece{samples: rows{0, b.samples.rows}}, spans: metric.Intervals{metric.AllTime}}}
 	err := eachBatch(all, samplesOf, func(batch rows) error { return r.loadSamples(ctx, o, batch, &loaded) },
 		func(_ *target, lo, hi int) error {
 			decoded.add(loaded.times[lo:hi], loaded.values[lo:hi])

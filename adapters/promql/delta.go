@@ -131,7 +131,7 @@ func (q *querier) rereadSince(
 	}
 	var requests []request
 	for some := range slices.Chunk(keys, batchSeriesMax) {
-		requests = append(requests, request{source: wider, keys: some, span: allTime})
+		requests = append(requests, request{source: wider, keys: some, span: metric.AllTime})
 	}
 	result, err := q.read(ctx, requests, max(1, q.batchSamples-q.deltaSamples), q.memory)
 	if err != nil {

@@ -130,6 +130,6 @@ func (s *series) readHistory() (_ *iterator, release func()) {
 			deferred: &deferral{source: of, key: s.history.key},
 			isDelta:  true,
 		},
-		pages: &pages{span: span{from: metric.TimestampMin, to: micros(set.from, 0) - 1}},
+		pages: &pages{span: metric.Between(metric.TimestampMin, micros(set.from, 0)-1)},
 	}, set.querier.batchMemory.Release
 }

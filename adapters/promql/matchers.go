@@ -28,7 +28,9 @@ var ErrTooManyMetrics = fault.Newf(fault.Unprocessable, "too_many_selectors",
 
 // selectAll is like selectSeries, but fails if the selection is truncated, since a query needs all metrics. It may omit
 // those without samples in the needed times.
-func (q *queryable) selectAll(ctx context.Context, matchers []*labels.Matcher, needed span) (selection, error) {
+func (q *queryable) selectAll(
+	ctx context.Context, matchers []*labels.Matcher, needed metric.Interval,
+) (selection, error) {
 	s, err := (&querier{queryable: q, needed: &needed}).selectSeries(ctx, matchers)
 	if err == nil && s.truncated {
 		return s, ErrTooManyMetrics
@@ -154,7 +156,7 @@ func (q *querier) listOnce(ctx context.Context, spec metric.ListingSpec) (listed
 		return listed, err
 	}
 	if q.needed != nil {
-		listing = listing.Needing(q.needed.from, q.needed.to)
+		listing = listing.Needing(q.needed.First(), q.needed.Last())
 	}
 	request := inbound.ListRequest{Listing: listing, Requirement: q.requirement}
 	if q.memory != nil {

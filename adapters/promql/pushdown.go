@@ -116,10 +116,10 @@ func (q *queryable) partsOf(ctx context.Context, f *pushdownFinder) (parts []ran
 	for i, found := range f.found {
 		selected := selection{metrics: []metric.Metric{found.part.Metric}}
 		if found.matchers != nil {
-			needed := span{
-				from: micros(found.part.First-found.part.Range.Milliseconds(), 0),
-				to:   micros(found.part.First+length, microsPerMilli-1),
-			}
+			needed := metric.Between(
+				micros(found.part.First-found.part.Range.Milliseconds(), 0),
+				micros(found.part.First+length, microsPerMilli-1),
+			)
 			if selected, err = q.selectAll(ctx, found.matchers, needed); err != nil {
 				return nil, nil, err
 			}

@@ -89,7 +89,7 @@ type querier struct {
 	from, to     millis
 	since        metric.Timestamp // listings omit series without newer samples
 	before       metric.Timestamp // listings omit series without older samples
-	needed       *span            // listings may omit series without samples in it
+	needed       *metric.Interval // listings may omit series without samples in it
 	pending      []*seriesSet
 
 	batch        []*series // the deferred series whose samples are in memory
@@ -163,7 +163,7 @@ func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 			return err
 		}
 		for i := range sources {
-			requests = append(requests, request{source: &sources[i], span: allTime})
+			requests = append(requests, request{source: &sources[i], span: metric.AllTime})
 		}
 	}
 	result, err := q.read(ctx, requests, q.batchSamples, q.memory)
@@ -215,7 +215,7 @@ func (q *querier) takeHistograms(s *series, found rawdata.Series) error {
 // sourcesOf returns a source for each metric that a set selects.
 func (q *querier) sourcesOf(ctx context.Context, s *seriesSet) ([]source, error) {
 	from, to := micros(s.from, 0), micros(s.to, microsPerMilli-1)
-	selected, err := q.selectAll(ctx, s.matchers, span{from: from, to: to})
+	selected, err := q.selectAll(ctx, s.matchers, metric.Between(from, to))
 	if err != nil || from > to {
 		return nil, err
 	}

@@ -42,22 +42,17 @@ func (s *source) widen() bool {
 	return true
 }
 
-// span is an inclusive range of microseconds.
-type span struct{ from, to metric.Timestamp }
-
-var allTime = span{from: metric.TimestampMin, to: metric.TimestampMax}
-
 // request is a read of a source's samples in a span, for the series with the given keys or, without keys, for all.
 type request struct {
 	source *source
 	keys   []string
-	span
+	span   metric.Interval
 }
 
 func (r request) selector() (s rawdata.Selector, err error) {
 	s = r.source.selector
 	s.Keys = r.keys
-	s.Range, err = aggregate.NewTimeRange(new(max(r.from, s.Range.From())), new(min(r.to, s.Range.To())))
+	s.Range, err = aggregate.TimeRangeOf(r.span.Intersect(s.Range.Interval()))
 	return s, err
 }
 
@@ -151,7 +146,7 @@ func (s *series) open() (columns []rawdata.Column, rest *pages, err error) {
 	if d.loaded || err != nil {
 		return s.columns, nil, err
 	}
-	return nil, &pages{span: allTime}, nil
+	return nil, &pages{span: metric.AllTime}, nil
 }
 
 // nextBatch drops the previous batch and returns the memory for the next batch or page of a set.
@@ -183,7 +178,7 @@ func (q *querier) loadBatch(set *seriesSet, first int) error {
 		}
 		i := slices.IndexFunc(requests, func(r request) bool { return r.source == d.source })
 		if i < 0 {
-			i, requests = len(requests), append(requests, request{source: d.source, span: allTime})
+			i, requests = len(requests), append(requests, request{source: d.source, span: metric.AllTime})
 		}
 		requests[i].keys, wanted[d.key] = append(requests[i].keys, d.key), s
 		d.loaded = true // stays without samples if they were deleted meanwhile
@@ -207,7 +202,7 @@ const batchSeriesMax = 1000
 
 // pages are the samples of a deferred series that are not read yet.
 type pages struct {
-	span
+	span   metric.Interval
 	cursor inbound.Cursor // nil before the first page
 }
 
@@ -232,7 +227,7 @@ func (s *series) readPage(p *pages) (columns []rawdata.Column, rest *pages, err 
 			return nil
 		}
 		columns = found.Columns
-		p.from = metric.Timestamp(found.Summary().Last) + 1
+		p.span.From = found.Summary().Last + 1
 		return q.takeHistograms(s, *found)
 	})
 	if more || p.cursor == nil {

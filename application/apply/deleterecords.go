@@ -19,28 +19,25 @@ import (
 // is the same except at the edges of the range.
 func (m *machine) deleteRecords(ctx context.Context, d outbound.Deletion) (existed bool, err error) {
 	from, to := d.Range.From(), d.Range.To()
-	head := edge{deletion: d, timeSpan: timeSpan{from, min(to, (from - 1).MillisecondEnd())}}
-	tail := edge{deletion: d, timeSpan: timeSpan{to + 1, to.MillisecondEnd()}}
+	head := edge{deletion: d, Interval: metric.Between(from, min(to, (from-1).MillisecondEnd()))}
+	tail := edge{deletion: d, Interval: metric.Between(to+1, to.MillisecondEnd())}
 	if err := cmp.Or(m.plan(ctx, &head), m.plan(ctx, &tail)); err != nil {
 		return false, fmt.Errorf("read the ends of the range: %w", err)
 	}
 	if head.cutsRecords {
-		from = head.to + 1
+		from = head.Last() + 1
 	}
-	if existed, err = m.deleteSpan(ctx, d, timeSpan{from, to}); err != nil {
+	if existed, err = m.deleteSpan(ctx, d, metric.Between(from, to)); err != nil {
 		return false, err
 	}
 	return existed || head.cutsRecords, cmp.Or(m.trim(ctx, &head), m.trim(ctx, &tail))
 }
 
-// timeSpan is a range of times with both ends included. It is empty if from is after to.
-type timeSpan struct{ from, to metric.Timestamp }
-
-func (m *machine) deleteSpan(ctx context.Context, d outbound.Deletion, s timeSpan) (existed bool, err error) {
-	if s.from > s.to {
+func (m *machine) deleteSpan(ctx context.Context, d outbound.Deletion, s metric.Interval) (existed bool, err error) {
+	if s.IsEmpty() {
 		return false, nil
 	}
-	if d.Range, err = aggregate.NewTimeRange(&s.from, &s.to); err != nil {
+	if d.Range, err = aggregate.TimeRangeOf(s); err != nil {
 		return false, err
 	}
 	return m.writer.Delete(ctx, m.id, d)
@@ -48,22 +45,22 @@ func (m *machine) deleteSpan(ctx context.Context, d outbound.Deletion, s timeSpa
 
 // edge is the rest of a millisecond in which a deletion begins or ends.
 type edge struct {
-	timeSpan
+	metric.Interval
 	deletion    outbound.Deletion
-	cutsRecords bool                  // a value is on another side of the range's end than its record
-	deleted     map[timeSpan][]string // the keys of the series that lose all values in a span
-	kept        outbound.Columns      // the values that stay at the very time of one that does not
+	cutsRecords bool                         // a value is on another side of the range's end than its record
+	deleted     map[metric.Interval][]string // the keys of the series that lose all values in a span
+	kept        outbound.Columns             // the values that stay at the very time of one that does not
 }
 
 // plan reads an edge, and notes what each series loses in it.
 func (m *machine) plan(ctx context.Context, e *edge) error {
-	if e.from > e.to {
+	if e.IsEmpty() {
 		return nil
 	}
-	e.deleted = map[timeSpan][]string{}
+	e.deleted = map[metric.Interval][]string{}
 	var deferred []rawdata.Slot
 	for _, name := range e.deletion.Metrics() {
-		times, errRange := aggregate.NewTimeRange(&e.from, &e.to)
+		times, errRange := aggregate.TimeRangeOf(e.Interval)
 		q, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Matchers: e.deletion.Matchers, Range: times})
 		if err = cmp.Or(errRange, err); err != nil {
 			return err
@@ -73,7 +70,7 @@ func (m *machine) plan(ctx context.Context, e *edge) error {
 			return err
 		}
 		for _, found := range result[0] {
-			if s := rawdata.SlotOf(found.Series, e.from.MillisecondStart()); found.IsDeferred() {
+			if s := rawdata.SlotOf(found.Series, e.First().MillisecondStart()); found.IsDeferred() {
 				deferred = append(deferred, s)
 			} else {
 				e.add(s, found.Columns)
@@ -85,9 +82,9 @@ func (m *machine) plan(ctx context.Context, e *edge) error {
 
 // add plans one series. Its spans are as wide as the values that stay allow, so that most series share one.
 func (e *edge) add(s rawdata.Slot, columns []rawdata.Column) {
-	_, rest := (&rawdata.Series{Columns: columns}).Run().Cut(e.from)
-	rest, _ = rest.Cut(e.to + 1)
-	free, occupied := e.timeSpan, false
+	_, rest := (&rawdata.Series{Columns: columns}).Run().Cut(e.First())
+	rest, _ = rest.Cut(e.Last() + 1)
+	free, occupied := e.Interval, false
 	for len(rest.Times) > 0 {
 		var tied rawdata.Run
 		at := metric.Timestamp(rest.Times[0])
@@ -96,10 +93,10 @@ func (e *edge) add(s rawdata.Slot, columns []rawdata.Column) {
 			occupied = true
 			continue
 		}
-		if before := (timeSpan{free.from, at - 1}); occupied {
+		if before := metric.Between(free.First(), at-1); occupied {
 			e.deleted[before] = append(e.deleted[before], s.Key)
 		}
-		free.from, occupied = at+1, false
+		free.From, occupied = int64(at)+1, false
 	}
 	if occupied {
 		e.deleted[free] = append(e.deleted[free], s.Key)
@@ -130,8 +127,7 @@ func (m *machine) trim(ctx context.Context, e *edge) error {
 	if !e.cutsRecords {
 		return nil
 	}
-	byTime := func(a, b timeSpan) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to)) }
-	for _, s := range slices.SortedFunc(maps.Keys(e.deleted), byTime) {
+	for _, s := range slices.SortedFunc(maps.Keys(e.deleted), metric.Interval.Compare) {
 		d := outbound.Deletion{Metric: e.deletion.Metric, Others: e.deletion.Others, Keys: e.deleted[s]}
 		if _, err := m.deleteSpan(ctx, d, s); err != nil {
 			return err

@@ -46,7 +46,7 @@ func (m *machine) merge(ctx context.Context, columns outbound.Columns) (command.
 	for _, r := range plan.Emptied {
 		series := stored.Series[r.Series].Series
 		d := outbound.Deletion{Metric: series.Name(), Keys: []string{series.Key()}}
-		if _, err := m.deleteSpan(ctx, d, timeSpan{r.At, r.At}); err != nil {
+		if _, err := m.deleteSpan(ctx, d, metric.Between(r.At, r.At)); err != nil {
 			return command.Outcome{}, fmt.Errorf("delete an event: %w", err)
 		}
 	}

@@ -23,13 +23,13 @@ type earlier struct {
 func (s *Search) awaitedGroups() (keys []string) {
 	q := &s.request.Query
 	if s.request.Fill != FillPrevious || s.request.WithoutLead || q.window.IsZero() ||
-		q.span.from == metric.TimestampMin {
+		q.span.From() == metric.TimestampMin {
 		return nil
 	}
 	if len(q.groupBy) == 0 && len(s.kept) == 0 {
 		return []string{groupKey(nil)}
 	}
-	first := q.window.Start(q.span.from)
+	first := q.window.Start(q.span.From())
 	for _, g := range s.kept {
 		if g.Cells[0].Start > first {
 			keys = append(keys, groupKey(g.Tags))
@@ -80,8 +80,8 @@ func (e *earlier) next() (q Query, more bool, err error) {
 				return Query{}, false, nil
 			}
 			query, start := e.request, e.starts[0]
-			end := min(query.Query.window.End(start), query.Query.span.from) - 1
-			query.Query.span = TimeRange{from: max(start, metric.TimestampMin), to: end, given: true}
+			end := min(query.Query.window.End(start), query.Query.span.From()) - 1
+			query.Query.span = TimeRange{times: metric.Between(max(start, metric.TimestampMin), end), given: true}
 			e.search = NewSearch(query)
 		}
 		if q, more, err = e.search.Next(); more || err != nil {

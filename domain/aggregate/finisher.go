@@ -88,16 +88,16 @@ func (f *finisher) spanWindows(t Table) error {
 		}
 		f.first, f.last = min(f.first, first), max(f.last, last)
 	}
-	fromOpen, toOpen := r.from == metric.TimestampMin, r.to == metric.TimestampMax
+	fromOpen, toOpen := r.From() == metric.TimestampMin, r.To() == metric.TimestampMax
 	if f.empty && (fromOpen || toOpen) {
 		return nil
 	}
 	f.empty = false
 	if !fromOpen {
-		f.first = w.Start(r.from)
+		f.first = w.Start(r.From())
 	}
 	if !toOpen {
-		f.last = w.Start(r.to)
+		f.last = w.Start(r.To())
 	}
 	if err := CheckWindows(w, f.first, f.last); err != nil {
 		return err

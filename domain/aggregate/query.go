@@ -22,48 +22,6 @@ const (
 	FieldGroupBy      = "grouping"
 )
 
-// TimeRange is a range of time with both ends included. Open ends are TimestampMin and TimestampMax. The zero TimeRange
-// means that none was given.
-type TimeRange struct {
-	from, to metric.Timestamp
-	given    bool // distinguishes the instant 0 from the zero Range
-}
-
-// NewTimeRange builds a range; nil ends are open; from must not be after to.
-func NewTimeRange(from, to *metric.Timestamp) (TimeRange, error) {
-	r := AllTime()
-	if from != nil {
-		r.from = *from
-	}
-	if to != nil {
-		r.to = *to
-	}
-	if r.from > r.to {
-		return TimeRange{}, fault.Field("from", "is after to", "from at or before to")
-	}
-	return r, nil
-}
-
-// AllTime returns the range that is open at both ends.
-func AllTime() TimeRange {
-	return TimeRange{from: metric.TimestampMin, to: metric.TimestampMax, given: true}
-}
-
-// From returns the first instant inside.
-func (r TimeRange) From() metric.Timestamp { return r.from }
-
-// To returns the last instant inside.
-func (r TimeRange) To() metric.Timestamp { return r.to }
-
-// Since returns the part of r from a time on, and whether there is one.
-func (r TimeRange) Since(from metric.Timestamp) (TimeRange, bool) {
-	r.from = max(r.from, from)
-	return r, r.from <= r.to
-}
-
-// Contains reports whether t lies inside.
-func (r TimeRange) Contains(t metric.Timestamp) bool { return t >= r.from && t <= r.to }
-
 // Query requests partials of one metric's samples inside Range, for the series that Matchers select, divided into
 // Window buckets and grouped by the values of the GroupBy tag keys. Build it with NewQuery.
 type Query struct {
@@ -124,8 +82,8 @@ func NewQuery(spec QuerySpec) (Query, error) {
 		metric: spec.Metric, matchers: spec.Matchers, span: spec.Range, window: spec.Window,
 		groupBy: slices.Clone(spec.GroupBy), where: spec.Where, detail: spec.Detail, narrowing: spec.Narrowing,
 	}
-	if spec.Range.from != metric.TimestampMin && spec.Range.to != metric.TimestampMax {
-		if err := CheckWindows(spec.Window, spec.Range.from, spec.Range.to); err != nil {
+	if spec.Range.From() != metric.TimestampMin && spec.Range.To() != metric.TimestampMax {
+		if err := CheckWindows(spec.Window, spec.Range.From(), spec.Range.To()); err != nil {
 			return Query{}, err
 		}
 	}
@@ -210,14 +168,16 @@ func (q Query) WithoutWindows(detail Detail) Query {
 func (q Query) Ordered() bool { return q.detail&ordered != 0 }
 
 // NeedsLead reports whether folds need the newest sample of each series before the range; see Fold.Lead.
-func (q Query) NeedsLead() bool { return q.detail&DetailLead != 0 && q.span.from > metric.TimestampMin }
+func (q Query) NeedsLead() bool {
+	return q.detail&DetailLead != 0 && q.span.From() > metric.TimestampMin
+}
 
 // OnlyNewest reports whether only the newest sample of each series counts.
 func (q Query) OnlyNewest() bool { return q.detail&DetailNewest != 0 }
 
 // Earlier returns a query for all samples before the range of q.
 func (q Query) Earlier() Query {
-	q.span = TimeRange{from: metric.TimestampMin, to: q.span.from - 1, given: true}
+	q.span = TimeRange{times: metric.Between(metric.TimestampMin, q.span.From()-1), given: true}
 	q.window, q.narrowing, q.detail = Window{}, Narrowing{}, 0
 	return q
 }

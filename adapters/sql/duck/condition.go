@@ -6,6 +6,7 @@ import (
 	"unicode"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 const (
@@ -23,16 +24,16 @@ var mirrored = map[string]string{
 }
 
 // timesWhere returns the times for which a comparison with a time of a period can be true.
-func timesWhere(comparison string, with period) period {
+func timesWhere(comparison string, with metric.Interval) metric.Interval {
 	switch comparison {
 	case compareGreater:
-		return period{from: with.from + 1, to: always.to}
+		return metric.Interval{From: with.From + 1, To: metric.AllTime.To}
 	case compareGreaterOrEqual:
-		return period{from: with.from, to: always.to}
+		return metric.Interval{From: with.From, To: metric.AllTime.To}
 	case compareLess:
-		return period{from: always.from, to: with.to - 1}
+		return metric.Interval{From: metric.AllTime.From, To: with.To - 1}
 	case compareLessOrEqual:
-		return period{from: always.from, to: with.to}
+		return metric.Interval{From: metric.AllTime.From, To: with.To}
 	}
 	return with
 }
@@ -99,16 +100,16 @@ func (f *reference) comparing(x estimate, comparison string, y estimate) selecti
 	case x.unit == 0 || x.unit != y.unit:
 		return everything
 	}
-	others := []period{{}}
+	others := []metric.Interval{{}}
 	if y.of != nil {
 		others = y.of.periods
 	}
 	if y.of != nil && y.sealed {
 		f.subquery = y.of
 	}
-	var periods []period
+	var periods []metric.Interval
 	for _, o := range others {
-		with := period{from: o.from + y.offset.from - x.offset.to, to: o.to + y.offset.to - x.offset.from}
+		with := metric.Interval{From: o.From + y.offset.From - x.offset.To, To: o.To + y.offset.To - x.offset.From}
 		periods = append(periods, timesWhere(comparison, with))
 	}
 	return during(periods...)

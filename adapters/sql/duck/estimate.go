@@ -6,14 +6,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // estimate is what holds for every value of an expression in a plan, unless that is NULL.
 type estimate struct {
-	input          // the column of a sample that it is, or for a time is computed from; zero if there is none
-	sealed bool    // a condition on it does not tell which samples are needed, as above a LIMIT
-	unit   float64 // microseconds in its unit if it is a time; otherwise 0
-	offset period  // of a time: its difference from that of the sample, or without a sample from 1970
+	input                  // the column of a sample that it is, or for a time is computed from; zero if there is none
+	sealed bool            // a condition on it does not tell which samples are needed, as above a LIMIT
+	unit   float64         // microseconds in its unit if it is a time; otherwise 0
+	offset metric.Interval // of a time: its difference from that of the sample, or without a sample from 1970
 
 	constant node    // its value and type, if it is one
 	inputs   []input // the columns that it depends on, except through sealed values
@@ -26,16 +28,16 @@ type input struct {
 }
 
 func (e estimate) isSampleTime() bool {
-	return e.of != nil && !e.sealed && e.unit > 0 && e.offset == period{}
+	return e.of != nil && !e.sealed && e.unit > 0 && e.offset == metric.Interval{}
 }
 
 // shifted returns the estimate of a time plus lo to hi microseconds.
 func (e estimate) shifted(lo, hi float64) estimate {
 	const shiftMax = 1 << 53 // beyond which a float64 lacks digits
-	if e.unit == 0 || !(max(math.Abs(lo), math.Abs(hi)) < shiftMax) || max(-e.offset.from, e.offset.to) > offsetMax {
+	if e.unit == 0 || !(max(math.Abs(lo), math.Abs(hi)) < shiftMax) || max(-e.offset.From, e.offset.To) > offsetMax {
 		return estimate{}
 	}
-	e.offset = period{from: e.offset.from + int64(math.Floor(lo)), to: e.offset.to + int64(math.Ceil(hi))}
+	e.offset = metric.Interval{From: e.offset.From + int64(math.Floor(lo)), To: e.offset.To + int64(math.Ceil(hi))}
 	e.constant = nil
 	return e
 }
@@ -65,10 +67,10 @@ func (e estimate) asTime(unit float64) estimate {
 	if !known || !(math.Abs(value*unit) < offsetMax) {
 		return e
 	}
-	e.unit, e.offset = unit, period{from: int64(value*unit) - millisecond, to: int64(value*unit) + millisecond}
+	e.unit, e.offset = unit, metric.Interval{From: int64(value*unit) - millisecond, To: int64(value*unit) + millisecond}
 	if timeUnits[e.constantType()] >= 1 { // it needs no rounding
 		at := int64(e.constant.number("value")) * int64(unit)
-		e.offset = period{at, at}
+		e.offset = metric.Instant(at)
 	}
 	return e
 }

@@ -122,11 +122,11 @@ func (s selection) describe(name string) string {
 		if i > 0 {
 			parts = append(parts, "and")
 		}
-		if p.from > always.from {
-			parts = append(parts, "from "+metric.Timestamp(p.from).String())
+		if p.From > metric.AllTime.From {
+			parts = append(parts, "from "+p.First().String())
 		}
-		if p.to < always.to {
-			parts = append(parts, "to "+metric.Timestamp(p.to).String())
+		if p.To < metric.AllTime.To {
+			parts = append(parts, "to "+p.Last().String())
 		}
 	}
 	return strings.Join(parts, " ")

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // grouping says which samples of a reference the operators so far treat alike. If one of these reaches an operator
@@ -59,7 +60,7 @@ func (p *planner) delegate(f *reference, in row, condition node) (can bool) {
 		f.groups.Comparison, f.groups.Constant = comparisons[kind], value
 		return f.groups.Comparison != 0
 	}
-	return x.isSampleTime() && mirrored[kind] != "" && x.unit == y.unit && y.offset.from == y.offset.to
+	return x.isSampleTime() && mirrored[kind] != "" && x.unit == y.unit && y.offset.From == y.offset.To
 }
 
 // search returns a part of a selection that has its newest samples of each group, and all that tie with them.
@@ -82,11 +83,11 @@ func (p *planner) search(t *table, within selection, groups wire.Aggregate, samp
 	}
 	found := during(p.newest(first)...)
 	if len(found.periods) > 0 {
-		request.Groups.Select.To = found.periods[len(found.periods)-1].to
+		request.Groups.Select.To = found.periods[len(found.periods)-1].To
 		if samples > 1 {
 			found = during(p.newest(request)...)
 		}
-		if found.lacks(period{from: groups.Select.From, to: request.Groups.Select.To}) {
+		if found.lacks(metric.Interval{From: groups.Select.From, To: request.Groups.Select.To}) {
 			p.searches = append(p.searches, search{table: t, request: request, found: found})
 		}
 	}
@@ -94,14 +95,14 @@ func (p *planner) search(t *table, within selection, groups wire.Aggregate, samp
 }
 
 // newest returns the periods that a search finds, or its whole range if it exceeds a limit.
-func (p *planner) newest(request wire.Newest) (periods []period) {
+func (p *planner) newest(request wire.Newest) (periods []metric.Interval) {
 	found, err := p.run.do(wire.Request{Newest: &request})
 	p.failure = cmp.Or(p.failure, err)
 	if found.Declined != "" {
-		return []period{{from: request.Groups.Select.From, to: request.Groups.Select.To}}
+		return []metric.Interval{{From: request.Groups.Select.From, To: request.Groups.Select.To}}
 	}
 	for _, times := range found.Periods {
-		periods = append(periods, period{from: times[0], to: times[1]})
+		periods = append(periods, metric.Interval{From: times[0], To: times[1]})
 	}
 	return periods
 }
@@ -237,7 +238,7 @@ func (p *planner) keepNearest(both, dropped row, conditions []node) {
 	}
 	f := y.of
 	if later := f.comparing(y, compareGreaterOrEqual, x); len(later.periods) > 0 {
-		earlier := f.and(during(timesWhere(compareLess, period{to: later.periods[0].from})))
+		earlier := f.and(during(timesWhere(compareLess, metric.Interval{To: later.periods[0].From})))
 		f.selection = f.and(later.or(p.search(f.table, earlier, f.groups, 1)))
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // pushdown decides whether a SELECT has the same result over partial aggregates as over the samples of its metric, and
@@ -138,9 +139,9 @@ func (p *pushdown) visitCondition(n node) {
 
 // limitTime applies a comparison of the time column.
 func (p *pushdown) limitTime(comparison string, with instant) {
-	ends := period{from: with.ceiling, to: with.floor}
+	ends := metric.Interval{From: with.ceiling, To: with.floor}
 	if comparison == compareGreater || comparison == compareLess {
-		ends = period{from: with.floor, to: with.ceiling}
+		ends = metric.Interval{From: with.floor, To: with.ceiling}
 	}
 	p.times = p.times.and(during(timesWhere(comparison, ends)))
 }

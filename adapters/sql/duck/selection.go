@@ -1,7 +1,6 @@
 package duck
 
 import (
-	"cmp"
 	"reflect"
 	"slices"
 
@@ -9,18 +8,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// period is a range of microseconds that includes both ends.
-type period struct{ from, to int64 }
-
-var always = period{from: int64(metric.TimestampMin), to: int64(metric.TimestampMax)}
-
 // selection is a set of a metric's samples. The zero value is empty.
 type selection struct {
-	periods []period // ascending and disjoint
+	periods metric.Intervals
 	tags    []wire.Match
 }
 
-var everything = selection{periods: []period{always}}
+var everything = selection{periods: metric.Intervals{metric.AllTime}}
 
 // Each period costs a query, so a union includes its short gaps, and more if it has too many periods.
 const (
@@ -29,17 +23,9 @@ const (
 )
 
 // during selects at least the samples of some periods.
-func during(periods ...period) (s selection) {
-	slices.SortFunc(periods, func(p, q period) int { return cmp.Compare(p.from, q.from) })
-	for gap := int64(gapMin); ; gap *= 2 {
-		s.periods = nil
-		for _, p := range periods {
-			if last := len(s.periods) - 1; last >= 0 && p.from-s.periods[last].to <= gap {
-				s.periods[last].to = max(s.periods[last].to, p.to)
-			} else if p.from <= p.to {
-				s.periods = append(s.periods, p)
-			}
-		}
+func during(periods ...metric.Interval) (s selection) {
+	for gap := uint64(gapMin); ; gap *= 2 {
+		s.periods = metric.Coalesce(periods, gap)
 		if len(s.periods) <= periodsMax {
 			return s
 		}
@@ -48,14 +34,7 @@ func during(periods ...period) (s selection) {
 
 // and selects at least the samples that are in both selections. Its times are exact.
 func (s selection) and(other selection) selection {
-	both := selection{tags: slices.Clone(s.tags)}
-	for _, p := range s.periods {
-		for _, q := range other.periods {
-			if from, to := max(p.from, q.from), min(p.to, q.to); from <= to {
-				both.periods = append(both.periods, period{from, to})
-			}
-		}
-	}
+	both := selection{periods: s.periods.Intersect(other.periods...), tags: slices.Clone(s.tags)}
 	for _, m := range other.tags {
 		known := slices.ContainsFunc(both.tags, func(o wire.Match) bool { return reflect.DeepEqual(m, o) })
 		if !known && len(both.tags) < metric.MatchersMax-metric.PartMatchersMax {
@@ -85,19 +64,17 @@ func (s selection) or(other selection) selection {
 }
 
 // lacks reports whether any part of p is not selected.
-func (s selection) lacks(p period) bool {
-	return !slices.ContainsFunc(s.periods, func(q period) bool { return q.from <= p.from && p.to <= q.to })
-}
+func (s selection) lacks(p metric.Interval) bool { return !s.periods.Covers(p) }
 
 // lacksLowerBound also holds for a bound that comes from shifting the beginning of all time.
 func (s selection) lacksLowerBound() bool {
-	return len(s.periods) > 0 && s.periods[0].from < always.from/2
+	return len(s.periods) > 0 && s.periods[0].From < metric.AllTime.From/2
 }
 
 // reads returns what to request of a metric.
 func (s selection) reads(name string) (reads []wire.Select) {
 	for _, p := range s.periods {
-		reads = append(reads, wire.Select{Metric: name, From: p.from, To: p.to, Tags: s.tags})
+		reads = append(reads, wire.Select{Metric: name, From: p.From, To: p.To, Tags: s.tags})
 	}
 	return reads
 }

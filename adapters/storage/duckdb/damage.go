@@ -38,18 +38,14 @@ func symptomOf(err error) string {
 }
 
 // spans returns the times of the damaged windows, joined where they are adjacent. d may be nil.
-func (d *damage) spans() (spans []shardfile.Span) {
+func (d *damage) spans() (spans metric.Intervals) {
 	if d == nil {
 		return nil
 	}
 	for _, w := range d.windows {
-		if last := len(spans) - 1; last >= 0 && spans[last].To+1 == w.Span().From {
-			spans[last].To = w.Span().To
-		} else {
-			spans = append(spans, w.Span())
-		}
+		spans = append(spans, w.Span())
 	}
-	return spans
+	return metric.Coalesce(spans, 1)
 }
 
 // fault returns the error of the reads that meet the damage.

@@ -65,7 +65,7 @@ func (s *Store) lookUpRemaining(
 	}
 	var searches []search
 	for _, l := range lookups {
-		for _, v := range shardfile.VisibleIn(shardfile.Span{From: l.From, To: l.To}, l.Series, l.Tombstones) {
+		for _, v := range shardfile.VisibleIn(metric.Interval{From: l.From, To: l.To}, l.Series, l.Tombstones) {
 			at := slices.IndexFunc(searches, func(o search) bool { return slices.Equal(o.Spans, v.Spans) })
 			if at < 0 {
 				at, searches = len(searches), append(searches, search{Visible: shardfile.Visible{Spans: v.Spans}})
@@ -79,8 +79,7 @@ func (s *Store) lookUpRemaining(
 			continue
 		}
 		slices.Sort(one.Series)
-		all := one.Spans[0].With(one.Spans[len(one.Spans)-1])
-		found, err := s.source(r, all, durable).Newest(ctx, one.metrics, one.Series, one.Spans)
+		found, err := s.source(r, one.Spans.Hull(), durable).Newest(ctx, one.metrics, one.Series, one.Spans)
 		if err != nil {
 			return err
 		}

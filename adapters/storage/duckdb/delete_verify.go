@@ -50,15 +50,15 @@ func (s *Store) readForDeletion(ctx context.Context, r *replica, d outbound.Dele
 	if len(metrics) == 0 || len(r.runList()) == 0 {
 		return nil
 	}
-	deleted := shardfile.Span{From: int64(d.Range.From()), To: int64(d.Range.To())}
-	var needed []shardfile.Span
+	deleted := metric.Between(d.Range.From(), d.Range.To())
+	var needed metric.Intervals
 	for _, span := range r.damage.Load().spans() {
 		if span.To < deleted.From && !d.Metric.IsClusterState() { // The cluster's own series have recent samples.
 			needed = append(needed, span)
 		}
 	}
 	for _, w := range r.Extent().Overlapping(deleted) {
-		if part, _ := w.Span().Intersect(deleted); part != w.Span() {
+		if part := w.Span().Intersect(deleted); part != w.Span() {
 			part.To = int64(metric.Timestamp(part.To).MillisecondEnd()) // with the rest of its last records
 			needed = append(needed, part)
 		}

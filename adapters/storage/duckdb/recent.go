@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 const (
@@ -59,7 +60,7 @@ func (s *Store) recentBudget(r *replica, shards int64) int64 {
 // queries read the file and report the error themselves.
 func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, generation uint64, budget int64) {
 	with := func(old cache.Recent) *cache.Recent {
-		runs := shardfile.RunsIn(r.runList(), shardfile.Span{From: old.From, To: math.MaxInt64}, int64(generation))
+		runs := shardfile.RunsIn(r.runList(), metric.Interval{From: old.From, To: math.MaxInt64}, int64(generation))
 		runs = slices.DeleteFunc(runs, func(x shardfile.Run) bool { return x.Gen <= int64(old.Generation) })
 		if r.invalid.Load() {
 			return nil

@@ -3,12 +3,12 @@ package duckdb
 import (
 	"context"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -41,20 +41,20 @@ func (s *Store) VerifyReplacement(ctx context.Context, id shard.ID, columns outb
 
 // readReplaced reads the runs in which columns may replace samples of a span. It reads all of their series, because a
 // flush looks up those of many writes together.
-func (s *Store) readReplaced(ctx context.Context, r *replica, columns outbound.Columns, in shardfile.Span) error {
+func (s *Store) readReplaced(ctx context.Context, r *replica, columns outbound.Columns, in metric.Interval) error {
 	metrics := map[catalog.MetricID]bool{}
-	replaced := shardfile.Span{From: math.MaxInt64, To: math.MinInt64}
+	replaced := metric.NoTime
 	for i, at := range columns.Timestamps {
-		if !columns.Rule.IsMerge() && (at < in.From || at > in.To) { // A merge also reads between its samples.
+		if !columns.Rule.IsMerge() && !in.Contains(at) { // A merge also reads between its samples.
 			continue
 		}
 		if of, may := r.table.MayReplace(columns, i); may {
 			metrics[of] = true
-			replaced = replaced.With(shardfile.Span{From: at, To: at})
+			replaced = replaced.Hull(metric.Instant(at))
 		}
 	}
-	replaced = shardfile.Span{From: max(replaced.From, in.From), To: min(replaced.To, in.To)}
-	if replaced.From > replaced.To {
+	replaced = replaced.Intersect(in)
+	if replaced.IsEmpty() {
 		return nil
 	}
 	source := s.source(r, replaced, r.table.Durable())

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Query implements read.Files.
@@ -121,7 +122,7 @@ func untilEnded(ctx context.Context, replicas []*replica) (until context.Context
 }
 
 // source returns the samples in the file of r up to a generation, of the runs that may have some in a span.
-func (s *Store) source(r *replica, in shardfile.Span, generation uint64) shardfile.Source {
+func (s *Store) source(r *replica, in metric.Interval, generation uint64) shardfile.Source {
 	return shardfile.Source{
 		Catalog: r.catalog, Runs: shardfile.RunsIn(r.runList(), in, int64(generation)),
 		Stream: func(ctx context.Context, text string, args []any, use func(engine.DataChunk) error) error {

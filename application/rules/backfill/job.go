@@ -22,14 +22,14 @@ type job struct {
 	open map[string]metric.Series // the series in the last evaluation of the previous slice
 	next map[string]metric.Series // the same for the current slice
 
-	produced map[string][]span // the results of the current slice, by series
+	produced map[string]metric.Intervals // the results of the current slice, by series
 }
 
 // record stores the results of the rule in [at, end), with stale markers for series that end, and returns the number of
 // samples.
 func (j *job) record(ctx context.Context, b *Backfiller, at, end metric.Timestamp) (stored int, err error) {
 	j.next = j.open
-	j.produced = map[string][]span{}
+	j.produced = map[string]metric.Intervals{}
 	first, last := j.group.Next((at - 1).Time()), j.group.Slot((end - 1).Time())
 	if last.Before(first) {
 		return 0, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sort"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
@@ -12,24 +11,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// span is the first and last timestamp of consecutive results.
-type span struct{ from, to metric.Timestamp }
-
-func spansOf(points []rule.Point, interval time.Duration) (spans []span) {
+// spansOf returns the times from the first to the last of each run of consecutive results.
+func spansOf(points []rule.Point, interval time.Duration) (spans metric.Intervals) {
 	for i, p := range points {
 		if i == 0 || int64(p.At-points[i-1].At) > interval.Microseconds() {
-			spans = append(spans, span{from: p.At})
+			spans = append(spans, metric.Instant(int64(p.At)))
 		}
-		spans[len(spans)-1].to = p.At
+		spans[len(spans)-1].To = int64(p.At)
 	}
 	return spans
 }
 
 // accountsFor reports whether the job has just produced a sample of its group, or could not for expired input.
 func (j *job) accountsFor(series metric.Series, at metric.Timestamp) bool {
-	spans := j.produced[series.Key()]
-	i := sort.Search(len(spans), func(i int) bool { return spans[i].to >= at })
-	return (i < len(spans) && spans[i].from <= at) || at < j.sampleTime(j.from.Time())
+	return j.produced[series.Key()].Contains(int64(at)) || at < j.sampleTime(j.from.Time())
 }
 
 // leftovers are indexed by the key of their series.

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Chunks has the chunks of one series in one window of time, still compressed. It is immutable.
@@ -15,7 +16,7 @@ type Chunks struct {
 
 // chunkEntry is a chunk without pointers, which the garbage collector would have to follow.
 type chunkEntry struct {
-	shardfile.Span
+	metric.Interval
 	gen, row    int64
 	size, count int32
 }
@@ -30,7 +31,7 @@ func NewChunks(chunks []shardfile.Chunk) Chunks {
 	for i := range chunks {
 		p := &chunks[i]
 		kept.entries[i] = chunkEntry{
-			Span: p.Span, gen: p.Gen, row: p.Row, size: int32(len(p.Data)), count: int32(p.Count),
+			Interval: p.Interval, gen: p.Gen, row: p.Row, size: int32(len(p.Data)), count: int32(p.Count),
 		}
 		kept.data = append(kept.data, p.Data...)
 	}
@@ -43,7 +44,10 @@ func (p *Chunks) All() iter.Seq[shardfile.Chunk] {
 		data := p.data
 		for i := range p.entries {
 			e := &p.entries[i]
-			if !yield(shardfile.Chunk{Span: e.Span, Gen: e.gen, Row: e.row, Count: int(e.count), Data: data[:e.size]}) {
+			one := shardfile.Chunk{
+				Interval: e.Interval, Gen: e.gen, Row: e.row, Count: int(e.count), Data: data[:e.size],
+			}
+			if !yield(one) {
 				return
 			}
 			data = data[e.size:]

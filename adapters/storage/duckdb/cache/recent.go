@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Recent is an immutable copy of the newest chunks of a file: all that have samples at or after From, as of a version.
@@ -23,7 +24,7 @@ type Recent struct {
 
 // segment has the chunks that were read together.
 type segment struct {
-	times   shardfile.Span
+	times   metric.Interval
 	series  []shardfile.Place // ascending
 	offsets []uint32          // offsets in chunks: one per series, and the end
 	// per series in log order, each prefixed by its first and last coarseTime and its generation (uvarint)
@@ -50,7 +51,7 @@ func (r *Recent) With(
 		return nil, errFull
 	}
 	next := *r
-	read := segmentBuilder{times: shardfile.Span{From: math.MaxInt64, To: math.MinInt64}}
+	read := segmentBuilder{times: metric.NoTime}
 	err := source.Each(ctx, func(p *shardfile.Chunk) error {
 		if p.To < r.From {
 			return nil
@@ -74,7 +75,7 @@ func (r *Recent) With(
 
 // segmentBuilder holds chunks in the segment format, in the order in which they were read.
 type segmentBuilder struct {
-	times  shardfile.Span
+	times  metric.Interval
 	chunks []byte
 	refs   []chunkRef
 }
@@ -90,7 +91,7 @@ func (g *segmentBuilder) add(p *shardfile.Chunk) {
 	begin := len(g.chunks)
 	g.chunks = binary.LittleEndian.AppendUint64(reserve(g.chunks, chunkBytes+len(p.Data)),
 		uint64(coarseTime(p.From))<<32|uint64(uint32(coarseTime(p.To))))
-	g.times, g.chunks = g.times.With(p.Span), chunk.AppendTo(binary.AppendUvarint(g.chunks, uint64(p.Gen)), p.Data)
+	g.times, g.chunks = g.times.Hull(p.Interval), chunk.AppendTo(binary.AppendUvarint(g.chunks, uint64(p.Gen)), p.Data)
 	g.refs = append(reserve(g.refs, 1),
 		chunkRef{of: p.Of, gen: p.Gen, row: p.Row, begin: uint32(begin), end: uint32(len(g.chunks))})
 }
@@ -138,11 +139,11 @@ func (r *Recent) Has(v Version, from int64) bool {
 // Each sets p to the chunks of a series that may have samples in a span, up to a generation, and calls use for each.
 // Their data stays valid.
 func (r *Recent) Each(
-	series shardfile.Place, in shardfile.Span, generation uint64, p *shardfile.Chunk, use func() error,
+	series shardfile.Place, in metric.Interval, generation uint64, p *shardfile.Chunk, use func() error,
 ) error {
 	from, to := coarseTime(in.From), coarseTime(in.To)
 	for _, s := range r.segments {
-		if _, both := s.times.Intersect(in); !both {
+		if !s.times.Overlaps(in) {
 			continue
 		}
 		i, found := slices.BinarySearch(s.series, series)

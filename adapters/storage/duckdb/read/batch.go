@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
@@ -49,7 +50,7 @@ type batchSeries struct {
 
 // linkedChunk is a chunk without pointers, which the garbage collector would have to follow.
 type linkedChunk struct {
-	shardfile.Span
+	metric.Interval
 	gen, row   int64
 	start, end int // of the data
 	count      int32
@@ -73,7 +74,8 @@ func (b *batch) add(s *batchSeries, f *foundChunk) {
 	}
 	s.last = index
 	b.chunks = append(b.chunks, linkedChunk{
-		Span: f.Span, gen: f.Gen, row: f.Row, count: int32(f.Count), start: len(b.data), end: len(b.data) + len(f.Data),
+		Interval: f.Interval, gen: f.Gen, row: f.Row, count: int32(f.Count),
+		start: len(b.data), end: len(b.data) + len(f.Data),
 	})
 	b.data = append(b.data, f.Data...)
 }
@@ -82,14 +84,15 @@ func (b *batch) add(s *batchSeries, f *foundChunk) {
 func (b *batch) appendChunks(chunks []shardfile.Chunk, s *batchSeries) []shardfile.Chunk {
 	for i, more := s.first, s.Samples > 0; more; i, more = b.chunks[i].next, i != s.last {
 		p := &b.chunks[i]
-		chunks = append(chunks,
-			shardfile.Chunk{Span: p.Span, Gen: p.gen, Row: p.row, Count: int(p.count), Data: b.data[p.start:p.end]})
+		chunks = append(chunks, shardfile.Chunk{
+			Interval: p.Interval, Gen: p.gen, Row: p.row, Count: int(p.count), Data: b.data[p.start:p.end],
+		})
 	}
 	return chunks
 }
 
 // skipFunc reports whether the samples of a series in a span are not needed.
-type skipFunc func(id catalog.SeriesID, s shardfile.Span) bool
+type skipFunc func(id catalog.SeriesID, s metric.Interval) bool
 
 // scan adds the series of a selection from its file, or from cached chunks. skip may be nil.
 func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc) error {
@@ -181,7 +184,7 @@ func (c *sampleCollector) scanBatch(ctx context.Context, p selection, skip skipF
 }
 
 // needs reports whether the query needs samples of a series in a span.
-func (c *sampleCollector) needs(id catalog.SeriesID, s shardfile.Span, skip skipFunc) bool {
+func (c *sampleCollector) needs(id catalog.SeriesID, s metric.Interval, skip skipFunc) bool {
 	return c.windows.Overlap(s.From, s.To) && (skip == nil || !skip(id, s))
 }
 
@@ -192,7 +195,7 @@ func (c *sampleCollector) load(ctx context.Context, p selection, skip skipFunc) 
 	b, most := c.batch, c.reader.batchBytes()
 	b.reset(len(p.ids))
 	return c.reader.eachChunk(ctx, []selection{p}, func(f *foundChunk) error {
-		if !c.needs(p.ids[f.index], f.Span, skip) {
+		if !c.needs(p.ids[f.index], f.Interval, skip) {
 			return nil
 		}
 		s := &b.series[f.index]

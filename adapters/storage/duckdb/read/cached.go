@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
@@ -72,7 +73,7 @@ func (w *lookup[T]) missingSelections(selections []selection) (missing []selecti
 			continue
 		}
 		gap := selections[i]
-		gap.spans = []shardfile.Span{{From: w.windows[i][first].Span().From, To: w.windows[i][last].Span().To}}
+		gap.spans = metric.Intervals{{From: w.windows[i][first].Span().From, To: w.windows[i][last].Span().To}}
 		missing, of = append(missing, gap), append(of, i)
 	}
 	return missing, of
@@ -314,7 +315,7 @@ func (s *Reader) fetch(
 			continue
 		}
 		part := *gap
-		part.spans = []shardfile.Span{{From: windows[0].Span().From, To: windows[step-1].Span().To}}
+		part.spans = metric.Intervals{{From: windows[0].Span().From, To: windows[step-1].Span().To}}
 		err := func() error {
 			defer release()
 			blocks, err := s.loadSamples(ctx, []selection{part}, math.MaxInt64, (*selection).windows)

@@ -64,11 +64,11 @@ func (c *sampleCollector) addCachedChunks(
 				continue
 			}
 			for one := range chunks.All() {
-				whole := one.Span
+				whole := one.Interval
 				for _, span := range p.spans {
-					piece, some := whole.Intersect(span)
-					if some && c.needs(p.ids[k], piece, skip) {
-						one.Span = piece
+					piece := whole.Intersect(span)
+					if !piece.IsEmpty() && c.needs(p.ids[k], piece, skip) {
+						one.Interval = piece
 						c.chunks = append(c.chunks, one)
 						stored.Add(summaryOf(one.Count, whole, piece))
 					}

@@ -7,11 +7,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // isRecent reports whether the chunks of a span are in memory.
-func (p *selection) isRecent(s shardfile.Span) bool {
+func (p *selection) isRecent(s metric.Interval) bool {
 	return p.recent.Has(cache.Version{Generation: p.durable, Changes: p.since.Changes}, s.From)
 }
 
@@ -28,9 +29,9 @@ func areRecent(selections []selection) bool {
 // foundChunk is a chunk of a selected series, narrowed to one of the selection's spans.
 type foundChunk struct {
 	shardfile.Chunk
-	whole            shardfile.Span // before it was narrowed
-	selection, index int            // index is that of the series in the selection's ids
-	isStable         bool           // the data stays valid after the callback
+	whole            metric.Interval // before it was narrowed
+	selection, index int             // index is that of the series in the selection's ids
+	isStable         bool            // the data stays valid after the callback
 }
 
 // eachChunk calls use with the chunks of selections, in any order: from memory, and the others with one statement for
@@ -52,7 +53,7 @@ func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func
 			for _, form := range shardfile.Forms {
 				if oldest, newest := p.extent.Generations(form, span); oldest <= newest {
 					st, part := &statements[form], *p
-					part.spans, part.durable = []shardfile.Span{span}, min(p.durable, uint64(newest))
+					part.spans, part.durable = metric.Intervals{span}, min(p.durable, uint64(newest))
 					st.parts, st.of, st.oldest = append(st.parts, part), append(st.of, i), append(st.oldest, oldest)
 				}
 			}
@@ -71,7 +72,7 @@ func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func
 
 // eachRecent sets f to each chunk in memory that has samples in span, and calls use.
 func (p *selection) eachRecent(
-	ctx context.Context, span shardfile.Span, f *foundChunk, use func(*foundChunk) error,
+	ctx context.Context, span metric.Interval, f *foundChunk, use func(*foundChunk) error,
 ) error {
 	for k, id := range p.ids {
 		if ctx.Err() != nil {
@@ -87,7 +88,7 @@ func (p *selection) eachRecent(
 
 // eachRecentOf is eachRecent for one series.
 func (p *selection) eachRecentOf(
-	id catalog.SeriesID, span shardfile.Span, f *foundChunk, use func(*foundChunk) error,
+	id catalog.SeriesID, span metric.Interval, f *foundChunk, use func(*foundChunk) error,
 ) error {
 	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Chunk, func() error {
 		return f.emit(span, use)
@@ -95,11 +96,11 @@ func (p *selection) eachRecentOf(
 }
 
 // summary describes the samples of the chunk in its narrowed span.
-func (f *foundChunk) summary() rawdata.Summary { return summaryOf(f.Count, f.whole, f.Span) }
+func (f *foundChunk) summary() rawdata.Summary { return summaryOf(f.Count, f.whole, f.Interval) }
 
 // summaryOf describes part of a chunk, assuming evenly spaced samples. If every part counted as the whole chunk, a
 // reader could never find parts that are small enough.
-func summaryOf(count int, whole, piece shardfile.Span) rawdata.Summary {
+func summaryOf(count int, whole, piece metric.Interval) rawdata.Summary {
 	if piece != whole {
 		count = int(math.Ceil(float64(count) * float64(piece.To-piece.From+1) / float64(whole.To-whole.From+1)))
 	}
@@ -107,11 +108,10 @@ func summaryOf(count int, whole, piece shardfile.Span) rawdata.Summary {
 }
 
 // emit narrows the chunk to a span, and calls use unless the result is empty.
-func (f *foundChunk) emit(span shardfile.Span, use func(*foundChunk) error) error {
-	var some bool
-	f.whole = f.Span
-	f.Span, some = f.Intersect(span)
-	if !some {
+func (f *foundChunk) emit(span metric.Interval, use func(*foundChunk) error) error {
+	f.whole = f.Interval
+	f.Interval = f.Intersect(span)
+	if f.IsEmpty() {
 		return nil
 	}
 	return use(f)

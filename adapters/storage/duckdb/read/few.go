@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -119,7 +120,7 @@ type fileRead struct {
 func gather(selections []selection) (files []fileRead) {
 	type part struct {
 		of      shard.ID
-		span    shardfile.Span
+		span    metric.Interval
 		durable uint64
 	}
 	known := map[part]int{}

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // finder finds the series of selections that rows belong to, by their seriesNumber.
@@ -100,7 +101,7 @@ func newCountStatement(selections []selection) *countStatement {
 	for i := range touched {
 		// One span over all is accurate enough, and counts an hour between two spans once.
 		spans := touched[i].spans
-		touched[i].spans = []shardfile.Span{
+		touched[i].spans = metric.Intervals{
 			{From: shardfile.FloorTo(spans[0].From, shardfile.HourMicros), To: spans[len(spans)-1].To},
 		}
 		if !touched[i].extent.HasHours(touched[i].spans) {

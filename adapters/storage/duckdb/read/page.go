@@ -37,7 +37,7 @@ func PlanPage(ctx context.Context, shards []Shard, q rawdata.PageQuery) (rawdata
 	isFull := func(width int) bool {
 		var samples float64
 		for i, e := range extents {
-			samples += shares[i] * e.EstimateRows(shardfile.Span{From: from, To: first + int64(width)})
+			samples += shares[i] * e.EstimateRows(metric.Interval{From: from, To: first + int64(width)})
 		}
 		return samples > float64(q.Samples)
 	}

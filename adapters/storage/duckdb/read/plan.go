@@ -123,8 +123,8 @@ func chooseRollup(q aggregate.Query, selections []selection) (t table, width int
 func bucketsFitWindows(w aggregate.Window, width int64, selections []selection) bool {
 	for _, p := range selections {
 		for _, s := range p.spans {
-			if inside, ok := s.Intersect(p.extent.All); ok && !w.IsAligned(width, metric.Timestamp(inside.From),
-				metric.Timestamp(inside.To)) {
+			inside := s.Intersect(p.extent.All)
+			if !inside.IsEmpty() && !w.IsAligned(width, inside.First(), inside.Last()) {
 				return false
 			}
 		}

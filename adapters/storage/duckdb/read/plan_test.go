@@ -43,7 +43,7 @@ func TestChooseRollup(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := selection{
-			source: source{query: q, extent: c.extent}, spans: []shardfile.Span{{From: 0, To: shardfile.DayMicros - 1}},
+			source: source{query: q, extent: c.extent}, spans: metric.Intervals{{From: 0, To: shardfile.DayMicros - 1}},
 		}
 		if _, width := chooseRollup(q, []selection{p}); width != c.want {
 			t.Errorf("windows of %q: buckets of %d, want %d", c.window, width, c.want)

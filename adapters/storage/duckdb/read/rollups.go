@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
@@ -25,7 +26,7 @@ const rollupRowsMax = 1 << 16
 type seriesRollups map[catalog.SeriesID][]rangefunc.Rollup
 
 // cover reports whether the rollups of a series cover a whole span.
-func (all seriesRollups) cover(id catalog.SeriesID, s shardfile.Span) bool {
+func (all seriesRollups) cover(id catalog.SeriesID, s metric.Interval) bool {
 	first, last := shardfile.FloorTo(s.From, shardfile.HourMicros), shardfile.FloorTo(s.To, shardfile.HourMicros)
 	rollups := all[id]
 	i, found := slices.BinarySearchFunc(rollups, first, compareStart)
@@ -65,21 +66,21 @@ func (w *pushdownReceiver) scanRollups(ctx context.Context, c *sampleCollector, 
 // loadRollups sets w.rollups to the usable ones of p's series in spans of whole hours. It returns the hours in which
 // some series has others.
 func (w *pushdownReceiver) loadRollups(
-	ctx context.Context, c *sampleCollector, p selection, whole []shardfile.Span,
-) ([]shardfile.Span, error) {
+	ctx context.Context, c *sampleCollector, p selection, whole metric.Intervals,
+) (metric.Intervals, error) {
 	p.spans, p.isBatch = whole, true
 	st := &rollupsStatement{finder: newFinder([]selection{p}), rows: make([][]rangefunc.Rollup, len(p.ids))}
 	if err := c.reader.runStatement(ctx, st.selections, st); err != nil {
 		return nil, err
 	}
 	w.rollups = make(seriesRollups, len(p.ids))
-	unusable := map[int64]shardfile.Span{}
+	unusable := map[int64]metric.Interval{}
 	for k, rows := range st.rows {
 		slices.SortFunc(rows, func(a, b rangefunc.Rollup) int { return compareStart(a, b.Start) })
 		recent, _ := p.view.Points(p.ids[k], &c.points)
 		usable := make([]rangefunc.Rollup, 0, len(rows))
 		for i, r := range rows {
-			hour := shardfile.Span{From: r.Start, To: r.Start + shardfile.HourMicros - 1}
+			hour := metric.Interval{From: r.Start, To: r.Start + shardfile.HourMicros - 1}
 			alone := (i == 0 || rows[i-1].Start != r.Start) && (i == len(rows)-1 || rows[i+1].Start != r.Start)
 			if r.Count > 0 && alone && !hasPointIn(recent, hour) && !w.query.SplitsHour(c.selector, r.Start) {
 				usable = append(usable, r)
@@ -95,7 +96,7 @@ func (w *pushdownReceiver) loadRollups(
 }
 
 // hasPointIn reports whether one of points, which are ascending, is in a span.
-func hasPointIn(points []memtable.Point, s shardfile.Span) bool {
+func hasPointIn(points []memtable.Point, s metric.Interval) bool {
 	i, _ := slices.BinarySearchFunc(points, s.From, func(p memtable.Point, at int64) int {
 		return cmp.Compare(p.At, at)
 	})

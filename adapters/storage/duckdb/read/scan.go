@@ -145,7 +145,7 @@ func (s *scanner) fold(p *selection, id catalog.SeriesID) (*aggregate.Fold, erro
 
 // window adds the samples of a column that lie in spans.
 func (s *scanner) window(
-	ctx context.Context, fold *aggregate.Fold, spans []shardfile.Span, c *rawdata.Column, hours *cache.Hours,
+	ctx context.Context, fold *aggregate.Fold, spans metric.Intervals, c *rawdata.Column, hours *cache.Hours,
 ) error {
 	for _, piece := range spans {
 		lo := c.From(0, piece.From)
@@ -169,7 +169,7 @@ func (s *scanner) window(
 // addHours adds samples lo to hi, exclusive, of a column, hour by hour. Where the hour's partial is enough the samples
 // are not read.
 func (s *scanner) addHours(
-	ctx context.Context, fold *aggregate.Fold, piece shardfile.Span, c *rawdata.Column, lo, hi int, hours cache.Hours,
+	ctx context.Context, fold *aggregate.Fold, piece metric.Interval, c *rawdata.Column, lo, hi int, hours cache.Hours,
 ) error {
 	for i := range hours {
 		h := &hours[i]

@@ -8,7 +8,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -100,7 +99,7 @@ func TestScanOverlays(t *testing.T) {
 				times, values = append(times, p.At), append(values, p.Value)
 			}
 			c := rawdata.NewColumn(times, values)
-			if err := s.window(t.Context(), fold, []shardfile.Span{{From: 0, To: 30}}, &c, nil); err != nil {
+			if err := s.window(t.Context(), fold, metric.Intervals{{From: 0, To: 30}}, &c, nil); err != nil {
 				t.Fatal(err)
 			}
 		}

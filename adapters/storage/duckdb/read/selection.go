@@ -8,14 +8,14 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // selection is the part of one file that a statement reads.
 type selection struct {
 	source
 	ids     []catalog.SeriesID // of the selected series, ascending; at least one
-	spans   []shardfile.Span   // ascending and disjoint; at least one
+	spans   metric.Intervals   // ascending and disjoint; at least one
 	metrics metrics            // of the series, if they are of several
 	isBatch bool               // of a scan, see batch.go
 }

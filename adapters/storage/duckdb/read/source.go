@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // source is one shard's data for a query: the view of its memtable, and the rows of its file up to the view's durable
@@ -150,11 +151,8 @@ func (src *source) appendSelections(all []selection, ids []catalog.SeriesID) []s
 	if from > to {
 		return append(all, selection{source: *src, ids: ids})
 	}
-	for _, v := range shardfile.VisibleIn(shardfile.Span{From: from, To: to}, ids, src.view.Tombstones()) {
-		stored := slices.DeleteFunc(v.Spans, func(s shardfile.Span) bool {
-			_, some := s.Intersect(src.extent.All)
-			return !some
-		})
+	for _, v := range shardfile.VisibleIn(metric.Interval{From: from, To: to}, ids, src.view.Tombstones()) {
+		stored := slices.DeleteFunc(v.Spans, func(s metric.Interval) bool { return !s.Overlaps(src.extent.All) })
 		all = append(all, selection{source: *src, ids: v.Series, spans: stored})
 	}
 	return all

@@ -113,12 +113,7 @@ func (r *collector) uncachedSeries(ctx context.Context, p selection, overlay boo
 // inWindow returns the part of the selection that lies in a window.
 func (p *selection) inWindow(w shardfile.Window) selection {
 	part := *p
-	part.spans = nil
-	for _, piece := range p.spans {
-		if inside, ok := piece.Intersect(w.Span()); ok {
-			part.spans = append(part.spans, inside)
-		}
-	}
+	part.spans = p.spans.Intersect(w.Span())
 	return part
 }
 

@@ -7,22 +7,24 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // VerifyWindow is Verify for the samples and rollups of one window.
-func VerifyWindow(ctx context.Context, c *engine.Conn, database string, format Format, w Span) error {
+func VerifyWindow(ctx context.Context, c *engine.Conn, database string, format Format, w metric.Interval) error {
 	return verifyRows(ctx, c, database, format, "*", conditions{text: "true"}, w)
 }
 
 // VerifyKeys is Verify for the columns that are read when whole windows of metrics are deleted.
 func VerifyKeys(
-	ctx context.Context, c *engine.Conn, database string, format Format, metrics []catalog.MetricID, in Span,
+	ctx context.Context, c *engine.Conn, database string, format Format, metrics []catalog.MetricID, in metric.Interval,
 ) error {
 	return verifyRows(ctx, c, database, format, "'^(series_id|gen|since|count)$'", ofSeries(metrics, nil), in)
 }
 
 func verifyRows(
-	ctx context.Context, c *engine.Conn, database string, format Format, columns string, where conditions, in Span,
+	ctx context.Context, c *engine.Conn, database string, format Format, columns string, where conditions,
+	in metric.Interval,
 ) error {
 	for _, t := range []struct{ name, first, last string }{
 		{"packs", "since", "until"},

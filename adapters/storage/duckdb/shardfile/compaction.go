@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Expiry says that the samples of metrics before Cutoff, the start of a day, are dropped. nil means all metrics.
 type Expiry struct {
 	Metrics []int64
 	Cutoff  int64
-	Except  []Span // windows that stay in the file
+	Except  metric.Intervals // windows that stay in the file
 }
 
 // Compact drops expired days, and replaces the runs of each compaction with one run. It returns all runs of the file

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // EndedTable reads the ended series of a file of FormatEnded.
@@ -69,13 +71,13 @@ func (t EndedTable) scanKeys(ctx context.Context, where conditions, keys []strin
 	}
 	where.and("hash IN (SELECT unnest(", hashes, "::BIGINT[]))")
 	var ids []int64
-	series, times := Span{From: math.MaxInt64, To: math.MinInt64}, Span{From: math.MaxInt64, To: math.MinInt64}
+	times := metric.NoTime
 	err := t.Stream(ctx, "SELECT series_id, last_at FROM "+t.Catalog+".ended WHERE "+where.text, where.args,
 		func(chunk engine.DataChunk) error {
 			lasts := chunk.Int64s(1)
 			for row, id := range chunk.Int64s(0) {
-				ids, series, times = append(ids, id), series.With(Span{From: id, To: id}),
-					times.With(Span{From: lasts[row], To: lasts[row]})
+				ids = append(ids, id)
+				times = times.Hull(metric.Instant(lasts[row]))
 			}
 			return nil
 		})
@@ -83,7 +85,7 @@ func (t EndedTable) scanKeys(ctx context.Context, where conditions, keys []strin
 		return err
 	}
 	where = conditions{text: "true"}
-	where.between("series_id", series.From, series.To)
+	where.between("series_id", slices.Min(ids), slices.Max(ids))
 	where.between("last_at", times.From, times.To)
 	where.and("series_id IN (SELECT unnest(", ids, "::BIGINT[]))")
 	return t.rows(ctx, where, true, func(row catalog.Row) error {

@@ -52,7 +52,7 @@ func (e *eraser) source(runs []Run, where string, args ...any) Source {
 }
 
 // runsIn returns the runs that may still have samples in s.
-func (e *eraser) runsIn(s Span) (runs []Run) {
+func (e *eraser) runsIn(s metric.Interval) (runs []Run) {
 	for _, r := range e.runs {
 		if r.Rows > 0 {
 			runs = append(runs, *r)
@@ -155,14 +155,14 @@ func (e *eraser) applyTombstones(all []memtable.Erasure) error {
 		return cmp.Or(slices.Compare(a.Metrics, b.Metrics), slices.Compare(a.Series, b.Series))
 	}
 	slices.SortFunc(all, func(a, b memtable.Erasure) int { return cmp.Or(bySeries(a, b), cmp.Compare(a.From, b.From)) })
-	var spans []Span
+	var spans []metric.Interval
 	var removals []removal
 	for i, x := range all {
-		spans = append(spans, Span{From: x.From, To: x.To})
+		spans = append(spans, metric.Interval{From: x.From, To: x.To})
 		if i+1 < len(all) && bySeries(all[i+1], x) == 0 {
 			continue
 		}
-		removals = append(removals, removal{spans: coalesce(spans, 0), where: ofSeries(x.Metrics, x.Series)})
+		removals = append(removals, removal{spans: metric.Coalesce(spans, 0), where: ofSeries(x.Metrics, x.Series)})
 		spans = nil
 	}
 	if err := e.erase(removals...); err != nil {
@@ -178,10 +178,8 @@ func (e *eraser) applyTombstones(all []memtable.Erasure) error {
 
 // dropExpired deletes the samples and rollups of an expiry.
 func (e *eraser) dropExpired(x Expiry) error {
-	expired := removal{spans: []Span{{From: math.MinInt64, To: x.Cutoff - 1}}, where: conditions{text: "true"}}
-	for _, kept := range x.Except {
-		expired.spans = Without(expired.spans, kept)
-	}
+	before := metric.Intervals{{From: math.MinInt64, To: x.Cutoff - 1}}
+	expired := removal{spans: before.Without(x.Except...), where: conditions{text: "true"}}
 	if x.Metrics != nil {
 		expired.where = conditions{text: "metric_id IN (SELECT unnest($1::BIGINT[]))", args: []any{x.Metrics}}
 	}
@@ -190,7 +188,7 @@ func (e *eraser) dropExpired(x Expiry) error {
 
 // removal selects the samples in spans, ascending and disjoint, of the series that where selects.
 type removal struct {
-	spans []Span
+	spans metric.Intervals
 	where conditions
 }
 
@@ -206,7 +204,7 @@ func (e *eraser) erase(removals ...removal) error {
 	}
 	for _, x := range removals {
 		ends := slices.DeleteFunc(e.runsIn(Always), func(r Run) bool {
-			return !overlaps(x.spans, Span{From: r.From, To: r.To}) || slices.ContainsFunc(x.spans, r.isWithin)
+			return !x.spans.Overlaps(r.times()) || slices.ContainsFunc(x.spans, r.isWithin)
 		})
 		from := e.source(ends, x.where.text, x.where.args...)
 		choose := func([]Chunk) (choice, error) { return choice{spans: x.spans}, nil }
@@ -218,10 +216,10 @@ func (e *eraser) erase(removals ...removal) error {
 }
 
 // isWithin reports whether s has the whole window of the run.
-func (r Run) isWithin(s Span) bool { return s.With(r.span()) == s }
+func (r Run) isWithin(s metric.Interval) bool { return s.Covers(r.span()) }
 
 // eraseWindows is erase for the windows that lie in a span.
-func (e *eraser) eraseWindows(s Span, where string, args []any) error {
+func (e *eraser) eraseWindows(s metric.Interval, where string, args []any) error {
 	erased, runs := e.erased, slices.DeleteFunc(e.runsIn(s), func(r Run) bool { return !r.isWithin(s) })
 	for _, f := range formsOf(runs) {
 		if err := e.deleteRows(f, fmt.Sprintf("%s AND since >= %d AND until <= %d", where, s.From, s.To),
@@ -273,7 +271,7 @@ func (e *eraser) restoreNewest(x memtable.Erasure) error {
 		int64sOf(lost)); err != nil {
 		return err
 	}
-	found, err := e.source(e.runsIn(Always), "").Newest(e.ctx, x.Metrics, lost, []Span{Always})
+	found, err := e.source(e.runsIn(Always), "").Newest(e.ctx, x.Metrics, lost, metric.Intervals{Always})
 	if err != nil {
 		return err
 	}

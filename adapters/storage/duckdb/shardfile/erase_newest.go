@@ -32,14 +32,14 @@ func (s Source) newestFrom(ctx context.Context, where conditions, from int64) (s
 }
 
 // VerifyNewest reads the samples that a flush may read to restore the newest ones after a deletion from metrics.
-func (s Source) VerifyNewest(ctx context.Context, metrics []catalog.MetricID, deleted Span) error {
+func (s Source) VerifyNewest(ctx context.Context, metrics []catalog.MetricID, deleted metric.Interval) error {
 	lost, err := s.newestFrom(ctx, newestUpTo(s.Catalog, ofSeries(metrics, nil), deleted.To), deleted.From)
 	if err != nil || len(lost) == 0 || deleted.From <= int64(metric.TimestampMin) {
 		return err
 	}
 	left, oldest := slices.Clone(lost), int64(math.MaxInt64)
-	for _, side := range slices.Backward(Without([]Span{Always}, deleted)) {
-		found, err := s.within(side).Newest(ctx, metrics, left, []Span{side})
+	for _, side := range slices.Backward(metric.Intervals{Always}.Without(deleted)) {
+		found, err := s.within(side).Newest(ctx, metrics, left, metric.Intervals{side})
 		if err != nil {
 			return err
 		}
@@ -57,8 +57,8 @@ func (s Source) VerifyNewest(ctx context.Context, metrics []catalog.MetricID, de
 	if needed < 0 {
 		return nil
 	}
-	beyond := Span{From: windows[max(0, 2*needed-len(windows)+1)].Span().From, To: oldest}
-	for _, span := range Without([]Span{beyond}, deleted) {
+	beyond := metric.Interval{From: windows[max(0, 2*needed-len(windows)+1)].Span().From, To: oldest}
+	for _, span := range (metric.Intervals{beyond}).Without(deleted) {
 		if err := s.within(span).Of(metrics, lost).Each(ctx, func(*Chunk) error { return nil }); err != nil {
 			return err
 		}
@@ -67,7 +67,7 @@ func (s Source) VerifyNewest(ctx context.Context, metrics []catalog.MetricID, de
 }
 
 // within returns the source restricted to the runs that may have samples in a span.
-func (s Source) within(span Span) Source {
+func (s Source) within(span metric.Interval) Source {
 	s.Runs = RunsIn(s.Runs, span, math.MaxInt64)
 	return s
 }

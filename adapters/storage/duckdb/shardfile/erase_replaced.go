@@ -1,13 +1,13 @@
 package shardfile
 
 import (
-	"cmp"
 	"slices"
 	"sort"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // replacer removes the rows of a file that newer samples replace. It records which of those samples are no-ops, because
@@ -15,20 +15,19 @@ import (
 type replacer struct {
 	*eraser
 	list      catalog.List
-	stored    []Span      // see spans
-	batch     []replacing // by series and time
+	stored    metric.Intervals // see spans
+	batch     []replacing      // by series and time
 	sorter    Sorter
 	unchanged []bool // one per replacing sample, in the order they were added
 }
 
 // spans returns the time ranges of the file's samples, sorted and disjoint.
-func (e *eraser) spans() []Span {
-	var all []Span
+func (e *eraser) spans() metric.Intervals {
+	var all []metric.Interval
 	for _, r := range e.runsIn(Always) {
-		all = append(all, Span{From: r.From, To: r.To})
+		all = append(all, r.times())
 	}
-	slices.SortFunc(all, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
-	return coalesce(all, 0)
+	return metric.Coalesce(all, 0)
 }
 
 // replacing is a sample that replaces others.
@@ -52,7 +51,7 @@ func (r *replacer) series(id catalog.SeriesID, points []memtable.Point, effects 
 		}
 		ordinal := len(r.unchanged)
 		r.unchanged = append(r.unchanged, false)
-		if !overlaps(r.stored, Span{From: points[i].At, To: points[i].At}) {
+		if !r.stored.Contains(points[i].At) {
 			continue
 		}
 		r.batch = append(r.batch,
@@ -74,14 +73,12 @@ func (r *replacer) flush() error {
 	if len(r.batch) == 0 {
 		return nil
 	}
-	ids, times := make([]int64, len(r.batch)), make([]Span, len(r.batch))
+	ids, times := make([]int64, len(r.batch)), make([]metric.Interval, len(r.batch))
 	for i, b := range r.batch {
-		ids[i], times[i] = int64(SeriesAt(b.series)), Span{From: b.point.At, To: b.point.At}
+		ids[i], times[i] = int64(SeriesAt(b.series)), metric.Instant(b.point.At)
 	}
-	slices.SortFunc(times, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
-	runs := slices.DeleteFunc(r.runsIn(Always), func(x Run) bool {
-		return !overlaps(times, Span{From: x.From, To: x.To})
-	})
+	replaced := metric.Coalesce(times, 0)
+	runs := slices.DeleteFunc(r.runsIn(Always), func(x Run) bool { return !replaced.Overlaps(x.times()) })
 	err := r.removeFrom(r.source(runs,
 		"metric_id >= $1 AND metric_id <= $2 AND series_id IN (SELECT unnest($3::BIGINT[]))",
 		metricAt(r.batch[0].series), metricAt(r.batch[len(r.batch)-1].series), slices.Compact(ids)), r.replaced)
@@ -118,7 +115,7 @@ func (r *replacer) replaced(chunks []Chunk) (removed choice, err error) {
 		if r.unchanged[b.ordinal] {
 			continue
 		}
-		instant := Span{From: b.point.At, To: b.point.At}
+		instant := metric.Instant(b.point.At)
 		removed.spans = append(removed.spans, instant)
 		if b.effect == memtable.Replaces {
 			removed.sparing = append(removed.sparing, instant)

@@ -23,19 +23,18 @@ type remainder struct {
 
 // choice has the times at which a series loses samples. Both lists are ascending and disjoint.
 type choice struct {
-	spans   []Span
-	sparing []Span // those of spans in which the samples with event IDs stay
+	spans   metric.Intervals
+	sparing metric.Intervals // those of spans in which the samples with event IDs stay
 }
 
 // removeFrom removes samples from a source. choose receives the chunks of a series and returns what to remove.
 // It does not read the windows between those of the source, which may have bad blocks.
 func (e *eraser) removeFrom(from Source, choose func([]Chunk) (choice, error)) error {
-	runs, windows := from.Runs, make([]Span, len(from.Runs))
+	runs, windows := from.Runs, make([]metric.Interval, len(from.Runs))
 	for i, r := range runs {
 		windows[i] = r.span()
 	}
-	slices.SortFunc(windows, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
-	for _, adjacent := range coalesce(windows, 1) {
+	for _, adjacent := range metric.Coalesce(windows, 1) {
 		from.Runs = RunsIn(runs, adjacent, math.MaxInt64)
 		if err := e.removeFromAdjacent(from, choose); err != nil {
 			return err
@@ -71,19 +70,13 @@ func (e *eraser) remainders(part Source, choose func([]Chunk) (choice, error)) (
 		}
 		slices.SortFunc(all, func(a, b Chunk) int { return cmp.Or(cmp.Compare(a.Since, b.Since), compareLog(&a, &b)) })
 		for _, chunks := range groupAdjacent(all, (*Chunk).run) {
-			if slices.ContainsFunc(chunks, func(p Chunk) bool { return overlaps(removed.spans, p.Span) }) {
+			if slices.ContainsFunc(chunks, func(p Chunk) bool { return removed.spans.Overlaps(p.Interval) }) {
 				left = append(left, remainder{run: e.runs[chunks[0].run()], chunks: chunks, removed: removed})
 			}
 		}
 	}
 	slices.SortStableFunc(left, func(a, b remainder) int { return compareRuns(*a.run, *b.run) })
 	return left, nil
-}
-
-// overlaps reports whether any of spans, which are sorted and disjoint, overlaps s.
-func overlaps(spans []Span, s Span) bool {
-	i, _ := slices.BinarySearchFunc(spans, s.From, func(s Span, at int64) int { return cmp.Compare(s.To, at) })
-	return i < len(spans) && spans[i].From <= s.To
 }
 
 // deleteSeries deletes all samples and rollups of the series and runs of left.
@@ -132,9 +125,9 @@ func (e *eraser) rewrite(left []remainder) (err error) {
 		err := sorter.Each(l.chunks, func(s chunk.Samples) error {
 			kept.Reset()
 			for i, at := range s.Times {
-				instant, isID := Span{From: at, To: at}, metric.IsEventIDPart(s.Values[i])
-				if !overlaps(l.removed.spans, instant) ||
-					((isID || followsID) && overlaps(l.removed.sparing, instant)) {
+				instant, isID := metric.Instant(at), metric.IsEventIDPart(s.Values[i])
+				if !l.removed.spans.Overlaps(instant) ||
+					((isID || followsID) && l.removed.sparing.Overlaps(instant)) {
 					kept.Add(at, s.Values[i])
 				}
 				followsID = isID

@@ -6,74 +6,35 @@ import (
 	"math"
 	"slices"
 	"sort"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Span is a range of time in microseconds, both ends included.
-type Span struct{ From, To int64 }
-
-// Always is the span that contains every sample.
-var Always = Span{From: math.MinInt64, To: math.MaxInt64}
-
-// Intersect returns the intersection of s and o. ok is false if it is empty.
-func (s Span) Intersect(o Span) (both Span, ok bool) {
-	both = Span{From: max(s.From, o.From), To: min(s.To, o.To)}
-	return both, both.From <= both.To
-}
-
-// With returns the smallest span that contains s and o.
-func (s Span) With(o Span) Span { return Span{From: min(s.From, o.From), To: max(s.To, o.To)} }
-
-// Without returns spans, ascending and disjoint, without hole.
-func Without(spans []Span, hole Span) []Span {
-	var left []Span
-	for _, s := range spans {
-		if s.From < hole.From {
-			left = append(left, Span{From: s.From, To: min(s.To, hole.From-1)})
-		}
-		if s.To > hole.To {
-			left = append(left, Span{From: max(s.From, hole.To+1), To: s.To})
-		}
-	}
-	return left
-}
-
-// coalesce merges spans, sorted by start, that overlap or are at most gap apart.
-func coalesce(spans []Span, gap int64) (apart []Span) {
-	for _, s := range spans {
-		if last := len(apart) - 1; last >= 0 && s.From <= apart[last].To+gap {
-			apart[last].To = max(apart[last].To, s.To)
-			continue
-		}
-		apart = append(apart, s)
-	}
-	return apart
-}
+// Always is the interval that contains every sample.
+var Always = metric.Interval{From: math.MinInt64, To: math.MaxInt64}
 
 // Within returns a few sorted, disjoint pieces of spans that cover all needed times in them. A statement finds chunks
 // by day and plans each span separately, so pieces are merged if they are less than a day apart or too many.
-func Within(spans, needed []Span) (pieces []Span) {
-	slices.SortFunc(needed, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
-	needed = coalesce(needed, DayMicros)
-	if n := len(needed); n > unrolledMax {
-		needed = []Span{{From: needed[0].From, To: needed[n-1].To}}
+func Within(spans metric.Intervals, needed []metric.Interval) metric.Intervals {
+	return spans.Intersect(fewCovering(needed)...)
+}
+
+// fewCovering returns at most unrolledMax intervals, more than a day apart, that cover the given ones.
+func fewCovering(intervals []metric.Interval) metric.Intervals {
+	few := metric.Coalesce(intervals, uint64(DayMicros))
+	if len(few) > unrolledMax {
+		return metric.Intervals{few.Hull()}
 	}
-	for _, s := range spans {
-		for _, need := range needed {
-			if piece, ok := s.Intersect(need); ok {
-				pieces = append(pieces, piece)
-			}
-		}
-	}
-	return pieces
+	return few
 }
 
 // Extent describes the time ranges in which a file has samples, as far as its runs show. It is immutable.
 type Extent struct {
 	runs     []Run
-	All      Span     // from the first to the last sample
-	windows  []Window // ascending
-	sparse   []*Run   // those without hour rollups, ascending by their first times
-	unrolled []Span   // hours in which sparse runs may have samples; ascending and apart, at most unrolledMax
+	All      metric.Interval  // from the first to the last sample
+	windows  []Window         // ascending
+	sparse   []*Run           // those without hour rollups, ascending by their first times
+	unrolled metric.Intervals // hours in which sparse runs may have samples; ascending and apart, at most unrolledMax
 }
 
 // unrolledMax bounds the spans for which an hourly query reads raw samples.
@@ -83,16 +44,16 @@ const unrolledMax = 8
 type Window struct{ Day, Days int64 }
 
 // Span returns the times of the window.
-func (w Window) Span() Span {
-	return Span{From: w.Day * DayMicros, To: (w.Day+w.Days)*DayMicros - 1}
+func (w Window) Span() metric.Interval {
+	return metric.Interval{From: w.Day * DayMicros, To: (w.Day+w.Days)*DayMicros - 1}
 }
 
 // NewExtent returns the extent of a file with these runs.
 func NewExtent(runs []Run) *Extent {
-	e := &Extent{runs: runs, All: Span{From: math.MaxInt64, To: math.MinInt64}}
+	e := &Extent{runs: runs, All: metric.NoTime}
 	var windows []Window
 	for _, r := range runs {
-		e.All = e.All.With(Span{From: r.From, To: r.To})
+		e.All = e.All.Hull(metric.Interval{From: r.From, To: r.To})
 		windows = append(windows, Window{Day: r.Day, Days: r.Days})
 	}
 	slices.SortFunc(windows, func(a, b Window) int {
@@ -120,14 +81,14 @@ func NewExtent(runs []Run) *Extent {
 
 // Of returns the extent for queries of one metric. Runs without hourly rollups count only if they may contain its
 // samples.
-func (e *Extent) Of(metric int64) *Extent {
+func (e *Extent) Of(metricID int64) *Extent {
 	if len(e.sparse) == 0 {
 		return e
 	}
 	of := *e
 	of.sparse = nil
 	for _, r := range e.sparse {
-		if _, has := slices.BinarySearch(r.Metrics, metric); has || r.Metrics == nil {
+		if _, has := slices.BinarySearch(r.Metrics, metricID); has || r.Metrics == nil {
 			of.sparse = append(of.sparse, r)
 		}
 	}
@@ -154,31 +115,21 @@ var markSeed = maphash.MakeSeed()
 
 // unrolledIn returns the hours of runs, ascending by their first times. It joins adjacent ones, and all if they are
 // many.
-func unrolledIn(runs []*Run) (spans []Span) {
-	for _, r := range runs {
-		spans = append(spans, Span{From: FloorTo(r.From, HourMicros), To: FloorTo(r.To, HourMicros) + HourMicros - 1})
+func unrolledIn(runs []*Run) metric.Intervals {
+	hours := make([]metric.Interval, len(runs))
+	for i, r := range runs {
+		hours[i] = metric.Interval{From: FloorTo(r.From, HourMicros), To: FloorTo(r.To, HourMicros) + HourMicros - 1}
 	}
-	spans = coalesce(spans, DayMicros)
-	if n := len(spans); n > unrolledMax {
-		spans = []Span{{From: spans[0].From, To: spans[n-1].To}}
-	}
-	return spans
+	return fewCovering(hours)
 }
 
 // HasHours reports whether every run with samples in spans has hour rollups there.
-func (e *Extent) HasHours(spans []Span) bool {
-	for _, s := range spans {
-		for _, u := range e.unrolled {
-			if _, both := s.Intersect(u); both {
-				return false
-			}
-		}
-	}
-	return true
+func (e *Extent) HasHours(spans metric.Intervals) bool {
+	return !slices.ContainsFunc(spans, e.unrolled.Overlaps)
 }
 
 // Overlapping returns the windows that overlap s.
-func (e *Extent) Overlapping(s Span) []Window {
+func (e *Extent) Overlapping(s metric.Interval) []Window {
 	lo, _ := slices.BinarySearchFunc(e.windows, s.From, func(w Window, at int64) int {
 		if w.Span().To < at {
 			return -1
@@ -208,7 +159,7 @@ func (e *Extent) Changed(w Window, a, b uint64) bool {
 
 // Cut divides spans into whole buckets and the rest. A bucket that reaches beyond a span counts as whole if the file
 // has no sample outside the span there. Hours without rollups are part of the rest.
-func (e *Extent) Cut(spans []Span, width int64) (whole, rest []Span) {
+func (e *Extent) Cut(spans metric.Intervals, width int64) (whole, rest metric.Intervals) {
 	for _, s := range spans {
 		if s.From <= e.All.From {
 			s.From = FloorTo(e.All.From, width)
@@ -221,21 +172,17 @@ func (e *Extent) Cut(spans []Span, width int64) (whole, rest []Span) {
 			rest = append(rest, s)
 			continue
 		}
-		inner := []Span{{From: first, To: last}}
-		for _, u := range e.unrolled {
-			if both, ok := u.Intersect(Span{From: first, To: last}); ok {
-				inner, rest = Without(inner, u), append(rest, both)
-			}
-		}
-		whole = append(whole, inner...)
+		inner := metric.Intervals{{From: first, To: last}}
+		whole = append(whole, inner.Without(e.unrolled...)...)
+		rest = append(rest, inner.Intersect(e.unrolled...)...)
 		if s.From < first {
-			rest = append(rest, Span{From: s.From, To: first - 1})
+			rest = append(rest, metric.Interval{From: s.From, To: first - 1})
 		}
 		if s.To > last {
-			rest = append(rest, Span{From: last + 1, To: s.To})
+			rest = append(rest, metric.Interval{From: last + 1, To: s.To})
 		}
 	}
-	slices.SortFunc(rest, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
+	slices.SortFunc(rest, metric.Interval.Compare)
 	return whole, rest
 }
 
@@ -244,10 +191,10 @@ func ceilTo(at, width int64) int64 { return -FloorTo(-at, width) }
 
 // Generations returns the oldest and the newest generation of the runs of a form that may have samples in s. Without
 // such runs the oldest is greater.
-func (e *Extent) Generations(f Form, s Span) (oldest, newest int64) {
+func (e *Extent) Generations(f Form, s metric.Interval) (oldest, newest int64) {
 	oldest = math.MaxInt64
 	for i := range e.runs {
-		if r := &e.runs[i]; r.Form == f && r.From <= s.To && r.To >= s.From {
+		if r := &e.runs[i]; r.Form == f && r.times().Overlaps(s) {
 			oldest, newest = min(oldest, r.Gen), max(newest, r.Gen)
 		}
 	}
@@ -255,9 +202,9 @@ func (e *Extent) Generations(f Form, s Span) (oldest, newest int64) {
 }
 
 // HasMinutes reports whether every run with samples in s has minute rollups.
-func (e *Extent) HasMinutes(s Span) bool {
+func (e *Extent) HasMinutes(s metric.Interval) bool {
 	for i := range e.runs {
-		if r := &e.runs[i]; r.From <= s.To && r.To >= s.From && !r.Minutes {
+		if r := &e.runs[i]; r.times().Overlaps(s) && !r.Minutes {
 			return false
 		}
 	}
@@ -266,10 +213,10 @@ func (e *Extent) HasMinutes(s Span) bool {
 
 // EstimateRows estimates the number of samples in s, assuming that each run's samples are evenly spread over its time
 // range.
-func (e *Extent) EstimateRows(s Span) (n float64) {
+func (e *Extent) EstimateRows(s metric.Interval) (n float64) {
 	for i := range e.runs {
 		r := &e.runs[i]
-		if both, ok := s.Intersect(Span{From: r.From, To: r.To}); ok {
+		if both := s.Intersect(r.times()); !both.IsEmpty() {
 			n += float64(r.Rows) * float64(both.To-both.From+1) / float64(r.To-r.From+1)
 		}
 	}
@@ -283,7 +230,7 @@ func (e *Extent) StartOfLast(samples float64) int64 {
 		return math.MinInt64
 	}
 	return e.All.From + int64(sort.Search(int(e.All.To-e.All.From+1), func(i int) bool {
-		return e.EstimateRows(Span{From: e.All.From + int64(i), To: e.All.To}) <= samples
+		return e.EstimateRows(metric.Interval{From: e.All.From + int64(i), To: e.All.To}) <= samples
 	}))
 }
 

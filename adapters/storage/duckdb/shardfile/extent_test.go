@@ -16,15 +16,15 @@ func TestCutTakesEveryInstantOnce(t *testing.T) {
 		const width = 7
 		first := rapid.Int64Range(-30, 30).Draw(t, "first")
 		last := rapid.Int64Range(first, 40).Draw(t, "last")
-		e := &Extent{All: Span{From: first, To: last}}
-		spans := []Span{{From: rapid.Int64Range(-60, 40).Draw(t, "from"), To: 0}}
+		e := &Extent{All: metric.Interval{From: first, To: last}}
+		spans := metric.Intervals{{From: rapid.Int64Range(-60, 40).Draw(t, "from"), To: 0}}
 		spans[0].To = rapid.Int64Range(spans[0].From, 60).Draw(t, "to")
 		for range rapid.IntRange(0, 3).Draw(t, "holes") {
 			from := rapid.Int64Range(-60, 60).Draw(t, "hole")
-			spans = Without(spans, Span{From: from, To: from + rapid.Int64Range(0, 20).Draw(t, "length")})
+			spans = spans.Without(metric.Interval{From: from, To: from + rapid.Int64Range(0, 20).Draw(t, "length")})
 		}
 		if from := width * rapid.Int64Range(-6, 6).Draw(t, "unrolled"); rapid.Bool().Draw(t, "some") {
-			e.unrolled = []Span{{From: from, To: from + width*rapid.Int64Range(1, 4).Draw(t, "hours") - 1}}
+			e.unrolled = metric.Intervals{{From: from, To: from + width*rapid.Int64Range(1, 4).Draw(t, "hours") - 1}}
 		}
 		whole, rest := e.Cut(spans, width)
 		for at := first; at <= last; at++ {
@@ -40,14 +40,14 @@ func TestCutTakesEveryInstantOnce(t *testing.T) {
 			if FloorTo(s.From, width) != s.From || ceilTo(s.To+1, width) != s.To+1 {
 				t.Fatalf("%v is not whole", s)
 			}
-			if !e.HasHours([]Span{s}) {
+			if !e.HasHours(metric.Intervals{s}) {
 				t.Fatalf("%v has no rollups in %v", s, e.unrolled)
 			}
 		}
 	})
 }
 
-func count(spans []Span, at int64) (n int) {
+func count(spans metric.Intervals, at int64) (n int) {
 	for _, s := range spans {
 		if at >= s.From && at <= s.To {
 			n++
@@ -60,8 +60,8 @@ func TestOpenRangeNeedsNoEdges(t *testing.T) {
 	e := NewExtent([]Run{
 		{Gen: 1, Day: 0, Days: 1, Rows: 2, From: 90, To: 5 * HourMicros, Rollups: Rollups{Hours: true}},
 	})
-	whole, rest := e.Cut([]Span{{From: int64(metric.TimestampMin), To: int64(metric.TimestampMax)}}, HourMicros)
-	if len(rest) != 0 || len(whole) != 1 || whole[0] != (Span{From: 0, To: 6*HourMicros - 1}) {
+	whole, rest := e.Cut(metric.Intervals{metric.AllTime}, HourMicros)
+	if len(rest) != 0 || len(whole) != 1 || whole[0] != (metric.Interval{From: 0, To: 6*HourMicros - 1}) {
 		t.Errorf("whole=%v rest=%v, want the six hours and nothing", whole, rest)
 	}
 }
@@ -75,32 +75,33 @@ func TestHoursWithoutRollups(t *testing.T) {
 		}
 	}
 	e := NewExtent([]Run{run(0, true), run(1, false), run(2, false), run(3, true)})
-	whole, rest := e.Cut([]Span{{From: 0, To: 4*DayMicros - 1}}, HourMicros)
-	if want := []Span{{0, DayMicros - 1}, {3 * DayMicros, 4*DayMicros - 1}}; !slices.Equal(whole, want) {
+	whole, rest := e.Cut(metric.Intervals{{From: 0, To: 4*DayMicros - 1}}, HourMicros)
+	want := metric.Intervals{{From: 0, To: DayMicros - 1}, {From: 3 * DayMicros, To: 4*DayMicros - 1}}
+	if !slices.Equal(whole, want) {
 		t.Errorf("whole=%v, want %v", whole, want)
 	}
-	if want := []Span{{DayMicros, 3*DayMicros - 1}}; !slices.Equal(rest, want) {
+	if want := (metric.Intervals{{From: DayMicros, To: 3*DayMicros - 1}}); !slices.Equal(rest, want) {
 		t.Errorf("rest=%v, want %v", rest, want)
 	}
 	listed := []Run{run(0, true), run(1, false), run(2, false)}
 	listed[1].Metrics, listed[2].Metrics = []int64{3, 7}, []int64{7}
 	e = NewExtent(listed)
-	for metric, want := range map[int64][]Span{
-		3: {{DayMicros, 2*DayMicros - 1}}, 5: nil, 7: {{DayMicros, 3*DayMicros - 1}},
+	for id, want := range map[int64]metric.Intervals{
+		3: {{From: DayMicros, To: 2*DayMicros - 1}}, 5: nil, 7: {{From: DayMicros, To: 3*DayMicros - 1}},
 	} {
-		of := e.Of(metric)
-		if _, rest := of.Cut([]Span{{From: 0, To: 3*DayMicros - 1}}, HourMicros); !slices.Equal(rest, want) {
-			t.Errorf("samples of metric %d are read in %v, want %v", metric, rest, want)
+		of := e.Of(id)
+		if _, rest := of.Cut(metric.Intervals{{From: 0, To: 3*DayMicros - 1}}, HourMicros); !slices.Equal(rest, want) {
+			t.Errorf("samples of metric %d are read in %v, want %v", id, rest, want)
 		}
-		if of.SparseIn(Window{0, 1}) != 0 || (of.SparseIn(Window{1, 1}) != 0) != (metric != 5) {
-			t.Errorf("metric %d has runs without hours in other windows than its own", metric)
+		if of.SparseIn(Window{0, 1}) != 0 || (of.SparseIn(Window{1, 1}) != 0) != (id != 5) {
+			t.Errorf("metric %d has runs without hours in other windows than its own", id)
 		}
 	}
 	var many []Run
 	for day := range int64(40) {
 		many = append(many, run(3*day, false))
 	}
-	if e := NewExtent(many); len(e.unrolled) != 1 || e.unrolled[0] != (Span{0, 118*DayMicros - 1}) {
+	if e := NewExtent(many); !slices.Equal(e.unrolled, metric.Intervals{{From: 0, To: 118*DayMicros - 1}}) {
 		t.Errorf("unrolled=%v, want one span over all", e.unrolled)
 	}
 }
@@ -118,19 +119,19 @@ func TestExtent(t *testing.T) {
 	if want := []Window{{1, 1}, {4, 4}}; len(e.windows) != 2 || e.windows[0] != want[0] || e.windows[1] != want[1] {
 		t.Fatalf("windows=%v, want %v", e.windows, want)
 	}
-	if e.All != (Span{From: DayMicros, To: 6 * DayMicros}) {
+	if e.All != (metric.Interval{From: DayMicros, To: 6 * DayMicros}) {
 		t.Errorf("all=%v", e.All)
 	}
 	for _, c := range []struct {
-		s    Span
+		s    metric.Interval
 		want int
 	}{
-		{Span{0, DayMicros - 1}, 0},
-		{Span{0, DayMicros}, 1},
-		{Span{2*DayMicros - 1, 4 * DayMicros}, 2},
-		{Span{2 * DayMicros, 4*DayMicros - 1}, 0},
-		{Span{8*DayMicros - 1, 9 * DayMicros}, 1},
-		{Span{8 * DayMicros, 9 * DayMicros}, 0},
+		{metric.Interval{From: 0, To: DayMicros - 1}, 0},
+		{metric.Interval{From: 0, To: DayMicros}, 1},
+		{metric.Interval{From: 2*DayMicros - 1, To: 4 * DayMicros}, 2},
+		{metric.Interval{From: 2 * DayMicros, To: 4*DayMicros - 1}, 0},
+		{metric.Interval{From: 8*DayMicros - 1, To: 9 * DayMicros}, 1},
+		{metric.Interval{From: 8 * DayMicros, To: 9 * DayMicros}, 0},
 	} {
 		if got := e.Overlapping(c.s); len(got) != c.want {
 			t.Errorf("overlapping(%v)=%v, want %d", c.s, got, c.want)
@@ -153,10 +154,12 @@ func TestExtent(t *testing.T) {
 			t.Errorf("changed(%v, %d, %d)=%v, want %v", c.w, c.a, c.b, got, c.want)
 		}
 	}
-	if e.HasMinutes(Span{0, 6 * DayMicros}) || !e.HasMinutes(Span{0, 2 * DayMicros}) {
+	if e.HasMinutes(metric.Interval{From: 0, To: 6 * DayMicros}) ||
+		!e.HasMinutes(metric.Interval{From: 0, To: 2 * DayMicros}) {
 		t.Error("haveMinutes is not that of the runs in the span")
 	}
-	if e.RowsIn(Window{4, 4}) != 11 || len(RunsIn(e.runs, Span{0, 5 * DayMicros}, math.MaxInt64)) != 3 {
+	if e.RowsIn(Window{4, 4}) != 11 ||
+		len(RunsIn(e.runs, metric.Interval{From: 0, To: 5 * DayMicros}, math.MaxInt64)) != 3 {
 		t.Error("rows or runs are not those of the runs there")
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
@@ -43,12 +44,12 @@ func (f Form) countSQL() string {
 
 // Chunk holds samples of one series and run, sorted by time, with ties in log order.
 type Chunk struct {
-	Of       int64 // identifies the series; the statement defines how
-	Gen, Row int64 // the order of the log
-	Since    int64 // start of the run's window
-	Span           // the times of the samples; a reader may narrow it to those that it wants
-	Count    int   // of all samples
-	Data     []byte
+	Of              int64 // identifies the series; the statement defines how
+	Gen, Row        int64 // the order of the log
+	Since           int64 // start of the run's window
+	metric.Interval       // the times of the samples; a reader may narrow it to those that it wants
+	Count           int   // of all samples
+	Data            []byte
 }
 
 // SetData sets the data and the fields derived from it.
@@ -57,7 +58,7 @@ func (p *Chunk) SetData(data []byte) error {
 	if err != nil {
 		return fmt.Errorf("row %d: %w", p.Row, err)
 	}
-	p.Span, p.Count, p.Data = Span{From: h.First, To: h.Last}, h.Count, data
+	p.Interval, p.Count, p.Data = metric.Interval{From: h.First, To: h.Last}, h.Count, data
 	return nil
 }
 

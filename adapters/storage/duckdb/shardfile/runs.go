@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Durations in microseconds. Buckets and windows are aligned to 1970-01-01T00:00:00Z, so a bucket lies in one window.
@@ -51,7 +52,10 @@ func (r Rollups) number() int64 {
 }
 
 // span returns the run's window.
-func (r Run) span() Span { return Window{r.Day, r.Days}.Span() }
+func (r Run) span() metric.Interval { return Window{r.Day, r.Days}.Span() }
+
+// times returns the interval from the first to the last sample.
+func (r Run) times() metric.Interval { return metric.Interval{From: r.From, To: r.To} }
 
 const (
 	// windowsMax bounds the windows of one flush, besides single days of the present. If more days have samples,

@@ -148,7 +148,7 @@ func (s *salvager) repairNewest() error {
 	}
 	active := s.source(s.runsIn(Always), "series_id IN (SELECT id FROM "+s.database+".series)")
 	found := map[catalog.SeriesID]Newest{}
-	if err := active.addNewest(s.ctx, []Span{Always}, found); err != nil {
+	if err := active.addNewest(s.ctx, metric.Intervals{Always}, found); err != nil {
 		return err
 	}
 	return s.writeFound(found)

@@ -9,13 +9,14 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // TestSorterIsAStableSort has chunks in any order, narrowed to a span, whose values are their places in the log.
 func TestSorterIsAStableSort(t *testing.T) {
 	var sorter Sorter
 	rapid.Check(t, func(t *rapid.T) {
-		in := Span{From: rapid.Int64Range(0, 20).Draw(t, "from"), To: 50}
+		in := metric.Interval{From: rapid.Int64Range(0, 20).Draw(t, "from"), To: 50}
 		var chunks []Chunk
 		var want, got []memtable.Point
 		for n := range rapid.Int64Range(0, 8).Draw(t, "chunks") {
@@ -29,8 +30,8 @@ func TestSorterIsAStableSort(t *testing.T) {
 				}
 			}
 			for h, data := range new(chunk.Encoder).Chunks(s.Times, s.Values) {
-				if span, some := in.Intersect(Span{From: h.First, To: h.Last}); some {
-					chunks = append(chunks, Chunk{Gen: n / 3, Row: n % 3, Span: span, Data: data})
+				if span := in.Intersect(metric.Interval{From: h.First, To: h.Last}); !span.IsEmpty() {
+					chunks = append(chunks, Chunk{Gen: n / 3, Row: n % 3, Interval: span, Data: data})
 				}
 			}
 		}

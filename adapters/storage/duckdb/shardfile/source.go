@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Place is the sort key of a series in a file: the metric ID in the upper half and the series ID in the lower.
@@ -45,7 +46,7 @@ type Source struct {
 }
 
 // RunsIn returns those of runs that may have samples in s, up to a generation.
-func RunsIn(runs []Run, s Span, generation int64) []Run {
+func RunsIn(runs []Run, s metric.Interval, generation int64) []Run {
 	return slices.DeleteFunc(slices.Clone(runs), func(r Run) bool {
 		return r.From > s.To || r.To < s.From || r.Gen > generation
 	})
@@ -53,17 +54,17 @@ func RunsIn(runs []Run, s Span, generation int64) []Run {
 
 // RunsOutside returns those of runs whose windows overlap none of spans, which are sorted and disjoint. It also omits
 // the runs that overlap an omitted one, since compacting them could change the log order.
-func RunsOutside(runs []Run, spans []Span) []Run {
+func RunsOutside(runs []Run, spans metric.Intervals) []Run {
 	if len(spans) == 0 {
 		return runs
 	}
-	var omitted []Span
+	var omitted metric.Intervals
 	for _, w := range NewExtent(runs).windows {
-		if overlaps(spans, w.Span()) {
+		if spans.Overlaps(w.Span()) {
 			omitted = append(omitted, w.Span())
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(runs), func(r Run) bool { return overlaps(omitted, r.span()) })
+	return slices.DeleteFunc(slices.Clone(runs), func(r Run) bool { return omitted.Overlaps(r.span()) })
 }
 
 // and returns the source with a further condition.
@@ -80,7 +81,7 @@ func (s Source) from(f Form) (text string, some bool) {
 	}
 	oldest, newest, all := runs[0].Gen, runs[0].Gen, runs[0].span()
 	for _, r := range runs {
-		oldest, newest, all = min(oldest, r.Gen), max(newest, r.Gen), all.With(r.span())
+		oldest, newest, all = min(oldest, r.Gen), max(newest, r.Gen), all.Hull(r.span())
 	}
 	within := fmt.Sprintf("gen >= %d AND gen <= %d AND since >= %d AND until <= %d", oldest, newest, all.From, all.To)
 	return " FROM " + f.Table(s.Catalog) + " WHERE " + s.and(within).Where, true
@@ -220,14 +221,14 @@ type Newest struct {
 // Newest returns the newest sample in spans, ascending and disjoint, of each of series, ascending, that has one. It
 // reads ever more windows from the end, and old ones only for series that have no later samples.
 func (s Source) Newest(
-	ctx context.Context, metrics []catalog.MetricID, series []catalog.SeriesID, spans []Span,
+	ctx context.Context, metrics []catalog.MetricID, series []catalog.SeriesID, spans metric.Intervals,
 ) (map[catalog.SeriesID]Newest, error) {
 	found := map[catalog.SeriesID]Newest{}
 	windows, left := NewExtent(s.Runs).windows, slices.Clone(series)
 	for n := 1; len(windows) > 0 && len(left) > 0; n *= 2 {
 		first := max(0, len(windows)-n)
 		part := s.Of(metrics, left)
-		part.Runs = RunsIn(s.Runs, windows[first].Span().With(windows[len(windows)-1].Span()), math.MaxInt64)
+		part.Runs = RunsIn(s.Runs, windows[first].Span().Hull(windows[len(windows)-1].Span()), math.MaxInt64)
 		if err := part.addNewest(ctx, spans, found); err != nil {
 			return nil, err
 		}
@@ -240,10 +241,10 @@ func (s Source) Newest(
 	return found, nil
 }
 
-func (s Source) addNewest(ctx context.Context, spans []Span, found map[catalog.SeriesID]Newest) error {
+func (s Source) addNewest(ctx context.Context, spans metric.Intervals, found map[catalog.SeriesID]Newest) error {
 	var scratch chunk.Samples
 	return s.Each(ctx, func(p *Chunk) error {
-		if old, has := found[SeriesAt(p.Of)]; has && p.To < old.At || !overlaps(spans, p.Span) {
+		if old, has := found[SeriesAt(p.Of)]; has && p.To < old.At || !spans.Overlaps(p.Interval) {
 			return nil
 		}
 		all, err := p.Samples(&scratch)

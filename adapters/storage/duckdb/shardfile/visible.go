@@ -6,21 +6,22 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Visible is series whose rows count at the same times.
 type Visible struct {
 	Series []catalog.SeriesID // ascending
-	Spans  []Span             // ascending and disjoint; perhaps none
+	Spans  metric.Intervals   // ascending and disjoint; perhaps none
 }
 
 // VisibleIn groups series of one metric, ascending, by the times in a span that its tombstones do not hide. Usually
 // there is one group, which shares ids.
-func VisibleIn(within Span, ids []catalog.SeriesID, dead []memtable.Tombstone) []Visible {
-	groups := []Visible{{Spans: []Span{within}}}
+func VisibleIn(within metric.Interval, ids []catalog.SeriesID, dead []memtable.Tombstone) []Visible {
+	groups := []Visible{{Spans: metric.Intervals{within}}}
 	for _, t := range dead {
 		if t.Series == nil {
-			groups[0].Spans = Without(groups[0].Spans, Span{From: t.From, To: t.To})
+			groups[0].Spans = groups[0].Spans.Without(metric.Interval{From: t.From, To: t.To})
 		}
 	}
 	var groupOf []int // by index in ids
@@ -32,7 +33,8 @@ func VisibleIn(within Span, ids []catalog.SeriesID, dead []memtable.Tombstone) [
 			}
 			to, known := moved[groupOf[i]]
 			if !known {
-				groups, to = withGroup(groups, Without(groups[groupOf[i]].Spans, Span{From: t.From, To: t.To}))
+				left := groups[groupOf[i]].Spans.Without(metric.Interval{From: t.From, To: t.To})
+				groups, to = withGroup(groups, left)
 				moved[groupOf[i]] = to
 			}
 			groupOf[i] = to
@@ -48,7 +50,7 @@ func VisibleIn(within Span, ids []catalog.SeriesID, dead []memtable.Tombstone) [
 }
 
 // withGroup returns the index of the group with spans, which it adds if there is none.
-func withGroup(groups []Visible, spans []Span) (_ []Visible, index int) {
+func withGroup(groups []Visible, spans metric.Intervals) (_ []Visible, index int) {
 	if at := slices.IndexFunc(groups, func(g Visible) bool { return slices.Equal(g.Spans, spans) }); at >= 0 {
 		return groups, at
 	}
