@@ -55,9 +55,9 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	for _, route := range routes {
 		if !slices.Contains(described, route) {
 			t.Errorf("openapi.yaml lacks %s. Add it under paths, next to a route that is like it: "+
-				"tags (its folder in Postman), "+
-				"a summary, its parameters with an example for those that are needed, and a schema for each response. "+
-				"Then run: go test ./adapters/httpapi -run 'Described|Postman' -rewrite", route)
+				"tags, a summary, its parameters with an example for those that are needed, "+
+				"and a schema for each response. "+
+				"Then run: go test ./adapters/httpapi -run Described", route)
 		}
 	}
 	for _, route := range described {

@@ -2,10 +2,8 @@ package httpapi
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -16,6 +14,33 @@ import (
 
 // postmanFile is the Postman collection that is generated from openapi.yaml.
 const postmanFile = "../../docs/raftmetrics.postman_collection.json"
+
+// postmanFolders are the requests of the collection. Postman's runner sends all of them, in this order, so none may
+// delete or configure anything, and each must succeed on a new node. TestPostmanCollectionRuns in tests/e2e does that.
+var postmanFolders = []struct {
+	name, description string
+	routes            []string
+}{
+	{
+		"Basics", "Check the node, store a sample of cpu_usage, and read it.",
+		[]string{"GET /health", "POST /metrics", "GET /metrics/{name}", "GET /aggregate"},
+	},
+	{
+		"Samples and series", "More ways to read what is stored.",
+		[]string{"GET /samples", "GET /series", "GET /series/top", "GET /sql"},
+	},
+	{
+		"Prometheus", "PromQL, and the state of scrapes and rules.",
+		[]string{
+			"GET /api/v1/query", "GET /api/v1/labels", "GET /api/v1/label/{name}/values", "GET /api/v1/series",
+			"GET /api/v1/targets", "GET /api/v1/rules", "GET /api/v1/alerts",
+		},
+	},
+	{
+		"Cluster", "The nodes, their settings and their own metrics.",
+		[]string{"GET /cluster", "GET /cluster/retention", "GET /metrics"},
+	},
+}
 
 // These types are the subset of the Postman collection format 2.1 that is needed here.
 type (
@@ -68,7 +93,9 @@ func TestPostmanCollection(t *testing.T) {
 	doc := description(t)
 	collection := postmanCollection{
 		Info: map[string]string{
-			"name": doc.Info.Title, "description": "Set the variables token and port to those of your node.",
+			"name": doc.Info.Title,
+			"description": "Set the variables token and port to those of your node. One request stores a sample; the " +
+				"others only read. For the whole API, import /openapi.yaml.",
 			"schema": "https://schema.getpostman.com/json/collection/v2.1.0/collection.json",
 		},
 		Auth: postmanAuth{Type: "bearer", Bearer: []postmanVariable{{Key: "token", Value: "{{token}}"}}},
@@ -78,9 +105,9 @@ func TestPostmanCollection(t *testing.T) {
 			{Key: "port", Value: "8080", Description: doc.Servers[0].Variables["port"].Description},
 		},
 	}
-	for _, tag := range doc.Tags {
+	for _, folder := range postmanFolders {
 		collection.Item = append(collection.Item,
-			postmanItem{Name: tag.Name, Description: tag.Description, Item: postmanItems(t, doc, tag.Name)})
+			postmanItem{Name: folder.name, Description: folder.description, Item: postmanItems(t, doc, folder.routes)})
 	}
 	var got bytes.Buffer
 	encoder := json.NewEncoder(&got)
@@ -102,26 +129,19 @@ func TestPostmanCollection(t *testing.T) {
 	}
 }
 
-// postmanItems returns the requests with the given tag. Reads that support both GET and POST are listed once.
-func postmanItems(t *testing.T, doc *openapi3.T, tag string) []postmanItem {
+// postmanItems returns the requests of routes, each a method and a path of openapi.yaml.
+func postmanItems(t *testing.T, doc *openapi3.T, routes []string) (items []postmanItem) {
 	t.Helper()
-	var items []postmanItem
-	for _, path := range doc.Paths.InMatchingOrder() {
+	for _, route := range routes {
+		method, path, _ := strings.Cut(route, " ")
 		item := doc.Paths.Value(path)
-		for method, operation := range item.Operations() {
-			if operation.Tags[0] != tag ||
-				method == http.MethodPost && item.Get != nil && item.Get.Summary == operation.Summary {
-				continue
-			}
-			request := postmanRequestOf(t, method, path, slices.Concat(item.Parameters, operation.Parameters),
-				operation)
-			items = append(items, postmanItem{Name: operation.Summary, Request: &request})
+		if item == nil || item.GetOperation(method) == nil {
+			t.Fatalf("openapi.yaml lacks %s", route)
 		}
+		operation := item.GetOperation(method)
+		request := postmanRequestOf(t, method, path, slices.Concat(item.Parameters, operation.Parameters), operation)
+		items = append(items, postmanItem{Name: operation.Summary, Request: &request})
 	}
-	slices.SortFunc(items, func(a, b postmanItem) int {
-		return cmp.Or(strings.Compare(a.Request.URL.Raw, b.Request.URL.Raw),
-			strings.Compare(a.Request.Method, b.Request.Method))
-	})
 	return items
 }
 
