@@ -144,7 +144,7 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 			p.Step("%s has %s left", node, pluralOf(left, "replica", "replicas"))
 			last = left
 		}
-		if err := pause(ctx, removalPoll); err != nil {
+		if err := client.Pause(ctx, removalPoll); err != nil {
 			return err
 		}
 	}
@@ -171,20 +171,8 @@ func (s *session) noteDaysOverSize(ctx context.Context, node string) {
 func (s *session) removeNode(ctx context.Context, node string) (left int, gone bool, err error) {
 	var removal struct{ Replicas int }
 	status, err := s.Do(ctx, client.Request{Method: http.MethodDelete, Path: "/cluster/nodes/" + url.PathEscape(node)},
-		decodeInto(&removal))
+		client.DecodeInto(&removal))
 	return removal.Replicas, status == http.StatusNoContent, err
-}
-
-// pause waits for d, or returns an error if ctx ends first.
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // The retention policy in the server's JSON format.

@@ -191,7 +191,7 @@ func (s *session) awaitArchive(ctx context.Context, status archiveResponse) erro
 	defer p.End()
 	healthy := time.Now()
 	for status.isMovingDays() {
-		if err := pause(ctx, archivePoll); err != nil {
+		if err := client.Pause(ctx, archivePoll); err != nil {
 			return err
 		}
 		next, err := fetchJSON[archiveResponse](ctx, s, client.Request{Path: archivePath})

@@ -14,7 +14,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -185,18 +184,8 @@ func (s *session) print(text []byte, table func() *show.Table) error {
 
 // fetchJSON sends a request and decodes the response.
 func fetchJSON[T any](ctx context.Context, s *session, r client.Request) (response T, err error) {
-	_, err = s.Do(ctx, r, decodeInto(&response))
+	_, err = s.Do(ctx, r, client.DecodeInto(&response))
 	return response, err
-}
-
-// decodeInto decodes a response into value, unless it is empty.
-func decodeInto(value any) func(io.Reader) error {
-	return func(body io.Reader) error {
-		if err := json.NewDecoder(body).Decode(value); err != nil && !errors.Is(err, io.EOF) {
-			return fmt.Errorf("read the server's response: %w", err)
-		}
-		return nil
-	}
 }
 
 // completionTimeout bounds the wait for the server during shell completion.

@@ -50,7 +50,7 @@ func (o *demoOptions) run(ctx context.Context, s *session) error {
 	if o.remove {
 		return s.outf("The demo data is deleted.")
 	}
-	now, err := s.now(ctx)
+	now, err := s.Now(ctx)
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (s *session) liveDemo(ctx context.Context, series []demodata.Series) error 
 	if err := s.outf("Writing a sample for each server every second; Ctrl-C stops."); err != nil {
 		return err
 	}
-	for i := 0; pause(ctx, livePeriod) == nil; i++ {
+	for i := 0; client.Pause(ctx, livePeriod) == nil; i++ {
 		batch := make([]sample, len(series))
 		for k, one := range series {
 			batch[k] = demoSample(one, one.Points[i%len(one.Points)].Value, time.Time{})

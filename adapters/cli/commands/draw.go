@@ -159,6 +159,6 @@ func (s *session) span(ctx context.Context) (span time.Duration, known bool, err
 		to, err := s.parseTime(ctx, "to", s.flags.to)
 		return to.Time().Sub(from.Time()), true, err
 	}
-	now, err := s.now(ctx)
+	now, err := s.Now(ctx)
 	return now.Sub(from.Time()), true, err
 }

@@ -138,7 +138,7 @@ func (o *exportOptions) reportOmitted(s *session, omitted omissions) error {
 	}
 	parts := make([]string, 0, len(omitted))
 	for _, kind := range sortedKeys(omitted) {
-		parts = append(parts, "the "+kind+" of "+abbreviate(omitted[kind]))
+		parts = append(parts, "the "+kind+" of "+show.Abbreviate(omitted[kind]))
 	}
 	message := "the export lacks " + strings.Join(parts, " and ") +
 		", so PromQL results can differ after an import; -o native holds everything"

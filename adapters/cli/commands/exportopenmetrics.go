@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"net/url"
 	"regexp"
 	"slices"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 	"github.com/raftmetrics/raftmetrics/adapters/format/openmetrics"
 	"github.com/raftmetrics/raftmetrics/adapters/format/promtsdb"
@@ -60,7 +60,7 @@ func (e *openMetricsExport) run(ctx context.Context, names []string) error {
 		return fmt.Errorf("read --bounds-from: %w", err)
 	}
 	// A block that ends in the future would make Prometheus reject its scrapes until then.
-	now, err := e.now(ctx)
+	now, err := e.Now(ctx)
 	if err = errors.Join(err, e.addTags(e.tags)); err != nil {
 		return err
 	}
@@ -84,16 +84,17 @@ func (e *openMetricsExport) run(ctx context.Context, names []string) error {
 	e.progress.End()
 	e.warn(e.warnings)
 	if len(e.quoted) > 0 {
-		e.warn([]string{"only promtool 3 reads the metric or label names of " + abbreviate(sortedKeys(e.quoted))})
+		e.warn([]string{"only promtool 3 reads the metric or label names of " + show.Abbreviate(sortedKeys(e.quoted))})
 	}
 	if len(e.unknown) > 0 {
-		e.warn([]string{"--bounds-from does not show how to spell some bounds of " + abbreviate(sortedKeys(e.unknown)) +
+		e.warn([]string{"--bounds-from does not show how to spell some bounds of " +
+			show.Abbreviate(sortedKeys(e.unknown)) +
 			", so those series may not continue; let Prometheus scrape them into that directory, and export again"})
 	}
 	if len(e.histograms) > 0 {
 		return fault.Newf(fault.Unprocessable, "native_histograms", "all was exported but the native histograms of "+
 			"%s, which OpenMetrics cannot hold; Prometheus can query them by remote read",
-			abbreviate(sortedKeys(e.histograms)))
+			show.Abbreviate(sortedKeys(e.histograms)))
 	}
 	return nil
 }
@@ -206,19 +207,15 @@ func (e *openMetricsExport) write(name string, found []rawSeries) error {
 	}
 	for _, series := range sortedKeys(merged) {
 		points := merged[series]
-		slices.SortStableFunc(points, func(a, b [2]any) int { return int(millisOf(a) - millisOf(b)) })
-		for _, point := range slices.CompactFunc(points, func(a, b [2]any) bool { return millisOf(a) == millisOf(b) }) {
+		slices.SortStableFunc(points, func(a, b [2]any) int { return int(client.MillisOf(a) - client.MillisOf(b)) })
+		isTied := func(a, b [2]any) bool { return client.MillisOf(a) == client.MillisOf(b) }
+		for _, point := range slices.CompactFunc(points, isTied) {
 			value, _ := point[1].(string)
-			line := openmetrics.AppendSample(e.out.AvailableBuffer(), series, value, millisOf(point))
+			line := openmetrics.AppendSample(e.out.AvailableBuffer(), series, value, client.MillisOf(point))
 			if _, err := e.out.Write(line); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
-}
-
-func millisOf(point [2]any) int64 {
-	seconds, _ := point[0].(float64)
-	return int64(math.Round(seconds * 1000))
 }

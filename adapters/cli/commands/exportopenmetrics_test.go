@@ -48,7 +48,7 @@ func TestOpenMetricsExport(t *testing.T) {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 
-	_, out, errs = f.run("export", "--all", "-o", "openmetrics", "--bounds-from", dataDirectory(t))
+	_, out, errs = f.run("export", "--all", "-o", "openmetrics", "--bounds-from", blockOf(t, `other{host="a"}`))
 	if !strings.Contains(out, `m{le="1.0"} 7`) || !strings.Contains(errs, "some bounds of m,") {
 		t.Errorf("a metric that Prometheus never saw:\n%s%s", out, errs)
 	}

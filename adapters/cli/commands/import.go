@@ -1,11 +1,14 @@
 package commands
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -31,7 +34,7 @@ type importOptions struct {
 	dryRun, replace, again     bool
 	normalizeBounds            bool
 	typesFrom, typesToken      string
-	normalizer                 *normalizer
+	normalizer                 *relabel.Normalizer
 }
 
 func (c *factory) importCommand() *cobra.Command {
@@ -85,6 +88,10 @@ func (c *factory) importCommand() *cobra.Command {
 		samplefile.FormatInflux, samplefile.FormatPrometheus))
 	cli.CompleteFlag(cmd, "precision", cli.CompleteValues("ns", "us", "ms", "s"))
 	return c.clientCommand(cmd, o.run)
+}
+
+func (o *importOptions) hasPlaceholder(name string) bool {
+	return slices.ContainsFunc(o.file.Tags, func(tag string) bool { return strings.Contains(tag, name) })
 }
 
 // completeFileOptions derives the options for parsing files from the flags.

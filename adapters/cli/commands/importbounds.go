@@ -1,161 +1,18 @@
 package commands
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/url"
-	"slices"
-
-	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
-	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
-	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// boundType says how scrapes store the bounds of some series. Both bits are set if those series differ, or if the
-// evidence is inconclusive.
-type boundType uint8
-
-const (
-	unknownBounds boundType = iota
-	typedBounds             // normalized, because the target declares a histogram or summary
-	untypedBounds           // as the target spells them
-)
-
-func (t boundType) isKnown() bool { return t == typedBounds || t == untypedBounds }
-
-// origin is a metric of one target.
-type origin struct{ name, job, instance string }
-
-// anyValue stands for all instances. It is no valid label value.
-const anyValue = "\xff"
-
-func originOf(set map[string]string) origin {
-	return origin{name: set[model.MetricNameLabel], job: set[model.JobLabel], instance: set[model.InstanceLabel]}
-}
-
-// boundTypes has the types of current series. A history has none, so it follows these.
-type boundTypes map[origin]boundType
-
-func (t boundTypes) add(of origin, kind boundType) {
-	kind = cmp.Or(kind, typedBounds|untypedBounds)
-	t[of] |= kind
-	t[origin{of.name, of.job, anyValue}] |= kind
-}
-
-// find falls back to the job for a target that has ended.
-func (t boundTypes) find(of origin) boundType {
-	return cmp.Or(t[of], t[origin{of.name, of.job, anyValue}])
-}
-
-// seriesTypes has the types of single series whose origin may have both, as when a scraped and a federated series differ
-// only in an external label.
-type seriesTypes map[uint64]boundType
-
-// withoutBounds identifies a histogram or summary.
-func withoutBounds(name string, set map[string]string) uint64 {
-	return labels.NewBuilder(labels.FromMap(set)).Set(model.MetricNameLabel, name).Del(boundLabels...).Labels().Hash()
-}
-
-var boundLabels = []string{model.BucketLabel, model.QuantileLabel}
-
-func boundsQuery(label string) url.Values {
-	return url.Values{"query": {fmt.Sprintf(`group by (__name__, job, instance, %s) ({%[1]s!=""})`, label)}}
-}
-
-// loadScrapedTypes adds the types that the cluster's own scrapes show.
-func (s *session) loadScrapedTypes(ctx context.Context, n *normalizer) error {
-	if scrapes, err := s.hasScrapeJobs(ctx); !scrapes { // Current series then stem from an import.
-		return err
-	}
-	for _, label := range boundLabels {
-		grouped, err := s.fetchCurrent(ctx, boundsQuery(label))
-		if err != nil {
-			return err
-		}
-		unnormalized := map[string]bool{}
-		for _, one := range grouped {
-			if bounds.Normalize(one.Metric) {
-				unnormalized[one.Metric[model.MetricNameLabel]] = true
-			}
-		}
-		for _, one := range grouped {
-			if of := originOf(one.Metric); !unnormalized[of.name] {
-				n.types.add(of, typedBounds)
-			}
-		}
-		for name := range unnormalized {
-			series, err := s.fetchCurrent(ctx, url.Values{"query": {fmt.Sprintf(`{__name__=%q,%s!=""}`, name, label)}})
-			if err != nil {
-				return err
-			}
-			n.addScraped(name, series)
-		}
-	}
-	return nil
-}
-
-func (s *session) fetchCurrent(ctx context.Context, query url.Values) ([]rawSeries, error) {
-	body, err := s.sendBatch(ctx, client.Request{Path: "/api/v1/query", Query: query})
-	if err != nil {
-		return nil, err
-	}
-	var response struct{ Data struct{ Result []rawSeries } }
-	err = json.Unmarshal(body, &response)
-	return response.Data.Result, err
-}
-
-// addScraped adds the types of a metric's current series. Of two spellings of a series, the older stems from an import.
-func (n *normalizer) addScraped(name string, series []rawSeries) {
-	current := map[uint64]bool{}
-	for _, one := range series {
-		current[labels.FromMap(one.Metric).Hash()] = true
-		n.series[withoutBounds(name, one.Metric)] = typedBounds
-	}
-	for _, one := range series {
-		if bounds.Normalize(one.Metric) && !current[labels.FromMap(one.Metric).Hash()] {
-			n.series[withoutBounds(name, one.Metric)] = untypedBounds
-		}
-	}
-	for _, one := range series {
-		n.types.add(originOf(one.Metric), n.series[withoutBounds(name, one.Metric)])
-	}
-}
-
-// hasScrapeJobs reports whether the cluster scrapes anything but itself.
-func (s *session) hasScrapeJobs(ctx context.Context) (bool, error) {
-	body, err := s.Fetch(ctx, client.Request{Path: "/api/v1/targets", Query: url.Values{"state": {"active"}}})
-	if err != nil {
-		return false, err
-	}
-	type target struct{ ScrapePool string }
-	var response struct {
-		Data struct{ ActiveTargets []target }
-	}
-	if err := json.Unmarshal(body, &response); err != nil {
-		return false, err
-	}
-	isOther := func(t target) bool { return t.ScrapePool != rule.MonitorName }
-	return slices.ContainsFunc(response.Data.ActiveTargets, isOther), nil
-}
-
-// normalizer implements --normalize-bounds.
-type normalizer struct {
-	types         boundTypes
-	series        seriesTypes
-	kept, guessed map[string]bool // metrics
-	// wasKept, unless nil, reports whether the cluster already has a series with a bound that is not normalized.
-	wasKept func(name string, set map[string]string) (bool, error)
-}
-
+// loadNormalizer implements --normalize-bounds and --types-from.
 func (o *importOptions) loadNormalizer(ctx context.Context, s *session) error {
-	n := &normalizer{types: boundTypes{}, series: seriesTypes{}, kept: map[string]bool{}, guessed: map[string]bool{}}
-	o.normalizer = n
+	o.normalizer = relabel.NewNormalizer()
 	if s.isSet("types-from") {
 		prometheus, err := newPrometheusClient("--types-from", client.Server{URL: o.typesFrom, Token: o.typesToken})
 		if err != nil {
@@ -163,10 +20,10 @@ func (o *importOptions) loadNormalizer(ctx context.Context, s *session) error {
 		}
 		defer prometheus.Close()
 		s.notef("reading the types of current series from Prometheus")
-		n.wasKept = s.keptBounds(ctx, o.dryRun)
-		return (&prometheusTypes{client: prometheus, types: n.types, series: n.series}).load(ctx)
+		return o.normalizer.LoadPrometheusTypes(ctx,
+			relabel.TypeSource{Prometheus: prometheus, Cluster: s.Client, DryRun: o.dryRun})
 	}
-	err := s.loadScrapedTypes(ctx, n)
+	err := o.normalizer.LoadScrapedTypes(ctx, s.Client)
 	switch {
 	case err != nil && (o.dryRun || fault.KindOf(err) == fault.Forbidden):
 		s.notef("cannot tell which metrics are untyped, so all bounds are normalized: %v", err)
@@ -176,65 +33,13 @@ func (o *importOptions) loadNormalizer(ctx context.Context, s *session) error {
 	return nil
 }
 
-// keptBounds returns a normalizer's wasKept. Prometheus forgets the type of a series that ends, and the next import must
-// not store it again in another spelling.
-func (s *session) keptBounds(ctx context.Context, dryRun bool) func(string, map[string]string) (bool, error) {
-	fetched, kept := map[string]bool{}, map[uint64]bool{}
-	return func(name string, set map[string]string) (bool, error) {
-		if !fetched[name] {
-			fetched[name] = true
-			query := url.Values{}
-			for _, label := range boundLabels { // no decimal point, or a trailing zero
-				query.Add("match[]", fmt.Sprintf(`{__name__=%q,%s=~"-?[0-9]+([.][0-9]+0)?"}`, name, label))
-			}
-			stored, err := fetchJSON[struct{ Data []map[string]string }](ctx, s,
-				client.Request{Path: "/api/v1/series", Query: query})
-			if err != nil && !dryRun && client.MissingScope(err) == "" {
-				return false, fmt.Errorf("check how the bounds of %s are stored: %w", name, err)
-			}
-			for _, one := range stored.Data {
-				kept[withoutBounds(name, one)] = true
-			}
-		}
-		return kept[withoutBounds(name, set)], nil
+// warnOfBounds names the metrics whose bounds were kept, or normalized by a guess.
+func (s *session) warnOfBounds(n *relabel.Normalizer) {
+	if kept := n.Kept(); len(kept) > 0 {
+		s.warn([]string{"untyped series keep their bounds, as in scrapes: " + show.Abbreviate(kept)})
 	}
-}
-
-func (n *normalizer) find(name string, set map[string]string) boundType {
-	of := originOf(set)
-	of.name = name
-	if kind := n.types.find(of); kind != typedBounds|untypedBounds {
-		return kind
-	}
-	return n.series[withoutBounds(name, set)]
-}
-
-// apply normalizes the final labels of a series. kind is what find returns for its original ones.
-func (n *normalizer) apply(name string, set map[string]string, kind boundType) error {
-	if final := n.find(name, set); final.isKnown() {
-		kind = final
-	}
-	hasBounds := set[model.BucketLabel]+set[model.QuantileLabel] != ""
-	if !kind.isKnown() && hasBounds && n.wasKept != nil {
-		if kept, err := n.wasKept(name, set); err != nil || kept {
-			n.kept[name] = true
-			return err
-		}
-	}
-	if kind == untypedBounds {
-		n.kept[name] = true
-	} else if changed := bounds.Normalize(set); changed && kind != typedBounds {
-		n.guessed[name] = true
-	}
-	return nil
-}
-
-func (n *normalizer) report(s *session) {
-	if len(n.kept) > 0 {
-		s.warn([]string{"untyped series keep their bounds, as in scrapes: " + abbreviate(sortedKeys(n.kept))})
-	}
-	if len(n.guessed) > 0 {
-		s.warn([]string{"bounds are normalized without a known type for " + abbreviate(sortedKeys(n.guessed)) +
+	if guessed := n.Guessed(); len(guessed) > 0 {
+		s.warn([]string{"bounds are normalized without a known type for " + show.Abbreviate(guessed) +
 			". If a target exposes them untyped, as /federate does, its scrapes will not continue these series. " +
 			"Only current series have a type: those of --types-from, or else those that the cluster scrapes"})
 	}

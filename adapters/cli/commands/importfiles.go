@@ -7,8 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/survey"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 func (o *importOptions) run(ctx context.Context, s *session) error {
@@ -16,7 +20,7 @@ func (o *importOptions) run(ctx context.Context, s *session) error {
 		if err := o.loadNormalizer(ctx, s); err != nil {
 			return err
 		}
-		defer o.normalizer.report(s)
+		defer s.warnOfBounds(o.normalizer)
 	} else if o.typesFrom != "" {
 		return fault.Field("--types-from", "is given without --normalize-bounds", "both")
 	}
@@ -47,7 +51,7 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	if err := o.completeFileOptions(s); err != nil {
 		return err
 	}
-	report := &importReport{survey: newSurvey(s.cutoffs(ctx)), closed: closedDays{before: s.closedBefore(ctx)}}
+	report := &importReport{Survey: survey.New(s.cutoffs(ctx)), closed: closedDays{before: s.closedBefore(ctx)}}
 	target := &importTarget{session: s, report: report, dryRun: o.dryRun}
 	if o.again {
 		target.salt = rand.Text()
@@ -60,10 +64,10 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 		target.progress.End()
 	}
 	if err != nil {
-		if report.stored() > 0 && !o.dryRun {
+		if report.Stored() > 0 && !o.dryRun {
 			s.notef(
 				"%s had been stored; to resume, import the same rows from files, without --again",
-				plural(report.stored(), "sample"),
+				plural(report.Stored(), "sample"),
 			)
 		}
 		return err
@@ -72,9 +76,29 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	return report.print(s, o)
 }
 
+// cutoffs returns the retention cut-offs. If they cannot be fetched, no sample counts as expired.
+func (s *session) cutoffs(ctx context.Context) metric.Cutoffs {
+	var policy metric.RetentionPolicy
+	response, err := fetchJSON[retentionResponse](ctx, s, client.Request{Path: "/cluster/retention"})
+	now, errNow := s.Now(ctx)
+	if err == nil && errNow == nil {
+		rules := []string{response.Default}
+		for _, rule := range response.Rules {
+			rules = append(rules, rule.Metric+"="+rule.Keep)
+		}
+		if read, err := metric.ParseRetentionPolicy("retention", strings.Join(rules, ",")); err == nil {
+			policy = read
+		}
+		if before, err := metric.ParseTimestamp("size_cutoff", response.SizeCutoff); err == nil {
+			policy.Trimmed = metric.Trimmed{Before: before, SparesForever: true}
+		}
+	}
+	return policy.Cutoffs(metric.Timestamp(now.UnixMicro()))
+}
+
 // checkPaths rejects files that are missing, given twice, or not told apart by {file}.
 func (o *importOptions) checkPaths(paths []string) error {
-	tagged := o.hasPlaceholder(filePlaceholder)
+	tagged := o.hasPlaceholder(relabel.FilePlaceholder)
 	seen, byStem := map[string]bool{}, map[string]string{}
 	for _, path := range paths {
 		if _, err := os.Stat(path); err != nil && path != "-" {
@@ -87,7 +111,7 @@ func (o *importOptions) checkPaths(paths []string) error {
 		if seen[absolute] {
 			return fault.Field("FILE", "has "+path+" twice", "each file once")
 		}
-		stem := fileStem(path)
+		stem := relabel.FileStem(path)
 		if other, taken := byStem[stem]; taken && tagged {
 			return fault.Field("{file}", "is "+stem+" for both "+other+" and "+path,
 				"files with different names, or a separate import for each")

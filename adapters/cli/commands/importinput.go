@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -25,7 +26,7 @@ type input struct {
 	progress *cli.Progress
 	counted  bool // whether the current pass counts toward progress
 
-	relabeler *relabeler
+	relabeler *relabel.Relabeler
 }
 
 // openInput opens the file that the options name. With rereadable, a stream is first copied to a temporary file.

@@ -1,13 +1,15 @@
 package commands
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/survey"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -15,9 +17,10 @@ import (
 
 // importReport is what became of an input.
 type importReport struct {
-	survey
-	importResponse // the sum of all; with the first conflict and rejection
+	survey.Survey
+	client.ImportResponse // the sum of all; with the first conflict and rejection
 
+	notes       samplefile.Notes
 	closed      closedDays
 	superseded  int
 	annotations int // conflicts of exemplars and metadata
@@ -55,22 +58,9 @@ func (r *importReport) countShared(rows []merge.InputRow) {
 	}
 }
 
-// addCounts adds the counts of another response, and keeps the first rejection.
-func (r *importResponse) addCounts(o importResponse) {
-	r.Added += o.Added
-	r.Present += o.Present
-	r.Replaced += o.Replaced
-	r.Overwritten += o.Overwritten
-	r.Differing += o.Differing
-	r.Conflicts += o.Conflicts
-	r.Rejected += o.Rejected
-	r.Unknown += o.Unknown
-	r.Rejection = cmp.Or(r.Rejection, o.Rejection)
-}
-
 // add adds the response to a request with this first row.
-func (r *importReport) add(o importResponse, first merge.InputRow) {
-	r.addCounts(o)
+func (r *importReport) add(o client.ImportResponse, first merge.InputRow) {
+	r.AddCounts(o)
 	switch name := first.Series.Name().String(); {
 	case name == metric.ExemplarsName || name == metric.MetadataName:
 		r.annotations += o.Conflicts
@@ -84,15 +74,14 @@ func (r *importReport) add(o importResponse, first merge.InputRow) {
 	}
 }
 
-func (r *importResponse) stored() int { return r.Added + r.Replaced + r.Unknown }
-
 // print prints the summary, and returns the command's result.
 func (r *importReport) print(s *session, o *importOptions) error {
 	if r.annotations > 0 {
 		s.notef("skipped %d of the exemplars and metadata, since the server has others at their times", r.annotations)
 	}
 	if skipped := r.notes.StringSeries; len(skipped) > 0 {
-		s.warn([]string{"skipped the series that have text instead of numbers: " + abbreviate(sortedKeys(skipped))})
+		s.warn([]string{"skipped the series that have text instead of numbers: " +
+			show.Abbreviate(sortedKeys(skipped))})
 	}
 	if r.notes.Comments > 0 {
 		s.notef("skipped %s below the header, the first on line %d; to import a row that begins with #, "+
@@ -153,12 +142,12 @@ func (c *clauses) add(count int, text string) {
 
 // counts begins a summary. metrics describes those of the input.
 func (r *importReport) counts(metrics string) clauses {
-	parts := clauses{plural(r.samples, "sample")}
-	if r.stored() != r.samples {
-		parts[0] = strconv.Itoa(r.stored()) + " of " + parts[0]
+	parts := clauses{plural(r.Samples, "sample")}
+	if r.Stored() != r.Samples {
+		parts[0] = strconv.Itoa(r.Stored()) + " of " + parts[0]
 	}
-	if r.samples > 0 {
-		parts[0] += " of " + metrics + " in " + r.seriesCount()
+	if r.Samples > 0 {
+		parts[0] += " of " + metrics + " in " + r.SeriesCount()
 	}
 	rejected := r.Rejected + r.closed.skipped
 	parts.add(r.Present, strconv.Itoa(r.Present)+" were stored already")
@@ -166,23 +155,23 @@ func (r *importReport) counts(metrics string) clauses {
 	parts.add(r.Overwritten, fmt.Sprintf("replacing %s with %d", plural(r.Overwritten, "stored sample"), r.Replaced))
 	parts.add(r.Conflicts, strconv.Itoa(r.Conflicts)+" in conflict")
 	parts.add(rejected, strconv.Itoa(rejected)+" rejected")
-	if r.first <= r.last {
-		parts = append(parts, fmt.Sprintf("from %s to %s", r.first, r.last))
+	if r.First <= r.Last {
+		parts = append(parts, fmt.Sprintf("from %s to %s", r.First, r.Last))
 	}
 	return parts
 }
 
 func (r *importReport) summary() string {
-	parts := r.counts(abbreviate(sortedKeys(r.metrics)))
-	parts.add(len(r.tags), "tags: "+abbreviate(sortedKeys(r.tags)))
+	parts := r.counts(show.Abbreviate(sortedKeys(r.Metrics)))
+	parts.add(len(r.Tags), "tags: "+show.Abbreviate(sortedKeys(r.Tags)))
 	var left clauses
 	notes := r.notes
 	left.add(notes.Gaps, plural(notes.Gaps, "row")+" without a value")
 	left.add(notes.Untimed, plural(notes.Untimed, "row")+" without a time")
-	left.add(r.expired, plural(r.expired, "sample")+" outside the retention")
+	left.add(r.Expired, plural(r.Expired, "sample")+" outside the retention")
 	left.add(r.superseded, plural(r.superseded, "sample")+" that later lines replace")
 	left.add(notes.Strings, plural(notes.Strings, "text field"))
-	left.add(len(notes.Ignored), "the columns "+abbreviate(notes.Ignored)+" (--value or --tag imports them)")
+	left.add(len(notes.Ignored), "the columns "+show.Abbreviate(notes.Ignored)+" (--value or --tag imports them)")
 	parts.add(len(left), "skipped: "+strings.Join(left, ", "))
 	parts.add(len(notes.Zone), "times taken as "+notes.Zone)
 	if notes.Windows1252 {

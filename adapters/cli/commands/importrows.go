@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -60,8 +61,8 @@ func (f *fileRows) Read(ctx context.Context, visit func(merge.InputRow) error) e
 			return f.inFile(path, err)
 		}
 	}
-	if len(f.databases) > 1 && !f.options.hasPlaceholder(databasePlaceholder) {
-		f.warn([]string{"equal series of the databases " + abbreviate(sortedKeys(f.databases)) +
+	if len(f.databases) > 1 && !f.options.hasPlaceholder(relabel.DatabasePlaceholder) {
+		f.warn([]string{"equal series of the databases " + show.Abbreviate(sortedKeys(f.databases)) +
 			" become one; --tag 'db={database}' keeps them apart"})
 	}
 	return nil
@@ -72,7 +73,7 @@ func (f *fileRows) open(ctx context.Context, path string) (*input, error) {
 	options.Name = path
 	options.TagsOf = func(name string) ([]string, bool) { // The earlier files count as stored.
 		keys, stored := f.tagsOf(ctx, name)
-		earlier, isEarlier := f.report.metrics[name]
+		earlier, isEarlier := f.report.Metrics[name]
 		return append(keys, sortedKeys(earlier)...), stored || isEarlier
 	}
 	return openInput(f.session, options, f.options.replace)
@@ -83,7 +84,7 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 	f.noteIgnoredFor(in, o)
 	in.progress.Step("import %s", show.Plain(in.path))
 	defer in.progress.End()
-	if in.relabeler, err = o.newRelabeler(in.path, in.ConstantTags); err != nil {
+	if in.relabeler, err = relabel.New(in.path, in.ConstantTags, o.normalizer); err != nil {
 		return err
 	}
 	switch mode := o.modeOf(in); {
@@ -98,7 +99,7 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 		return nil
 	}
 	return f.eachSample(ctx, in, func(r merge.InputRow) error {
-		if f.report.isExpired(r) {
+		if f.report.IsExpired(r) {
 			return nil
 		}
 		return visit(r)
@@ -132,12 +133,12 @@ func (f *fileRows) inFile(path string, err error) error {
 func (f *fileRows) eachStored(_ context.Context, in *input, visit func(merge.InputRow) error) error {
 	return in.EachRecord(func(run rawdata.Run) (err error) {
 		if run.Series.Name().String() != metric.MetadataName {
-			if run.Series, err = in.relabeler.series(run.Series); err != nil {
+			if run.Series, err = in.relabeler.Series(run.Series); err != nil {
 				return err
 			}
 		}
 		f.records++
-		run = f.report.surveyRun(run)
+		run = f.report.AddRun(run)
 		for _, r := range merge.AppendRows(nil, 0, rawdata.ColumnOf(run.Times, run.Values)) {
 			if err := visit(merge.InputRow{
 				Identity: r.Identity,
@@ -183,7 +184,7 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 		if count < shownMax {
 			showRow(shown, one.Line, r)
 		}
-		f.report.surveyRow(r)
+		f.report.AddRow(r)
 		if err := visit(r); err != nil {
 			return err
 		}
@@ -210,7 +211,7 @@ func (f *fileRows) rowOf(in *input, one samplefile.Sample) (r merge.InputRow, er
 		r.Source = f.file
 	}
 	if r.IsPoint {
-		in.relabeler.setDatabase(one.Database)
+		in.relabeler.SetDatabase(one.Database)
 	}
 	if one.Database != "" {
 		if _, known := f.databases[one.Database]; !known {
@@ -219,7 +220,7 @@ func (f *fileRows) rowOf(in *input, one samplefile.Sample) (r merge.InputRow, er
 		r.Source = f.databases[one.Database]
 	}
 	r.ID, r.At, r.Value = one.ID, sample.Timestamp(), sample.Value()
-	r.Series, err = in.relabeler.series(one.Series())
+	r.Series, err = in.relabeler.Series(one.Series())
 	return r, err
 }
 

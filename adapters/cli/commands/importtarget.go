@@ -4,13 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
@@ -19,13 +16,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
-)
-
-var (
-	errOldServer = fault.New(fault.Conflict, "upgrade_needed",
-		"the server is older than this program; upgrade it, or import with the program of its version")
-	errPartlyImported = fault.New(fault.Conflict, "import_partial", "a part of this input was imported within the "+
-		"last hour; import it from a file, which stores only what is missing")
 )
 
 // importTarget implements outbound.ImportTarget by POST /import, and adds up the responses.
@@ -38,15 +28,6 @@ type importTarget struct {
 	salt     string // makes the idempotency keys differ from those of other runs
 	appended int    // requests
 	buffer   []merge.InputRow
-}
-
-// importResponse is that of POST /import.
-type importResponse struct {
-	Added, Present, Replaced, Overwritten, Differing, Conflicts, Rejected, Unknown int
-
-	Oldest    time.Time
-	Conflict  string
-	Rejection struct{ Code, Message string }
 }
 
 // Send implements outbound.ImportTarget.
@@ -71,7 +52,7 @@ func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key str
 	open := t.buffer[:0]
 	for _, r := range rows {
 		switch {
-		case t.report.isExpired(r):
+		case t.report.IsExpired(r):
 		case t.report.closed.has(r.At):
 			closed = append(closed, r)
 		default:
@@ -79,7 +60,7 @@ func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key str
 		}
 	}
 	t.buffer = open
-	var result importResponse
+	var result client.ImportResponse
 	var err error
 	if t.dryRun {
 		result, err = t.compare(ctx, open)
@@ -101,19 +82,19 @@ func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key str
 		t.report.closed.skip(metric.Timestamp(result.Oldest.UnixMicro()))
 	}
 	t.report.add(
-		importResponse{Present: result.Present, Conflicts: result.Conflicts, Conflict: result.Conflict},
+		client.ImportResponse{Present: result.Present, Conflicts: result.Conflicts, Conflict: result.Conflict},
 		rows[0],
 	)
 	return nil
 }
 
 // compare is a dry run. Its counts are unknown if the import can do without them.
-func (t *importTarget) compare(ctx context.Context, rows []merge.InputRow) (importResponse, error) {
+func (t *importTarget) compare(ctx context.Context, rows []merge.InputRow) (client.ImportResponse, error) {
 	result, err := t.post(ctx, rows, client.Request{Query: url.Values{"dry_run": {"true"}}})
 	if err == nil || rows[0].Mode == merge.Restore {
 		return result, err
 	}
-	return importResponse{Unknown: len(rows), Oldest: rows[0].At.Time()}, t.tolerate(ctx, err)
+	return client.ImportResponse{Unknown: len(rows), Oldest: rows[0].At.Time()}, t.tolerate(ctx, err)
 }
 
 // tolerate reports the first failed read of a dry run, or of a token that may only write. It returns other errors.
@@ -130,7 +111,7 @@ func (t *importTarget) tolerate(ctx context.Context, err error) error {
 
 func (t *importTarget) post(
 	ctx context.Context, rows []merge.InputRow, r client.Request,
-) (result importResponse, err error) {
+) (result client.ImportResponse, err error) {
 	if len(rows) == 0 {
 		return result, nil
 	}
@@ -143,39 +124,7 @@ func (t *importTarget) post(
 		r.Query.Set("points", "true")
 	}
 	t.progress.Count(int64(len(body)))
-	return t.postImport(ctx, rows[0].Mode, r)
-}
-
-// postImport sends the body and query of r, and repeats them while the server is busy.
-func (s *session) postImport(
-	ctx context.Context, mode merge.Mode, r client.Request,
-) (result importResponse, _ error) {
-	r.Method, r.Path = http.MethodPost, "/import"
-	r.Query.Set("mode", native.ModeNames[mode])
-	isRepeated := false
-	text, err := s.repeat(ctx, r, func(err error) bool {
-		if isThrottled(err) {
-			return true
-		}
-		isRepeated = true
-		// For a dry run, retries would only delay the message about an archive that hangs.
-		return isBusy(err) && !r.Query.Has("dry_run")
-	})
-	switch {
-	case err == nil:
-	case fault.From(err).Code() == "route_not_found":
-		return result, errOldServer
-	case fault.From(err).Code() == "idempotency_key_reused":
-		return result, errPartlyImported
-	default:
-		return result, err
-	}
-	err = json.Unmarshal(text, &result)
-	if isRepeated { // An earlier attempt may have stored them.
-		result.Unknown += result.Present
-		result.Present = 0
-	}
-	return result, err
+	return t.Import(ctx, rows[0].Mode, r)
 }
 
 // Scan implements outbound.ImportTarget.

@@ -227,7 +227,7 @@ func (o *promQLOptions) promRange(ctx context.Context, s *session) (query url.Va
 			return nil, 0, err
 		}
 		to = last.Time()
-	} else if to, err = s.now(ctx); err != nil {
+	} else if to, err = s.Now(ctx); err != nil {
 		return nil, 0, err
 	}
 	span = to.Sub(from.Time())

@@ -176,7 +176,7 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 		if err := once(); err != nil {
 			return err
 		}
-		if pause(ctx, interval) != nil {
+		if client.Pause(ctx, interval) != nil {
 			return nil //nolint:nilerr // Ctrl-C is how this ends
 		}
 	}

@@ -67,7 +67,7 @@ func (s *session) staleMetric(ctx context.Context, expression string) (reason st
 	if err != nil {
 		return ""
 	}
-	now, err := s.now(ctx)
+	now, err := s.Now(ctx)
 	if err != nil {
 		return ""
 	}

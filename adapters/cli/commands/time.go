@@ -2,31 +2,18 @@ package commands
 
 import (
 	"context"
-	"net/http"
 	"strings"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
-
-// now returns the cluster's time, because this machine's clock may differ. Servers of earlier versions do not report
-// it.
-func (s *session) now(ctx context.Context) (time.Time, error) {
-	type response struct{ Time time.Time }
-	health, err := fetchJSON[response](ctx, s, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
-	if err == nil && health.Time.IsZero() {
-		return time.Now().UTC(), nil
-	}
-	return health.Time, err
-}
 
 // parseTime parses the value of a time flag the way the server parses its parameters.
 func (s *session) parseTime(ctx context.Context, flag, value string) (at metric.Timestamp, err error) {
 	var now time.Time
 	if strings.HasPrefix(value, "-") || strings.HasPrefix(value, "now") {
-		if now, err = s.now(ctx); err != nil {
+		if now, err = s.Now(ctx); err != nil {
 			return 0, err
 		}
 	}

@@ -1,4 +1,4 @@
-package commands
+package history_test
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package commands
+package history
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
 	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -35,14 +36,14 @@ const overlapSeriesMax = 500
 const histogramBits = math.MaxUint64
 
 // findRules finds the metrics that rules write. A dry run waits neither for a server nor for the rules.
-func (h *historyImporter) findRules(ctx context.Context) (err error) {
-	if !h.dryRun {
-		h.rules, err = h.awaitSchedules(ctx, h.to)
-	} else if _, err = h.now(ctx); err == nil {
+func (h *directoryImport) findRules(ctx context.Context) (err error) {
+	if !h.options.DryRun {
+		h.rules, err = h.awaitSchedules(ctx, h.ToMillis)
+	} else if _, err = h.cluster.Now(ctx); err == nil {
 		h.rules, err = h.fetchSchedules(ctx)
 	}
 	if fault.KindOf(err) == fault.Forbidden {
-		h.notef("the token may not read the rules, so imported results are added to theirs")
+		h.observer.RulesUnreadable()
 	} else if err != nil {
 		return h.tolerate(fmt.Errorf("check which series rules write: %w", err))
 	}
@@ -51,7 +52,7 @@ func (h *historyImporter) findRules(ctx context.Context) (err error) {
 
 // findDeltas returns the sorted names of the metrics that have delta series in the hours of a batch. Other times
 // may be in an archive that is down.
-func (h *historyImporter) findDeltas(ctx context.Context, batch []prompb.TimeSeries) ([]string, error) {
+func (h *directoryImport) findDeltas(ctx context.Context, batch []prompb.TimeSeries) ([]string, error) {
 	from, to := int64(math.MaxInt64), int64(math.MinInt64)
 	for _, series := range batch {
 		for _, sample := range series.Samples {
@@ -85,8 +86,8 @@ type deltaListing struct {
 }
 
 // read decodes a response of Prometheus' API.
-func (h *historyImporter) read(ctx context.Context, path string, form url.Values, response any) error {
-	body, err := h.sendBatch(ctx, client.Request{
+func (h *directoryImport) read(ctx context.Context, path string, form url.Values, response any) error {
+	body, err := h.cluster.FetchWithRetries(ctx, client.Request{
 		Method: http.MethodPost, Path: path, ContentType: "application/x-www-form-urlencoded",
 		Body: []byte(form.Encode()),
 	})
@@ -104,7 +105,7 @@ type overlap struct {
 	copies []string // the keys under which PromQL returns them
 }
 
-func (h *historyImporter) overlapsOf(batch []prompb.TimeSeries, deltas []string) (all []overlap) {
+func (h *directoryImport) overlapsOf(batch []prompb.TimeSeries, deltas []string) (all []overlap) {
 	var builder labels.ScratchBuilder
 	for i := range batch {
 		set := batch[i].ToLabels(&builder, nil)
@@ -112,7 +113,7 @@ func (h *historyImporter) overlapsOf(batch []prompb.TimeSeries, deltas []string)
 		if _, hasDeltas := slices.BinarySearch(deltas, set.Get(model.MetricNameLabel)); hasDeltas {
 			o.copies = append(o.copies, set.String())
 		}
-		if h.relabeler.normalizer != nil {
+		if h.relabeler.NormalizesBounds() {
 			if other := set.Map(); bounds.Normalize(other) { // An earlier import may not have known its type.
 				o.copies = append(o.copies, labels.FromMap(other).String())
 			}
@@ -126,7 +127,7 @@ func (h *historyImporter) overlapsOf(batch []prompb.TimeSeries, deltas []string)
 }
 
 // resolveOverlaps changes a batch so that none of its samples counts twice.
-func (h *historyImporter) resolveOverlaps(ctx context.Context, batch []prompb.TimeSeries) error {
+func (h *directoryImport) resolveOverlaps(ctx context.Context, batch []prompb.TimeSeries) error {
 	if h.isBlind() {
 		return nil
 	}
@@ -139,7 +140,7 @@ func (h *historyImporter) resolveOverlaps(ctx context.Context, batch []prompb.Ti
 		chunk := rest[:min(size, len(rest))]
 		stored, err := h.fetchStored(ctx, chunk)
 		if err != nil {
-			if len(chunk) == 1 || isBusy(err) || fault.KindOf(err) == fault.Forbidden {
+			if len(chunk) == 1 || client.IsBusy(err) || fault.KindOf(err) == fault.Forbidden {
 				return err
 			}
 			size = len(chunk) / 2 // The query or its result may exceed a limit.
@@ -154,7 +155,7 @@ func (h *historyImporter) resolveOverlaps(ctx context.Context, batch []prompb.Ti
 }
 
 // resolve aligns the results of rules, drops copies, and counts what is not sent.
-func (h *historyImporter) resolve(o overlap, stored map[string]map[int64]uint64) {
+func (h *directoryImport) resolve(o overlap, stored map[string]map[int64]uint64) {
 	all := countSamples(*o.series)
 	for _, g := range o.groups {
 		alignResults(*o.series, g, stored[o.key])
@@ -178,7 +179,7 @@ func dropEqual(series *prompb.TimeSeries, stored map[int64]uint64) {
 }
 
 // fetchStored returns the bits of the stored values by series and timestamp, in the time range of the given samples.
-func (h *historyImporter) fetchStored(ctx context.Context, overlaps []overlap) (map[string]map[int64]uint64, error) {
+func (h *directoryImport) fetchStored(ctx context.Context, overlaps []overlap) (map[string]map[int64]uint64, error) {
 	stored := map[string]map[int64]uint64{}
 	query := coveringQuery(overlaps)
 	if query == nil {
@@ -197,11 +198,11 @@ func (h *historyImporter) fetchStored(ctx context.Context, overlaps []overlap) (
 		for _, point := range one.Values {
 			text, _ := point[1].(string)
 			if value, err := strconv.ParseFloat(text, 64); err == nil {
-				values[millisOf(point)] = math.Float64bits(value)
+				values[client.MillisOf(point)] = math.Float64bits(value)
 			}
 		}
 		for _, point := range one.Histograms {
-			values[millisOf(point)] = histogramBits
+			values[client.MillisOf(point)] = histogramBits
 		}
 		stored[labels.FromMap(one.Metric).String()] = values
 	}
@@ -237,7 +238,7 @@ func coveringQuery(overlaps []overlap) url.Values {
 	}
 	var matchers []string
 	for name, values := range patterns {
-		if len(values) == covered && !slices.Contains(boundLabels, name) {
+		if len(values) == covered && !slices.Contains(relabel.BoundLabels, name) {
 			slices.Sort(values)
 			matchers = append(matchers, fmt.Sprintf("%q=~%q", name, strings.Join(slices.Compact(values), "|")))
 		}

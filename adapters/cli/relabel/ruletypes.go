@@ -1,4 +1,4 @@
-package commands
+package relabel
 
 import (
 	"cmp"
@@ -21,7 +21,7 @@ func (p *prometheusTypes) loadResults(ctx context.Context, m *boundedMetric, rul
 		if len(m.declared) == 0 || setsBound || !slices.ContainsFunc(m.series, r.mayWrite) {
 			continue
 		}
-		var current struct{ Result []rawSeries }
+		var current struct{ Result []currentSeries }
 		query := "group without (le, quantile) (" + r.Query + ")"
 		if err := p.fetch(ctx, "query", url.Values{"query": {query}}, &current); err != nil {
 			return err
@@ -80,7 +80,7 @@ func (p *prometheusTypes) inputsOf(r prometheusRule) (inputs []*boundedSeries) {
 }
 
 func (s *boundedSeries) fails(m *labels.Matcher) bool {
-	return m.Name != model.MetricNameLabel && !slices.Contains(boundLabels, m.Name) && !m.Matches(s.labels[m.Name])
+	return m.Name != model.MetricNameLabel && !slices.Contains(BoundLabels, m.Name) && !m.Matches(s.labels[m.Name])
 }
 
 func (r prometheusRule) mayWrite(s *boundedSeries) bool {
@@ -92,7 +92,7 @@ func (r prometheusRule) mayWrite(s *boundedSeries) bool {
 		return set[model.AlertNameLabel] == r.Name
 	}
 	for name, value := range r.Labels {
-		if set[name] != value && !slices.Contains(boundLabels, name) {
+		if set[name] != value && !slices.Contains(BoundLabels, name) {
 			return false
 		}
 	}
@@ -114,7 +114,7 @@ func (r prometheusRule) inputKey(results []*boundedSeries) func(*boundedSeries) 
 	for _, result := range results {
 		maps.Copy(all, result.labels)
 	}
-	names := sortedKeys(r.inherited(all))
+	names := slices.Sorted(maps.Keys(r.inherited(all)))
 	return func(s *boundedSeries) uint64 {
 		hash, _ := labels.FromMap(s.labels).HashForLabels(nil, names...)
 		return hash

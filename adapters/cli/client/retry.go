@@ -1,4 +1,4 @@
-package commands
+package client
 
 import (
 	"cmp"
@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -17,8 +16,8 @@ const (
 	retryDefault = time.Second
 )
 
-// isBusy reports whether a request is worth repeating after an error.
-func isBusy(err error) bool {
+// IsBusy reports whether a request is worth repeating after an error.
+func IsBusy(err error) bool {
 	kind := fault.KindOf(err)
 	return kind == fault.Exhausted || kind == fault.Unavailable || kind == fault.Timeout
 }
@@ -28,18 +27,30 @@ func isThrottled(err error) bool {
 	return err != nil && slices.Contains([]string{"token_requests", "token_samples"}, fault.From(err).Code())
 }
 
-// sendBatch sends an idempotent request, and repeats it while the server is busy.
-func (s *session) sendBatch(ctx context.Context, r client.Request) ([]byte, error) {
-	return s.repeat(ctx, r, isBusy)
+// FetchWithRetries sends an idempotent request, and repeats it while the server is busy.
+func (c *Client) FetchWithRetries(ctx context.Context, r Request) ([]byte, error) {
+	return c.repeat(ctx, r, IsBusy)
 }
 
 // repeat sends a request, and again after each error that is transient.
-func (s *session) repeat(ctx context.Context, r client.Request, isTransient func(error) bool) ([]byte, error) {
+func (c *Client) repeat(ctx context.Context, r Request, isTransient func(error) bool) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
-		response, err := s.Fetch(ctx, r)
+		response, err := c.Fetch(ctx, r)
 		if err == nil || attempt == attemptsMax || !isTransient(err) ||
-			pause(ctx, cmp.Or(fault.From(err).RetryAfter(), retryDefault)) != nil {
+			Pause(ctx, cmp.Or(fault.From(err).RetryAfter(), retryDefault)) != nil {
 			return response, err
 		}
+	}
+}
+
+// Pause waits for a time, or returns the error of a context that ends before.
+func Pause(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }

@@ -1,10 +1,11 @@
-package commands
+package relabel
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -60,8 +61,8 @@ func (p *prometheusTypes) load(ctx context.Context) error {
 		return err
 	}
 	p.metrics = map[string]*boundedMetric{}
-	for _, label := range boundLabels {
-		var current struct{ Result []rawSeries }
+	for _, label := range BoundLabels {
+		var current struct{ Result []currentSeries }
 		query := fmt.Sprintf(`group by (__name__) ({%s!=""})`, label)
 		if err := p.fetch(ctx, "query", url.Values{"query": {query}}, &current); err != nil {
 			return err
@@ -77,7 +78,7 @@ func (p *prometheusTypes) load(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, name := range sortedKeys(p.metrics) {
+	for _, name := range slices.Sorted(maps.Keys(p.metrics)) {
 		for _, one := range p.resolve(name) {
 			target := originOf(one.labels)
 			p.series[withoutBounds(name, one.labels)] = one.kind

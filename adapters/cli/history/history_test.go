@@ -1,4 +1,4 @@
-package commands
+package history_test
 
 import (
 	"bytes"
@@ -26,6 +26,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
 	"github.com/raftmetrics/raftmetrics/application/importing/upload"
 )
 
@@ -83,18 +84,19 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		if request.URL.Query().Has("dry_run") {
 			stored = maps.Clone(stored)
 		}
-		size := 0
+		size, samples := 0, 0
 		for _, s := range all.Timeseries {
 			for _, l := range s.Labels {
 				size += len(l.Name) + len(l.Value)
 			}
+			samples += len(s.Samples)
 			for _, one := range s.Samples {
 				stored[fmt.Sprint(s.Labels, one.Timestamp)] = math.Float64bits(one.Value)
 			}
 		}
 		r.mu.labels = max(r.mu.labels, size)
 		added := len(stored) - before
-		_, _ = fmt.Fprintf(w, `{"added":%d,"present":%d}`, added, countSamples(all.Timeseries...)-added)
+		_, _ = fmt.Fprintf(w, `{"added":%d,"present":%d}`, added, samples-added)
 	}
 }
 
@@ -105,9 +107,10 @@ func (r *receiver) run(t *testing.T, args ...string) (code int, out string, stor
 	defer server.Close()
 	var stdout, stderr bytes.Buffer
 	program := cli.Program{
-		Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
+		Groups: []string{commands.Data, commands.Cluster},
+		Commands: commands.All(func(cli.ConnectionFlags) (client.Server, error) {
 			return client.Server{URL: server.URL}, nil
-		}, parseRules, upload.New, nil),
+		}, commands.ParseRules, upload.New, nil),
 	}
 	code = cli.Run(t.Context(), append([]string{"import"}, args...), program, &stdout, &stderr)
 	r.mu.Lock()
@@ -305,8 +308,8 @@ func TestImportKeepsBoundsOfUntypedMetrics(t *testing.T) {
 		}}
 		r.mu.stored, r.mu.respond = map[string]uint64{}, func(int) string { return "" }
 		_, out, stored := r.run(t, db.Dir(), "--normalize-bounds")
-		if !slices.EqualFunc(sortedKeys(stored), want, strings.Contains) {
-			t.Errorf("stored %q, want %q\n%s", sortedKeys(stored), want, out)
+		if !slices.EqualFunc(slices.Sorted(maps.Keys(stored)), want, strings.Contains) {
+			t.Errorf("stored %q, want %q\n%s", slices.Sorted(maps.Keys(stored)), want, out)
 		}
 	}
 	f("federate", "le 1 ", "le 1.0 ", "le 1.0 ", "le 1 ")

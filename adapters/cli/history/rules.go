@@ -1,4 +1,4 @@
-package commands
+package history
 
 import (
 	"context"
@@ -33,36 +33,36 @@ type ruleSchedules map[ruleName][]*rule.GroupStatus
 
 // awaitSchedules returns the schedules once all groups have evaluated the time until now, or until the end of the
 // import. A catch-up and an import each look for the other's results before they write, so they must not overlap.
-func (s *session) awaitSchedules(ctx context.Context, endMillis int64) (ruleSchedules, error) {
-	schedules, err := s.fetchSchedules(ctx)
+func (i *Importer) awaitSchedules(ctx context.Context, endMillis int64) (ruleSchedules, error) {
+	schedules, err := i.fetchSchedules(ctx)
 	if err != nil || len(schedules) == 0 {
 		return nil, err
 	}
-	now, err := s.now(ctx)
+	now, err := i.cluster.Now(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var before map[string]int64
 	for polls, idle := 0, 0; ; polls++ {
 		behind := schedules.behind(now, endMillis)
-		if idle++; !maps.Equal(behind, before) {
+		idle++
+		if !maps.Equal(behind, before) {
 			before, idle = behind, 0
 		}
 		switch {
 		case len(behind) == 0:
 			return schedules, nil
 		case idle == catchUpIdlePolls:
-			s.notef("rule groups are stalled, and may double results if they resume during the import: %s",
-				abbreviate(sortedKeys(behind)))
+			i.observer.RulesStalled(slices.Sorted(maps.Keys(behind)))
 			schedules.forgetProgress(behind)
 			return schedules, nil
 		case polls == int(time.Second/catchUpPoll):
-			s.notef("waiting for rule groups to catch up: %s", abbreviate(sortedKeys(behind)))
+			i.observer.AwaitingRules(slices.Sorted(maps.Keys(behind)))
 		}
-		if err := pause(ctx, catchUpPoll); err != nil {
+		if err := client.Pause(ctx, catchUpPoll); err != nil {
 			return nil, err
 		}
-		if schedules, err = s.fetchSchedules(ctx); err != nil {
+		if schedules, err = i.fetchSchedules(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -94,8 +94,9 @@ func (r ruleSchedules) forgetProgress(stalled map[string]int64) {
 	}
 }
 
-func (s *session) fetchSchedules(ctx context.Context) (ruleSchedules, error) {
-	body, err := s.sendBatch(ctx, client.Request{Path: "/api/v1/rules", Query: url.Values{"exclude_alerts": {"true"}}})
+func (i *Importer) fetchSchedules(ctx context.Context) (ruleSchedules, error) {
+	body, err := i.cluster.FetchWithRetries(ctx,
+		client.Request{Path: "/api/v1/rules", Query: url.Values{"exclude_alerts": {"true"}}})
 	if err != nil {
 		return nil, err
 	}
