@@ -146,7 +146,9 @@ func (w *world) checkSums(p period) (err error) {
 		interval := max(p.before[g.source].interval, p.after[g.source].interval)
 		belowMax := max(belowReference, interval) + dipDelay
 		aboveMax := interval + doublingDelay
-		if (below > belowMax && !failed[g.source] && !isStarved) || above > aboveMax {
+		mayDip := failed[g.source] || isStarved
+		w.comparisons.count(mayDip)
+		if (below > belowMax && !mayDip) || above > aboveMax {
 			err = errors.Join(err, fmt.Errorf("the sum %s dips for %v and is doubled for %v, want at most %v and %v",
 				key, below, above, belowMax, aboveMax))
 		}
@@ -157,9 +159,11 @@ func (w *world) checkSums(p period) (err error) {
 	}
 	reference = w.graphs(w.prometheus, spanning, p)
 	for key, g := range w.graphs(ours, spanning, p) {
-		hole, _ := g.excursions()
-		want, found := reference[key]
-		if !failed[g.source] && hole > resolution && found && !slices.Contains(want.values, 0) {
+		if want, found := reference[key]; !found || slices.Contains(want.values, 0) {
+			continue
+		}
+		w.comparisons.count(failed[g.source] || isStarved)
+		if hole, _ := g.excursions(); hole > resolution && !failed[g.source] {
 			at := p.from.Add(time.Duration(slices.Index(g.values, 0)) * resolution)
 			finding := fmt.Errorf("%s has a hole of %v at %s, and none in Prometheus:\n%v",
 				key, hole, at.Format(timeFormat), w.scrapesAround(g.source, at))

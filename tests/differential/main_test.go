@@ -41,10 +41,11 @@ func TestEditsMatchPrometheus(t *testing.T) {
 		return (*durationFlag > 0 && time.Since(began) > *durationFlag) || (t.Failed() && !*continueFlag)
 	}
 	var seeds, steps atomic.Int64
+	var comparisons tally
 	run := func(seed uint64) {
 		seeds.Add(1)
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			w := newWorld(t, seed)
+			w := newWorld(t, seed, &comparisons)
 			for w.steps < *stepsFlag && (w.steps == 0 || !isOver()) {
 				steps.Add(1)
 				w.step()
@@ -65,5 +66,9 @@ func TestEditsMatchPrometheus(t *testing.T) {
 		})
 	}
 	lanes.Wait()
-	t.Logf("%d steps of %d seeds in %v", steps.Load(), seeds.Load(), time.Since(began).Round(time.Second))
+	t.Logf("%d steps of %d seeds in %v: %v",
+		steps.Load(), seeds.Load(), time.Since(began).Round(time.Second), &comparisons)
+	if err := comparisons.check(); err != nil && !t.Failed() { // A finding ends the run early.
+		t.Error(err)
+	}
 }

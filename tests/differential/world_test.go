@@ -46,14 +46,15 @@ type world struct {
 	log          []string
 	settled      time.Time // when the servers last agreed
 	periods      []period
+	comparisons  *tally // of all seeds
 }
 
 // newWorld starts a single node if the seed is a multiple of three, and otherwise three nodes.
-func newWorld(t *testing.T, seed uint64) *world {
+func newWorld(t *testing.T, seed uint64, comparisons *tally) *world {
 	t.Helper()
 	w := &world{
 		t: t, rand: rand.New(rand.NewPCG(seed, 0)), folder: t.TempDir(), written: map[string]string{},
-		exporters: &exporters{began: time.Now()}, site: site{interval: "2s"},
+		exporters: &exporters{began: time.Now()}, site: site{interval: "2s"}, comparisons: comparisons,
 	}
 	for range 2 {
 		server := httptest.NewServer(w.exporters)
