@@ -124,7 +124,7 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	}
 	c, _ := r.calls.Get().(*call)
 	c.write.reset(req, received, keys)
-	c.write.limits, c.write.ending = r.options.Limits, r.endingAtLimit()
+	c.write.SetLimits(r.options.Limits, r.endingAtLimit())
 	if req.UseReserve {
 		c.write.limits.Shard = withReserve(c.write.limits.Shard)
 		c.write.limits.Metric = withReserve(c.write.limits.Metric)

@@ -83,6 +83,12 @@ func (w *Write) reset(req inbound.RecordRequest, received metric.Timestamp, keys
 	w.settled = req.Idempotency == nil || (w.timed && !req.Idempotency.OnlyKnown)
 }
 
+// SetLimits sets the limits of new series, and which series end to make room at one. It must precede Submitted.
+func (w *Write) SetLimits(limits outbound.SeriesLimits, ending outbound.EndingPolicy) {
+	w.limits = limits
+	w.ending = ending
+}
+
 // Result returns the reply of Record, once the write is done.
 func (w *Write) Result() (inbound.RecordReply, error) { return w.reply, w.err }
 

@@ -7,12 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -35,6 +33,9 @@ func (c *client) next() {
 		return
 	}
 	op := c.history.again(c.world)
+	if op == nil {
+		op = c.history.depend(c.world)
+	}
 	if op == nil {
 		op = c.history.rewrite(c.world)
 	}
@@ -63,22 +64,23 @@ func (w *world) upNode() *node {
 // one it is sent once.
 type operation struct {
 	*world
-	id       int
-	key      *inbound.Idempotency
-	samples  []*written
-	replaces bool               // as Influx's clients do
-	deletion *outbound.Deletion // instead of samples
-	cutoffs  *metric.Cutoffs    // instead of samples
-	began    time.Duration      // at its first attempt
-	ended    time.Duration      // when it was acknowledged
-	attempts int
-	err      error // of the last attempt
-	over     bool
-	probing  bool       // sent until acknowledged although it has no key, and unknown outcomes do not matter
-	original *operation // of a write that is sent again under its key, after it was acknowledged
-	forged   bool       // and with other content
-	reply    inbound.RecordReply
-	done     func()
+	id        int
+	key       *inbound.Idempotency
+	samples   []*written
+	replaces  bool               // as Influx's clients do
+	deletion  *outbound.Deletion // instead of samples
+	cutoffs   *metric.Cutoffs    // instead of samples
+	dependent *dependent         // instead of samples; also set for the deletion of such an operation
+	began     time.Duration      // at its first attempt
+	ended     time.Duration      // when it was acknowledged
+	attempts  int
+	err       error // of the last attempt
+	over      bool
+	probing   bool       // sent until acknowledged although it has no key, and unknown outcomes do not matter
+	original  *operation // of a write that is sent again under its key, after it was acknowledged
+	forged    bool       // and with other content
+	reply     inbound.RecordReply
+	done      func()
 }
 
 // attempt is one request of an operation at one node.
@@ -103,22 +105,7 @@ func (op *operation) try() {
 	if op.attempts == 1 {
 		op.began = op.now
 	}
-	request := inbound.RecordRequest{Idempotency: op.key}
-	if op.replaces {
-		request.Rule = write.Overwrite
-	}
-	for _, s := range op.samples {
-		request.Observations = append(request.Observations, s.observation)
-	}
-	a := &attempt{op: op, node: n, write: ingest.NewWrite(request,
-		startOfTime+metric.Timestamp((op.now+n.skew).Microseconds()), ingest.OwnKeys)}
-	if op.deletion != nil {
-		kind := command.DeleteSeries
-		if op.deletion.Matchers.IsZero() {
-			kind = command.Delete
-		}
-		a.write = ingest.NewDeletion(*op.deletion, kind)
-	}
+	a := &attempt{op: op, node: n, write: op.newWrite(n)}
 	a.write.Owner = a
 	n.writes = append(n.writes, a)
 	a.feed(ingest.Event{Kind: ingest.Submitted, Write: a.write})
@@ -153,6 +140,7 @@ func (a *attempt) feed(event ingest.Event) {
 				owner.feed(ingest.Event{Kind: ingest.Encoded, Task: e.Task})
 			})
 		case ingest.Propose:
+			owner.op.noteCommand(e.Task.Shard(), e.Command)
 			n.propose(e.Task.Shard(), e.Command, owner.proposed(e.Task))
 		case ingest.Claim:
 			n.forward(e.Task.Shard(), e.Command, (*replica).claim, owner.proposed(e.Task))
@@ -226,8 +214,11 @@ func (op *operation) handleResponse(reply inbound.RecordReply, err error) {
 func (op *operation) acknowledged(reply inbound.RecordReply) {
 	op.counts.Acked++
 	op.reply, op.ended = reply, op.now
-	if reply.Stored != len(op.samples) {
-		op.failf("operation %d: %d samples stored, want %d", op.id, reply.Stored, len(op.samples))
+	if want := len(op.observations()); reply.Stored != want {
+		op.failf("operation %d: %d samples stored, want %d", op.id, reply.Stored, want)
+	}
+	if op.dependent != nil {
+		op.checkFates(reply)
 	}
 	for _, s := range op.samples {
 		s.state, s.at = stored, s.observation.At(reply.Received).Timestamp()

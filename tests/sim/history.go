@@ -38,10 +38,16 @@ type history struct {
 
 	registers, doomed, aged, kept []metric.Series // see rewrite
 	deletions, retentions         []*operation
+
+	// Of dependent operations:
+	model     model
+	byCommand map[commandID]*operation
 }
 
 func (h *history) build(w *world) {
 	h.bySeries, h.byValue = map[string][]*written{}, map[float64]*written{}
+	h.model = model{}
+	h.byCommand = map[commandID]*operation{}
 	h.buildRewrites(w)
 }
 
@@ -66,7 +72,8 @@ func (h *history) again(w *world) *operation {
 		return nil
 	}
 	original := h.ops[w.rng.IntN(len(h.ops))]
-	if original.key == nil || !original.over || original.err != nil || original.original != nil {
+	if original.key == nil || !original.over || original.err != nil || original.original != nil ||
+		original.dependent != nil {
 		return nil
 	}
 	op := &operation{world: w, id: len(h.ops), key: original.key, original: original}
@@ -139,11 +146,15 @@ func (w *world) checkEnd() {
 	for id := range w.swarm.shards {
 		w.checkReplicas(id)
 	}
+	w.checkModel()
 	found := map[float64]int{}
 	registers := map[string][]float64{}
 	for id := range w.swarm.shards {
 		r := w.replicas(id)[0]
 		err := r.eachPoint(func(key string, at metric.Timestamp, value float64) {
+			if w.dependents.has(key) {
+				return
+			}
 			x := w.history.byValue[value]
 			if x == nil || x.observation.Series().Key() != key || w.shards.Of(x.observation.Series()) != r.shard {
 				w.failf("shard %d holds %s %d %v, which nobody wrote there", id, key, at, value)

@@ -248,6 +248,7 @@ func (r *replica) apply(a *multiraft.Apply) {
 			_, _ = r.trace.Write(c)
 		}
 	}
+	r.checkOutcomes(a.Entries, outcomes)
 	if r.mutant == NoDedup {
 		r.must(r.applyAgain(a.Entries, outcomes), "apply again")
 	}

@@ -26,17 +26,7 @@ func (h *history) buildRewrites(w *world) {
 			name string
 			list *[]metric.Series
 		}{{registerMetric, &h.registers}, {doomedMetric, &h.doomed}, {agedMetric, &h.aged}, {keptMetric, &h.kept}} {
-			name, err := metric.New(family.name)
-			if err != nil {
-				w.failf("build: %w", err)
-				return
-			}
-			tags, err := metric.NewTags([]metric.Tag{{Key: "host", Value: fmt.Sprint("h", i)}})
-			if err != nil {
-				w.failf("build: %w", err)
-				return
-			}
-			series, err := metric.NewSeries(name, tags)
+			series, err := seriesOf(family.name, i)
 			if err != nil {
 				w.failf("build: %w", err)
 				return

@@ -3,7 +3,8 @@
 //
 // Run is the entry point. A seed determines everything, so a failure can be reproduced. A world (this file) has nodes
 // (node.go), which have replicas (replica.go) and disks (disk.go), and clients (client.go), whose history is checked at
-// the end (history.go). fault.go injects the faults. DESIGN.md says what is real and what is simulated.
+// the end (history.go). Operations that depend on stored samples (dependent.go) are compared with a model (model.go,
+// effects.go). fault.go injects the faults. DESIGN.md says what is real and what is simulated.
 package sim
 
 import (
@@ -76,6 +77,8 @@ type Result struct {
 // Counts say how much a run exercised.
 type Counts struct {
 	Events, Applied, Acked, Rejected, Unknown, Reads, Crashes, Elections, Flushes, Snapshots, Wipes, Lost, Moves, Killed, Removed, Ended, Cut, Retired int
+	// Rows of dependent operations that took effect.
+	Merged, Scraped, Deltas int
 }
 
 // add sums two counts.
@@ -98,6 +101,9 @@ func (c *Counts) add(d Counts) {
 	c.Ended += d.Ended
 	c.Cut += d.Cut
 	c.Retired += d.Retired
+	c.Merged += d.Merged
+	c.Scraped += d.Scraped
+	c.Deltas += d.Deltas
 }
 
 // errLimit bounds a run that would go on forever.
@@ -132,6 +138,8 @@ type world struct {
 	clients  []*client
 	history  history
 	keeper   keeper
+
+	dependents *dependents
 }
 
 // event is something that will happen; those of one time happen in the order in which they were made.
@@ -238,7 +246,7 @@ func runOn(seed uint64, mutant Mutant, newDisk func(n *node) disk) (result Resul
 	if retention := rand.New(rand.NewPCG(seed, 0x2e7a1)); retention.IntN(2) == 0 {
 		w.swarm.retainedBytes = retention.Uint64N(16 << 10)
 	}
-	if err := w.build(); err != nil {
+	if err := w.build(seed); err != nil {
 		w.failf("build: %w", err)
 		return result
 	}
@@ -325,7 +333,10 @@ func (w *world) Uint64() uint64 { return w.rng.Uint64() }
 var _ outbound.Entropy = (*world)(nil)
 
 // build founds the cluster.
-func (w *world) build() (err error) {
+func (w *world) build(seed uint64) (err error) {
+	if w.dependents, err = newDependents(seed); err != nil {
+		return err
+	}
 	if w.shards, err = shard.NewMap(w.swarm.shards, math.MaxInt32); err != nil {
 		return err
 	}
@@ -365,12 +376,14 @@ func (w *world) build() (err error) {
 	return nil
 }
 
-func newSeries(i int) (metric.Series, error) {
-	name, err := metric.New(fmt.Sprint("metric_", i%3))
+func newSeries(i int) (metric.Series, error) { return seriesOf(fmt.Sprint("metric_", i%3), i) }
+
+func seriesOf(metricName string, host int) (metric.Series, error) {
+	name, err := metric.New(metricName)
 	if err != nil {
 		return metric.Series{}, err
 	}
-	tags, err := metric.NewTags([]metric.Tag{{Key: "host", Value: fmt.Sprint("h", i)}})
+	tags, err := metric.NewTags([]metric.Tag{{Key: "host", Value: fmt.Sprint("h", host)}})
 	if err != nil {
 		return metric.Series{}, err
 	}
