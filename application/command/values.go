@@ -55,7 +55,7 @@ func digitsOf(v float64, before int) int {
 
 // wholeOf returns v*scale if that is a whole number from which v can be restored exactly.
 func wholeOf(v, scale float64) (int64, bool) {
-	x := v * scale
+	x := float64(v * scale) // not fused with the sums below, so that all architectures encode alike
 	var n int64
 	// The bounds keep the conversion defined; doubles this large have no digits behind the point.
 	switch {

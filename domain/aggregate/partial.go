@@ -41,6 +41,9 @@ const (
 	scale      = 0x1p-64
 )
 
+// scaled returns v times scale, rounded as twoSum requires.
+func scaled(v float64) float64 { return float64(v * scale) }
+
 // Parts are the plain numbers of a Partial, for adapters that store or send one. Sum is infinite if the sum is
 // outside float64's range. Compensation is then the sum times 2^-64, or 0 if that is unknown.
 type Parts struct {
@@ -79,7 +82,7 @@ func (p Partial) Parts() Parts {
 	if p.count&scaledFlag == 0 {
 		return parts
 	}
-	parts.Sum, parts.Compensation = p.hi/scale, p.lo/scale
+	parts.Sum, parts.Compensation = float64(p.hi/scale), p.lo/scale
 	if !isFinite(parts.Sum) {
 		parts.Compensation = p.hi + p.lo
 	}
@@ -116,7 +119,7 @@ func (p *Partial) addSlow(v float64) {
 		p.widen(v, 0)
 		return
 	}
-	p.addScaled(v*scale, 0)
+	p.addScaled(scaled(v), 0)
 }
 
 // widen adds hi+lo to a sum that would overflow, and switches to the scaled representation. Values that scaling rounds
@@ -127,8 +130,8 @@ func (p *Partial) widen(hi, lo float64) {
 		return
 	}
 	p.count |= scaledFlag
-	p.hi, p.lo = p.hi*scale, p.lo*scale
-	p.addScaled(hi*scale, lo*scale)
+	p.hi, p.lo = scaled(p.hi), scaled(p.lo)
+	p.addScaled(scaled(hi), scaled(lo))
 }
 
 func (p *Partial) addScaled(hi, lo float64) {
@@ -166,11 +169,11 @@ func (p *Partial) mergePlain(o Partial) {
 		*p = o
 		return
 	}
-	scaled := (p.count | o.count) & scaledFlag
+	anyScaled := (p.count | o.count) & scaledFlag
 	p.count = p.count&scaledFlag + p.Count() + o.Count()
 	p.min = min(p.min, o.min)
 	p.max = max(p.max, o.max)
-	if scaled != 0 {
+	if anyScaled != 0 {
 		p.mergeScaled(o)
 		return
 	}
@@ -190,11 +193,11 @@ func (p *Partial) mergeScaled(o Partial) {
 		return
 	}
 	if o.count&scaledFlag == 0 {
-		o.hi, o.lo = o.hi*scale, o.lo*scale
+		o.hi, o.lo = scaled(o.hi), scaled(o.lo)
 	}
 	if p.count&scaledFlag == 0 {
 		p.count |= scaledFlag
-		p.hi, p.lo = p.hi*scale, p.lo*scale
+		p.hi, p.lo = scaled(p.hi), scaled(p.lo)
 	}
 	p.addScaled(o.hi, o.lo)
 }
@@ -215,6 +218,9 @@ func allFinite(values []float64) bool {
 }
 
 // twoSum returns a+b rounded, and the exact error of that rounding (Dekker 1971, Knuth TAOCP 2, 4.2.2).
+//
+// Convert a product with float64() before it gets here. Otherwise Go may fuse it with these additions, as it does on
+// arm64, even across calls: they then see the unrounded product, and the error is wrong.
 func twoSum(a, b float64) (sum, err float64) {
 	sum = a + b
 	bb := sum - a
@@ -245,7 +251,7 @@ func (p Partial) scaledSum(factor float64) (hi, lo float64) {
 	if p.count&scaledFlag != 0 {
 		factor /= scale
 	}
-	return twoSum(p.hi*factor, p.lo*factor)
+	return twoSum(float64(p.hi*factor), float64(p.lo*factor))
 }
 
 // Max returns the greatest value; meaningless for no samples.

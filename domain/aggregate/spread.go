@@ -51,7 +51,7 @@ func (s *Spread) addAll(values []float64) {
 			s.add(b)
 			continue
 		}
-		square, other := a*a, b*b
+		square, other := float64(a*a), float64(b*b)
 		one.add(square, math.FMA(a, a, -square))
 		two.add(other, math.FMA(b, b, -other))
 	}
@@ -65,7 +65,7 @@ func (s *Spread) addAll(values []float64) {
 func usual(v float64) bool { return math.Abs(v) >= spreadMin && math.Abs(v) <= spreadMax }
 
 func addSquare(s *Compensated, v float64) {
-	square := v * v
+	square := float64(v * v)
 	s.add(square, math.FMA(v, v, -square))
 }
 
@@ -82,12 +82,12 @@ func (s *Spread) deviation(p Partial) float64 {
 	case s[squaresUsual].High == 0:
 		squares, next, factor = s[squaresSmall], Compensated{}, spreadFactor
 	}
-	squares.add(next.High/spreadFactor/spreadFactor, next.Low/spreadFactor/spreadFactor)
+	squares.add(float64(next.High/spreadFactor/spreadFactor), float64(next.Low/spreadFactor/spreadFactor))
 	n := float64(p.Count())
 	hi, lo := p.scaledSum(factor)
 	// (hi+lo)²/n subtracted in double precision: first the exact square of hi, then the rest.
-	square := hi * hi
-	rest := math.FMA(hi, hi, -square) + 2*hi*lo
+	square := float64(hi * hi)
+	rest := math.FMA(hi, hi, -square) + float64(2*hi*lo)
 	quotient := square / n
 	rest = (math.FMA(-quotient, n, square) + rest) / n
 	squares.add(-quotient, -rest)

@@ -65,7 +65,7 @@ func (w *window) trend() float64 {
 		return slope
 	case PredictLinear:
 		slope, intercept := w.regression(w.at)
-		return slope*w.part.Parameter + intercept
+		return slope*w.part.Parameter + intercept // fused wherever PromQL's is
 	default:
 		return w.extrapolated()
 	}
@@ -149,10 +149,12 @@ func (e *events) between(first, next int) (from, to int) {
 	return e.from, e.to
 }
 
-// quantile interpolates between the two values around the rank of the quantile.
+// quantile interpolates between the two values around the rank of the quantile. The expressions are those of PromQL,
+// so that the compiler fuses the same products and sums in both.
 func (w *window) quantile() float64 {
 	w.scratch = append(w.scratch[:0], w.values[w.first:w.next]...)
-	rank, weight := math.Modf(w.part.Parameter * float64(len(w.scratch)-1))
+	rank := w.part.Parameter * float64(len(w.scratch)-1)
+	weight := rank - math.Floor(rank)
 	lower := aggregate.SelectRank(w.scratch, int(rank)+1)
 	if weight == 0 {
 		return lower
