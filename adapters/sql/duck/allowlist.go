@@ -53,13 +53,13 @@ type call struct {
 
 // calls returns the function calls in a subtree. kind is the kind of n itself.
 func calls(n node, kind string) (found []call) {
-	if name := n.text("function_name"); name != "" {
+	if name := n.text(keyFunctionName); name != "" {
 		exported, _ := n["export_state"].(bool)
 		found = append(found, call{listEntry{kind, strings.ToLower(name)}, n.text(position), exported})
 	}
 	for _, part := range slices.Sorted(maps.Keys(n)) { // sorted, so that the same call is rejected each time
 		below := kindValue
-		if part == "function" && n.text("type") == typeTableFunction {
+		if part == keyFunction && n.text(keyType) == typeTableFunction {
 			below = kindTable
 		}
 		eachIn(n[part], func(child node) { found = append(found, calls(child, below)...) })
@@ -88,7 +88,7 @@ func (i *instance) rejectCalls(parsed node) error {
 	if without := nameTables(parsed); len(without) > 0 {
 		return at(fault.Newf(fault.Invalid, CodeInvalid,
 			"%s needs the name of a table first, of letters, digits and _; use WITH to give other tables such a name",
-			without[0].text("function_name")), without[0].text(position))
+			without[0].text(keyFunctionName)), without[0].text(position))
 	}
 	return nil
 }
@@ -108,19 +108,19 @@ func (i *instance) hasFunction(f listEntry) bool {
 // nameTables adds a table node to calls of histogram and histogram_values, which read a table by name, so that it
 // counts as one of the statement's tables. It returns the calls that have no plain table name.
 func nameTables(n node) (without []node) {
-	if function := n.child("function"); n.text("type") == typeTableFunction &&
-		isHistogram(function.text("function_name")) {
+	if function := n.child(keyFunction); n.text(keyType) == typeTableFunction &&
+		isHistogram(function.text(keyFunctionName)) {
 		var table node
-		for place, argument := range nodes(function.list("children")) {
-			if strings.EqualFold(argument.text("alias"), "source") || place == 0 && argument.text("alias") == "" {
+		for place, argument := range nodes(function.list(keyChildren)) {
+			if strings.EqualFold(argument.text(keyAlias), "source") || place == 0 && argument.text(keyAlias) == "" {
 				table = argument
 			}
 		}
-		path := table.list("column_names")
+		path := table.list(keyColumnNames)
 		if len(path) != 1 || !plainName.MatchString(fmt.Sprint(path[0])) {
 			return []node{function}
 		}
-		n["source"] = map[string]any{"type": typeTable, "table_name": path[0], position: table[position]}
+		n["source"] = map[string]any{keyType: typeTable, keyTableName: path[0], position: table[position]}
 	}
 	n.each(func(child node) { without = append(without, nameTables(child)...) })
 	return without
@@ -133,14 +133,14 @@ var plainName = regexp.MustCompile(`^\w+$`)
 // unknownTables returns the tables in n that are not metrics, common table expressions or views that functions.txt
 // allows. DuckDB would look for files with such names. own holds the names from the WITH clauses that enclose n.
 func unknownTables(n node, metrics map[string][]column, own []string) (unknown []node) {
-	for _, clause := range nodes(n.child("cte_map").list("map")) { // each sees those before it
-		unknown = append(unknown, unknownTables(clause.child("value"), metrics, own)...)
-		own = append(slices.Clip(own), clause.text("key"))
+	for _, clause := range nodes(n.child(keyCTEMap).list(keyMap)) { // each sees those before it
+		unknown = append(unknown, unknownTables(clause.child(keyValue), metrics, own)...)
+		own = append(slices.Clip(own), clause.text(keyKey))
 	}
 	if name := n.text("cte_name"); name != "" { // a recursive CTE reads itself
 		own = append(slices.Clip(own), name)
 	}
-	if name := n.text("table_name"); n.text("type") == typeTable {
+	if name := n.text(keyTableName); n.text(keyType) == typeTable {
 		_, isMetric := metrics[name]
 		rejection, isView := policy()[listEntry{kindView, strings.ToLower(name)}]
 		isOwn := slices.ContainsFunc(own, func(o string) bool { return strings.EqualFold(o, name) })
@@ -149,7 +149,7 @@ func unknownTables(n node, metrics map[string][]column, own []string) (unknown [
 		}
 	}
 	for _, part := range slices.Sorted(maps.Keys(n)) {
-		if part != "cte_map" {
+		if part != keyCTEMap {
 			eachIn(n[part], func(child node) { unknown = append(unknown, unknownTables(child, metrics, own)...) })
 		}
 	}

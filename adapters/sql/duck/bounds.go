@@ -11,7 +11,7 @@ import (
 func (r *run) zonedBounds(parsed node) (bounds []node) {
 	var visit func(condition node)
 	add := func(left node, others ...node) {
-		path := left.list("column_names")
+		path := left.list(keyColumnNames)
 		if r.constants.instants || len(path) == 0 || !sameName(fmt.Sprint(path[len(path)-1]), columnTime) {
 			return
 		}
@@ -28,17 +28,17 @@ func (r *run) zonedBounds(parsed node) (bounds []node) {
 		bounds = append(bounds, zoned...)
 	}
 	visit = func(n node) {
-		switch kind := n.text("type"); {
-		case n.text("class") == "CONJUNCTION":
+		switch kind := n.text(keyType); {
+		case n.text(keyClass) == "CONJUNCTION":
 			n.each(visit)
 		case kind == "COMPARE_BETWEEN":
-			add(n.child("input"), n.child("lower"), n.child("upper"))
+			add(n.child(keyInput), n.child(keyLower), n.child(keyUpper))
 		case strings.HasPrefix(kind, "COMPARE_LESSTHAN"), strings.HasPrefix(kind, "COMPARE_GREATERTHAN"):
-			add(n.child("left"), n.child("right"))
-			add(n.child("right"), n.child("left"))
+			add(n.child(keyLeft), n.child(keyRight))
+			add(n.child(keyRight), n.child(keyLeft))
 		}
 	}
-	parsed.walk(func(n node) { visit(n.child("where_clause")) })
+	parsed.walk(func(n node) { visit(n.child(keyWhereClause)) })
 	return bounds
 }
 
@@ -48,7 +48,7 @@ func (r *run) castToTimestamp(expression node) error {
 	if err != nil {
 		return err
 	}
-	cast["child"] = map[string]any(expression.clone())
+	cast[keyChild] = map[string]any(expression.clone())
 	expression.replaceWith(cast)
 	return nil
 }

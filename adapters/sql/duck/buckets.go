@@ -38,8 +38,8 @@ func (p *pushdown) bucketWidth(n node) (width int64, is bool) {
 	of, width := p.bucketOf(n)
 	zone := p.constants.zone
 	switch name, arguments := operation(of); {
-	case n.text("function_name") == "date_trunc/3":
-		zone = stringOf(n.item("children", 2))
+	case n.text(keyFunctionName) == "date_trunc/3":
+		zone = stringOf(n.item(keyChildren, 2))
 	case len(arguments) != 2:
 	case name == "local_time":
 		of, zone = arguments[0], stringOf(arguments[1])
@@ -62,13 +62,13 @@ func (p *pushdown) bucketWidth(n node) (width int64, is bool) {
 // bucketOf returns the argument of a bucket function, and the width of the windows within which it does not change. For
 // other expressions the width is 0.
 func (p *pushdown) bucketOf(n node) (argument node, width int64) {
-	if n.text("class") == "CAST" && n.child("cast_type").text("id") == "DATE" {
-		return n.child("child"), day
+	if n.text(keyClass) == "CAST" && n.child(keyCastType).text(keyID) == "DATE" {
+		return n.child(keyChild), day
 	}
-	name, arguments := strings.ToLower(n.text("function_name")), nodes(n.list("children"))
+	name, arguments := strings.ToLower(n.text(keyFunctionName)), nodes(n.list(keyChildren))
 	name, _, _ = strings.Cut(name, "(") // an overload of PostgreSQL's dialect
 	switch {
-	case n.text("class") != "FUNCTION" || !isPlainCall(n):
+	case n.text(keyClass) != "FUNCTION" || !isPlainCall(n):
 	case len(arguments) == 1 && name == "floor":
 		return p.epochBucketOf(arguments[0])
 	case len(arguments) == 1:
@@ -101,19 +101,19 @@ func (p *pushdown) bucketOf(n node) (argument node, width int64) {
 // writes. The seconds must be whole: a division by 0.1 is rounded, and may put the start of a window into the one before.
 func (p *pushdown) epochBucketOf(quotient node) (argument node, width int64) {
 	isCall := func(n node, name string, arguments int) bool {
-		return sameName(n.text("function_name"), name) && isPlainCall(n) && len(n.list("children")) == arguments
+		return sameName(n.text(keyFunctionName), name) && isPlainCall(n) && len(n.list(keyChildren)) == arguments
 	}
-	switch epoch := quotient.item("children", 0); {
+	switch epoch := quotient.item(keyChildren, 0); {
 	case !isCall(quotient, "/", 2) && !isCall(quotient, "//", 2):
 		return nil, 0
 	case isCall(epoch, "epoch", 1):
-		argument = epoch.item("children", 0)
-	case isCall(epoch, "date_part", 2) && sameName(stringOf(epoch.item("children", 0)), "epoch"):
-		argument = epoch.item("children", 1)
+		argument = epoch.item(keyChildren, 0)
+	case isCall(epoch, "date_part", 2) && sameName(stringOf(epoch.item(keyChildren, 0)), "epoch"):
+		argument = epoch.item(keyChildren, 1)
 	default:
 		return nil, 0
 	}
-	seconds, known := p.constants.number(quotient.item("children", 1))
+	seconds, known := p.constants.number(quotient.item(keyChildren, 1))
 	if !known || seconds < 1 || seconds > math.MaxInt32 || seconds != math.Trunc(seconds) {
 		return nil, 0
 	}
@@ -160,10 +160,10 @@ func formatWidth(format string) (width int64) {
 
 // stringOf returns the value of a string literal, or "" for other expressions.
 func stringOf(n node) string {
-	if n.text("class") != "CONSTANT" {
+	if n.text(keyClass) != "CONSTANT" {
 		return ""
 	}
-	return n.child("value").text("value")
+	return n.child(keyValue).text(keyValue)
 }
 
 // gcd returns the greatest common divisor. That of 0 and b is b.

@@ -41,8 +41,8 @@ var (
 
 // listingOf returns the replacement for an item of a FROM clause that lists tables, or nil.
 func listingOf(item node) *listing {
-	name, schema := strings.ToLower(item.text("table_name")), item.text("schema_name")
-	switch kind := item.text("type"); {
+	name, schema := strings.ToLower(item.text(keyTableName)), item.text(keySchemaName)
+	switch kind := item.text(keyType); {
 	case kind == typeTable && sameName(schema, "information_schema"):
 		return informationListings[name]
 	case kind == typeShow && name == "__show_tables_expanded":
@@ -66,7 +66,7 @@ func tableLists(parsed node) (found []tableList) {
 				return
 			}
 			list := tableList{item: item}
-			if parent.text("type") == typeSelect && item.text("type") == typeTable {
+			if parent.text(keyType) == typeSelect && item.text(keyType) == typeTable {
 				list.only = namedTables(parent)
 			}
 			found = append(found, list)
@@ -77,15 +77,15 @@ func tableLists(parsed node) (found []tableList) {
 
 // namedTables returns the strings to which a SELECT from a list of tables restricts table_name, or nil.
 func namedTables(query node) (names []string) {
-	from := query.child("from_table")
-	if query["sample"] != nil || from["sample"] != nil || len(from.list("column_name_alias")) > 0 {
+	from := query.child(keyFromTable)
+	if query[keySample] != nil || from[keySample] != nil || len(from.list(keyColumnNameAlias)) > 0 {
 		return nil
 	}
 	p := &pushdown{columns: []column{tagColumn("table_name")}, from: from, table: aliasOf(from)}
-	for _, c := range conjuncts(query.child("where_clause")) {
+	for _, c := range conjuncts(query.child(keyWhereClause)) {
 		operands := nodes(map[string][]any{
-			compareEqual: {c["left"], c["right"]}, "COMPARE_IN": c.list("children"),
-		}[c.text("type")])
+			compareEqual: {c[keyLeft], c[keyRight]}, "COMPARE_IN": c.list(keyChildren),
+		}[c.text(keyType)])
 		if len(operands) > 1 && p.isColumn(operands[0], "table_name") &&
 			!slices.ContainsFunc(operands[1:], func(n node) bool { return stringOf(n) == "" }) {
 			for _, name := range operands[1:] {
@@ -113,11 +113,11 @@ func (r *run) listTables(parsed node, list tableList) (err error) {
 	if err := r.readFrom(item, sql); err != nil {
 		return err
 	}
-	if original.text("type") == typeTable {
+	if original.text(keyType) == typeTable {
 		unqualifyColumns(parsed, original)
-		item["alias"] = cmp.Or(original.text("alias"), original.text("table_name"))
-		item["column_name_alias"] = original["column_name_alias"]
-		item["sample"] = original["sample"]
+		item[keyAlias] = cmp.Or(original.text(keyAlias), original.text(keyTableName))
+		item[keyColumnNameAlias] = original[keyColumnNameAlias]
+		item[keySample] = original[keySample]
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func listedSchema(parsed node) string {
 			hasColumn = hasColumn || sameName(lastName(operand), "table_schema")
 			hasPublic = hasPublic || stringOf(operand) == schemaPublic
 		})
-		if hasColumn && hasPublic && n.text("class") != "" {
+		if hasColumn && hasPublic && n.text(keyClass) != "" {
 			schema = schemaPublic
 		}
 	})

@@ -42,18 +42,18 @@ func timesWhere(comparison string, with metric.Interval) metric.Interval {
 func requirements(conditions ...node) (all []node) {
 	for _, c := range conditions {
 		bound := func(end, exclusive, inclusive string) node {
-			comparison := node{"type": inclusive, "left": c["input"], "right": c[end]}
+			comparison := node{keyType: inclusive, keyLeft: c[keyInput], keyRight: c[end]}
 			if c[end+"_inclusive"] == false {
-				comparison["type"] = exclusive
+				comparison[keyType] = exclusive
 			}
 			return comparison
 		}
-		switch c.text("type") {
+		switch c.text(keyType) {
 		case "CONJUNCTION_AND":
-			all = append(all, requirements(nodes(c.list("children"))...)...)
+			all = append(all, requirements(nodes(c.list(keyChildren))...)...)
 		case "COMPARE_BETWEEN":
-			all = append(all, bound("lower", compareGreater, compareGreaterOrEqual))
-			all = append(all, bound("upper", compareLess, compareLessOrEqual))
+			all = append(all, bound(keyLower, compareGreater, compareGreaterOrEqual))
+			all = append(all, bound(keyUpper, compareLess, compareLessOrEqual))
 		default:
 			all = append(all, c)
 		}
@@ -64,8 +64,8 @@ func requirements(conditions ...node) (all []node) {
 // satisfying returns the samples of target for which a condition can be true. Unless that is all of them, it is also
 // not true for the NULLs that an outer join puts in place of a missing sample.
 func (p *planner) satisfying(target *reference, in row, condition node) (s selection) {
-	operands := nodes(condition.list("children"))
-	switch kind := condition.text("type"); kind {
+	operands := nodes(condition.list(keyChildren))
+	switch kind := condition.text(keyType); kind {
 	case "CONJUNCTION_AND", "COMPARE_BETWEEN":
 		s = everything
 		for _, required := range requirements(condition) {
@@ -80,10 +80,10 @@ func (p *planner) satisfying(target *reference, in row, condition node) (s selec
 			s = s.or(target.comparing(p.estimate(in, operands[0]), compareEqual, p.estimate(in, value)))
 		}
 	case "BOUND_FUNCTION":
-		tag, text := p.estimate(in, condition.item("children", 0)), p.estimate(in, condition.item("children", 1))
-		return target.matching(tag, condition.text("name"), text.constant.text("value"))
+		tag, text := p.estimate(in, condition.item(keyChildren, 0)), p.estimate(in, condition.item(keyChildren, 1))
+		return target.matching(tag, condition.text(keyName), text.constant.text(keyValue))
 	default:
-		x, y := p.estimate(in, condition.child("left")), p.estimate(in, condition.child("right"))
+		x, y := p.estimate(in, condition.child(keyLeft)), p.estimate(in, condition.child(keyRight))
 		return target.comparing(x, kind, y).and(target.comparing(y, mirrored[kind], x))
 	}
 	return s
@@ -126,7 +126,7 @@ const (
 // tagEqualTo returns the samples whose tag can equal a constant or another tag.
 func tagEqualTo(key string, y estimate) selection {
 	s := everything
-	switch text, isText := y.constant["value"].(string); {
+	switch text, isText := y.constant[keyValue].(string); {
 	case y.tag != "":
 		for _, m := range y.of.tags {
 			if m.Key == y.tag {

@@ -37,8 +37,8 @@ func (r *run) newConstants(parsed node) *constants {
 		}
 	}
 	parsed.walk(func(n node) {
-		delete(c.keywords, strings.ToLower(n.text("alias")))
-		for _, name := range append(n.list("column_name_alias"), n.list("aliases")...) {
+		delete(c.keywords, strings.ToLower(n.text(keyAlias)))
+		for _, name := range append(n.list(keyColumnNameAlias), n.list("aliases")...) {
 			delete(c.keywords, strings.ToLower(fmt.Sprint(name)))
 		}
 	})
@@ -47,28 +47,28 @@ func (r *run) newConstants(parsed node) *constants {
 
 // isStable reports whether an expression has the same value for all rows.
 func (c *constants) isStable(n node) bool {
-	switch n.text("class") {
+	switch n.text(keyClass) {
 	case "CONSTANT":
 		return true
 	case "CAST":
-		return c.isStable(n.child("child"))
+		return c.isStable(n.child(keyChild))
 	case typeColumn:
-		path := n.list("column_names")
+		path := n.list(keyColumnNames)
 		return len(path) == 1 && c.keywords[strings.ToLower(fmt.Sprint(path[0]))]
 	case "FUNCTION":
-		for _, argument := range nodes(n.list("children")) {
+		for _, argument := range nodes(n.list(keyChildren)) {
 			if !c.isStable(argument) {
 				return false
 			}
 		}
-		return (stableFunctions[n.text("function_name")] || c.macros[n.text("function_name")]) && isPlainCall(n)
+		return (stableFunctions[n.text(keyFunctionName)] || c.macros[n.text(keyFunctionName)]) && isPlainCall(n)
 	}
 	return false
 }
 
 // isPlainCall reports whether a call is not of the form column.function(), which hides an argument.
 func isPlainCall(n node) bool {
-	return n.text("catalog") == "" && (n.text("schema") == "" || n.text("schema") == "main")
+	return n.text("catalog") == "" && (n.text(keySchema) == "" || n.text(keySchema) == "main")
 }
 
 // evaluate returns the value of a template of type VARCHAR, in which $x is replaced by expression. It ignores errors:

@@ -53,11 +53,11 @@ func (e estimate) in(unit float64) estimate {
 	return e
 }
 
-func (e estimate) constantType() string { return e.constant.child("type").text("id") }
+func (e estimate) constantType() string { return e.constant.child(keyType).text(keyID) }
 
 // number returns the value of a constant that is a number, or a time in the unit of its type.
 func (e estimate) number() (value float64, known bool) {
-	value, err := strconv.ParseFloat(fmt.Sprint(e.constant["value"]), 64)
+	value, err := strconv.ParseFloat(fmt.Sprint(e.constant[keyValue]), 64)
 	return value, err == nil && (numberTypes[e.constantType()] || timeUnits[e.constantType()] > 0)
 }
 
@@ -69,7 +69,7 @@ func (e estimate) asTime(unit float64) estimate {
 	}
 	e.unit, e.offset = unit, metric.Interval{From: int64(value*unit) - millisecond, To: int64(value*unit) + millisecond}
 	if timeUnits[e.constantType()] >= 1 { // it needs no rounding
-		at := int64(e.constant.number("value")) * int64(unit)
+		at := int64(e.constant.number(keyValue)) * int64(unit)
 		e.offset = metric.Instant(at)
 	}
 	return e
@@ -77,7 +77,7 @@ func (e estimate) asTime(unit float64) estimate {
 
 // length returns the least and the most microseconds of a constant interval.
 func (e estimate) length() (lo, hi float64) {
-	parts := e.constant.child("value")
+	parts := e.constant.child(keyValue)
 	if e.constantType() != "INTERVAL" || parts == nil {
 		return math.Inf(-1), math.Inf(1)
 	}
@@ -107,24 +107,24 @@ var (
 
 // estimate examines an expression over the columns of a row.
 func (p *planner) estimate(in row, n node) estimate {
-	switch n.text("type") {
+	switch n.text(keyType) {
 	case "BOUND_REF":
-		return in.at(n.number("index"))
+		return in.at(n.number(keyIndex))
 	case "VALUE_CONSTANT":
-		e := estimate{constant: n.child("value")}
+		e := estimate{constant: n.child(keyValue)}
 		return e.asTime(timeUnits[e.constantType()])
 	case "CASE_EXPR": // by which a subquery checks that it has one row
-		if len(n.list("case_checks")) == 1 && n.item("case_checks", 0).child("then_expr").text("name") == "error" {
+		if len(n.list(keyCaseChecks)) == 1 && n.item(keyCaseChecks, 0).child(keyThenExpr).text(keyName) == "error" {
 			return p.estimate(in, n.child("else_expr"))
 		}
 	case "OPERATOR_CAST":
-		return p.cast(p.estimate(in, n.child("child")), typeOf(n.child("child")), typeOf(n))
+		return p.cast(p.estimate(in, n.child(keyChild)), typeOf(n.child(keyChild)), typeOf(n))
 	case "BOUND_FUNCTION":
 		var arguments row
-		for _, argument := range nodes(n.list("children")) {
+		for _, argument := range nodes(n.list(keyChildren)) {
 			arguments = append(arguments, p.estimate(in, argument))
 		}
-		e := p.call(n.text("name"), arguments, typeOf(n))
+		e := p.call(n.text(keyName), arguments, typeOf(n))
 		if slices.ContainsFunc(arguments, func(a estimate) bool { return a.constant != nil && a.sealed }) {
 			return e.widened(1) // the constant of a subquery may be NULL, so this is not the time of every sample
 		}
@@ -150,7 +150,7 @@ func (p *planner) call(name string, arguments row, kind string) estimate {
 	first, second := arguments.at(0), arguments.at(1)
 	lo, hi := second.length()
 	var e estimate
-	switch text := strings.ToLower(first.constant.text("value")); {
+	switch text := strings.ToLower(first.constant.text(keyValue)); {
 	case numberTypes[kind]:
 		return arithmetic(name, arguments)
 	case len(arguments) == 1 && first.unit == epochUnits[name]:

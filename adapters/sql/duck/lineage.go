@@ -43,9 +43,9 @@ func (i *instance) plan(sql string) (node, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan := found.item("plans", 0).item("children", 0).item("children", 0).item("children", 0)
+	plan := found.item(keyPlans, 0).item(keyChildren, 0).item(keyChildren, 0).item(keyChildren, 0)
 	if plan == nil {
-		return nil, errors.New(found.text("error_message"))
+		return nil, errors.New(found.text(keyErrorMessage))
 	}
 	return plan, nil
 }
@@ -59,9 +59,9 @@ func (r *run) plan(parsed node) (node, error) {
 		return plan, err
 	}
 	plan.walk(func(op node) {
-		for _, group := range nodes(op.list("groups")) {
+		for _, group := range nodes(op.list(keyGroups)) {
 			if at, moved := items[offsetOf(group)]; moved {
-				group["query_location"] = json.Number(strconv.Itoa(len(planPrefix) + at))
+				group[keyQueryLocation] = json.Number(strconv.Itoa(len(planPrefix) + at))
 			}
 		}
 	})
@@ -75,7 +75,7 @@ func (r *run) trace(parsed node) {
 	if r.dialect == statement.PostgreSQL {
 		r.lineage.zoneless = map[int]bool{}
 		for _, cast := range parsed.find(func(n node) bool { return castsTo(n, plainTimestamps...) }) {
-			r.lineage.zoneless[cast.number("query_location")] = true
+			r.lineage.zoneless[cast.number(keyQueryLocation)] = true
 			needed = true
 		}
 	}
@@ -91,7 +91,7 @@ func (r *run) trace(parsed node) {
 		return
 	}
 	parsed.walk(func(n node) {
-		if call := n.child("function"); len(call.find(convertsZone)) > 0 {
+		if call := n.child(keyFunction); len(call.find(convertsZone)) > 0 {
 			r.traceGenerator(call)
 		}
 	})
@@ -122,12 +122,12 @@ func (r *run) traceGenerator(call node) {
 	if err != nil {
 		return
 	}
-	for _, get := range plan.find(func(n node) bool { return n.text("type") == "LOGICAL_GET" }) {
+	for _, get := range plan.find(func(n node) bool { return n.text(keyType) == "LOGICAL_GET" }) {
 		r.lineage.generators[generatorKey(get)] = originAt(newLineage().operator(plan), 0)
 	}
 }
 
-func generatorKey(get node) string { return fmt.Sprint(get["name"], get["parameters"]) }
+func generatorKey(get node) string { return fmt.Sprint(get[keyName], get[keyParameters]) }
 
 // operator records the columns that an operator of the plan and its inputs define, and returns those of a query.
 func (l *lineage) operator(op node) []origin {
@@ -136,15 +136,15 @@ func (l *lineage) operator(op node) []origin {
 	if len(inputs) > 0 {
 		columns = inputs[len(inputs)-1]
 	}
-	l.expressions([]any{op["conditions"], op["condition"]})
-	values := l.expressions(op["expressions"])
-	switch op.text("type") {
+	l.expressions([]any{op[keyConditions], op[keyCondition]})
+	values := l.expressions(op[keyExpressions])
+	switch op.text(keyType) {
 	case "LOGICAL_PROJECTION":
 		columns = values
 	case "LOGICAL_GET":
 		columns = l.tableFunction(op, columns)
 	case "LOGICAL_CTE_REF":
-		columns = l.tables[op.number("cte_index")]
+		columns = l.tables[op.number(keyCTEIndex)]
 	case "LOGICAL_DELIM_GET":
 		columns = l.correlated
 	case "LOGICAL_UNION", "LOGICAL_RECURSIVE_CTE":
@@ -154,7 +154,7 @@ func (l *lineage) operator(op node) []origin {
 	case "LOGICAL_EXPRESSION_GET":
 		columns = union(slices.Collect(slices.Chunk(values, max(1, len(op.list("expr_types"))))))
 	case "LOGICAL_AGGREGATE_AND_GROUP_BY":
-		l.tables[op.number("group_index")] = l.expressions(op["groups"])
+		l.tables[op.number("group_index")] = l.expressions(op[keyGroups])
 		l.tables[op.number("aggregate_index")] = values
 	case "LOGICAL_WINDOW":
 		l.tables[op.number("window_index")] = values
@@ -166,19 +166,19 @@ func (l *lineage) operator(op node) []origin {
 		aggregates := slices.Repeat(columns[groups:len(columns)-1], len(pivot.list("pivot_values")))
 		l.tables[op.number("pivot_index")] = slices.Concat(columns[:groups], aggregates)
 	}
-	l.tables[op.number("table_index")] = columns
+	l.tables[op.number(keyTableIndex)] = columns
 	return columns
 }
 
 // inputs traces the children of an operator. In CTEs and correlated subqueries the second child reads the first.
 func (l *lineage) inputs(op node) (inputs [][]origin) {
 	outer := l.correlated
-	for i, child := range nodes(op.list("children")) {
-		if i == 1 && strings.HasSuffix(op.text("type"), "_CTE") {
-			l.tables[op.number("table_index")] = inputs[0]
+	for i, child := range nodes(op.list(keyChildren)) {
+		if i == 1 && strings.HasSuffix(op.text(keyType), "_CTE") {
+			l.tables[op.number(keyTableIndex)] = inputs[0]
 		}
-		if i == 1 && op.text("type") == "LOGICAL_DELIM_JOIN" {
-			l.correlated = l.expressions(op["duplicate_eliminated_columns"])
+		if i == 1 && op.text(keyType) == "LOGICAL_DELIM_JOIN" {
+			l.correlated = l.expressions(op[keyDuplicateEliminatedColumns])
 		}
 		inputs = append(inputs, l.operator(child))
 	}
@@ -188,11 +188,11 @@ func (l *lineage) inputs(op node) (inputs [][]origin) {
 
 // tableFunction returns the columns that a plan reads from a table function.
 func (l *lineage) tableFunction(get node, arguments []origin) (columns []origin) {
-	name := get.text("name")
+	name := get.text(keyName)
 	hasSamples := strings.HasPrefix(name, "samples_") || strings.HasPrefix(name, "promql_")
-	for _, c := range nodes(get.list("column_indexes")) {
+	for _, c := range nodes(get.list(keyColumnIndexes)) {
 		from := originAt(arguments, 0) | l.generators[generatorKey(get)]
-		if hasSamples && c.number("index") == 0 {
+		if hasSamples && c.number(keyIndex) == 0 {
 			from = fromUTC
 		} else if name != "generate_series" && len(arguments) == 0 {
 			from |= fromFloat | fromBigint
@@ -203,7 +203,7 @@ func (l *lineage) tableFunction(get node, arguments []origin) (columns []origin)
 }
 
 // offsetOf returns the byte offset of an expression of the plan in the statement. It is negative inside a macro.
-func offsetOf(expression node) int { return expression.number("query_location") - len(planPrefix) }
+func offsetOf(expression node) int { return expression.number(keyQueryLocation) - len(planPrefix) }
 
 // mark records whether the call from which an expression of the plan was bound must be replaced.
 func (l *lineage) mark(expression node, replace bool) {
@@ -222,14 +222,14 @@ func (l *lineage) mark(expression node, replace bool) {
 func groupedItems(parsed node) map[int]int {
 	offsets := map[int]int{}
 	parsed.walk(func(query node) {
-		for _, group := range nodes(query.list("group_expressions")) {
-			for i, item := range nodes(query.list("select_list")) {
-				isAlias := func(n node) bool { return sameName(lastName(n), item.text("alias")) }
+		for _, group := range nodes(query.list(keyGroupExpressions)) {
+			for i, item := range nodes(query.list(keySelectList)) {
+				isAlias := func(n node) bool { return sameName(lastName(n), item.text(keyAlias)) }
 				// A column takes precedence over an alias.
-				named := len(group.list("column_names")) == 1 && isAlias(group) && len(item.find(isAlias)) == 0
-				at := item.number("query_location")
-				if at >= 0 && (named || group.child("value").number("value") == i+1) {
-					offsets[group.number("query_location")] = at
+				named := len(group.list(keyColumnNames)) == 1 && isAlias(group) && len(item.find(isAlias)) == 0
+				at := item.number(keyQueryLocation)
+				if at >= 0 && (named || group.child(keyValue).number(keyValue) == i+1) {
+					offsets[group.number(keyQueryLocation)] = at
 				}
 			}
 		}
@@ -240,9 +240,9 @@ func groupedItems(parsed node) map[int]int {
 // markInsideCasts passes the mark of a cast to its operand. The binder drops a cast that keeps the type, and gives its
 // offset to the operand.
 func (l *lineage) markInsideCasts(parsed node) {
-	for _, cast := range parsed.find(func(n node) bool { return n.text("class") == "CAST" }) {
-		operand := cast.child("child").number("query_location")
-		if replace, bound := l.calls[cast.number("query_location")]; bound && operand >= 0 {
+	for _, cast := range parsed.find(func(n node) bool { return n.text(keyClass) == "CAST" }) {
+		operand := cast.child(keyChild).number(keyQueryLocation)
+		if replace, bound := l.calls[cast.number(keyQueryLocation)]; bound && operand >= 0 {
 			l.calls[operand] = replace
 		}
 	}
@@ -252,10 +252,10 @@ func (l *lineage) markInsideCasts(parsed node) {
 // recognized by its argument.
 func (l *lineage) marked(parsed node, isCall func(node) bool) (calls []node) {
 	decide(parsed, isCall, func(call node) (replace, bound bool) {
-		if replace, bound = l.calls[call.number("query_location")]; bound {
+		if replace, bound = l.calls[call.number(keyQueryLocation)]; bound {
 			return replace, true
 		}
-		return true, isSum(call) && l.summed[call.item("children", 0).number("query_location")]
+		return true, isSum(call) && l.summed[call.item(keyChildren, 0).number(keyQueryLocation)]
 	}, func(call node, replace bool) {
 		if replace {
 			calls = append(calls, call)
@@ -271,7 +271,7 @@ func decide[T any](query node, matches func(node) bool, lookup func(node) (_ T, 
 	var visit func(node)
 	bySpelling := map[string]T{}
 	visit = func(n node) {
-		if n.text("type") == typeSelect {
+		if n.text(keyType) == typeSelect {
 			decide(n, matches, lookup, use)
 			return
 		}
@@ -298,8 +298,8 @@ func decide[T any](query node, matches func(node) bool, lookup func(node) (_ T, 
 func spelling(expression node) string {
 	var parts []any
 	expression.walk(func(n node) {
-		path := n.list("column_names")
-		parts = append(parts, n.text("type"), n["id"], n["name"], n["function_name"], n["value"],
+		path := n.list(keyColumnNames)
+		parts = append(parts, n.text(keyType), n[keyID], n[keyName], n[keyFunctionName], n[keyValue],
 			path[max(0, len(path)-1):])
 	})
 	return strings.ToLower(fmt.Sprint(parts))

@@ -37,8 +37,8 @@ func (r *run) typeLiterals(original node) (node, error) {
 			if err != nil {
 				return nil, err
 			}
-			cast.item("children", 0)["alias"] = ""
-			cast.item("children", 1)["alias"] = ""
+			cast.item(keyChildren, 0)[keyAlias] = ""
+			cast.item(keyChildren, 1)[keyAlias] = ""
 			c.value.replaceWith(cast)
 		}
 	}
@@ -57,20 +57,20 @@ type missingCast struct{ value, like node }
 
 func needsCasts(n node) bool { return len(missingCasts(n)) > 0 }
 
-func isVariable(n node) bool { return n != nil && n.text("class") != "CONSTANT" }
+func isVariable(n node) bool { return n != nil && n.text(keyClass) != "CONSTANT" }
 
 // missingCasts returns the casts that the operands of an expression need.
 func missingCasts(n node) []missingCast {
-	switch n.text("type") {
+	switch n.text(keyType) {
 	case "WINDOW_LAG", "WINDOW_LEAD":
-		value, like := n.child("default_expr"), n.item("children", 0)
+		value, like := n.child("default_expr"), n.item(keyChildren, 0)
 		if isVariable(like) && (isVariable(value) || stringOf(value) != "") {
 			return []missingCast{{value: value, like: like}}
 		}
 	case "COMPARE_IN", "COMPARE_NOT_IN":
-		return fieldCasts(nodes(n.list("children")))
+		return fieldCasts(nodes(n.list(keyChildren)))
 	case "COMPARE_EQUAL", "COMPARE_NOTEQUAL", "COMPARE_DISTINCT_FROM", "COMPARE_NOT_DISTINCT_FROM":
-		return fieldCasts([]node{n.child("left"), n.child("right")})
+		return fieldCasts([]node{n.child(keyLeft), n.child(keyRight)})
 	}
 	return nil
 }
@@ -79,12 +79,12 @@ func missingCasts(n node) []missingCast {
 func fieldCasts(operands []node) (casts []missingCast) {
 	fields := map[any][]node{}
 	for _, operand := range operands {
-		for i, field := range nodes(operand.list("children")) {
-			switch operand.text("function_name") {
+		for i, field := range nodes(operand.list(keyChildren)) {
+			switch operand.text(keyFunctionName) {
 			case "row":
 				fields[i] = append(fields[i], field)
 			case "struct_pack", "list_value": // the elements of a list have no names, and share one type
-				fields[field.text("alias")] = append(fields[field.text("alias")], field)
+				fields[field.text(keyAlias)] = append(fields[field.text(keyAlias)], field)
 			}
 		}
 	}

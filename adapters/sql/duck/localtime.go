@@ -27,25 +27,25 @@ const (
 		"the column time with it, or omit the offset"
 )
 
-func isAtTimeZone(n node) bool { return strings.EqualFold(n.text("function_name"), atTimeZone) }
+func isAtTimeZone(n node) bool { return strings.EqualFold(n.text(keyFunctionName), atTimeZone) }
 
 func convertsZone(n node) bool {
-	return isAtTimeZone(n) || strings.EqualFold(n.text("function_name"), "local_time")
+	return isAtTimeZone(n) || strings.EqualFold(n.text(keyFunctionName), "local_time")
 }
 
 // comparesLocalWithOffset reports whether n compares a local time with a string that has a UTC offset.
 func comparesLocalWithOffset(n node) bool {
-	if class := n.text("class"); class != "COMPARISON" && class != "BETWEEN" {
+	if class := n.text(keyClass); class != "COMPARISON" && class != "BETWEEN" {
 		return false
 	}
 	local, offset := false, false
-	for _, name := range []string{"left", "right", "input", "lower", "upper"} {
+	for _, name := range []string{keyLeft, keyRight, keyInput, keyLower, keyUpper} {
 		operand := n.child(name)
-		if operand.text("class") == "CAST" {
-			operand = operand.child("child")
+		if operand.text(keyClass) == "CAST" {
+			operand = operand.child(keyChild)
 		}
 		local = local || len(operand.find(convertsZone)) == 1 // a second conversion leads back to an instant
-		offset = offset || offsetEnd.MatchString(operand.child("value").text("value"))
+		offset = offset || offsetEnd.MatchString(operand.child(keyValue).text(keyValue))
 	}
 	return local && offset
 }
@@ -73,8 +73,8 @@ func (r *run) adoptLocalTimes(parsed node, conversions []node) (node, error) {
 		return nil, err
 	}
 	for _, call := range conversions {
-		call["function_name"] = "local_time"
-		slices.Reverse(call.list("children"))
+		call[keyFunctionName] = "local_time"
+		slices.Reverse(call.list(keyChildren))
 	}
 	sql, positions, err := r.renderer.statement(parsed)
 	if err != nil {

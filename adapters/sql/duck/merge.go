@@ -77,8 +77,8 @@ type merge struct {
 // visitAggregate examines the call of an aggregate function.
 func (p *pushdown) visitAggregate(call node, name string) {
 	p.aggregates = true
-	p.visit(call["filter"], columnsOnly)
-	distinct, _ := call["distinct"].(bool)
+	p.visit(call[keyFilter], columnsOnly)
+	distinct, _ := call[keyDistinct].(bool)
 	signature := p.signature(call, name)
 	sql := merged[signature]
 	switch {
@@ -89,9 +89,9 @@ func (p *pushdown) visitAggregate(call node, name string) {
 				p.request.Measures = append(p.request.Measures, m)
 			}
 		}
-	case distinct || idempotent[name] && len(call.list("children")) == 1:
-		p.visit(call["children"], columnsOnly)
-		p.visit(call["order_bys"], columnsOnly)
+	case distinct || idempotent[name] && len(call.list(keyChildren)) == 1:
+		p.visit(call[keyChildren], columnsOnly)
+		p.visit(call[keyOrderBys], columnsOnly)
 	default:
 		p.reject("the nodes do not compute " + signature)
 	}
@@ -104,19 +104,19 @@ func (p *pushdown) signature(call node, name string) string {
 		switch {
 		case c.name == columnTime, c.name == columnValue:
 			return c.name
-		case n.text("class") == "CONSTANT" && n.child("value")["value"] == json.Number("1"):
+		case n.text(keyClass) == "CONSTANT" && n.child(keyValue)[keyValue] == json.Number("1"):
 			return "1"
 		}
 		return "…"
 	}
 	var arguments []string
-	for _, argument := range nodes(call.list("children")) {
+	for _, argument := range nodes(call.list(keyChildren)) {
 		arguments = append(arguments, describe(argument))
 	}
 	words := []string{strings.Join(arguments, ", ")}
-	for _, order := range nodes(call.child("order_bys").list("orders")) {
-		words = append(words, "ORDER BY", describe(order.child("expression")))
-		if order.text("type") == "DESCENDING" {
+	for _, order := range nodes(call.child(keyOrderBys).list(keyOrders)) {
+		words = append(words, "ORDER BY", describe(order.child(keyExpression)))
+		if order.text(keyType) == "DESCENDING" {
 			words = append(words, "DESC")
 		}
 	}

@@ -21,10 +21,10 @@ type grouping struct {
 // inputsOf returns the columns that an expression depends on. One that is volatile, or whose columns DuckDB has not
 // resolved, ends the groups of the row.
 func (t row) inputsOf(n node) (inputs []input) {
-	if n.text("type") == "BOUND_REF" {
-		return t.at(n.number("index")).inputs
+	if n.text(keyType) == "BOUND_REF" {
+		return t.at(n.number(keyIndex)).inputs
 	}
-	if opaque[n.text("name")] || n.text("type") == "BOUND_COLUMN_REF" {
+	if opaque[n.text(keyName)] || n.text(keyType) == "BOUND_COLUMN_REF" {
 		for _, f := range t.references() {
 			f.individual = true
 		}
@@ -47,8 +47,8 @@ func (f *reference) distinguishBy(in row, expressions ...node) {
 
 // delegate has the nodes apply a comparison of time or value exactly when they search, if they can.
 func (p *planner) delegate(f *reference, in row, condition node) (can bool) {
-	kind := condition.text("type")
-	x, y := p.estimate(in, condition.child("left")), p.estimate(in, condition.child("right"))
+	kind := condition.text(keyType)
+	x, y := p.estimate(in, condition.child(keyLeft)), p.estimate(in, condition.child(keyRight))
 	if x.constant != nil {
 		kind, x, y = mirrored[kind], y, x
 	}
@@ -160,22 +160,22 @@ func (p *planner) keepNewest(f *reference, in row, keys []node, rows int) {
 
 // keepFirstRows examines an operator that may keep only the first rows of each partition in some order.
 func (p *planner) keepFirstRows(op node, in row) {
-	keys, orders, rows := nodes(op.list("distinct_targets")), op.child("order_by").list("orders"), 1
-	switch cmp.Or(op.text("distinct_type"), op.text("type")) {
+	keys, orders, rows := nodes(op.list("distinct_targets")), op.child("order_by").list(keyOrders), 1
+	switch cmp.Or(op.text("distinct_type"), op.text(keyType)) {
 	case "DISTINCT":
 		p.keepLastOfGroups(in, keys, nil)
 	case "LOGICAL_TOP_N":
-		orders, rows = op.list("orders"), op.number("limit")+op.number("offset")
+		orders, rows = op.list(keyOrders), op.number(keyLimit)+op.number(keyOffset)
 	case "LOGICAL_WINDOW":
-		call := op.item("expressions", 0)
-		keys, orders, rows = nodes(call.list("partitions")), call.list("orders"), rankMax(op, len(in))
+		call := op.item(keyExpressions, 0)
+		keys, orders, rows = nodes(call.list("partitions")), call.list(keyOrders), rankMax(op, len(in))
 	}
 	for _, order := range nodes(orders) {
-		if e := p.estimate(in, order.child("expression")); e.isSampleTime() && order.text("type") == "DESCENDING" {
+		if e := p.estimate(in, order.child(keyExpression)); e.isSampleTime() && order.text(keyType) == "DESCENDING" {
 			p.keepNewest(e.of, in, keys, rows)
 			return
 		}
-		keys = append(keys, order.child("expression"))
+		keys = append(keys, order.child(keyExpression))
 	}
 }
 
@@ -184,15 +184,15 @@ const filteredBy = "filtered_by"
 
 // rankMax returns a bound on the ranks that pass the filter after a window, or 0 if it computes anything else.
 func rankMax(window node, column int) int {
-	call := window.item("expressions", 0)
-	isRank := call.text("type") == "WINDOW_ROW_NUMBER" || call.text("type") == "WINDOW_RANK"
-	if !isRank || len(window.list("expressions")) > 1 || len(call.list("arg_orders")) > 0 {
+	call := window.item(keyExpressions, 0)
+	isRank := call.text(keyType) == "WINDOW_ROW_NUMBER" || call.text(keyType) == "WINDOW_RANK"
+	if !isRank || len(window.list(keyExpressions)) > 1 || len(call.list(keyArgOrders)) > 0 {
 		return 0
 	}
 	for _, c := range requirements(nodes(window.list(filteredBy))...) {
-		isUpperBound := c.text("type") == compareEqual || strings.HasPrefix(c.text("type"), compareLess)
-		if isUpperBound && c.child("left").number("index") == column {
-			return c.child("right").child("value").number("value")
+		isUpperBound := c.text(keyType) == compareEqual || strings.HasPrefix(c.text(keyType), compareLess)
+		if isUpperBound && c.child(keyLeft).number(keyIndex) == column {
+			return c.child(keyRight).child(keyValue).number(keyValue)
 		}
 	}
 	return 0
@@ -210,14 +210,14 @@ func (p *planner) keepLastOfGroups(in row, keys, calls []node) {
 
 // takesNewest reports whether a call is max(time), arg_max(value, time) or last(value ORDER BY time).
 func (p *planner) takesNewest(f *reference, in row, call node) bool {
-	name, arguments := cmp.Or(synonyms[call.text("name")], call.text("name")), nodes(call.list("children"))
-	if len(arguments) == 0 || call["filter"] != nil {
+	name, arguments := cmp.Or(synonyms[call.text(keyName)], call.text(keyName)), nodes(call.list(keyChildren))
+	if len(arguments) == 0 || call[keyFilter] != nil {
 		return false
 	}
 	order := arguments[len(arguments)-1]
-	if order.text("name") == "create_sort_key" && len(order.list("children")) == 2 {
-		direction, _, _ := strings.Cut(order.item("children", 1).child("value").text("value"), " ")
-		name, order = name+" "+direction, order.item("children", 0)
+	if order.text(keyName) == "create_sort_key" && len(order.list(keyChildren)) == 2 {
+		direction, _, _ := strings.Cut(order.item(keyChildren, 1).child(keyValue).text(keyValue), " ")
+		name, order = name+" "+direction, order.item(keyChildren, 0)
 	}
 	result, time := p.estimate(in, arguments[0]), p.estimate(in, order)
 	return slices.Contains([]string{"max", "arg_max", "arg_max_null ASC", "arg_min_null DESC"}, name) &&
@@ -226,13 +226,13 @@ func (p *planner) takesNewest(f *reference, in row, call node) bool {
 
 // keepNearest narrows the right side of an ASOF JOIN. Before the times of the left, it needs only the newest samples.
 func (p *planner) keepNearest(both, dropped row, conditions []node) {
-	at := slices.IndexFunc(conditions, func(c node) bool { return strings.HasPrefix(c.text("type"), compareGreater) })
+	at := slices.IndexFunc(conditions, func(c node) bool { return strings.HasPrefix(c.text(keyType), compareGreater) })
 	if at < 0 {
 		return
 	}
 	p.filter(both, dropped, slices.Concat(conditions[:at], conditions[at+1:]))
 	p.narrow()
-	x, y := p.estimate(both, conditions[at].child("left")), p.estimate(both, conditions[at].child("right"))
+	x, y := p.estimate(both, conditions[at].child(keyLeft)), p.estimate(both, conditions[at].child(keyRight))
 	if !y.isSampleTime() || y.of.individual {
 		return
 	}

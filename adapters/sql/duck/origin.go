@@ -45,7 +45,7 @@ func union(rows [][]origin) (columns []origin) {
 
 const typeInstant = "TIMESTAMP WITH TIME ZONE"
 
-func typeOf(expression node) string { return expression.child("return_type").text("id") }
+func typeOf(expression node) string { return expression.child(keyReturnType).text(keyID) }
 
 // expressions returns the origins of the expressions in a node or a list of nodes.
 func (l *lineage) expressions(value any) (origins []origin) {
@@ -81,7 +81,7 @@ func (l *lineage) expression(n node) (from origin) {
 		return fromUTC
 	case kind == typeInstant:
 		return cmp.Or(from, fromUTC)
-	case kind == "DATE", kind == "VARCHAR", n.text("name") == "make_timestamp" && len(n.list("children")) > 1:
+	case kind == "DATE", kind == "VARCHAR", n.text(keyName) == "make_timestamp" && len(n.list(keyChildren)) > 1:
 		return from &^ fromUTC // calendar fields, which AT TIME ZONE places in a zone
 	}
 	return from
@@ -89,8 +89,8 @@ func (l *lineage) expression(n node) (from origin) {
 
 // column returns the origin of a column reference. The reference to an aggregate has the position of its call.
 func (l *lineage) column(reference node) origin {
-	binding := reference.child("binding")
-	from := originAt(l.tables[binding.number("table_index")], binding.number("column_index"))
+	binding := reference.child(keyBinding)
+	from := originAt(l.tables[binding.number(keyTableIndex)], binding.number(keyColumnIndex))
 	if from&(sumOfDoubles|sumOfExactType) != 0 {
 		l.mark(reference, from&sumOfDoubles != 0)
 	}
@@ -100,17 +100,17 @@ func (l *lineage) column(reference node) origin {
 // aggregate returns the origin of an aggregate or window function, whose values come from its first argument.
 func (l *lineage) aggregate(call node) origin {
 	for part, value := range call {
-		if part != "children" {
+		if part != keyChildren {
 			l.expressions(value)
 		}
 	}
-	from := originAt(l.expressions(call["children"]), 0)
+	from := originAt(l.expressions(call[keyChildren]), 0)
 	switch {
-	case compensatedName(call.text("name")) == "":
+	case compensatedName(call.text(keyName)) == "":
 		return from
-	case typeOf(call.item("children", 0)) == "DOUBLE",
-		call.item("children", 0).child("value").child("type").text("id") == "DOUBLE":
-		l.summed[offsetOf(call.item("children", 0))] = true
+	case typeOf(call.item(keyChildren, 0)) == "DOUBLE",
+		call.item(keyChildren, 0).child(keyValue).child(keyType).text(keyID) == "DOUBLE":
+		l.summed[offsetOf(call.item(keyChildren, 0))] = true
 		return from | sumOfDoubles
 	}
 	return from | sumOfExactType
@@ -121,11 +121,11 @@ func (l *lineage) aggregate(call node) origin {
 func (l *lineage) operands(n node) origin {
 	var times, others origin
 	for part, value := range n {
-		if part == "function_data" {
+		if part == keyFunctionData {
 			continue
 		}
 		eachIn(value, func(operand node) {
-			kind := cmp.Or(typeOf(operand), typeOf(operand.child("then_expr")))
+			kind := cmp.Or(typeOf(operand), typeOf(operand.child(keyThenExpr)))
 			if strings.HasPrefix(kind, "TIMESTAMP") || kind == "DATE" {
 				times |= l.expression(operand)
 			} else {
@@ -134,7 +134,7 @@ func (l *lineage) operands(n node) origin {
 		})
 	}
 	from := cmp.Or(times, others)
-	if lambda := n.child("function_data").child("lambda_expr"); lambda != nil {
+	if lambda := n.child(keyFunctionData).child(keyLambdaExpr); lambda != nil {
 		outer := l.parameter
 		l.parameter = from
 		from = cmp.Or(l.expression(lambda), from)
@@ -143,20 +143,20 @@ func (l *lineage) operands(n node) origin {
 	return from
 }
 
-func isConversion(n node) bool { return n.text("name") == atTimeZone && len(n.list("children")) == 2 }
+func isConversion(n node) bool { return n.text(keyName) == atTimeZone && len(n.list(keyChildren)) == 2 }
 
 var utcNames = setOf("utc uct gmt gmt0 gmt+0 gmt-0 utc+0 utc-0 greenwich universal zulu")
 
 // hasZoneUTC reports whether an expression is AT TIME ZONE 'UTC'.
 func hasZoneUTC(n node) bool {
-	zone := strings.ToLower(n.item("children", 0).child("value").text("value"))
+	zone := strings.ToLower(n.item(keyChildren, 0).child(keyValue).text(keyValue))
 	return isConversion(n) && utcNames[strings.TrimPrefix(zone, "etc/")]
 }
 
 // conversion returns the origin of AT TIME ZONE, which turns a TIMESTAMP into an instant and an instant into a local
 // time.
 func (l *lineage) conversion(call node) origin {
-	input := call.item("children", 1)
+	input := call.item(keyChildren, 1)
 	if l.zoneless != nil { // time is an instant, so the conversion means what it says
 		l.operands(call)
 		return fromLocal

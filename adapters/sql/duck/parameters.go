@@ -11,11 +11,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-func isParameter(n node) bool { return n.text("class") == "PARAMETER" }
+func isParameter(n node) bool { return n.text(keyClass) == "PARAMETER" }
 
 // parameterNumber returns the n of $n, or 0 for anything else.
 func parameterNumber(n node) int {
-	number, _ := strconv.Atoi(n.text("identifier"))
+	number, _ := strconv.Atoi(n.text(keyIdentifier))
 	return number
 }
 
@@ -40,7 +40,7 @@ func (r *run) bind(original node, values []statement.Parameter) (node, error) {
 		number := parameterNumber(parameter)
 		if number < 1 || number > len(values) {
 			return nil, fault.Newf(fault.Invalid, CodeInvalid, "the parameter $%s has no value",
-				parameter.text("identifier"))
+				parameter.text(keyIdentifier))
 		}
 		literal, err := r.renderer.parseExpression(r.literalSQL(values[number-1]))
 		if err != nil {
@@ -55,8 +55,8 @@ func (r *run) bind(original node, values []statement.Parameter) (node, error) {
 // also be an interval.
 func typeFactors(parsed node, values []statement.Parameter) []statement.Parameter {
 	values = slices.Clone(values)
-	for _, product := range parsed.find(func(n node) bool { return n.text("function_name") == "*" }) {
-		for _, factor := range nodes(product.list("children")) {
+	for _, product := range parsed.find(func(n node) bool { return n.text(keyFunctionName) == "*" }) {
+		for _, factor := range nodes(product.list(keyChildren)) {
 			if i := parameterNumber(factor) - 1; i >= 0 && i < len(values) {
 				values[i].Type = cmp.Or(values[i].Type, statement.Float64)
 			}
@@ -125,7 +125,7 @@ func (r *run) inferTypes(parsed node, declared []statement.Parameter) []statemen
 	copy(all, declared)
 	for _, cast := range parsed.find(func(n node) bool { return castsTo(n, "TIMESTAMP", "DATE") }) {
 		// DuckDB would infer the type with which the cast is compared.
-		if i := parameterNumber(cast.child("child")) - 1; i >= 0 && i < len(all) {
+		if i := parameterNumber(cast.child(keyChild)) - 1; i >= 0 && i < len(all) {
 			all[i].Type = cmp.Or(all[i].Type, zonelessParameters[valueType(cast)])
 		}
 	}
@@ -157,7 +157,7 @@ func (r *run) inferAlone(probe node, all []statement.Parameter, i int) statement
 		return "", nil
 	})
 	for _, parameter := range probe.find(isParameter) {
-		parameter["identifier"] = "1"
+		parameter[keyIdentifier] = "1"
 	}
 	sql, errRender := r.renderer.deserialize(probe)
 	if err != nil || errRender != nil {

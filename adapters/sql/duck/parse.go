@@ -92,7 +92,7 @@ func (n node) find(matches func(node) bool) (found []node) {
 
 // has reports whether n or a descendant has one of the types.
 func (n node) has(types ...string) (found bool) {
-	n.walk(func(part node) { found = found || slices.Contains(types, part.text("type")) })
+	n.walk(func(part node) { found = found || slices.Contains(types, part.text(keyType)) })
 	return found
 }
 
@@ -122,14 +122,14 @@ func (n node) clone() node {
 
 // replaceWith replaces n by other in place, keeping the alias of n.
 func (n node) replaceWith(other node) {
-	alias := n["alias"]
+	alias := n[keyAlias]
 	clear(n)
 	maps.Copy(n, other)
-	n["alias"] = alias
+	n[keyAlias] = alias
 }
 
 // top returns the outermost query of a parsed statement.
-func (n node) top() node { return nodes(n.list("statements"))[0].child("node") }
+func (n node) top() node { return nodes(n.list(keyStatements))[0].child(keyNode) }
 
 func eachIn(value any, visit func(node)) {
 	switch v := value.(type) {
@@ -178,9 +178,9 @@ func (i *instance) parse(text string) (node, error) {
 		if parsed.text("error_type") == "not implemented" {
 			return nil, notSelect(text)
 		}
-		return nil, at(fault.New(fault.Invalid, CodeInvalid, parsed.text("error_message")), parsed.text(position))
+		return nil, at(fault.New(fault.Invalid, CodeInvalid, parsed.text(keyErrorMessage)), parsed.text(position))
 	}
-	switch len(parsed.list("statements")) {
+	switch len(parsed.list(keyStatements)) {
 	case 0:
 		return nil, fault.New(fault.Invalid, CodeInvalid, "there is no statement; send a SELECT")
 	case 1:
@@ -225,7 +225,7 @@ const position = "position"
 
 // locate sets the position of n and its descendants. DuckDB reports byte offsets, which characters maps to positions.
 func locate(n node, characters []int) {
-	if bytes := n.number("query_location"); bytes >= 0 && bytes < len(characters) {
+	if bytes := n.number(keyQueryLocation); bytes >= 0 && bytes < len(characters) {
 		n[position] = strconv.Itoa(characters[bytes])
 	}
 	n.each(func(child node) { locate(child, characters) })
@@ -255,8 +255,8 @@ var errTooManyTables = fault.Newf(fault.Invalid, CodeInvalid, "the statement nam
 func tableNames(parsed node) (names []string, err error) {
 	var visit func(node)
 	visit = func(n node) {
-		if n.text("type") == typeTable {
-			names = append(names, n.text("table_name"))
+		if n.text(keyType) == typeTable {
+			names = append(names, n.text(keyTableName))
 		}
 		n.each(visit)
 	}
@@ -282,8 +282,8 @@ func tableNames(parsed node) (names []string, err error) {
 func withNames(parsed node) map[string]bool {
 	names := map[string]bool{}
 	parsed.walk(func(n node) {
-		for _, clause := range nodes(n.child("cte_map").list("map")) {
-			names[strings.ToLower(clause.text("key"))] = true
+		for _, clause := range nodes(n.child(keyCTEMap).list(keyMap)) {
+			names[strings.ToLower(clause.text(keyKey))] = true
 		}
 	})
 	return names

@@ -14,7 +14,7 @@ import (
 const typePivot = "PIVOT"
 
 // isPivotColumn reports whether n is one "expressions IN (entries)" of a PIVOT.
-func isPivotColumn(n node) bool { return len(n.list("pivot_expressions")) > 0 }
+func isPivotColumn(n node) bool { return len(n.list(keyPivotExpressions)) > 0 }
 
 // typePivots respells the values of each PIVOT as DuckDB prints those of its expressions, since it compares the two as
 // strings.
@@ -45,7 +45,7 @@ func (r *run) typePivots(parsed node) error {
 func (r *run) pivotTypes(probe node) (types [][]string, err error) {
 	fields := map[string]*string{}
 	for _, pivot := range probe.find(isPivotColumn) {
-		expressions := nodes(pivot.list("pivot_expressions"))
+		expressions := nodes(pivot.list(keyPivotExpressions))
 		kinds := make([]string, len(expressions))
 		types = append(types, kinds)
 		for i, expression := range expressions {
@@ -73,9 +73,9 @@ func (r *run) pivotTypes(probe node) (types [][]string, err error) {
 
 // scalarType returns the SQL for a type of a plan, or "" for strings and nested types.
 func scalarType(kind node) string {
-	switch id, details := kind.text("id"), kind.child("type_info"); {
+	switch id, details := kind.text(keyID), kind.child(keyTypeInfo); {
 	case id == "DECIMAL":
-		return fmt.Sprintf("DECIMAL(%d, %d)", details.number("width"), details.number("scale"))
+		return fmt.Sprintf("DECIMAL(%d, %d)", details.number(keyWidth), details.number(keyScale))
 	case id == "TIMESTAMP_SEC":
 		return "TIMESTAMP_S"
 	case id == "VARCHAR", id == "NULL", details != nil:
@@ -94,8 +94,8 @@ func (r *run) respell(entry node, kinds []string) error {
 		if err != nil {
 			return err
 		}
-		respelled := literal.child("value")
-		literal["value"] = values[i]
+		respelled := literal.child(keyValue)
+		literal[keyValue] = values[i]
 		sql, err := r.renderer.expression(literal)
 		if err != nil {
 			return err
@@ -117,11 +117,11 @@ func (r *run) respell(entry node, kinds []string) error {
 			return fault.New(fault.Invalid, CodeInvalid, "a value of PIVOT: "+fault.From(err).Message())
 		}
 		if equal {
-			respelled["value"] = text
+			respelled[keyValue] = text
 			values[i] = map[string]any(respelled)
 		}
 	}
-	entry["alias"] = cmp.Or(entry.text("alias"), strings.Join(names, "_"))
+	entry[keyAlias] = cmp.Or(entry.text(keyAlias), strings.Join(names, "_"))
 	return nil
 }
 
@@ -135,8 +135,8 @@ func rejectDroppedOffsets(text string, parsed node) error {
 	}
 	kept, evaluated := map[string]int{}, false
 	parsed.walk(func(n node) {
-		kept[n.text("value")]++
-		evaluated = evaluated || zonelessTypes[n.child("type").text("id")]
+		kept[n.text(keyValue)]++
+		evaluated = evaluated || zonelessTypes[n.child(keyType).text(keyID)]
 	})
 	for token := range pgsql.Tokens(text) {
 		literal := strings.Trim(token.Text, "Ee'$")

@@ -62,7 +62,7 @@ func (t row) mapped(indexes []any) (columns row) {
 		return t
 	}
 	for _, index := range indexes {
-		columns = append(columns, t.at(node{"index": index}.number("index")))
+		columns = append(columns, t.at(node{keyIndex: index}.number(keyIndex)))
 	}
 	return columns
 }
@@ -97,8 +97,8 @@ func appendNew[T comparable](set []T, items ...T) []T {
 // operator examines a subtree of the plan, and returns its columns.
 func (p *planner) operator(op node) row {
 	in, right := p.children(op)
-	expressions := nodes(op.list("expressions"))
-	switch op.text("type") {
+	expressions := nodes(op.list(keyExpressions))
+	switch op.text(keyType) {
 	case "LOGICAL_GET":
 		return p.get(op)
 	case "LOGICAL_PROJECTION":
@@ -120,11 +120,11 @@ func (p *planner) operator(op node) row {
 	case "LOGICAL_MATERIALIZED_CTE":
 		return right
 	case "LOGICAL_CTE_REF":
-		return p.ctes[op.number("cte_index")].readBy(op)
+		return p.ctes[op.number(keyCTEIndex)].readBy(op)
 	case "LOGICAL_DELIM_GET":
 		return p.correlated.readBy(op)
 	case "LOGICAL_EXPRESSION_GET":
-		if rows := op.list("expressions"); len(rows) == 1 {
+		if rows := op.list(keyExpressions); len(rows) == 1 {
 			values, _ := rows[0].([]any)
 			return p.project(nil, nodes(values))
 		}
@@ -137,20 +137,20 @@ func (p *planner) operator(op node) row {
 // children examines the inputs of an operator, and returns the first two. The second may read the first.
 func (p *planner) children(op node) (left, right row) {
 	outer := p.correlated
-	for i, child := range nodes(op.list("children")) {
-		if op.text("type") == "LOGICAL_FILTER" {
-			child[filteredBy] = op["expressions"]
+	for i, child := range nodes(op.list(keyChildren)) {
+		if op.text(keyType) == "LOGICAL_FILTER" {
+			child[filteredBy] = op[keyExpressions]
 		}
 		if i > 0 {
 			right = p.operator(child)
 			continue
 		}
 		left = p.operator(child)
-		switch op.text("type") {
+		switch op.text(keyType) {
 		case "LOGICAL_MATERIALIZED_CTE":
-			p.ctes[op.number("table_index")] = left.sealed()
+			p.ctes[op.number(keyTableIndex)] = left.sealed()
 		case "LOGICAL_DELIM_JOIN":
-			p.correlated = p.project(left, nodes(op.list("duplicate_eliminated_columns"))).sealed()
+			p.correlated = p.project(left, nodes(op.list(keyDuplicateEliminatedColumns))).sealed()
 		}
 	}
 	p.correlated = outer
@@ -158,18 +158,18 @@ func (p *planner) children(op node) (left, right row) {
 }
 
 func (p *planner) get(op node) row {
-	isMetric := strings.HasPrefix(op.text("name"), kindSamples+"_")
-	if len(op.list("children"))+len(op.list("projection_ids")) > 0 && !isMetric {
+	isMetric := strings.HasPrefix(op.text(keyName), kindSamples+"_")
+	if len(op.list(keyChildren))+len(op.list("projection_ids")) > 0 && !isMetric {
 		return nil
 	}
-	columns := make(row, len(op.list("column_indexes")))
+	columns := make(row, len(op.list(keyColumnIndexes)))
 	if !isMetric {
 		return columns
 	}
-	f := &reference{selection: everything, table: p.run.numbered[op.item("parameters", 0).number("value")]}
+	f := &reference{selection: everything, table: p.run.numbered[op.item(keyParameters, 0).number(keyValue)]}
 	p.references = append(p.references, f)
-	for i, c := range nodes(op.list("column_indexes")) {
-		if index := c.number("index"); index >= 0 && index < len(f.table.columns) {
+	for i, c := range nodes(op.list(keyColumnIndexes)) {
+		if index := c.number(keyIndex); index >= 0 && index < len(f.table.columns) {
 			columns[i].input = input{of: f, column: f.table.columns[index]}
 			columns[i].inputs = []input{columns[i].input}
 		}
@@ -224,18 +224,18 @@ func (p *planner) join(op node, left, right row) row {
 		return nil
 	}
 	both := slices.Concat(left, right)
-	conditions := nodes(op.list("conditions"))
+	conditions := nodes(op.list(keyConditions))
 	for _, c := range conditions { // each becomes an expression over both
-		c["type"] = c["comparison"]
-		for _, n := range c.child("right").find(func(n node) bool { return n.text("type") == "BOUND_REF" }) {
-			n["index"] = json.Number(strconv.Itoa(len(left) + n.number("index")))
+		c[keyType] = c["comparison"]
+		for _, n := range c.child(keyRight).find(func(n node) bool { return n.text(keyType) == "BOUND_REF" }) {
+			n[keyIndex] = json.Number(strconv.Itoa(len(left) + n.number(keyIndex)))
 		}
 	}
-	conditions = append(conditions, op.child("condition"), op.child("predicate"))
-	kind := cmp.Or(op.text("join_type"), "INNER")
+	conditions = append(conditions, op.child(keyCondition), op.child(keyPredicate))
+	kind := cmp.Or(op.text(keyJoinType), "INNER")
 	dropped := map[string]row{"INNER": both, "SEMI": both, "LEFT": right, "ANTI": right, "RIGHT": left}[kind]
-	if op.text("type") == typeAsOfJoin {
-		if (kind != "INNER" && kind != "LEFT") || op["predicate"] != nil {
+	if op.text(keyType) == typeAsOfJoin {
+		if (kind != "INNER" && kind != "LEFT") || op[keyPredicate] != nil {
 			return nil
 		}
 		p.keepNearest(both, dropped, conditions)
@@ -260,7 +260,7 @@ func (p *planner) join(op node, left, right row) row {
 var choosing = setOf("min max first last any_value arg_min arg_max min_by max_by")
 
 func (p *planner) aggregate(op node, in row) row {
-	groups, calls := nodes(op.list("groups")), nodes(op.list("expressions"))
+	groups, calls := nodes(op.list(keyGroups)), nodes(op.list(keyExpressions))
 	p.keepLastOfGroups(in, groups, calls)
 	columns := p.project(in, groups)
 	if len(op.list("grouping_sets")) > 1 {
@@ -268,8 +268,8 @@ func (p *planner) aggregate(op node, in row) row {
 	}
 	results := make(row, len(calls)+len(op.list("grouping_functions")))
 	for i, call := range calls {
-		if choosing[call.text("name")] && typeOf(call) != "LIST" {
-			results[i] = p.estimate(in, call.item("children", 0))
+		if choosing[call.text(keyName)] && typeOf(call) != "LIST" {
+			results[i] = p.estimate(in, call.item(keyChildren, 0))
 		}
 	}
 	return append(columns, results.sealed()...)

@@ -45,8 +45,8 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 
 // isUnlocated reports whether n is a literal such as timestamp '…', which gets an offset once it is written as a cast.
 func isUnlocated(n node) bool {
-	return castsTo(n, "TIMESTAMP", "DOUBLE", "FLOAT") && stringOf(n.child("child")) != "" &&
-		n.number("query_location") < 0
+	return castsTo(n, "TIMESTAMP", "DOUBLE", "FLOAT") && stringOf(n.child(keyChild)) != "" &&
+		n.number(keyQueryLocation) < 0
 }
 
 // beginPostgres applies the settings of the dialect and of the session.
@@ -86,7 +86,7 @@ func (r *run) rewriteEach(parsed node, replacementOf func(node) (sql string, arg
 		sql, _ := replacementOf(n)
 		return sql != "" || (n[wrapper] != nil && !isSeries(n)) // the name of a series includes its unnest
 	})
-	for _, n := range slices.Backward(parsed.find(func(n node) bool { return n["class"] != nil })) {
+	for _, n := range slices.Backward(parsed.find(func(n node) bool { return n[keyClass] != nil })) {
 		apply := func(sql string, arguments []node) {
 			if sql == "" || err != nil {
 				return

@@ -8,23 +8,24 @@ import (
 // replacementOfArray turns array parameters and literals into lists of their elements, and = ANY of a list into IN.
 // Each element then takes its type from the context, and a condition on a tag is pushed down.
 func (t *translation) replacementOfArray(n node) (sql string, arguments []node) {
-	unnest := n.child("subquery").child("node").item("select_list", 0)
+	unnest := n.child(keySubquery).child(keyNode).item(keySelectList, 0)
 	switch {
 	case isParameter(n):
 		return t.arrayParameter(n), []node{n}
 	case n[arrayOperand] != nil && stringOf(n) != "":
 		return t.listOf(statement.Parameter{Text: stringOf(n)}), nil
-	case castsTo(n, "LIST") && len(elementsOf(n.child("child"))) > 0:
-		for _, element := range elementsOf(n.child("child")) {
+	case castsTo(n, "LIST") && len(elementsOf(n.child(keyChild))) > 0:
+		for _, element := range elementsOf(n.child(keyChild)) {
 			arguments = append(arguments, node{
-				"class": n["class"], "type": n["type"], "try_cast": n["try_cast"], "child": map[string]any(element),
-				"cast_type": n.child("cast_type").child("type_info")["child_type"],
+				keyClass: n[keyClass], keyType: n[keyType], keyTryCast: n[keyTryCast],
+				keyChild:    map[string]any(element),
+				keyCastType: n.child(keyCastType).child(keyTypeInfo)["child_type"],
 			})
 		}
 		return "[" + numbered("$", arguments) + "]", arguments
-	case n.text("comparison_type") == "COMPARE_EQUAL" && unnest.text("function_name") == "unnest" &&
-		unnest.text(position) == "" && len(elementsOf(unnest.item("children", 0))) > 0: // the parser's own unnest
-		arguments = append([]node{n.child("child")}, elementsOf(unnest.item("children", 0))...)
+	case n.text(keyComparisonType) == "COMPARE_EQUAL" && unnest.text(keyFunctionName) == "unnest" &&
+		unnest.text(position) == "" && len(elementsOf(unnest.item(keyChildren, 0))) > 0: // the parser's own unnest
+		arguments = append([]node{n.child(keyChild)}, elementsOf(unnest.item(keyChildren, 0))...)
 		// Without the cast, the parser would merge IN with a NOT around it.
 		return "($1 IN (" + numbered("$", arguments)[len("$1, "):] + "))::BOOLEAN", arguments
 	}
@@ -32,10 +33,10 @@ func (t *translation) replacementOfArray(n node) (sql string, arguments []node) 
 }
 
 func elementsOf(list node) []node {
-	if list.text("function_name") != "list_value" && list.text("type") != "ARRAY_CONSTRUCTOR" {
+	if list.text(keyFunctionName) != "list_value" && list.text(keyType) != "ARRAY_CONSTRUCTOR" {
 		return nil
 	}
-	return nodes(list.list("children"))
+	return nodes(list.list(keyChildren))
 }
 
 // arrayParameter returns the SQL for a parameter if it is an array. To describe a statement it stands for an element.

@@ -13,11 +13,11 @@ import (
 // catalogName returns the name under which the library may have an item of a FROM clause. As in
 // PostgreSQL, a metric with such a name needs the schema public.
 func (t *translation) catalogName(item node) string {
-	name, schema := strings.ToLower(item.text("table_name")), strings.ToLower(item.text("schema_name"))
+	name, schema := strings.ToLower(item.text(keyTableName)), strings.ToLower(item.text(keySchemaName))
 	switch {
-	case item.text("type") == typeTableFunction:
-		return item.child("function").text("function_name") + "()"
-	case item.text("type") != typeTable, strings.Contains(name, "."), schema == "" && t.withNames[name]:
+	case item.text(keyType) == typeTableFunction:
+		return item.child(keyFunction).text(keyFunctionName) + "()"
+	case item.text(keyType) != typeTable, strings.Contains(name, "."), schema == "" && t.withNames[name]:
 		return ""
 	case schema != "":
 		return schema + "." + name
@@ -27,8 +27,8 @@ func (t *translation) catalogName(item node) string {
 
 // unknownTable returns the error for a table that is neither a metric nor in the catalog.
 func (r *run) unknownTable(table node) error {
-	name := table.text("table_name")
-	schema := table.text("schema_name")
+	name := table.text(keyTableName)
+	schema := table.text(keySchemaName)
 	inCatalog := sameName(schema, "information_schema") || (schema == "" && strings.HasPrefix(name, "pg_"))
 	if r.dialect != statement.PostgreSQL || !inCatalog {
 		return noMetric(name, table.text(position))
@@ -38,7 +38,7 @@ func (r *run) unknownTable(table node) error {
 		table.text(position))
 }
 
-func aliasOf(table node) string { return cmp.Or(table.text("alias"), table.text("table_name")) }
+func aliasOf(table node) string { return cmp.Or(table.text(keyAlias), table.text(keyTableName)) }
 
 // catalog replaces the catalog tables of a statement by table macros over the caller's metrics.
 func (t *translation) catalog(parsed node) error {
@@ -55,9 +55,9 @@ func (t *translation) catalog(parsed node) error {
 		if err := t.readFrom(item, function); err != nil {
 			return err
 		}
-		item["alias"] = aliasOf(original)
-		item["column_name_alias"] = original["column_name_alias"]
-		item["sample"] = original["sample"]
+		item[keyAlias] = aliasOf(original)
+		item[keyColumnNameAlias] = original[keyColumnNameAlias]
+		item[keySample] = original[keySample]
 	}
 	return nil
 }
@@ -86,26 +86,26 @@ func (t *translation) defineTable(function string, item node) error {
 // requiredItems returns the items of a FROM clause that have a part in each of its rows, and the join conditions that
 // each row satisfies.
 func requiredItems(from node) (items, conditions []node) {
-	switch kind := from.text("join_type"); {
-	case from.text("type") != "JOIN":
+	switch kind := from.text(keyJoinType); {
+	case from.text(keyType) != "JOIN":
 		return []node{from}, nil
-	case from.text("ref_type") != "REGULAR" && from.text("ref_type") != "CROSS":
+	case from.text(keyRefType) != "REGULAR" && from.text(keyRefType) != "CROSS":
 	case kind == "LEFT":
-		return requiredItems(from.child("left"))
+		return requiredItems(from.child(keyLeft))
 	case kind == "INNER":
-		left, onLeft := requiredItems(from.child("left"))
-		right, onRight := requiredItems(from.child("right"))
-		return append(left, right...), slices.Concat(onLeft, onRight, conjuncts(from.child("condition")))
+		left, onLeft := requiredItems(from.child(keyLeft))
+		right, onRight := requiredItems(from.child(keyRight))
+		return append(left, right...), slices.Concat(onLeft, onRight, conjuncts(from.child(keyCondition)))
 	}
 	return nil, nil
 }
 
 // conjuncts returns the conditions that AND combines.
 func conjuncts(condition node) (all []node) {
-	if condition != nil && condition.text("type") != "CONJUNCTION_AND" {
+	if condition != nil && condition.text(keyType) != "CONJUNCTION_AND" {
 		return []node{condition}
 	}
-	for _, part := range nodes(condition.list("children")) {
+	for _, part := range nodes(condition.list(keyChildren)) {
 		all = append(all, conjuncts(part)...)
 	}
 	return all
@@ -115,12 +115,12 @@ func conjuncts(condition node) (all []node) {
 // Clients' queries for indexes, constraints and the like use many functions and types that DuckDB lacks.
 func (t *translation) foldEmpty(parsed node) error {
 	for _, query := range slices.Backward(parsed.find(t.isEmpty)) {
-		items := nodes(query.list("select_list"))
+		items := nodes(query.list(keySelectList))
 		if slices.ContainsFunc(items, isStar) {
 			continue
 		}
 		folded, err := t.renderer.template("SELECT " + joined(items, func(item node) string {
-			name := cmp.Or(item.text("alias"), lastName(item), item.text("function_name"), "?column?")
+			name := cmp.Or(item.text(keyAlias), lastName(item), item.text(keyFunctionName), "?column?")
 			return "NULL AS " + quoteName(name)
 		}) + " WHERE false")
 		if err != nil {
@@ -131,31 +131,31 @@ func (t *translation) foldEmpty(parsed node) error {
 	return nil
 }
 
-func isStar(item node) bool { return item.text("class") == "STAR" }
+func isStar(item node) bool { return item.text(keyClass) == "STAR" }
 
 // lastName returns the column that a reference names, or "" for other expressions.
 func lastName(reference node) (name string) {
-	if path := reference.list("column_names"); len(path) > 0 {
+	if path := reference.list(keyColumnNames); len(path) > 0 {
 		name, _ = path[len(path)-1].(string)
 	}
 	return name
 }
 
 func (t *translation) isEmpty(query node) bool {
-	if query.text("type") != typeSelect {
+	if query.text(keyType) != typeSelect {
 		return false
 	}
-	items, _ := requiredItems(query.child("from_table"))
+	items, _ := requiredItems(query.child(keyFromTable))
 	return slices.ContainsFunc(items, func(item node) bool {
-		return library().empty[t.catalogName(item)] || t.isEmpty(item.child("subquery").child("node"))
-	}) && !slices.ContainsFunc(nodes(query.list("select_list")), hasAggregate)
+		return library().empty[t.catalogName(item)] || t.isEmpty(item.child(keySubquery).child(keyNode))
+	}) && !slices.ContainsFunc(nodes(query.list(keySelectList)), hasAggregate)
 }
 
 // hasAggregate reports whether an expression has a value even without rows.
 func hasAggregate(n node) bool {
-	name := n.text("function_name")
-	found := n.text("class") != "WINDOW" && (aggregateFunctions[name] || isMacro("pg_aggregate_"+name))
-	if n.text("class") != "SUBQUERY" {
+	name := n.text(keyFunctionName)
+	found := n.text(keyClass) != "WINDOW" && (aggregateFunctions[name] || isMacro("pg_aggregate_"+name))
+	if n.text(keyClass) != "SUBQUERY" {
 		n.each(func(child node) { found = found || hasAggregate(child) })
 	}
 	return found

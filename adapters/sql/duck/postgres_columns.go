@@ -45,7 +45,7 @@ func (w *written) record(call node) {
 
 // hasRenderedName reports whether the columns that contain n have the rendered spelling.
 func (w *written) hasRenderedName(n node) bool {
-	switch name, first, second := n.text("function_name"), n.item("children", 0), n.item("children", 1); {
+	switch name, first, second := n.text(keyFunctionName), n.item(keyChildren, 0), n.item(keyChildren, 1); {
 	case isParameter(n), w.rounded[n.text(position)], renderedFunctions[name], w.divides && renderedWithDivisions[name],
 		castsTo(n, "REGCLASS", "REGTYPE"):
 		return true
@@ -54,7 +54,7 @@ func (w *written) hasRenderedName(n node) bool {
 	case name == "date_part":
 		return extraction(n) != ""
 	case isSeries(n):
-		return slices.ContainsFunc(nodes(n.list("children")), func(n node) bool { return stringOf(n) != "" })
+		return slices.ContainsFunc(nodes(n.list(keyChildren)), func(n node) bool { return stringOf(n) != "" })
 	case patternOperators[name] != "":
 		return mayEscape(second)
 	default:
@@ -83,7 +83,7 @@ func (r *run) restoreNames(columns []column) error {
 		limited += "$1"
 	}
 	var items []node
-	w.tree.walk(func(n node) { items = append(items, nodes(n.list("select_list"))...) })
+	w.tree.walk(func(n node) { items = append(items, nodes(n.list(keySelectList))...) })
 	names := map[string]string{}
 	for _, item := range slices.DeleteFunc(items, func(n node) bool { return !isUnnamed(n) }) {
 		rendered, errName := r.renderer.name(item)

@@ -20,33 +20,33 @@ const (
 	arrayOperand = "array_operand"
 )
 
-var takesArray = setOf("unnest pg_any pg_all && @> <@ @@> @@>>")
+var takesArray = setOf("unnest pg_any pg_all && @> <@ " + operatorPath + " " + operatorPathText)
 
 // markOperands records at the children of n what their place requires of them.
 func (t *translation) markOperands(n node) {
-	switch name := n.text("function_name"); {
-	case n.text("class") == "CAST":
-		t.markCast(n, n.child("child"))
-	case n.text("type") == typeSelect:
-		markSeries(nodes(n.list("select_list")))
-		for _, condition := range conjuncts(n.child("where_clause")) {
-			if isRow(condition.child("child")) {
+	switch name := n.text(keyFunctionName); {
+	case n.text(keyClass) == "CAST":
+		t.markCast(n, n.child(keyChild))
+	case n.text(keyType) == typeSelect:
+		markSeries(nodes(n.list(keySelectList)))
+		for _, condition := range conjuncts(n.child(keyWhereClause)) {
+			if isRow(condition.child(keyChild)) {
 				condition[required] = true
 			}
 		}
-	case n.text("type") == typeTableFunction:
-		markTableFunction(n, n.child("function"))
-	case name == "@->>":
-		n["function_name"] = "->>"
+	case n.text(keyType) == typeTableFunction:
+		markTableFunction(n, n.child(keyFunction))
+	case name == operatorFieldText:
+		n[keyFunctionName] = "->>"
 	case name == "//":
 		n.each(func(operand node) { operand[wholeOperand] = true })
 	case takesArray[name]:
 		n.each(func(operand node) { operand[arrayOperand] = true })
-	case name == "quantile_cont" && len(n.child("order_bys").list("orders")) == 1:
-		wrap(n.child("order_bys").item("orders", 0).child("expression"), "pg_continuous($1)")
+	case name == "quantile_cont" && len(n.child(keyOrderBys).list(keyOrders)) == 1:
+		wrap(n.child(keyOrderBys).item(keyOrders, 0).child(keyExpression), "pg_continuous($1)")
 	case aggregateFunctions[name]:
 		// The binder drops a cast that keeps DuckDB's type, and would then merge max(value::numeric) with max(value).
-		for _, cast := range n.item("children", 0).find(func(n node) bool { return castsTo(n, typeNumeric) }) {
+		for _, cast := range n.item(keyChildren, 0).find(func(n node) bool { return castsTo(n, typeNumeric) }) {
 			wrap(cast, "coalesce($1, NULL)")
 		}
 	}
@@ -60,22 +60,22 @@ func (t *translation) markCast(cast, operand node) {
 		wrap(cast, "$1::TIMESTAMP")
 	}
 	if text := stringOf(operand); text != "" && castsTo(cast, "INTERVAL") {
-		operand.child("value")["value"] = looseSign.ReplaceAllString(text, "$1$2$3")
+		operand.child(keyValue)[keyValue] = looseSign.ReplaceAllString(text, "$1$2$3")
 	}
-	switch to := cast.child("cast_type").child("type_info"); {
+	switch to := cast.child(keyCastType).child(keyTypeInfo); {
 	case castsTo(cast, "LIST"):
 		operand[arrayOperand] = true
 	case castsTo(cast, typeLimitedText):
-		cast["cast_type"] = map[string]any{"id": "VARCHAR"}
-		wrap(cast, fmt.Sprintf("left($1, %d)", to.item("user_type_modifiers", 0).number("value")))
-	case castsTo(cast, typeInstant) && to.item("user_type_modifiers", 0).number("value") == 0:
-		cast["cast_type"] = map[string]any{"id": typeInstant}
+		cast[keyCastType] = map[string]any{keyID: "VARCHAR"}
+		wrap(cast, fmt.Sprintf("left($1, %d)", to.item(keyUserTypeModifiers, 0).number(keyValue)))
+	case castsTo(cast, typeInstant) && to.item(keyUserTypeModifiers, 0).number(keyValue) == 0:
+		cast[keyCastType] = map[string]any{keyID: typeInstant}
 		wrap(cast, "to_timestamp(round(epoch($1)))")
 	case castsTo(cast, "BIGINT") && castsTo(operand, "REGCLASS"):
 		wrap(operand, "pg_table_oid($1)")
 	case !isVariable(operand), isSeries(operand), isParameter(operand) && t.start.Format == statement.Schema:
 	case castsTo(cast, "DECIMAL"):
-		wrap(operand, fmt.Sprintf("pg_rounded($1, %d)", max(0, to.number("scale"))))
+		wrap(operand, fmt.Sprintf("pg_rounded($1, %d)", max(0, to.number(keyScale))))
 	case castsTo(cast, "TIME", "TIMESTAMP_S", "TIMESTAMP_SEC", "TIMESTAMP_MS", "TIMESTAMP_NS"):
 		wrap(operand, "pg_local($1)")
 	}
@@ -84,22 +84,22 @@ func (t *translation) markCast(cast, operand node) {
 // markTableFunction translates a function in FROM. In PostgreSQL it may be a scalar function, and its alias also names
 // its only column.
 func markTableFunction(item, call node) {
-	switch name := call.text("function_name"); {
+	switch name := call.text(keyFunctionName); {
 	case name == "promql":
-		for i, argument := range nodes(call.list("children")) {
+		for i, argument := range nodes(call.list(keyChildren)) {
 			if i > 0 && looseTime.MatchString(stringOf(argument)) {
 				wrap(argument, "$1::TIMESTAMPTZ")
 			}
 		}
 		return
 	case name == "histogram", name == "histogram_values": // they would count each TIMESTAMPTZ on its own
-		for i, argument := range nodes(call.list("children")) {
-			if alias := argument.text("alias"); alias == "col_name" || (i == 1 && alias == "") {
+		for i, argument := range nodes(call.list(keyChildren)) {
+			if alias := argument.text(keyAlias); alias == "col_name" || (i == 1 && alias == "") {
 				wrap(argument, "pg_local($1)")
 			}
 		}
 		return
-	case isSeries(call) && valueType(call.item("children", 2)) == "DECIMAL":
+	case isSeries(call) && valueType(call.item(keyChildren, 2)) == "DECIMAL":
 		wrap(call, "unnest($1)")
 	case isSeries(call), name == "unnest", isMacro("pg_rows_" + name):
 	case isMacro(name) && !strings.Contains(library().macros[name].sql, " AS TABLE"), name == "current_setting":
@@ -107,27 +107,27 @@ func markTableFunction(item, call node) {
 	default:
 		return
 	}
-	if item.text("alias") != "" && len(item.list("column_name_alias")) == 0 {
-		item["column_name_alias"] = []any{item["alias"]}
+	if item.text(keyAlias) != "" && len(item.list(keyColumnNameAlias)) == 0 {
+		item[keyColumnNameAlias] = []any{item[keyAlias]}
 	}
 }
 
 // replacementOf is the argument of rewriteEach.
 func (t *translation) replacementOf(n node) (sql string, arguments []node) {
-	operand := n.child("child")
-	switch cast := "::" + strings.ToLower(n.child("cast_type").child("type_info").text("name")); {
+	operand := n.child(keyChild)
+	switch cast := "::" + strings.ToLower(n.child(keyCastType).child(keyTypeInfo).text(keyName)); {
 	case isMacro(cast) && (stringOf(operand) != "" || isParameter(operand)):
 		return callOf("literal"+cast, operand)
 	case isMacro(cast):
 		return callOf(cast, operand)
-	case n.text("function_name") != "" && isPlainCall(n):
+	case n.text(keyFunctionName) != "" && isPlainCall(n):
 		return t.replacementOfCall(n)
 	case n.text("subquery_type") == "ANY" && isRow(operand):
 		return t.rowInSubquery(n)
-	case nullTests[n.text("type")] != "" && t.namesTable(n.item("children", 0)):
-		return nullTests[n.text("type")], nodes(n.list("children"))
+	case nullTests[n.text(keyType)] != "" && t.namesTable(n.item(keyChildren, 0)):
+		return nullTests[n.text(keyType)], nodes(n.list(keyChildren))
 	case comparedRows(n) != nil:
-		return compareFields(n.text("type"), comparedRows(n))
+		return compareFields(n.text(keyType), comparedRows(n))
 	}
 	return t.replacementOfArray(n)
 }
@@ -147,22 +147,22 @@ func mayEscape(pattern node) bool {
 var sortsDistinct = setOf("string_agg array_agg")
 
 func (t *translation) replacementOfCall(n node) (sql string, arguments []node) {
-	name, arguments := strings.ToLower(n.text("function_name")), nodes(n.list("children"))
+	name, arguments := strings.ToLower(n.text(keyFunctionName)), nodes(n.list(keyChildren))
 	if name == "regexp_full_match" && t.isTilde(n) {
 		name = "~"
 	}
-	switch pattern, matches := n.item("children", 1), patternOperators[name]; {
-	case matches != "" && takesArray[pattern.text("function_name")] && isMacro(pattern.text("function_name")):
-		return pattern.text("function_name") + "(list_transform($2, lambda _pattern: " +
-			strings.Replace(matches, "$2", "_pattern", 1) + "))", []node{arguments[0], pattern.item("children", 0)}
+	switch pattern, matches := n.item(keyChildren, 1), patternOperators[name]; {
+	case matches != "" && takesArray[pattern.text(keyFunctionName)] && isMacro(pattern.text(keyFunctionName)):
+		return pattern.text(keyFunctionName) + "(list_transform($2, lambda _pattern: " +
+			strings.Replace(matches, "$2", "_pattern", 1) + "))", []node{arguments[0], pattern.item(keyChildren, 0)}
 	case matches != "" && pattern != nil && (name == "~" || mayEscape(pattern)):
 		return matches, arguments
 	case isSeries(n):
 		return t.typedSeries(arguments), arguments
 	case name == "date_part" && len(arguments) == 2 && n[wholeOperand] == nil:
 		return extraction(n), arguments
-	case sortsDistinct[name] && n["distinct"] == true && n["order_bys"] != nil && n["filter"] == nil &&
-		len(n.child("order_bys").list("orders")) == 0:
+	case sortsDistinct[name] && n[keyDistinct] == true && n[keyOrderBys] != nil && n[keyFilter] == nil &&
+		len(n.child(keyOrderBys).list(keyOrders)) == 0:
 		return name + "(DISTINCT " + numbered("$", arguments) + " ORDER BY $1)", arguments
 	case name == "format" && len(arguments) > 1: // DuckDB's has {} as its placeholder
 		sql, _ = replacementByName(n, name, arguments)
@@ -194,8 +194,8 @@ func collected(call node) (lists []node) {
 	_, arguments := operation(call)
 	for _, argument := range arguments {
 		list := call.clone()
-		list["function_name"] = "array_agg"
-		list["children"] = []any{map[string]any(argument)}
+		list[keyFunctionName] = "array_agg"
+		list[keyChildren] = []any{map[string]any(argument)}
 		lists = append(lists, list)
 	}
 	return lists
@@ -204,6 +204,6 @@ func collected(call node) (lists []node) {
 // isTilde reports whether a call of regexp_full_match was written as the operator ~ or !~. The call in !~ has no
 // location of its own.
 func (t *translation) isTilde(call node) bool {
-	at := call.number("query_location")
+	at := call.number(keyQueryLocation)
 	return at < 0 || at >= len(t.sql) || t.sql[at] == '~'
 }

@@ -14,8 +14,8 @@ var integerTypes = setOf("TINYINT SMALLINT INTEGER BIGINT UTINYINT USMALLINT UIN
 
 // valueType returns the type of a constant, a cast or an expression of a plan.
 func valueType(n node) string {
-	return cmp.Or(n.child("value").child("type").text("id"), n.child("cast_type").text("id"),
-		n.child("return_type").child("type_info").text("alias"), typeOf(n))
+	return cmp.Or(n.child(keyValue).child(keyType).text(keyID), n.child(keyCastType).text(keyID),
+		n.child(keyReturnType).child(keyTypeInfo).text(keyAlias), typeOf(n))
 }
 
 func isInteger(n node) bool { return integerTypes[valueType(n)] }
@@ -60,19 +60,19 @@ func findKinds(parsed, plan node) *operandKinds {
 	}
 	k.originOf = k.record
 	parsed.walk(func(n node) {
-		switch at := n.number("query_location"); {
+		switch at := n.number(keyQueryLocation); {
 		case at < 0:
 		case castsTo(n, typeNumeric):
 			k.declared[at] = 0
 		case castsTo(n, "BIGINT", "UBIGINT"):
 			k.declared[at] = fromBigint
-		case castsTo(n, "DOUBLE", "FLOAT"), n.text("function_name") == "date_part" && !isExtract(n):
+		case castsTo(n, "DOUBLE", "FLOAT"), n.text(keyFunctionName) == "date_part" && !isExtract(n):
 			k.declared[at] = fromFloat
 		}
 	})
 	k.operator(plan)
 	for _, cast := range parsed.find(func(n node) bool { return castsTo(n, "INTERVAL") }) {
-		if at := cast.number("query_location"); k.kinds[at] != "" { // interval '…' shares its offset with its string
+		if at := cast.number(keyQueryLocation); k.kinds[at] != "" { // interval '…' shares its offset with its string
 			k.kinds[at] = "interval"
 		}
 	}
@@ -81,9 +81,9 @@ func findKinds(parsed, plan node) *operandKinds {
 
 // record returns the origin of an expression of the plan, and records its kind and those of its operands.
 func (k *operandKinds) record(n node) origin {
-	from, at, operand := k.numberOrigin(n), offsetOf(n), n.child("child")
+	from, at, operand := k.numberOrigin(n), offsetOf(n), n.child(keyChild)
 	kind := kindOf(valueType(n), from)
-	if operand.child("value").text("value") != "" && offsetOf(operand) >= 0 {
+	if operand.child(keyValue).text(keyValue) != "" && offsetOf(operand) >= 0 {
 		k.targets[offsetOf(operand)] = kind
 	}
 	if at >= 0 && at != offsetOf(operand) { // a cast that the binder adds has the offset of its operand
@@ -112,11 +112,11 @@ var (
 )
 
 func (k *operandKinds) numberOrigin(n node) origin {
-	binding := n.child("binding")
-	column := originAt(k.tables[binding.number("table_index")], binding.number("column_index"))
+	binding := n.child(keyBinding)
+	column := originAt(k.tables[binding.number(keyTableIndex)], binding.number(keyColumnIndex))
 	from := (column | k.operandOrigins(n)) & (fromFloat | fromEpoch | fromBigint)
 	declared, isDeclared := k.declared[offsetOf(n)]
-	name, kind := cmp.Or(n.text("name"), n.text("type")), valueType(n)
+	name, kind := cmp.Or(n.text(keyName), n.text(keyType)), valueType(n)
 	if name == "epoch" {
 		from |= fromEpoch
 	}
@@ -134,7 +134,7 @@ func (k *operandKinds) numberOrigin(n node) origin {
 	case name == "BOUND_REF":
 		return k.parameter
 	case floatFunctions[name], offsetOf(n) >= 0 && floatOfIntegers[name] &&
-		!slices.ContainsFunc(nodes(n.list("children")), func(n node) bool { return k.kinds[offsetOf(n)] != "int" }):
+		!slices.ContainsFunc(nodes(n.list(keyChildren)), func(n node) bool { return k.kinds[offsetOf(n)] != "int" }):
 		return fromFloat
 	}
 	return from
@@ -143,7 +143,7 @@ func (k *operandKinds) numberOrigin(n node) origin {
 // operandOrigins combines the operands of n. A lambda comes last, because it receives the others.
 func (k *operandKinds) operandOrigins(n node) (from origin) {
 	for part, value := range n {
-		if part == "function_data" || part == "return_type" {
+		if part == keyFunctionData || part == keyReturnType {
 			continue
 		}
 		for _, operand := range k.expressions(value) {
@@ -154,7 +154,7 @@ func (k *operandKinds) operandOrigins(n node) (from origin) {
 	}
 	outer := k.parameter
 	k.parameter = from
-	from |= originAt(k.expressions(n.child("function_data")["lambda_expr"]), 0)
+	from |= originAt(k.expressions(n.child(keyFunctionData)[keyLambdaExpr]), 0)
 	k.parameter = outer
 	return from
 }

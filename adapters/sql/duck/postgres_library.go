@@ -71,7 +71,7 @@ func isMacro(name string) bool { return library().macros[name].sql != "" }
 func (r *run) defineMacros(parsed node) (err error) {
 	parsed.walk(func(n node) {
 		if err == nil {
-			err = r.defineMacro(strings.ToLower(n.text("function_name") + lastName(n)))
+			err = r.defineMacro(strings.ToLower(n.text(keyFunctionName) + lastName(n)))
 		}
 	})
 	return err

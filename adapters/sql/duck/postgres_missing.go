@@ -25,7 +25,7 @@ func (r *run) supplyMissing(parsed node) (node, error) {
 		call, characters := rejectedCall.FindStringSubmatch(e.Message()), charactersOf(r.sql)
 		kinds := joined(strings.Split(call[2], ", "), func(duckType string) string { return kindOf(duckType, 0) })
 		decide(parsed, mayBeMissing, func(n node) (signature string, bound bool) {
-			return call[1] + "(" + kinds + ")", characters[max(0, n.number("query_location"))] == PositionOf(e)-1
+			return call[1] + "(" + kinds + ")", characters[max(0, n.number(keyQueryLocation))] == PositionOf(e)-1
 		}, func(n node, signature string) {
 			if isMacro(signature) {
 				n[overload] = signature

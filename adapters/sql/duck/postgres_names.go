@@ -11,8 +11,8 @@ import (
 
 // foldTableNames puts the unquoted names of tables into lower case, unless a metric has exactly such a name.
 func (t *translation) foldTableNames(parsed node) error {
-	for _, table := range parsed.find(func(n node) bool { return n.text("type") == typeTable }) {
-		name := table.text("table_name")
+	for _, table := range parsed.find(func(n node) bool { return n.text(keyType) == typeTable }) {
+		name := table.text(keyTableName)
 		if name == strings.ToLower(name) || strings.Contains(t.sql, quoteName(name)) {
 			continue
 		}
@@ -21,7 +21,7 @@ func (t *translation) foldTableNames(parsed node) error {
 			return err
 		}
 		if !known.Tables[0].Exists {
-			table["table_name"] = strings.ToLower(name)
+			table[keyTableName] = strings.ToLower(name)
 		}
 	}
 	return nil
@@ -35,45 +35,45 @@ var parsedNames = map[string]string{
 
 // outputName returns the name that PostgreSQL gives to an item of a select list.
 func outputName(item node) string {
-	function := item.text("function_name")
+	function := item.text(keyFunctionName)
 	switch {
-	case item.text("alias") != "":
-		return item.text("alias")
-	case castsTo(item, "DATE") && item.number("query_location") < 0: // date(time)
+	case item.text(keyAlias) != "":
+		return item.text(keyAlias)
+	case castsTo(item, "DATE") && item.number(keyQueryLocation) < 0: // date(time)
 		return "date"
-	case item.text("class") == "CAST":
-		return outputName(item.child("child"))
+	case item.text(keyClass) == "CAST":
+		return outputName(item.child(keyChild))
 	case function == "date_part" && isExtract(item):
 		return "extract"
 	}
-	return cmp.Or(parsedNames[cmp.Or(function, item.text("type"))], function, lastName(item))
+	return cmp.Or(parsedNames[cmp.Or(function, item.text(keyType))], function, lastName(item))
 }
 
-func isUnnamed(item node) bool { return item.text("alias") == "" && item.text("class") != typeColumn }
+func isUnnamed(item node) bool { return item.text(keyAlias) == "" && item.text(keyClass) != typeColumn }
 
 // resolveImplicitNames lets a statement refer to count(*) as count. The columns of its result keep DuckDB's names.
 func (t *translation) resolveImplicitNames(parsed node) error {
 	top := parsed.top()
-	for top.child("left") != nil {
-		top = top.child("left")
+	for top.child(keyLeft) != nil {
+		top = top.child(keyLeft)
 	}
-	shown := nodes(top.list("select_list"))
-	for _, query := range parsed.find(func(n node) bool { return n.text("type") == typeSelect }) {
-		for _, modifier := range nodes(query.list("modifiers")) {
+	shown := nodes(top.list(keySelectList))
+	for _, query := range parsed.find(func(n node) bool { return n.text(keyType) == typeSelect }) {
+		for _, modifier := range nodes(query.list(keyModifiers)) {
 			orderByOutput(query, modifier)
 		}
-		for _, item := range nodes(query.list("select_list")) {
+		for _, item := range nodes(query.list(keySelectList)) {
 			name := outputName(item)
 			refers := func(n node) bool { return sameName(lastName(n), name) }
 			mayBeShown := slices.ContainsFunc(shown, func(n node) bool {
 				return n.text(position) == item.text(position) || (isStar(n) && len(item.find(refers)) > 0)
 			})
-			taken := slices.ContainsFunc(nodes(query.list("select_list")), func(n node) bool {
+			taken := slices.ContainsFunc(nodes(query.list(keySelectList)), func(n node) bool {
 				return (!isUnnamed(n) && sameName(outputName(n), name)) || (isStar(n) && len(item.find(refers)) > 0)
 			})
 			if name != "" && isUnnamed(item) && !mayBeShown && !taken &&
 				len(parsed.find(refers)) > len(query.find(refers)) {
-				item["alias"] = name
+				item[keyAlias] = name
 			}
 		}
 	}
@@ -83,18 +83,18 @@ func (t *translation) resolveImplicitNames(parsed node) error {
 // orderByOutput makes the names in ORDER BY mean columns of the result rather than of the input. Where the input is
 // still available it breaks ties, so that SELECT time::date … ORDER BY time stays in the order of the samples.
 func orderByOutput(query, modifier node) {
-	items := nodes(query.list("select_list"))
-	for _, order := range nodes(modifier.list("orders")) {
-		key := order.child("expression")
+	items := nodes(query.list(keySelectList))
+	for _, order := range nodes(modifier.list(keyOrders)) {
+		key := order.child(keyExpression)
 		matches := func(item node) bool { return sameName(outputName(item), lastName(key)) }
 		at := slices.IndexFunc(items, matches)
-		if at < 0 || len(key.list("column_names")) != 1 ||
+		if at < 0 || len(key.list(keyColumnNames)) != 1 ||
 			slices.ContainsFunc(items, func(n node) bool { return isStar(n) || (matches(n) && !isUnnamed(n)) }) {
 			continue
 		}
-		if matches(items[at].child("child")) && items[at].child("child").text("class") == typeColumn &&
-			len(query.list("group_expressions")) == 0 && !slices.ContainsFunc(items, hasAggregate) {
-			modifier["orders"] = append(modifier.list("orders"), map[string]any(order.clone()))
+		if matches(items[at].child(keyChild)) && items[at].child(keyChild).text(keyClass) == typeColumn &&
+			len(query.list(keyGroupExpressions)) == 0 && !slices.ContainsFunc(items, hasAggregate) {
+			modifier[keyOrders] = append(modifier.list(keyOrders), map[string]any(order.clone()))
 		}
 		wrap(key, strconv.Itoa(at+1))
 	}

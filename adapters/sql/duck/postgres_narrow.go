@@ -17,12 +17,12 @@ func (t *translation) narrowColumns(parsed node) error {
 	if t.start.Format == statement.Schema {
 		return nil
 	}
-	for _, query := range parsed.find(func(n node) bool { return n.text("type") == typeSelect }) {
-		items, conditions := requiredItems(query.child("from_table"))
-		conditions = append(conditions, conjuncts(query.child("where_clause"))...)
+	for _, query := range parsed.find(func(n node) bool { return n.text(keyType) == typeSelect }) {
+		items, conditions := requiredItems(query.child(keyFromTable))
+		conditions = append(conditions, conjuncts(query.child(keyWhereClause))...)
 		for _, item := range items {
 			from := t.metricsAs(item, items, conditions)
-			if from == "" || len(item.list("column_name_alias")) > 0 {
+			if from == "" || len(item.list(keyColumnNameAlias)) > 0 {
 				continue
 			}
 			from, err := t.expand(from)
@@ -50,8 +50,8 @@ func (t *translation) metricsAs(item node, items, conditions []node) string {
 	from := "(SELECT table_name AS _metric, " + oid + " AS attrelid FROM $metrics()) " + alias
 	for _, class := range items {
 		joins := func(c node) bool {
-			sides := []node{c.child("left"), c.child("right")}
-			return c.text("type") == "COMPARE_EQUAL" && hasColumn(sides, item, "attrelid") &&
+			sides := []node{c.child(keyLeft), c.child(keyRight)}
+			return c.text(keyType) == "COMPARE_EQUAL" && hasColumn(sides, item, "attrelid") &&
 				hasColumn(sides, class, "oid")
 		}
 		if t.catalogName(class) == "pg_class" && slices.ContainsFunc(conditions, joins) {
@@ -64,7 +64,7 @@ func (t *translation) metricsAs(item node, items, conditions []node) string {
 
 func hasColumn(expressions []node, table node, name string) bool {
 	return slices.ContainsFunc(expressions, func(n node) bool {
-		path := n.list("column_names")
+		path := n.list(keyColumnNames)
 		return sameName(lastName(n), name) && (len(path) == 1 || path[0] == aliasOf(table))
 	})
 }

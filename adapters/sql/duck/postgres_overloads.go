@@ -15,20 +15,20 @@ const overload = "overload"
 // operation returns the name that an expression has in signatures, and its operands.
 func operation(n node) (name string, operands []node) {
 	switch {
-	case n["class"] == nil:
+	case n[keyClass] == nil:
 		return "", nil
-	case n.text("class") == "CAST" && isInteger(n):
-		return "::int", []node{n.child("child")}
+	case n.text(keyClass) == "CAST" && isInteger(n):
+		return "::int", []node{n.child(keyChild)}
 	case stringOf(n) != "":
 		return "literal", []node{n}
 	case !isPlainCall(n):
 		return "", nil
-	case n.text("function_name") == "quantile_cont": // WITHIN GROUP
-		for _, order := range nodes(n.child("order_bys").list("orders")) {
-			operands = append(operands, order.child("expression"))
+	case n.text(keyFunctionName) == "quantile_cont": // WITHIN GROUP
+		for _, order := range nodes(n.child(keyOrderBys).list(keyOrders)) {
+			operands = append(operands, order.child(keyExpression))
 		}
 	}
-	return strings.ToLower(n.text("function_name")), append(operands, nodes(n.list("children"))...)
+	return strings.ToLower(n.text(keyFunctionName)), append(operands, nodes(n.list(keyChildren))...)
 }
 
 func overloadFiles(n node) []string {
@@ -40,7 +40,7 @@ func (r *run) applies(file string) bool {
 	return file != "" && file != fileMissing && (file != fileZoned || r.zone != zoneUTC)
 }
 
-func isDivision(n node) bool { return n.text("function_name") == "/" }
+func isDivision(n node) bool { return n.text(keyFunctionName) == "/" }
 
 // sumOfWidened is the signature of a sum whose operand is a BIGINT only in DuckDB, as length(host) is. As a column of
 // the result it keeps its type, on which programs rely.
@@ -63,10 +63,10 @@ var (
 func (r *run) typedExpressions(parsed node) func(node) bool {
 	divides, hasNumerics := len(parsed.find(isDivision)) > 0, hasCast(parsed, typeNumeric)
 	hasJSON := len(parsed.find(func(n node) bool {
-		return castsTo(n, "JSON") || n.text("type") == "LAMBDA" || strings.Contains(n.text("function_name"), "json")
+		return castsTo(n, "JSON") || n.text(keyType) == "LAMBDA" || strings.Contains(n.text(keyFunctionName), "json")
 	})) > 0
 	hasDifferences := len(parsed.find(func(n node) bool {
-		return n.text("function_name") == "-" && n.item("children", 1).has(typeColumn)
+		return n.text(keyFunctionName) == "-" && n.item(keyChildren, 1).has(typeColumn)
 	})) > 0
 	return func(n node) bool {
 		switch name, operands := operation(n); {
@@ -76,7 +76,7 @@ func (r *run) typedExpressions(parsed node) func(node) bool {
 			return looseTime.MatchString(stringOf(n)) || (r.zone != zoneUTC && offsetEnd.MatchString(stringOf(n)))
 		case name == "::int":
 			return !isInteger(operands[0]) && stringOf(operands[0]) == "" &&
-				operands[0].text("function_name") != "trunc"
+				operands[0].text(keyFunctionName) != "trunc"
 		case name == "+", name == "-":
 			return len(operands) == 2 && (hasNumerics || r.zone != zoneUTC)
 		case name == "avg":
@@ -129,16 +129,16 @@ func (r *run) exposeOperands(parsed node, isTyped func(node) bool) (node, error)
 	var folded []node
 	changed, hasLambda := false, parsed.has("LAMBDA")
 	parsed.walk(func(n node) {
-		folded = append(folded, n.child("limit"), n.child("offset"))
-		folded = append(folded, nodes(n.child("function").list("children"))...)
+		folded = append(folded, n.child(keyLimit), n.child(keyOffset))
+		folded = append(folded, nodes(n.child(keyFunction).list(keyChildren))...)
 		var operands []node
 		if isTyped(n) {
 			_, operands = operation(n)
-		} else if n.text("class") == "CAST" && n.child("child").text("class") == "SUBQUERY" {
-			operands = []node{n.child("child")}
+		} else if n.text(keyClass) == "CAST" && n.child(keyChild).text(keyClass) == "SUBQUERY" {
+			operands = []node{n.child(keyChild)}
 		}
 		for _, operand := range operands {
-			if operand.number("query_location") < 0 || isStar(operand) || operand.text("class") == "SUBQUERY" ||
+			if operand.number(keyQueryLocation) < 0 || isStar(operand) || operand.text(keyClass) == "SUBQUERY" ||
 				(hasLambda && lastName(operand) != "" && !isDivision(n)) {
 				wrap(operand, "pg_operand($1)")
 				changed = true
@@ -163,12 +163,12 @@ func (r *run) applyOverloadsAlone(expression node) {
 	if err != nil {
 		return
 	}
-	alone.top().item("select_list", 0).replaceWith(expression.clone())
+	alone.top().item(keySelectList, 0).replaceWith(expression.clone())
 	if alone, err = r.replace(alone); err != nil {
 		return
 	}
 	if alone, err = r.applyOverloads(alone); err == nil {
-		expression.replaceWith(alone.top().item("select_list", 0))
+		expression.replaceWith(alone.top().item(keySelectList, 0))
 	}
 }
 
@@ -191,11 +191,11 @@ func (r *run) markSignatures(parsed node, isTyped func(node) bool) (err error) {
 	k := findKinds(parsed, plan)
 	decide(parsed, isTyped, func(n node) (signature string, bound bool) {
 		name, operands := operation(n)
-		first := operands[0].number("query_location")
+		first := operands[0].number(keyQueryLocation)
 		switch {
 		case name == "literal":
 			return "literal(" + k.targets[first] + ")", k.kinds[first] != ""
-		case isDivision(n) && isInteger(operands[0]) && isInteger(n.item("children", 1)): // the binder may fold it
+		case isDivision(n) && isInteger(operands[0]) && isInteger(n.item(keyChildren, 1)): // the binder may fold it
 			return "/(int, int)", true
 		case k.varying[first] && n.has("STAR"):
 			err = fault.New(fault.Unsupported, CodeInvalid,
@@ -205,7 +205,7 @@ func (r *run) markSignatures(parsed node, isTyped func(node) bool) (err error) {
 		case name == "sum" && k.small[first] == "BIGINT":
 			return sumOfWidened, true
 		}
-		kinds := joined(operands, func(n node) string { return k.kinds[n.number("query_location")] })
+		kinds := joined(operands, func(n node) string { return k.kinds[n.number(keyQueryLocation)] })
 		return name + "(" + kinds + ")", k.kinds[first] != ""
 	}, func(n node, signature string) { n[overload] = signature })
 	return err
@@ -216,7 +216,7 @@ func (r *run) markSignatures(parsed node, isTyped func(node) bool) (err error) {
 func (r *run) planWithRemainders(parsed node) (node, error) {
 	sql := []byte(r.sql)
 	for _, division := range parsed.find(isDivision) {
-		sql[max(0, division.number("query_location"))] = '%'
+		sql[max(0, division.number(keyQueryLocation))] = '%'
 	}
 	return r.db.plan(string(sql))
 }
@@ -249,8 +249,8 @@ func (r *run) replaceCalls(parsed node, chosen []node) (node, error) {
 }
 
 func isResultColumn(parsed, expression node) bool {
-	return slices.ContainsFunc(nodes(parsed.top().list("select_list")), func(item node) bool {
-		return item.number("query_location") == expression.number("query_location")
+	return slices.ContainsFunc(nodes(parsed.top().list(keySelectList)), func(item node) bool {
+		return item.number(keyQueryLocation) == expression.number(keyQueryLocation)
 	})
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-func isRow(n node) bool { return n.text("function_name") == "row" && len(n.list("children")) > 0 }
+func isRow(n node) bool { return n.text(keyFunctionName) == "row" && len(n.list(keyChildren)) > 0 }
 
 // rowOperators are the operators that PostgreSQL applies to the fields of rows. DuckDB compares rows as structs, in
 // which NULL is the greatest value.
@@ -19,12 +19,12 @@ var rowOperators = map[string]string{
 
 // comparedRows returns the fields of each operand of one of rowOperators, or nil unless all are rows of one width.
 func comparedRows(n node) (rows [][]node) {
-	if rowOperators[n.text("type")] == "" {
+	if rowOperators[n.text(keyType)] == "" {
 		return nil
 	}
-	named := []any{n["left"], n["right"], n["input"], n["lower"], n["upper"]}
-	for _, operand := range nodes(append(named, n.list("children")...)) {
-		switch fields := nodes(operand.list("children")); {
+	named := []any{n[keyLeft], n[keyRight], n[keyInput], n[keyLower], n[keyUpper]}
+	for _, operand := range nodes(append(named, n.list(keyChildren)...)) {
+		switch fields := nodes(operand.list(keyChildren)); {
 		case operand == nil:
 		case !isRow(operand), rows != nil && len(fields) != len(rows[0]):
 			return nil
@@ -79,17 +79,17 @@ const required = "required"
 // NULL, although other fields may tell all rows apart.
 func (t *translation) rowInSubquery(n node) (sql string, arguments []node) {
 	items, fields := nodes(
-		n.child("subquery").child("node").list("select_list"),
+		n.child(keySubquery).child(keyNode).list(keySelectList),
 	), nodes(
-		n.child("child").list("children"),
+		n.child(keyChild).list(keyChildren),
 	)
 	rows, err := t.renderer.parseExpression("(SELECT list(DISTINCT _row) FROM (SELECT 1) _row)")
-	if err != nil || n[required] != nil || n.text("comparison_type") != compareEqual ||
-		n.child("child").has("SUBQUERY") ||
+	if err != nil || n[required] != nil || n.text(keyComparisonType) != compareEqual ||
+		n.child(keyChild).has("SUBQUERY") ||
 		(len(items) == 1 && !isStar(items[0])) {
 		return "", nil
 	}
-	rows.child("subquery").child("node").child("from_table")["subquery"] = n["subquery"]
+	rows.child(keySubquery).child(keyNode).child(keyFromTable)[keySubquery] = n[keySubquery]
 	terms := make([]string, len(fields))
 	for i := range fields {
 		terms[i] = fmt.Sprintf("$%d = struct_extract_at(_other, %d)", i+3, i+1)
@@ -104,7 +104,7 @@ var nullTests = map[string]string{
 }
 
 func (t *translation) namesTable(reference node) bool {
-	return len(reference.list("column_names")) == 1 && len(t.written.tree.find(func(n node) bool {
-		return n["class"] == nil && sameName(aliasOf(n), lastName(reference))
+	return len(reference.list(keyColumnNames)) == 1 && len(t.written.tree.find(func(n node) bool {
+		return n[keyClass] == nil && sameName(aliasOf(n), lastName(reference))
 	})) > 0
 }

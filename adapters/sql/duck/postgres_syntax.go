@@ -17,6 +17,23 @@ var postgresTypes = map[string]string{
 // typeLimitedText stands for varchar(n) and char(n), whose length DuckDB's parser drops.
 const typeLimitedText = "PG_VARCHAR"
 
+// Placeholders for the JSON operators that DuckDB's parser would misread or reject. It parses these as calls of a
+// function with the operator's name.
+const (
+	// placeholderArrow replaces the - of ->>, since for DuckDB a AND j ->> k is (a AND j) ->> k. markOperands restores
+	// the operator after parsing.
+	placeholderArrow = "@-"
+	// placeholderHash replaces the # of #> and #>>.
+	placeholderHash = "@@"
+
+	operatorFieldText = placeholderArrow + ">>"
+
+	// These are macros in postgres/json.sql.
+	operatorPath     = placeholderHash + ">"
+	operatorPathText = placeholderHash + ">>"
+	operatorHasKey   = "@@@" // replaces ?
+)
+
 var (
 	limitedTypes = setOf("varchar char character bpchar")
 	// bareAliases are keywords before which only DuckDB requires AS.
@@ -80,12 +97,12 @@ func (l tokenList) translate(i int, brackets []int) string {
 		return "pg_" + word
 	case l.has(i-2, "SIMILAR", "TO"):
 		return " pg_similar(" + l[i].Text + ")"
-	case l.has(i, "-", ">", ">") && !l.hasArrow(): // for DuckDB, a AND j ->> k is (a AND j) ->> k
-		return "@-"
+	case l.has(i, "-", ">", ">") && !l.hasArrow():
+		return placeholderArrow
 	case word == "?" && i+1 < len(l) && l[i+1].Text[0] == '\'':
-		return "@@@"
+		return operatorHasKey
 	case l.has(i, "#", ">"):
-		return "@@"
+		return placeholderHash
 	case bareAliases[word] && l.has(i-1, ")") && (l.has(i+1, ",") || l.has(i+1, "FROM")):
 		return quoteName(l[i].Text)
 	}

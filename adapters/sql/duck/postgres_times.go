@@ -13,8 +13,8 @@ import (
 
 // castsTo reports whether n is a cast to a type with one of the names.
 func castsTo(n node, names ...string) bool {
-	to := n.child("cast_type")
-	return slices.Contains(names, strings.ToUpper(cmp.Or(to.child("type_info").text("name"), to.text("id"))))
+	to := n.child(keyCastType)
+	return slices.Contains(names, strings.ToUpper(cmp.Or(to.child(keyTypeInfo).text(keyName), to.text(keyID))))
 }
 
 // plainTimestamps are timestamp and its variants with a precision.
@@ -49,13 +49,13 @@ func parameterText(p statement.Parameter) string {
 // returns the tree of the statement to run, and sets its SQL.
 func (r *run) translateZones(parsed node) (node, error) {
 	parsed.walk(func(n node) {
-		zone := n.item("children", 2)
-		if isAtTimeZone(n) && len(n.list("children")) == 2 {
-			zone = n.item("children", 0)
-			if moment := n.item("children", 1); stringOf(moment) != "" {
+		zone := n.item(keyChildren, 2)
+		if isAtTimeZone(n) && len(n.list(keyChildren)) == 2 {
+			zone = n.item(keyChildren, 0)
+			if moment := n.item(keyChildren, 1); stringOf(moment) != "" {
 				wrap(moment, "$1::TIMESTAMPTZ")
 			}
-		} else if n.text("function_name") != "date_trunc/3" {
+		} else if n.text(keyFunctionName) != "date_trunc/3" {
 			return
 		}
 		if !strings.Contains(stringOf(zone), "/") && !sameName(stringOf(zone), zoneUTC) {
@@ -73,7 +73,7 @@ var mayReturnNanoseconds = setOf("make_timestamp_ns strptime try_strptime")
 // admitNanoseconds makes time a TIMESTAMP if a statement combines it with a TIMESTAMP_NS, which DuckDB rejects for a
 // TIMESTAMPTZ. In UTC, and without AT TIME ZONE, both types mean the same.
 func (r *run) admitNanoseconds(parsed node) {
-	isSource := func(n node) bool { return castsTo(n, "TIMESTAMP_NS") || mayReturnNanoseconds[n.text("function_name")] }
+	isSource := func(n node) bool { return castsTo(n, "TIMESTAMP_NS") || mayReturnNanoseconds[n.text(keyFunctionName)] }
 	if r.zone == zoneUTC && len(parsed.find(isSource)) > 0 && len(parsed.find(isAtTimeZone)) == 0 {
 		_, err := r.db.describe(r.sql)
 		r.instants = err == nil || !strings.Contains(err.Error(), "TIMESTAMP_NS")
@@ -81,12 +81,12 @@ func (r *run) admitNanoseconds(parsed node) {
 }
 
 // isExtract reports whether a call of date_part was written as extract, which returns a numeric.
-func isExtract(call node) bool { return call.text("schema") != "" }
+func isExtract(call node) bool { return call.text(keySchema) != "" }
 
 // extraction returns the SQL that replaces a call of date_part, or "" if it stays.
 func extraction(call node) string {
-	function := strings.TrimPrefix(call.text("schema")+".date_part", ".")
-	switch strings.ToLower(stringOf(call.item("children", 0))) {
+	function := strings.TrimPrefix(call.text(keySchema)+".date_part", ".")
+	switch strings.ToLower(stringOf(call.item(keyChildren, 0))) {
 	case "", "epoch", "julian", "jd":
 		return ""
 	case "second", "seconds", "sec", "secs", "s":
@@ -97,7 +97,7 @@ func extraction(call node) string {
 	return function + "($1, $2)::HUGEINT" // a numeric for clients: it has no decimals, but / keeps the fraction
 }
 
-func isSeries(n node) bool { return n.text("function_name") == "generate_series" }
+func isSeries(n node) bool { return n.text(keyFunctionName) == "generate_series" }
 
 // typedSeries returns the SQL that gives PostgreSQL's types to the arguments of generate_series, or "" if they stay.
 func (r *run) typedSeries(arguments []node) string {
@@ -130,8 +130,8 @@ func markSeries(expressions []node) {
 	for _, n := range expressions {
 		if isSeries(n) {
 			wrap(n, "unnest($1)")
-		} else if n.text("class") == "CAST" || n["is_operator"] == true {
-			markSeries(append(nodes(n.list("children")), n.child("child")))
+		} else if n.text(keyClass) == "CAST" || n["is_operator"] == true {
+			markSeries(append(nodes(n.list(keyChildren)), n.child(keyChild)))
 		}
 	}
 }
@@ -141,11 +141,11 @@ func markSeries(expressions []node) {
 func (r *run) withoutCalendar(n node) (sql string, arguments []node) {
 	name, arguments := operation(n)
 	if castsTo(n, "DATE", "TIMESTAMP") {
-		arguments = []node{n.child("child")}
+		arguments = []node{n.child(keyChild)}
 	}
-	switch unit := strings.ToLower(stringOf(n.item("children", 0))); {
+	switch unit := strings.ToLower(stringOf(n.item(keyChildren, 0))); {
 	case !r.instants, r.zone != zoneUTC, len(arguments) == 0,
-		!sameName(lastName(arguments[len(arguments)-1]), columnTime), n["try_cast"] == true:
+		!sameName(lastName(arguments[len(arguments)-1]), columnTime), n[keyTryCast] == true:
 	case castsTo(n, "DATE", "TIMESTAMP"):
 		return "pg_utc_local($1)::" + valueType(n), arguments
 	case name == "date_trunc" && units[unit] > 0:

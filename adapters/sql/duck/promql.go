@@ -26,7 +26,7 @@ const promQLMacro = `CREATE MACRO IF NOT EXISTS promql
 // promQLCalls returns the calls of promql() in a statement.
 func promQLCalls(parsed node) []node {
 	return parsed.find(func(n node) bool {
-		return n.text("type") == typeTableFunction && sameName(n.child("function").text("function_name"), "promql")
+		return n.text(keyType) == typeTableFunction && sameName(n.child(keyFunction).text(keyFunctionName), "promql")
 	})
 }
 

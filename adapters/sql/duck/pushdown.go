@@ -39,29 +39,29 @@ const (
 
 // planPushdown examines a SELECT whose FROM clause is a metric with these columns.
 func planPushdown(query node, columns []column, c *constants) *pushdown {
-	from := query.child("from_table")
-	p := &pushdown{constants: c, columns: columns, from: from, table: from.text("alias"), aliases: map[string]bool{}}
+	from := query.child(keyFromTable)
+	p := &pushdown{constants: c, columns: columns, from: from, table: from.text(keyAlias), aliases: map[string]bool{}}
 	if p.table == "" {
-		p.table = from.text("table_name")
+		p.table = from.text(keyTableName)
 	}
-	for _, item := range nodes(query.list("select_list")) {
-		p.aliases[strings.ToLower(item.text("alias"))] = true
+	for _, item := range nodes(query.list(keySelectList)) {
+		p.aliases[strings.ToLower(item.text(keyAlias))] = true
 	}
-	if query["sample"] != nil || from["sample"] != nil || from["at_clause"] != nil ||
-		len(from.list("column_name_alias")) > 0 || !inMetricSchema(from) {
+	if query[keySample] != nil || from[keySample] != nil || from["at_clause"] != nil ||
+		len(from.list(keyColumnNameAlias)) > 0 || !inMetricSchema(from) {
 		p.reject("the table is sampled, is in another schema, or has its columns renamed")
 	}
-	p.visit(query["select_list"], columnsFirst)
-	p.visit(query["group_expressions"], columnsFirst)
+	p.visit(query[keySelectList], columnsFirst)
+	p.visit(query[keyGroupExpressions], columnsFirst)
 	p.visit(query["having"], aliasesFirst)
 	p.visit(query["qualify"], columnsFirst)
 	distinct := p.visitModifiers(query)
-	if !p.aggregates && len(query.list("group_expressions")) == 0 && (!distinct || hasWindow(query)) {
+	if !p.aggregates && len(query.list(keyGroupExpressions)) == 0 && (!distinct || hasWindow(query)) {
 		p.obstacle = "the SELECT does not aggregate"
 	}
 	if p.obstacle == "" { // the rest evaluates constants, which takes time
 		p.times = everything
-		p.visitCondition(query.child("where_clause"))
+		p.visitCondition(query.child(keyWhereClause))
 	}
 	return p
 }
@@ -73,27 +73,27 @@ func (p *pushdown) reject(reason string) {
 }
 
 func hasWindow(query node) (found bool) {
-	query.walk(func(n node) { found = found || n.text("class") == "WINDOW" })
+	query.walk(func(n node) { found = found || n.text(keyClass) == "WINDOW" })
 	return found
 }
 
 // visitModifiers examines ORDER BY, DISTINCT and LIMIT, and reports whether the SELECT returns each row only once.
 func (p *pushdown) visitModifiers(query node) (distinct bool) {
-	for _, modifier := range nodes(query.list("modifiers")) {
-		switch modifier.text("type") {
+	for _, modifier := range nodes(query.list(keyModifiers)) {
+		switch modifier.text(keyType) {
 		case "ORDER_MODIFIER":
-			for _, order := range nodes(modifier.list("orders")) {
-				key := order.child("expression")
+			for _, order := range nodes(modifier.list(keyOrders)) {
+				key := order.child(keyExpression)
 				switch {
-				case key.text("class") == typeColumn:
+				case key.text(keyClass) == typeColumn:
 					p.visitExpression(key, aliasesFirst)
 				case !isOrderByAll(key):
 					p.visitExpression(key, columnsFirst)
 				}
 			}
 		case "DISTINCT_MODIFIER":
-			distinct = len(modifier.list("distinct_on_targets")) == 0
-			p.visit(modifier["distinct_on_targets"], columnsFirst)
+			distinct = len(modifier.list(keyDistinctOnTargets)) == 0
+			p.visit(modifier[keyDistinctOnTargets], columnsFirst)
 		default:
 			p.visit(map[string]any(modifier), columnsFirst)
 		}
@@ -102,24 +102,24 @@ func (p *pushdown) visitModifiers(query node) (distinct bool) {
 }
 
 func isOrderByAll(key node) bool {
-	columns, _ := key["columns"].(bool)
-	return key.text("class") == "STAR" && columns && key["expr"] == nil &&
+	columns, _ := key[keyColumns].(bool)
+	return key.text(keyClass) == "STAR" && columns && key["expr"] == nil &&
 		len(key.list("exclude_list")) == 0 && len(key.list("replace_list")) == 0
 }
 
 // visitCondition examines a WHERE clause. The nodes apply its comparisons of time and value with constants. These also
 // stay in the statement, where every partial satisfies them: see wire.Aggregate.
 func (p *pushdown) visitCondition(n node) {
-	kind, left, right := n.text("type"), n.child("left"), n.child("right")
+	kind, left, right := n.text(keyType), n.child(keyLeft), n.child(keyRight)
 	switch {
 	case n == nil:
 	case kind == "CONJUNCTION_AND":
-		for _, condition := range nodes(n.list("children")) {
+		for _, condition := range nodes(n.list(keyChildren)) {
 			p.visitCondition(condition)
 		}
-	case kind == "COMPARE_BETWEEN" && p.isColumn(n.child("input"), columnTime):
-		lower, knownLower := p.constants.instant(n.child("lower"))
-		upper, knownUpper := p.constants.instant(n.child("upper"))
+	case kind == "COMPARE_BETWEEN" && p.isColumn(n.child(keyInput), columnTime):
+		lower, knownLower := p.constants.instant(n.child(keyLower))
+		upper, knownUpper := p.constants.instant(n.child(keyUpper))
 		// The bounds get a common type, with which a string would keep its nanoseconds.
 		if !knownLower || !knownUpper || upper.kind == "TIMESTAMP_NS" && lower.kind == "VARCHAR" {
 			p.reject(needsTime)
@@ -189,13 +189,13 @@ func (p *pushdown) visitExpression(n node, in clause) {
 		p.request.Window = gcd(p.request.Window, width)
 		return
 	}
-	name := strings.ToLower(n.text("function_name"))
-	switch class := n.text("class"); class {
+	name := strings.ToLower(n.text(keyFunctionName))
+	switch class := n.text(keyClass); class {
 	case typeColumn:
 		p.visitColumn(n, in)
 		return
 	case "CAST": // the type may have expressions of its own
-		p.visit(n["child"], in)
+		p.visit(n[keyChild], in)
 		return
 	case "FUNCTION", "WINDOW":
 		switch {
@@ -216,7 +216,7 @@ func (p *pushdown) visitExpression(n node, in clause) {
 }
 
 func (p *pushdown) visitColumn(n node, in clause) {
-	path := n.list("column_names")
+	path := n.list(keyColumnNames)
 	name := strings.ToLower(fmt.Sprint(path[len(path)-1]))
 	isAlias := len(path) == 1 && in != columnsOnly && p.aliases[name]
 	c, isColumn := p.columnOf(n)
@@ -249,7 +249,7 @@ func (p *pushdown) columnOf(n node) (column, bool) {
 	if len(path) == 2 && sameName(fmt.Sprint(path[0]), p.table) {
 		path = path[1:]
 	}
-	if n.text("class") != typeColumn || len(path) != 1 {
+	if n.text(keyClass) != typeColumn || len(path) != 1 {
 		return column{}, false
 	}
 	at := slices.IndexFunc(p.columns, func(c column) bool { return sameName(c.name, fmt.Sprint(path[0])) })

@@ -8,7 +8,7 @@ const schemaPublic = "public"
 // inMetricSchema reports whether a table's qualifier, if any, leads to the metrics. DuckDB's parser takes the database
 // of memory.cpu for a schema.
 func inMetricSchema(table node) bool {
-	schema := table.text("schema_name")
+	schema := table.text(keySchemaName)
 	return schema == "" || sameName(schema, "main") || sameName(schema, schemaPublic) || sameName(schema, "memory")
 }
 
@@ -16,7 +16,7 @@ func inMetricSchema(table node) bool {
 func (i *instance) createViews(parsed node, name, call string) error {
 	view := quoteName(name) + " AS FROM " + call
 	sql := "CREATE VIEW " + view
-	isPublic := func(n node) bool { return sameName(n.text("schema_name"), schemaPublic) }
+	isPublic := func(n node) bool { return sameName(n.text(keySchemaName), schemaPublic) }
 	if len(parsed.find(isPublic)) > 0 {
 		sql += "; CREATE SCHEMA IF NOT EXISTS " + schemaPublic + "; CREATE VIEW " + schemaPublic + "." + view
 	}
@@ -26,9 +26,9 @@ func (i *instance) createViews(parsed node, name, call string) error {
 // columnPath returns the names of a column reference. If they begin with the qualified name of table, as in
 // public.cpu.value, it omits the qualifier.
 func columnPath(reference, table node) []any {
-	path := reference.list("column_names")
-	qualified := []string{table.text("catalog_name"), table.text("schema_name"), table.text("table_name")}
-	if len(path) < 3 || len(path) > len(qualified)+1 || table.text("alias") != "" {
+	path := reference.list(keyColumnNames)
+	qualified := []string{table.text("catalog_name"), table.text(keySchemaName), table.text(keyTableName)}
+	if len(path) < 3 || len(path) > len(qualified)+1 || table.text(keyAlias) != "" {
 		return path
 	}
 	for i, name := range qualified[len(qualified)+1-len(path):] {
@@ -41,7 +41,7 @@ func columnPath(reference, table node) []any {
 
 // unqualifyColumns prepares the column references in query for the replacement of table by something without a schema.
 func unqualifyColumns(query, table node) {
-	for _, reference := range query.find(func(n node) bool { return n.text("class") == typeColumn }) {
-		reference["column_names"] = columnPath(reference, table)
+	for _, reference := range query.find(func(n node) bool { return n.text(keyClass) == typeColumn }) {
+		reference[keyColumnNames] = columnPath(reference, table)
 	}
 }

@@ -38,7 +38,7 @@ func (r *renderer) parseExpression(sql string) (node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nodes(parsed.top().list("select_list"))[0], nil
+	return nodes(parsed.top().list(keySelectList))[0], nil
 }
 
 // name returns DuckDB's column name for an expression without an alias.
@@ -49,8 +49,8 @@ func (r *renderer) name(expression node) (string, error) {
 		return "", err
 	}
 	expression = expression.clone()
-	expression["alias"] = ""
-	parsed.top()["select_list"] = []any{map[string]any(expression)}
+	expression[keyAlias] = ""
+	parsed.top()[keySelectList] = []any{map[string]any(expression)}
 	sql, err := r.deserialize(parsed)
 	return strings.TrimPrefix(sql, before), err
 }
@@ -98,21 +98,21 @@ func (r *renderer) deserialize(parsed node) (string, error) {
 // 1. as an integer, and the constant of IS TRUE as a cast.
 func (r *renderer) castConstants(n node) (err error) {
 	n.walk(func(part node) {
-		value := part.child("value")
-		if err != nil || part.text("class") != "CONSTANT" {
+		value := part.child(keyValue)
+		if err != nil || part.text(keyClass) != "CONSTANT" {
 			return
 		}
-		kind := value.child("type").text("id")
-		switch digits := value.child("type").child("type_info"); {
-		case kind == "DECIMAL" && digits.number("scale") == 0 && value.child("value") == nil:
-			kind = fmt.Sprintf("DECIMAL(%d, 0)", digits.number("width"))
+		kind := value.child(keyType).text(keyID)
+		switch digits := value.child(keyType).child(keyTypeInfo); {
+		case kind == "DECIMAL" && digits.number(keyScale) == 0 && value.child(keyValue) == nil:
+			kind = fmt.Sprintf("DECIMAL(%d, 0)", digits.number(keyWidth))
 		case kind == "DOUBLE":
 			kind = cmp.Or(r.numeric, kind)
 		case kind != "BOOLEAN":
 			return
 		}
 		var cast node
-		if cast, err = r.parseExpression("CAST(" + quoteString(fmt.Sprint(value["value"])) +
+		if cast, err = r.parseExpression("CAST(" + quoteString(fmt.Sprint(value[keyValue])) +
 			" AS " + kind + ")"); err == nil {
 			part.replaceWith(cast)
 		}
@@ -125,14 +125,14 @@ func (r *renderer) castConstants(n node) (err error) {
 func normalize(parsed node) map[string]any {
 	parsed.walk(func(n node) {
 		// Each rendering wraps VALUES in another subquery.
-		for n.text("alias") == "valueslist" && n.child("subquery").child("node").child("from_table") != nil {
-			inner := n.child("subquery").child("node").child("from_table")
-			if inner.text("alias") != "valueslist" {
+		for n.text(keyAlias) == "valueslist" && n.child(keySubquery).child(keyNode).child(keyFromTable) != nil {
+			inner := n.child(keySubquery).child(keyNode).child(keyFromTable)
+			if inner.text(keyAlias) != "valueslist" {
 				break
 			}
 			n.replaceWith(inner)
 		}
-		if len(n.list("group_sets")) > 1 {
+		if len(n.list(keyGroupSets)) > 1 {
 			sortGroups(n)
 		}
 	})
@@ -142,20 +142,20 @@ func normalize(parsed node) map[string]any {
 // sortGroups makes grouping sets independent of the order of their expressions, which changes when DuckDB writes ROLLUP
 // or CUBE as GROUPING SETS.
 func sortGroups(query node) {
-	groups := nodes(query.list("group_expressions"))
+	groups := nodes(query.list(keyGroupExpressions))
 	for i, group := range groups {
 		var memberships []any
-		for _, set := range query.list("group_sets") {
+		for _, set := range query.list(keyGroupSets) {
 			indexes, _ := set.([]any)
 			memberships = append(memberships, slices.Contains(indexes, any(json.Number(strconv.Itoa(i)))))
 		}
-		group["group_sets"] = fmt.Sprint(memberships)
+		group[keyGroupSets] = fmt.Sprint(memberships)
 	}
 	slices.SortStableFunc(groups, func(a, b node) int { return strings.Compare(spelling(a), spelling(b)) })
 	for i, group := range groups {
-		query.list("group_expressions")[i] = map[string]any(group)
+		query.list(keyGroupExpressions)[i] = map[string]any(group)
 	}
-	query["group_sets"] = len(query.list("group_sets"))
+	query[keyGroupSets] = len(query.list(keyGroupSets))
 }
 
 var incidental = setOf(position + " query_location named_param_map")

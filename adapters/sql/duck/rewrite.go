@@ -89,14 +89,14 @@ type candidate struct {
 // candidates returns the SELECTs of a statement that can read partials, and records why others cannot.
 func (r *run) candidates(parsed node) (found []candidate) {
 	own := withNames(parsed)
-	if parsed.top().child("from_table").text("show_type") == "DESCRIBE" { // reads no rows
+	if parsed.top().child(keyFromTable).text("show_type") == "DESCRIBE" { // reads no rows
 		return nil
 	}
 	parsed.walk(func(n node) {
-		from := n.child("from_table")
-		name := from.text("table_name")
+		from := n.child(keyFromTable)
+		name := from.text(keyTableName)
 		hidden := own[strings.ToLower(name)]
-		if n.text("type") != typeSelect || !r.isMetric(from) || hidden {
+		if n.text(keyType) != typeSelect || !r.isMetric(from) || hidden {
 			return
 		}
 		plan := planPushdown(n, r.tables[name].columns, r.constants)
@@ -133,7 +133,7 @@ func (r *run) pushDown(query node, p *pushdown, t *table) error {
 		return err
 	}
 	r.steps = append(r.steps, partialsStep(&p.request, selected.describe(t.metric), partials.rows))
-	if err := r.nameColumns(nodes(query.list("select_list"))); err != nil {
+	if err := r.nameColumns(nodes(query.list(keySelectList))); err != nil {
 		return err
 	}
 	for _, m := range p.merges {
@@ -142,7 +142,7 @@ func (r *run) pushDown(query node, p *pushdown, t *table) error {
 		}
 	}
 	unqualifyColumns(query, p.from)
-	p.from["alias"] = p.table
+	p.from[keyAlias] = p.table
 	return r.readFrom(p.from, function+"()")
 }
 
@@ -165,22 +165,22 @@ func (p *pushdown) partialColumns() []column {
 func (r *run) keepNames(parsed node, changes func(node) bool) error {
 	var items []node
 	parsed.walk(func(n node) {
-		items = append(items, nodes(n.list("select_list"))...)
+		items = append(items, nodes(n.list(keySelectList))...)
 		if aggregates := n.list("aggregates"); len(aggregates) > 1 { // PIVOT names its columns after these
 			items = append(items, nodes(aggregates)...)
 		}
 	})
-	expands := func(n node) bool { return n["columns"] == true } // COLUMNS(…) keeps the names of its columns
+	expands := func(n node) bool { return n[keyColumns] == true } // COLUMNS(…) keeps the names of its columns
 	return r.nameColumns(slices.DeleteFunc(items, func(item node) bool {
-		return len(item.find(changes)) == 0 || item.text("class") == "STAR" || len(item.find(expands)) > 0
+		return len(item.find(changes)) == 0 || item.text(keyClass) == "STAR" || len(item.find(expands)) > 0
 	}))
 }
 
 // nameColumns gives columns their current names as aliases, so that the rewrite preserves them.
 func (r *run) nameColumns(items []node) (err error) {
 	for _, item := range items {
-		if item.text("alias") == "" && item.text("class") != typeColumn {
-			if item["alias"], err = r.renderer.name(item); err != nil {
+		if item.text(keyAlias) == "" && item.text(keyClass) != typeColumn {
+			if item[keyAlias], err = r.renderer.name(item); err != nil {
 				return err
 			}
 		}
@@ -196,12 +196,12 @@ func (r *run) merge(m merge) error {
 	}
 	var calls []node
 	replacement.walk(func(n node) {
-		if aggregateFunctions[n.text("function_name")] {
+		if aggregateFunctions[n.text(keyFunctionName)] {
 			calls = append(calls, n)
 		}
 	})
 	for _, call := range calls {
-		call["filter"] = clone(m.call["filter"])
+		call[keyFilter] = clone(m.call[keyFilter])
 	}
 	m.call.replaceWith(replacement)
 	return nil
@@ -213,7 +213,7 @@ func (r *run) readFrom(item node, sql string) error {
 	if err != nil {
 		return err
 	}
-	item.replaceWith(parsed.top().child("from_table"))
+	item.replaceWith(parsed.top().child(keyFromTable))
 	return nil
 }
 

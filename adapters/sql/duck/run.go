@@ -249,7 +249,7 @@ func (r *run) writeResult(parsed node, format statement.Format) (err error) {
 		return r.withClientPosition(r.db.stream(r.sql, r.db.writeArrow), "")
 	}
 	before, after := "COPY (", "\n)"
-	if parsed.top().child("from_table").text("type") == typeShow { // COPY accepts DESCRIBE only as a subquery
+	if parsed.top().child(keyFromTable).text(keyType) == typeShow { // COPY accepts DESCRIBE only as a subquery
 		selectList = "*"
 	}
 	if selectList != "" {

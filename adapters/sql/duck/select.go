@@ -16,7 +16,7 @@ func (r *run) separateReferences(original node) (node, error) {
 	parsed, hidden, seen := original.clone(), withNames(original), map[*table]bool{}
 	var repeated []node
 	for _, n := range parsed.find(r.isMetric) {
-		t := r.tables[n.text("table_name")]
+		t := r.tables[n.text(keyTableName)]
 		if seen[t] && !hidden[strings.ToLower(t.metric)] && inMetricSchema(n) {
 			repeated = append(repeated, n)
 		}
@@ -33,11 +33,11 @@ func (r *run) separateReferences(original node) (node, error) {
 		return nil, err
 	}
 	for _, n := range repeated {
-		metric := n.text("table_name")
+		metric := n.text(keyTableName)
 		name := fmt.Sprint(metric, " #", len(r.numbered))
 		if !hidden[strings.ToLower(name)] && r.makeTable(parsed, name, metric) == nil { // or the name is taken
 			unqualifyColumns(parsed, n)
-			n["alias"], n["table_name"] = aliasOf(n), name
+			n[keyAlias], n[keyTableName] = aliasOf(n), name
 		}
 	}
 	if adopted := r.adopt(parsed, want) == nil; !adopted {
@@ -47,7 +47,7 @@ func (r *run) separateReferences(original node) (node, error) {
 }
 
 func (r *run) isMetric(n node) bool {
-	return n.text("type") == typeTable && r.tables[n.text("table_name")] != nil
+	return n.text(keyType) == typeTable && r.tables[n.text(keyTableName)] != nil
 }
 
 // obscuringOptimizers choose how a statement is executed, which hides what it means. statistics_propagation must stay:
@@ -65,14 +65,14 @@ func (r *run) selectSamples(p *planner) error {
 	}
 	// Without a plan all samples are needed. If the statement is invalid, running it reports why.
 	found, _ := r.db.queryTree("json_serialize_plan(" + quoteString(r.sql) + ", optimize := true)")
-	if err := r.db.exec("RESET disabled_optimizers"); err != nil || found.item("plans", 0) == nil {
+	if err := r.db.exec("RESET disabled_optimizers"); err != nil || found.item(keyPlans, 0) == nil {
 		return err
 	}
-	r.streams = !collectsRows(found.item("plans", 0))
+	r.streams = !collectsRows(found.item(keyPlans, 0))
 	if r.zone != zoneUTC {
 		p.zoneOffset = zoneOffsetMax
 	}
-	p.operator(found.item("plans", 0))
+	p.operator(found.item(keyPlans, 0))
 	p.narrow()
 	for _, f := range p.references {
 		if s := f.subquery; s != nil && f.lacksLowerBound() && s.lacksLowerBound() { // its samples may begin later
@@ -92,14 +92,14 @@ func (r *run) selectSamples(p *planner) error {
 var streamingOperators = setOf("LOGICAL_GET LOGICAL_PROJECTION LOGICAL_FILTER LOGICAL_LIMIT LOGICAL_UNION")
 
 func collectsRows(op node) bool {
-	return !streamingOperators[op.text("type")] || slices.ContainsFunc(nodes(op.list("children")), collectsRows)
+	return !streamingOperators[op.text(keyType)] || slices.ContainsFunc(nodes(op.list(keyChildren)), collectsRows)
 }
 
 // prepareScans marks the tables that a rewritten statement scans, and counts their samples unless it only passes them
 // on. The counts decide on threads, and which side of a join DuckDB keeps in memory.
 func (r *run) prepareScans(parsed node) error {
 	for _, n := range parsed.find(r.isMetric) {
-		r.tables[n.text("table_name")].scanned = true
+		r.tables[n.text(keyTableName)].scanned = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.tables)) {
 		t := r.tables[name]

@@ -19,13 +19,13 @@ func (r *run) warnOfTies(rewritten node) {
 
 // picksByTime reports whether n is an aggregate that returns the value with the lowest or highest time.
 func picksByTime(n node) bool {
-	name := strings.ToLower(n.text("function_name"))
+	name := strings.ToLower(n.text(keyFunctionName))
 	if !slices.Contains([]string{"arg_min", "arg_max", "first", "last"}, cmp.Or(synonyms[name], name)) {
 		return false
 	}
-	operands := nodes(n.list("children"))
-	for _, order := range nodes(n.child("order_bys").list("orders")) {
-		operands = append(operands, order.child("expression"))
+	operands := nodes(n.list(keyChildren))
+	for _, order := range nodes(n.child(keyOrderBys).list(keyOrders)) {
+		operands = append(operands, order.child(keyExpression))
 	}
 	isValue := func(n node) bool { return refersToColumn(n, columnValue) }
 	return len(operands) == 2 && len(operands[0].find(isValue)) > 0 && refersToColumn(operands[1], columnTime)
@@ -34,7 +34,7 @@ func picksByTime(n node) bool {
 // refersToColumn reports whether n is a column with this name, of any table.
 func refersToColumn(n node, name string) bool {
 	var last string
-	for _, part := range n.list("column_names") {
+	for _, part := range n.list(keyColumnNames) {
 		last, _ = part.(string)
 	}
 	return strings.EqualFold(last, name)

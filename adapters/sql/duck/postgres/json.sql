@@ -30,7 +30,7 @@ CREATE MACRO jsonb_each(j) AS TABLE SELECT unnest(json_keys(j)) AS key, unnest(j
 CREATE MACRO "json_extract_path/3"(j, a, b) AS json_extract(j, pg_json_pointer([a, b]));
 CREATE MACRO "json_extract_path_text/3"(j, a, b) AS json_extract_string(j, pg_json_pointer([a, b]));
 
--- These are #>, #>> and ?, which DuckDB's parser rejects.
+-- These are #>, #>> and ?, which DuckDB's parser rejects. postgres_syntax.go puts these placeholders in their place.
 CREATE MACRO pg_json_pointer(path) AS coalesce(list_aggr(
   list_transform(path, lambda _k: '/' || replace(replace(_k, '~', '~0'), '/', '~1')), 'string_agg', ''), '$');
 CREATE MACRO "@@@"(j, key) AS
