@@ -68,6 +68,7 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 	if err := s.writeFile(running, r, fileWrite{connections: forCompactions, run: step}); err != nil {
 		return false, fmt.Errorf("compact shard %d: %w", id, err)
 	}
+	s.releaseDescriptors(running, r)
 	s.shrink(running)
 	return !s.planCompaction(r, all).isEmpty(), nil
 }

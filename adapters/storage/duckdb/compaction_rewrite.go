@@ -39,6 +39,8 @@ func (s space) isWasteful(freeBytesMin int64) bool {
 
 // measure updates the replica's space.
 func (r *replica) measure(ctx context.Context, c *engine.Conn) error {
+	r.measuring.RLock()
+	defer r.measuring.RUnlock()
 	text := "SELECT block_size, total_blocks, free_blocks FROM pragma_database_size() WHERE database_name = $1"
 	err := c.Query(ctx, text, []any{r.catalog}, func(chunk engine.DataChunk) error {
 		if chunk.Rows() > 0 {

@@ -25,6 +25,18 @@ func (o Options) WithRewriteFrom(bytes int64) Options {
 	return o
 }
 
+// WithReattachFrom returns o with the growth after which a file is attached again.
+func (o Options) WithReattachFrom(bytes int64) Options {
+	o.reattachFrom = bytes
+	return o
+}
+
+// WithClock returns o with the source of the time, in microseconds since 1970.
+func (o Options) WithClock(now func() int64) Options {
+	o.now = now
+	return o
+}
+
 // Classify assigns a fault kind to the error of an operation.
 var Classify = classify
 
@@ -58,6 +70,17 @@ func (s *Store) StreamSamples(ctx context.Context, id shard.ID, use func(engine.
 	return s.Stream(ctx, []read.Shard{r}, func() (string, []any) {
 		return "SELECT series_id, unnest(range(count)) FROM " + r.catalog + ".packs", nil
 	}, use)
+}
+
+// MeasureFile measures the file of a shard, as its flush does at the end.
+func (s *Store) MeasureFile(ctx context.Context, id shard.ID) error {
+	r, err := s.replica(id)
+	if err != nil {
+		return err
+	}
+	r.flush.Lock()
+	defer r.flush.Unlock()
+	return s.with(ctx, forFlushes, r.measure, r)
 }
 
 // HoldRows delays commits that remove rows of a shard's file until release is called, as a query does in its last

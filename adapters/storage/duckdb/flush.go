@@ -48,6 +48,7 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	}
 	r.markDurable(cut)
 	s.release(r)
+	s.releaseDescriptors(running, r)
 	s.shrink(running)
 	return cut.Index, nil
 }

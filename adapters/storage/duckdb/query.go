@@ -121,7 +121,8 @@ func (s *Store) ReclaimableBytes() int64 {
 	return bytes
 }
 
-// Reclaim empties that part of the cache, and DuckDB's unless a statement is running.
+// Reclaim empties that part of the cache, and DuckDB's unless a statement is running. It also releases the descriptors
+// that DuckDB holds of large files.
 func (s *Store) Reclaim(ctx context.Context) {
 	running, end, err := s.begin(ctx)
 	if err != nil {
@@ -129,6 +130,7 @@ func (s *Store) Reclaim(ctx context.Context) {
 	}
 	defer end()
 	s.reader.ClearCache()
+	s.releaseIdleDescriptors(running)
 	s.shrink(running)
 }
 

@@ -30,6 +30,7 @@ type replica struct {
 	recent      atomic.Pointer[cache.Recent]    // see loadRecent
 	rewriteFrom int64                           // Options.rewriteFrom
 	space       atomic.Pointer[space]           // used by the file, as of the newest checkpoint
+	measuring   *sync.RWMutex                   // Store.measuring
 	rewrittenAt atomic.Int64                    // time of the last rewrite of the file, in ns since 1970
 	guard       readGuard                       // lets readers detect removed rows
 	extents     atomic.Pointer[cachedExtent]
@@ -50,6 +51,7 @@ type replica struct {
 	removedSinceCut atomic.Bool // samples were deleted or have expired
 	released        atomic.Bool // the file system has got back the space of all removed rows
 
+	gate sync.RWMutex // locked to hold up new statements for a moment; see drain
 	// file is read-locked by statements that read the file, and locked to detach or replace it.
 	file     sync.RWMutex
 	detached bool // the file is permanently detached; guarded by file
@@ -62,6 +64,7 @@ type replica struct {
 	flush           sync.Mutex              // held during a flush or compaction, and while the replica is replaced
 	retired         bool                    // the replica was closed or replaced; guarded by flush
 	lastWriteFailed bool                    // guarded by flush
+	attachment      attachment              // guarded by flush
 	expired         atomic.Pointer[[]int64] // by metric: the cut-off up to which days were dropped; guarded by flush
 	mu              struct {
 		sync.Mutex
@@ -71,7 +74,7 @@ type replica struct {
 }
 
 func (s *Store) newReplica(id shard.ID) *replica {
-	r := &replica{id: id, owner: s.serial.Add(1), rewriteFrom: s.options.rewriteFrom}
+	r := &replica{id: id, owner: s.serial.Add(1), rewriteFrom: s.options.rewriteFrom, measuring: &s.measuring}
 	r.ended, r.end = context.WithCancelCause(context.Background())
 	return r
 }

@@ -80,6 +80,7 @@ func (s *Store) withFiles(
 	defer stop()
 	return s.with(ctx, of, func(ctx context.Context, c *engine.Conn) error {
 		for _, r := range replicas {
+			r.passGate()
 			r.file.RLock()
 			defer r.file.RUnlock()
 			if r.detached || r.invalid.Load() {

@@ -13,6 +13,7 @@
 //	compaction*.go, readguard.go        compaction, and how readers detect removed rows
 //	snapshot_*.go, digest.go            snapshots for other nodes, content checksums
 //	write.go, reopen.go, damage.go      what all writes share, I/O errors, bad blocks
+//	reattach.go                         releasing the memory that DuckDB holds for a file
 //	session.go, errors.go, destroy.go   failures of DuckDB, classification of errors, removal
 //
 // Sub-packages: engine calls DuckDB, shardfile defines and modifies the tables of a file, folder manages a shard's
@@ -100,9 +101,10 @@ type Options struct {
 	// held, so it must return immediately and must not call the store. It may be nil.
 	OnCorrupt func(id shard.ID, err error)
 
-	fault       func(statement string) string // engine.Options.Fault
-	rewriteFrom int64                         // a file with fewer free bytes is not rewritten
-	now         func() int64                  // microseconds since 1970
+	fault        func(statement string) string // engine.Options.Fault
+	rewriteFrom  int64                         // a file with fewer free bytes is not rewritten
+	reattachFrom int64                         // the growth after which a file is attached again
+	now          func() int64                  // microseconds since 1970
 }
 
 func (o Options) withDefaults() Options {
@@ -114,6 +116,7 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.QueriesMax, 2*o.Threads)
 	setDefault(&o.DiskFreeBytesMin, DiskFreeBytesMinDefault)
 	setDefault(&o.rewriteFrom, rewriteFreeBytesMin)
+	setDefault(&o.reattachFrom, reattachBytesMin)
 	if o.now == nil {
 		o.now = func() int64 { return time.Now().UnixMicro() }
 	}
@@ -170,6 +173,10 @@ type Store struct {
 	closing context.Context //nolint:containedctx // canceled by Close, to stop statements
 	close   context.CancelCauseFunc
 	running sync.WaitGroup // operations started by begin
+
+	// measuring is read-locked while a file is measured, for which DuckDB holds on to all files. One that is detached
+	// meanwhile stays open, and cannot be attached again.
+	measuring sync.RWMutex
 
 	reopening sync.Mutex // one restart of DuckDB at a time
 	engine    struct {
