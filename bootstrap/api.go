@@ -2,9 +2,9 @@ package bootstrap
 
 import (
 	"context"
-	"os"
 
 	"github.com/raftmetrics/raftmetrics/adapters/backupfile"
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
@@ -218,7 +218,7 @@ func (m *member) runSchedule(ctx context.Context) error {
 		return nil
 	}
 	if c := m.node.config; c.BackupBucket == nil {
-		_ = os.MkdirAll(c.BackupDir, 0o700) // If it cannot be created, the first backup reports the error.
+		_ = lockedfs.MkdirAll(c.BackupDir, 0o700) // If it cannot be created, the first backup reports the error.
 	}
 	return m.schedule.Run(ctx)
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/parquet"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 )
@@ -21,7 +22,7 @@ func (n *Node) openArchiveFiles() {
 	cache := filepath.Join(n.directory, archiveCacheFolder)
 	if n.directory == "" {
 		cache = filepath.Join(os.TempDir(), "raftmetrics-"+archiveCacheFolder+"-"+rand.Text())
-		n.close.add("remove the cache of the archive", func() error { return os.RemoveAll(cache) })
+		n.close.add("remove the cache of the archive", func() error { return lockedfs.RemoveAll(cache) })
 	}
 	n.parquet = parquet.New(parquet.Options{
 		Stores: n.config.ObjectStores(), Directory: cache, CacheBytesMax: int64(n.config.ArchiveCache),

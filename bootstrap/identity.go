@@ -59,6 +59,7 @@ func (n *Node) openIdentity() error {
 			Msg("a record in DATA_DIR was corrupt or missing; it was rebuilt from its copy")
 	}
 	n.identity, n.directory, n.disk.Gauge = d, d.Path(), n.config.Disk
+	n.guard = d.Guard()
 	if n.disk.Gauge == nil {
 		n.disk.Gauge = duckdb.FileSystem{Path: n.directory}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
@@ -47,7 +48,8 @@ type Node struct {
 	events        logging.Observer
 	close         closers
 	identity      identityStore
-	directory     string // the data directory, "" in memory
+	directory     string          // the data directory, "" in memory
+	guard         *lockedfs.Guard // of the data directory, nil in memory
 	disk          *health.Disk
 	retentionTime outbound.RetentionTime // at the node's last run, or at its first start
 	clock         *system.Clock

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
@@ -90,7 +91,11 @@ func serve(
 	node.welcome = welcome
 	node.reloader.OnReload(func(c config.Config) error { return logging.SetLevel(c.LogLevel) }, "LOG_LEVEL")
 	node.reloader.ReloadOn(hangups, read)
-	return node.disk.Explain(node.Run(ctx))
+	err = node.Run(ctx)
+	if errors.Is(err, lockedfs.ErrReplaced) {
+		return err // The free space is that of another directory, in which the process must not start again.
+	}
+	return node.disk.Explain(err)
 }
 
 // exitSignal plus the number of a signal is the exit code of a process that the signal ended, as in shells.

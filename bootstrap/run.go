@@ -21,7 +21,7 @@ var errShutdownHangs = fmt.Errorf("the shutdown did not finish in %v, so check t
 	shutdownMax)
 
 // Run serves until ctx ends or a task fails. Then it stops the tasks in order and closes everything. It returns nil
-// after a graceful shutdown.
+// after a graceful shutdown. If the data directory was replaced it stops nothing, and the process must exit.
 func (n *Node) Run(ctx context.Context) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -41,8 +41,12 @@ func (n *Node) Run(ctx context.Context) error {
 		startTask(ctx, "memory", system.NewReleaser(n.clock, n.clock.Beat()).Run, fail),
 		startTask(ctx, "lending", func(ctx context.Context) error { return n.lender.Run(ctx, n.clock.Beat()) }, fail),
 		startTask(ctx, "cache", func(ctx context.Context) error { return n.parquet.Run(ctx, n.clock.Beat()) }, fail),
+		startTask(ctx, "directory", n.watchDirectory, fail),
 	}
 	failure := n.awaitStop(ctx, fail)
+	if err := n.directoryReplaced(); err != nil {
+		return err // As after a crash: a shutdown would flush, and DuckDB removes files by path when it closes.
+	}
 	n.health.Stopping()
 	n.logger.Info().AnErr("cause", failure).Msg("stopping")
 	err := errors.Join(failure, awaitShutdown(func() error {
@@ -55,6 +59,9 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 		return errors.Join(append(errs, n.links.Close(), n.close.run())...)
 	}))
+	if replaced := n.directoryReplaced(); replaced != nil {
+		err = replaced // the cause of whatever has failed during the shutdown
+	}
 	n.logger.Info().Err(err).Msg("stopped")
 	return err
 }

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // partialSuffix marks a file that is still being written.
@@ -16,11 +18,11 @@ const partialSuffix = ".partial"
 // file.
 func WriteFile(path string, write func(io.Writer) error) error {
 	partial := path + partialSuffix
-	if err := os.Remove(partial); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := lockedfs.Remove(partial); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		// left by a crash, or planted by another user
 		return fmt.Errorf("create a backup: %w", err)
 	}
-	file, err := os.OpenFile(partial, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fileMode)
+	file, err := lockedfs.OpenFile(partial, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fileMode)
 	if err != nil {
 		return fmt.Errorf("create a backup: %w", err)
 	}
@@ -29,10 +31,10 @@ func WriteFile(path string, write func(io.Writer) error) error {
 		err = file.Sync()
 	}
 	if err = errors.Join(err, file.Close()); err == nil {
-		err = os.Rename(partial, path)
+		err = lockedfs.Rename(partial, path)
 	}
 	if err != nil {
-		return errors.Join(err, os.Remove(partial))
+		return errors.Join(err, lockedfs.Remove(partial))
 	}
 	return syncDir(filepath.Dir(path))
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -100,13 +101,13 @@ func (s *Shelf) Add(_ context.Context, at time.Time, write func(io.Writer) error
 func (s *Shelf) removePartial() error {
 	left, err := s.times(partialSuffix)
 	for _, at := range left {
-		err = errors.Join(err, os.Remove(s.path(at)+partialSuffix))
+		err = errors.Join(err, lockedfs.Remove(s.path(at)+partialSuffix))
 	}
 	return err
 }
 
 // Remove implements outbound.BackupStore.
-func (s *Shelf) Remove(_ context.Context, at time.Time) error { return os.Remove(s.path(at)) }
+func (s *Shelf) Remove(_ context.Context, at time.Time) error { return lockedfs.Remove(s.path(at)) }
 
 // spaceCheckBytes is the number of bytes written between two checks of the free space.
 const spaceCheckBytes = 16 << 20

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -42,7 +43,7 @@ func (d *Dir) begin() error {
 				d.path, e.Name())
 		}
 	}
-	if err := os.WriteFile(filepath.Join(d.path, unfinishedFile), nil, 0o600); err != nil {
+	if err := lockedfs.WriteFile(filepath.Join(d.path, unfinishedFile), nil, 0o600); err != nil {
 		return fmt.Errorf("mark data directory: %w", err)
 	}
 	return syncDir(d.path)
@@ -50,7 +51,7 @@ func (d *Dir) begin() error {
 
 // Finish durably marks a directory from Create as complete.
 func (d *Dir) Finish() error {
-	if err := os.Remove(filepath.Join(d.path, unfinishedFile)); err != nil {
+	if err := lockedfs.Remove(filepath.Join(d.path, unfinishedFile)); err != nil {
 		return fmt.Errorf("unmark data directory: %w", err)
 	}
 	return syncDir(d.path)
@@ -63,7 +64,7 @@ func (d *Dir) Discard() error {
 		names = append(names, record, record+newSuffix, record+copySuffix, record+copySuffix+newSuffix)
 	}
 	for _, name := range names {
-		if err := os.RemoveAll(filepath.Join(d.path, name)); err != nil {
+		if err := lockedfs.RemoveAll(filepath.Join(d.path, name)); err != nil {
 			return fmt.Errorf("empty data directory: %w", err)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -41,7 +42,8 @@ type Dir struct {
 	Rebuilt func(record string)
 
 	path     string
-	lock     *os.File // nil if the directory was copied without its lock file
+	lock     *os.File        // nil if the directory was copied without its lock file
+	guard    *lockedfs.Guard // nil if the directory is read-only
 	readOnly bool
 }
 
@@ -86,7 +88,7 @@ func openAny(path string) (*Dir, error) {
 	if err := makeDir(path, syncDir); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
-	lock, err := os.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
+	lock, err := lockedfs.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open lock of data directory: %w", err)
 	}
@@ -98,7 +100,11 @@ func openAny(path string) (*Dir, error) {
 		}
 		return nil, fmt.Errorf("lock data directory: %w", errors.Join(err, closed))
 	}
-	return &Dir{path: path, lock: lock}, nil
+	guard, err := lockedfs.NewGuard(lock)
+	if err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	return &Dir{path: path, lock: lock, guard: guard}, nil
 }
 
 // isUnsupportedInPath reports whether DuckDB cannot use a path that contains r. DuckDB parses everything after the
@@ -114,11 +120,11 @@ func makeDir(path string, sync func(string) error) error {
 	if err := makeDir(parent, sync); err != nil {
 		return err
 	}
-	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := lockedfs.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	if err := sync(parent); err != nil {
-		return errors.Join(err, unix.Rmdir(path)) // or the next attempt would take it for durable
+		return errors.Join(err, lockedfs.Rmdir(path)) // or the next attempt would take it for durable
 	}
 	return nil
 }
@@ -141,8 +147,14 @@ func (d *Dir) has(name string) bool {
 // Path returns the directory's absolute path.
 func (d *Dir) Path() string { return d.path }
 
+// Guard returns the guard that tells whether the directory is still at its path. A read-only directory has none.
+func (d *Dir) Guard() *lockedfs.Guard { return d.guard }
+
 // Close unlocks the directory.
 func (d *Dir) Close() error {
+	if d.guard != nil {
+		d.guard.Release()
+	}
 	if d.lock == nil {
 		return nil
 	}
@@ -174,7 +186,7 @@ func list(path string) ([]string, error) {
 
 // move durably renames a directory, if it exists.
 func move(from, to string) error {
-	if err := os.Rename(from, to); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := lockedfs.Rename(from, to); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if err := syncDir(filepath.Dir(to)); err != nil {

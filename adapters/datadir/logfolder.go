@@ -2,10 +2,11 @@ package datadir
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // LogFolder is the subdirectory that holds the Raft log.
@@ -30,7 +31,7 @@ func SetLogAside(directory string, salvage func(from, to string) (bool, error)) 
 		return err
 	}
 	log := filepath.Join(directory, LogFolder)
-	if err := os.RemoveAll(log + newSuffix); err != nil {
+	if err := lockedfs.RemoveAll(log + newSuffix); err != nil {
 		return err
 	}
 	salvaged, err := salvage(log, log+newSuffix)
@@ -38,13 +39,13 @@ func SetLogAside(directory string, salvage func(from, to string) (bool, error)) 
 		err = syncFiles(log + newSuffix)
 	}
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(log+newSuffix))
+		return errors.Join(err, lockedfs.RemoveAll(log+newSuffix))
 	}
 	if err := move(log, kept); err != nil {
 		return err
 	}
 	if !salvaged {
-		return os.RemoveAll(log + newSuffix)
+		return lockedfs.RemoveAll(log + newSuffix)
 	}
 	return move(log+newSuffix, log)
 }
@@ -54,7 +55,7 @@ func syncFiles(folder string) error {
 	names, err := list(folder)
 	for _, name := range names {
 		path := filepath.Join(folder, name)
-		err = errors.Join(err, os.Chmod(path, 0o600), syncDir(path))
+		err = errors.Join(err, lockedfs.Chmod(path, 0o600), syncDir(path))
 	}
-	return errors.Join(err, os.Chmod(folder, 0o700), syncDir(folder)) //nolint:gosec // a directory
+	return errors.Join(err, lockedfs.Chmod(folder, 0o700), syncDir(folder)) //nolint:gosec // a directory
 }

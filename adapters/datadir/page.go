@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // pageFile exists while the page of last resort fires. Unlike a record it is not synced: the disk may have stalled.
@@ -31,10 +33,10 @@ func (d *Dir) pagePath(node string) string {
 // SavePage stores the firing page of a node; "" is this one. An empty summary removes it.
 func (d *Dir) SavePage(node, summary string, fired time.Time) error {
 	if summary == "" {
-		return os.RemoveAll(d.pagePath(node))
+		return lockedfs.RemoveAll(d.pagePath(node))
 	}
 	content, err := json.Marshal(pageRecord{Summary: summary, Fired: fired})
-	return errors.Join(err, os.WriteFile(d.pagePath(node), content, 0o600))
+	return errors.Join(err, lockedfs.WriteFile(d.pagePath(node), content, 0o600))
 }
 
 // Page returns what SavePage stored. The summary is empty if that is nothing, or did not reach the disk.

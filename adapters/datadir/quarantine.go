@@ -1,12 +1,12 @@
 package datadir
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -94,14 +94,14 @@ func (d *Dir) measure(kind outbound.QuarantineKind, path ...string) outbound.Qua
 func (d *Dir) RemoveQuarantined(q outbound.Quarantined) error {
 	path := filepath.Join(d.path, q.Path)
 	if q.Kind != outbound.QuarantinedNode {
-		return os.RemoveAll(path)
+		return lockedfs.RemoveAll(path)
 	}
 	// A crash must not leave a log without the records that say whose it is.
 	tmp := d.quarantinePath(tmpFolder)
 	if err := move(path, tmp); err != nil {
 		return err
 	}
-	return os.RemoveAll(tmp)
+	return lockedfs.RemoveAll(tmp)
 }
 
 // shardFolder is the directory of a replica.

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -145,7 +146,7 @@ func (d *Dir) publish(name string, v any) error {
 // replace writes a file atomically and durably.
 func (d *Dir) replace(name string, content []byte) error {
 	path := filepath.Join(d.path, name)
-	f, err := os.OpenFile(path+newSuffix, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	f, err := lockedfs.OpenFile(path+newSuffix, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("create %s: %w", name, err)
 	}
@@ -153,7 +154,7 @@ func (d *Dir) replace(name string, content []byte) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
-	if err := os.Rename(path+newSuffix, path); err != nil {
+	if err := lockedfs.Rename(path+newSuffix, path); err != nil {
 		return fmt.Errorf("publish %s: %w", name, err)
 	}
 	if err := syncDir(d.path); err != nil {
@@ -165,7 +166,7 @@ func (d *Dir) replace(name string, content []byte) error {
 // remove deletes a record. The copy goes first, because read would otherwise rebuild the record from it.
 func (d *Dir) remove(name string) error {
 	for _, file := range []string{name + copySuffix, name} {
-		if err := os.Remove(filepath.Join(d.path, file)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := lockedfs.Remove(filepath.Join(d.path, file)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove %s: %w", file, err)
 		}
 		if err := syncDir(d.path); err != nil {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // Each former incarnation of the node is a data directory of its own:
@@ -86,7 +88,7 @@ func (d *Dir) finishRetiring() error {
 // resumeRetiring completes a Retire that a crash has interrupted. names are the entries of the directory.
 func (d *Dir) resumeRetiring(names []string) error {
 	if slices.Contains(names, identityFile) { // Otherwise the directory may belong to another program.
-		if err := os.RemoveAll(d.quarantinePath(tmpFolder)); err != nil {
+		if err := lockedfs.RemoveAll(d.quarantinePath(tmpFolder)); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -214,10 +215,10 @@ func (d *directory) Delete(ctx context.Context, name string) error {
 		if err := d.prepare(); err != nil {
 			return err
 		}
-		if err := os.Remove(d.path(name)); err != nil && !isAbsent(err) {
+		if err := lockedfs.Remove(d.path(name)); err != nil && !isAbsent(err) {
 			return err
 		}
-		for folder := path.Dir(name); folder != "." && syscall.Rmdir(d.path(folder)) == nil; {
+		for folder := path.Dir(name); folder != "." && lockedfs.Rmdir(d.path(folder)) == nil; {
 			folder = path.Dir(folder)
 		}
 		return nil
@@ -238,7 +239,7 @@ func (d *directory) prepare() error {
 
 // makeFolder creates a folder, but not its parent, unless it exists.
 func makeFolder(name string) error {
-	if err := os.Mkdir(name, folderMode); !errors.Is(err, fs.ErrExist) {
+	if err := lockedfs.Mkdir(name, folderMode); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return nil

@@ -10,6 +10,8 @@ import (
 	"path"
 	"path/filepath"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 const (
@@ -37,7 +39,7 @@ func (d *directory) Create(ctx context.Context, name string, write func(io.Write
 	if err != nil {
 		return d.unavailable(ctx, "write", name, err)
 	}
-	defer d.cleanUp(ctx, func() error { return errors.Join(file.Close(), os.Remove(file.Name())) })
+	defer d.cleanUp(ctx, func() error { return errors.Join(file.Close(), lockedfs.Remove(file.Name())) })
 
 	unsynced := 0
 	out := &partWriter{partBytes: transferBytes}
@@ -78,7 +80,7 @@ func (d *directory) beginUpload() (*os.File, error) {
 		return nil, err
 	}
 	name := filepath.Join(d.path(uploadsFolder), rand.Text())
-	file, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fileMode)
+	file, err := lockedfs.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fileMode)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +95,7 @@ func (d *directory) removeAbandoned(now time.Time) {
 	entries, _ := os.ReadDir(d.path(uploadsFolder))
 	for _, entry := range entries {
 		if info, err := entry.Info(); err == nil && now.Sub(info.ModTime()) > abandonedAfter {
-			_ = os.Remove(filepath.Join(d.path(uploadsFolder), entry.Name()))
+			_ = lockedfs.Remove(filepath.Join(d.path(uploadsFolder), entry.Name()))
 		}
 	}
 }
@@ -120,10 +122,10 @@ func (d *directory) link(file *os.File, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(d.path(name)), folderMode); err != nil {
+	if err := lockedfs.MkdirAll(filepath.Dir(d.path(name)), folderMode); err != nil {
 		return err
 	}
-	err = os.Link(file.Name(), d.path(name))
+	err = lockedfs.Link(file.Name(), d.path(name))
 	if !errors.Is(err, fs.ErrExist) {
 		return err
 	}

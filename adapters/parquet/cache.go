@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/ports/workload"
@@ -211,10 +212,10 @@ func (f *cachedFile) isIntact(o object) bool {
 // download replaces the file by one with a new name, of which DuckDB has cached nothing.
 func (f *cachedFile) download(ctx context.Context, directory string, o object, fetch fetcher) error {
 	f.remove()
-	if err := os.MkdirAll(directory, 0o750); err != nil {
+	if err := lockedfs.MkdirAll(directory, 0o750); err != nil {
 		return err
 	}
-	file, err := os.CreateTemp(directory, o.Checksum+"-")
+	file, err := lockedfs.CreateTemp(directory, o.Checksum+"-")
 	if err != nil {
 		return err
 	}
@@ -234,7 +235,7 @@ func (f *cachedFile) download(ctx context.Context, directory string, o object, f
 
 func (f *cachedFile) remove() {
 	if f.path != "" {
-		_ = os.Remove(f.path) // A file that stays is adopted by the next process.
+		_ = lockedfs.Remove(f.path) // A file that stays is adopted by the next process.
 	}
 	f.path, f.verified = "", nil
 }

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
@@ -56,7 +56,7 @@ func createNode(s Settings, from string, kept inherited, at metric.Timestamp) (_
 	}
 	b := &nodeBuilder{settings: s, dir: dir, from: from, scratch: filepath.Join(dir.Path(), datadir.Scratch)}
 	if err := errors.Join(b.found(kept), dir.SaveRetentionTime(outbound.RetentionTime{At: at}),
-		os.Mkdir(b.scratch, 0o700)); err != nil {
+		lockedfs.Mkdir(b.scratch, 0o700)); err != nil {
 		return nil, errors.Join(err, b.discard())
 	}
 	return b, nil
@@ -165,7 +165,7 @@ func (b *nodeBuilder) Finish(ctx context.Context) error {
 	if err := b.createLogs(); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(b.scratch); err != nil {
+	if err := lockedfs.RemoveAll(b.scratch); err != nil {
 		return fmt.Errorf("remove temporary files: %w", err)
 	}
 	return errors.Join(b.dir.Finish(), b.dir.Close())

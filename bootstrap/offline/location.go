@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/backupfile"
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/objectstore"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -177,7 +178,7 @@ func createSpool(dataDir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := os.OpenFile(filepath.Join(dir.Path(), datadir.Scratch), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
+	file, err := lockedfs.OpenFile(filepath.Join(dir.Path(), datadir.Scratch), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, errors.Join(err, dir.Discard(), dir.Close())
 	}

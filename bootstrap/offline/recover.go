@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -58,7 +58,7 @@ func recoverNode(cmd *cobra.Command, o recoverOptions, program Program) (err err
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
+	defer func() { err = errors.Join(err, lockedfs.RemoveAll(scratch)) }()
 	from, err := openSources(ctx, s, o.from, scratch)
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func makeScratch(to string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("resolve --to: %w", err)
 	}
-	scratch, err := os.MkdirTemp(filepath.Dir(to), ".raftmetrics-recover-")
+	scratch, err := lockedfs.MkdirTemp(filepath.Dir(to), ".raftmetrics-recover-")
 	if err != nil {
 		return "", fault.Field("--to", "is in a directory in which nothing can be created ("+err.Error()+")",
 			"a path with an existing parent")

@@ -113,9 +113,10 @@ func adapterFamily(rel string) string {
 }
 
 // sharedAdapters may be imported by every adapter: tokens, wire and file formats, the PromQL engine, Prometheus'
-// configuration file, and the calls of DuckDB's C API.
+// configuration file, the calls of DuckDB's C API, and the functions that change files.
 var sharedAdapters = []string{
 	"adapters/access", "adapters/format", "adapters/promql", "adapters/promconfig", "adapters/storage/duckdb/engine",
+	lockedFS,
 }
 
 // plugins has the kinds of service discovery with large dependencies.

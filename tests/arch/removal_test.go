@@ -17,8 +17,8 @@ import (
 const removalsDocument = "application/DESIGN.md"
 
 // removing matches the functions and flags that remove, replace or shorten a file, an object or a log.
-var removing = regexp.MustCompile(`^(os|syscall|unix)\.(Remove|Unlink|Rmdir|Rename|(T|Ft)runcate|O_TRUNC|Create$|` +
-	`WriteFile|Fallocate)|\.(RemoveAll|Rename|RemoveObjects?|DeleteRange)$`)
+var removing = regexp.MustCompile(`^(os|lockedfs|syscall|unix)\.(Remove|Unlink|Rmdir|Rename|(T|Ft)runcate|O_TRUNC|` +
+	`Create$|WriteFile|Fallocate)|\.(RemoveAll|Rename|RemoveObjects?|DeleteRange)$`)
 
 // removalsIn returns the functions of a file that remove something. It goes by names, and rather reports too many.
 func removalsIn(file *ast.File) (functions []string) {
@@ -61,7 +61,7 @@ var (
 func TestEveryRemovalIsListed(t *testing.T) {
 	document := read(t, removalsDocument)
 	for _, p := range listPackages(t) {
-		if under(p.rel(), "tests") {
+		if under(p.rel(), "tests", lockedFS) { // The callers of lockedfs are listed.
 			continue
 		}
 		for _, name := range slices.DeleteFunc(slices.Concat(p.GoFiles, p.CgoFiles, p.IgnoredGoFiles), isTestFile) {
@@ -111,6 +111,7 @@ func TestRemovalsAreRecognized(t *testing.T) {
 	}
 	f("os.RemoveAll(path)", true)
 	f("retry(os.Remove)", true)
+	f("lockedfs.Remove(path)", true)
 	f("os.OpenFile(path, os.O_TRUNC, 0)", true)
 	f("file.Truncate(0)", true)
 	f("s.store.Delete(ctx, name)", true)

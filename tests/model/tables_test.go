@@ -115,6 +115,7 @@ var faults = []row{
 	{name: "shard-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageShard)},
 	{name: "log-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageLog)},
 	{name: "record-damaged", weight: 0.3, do: onFiles(damageRecord)},
+	{name: "directory-replaced", weight: 0.2, do: (*world).replaceDirectory},
 	{name: "two-faults", weight: 0.3, needs: "cluster", do: (*world).breakTwo},
 	{name: "store-slow", weight: 0.5, needs: "archive", do: onStore(s3test.Slow)},
 	{name: "store-hangs", weight: 0.5, needs: "archive", do: onStore(s3test.Hang, s3test.StallResponse)},

@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // Permissions of the store's files: the log has every sample, and the votes of the node's replicas.
@@ -25,7 +27,7 @@ const (
 type privateFS struct{ vfs.FS }
 
 // PrivateFS returns the file system for a node's log.
-func PrivateFS() vfs.FS { return privateFS{vfs.Default} }
+func PrivateFS() vfs.FS { return privateFS{guardedFS{vfs.Default}} }
 
 // Create implements vfs.FS.
 func (p privateFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
@@ -59,7 +61,7 @@ func (f walFile) Preallocate(offset, length int64) error {
 func (p privateFS) ReuseForWrite(from, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	info, err := p.FS.Stat(from)
 	if err == nil && info.Size() > logReusedBytesMax {
-		err = os.Truncate(from, logReusedBytesMax)
+		err = lockedfs.Truncate(from, logReusedBytesMax)
 	}
 	if err != nil {
 		return nil, err
@@ -84,7 +86,7 @@ func (p privateFS) MkdirAll(dir string, _ os.FileMode) error {
 	if err := p.FS.MkdirAll(dir, dirMode); err != nil {
 		return err
 	}
-	return os.Chmod(dir, dirMode)
+	return lockedfs.Chmod(dir, dirMode)
 }
 
 // Lock implements vfs.FS.
@@ -93,7 +95,7 @@ func (p privateFS) Lock(name string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Chmod(name, fileMode); err != nil {
+	if err := lockedfs.Chmod(name, fileMode); err != nil {
 		return nil, errors.Join(fmt.Errorf("protect %s: %w", name, err), lock.Close())
 	}
 	return lock, nil
@@ -106,7 +108,7 @@ func private(name string, f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Chmod(name, fileMode); err != nil {
+	if err := lockedfs.Chmod(name, fileMode); err != nil {
 		return nil, errors.Join(fmt.Errorf("protect %s: %w", name, err), f.Close())
 	}
 	return f, nil

@@ -3,9 +3,10 @@ package raftlog
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // chunkError locates the first corrupt chunk of a file.
@@ -26,7 +27,7 @@ func OpenCopy(opts Options) (*Store, error) {
 	if !located || !strings.HasSuffix(at.path, logSuffix) {
 		return store, damage
 	}
-	if err := os.Truncate(at.path, at.offset); err != nil {
+	if err := lockedfs.Truncate(at.path, at.offset); err != nil {
 		return nil, err
 	}
 	store, err := Open(opts)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -25,7 +26,7 @@ func OpenStoppedLogs(folder, scratch string) (*StoppedLogs, error) {
 	if _, err := os.Stat(folder); err != nil {
 		return nil, fault.Wrap(err, fault.Corrupt, "log_lost", "it has no Raft log")
 	}
-	if err := os.CopyFS(scratch, os.DirFS(folder)); err != nil {
+	if err := lockedfs.CopyFS(scratch, os.DirFS(folder)); err != nil {
 		return nil, fmt.Errorf("copy the Raft log: %w", err)
 	}
 	store, err := raftlog.OpenCopy(raftlog.Options{

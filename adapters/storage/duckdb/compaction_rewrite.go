@@ -3,9 +3,9 @@ package duckdb
 import (
 	"context"
 	"fmt"
-	"os"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
@@ -114,7 +114,7 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, pla
 		kept.rewritten = true // Do not retry before the next flush.
 		kept.busy = true
 		r.space.Store(&kept)
-		return os.Remove(f.File(next))
+		return lockedfs.Remove(f.File(next))
 	}
 	defer r.file.Unlock()
 	defer r.guard.end()

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 )
 
@@ -21,7 +22,7 @@ type spilledSums struct {
 // put stores the digest of a series that has none yet.
 func (f *spilledSums) put(id catalog.SeriesID, sum [sha256.Size]byte) (err error) {
 	if f.file == nil {
-		if f.file, err = os.CreateTemp(f.directory, "digest-"); err != nil {
+		if f.file, err = lockedfs.CreateTemp(f.directory, "digest-"); err != nil {
 			return fmt.Errorf("store the digests of ended series: %w", diskError(err))
 		}
 	}
@@ -46,6 +47,6 @@ func (f *spilledSums) get(id catalog.SeriesID) (sum [sha256.Size]byte, has bool,
 func (f *spilledSums) close() {
 	if f.file != nil {
 		_ = f.file.Close()
-		_ = os.Remove(f.file.Name())
+		_ = lockedfs.Remove(f.file.Name())
 	}
 }

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -133,7 +133,7 @@ func (s *Store) newFile(
 ) error {
 	f := s.folder(id)
 	catalog, file := catalogName(id, generation)+"_new", f.File(generation)
-	if err := os.RemoveAll(file + folder.NewSuffix); err != nil {
+	if err := lockedfs.RemoveAll(file + folder.NewSuffix); err != nil {
 		return err
 	}
 	if err := shardfile.Attach(ctx, c, file+folder.NewSuffix, catalog, shardfile.NewFileOptions); err != nil {
@@ -144,12 +144,12 @@ func (s *Store) newFile(
 		err = shardfile.Checkpoint(ctx, c, catalog)
 	}
 	if err = errors.Join(err, shardfile.Detach(ctx, c, catalog)); err != nil {
-		return errors.Join(err, os.RemoveAll(file+folder.NewSuffix))
+		return errors.Join(err, lockedfs.RemoveAll(file+folder.NewSuffix))
 	}
-	if err := os.Chmod(file+folder.NewSuffix, folder.FileMode); err != nil {
+	if err := lockedfs.Chmod(file+folder.NewSuffix, folder.FileMode); err != nil {
 		return err
 	}
-	if err := os.Rename(file+folder.NewSuffix, file); err != nil {
+	if err := lockedfs.Rename(file+folder.NewSuffix, file); err != nil {
 		return err
 	}
 	return folder.Sync(f.Path)

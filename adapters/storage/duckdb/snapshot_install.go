@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -32,7 +33,7 @@ func (s *Store) ReceiveSnapshot(_ context.Context, id shard.ID, manifest []byte)
 		return nil, fault.Newf(fault.Conflict, "snapshot_receiving",
 			"a snapshot of shard %d is being received already", id)
 	}
-	file, err := os.OpenFile(s.folder(id).Receiving(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, folder.FileMode)
+	file, err := lockedfs.OpenFile(s.folder(id).Receiving(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, folder.FileMode)
 	if err != nil {
 		r.receiving.Store(false)
 		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, err)
@@ -58,7 +59,7 @@ func (w *receiver) Write(b []byte) (int, error) {
 // Abort implements outbound.SnapshotWriter.
 func (w *receiver) Abort() error {
 	defer w.replica.receiving.Store(false)
-	return errors.Join(w.file.Close(), os.Remove(w.file.Name()))
+	return errors.Join(w.file.Close(), lockedfs.Remove(w.file.Name()))
 }
 
 // Commit implements outbound.SnapshotWriter.
@@ -72,7 +73,7 @@ func (w *receiver) Commit(ctx context.Context) error {
 	if err != nil {
 		// If the file already has its final name but no marker file, the next Open removes it.
 		_ = w.file.Close()
-		_ = os.Remove(w.file.Name())
+		_ = lockedfs.Remove(w.file.Name())
 		return fmt.Errorf("receive snapshot of shard %d: %w", w.replica.id, err)
 	}
 	return nil

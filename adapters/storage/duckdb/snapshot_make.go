@@ -9,6 +9,7 @@ import (
 	"os"
 	"strconv"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -66,11 +67,11 @@ func (s *Store) makeSnapshot(ctx context.Context, r *replica) (outbound.ShardSna
 		m.SHA256, err = sumFile(ctx, path)
 	}
 	if err != nil {
-		return outbound.ShardSnapshot{}, errors.Join(err, os.Remove(path))
+		return outbound.ShardSnapshot{}, errors.Join(err, lockedfs.Remove(path))
 	}
 	return s.snapshots.Add(m, state, samples, snapshot.Source{
 		Open:   func() (io.ReadCloser, error) { return os.Open(path) },
-		Remove: func() { _ = os.Remove(path) }, // If it fails, the next opening of the shard removes the copy.
+		Remove: func() { _ = lockedfs.Remove(path) }, // If it fails, the next opening of the shard removes the copy.
 	}), nil
 }
 
@@ -111,13 +112,13 @@ func (s *Store) copyFile(
 	if err := s.checkDiskSpace(info.Size()); err != nil {
 		return 0, kept, err
 	}
-	to, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, folder.FileMode)
+	to, err := lockedfs.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, folder.FileMode)
 	if err != nil {
 		return 0, kept, err
 	}
 	bytes, err = copyAll(ctx, to, from)
 	if err = errors.Join(err, to.Close()); err != nil {
-		return 0, kept, errors.Join(diskError(err), os.Remove(path))
+		return 0, kept, errors.Join(diskError(err), lockedfs.Remove(path))
 	}
 	return bytes, kept, nil
 }

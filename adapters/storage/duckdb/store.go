@@ -25,13 +25,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -206,7 +206,7 @@ func New(options Options) (*Store, error) {
 	}
 	o.Directory = directory
 	shards, temp := filepath.Join(directory, folder.Shards), filepath.Join(directory, folder.Temp)
-	if err := os.RemoveAll(temp); err != nil {
+	if err := lockedfs.RemoveAll(temp); err != nil {
 		return nil, fmt.Errorf("empty the temporary directory: %w", err)
 	}
 	for _, path := range []string{shards, temp} {

@@ -3,8 +3,8 @@ package duckdb
 import (
 	"context"
 	"fmt"
-	"os"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -29,7 +29,7 @@ func (s *Store) withUndo(ctx context.Context, c *engine.Conn, r *replica, write 
 	if err := write(); err != nil {
 		return err
 	}
-	_ = os.Remove(path + folder.UndoSuffix) // One of an earlier checkpoint is ignored.
+	_ = lockedfs.Remove(path + folder.UndoSuffix) // One of an earlier checkpoint is ignored.
 	return nil
 }
 

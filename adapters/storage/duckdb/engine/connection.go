@@ -92,7 +92,7 @@ func (c *Conn) guard(ctx context.Context, call func() error) error {
 // Exec runs one statement that has no parameters and returns no rows.
 func (c *Conn) Exec(ctx context.Context, sql string) error {
 	return c.guard(ctx, func() error {
-		if err := c.instance.injected(sql); err != nil {
+		if err := c.instance.admit(sql); err != nil {
 			return err
 		}
 		var result mapping.Result

@@ -7,12 +7,15 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"sync/atomic"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // Options configure an instance. All but Fault are required.
@@ -62,6 +65,7 @@ func setMemory(bytes int64) string {
 
 // Instance is one DuckDB with an in-memory main database, to which files are attached.
 type Instance struct {
+	directories    []string // in which statements create and remove files
 	memoryBytesMax int64
 	db             mapping.Database
 	merges         mergeLimits
@@ -77,7 +81,7 @@ func Open(o Options) (*Instance, error) {
 		return nil, newError(mapping.ErrorTypeSettings, "no configuration object")
 	}
 	defer mapping.DestroyConfig(&config)
-	i := &Instance{fault: o.Fault, memoryBytesMax: o.MemoryBytesMax}
+	i := &Instance{directories: []string{o.Directory, o.TempDirectory}, fault: o.Fault, memoryBytesMax: o.MemoryBytesMax}
 	var message string
 	if mapping.OpenExt("", &i.db, config, &message) == mapping.StateError {
 		mapping.Close(&i.db)
@@ -140,8 +144,13 @@ func (i *Instance) Fatal() error {
 	return nil
 }
 
-// injected returns the error that a test injects for the statement, or nil.
-func (i *Instance) injected(statement string) error {
+// admit returns the reason why a statement must not run, or nil: the data directory was replaced, in which DuckDB
+// creates and removes write-ahead logs and temporary files by path, or a test injects an error. A check that merely
+// fails rejects nothing, since the statement may be the end of a transaction.
+func (i *Instance) admit(statement string) error {
+	if err := lockedfs.Check(i.directories...); errors.Is(err, lockedfs.ErrReplaced) {
+		return err
+	}
 	if i.fault == nil {
 		return nil
 	}

@@ -91,7 +91,7 @@ func (c *Conn) execute(
 	result *mapping.Result,
 ) error {
 	return c.guard(ctx, func() error {
-		if err := c.instance.injected(text); err != nil {
+		if err := c.instance.admit(text); err != nil {
 			return err
 		}
 		statement, done, err := c.prepare(text)

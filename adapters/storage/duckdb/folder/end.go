@@ -3,6 +3,8 @@ package folder
 import (
 	"fmt"
 	"os"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // A DuckDB file consists of three headers of one page each, followed by blocks.
@@ -16,7 +18,7 @@ const (
 func (f Dir) ReleaseEnd(generation uint64, blocks int64) error {
 	info, err := os.Stat(f.File(generation))
 	if err == nil && info.Size() > headerBytes+blocks {
-		err = os.Truncate(f.File(generation), headerBytes+blocks)
+		err = lockedfs.Truncate(f.File(generation), headerBytes+blocks)
 	}
 	if err != nil {
 		return fmt.Errorf("release the end of a file: %w", err)

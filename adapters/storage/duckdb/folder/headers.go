@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io"
 	"os"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // ReadHeaders returns the headers of a database file, or as much of them as it has.
@@ -23,7 +25,7 @@ func ReadHeaders(path string) ([]byte, error) {
 
 // WriteHeaders overwrites the headers of a database file that is not attached. They are durable on return.
 func WriteHeaders(path string, headers []byte) error {
-	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	file, err := lockedfs.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}

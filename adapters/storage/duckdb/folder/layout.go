@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // The layout of the data directory:
@@ -231,7 +233,7 @@ func unlink(directory string, chosen func(name string) bool) error {
 	}
 	for _, e := range entries {
 		if chosen(e.Name()) {
-			if err := os.RemoveAll(filepath.Join(directory, e.Name())); err != nil {
+			if err := lockedfs.RemoveAll(filepath.Join(directory, e.Name())); err != nil {
 				return err
 			}
 		}
@@ -260,7 +262,7 @@ func (f Dir) MarkOpening() error {
 var ErrOpenings = fmt.Errorf("opening the file did not return %d times in a row", openingsMax)
 
 // UnmarkOpening records that the opening returned.
-func (f Dir) UnmarkOpening() error { return os.Remove(filepath.Join(f.Path, openingName)) }
+func (f Dir) UnmarkOpening() error { return lockedfs.Remove(filepath.Join(f.Path, openingName)) }
 
 // replace writes a file: atomic, and durable on return.
 func (f Dir) replace(name string, content []byte) error {
@@ -268,14 +270,14 @@ func (f Dir) replace(name string, content []byte) error {
 	if err := writeSynced(path+NewSuffix, content); err != nil {
 		return err
 	}
-	if err := os.Rename(path+NewSuffix, path); err != nil {
+	if err := lockedfs.Rename(path+NewSuffix, path); err != nil {
 		return err
 	}
 	return Sync(f.Path)
 }
 
 func writeSynced(path string, content []byte) error {
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, FileMode)
+	file, err := lockedfs.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, FileMode)
 	if err != nil {
 		return err
 	}
@@ -294,7 +296,7 @@ func Sync(path string) error {
 
 // Make creates a directory that only this user can read. It is durable on return.
 func Make(path string) error {
-	if err := os.MkdirAll(path, folderMode); err != nil {
+	if err := lockedfs.MkdirAll(path, folderMode); err != nil {
 		return fmt.Errorf("create a directory: %w", err)
 	}
 	return Sync(filepath.Dir(path))

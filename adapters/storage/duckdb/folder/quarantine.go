@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // Quarantine renames the directory, and keeps earlier quarantines. It is atomic, and durable on return.
@@ -20,7 +22,7 @@ func (f Dir) Quarantine() error {
 	for slices.Contains(earlier, Dir{Path: prefix + strconv.Itoa(serial)}) {
 		serial++
 	}
-	if err := os.Rename(f.Path, prefix+strconv.Itoa(serial)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := lockedfs.Rename(f.Path, prefix+strconv.Itoa(serial)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return Sync(filepath.Dir(f.Path))

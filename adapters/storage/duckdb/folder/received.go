@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
 )
 
@@ -71,7 +72,7 @@ func (f Dir) Accept(m snapshot.Manifest, current uint64) error {
 	if err != nil {
 		return err
 	}
-	if err := os.Rename(f.Receiving(), f.File(generation)); err != nil {
+	if err := lockedfs.Rename(f.Receiving(), f.File(generation)); err != nil {
 		return err
 	}
 	if err := Sync(f.Path); err != nil {
@@ -81,7 +82,7 @@ func (f Dir) Accept(m snapshot.Manifest, current uint64) error {
 		return err
 	}
 	if replaced && before.Generation != current {
-		return os.Remove(f.File(before.Generation))
+		return lockedfs.Remove(f.File(before.Generation))
 	}
 	return nil
 }
@@ -98,17 +99,17 @@ func (f Dir) RemoveOutdated(index uint64) error {
 // FinishInstall removes the marker file of the installed snapshot and the file of the replaced generation. If that
 // fails, they are removed when the shard is next opened.
 func (f Dir) FinishInstall(installed uint64) {
-	_ = os.Remove(filepath.Join(f.Path, receivedName))
+	_ = lockedfs.Remove(filepath.Join(f.Path, receivedName))
 	_ = f.RemoveOthers(installed)
 }
 
 // discard removes a received snapshot, starting with its marker file.
 func (f Dir) discard(w Received) error {
-	if err := os.Remove(filepath.Join(f.Path, receivedName)); err != nil {
+	if err := lockedfs.Remove(filepath.Join(f.Path, receivedName)); err != nil {
 		return err
 	}
 	if err := Sync(f.Path); err != nil {
 		return err
 	}
-	return os.Remove(f.File(w.Generation))
+	return lockedfs.Remove(f.File(w.Generation))
 }

@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // Destroy removes the directory. A crash leaves all of it or nothing that is still used. A directory that contains
@@ -20,10 +21,10 @@ func (f Dir) Destroy() error {
 		return f.Quarantine()
 	}
 	gone, parent := f.Path+destroyedSuffix, filepath.Dir(f.Path)
-	if err := os.RemoveAll(gone); err != nil {
+	if err := lockedfs.RemoveAll(gone); err != nil {
 		return err
 	}
-	if err := os.Rename(f.Path, gone); errors.Is(err, fs.ErrNotExist) {
+	if err := lockedfs.Rename(f.Path, gone); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return err
@@ -31,7 +32,7 @@ func (f Dir) Destroy() error {
 	if err := Sync(parent); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(gone); err != nil {
+	if err := lockedfs.RemoveAll(gone); err != nil {
 		return err
 	}
 	return Sync(parent)

@@ -14,6 +14,8 @@ import (
 	"syscall"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 // An undo file has the blocks that the next checkpoint may overwrite although the last one needs them. It consists of
@@ -55,7 +57,7 @@ func SaveUndo(path string, blocks []int64) error {
 		undo = append(binary.LittleEndian.AppendUint64(undo, uint64(offset)), block...)
 	}
 	if err := writeSynced(path+UndoSuffix, binary.LittleEndian.AppendUint64(undo, xxhash.Sum64(undo))); err != nil {
-		_ = os.Remove(path + UndoSuffix)
+		_ = lockedfs.Remove(path + UndoSuffix)
 		return err
 	}
 	return Sync(filepath.Dir(path))
@@ -107,7 +109,7 @@ func ApplyUndo(path, target string) error {
 	if _, err := os.Stat(path + UndoSuffix); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	file, err := os.OpenFile(target, os.O_RDWR, 0)
+	file, err := lockedfs.OpenFile(target, os.O_RDWR, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // Attaching it reports that.
 	} else if err != nil {

@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"syscall"
+
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 )
 
 const (
@@ -20,7 +22,7 @@ const (
 // data. They still read as zeros. The file must not be written to during the call. On file systems without sparse files
 // it does nothing.
 func (f Dir) ReleaseZeros(generation uint64) error {
-	file, err := os.OpenFile(f.File(generation), os.O_RDWR, 0)
+	file, err := lockedfs.OpenFile(f.File(generation), os.O_RDWR, 0)
 	if err != nil {
 		return fmt.Errorf("release zeros: %w", err)
 	}
@@ -43,7 +45,7 @@ func (f Dir) ReleaseZeros(generation uint64) error {
 
 // ReleaseBlocks punches holes for those of a file's blocks that are not used, under the conditions of ReleaseZeros.
 func (f Dir) ReleaseBlocks(generation uint64, blocks int64, used map[int64]bool) error {
-	file, err := os.OpenFile(f.File(generation), os.O_RDWR, 0)
+	file, err := lockedfs.OpenFile(f.File(generation), os.O_RDWR, 0)
 	if err != nil {
 		return fmt.Errorf("release blocks: %w", err)
 	}

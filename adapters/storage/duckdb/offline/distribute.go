@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -54,8 +54,8 @@ func NewDistributor(
 
 // Add adds the samples of a shard whose file is read from data. Deleted and expired samples are omitted.
 func (d *Distributor) Add(ctx context.Context, id shard.ID, data io.Reader) (err error) {
-	defer func() { err = errors.Join(err, os.RemoveAll(d.scratch)) }()
-	if err := os.MkdirAll(d.scratch, 0o700); err != nil {
+	defer func() { err = errors.Join(err, lockedfs.RemoveAll(d.scratch)) }()
+	if err := lockedfs.MkdirAll(d.scratch, 0o700); err != nil {
 		return fmt.Errorf("make a temporary directory: %w", err)
 	}
 	if err := Place(d.scratch, id, data); err != nil {

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -139,7 +140,7 @@ func (f *Files) withoutLog(path string) (readable string, done func() error, err
 	if err = write(readable, from); err == nil {
 		err = folder.ApplyUndo(path, readable)
 	}
-	return readable, func() error { return os.Remove(readable) }, err
+	return readable, func() error { return lockedfs.Remove(readable) }, err
 }
 
 // ChangeCluster reassigns a shard in a data directory to a new cluster.
@@ -197,13 +198,13 @@ func Place(directory string, id shard.ID, data io.Reader) error {
 
 // write creates a file, durable once its folder is synced. If it fails there is no file.
 func write(path string, data io.Reader) error {
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, folder.FileMode)
+	file, err := lockedfs.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, folder.FileMode)
 	if err != nil {
 		return err
 	}
 	_, err = io.Copy(file, data)
 	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
+		return errors.Join(err, lockedfs.Remove(path))
 	}
 	return nil
 }
