@@ -86,6 +86,10 @@ test-cluster: # alone, because it checks latency bounds
 test-slow:
 	$(TEST) -p 3 -parallel 3 -timeout 45m $(SLOW)
 
+.PHONY: test-levels
+test-levels: # the storage contract at the format levels that make test omits
+	$(SHORT) ./adapters/storage/duckdb -run '^TestContractAtOldLevels$$' -old-levels
+
 .PHONY: test-discovery
 test-discovery: bin/prometheus
 	$(TEST) -count=1 -timeout 30m ./tests/discovery -prometheus $(CURDIR)/bin/prometheus

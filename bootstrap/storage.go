@@ -87,7 +87,6 @@ func openStorage(
 		MemtableTargetBytes: c.MemtableTarget(),
 		MemoryBytesMax:      int64(c.DuckDBMemory),
 		CacheBytesMax:       c.CacheBytes(),
-		Refill:              true,
 		Threads:             c.Threads(),
 		Disk:                n.parquet, // the disk without the archive's cache
 		OnlyReplica:         c.Role() == cluster.Embedded || view.State().Blueprint().ReplicationFactor == 1,

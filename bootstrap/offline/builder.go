@@ -195,7 +195,7 @@ func (b *nodeBuilder) createLogs() error {
 	failed := error(nil)
 	log, err := raftlog.Open(raftlog.Options{
 		Dir: filepath.Join(b.dir.Path(), datadir.LogFolder), FS: raftlog.PrivateFS(), Log: zerolog.Nop(),
-		Fatal: func(err error) { failed = err },
+		Fatal: func(err error) { failed = err }, Features: b.state,
 	})
 	if err != nil {
 		return err

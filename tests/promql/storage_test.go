@@ -15,6 +15,7 @@ import (
 	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -60,7 +61,7 @@ func openStore(tb testing.TB) *store {
 func openCaching(tb testing.TB, cacheBytes int64) *store {
 	tb.Helper()
 	files, err := duckdb.New(duckdb.Options{
-		Directory: tb.TempDir(), Cluster: "c", Features: cluster.RecordChunks.Level(), CacheBytesMax: cacheBytes,
+		Directory: tb.TempDir(), Cluster: "c", Features: meta.FormatLevel(), CacheBytesMax: cacheBytes,
 	})
 	if err != nil {
 		tb.Fatal(err)

@@ -33,8 +33,7 @@ func (s *Store) blobPolicy() pebble.ValueSeparationPolicy {
 
 // upgradeFormat enables blob files once the cluster's format level allows them. There is no way back.
 func (s *Store) upgradeFormat() error {
-	if s.features == nil || s.db.FormatMajorVersion() >= pebble.FormatValueSeparation ||
-		!s.features.Enabled(cluster.LogBlobs) {
+	if s.db.FormatMajorVersion() >= pebble.FormatValueSeparation || !s.features.Enabled(cluster.LogBlobs) {
 		return nil
 	}
 	if err := s.db.RatchetFormatMajorVersion(pebble.FormatValueSeparation); err != nil {
@@ -61,7 +60,7 @@ const inlineRetainedBytesMax = 128 << 20
 
 // RetentionLimit returns, at once, how many of the wanted bytes of flushed entries the store should retain.
 func (s *Store) RetentionLimit(wanted uint64) uint64 {
-	if s.features != nil && s.features.Enabled(cluster.LogBlobs) {
+	if s.features.Enabled(cluster.LogBlobs) {
 		return wanted
 	}
 	return min(wanted, inlineRetainedBytesMax)

@@ -39,8 +39,9 @@ func TestFormatFollowsLevel(t *testing.T) {
 		if err := store.Close(); err != nil {
 			t.Fatal(err)
 		}
-		// Opening flushes. Without Features, as in the offline commands, it keeps the format.
-		if store, err = raftlog.Open(raftlog.Options{Dir: o.Dir, FS: fs, Fatal: o.Fatal}); err != nil {
+		// Opening flushes. At the first level, as for the copy of a stopped node's log, it keeps the format.
+		stopped := raftlog.Options{Dir: o.Dir, FS: fs, Fatal: o.Fatal, Features: cluster.FormatLevel(1)}
+		if store, err = raftlog.Open(stopped); err != nil {
 			t.Fatal(err)
 		}
 		if d := differ(store, m); d != "" {

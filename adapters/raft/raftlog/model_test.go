@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -163,7 +164,7 @@ type fataler interface {
 // open opens the store in /node/log of fs; the memtable is small, so that tables are written too.
 func open(t fataler, fs vfs.FS) *raftlog.Store {
 	t.Helper()
-	return openAt(t, fs, cluster.LogBlobs.Level())
+	return openAt(t, fs, meta.FormatLevel())
 }
 
 // openAt is open at a format level.
@@ -180,7 +181,7 @@ func openAt(t fataler, fs vfs.FS, level outbound.Features) *raftlog.Store {
 
 func options(t fataler, fs vfs.FS) raftlog.Options {
 	return raftlog.Options{
-		Dir: "/node/log", FS: fs, Log: zerolog.Nop(), MemtableBytes: 64 << 10, Features: cluster.LogBlobs.Level(),
+		Dir: "/node/log", FS: fs, Log: zerolog.Nop(), MemtableBytes: 64 << 10, Features: meta.FormatLevel(),
 		Fatal: func(err error) { t.Fatalf("fatal: %v", err) },
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 )
 
 // TestSmallNodeKeepsLogSmall writes half an hour of a small node's load after an import of 200 MB: repeatedly two
@@ -31,7 +31,7 @@ func TestSmallNodeKeepsLogSmall(t *testing.T) {
 	s, err := Open(Options{
 		Dir: dir, FS: files, Log: zerolog.Nop(), Fatal: func(err error) {
 			t.Error(err)
-		}, Features: cluster.LogBlobs.Level(),
+		}, Features: meta.FormatLevel(),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -137,7 +137,10 @@ func diskUse(t *testing.T, dir string) (bytes int64, files string) {
 // TestIdleStoreDoesNotPoll guards against polling for work ten times a second, which is a third of an idle node's CPU
 // time.
 func TestIdleStoreDoesNotPoll(t *testing.T) {
-	s, err := Open(Options{Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }})
+	s, err := Open(Options{
+		Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Features: meta.FormatLevel(),
+		Fatal: func(err error) { t.Error(err) },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

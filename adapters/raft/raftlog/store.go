@@ -45,7 +45,7 @@ const (
 	failureLogInterval       = time.Minute
 )
 
-// Options configure a store.
+// Options configure a store. Dir, FS, Fatal and Features are required.
 type Options struct {
 	// Dir is the store's own directory. Its parent must exist.
 	Dir string
@@ -59,7 +59,7 @@ type Options struct {
 	// DiskFull, when not nil, is called when the disk is full. It may delete a ballast file: the operation that failed
 	// is retried once after it returns. It must be quick.
 	DiskFull func()
-	// Features decides the format: with cluster.LogBlobs, the next write upgrades the store. Nil: it stays as it is.
+	// Features decides the format: with cluster.LogBlobs, the next write upgrades the store.
 	Features outbound.Features
 	// MemtableBytes is the size of a memtable; 0 means the default.
 	MemtableBytes uint64

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -257,9 +258,10 @@ func TestLostLog(t *testing.T) {
 }
 
 func TestOpenLogDetectsLostLog(t *testing.T) {
-	options := raftlog.Options{Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Fatal: func(err error) {
-		t.Error(err)
-	}}
+	options := raftlog.Options{
+		Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Features: meta.FormatLevel(),
+		Fatal: func(err error) { t.Error(err) },
+	}
 	if _, err := OpenLog(options, true); !errors.Is(err, ErrLogLost) {
 		t.Errorf("an empty log of a node that had replicas: %v, want ErrLogLost", err)
 	}

@@ -31,7 +31,7 @@ func writeAndCompactInPlace(directory string) error { return compactForever(dire
 // compactForever continues from the stored index, flushes and fully compacts in a loop, and prints each durable index.
 func compactForever(directory string, rewriteFrom int64) error {
 	ctx := context.Background()
-	s, err := duckdb.New(duckdb.Options{Directory: directory, Cluster: "test"}.WithRewriteFrom(rewriteFrom))
+	s, err := duckdb.New(optionsIn(directory).WithRewriteFrom(rewriteFrom))
 	if err != nil {
 		return err
 	}

@@ -2,12 +2,16 @@ package duckdb_test
 
 import (
 	"errors"
+	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/contract"
@@ -21,14 +25,21 @@ type node struct {
 	store   *duckdb.Store
 }
 
+// completed returns o with the required options. Unless a test names a format level, it is that of a new cluster.
+func completed(o duckdb.Options, directory string) duckdb.Options {
+	o.Directory, o.Cluster = directory, "test"
+	if o.Features == nil {
+		o.Features = meta.FormatLevel()
+	}
+	return o
+}
+
+func optionsIn(directory string) duckdb.Options { return completed(duckdb.Options{}, directory) }
+
 func newNode(tb testing.TB, options duckdb.Options) *node {
 	tb.Helper()
-	n := &node{root: tb.TempDir(), options: options}
-	n.options.Directory = filepath.Join(n.root, "0")
-	n.options.Cluster = "test"
-	if options.Features == nil {
-		n.options.Features = cluster.Chunks.Level()
-	}
+	n := &node{root: tb.TempDir()}
+	n.options = completed(options, filepath.Join(n.root, "0"))
 	if err := os.Mkdir(n.options.Directory, 0o700); err != nil {
 		tb.Fatal(err)
 	}
@@ -59,23 +70,53 @@ func long(t *testing.T) {
 	}
 }
 
-// TestContract runs the suite with a cache that must evict blocks and, without -short, with a large one, with none, and
-// with files of the format that the last release writes.
+// recentLevel is the oldest format level at which TestContract runs besides the newest.
+const recentLevel cluster.FormatLevel = 6
+
+// tinyCacheBytes makes the cache evict blocks.
+const tinyCacheBytes = 16 << 10
+
+var oldLevels = flag.Bool("old-levels", false, "run the contract at the format levels that TestContract omits")
+
+// TestContract runs the suite at recentLevel and at the newest level, with a cache that must evict blocks. Without
+// -short it also runs with a large cache, with none, and with none on files without chunks.
 func TestContract(t *testing.T) {
-	for name, options := range map[string]duckdb.Options{
-		"cache": {}, "tiny cache": {CacheBytesMax: 16 << 10}, "no cache": {CacheBytesMax: -1},
-		"plain": {CacheBytesMax: -1, Features: cluster.Chunks.Level() - 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			if testing.Short() && name != "tiny cache" {
-				t.Skip("short")
-			}
-			t.Parallel()
-			contract.Run(t, func(tb testing.TB, o contract.Options) contract.Node {
-				tb.Helper()
-				options.SeriesMax, options.MemoryBytesMax = o.SeriesMax, 256<<20
-				return newNode(tb, options)
-			})
-		})
+	for _, level := range slices.Compact([]cluster.FormatLevel{recentLevel, meta.FormatLevel()}) {
+		runContractAt(t, level)
 	}
+	if testing.Short() {
+		return
+	}
+	runContract(t, "cache", duckdb.Options{})
+	runContract(t, "no cache", duckdb.Options{CacheBytesMax: -1})
+	runContract(t, "plain", duckdb.Options{CacheBytesMax: -1, Features: cluster.Chunks.Level() - 1})
+}
+
+// TestContractAtOldLevels covers all other levels, since a cluster may stay at any of them.
+func TestContractAtOldLevels(t *testing.T) {
+	if !*oldLevels {
+		t.Skip("needs -old-levels: run make test-levels")
+	}
+	for level := cluster.FormatLevel(1); level < meta.FormatLevel(); level++ {
+		if level != recentLevel {
+			runContractAt(t, level)
+		}
+	}
+}
+
+func runContractAt(t *testing.T, level cluster.FormatLevel) {
+	t.Helper()
+	runContract(t, fmt.Sprint("level ", level), duckdb.Options{CacheBytesMax: tinyCacheBytes, Features: level})
+}
+
+func runContract(t *testing.T, name string, options duckdb.Options) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		contract.Run(t, func(tb testing.TB, o contract.Options) contract.Node {
+			tb.Helper()
+			options.SeriesMax, options.MemoryBytesMax = o.SeriesMax, 256<<20
+			return newNode(tb, options)
+		})
+	})
 }

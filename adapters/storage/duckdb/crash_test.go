@@ -44,7 +44,7 @@ const samplesPerFlush = 5_000
 // write continues from the stored index, flush after flush, and prints each durable index. It never returns.
 func write(directory string) error {
 	ctx := context.Background()
-	s, err := duckdb.New(duckdb.Options{Directory: directory, Cluster: "test"})
+	s, err := duckdb.New(optionsIn(directory))
 	if err != nil {
 		return err
 	}

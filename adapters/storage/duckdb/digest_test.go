@@ -12,7 +12,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -30,12 +29,12 @@ type pair struct {
 
 func newPair(t *testing.T) *pair {
 	t.Helper()
-	return newPairOf(t, duckdb.Options{Features: cluster.Chunks.Level()})
+	return newPairOf(t, duckdb.Options{})
 }
 
 func newPairOf(t *testing.T, o duckdb.Options) *pair {
 	t.Helper()
-	o.Directory, o.Cluster = t.TempDir(), "test"
+	o = completed(o, t.TempDir())
 	store, err := duckdb.New(o)
 	if err != nil {
 		t.Fatal(err)
@@ -223,7 +222,7 @@ func TestDigestEndsWithItsContext(t *testing.T) {
 }
 
 func BenchmarkDigest(b *testing.B) {
-	store, err := duckdb.New(duckdb.Options{Directory: b.TempDir(), Cluster: "test"})
+	store, err := duckdb.New(optionsIn(b.TempDir()))
 	if err != nil {
 		b.Fatal(err)
 	}

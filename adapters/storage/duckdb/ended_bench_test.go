@@ -148,7 +148,7 @@ func BenchmarkEnded(b *testing.B) {
 	pods := 200_000 / podSeries / *benchScale
 	for _, first := range []int64{days, 0} {
 		b.Run(fmt.Sprint("ended=", int(days-first)*pods*podSeries), func(b *testing.B) {
-			f := &podFleet{B: b, node: newNode(b, duckdb.Options{Refill: true})}
+			f := &podFleet{B: b, node: newNode(b, duckdb.Options{})}
 			f.open()
 			defer func() { f.must(f.node.Stop()) }()
 			for day := first; day <= days; day++ {
@@ -184,7 +184,7 @@ func BenchmarkEnded(b *testing.B) {
 
 // BenchmarkActive starts a store with 2 million active series and lists their labels. Use -benchtime 3x.
 func BenchmarkActive(b *testing.B) {
-	f := &podFleet{B: b, node: newNode(b, duckdb.Options{Refill: true, MemtableBytesMax: math.MaxInt32})}
+	f := &podFleet{B: b, node: newNode(b, duckdb.Options{MemtableBytesMax: math.MaxInt32})}
 	f.open()
 	defer func() { f.must(f.node.Stop()) }()
 	f.add(2_000_000/podSeries / *benchScale, 1)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -39,13 +40,19 @@ func TestGoldenFile(t *testing.T) {
 		rewriteGoldenFile(t)
 	}
 	for _, format := range []int{goldenFormatOldest, goldenFormatPlain, goldenFormat, goldenFormatRecords} {
-		t.Run(strconv.Itoa(format), func(t *testing.T) { readGoldenFile(t, format) })
+		t.Run(strconv.Itoa(format), func(t *testing.T) {
+			readGoldenFile(t, format, meta.FormatLevel(), goldenFormatRecords)
+		})
+		t.Run(strconv.Itoa(format)+" at the level of chunks", func(t *testing.T) {
+			readGoldenFile(t, format, cluster.Chunks.Level(), max(format, goldenFormat))
+		})
 	}
 }
 
-func readGoldenFile(t *testing.T, format int) {
+// readGoldenFile expects that writing at a level leaves the file in wantFormat.
+func readGoldenFile(t *testing.T, format int, level cluster.FormatLevel, wantFormat int) {
 	t.Helper()
-	n := newNode(t, duckdb.Options{})
+	n := newNode(t, duckdb.Options{Features: level})
 	s := start(t, n)
 	open(t, s, 0)
 	stop(t, n)
@@ -71,7 +78,7 @@ func readGoldenFile(t *testing.T, format int) {
 	checkRollups(t, s, 0)
 	compactFully(t, s, true)
 	if rows, now := numberOf(t, s, "SELECT count(*) FROM file.points"), formatOf(t, s); rows != 0 ||
-		now != int64(max(format, goldenFormat)) {
+		now != int64(wantFormat) {
 		t.Errorf("compaction has left %d rows of the old form, in format %d", rows, now)
 	}
 	if count, sum, err := totals(t, s, 0); count != 30 || sum != 10*5+10*7+10*9 || err != nil {

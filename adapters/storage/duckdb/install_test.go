@@ -392,7 +392,7 @@ func installs(directory string) error {
 	ctx := context.Background()
 	var stores [2]*duckdb.Store
 	for i, name := range []string{"source", "0"} {
-		s, err := duckdb.New(duckdb.Options{Directory: filepath.Join(directory, name), Cluster: "test"})
+		s, err := duckdb.New(optionsIn(filepath.Join(directory, name)))
 		if err != nil {
 			return err
 		}

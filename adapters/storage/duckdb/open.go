@@ -266,7 +266,7 @@ func (s *Store) load(ctx context.Context, c *engine.Conn, r *replica) (outbound.
 		return none, err
 	}
 	r.mu.durable = state.Index
-	if err = r.loadRuns(ctx, c); err == nil && s.options.Refill {
+	if err = r.loadRuns(ctx, c); err == nil {
 		s.loadRecent(ctx, c, r, state.Generation, s.recentBudget(r, shardsExpected))
 	}
 	return state.AppliedState, err

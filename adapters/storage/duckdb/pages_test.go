@@ -61,7 +61,7 @@ func TestPageSpaceIsReused(t *testing.T) {
 
 // BenchmarkPages reads stored pages.
 func BenchmarkPages(b *testing.B) {
-	s, err := duckdb.New(duckdb.Options{Directory: b.TempDir()})
+	s, err := duckdb.New(optionsIn(b.TempDir()))
 	if err != nil {
 		b.Fatal(err)
 	}

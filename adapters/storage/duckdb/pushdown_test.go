@@ -11,7 +11,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
@@ -23,7 +22,7 @@ import (
 // newUncachedPair returns a pair whose files have chunks, and are read for every query.
 func newUncachedPair(t *testing.T) *pair {
 	t.Helper()
-	return newPairOf(t, duckdb.Options{Features: cluster.Chunks.Level(), CacheBytesMax: -1})
+	return newPairOf(t, duckdb.Options{CacheBytesMax: -1})
 }
 
 // pushdownOf returns the bits of a function of each series of m0 at each step, by series.
@@ -129,7 +128,7 @@ func TestRollupsReplaceSamples(t *testing.T) {
 func TestMediumSelectorIsReadOnce(t *testing.T) {
 	const hours = 96
 	r := rand.New(rand.NewPCG(1, 5))
-	p := newPairOf(t, duckdb.Options{Features: cluster.Chunks.Level(), CacheBytesMax: 512 << 10})
+	p := newPairOf(t, duckdb.Options{CacheBytesMax: 512 << 10})
 	p.append(minutely(0, hours, r.Float64))
 	p.flush()
 	p.duck.Forget()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -17,7 +16,7 @@ import (
 // metrics must not change that, and must make all of theirs visible.
 func TestSparseSamplesOfOthers(t *testing.T) {
 	var read []string
-	n := newNode(t, duckdb.Options{CacheBytesMax: 1 << 20, Features: cluster.Chunks.Level()}.WithRewriteFrom(1<<60).
+	n := newNode(t, duckdb.Options{CacheBytesMax: 1 << 20}.WithRewriteFrom(1<<60).
 		WithFault(func(statement string) string {
 			for _, table := range []string{"packs", "hours"} {
 				if strings.HasPrefix(statement, "SELECT") && strings.Contains(statement, "."+table) {

@@ -58,7 +58,7 @@ const (
 // flushesMax bounds concurrent flushes. Each needs a connection, and as much of the buffer pool as it writes.
 const flushesMax = 2
 
-// Options configure a Store. Only Directory is needed; zero means the default.
+// Options configure a Store. Directory, Cluster and Features are required; elsewhere zero means the default.
 type Options struct {
 	// Directory is the node's DATA_DIR. The store owns "shards" and "duckdb-temp" in it.
 	Directory string
@@ -80,8 +80,6 @@ type Options struct {
 	// CacheBytesMax bounds the query cache of encoded and decoded samples (QUERY_CACHE_MEMORY_LIMIT). 0 means the
 	// default, and a negative number disables the cache.
 	CacheBytesMax int64
-	// Refill warms the cache with the newest samples of a file when the shard is opened or installed.
-	Refill bool
 	// SeriesMax bounds the series of a shard; 0 means metric.SeriesPerShardMax.
 	SeriesMax int
 	// Disk returns the free space; nil means that of the file system of Directory.
@@ -91,7 +89,7 @@ type Options struct {
 	// OnlyReplica means that no other node has a replica of these shards. A file is then opened however often the
 	// process has died while opening it, since the file may be intact and the process may have run out of memory.
 	OnlyReplica bool
-	// Features decides the format to which flushes and compactions convert files. nil: none.
+	// Features decides the format to which flushes and compactions convert files.
 	Features outbound.Features
 	// Shrunk is called after DuckDB has freed a lot of memory, which its allocator would otherwise retain. It may be
 	// nil.
@@ -124,9 +122,6 @@ func (o Options) withDefaults() Options {
 		o.CacheBytesMax = CacheBytesMaxDefault
 	}
 	o.CacheBytesMax = max(0, o.CacheBytesMax)
-	if o.Features == nil {
-		o.Features = cluster.Chunks.Level() - 1
-	}
 	if o.Shrunk == nil {
 		o.Shrunk = func() {}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/offline"
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -34,6 +35,7 @@ func must(t *testing.T, err error) {
 func options(directory, cluster string) duckdb.Options {
 	return duckdb.Options{
 		Directory: directory, Cluster: cluster, MemoryBytesMax: memoryBytes, Threads: 1, CacheBytesMax: -1,
+		Features: meta.FormatLevel(),
 	}
 }
 
