@@ -49,6 +49,22 @@ func (r *Reader) Byte() byte {
 	return b
 }
 
+// Uint16 reads a big-endian number.
+func (r *Reader) Uint16() uint16 { return uint16(r.bigEndian(2)) }
+
+// Uint32 reads a big-endian number.
+func (r *Reader) Uint32() uint32 { return uint32(r.bigEndian(4)) }
+
+// Uint64 reads a big-endian number.
+func (r *Reader) Uint64() uint64 { return r.bigEndian(8) }
+
+func (r *Reader) bigEndian(size int) (n uint64) {
+	for _, b := range r.Take(size) {
+		n = n<<8 | uint64(b)
+	}
+	return n
+}
+
 // Uvarint reads what binary.AppendUvarint wrote.
 func (r *Reader) Uvarint() uint64 {
 	v, n := binary.Uvarint(r.Rest)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/decbuf"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -170,36 +171,36 @@ var errImage = fault.New(fault.Corrupt, "snapshot_damaged", "the snapshot's data
 
 // decodeImage reverses parts. seriesMax is the store's limit of series per shard.
 func decodeImage(b []byte, seriesMax int) (image, error) {
-	d := decoder{rest: b}
-	version := d.bytes(1)[0]
+	d := decoder{decbuf.Reader{Rest: b}}
+	version := d.Byte()
 	if version < imageVersionDense || version > imageVersion {
 		return image{}, errImage
 	}
-	i := image{state: outbound.AppliedState{Index: d.uint64(), Term: d.uint64(), LogTime: time.Duration(d.uint64())}}
+	i := image{state: outbound.AppliedState{Index: d.Uint64(), Term: d.Uint64(), LogTime: time.Duration(d.Uint64())}}
 	i.state.Membership, i.state.Machine = d.blob(), d.blob()
 	var err error
 	if i.retention, err = memtable.DecodeRetention(d.blob()); err != nil {
 		return image{}, err
 	}
-	for n := d.uint32(); n > 0 && !d.short; n-- {
-		i.state.Pages = append(i.state.Pages, outbound.Page{Number: d.uint64(), Data: d.blob()})
+	for n := d.Uint32(); n > 0 && d.Err() == nil; n-- {
+		i.state.Pages = append(i.state.Pages, outbound.Page{Number: d.Uint64(), Data: d.blob()})
 	}
 	table := memtable.New(0, seriesMax)
 	if err := d.catalog(version, table); err != nil {
 		return image{}, err
 	}
 	if version > imageVersionSparse {
-		for n := d.uint32(); n > 0 && !d.short; n-- {
-			i.ended = append(i.ended, catalog.SeriesID(d.uint32()))
+		for n := d.Uint32(); n > 0 && d.Err() == nil; n-- {
+			i.ended = append(i.ended, catalog.SeriesID(d.Uint32()))
 		}
 	}
 	table.RestoreRetention(i.retention)
-	for len(d.rest) > 0 && !d.short {
+	for len(d.Rest) > 0 && d.Err() == nil {
 		if err := d.series(table); err != nil {
 			return image{}, err
 		}
 	}
-	if d.short || !table.RestoreEnded(i.ended) {
+	if d.Err() != nil || !table.RestoreEnded(i.ended) {
 		return image{}, errImage
 	}
 	table.Freeze()
@@ -207,19 +208,16 @@ func decodeImage(b []byte, seriesMax int) (image, error) {
 	return i, nil
 }
 
-// decoder reads an encoded image. Once data is missing it sets short and returns zero values.
-type decoder struct {
-	rest  []byte
-	short bool
-}
+// decoder reads an encoded image.
+type decoder struct{ decbuf.Reader }
 
 // catalog restores metrics and series in table.
 func (d *decoder) catalog(version byte, table *memtable.Table) error {
 	var nextSeries, nextMetric uint32
 	if version > imageVersionDense {
-		nextSeries, nextMetric = d.uint32(), d.uint32()
-		for n := d.uint32(); n > 0 && !d.short; n-- {
-			id := d.uint32()
+		nextSeries, nextMetric = d.Uint32(), d.Uint32()
+		for n := d.Uint32(); n > 0 && d.Err() == nil; n-- {
+			id := d.Uint32()
 			name, err := metric.New(string(d.blob()))
 			if err != nil || id >= nextMetric {
 				return errImage.WithCause(err)
@@ -230,11 +228,11 @@ func (d *decoder) catalog(version byte, table *memtable.Table) error {
 			}
 		}
 	}
-	count := d.uint32()
-	for id := uint32(0); id < count && !d.short; id++ {
+	count := d.Uint32()
+	for id := uint32(0); id < count && d.Err() == nil; id++ {
 		number := id
 		if version > imageVersionDense {
-			number = d.uint32()
+			number = d.Uint32()
 			if number >= nextSeries {
 				return errImage
 			}
@@ -244,41 +242,22 @@ func (d *decoder) catalog(version byte, table *memtable.Table) error {
 			return errImage.WithCause(err)
 		}
 	}
-	if d.short {
+	if d.Err() != nil {
 		return errImage
 	}
 	table.Restored(catalog.SeriesID(nextSeries), catalog.MetricID(nextMetric))
 	return nil
 }
 
-// bytes returns the next n bytes.
-func (d *decoder) bytes(n int) []byte {
-	if d.short || len(d.rest) < n {
-		d.short = true
-		return make([]byte, min(n, 8))
-	}
-	b := d.rest[:n]
-	d.rest = d.rest[n:]
-	return b
-}
-
-func (d *decoder) uint32() uint32 { return binary.BigEndian.Uint32(d.bytes(4)) }
-
-func (d *decoder) uint64() uint64 { return binary.BigEndian.Uint64(d.bytes(8)) }
-
 // blob returns a copy of the next length-prefixed bytes, nil if they are empty.
 func (d *decoder) blob() []byte {
-	n := d.uint32()
-	if n == 0 {
-		return nil
-	}
-	return append([]byte(nil), d.bytes(int(n))...)
+	return append([]byte(nil), d.Take(int(d.Uint32()))...)
 }
 
 // series adds the next series' samples to table.
 func (d *decoder) series(table *memtable.Table) error {
-	id, samples := d.uint32(), int(d.uint32())
-	if d.short || !table.Series().Has(catalog.SeriesID(id)) || len(d.rest)/pointBytes < samples {
+	id, samples := d.Uint32(), int(d.Uint32())
+	if d.Err() != nil || !table.Series().Has(catalog.SeriesID(id)) || len(d.Rest)/pointBytes < samples {
 		return errImage
 	}
 	c := outbound.Columns{
@@ -286,7 +265,7 @@ func (d *decoder) series(table *memtable.Table) error {
 		Timestamps: make([]int64, samples), Values: make([]float64, samples),
 	}
 	for i := range samples {
-		c.Timestamps[i], c.Values[i] = int64(d.uint64()), math.Float64frombits(d.uint64())
+		c.Timestamps[i], c.Values[i] = int64(d.Uint64()), math.Float64frombits(d.Uint64())
 	}
 	return table.Append(c)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/decbuf"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -181,63 +182,40 @@ func DecodeRetention(b []byte) (Retention, error) {
 	if len(b) == 0 {
 		return Retention{}, nil
 	}
-	d := retentionDecoder{rest: b}
-	r, version := Retention{}, d.number(1)
+	d := decbuf.Reader{Rest: b}
+	r, version := Retention{}, d.Byte()
 	switch version {
 	case retentionVersionFirst:
 	case retentionVersionEpoch:
-		r.epoch = d.number(8)
+		r.epoch = d.Uint64()
 	case retentionVersionBoundary, retentionVersionRewound:
-		r.epoch = d.number(8)
-		r.boundary = &archive.Boundary{Closed: metric.Timestamp(d.number(8)), Dropped: metric.Timestamp(d.number(8))}
+		r.epoch = d.Uint64()
+		r.boundary = &archive.Boundary{Closed: metric.Timestamp(d.Uint64()), Dropped: metric.Timestamp(d.Uint64())}
 		if version == retentionVersionRewound {
-			r.boundary.Epoch = d.number(8)
-			r.boundary.Load = d.number(8)
+			r.boundary.Epoch = d.Uint64()
+			r.boundary.Load = d.Uint64()
 		}
 	default:
 		return Retention{}, errRetention
 	}
-	layers := d.number(4)
+	layers := d.Uint32()
 	if layers > retentionLayersMax {
 		return Retention{}, errRetention
 	}
 	for range layers {
-		l := metric.Cutoffs{Default: metric.Timestamp(d.number(8))}
-		rules := d.number(4)
+		l := metric.Cutoffs{Default: metric.Timestamp(d.Uint64())}
+		rules := d.Uint32()
 		if rules > metric.RetentionRulesMax {
 			return Retention{}, errRetention
 		}
 		for range rules {
-			before := metric.Timestamp(d.number(8))
-			l.Rules = append(l.Rules, metric.CutoffRule{Pattern: string(d.bytes(int(d.number(2)))), Before: before})
+			before := metric.Timestamp(d.Uint64())
+			l.Rules = append(l.Rules, metric.CutoffRule{Pattern: string(d.Take(int(d.Uint16()))), Before: before})
 		}
 		r.layers = append(r.layers, l)
 	}
-	if d.short || len(d.rest) > 0 || !r.Boundary().IsValid() {
+	if d.Err() != nil || len(d.Rest) > 0 || !r.Boundary().IsValid() {
 		return Retention{}, errRetention
 	}
 	return r, nil
-}
-
-// retentionDecoder reads an encoded Retention. Once data is missing it sets short and returns zero values.
-type retentionDecoder struct {
-	rest  []byte
-	short bool
-}
-
-func (d *retentionDecoder) bytes(n int) []byte {
-	if d.short || n > len(d.rest) {
-		d.short = true
-		return nil
-	}
-	b := d.rest[:n]
-	d.rest = d.rest[n:]
-	return b
-}
-
-func (d *retentionDecoder) number(size int) (n uint64) {
-	for _, c := range d.bytes(size) {
-		n = n<<8 | uint64(c)
-	}
-	return n
 }
