@@ -36,12 +36,18 @@ func (t *Table) newest(ctx context.Context, name metric.Metric, matchers metric.
 	var read *evictedState // from which evicted was found
 	var evicted newestFound
 	for range evictedAttemptsMax {
-		s, err := t.selectSeries(ctx, name, matchers)
+		var s selection
+		var state *evictedState
+		var candidates newestTies
+		err := t.selectSeries(ctx, name, matchers, func(selected selection) {
+			s = selected
+			state = t.evictedStateOfLocked(&s)
+			candidates.at, candidates.ties, candidates.ended = t.newestLocked(s.ids)
+		})
 		if err != nil {
 			return newestFound{}, err
 		}
-		state := t.evictedStateOfLocked(&s)
-		n, err := t.newestSelected(s)
+		n, err := candidates.resolve(s.list)
 		switch {
 		case err != nil || !s.evicted.Reaches(n.least()):
 			return n, err
@@ -101,18 +107,23 @@ func (t *Table) newestEvicted(
 	return n, err
 }
 
-// newestSelected is newest for series of the catalog. It releases the read lock.
-func (t *Table) newestSelected(s selection) (n newestFound, err error) {
-	at, ties, ended := t.newestLocked(s.ids)
-	t.mu.RUnlock()
-	n.ended = ended
-	if len(ties) == 0 {
+// newestTies is the result of newestLocked.
+type newestTies struct {
+	at    int64
+	ties  []tied
+	ended metric.Timestamp
+}
+
+// resolve is newest for series of the catalog. Thousands of them may have the same newest time, and comparing keys is
+// slow, so call it without the lock.
+func (c newestTies) resolve(list catalog.List) (n newestFound, err error) {
+	n.ended = c.ended
+	if len(c.ties) == 0 {
 		return n, nil
 	}
-	// Thousands of series may have the same newest time, and comparing keys is slow, so it is done without the lock.
-	best := slices.MaxFunc(ties, func(a, b tied) int { return s.list.CompareKeys(a.series, b.series) })
-	series, _ := s.list.At(best.series)
-	n.sample, err = metric.NewSample(series, metric.Timestamp(at), best.value)
+	best := slices.MaxFunc(c.ties, func(a, b tied) int { return list.CompareKeys(a.series, b.series) })
+	series, _ := list.At(best.series)
+	n.sample, err = metric.NewSample(series, metric.Timestamp(c.at), best.value)
 	n.found = err == nil
 	return n, err
 }

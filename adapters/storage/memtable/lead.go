@@ -80,22 +80,19 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 }
 
 // viewBefore returns a view of the time before the range of v. Of the evicted series it selects only those of v.
-func (t *Table) viewBefore(ctx context.Context, v *View) (*View, error) {
-	s, err := t.selectSeries(ctx, v.query.Metric(), v.query.Matchers())
-	if err != nil {
-		return nil, err
-	}
-	defer t.mu.RUnlock()
-	if v.isBatch {
-		s.ids, s.all = v.ids, v.ids
-	} else if s.evicted.Count > 0 {
-		s.ids, s.all = catalog.Union(s.ids, v.ids), catalog.Union(s.all, v.ids)
-	}
-	past := t.viewLocked(v.query.Earlier(), s)
-	past.isBatch = v.isBatch
-	// A day that is being loaded from the archive may still lack its newest samples.
-	past.from = max(past.from, int64(t.mu.retention.Boundary().Of(v.query.Metric()).Dropped))
-	return past, nil
+func (t *Table) viewBefore(ctx context.Context, v *View) (past *View, err error) {
+	err = t.selectSeries(ctx, v.query.Metric(), v.query.Matchers(), func(s selection) {
+		if v.isBatch {
+			s.ids, s.all = v.ids, v.ids
+		} else if s.evicted.Count > 0 {
+			s.ids, s.all = catalog.Union(s.ids, v.ids), catalog.Union(s.all, v.ids)
+		}
+		past = t.viewLocked(v.query.Earlier(), s)
+		past.isBatch = v.isBatch
+		// A day that is being loaded from the archive may still lack its newest samples.
+		past.from = max(past.from, int64(t.mu.retention.Boundary().Of(v.query.Metric()).Dropped))
+	})
+	return past, err
 }
 
 // withoutLead returns those of ids, which it does not change, whose lead is not known.

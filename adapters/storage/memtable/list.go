@@ -248,12 +248,15 @@ func (t *Table) tagIndexLocked() *catalog.TagIndex {
 // addMetric adds the series of a high-cardinality metric.
 func (r *lister) addMetric(ctx context.Context, name metric.Metric) error {
 	t, l := r.table, r.listing
-	s, err := t.selectSeries(ctx, name, l.Matchers())
+	var s selection
+	var index *catalog.Index
+	err := t.selectSeries(ctx, name, l.Matchers(), func(selected selection) {
+		s = selected
+		index = t.indexOfLocked(s)
+	})
 	if err != nil {
 		return err
 	}
-	index := t.indexOfLocked(s)
-	t.mu.RUnlock()
 	if l.Kind() == metric.ListTagValues && l.Matchers().IsZero() && index != nil {
 		s.ids = r.listValues(index, s.ids)
 	}

@@ -62,11 +62,10 @@ func (t *Table) rankValues(ctx context.Context, l metric.Listing) ([]metric.Rank
 
 // countValues adds the series of one metric to the counts of rankValues.
 func (t *Table) countValues(ctx context.Context, l metric.Listing, name metric.Metric, counts map[string]int) error {
-	s, err := t.selectSeries(ctx, name, l.Matchers())
-	if err != nil {
+	var s selection
+	if err := t.selectSeries(ctx, name, l.Matchers(), func(selected selection) { s = selected }); err != nil {
 		return err
 	}
-	t.mu.RUnlock()
 	r := lister{table: t, listing: l}
 	var parts catalog.Parts
 	for ids := range slices.Chunk(s.ids, seriesPerLock) {

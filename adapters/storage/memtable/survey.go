@@ -22,25 +22,29 @@ const (
 // Survey estimates how much a selector selects. end is a time in its range by which about n series have had their last
 // sample, or else the end of the range. share is the selected fraction of the shard's series.
 func (t *Table) Survey(ctx context.Context, of rawdata.Selector, n int) (end int64, share float64, err error) {
-	s, err := t.selectSeries(ctx, of.Metric, of.Matchers)
+	from, end := int64(of.Range.From()), int64(of.Range.To())
+	var times []int64
+	var selected, all int
+	var evicted catalog.Evicted
+	var state *evictedState
+	err = t.selectSeries(ctx, of.Metric, of.Matchers, func(s selection) {
+		for _, id := range s.ids {
+			if at, _, ok := t.mu.catalog.Newest(id); ok && at >= from {
+				times = append(times, at)
+			}
+		}
+		selected, all = len(times), s.list.Stored()
+		evicted = s.evicted
+		state = t.evictedStateOfLocked(&s)
+		if evicted.Reaches(from) {
+			selected += evicted.Count
+			all += t.mu.catalog.CountEvicted()
+		}
+	})
 	if err != nil {
 		return 0, 0, err
 	}
-	from, end := int64(of.Range.From()), int64(of.Range.To())
-	var times []int64
-	for _, id := range s.ids {
-		if at, _, ok := t.mu.catalog.Newest(id); ok && at >= from {
-			times = append(times, at)
-		}
-	}
-	selected, all := len(times), s.list.Stored()
-	state := t.evictedStateOfLocked(&s)
-	if s.evicted.Reaches(from) {
-		selected += s.evicted.Count
-		all += t.mu.catalog.CountEvicted()
-	}
-	t.mu.RUnlock()
-	if s.evicted.Reaches(from) && s.evicted.Count > n { // Matchers would cost as much as reading the page.
+	if evicted.Reaches(from) && evicted.Count > n { // Matchers would cost as much as reading the page.
 		filter := state.filter()
 		filter.LastFrom, filter.LastTo, filter.Nth = from, end, min(n, surveyedMax)
 		err = t.scan(ctx, nil, filter, func(row catalog.Row) error {

@@ -64,22 +64,23 @@ type Needs struct {
 
 // View returns the view for q. If ctx is canceled, it returns the cause.
 func (t *Table) View(ctx context.Context, q aggregate.Query, needs Needs) (*View, error) {
-	s, err := t.selectSeries(ctx, q.Metric(), q.Matchers())
+	var v *View
+	err := t.selectSeries(ctx, q.Metric(), q.Matchers(), func(s selection) {
+		if len(needs.Keys) > 0 {
+			s.ids = t.withKeys(s.ids, needs.Keys)
+		}
+		var newest []newestSample
+		if needs.Newest && s.known {
+			from := max(int64(q.Range().From()), t.mu.catalog.Cutoff(s.metric))
+			newest = t.takeNewestLocked(&s, from, int64(q.Range().To()))
+		}
+		v = t.viewLocked(q, s)
+		v.newest = newest
+		v.batches = t.batchesLocked(v, needs)
+	})
 	if err != nil {
 		return nil, err
 	}
-	if len(needs.Keys) > 0 {
-		s.ids = t.withKeys(s.ids, needs.Keys)
-	}
-	var newest []newestSample
-	if needs.Newest && s.known {
-		from := max(int64(q.Range().From()), t.mu.catalog.Cutoff(s.metric))
-		newest = t.takeNewestLocked(&s, from, int64(q.Range().To()))
-	}
-	v := t.viewLocked(q, s)
-	v.newest = newest
-	v.batches = t.batchesLocked(v, needs)
-	t.mu.RUnlock()
 	if v.batches == nil {
 		return v, nil
 	}
@@ -147,45 +148,73 @@ func (v *View) partsMax(generations []*Generation) (n int) {
 // needs reports whether c, which may be nil, may have samples in the view's span.
 func (v *View) needs(c *column) bool { return c != nil && c.overlaps(v.from, v.to) }
 
-// selectSeries returns the selected series of the catalog with the read lock held, so that the caller reads the same
-// state of the table. On error the lock is not held. Matching may take long, so it runs without the lock, and is
-// repeated for series that were added meanwhile.
-func (t *Table) selectSeries(ctx context.Context, name metric.Metric, matchers metric.Matchers) (selection, error) {
-	t.mu.RLock()
-	s := t.selectionOf(name)
-	if matchers.IsZero() || !s.known {
-		return s, nil
+// selectSeries selects series of the catalog, and calls use with them under the read lock, so that it reads the same
+// state of the table. Matching may take long, so it runs without the lock, and is repeated for series that were added
+// meanwhile. use is called once, unless there is an error.
+func (t *Table) selectSeries(
+	ctx context.Context, name metric.Metric, matchers metric.Matchers, use func(selection),
+) error {
+	s, index, done := t.trySelectFew(name, matchers, use)
+	if done {
+		return nil
 	}
-	if few, ok := t.mu.catalog.SelectFew(s.ids, matchers); ok {
-		s.ids = few
-		return s, nil
-	}
-	index := t.mu.catalog.Index(s.metric)
-	t.mu.RUnlock()
 	matched, err := index.Select(ctx, s.list, s.ids, matchers)
 	if index.Wanted() {
 		t.indexWanted.Store(true)
 	}
-	first := s.layout
-	for err == nil {
-		before := s
-		t.mu.RLock()
-		s = t.selectionOf(name)
-		added := s.since(before)
-		if len(added) == 0 {
-			if s.layout != first {
-				slices.Sort(matched)
-				matched = slices.DeleteFunc(slices.Compact(matched), func(id catalog.SeriesID) bool {
-					return !s.list.Has(id)
-				})
-			}
-			s.ids = matched
-			return s, nil
+	firstLayout := s.layout
+	useMatched := func(now selection) {
+		if now.layout != firstLayout {
+			slices.Sort(matched)
+			matched = slices.DeleteFunc(slices.Compact(matched), func(id catalog.SeriesID) bool {
+				return !now.list.Has(id)
+			})
 		}
-		t.mu.RUnlock()
+		now.ids = matched
+		use(now)
+	}
+	for err == nil {
+		var added []catalog.SeriesID
+		if s, added = t.useUnlessAdded(name, s, useMatched); len(added) == 0 {
+			return nil
+		}
 		matched, err = s.list.AppendMatching(ctx, matched, added, matchers)
 	}
-	return selection{}, fmt.Errorf("select series: %w", err)
+	return fmt.Errorf("select series: %w", err)
+}
+
+// trySelectFew is selectSeries if matching is quick enough to do under the lock. Otherwise it returns all series of the
+// metric, and their index.
+func (t *Table) trySelectFew(
+	name metric.Metric, matchers metric.Matchers, use func(selection),
+) (s selection, index *catalog.Index, done bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	s = t.selectionOf(name)
+	if !matchers.IsZero() && s.known {
+		few, ok := t.mu.catalog.SelectFew(s.ids, matchers)
+		if !ok {
+			return s, t.mu.catalog.Index(s.metric), false
+		}
+		s.ids = few
+	}
+	use(s)
+	return s, nil, true
+}
+
+// useUnlessAdded returns all series of the metric, and those that were added since before. If none were, it calls use
+// under the read lock.
+func (t *Table) useUnlessAdded(
+	name metric.Metric, before selection, use func(selection),
+) (now selection, added []catalog.SeriesID) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	now = t.selectionOf(name)
+	added = now.since(before)
+	if len(added) == 0 {
+		use(now)
+	}
+	return now, added
 }
 
 func (t *Table) selectionOf(name metric.Metric) selection {
