@@ -3,8 +3,10 @@ package arch
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"go/parser"
 	"go/token"
 	"io"
@@ -14,6 +16,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -51,17 +54,26 @@ func inModule(importPath string) bool {
 	return importPath == modulePath || strings.HasPrefix(importPath, modulePath+"/")
 }
 
-// listPackages returns every package of the module, as listed by the go command.
-func listPackages(t *testing.T) []goPackage {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "list",
+// goList runs the go command once for all tests, since it takes a second to load the module's dependencies.
+var goList = sync.OnceValues(func() ([]byte, error) {
+	cmd := exec.CommandContext(context.Background(), "go", "list",
 		"-json=Dir,ImportPath,Name,Standard,GoFiles,CgoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles,Imports", "./...")
-	cmd.Dir = root(t)
+	cmd.Dir = filepath.Join("..", "..")
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("go list: %v\n%s", err, stderr.String())
+		return nil, fmt.Errorf("go list: %w\n%s", err, &stderr)
+	}
+	return out, nil
+})
+
+// listPackages returns every package of the module, as listed by the go command.
+func listPackages(t *testing.T) []goPackage {
+	t.Helper()
+	out, err := goList()
+	if err != nil {
+		t.Fatal(err)
 	}
 	var packages []goPackage
 	for decoder := json.NewDecoder(bytes.NewReader(out)); ; {
