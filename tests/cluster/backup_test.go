@@ -87,11 +87,16 @@ func TestBackupUnderLoad(t *testing.T) {
 		}
 	}
 
-	for _, options := range [][]string{nil, {"--shards", "3"}} {
+	restoreSingle := func(options ...string) {
 		dir := filepath.Join(t.TempDir(), "data")
 		succeed(t, append([]string{"backup", "restore", file, "--data-dir", dir}, options...)...)
 		single(t, dir, check)
 	}
+	restoreSingle()
+	if testing.Short() {
+		return
+	}
+	restoreSingle("--shards", "3")
 
 	grown := prepare(t, 2)
 	control := grown.Node("c1")

@@ -28,8 +28,12 @@ const (
 	startMax = 60 * time.Second
 	healMax  = 3 * time.Minute // on a busy machine
 	lagMax   = 1000            // entries; writes go on while replicas are compared
-	pace     = 10 * time.Millisecond
 )
+
+// pace is how long a writer rests. The load takes most of a test's CPU time, so -short multiplies it by shortPace.
+var pace = 10 * time.Millisecond
+
+const shortPace = 5
 
 // The cluster's latency bounds. They apply with -long, on an idle machine. By default they are multiplied by busySlack,
 // because the tests then look for incorrect behaviour, not for slowness.
@@ -55,6 +59,9 @@ func TestMain(m *testing.M) {
 		} {
 			*limit *= busySlack
 		}
+	}
+	if testing.Short() {
+		pace *= shortPace
 	}
 	os.Exit(nodetest.Run(m))
 }

@@ -18,8 +18,11 @@ import (
 func TestReadYourWrites(t *testing.T) {
 	t.Parallel()
 	times := 1000
-	if *longFlag {
+	switch {
+	case *longFlag:
 		times = 10_000
+	case testing.Short():
+		times = 400
 	}
 	f := form(t, 2)
 	const readers = 8

@@ -30,9 +30,10 @@ import (
 const Loopback = "127.0.0.1"
 
 const (
-	connectionsMax = 128 // a client's to one node
-	clusterSecret  = "secret-of-the-nodes"
-	pollInterval   = 20 * time.Millisecond
+	connectionsMax  = 128 // a client's to one node
+	clusterSecret   = "secret-of-the-nodes"
+	pollInterval    = 20 * time.Millisecond
+	pollIntervalMax = 100 * time.Millisecond
 )
 
 // Options say what a fleet is.
@@ -421,7 +422,7 @@ func Await(ctx context.Context, most time.Duration, ok func(context.Context) err
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
 	var last error
-	for {
+	for began := time.Now(); ; {
 		err := ok(ctx)
 		if err == nil {
 			return nil
@@ -429,7 +430,8 @@ func Await(ctx context.Context, most time.Duration, ok func(context.Context) err
 		if ctx.Err() == nil || last == nil {
 			last = err
 		}
-		if Pause(ctx, pollInterval) != nil {
+		// Each poll costs the nodes CPU time, which a long wait is often short of.
+		if Pause(ctx, min(pollInterval+time.Since(began)/50, pollIntervalMax)) != nil {
 			return fmt.Errorf("not within %v: %w", most, last)
 		}
 	}
