@@ -60,24 +60,45 @@ run: build ## build and start a single node on :8080 with its data in ./data; PO
 TEST = $(GO) test -vet=off $(if $(shell command -v mold),-ldflags=-extldflags=-fuse-ld=mold)
 # Many packages wait more than they compute, so several run at once, the slowest first.
 PACKAGES = ./tests/cluster ./adapters/storage/duckdb ./bootstrap ./tests/releases \
-	$(patsubst $(MODULE)%,.%,$(shell $(GO) list ./...))
-SHORT = $(TEST) -short -p 4 -parallel 4 -timeout 30m
+	$(patsubst $(MODULE)%,.%,$(shell $(GO) list -find ./...))
+SHORT = $(TEST) -short -parallel 4 -timeout 30m
 OWN_TARGET = ./tests/differential ./tests/discovery ./tests/faults
 
-.PHONY: test
+# make test has three minutes on two cores, so it leaves three things to .ci/run:
+# - In COSTLY, whose tests start nodes or write shard files, all but the golden files and the guarantees' tests, which
+#   the table in CONTRIBUTING.md names.
+# - NOT_QUICK: the suites with third-party programs or hostile input, and the tests of the benchmarks and of the model.
+# - HEAVY: the tests of other packages that take seconds each.
+COSTLY = ./tests/cluster ./adapters/storage/duckdb ./tests/releases ./tests/promql
+GUARANTEES = $(shell grep '^|' CONTRIBUTING.md | grep -o '`Test[A-Za-z0-9]*`' | tr -d '`')
+NOT_QUICK = $(OWN_TARGET) ./tests/console ./tests/e2e ./tests/hostile% ./tests/postgres ./adapters/promconfig/plugins \
+	./tests/bench% ./tests/decoders ./tests/docker ./tests/model
+HEAVY = TestAgentsMaySendLargeBodies TestCorpusAgrees TestEqualsShards TestOperatorConfirmsAClockJump \
+	TestReleaseSkipsOnlyNamedSteps TestRequiredDeletionIsRecordedOrRejected TestRunawayStatementsEnd \
+	TestSalvageOmitsOnlyDamagedBlocks TestSelectionsKeepResults TestShrinkFreesWhatStatementsLeaveBehind \
+	TestSmallNodeKeepsLogSmall TestSmallestMemtableAcceptsLargeBatches TestStatementsAreCached \
+	TestStatementsReadWhatTheyNeed TestSumsInEveryOperator TestTemplatesAreBounded
+# any_of is a pattern for the tests with these names.
+any_of = '^($(shell echo $(1) | tr ' ' '|'))$$'
+
+.PHONY: test test-guarantees test-units
 test: ## run the quick tests, including one for each guarantee
-	@$(SHORT) $(filter-out $(OWN_TARGET) ./tests/console ./tests/e2e ./tests/hostile% ./tests/postgres,$(PACKAGES))
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-guarantees test-units
+test-guarantees:
+	@$(SHORT) -p 2 -run $(call any_of,$(GUARANTEES) TestGoldenFile TestGoldenEndedFile) $(COSTLY)
+test-units:
+	@$(SHORT) -p 3 -skip $(call any_of,$(HEAVY)) $(filter-out $(COSTLY) $(NOT_QUICK),$(PACKAGES))
 
 .PHONY: test-long
 test-long: cover test-suites test-cluster test-slow test-discovery ## run the unit, end-to-end and cluster tests without -short
 
 # The packages whose tests do less with -short. .ci/run runs SUITES in full and SLOW with -short, and .ci/long runs SLOW
 # in full.
-SUITES = ./tests/e2e ./tests/postgres ./bootstrap ./tests/hostile/links ./tests/wire ./adapters/promconfig/plugins ./adapters/storage/memory ./tests/arch
+SUITES = ./tests/e2e ./tests/postgres ./tests/releases ./bootstrap ./tests/hostile/links ./tests/wire ./adapters/promconfig/plugins ./adapters/storage/memory ./tests/arch ./tests/sim
 SLOW = ./adapters/storage/duckdb ./tests/console ./tests/promql ./tests/hostile ./adapters/parquet
 .PHONY: test-short test-suites test-cluster test-slow
 test-short: # what no other step of .ci/run covers
-	@$(SHORT) $(filter-out $(OWN_TARGET) $(SUITES) ./tests/cluster ./tests/model ./domain/% ./application/%,$(PACKAGES))
+	@$(SHORT) -p 4 $(filter-out $(OWN_TARGET) $(SUITES) ./tests/cluster ./tests/model ./domain/% ./application/%,$(PACKAGES))
 	$(TEST) -tags clockoffset ./adapters/system -run Offset
 test-suites:
 	$(TEST) -p 3 -parallel 3 -timeout 30m $(SUITES)

@@ -91,6 +91,9 @@ var causes = map[string]map[string]float64{
 // TestEachAlertFires evaluates the alerts on the metrics of a real node: none fires on a healthy node, and each fires
 // when its series change. So no alert names a metric or a label that does not exist.
 func TestEachAlertFires(t *testing.T) {
+	if testing.Short() {
+		t.Skip("promtool takes long: run make test-suites")
+	}
 	promtool := tool.Find(t, "promtool", "prometheus")
 	rules, err := os.ReadFile(alertsFile)
 	if err != nil {

@@ -11,12 +11,39 @@ package releases
 import (
 	"flag"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 var record = flag.String("record", "", "the name of a release, whose recording and data are written by -binary")
+
+// skipUnlessAmong skips the test of a release under -short, unless it is one of the chosen.
+func skipUnlessAmong(t *testing.T, release string, chosen ...string) {
+	t.Helper()
+	if !slices.Contains(chosen, release) {
+		nodetest.Long(t)
+	}
+}
+
+// firstRelease has the oldest formats.
+const firstRelease = "301cb36"
+
+// lastRelease returns the name of the release with the most requests and kinds of data.
+func lastRelease(t *testing.T) string {
+	t.Helper()
+	commit, err := os.ReadFile("../cluster/release")
+	must(t, err)
+	folders, err := os.ReadDir(versions)
+	must(t, err)
+	i := slices.IndexFunc(folders, func(f os.DirEntry) bool { return strings.HasPrefix(string(commit), f.Name()) })
+	if i < 0 {
+		t.Fatalf("%s lacks the data of the last release, %s", versions, commit)
+	}
+	return folders[i].Name()
+}
 
 func TestMain(m *testing.M) {
 	flag.Parse()

@@ -48,6 +48,7 @@ func TestReleases(t *testing.T) {
 		}
 		release := strings.TrimSuffix(name, ".txt")
 		t.Run(release, func(t *testing.T) {
+			skipUnlessAmong(t, release, lastRelease(t))
 			text, recorded := load(t, name)
 			s := start(t)
 			s.token, _, _ = strings.Cut(strings.TrimPrefix(text, tokenLine), "\n")

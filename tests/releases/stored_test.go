@@ -154,6 +154,7 @@ func TestStored(t *testing.T) {
 			t.Fatalf("%s: %v", file, err)
 		}
 		t.Run(filepath.Base(folder), func(t *testing.T) {
+			skipUnlessAmong(t, filepath.Base(folder), firstRelease, lastRelease(t))
 			t.Parallel()
 			data := filepath.Join(t.TempDir(), "data")
 			must(t, decompress(filepath.Join(folder, storedData), func(r io.Reader) error { return unpack(r, data) }))
@@ -164,6 +165,7 @@ func TestStored(t *testing.T) {
 			continue // the release made none
 		}
 		t.Run(filepath.Base(folder)+" backup", func(t *testing.T) {
+			nodetest.Long(t)
 			t.Parallel()
 			file, data := filepath.Join(t.TempDir(), "backup.tar"), filepath.Join(t.TempDir(), "data")
 			must(t, decompress(backup, func(r io.Reader) error { return writeFile(file, r) }))

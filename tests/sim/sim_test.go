@@ -14,7 +14,7 @@ import (
 
 var (
 	seedFlag  = flag.Uint64("seed", 0, "run this seed only")
-	seedsFlag = flag.Uint64("seeds", 200, "how many seeds to run")
+	seedsFlag = flag.Uint64("seeds", 200, "how many seeds to run; -short runs a quarter of them")
 	firstFlag = flag.Uint64("first", 1, "the first of the seeds to run")
 )
 
@@ -36,6 +36,14 @@ func runWith(t *testing.T, seed uint64, do func() Result) Result {
 	return result
 }
 
+// shortened returns how many of some seeds to run: under -short a quarter.
+func shortened(seeds uint64) uint64 {
+	if testing.Short() {
+		return (seeds + 3) / 4
+	}
+	return seeds
+}
+
 func report(t *testing.T, seed uint64, err error) {
 	t.Helper()
 	t.Errorf("seed=%d: %v\nreplay: go test ./tests/sim -run TestSim -seed=%d -v", seed, err, seed)
@@ -44,7 +52,7 @@ func report(t *testing.T, seed uint64, err error) {
 // TestSim runs the seeds that failed in the past, and then as many others as -seeds specifies.
 func TestSim(t *testing.T) {
 	seeds := pastSeeds(t)
-	for i := range *seedsFlag {
+	for i := range shortened(*seedsFlag) {
 		seeds = append(seeds, *firstFlag+i)
 	}
 	if *seedFlag != 0 {
@@ -94,7 +102,7 @@ func pastSeeds(t *testing.T) []uint64 {
 // TestPebble runs a few seeds over the real log store instead of a model of one. Both must come to the
 // same, but for what recovery reads.
 func TestPebble(t *testing.T) {
-	for seed := uint64(1); seed <= 20; seed++ {
+	for seed := uint64(1); seed <= shortened(20); seed++ {
 		var disks []*pebbleDisk
 		result := runWith(t, seed, func() Result {
 			return runOn(seed, None, func(n *node) disk {

@@ -1,0 +1,88 @@
+package arch
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// selection is what one go test of a make target runs.
+type selection struct {
+	run, skip *regexp.Regexp // nil: no such flag
+	folders   []string
+}
+
+// selectionsOf returns those of a make target.
+func selectionsOf(t *testing.T, target string) (selections []selection) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "make", "--dry-run", target)
+	cmd.Dir = root(t)
+	cmd.Env = append(os.Environ(), "MAKEFLAGS=") // not those of the make that runs this test
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("make --dry-run %s: %v", target, err)
+	}
+	for line := range strings.Lines(string(out)) {
+		var s selection
+		for words := strings.Fields(line); len(words) > 0; words = words[1:] {
+			switch word := words[0]; {
+			case word == "-run":
+				s.run = regexp.MustCompile(strings.Trim(words[1], "'"))
+			case word == "-skip":
+				s.skip = regexp.MustCompile(strings.Trim(words[1], "'"))
+			case strings.HasPrefix(word, "./"):
+				s.folders = append(s.folders, strings.TrimPrefix(word, "./"))
+			}
+		}
+		selections = append(selections, s)
+	}
+	return selections
+}
+
+func (s selection) has(folder, name string) bool {
+	return slices.Contains(s.folders, folder) && (s.run == nil || s.run.MatchString(name)) &&
+		(s.skip == nil || !s.skip.MatchString(name))
+}
+
+// TestPromisesHaveQuickTests looks for the tests that CONTRIBUTING.md names by promise: make test must run each.
+func TestPromisesHaveQuickTests(t *testing.T) {
+	selections := selectionsOf(t, "test")
+	cell := regexp.MustCompile("((?:`Test\\w+`[ ,and]*)+) in `([\\w/]+)`")
+	found := 0
+	for _, m := range cell.FindAllStringSubmatch(read(t, "CONTRIBUTING.md"), -1) {
+		folder := m[2]
+		for _, name := range regexp.MustCompile(`Test\w+`).FindAllString(m[1], -1) {
+			found++
+			isSelected := slices.ContainsFunc(selections, func(s selection) bool { return s.has(folder, name) })
+			if !isSelected || !runsQuickly(t, folder, name) {
+				t.Errorf("%s in %s is not there, or make test skips it", name, folder)
+			}
+		}
+	}
+	if found < 15 {
+		t.Errorf("found %d tests, want those of all promises", found)
+	}
+}
+
+// runsQuickly reports whether a folder has a test of this name that does not start by skipping under -short.
+func runsQuickly(t *testing.T, folder, name string) bool {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(root(t), folder, "*_test.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range files {
+		content, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, body, here := strings.Cut(string(content), "\nfunc "+name+"(t *testing.T) {\n"); here {
+			return !strings.HasPrefix(body, "\tnodetest.Long(t)")
+		}
+	}
+	return false
+}
