@@ -181,31 +181,86 @@ func TestStored(t *testing.T) {
 	}
 }
 
-// checkStored starts the program twice on a directory, because the second start reads what the first wrote: in the
-// release's forms, and in the newest ones after the upgrade.
+// checkStored starts the program twice on a directory. The first run writes and flushes at the release's format level,
+// at which a cluster may stay for ever. The second reads those files, and raises the level.
 func checkStored(t *testing.T, folder, data string, recorded []exchange) {
 	t.Helper()
 	monitored := loadMonitoring(t, folder)
 	deps := startServices(t, serviceOptions{routing: monitored != nil && monitored.Unrouted != nil})
 	deps.loadArchive(t, folder)
-	for range 2 {
+	start := func() *server {
 		s := startOn(t, data, deps.environment...)
 		if monitored != nil {
 			monitored.awaitResumed(t, s, deps)
 		}
-		s.expectRecorded(t, folder, recorded, "after the start")
-		for _, request := range []string{"POST /cluster/upgrade", "POST /cluster/flush"} {
-			if a, err := s.exec(t.Context(), request); err != nil || a.status >= http.StatusMultipleChoices {
-				t.Fatalf("%s: %+v, %v", request, a, err)
-			}
-		}
-		s.expectRecorded(t, folder, recorded, "after the upgrade")
-		s.stop(t)
+		return s
 	}
+	s := start()
+	level := s.formatLevel(t)
+	s.expectRecorded(t, folder, recorded, "after the start")
+	s.succeed(t, writeLater, "POST /cluster/flush")
+	s.expectLater(t, "after the flush")
+	s.stop(t)
+
+	s = start()
+	if got := s.formatLevel(t); got != level {
+		t.Errorf("format level %d, want it to stay %d until the upgrade", got, level)
+	}
+	s.expectLater(t, "after a restart")
+	s.succeed(t, deleteLater, "POST /cluster/flush")
+	s.expectRecorded(t, folder, recorded, "before the upgrade")
+	s.succeed(t, writeLater, "POST /cluster/flush", "POST /cluster/upgrade", "POST /cluster/flush")
+	s.expectLater(t, "after the upgrade")
+	s.succeed(t, deleteLater, "POST /cluster/flush")
+	s.expectRecorded(t, folder, recorded, "after the upgrade")
+	s.stop(t)
 	if monitored != nil {
 		monitored.checkNotified(t, deps)
 	}
 	checkEnded(t, folder, data, recorded, monitored, deps)
+}
+
+// writeLater adds samples to series of a release, in the day that it has flushed; deleteLater removes them again.
+const (
+	writeLater = `POST /metrics
+[{"metric_name":"room","value":1,"timestamp":"2025-11-27T11:00:00Z","tags":{"host":"b"}},
+{"metric_name":"room","value":2,"timestamp":"2025-11-27T11:00:00Z","tags":{"host":"b"}},
+{"metric_name":"room","value":4,"timestamp":"2025-11-27T11:30:00.000001Z"}]`
+	laterFrom   = "2025-11-27T11:00:00Z"
+	deleteLater = "DELETE /metrics/room?from=" + laterFrom
+)
+
+// expectLater expects the samples of writeLater, each once.
+func (s *server) expectLater(t *testing.T, when string) {
+	t.Helper()
+	c := node.NewClient(s.url, 1)
+	defer c.Close()
+	var got node.Aggregate
+	must(t, c.Get(t.Context(), "/aggregate", &got, "metric", "room", "from", laterFrom, "agg", "count,sum"))
+	if count, sum := got.Aggregations["count"], got.Aggregations["sum"]; *count != 3 || *sum != 7 {
+		t.Errorf("%s: %v new samples with the sum %v, want 3 and 7", when, *count, *sum)
+	}
+}
+
+func (s *server) formatLevel(t *testing.T) int {
+	t.Helper()
+	c := node.NewClient(s.url, 1)
+	defer c.Close()
+	var view struct {
+		Level int `json:"format_level"`
+	}
+	must(t, c.Get(t.Context(), "/cluster", &view))
+	return view.Level
+}
+
+// succeed sends requests that must succeed.
+func (s *server) succeed(t *testing.T, requests ...string) {
+	t.Helper()
+	for _, request := range requests {
+		if a, err := s.exec(t.Context(), request); err != nil || a.status >= http.StatusMultipleChoices {
+			t.Fatalf("%s: %+v, %v", request, a, err)
+		}
+	}
 }
 
 // expectRecorded repeats the recorded requests, whose responses must differ only where they were corrected.
