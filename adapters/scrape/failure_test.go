@@ -48,6 +48,7 @@ func start(t *testing.T, jobs string, changes ...func(*scrape.Config)) *fixture 
 	r := &fixture{t: t, to: newRecordingStorage(), source: source}
 	r.use(jobs)
 	c := scrape.Config{
+		Ownership: states.SoleOwner{}, Nodes: states.NoNodes{},
 		Setup: source, Storage: appenders(r.to.inSlot), History: history{}, Logger: logger,
 		Clock: states.Clock{}, Cluster: testCluster{},
 		ReserveBody: func(func()) (scrape.BodyReservation, bool) { return unlimitedMemory{}, true },

@@ -96,7 +96,7 @@ func (f *activeTarget) node(ctx context.Context, nodes Nodes) (name string, ok b
 		return address.Host, true
 	}
 	direct := f.job.config.HTTPClientConfig.ProxyURL.URL == nil && f.target.GetValue(scrape.UnixSocketLabel) == ""
-	if nodes == nil || !direct || address.Path != "/metrics" {
+	if !direct || address.Path != "/metrics" {
 		return "", false
 	}
 	defaultPort := "80"

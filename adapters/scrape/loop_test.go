@@ -35,6 +35,7 @@ func TestScrapeEndsWithItsSlot(t *testing.T) {
 	for late, want := range map[time.Duration]target.Health{time.Millisecond: target.Down, jitterMax: target.Unknown} {
 		f := someTarget(t, "scrape_interval: 300ms", hanging.Listener.Addr().String())
 		s := New(Config{
+			Ownership: states.SoleOwner{}, Nodes: states.NoNodes{},
 			Storage: nopStorage{}, Logger: slog.New(slog.DiscardHandler),
 			Cluster: meta.NewView(states.New(t, "a", "b")),
 			Clock:   stoppedClock{now: f.slotAt(time.Now()).Add(late)},
@@ -63,6 +64,7 @@ func TestPausedNodeRepeatsAFailedScrapeOnce(t *testing.T) {
 		f := someTarget(t, "", "a:1")
 		f.job.mu.clients = map[string]*http.Client{"": {Transport: pausedTransport{}}}
 		s := New(Config{
+			Ownership: states.SoleOwner{}, Nodes: states.NoNodes{},
 			Storage: nopStorage{}, Cluster: meta.NewView(states.New(t, "a", "b")),
 			Clock: stoppedClock{now: f.slotAt(time.Now())},
 		})
@@ -85,7 +87,9 @@ func TestFormerOwnerStoresNoFailure(t *testing.T) {
 	t.Parallel()
 	f := someTarget(t, "", "a:1")
 	f.failure = errSamples
-	l := newLoop(New(Config{Storage: nopStorage{}, Ownership: notOwner{}, Clock: states.Clock{}}), f)
+	l := newLoop(New(Config{
+		Storage: nopStorage{}, Ownership: notOwner{}, Nodes: states.NoNodes{}, Clock: states.Clock{},
+	}), f)
 	l.scrape(t.Context(), t.Context())
 	if got := l.status().Health; got != target.Unknown {
 		t.Errorf("the target is %s", got)

@@ -39,7 +39,7 @@ func (f *activeTarget) localAddress() string {
 
 // LoopbackTargets returns the targets whose series would continue with another machine's samples after a failover.
 func (s *Scraper) LoopbackTargets() []string {
-	if s.c.Nodes == nil || !s.c.Nodes.SpanHosts() {
+	if !s.c.Nodes.SpanHosts() {
 		return nil
 	}
 	s.mu.Lock()

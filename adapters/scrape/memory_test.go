@@ -53,6 +53,7 @@ func TestNoMemoryBetweenScrapes(t *testing.T) {
 	f, share := someTarget(t, "fallback_scrape_protocol: PrometheusText0.0.4",
 		server.Listener.Addr().String()), &trackedMemory{}
 	s := New(Config{
+		Ownership: states.SoleOwner{}, Nodes: states.NoNodes{},
 		Storage: nopStorage{}, Logger: slog.New(slog.DiscardHandler),
 		Clock:       stoppedClock{now: f.slotAt(time.Now())},
 		Cluster:     meta.NewView(states.New(t, "a", "b")),

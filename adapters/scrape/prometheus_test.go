@@ -301,6 +301,7 @@ func runPrometheus(ctx context.Context, t *testing.T, source *promconfig.Source,
 func runOurs(ctx context.Context, t *testing.T, source *promconfig.Source, to *recordingStorage) {
 	t.Helper()
 	s := scrape.New(scrape.Config{
+		Ownership: states.SoleOwner{}, Nodes: states.NoNodes{},
 		Node: "one", Setup: source, Storage: appenders(to.inSlot), Logger: slog.New(slog.DiscardHandler),
 		Clock: states.Clock{}, Cluster: testCluster{},
 		History:     history{},

@@ -32,6 +32,7 @@ func await(t *testing.T, text string, targets int) map[string]target.Status {
 		t.Fatal(err)
 	}
 	s := scrape.New(scrape.Config{
+		Ownership: states.SoleOwner{}, Nodes: states.NoNodes{},
 		Node: "one", Setup: source, Storage: appenders(newRecordingStorage().inSlot),
 		Logger: slog.New(slog.DiscardHandler),
 		Clock:  states.Clock{}, Cluster: testCluster{},

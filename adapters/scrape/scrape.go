@@ -46,7 +46,7 @@ const (
 type Config struct {
 	Node  string
 	Setup *promconfig.Source
-	// Ownership decides which targets this node scrapes. nil: all.
+	// Ownership decides which targets this node scrapes.
 	Ownership outbound.Ownership
 	Cluster   Cluster
 	// Clock timestamps the samples. Nothing is scraped until it is synchronized.
@@ -54,7 +54,7 @@ type Config struct {
 	// History reads the earlier scrapes of all nodes.
 	History History
 	Storage Storage
-	// Nodes serves the targets that are nodes of the cluster. nil: there are none.
+	// Nodes serves the targets that are nodes of the cluster.
 	Nodes Nodes
 	// SeriesBytesMax is the memory for the series of all targets, see budget. 0: no limit.
 	SeriesBytesMax int64
@@ -168,10 +168,7 @@ func (s *Scraper) Run(ctx context.Context) error {
 		s.configure(ctx, targets)
 		retry := s.updateTargets(groups, targets.Failures())
 		for again := true; again; {
-			var moved <-chan struct{}
-			if s.c.Ownership != nil {
-				moved = s.c.Ownership.Changed()
-			}
+			moved := s.c.Ownership.Changed()
 			period := syncInterval
 			if !s.c.Clock.IsSynchronized() { // No loop starts before it is.
 				period = beat.Interval

@@ -10,9 +10,6 @@ import (
 
 // offer publishes which targets this node can scrape, and which it only knows.
 func (s *Scraper) offer() {
-	if s.c.Ownership == nil {
-		return
-	}
 	hashes := make([]uint64, 0, len(s.targets))
 	var failing []uint64
 	for _, f := range s.targets {
@@ -27,7 +24,7 @@ func (s *Scraper) offer() {
 }
 
 func (s *Scraper) owns(f *activeTarget) bool {
-	return s.c.Ownership == nil || s.c.Ownership.Owns(ownership.Task{Kind: ownership.Target, ID: f.hash})
+	return s.c.Ownership.Owns(ownership.Task{Kind: ownership.Target, ID: f.hash})
 }
 
 // sync starts loops for the targets that this node now owns, and stops those for the targets that it no longer owns.

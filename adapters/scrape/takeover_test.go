@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // history is what other nodes have stored.
@@ -90,6 +91,7 @@ func TestTakeover(t *testing.T) {
 			}
 			to, slots := newRecordingStorage(), make(chan target.Slot, 10)
 			s := scrape.New(scrape.Config{
+				Ownership: states.SoleOwner{}, Nodes: states.NoNodes{},
 				Setup: source, Logger: slog.New(slog.DiscardHandler),
 				ReserveBody: func(func()) (scrape.BodyReservation, bool) { return unlimitedMemory{}, true },
 				Clock:       fixedClock{now: now}, Cluster: testCluster{alone: c.alone, noSlots: c.noSlots},

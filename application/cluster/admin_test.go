@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 func wantCode(t *testing.T, err error, code string) {
@@ -400,7 +401,8 @@ func (c contested) admin() *admin.Service { return c.adminThrough(c) }
 // adminThrough returns a Service of this node that calls these peers.
 func (n *simNode) adminThrough(peers outbound.Peers) *admin.Service {
 	return admin.New(admin.Config{
-		Self: n.node().ID(), View: n.view, Peers: peers, Replicas: n, Recruiter: n.recruiter,
+		Health: states.Healthy{},
+		Self:   n.node().ID(), View: n.view, Peers: peers, Replicas: n, Recruiter: n.recruiter,
 		RepairAfter: lead.RepairAfterDefault, Timer: n, SecretOfNodes: true,
 	})
 }

@@ -32,8 +32,8 @@ func TestRandomChangesOfGroups(t *testing.T) {
 			registry := rules.NewRegistry()
 			e := rules.New(rules.Config{
 				Node: "n", Registry: registry, Engine: engine{n}, Shards: states.New(t, "n").Blueprint().Shards,
-				Ownership: n, Recorder: n, Deleter: n,
-				Queries: n, Notifier: n, Clock: n, Timer: n, Observer: observer{t: t},
+				Ownership: n, Recorder: n,
+				Deleter: n, Leaders: n, Queries: n, Notifier: n, Clock: n, Timer: n, Observer: observer{t: t},
 			})
 			go func() { _ = e.Run(t.Context()) }()
 			defined := map[string][]rule.Group{}

@@ -53,8 +53,8 @@ type Config struct {
 	Registry  *Registry
 	Engine    outbound.RuleEngine
 	Shards    shard.Map
-	Ownership outbound.Ownership // may be nil unless Run is called
-	Leaders   Leaders            // nil: every shard has a leader
+	Ownership outbound.Ownership
+	Leaders   Leaders
 	Recorder  inbound.Recorder
 	Deleter   outbound.ShardDeleter // for the journal
 	Queries   inbound.Queries

@@ -132,7 +132,7 @@ func (s *scenario) run(t *testing.T) string {
 	e := rules.New(rules.Config{
 		Registry: registry, Engine: s, Recorder: s.node, Deleter: s.node,
 		Queries: catalog{s.node, s}, Clock: s.node, Timer: s.node,
-		Ownership: assignments{s.node, s}, Observer: observer{},
+		Ownership: assignments{s.node, s}, Leaders: s.node, Observer: observer{},
 	})
 	var state *rules.State
 	firing := false

@@ -55,8 +55,8 @@ func TestOutageResolvesNoAlert(t *testing.T) {
 				Node: "n", Registry: rules.NewRegistry(), Engine: scraped{
 					engine{n}, begin.Add(5 * time.Minute), begin.Add(missing), begin.Add(ends),
 				},
-				Shards: shards, Ownership: n, Recorder: n, Deleter: n,
-				Queries: n, Notifier: n, Clock: n, Timer: n,
+				Shards: shards, Ownership: n, Recorder: n,
+				Deleter: n, Leaders: n, Queries: n, Notifier: n, Clock: n, Timer: n,
 			})
 			var state *rules.State
 			var last rule.Alert
@@ -128,8 +128,8 @@ func TestAlertThatBeginsAfterAnOutageIsNotHeld(t *testing.T) {
 		w := &world{series: map[string]metric.Series{}, samples: map[string]map[metric.Timestamp]float64{}}
 		n := &node{world: w, began: begin}
 		e := rules.New(rules.Config{
-			Registry: rules.NewRegistry(), Ownership: n, Recorder: n, Deleter: n,
-			Queries: n, Clock: n, Timer: n,
+			Registry: rules.NewRegistry(), Ownership: n, Recorder: n,
+			Deleter: n, Leaders: n, Queries: n, Clock: n, Timer: n,
 			Engine: events{engine{n}, map[int64]string{begin.Unix(): "before", begin.Unix() + 80: "after"}},
 		})
 		time.Sleep(time.Minute)

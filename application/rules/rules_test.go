@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
@@ -148,6 +149,12 @@ func (n *node) Changed() <-chan struct{} {
 		n.moved = make(chan struct{})
 	}
 	return n.moved
+}
+
+// Leader implements rules.Leaders: every shard has one.
+func (n *node) Leader(shard.ID) cluster.NodeID {
+	id, _ := cluster.NewNodeID("leader")
+	return id
 }
 
 // Unassigned implements outbound.Ownership.
@@ -305,8 +312,8 @@ func (w *world) run(t *testing.T) error {
 		n := &node{world: w, began: time.Now(), alerted: map[time.Time]bool{}}
 		w.nodes = append(w.nodes, n)
 		e := rules.New(rules.Config{
-			Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Deleter: n,
-			Queries:  n,
+			Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n,
+			Deleter: n, Leaders: n, Queries: n,
 			Notifier: n, Clock: n, Timer: n,
 			Observer: observer{},
 		})

@@ -172,7 +172,7 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 			gr.scheduleStale()
 			gr.reset()
 		}
-		if gr.config.Leaders != nil && gr.config.Leaders.Leader(gr.shard).IsZero() {
+		if gr.config.Leaders.Leader(gr.shard).IsZero() {
 			return recheck, errNoOwner
 		}
 		return recheck, nil

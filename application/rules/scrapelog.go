@@ -50,7 +50,7 @@ func (d downtime) extend(last, now time.Time) downtime {
 // downtimeAt returns the downtime of a group as of an evaluation that begins now.
 func (e *Evaluator) downtimeAt(g *rule.Group, before *State, at time.Time) downtime {
 	now := e.config.Clock.Now()
-	if e.config.Ownership != nil && e.config.Ownership.Unassigned(ownership.Target) {
+	if e.config.Ownership.Unassigned(ownership.Target) {
 		return before.down.extend(before.last, now)
 	}
 	return before.down.observe(g, before.last, at, now)

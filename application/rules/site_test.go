@@ -72,7 +72,7 @@ func inSite(t *testing.T, interval time.Duration, do func(s *site)) {
 			w.nodes = append(w.nodes, n)
 			e := rules.New(rules.Config{
 				Node: name, Registry: s.registry, Engine: switched{s}, Shards: shards, Ownership: n,
-				Recorder: guarded{n, s}, Deleter: n, Queries: guarded{n, s},
+				Recorder: guarded{n, s}, Deleter: n, Leaders: n, Queries: guarded{n, s},
 				Notifier: s, Clock: n, Timer: n, Observer: observer{},
 			})
 			s.evaluators = append(s.evaluators, e)

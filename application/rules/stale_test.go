@@ -37,8 +37,8 @@ func TestRemovedRulesAreMarkedStale(t *testing.T) {
 			registry := rules.NewRegistry()
 			registry.Set("files", []rule.Group{group("a", steps, twice), group("b", steps)})
 			e := rules.New(rules.Config{
-				Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n, Deleter: n,
-				Queries:  n,
+				Node: "n", Registry: registry, Engine: engine{n}, Shards: shards, Ownership: n, Recorder: n,
+				Deleter: n, Leaders: n, Queries: n,
 				Notifier: n, Clock: n, Timer: n,
 				Observer: observer{t: t},
 			})

@@ -41,7 +41,7 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 		}
 		overview.Nodes = append(overview.Nodes, inbound.NodeOverview{
 			Node: n, State: stateOf(n, reachable, known), LastHeard: r.Age, DiskFree: r.DiskFree,
-			ClockOffset: r.ClockOffset, Version: r.Version, Problems: s.problems(n.ID()),
+			ClockOffset: r.ClockOffset, Version: r.Version, Problems: s.Health.Problems(n.ID()),
 		})
 	}
 	own := heard[s.Self]
@@ -51,13 +51,6 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 		overview.Shards = append(overview.Shards, shardOverview(shard.ID(i), state.Shard(shard.ID(i)), heard))
 	}
 	return overview, nil
-}
-
-func (s *Service) problems(id cluster.NodeID) map[string]string {
-	if s.Health == nil {
-		return nil
-	}
-	return s.Health.Problems(id)
 }
 
 // contact is Contact for all nodes.

@@ -51,7 +51,7 @@ type Config struct {
 	// SecretOfNodes reports that the nodes trust each other by a secret that no client has and nobody can guess.
 	SecretOfNodes bool
 	Observer      outbound.Observer
-	Health        NodeHealth // optional
+	Health        NodeHealth
 }
 
 // NodeHealth knows the health of all nodes.

@@ -39,7 +39,8 @@ func service(t *testing.T) (*admin.Service, *meta.View, *outboundmock.MockNode) 
 		return id == states.ID(t, "a"), time.Minute, id != states.ID(t, "c")
 	})
 	return admin.New(admin.Config{
-		Self: states.ID(t, "d"), View: view, Peers: &states.Members{Any: node}, Replicas: shards,
+		Health: states.Healthy{},
+		Self:   states.ID(t, "d"), View: view, Peers: &states.Members{Any: node}, Replicas: shards,
 		RepairAfter: time.Minute, Timer: states.Clock{},
 		Locator: locator,
 	}), view, node
