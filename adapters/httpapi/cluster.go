@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -118,7 +119,21 @@ func (s *Server) postFlush(x *response.Exchange, r *http.Request, _ map[string]s
 
 // getVerify compares the replicas of every shard.
 func (s *Server) getVerify(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return serveAdmin(x, r, s.ports.Storage.Verify, verificationJSONOf)
+	p, err := params.Parse(r, "timeout")
+	if err != nil {
+		return err
+	}
+	timeout, err := p.Timeout()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := longContext(x, r, min(cmp.Or(timeout, AdminTimeoutDefault), VerifyTimeoutMax))
+	defer cancel()
+	verification, err := s.ports.Storage.Verify(ctx)
+	if err != nil {
+		return err
+	}
+	return x.SendValue(r, http.StatusOK, verificationJSONOf(verification))
 }
 
 // serveAdmin serves an administrative request: it calls run and responds with the result, converted by toJSON.
@@ -191,16 +206,17 @@ func adminContextFromParams(
 	if err != nil {
 		return nil, nil, err
 	}
-	if timeout == 0 {
-		timeout = fallback
-	}
-	timeout = min(timeout, AdminTimeoutMax)
+	ctx, cancel := longContext(x, r, min(cmp.Or(timeout, fallback), AdminTimeoutMax))
+	return ctx, cancel, nil
+}
+
+// longContext returns the request's context with a timeout that may exceed the connection's.
+func longContext(x *response.Exchange, r *http.Request, timeout time.Duration) (context.Context, context.CancelFunc) {
 	if timeout > writeMargin-adminMargin {
 		// The connection's deadline is meant for queries. This fails only in tests without a connection.
 		_ = http.NewResponseController(x).SetWriteDeadline(time.Now().Add(timeout + adminMargin))
 	}
-	ctx, cancel := admission.Bounded(r, timeout, AdminTimeoutMax)
-	return ctx, cancel, nil
+	return context.WithTimeout(r.Context(), timeout)
 }
 
 // readAddress reads {"address":"host:port"}.

@@ -242,7 +242,8 @@ func TestAdminRequestsHaveLongerTimeout(t *testing.T) {
 	f("/cluster/verify", AdminTimeoutDefault)
 	f("/cluster/verify?timeout=20s", 20*time.Second)
 	f("/cluster/verify?timeout=5m", 5*time.Minute)
-	f("/cluster/verify?timeout=5h", AdminTimeoutMax)
+	f("/cluster/verify?timeout=5h", 5*time.Hour)
+	f("/cluster/verify?timeout=30d", VerifyTimeoutMax)
 	for _, target := range []string{"/cluster", "/cluster/verify"} {
 		if w := rg.do(request("GET", target+"?timeout=soon", "")); w.Code != http.StatusBadRequest {
 			t.Errorf("%s: %d", target, w.Code)

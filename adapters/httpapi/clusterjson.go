@@ -95,9 +95,10 @@ type (
 		Missing map[string]string `json:"missing,omitempty"`
 	}
 	verificationJSON struct {
-		Equal  bool                    `json:"equal"`
-		Result string                  `json:"result"`
-		Shards []shardVerificationJSON `json:"shards"`
+		Equal    bool                    `json:"equal"`
+		Result   string                  `json:"result"`
+		Shards   []shardVerificationJSON `json:"shards"`
+		TimedOut bool                    `json:"timed_out,omitempty"`
 	}
 )
 
@@ -171,6 +172,7 @@ func rebalanceJSONOf(result inbound.Rebalance) rebalanceJSON {
 func verificationJSONOf(v inbound.Verification) verificationJSON {
 	response := verificationJSON{
 		Equal: v.Result == inbound.ReplicasEqual, Result: string(v.Result), Shards: []shardVerificationJSON{},
+		TimedOut: v.TimedOut,
 	}
 	for _, s := range v.Shards {
 		shard := shardVerificationJSON{

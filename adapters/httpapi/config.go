@@ -31,6 +31,8 @@ const (
 	AdminTimeoutDefault = time.Minute
 	// AdminTimeoutMax bounds the timeout parameter of administrative requests.
 	AdminTimeoutMax = 15 * time.Minute
+	// VerifyTimeoutMax bounds that of a verification instead, which reads all replicas completely.
+	VerifyTimeoutMax = 7 * 24 * time.Hour
 	// testAlertTimeout is the default for a test alert. It lets three nodes in turn wait for a receiver that hangs.
 	testAlertTimeout = 3 * time.Minute
 )

@@ -1400,6 +1400,7 @@ paths:
                 properties:
                   equal: {type: boolean}
                   result: {$ref: "#/components/schemas/Verdict"}
+                  timed_out: {type: boolean, description: The time ran out before a digest was complete}
                   shards:
                     type: array
                     items:

@@ -175,6 +175,8 @@ type ShardVerification struct {
 type Verification struct {
 	Result VerificationResult  // ReplicasDifferent if one shard's is, else ReplicasIncomplete if one shard's is
 	Shards []ShardVerification // ascending
+	// TimedOut says that the time ran out before some replica's digest was complete. A longer deadline may help.
+	TimedOut bool
 }
 
 // Cluster shows and changes the cluster: its nodes, the key that they share, the formats that they write, and how long

@@ -20,9 +20,11 @@ import (
 )
 
 const (
-	// responseHeaderTimeout bounds the wait for the start of a response. The first shard of a backup may take this
-	// long.
-	responseHeaderTimeout = 10 * time.Minute
+	// serverTimeoutDefault is the longest that a server takes for a request without the parameter timeout, as for a
+	// flush. It also bounds the wait for the first shard of a backup.
+	serverTimeoutDefault = 15 * time.Minute
+	// responseMargin is how much longer the client waits, so that the server's own error arrives first.
+	responseMargin = time.Minute
 	// errorBytesMax bounds how much of an error response is read.
 	errorBytesMax = 64 << 10
 )
@@ -50,6 +52,14 @@ type Request struct {
 	Header func(http.Header)
 }
 
+// responseWait returns how long the start of the response may take.
+func (r Request) responseWait() time.Duration {
+	asked, _ := time.ParseDuration(r.Query.Get("timeout")) // Without one the server's default holds.
+	return max(asked, serverTimeoutDefault) + responseMargin
+}
+
+var errNoResponse = errors.New("it has accepted the request, but sent no response in time")
+
 // AnyStatus is the Request.Accept that passes every response to the caller.
 const AnyStatus = -1
 
@@ -63,9 +73,7 @@ type Client struct {
 // New returns a client for server. The caller must call Close.
 func New(server Server) *Client {
 	c := &Client{server: server, http: &http.Client{
-		Transport: &http.Transport{
-			DisableCompression: true, TLSClientConfig: server.TLS, ResponseHeaderTimeout: responseHeaderTimeout,
-		},
+		Transport: &http.Transport{DisableCompression: true, TLSClientConfig: server.TLS},
 	}}
 	c.token.Store(&server.Token)
 	return c
@@ -124,11 +132,15 @@ func MissingScope(err error) string {
 
 // try sends the request once.
 func (c *Client) try(ctx context.Context, r Request, token string, use func(io.Reader) error) (status int, err error) {
-	req, err := c.request(ctx, r, token)
+	waiting, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	req, err := c.request(waiting, r, token)
 	if err != nil {
 		return 0, err
 	}
+	overdue := time.AfterFunc(r.responseWait(), func() { cancel(errNoResponse) })
 	resp, err := c.http.Do(req)
+	overdue.Stop()
 	if err != nil {
 		if ctx.Err() != nil {
 			return 0, ctx.Err()

@@ -435,36 +435,3 @@ func orNoNode(node string) string {
 	}
 	return node
 }
-
-func (c *factory) verify() *cobra.Command {
-	return c.tableCommand(&cobra.Command{
-		Use: "verify", Short: "compare the replicas of every shard; exit code 0 if they are equal",
-	}, runVerify)
-}
-
-func runVerify(ctx context.Context, s *session) error {
-	type verification struct {
-		Result string
-		Shards []struct {
-			Shard, Index uint64
-			Result       string
-			Digests      map[string]string
-			Missing      map[string]string
-		}
-	}
-	v, err := fetchAndPrint(ctx, s, client.Request{Path: "/cluster/verify"}, func(v verification) *show.Table {
-		t := &show.Table{Columns: []string{"shard", "result", "copies", "no_answer_from"}}
-		for _, shard := range v.Shards {
-			t.Add(shard.Shard, shard.Result, len(shard.Digests), strings.Join(sortedKeys(shard.Missing), ", "))
-		}
-		return t
-	})
-	if err == nil && v.Result != "equal" {
-		message := "the replicas are " + v.Result
-		if v.Result == "incomplete" {
-			message = "no replicas are known to differ, but some did not respond"
-		}
-		err = fault.New(fault.Corrupt, "not_equal", message)
-	}
-	return err
-}

@@ -54,6 +54,7 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	maps.Copy(w.Header(), f.header)
 	for status, text := range map[int]string{
 		202: "202 ", 204: "204 ", 400: "400 ", 403: "403 ", 404: "404 ", 409: "409 ", 422: "422 ", 503: "503 ",
+		504: "504 ",
 	} {
 		if rest, is := strings.CutPrefix(response, text); is {
 			w.WriteHeader(status)
@@ -429,7 +430,12 @@ If the clocks are right, these are deleted permanently; they are at least 7 samp
 METRICS  KEPT FOR  FROM                  BEFORE                SAMPLES
 *        1h        2026-01-02T02:00:00Z  2026-03-04T04:00:00Z        7
 Retention follows the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+"}")
-	f.expect("verify", 1, "some did not respond", "GET /cluster/verify")
+	f.expect("verify", 1, "some did not respond", "GET /cluster/verify?timeout=15m0s")
+	f.results["GET /cluster/verify"] = `{"result":"incomplete","timed_out":true}`
+	f.expect("verify --timeout 2h", 1, "ran out of time; give it more than 2h0m0s", "GET /cluster/verify?timeout=2h0m0s")
+	f.results["GET /cluster/verify"] = `504 {"error":{"code":"timeout","message":"too slow"}}`
+	f.expect("verify --timeout 1s", 1, "ran out of time; give it more than 1s", "GET /cluster/verify?timeout=1s")
+	f.expect("verify --timeout 0", 2, "above zero")
 	f.expect("flush", 0, "all samples are in the files of every node", "POST /cluster/flush")
 	f.expect("rebalance", 0, "1 move began", "POST /cluster/rebalance")
 	f.expect("node add c:1", 0, "c (worker) is a member of the cluster, at c:1",

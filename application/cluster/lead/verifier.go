@@ -101,20 +101,21 @@ func (v *Verifier) Verify(ctx context.Context) (inbound.Verification, error) {
 	result := inbound.Verification{
 		Result: inbound.ReplicasEqual, Shards: make([]inbound.ShardVerification, state.Blueprint().Shards.Count()),
 	}
-	absent := &timedOutNodes{}
+	slow := &timedOutNodes{}
 	each(len(result.Shards), func(at int) {
 		id := shard.ID(at)
-		result.Shards[at] = v.verify(ctx, id, state.Shard(id).Replicas, absent)
+		result.Shards[at] = v.verify(ctx, id, state.Shard(id).Replicas, slow)
 	})
 	for _, s := range result.Shards {
 		result.Result = worse(result.Result, s.Result)
 	}
+	result.TimedOut = !slow.isEmpty()
 	return result, ctx.Err()
 }
 
 // verify compares one shard's replicas. If a replica no longer has the mark, it tries another one.
 func (v *Verifier) verify(
-	ctx context.Context, id shard.ID, replicas []cluster.Replica, absent *timedOutNodes,
+	ctx context.Context, id shard.ID, replicas []cluster.Replica, slow *timedOutNodes,
 ) inbound.ShardVerification {
 	result := inbound.ShardVerification{Shard: id}
 	for range marksMax {
@@ -127,7 +128,7 @@ func (v *Verifier) verify(
 			}
 			return result
 		}
-		results := v.compare(ctx, id, mark, replicas, absent)
+		results := v.compare(ctx, id, mark, replicas, slow)
 		result = compareDigests(id, results)
 		if !slices.ContainsFunc(results, func(a digestResult) bool {
 			return fault.From(a.err) != nil && fault.From(a.err).Code() == "mark_unknown"
@@ -176,7 +177,7 @@ type digestResult struct {
 
 // compare gets the digests of all replicas at the mark concurrently.
 func (v *Verifier) compare(
-	ctx context.Context, id shard.ID, mark uint64, replicas []cluster.Replica, absent *timedOutNodes,
+	ctx context.Context, id shard.ID, mark uint64, replicas []cluster.Replica, slow *timedOutNodes,
 ) []digestResult {
 	ctx, cancel := context.WithTimeout(ctx, v.digestTimeout(ctx))
 	defer cancel()
@@ -184,7 +185,7 @@ func (v *Verifier) compare(
 	var wg sync.WaitGroup
 	for at, r := range replicas {
 		wg.Go(func() {
-			digest, err := v.digest(ctx, r.Node, id, mark, absent)
+			digest, err := v.digest(ctx, r.Node, id, mark, slow)
 			results[at] = digestResult{node: r.Node, digest: digest, err: err}
 		})
 	}
@@ -236,23 +237,27 @@ func (v *Verifier) digestTimeout(ctx context.Context) time.Duration {
 }
 
 func (v *Verifier) digest(
-	ctx context.Context, node cluster.NodeID, id shard.ID, mark uint64, absent *timedOutNodes,
+	ctx context.Context, node cluster.NodeID, id shard.ID, mark uint64, slow *timedOutNodes,
 ) (outbound.ReplicaDigest, error) {
-	if absent.has(node) {
-		return outbound.ReplicaDigest{}, errAbsent
+	if node != v.Self && slow.has(node) {
+		return outbound.ReplicaDigest{}, errSkipped
 	}
 	digest, err := v.Peers.At(node).DigestAt(ctx, id, mark)
-	if err != nil && ctx.Err() != nil && node != v.Self { // which only was too slow
-		absent.add(node)
+	// The called node has the same deadline, and may notice it first.
+	if err != nil && (errors.Is(ctx.Err(), context.DeadlineExceeded) || isTimeout(err)) {
+		slow.add(node)
+		return digest, errOutOfTime
 	}
 	return digest, err
 }
+
+func isTimeout(err error) bool { return outbound.FaultOf(err).Code() == outbound.CodeTimeout }
 
 // failureOf returns, for operators, why a replica returned no digest or a node did not flush. Internal errors are only
 // in that node's log.
 func failureOf(err error) string {
 	switch f := outbound.FaultOf(err); {
-	case f.Code() == outbound.CodeTimeout:
+	case isTimeout(err):
 		return "no response in time"
 	case f.Kind() != fault.Internal:
 		return f.Message()
@@ -260,9 +265,16 @@ func failureOf(err error) string {
 	return "the node failed to respond"
 }
 
-var errAbsent = fault.New(fault.Unavailable, "node_absent", "the node did not respond before")
+// A node that has stopped fails a call within seconds, so one that reaches the deadline was still reading its replica.
+var (
+	errOutOfTime = fault.New(fault.Unavailable, "verify_timeout",
+		"the verification ran out of time before the digest was complete")
+	errSkipped = fault.New(fault.Unavailable, "verify_timeout",
+		"not compared: the verification ran out of time on another replica of the node")
+)
 
-// timedOutNodes are the nodes that did not respond in time. They are not called again for other shards.
+// timedOutNodes are the nodes on which a digest ran out of time. Other nodes than this one are not called again, which
+// leaves the remaining time to the replicas that can use it.
 type timedOutNodes struct {
 	mu struct {
 		sync.Mutex
@@ -274,6 +286,12 @@ func (a *timedOutNodes) add(node cluster.NodeID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.mu.nodes = append(a.mu.nodes, node)
+}
+
+func (a *timedOutNodes) isEmpty() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.mu.nodes) == 0
 }
 
 func (a *timedOutNodes) has(node cluster.NodeID) bool {

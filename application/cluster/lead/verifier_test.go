@@ -178,7 +178,7 @@ func TestUnreachableReplicasAreNotEqual(t *testing.T) {
 			switch node {
 			case "b":
 				return "", fault.New(fault.Corrupt, "file_corrupt", "the file is damaged")
-			case "c": // frozen
+			case "c": // slow
 				<-ctx.Done()
 				return "", context.Cause(ctx)
 			}
@@ -192,9 +192,40 @@ func TestUnreachableReplicasAreNotEqual(t *testing.T) {
 		}
 		for _, s := range v.Shards {
 			if s.Index != 7 || of(s, "b").Failure != "the file is damaged" ||
-				!strings.Contains(of(s, "c").Failure, "respon") {
+				!strings.Contains(of(s, "c").Failure, "ran out of time") {
 				t.Errorf("shard %+v", s)
 			}
+		}
+	})
+}
+
+func TestMoreTimeCompletesAVerification(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, i := newArchive(t, 8)
+		a.digest = func(ctx context.Context, _ string, _ shard.ID, _ int) (string, error) {
+			select {
+			case <-time.After(10 * time.Minute):
+				return "same", nil
+			case <-ctx.Done():
+				return "", context.Cause(ctx)
+			}
+		}
+		f := func(timeout time.Duration, want inbound.VerificationResult) {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			v, err := i.Verify(ctx)
+			if err != nil || v.Result != want || v.TimedOut != (want == inbound.ReplicasIncomplete) {
+				t.Errorf("within %v: %+v, %v, want %s", timeout, v, err, want)
+			}
+		}
+		f(15*time.Minute, inbound.ReplicasIncomplete)
+		f(time.Hour, inbound.ReplicasEqual)
+		a.digest = func(context.Context, string, shard.ID, int) (string, error) {
+			return "", fault.New(fault.Unavailable, "node_unreachable", "down")
+		}
+		if v, err := i.Verify(t.Context()); err != nil || v.TimedOut {
+			t.Errorf("with unreachable nodes: %+v, %v, want no timeout", v, err)
 		}
 	})
 }

@@ -169,12 +169,14 @@ func TestTimedOutNodeIsNotCalledAgain(t *testing.T) {
 		}
 		slices.Sort(reasons)
 		if want := []string{
-			"no response in time", "no response in time", "the node did not respond before",
+			"not compared: the verification ran out of time on another replica of the node", outOfTime, outOfTime,
 		}; !slices.Equal(reasons, want) {
 			t.Errorf("node c: %q, want %q", reasons, want)
 		}
 	})
 }
+
+const outOfTime = "the verification ran out of time before the digest was complete"
 
 // TestLocalNodeIsCalledAgain has the node's own replicas take too long, for every shard.
 func TestLocalNodeIsCalledAgain(t *testing.T) {
@@ -194,7 +196,7 @@ func TestLocalNodeIsCalledAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, s := range got.Shards {
-			if why := failures(s)["a"]; why != "no response in time" {
+			if why := failures(s)["a"]; why != outOfTime {
 				t.Errorf("shard %v: %q", s.Shard, why)
 			}
 		}
