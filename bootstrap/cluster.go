@@ -60,7 +60,8 @@ func (m *member) buildCluster() {
 func (m *member) buildPeerServers() {
 	n := m.node
 	m.rpc = rpc.NewServer(m.local, n.logger)
-	m.snapshots = stream.NewSnapshotSender(n.metrics.Snapshots(m.storage.shards), m.local, 0)
+	m.snapshots = stream.NewSnapshotSender(n.metrics.Snapshots(m.storage.shards), m.local,
+		int64(n.config.SnapshotRate))
 	var proposer outbound.BatchProposer = m.numberer
 	if m.deletionGate != nil {
 		proposer = m.deletionGate.Guard(proposer, n.clock)

@@ -59,6 +59,7 @@ type Config struct {
 	ReplicationFactor int           `env:"REPLICATION_FACTOR" envDefault:"3" expect:"a number from 1 to 7" help:"replicas of each shard, if there are enough nodes; fixed when the cluster is created"`
 	RepairAfter       time.Duration `env:"REPAIR_AFTER" envDefault:"5m" expect:"a duration of at least 10s, such as 5m" help:"how long a node may be unreachable before its replicas are recreated on other nodes"`
 	LogRetention      ByteSize      `env:"RAFT_LOG_RETENTION_LIMIT" envDefault:"1GiB" expect:"a size such as 4GiB, or 0" help:"maximum size of the flushed Raft log entries that a node keeps for replicas that are absent or catching up, divided among its shards; a replica that has missed more needs a snapshot of the shard"`
+	SnapshotRate      ByteSize      `env:"SNAPSHOT_RATE_LIMIT" envDefault:"64MiB" expect:"a size of at least 1MiB, such as 256MiB" help:"maximum bytes a second at which a node sends snapshots of shards to new replicas and to other nodes' backups, all together"`
 	Retention         string        `env:"RETENTION" expect:"a whole number of hours, days, weeks or years such as 30d, or 0; optionally followed by rules for metrics such as 30d,debug_*=7d" help:"how long samples are kept, such as 30d; rules for metrics may follow, such as 30d,debug_*=7d, and the first one that matches applies; used when the cluster is created, later changed by PUT /cluster/retention; default: forever"`
 	RetentionSize     ByteSize      `env:"RETENTION_SIZE" expect:"a size of at least 1MiB such as 100GiB, with STORAGE=duckdb, or 0" help:"maximum size of the data in each node's shard files, about half of its disk; beyond it the oldest days expire, or with an archive leave the shards early, but never the last two; used when the cluster is created, later changed by raftmetrics retention set --size; default: no limit"`
 	FutureMax         time.Duration `env:"FUTURE_MAX" envDefault:"0" expect:"a duration such as 24h, or 0" help:"samples whose timestamps are further ahead of the cluster's clock are rejected, such as 24h; 0: none"`
@@ -222,6 +223,9 @@ func complete(c *Config) error {
 	}
 	if c.MetricSpread < 1 || c.MetricSpread > shard.CountMax {
 		return invalid("MetricSpread", strconv.Itoa(c.MetricSpread))
+	}
+	if c.SnapshotRate < 1<<20 {
+		return invalid("SnapshotRate", c.SnapshotRate.String())
 	}
 	var err error
 	if c.RetentionPolicy, err = metric.ParseRetentionPolicy("RETENTION", c.Retention); err != nil {

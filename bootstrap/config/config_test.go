@@ -89,6 +89,7 @@ func TestRejections(t *testing.T) {
 		{"REPLICATION_FACTOR", "8", "1 to 7"},
 		{"REPAIR_AFTER", "1s", "10s"},
 		{"REPAIR_AFTER", "soon", "10s"},
+		{"SNAPSHOT_RATE_LIMIT", "0", "1MiB"},
 		{"NODE_ID", "a b", "letters"},
 		{"PORT", "http", "0 to 65535"},
 		{"PORT", "65536", "0 to 65535"},

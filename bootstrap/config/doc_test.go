@@ -18,7 +18,10 @@ var rewriteDocument = flag.Bool("rewrite", false, "write the generated part of d
 var topics = []struct{ title, pattern string }{
 	{"Node", `^(CONFIG_FILE|NODE_ID|PORT|BIND_ADDR)$`},
 	{"Tokens and TLS", `^(AUTH|TOKENS|TLS)_`},
-	{"Cluster", `^(NODE_ROLE|ADVERTISE_ADDR|CLUSTER_|SHARDS|METRIC_SPREAD|REPLICATION_|REPAIR_|RAFT_)|_HOSTS$`},
+	{
+		"Cluster",
+		`^(NODE_ROLE|ADVERTISE_ADDR|CLUSTER_|SHARDS|METRIC_SPREAD|REPLICATION_|REPAIR_|RAFT_|SNAPSHOT_)|_HOSTS$`,
+	},
 	{"Storage and retention", `^(DATA_DIR|STORAGE|RETENTION|FUTURE_MAX|FLUSH_|RECOVER_)`},
 	{"Cardinality", `SERIES_`},
 	{"Memory", `_MEMORY_LIMIT$`},

@@ -154,7 +154,7 @@ func (h *host) start(t *testing.T, hosts []*host) {
 	own.EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).
 		Return(outbound.ReplicaDigest{Index: uint64(h.node.Incarnation())}, nil).AnyTimes()
 	calls := rpc.NewServer(own, log)
-	sender := stream.NewSnapshotSender(shelf{}, nil, 0)
+	sender := stream.NewSnapshotSender(shelf{}, nil, 64<<20)
 	links := link.NewServer(link.ServerOptions{
 		Keyring: ring, Log: log,
 		Acceptors: map[link.Purpose]func(context.Context, *link.Conn){

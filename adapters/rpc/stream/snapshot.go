@@ -41,8 +41,6 @@ const (
 	// that it sends to backups, so that a slow backup client cannot block repairs. A node receives one snapshot at a
 	// time.
 	SnapshotsSentMax = 4
-	// SnapshotRateDefault is the default limit on a node's total snapshot throughput, in bytes per second.
-	SnapshotRateDefault = 64 << 20
 
 	// failureMax is the timeout for reporting a failure to the receiver.
 	failureMax = time.Second
@@ -75,11 +73,8 @@ type SnapshotSender struct {
 }
 
 // NewSnapshotSender returns a sender for the snapshots of source and for new ones that this node creates. Its total
-// throughput is limited to bytesPerSecond, where 0 selects SnapshotRateDefault.
+// throughput is limited to bytesPerSecond, which must be positive.
 func NewSnapshotSender(source SnapshotSource, local outbound.Node, bytesPerSecond int64) *SnapshotSender {
-	if bytesPerSecond == 0 {
-		bytesPerSecond = SnapshotRateDefault
-	}
 	return &SnapshotSender{
 		source: source, local: local, limiter: rateLimiter{bytesPerSecond: bytesPerSecond},
 		sending: make(chan struct{}, SnapshotsSentMax), backups: make(chan struct{}, SnapshotsSentMax),
