@@ -4,7 +4,8 @@
 // Without -shapes it measures one node and three with hosts that report ten metrics every ten seconds (package
 // workload, engine.go). With -shapes it measures what Prometheus sends (package scrape, shapes.go), queries over a
 // month of that (package month, month.go), a year with an archive (package aged, aged.go), many series
-// (cardinality.go), or a few scraped hosts (everyday.go). docs/performance.md has the results.
+// (cardinality.go), a few scraped hosts (everyday.go), or how costs grow with the days in a shard (history.go).
+// docs/performance.md has the results.
 package main
 
 import (
@@ -51,6 +52,8 @@ type options struct {
 	sizes          []int
 	scrapes, ended int
 
+	gigabytes float64 // of the shape history
+
 	// Of the shape everyday.
 	targets                      []int
 	prometheus, prometheusConfig string
@@ -63,6 +66,9 @@ type options struct {
 
 // samplesMax keeps a mistaken number from filling the disk.
 const samplesMax = 1_000_000_000
+
+// gigabytesMax does the same for the shape history.
+const gigabytesMax = 10
 
 // stepMax keeps the walks between 0 and 100.
 const stepMax = 1_000
@@ -107,6 +113,8 @@ func main() {
 	flag.IntVar(&o.scrapes, "scrapes", 12,
 		"scrapes of known series in the shapes series, restart and six; more where that is under a million samples")
 	flag.IntVar(&o.ended, "ended", 1_000_000, "ended series of the shape churn")
+	flag.Float64Var(&o.gigabytes, "gigabytes", 1,
+		"GB of the smaller node of the shape history; the larger one has ten times as much")
 	flag.StringVar(&o.prometheus, "prometheus", "", "the binary of Prometheus 3, for the shapes everyday and restart")
 	flag.Func("targets", "hosts of the shape everyday (default: 0, 5 and 50 in turn)", func(text string) error {
 		count, err := strconv.ParseUint(text, 10, 16)
@@ -142,6 +150,9 @@ func (o options) check() error {
 	}
 	if o.scrapes < 1 || o.ended < 0 {
 		return errors.New("-scrapes must be at least 1, and -ended at least 0")
+	}
+	if o.gigabytes <= 0 || o.gigabytes > gigabytesMax {
+		return fmt.Errorf("-gigabytes is %v; expected more than 0, and at most %d", o.gigabytes, gigabytesMax)
 	}
 	if o.memory != "" && o.shapes == "" {
 		return errors.New("-memory needs -shapes")
