@@ -57,5 +57,5 @@ func syncFiles(folder string) error {
 		path := filepath.Join(folder, name)
 		err = errors.Join(err, lockedfs.Chmod(path, 0o600), syncDir(path))
 	}
-	return errors.Join(err, lockedfs.Chmod(folder, 0o700), syncDir(folder)) //nolint:gosec // a directory
+	return errors.Join(err, lockedfs.Chmod(folder, 0o700), syncDir(folder))
 }

@@ -85,8 +85,13 @@ func vectors() (names []string, data [][]byte) {
 	f.EncodeWrite(command.Identity{}, c)
 	add("write limited", f.Seal(h))
 	f.EncodeWrite(command.Identity{}, outbound.Columns{
-		Keys: []string{"m"}, Series: make([]uint32, 4), Timestamps: []int64{1000, 2000, 3000, 4000}, Rule: write.Overwrite,
-		Values: []float64{math.Inf(1), math.Inf(-1), metric.NaN, metric.StaleMarker},
+		Keys: []string{
+			"m",
+		},
+		Series:     make([]uint32, 4),
+		Timestamps: []int64{1000, 2000, 3000, 4000},
+		Rule:       write.Overwrite,
+		Values:     []float64{math.Inf(1), math.Inf(-1), metric.NaN, metric.StaleMarker},
 	})
 	add("write special", f.Seal(h))
 	f.EncodeWrite(command.Identity{}, slotted())

@@ -165,7 +165,10 @@ func TestDeleteChecksEverySelectorFirst(t *testing.T) {
 	mixed.Selectors = mixed.Selectors[:1]
 	f(level-1, mixed, "", 1)
 	f(level, ofHost("m", metric.NotificationLedgerName), "series_not_allowed", 0)
-	long := inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: nameOf(strings.Repeat("n", 256))}}, Range: mixed.Range}
+	long := inbound.SeriesDeletion{
+		Selectors: []metric.Selector{{Metric: nameOf(strings.Repeat("n", 256))}},
+		Range:     mixed.Range,
+	}
 	f(cluster.ExtendedSeries.Level()-1, long, "invalid_argument", 0)
 	f(cluster.ExtendedSeries.Level(), long, "metric_not_found", 0)
 	f(level, ofHost(), "invalid_argument", 0)

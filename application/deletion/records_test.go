@@ -56,7 +56,10 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 				outbound.Deletion{Metric: name, Others: []metric.Metric{}, Range: span, WholeRecords: level == 6})
 		}
 		span, _ := aggregate.NewTimeRange(&from, &to)
-		_, err := r.Delete(t.Context(), inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}, Range: span})
+		_, err := r.Delete(
+			t.Context(),
+			inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}, Range: span},
+		)
 		return err
 	}
 	for _, err := range []error{

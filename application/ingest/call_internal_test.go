@@ -36,7 +36,14 @@ func TestEndTakesBackWhatWasHandedOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := New(Options{Shards: shards, Entropy: constant{}, Features: meta.FormatLevel(), Series: memory.New(memory.Options{})})
+	r := New(
+		Options{
+			Shards:   shards,
+			Entropy:  constant{},
+			Features: meta.FormatLevel(),
+			Series:   memory.New(memory.Options{}),
+		},
+	)
 	begin := func() *call {
 		c := newCall(r)
 		c.write.reset(inbound.RecordRequest{Observations: []metric.Observation{observation}}, 1, OwnKeys)

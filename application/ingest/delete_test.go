@@ -45,7 +45,10 @@ func TestDeleteReachesEveryShardOfTheMetricOnce(t *testing.T) {
 		}
 		return nil
 	})
-	if _, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: aggregate.AllTime()}); err != nil {
+	if _, err := n.recorder.Delete(
+		t.Context(),
+		outbound.Deletion{Metric: name, Range: aggregate.AllTime()},
+	); err != nil {
 		t.Fatal(err)
 	}
 	want := outbound.Deletion{Metric: name, Range: aggregate.AllTime()}

@@ -342,7 +342,10 @@ func TestEverySampleReachesItsOwnSeries(t *testing.T) {
 				p.must(err)
 				p.loseNext = 0
 				// It may have no series.
-				_, _ = p.writer.Delete(context.Background(), outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
+				_, _ = p.writer.Delete(
+					context.Background(),
+					outbound.Deletion{Metric: name, Range: aggregate.AllTime()},
+				)
 				for _, id := range p.shards.All() {
 					p.must(p.writer.RemoveEmptySeries(context.Background(), id))
 				}

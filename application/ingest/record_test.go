@@ -204,7 +204,9 @@ func TestRequestsAreChecked(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := ingest.New(ingest.Options{
-		Shards: shards, Features: meta.FormatLevel(), Proposer: outboundmock.NewMockBatchProposer(ctrl), // is not called
+		Shards:   shards,
+		Features: meta.FormatLevel(),
+		Proposer: outboundmock.NewMockBatchProposer(ctrl), // is not called
 	})
 	f := func(req inbound.RecordRequest, kind fault.Kind, code string, details ...fault.Detail) {
 		t.Helper()

@@ -69,7 +69,15 @@ func TestLoggedRule(t *testing.T) {
 		for _, special := range []bool{false, true} {
 			req := inbound.RecordRequest{Observations: []metric.Observation{o}, Rule: rule, Special: special}
 			if got, err := logged(t, level, req); err != nil || got.Rule != want {
-				t.Errorf("%+v of %v at level %d is logged as %+v, %v, want %+v", rule, value, level, got.Rule, err, want)
+				t.Errorf(
+					"%+v of %v at level %d is logged as %+v, %v, want %+v",
+					rule,
+					value,
+					level,
+					got.Rule,
+					err,
+					want,
+				)
 			}
 		}
 	}

@@ -482,7 +482,13 @@ func TestLimitOfPostedAlerts(t *testing.T) {
 	samples, router := &samplestore.Store{}, outboundmock.NewMockAlertRouter(gomock.NewController(t))
 	router.EXPECT().Config().Return(routing.Config{Generation: 1, ResolveTimeout: time.Hour}).AnyTimes()
 	store := &mapStore{
-		NotificationStore: ledger.New(samples, samples, samples, clock{}), alerts: map[string]outbound.NotificationRecord{},
+		NotificationStore: ledger.New(
+			samples,
+			samples,
+			samples,
+			clock{},
+		),
+		alerts: map[string]outbound.NotificationRecord{},
 	}
 	stored := store.alerts
 	s := routingservice.New(routingservice.Config{Node: "a", Router: router, Store: store, Clock: clock{time.Now()}})

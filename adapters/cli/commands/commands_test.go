@@ -432,7 +432,12 @@ METRICS  KEPT FOR  FROM                  BEFORE                SAMPLES
 Retention follows the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+"}")
 	f.expect("verify", 1, "some did not respond", "GET /cluster/verify?timeout=15m0s")
 	f.results["GET /cluster/verify"] = `{"result":"incomplete","timed_out":true}`
-	f.expect("verify --timeout 2h", 1, "ran out of time; give it more than 2h0m0s", "GET /cluster/verify?timeout=2h0m0s")
+	f.expect(
+		"verify --timeout 2h",
+		1,
+		"ran out of time; give it more than 2h0m0s",
+		"GET /cluster/verify?timeout=2h0m0s",
+	)
 	f.results["GET /cluster/verify"] = `504 {"error":{"code":"timeout","message":"too slow"}}`
 	f.expect("verify --timeout 1s", 1, "ran out of time; give it more than 1s", "GET /cluster/verify?timeout=1s")
 	f.expect("verify --timeout 0", 2, "above zero")

@@ -110,8 +110,8 @@ func layoutOf(head string, o Options) (best layout, err error) {
 
 // row is a non-empty row of a table.
 type row struct {
-	cells []string
-	line  int
+	cells  []string
+	line   int
 	quoted bool // whether the first cell was in quotes
 }
 

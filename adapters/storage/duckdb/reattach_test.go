@@ -154,12 +154,13 @@ func TestReattachingDisturbsNothing(t *testing.T) {
 		fill(t, s, id, 3, samples, 1)
 	}
 	q := everything(t)
-	flushing, stopReading := context.WithCancel(t.Context())
+	ctx := t.Context()
+	flushing, stopReading := context.WithCancel(ctx)
 	var readers, writers sync.WaitGroup
 	for range 3 {
 		readers.Go(func() {
 			for flushing.Err() == nil {
-				table, err := s.Partials(t.Context(), ids, q)
+				table, err := s.Partials(ctx, ids, q)
 				if err != nil || table.Groups[0].Cells[0].Partial.Count()%samples != 0 {
 					t.Errorf("Partials=%v, %v, want whole batches", table, err)
 					return
@@ -195,13 +196,14 @@ func TestReattachingDuringMeasuring(t *testing.T) {
 	s := a.start(t, 1)
 	open(t, s, 0)
 	open(t, s, 1)
-	measuring, stopMeasuring := context.WithCancel(t.Context())
+	ctx := t.Context()
+	measuring, stopMeasuring := context.WithCancel(ctx)
 	var measurer sync.WaitGroup
 	defer measurer.Wait()
 	defer stopMeasuring()
 	measurer.Go(func() {
 		for measuring.Err() == nil {
-			if err := s.MeasureFile(t.Context(), 1); err != nil {
+			if err := s.MeasureFile(ctx, 1); err != nil {
 				t.Error(err)
 				return
 			}

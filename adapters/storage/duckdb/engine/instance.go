@@ -81,7 +81,11 @@ func Open(o Options) (*Instance, error) {
 		return nil, newError(mapping.ErrorTypeSettings, "no configuration object")
 	}
 	defer mapping.DestroyConfig(&config)
-	i := &Instance{directories: []string{o.Directory, o.TempDirectory}, fault: o.Fault, memoryBytesMax: o.MemoryBytesMax}
+	i := &Instance{
+		directories:    []string{o.Directory, o.TempDirectory},
+		fault:          o.Fault,
+		memoryBytesMax: o.MemoryBytesMax,
+	}
 	var message string
 	if mapping.OpenExt("", &i.db, config, &message) == mapping.StateError {
 		mapping.Close(&i.db)
