@@ -81,6 +81,7 @@ var oldLevels = flag.Bool("old-levels", false, "run the contract at the format l
 // TestContract runs the suite at recentLevel and at the newest level, with a cache that must evict blocks. Without
 // -short it also runs with a large cache, with none, and with none on files without chunks.
 func TestContract(t *testing.T) {
+	t.Parallel()
 	for _, level := range slices.Compact([]cluster.FormatLevel{recentLevel, meta.FormatLevel()}) {
 		runContractAt(t, level)
 	}
