@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"golang.org/x/text/currency"
 )
 
 const (
@@ -61,21 +63,37 @@ var (
 	oneNumber = regexp.MustCompile(`^(\D*)(\d(?:[\d.,'’\pZ]*\d)?)(\D*)$`)
 	lastGroup = regexp.MustCompile(`[.,]\d{2,3}$`) // cents or thousands
 	cents     = regexp.MustCompile(`[.,]\d\d$`)
-	// aroundMoney matches what stands beside a number with a currency sign, as in R$ 25 and $25 CR.
-	aroundMoney = regexp.MustCompile(`^\PL*\pL{0,3}\p{Sc}\PL*\pL{0,3}\PL*$`)
-	// aroundCents matches what stands beside other amounts, as in USD -25.00 and <25.00>, but not in v1.25 or <0.05.
-	aroundCents = regexp.MustCompile(`^(?:[` + minusSigns + `+()\pZ]|[A-Z]{2,3}|<>)+$`)
+	// currencyOrWord matches a currency sign with its country, as in R$ and US$, or else a word.
+	currencyOrWord = regexp.MustCompile(`[A-Z]{0,3}\p{Sc}|\pL+`)
+	// onlySigns matches what is left around an amount without those, as in -25.00, (25.00 and <25.00>, but not in <0.05.
+	onlySigns = regexp.MustCompile(`^(?:[` + minusSigns + `+()\pZ]|<>)*$`)
 )
 
-// looksLikeMoney reports whether a cell that cannot be parsed is an amount rather than a word. Skipping it would change
-// a total.
+// looksLikeMoney reports whether a cell that cannot be parsed is an amount, such as $25 CR or USD -25.00, rather than a
+// string, such as $5 off or FW 1.02. Skipping an amount would change a total.
 func looksLikeMoney(text string) bool {
 	parts := oneNumber.FindStringSubmatch(text)
 	if parts == nil || !isParsable(parts[2]) {
 		return false
 	}
-	around := parts[1] + parts[3]
-	return aroundMoney.MatchString(around) || (cents.MatchString(parts[2]) && aroundCents.MatchString(around))
+	hasCurrencySign := strings.ContainsFunc(text, isCurrencySign)
+	rest := currencyOrWord.ReplaceAllStringFunc(parts[1]+parts[3], func(word string) string {
+		if isMoneyWord(word) {
+			return ""
+		}
+		return word
+	})
+	return (hasCurrencySign || cents.MatchString(parts[2])) && onlySigns.MatchString(rest)
+}
+
+func isCurrencySign(r rune) bool { return unicode.Is(unicode.Sc, r) }
+
+// isMoneyWord reports whether a word is a currency, or marks a credit or debit.
+func isMoneyWord(word string) bool {
+	_, err := currency.ParseISO(word)
+	isCode := err == nil && word == strings.ToUpper(word)
+	return isCode || strings.EqualFold(word, "CR") || strings.EqualFold(word, "DR") ||
+		strings.ContainsFunc(word, isCurrencySign)
 }
 
 // isParsable reports whether text is a number with either decimal mark.

@@ -40,6 +40,13 @@ func TestDashForNoCentsIsNoSign(t *testing.T) {
 	}
 }
 
+func TestBareBracketsAreNegativeBesideNumbers(t *testing.T) {
+	got, _ := read("time,kind,value\n2025-11-27,a,50\n2025-11-28,a,(3)\n", options(t))
+	if !strings.HasSuffix(got, "} -3") {
+		t.Errorf("got %s, want -3", got)
+	}
+}
+
 func TestUnreadableAmountsAreErrors(t *testing.T) {
 	for _, refund := range []string{
 		"$25.00 CR", "25.00 CR", "CR 25.00", "USD -25.00", "-R$ 25", "-US$25", "(-$25.00)", "--25.00", "<25.00>",
@@ -52,7 +59,10 @@ func TestUnreadableAmountsAreErrors(t *testing.T) {
 }
 
 func TestSeriesOfStringsAreNamed(t *testing.T) {
-	for _, text := range []string{"open", "v1.25", "192.168.0.10", "eth-0", "Room 12", "<0.05", "2025-11-28", "1-2"} {
+	for _, text := range []string{
+		"open", "v1.25", "192.168.0.10", "eth-0", "Room 12", "<0.05", "2025-11-28", "1-2", "FW 1.02", "REV 2.10",
+		"OK (1.25)", "$10/mo", "$5 off", "(3)", "2-",
+	} {
 		got, notes := read(till("50", text), options(t))
 		skipped := slices.Collect(maps.Keys(notes.StringSeries))
 		if got != `2025-11-27T00:00 m{kind="sale"} 50` || !slices.Equal(skipped, []string{`m{kind="refund"}`}) {

@@ -1,6 +1,7 @@
 package samplefile
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -8,8 +9,14 @@ import (
 // isHashed reports whether a row begins with a # outside quotes.
 func (r row) isHashed() bool { return !r.quoted && strings.HasPrefix(r.cells[0], "#") }
 
-// isNumbered reports whether a row begins like #1001.
-func (r row) isNumbered() bool { return r.isHashed() && len(r.cells[0]) > 1 && isDigit(r.cells[0][1]) }
+// orderName matches names such as #1001, #1001A and #1-1001, but not #2nd floor, #10.0.0.7 or #2025-01-01, which are
+// notes or rows that are commented out.
+var orderName = regexp.MustCompile(`^#\d+(-[\dA-Z]+|[A-Z]+)?$`)
+
+// isNumbered reports whether the first cell of a row is a name such as #1001.
+func (r row) isNumbered() bool {
+	return r.isHashed() && orderName.MatchString(strings.TrimSpace(r.cells[0]))
+}
 
 // isComment reports whether a row is a comment, as far as that shows before the header is known.
 func (r row) isComment() bool {

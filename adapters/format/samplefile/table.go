@@ -152,13 +152,13 @@ func (t *table) observe(text func() (io.Reader, error)) error {
 	return decideNumbers(all, t.separator, t.options.Decimal)
 }
 
-// isWord reports whether a cell holds a string that is neither a number nor meant as one.
+// isWord reports whether a cell holds a string that is neither a number nor meant as one. A bare (3) is a string, so it
+// is read as -3 only in a series that has other numbers.
 func (t *table) isWord(cell string) bool {
-	number, unit := splitAmount(cell)
-	if isParsable(number) {
+	if number, unit := splitUnit(cell); isParsable(number) {
 		return strings.ContainsAny(unit, "0123456789") && !isKnownUnit(unit)
 	}
-	return !looksLikeMoney(cell) || t.hasStates()
+	return !isAmount(cell) && (!looksLikeMoney(cell) || t.hasStates())
 }
 
 // isText reports whether a cell is a string in a series that may have only strings, and records the series' key.
