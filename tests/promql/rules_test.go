@@ -220,7 +220,7 @@ func (rt ruleTest) run(t *testing.T, all ruleTests, takeovers bool) {
 		Engine: ruleengine.New(ruleengine.Config{
 			Querier: ruleEnv{query: query}, ExternalURL: external, Labels: ruleEnv{labels: rt.External},
 		}),
-		Recorder: recorder{to: s}, Queries: s, Clock: states.Clock{},
+		Recorder: recorder{to: s}, Queries: s, Clock: states.Clock{}, Ownership: states.SoleOwner{},
 	})
 	groups := rt.groups(t, all)
 	after, shown := make([]*rules.State, len(groups)), make([][]rule.Status, len(groups))
