@@ -34,6 +34,7 @@ type fileStorage interface {
 	CompactionTotals() duckdb.CompactionTotals
 	CacheUse() (hits, misses uint64, bytes int64)
 	BadBlocks() []string
+	Upkeep() cluster.Upkeep
 	ReclaimableBytes() int64
 	Reclaim(ctx context.Context)
 	// Short has a value when a write waits for memory that only a flush can free.
@@ -93,6 +94,8 @@ func openStorage(
 		Shrunk:              system.ReleaseForeignBytes,
 		OnCorrupt:           corrupt,
 		Features:            view,
+		SealBytes:           c.SealBytes,
+		ScrubPeriod:         c.SealedScrub,
 	})
 	if err != nil {
 		return nil, err

@@ -37,8 +37,8 @@ type mark struct {
 	number  uint64
 	index   uint64
 	logTime time.Duration
-	digest  func(context.Context) ([]byte, error) // nil once a caller has taken it
-	err     error                                 // why there is no digest
+	digest  outbound.PinnedContent // nil once a caller has taken it
+	err     error                  // why there is no digest
 }
 
 func (m *marks) init(id shard.ID, reader outbound.ShardReader) {
@@ -119,9 +119,9 @@ func (s *StateMachine) digest(ctx context.Context, id shard.ID, m mark) (outboun
 	case <-ctx.Done():
 		return outbound.ReplicaDigest{}, fmt.Errorf("wait for other digests: %w", context.Cause(ctx))
 	}
-	sum, err := m.digest(ctx)
+	content, err := m.digest(ctx, outbound.DigestOfSeries)
 	if err != nil {
 		return outbound.ReplicaDigest{}, fmt.Errorf("compute the digest of shard %v: %w", id, err)
 	}
-	return outbound.ReplicaDigest{Index: m.index, Digest: sum}, nil
+	return outbound.ReplicaDigest{Index: m.index, Digest: content.Sum}, nil
 }

@@ -14,15 +14,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // PinContent implements outbound.ShardReader: the digest is the samples' list.
-func (r *rig) PinContent(shard.ID) (func(context.Context) ([]byte, error), error) {
+func (r *rig) PinContent(shard.ID) (outbound.PinnedContent, error) {
 	if r.broken != nil {
 		return nil, r.broken
 	}
 	pinned := strings.Join(r.samples, ",")
-	return func(context.Context) ([]byte, error) { return []byte(pinned), nil }, nil
+	return func(context.Context, outbound.DigestKind) (outbound.ContentDigest, error) {
+		return outbound.ContentDigest{Sum: []byte(pinned)}, nil
+	}, nil
 }
 
 func (r *rig) openPinned() {

@@ -153,7 +153,8 @@ func (m *Maker) copyShard(
 	write := func(made outbound.ShardSnapshot, data io.Reader) error {
 		begun = true
 		s.Index, s.Samples, s.Bytes, s.SHA256 = made.State.Index, made.Samples, made.Bytes, made.SHA256
-		outbound.AnnounceSize(to, s.Bytes*int64(m.c.View.State().Blueprint().Shards.Count()))
+		s.Sealed = made.Sealed
+		outbound.AnnounceSize(to, s.TotalBytes()*int64(m.c.View.State().Blueprint().Shards.Count()))
 		return file.WriteShard(s, data)
 	}
 	var errs []error

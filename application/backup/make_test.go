@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -98,7 +99,7 @@ func TestABackupHasAllShards(t *testing.T) {
 	}
 	b := to.finished
 	if b == nil || b.ClusterID != "c1" || b.Version != "v1" || b.ReplicationFactor != 3 ||
-		!slices.Equal(b.Shards, to.shards) {
+		!reflect.DeepEqual(b.Shards, to.shards) {
 		t.Fatalf("finished with %+v", b)
 	}
 	if s := b.Shards[0]; len(b.Shards) != 1 || s.Index != 7 || s.Samples != 3 || s.Bytes != 4 || s.Time.IsZero() ||

@@ -20,7 +20,7 @@ func Restore(ctx context.Context, from outbound.BackupReader, to outbound.NodeBu
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err := restore(ctx, s.Shard, data); err != nil {
+		if err := restore(ctx, s.Shard, s.Sealed, data); err != nil {
 			return fmt.Errorf("restore shard %v: %w", s.Shard, err)
 		}
 		return nil

@@ -36,9 +36,11 @@ func (r *restoring) EachShard(use func(outbound.BackupShard, io.Reader) error) e
 	return use(outbound.BackupShard{}, nil)
 }
 
-func (r *restoring) PlaceShard(context.Context, shard.ID, io.Reader) error { return r.step("place") }
+func (r *restoring) PlaceShard(context.Context, shard.ID, []shard.SealedFile, io.Reader) error {
+	return r.step("place")
+}
 
-func (r *restoring) DistributeShard(context.Context, shard.ID, io.Reader) error {
+func (r *restoring) DistributeShard(context.Context, shard.ID, []shard.SealedFile, io.Reader) error {
 	return r.step("distribute")
 }
 

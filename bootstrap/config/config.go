@@ -114,6 +114,8 @@ type Config struct {
 	ShardMap        int                    // version of the shard map of a cluster that this node founds; 0: the newest
 	Memory          MemoryPlan             // derived from the machine and the memory options
 	Disk            outbound.DiskGauge     // set by tests; nil: the disk of DATA_DIR
+	SealBytes       int64                  // set by tests; 0: the default of the storage
+	SealedScrub     time.Duration          // set by tests: the period of the scrub of sealed files; 0: its default
 	Development     bool                   // no token was configured
 	Welcome         bool                   // a welcome text replaces the log lines of an ordinary start
 
@@ -182,6 +184,9 @@ func Load(flags map[string]string, getenv func(string) string) (Config, error) {
 	}
 	if err := env.ParseWithOptions(&c, env.Options{Environment: merged}); err != nil {
 		return Config{}, parseFault(err, merged)
+	}
+	if err := readTestVariables(&c, getenv); err != nil {
+		return Config{}, err
 	}
 	c.explicit = make(map[string]bool, len(merged))
 	for name := range merged {

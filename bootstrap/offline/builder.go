@@ -109,12 +109,17 @@ func (b *nodeBuilder) saveState() error {
 }
 
 // PlaceShard implements outbound.NodeBuilder.
-func (b *nodeBuilder) PlaceShard(_ context.Context, id shard.ID, data io.Reader) error {
-	return offline.Place(b.dir.Path(), id, data)
+func (b *nodeBuilder) PlaceShard(_ context.Context, id shard.ID, sealed []shard.SealedFile, data io.Reader) error {
+	return offline.Place(b.dir.Path(), id, sealed, data)
 }
 
 // DistributeShard implements outbound.NodeBuilder.
-func (b *nodeBuilder) DistributeShard(ctx context.Context, id shard.ID, data io.Reader) (err error) {
+func (b *nodeBuilder) DistributeShard(
+	ctx context.Context,
+	id shard.ID,
+	sealed []shard.SealedFile,
+	data io.Reader,
+) (err error) {
 	if b.distributor == nil {
 		blueprint := b.state.Blueprint()
 		options := b.storageOptions(b.dir.Path(), blueprint.ClusterID)
@@ -123,7 +128,7 @@ func (b *nodeBuilder) DistributeShard(ctx context.Context, id shard.ID, data io.
 			return err
 		}
 	}
-	return b.distributor.Add(ctx, id, data)
+	return b.distributor.Add(ctx, id, sealed, data)
 }
 
 // Storage implements recovery.Builder.
@@ -139,7 +144,7 @@ func (b *nodeBuilder) storageOptions(directory, clusterID string) duckdb.Options
 	return duckdb.Options{
 		Directory: directory, Cluster: clusterID, Threads: b.settings.Threads, CacheBytesMax: -1,
 		MemtableBytesMax: b.settings.MemtableBytesMax, MemoryBytesMax: b.settings.MemoryBytesMax / 2,
-		Features: b.state,
+		Features: b.state, SealBytes: b.settings.SealBytes, ScrubPeriod: b.settings.ScrubPeriod,
 	}
 }
 

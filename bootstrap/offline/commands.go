@@ -5,6 +5,8 @@
 package offline
 
 import (
+	"time"
+
 	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
@@ -38,6 +40,8 @@ type Settings struct {
 	MemtableBytesMax  int64
 	Threads           int
 	Stores            outbound.ObjectStores
+	SealBytes         int64         // 0 except in tests
+	ScrubPeriod       time.Duration // 0 except in tests
 
 	// IsSet reports whether an option was set, and not left at its default.
 	IsSet func(option string) bool

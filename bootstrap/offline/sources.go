@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -153,13 +152,9 @@ func (o *stoppedNode) SalvageFile(
 }
 
 // FileBytes implements recovery.StoppedNode.
-func (*stoppedNode) FileBytes(path string) int64 {
-	info, err := os.Stat(path)
-	if err != nil {
-		return 0
-	}
-	return info.Size()
-}
+func (*stoppedNode) FileBytes(path string) int64 { return offline.Bytes(path) }
 
 // OpenFile implements recovery.StoppedNode.
-func (o *stoppedNode) OpenFile(path string) (io.ReadCloser, error) { return o.files.OpenFile(path) }
+func (o *stoppedNode) OpenFile(ctx context.Context, path string) ([]shard.SealedFile, io.ReadCloser, error) {
+	return o.files.OpenFile(ctx, path)
+}

@@ -76,6 +76,10 @@ const (
 	SlotsByLabels
 	// MergeWrites lets shards compare a write with their samples, and store event IDs.
 	MergeWrites
+	// SealedFiles lets shards move older samples from their head into sealed files, which snapshots and backups carry.
+	SealedFiles
+	// DayDigests lets replicas be compared by a digest of each day.
+	DayDigests
 )
 
 var featureLevels = [...]FormatLevel{
@@ -96,6 +100,8 @@ var featureLevels = [...]FormatLevel{
 	ArchiveEpochs: 5,
 
 	SizeExemptions: 6, WholeRecords: 6, SlotsByLabels: 6, MergeWrites: 6,
+
+	SealedFiles: 7, DayDigests: 7,
 }
 
 // ErrLongMatchers rejects a deletion or silence that needs LongMatchers.

@@ -12,6 +12,9 @@ type Loss struct {
 	// LogUnusable is set if series or idempotency keys are lost. The log's later entries refer to them, and so cannot
 	// be applied.
 	LogUnusable bool
+	// HeadLost is set if only the sealed files were saved. What the head had is unknown, and so in no gap: the samples
+	// that were not sealed, and the deletions that sealed files do not reflect yet. It implies LogUnusable.
+	HeadLost bool
 }
 
 // Gap is a time range in which samples are lost.
@@ -21,7 +24,7 @@ type Gap struct {
 }
 
 // IsZero reports whether nothing is lost.
-func (l Loss) IsZero() bool { return len(l.Gaps) == 0 && !l.LogUnusable }
+func (l Loss) IsZero() bool { return len(l.Gaps) == 0 && !l.LogUnusable && !l.HeadLost }
 
 // Samples returns the number of samples in all gaps.
 func (l Loss) Samples() (n int64) {
@@ -31,12 +34,18 @@ func (l Loss) Samples() (n int64) {
 	return n
 }
 
-// Compare orders losses by their samples, and then by LogUnusable.
+// Compare orders losses by HeadLost, then by their samples, and then by LogUnusable. The worse one is greater.
 func (l Loss) Compare(o Loss) int {
-	switch order := cmp.Compare(l.Samples(), o.Samples()); {
-	case order != 0 || l.LogUnusable == o.LogUnusable:
-		return order
-	case l.LogUnusable:
+	return cmp.Or(compareFlags(l.HeadLost, o.HeadLost), cmp.Compare(l.Samples(), o.Samples()),
+		compareFlags(l.LogUnusable, o.LogUnusable))
+}
+
+// compareFlags orders false before true.
+func compareFlags(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
 		return 1
 	}
 	return -1

@@ -28,15 +28,20 @@ type Backup struct {
 	Shards            []BackupShard // every shard, ascending
 }
 
-// BackupShard describes the snapshot of one shard.
+// BackupShard describes the snapshot of one shard. Its data is the content of the sealed files, in the order of Sealed,
+// and then that of the head.
 type BackupShard struct {
 	Shard   shard.ID
 	Index   uint64    // of the newest entry of the shard's log that it contains
 	Time    time.Time // it has every sample that was acknowledged before
 	Samples int64     // expired ones included
-	Bytes   int64
-	SHA256  [sha256.Size]byte
+	Sealed  []shard.SealedFile
+	Bytes   int64             // of the head
+	SHA256  [sha256.Size]byte // of the head
 }
+
+// TotalBytes returns the size of the sealed files and the head.
+func (s BackupShard) TotalBytes() int64 { return shard.SealedBytes(s.Sealed) + s.Bytes }
 
 // BackupWriter writes a backup, shard by shard. It is not safe for concurrent use.
 type BackupWriter interface {
@@ -60,11 +65,12 @@ type BackupReader interface {
 // NodeBuilder fills the data directory of a new single node, which founds a new cluster. It is not safe for concurrent
 // use. The directory can be used after Finish.
 type NodeBuilder interface {
-	// PlaceShard makes data, the file of a shard of another cluster, the content of the same shard.
-	PlaceShard(ctx context.Context, id shard.ID, data io.Reader) error
-	// DistributeShard adds the samples in data, the file of a shard of another cluster, to the shards that the new
-	// cluster's placement names.
-	DistributeShard(ctx context.Context, id shard.ID, data io.Reader) error
+	// PlaceShard makes a shard of another cluster the content of the same shard. data has the content of its sealed
+	// files, in the order of sealed, and then that of its head.
+	PlaceShard(ctx context.Context, id shard.ID, sealed []shard.SealedFile, data io.Reader) error
+	// DistributeShard adds the samples of a shard of another cluster, given as for PlaceShard, to the shards that the
+	// new cluster's placement names.
+	DistributeShard(ctx context.Context, id shard.ID, sealed []shard.SealedFile, data io.Reader) error
 	// InheritArchive attaches the new cluster to an archive, read-only. The zero State attaches none.
 	InheritArchive(state archive.State) error
 	// Finish completes the directory, durable on return. Shards must have been only placed, or only distributed.

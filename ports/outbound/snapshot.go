@@ -8,32 +8,42 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// ShardSnapshot is a shard's content at a durable applied state, for another replica to install.
+// ShardSnapshot is a shard's content at a durable applied state, for another replica to install. Its data is the
+// content of the sealed files, in the order of Sealed, and then that of the head.
 type ShardSnapshot struct {
 	State AppliedState
-	// Manifest describes the data: format, shard, index, term, size and SHA-256. It is small and has its own
-	// version and checksum. Only storage adapters understand it.
+	// Manifest describes the data: format, shard, index, term, size and SHA-256, and 40 bytes for each sealed file. It
+	// has its own version and checksum. Only storage adapters understand it.
 	Manifest []byte
-	Bytes    int64             // size of the data
-	SHA256   [sha256.Size]byte // of the data
-	Samples  int64             // in the data, expired ones included
+	Sealed   []shard.SealedFile
+	Bytes    int64             // size of the head
+	SHA256   [sha256.Size]byte // of the head
+	Samples  int64             // in all files, expired ones included
 }
+
+// TotalBytes returns the size of the sealed files and the head.
+func (s ShardSnapshot) TotalBytes() int64 { return shard.SealedBytes(s.Sealed) + s.Bytes }
 
 // SnapshotData reads the data of a snapshot from its beginning. The caller must close it.
 type SnapshotData struct {
 	io.ReadCloser
-	Bytes int64
+	Bytes int64 // of the whole stream
 }
 
 // SnapshotWriter receives the data of one snapshot. It is not safe for concurrent use. Commit or Abort is the
 // last call.
 type SnapshotWriter interface {
-	// Write appends data. It returns Corrupt for more bytes than the manifest announces.
+	// Request returns the manifest to request from the sender. It lists only the sealed files that the receiver lacks,
+	// which may be fewer than the offered manifest has. The caller must not change it.
+	Request() []byte
+	// Write appends data, which must be exactly the stream of Request. It returns Corrupt for more bytes than that
+	// announces.
 	io.Writer
 	// Commit checks size, SHA-256 and content, and makes the snapshot durable as the shard's received one. It is
-	// atomic if the process crashes. It returns Corrupt if a check fails. After an error nothing is left behind.
+	// atomic if the process crashes. It returns Corrupt if a check fails. After an error only the sealed files
+	// that arrived whole are left, for the next attempt.
 	Commit(ctx context.Context) error
-	// Abort discards all data.
+	// Abort discards the data, except for the sealed files that arrived whole, which the next attempt does not request.
 	Abort() error
 }
 
@@ -51,7 +61,8 @@ type Snapshots interface {
 	// outlives the process.
 	MakeSnapshot(ctx context.Context, id shard.ID) (ShardSnapshot, error)
 	// OpenSnapshot returns the data of a kept snapshot, which is then kept until the data is closed. It returns
-	// NotFound if the snapshot was deleted or another node made it.
+	// NotFound if the snapshot was deleted or another node made it. manifest is the snapshot's own, or the Request
+	// of a writer for it; the data has the sealed files that it lists, and then the head.
 	OpenSnapshot(ctx context.Context, id shard.ID, manifest []byte) (SnapshotData, error)
 	// ReleaseSnapshot releases a snapshot, which frees a slot for another one. It is deleted once its last reader has
 	// closed the data.

@@ -256,10 +256,8 @@ type ShardReader interface {
 	Boundary(id shard.ID) (archive.Boundary, bool)
 	// PinContent pins, at once, everything appended to the shard so far, and returns a function that computes its
 	// digest. Later appends, cuts and flushes do not change the result. PinContent must not run concurrently with
-	// Append of the same shard. The returned function may be called once, concurrently with anything. The digest
-	// depends only on the samples and their order. The pinned content takes memory until the function is called
-	// or garbage collected.
-	PinContent(id shard.ID) (digest func(ctx context.Context) ([]byte, error), err error)
+	// Append of the same shard. The pinned content takes memory until the function is called or garbage collected.
+	PinContent(id shard.ID) (PinnedContent, error)
 }
 
 // ShardKeeper makes what shards hold durable, together with the state that belongs to it, and opens and removes it.
@@ -293,9 +291,12 @@ type ShardKeeper interface {
 	// ReadPage returns the Data of a page that the newest durable state lists. It returns Corrupt if the page
 	// is missing.
 	ReadPage(ctx context.Context, id shard.ID, number uint64) ([]byte, error)
-	// NeedsCompaction reports, at once, whether a compaction would speed up queries or free disk space.
+	// NeedsCompaction reports, at once, whether a compaction would speed up queries or free disk space, or sealed
+	// files are due to be written, erased or scrubbed.
 	NeedsCompaction(id shard.ID) bool
-	// Compact does one bounded step and reports whether there is more to do. With all set, it compacts everything that
-	// it can, not only what is worthwhile. If ctx ends it stops early and loses nothing.
+	// Compact does one bounded step and reports whether there is more to do. A step may also seal samples, erase
+	// deleted ones from a sealed file, or check such a file's checksum. With all set, it compacts everything that it
+	// can, not only what is worthwhile, and that includes sealing and erasing. If ctx ends it stops early and loses
+	// nothing.
 	Compact(ctx context.Context, id shard.ID, all bool) (more bool, err error)
 }

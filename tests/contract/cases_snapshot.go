@@ -37,14 +37,22 @@ func (s *subject) data(id shard.ID, manifest []byte) []byte {
 	return b
 }
 
-// receive has the store receive data as the snapshot with this manifest.
-func (s *subject) receive(id shard.ID, manifest, data []byte) error {
+// sender returns the data for the request of a receiver.
+type sender func(request []byte) []byte
+
+// sender returns a sender of the store's snapshots of a shard.
+func (s *subject) sender(id shard.ID) sender {
+	return func(request []byte) []byte { return s.data(id, request) }
+}
+
+// receive has the store receive the snapshot with this manifest.
+func (s *subject) receive(id shard.ID, manifest []byte, send sender) error {
 	s.Helper()
 	w, err := s.store.ReceiveSnapshot(s.ctx, id, manifest)
 	if err != nil {
 		return err
 	}
-	for part := range slices.Chunk(data, 100_000) {
+	for part := range slices.Chunk(send(w.Request()), 100_000) {
 		if _, err := w.Write(part); err != nil {
 			return errors.Join(err, w.Abort())
 		}
@@ -65,7 +73,7 @@ func (s *subject) install(id shard.ID, manifest []byte, index uint64) {
 func (s *subject) transfer(id shard.ID, index uint64, to *subject) []byte {
 	s.Helper()
 	made := s.make(id, index)
-	if err := to.receive(id, made.Manifest, s.data(id, made.Manifest)); err != nil {
+	if err := to.receive(id, made.Manifest, s.sender(id)); err != nil {
 		s.Fatalf("receive(%d): %v", id, err)
 	}
 	return made.Manifest
@@ -74,19 +82,10 @@ func (s *subject) transfer(id shard.ID, index uint64, to *subject) []byte {
 // checkDigest compares the content of a shard on two stores.
 func (s *subject) checkDigest(id shard.ID, other *subject) {
 	s.Helper()
-	digest := func(of *subject) []byte {
-		sum, err := of.store.PinContent(id)
-		if err != nil {
-			s.Fatalf("PinContent(%d): %v", id, err)
+	for _, kind := range []outbound.DigestKind{outbound.DigestOfSeries, outbound.DigestByDay} {
+		if a, b := s.digest(id, kind), other.digest(id, kind); !equalDigest(a, b) {
+			s.Errorf("digests of kind %d differ: %x of %v, and %x of %v", kind, a.Sum, a.Days, b.Sum, b.Days)
 		}
-		b, err := sum(s.ctx)
-		if err != nil {
-			s.Fatalf("digest of %d: %v", id, err)
-		}
-		return b
-	}
-	if a, b := digest(s), digest(other); !bytes.Equal(a, b) {
-		s.Errorf("digests differ: %x and %x", a, b)
 	}
 }
 
@@ -136,6 +135,7 @@ func testSnapshot(t env) {
 	from.install(0, back, 9)
 	from.check(rampSpec(t), all, 0)
 	from.checkDigest(0, to)
+	from.checkContent(0, all)
 }
 
 // testSnapshotKept changes a shard in every way while a snapshot of it is read.
@@ -175,7 +175,7 @@ func testSnapshotKept(t env) {
 	if err := reading.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := to.receive(0, made.Manifest, data); err != nil {
+	if err := to.receive(0, made.Manifest, func([]byte) []byte { return data }); err != nil { // It lacks every file.
 		t.Fatal(err)
 	}
 	to.install(0, made.Manifest, 1)
@@ -190,25 +190,34 @@ func testSnapshotDamaged(t env) {
 	from.flush(0, 5)
 	to.append(0, ramp(t, 500, 10)...)
 	made := from.make(0, 5)
-	data := from.data(0, made.Manifest)
-	flipped := bytes.Clone(data)
-	flipped[len(flipped)/2] ^= 4
+	intact := from.sender(0)
+	flipped := func(request []byte) []byte {
+		data := intact(request)
+		data[len(data)/2] ^= 4
+		return data
+	}
+	short := func(request []byte) []byte {
+		data := intact(request)
+		return data[:len(data)-1]
+	}
+	long := func(request []byte) []byte { return append(intact(request), 0) }
 	badManifest := bytes.Clone(made.Manifest)
 	badManifest[20] ^= 1
 	for name, c := range map[string]struct {
-		id             shard.ID
-		manifest, data []byte
-		want           fault.Kind
+		id       shard.ID
+		manifest []byte
+		send     sender
+		want     fault.Kind
 	}{
 		"flipped":       {0, made.Manifest, flipped, fault.Corrupt},
-		"short":         {0, made.Manifest, data[:len(data)-1], fault.Corrupt},
-		"long":          {0, made.Manifest, append(bytes.Clone(data), 0), fault.Corrupt},
-		"empty":         {0, made.Manifest, nil, fault.Corrupt},
-		"manifest":      {0, badManifest, data, fault.Corrupt},
-		"no manifest":   {0, nil, data, fault.Corrupt},
-		"another shard": {1, made.Manifest, data, fault.Conflict},
+		"short":         {0, made.Manifest, short, fault.Corrupt},
+		"long":          {0, made.Manifest, long, fault.Corrupt},
+		"empty":         {0, made.Manifest, func([]byte) []byte { return nil }, fault.Corrupt},
+		"manifest":      {0, badManifest, intact, fault.Corrupt},
+		"no manifest":   {0, nil, intact, fault.Corrupt},
+		"another shard": {1, made.Manifest, intact, fault.Conflict},
 	} {
-		if err := to.receive(c.id, c.manifest, c.data); fault.KindOf(err) != c.want {
+		if err := to.receive(c.id, c.manifest, c.send); fault.KindOf(err) != c.want {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
 		}
 		if _, ok, err := to.store.ReceivedSnapshot(to.ctx, c.id); ok || err != nil {
@@ -229,7 +238,7 @@ func testSnapshotDamaged(t env) {
 		t.Fatal(err)
 	}
 	to.check(rampSpec(t), ramp(t, 500, 10), 0)
-	if err := to.receive(0, made.Manifest, data); err != nil {
+	if err := to.receive(0, made.Manifest, intact); err != nil {
 		t.Fatal(err)
 	}
 	to.install(0, made.Manifest, 5)

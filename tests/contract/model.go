@@ -2,9 +2,14 @@ package contract
 
 import (
 	"cmp"
+	"encoding/binary"
 	"maps"
+	"math"
 	"slices"
 
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/daysum"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -189,6 +194,35 @@ func digestOf(samples []sample) [32]byte {
 		digest.Series([]byte(key), points.Sum())
 	}
 	return digest.Sum()
+}
+
+// digestByDay returns the digest by day of samples. It hashes each series and day in one piece, as package daysum
+// describes it.
+func digestByDay(samples []sample) outbound.ContentDigest {
+	type seriesDay struct {
+		key string
+		day archive.Day
+	}
+	byTime := slices.Clone(samples)
+	slices.SortStableFunc(byTime, func(a, b sample) int { return cmp.Compare(a.at, b.at) })
+	encoded := map[seriesDay][]byte{}
+	for _, s := range byTime {
+		of := seriesDay{key: s.series.Key(), day: archive.DayOf(metric.Timestamp(s.at))}
+		if encoded[of] == nil {
+			encoded[of] = append(binary.LittleEndian.AppendUint64(nil, uint64(len(of.key))), of.key...)
+		}
+		bits := math.Float64bits(s.value)
+		if s.value == 0 {
+			bits = 0
+		}
+		encoded[of] = binary.LittleEndian.AppendUint64(encoded[of], uint64(s.at))
+		encoded[of] = binary.LittleEndian.AppendUint64(encoded[of], bits)
+	}
+	sums := daysum.Sums{}
+	for of, content := range encoded {
+		sums.Add(of.day, xxhash.Sum64(content))
+	}
+	return sums.Digest()
 }
 
 // list evaluates l over samples.

@@ -89,13 +89,13 @@ func takeMoves(ctx context.Context, from outbound.Storage, to *subject, made <-c
 		if err := to.store.Append(ctx, 0, columnsOf(own)); err != nil {
 			return fmt.Errorf("append to the receiver: %w", err)
 		}
-		data, err := from.OpenSnapshot(ctx, 0, manifest)
-		if err != nil {
-			return fmt.Errorf("open: %w", err)
-		}
 		w, err := to.store.ReceiveSnapshot(ctx, 0, manifest)
 		if err != nil {
-			return errors.Join(err, data.Close())
+			return err
+		}
+		data, err := from.OpenSnapshot(ctx, 0, w.Request())
+		if err != nil {
+			return errors.Join(fmt.Errorf("open: %w", err), w.Abort())
 		}
 		if _, err := io.Copy(w, data); err != nil {
 			return errors.Join(err, data.Close(), w.Abort())

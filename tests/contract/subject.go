@@ -203,16 +203,33 @@ func (s *subject) checkList(spec metric.ListingSpec, samples []sample, shards ..
 	}
 }
 
-// checkContent compares the digest of a shard with that of samples.
-func (s *subject) checkContent(id shard.ID, samples []sample) {
+// digest pins a shard's content and computes its digest.
+func (s *subject) digest(id shard.ID, kind outbound.DigestKind) outbound.ContentDigest {
 	s.Helper()
-	sum, err := s.store.PinContent(id)
+	pinned, err := s.store.PinContent(id)
 	if err != nil {
 		s.Fatalf("PinContent(%d): %v", id, err)
 	}
-	got, err := sum(s.ctx)
-	if want := digestOf(samples); err != nil || !bytes.Equal(got, want[:]) {
-		s.Fatalf("the digest of shard %d is %x, %v, want %x", id, got, err, want)
+	digest, err := pinned(s.ctx, kind)
+	if err != nil {
+		s.Fatalf("digest of kind %d of shard %d: %v", kind, id, err)
+	}
+	return digest
+}
+
+func equalDigest(a, b outbound.ContentDigest) bool {
+	return bytes.Equal(a.Sum, b.Sum) && slices.Equal(a.Days, b.Days)
+}
+
+// checkContent compares both digests of a shard with those of samples.
+func (s *subject) checkContent(id shard.ID, samples []sample) {
+	s.Helper()
+	sum := digestOf(samples)
+	if got := s.digest(id, outbound.DigestOfSeries); !equalDigest(got, outbound.ContentDigest{Sum: sum[:]}) {
+		s.Fatalf("the digest of shard %d is %x with the days %v, want %x", id, got.Sum, got.Days, sum)
+	}
+	if got, want := s.digest(id, outbound.DigestByDay), digestByDay(samples); !equalDigest(got, want) {
+		s.Fatalf("the digest by day of shard %d is %x of %v, want %x of %v", id, got.Sum, got.Days, want.Sum, want.Days)
 	}
 }
 

@@ -60,6 +60,7 @@ func (shelf) OpenSnapshot(context.Context, shard.ID, []byte) (outbound.SnapshotD
 // received is a snapshot's writer in memory.
 type received struct{ bytes.Buffer }
 
+func (*received) Request() []byte              { return nil }
 func (*received) Commit(context.Context) error { return nil }
 func (*received) Abort() error                 { return nil }
 

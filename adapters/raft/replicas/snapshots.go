@@ -41,7 +41,7 @@ func (s snapshots) Make(ctx context.Context, group multiraft.GroupID) (multiraft
 		return multiraft.Snapshot{}, err
 	}
 	described, err := s.describe(group, made.State, made.Manifest)
-	described.Bytes = uint64(made.Bytes)
+	described.Bytes = uint64(made.TotalBytes())
 	return described, err
 }
 
@@ -117,7 +117,7 @@ func (s snapshots) Fetch(ctx context.Context, group multiraft.GroupID, from uint
 	if err != nil {
 		return err
 	}
-	return s.m.c.Fetch(ctx, node, id, offered.Manifest, w)
+	return s.m.c.Fetch(ctx, node, id, w.Request(), w)
 }
 
 // Install implements multiraft.SnapshotStore.

@@ -45,10 +45,12 @@ const (
 	// failureMax is the timeout for reporting a failure to the receiver.
 	failureMax = time.Second
 
-	chunkBytes       = pieceBytes - frame.HeaderBytes // a frame fits in one write
-	manifestBytesMax = 1 << 20
-	failureBytesMax  = 4 << 10
-	offerBytesMax    = 4 << 10
+	chunkBytes      = pieceBytes - frame.HeaderBytes // a frame fits in one write
+	failureBytesMax = 4 << 10
+
+	// Requests and offers list a shard's sealed files. These limits hold over 100,000 of them.
+	manifestBytesMax = 8 << 20
+	offerBytesMax    = 8 << 20
 )
 
 var snapshotLimits = frame.Limits{

@@ -119,6 +119,7 @@ type memoryWriter struct {
 	commits, aborts int
 }
 
+func (*memoryWriter) Request() []byte                { return nil }
 func (k *memoryWriter) Commit(context.Context) error { k.commits++; return nil }
 func (k *memoryWriter) Abort() error                 { k.aborts++; return nil }
 
@@ -129,6 +130,7 @@ func (d *discard) Write(b []byte) (int, error) {
 	d.bytes.Add(int64(len(b)))
 	return len(b), nil
 }
+func (*discard) Request() []byte                { return nil }
 func (d *discard) Commit(context.Context) error { d.commits.Add(1); return nil }
 func (d *discard) Abort() error                 { d.aborts.Add(1); return nil }
 

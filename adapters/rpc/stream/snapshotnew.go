@@ -3,6 +3,7 @@ package stream
 import (
 	"bufio"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,11 +21,46 @@ const heartbeatInterval = SnapshotStallMax / 3
 
 // snapshotOffer describes a new snapshot. It is encoded as JSON, since it is small and infrequent.
 type snapshotOffer struct {
-	Index   uint64 `json:"index"`
-	Term    uint64 `json:"term"`
-	Bytes   int64  `json:"bytes"`
-	SHA256  []byte `json:"sha256"`
-	Samples int64  `json:"samples"`
+	Index   uint64        `json:"index"`
+	Term    uint64        `json:"term"`
+	Bytes   int64         `json:"bytes"`
+	SHA256  []byte        `json:"sha256"`
+	Samples int64         `json:"samples"`
+	Sealed  []offeredFile `json:"sealed,omitempty"` // since format level 7
+}
+
+// offeredFile describes a sealed file.
+type offeredFile struct {
+	Bytes  int64  `json:"bytes"`
+	SHA256 []byte `json:"sha256"`
+}
+
+func encodeOffer(s outbound.ShardSnapshot) ([]byte, error) {
+	o := snapshotOffer{
+		Index: s.State.Index, Term: s.State.Term, Bytes: s.Bytes, SHA256: s.SHA256[:], Samples: s.Samples,
+	}
+	for _, f := range s.Sealed {
+		o.Sealed = append(o.Sealed, offeredFile{Bytes: f.Bytes, SHA256: f.SHA256[:]})
+	}
+	return json.Marshal(o)
+}
+
+func decodeOffer(payload []byte) (outbound.ShardSnapshot, error) {
+	var o snapshotOffer
+	if err := json.Unmarshal(payload, &o); err != nil || len(o.SHA256) != sha256.Size || o.Bytes < 0 {
+		return outbound.ShardSnapshot{}, fmt.Errorf("offer: %w", frame.ErrInvalid)
+	}
+	s := outbound.ShardSnapshot{
+		State: outbound.AppliedState{Index: o.Index, Term: o.Term}, Bytes: o.Bytes,
+		SHA256: [sha256.Size]byte(o.SHA256), Samples: o.Samples,
+	}
+	for _, f := range o.Sealed {
+		if len(f.SHA256) != sha256.Size || f.Bytes < 0 {
+			return outbound.ShardSnapshot{}, fmt.Errorf("offer of a sealed file: %w", frame.ErrInvalid)
+		}
+		s.Sealed = append(s.Sealed, shard.SealedFile{SHA256: [sha256.Size]byte(f.SHA256), Bytes: f.Bytes})
+	}
+	return s, nil
 }
 
 // sendNew creates a snapshot and sends it.
@@ -33,10 +69,7 @@ func (s *SnapshotSender) sendNew(ctx context.Context, w *snapshotWriter, id shar
 	defer stopHeartbeats()
 	return s.local.TakeSnapshot(ctx, id, func(snapshot outbound.ShardSnapshot, data io.Reader) error {
 		stopHeartbeats()
-		offer, err := json.Marshal(snapshotOffer{
-			Index: snapshot.State.Index, Term: snapshot.State.Term, Bytes: snapshot.Bytes, SHA256: snapshot.SHA256[:],
-			Samples: snapshot.Samples,
-		})
+		offer, err := encodeOffer(snapshot)
 		if err != nil {
 			return fmt.Errorf("encode offer: %w", err)
 		}
@@ -133,15 +166,7 @@ func (r *snapshotReader) offer() (snapshot outbound.ShardSnapshot, err error) {
 		case kind != frame.SnapshotOffer:
 			return snapshot, fmt.Errorf("kind %d: %w", kind, frame.ErrInvalid)
 		}
-		var o snapshotOffer
-		if err := json.Unmarshal(payload, &o); err != nil || len(o.SHA256) != len(snapshot.SHA256) || o.Bytes < 0 {
-			return snapshot, fmt.Errorf("offer: %w", frame.ErrInvalid)
-		}
-		snapshot = outbound.ShardSnapshot{
-			State: outbound.AppliedState{Index: o.Index, Term: o.Term}, Bytes: o.Bytes, Samples: o.Samples,
-		}
-		copy(snapshot.SHA256[:], o.SHA256)
-		return snapshot, nil
+		return decodeOffer(payload)
 	}
 }
 

@@ -82,11 +82,11 @@ func (p *pair) pin(at pinner) func() []byte {
 	}
 	return func() []byte {
 		p.t.Helper()
-		sum, err := digest(p.t.Context())
+		sum, err := digest(p.t.Context(), outbound.DigestOfSeries)
 		if err != nil {
 			p.t.Fatal(err)
 		}
-		return sum
+		return sum.Sum
 	}
 }
 
@@ -213,8 +213,8 @@ func TestDigestEndsWithItsContext(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if sum, err := digest(ctx); err == nil {
-		t.Fatalf("digest %x after the end", sum)
+	if sum, err := digest(ctx, outbound.DigestOfSeries); err == nil {
+		t.Fatalf("digest %x after the end", sum.Sum)
 	}
 	if _, err := p.duck.PinContent(9); err == nil {
 		t.Fatal("the content of a shard that is not open")
@@ -253,7 +253,7 @@ func BenchmarkDigest(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if _, err := digest(b.Context()); err != nil {
+		if _, err := digest(b.Context(), outbound.DigestOfSeries); err != nil {
 			b.Fatal(err)
 		}
 	}

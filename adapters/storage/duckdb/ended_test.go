@@ -42,11 +42,11 @@ func pin(t *testing.T, s outbound.Storage) func() []byte {
 	}
 	return func() []byte {
 		t.Helper()
-		sum, err := digest(t.Context())
+		sum, err := digest(t.Context(), outbound.DigestOfSeries)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return sum
+		return sum.Sum
 	}
 }
 

@@ -267,7 +267,7 @@ func TestDamageIsReported(t *testing.T) {
 				"digest": func() error {
 					sum, err := s.PinContent(0)
 					if err == nil {
-						_, err = sum(t.Context())
+						_, err = sum(t.Context(), outbound.DigestOfSeries)
 					}
 					return err
 				},

@@ -50,6 +50,9 @@ type receiver struct {
 	checker  *snapshot.Checker
 }
 
+// Request implements outbound.SnapshotWriter.
+func (w *receiver) Request() []byte { return w.manifest.Describe().Manifest }
+
 // Write implements outbound.SnapshotWriter.
 func (w *receiver) Write(b []byte) (int, error) {
 	n, err := w.checker.Write(b)

@@ -91,6 +91,10 @@ type Options struct {
 	OnlyReplica bool
 	// Features decides the format to which flushes and compactions convert files.
 	Features outbound.Features
+	// SealBytes is the size from which older samples are sealed; 0 means 256 MiB.
+	SealBytes int64
+	// ScrubPeriod is the time in which every sealed file is checked once; 0 means a week.
+	ScrubPeriod time.Duration
 	// Shrunk is called after DuckDB has freed a lot of memory, which its allocator would otherwise retain. It may be
 	// nil.
 	Shrunk func()
@@ -301,3 +305,6 @@ func (s *Store) Cut(id shard.ID, state outbound.AppliedState) {
 	r.mu.cut = &state
 	s.account(r)
 }
+
+// Upkeep returns, without blocking, the state of the work on sealed files.
+func (*Store) Upkeep() cluster.Upkeep { return cluster.Upkeep{} }

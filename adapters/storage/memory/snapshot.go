@@ -91,6 +91,9 @@ type receiver struct {
 	checker  *snapshot.Checker
 }
 
+// Request implements outbound.SnapshotWriter. There are no sealed files to omit.
+func (w *receiver) Request() []byte { return w.manifest.Describe().Manifest }
+
 // Write implements outbound.SnapshotWriter.
 func (w *receiver) Write(b []byte) (int, error) { return w.checker.Write(b) }
 

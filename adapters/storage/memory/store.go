@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/daysum"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -452,17 +453,39 @@ func (s *Store) Digest(id shard.ID) ([32]byte, error) {
 	return digestOf(context.Background(), r.table.Pin())
 }
 
-// PinContent implements outbound.ShardReader. The digest is that of Digest.
-func (s *Store) PinContent(id shard.ID) (func(context.Context) ([]byte, error), error) {
+// PinContent implements outbound.ShardReader. The digest of series is that of Digest.
+func (s *Store) PinContent(id shard.ID) (outbound.PinnedContent, error) {
 	r, err := s.replica(id)
 	if err != nil {
 		return nil, err
 	}
 	pinned := r.table.Pin()
-	return func(ctx context.Context) ([]byte, error) {
+	return func(ctx context.Context, kind outbound.DigestKind) (outbound.ContentDigest, error) {
+		if kind == outbound.DigestByDay {
+			return digestByDay(ctx, pinned)
+		}
 		sum, err := digestOf(ctx, pinned)
-		return sum[:], err
+		return outbound.ContentDigest{Sum: sum[:]}, err
 	}, nil
+}
+
+func digestByDay(ctx context.Context, pinned *memtable.Pinned) (outbound.ContentDigest, error) {
+	sums := daysum.Sums{}
+	hasher := daysum.NewHasher(sums.Add)
+	var key []byte
+	err := pinned.Walk(func(id catalog.SeriesID, points []memtable.Point) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		key = pinned.Series().AppendKey(key[:0], id)
+		hasher.Begin(key)
+		for _, p := range points {
+			hasher.Add(p.At, p.Value)
+		}
+		return nil
+	})
+	hasher.End()
+	return sums.Digest(), err
 }
 
 func digestOf(ctx context.Context, pinned *memtable.Pinned) ([32]byte, error) {

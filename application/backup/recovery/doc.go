@@ -32,17 +32,19 @@ type StoppedNode interface {
 	// that precedes the damage.
 	Logs() (Logs, error)
 
-	// Paths returns the files that may hold a shard, the valid one first.
+	// Paths returns the heads that may hold a shard, the valid one first. A lost head is among them if it has left
+	// sealed files; ReadFile rejects it.
 	Paths(id shard.ID) ([]string, error)
 	// ReadFile describes the file of a shard of a cluster, after it has read all of it. It returns Corrupt if the file
 	// cannot be used.
 	ReadFile(ctx context.Context, path, clusterID string, id shard.ID) (File, error)
 	// SalvageFile copies the intact blocks of a file that ReadFile rejects, and returns the path of the copy.
+	// Without a usable head it rebuilds one from the sealed files.
 	SalvageFile(ctx context.Context, path, clusterID string, id shard.ID) (string, shard.Loss, error)
-	// FileBytes returns the size of a file, 0 if it cannot be found out.
+	// FileBytes returns the size of a head and the sealed files beside it, 0 if it cannot be found out.
 	FileBytes(path string) int64
-	// OpenFile returns the content of a file.
-	OpenFile(path string) (io.ReadCloser, error)
+	// OpenFile returns the sealed files that a head lists. data has their content, in that order, and then the head's.
+	OpenFile(ctx context.Context, path string) (sealed []shard.SealedFile, data io.ReadCloser, err error)
 }
 
 // File is what the file of a shard has.
@@ -62,8 +64,8 @@ type Logs interface {
 
 // Builder fills the data directory of a new node.
 type Builder interface {
-	// PlaceShard makes data, the file of a shard, the content of the same shard.
-	PlaceShard(ctx context.Context, id shard.ID, data io.Reader) error
+	// PlaceShard makes what StoppedNode.OpenFile returns the content of the same shard.
+	PlaceShard(ctx context.Context, id shard.ID, sealed []shard.SealedFile, data io.Reader) error
 	// Storage returns the storage of the new node. It opens it at the first call.
 	Storage() (outbound.Storage, error)
 	// InheritArchive attaches the new cluster to an archive, read-only.

@@ -56,12 +56,12 @@ func (b *rebuilding) rebuild(ctx context.Context, from *salvage, r recovered) er
 }
 
 func (b *rebuilding) place(ctx context.Context, id shard.ID, old StoppedNode, path string) error {
-	file, err := old.OpenFile(path)
+	sealed, data, err := old.OpenFile(ctx, path)
 	if err != nil {
 		return fmt.Errorf("open the shard's file: %w", err)
 	}
-	defer func() { _ = file.Close() }() // It was only read.
-	return b.to.PlaceShard(ctx, id, file)
+	defer func() { _ = data.Close() }() // It was only read.
+	return b.to.PlaceShard(ctx, id, sealed, data)
 }
 
 // replay applies the entries of an open shard's log that it does not have. They are durable on return.

@@ -85,8 +85,8 @@ const fileBytes = 9
 
 func (l *left) FileBytes(string) int64 { return fileBytes }
 
-func (l *left) OpenFile(path string) (io.ReadCloser, error) {
-	return io.NopCloser(strings.NewReader("file of " + path)), nil
+func (l *left) OpenFile(_ context.Context, path string) ([]shard.SealedFile, io.ReadCloser, error) {
+	return nil, io.NopCloser(strings.NewReader("file of " + path)), nil
 }
 
 // entries are a log from index 2 on: the entry that founds a Raft group has no command.
@@ -123,7 +123,7 @@ type builder struct {
 	archive  archive.State
 }
 
-func (b *builder) PlaceShard(_ context.Context, _ shard.ID, data io.Reader) error {
+func (b *builder) PlaceShard(_ context.Context, _ shard.ID, _ []shard.SealedFile, data io.Reader) error {
 	content, err := io.ReadAll(data)
 	b.placed = append(b.placed, string(content))
 	return errors.Join(err, b.placeErr)

@@ -6418,10 +6418,10 @@ func (c *MockShardReaderPartialsCall) DoAndReturn(f func(context.Context, []shar
 }
 
 // PinContent mocks base method.
-func (m *MockShardReader) PinContent(id shard.ID) (func(context.Context) ([]byte, error), error) {
+func (m *MockShardReader) PinContent(id shard.ID) (outbound.PinnedContent, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "PinContent", id)
-	ret0, _ := ret[0].(func(context.Context) ([]byte, error))
+	ret0, _ := ret[0].(outbound.PinnedContent)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
@@ -6439,19 +6439,19 @@ type MockShardReaderPinContentCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockShardReaderPinContentCall) Return(digest func(context.Context) ([]byte, error), err error) *MockShardReaderPinContentCall {
-	c.Call = c.Call.Return(digest, err)
+func (c *MockShardReaderPinContentCall) Return(arg0 outbound.PinnedContent, arg1 error) *MockShardReaderPinContentCall {
+	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockShardReaderPinContentCall) Do(f func(shard.ID) (func(context.Context) ([]byte, error), error)) *MockShardReaderPinContentCall {
+func (c *MockShardReaderPinContentCall) Do(f func(shard.ID) (outbound.PinnedContent, error)) *MockShardReaderPinContentCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardReaderPinContentCall) DoAndReturn(f func(shard.ID) (func(context.Context) ([]byte, error), error)) *MockShardReaderPinContentCall {
+func (c *MockShardReaderPinContentCall) DoAndReturn(f func(shard.ID) (outbound.PinnedContent, error)) *MockShardReaderPinContentCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -7268,6 +7268,44 @@ func (c *MockSnapshotWriterCommitCall) Do(f func(context.Context) error) *MockSn
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockSnapshotWriterCommitCall) DoAndReturn(f func(context.Context) error) *MockSnapshotWriterCommitCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// Request mocks base method.
+func (m *MockSnapshotWriter) Request() []byte {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Request")
+	ret0, _ := ret[0].([]byte)
+	return ret0
+}
+
+// Request indicates an expected call of Request.
+func (mr *MockSnapshotWriterMockRecorder) Request() *MockSnapshotWriterRequestCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Request", reflect.TypeOf((*MockSnapshotWriter)(nil).Request))
+	return &MockSnapshotWriterRequestCall{Call: call}
+}
+
+// MockSnapshotWriterRequestCall wrap *gomock.Call
+type MockSnapshotWriterRequestCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockSnapshotWriterRequestCall) Return(arg0 []byte) *MockSnapshotWriterRequestCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockSnapshotWriterRequestCall) Do(f func() []byte) *MockSnapshotWriterRequestCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockSnapshotWriterRequestCall) DoAndReturn(f func() []byte) *MockSnapshotWriterRequestCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

@@ -53,12 +53,12 @@ func NewDistributor(
 }
 
 // Add adds the samples of a shard whose file is read from data. Deleted and expired samples are omitted.
-func (d *Distributor) Add(ctx context.Context, id shard.ID, data io.Reader) (err error) {
+func (d *Distributor) Add(ctx context.Context, id shard.ID, sealed []shard.SealedFile, data io.Reader) (err error) {
 	defer func() { err = errors.Join(err, lockedfs.RemoveAll(d.scratch)) }()
 	if err := lockedfs.MkdirAll(d.scratch, 0o700); err != nil {
 		return fmt.Errorf("make a temporary directory: %w", err)
 	}
-	if err := Place(d.scratch, id, data); err != nil {
+	if err := Place(d.scratch, id, sealed, data); err != nil {
 		return err
 	}
 	options := d.options

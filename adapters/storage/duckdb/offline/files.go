@@ -114,13 +114,23 @@ func (f *Files) Read(ctx context.Context, path, cluster string, id shard.ID) (fi
 }
 
 // OpenFile opens the content that Read describes.
-func (f *Files) OpenFile(path string) (io.ReadCloser, error) {
+func (f *Files) OpenFile(_ context.Context, path string) ([]shard.SealedFile, io.ReadCloser, error) {
 	readable, done, err := f.withoutLog(path)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer func() { _ = done() }() // An open file stays readable.
-	return os.Open(readable)
+	file, err := os.Open(readable)
+	return nil, file, err
+}
+
+// Bytes returns the size of a head and the sealed files beside it, 0 if it cannot be found out.
+func Bytes(path string) int64 {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0
+	}
+	return info.Size()
 }
 
 // withoutLog returns a path at which DuckDB reads the file as of its last checkpoint. A killed process may leave a
@@ -183,7 +193,7 @@ func (f *Files) with(ctx context.Context, path, options string, use func(catalog
 const firstGeneration = 1
 
 // Place stores data as the file of a shard in a data directory that has none. It is durable on return.
-func Place(directory string, id shard.ID, data io.Reader) error {
+func Place(directory string, id shard.ID, _ []shard.SealedFile, data io.Reader) error {
 	d := shardFolder(directory, id)
 	for _, path := range []string{filepath.Dir(d.Path), d.Path} {
 		if err := folder.Make(path); err != nil {

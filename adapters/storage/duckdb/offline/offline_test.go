@@ -113,7 +113,7 @@ func TestAShardMovesToANewCluster(t *testing.T) {
 	if err != nil || found.Index != 7 || found.Term != 3 || found.Newest != 5*hour || found.Samples == 0 {
 		t.Errorf("found %+v, %v", found, err)
 	}
-	must(t, offline.Place(to, 0, bytes.NewReader(before)))
+	must(t, offline.Place(to, 0, nil, bytes.NewReader(before)))
 	must(t, files.ChangeCluster(t.Context(), to, 0, "old", "new"))
 	opened(t, to, "new", func(s *duckdb.Store, state outbound.AppliedState) {
 		if state.Index != 7 || state.Membership != nil || string(state.Machine) != "machine" {
@@ -161,7 +161,7 @@ func TestSamplesAreRedistributed(t *testing.T) {
 	to := t.TempDir()
 	d, err := offline.NewDistributor(t.Context(), options(to, "new"), placement, "old", filepath.Join(to, "scratch"))
 	must(t, err)
-	must(t, d.Add(t.Context(), 0, file))
+	must(t, d.Add(t.Context(), 0, nil, file))
 	must(t, d.Finish(t.Context()))
 	must(t, d.Close())
 
@@ -204,7 +204,7 @@ func TestTornFileIsReadAsOfItsLastCheckpoint(t *testing.T) {
 	files := open(t)
 	_, err = files.Read(t.Context(), paths[0], "old", 0)
 	must(t, err)
-	r, err := files.OpenFile(paths[0])
+	_, r, err := files.OpenFile(t.Context(), paths[0])
 	must(t, err)
 	got, err := io.ReadAll(r)
 	must(t, err)

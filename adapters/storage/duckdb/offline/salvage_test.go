@@ -123,7 +123,7 @@ func expectSamples(t *testing.T, path string, want int64) {
 	content, err := os.ReadFile(path)
 	must(t, err)
 	to := t.TempDir()
-	must(t, offline.Place(to, 0, bytes.NewReader(content)))
+	must(t, offline.Place(to, 0, nil, bytes.NewReader(content)))
 	opened(t, to, "old", func(s *duckdb.Store, _ outbound.AppliedState) {
 		var right int64
 		must(t, s.ReadShard(t.Context(), 0, func(c outbound.Columns) error {
