@@ -19,7 +19,12 @@ func (s *Store) NeedsCompaction(id shard.ID) bool {
 	if err != nil {
 		return false
 	}
-	return r.table.WantsIndex() || (!r.isPinned() && (r.needsReopening() || !s.planCompaction(r, false).isEmpty()))
+	return r.table.WantsIndex() || (!r.isPinned() && s.hasWork(r, false))
+}
+
+// hasWork reports whether there is a step of compaction to do.
+func (s *Store) hasWork(r *replica, all bool) bool {
+	return r.needsReopening() || r.untidy.Load() || !s.planCompaction(r, all).isEmpty() || !s.planSeal(r, all).isEmpty()
 }
 
 // Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale. Unless all is
@@ -37,16 +42,35 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 	if r.table.WantsIndex() {
 		r.table.BuildIndexes(running)
 	}
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	if r.retired {
-		return false, errClosedShard(id)
-	}
+	r.sealing.Lock()
+	defer r.sealing.Unlock()
 	if !all && r.isPinned() {
 		return false, nil
 	}
+	worked := false
+	// Expired days leave the head first, and on a full disk its free blocks do. Runs that are sealed need no compaction.
+	if plan := s.planCompaction(r, all); len(plan.expired) == 0 && !plan.release && !r.untidy.Load() {
+		worked, err = s.sealStep(running, r, all)
+	}
+	if !worked {
+		err = s.compactHead(running, r, all)
+	}
+	if err != nil {
+		return false, fmt.Errorf("compact shard %d: %w", id, err)
+	}
+	return s.hasWork(r, all), nil
+}
+
+// compactHead does the next step within the head, under the flush lock.
+func (s *Store) compactHead(ctx context.Context, r *replica, all bool) error {
+	r.flush.Lock()
+	defer r.flush.Unlock()
+	if r.retired {
+		return errClosedShard(r.id)
+	}
+	errTidy := s.tidy(ctx, r) // It may need the disk space that this step frees.
 	if !r.needsReopening() && s.planCompaction(r, all).isEmpty() {
-		return false, nil
+		return errTidy
 	}
 	step := func(ctx context.Context, c *engine.Conn) error {
 		switch plan := s.planCompaction(r, all); { // Reopening the file or finding a bad block changes the plan.
@@ -65,12 +89,12 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 			return s.withUndo(ctx, c, r, func() error { return s.compactInPlace(ctx, c, r, plan) })
 		}
 	}
-	if err := s.writeFile(running, r, fileWrite{connections: forCompactions, run: step}); err != nil {
-		return false, fmt.Errorf("compact shard %d: %w", id, err)
+	if err := s.writeFile(ctx, r, fileWrite{connections: forCompactions, run: step}); err != nil {
+		return err
 	}
-	s.releaseDescriptors(running, r)
-	s.shrink(running)
-	return !s.planCompaction(r, all).isEmpty(), nil
+	s.releaseDescriptors(ctx, r)
+	s.shrink(ctx)
+	return errTidy
 }
 
 // compactionPlan describes one compaction step.
@@ -93,18 +117,21 @@ func (s *Store) planCompaction(r *replica, all bool) compactionPlan {
 	if r.hasFailedFlush(runs) {
 		return compactionPlan{}
 	}
-	if expired, cutoffs := r.expiries(runs); len(expired) > 0 {
+	if expired, cutoffs := r.expiries(shardfile.HeadRuns(runs)); len(expired) > 0 {
 		return compactionPlan{expired: expired, cutoffs: cutoffs}
 	}
 	if plan := s.planRelease(r); !plan.isEmpty() {
 		return plan
 	}
+	if s.isConverting(r) && !s.planSeal(r, all).isEmpty() {
+		return compactionPlan{release: r.wantsHoles()}
+	}
 	intact := shardfile.RunsOutside(runs, r.damage.Load().spans())
 	compactions := shardfile.ChooseCompactions(intact, max(r.fileFormat(), s.options.format()), all)
 	switch {
 	case len(compactions) == 0:
-		return compactionPlan{rewrite: r.wantsRewrite(all) && s.canCopy(r)}
-	case r.shouldCompactByRewrite(compactions, runs, all) && s.canCopy(r):
+		return compactionPlan{rewrite: r.wantsRewrite(all, s.spareBytes(r)) && s.canCopy(r)}
+	case r.shouldCompactByRewrite(compactions, all, s.spareBytes(r)) && s.canCopy(r):
 		return compactionPlan{compactions: compactions, rewrite: true}
 	}
 	return compactionPlan{compactions: shardfile.FirstStep(compactions)}
@@ -117,26 +144,24 @@ func (r *replica) hasFailedFlush(runs []shardfile.Run) bool {
 	return slices.ContainsFunc(runs, func(x shardfile.Run) bool { return x.Gen > durable })
 }
 
-// expiries returns the days before cut-offs that can be dropped. Cut-offs that are not durable must wait: after a
-// crash the log is replayed from the file's index, where those samples still counted.
+// expiries returns the days before cut-offs that can be dropped from runs of the head.
 func (r *replica) expiries(runs []shardfile.Run) (expired []shardfile.Expiry, cutoffs []int64) {
-	if durable := r.retention.Load(); durable == nil || *durable != string(r.table.Retention().Encode()) {
+	cutoffs, isDurable := r.durableCutoffs()
+	if !isDurable {
 		return nil, nil
 	}
 	oldest := int64(math.MaxInt64)
 	for _, x := range runs {
 		oldest = min(oldest, shardfile.FloorTo(x.From, shardfile.DayMicros)+shardfile.DayMicros)
 	}
-	cutoffs = r.expiredCutoffs()
 	var done []int64
 	if d := r.expired.Load(); d != nil {
 		done = *d
 	}
 	by := map[int64][]int64{}
 	for id, cutoff := range cutoffs {
-		cutoffs[id] = shardfile.FloorTo(cutoff, shardfile.DayMicros)
-		if cutoffs[id] >= oldest && (id >= len(done) || cutoffs[id] > done[id]) {
-			by[cutoffs[id]] = append(by[cutoffs[id]], int64(id))
+		if cutoff >= oldest && (id >= len(done) || cutoff > done[id]) {
+			by[cutoff] = append(by[cutoff], int64(id))
 		}
 	}
 	for cutoff, metrics := range by {

@@ -30,14 +30,19 @@ func (s *Store) freeBytes() int64 {
 
 func (s *Store) isDiskFull() bool { return s.freeBytes() < s.options.DiskFreeBytesMin }
 
-// canCopy reports whether the file of r is intact and a rewritten one fits on the disk. The copy may use the reserve
-// only if writes are rejected already.
+// canCopy reports whether the head of r is intact and a rewritten one fits on the disk.
 func (s *Store) canCopy(r *replica) bool {
-	free, kept := s.freeBytes(), s.options.DiskFreeBytesMin
-	if free < kept {
-		kept /= rewriteReserveDivisor
-	}
-	return r.damage.Load() == nil && free-r.space.Load().used() >= kept
+	return r.damage.Load() == nil && s.hasRoomFor(r.space.Load().used())
+}
+
+// holeSteps is the number of times that the free blocks of a head become holes while it is converted. Listing the
+// blocks in use costs as much each time.
+const holeSteps = 10
+
+// wantsHoles reports whether seals have freed another step of the head.
+func (r *replica) wantsHoles() bool {
+	file := r.space.Load()
+	return !r.released.Load() && (file.free-r.punched.Load())*holeSteps >= file.bytes
 }
 
 // hasUnflushedRemovals reports whether a flush of all shards may free disk space.
@@ -54,11 +59,17 @@ func (s *Store) planRelease(r *replica) compactionPlan {
 	wasteful := file.isWasteful(r.rewriteFrom)
 	switch {
 	case !s.isDiskFull():
-		return compactionPlan{release: wasteful && !s.canCopy(r)}
+		return compactionPlan{release: (wasteful && !s.isConverting(r) && !s.canCopy(r)) || s.lacksRoomToSeal(r)}
 	case (wasteful || file.used() <= smallFileBytes) && !file.rewritten && s.canCopy(r):
 		return compactionPlan{rewrite: true}
 	}
 	return compactionPlan{release: true}
+}
+
+// lacksRoomToSeal reports whether the next seal waits for disk space, which the head's free blocks may give.
+func (s *Store) lacksRoomToSeal(r *replica) bool {
+	inputs, bytes := s.chooseWindows(r, r.runList())
+	return len(inputs) > 0 && !s.hasRoomFor(bytes)
 }
 
 // releaseInPlace returns the free blocks of the file of r to the file system, without a copy of the file. It also
@@ -94,5 +105,6 @@ func (s *Store) punchFreeBlocks(ctx context.Context, c *engine.Conn, r *replica)
 	if listed := int64(len(used)) * folder.BlockBytes; listed != file.used() {
 		return errReplaced.WithCause(fmt.Errorf("%d bytes are in use, but tables have %d", file.used(), listed))
 	}
+	r.punched.Store(file.free)
 	return s.folder(r.id).ReleaseBlocks(r.generation, file.bytes/folder.BlockBytes, used)
 }

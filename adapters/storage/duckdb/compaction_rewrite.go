@@ -61,9 +61,17 @@ func (r *replica) measure(ctx context.Context, c *engine.Conn) error {
 }
 
 // wantsRewrite reports whether a rewrite would release enough disk space. all ignores the time of the last one.
-func (r *replica) wantsRewrite(all bool) bool {
+func (r *replica) wantsRewrite(all bool, spareBytes int64) bool {
 	s := r.space.Load()
-	return s != nil && s.isWasteful(r.rewriteFrom) && r.mayRewrite(all)
+	return s != nil && s.isWasteful(r.rewriteFrom+spareBytes) && r.mayRewrite(all)
+}
+
+// spareBytes returns the free space that is tolerated in the head of r: that of one seal, which flushes fill again.
+func (s *Store) spareBytes(r *replica) int64 {
+	if r.fileFormat() < shardfile.FormatSealed {
+		return 0
+	}
+	return 2 * s.options.SealBytes
 }
 
 func (r *replica) mayRewrite(all bool) bool {
@@ -76,17 +84,18 @@ const copiedRowsMax = 1 << 25
 // shouldCompactByRewrite reports whether compacting in place would free so much of the file that it would have to be
 // rewritten afterwards. In that case both are done at once. The runs' fraction of the bytes is estimated from their
 // fraction of the rows.
-func (r *replica) shouldCompactByRewrite(compactions [][]shardfile.Run, runs []shardfile.Run, all bool) bool {
+func (r *replica) shouldCompactByRewrite(compactions [][]shardfile.Run, all bool, spareBytes int64) bool {
 	s := r.space.Load()
 	if s == nil || s.rewritten || !r.mayRewrite(all) {
 		return false
 	}
-	rows, compacted := shardfile.RowsOf(runs), int64(0)
+	rows, compacted := shardfile.RowsOf(r.headRuns()), int64(0)
 	for _, m := range compactions {
 		compacted += shardfile.RowsOf(m)
 	}
 	freed := int64(float64(s.bytes-s.free) * float64(compacted) / float64(rows))
-	return rows <= copiedRowsMax && space{bytes: s.bytes + freed, free: s.free + freed}.isWasteful(r.rewriteFrom)
+	after := space{bytes: s.bytes + freed, free: s.free + freed}
+	return rows <= copiedRowsMax && after.isWasteful(r.rewriteFrom+spareBytes)
 }
 
 // rewriteFile copies the file to the next generation, compacting runs as it goes, and attaches the copy under the same
@@ -155,5 +164,6 @@ func (s *Store) swap(ctx context.Context, c *engine.Conn, r *replica, next uint6
 	measured.deleted = 0
 	r.space.Store(&measured)
 	r.released.Store(true)
+	r.punched.Store(0)
 	return f.RemoveOthers(next)
 }

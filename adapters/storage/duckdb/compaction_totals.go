@@ -1,6 +1,10 @@
 package duckdb
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+)
 
 // CompactionTotals counts the compaction work on all shards since startup.
 type CompactionTotals struct {
@@ -21,6 +25,14 @@ func (s *Store) CompactionTotals() CompactionTotals {
 }
 
 type compactionCounters struct{ compactions, rows, expired, rewrites, freed atomic.Uint64 }
+
+// addSeal counts the runs that a seal has written, and the samples that it has dropped.
+func (t *compactionCounters) addSeal(inputs, outputs []shardfile.Run) {
+	written := shardfile.RowsOf(outputs)
+	t.compactions.Add(uint64(len(outputs)))
+	t.rows.Add(uint64(written))
+	t.expired.Add(uint64(max(0, shardfile.RowsOf(inputs)-written)))
+}
 
 func (t *compactionCounters) add(done compactionPlan, dropped int64) {
 	t.expired.Add(uint64(dropped))

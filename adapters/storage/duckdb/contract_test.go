@@ -1,6 +1,7 @@
 package duckdb_test
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/contract"
 )
@@ -49,7 +51,22 @@ func newNode(tb testing.TB, options duckdb.Options) *node {
 func (n *node) Start() (outbound.Storage, error) {
 	store, err := duckdb.New(n.options)
 	n.store = store
+	if n.options.SealBytes == tinySealBytes {
+		return sealingStore{store}, err
+	}
 	return store, err
+}
+
+// sealingStore does some steps of compaction after every flush, so that all cases of the contract meet sealed files.
+type sealingStore struct{ *duckdb.Store }
+
+func (s sealingStore) Flush(ctx context.Context, id shard.ID) (uint64, error) {
+	const stepsMax = 3
+	durable, err := s.Store.Flush(ctx, id)
+	for step := 0; err == nil && step < stepsMax && s.Upkeep().SealBacklogBytes > 0; step++ {
+		_, err = s.Compact(ctx, id, true)
+	}
+	return durable, err
 }
 
 func (n *node) Stop() error { return n.store.Close() }
@@ -76,6 +93,9 @@ const recentLevel cluster.FormatLevel = 6
 // tinyCacheBytes makes the cache evict blocks.
 const tinyCacheBytes = 16 << 10
 
+// tinySealBytes makes a seal of a few hundred samples.
+const tinySealBytes = 2 << 10
+
 var oldLevels = flag.Bool("old-levels", false, "run the contract at the format levels that TestContract omits")
 
 // TestContract runs the suite at recentLevel and at the newest level, with a cache that must evict blocks. Without
@@ -85,9 +105,11 @@ func TestContract(t *testing.T) {
 	for _, level := range slices.Compact([]cluster.FormatLevel{recentLevel, meta.FormatLevel()}) {
 		runContractAt(t, level)
 	}
+	runContract(t, "sealing", duckdb.Options{CacheBytesMax: tinyCacheBytes, SealBytes: tinySealBytes})
 	if testing.Short() {
 		return
 	}
+	runContract(t, "sealing, cache", duckdb.Options{SealBytes: tinySealBytes})
 	runContract(t, "cache", duckdb.Options{})
 	runContract(t, "no cache", duckdb.Options{CacheBytesMax: -1})
 	runContract(t, "plain", duckdb.Options{CacheBytesMax: -1, Features: cluster.Chunks.Level() - 1})

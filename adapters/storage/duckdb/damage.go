@@ -69,7 +69,7 @@ func (d *damage) fault(id shard.ID) *fault.Error {
 // BadBlocks describes, without blocking, the bad blocks of each shard that is known to have some.
 func (s *Store) BadBlocks() (messages []string) {
 	for _, r := range s.open() {
-		if d := r.damage.Load(); d != nil {
+		if d := r.allDamage(); d != nil {
 			messages = append(messages, d.fault(r.id).Message())
 		}
 	}
@@ -88,7 +88,7 @@ func (s *Store) locateDamage(ctx context.Context, of func(*session) *pool, cause
 	}
 	located := cause
 	for _, r := range replicas {
-		d, err := s.survey(ctx, of, r, r.Extent().Overlapping(shardfile.Always))
+		d, err := s.survey(ctx, of, r, shardfile.NewExtent(r.headRuns()).Overlapping(shardfile.Always))
 		if d.cause == nil && len(replicas) > 1 {
 			continue
 		}

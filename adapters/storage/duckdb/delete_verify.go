@@ -52,7 +52,7 @@ func (s *Store) readForDeletion(ctx context.Context, r *replica, d outbound.Dele
 	}
 	deleted := metric.Between(d.Range.From(), d.Range.To())
 	var needed metric.Intervals
-	for _, span := range r.damage.Load().spans() {
+	for _, span := range r.allDamage().spans() {
 		if span.To < deleted.From && !d.Metric.IsClusterState() { // The cluster's own series have recent samples.
 			needed = append(needed, span)
 		}

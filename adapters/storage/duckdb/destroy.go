@@ -86,5 +86,6 @@ func (s *Store) remove(ctx context.Context, id shard.ID, dispose func(folder.Dir
 			return fmt.Errorf("detach: %w", err)
 		}
 	}
+	s.forgetSealedOf(ctx, id)
 	return dispose(s.folder(id))
 }

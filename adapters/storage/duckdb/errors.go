@@ -91,9 +91,9 @@ func isMissingTable(err error) bool {
 	return errors.As(err, &e) && e.IsMissingTable()
 }
 
-// checkCorrupt calls markCorrupt if err is Corrupt, and not just a bad block; see locateDamage.
+// checkCorrupt calls markCorrupt if err is Corrupt, and not just a bad block or sealed file; see locateDamage.
 func (s *Store) checkCorrupt(r *replica, err error) {
-	if fault.KindOf(err) == fault.Corrupt && !isCorruption(err) {
+	if fault.KindOf(err) == fault.Corrupt && !isCorruption(err) && !errors.Is(err, errBadSealed) {
 		s.markCorrupt(r, err)
 	}
 }

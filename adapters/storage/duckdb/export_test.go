@@ -67,7 +67,7 @@ func (s *Store) StreamSamples(ctx context.Context, id shard.ID, use func(engine.
 	if err != nil {
 		return err
 	}
-	return s.Stream(ctx, []read.Shard{r}, func() (string, []any) {
+	return s.Stream(ctx, read.From{Shards: []read.Shard{r}}, func() (string, []any) {
 		return "SELECT series_id, unnest(range(count)) FROM " + r.catalog + ".packs", nil
 	}, use)
 }
@@ -161,4 +161,11 @@ func (s *Store) SeriesInMemory(id shard.ID) int {
 		panic(err)
 	}
 	return table.Series().Stored()
+}
+
+// ForgetPins lets compaction go on without waiting for the digests of earlier pins.
+func (s *Store) ForgetPins() {
+	for _, r := range s.open() {
+		r.pinnedAt.Store(0)
+	}
 }

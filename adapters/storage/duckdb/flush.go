@@ -33,7 +33,7 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 		return durable, nil
 	}
 	write := func(ctx context.Context, c *engine.Conn) error {
-		err := s.withUndo(ctx, c, r, func() error { return r.write(ctx, c, *cut, frozen) })
+		err := s.withUndo(ctx, c, r, func() error { return r.write(ctx, c, *cut, frozen, s.lookUpSealed(r)) })
 		if err == nil && len(frozen) > 0 {
 			s.loadRecent(ctx, c, r, frozen[len(frozen)-1].Last(), s.recentBudget(r, 1))
 		}
@@ -48,6 +48,7 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	}
 	r.markDurable(cut)
 	s.release(r)
+	_ = s.tidy(running, r) // After a failure, the next step of compaction tries again and reports it.
 	s.releaseDescriptors(running, r)
 	s.shrink(running)
 	return cut.Index, nil
@@ -74,10 +75,11 @@ func (r *replica) markDurable(state *outbound.AppliedState) {
 // is not written again.
 func (r *replica) write(
 	ctx context.Context, c *engine.Conn, cut outbound.AppliedState, frozen []*memtable.Generation,
+	sealed shardfile.SealedStream,
 ) error {
 	var done shardfile.Flushed
 	err := c.TransactAround(ctx, func() (err error) {
-		if done, err = shardfile.WriteFlush(ctx, c, r.catalog, cut, frozen); err != nil {
+		if done, err = shardfile.WriteFlush(ctx, c, r.catalog, cut, frozen, sealed); err != nil {
 			return err
 		}
 		return shardfile.LoadMetrics(ctx, c, r.catalog, done.Runs, r.runList())
@@ -90,6 +92,9 @@ func (r *replica) write(
 			return commit()
 		}
 		r.released.Store(false)
+		if done.Masked {
+			r.untidy.Store(true)
+		}
 		return r.guard.remove(ctx, func() error { return r.publish(commit(), done.Runs) })
 	})
 	if err != nil {

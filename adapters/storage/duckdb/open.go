@@ -96,6 +96,7 @@ func (s *Store) openFile(ctx context.Context, c *engine.Conn, r *replica) (outbo
 	state, err := s.attach(ctx, c, r, f)
 	if err == nil { // Until now, another generation might have been the only intact one.
 		err = errors.Join(f.Clean(generation), f.RemoveOutdated(state.Index))
+		r.untidy.Store(r.fileFormat() >= shardfile.FormatSealed || f.HasLeftovers())
 	}
 	if err != nil {
 		if e := shardfile.Detach(ctx, c, r.catalog); e != nil {

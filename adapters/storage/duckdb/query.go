@@ -131,6 +131,7 @@ func (s *Store) Reclaim(ctx context.Context) {
 	defer end()
 	s.reader.ClearCache()
 	s.releaseIdleDescriptors(running)
+	s.detachIdle(running)
 	s.shrink(running)
 }
 

@@ -2,13 +2,13 @@ package duckdb
 
 import (
 	"context"
-	"crypto/sha256"
-	"errors"
 	"fmt"
+	"math"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -17,7 +17,7 @@ import (
 const readSamplesMax = 1 << 16
 
 // ReadShard passes all samples of an open shard to use: series by series, by time, and equal timestamps in log order.
-// Deleted and expired samples are omitted. The shard must not be written to during the call.
+// With sealed files it does so for one window after another, so that each file is read once. Deleted and expired samples are omitted. The shard must not be written to during the call.
 func (s *Store) ReadShard(ctx context.Context, id shard.ID, use func(outbound.Columns) error) error {
 	running, end, err := s.begin(ctx)
 	if err != nil {
@@ -28,61 +28,59 @@ func (s *Store) ReadShard(ctx context.Context, id shard.ID, use func(outbound.Co
 	if err != nil {
 		return err
 	}
-	b := &readBatch{use: use, series: r.table.Series()}
-	d := &digester{
-		store: s, replica: r, pinned: r.table.Pin(), points: memtable.NewPointsDigest(),
-		sums: map[catalog.SeriesID][sha256.Size]byte{}, visit: b.add,
+	b := &readBatch{use: use}
+	w := walker{store: s, replica: r, pinned: r.table.Pin(), to: b}
+	runs := shardfile.RunsIn(r.runList(), shardfile.Always, int64(w.pinned.Durable()))
+	rest := metric.Intervals{shardfile.Always}
+	if len(shardfile.SealedFiles(runs)) > 0 {
+		for span, in := range shardfile.ByWindow(runs) {
+			upTo := rest.Intersect(metric.Interval{From: math.MinInt64, To: span.To})
+			if err := w.walk(running, s.sourceOf(r, in), upTo, anyMetric); err != nil {
+				return fmt.Errorf("read shard %d: %w", id, classify(running, err))
+			}
+			rest = rest.Without(upTo...)
+		}
+		runs = nil
 	}
-	b.digester = d
-	if err := d.run(running); err != nil {
+	if err := w.walk(running, s.sourceOf(r, runs), rest, anyMetric); err != nil {
 		return fmt.Errorf("read shard %d: %w", id, classify(running, err))
 	}
-	return errors.Join(d.err, b.emit())
+	return b.emit()
 }
 
-// readBatch collects samples into columns.
+// readBatch collects samples into columns. It is a visitor.
 type readBatch struct {
-	use      func(outbound.Columns) error
-	series   catalog.List
-	digester *digester // has the keys of evicted series
-	columns  outbound.Columns
-	last     catalog.SeriesID // the last series in columns, if there is one
-	key      []byte
+	use     func(outbound.Columns) error
+	columns outbound.Columns
+	key     string            // of the current series
+	indexes map[string]uint32 // in columns.Keys
 }
 
-func (b *readBatch) add(id catalog.SeriesID, points []memtable.Point) error {
+func (b *readBatch) begin(_ catalog.SeriesID, readKey func() ([]byte, error)) error {
+	key, err := readKey()
+	b.key = string(key)
+	return err
+}
+
+func (b *readBatch) add(points []memtable.Point) error {
 	c := &b.columns
-	if len(c.Keys) == 0 || id != b.last {
-		if id != b.last || len(b.key) == 0 {
-			if err := b.setKey(id); err != nil {
-				return err
-			}
-		}
-		c.Keys = append(c.Keys, string(b.key))
+	if len(c.Keys) == 0 {
+		b.indexes = map[string]uint32{}
+	}
+	index, known := b.indexes[b.key]
+	if !known {
+		index = uint32(len(c.Keys))
+		b.indexes[b.key] = index
+		c.Keys = append(c.Keys, b.key)
 	}
 	for _, p := range points {
-		c.Series = append(c.Series, uint32(len(c.Keys)-1))
+		c.Series = append(c.Series, index)
 		c.Timestamps, c.Values = append(c.Timestamps, p.At), append(c.Values, p.Value)
 	}
 	if len(c.Series) < readSamplesMax {
 		return nil
 	}
 	return b.emit()
-}
-
-// setKey sets key and last.
-func (b *readBatch) setKey(id catalog.SeriesID) error {
-	key, evicted := b.digester.evicted[id]
-	b.last = id
-	switch {
-	case b.series.Has(id):
-		b.key = b.series.AppendKey(b.key[:0], id)
-	case evicted:
-		b.key = append(b.key[:0], key...)
-	default:
-		return fmt.Errorf("series %d has samples and no key: %w", id, shardfile.ErrContent)
-	}
-	return nil
 }
 
 // emit passes the collected samples to use.

@@ -59,13 +59,23 @@ func (s *Store) recentBudget(r *replica, shards int64) int64 {
 // over if they are outdated or exceed the budget. Nothing else may write to the file during the call. After an error,
 // queries read the file and report the error themselves.
 func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, generation uint64, budget int64) {
+	unsealed := r.Extent().NewestSealedBy(s.options.now()) + 1 // A sealed run is a whole day, which would all be read.
 	with := func(old cache.Recent) *cache.Recent {
+		if old.Generation == 0 {
+			old.From = max(old.From, unsealed)
+		}
 		runs := shardfile.RunsIn(r.runList(), metric.Interval{From: old.From, To: math.MaxInt64}, int64(generation))
 		runs = slices.DeleteFunc(runs, func(x shardfile.Run) bool { return x.Gen <= int64(old.Generation) })
 		if r.invalid.Load() {
 			return nil
 		}
-		source := shardfile.Source{Catalog: r.catalog, Runs: runs, Stream: c.Stream}
+		source := shardfile.Source{
+			Shard:   r.id,
+			Catalog: r.catalog,
+			Runs:    runs,
+			Stream:  c.Stream,
+			Sealed:  s.lookUpSealed(r),
+		}
 		kept, err := old.With(ctx, source, generation, budget)
 		if isIO(err) {
 			r.invalid.Store(true)
@@ -91,8 +101,7 @@ func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, gene
 
 // startOfLast estimates the time from which the file's chunks add up to the given size.
 func (r *replica) startOfLast(bytes int64) int64 {
-	file := r.space.Load()
-	each := min(sampleBytesMax, float64(file.bytes-file.free+1)/float64(shardfile.RowsOf(r.runList())+1))
+	each := r.headSampleBytes(r.headRuns())
 	return r.Extent().StartOfLast(float64(bytes) / each)
 }
 

@@ -88,6 +88,9 @@ func (s *Store) attachRestored(ctx context.Context, c *engine.Conn, r *replica) 
 		return err
 	}
 	r.unsynced.Store(false)
+	if r.fileFormat() >= shardfile.FormatSealed { // The failed write may have been the commit of a seal.
+		r.untidy.Store(true)
+	}
 	return nil
 }
 
@@ -111,6 +114,7 @@ func (s *Store) attachAgain(ctx context.Context, c *engine.Conn, r *replica) err
 	}
 	r.format.Store(int64(format))
 	r.guard.bump()
+	r.openings.Add(1)
 	r.invalid.Store(false)
 	return nil
 }

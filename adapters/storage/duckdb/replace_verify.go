@@ -16,7 +16,7 @@ import (
 // HasBadBlocks reports, without blocking, whether the file of a shard is known to have bad blocks.
 func (s *Store) HasBadBlocks(id shard.ID) bool {
 	r, err := s.replica(id)
-	return err == nil && r.damage.Load() != nil
+	return err == nil && r.allDamage() != nil
 }
 
 // VerifyReplacement reads what replacing samples by columns would read in the windows that are known to be damaged. It
@@ -31,7 +31,7 @@ func (s *Store) VerifyReplacement(ctx context.Context, id shard.ID, columns outb
 	if err != nil {
 		return err
 	}
-	for _, damaged := range r.damage.Load().spans() {
+	for _, damaged := range r.allDamage().spans() {
 		if err := s.readReplaced(running, r, columns, damaged); err != nil {
 			return err
 		}

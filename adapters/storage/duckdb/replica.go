@@ -48,8 +48,18 @@ type replica struct {
 	damage   atomic.Pointer[damage] // nil unless the file has bad blocks
 	reported atomic.Bool            // Options.OnCorrupt was called
 
-	removedSinceCut atomic.Bool // samples were deleted or have expired
-	released        atomic.Bool // the file system has got back the space of all removed rows
+	sealing       sync.Mutex    // held during a step of compaction
+	sealConflicts int           // consecutive seals whose inputs have changed; guarded by sealing
+	openings      atomic.Uint64 // counts how often the head was attached again, maybe with other content
+	untidy        atomic.Bool   // the manifest has changed, or sealed files may be unused; see tidy
+	badFiles      badFiles
+	reviews       reviews
+	scrub         scrub
+	sums          windowSums
+
+	removedSinceCut atomic.Bool  // samples were deleted or have expired
+	punched         atomic.Int64 // the free bytes of the head when they last became holes
+	released        atomic.Bool  // the file system has got back the space of all removed rows
 
 	gate sync.RWMutex // locked to hold up new statements for a moment; see drain
 	// file is read-locked by statements that read the file, and locked to detach or replace it.
@@ -75,6 +85,7 @@ type replica struct {
 
 func (s *Store) newReplica(id shard.ID) *replica {
 	r := &replica{id: id, owner: s.serial.Add(1), rewriteFrom: s.options.rewriteFrom, measuring: &s.measuring}
+	r.scrub.began = s.options.now()
 	r.ended, r.end = context.WithCancelCause(context.Background())
 	return r
 }
@@ -171,6 +182,9 @@ func (r *replica) runList() []shardfile.Run {
 	}
 	return nil
 }
+
+// headRuns returns those of runList that are in the head.
+func (r *replica) headRuns() []shardfile.Run { return shardfile.HeadRuns(r.runList()) }
 
 // Extent implements read.Shard. It is computed once per list of runs.
 func (r *replica) Extent() *shardfile.Extent {

@@ -25,7 +25,10 @@ type session struct {
 	queries     *pool
 	flushes     *pool
 	compactions *pool
-	writes      *pool           // for reads that the writes of a shard wait for
+	writes      *pool // for reads that the writes of a shard wait for
+	seals       *pool // writes sealed files
+	lookups     *pool // for reads by those who have another connection
+	attached    attachments
 	ended       context.Context //nolint:containedctx // canceled before the session closes, to stop its statements
 	end         context.CancelCauseFunc
 }
@@ -52,6 +55,8 @@ func newSession(o Options) (*session, error) {
 	e := &session{
 		instance: instance, queries: newPool(instance, o.QueriesMax), flushes: newPool(instance, flushesMax),
 		compactions: newPool(instance, 1), writes: newPool(instance, 1),
+		seals: newPool(instance, 1), lookups: newPool(instance, flushesMax+1),
+		attached: attachments{users: map[string]int{}, outdated: map[string]bool{}},
 	}
 	e.ended, e.end = context.WithCancelCause(context.Background())
 	return e, nil
@@ -64,6 +69,8 @@ func (e *session) close() {
 	e.flushes.close()
 	e.compactions.close()
 	e.writes.close()
+	e.seals.close()
+	e.lookups.close()
 	e.instance.Close()
 }
 
@@ -71,6 +78,11 @@ func forQueries(e *session) *pool     { return e.queries }
 func forFlushes(e *session) *pool     { return e.flushes }
 func forCompactions(e *session) *pool { return e.compactions }
 func forWrites(e *session) *pool      { return e.writes }
+func forSeals(e *session) *pool       { return e.seals }
+func forLookups(e *session) *pool     { return e.lookups }
+
+// heldSession returns the session to a function that Store.with has called, which holds the read lock for it.
+func (s *Store) heldSession() *session { return s.engine.session }
 
 // run calls use with a connection from p. It returns DuckDB's error both raw and classified.
 func (e *session) run(ctx context.Context, p *pool, use func(context.Context, *engine.Conn) error) (raw, err error) {

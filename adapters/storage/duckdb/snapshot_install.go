@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
-	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -26,84 +24,16 @@ func (s *Store) ReceiveSnapshot(_ context.Context, id shard.ID, manifest []byte)
 	if err != nil {
 		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, err)
 	}
-	if err := s.checkDiskSpace(m.Bytes); err != nil {
-		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, err)
-	}
 	if !r.receiving.CompareAndSwap(false, true) {
 		return nil, fault.Newf(fault.Conflict, "snapshot_receiving",
 			"a snapshot of shard %d is being received already", id)
 	}
-	file, err := lockedfs.OpenFile(s.folder(id).Receiving(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, folder.FileMode)
-	if err != nil {
+	w := &receiver{store: s, replica: r, manifest: m}
+	if err := w.begin(); err != nil {
 		r.receiving.Store(false)
-		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, err)
+		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, diskError(err))
 	}
-	return &receiver{store: s, replica: r, manifest: m, file: file, checker: snapshot.NewChecker(file, m)}, nil
-}
-
-// receiver writes a snapshot's data to a file in the shard's directory.
-type receiver struct {
-	store    *Store
-	replica  *replica
-	manifest snapshot.Manifest
-	file     *os.File
-	checker  *snapshot.Checker
-}
-
-// Request implements outbound.SnapshotWriter.
-func (w *receiver) Request() []byte { return w.manifest.Describe().Manifest }
-
-// Write implements outbound.SnapshotWriter.
-func (w *receiver) Write(b []byte) (int, error) {
-	n, err := w.checker.Write(b)
-	return n, diskError(err)
-}
-
-// Abort implements outbound.SnapshotWriter.
-func (w *receiver) Abort() error {
-	defer w.replica.receiving.Store(false)
-	return errors.Join(w.file.Close(), lockedfs.Remove(w.file.Name()))
-}
-
-// Commit implements outbound.SnapshotWriter.
-func (w *receiver) Commit(ctx context.Context) error {
-	defer w.replica.receiving.Store(false)
-	running, end, err := w.store.begin(ctx)
-	if err == nil {
-		defer end()
-		err = w.commit(running)
-	}
-	if err != nil {
-		// If the file already has its final name but no marker file, the next Open removes it.
-		_ = w.file.Close()
-		_ = lockedfs.Remove(w.file.Name())
-		return fmt.Errorf("receive snapshot of shard %d: %w", w.replica.id, err)
-	}
-	return nil
-}
-
-func (w *receiver) commit(ctx context.Context) error {
-	if err := w.checker.Check(); err != nil {
-		return err
-	}
-	if err := errors.Join(w.file.Sync(), w.file.Close()); err != nil {
-		return diskError(err)
-	}
-	state, _, err := w.store.inspect(ctx, w.replica, w.file.Name())
-	if err != nil {
-		return err
-	}
-	if state.Index != w.manifest.Index || state.Term != w.manifest.Term {
-		return corrupt(w.replica.id, fmt.Errorf("the snapshot is at %d/%d, its manifest says %d/%d: %w",
-			state.Term, state.Index, w.manifest.Term, w.manifest.Index, shardfile.ErrContent))
-	}
-	r := w.replica
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	if r.retired {
-		return errClosedShard(r.id)
-	}
-	return w.store.folder(r.id).Accept(w.manifest, r.generation)
+	return w, nil
 }
 
 // ReceivedSnapshot implements outbound.Snapshots.
@@ -142,6 +72,11 @@ func (s *Store) InstallSnapshot(ctx context.Context, id shard.ID, manifest []byt
 	if err != nil {
 		return outbound.AppliedState{}, fmt.Errorf("install snapshot of shard %d: %w", id, err)
 	}
+	if r, err := s.replica(id); err == nil {
+		r.flush.Lock()
+		defer r.flush.Unlock()
+		_ = s.tidy(running, r) // as after a flush
+	}
 	return state, nil
 }
 
@@ -176,6 +111,7 @@ func (s *Store) install(ctx context.Context, old *replica, manifest []byte) (out
 	s.snapshots.ReleaseAll(old.id)
 	_ = s.detachFile(old) // A failure does not affect the new content.
 	f.FinishInstall(w.Generation)
+	r.untidy.Store(f.HasLeftovers() || f.HasManifestCopy())
 	return state, nil
 }
 

@@ -25,8 +25,9 @@ var errNothingDurable = fault.New(fault.Conflict, "snapshot_none", "nothing of t
 // copyBytes is how much is copied or hashed between two checks of the context.
 const copyBytes = 8 << 20
 
-// MakeSnapshot implements outbound.Snapshots. It copies the file as of its last checkpoint while blocking the shard's
-// flush, and then verifies the whole copy so that corruption does not propagate.
+// MakeSnapshot implements outbound.Snapshots. It copies the head as of its last checkpoint while blocking the shard's
+// flush, and then verifies the whole copy so that corruption does not propagate. Sealed files are only pinned, and are
+// verified as they are read.
 func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSnapshot, error) {
 	running, end, err := s.begin(ctx)
 	if err != nil {
@@ -39,7 +40,7 @@ func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSn
 	}
 	r.snapshots.Lock()
 	defer r.snapshots.Unlock()
-	if d := r.damage.Load(); d != nil {
+	if d := r.allDamage(); d != nil {
 		return outbound.ShardSnapshot{}, d.fault(id)
 	}
 	made, err := s.makeSnapshot(running, r)
@@ -55,72 +56,96 @@ func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSn
 
 func (s *Store) makeSnapshot(ctx context.Context, r *replica) (outbound.ShardSnapshot, error) {
 	path := s.folder(r.id).Snapshot(s.serial.Add(1))
-	bytes, made, err := s.copyFile(ctx, r, path)
+	unpin, made, err := s.copyAndPin(ctx, r, path)
 	if err != nil || made.Manifest != nil {
 		return made, err
 	}
-	state, samples, err := s.inspect(ctx, r, path)
-	m := snapshot.Manifest{
-		Format: snapshot.FormatDuckDB, Shard: r.id, Index: state.Index, Term: state.Term, Bytes: bytes,
-	}
+	state, runs, err := s.inspect(ctx, r, path)
+	m := snapshot.Manifest{Format: snapshot.FormatDuckDB, Shard: r.id, Index: state.Index, Term: state.Term}
 	if err == nil {
-		m.SHA256, err = sumFile(ctx, path)
+		m.SHA256, m.Bytes, err = sumFile(ctx, path)
 	}
 	if err != nil {
+		unpin()
 		return outbound.ShardSnapshot{}, errors.Join(err, lockedfs.Remove(path))
 	}
-	return s.snapshots.Add(m, state, samples, snapshot.Source{
-		Open:   func() (io.ReadCloser, error) { return os.Open(path) },
-		Remove: func() { _ = lockedfs.Remove(path) }, // If it fails, the next opening of the shard removes the copy.
+	return s.snapshots.Add(m.WithSealed(shardfile.SealedFiles(runs)), state, shardfile.RowsOf(runs), snapshot.Source{
+		Open: func(sealed []shard.SealedFile) (io.ReadCloser, error) { return s.openSnapshot(r, path, sealed) },
+		Remove: func() {
+			_ = lockedfs.Remove(path) // If it fails, the next opening of the shard removes the copy.
+			unpin()
+		},
 	}), nil
 }
 
-// copyFile copies the file of r to path. If a snapshot of the same state already exists, it returns that instead.
-func (s *Store) copyFile(
+// openSnapshot returns sealed files of r, followed by the copy of its head at path.
+func (s *Store) openSnapshot(r *replica, path string, sealed []shard.SealedFile) (io.ReadCloser, error) {
+	head, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	var files []io.ReadCloser
+	for _, file := range sealed {
+		files = append(files, s.openSealed(r, &shardfile.Sealed{SealedFile: file}))
+	}
+	return folder.Concat(append(files, head)...), nil
+}
+
+// copyAndPin copies the head of r to path, and pins its sealed files. If a snapshot of the same state already exists,
+// it returns that instead.
+func (s *Store) copyAndPin(
 	ctx context.Context, r *replica, path string,
-) (bytes int64, kept outbound.ShardSnapshot, err error) {
+) (unpin func(), kept outbound.ShardSnapshot, err error) {
 	r.flush.Lock()
 	defer r.flush.Unlock()
 	if r.retired {
-		return 0, kept, errClosedShard(r.id)
+		return nil, kept, errClosedShard(r.id)
 	}
 	_, _, durable := r.takeCut()
 	if durable == 0 {
-		return 0, kept, errNothingDurable
+		return nil, kept, errNothingDurable
 	}
 	if kept, ok := s.snapshots.At(r.id, durable); ok {
-		return 0, kept, nil
+		return nil, kept, nil
 	}
 	if err := s.snapshots.EnsureCapacity(r.id); err != nil {
-		return 0, kept, err
+		return nil, kept, err
 	}
 	if err := s.reopen(ctx, r); err != nil { // A failed write may have torn blocks.
-		return 0, kept, err
+		return nil, kept, err
 	}
+	if err := s.copyFile(ctx, r, path); err != nil {
+		return nil, kept, err
+	}
+	return s.pin(r.id, shardfile.SealedFiles(r.runList())), kept, nil
+}
+
+// copyFile copies the head of r to path. The caller holds the flush lock.
+func (s *Store) copyFile(ctx context.Context, r *replica, path string) error {
 	// The file must not be detached or replaced meanwhile.
 	r.file.RLock()
 	defer r.file.RUnlock()
 	from, err := os.Open(s.folder(r.id).File(r.generation))
 	if err != nil {
-		return 0, kept, err
+		return err
 	}
 	defer func() { _ = from.Close() }() // Read-only file.
 	info, err := from.Stat()
 	if err != nil {
-		return 0, kept, err
+		return err
 	}
 	if err := s.checkDiskSpace(info.Size()); err != nil {
-		return 0, kept, err
+		return err
 	}
 	to, err := lockedfs.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, folder.FileMode)
 	if err != nil {
-		return 0, kept, err
+		return err
 	}
-	bytes, err = copyAll(ctx, to, from)
+	_, err = copyAll(ctx, to, from)
 	if err = errors.Join(err, to.Close()); err != nil {
-		return 0, kept, errors.Join(diskError(err), lockedfs.Remove(path))
+		return errors.Join(diskError(err), lockedfs.Remove(path))
 	}
-	return bytes, kept, nil
+	return nil
 }
 
 // copyAll copies everything from from to to. Between two files, the kernel does the copying.
@@ -140,17 +165,16 @@ func copyAll(ctx context.Context, to io.Writer, from io.Reader) (bytes int64, er
 	}
 }
 
-func sumFile(ctx context.Context, path string) (sum [sha256.Size]byte, err error) {
+// sumFile returns the checksum and the size of a file.
+func sumFile(ctx context.Context, path string) (sum [sha256.Size]byte, bytes int64, err error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return sum, err
+		return sum, 0, err
 	}
 	defer func() { _ = file.Close() }() // Read-only file.
 	hash := sha256.New()
-	if _, err := copyAll(ctx, hash, file); err != nil {
-		return sum, err
-	}
-	return [sha256.Size]byte(hash.Sum(nil)), nil
+	bytes, err = copyAll(ctx, hash, file)
+	return [sha256.Size]byte(hash.Sum(nil)), bytes, err
 }
 
 // checkDiskSpace returns an error if writing the given number of bytes would leave less than DiskFreeBytesMin free.
@@ -165,9 +189,9 @@ func (s *Store) checkDiskSpace(bytes int64) error {
 	return nil
 }
 
-// inspect reads the whole file at path, a copy of a file of shard r.id, and returns its state and the number of its
-// samples. It returns Corrupt if any data in it is corrupt.
-func (s *Store) inspect(ctx context.Context, r *replica, path string) (outbound.AppliedState, int64, error) {
+// inspect reads the whole file at path, a copy of a head of shard r.id, and returns its state and its runs.
+// It returns Corrupt if any data in it is corrupt.
+func (s *Store) inspect(ctx context.Context, r *replica, path string) (outbound.AppliedState, []shardfile.Run, error) {
 	probe := &replica{id: r.id, catalog: "look" + strconv.FormatUint(s.serial.Add(1), 10)}
 	var state shardfile.State
 	var runs []shardfile.Run
@@ -186,7 +210,7 @@ func (s *Store) inspect(ctx context.Context, r *replica, path string) (outbound.
 		err = asCorrupt(ctx, r.id, err)
 		return errors.Join(err, shardfile.Detach(ctx, c, probe.catalog))
 	}, probe)
-	return state.AppliedState, shardfile.RowsOf(runs), err
+	return state.AppliedState, runs, err
 }
 
 // OpenSnapshot implements outbound.Snapshots.

@@ -13,38 +13,21 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Query implements read.Files.
-func (s *Store) Query(
-	ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.DataChunk) error,
-) error {
-	return s.run(ctx, forQueries, shards, text,
-		func(ctx context.Context, c *engine.Conn, text string, args []any) error {
-			return c.Query(ctx, text, args, add)
-		})
-}
-
 // Stream implements read.Files.
 func (s *Store) Stream(
-	ctx context.Context, shards []read.Shard, text func() (string, []any), add func(engine.DataChunk) error,
+	ctx context.Context, from read.From, text func() (string, []any), add func(engine.DataChunk) error,
 ) error {
-	return s.run(ctx, forQueries, shards, text,
-		func(ctx context.Context, c *engine.Conn, text string, args []any) error {
-			return c.Stream(ctx, text, args, add)
-		})
-}
-
-// run uses call to run a statement on the files of shards; see readFiles.
-func (s *Store) run(
-	ctx context.Context, connections func(*session) *pool, shards []read.Shard, text func() (string, []any),
-	call func(ctx context.Context, c *engine.Conn, text string, args []any) error,
-) error {
-	replicas := make([]*replica, len(shards))
-	for i := range shards {
-		replicas[i], _ = shards[i].(*replica)
+	replicas := make([]*replica, len(from.Shards))
+	for i := range from.Shards {
+		replicas[i], _ = from.Shards[i].(*replica)
 	}
-	return s.readFiles(ctx, connections, replicas, func(ctx context.Context, c *engine.Conn) error {
+	if from.Sealed != nil {
 		text, args := text()
-		return call(ctx, c, text, args)
+		return s.readSealed(ctx, forQueries, replicas[0], from.Sealed, text, args, add)
+	}
+	return s.readFiles(ctx, forQueries, replicas, func(ctx context.Context, c *engine.Conn) error {
+		text, args := text()
+		return c.Stream(ctx, text, args, add)
 	})
 }
 
@@ -71,35 +54,40 @@ func (s *Store) readFiles(
 	return fmt.Errorf("read files: %w", err)
 }
 
-// withFiles calls use while preventing the files from being replaced. It returns errReplaced if one of them is closed,
-// replaced or invalid. A failed read invalidates a file, since DuckDB may have loaded half of some metadata.
+// withFiles calls use with a connection; see onHeads.
 func (s *Store) withFiles(
 	ctx context.Context, of func(*session) *pool, replicas []*replica, use func(context.Context, *engine.Conn) error,
 ) error {
 	ctx, stop := untilEnded(ctx, replicas)
 	defer stop()
 	return s.with(ctx, of, func(ctx context.Context, c *engine.Conn) error {
-		for _, r := range replicas {
-			r.passGate()
-			r.file.RLock()
-			defer r.file.RUnlock()
-			if r.detached || r.invalid.Load() {
-				return errReplaced
-			}
-		}
-		err := use(ctx, c)
-		for _, r := range replicas {
-			switch {
-			case isDetached(err) && strings.Contains(err.Error(), `"`+r.catalog+`"`):
-				r.invalid.Store(true)
-				return errReplaced // The write that has failed reports the cause.
-			case isIO(err) && strings.Contains(err.Error(), r.filePathSuffix()):
-				r.invalid.Store(true)
-				return unreadable(r.id, err)
-			}
-		}
-		return err
+		return onHeads(replicas, func() error { return use(ctx, c) })
 	}, replicas...)
+}
+
+// onHeads calls use while preventing the heads from being replaced. It returns errReplaced if one of them is closed,
+// replaced or invalid. A failed read invalidates a file, since DuckDB may have loaded half of some metadata.
+func onHeads(replicas []*replica, use func() error) error {
+	for _, r := range replicas {
+		r.passGate()
+		r.file.RLock()
+		defer r.file.RUnlock()
+		if r.detached || r.invalid.Load() {
+			return errReplaced
+		}
+	}
+	err := use()
+	for _, r := range replicas {
+		switch {
+		case isDetached(err) && strings.Contains(err.Error(), `"`+r.catalog+`"`):
+			r.invalid.Store(true)
+			return errReplaced // The write that has failed reports the cause.
+		case isIO(err) && strings.Contains(err.Error(), r.filePathSuffix()):
+			r.invalid.Store(true)
+			return unreadable(r.id, err)
+		}
+	}
+	return err
 }
 
 // filePathSuffix identifies the file of r in DuckDB's messages, in which symbolic links are resolved.
@@ -122,12 +110,22 @@ func untilEnded(ctx context.Context, replicas []*replica) (until context.Context
 	}
 }
 
-// source returns the samples in the file of r up to a generation, of the runs that may have some in a span.
+// source returns the samples in the files of r up to a generation, of the runs that may have some in a span.
 func (s *Store) source(r *replica, in metric.Interval, generation uint64) shardfile.Source {
+	return s.sourceOf(r, shardfile.RunsIn(r.runList(), in, int64(generation)))
+}
+
+// sourceOf returns the samples of some runs of r.
+func (s *Store) sourceOf(r *replica, runs []shardfile.Run) shardfile.Source {
 	return shardfile.Source{
-		Catalog: r.catalog, Runs: shardfile.RunsIn(r.runList(), in, int64(generation)),
+		Shard: r.id, Catalog: r.catalog, Runs: runs,
 		Stream: func(ctx context.Context, text string, args []any, use func(engine.DataChunk) error) error {
 			return s.readFile(ctx, forQueries, r, text, args, use)
+		},
+		Sealed: func(
+			ctx context.Context, file *shardfile.Sealed, text string, args []any, use func(engine.DataChunk) error,
+		) error {
+			return s.readSealed(ctx, forQueries, r, file, text, args, use)
 		},
 	}
 }

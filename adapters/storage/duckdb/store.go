@@ -1,4 +1,5 @@
-// Package duckdb is the storage adapter that keeps each shard in a memtable and one DuckDB file.
+// Package duckdb is the storage adapter that keeps each shard in a memtable, a DuckDB file that is called the
+// head, and immutable, sealed DuckDB files.
 //
 // The main type is Store. A shard is opened with Open. Its state machine then calls Append and Cut while flushes and
 // compactions run in the background, until Close, Destroy or Quarantine. Partials and Latest serve queries from the
@@ -11,7 +12,9 @@
 //	ended.go                            the index of ended series
 //	query.go, statement.go              the read path: retries and SQL statements; package read has the rest
 //	compaction*.go, readguard.go        compaction, and how readers detect removed rows
-//	snapshot_*.go, digest.go            snapshots for other nodes, content checksums
+//	seal_plan.go, seal.go               moving runs to sealed files, and rewriting those
+//	sealed_*.go, scrub.go               attaching, weighing, checking and removing sealed files
+//	snapshot_*.go, digest*.go, walk.go  snapshots for other nodes, content checksums
 //	write.go, reopen.go, damage.go      what all writes share, I/O errors, bad blocks
 //	reattach.go                         releasing the memory that DuckDB holds for a file
 //	session.go, errors.go, destroy.go   failures of DuckDB, classification of errors, removal
@@ -91,9 +94,9 @@ type Options struct {
 	OnlyReplica bool
 	// Features decides the format to which flushes and compactions convert files.
 	Features outbound.Features
-	// SealBytes is the size from which older samples are sealed; 0 means 256 MiB.
+	// SealBytes is the size of the head's settled windows from which they move to a sealed file.
 	SealBytes int64
-	// ScrubPeriod is the time in which every sealed file is checked once; 0 means a week.
+	// ScrubPeriod is the time in which each sealed file is compared with its checksum once.
 	ScrubPeriod time.Duration
 	// Shrunk is called after DuckDB has freed a lot of memory, which its allocator would otherwise retain. It may be
 	// nil.
@@ -117,6 +120,8 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.Threads, ThreadsDefault)
 	setDefault(&o.QueriesMax, 2*o.Threads)
 	setDefault(&o.DiskFreeBytesMin, DiskFreeBytesMinDefault)
+	setDefault(&o.SealBytes, SealBytesDefault)
+	setDefault(&o.ScrubPeriod, ScrubPeriodDefault)
 	setDefault(&o.rewriteFrom, rewriteFreeBytesMin)
 	setDefault(&o.reattachFrom, reattachBytesMin)
 	if o.now == nil {
@@ -149,13 +154,13 @@ func (o Options) format() shardfile.Format {
 	return shardfile.FormatPlain
 }
 
-func setDefault[T int | int64](v *T, to T) {
+func setDefault[T ~int | ~int64](v *T, to T) {
 	if *v <= 0 {
 		*v = to
 	}
 }
 
-// Store keeps shards: recent samples in memory, flushed ones in one file per shard. Call Close at the end.
+// Store keeps shards: recent samples in memory, flushed ones in files. Call Close at the end.
 type Store struct {
 	memtable.Numbering
 
@@ -167,6 +172,7 @@ type Store struct {
 	uncompressed atomic.Int64  // minimum size of these samples during log replay
 	short        chan struct{} // see Short
 	totals       compactionCounters
+	pins         pins
 	reader       *read.Reader
 
 	closing context.Context //nolint:containedctx // canceled by Close, to stop statements
@@ -305,6 +311,3 @@ func (s *Store) Cut(id shard.ID, state outbound.AppliedState) {
 	r.mu.cut = &state
 	s.account(r)
 }
-
-// Upkeep returns, without blocking, the state of the work on sealed files.
-func (*Store) Upkeep() cluster.Upkeep { return cluster.Upkeep{} }

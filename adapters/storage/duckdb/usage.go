@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
@@ -15,11 +16,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Usage returns, without blocking, the size of the blocks in use, less the deleted rows that Measure has found. It
-// divides that of a file among its runs by their samples.
+// Usage returns, without blocking, the size of the blocks in use, less the deleted rows that Measure has found and the
+// dead rows of sealed files. It divides that of a file among its runs by their samples.
 func (s *Store) Usage() (usage archive.Usage) {
 	for _, r := range s.open() {
-		usage = append(usage, divideBySamples(r.usedBytes(), r.runList())...)
+		for _, f := range shardfile.ByFile(r.runList()) {
+			bytes := r.usedBytes()
+			if f.File != nil {
+				bytes = bytesize.Size(r.reviews.last(f.File).liveBytes(f.File))
+			}
+			usage = append(usage, divideBySamples(bytes, f.Runs)...)
+		}
 	}
 	return usage
 }
@@ -48,10 +55,43 @@ func (s *Store) Measure(
 		return b, err
 	}
 	defer s.shrink(running)
+	r.sealing.Lock() // A seal would move runs between the two measurements.
+	defer r.sealing.Unlock()
 	if b, err = s.breakDown(running, r, policy, int64(future.Start())); err != nil {
 		return b, fmt.Errorf("measure shard %d: %w", id, err)
 	}
-	return b, nil
+	sealed, err := s.breakDownSealed(running, r, policy, future)
+	if err != nil {
+		return b, fmt.Errorf("measure shard %d: %w", id, err)
+	}
+	return b.Plus(sealed), nil
+}
+
+// breakDownSealed weighs what the sealed files of r have of samples that are neither masked nor expired. Counting the
+// others would make a size limit expire further days until their files are rewritten.
+func (s *Store) breakDownSealed(
+	ctx context.Context, r *replica, policy metric.RetentionPolicy, future archive.Day,
+) (b archive.Breakdown, err error) {
+	series, cutoffs := r.table.Series(), shardfile.Cutoffs(r.table.Cutoffs())
+	days := map[archive.Day]float64{}
+	var inFuture, forever float64
+	err = s.sourceOf(r, r.runList()).EachLiveDay(ctx, func(run *shardfile.Run, t, _ shardfile.DayTotal) {
+		bytes := float64(t.Bytes) * float64(run.File.Bytes) / float64(max(1, run.File.Weight))
+		switch {
+		case !series.HasMetric(t.Metric) || int64((t.Day+1).Start()) <= cutoffs.Of(t.Metric):
+		case t.Day >= future:
+			inFuture += bytes
+		case policy.KeepsForever(series.Name(t.Metric).String()):
+			forever += bytes
+		default:
+			days[t.Day] += bytes
+		}
+	})
+	b.Future, b.Forever = bytesize.Size(inFuture), bytesize.Size(forever)
+	for _, day := range slices.Sorted(maps.Keys(days)) {
+		b.History = append(b.History, archive.UsageSpan{First: day, End: day + 1, Bytes: bytesize.Size(days[day])})
+	}
+	return b, err
 }
 
 func (s *Store) breakDown(
@@ -68,10 +108,10 @@ func (s *Store) breakDown(
 	if err := s.vacuum(ctx, r); err != nil {
 		return b, err
 	}
-	if d := r.damage.Load(); d != nil {
+	if d := r.allDamage(); d != nil {
 		return b, d.fault(r.id)
 	}
-	runs := slices.Clone(r.runList())
+	runs := r.headRuns()
 	var future, forever shardfile.Weight
 	err = s.withFiles(ctx, forCompactions, []*replica{r}, func(ctx context.Context, c *engine.Conn) (err error) {
 		scale := shardfile.Scale{Conn: c, Database: r.catalog, Runs: runs}
@@ -134,7 +174,7 @@ func divideBySamples(bytes bytesize.Size, runs []shardfile.Run) (usage archive.U
 // vacuum frees the deleted rows of a small, intact file, as far as the disk has space for that. DuckDB frees only whole
 // row groups, and in a small file one of them holds many days. The caller holds the flush lock.
 func (s *Store) vacuum(ctx context.Context, r *replica) error {
-	measured, runs := r.space.Load(), r.runList()
+	measured, runs := r.space.Load(), r.headRuns()
 	if measured == nil || measured.isVacuumed() || r.damage.Load() != nil || shardfile.RowsOf(runs) > copiedRowsMax {
 		return nil
 	}

@@ -46,7 +46,7 @@ func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSn
 	m.SHA256 = [sha256.Size]byte(sum.Sum(nil))
 	state := withoutData(i.state)
 	return s.snapshots.Add(m, state, i.samples(), snapshot.Source{
-		Open:   func() (io.ReadCloser, error) { return newImageReader(i), nil },
+		Open:   func([]shard.SealedFile) (io.ReadCloser, error) { return newImageReader(i), nil },
 		Remove: func() {},
 	}), nil
 }

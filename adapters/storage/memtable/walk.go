@@ -5,10 +5,12 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"hash"
+	"iter"
 	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -55,10 +57,7 @@ func (p *Pinned) Hides(id catalog.MetricID, series catalog.SeriesID, at int64) b
 // Resolved returns one series' samples in memory, as Resolve returns them. They are valid until the next call. One
 // goroutine at a time may call it, and not during Walk.
 func (p *Pinned) Resolved(id catalog.SeriesID) ([]Point, []Effect) {
-	if !p.sorted {
-		slices.SortStableFunc(p.columns, func(a, b pinnedColumn) int { return cmp.Compare(a.series, b.series) })
-		p.sorted = true
-	}
+	p.sortByID()
 	at, _ := slices.BinarySearchFunc(p.columns, id, func(c pinnedColumn, id catalog.SeriesID) int {
 		return cmp.Compare(c.series, id)
 	})
@@ -67,6 +66,71 @@ func (p *Pinned) Resolved(id catalog.SeriesID) ([]Point, []Effect) {
 		n++
 	}
 	return p.resolve(p.columns[at:n])
+}
+
+func (p *Pinned) sortByID() {
+	if !p.sorted {
+		slices.SortStableFunc(p.columns, func(a, b pinnedColumn) int { return cmp.Compare(a.series, b.series) })
+		p.sorted = true
+	}
+}
+
+// InMemory yields the series that may have samples in memory, ascending, under the conditions of Resolved.
+func (p *Pinned) InMemory() iter.Seq[catalog.SeriesID] {
+	return func(yield func(catalog.SeriesID) bool) {
+		p.sortByID()
+		for i := range p.columns {
+			if id := p.columns[i].series; (i == 0 || id != p.columns[i-1].series) && !yield(id) {
+				return
+			}
+		}
+	}
+}
+
+// Cutoffs returns the cut-offs by metric. The caller must not change them.
+func (p *Pinned) Cutoffs() []int64 { return p.cutoffs }
+
+// Cutoff returns the time before which the rows of a metric are ignored.
+func (p *Pinned) Cutoff(id catalog.MetricID) int64 {
+	if int(id) >= len(p.cutoffs) {
+		return math.MaxInt64
+	}
+	return p.cutoffs[id]
+}
+
+// UnflushedDays returns by metric the whole days in which samples or deletions in memory may change what the file has,
+// under the conditions of Resolved.
+func (p *Pinned) UnflushedDays() map[catalog.MetricID]metric.Intervals {
+	days := map[catalog.MetricID]map[archive.Day]bool{}
+	for id := range p.InMemory() {
+		of := p.list.MetricOf(id)
+		if days[of] == nil {
+			days[of] = map[archive.Day]bool{}
+		}
+		points, _ := p.Resolved(id)
+		end := int64(math.MinInt64)
+		for _, point := range points {
+			if point.At >= end {
+				day := archive.DayOf(metric.Timestamp(point.At))
+				days[of][day] = true
+				end = int64((day + 1).Start())
+			}
+		}
+	}
+	all := map[catalog.MetricID]metric.Intervals{}
+	for id := range catalog.MetricID(len(p.cutoffs)) {
+		var spans []metric.Interval
+		for day := range days[id] {
+			spans = append(spans, metric.Between(day.Start(), (day+1).Start()-1))
+		}
+		for _, t := range tombstonesOf(p.deletions, id) {
+			spans = append(spans, metric.Interval{From: t.From, To: t.To})
+		}
+		if len(spans) > 0 {
+			all[id] = metric.Coalesce(spans, 1)
+		}
+	}
+	return all
 }
 
 // resolve returns the resolved samples of one series' columns.

@@ -21,13 +21,14 @@ func NewChecker(to io.Writer, m Manifest) *Checker {
 	return &Checker{to: to, manifest: m, hash: sha256.New()}
 }
 
-var errData = fault.New(fault.Corrupt, "snapshot_damaged",
+// ErrData means that received data is not that of its manifest.
+var ErrData = fault.New(fault.Corrupt, "snapshot_damaged",
 	"the received data does not match the snapshot's manifest; it is fetched again")
 
 // Write implements io.Writer. Data beyond the manifest's length is Corrupt and is not written.
 func (c *Checker) Write(b []byte) (int, error) {
 	if int64(len(b)) > c.manifest.Bytes-c.taken {
-		return 0, errData
+		return 0, ErrData
 	}
 	n, err := c.to.Write(b)
 	c.taken += int64(n)
@@ -38,7 +39,7 @@ func (c *Checker) Write(b []byte) (int, error) {
 // Check returns Corrupt unless length and checksum of the written data match the manifest.
 func (c *Checker) Check() error {
 	if c.taken != c.manifest.Bytes || [sha256.Size]byte(c.hash.Sum(nil)) != c.manifest.SHA256 {
-		return errData
+		return ErrData
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ package snapshot
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -28,20 +29,63 @@ type Manifest struct {
 	Shard  shard.ID
 	Index  uint64
 	Term   uint64
-	Bytes  int64
+	Bytes  int64 // of the head, which follows the sealed files in the data
 	SHA256 [sha256.Size]byte
+	sealed string // encoded, which keeps manifests comparable
 }
 
-// manifestVersion is the version of the encoding:
+// sealedBytes is the size of an encoded sealed file.
+const sealedBytes = 8 + sha256.Size
+
+// WithSealed returns the manifest with these sealed files.
+func (m Manifest) WithSealed(files []shard.SealedFile) Manifest {
+	var b []byte
+	for _, f := range files {
+		b = append(binary.BigEndian.AppendUint64(b, uint64(f.Bytes)), f.SHA256[:]...)
+	}
+	m.sealed = string(b)
+	return m
+}
+
+// Sealed returns the sealed files that the data has, in their order.
+func (m Manifest) Sealed() (files []shard.SealedFile) {
+	for b := range slices.Chunk([]byte(m.sealed), sealedBytes) {
+		files = append(
+			files,
+			shard.SealedFile{Bytes: int64(binary.BigEndian.Uint64(b)), SHA256: [sha256.Size]byte(b[8:])},
+		)
+	}
+	return files
+}
+
+// includes reports whether part is m without some of its sealed files.
+func (m Manifest) includes(part Manifest) bool {
+	if m.WithSealed(nil) != part.WithSealed(nil) {
+		return false
+	}
+	left := part.Sealed()
+	for _, f := range m.Sealed() {
+		if len(left) > 0 && left[0] == f {
+			left = left[1:]
+		}
+	}
+	return len(left) == 0
+}
+
+// The versions of the encoding. A manifest without sealed files has the first, which every release reads.
 //
 //	version, format  1 byte each
 //	shard  4 bytes
 //	index, term, bytes  8 bytes each
 //	SHA-256  32 bytes
+//	in version 2, for each sealed file: bytes  8 bytes, SHA-256  32 bytes
 //	xxHash64 of all before  8 bytes
 //
 // All numbers are big-endian.
-const manifestVersion = 1
+const (
+	manifestVersion       = 1
+	manifestVersionSealed = 2
+)
 
 const (
 	manifestBodyBytes = 2 + 4 + 3*8 + sha256.Size
@@ -56,7 +100,10 @@ func (m Manifest) Encode() []byte {
 	for _, n := range []uint64{m.Index, m.Term, uint64(m.Bytes)} {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
-	b = append(b, m.SHA256[:]...)
+	b = append(append(b, m.SHA256[:]...), m.sealed...)
+	if m.sealed != "" {
+		b[0] = manifestVersionSealed
+	}
 	return binary.BigEndian.AppendUint64(b, xxhash.Sum64(b))
 }
 
@@ -76,18 +123,20 @@ func Decode(b []byte) (Manifest, error) {
 	if xxhash.Sum64(body) != binary.BigEndian.Uint64(b[len(body):]) {
 		return Manifest{}, errManifest
 	}
-	if body[0] != manifestVersion {
+	if body[0] != manifestVersion && body[0] != manifestVersionSealed {
 		return Manifest{}, errVersion
 	}
-	if len(b) != manifestBytes {
+	extra := len(b) - manifestBytes
+	if extra < 0 || extra%sealedBytes != 0 || (extra > 0) != (body[0] == manifestVersionSealed) {
 		return Manifest{}, errManifest
 	}
 	number := func(at int) uint64 { return binary.BigEndian.Uint64(body[at:]) }
 	m := Manifest{
 		Format: Format(body[1]), Shard: shard.ID(binary.BigEndian.Uint32(body[2:])),
 		Index: number(6), Term: number(14), Bytes: int64(number(22)), SHA256: [sha256.Size]byte(body[30:]),
+		sealed: string(body[manifestBodyBytes:]),
 	}
-	if m.Bytes < 0 {
+	if m.Bytes < 0 || slices.ContainsFunc(m.Sealed(), func(f shard.SealedFile) bool { return f.Bytes <= 0 }) {
 		return Manifest{}, errManifest
 	}
 	return m, nil
@@ -116,6 +165,6 @@ func (m Manifest) Describe() outbound.ShardSnapshot {
 // with returns the snapshot of this manifest.
 func (m Manifest) with(state outbound.AppliedState, samples int64) outbound.ShardSnapshot {
 	return outbound.ShardSnapshot{
-		State: state, Manifest: m.Encode(), Bytes: m.Bytes, SHA256: m.SHA256, Samples: samples,
+		State: state, Manifest: m.Encode(), Bytes: m.Bytes, SHA256: m.SHA256, Samples: samples, Sealed: m.Sealed(),
 	}
 }

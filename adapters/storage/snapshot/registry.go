@@ -20,8 +20,8 @@ const (
 
 // Source is the data of a snapshot.
 type Source struct {
-	// Open returns the data from the beginning. It may be called concurrently.
-	Open func() (io.ReadCloser, error)
+	// Open returns the data from the beginning, with those of its sealed files. It may be called concurrently.
+	Open func(sealed []shard.SealedFile) (io.ReadCloser, error)
 	// Remove deletes the data. It is called once, when all readers are closed.
 	Remove func()
 }
@@ -111,7 +111,8 @@ func (k *Registry) At(id shard.ID, index uint64) (outbound.ShardSnapshot, bool) 
 var errGone = fault.New(fault.NotFound, "snapshot_gone",
 	"the snapshot is no longer available; another one will be offered")
 
-// Open returns the data of the snapshot with this manifest, or NotFound if it is not kept.
+// Open returns the data of the snapshot with this manifest, or NotFound if it is not kept. The manifest may omit
+// sealed files, and the data then does too.
 func (k *Registry) Open(id shard.ID, manifest []byte) (outbound.SnapshotData, error) {
 	m, err := Decode(manifest)
 	if err != nil {
@@ -119,18 +120,19 @@ func (k *Registry) Open(id shard.ID, manifest []byte) (outbound.SnapshotData, er
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	i := slices.IndexFunc(k.mu.shards[id], func(s *entry) bool { return s.manifest == m })
+	i := slices.IndexFunc(k.mu.shards[id], func(s *entry) bool { return s.manifest.includes(m) })
 	if i < 0 {
 		return outbound.SnapshotData{}, errGone
 	}
 	s := k.mu.shards[id][i]
-	data, err := s.source.Open()
+	data, err := s.source.Open(m.Sealed())
 	if err != nil {
 		return outbound.SnapshotData{}, err
 	}
 	s.readers++
 	s.uses++
-	return outbound.SnapshotData{ReadCloser: &reader{ReadCloser: data, of: s}, Bytes: m.Bytes}, nil
+	bytes := shard.SealedBytes(m.Sealed()) + m.Bytes
+	return outbound.SnapshotData{ReadCloser: &reader{ReadCloser: data, of: s}, Bytes: bytes}, nil
 }
 
 // reader is the data of an open snapshot.

@@ -109,7 +109,9 @@ func (f *removalCounter) removed(index uint64) int {
 func (f *removalCounter) add(k *Registry, index uint64) []byte {
 	m := manifestAt(index)
 	k.Add(m, outbound.AppliedState{Index: index}, 1, Source{
-		Open:   func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader([]byte("data"))), nil },
+		Open: func([]shard.SealedFile) (io.ReadCloser, error) {
+			return io.NopCloser(bytes.NewReader([]byte("data"))), nil
+		},
 		Remove: func() { f.remove(index) },
 	})
 	return m.Encode()

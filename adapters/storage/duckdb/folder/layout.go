@@ -10,12 +10,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 // The layout of the data directory:
@@ -24,6 +26,10 @@ import (
 //	shards/<n>/CURRENT    the pointer: the valid generation of the shard's file
 //	shards/<n>/<g>.duckdb the file of generation g
 //	shards/<n>/<g>.duckdb.undo    exists during a write: the blocks that its checkpoint may tear
+//	shards/<n>/<sha256>.sealed    an immutable file with older runs, which the valid file lists
+//	shards/<n>/sealing-<serial>   a sealed file that is being written
+//	shards/<n>/SEALED     a copy of that list, for a recovery without the valid file
+//	shards/<n>/INCOMING   the manifest of the last snapshot whose transfer has begun; it keeps its sealed files
 //	shards/<n>/opening    exists while the file is opened: the number of attempts that crashed the process
 //	shards/<n>/RECEIVED   a received snapshot that is not installed yet: its manifest and the generation of its file
 //	shards/<n>/receiving  the file of a snapshot that is being received
@@ -39,6 +45,9 @@ const (
 	fileSuffix  = ".duckdb"
 	NewSuffix   = ".new"
 
+	manifestCopyName = "SEALED"
+	sealingPrefix    = "sealing-"
+	incomingName     = "INCOMING"
 	receivedName     = "RECEIVED"
 	receivingName    = "receiving"
 	snapshotPrefix   = "snapshot-"
@@ -109,6 +118,9 @@ func (f Dir) Files() ([]string, error) {
 			files = append(files, f.File(generation))
 		}
 	}
+	if len(files) == 0 && f.HasManifestCopy() { // The file is lost, but its sealed files can be salvaged.
+		files = append(files, f.File(1))
+	}
 	if errors.Is(errPointer, ErrPointer) {
 		return files, err
 	}
@@ -144,7 +156,11 @@ func (f Dir) find() (generation uint64, pointed bool, err error) {
 			found = generation
 		}
 	}
-	if exists && found == 0 {
+	hasSealed := slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		_, isSealed := shard.ParseSealedName(e.Name())
+		return isSealed
+	})
+	if found == 0 && (exists || hasSealed) { // A new, empty shard would remove the sealed files.
 		return 0, false, ErrPointer
 	}
 	return found, false, nil
@@ -188,11 +204,15 @@ func (f Dir) Clean(generation uint64) error {
 	pending := ok && waiting.Generation != generation
 	err = unlink(f.Path, func(name string) bool {
 		if final, temporary := strings.CutSuffix(name, NewSuffix); temporary {
-			return final == pointerName || final == openingName || final == receivedName
+			return slices.Contains(
+				[]string{pointerName, openingName, receivedName, manifestCopyName, incomingName},
+				final,
+			)
 		}
 		serial, isSnapshot := strings.CutPrefix(name, snapshotPrefix)
 		_, err := strconv.ParseUint(serial, 10, 64)
-		return (isSnapshot && err == nil) || name == receivingName || (name == receivedName && !pending)
+		return (isSnapshot && err == nil) || sealingFile.MatchString(name) || name == receivingName ||
+			(name == receivedName && !pending)
 	})
 	if err != nil {
 		return err

@@ -40,6 +40,9 @@ func (f Dir) QuarantinedFiles() ([]string, error) {
 			if _, isFile := generationOf(filepath.Base(path)); isFile {
 				files = append(files, path)
 			}
+			if beside := (Dir{Path: filepath.Dir(path)}); filepath.Base(path) == manifestCopyName && !beside.hasHead() {
+				files = append(files, beside.File(1))
+			}
 			return err
 		}))
 	}

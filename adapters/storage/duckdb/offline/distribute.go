@@ -52,7 +52,8 @@ func NewDistributor(
 	return d, nil
 }
 
-// Add adds the samples of a shard whose file is read from data. Deleted and expired samples are omitted.
+// Add adds the samples of a shard whose files are read from data, as in Place. Deleted and expired samples are
+// omitted.
 func (d *Distributor) Add(ctx context.Context, id shard.ID, sealed []shard.SealedFile, data io.Reader) (err error) {
 	defer func() { err = errors.Join(err, lockedfs.RemoveAll(d.scratch)) }()
 	if err := lockedfs.MkdirAll(d.scratch, 0o700); err != nil {
@@ -130,6 +131,9 @@ func (d *Distributor) flush(ctx context.Context, id shard.ID) error {
 	}
 	d.target.Cut(id, initialState)
 	_, err := d.target.Flush(ctx, id)
+	for err == nil && d.target.Upkeep().SealBacklogBytes > 0 && d.target.NeedsCompaction(id) { // The head stays small.
+		_, err = d.target.Compact(ctx, id, false)
+	}
 	return err
 }
 

@@ -31,29 +31,52 @@ type Options struct {
 
 // Files works on shard files with a DuckDB instance of its own. It is not safe for concurrent use.
 type Files struct {
-	options  Options
-	instance *engine.Instance
-	conn     *engine.Conn
-	attached int // files so far, for unique names
+	options   Options
+	instance  *engine.Instance
+	conn      *engine.Conn
+	attached  int               // files so far, for unique names
+	originals map[string]string // the paths of damaged heads, by those of their salvaged copies
 }
 
 const tempBytesMax = 4 << 30
 
 // Open starts DuckDB. Close the result.
 func Open(o Options) (*Files, error) {
+	f := &Files{options: o, originals: map[string]string{}}
+	if err := f.start(); err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+func (f *Files) start() error {
 	instance, err := engine.Open(engine.Options{
-		Directory: "/", TempDirectory: o.Scratch, TempBytesMax: tempBytesMax, MemoryBytesMax: o.MemoryBytesMax,
-		Threads: o.Threads,
+		Directory: "/", TempDirectory: f.options.Scratch, TempBytesMax: tempBytesMax,
+		MemoryBytesMax: f.options.MemoryBytesMax, Threads: f.options.Threads,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("start duckdb: %w", err)
+		return fmt.Errorf("start duckdb: %w", err)
 	}
 	conn, err := instance.Connect()
 	if err != nil {
 		instance.Close()
-		return nil, fmt.Errorf("start duckdb: %w", err)
+		return fmt.Errorf("start duckdb: %w", err)
 	}
-	return &Files{options: o, instance: instance, conn: conn}, nil
+	f.instance, f.conn = instance, conn
+	return nil
+}
+
+// restart replaces DuckDB if a damaged file has stopped it.
+func (f *Files) restart() error {
+	if f.instance.Fatal() == nil {
+		return nil
+	}
+	failed := *f
+	if err := f.start(); err != nil {
+		return err
+	}
+	failed.Close()
+	return nil
 }
 
 // Close stops DuckDB.
@@ -85,7 +108,7 @@ func shardFolder(directory string, id shard.ID) folder.Dir {
 	return folder.Dir{Path: filepath.Join(directory, folder.Shards, id.String())}
 }
 
-// Read describes a file, after it has read all of it. It does not change the file. An error of kind Corrupt means that
+// Read describes a head, after it has read all of it and of its sealed files. It does not change the file. An error of kind Corrupt means that
 // the file cannot be used.
 func (f *Files) Read(ctx context.Context, path, cluster string, id shard.ID) (file File, err error) {
 	file.Path = path
@@ -108,29 +131,40 @@ func (f *Files) Read(ctx context.Context, path, cluster string, id shard.ID) (fi
 		for _, r := range runs {
 			file.Newest = max(file.Newest, metric.Timestamp(r.To))
 		}
+		for _, sealed := range shardfile.SealedFiles(runs) {
+			if err == nil {
+				err = f.sealedBeside(path, id).check(ctx, sealed)
+			}
+		}
 		return err
 	})
 	return file, err
 }
 
-// OpenFile opens the content that Read describes.
-func (f *Files) OpenFile(_ context.Context, path string) ([]shard.SealedFile, io.ReadCloser, error) {
+// OpenFile opens the content that Read describes: the sealed files, and then the head.
+func (f *Files) OpenFile(ctx context.Context, path string) (sealed []shard.SealedFile, _ io.ReadCloser, err error) {
 	readable, done, err := f.withoutLog(path)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer func() { _ = done() }() // An open file stays readable.
-	file, err := os.Open(readable)
-	return nil, file, err
-}
-
-// Bytes returns the size of a head and the sealed files beside it, 0 if it cannot be found out.
-func Bytes(path string) int64 {
-	info, err := os.Stat(path)
+	err = f.with(ctx, readable, "READ_ONLY", func(catalog string) error {
+		runs, err := shardfile.LoadRuns(ctx, f.conn, catalog)
+		sealed = shardfile.SealedFiles(runs)
+		return err
+	})
 	if err != nil {
-		return 0
+		return nil, nil, err
 	}
-	return info.Size()
+	head, err := os.Open(readable)
+	if err != nil {
+		return nil, nil, err
+	}
+	var files []io.ReadCloser
+	for _, file := range sealed {
+		files = append(files, folder.ReadSealed(f.folderOf(path), file))
+	}
+	return sealed, folder.Concat(append(files, head)...), nil
 }
 
 // withoutLog returns a path at which DuckDB reads the file as of its last checkpoint. A killed process may leave a
@@ -142,7 +176,9 @@ func (f *Files) withoutLog(path string) (readable string, done func() error, err
 		return path, func() error { return nil }, nil
 	}
 	from, err := os.Open(path)
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) { // Attaching it reports that.
+		return path, func() error { return nil }, nil
+	} else if err != nil {
 		return "", nil, err
 	}
 	defer func() { _ = from.Close() }() // Read-only file.
@@ -192,12 +228,18 @@ func (f *Files) with(ctx context.Context, path, options string, use func(catalog
 // firstGeneration is the generation of a shard's first file.
 const firstGeneration = 1
 
-// Place stores data as the file of a shard in a data directory that has none. It is durable on return.
-func Place(directory string, id shard.ID, _ []shard.SealedFile, data io.Reader) error {
+// Place stores data as the files of a shard in a data directory that has none: the sealed files, and then the head. It
+// is durable on return.
+func Place(directory string, id shard.ID, sealed []shard.SealedFile, data io.Reader) error {
 	d := shardFolder(directory, id)
 	for _, path := range []string{filepath.Dir(d.Path), d.Path} {
 		if err := folder.Make(path); err != nil {
 			return err
+		}
+	}
+	for _, file := range sealed {
+		if err := write(d.Sealed(file), io.LimitReader(data, file.Bytes)); err != nil {
+			return fmt.Errorf("store shard %v: %w", id, err)
 		}
 	}
 	if err := write(d.File(firstGeneration), data); err != nil {

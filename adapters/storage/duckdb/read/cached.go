@@ -132,7 +132,7 @@ func (s *Reader) hours(ctx context.Context, selections []selection) ([][]*cache.
 // fetchHours reads the hours of gaps, whose indexes in all selections are of.
 func (s *Reader) fetchHours(ctx context.Context, w *lookup[cache.Hours], gaps []selection, of []int) error {
 	load := newHoursLoad(gaps)
-	if err := s.runStatement(ctx, gaps, load); err != nil {
+	if err := load.run(ctx, s.files); err != nil {
 		return err
 	}
 	for i := range gaps {
@@ -336,7 +336,7 @@ func (s *Reader) fetch(
 func (s *Reader) count(ctx context.Context, selections []selection) ([][]int64, error) {
 	if !areRecent(selections) {
 		if c := newCountStatement(selections); c != nil {
-			return c.counts, s.runStatement(ctx, selections, c)
+			return c.counts, c.run(ctx, s.files)
 		}
 	}
 	counts := perSeries[int64](selections)

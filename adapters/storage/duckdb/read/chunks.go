@@ -35,9 +35,10 @@ type foundChunk struct {
 }
 
 // eachChunk calls use with the chunks of selections, in any order: from memory, and the others with one statement for
-// each form.
+// each form of the heads and one for each sealed file.
 func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func(*foundChunk) error) error {
 	var statements [len(shardfile.Forms)]chunksStatement
+	var sealed sealedParts
 	f := &foundChunk{isStable: true}
 	for i := range selections {
 		p := &selections[i]
@@ -53,10 +54,18 @@ func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func
 			for _, form := range shardfile.Forms {
 				if oldest, newest := p.extent.Generations(form, span); oldest <= newest {
 					st, part := &statements[form], *p
-					part.spans, part.durable = metric.Intervals{span}, min(p.durable, uint64(newest))
-					st.parts, st.of, st.oldest = append(st.parts, part), append(st.of, i), append(st.oldest, oldest)
+					part.durable = min(p.durable, uint64(newest))
+					st.add(&part, i, span)
+					st.oldest = append(st.oldest, oldest)
 				}
 			}
+			sealed.add(p, i, span, span)
+		}
+	}
+	for _, file := range sealed.files {
+		st := chunksStatement{fileParts: *file, oldest: make([]int64, len(file.parts))}
+		if err := st.run(ctx, s.files, shardfile.AsChunks, use); err != nil {
+			return err
 		}
 	}
 	for _, form := range shardfile.Forms {
@@ -119,20 +128,22 @@ func (f *foundChunk) emit(span metric.Interval, use func(*foundChunk) error) err
 
 // chunksStatement reads the runs of one form.
 type chunksStatement struct {
-	parts  []selection // with one span each
-	of     []int       // the index of each part's selection
-	oldest []int64     // the first generation that each needs
+	fileParts
+	oldest []int64 // the first generation that each part needs
 }
 
-func (st chunksStatement) run(
+func (st *chunksStatement) run(
 	ctx context.Context, files Files, form shardfile.Form, use func(*foundChunk) error,
 ) error {
 	series := newFinder(st.parts)
 	var f foundChunk
-	return files.Stream(ctx, shardsOf(st.parts), func() (string, []any) {
+	return files.Stream(ctx, st.From, func() (string, []any) {
 		return st.sql(form)
 	}, form.Scanner(func(p *shardfile.Chunk) error {
 		if !series.find(p.Of) {
+			return nil
+		}
+		if part := &st.parts[series.selection]; st.hides(part, part.ids[series.index], p.Gen, p.Since) {
 			return nil
 		}
 		f = foundChunk{Chunk: *p, selection: st.of[series.selection], index: series.index}
@@ -140,7 +151,7 @@ func (st chunksStatement) run(
 	}))
 }
 
-func (st chunksStatement) sql(form shardfile.Form) (text string, args []any) {
+func (st *chunksStatement) sql(form shardfile.Form) (text string, args []any) {
 	var a parameters
 	filter := chooseSeriesFilter(st.parts)
 	members := make([]string, len(st.parts))
@@ -148,7 +159,7 @@ func (st chunksStatement) sql(form shardfile.Form) (text string, args []any) {
 		p := &st.parts[i]
 		from, to := a.bind(p.spans[0].From), a.bind(p.spans[0].To)
 		members[i] = "SELECT series_id + " + a.bind(seriesNumber(i, 0)) + ", " + form.Columns() + " FROM " +
-			form.Table(p.shard.Catalog()) +
+			form.Table(st.catalog(p)) +
 			" WHERE " + a.where(p, filter) + " AND gen >= " + a.bind(st.oldest[i]) + " AND until >= " + from +
 			" AND since <= " + to
 		if form == shardfile.AsPoints {

@@ -128,9 +128,12 @@ func gather(selections []selection) (files []fileRead) {
 		p := &selections[i]
 		key := part{of: p.shard.ID(), span: p.spans[0], durable: p.durable}
 		at, joins := known[key]
-		if !joins || len(files[at].metrics.ids) == fewMax || files[at].isRecent(key.span) {
-			// Chunks in memory are found by metric.
-			known[key] = len(files)
+		isMasked := p.extent.Masks(p.metric)
+		if !joins || isMasked || len(files[at].metrics.ids) == fewMax || files[at].isRecent(key.span) {
+			// Chunks in memory are found by metric, and so are masks.
+			if !isMasked {
+				known[key] = len(files)
+			}
 			at, files = len(files), append(files, fileRead{selection: *p})
 			files[at].ids, files[at].metrics.all = nil, true
 		}

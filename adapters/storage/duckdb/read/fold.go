@@ -6,7 +6,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -19,8 +18,8 @@ func (r *collector) fold(ctx context.Context, t table, selections []selection) e
 		if t == samplesTable {
 			return r.foldSamples(ctx, part, b)
 		}
-		f := &folding{finder: newFinder(part), table: t, query: r.query, builder: b}
-		return r.reader.files.Stream(ctx, shardsOf(part), f.sql, f.add)
+		f := &folding{finder: newFinder(part), query: r.query, builder: b}
+		return f.eachBucket(ctx, r.reader.files, t, f.addBucket)
 	})
 }
 
@@ -51,10 +50,9 @@ func (r *collector) foldSamples(ctx context.Context, selections []selection, b *
 	return r.reader.eachChunk(ctx, selections, f.addChunk)
 }
 
-// folding folds samples, or rollups, which it reads as a statement.
+// folding folds samples, or rollups.
 type folding struct {
 	finder
-	table   table
 	query   aggregate.Query
 	builder *aggregate.Builder
 	fold    *aggregate.Fold
@@ -63,19 +61,12 @@ type folding struct {
 	scratch *chunk.Samples
 }
 
-func (f *folding) sql() (text string, args []any) {
-	var a parameters
-	return members(&a, f.table, f.selections, rollupColumns), a
-}
-
-func (f *folding) add(chunk engine.DataChunk) error {
-	return f.eachBucket(chunk, func(start int64, part aggregate.Partial) error {
-		err := f.selectFold()
-		if err == nil {
-			_, err = f.fold.AddBucket(metric.Timestamp(start), part)
-		}
-		return err
-	})
+func (f *folding) addBucket(start int64, part aggregate.Partial) error {
+	err := f.selectFold()
+	if err == nil {
+		_, err = f.fold.AddBucket(metric.Timestamp(start), part)
+	}
+	return err
 }
 
 func (f *folding) addChunk(p *foundChunk) error {

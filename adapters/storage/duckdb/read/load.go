@@ -2,6 +2,7 @@ package read
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
@@ -17,7 +18,8 @@ type finder struct {
 	selections []selection
 	number     int64 // of the last row
 	selection  int
-	index      int // in the selection's ids
+	index      int        // in the selection's ids
+	file       *fileParts // from which rollups are being read
 }
 
 // find moves to the series with this number. It returns false for a series that is not selected.
@@ -34,16 +36,37 @@ func (f *finder) find(number int64) bool {
 	return found
 }
 
-// rollupColumns are those that eachBucket reads.
-const rollupColumns = "bucket, count, sum, comp, min, max"
+// findRollup is find for a row of readRollups. It also returns false for one that a mask removes.
+func (f *finder) findRollup(rows rollupKeys, row int) bool {
+	if !f.find(rows.numbers[row]) {
+		return false
+	}
+	p := &f.selections[f.selection]
+	return !f.file.hides(p, p.ids[f.index], rows.gens[row], rows.starts[row])
+}
 
-// eachBucket calls use for the rows of rollups that have finite samples, of selected series. The finder is at the row's
-// series during the call.
-func (f *finder) eachBucket(chunk engine.DataChunk, use func(start int64, part aggregate.Partial) error) error {
-	numbers, starts, counts := chunk.Int64s(0), chunk.Int64s(1), chunk.Int64s(2)
-	sums, compensations, least, greatest := chunk.Float64s(3), chunk.Float64s(4), chunk.Float64s(5), chunk.Float64s(6)
-	for row, number := range numbers {
-		if counts[row] == 0 || !f.find(number) {
+// rollupKeys are the first columns of readRollups.
+type rollupKeys struct{ numbers, gens, starts []int64 }
+
+func rollupKeysOf(chunk engine.DataChunk) rollupKeys {
+	return rollupKeys{numbers: chunk.Int64s(0), gens: chunk.Int64s(1), starts: chunk.Int64s(2)}
+}
+
+// eachBucket calls use for the rollups in a table that have finite samples, of selected series. The finder is at the
+// row's series during the call.
+func (f *finder) eachBucket(
+	ctx context.Context, files Files, t table, use func(start int64, part aggregate.Partial) error,
+) error {
+	return f.readRollups(ctx, files, t, "count, sum, comp, min, max", func(chunk engine.DataChunk) error {
+		return f.eachBucketIn(chunk, use)
+	})
+}
+
+func (f *finder) eachBucketIn(chunk engine.DataChunk, use func(start int64, part aggregate.Partial) error) error {
+	keys, counts := rollupKeysOf(chunk), chunk.Int64s(3)
+	sums, compensations, least, greatest := chunk.Float64s(4), chunk.Float64s(5), chunk.Float64s(6), chunk.Float64s(7)
+	for row := range counts {
+		if counts[row] == 0 || !f.findRollup(keys, row) {
 			continue
 		}
 		part, err := aggregate.RestorePartial(aggregate.Parts{
@@ -51,7 +74,7 @@ func (f *finder) eachBucket(chunk engine.DataChunk, use func(start int64, part a
 			Max: greatest[row],
 		})
 		if err == nil {
-			err = use(starts[row], part)
+			err = use(keys.starts[row], part)
 		}
 		if err != nil {
 			return err
@@ -75,20 +98,6 @@ func perSeries[T any](selections []selection) [][]T {
 // lower.
 func seriesNumber(selection int, id int64) int64 { return int64(selection)<<32 | id }
 
-// members returns the union of all selections' rollups: the series' number, then columns.
-func members(a *parameters, t table, selections []selection, columns string) string {
-	filter := chooseSeriesFilter(selections)
-	var parts []string
-	for i := range selections {
-		for _, s := range selections[i].spans {
-			parts = append(parts, "SELECT series_id + "+a.bind(seriesNumber(i, 0))+" AS number, "+columns+
-				" FROM "+selections[i].shard.Catalog()+"."+t.name+" WHERE "+a.where(&selections[i], filter)+
-				" AND bucket >= "+a.bind(s.From)+" AND bucket <= "+a.bind(s.To))
-		}
-	}
-	return union(parts)
-}
-
 // countStatement counts the samples of each series in the hours that overlap the spans.
 type countStatement struct {
 	finder
@@ -111,21 +120,16 @@ func newCountStatement(selections []selection) *countStatement {
 	return &countStatement{finder: newFinder(touched), counts: perSeries[int64](selections)}
 }
 
-func (c *countStatement) sql() (text string, args []any) {
-	var a parameters
-	text = "SELECT number, sum(count)::BIGINT FROM (" + members(&a, hoursTable, c.selections,
-		shardfile.SamplesSQL+" AS count") + ") GROUP BY number"
-	return text, a
-}
-
-func (c *countStatement) add(chunk engine.DataChunk) error {
-	numbers, counts := chunk.Int64s(0), chunk.Int64s(1)
-	for row, number := range numbers {
-		if c.find(number) {
-			c.counts[c.selection][c.index] = counts[row]
+func (c *countStatement) run(ctx context.Context, files Files) error {
+	return c.readRollups(ctx, files, hoursTable, shardfile.SamplesSQL, func(chunk engine.DataChunk) error {
+		keys := rollupKeysOf(chunk)
+		for row, count := range chunk.Int64s(3) {
+			if c.findRollup(keys, row) {
+				c.counts[c.selection][c.index] += count
+			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // hoursLoad is the statement that reads hours for the cache.
@@ -138,13 +142,8 @@ func newHoursLoad(selections []selection) *hoursLoad {
 	return &hoursLoad{finder: newFinder(selections), hours: perSeries[cache.Hours](selections)}
 }
 
-func (l *hoursLoad) sql() (text string, args []any) {
-	var a parameters
-	return members(&a, hoursTable, l.selections, rollupColumns), a
-}
-
-func (l *hoursLoad) add(chunk engine.DataChunk) error {
-	return l.eachBucket(chunk, func(start int64, part aggregate.Partial) error {
+func (l *hoursLoad) run(ctx context.Context, files Files) error {
+	return l.eachBucket(ctx, files, hoursTable, func(start int64, part aggregate.Partial) error {
 		into := &l.hours[l.selection][l.index]
 		*into = append(*into, cache.Hour{Start: start, Partial: part})
 		return nil

@@ -1,7 +1,8 @@
 // Package read executes queries on the memtables and files of shards, in three steps:
 //
 //	select   the series, times and form that the query needs from each shard (source.go, selection.go, plan.go)
-//	load     from the cache, or with a few statements from the files (chunks.go, cached.go, few.go, load.go, uncached.go)
+//	load     from the cache, or with a few statements from the files (chunks.go, cached.go, few.go, load.go, uncached.go),
+//	         which are the head and the sealed files of each shard (files.go)
 //	fold     into the result: data in memory (scan.go), or rows as they are read (fold.go)
 //
 // ../cache/DESIGN.md explains the design.
@@ -34,7 +35,7 @@ type Shard interface {
 	Extent() *shardfile.Extent
 	// Recent returns the newest chunks of the file, or nil.
 	Recent() *cache.Recent
-	// Catalog names the file in a statement.
+	// Catalog names the head in a statement.
 	Catalog() string
 	// Watch returns the current state of the file's rows. With hold, no row is removed until release is called.
 	Watch(hold bool) (now Rows, release func())
@@ -51,10 +52,8 @@ type Rows struct {
 
 // Files runs statements on the files of shards.
 type Files interface {
-	// Query runs the statement that text returns on the files of shards, ascending, and passes its rows to add.
-	Query(ctx context.Context, shards []Shard, text func() (string, []any), add func(engine.DataChunk) error) error
-	// Stream is Query for results of any size.
-	Stream(ctx context.Context, shards []Shard, text func() (string, []any), add func(engine.DataChunk) error) error
+	// Stream runs the statement that text returns, and passes its rows to add as they are read.
+	Stream(ctx context.Context, from From, text func() (string, []any), add func(engine.DataChunk) error) error
 }
 
 // Reader executes queries. It is safe for concurrent use.

@@ -70,7 +70,7 @@ func (w *pushdownReceiver) loadRollups(
 ) (metric.Intervals, error) {
 	p.spans, p.isBatch = whole, true
 	st := &rollupsStatement{finder: newFinder([]selection{p}), rows: make([][]rangefunc.Rollup, len(p.ids))}
-	if err := c.reader.runStatement(ctx, st.selections, st); err != nil {
+	if err := st.run(ctx, c.reader.files); err != nil {
 		return nil, err
 	}
 	w.rollups = make(seriesRollups, len(p.ids))
@@ -109,17 +109,16 @@ type rollupsStatement struct {
 	rows [][]rangefunc.Rollup // by series
 }
 
-func (st *rollupsStatement) sql() (text string, args []any) {
-	var a parameters
-	columns := "bucket, CASE WHEN " + shardfile.PlainSQL + " THEN count ELSE 0 END, min, max"
-	return members(&a, hoursTable, st.selections, columns), a
+func (st *rollupsStatement) run(ctx context.Context, files Files) error {
+	columns := "CASE WHEN " + shardfile.PlainSQL + " THEN count ELSE 0 END, min, max"
+	return st.readRollups(ctx, files, hoursTable, columns, st.add)
 }
 
 func (st *rollupsStatement) add(chunk engine.DataChunk) error {
-	starts, counts, least, greatest := chunk.Int64s(1), chunk.Int64s(2), chunk.Float64s(3), chunk.Float64s(4)
-	for row, number := range chunk.Int64s(0) {
-		if st.find(number) {
-			r := rangefunc.Rollup{Start: starts[row], Count: counts[row], Min: least[row], Max: greatest[row]}
+	keys, least, greatest := rollupKeysOf(chunk), chunk.Float64s(4), chunk.Float64s(5)
+	for row, count := range chunk.Int64s(3) {
+		if st.findRollup(keys, row) {
+			r := rangefunc.Rollup{Start: keys.starts[row], Count: count, Min: least[row], Max: greatest[row]}
 			st.rows[st.index] = append(st.rows[st.index], r)
 		}
 	}

@@ -1,13 +1,11 @@
 package read
 
 import (
-	"context"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -24,14 +22,6 @@ type selection struct {
 type metrics struct {
 	ids []catalog.MetricID // ascending
 	all bool               // the selection has every series of each
-}
-
-// statement is a SQL statement over files, and the receiver of its result.
-type statement interface {
-	// sql returns the text and its parameters. Names of metrics and tags are never part of the text.
-	sql() (text string, args []any)
-	// add receives rows of the result.
-	add(chunk engine.DataChunk) error
 }
 
 // filtering is how a statement selects series. It is the same for all of its files, which keeps the number of distinct
@@ -142,7 +132,8 @@ func (a *parameters) where(p *selection, f filtering) string {
 	}
 	text += " AND gen <= " + a.bind(int64(p.durable))
 	// The rows of evicted series that are not selected may be nearly all.
-	if f == filterRange || f == filterBatch || !p.view.HasAllSince(p.spans[0].From) {
+	// DuckDB applies a list of series only after it has read the samples, unless their range lets it skip them.
+	if (f != filterNone && f != filterOne) || !p.view.HasAllSince(p.spans[0].From) {
 		text += " AND series_id BETWEEN " + a.bind(int64(p.ids[0])) + " AND " + a.bind(int64(p.ids[len(p.ids)-1]))
 	}
 	switch f {
@@ -191,18 +182,3 @@ func list[T catalog.SeriesID | catalog.MetricID](a *parameters, ids []T) string 
 
 // union joins the parts of a statement.
 func union(members []string) string { return strings.Join(members, " UNION ALL ") }
-
-// runStatement runs a statement over selections, which are ascending by shard.
-func (s *Reader) runStatement(ctx context.Context, selections []selection, st statement) error {
-	return s.files.Query(ctx, shardsOf(selections), st.sql, st.add)
-}
-
-func shardsOf(selections []selection) []Shard {
-	shards := make([]Shard, 0, len(selections))
-	for i := range selections {
-		if i == 0 || selections[i].shard != selections[i-1].shard {
-			shards = append(shards, selections[i].shard)
-		}
-	}
-	return shards
-}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
@@ -32,6 +33,10 @@ func (s Source) BegunBefore(ctx context.Context, places []Place, before int64) (
 	})
 	for len(runs) > 0 && len(left) > 0 && err == nil {
 		part := s.and(boundsOf(left))
+		runs = withoutOlder(runs, left)
+		if len(runs) == 0 {
+			break
+		}
 		if runs[0].span().To < before-DayMicros {
 			part.Runs, runs = runs, nil
 		} else {
@@ -51,6 +56,15 @@ func (s Source) BegunBefore(ctx context.Context, places []Place, before int64) (
 	return begun, err
 }
 
+// withoutOlder removes the sealed runs whose series all have lower IDs than places.
+func withoutOlder(runs []Run, places map[Place]struct{}) []Run {
+	lowest := int64(math.MaxInt64)
+	for place := range places {
+		lowest = min(lowest, int64(SeriesAt(place)))
+	}
+	return slices.DeleteFunc(runs, func(r Run) bool { return r.File != nil && r.File.SeriesIn.To < lowest })
+}
+
 // boundsOf returns a condition that holds for the rows of places, and by which DuckDB can skip blocks.
 func boundsOf(places map[Place]struct{}) string {
 	all := slices.Collect(maps.Keys(places))
@@ -62,14 +76,14 @@ func boundsOf(places map[Place]struct{}) string {
 
 // eachPlace calls use at least once for each series that has samples, without reading them.
 func (s Source) eachPlace(ctx context.Context, use func(Place)) error {
-	for _, f := range Forms {
-		from, some := s.from(f)
-		if !some {
-			continue
-		}
-		err := s.Stream(ctx, "SELECT DISTINCT "+placeSQL+from, s.Args, func(chunk engine.DataChunk) error {
-			for _, place := range chunk.Int64s(0) {
-				use(place)
+	for _, t := range s.tables() {
+		wanted := keyed(t.Runs)
+		err := s.stream(ctx, t, "SELECT DISTINCT "+placeSQL+", gen, since"+t.from, func(chunk engine.DataChunk) error {
+			gens, since := chunk.Int64s(1), chunk.Int64s(2)
+			for row, place := range chunk.Int64s(0) {
+				if r := wanted[runKey{gens[row], since[row], sumOf(t.File)}]; r != nil && !r.Hides(place) {
+					use(place)
+				}
 			}
 			return nil
 		})

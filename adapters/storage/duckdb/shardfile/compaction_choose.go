@@ -23,13 +23,14 @@ const (
 // window that are consecutive in the log: at least two, or one that is not yet in the form of the file's format. With
 // all, their sizes are ignored.
 func ChooseCompactions(runs []Run, format Format, all bool) (compactions [][]Run) {
-	sorted := slices.SortedFunc(slices.Values(runs), compareRuns)
+	sorted := slices.SortedFunc(slices.Values(HeadRuns(runs)), compareRuns)
+	isInHead := func(r Run) bool { return r.File == nil }
 	for len(sorted) > 0 && len(compactions) < stepWindowsMax {
 		n := 1
 		for n < len(sorted) && sorted[n].Day == sorted[0].Day && sorted[n].Days == sorted[0].Days {
 			n++
 		}
-		chosen := chooseRuns(withBarriers(sorted[:n], runs), all)
+		chosen := chooseRuns(withBarriers(sorted[:n], runs, isInHead), all)
 		if i := slices.IndexFunc(sorted[:n], func(r Run) bool { return r.Form != format.form() }); i >= 0 &&
 			chosen == nil {
 			chosen = sorted[i : i+1]
@@ -62,13 +63,13 @@ func RowsOf(runs []Run) (rows int64) {
 	return rows
 }
 
-// withBarriers splits the runs of a window, sorted by generation, at overlapping runs of windows of another width.
-// Compacting across such a run would change the log order.
-func withBarriers(window, all []Run) (parts [][]Run) {
+// withBarriers splits the runs of a window, sorted by generation, at the other runs that overlap it: those of
+// another width, and those that take no part. Compacting across such a run would change the log order.
+func withBarriers(window, all []Run, takesPart func(Run) bool) (parts [][]Run) {
 	from, to := window[0].Day, window[0].Day+window[0].Days
 	var barriers []int64
 	for _, r := range all {
-		if r.Days != window[0].Days && r.Day < to && r.Day+r.Days > from {
+		if r.Day < to && r.Day+r.Days > from && (r.Days != window[0].Days || !takesPart(r)) {
 			barriers = append(barriers, r.Gen)
 		}
 	}

@@ -134,15 +134,6 @@ func (t EndedTable) Hashes(ctx context.Context, use func(uint32)) error {
 	})
 }
 
-// KeysOf returns the keys of the ended series that a part of a source selects.
-func (t EndedTable) KeysOf(ctx context.Context, part Source) (map[catalog.SeriesID]string, error) {
-	keys := map[catalog.SeriesID]string{}
-	return keys, t.rows(ctx, conditions{text: part.Where, args: part.Args}, true, func(row catalog.Row) error {
-		keys[row.ID] = row.Key
-		return nil
-	})
-}
-
 // EachKey calls use for all series of the file, active or ended, in the order of their keys. A key is valid until use
 // returns. DuckDB sorts on disk what does not fit into its memory.
 func (t EndedTable) EachKey(ctx context.Context, use func(id catalog.SeriesID, key []byte) error) error {

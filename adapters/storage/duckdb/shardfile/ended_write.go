@@ -165,7 +165,7 @@ func (w *endedWriter) add(ended []catalog.Ended) error {
 	})
 }
 
-// findFirst returns for each series the start of the first window in which it has samples. The exact time would take
+// findFirst returns for each series the start of the first window that may have its samples. The exact time would take
 // reading the samples, except for a series that has only one, such as an event with an ID in its tags.
 func (w *endedWriter) findFirst(ended []catalog.Ended) (map[catalog.SeriesID]int64, error) {
 	first := make(map[catalog.SeriesID]int64, len(ended))
@@ -191,8 +191,15 @@ func (w *endedWriter) findFirst(ended []catalog.Ended) (map[catalog.SeriesID]int
 			return nil, err
 		}
 	}
+	sealed := BySealedFile(w.runsIn(Always))
 	for _, e := range ended {
-		if samples[e.ID] == 1 {
+		at := slices.IndexFunc(sealed, func(f FileRuns) bool { // Reading them would cost what all history does.
+			return f.File.SeriesIn.Contains(int64(e.ID)) && f.File.Metrics.Contains(int64(w.active.MetricOf(e.ID)))
+		})
+		switch {
+		case at >= 0: // Files and their runs are ascending by their first days.
+			first[e.ID] = min(first[e.ID], sealed[at].Runs[0].span().From)
+		case samples[e.ID] == 1:
 			first[e.ID] = e.Last
 		}
 	}

@@ -12,10 +12,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 // eraser removes samples from a file, in one transaction, and updates rollups and runs. The row counts of runs stay
-// exact; their first and last times become bounds.
+// exact in the head; their first and last times become bounds.
 type eraser struct {
 	ctx       context.Context //nolint:containedctx // lives for one transaction
 	conn      *engine.Conn
@@ -24,31 +25,37 @@ type eraser struct {
 	runs      map[runKey]*Run
 	erased    int64 // number of samples
 	compacted bool  // runs were compacted
+	masked    bool  // sealed runs have changed
+	shard     shard.ID
+	sealed    SealedStream // nil if no sealed file is read
 }
 
-// runKey identifies a run by its generation and the start of its window.
-type runKey struct{ gen, since int64 }
+// runKey identifies a run by its generation, the start of its window and its file.
+type runKey struct {
+	gen, since int64
+	file       fileSum
+}
 
-func (r Run) key() runKey { return runKey{r.Gen, r.span().From} }
+func (r Run) key() runKey { return runKey{r.Gen, r.span().From, r.fileSum()} }
 
 func newEraser(ctx context.Context, c *engine.Conn, database string) (*eraser, error) {
 	runs, err := LoadRuns(ctx, c, database)
 	if err != nil {
 		return nil, err
 	}
-	e := &eraser{ctx: ctx, conn: c, database: database, runs: make(map[runKey]*Run, len(runs))}
-	if e.format, _, _, err = identity(ctx, c, database); err != nil {
+	format, _, id, err := identity(ctx, c, database)
+	if err != nil {
 		return nil, err
 	}
-	for i := range runs {
-		e.runs[runs[i].key()] = &runs[i]
-	}
-	return e, nil
+	return &eraser{ctx: ctx, conn: c, database: database, format: format, runs: keyed(runs), shard: shard.ID(id)}, nil
 }
 
 // source returns the samples of runs, of the series that where selects.
 func (e *eraser) source(runs []Run, where string, args ...any) Source {
-	return Source{Catalog: e.database, Runs: runs, Where: where, Args: args, Stream: e.conn.Stream}
+	return Source{
+		Shard: e.shard, Catalog: e.database, Runs: runs, Where: where, Args: args,
+		Stream: e.conn.Stream, Sealed: e.sealed,
+	}
 }
 
 // runsIn returns the runs that may still have samples in s.
@@ -62,10 +69,19 @@ func (e *eraser) runsIn(s metric.Interval) (runs []Run) {
 	return RunsIn(runs, s, math.MaxInt64)
 }
 
-// finish updates the table of runs.
+// finish updates the table of runs and the manifest.
 func (e *eraser) finish() error {
-	if e.erased == 0 && !e.compacted {
+	if e.erased == 0 && !e.compacted && !e.masked {
 		return nil
+	}
+	if e.masked {
+		var all []Run // A sealed run stays listed as long as its file does.
+		for _, r := range e.runs {
+			all = append(all, *r)
+		}
+		if err := writeManifest(e.ctx, e.conn, e.database, all); err != nil {
+			return err
+		}
 	}
 	if err := e.conn.Exec(e.ctx, "DELETE FROM "+e.database+".runs"); err != nil {
 		return err
@@ -73,9 +89,9 @@ func (e *eraser) finish() error {
 	return e.writeRuns(e.database)
 }
 
-// writeRuns adds the runs that still have rows to the file catalog.
+// writeRuns adds the head's runs that still have rows to the file catalog.
 func (e *eraser) writeRuns(database string) error {
-	return writeRuns(e.ctx, e.conn, database, e.runsIn(Always))
+	return writeRuns(e.ctx, e.conn, database, HeadRuns(e.runsIn(Always)))
 }
 
 func (e *eraser) exec(text string, args ...any) error {
@@ -145,6 +161,9 @@ func ofSeries(metrics []catalog.MetricID, series []catalog.SeriesID) conditions 
 func (s Source) Of(metrics []catalog.MetricID, series []catalog.SeriesID) Source {
 	where := ofSeries(metrics, series)
 	s.Where, s.Args = where.text, where.args
+	s.Runs = slices.DeleteFunc(slices.Clone(s.Runs), func(r Run) bool {
+		return r.File != nil && !r.isAffectedBy(&Mask{Metrics: metrics, Series: series})
+	})
 	return s
 }
 
@@ -162,7 +181,10 @@ func (e *eraser) applyTombstones(all []memtable.Erasure) error {
 		if i+1 < len(all) && bySeries(all[i+1], x) == 0 {
 			continue
 		}
-		removals = append(removals, removal{spans: metric.Coalesce(spans, 0), where: ofSeries(x.Metrics, x.Series)})
+		removals = append(removals, removal{
+			spans: metric.Coalesce(spans, 0), where: ofSeries(x.Metrics, x.Series),
+			mask: &Mask{Metrics: x.Metrics, Series: x.Series, Deletes: true},
+		})
 		spans = nil
 	}
 	if err := e.erase(removals...); err != nil {
@@ -190,6 +212,7 @@ func (e *eraser) dropExpired(x Expiry) error {
 type removal struct {
 	spans metric.Intervals
 	where conditions
+	mask  *Mask // the same series, for sealed runs; nil leaves those alone
 }
 
 // erase removes samples. Only the windows at the ends of the spans are read. That comes last, so that deleting a window
@@ -197,6 +220,9 @@ type removal struct {
 func (e *eraser) erase(removals ...removal) error {
 	for _, x := range removals {
 		for _, s := range x.spans {
+			if x.mask != nil {
+				e.maskWindows(s, x.mask)
+			}
 			if err := e.eraseWindows(s, x.where.text, x.where.args); err != nil {
 				return err
 			}
@@ -204,11 +230,12 @@ func (e *eraser) erase(removals ...removal) error {
 	}
 	for _, x := range removals {
 		ends := slices.DeleteFunc(e.runsIn(Always), func(r Run) bool {
-			return !x.spans.Overlaps(r.times()) || slices.ContainsFunc(x.spans, r.isWithin)
+			isSpared := r.File != nil && (x.mask == nil || !r.isAffectedBy(x.mask))
+			return isSpared || !x.spans.Overlaps(r.times()) || slices.ContainsFunc(x.spans, r.isWithin)
 		})
 		from := e.source(ends, x.where.text, x.where.args...)
 		choose := func([]Chunk) (choice, error) { return choice{spans: x.spans}, nil }
-		if err := e.removeFrom(from, choose); err != nil {
+		if err := e.removeFrom(from, choose, deleting); err != nil {
 			return err
 		}
 	}
@@ -218,9 +245,9 @@ func (e *eraser) erase(removals ...removal) error {
 // isWithin reports whether s has the whole window of the run.
 func (r Run) isWithin(s metric.Interval) bool { return s.Covers(r.span()) }
 
-// eraseWindows is erase for the windows that lie in a span.
+// eraseWindows is erase for the windows of the head that lie in a span.
 func (e *eraser) eraseWindows(s metric.Interval, where string, args []any) error {
-	erased, runs := e.erased, slices.DeleteFunc(e.runsIn(s), func(r Run) bool { return !r.isWithin(s) })
+	erased, runs := e.erased, slices.DeleteFunc(HeadRuns(e.runsIn(s)), func(r Run) bool { return !r.isWithin(s) })
 	for _, f := range formsOf(runs) {
 		if err := e.deleteRows(f, fmt.Sprintf("%s AND since >= %d AND until <= %d", where, s.From, s.To),
 			args); err != nil {
@@ -245,7 +272,7 @@ func (e *eraser) deleteRows(f Form, where string, args []any) error {
 		func(chunk engine.DataChunk) error {
 			since, counts := chunk.Int64s(1), chunk.Int64s(2)
 			for row, gen := range chunk.Int64s(0) {
-				if err := e.countRemoved(runKey{gen, since[row]}, counts[row]); err != nil {
+				if err := e.countRemoved(runKey{gen: gen, since: since[row]}, counts[row]); err != nil {
 					return err
 				}
 			}

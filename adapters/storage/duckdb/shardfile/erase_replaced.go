@@ -78,10 +78,18 @@ func (r *replacer) flush() error {
 		ids[i], times[i] = int64(SeriesAt(b.series)), metric.Instant(b.point.At)
 	}
 	replaced := metric.Coalesce(times, 0)
-	runs := slices.DeleteFunc(r.runsIn(Always), func(x Run) bool { return !replaced.Overlaps(x.times()) })
+	metrics := make([]catalog.MetricID, len(r.batch))
+	for i, b := range r.batch {
+		metrics[i] = MetricAt(b.series)
+	}
+	metrics = slices.Compact(metrics)
+	runs := slices.DeleteFunc(r.runsIn(Always), func(x Run) bool {
+		return !replaced.Overlaps(x.times()) || !x.MayHave(metrics)
+	})
 	err := r.removeFrom(r.source(runs,
 		"metric_id >= $1 AND metric_id <= $2 AND series_id IN (SELECT unnest($3::BIGINT[]))",
-		metricAt(r.batch[0].series), metricAt(r.batch[len(r.batch)-1].series), slices.Compact(ids)), r.replaced)
+		metricAt(r.batch[0].series), metricAt(r.batch[len(r.batch)-1].series), slices.Compact(ids)), r.replaced,
+		replacingSamples)
 	r.batch = r.batch[:0]
 	return err
 }

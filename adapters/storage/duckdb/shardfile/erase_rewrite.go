@@ -27,28 +27,39 @@ type choice struct {
 	sparing metric.Intervals // those of spans in which the samples with event IDs stay
 }
 
+// purpose says why samples are removed.
+type purpose uint8
+
+const (
+	deleting purpose = iota
+	replacingSamples
+)
+
 // removeFrom removes samples from a source. choose receives the chunks of a series and returns what to remove.
 // It does not read the windows between those of the source, which may have bad blocks.
-func (e *eraser) removeFrom(from Source, choose func([]Chunk) (choice, error)) error {
+func (e *eraser) removeFrom(from Source, choose func([]Chunk) (choice, error), why purpose) error {
 	runs, windows := from.Runs, make([]metric.Interval, len(from.Runs))
 	for i, r := range runs {
 		windows[i] = r.span()
 	}
 	for _, adjacent := range metric.Coalesce(windows, 1) {
 		from.Runs = RunsIn(runs, adjacent, math.MaxInt64)
-		if err := e.removeFromAdjacent(from, choose); err != nil {
+		if err := e.removeFromAdjacent(from, choose, why); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (e *eraser) removeFromAdjacent(from Source, choose func([]Chunk) (choice, error)) error {
+func (e *eraser) removeFromAdjacent(from Source, choose func([]Chunk) (choice, error), why purpose) error {
 	parts, _, err := from.Parts(e.ctx)
 	for i := 0; i < len(parts) && err == nil; i++ {
 		var left []remainder
 		if left, err = e.remainders(parts[i], choose); err == nil {
 			err = e.deleteSeries(left)
+		}
+		if err == nil {
+			err = e.moveToHead(left, why)
 		}
 		if err == nil {
 			err = e.rewrite(left)
@@ -79,12 +90,15 @@ func (e *eraser) remainders(part Source, choose func([]Chunk) (choice, error)) (
 	return left, nil
 }
 
-// deleteSeries deletes all samples and rollups of the series and runs of left.
+// deleteSeries deletes all samples and rollups of the series and runs of left that are in the head.
 func (e *eraser) deleteSeries(left []remainder) error {
 	type target struct{ table, time, window string }
 	type keys struct{ metrics, series, gens, since, until []int64 }
 	of := map[target]*keys{}
 	for _, l := range left {
+		if l.run.File != nil {
+			continue
+		}
 		window, at := l.run.span(), l.chunks[0].Of
 		targets := []target{{l.run.Form.Table(e.database), "since", "since"}}
 		begin := fmt.Sprintf("bucket - (bucket %% %[1]d + %[1]d) %% %[1]d", l.run.Days*DayMicros)

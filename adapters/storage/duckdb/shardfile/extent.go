@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -31,8 +32,9 @@ func fewCovering(intervals []metric.Interval) metric.Intervals {
 // Extent describes the time ranges in which a file has samples, as far as its runs show. It is immutable.
 type Extent struct {
 	runs     []Run
-	All      metric.Interval  // from the first to the last sample
-	windows  []Window         // ascending
+	All      metric.Interval // from the first to the last sample
+	windows  []Window        // ascending
+	sealed   []*Run
 	sparse   []*Run           // those without hour rollups, ascending by their first times
 	unrolled metric.Intervals // hours in which sparse runs may have samples; ascending and apart, at most unrolledMax
 }
@@ -70,6 +72,9 @@ func NewExtent(runs []Run) *Extent {
 		}
 	}
 	for i := range runs {
+		if runs[i].File != nil {
+			e.sealed = append(e.sealed, &runs[i])
+		}
 		if !runs[i].Hours {
 			e.sparse = append(e.sparse, &runs[i])
 		}
@@ -88,12 +93,63 @@ func (e *Extent) Of(metricID int64) *Extent {
 	of := *e
 	of.sparse = nil
 	for _, r := range e.sparse {
-		if _, has := slices.BinarySearch(r.Metrics, metricID); has || r.Metrics == nil {
+		if r.lists(metricID) {
 			of.sparse = append(of.sparse, r)
 		}
 	}
 	of.unrolled = unrolledIn(of.sparse)
 	return &of
+}
+
+// lists reports whether a run without hours may have samples of a metric.
+func (r *Run) lists(metricID int64) bool {
+	if r.File != nil {
+		return r.File.Metrics.Contains(metricID)
+	}
+	return r.Metrics == nil || has(r.Metrics, metricID)
+}
+
+// SealedIn returns the sealed runs that may have samples of metrics in a span, by file.
+func (e *Extent) SealedIn(span metric.Interval, metrics []catalog.MetricID) []FileRuns {
+	var runs []Run
+	for _, r := range e.sealed {
+		if span.Overlaps(r.times()) && r.MayHave(metrics) {
+			runs = append(runs, *r)
+		}
+	}
+	return ByFile(runs)
+}
+
+// MaskedIn returns the runs of a sealed file whose windows overlap a span, and from which series of a metric may be
+// removed.
+func (e *Extent) MaskedIn(file *Sealed, span metric.Interval, id catalog.MetricID) (runs []Run) {
+	for _, r := range e.sealed {
+		if len(r.Masks) > 0 && r.File.SHA256 == file.SHA256 && span.Overlaps(r.span()) && r.HidesSomeOf(id) {
+			runs = append(runs, *r)
+		}
+	}
+	return runs
+}
+
+// HeadHas reports whether the head may have samples in a span.
+func (e *Extent) HeadHas(span metric.Interval) bool {
+	return slices.ContainsFunc(e.runs, func(r Run) bool { return r.File == nil && span.Overlaps(r.times()) })
+}
+
+// NewestSealedBy returns the time of the newest sealed sample in the runs that begin by now, or math.MinInt64.
+func (e *Extent) NewestSealedBy(now int64) int64 {
+	newest := int64(math.MinInt64)
+	for _, r := range e.sealed {
+		if r.From <= now {
+			newest = max(newest, r.To)
+		}
+	}
+	return newest
+}
+
+// Masks reports whether series of a metric may be removed from a sealed run.
+func (e *Extent) Masks(id catalog.MetricID) bool {
+	return slices.ContainsFunc(e.sealed, func(r *Run) bool { return r.HidesSomeOf(id) })
 }
 
 // SparseIn returns a fingerprint of the runs of a window that have no hourly rollups, or 0 if there are none. As long
@@ -189,12 +245,12 @@ func (e *Extent) Cut(spans metric.Intervals, width int64) (whole, rest metric.In
 // ceilTo returns the least multiple of width that is at or after at.
 func ceilTo(at, width int64) int64 { return -FloorTo(-at, width) }
 
-// Generations returns the oldest and the newest generation of the runs of a form that may have samples in s. Without
-// such runs the oldest is greater.
+// Generations returns the oldest and the newest generation of the head's runs of a form that may have samples in s.
+// Without such runs the oldest is greater.
 func (e *Extent) Generations(f Form, s metric.Interval) (oldest, newest int64) {
 	oldest = math.MaxInt64
 	for i := range e.runs {
-		if r := &e.runs[i]; r.Form == f && r.times().Overlaps(s) {
+		if r := &e.runs[i]; r.File == nil && r.Form == f && r.times().Overlaps(s) {
 			oldest, newest = min(oldest, r.Gen), max(newest, r.Gen)
 		}
 	}

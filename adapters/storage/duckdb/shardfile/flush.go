@@ -18,12 +18,15 @@ type Flushed struct {
 	State  State
 	Runs   []Run // all runs of the file
 	Erased bool  // rows were removed, too
+	Masked bool  // some of them from sealed runs
 }
 
 // WriteFlush writes a cut and its generations, ascending. It skips generations that the file already has. The caller
-// provides the transaction.
+// provides the transaction. sealed must use another connection, since a transaction keeps every file open that it has
+// read.
 func WriteFlush(
 	ctx context.Context, c *engine.Conn, database string, cut outbound.AppliedState, frozen []*memtable.Generation,
+	sealed SealedStream,
 ) (done Flushed, err error) {
 	if done.State, err = ReadState(ctx, c, database); err != nil {
 		return Flushed{}, err
@@ -33,9 +36,15 @@ func WriteFlush(
 	done.State.AppliedState = cut
 	if len(fresh) > 0 {
 		last := fresh[len(fresh)-1]
-		if done.Erased, err = writeGenerations(ctx, c, database, &done.State, fresh); err != nil {
+		e, err := newEraser(ctx, c, database)
+		if err != nil {
 			return Flushed{}, err
 		}
+		e.sealed = sealed
+		if err := writeGenerations(e, &done.State, fresh); err != nil {
+			return Flushed{}, err
+		}
+		done.Erased, done.Masked = e.erased > 0 || e.masked, e.masked
 		done.State.Generation, done.State.Retention = last.Last(), last.Retention().Encode()
 	}
 	if done.Runs, err = LoadRuns(ctx, c, database); err != nil {
@@ -70,46 +79,40 @@ func (e *eraser) writeNewest(all []newest) error {
 	})
 }
 
-// writeGenerations writes generations, and reports whether it removed rows of the file. It updates the next numbers of
-// state.
-func writeGenerations(
-	ctx context.Context, c *engine.Conn, database string, state *State, generations []*memtable.Generation,
-) (erased bool, err error) {
+// writeGenerations writes generations, and removes what they delete or replace. It updates the next numbers of state.
+func writeGenerations(e *eraser, state *State, generations []*memtable.Generation) error {
+	ctx, c, database := e.ctx, e.conn, e.database
 	list := activeOf(generations[len(generations)-1])
-	e, err := newEraser(ctx, c, database)
-	if err != nil {
-		return false, err
-	}
 	ended := endedWriter{eraser: e, generations: generations, active: list, before: state.Generation}
 	if e.format >= FormatEnded {
 		if err := ended.reopen(); err != nil {
-			return false, err
+			return err
 		}
 		if err := ended.dropEmptied(); err != nil {
-			return false, err
+			return err
 		}
 	}
 	before, err := countRows(ctx, c, database)
 	if err != nil {
-		return false, err
+		return err
 	}
 	extent := memtable.ExtentOf(generations)
 	unchanged, err := eraseFor(e, generations, extent.Replacing)
 	if err != nil {
-		return false, fmt.Errorf("erase: %w", err)
+		return fmt.Errorf("erase: %w", err)
 	}
 	runs, observed, err := writeSamples(e, generations, extent, unchanged)
 	if err == nil {
 		err = writeRuns(ctx, c, database, runs)
 	}
 	if err != nil {
-		return false, fmt.Errorf("samples: %w", err)
+		return fmt.Errorf("samples: %w", err)
 	}
 	if err := writeSeries(ctx, c, database, list, before, state); err != nil {
-		return false, fmt.Errorf("series: %w", err)
+		return fmt.Errorf("series: %w", err)
 	}
 	if err := ended.finish(); err != nil {
-		return false, err
+		return err
 	}
 	observed = slices.DeleteFunc(observed, func(n newest) bool { return !list.has(n.series) })
 	err = e.writeNewest(observed)
@@ -117,9 +120,9 @@ func writeGenerations(
 		err = compactNewest(ctx, c, database)
 	}
 	if err != nil {
-		return false, fmt.Errorf("newest samples: %w", err)
+		return fmt.Errorf("newest samples: %w", err)
 	}
-	return e.erased > 0, nil
+	return nil
 }
 
 // eraseFor removes the rows that generations delete or replace. It returns for each replacing sample, in the order of

@@ -25,9 +25,9 @@ var Forms = [...]Form{AsPoints, AsChunks}
 
 // Table returns the table of a file that has such runs. Conditions may use its columns metric_id, series_id, gen, since
 // and until. The last two are the first and the last instant of the run's window.
-func (f Form) Table(database string) string {
-	return database + [...]string{AsPoints: ".points", AsChunks: ".packs"}[f]
-}
+func (f Form) Table(database string) string { return database + "." + f.tableName() }
+
+func (f Form) tableName() string { return [...]string{AsPoints: "points", AsChunks: "packs"}[f] }
 
 // Columns returns the columns that a Scanner needs after the first one, which is Chunk.Of.
 func (f Form) Columns() string {
@@ -50,6 +50,7 @@ type Chunk struct {
 	metric.Interval       // the times of the samples; a reader may narrow it to those that it wants
 	Count           int   // of all samples
 	Data            []byte
+	file            *Sealed // set by a Source
 }
 
 // SetData sets the data and the fields derived from it.
@@ -84,7 +85,7 @@ func (p *Chunk) appendTo(samples *chunk.Samples, windows rawdata.Windows) error 
 	return nil
 }
 
-func (p *Chunk) run() runKey { return runKey{p.Gen, p.Since} }
+func (p *Chunk) run() runKey { return runKey{p.Gen, p.Since, sumOf(p.file)} }
 
 // compareLog orders chunks by the log order of their samples with equal timestamps.
 func compareLog(a, b *Chunk) int { return cmp.Or(cmp.Compare(a.Gen, b.Gen), cmp.Compare(a.Row, b.Row)) }

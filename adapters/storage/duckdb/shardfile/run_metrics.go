@@ -34,7 +34,7 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 			if row > 0 && metrics[row] == metrics[row-1] && gen == gens[row-1] && since[row] == since[row-1] {
 				continue
 			}
-			if r := of[runKey{gen, since[row]}]; r != nil && len(r.Metrics) <= runMetricsMax {
+			if r := of[runKey{gen: gen, since: since[row]}]; r != nil && len(r.Metrics) <= runMetricsMax {
 				if i, has := slices.BinarySearch(r.Metrics, metrics[row]); !has {
 					r.Metrics = slices.Insert(r.Metrics, i, metrics[row])
 				}
@@ -63,6 +63,13 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 // withoutMetrics takes the metrics of runs from known. It returns the runs whose metrics must be read, latest
 // generations first, with metricsRowsMax samples at most.
 func withoutMetrics(runs, known []Run) (missing []*Run) {
+	newMasks := map[Window]int{} // The head's runs there may have gained series from a sealed run.
+	for _, r := range runs {
+		newMasks[r.Window()] += len(r.Masks)
+	}
+	for _, r := range known {
+		newMasks[r.Window()] -= len(r.Masks)
+	}
 	before := map[runKey]*Run{}
 	for i := range known {
 		if !known[i].Hours {
@@ -71,11 +78,11 @@ func withoutMetrics(runs, known []Run) (missing []*Run) {
 	}
 	for i := range runs {
 		r := &runs[i]
-		if r.Hours {
+		if r.Hours || r.File != nil { // The manifest has the metrics of a sealed file.
 			continue
 		}
 		// A compacted run has the key of its last input, but more rows. Otherwise runs only lose rows.
-		if old := before[r.key()]; old != nil && old.Rows >= r.Rows {
+		if old := before[r.key()]; old != nil && old.Rows >= r.Rows && newMasks[r.Window()] == 0 {
 			r.Metrics = old.Metrics
 			continue
 		}

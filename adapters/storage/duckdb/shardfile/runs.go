@@ -1,6 +1,7 @@
 package shardfile
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -28,6 +29,9 @@ type Run struct {
 	Form     Form
 	Rollups
 	Metrics []int64 // of a run without hours, ascending, see LoadMetrics; nil means any
+
+	File  *Sealed // nil: the head
+	Masks []*Mask // of a sealed run, whose Rows is then a bound
 }
 
 // Rollups says which rollups a run has. Minutes implies Hours.
@@ -52,7 +56,13 @@ func (r Rollups) number() int64 {
 }
 
 // span returns the run's window.
-func (r Run) span() metric.Interval { return Window{r.Day, r.Days}.Span() }
+func (r Run) span() metric.Interval { return r.Window().Span() }
+
+// Covers reports whether a time lies in the run's window.
+func (r Run) Covers(at int64) bool { return r.span().Contains(at) }
+
+// Window returns the days in which the run's samples lie.
+func (r Run) Window() Window { return Window{r.Day, r.Days} }
 
 // times returns the interval from the first to the last sample.
 func (r Run) times() metric.Interval { return metric.Interval{From: r.From, To: r.To} }
@@ -125,8 +135,29 @@ func FloorTo(at, width int64) int64 {
 	return at - rest
 }
 
-// LoadRuns reads the runs of a file.
+// LoadRuns reads the runs of a head and of its sealed files.
 func LoadRuns(ctx context.Context, c *engine.Conn, database string) ([]Run, error) {
+	runs, err := loadHeadRuns(ctx, c, database)
+	if err != nil {
+		return nil, err
+	}
+	format, err := formatOf(ctx, c, database)
+	if err != nil || format < FormatSealed {
+		return runs, err
+	}
+	sealed, err := loadSealedRuns(ctx, c, database)
+	return append(runs, sealed...), err
+}
+
+func formatOf(ctx context.Context, c *engine.Conn, database string) (format Format, err error) {
+	err = c.Query(ctx, "SELECT format FROM "+database+".meta", nil, func(chunk engine.DataChunk) error {
+		format = Format(chunk.Int64s(0)[0])
+		return nil
+	})
+	return format, err
+}
+
+func loadHeadRuns(ctx context.Context, c *engine.Conn, database string) ([]Run, error) {
 	var runs []Run
 	text := "SELECT gen, day, days, rows, min_ts, max_ts, minutes FROM " + database + ".runs"
 	err := c.Query(ctx, text, nil, func(chunk engine.DataChunk) error {
@@ -162,5 +193,10 @@ func writeRuns(ctx context.Context, c *engine.Conn, database string, runs []Run)
 
 // compareRuns orders runs by window, then by generation, which is the order of the log.
 func compareRuns(a, b Run) int {
-	return cmp.Or(cmp.Compare(a.Day, b.Day), cmp.Compare(a.Days, b.Days), cmp.Compare(a.Gen, b.Gen))
+	order := cmp.Or(cmp.Compare(a.Day, b.Day), cmp.Compare(a.Days, b.Days), cmp.Compare(a.Gen, b.Gen))
+	if order != 0 {
+		return order
+	}
+	fileA, fileB := a.fileSum(), b.fileSum()
+	return bytes.Compare(fileA[:], fileB[:])
 }

@@ -15,14 +15,17 @@ import (
 // salvager makes the readable rows of a damaged file consistent again, in their new file.
 type salvager struct {
 	*eraser
-	from    string
-	damaged map[string]bool // by table
-	loss    shard.Loss
+	from       string
+	damaged    map[string]bool // by table
+	loss       shard.Loss
+	sealedRuns []Run // of the intact sealed files
 }
 
 // Salvage fills the new file to with what the intact blocks of from hold, and returns what it lacks. Tables that can be
 // derived from others are computed again.
-func Salvage(ctx context.Context, c *engine.Conn, from, to, cluster string, id shard.ID) (shard.Loss, error) {
+func Salvage(
+	ctx context.Context, c *engine.Conn, from, to, cluster string, id shard.ID, files SealedFiler,
+) (shard.Loss, error) {
 	format, err := salvageFormat(ctx, c, from, cluster, id)
 	if err != nil {
 		return shard.Loss{}, err
@@ -45,10 +48,21 @@ func Salvage(ctx context.Context, c *engine.Conn, from, to, cluster string, id s
 	if s.lacks("runs") && s.lacks("points", "packs", "series", "ended") {
 		return shard.Loss{}, fmt.Errorf("the description of the samples is damaged: %w", ErrContent)
 	}
+	return s.repair(ctx, c, to, files)
+}
+
+// repair makes the tables of the new file consistent.
+func (s *salvager) repair(ctx context.Context, c *engine.Conn, to string, files SealedFiler) (_ shard.Loss, err error) {
 	if s.eraser, err = newEraser(ctx, c, to); err != nil {
 		return shard.Loss{}, err
 	}
-	for _, step := range []func() error{s.repairSeries, s.repairMetrics, s.repairRuns, s.repairNewest, s.repairState} {
+	s.sealed = s.readSealed(files)
+	if err := s.repairManifest(files); err != nil {
+		return shard.Loss{}, err
+	}
+	for _, step := range []func() error{
+		s.dropSuperseded, s.repairSeries, s.repairMetrics, s.repairRuns, s.repairNewest, s.repairState,
+	} {
 		if err := step(); err != nil {
 			return shard.Loss{}, err
 		}
@@ -123,7 +137,7 @@ func (s *salvager) countRuns() (map[runKey]Run, error) {
 		err := s.conn.Query(s.ctx, text, nil, func(chunk engine.DataChunk) error {
 			for row, gen := range chunk.Int64s(0) {
 				from, to := chunk.Int64s(1)[row], chunk.Int64s(2)[row]
-				runs[runKey{gen, from}] = Run{
+				runs[runKey{gen: gen, since: from}] = Run{
 					Gen: gen, Day: from / DayMicros, Days: (to + 1 - from) / DayMicros, Rows: chunk.Int64s(3)[row],
 					From: from, To: to, Form: f, Rollups: Rollups{Hours: true},
 				}
@@ -146,10 +160,22 @@ func (s *salvager) repairNewest() error {
 	if err := s.exec("DELETE FROM " + s.database + ".newest"); err != nil {
 		return err
 	}
-	active := s.source(s.runsIn(Always), "series_id IN (SELECT id FROM "+s.database+".series)")
-	found := map[catalog.SeriesID]Newest{}
-	if err := active.addNewest(s.ctx, metric.Intervals{Always}, found); err != nil {
+	active := map[catalog.SeriesID]bool{}
+	err := s.conn.Query(s.ctx, "SELECT id FROM "+s.database+".series", nil, func(chunk engine.DataChunk) error {
+		for _, id := range chunk.Int64s(0) {
+			active[catalog.SeriesID(id)] = true
+		}
+		return nil
+	})
+	if err != nil {
 		return err
 	}
+	runs := slices.Concat(s.runsIn(Always), s.sealedRuns)
+	slices.SortFunc(runs, func(a, b Run) int { return compareRuns(b, a) }) // Older chunks then need no decoding.
+	found := map[catalog.SeriesID]Newest{}
+	if err := s.source(runs, "").addNewest(s.ctx, metric.Intervals{Always}, found); err != nil {
+		return err
+	}
+	maps.DeleteFunc(found, func(id catalog.SeriesID, _ Newest) bool { return !active[id] })
 	return s.writeFound(found)
 }

@@ -69,8 +69,12 @@ func (s *salvager) repairMetrics() error {
 
 // repairState copies the state record. If that, series or pages are lost, it derives one that no log continues.
 func (s *salvager) repairState() error {
-	state, err := ReadState(s.ctx, s.conn, s.from)
-	if isBadBlock(err) {
+	var state State
+	var err error
+	if !s.loss.HeadLost {
+		state, err = ReadState(s.ctx, s.conn, s.from)
+	}
+	if s.loss.HeadLost || isBadBlock(err) {
 		s.damaged["state"] = true
 		state.Index, state.Term = 1, 1 // as of a new shard, so that any other replica is preferred
 	} else if err != nil {
@@ -91,6 +95,11 @@ func (s *salvager) repairState() error {
 		state.Generation = max(state.Generation, uint64(chunk.Int64s(2)[0]))
 		return nil
 	})
+	for _, r := range s.sealedRuns { // Their rows must not appear in new series.
+		state.NextSeries = max(state.NextSeries, uint64(r.File.SeriesIn.To+1))
+		state.NextMetric = max(state.NextMetric, uint64(r.File.Metrics.Hull().To+1))
+		state.Generation = max(state.Generation, uint64(r.Gen))
+	}
 	if err == nil && hasTable(s.format, "pages") {
 		err = s.conn.Exec(s.ctx, fmt.Sprintf("DELETE FROM %[1]s.pages; DELETE FROM %[1]s.page_rows", s.database))
 	}

@@ -37,6 +37,8 @@ const (
 	FormatEnded Format = 7
 	// FormatRecords may have chunks of records. Files get it once all members read it.
 	FormatRecords Format = 8
+	// FormatSealed is a head with a manifest of sealed files. A file gets it with its first seal.
+	FormatSealed Format = 9
 )
 
 // form returns the form in which new runs are written.
@@ -73,6 +75,9 @@ const random = "BIGINT NOT NULL USING COMPRESSION uncompressed"
 // own choice.
 const similar = "VARCHAR NOT NULL USING COMPRESSION zstd"
 
+const packColumns = "metric_id " + near + ", series_id " + near + ", gen " + repeated + ", since " + repeated +
+	", until " + repeated + ", count " + near + ", data BLOB NOT NULL USING COMPRESSION uncompressed"
+
 // tables are the tables of a shard's file. All numbers are BIGINT, so that parameters need no cast, which would prevent
 // DuckDB from skipping blocks. gen is the memtable generation that a row was flushed with.
 var tables = []struct{ name, columns string }{
@@ -91,16 +96,12 @@ var tables = []struct{ name, columns string }{
 	{"points", "metric_id " + repeated + ", series_id " + repeated + ", t " + near + ", value DOUBLE NOT NULL, " +
 		"gen " + repeated + ", since " + repeated + ", until " + repeated + ", unit " + repeated +
 		", shift " + repeated},
-	{
-		"packs",
-		"metric_id " + near + ", series_id " + near + ", gen " + repeated + ", since " + repeated +
-			", until " + repeated +
-			", count " + near + ", data BLOB NOT NULL USING COMPRESSION uncompressed",
-	},
+	{"packs", packColumns},
 	{"hours", rollupColumns},
 	{"minutes", rollupColumns},
 	{"runs", "gen BIGINT NOT NULL, day BIGINT NOT NULL, days BIGINT NOT NULL, rows BIGINT NOT NULL, " +
 		"min_ts BIGINT NOT NULL, max_ts BIGINT NOT NULL, minutes BIGINT NOT NULL"},
+	{"manifest", "record BLOB NOT NULL"},
 	{"pages", "number BIGINT NOT NULL"},
 	{"page_rows", "number " + repeated + ", bytes " + repeated + ", a " + random + ", b " + random + ", c " + random +
 		", d " + random},
@@ -171,12 +172,12 @@ func CheckIdentity(ctx context.Context, c *engine.Conn, database, cluster string
 
 // checkKnown returns an error if this version cannot read the format of a shard's file.
 func (f Format) checkKnown(id shard.ID) error {
-	if f == formatWithoutPages || f == FormatPlain || (FormatChunks <= f && f <= FormatRecords) {
+	if f == formatWithoutPages || f == FormatPlain || (FormatChunks <= f && f <= FormatSealed) {
 		return nil
 	}
 	return fault.Newf(fault.Conflict, "format_unknown",
 		"the file of shard %d has format %d, this version reads %d, %d and %d to %d; use the version that wrote it",
-		id, f, formatWithoutPages, FormatPlain, FormatChunks, FormatRecords)
+		id, f, formatWithoutPages, FormatPlain, FormatChunks, FormatSealed)
 }
 
 // identity returns the format, cluster and shard of a file.
@@ -247,7 +248,7 @@ func Upgrade(ctx context.Context, c *engine.Conn, database string, from, to Form
 // addedIn maps tables to the format that introduced them.
 var addedIn = map[string]Format{
 	"pages": FormatPlain, "page_rows": FormatPlain, "packs": FormatChunks, "ended": FormatEnded,
-	"ended_metrics": FormatEnded,
+	"ended_metrics": FormatEnded, "manifest": FormatSealed,
 }
 
 // hasTable reports whether files of a format have a table.

@@ -4,15 +4,16 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 // Place is the sort key of a series in a file: the metric ID in the upper half and the series ID in the lower.
@@ -34,16 +35,23 @@ func MetricAt(p Place) catalog.MetricID { return catalog.MetricID(metricAt(p)) }
 
 func metricAt(p Place) int64 { return p >> 32 }
 
-// Source reads samples from some runs of one file. Chunk.Of is the Place of the series.
+// Source reads samples from some runs of a shard, without those that masks remove. Chunk.Of is the Place of the series.
 type Source struct {
-	Catalog string
+	Shard   shard.ID
+	Catalog string // of the head
 	Runs    []Run
 	// Where selects series, and Args are its parameters. It may be empty.
 	Where string
 	Args  []any
-	// Stream runs a statement, as engine.Conn.Stream does.
+	// Stream runs a statement on the head, as engine.Conn.Stream does.
 	Stream func(ctx context.Context, text string, args []any, use func(engine.DataChunk) error) error
+	Sealed SealedStream
 }
+
+// SealedStream runs a statement on one sealed file, which is attached under its Catalog meanwhile.
+type SealedStream func(
+	ctx context.Context, file *Sealed, text string, args []any, use func(engine.DataChunk) error,
+) error
 
 // RunsIn returns those of runs that may have samples in s, up to a generation.
 func RunsIn(runs []Run, s metric.Interval, generation int64) []Run {
@@ -73,33 +81,59 @@ func (s Source) and(condition string) Source {
 	return s
 }
 
-// from returns the table and condition for the runs of a form, if there are any. It selects the runs between them, too.
-func (s Source) from(f Form) (text string, some bool) {
-	runs := slices.DeleteFunc(slices.Clone(s.Runs), func(r Run) bool { return r.Form != f })
-	if len(runs) == 0 {
-		return "", false
+// sourceTable is the part of a source that one statement reads: the runs of one form in one file.
+type sourceTable struct {
+	FileRuns
+	form Form
+	from string // the table and the condition, which also selects the runs between these
+}
+
+func (s Source) tables() (all []sourceTable) {
+	for _, f := range ByFile(s.Runs) {
+		database := s.Catalog
+		if f.File != nil {
+			database = f.File.Catalog(s.Shard)
+		}
+		for _, form := range formsOf(f.Runs) {
+			runs := slices.DeleteFunc(slices.Clone(f.Runs), func(r Run) bool { return r.Form != form })
+			oldest, newest, span := runs[0].Gen, runs[0].Gen, runs[0].span()
+			for _, r := range runs {
+				oldest, newest, span = min(oldest, r.Gen), max(newest, r.Gen), span.Hull(r.span())
+			}
+			within := fmt.Sprintf("gen >= %d AND gen <= %d AND since >= %d AND until <= %d",
+				oldest, newest, span.From, span.To)
+			all = append(all, sourceTable{
+				FileRuns: FileRuns{File: f.File, Runs: runs}, form: form,
+				from: " FROM " + form.Table(database) + " WHERE " + s.and(within).Where,
+			})
+		}
 	}
-	oldest, newest, all := runs[0].Gen, runs[0].Gen, runs[0].span()
-	for _, r := range runs {
-		oldest, newest, all = min(oldest, r.Gen), max(newest, r.Gen), all.Hull(r.span())
+	return all
+}
+
+// stream runs a statement with the source's parameters on the file of a table.
+func (s Source) stream(ctx context.Context, t sourceTable, text string, use func(engine.DataChunk) error) error {
+	if t.File != nil {
+		return s.Sealed(ctx, t.File, text, s.Args, use)
 	}
-	within := fmt.Sprintf("gen >= %d AND gen <= %d AND since >= %d AND until <= %d", oldest, newest, all.From, all.To)
-	return " FROM " + f.Table(s.Catalog) + " WHERE " + s.and(within).Where, true
+	return s.Stream(ctx, text, s.Args, use)
+}
+
+func keyed(runs []Run) map[runKey]*Run {
+	byKey := make(map[runKey]*Run, len(runs))
+	for i := range runs {
+		byKey[runs[i].key()] = &runs[i]
+	}
+	return byKey
 }
 
 // Each calls use with every chunk, in any order. A chunk is valid until use returns, which must run no statement.
 func (s Source) Each(ctx context.Context, use func(*Chunk) error) error {
-	wanted := make(map[runKey]bool, len(s.Runs))
-	for _, r := range s.Runs {
-		wanted[r.key()] = true
-	}
-	for _, f := range Forms {
-		from, some := s.from(f)
-		if !some {
-			continue
-		}
-		err := s.Stream(ctx, "SELECT "+placeSQL+", "+f.Columns()+from, s.Args, f.Scanner(func(p *Chunk) error {
-			if !wanted[p.run()] {
+	for _, t := range s.tables() {
+		wanted := keyed(t.Runs)
+		err := s.stream(ctx, t, "SELECT "+placeSQL+", "+t.form.Columns()+t.from, t.form.Scanner(func(p *Chunk) error {
+			p.file = t.File
+			if r := wanted[p.run()]; r == nil || r.Hides(p.Of) {
 				return nil
 			}
 			return use(p)
@@ -122,34 +156,46 @@ const (
 // and window are in one part. It also returns the number of series. A part may span metrics: a statement costs more
 // than the samples of a small one.
 func (s Source) Parts(ctx context.Context) (parts []Source, series int64, err error) {
-	var members []string
-	for _, f := range Forms {
-		if from, some := s.from(f); some {
-			members = append(members,
-				"SELECT "+placeSQL+" AS place, "+f.countSQL()+" AS samples"+from+" GROUP BY place")
-		}
-	}
-	if len(members) == 0 {
-		return nil, 0, nil
-	}
 	var first, last Place
 	samples := int64(0)
-	text := "SELECT * FROM (" + strings.Join(members, " UNION ALL ") + ") ORDER BY place"
-	err = s.Stream(ctx, text, s.Args, func(chunk engine.DataChunk) error {
-		counts := chunk.Int64s(1)
-		for row, place := range chunk.Int64s(0) {
-			if series == 0 || place != last {
-				series++
-				if samples == 0 || samples+counts[row]+seriesSamples > partSamplesMax {
-					parts = append(parts, s.between(first, last, samples)...)
-					first, samples = place, 0
-				}
+	err = s.eachCount(ctx, func(place Place, count int64) {
+		if series == 0 || place != last {
+			series++
+			if samples == 0 || samples+count+seriesSamples > partSamplesMax {
+				parts = append(parts, s.between(first, last, samples)...)
+				first, samples = place, 0
 			}
-			last, samples = place, samples+counts[row]+seriesSamples
 		}
-		return nil
+		last, samples = place, samples+count+seriesSamples
 	})
 	return append(parts, s.between(first, last, samples)...), series, err
+}
+
+// eachCount calls use for each series, ascending, with a bound of its samples. A single table is streamed. The series
+// of several are added up in memory.
+func (s Source) eachCount(ctx context.Context, use func(Place, int64)) error {
+	tables, sums := s.tables(), map[Place]int64{}
+	add := use
+	if len(tables) > 1 {
+		add = func(place Place, count int64) { sums[place] += count }
+	}
+	for _, t := range tables {
+		text := "SELECT " + placeSQL + " AS place, " + t.form.countSQL() + t.from + " GROUP BY place ORDER BY place"
+		err := s.stream(ctx, t, text, func(chunk engine.DataChunk) error {
+			counts := chunk.Int64s(1)
+			for row, place := range chunk.Int64s(0) {
+				add(place, counts[row])
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, place := range slices.Sorted(maps.Keys(sums)) {
+		use(place, sums[place])
+	}
+	return nil
 }
 
 // between returns the parts for a range of series with the given number of samples.
@@ -227,8 +273,7 @@ func (s Source) Newest(
 	windows, left := NewExtent(s.Runs).windows, slices.Clone(series)
 	for n := 1; len(windows) > 0 && len(left) > 0; n *= 2 {
 		first := max(0, len(windows)-n)
-		part := s.Of(metrics, left)
-		part.Runs = RunsIn(s.Runs, windows[first].Span().Hull(windows[len(windows)-1].Span()), math.MaxInt64)
+		part := s.within(windows[first].Span().Hull(windows[len(windows)-1].Span())).Of(metrics, left)
 		if err := part.addNewest(ctx, spans, found); err != nil {
 			return nil, err
 		}

@@ -18,6 +18,7 @@ type tableWriter struct {
 	appender *engine.Appender
 	columns  [][]int64 // of the batch
 	rows     int       // in the batch
+	total    int64     // rows in all batches
 }
 
 // double returns a value of a DOUBLE column for row.
@@ -34,6 +35,7 @@ func (w *tableWriter) row(numbers ...int64) error {
 		w.columns[i][w.rows] = n
 	}
 	w.rows++
+	w.total++
 	return nil
 }
 

@@ -28,7 +28,7 @@ func (w Weight) SamplesIn(r Run) int64 { return w.samples[r.key()] }
 type Scale struct {
 	Conn     *engine.Conn
 	Database string
-	Runs     []Run // all of the file
+	Runs     []Run // all of the head
 }
 
 // From weighs the windows that end at or after a time.
@@ -74,7 +74,7 @@ func (s Scale) weigh(ctx context.Context, condition string, args ...any) (Weight
 	for _, text := range statements {
 		err := s.Conn.Query(ctx, text, args, func(chunk engine.DataChunk) error {
 			for row, gen := range chunk.Int64s(0) {
-				w.samples[runKey{gen, chunk.Int64s(1)[row]}] += chunk.Int64s(2)[row]
+				w.samples[runKey{gen: gen, since: chunk.Int64s(1)[row]}] += chunk.Int64s(2)[row]
 				w.Bytes += chunk.Int64s(3)[row]
 			}
 			return nil

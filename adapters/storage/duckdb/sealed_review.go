@@ -1,0 +1,182 @@
+package duckdb
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+// review is how much of a sealed file is still needed, as of its masks and the cut-offs.
+type review struct {
+	version    uint64 // see reviews.of
+	live       int64  // the weight of what is neither masked nor expired
+	hasDeleted bool   // a mask hides samples of users' metrics
+	hasFailed  bool   // it could not be weighed or rewritten, because it is damaged
+}
+
+// liveBytes estimates the size of a rewritten file.
+func (v review) liveBytes(f *shardfile.Sealed) int64 {
+	return int64(float64(f.Bytes) * float64(v.live) / float64(max(1, f.Weight, v.live)))
+}
+
+// wantsRewrite reports whether a file is rewritten. Deleted samples leave the disk promptly. Replaced and expired ones
+// wait until there are many, unless all is set.
+func (v review) wantsRewrite(f shardfile.FileRuns, all bool) bool {
+	hasManyMasks := slices.ContainsFunc(f.Runs, func(r shardfile.Run) bool { return len(r.Masks) > masksMax })
+	isWasteful := (f.File.Weight-v.live)*100 >= f.File.Weight*deadPercentMin
+	return hasManyMasks || isWasteful || (v.hasDeleted && (all || hasDeletions(f)))
+}
+
+func hasDeletions(f shardfile.FileRuns) bool {
+	return slices.ContainsFunc(f.Runs, func(r shardfile.Run) bool {
+		return slices.ContainsFunc(r.Masks, func(m *shardfile.Mask) bool { return m.Deletes })
+	})
+}
+
+// cutoffsVersion identifies the cut-offs of a shard's metrics.
+type cutoffsVersion struct {
+	hash   uint64
+	latest int64
+}
+
+var versionSeed = maphash.MakeSeed()
+
+func versionOf(cutoffs shardfile.Cutoffs) cutoffsVersion {
+	v := cutoffsVersion{latest: math.MinInt64}
+	for id, cutoff := range cutoffs {
+		if cutoff > int64(metric.TimestampMin) {
+			v.hash += maphash.Comparable(versionSeed, [2]int64{int64(id), cutoff})
+			v.latest = max(v.latest, cutoff)
+		}
+	}
+	return v
+}
+
+// reviews has the last review of each sealed file of a replica.
+type reviews struct {
+	mu    sync.Mutex
+	files map[shard.SealedFile]review
+}
+
+// of returns the review of a file, with the current version, and whether it is of that version. A file that no mask
+// and no cut-off concerns needs none.
+func (r *reviews) of(f shardfile.FileRuns, cutoffs cutoffsVersion) (_ review, isCurrent bool) {
+	version, isWhole := shardfile.Fingerprint(f.Runs), true
+	for _, run := range f.Runs {
+		isWhole = isWhole && len(run.Masks) == 0
+	}
+	if slices.ContainsFunc(f.Runs, func(run shardfile.Run) bool { return run.From < cutoffs.latest }) {
+		version, isWhole = version+cutoffs.hash, false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	known, found := r.files[f.File.SealedFile]
+	if found && known.version == version {
+		return known, true
+	}
+	return review{version: version, live: f.File.Weight}, isWhole
+}
+
+// last returns the last review of a file, whatever has changed since.
+func (r *reviews) last(f *shardfile.Sealed) review {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if known, found := r.files[f.SealedFile]; found {
+		return known
+	}
+	return review{live: f.Weight}
+}
+
+// set records a review, and forgets those of files that runs no longer have.
+func (r *reviews) set(f *shardfile.Sealed, v review, runs []shardfile.Run) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	kept := map[shard.SealedFile]review{}
+	for _, file := range shardfile.SealedFiles(runs) {
+		if known, found := r.files[file]; found {
+			kept[file] = known
+		}
+	}
+	kept[f.SealedFile] = v
+	r.files = kept
+}
+
+// reviewFile weighs a sealed file. It reads no samples.
+func (s *Store) reviewFile(ctx context.Context, r *replica, f shardfile.FileRuns) error {
+	cutoffs, isDurable := r.durableCutoffs()
+	if !isDurable {
+		return nil
+	}
+	v, _ := r.reviews.of(f, versionOf(cutoffs))
+	source, series := s.sourceOf(r, f.Runs), r.table.Series()
+	isOfUsers := func(id catalog.MetricID) bool { return !series.HasMetric(id) || !series.Name(id).IsClusterState() }
+	v.live = 0
+	masked := int64(0) // samples of users' metrics
+	err := source.EachLiveDay(ctx, func(_ *shardfile.Run, t, all shardfile.DayTotal) {
+		if int64(t.Day.Start()) >= cutoffs.Of(t.Metric) {
+			v.live += t.Bytes
+		}
+		if isOfUsers(t.Metric) {
+			masked += all.Samples - t.Samples
+		}
+	})
+	v.hasDeleted = masked > 0
+	if errors.Is(err, errBadSealed) { // It is reported. A rewrite may not need the damaged part.
+		v.live, v.hasDeleted, err = f.File.Weight, true, nil
+	}
+	if err == nil {
+		r.reviews.set(f.File, v, r.runList())
+	}
+	return err
+}
+
+// eraseBacklog returns the size of the sealed files that may still hold deleted samples.
+func (r *replica) eraseBacklog(files []shardfile.FileRuns) (bytes int64) {
+	var version cutoffsVersion
+	for i, f := range slices.DeleteFunc(slices.Clone(files), func(f shardfile.FileRuns) bool { return !hasDeletions(f) }) {
+		if i == 0 {
+			cutoffs, _ := r.durableCutoffs()
+			version = versionOf(cutoffs)
+		}
+		if v, isCurrent := r.reviews.of(f, version); v.hasDeleted || (!isCurrent && r.deletesUsersSamples(f)) {
+			bytes += f.File.Bytes
+		}
+	}
+	return bytes
+}
+
+// deletesUsersSamples reports whether a mask of a file concerns another metric than those of the cluster's state.
+func (r *replica) deletesUsersSamples(f shardfile.FileRuns) bool {
+	series := r.table.Series()
+	return slices.ContainsFunc(f.Runs, func(run shardfile.Run) bool {
+		return slices.ContainsFunc(run.Masks, func(m *shardfile.Mask) bool {
+			return m.Deletes && slices.ContainsFunc(m.Metrics, func(id catalog.MetricID) bool {
+				return !series.HasMetric(id) || !series.Name(id).IsClusterState()
+			})
+		})
+	})
+}
+
+// Upkeep returns, without blocking, the sealed files of all shards and the work that waits.
+func (s *Store) Upkeep() (u cluster.Upkeep) {
+	for _, r := range s.open() {
+		files := shardfile.BySealedFile(r.runList())
+		u.SealedFiles += len(files)
+		for _, f := range files {
+			u.SealedBytes += f.File.Bytes
+		}
+		u.SealBacklogBytes += s.sealBacklog(r)
+		u.EraseBacklogBytes += r.eraseBacklog(files)
+		u.ScrubbedBytes += r.scrub.checkedBytes(files)
+	}
+	return u
+}
