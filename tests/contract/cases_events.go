@@ -2,6 +2,7 @@ package contract
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -31,5 +32,16 @@ func testEvents(t env) {
 		write(rewriting, event("", 20, 4)) // Equal to the newest sample.
 		write(rewriting, event("order-0002", 10, 8), event("", 10, 7))
 		write(replacing, event("", 10, 9), event("", 20, 1))
+
+		crowd := func(at int64, events int, value float64) (values []sample) {
+			for i := range events {
+				values = append(values, event(strconv.Itoa(i), at, value)...)
+			}
+			return values
+		}
+		write(adding, crowd(30, 400, 1), event("", 40, 1))
+		write(rewriting, crowd(30, 383, 2), crowd(40, 300, 2))
+		write(rewriting, crowd(30, 300, 3))
+		write(rewriting, crowd(40, 400, 4))
 	})
 }

@@ -75,6 +75,8 @@ func (t *Table) appendLocked(ids []catalog.SeriesID, columns outbound.Columns) {
 			t.appendRunLocked(c, times, values, trickle)
 			t.scratch.newest[key] = Point{At: times[len(times)-1], Value: values[len(values)-1]}
 			c.single = true
+		case columns.Rule.ReplacesEvents():
+			t.rewriteLocked(c, &t.scratch.newest[key], times, values)
 		default:
 			t.replaceLocked(ids, key, times, values, columns.Rule)
 		}
@@ -126,21 +128,17 @@ func (t *Table) isPlainLocked(ids []catalog.SeriesID, key uint32, times []int64)
 func (t *Table) replaceLocked(
 	ids []catalog.SeriesID, key uint32, times []int64, values []float64, rule write.Rule,
 ) {
-	effect := Replaces
-	if rule.ReplacesEvents() {
-		effect = ReplacesAll
-	}
 	g := t.mu.active
 	newest := &t.scratch.newest[key]
 	for i := range times {
 		p := Point{At: times[i], Value: values[i]}
 		c := t.columnLocked(ids, key)
 		replaces := !rule.KeepsTies() || i == 0 || times[i-1] != p.At
-		if replaces && effect == Replaces && c.single && p.Equal(c.newest) {
+		if replaces && c.single && p.Equal(c.newest) {
 			continue
 		}
 		if replaces && p.At <= newest.At {
-			g.bytes += c.mark(effect)
+			g.bytes += c.mark(Replaces)
 		}
 		g.bytes += c.append(p)
 		if p.At >= c.newest.At {
