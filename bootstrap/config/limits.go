@@ -116,7 +116,7 @@ var queryLimits = []limit{
 	{"values held in one round of a quantile search", aggregate.HeldMax, aggregate.ErrTooManyHeld},
 	{"samples read one by one on a node", aggregate.SamplesMax, aggregate.ErrTooManySamples},
 	{"samples in a response of /samples", rawdata.SamplesMax, rawdata.ErrTooMany},
-	{"samples of a millisecond in a native export", metric.BatchSamplesMax, native.ErrTooManyTies},
+	{"samples without IDs of a millisecond in a native export", metric.BatchSamplesMax, native.ErrTooManyTies},
 	{"archived series outside the range of a listing", parquet.OutsideSeriesMax, parquet.ErrTooManyOutside},
 	{"metrics that a PromQL selector matches", metric.ListingMax, promql.ErrTooManyMetrics},
 	{"selectors of a query for exemplars", rawdata.SelectorsMax, rawdata.ErrTooManySelectors},

@@ -6,7 +6,8 @@
 //
 // Lengths are uvarints. A timeDelta is a varint of microseconds, since the Unix epoch for the first of a record. The 64
 // bits of a value and the body's CRC-32C are little-endian. A record has whole milliseconds, so it splits no payload
-// and no ties. Files may be concatenated.
+// and no ties. Only events with IDs, each of which is imported by itself, may continue in further records. Files may be
+// concatenated.
 package native
 
 import (
@@ -16,7 +17,6 @@ import (
 	"hash/crc32"
 	"io"
 	"math"
-	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -33,8 +33,6 @@ const (
 
 	bodyBytesMax = 4 << 20
 	valueBytes   = 8
-	// tiedValuesMax bounds the values of one millisecond with their event IDs, of which a UUID has three.
-	tiedValuesMax = 4 * metric.BatchSamplesMax
 )
 
 var (
@@ -55,17 +53,46 @@ func Split(s rawdata.Series) (records []rawdata.Run, _ error) {
 		}
 		var record rawdata.Run
 		record, rest = rest.Cut(metric.Timestamp(rest.Times[metric.BatchSamplesMax]).MillisecondStart())
-		if len(record.Times) == 0 { // Event IDs may make the millisecond larger.
-			record, rest = rest.Cut(metric.Timestamp(rest.Times[0]).MillisecondEnd() + 1)
+		if len(record.Times) > 0 {
+			records = append(records, record)
+			continue
 		}
-		samples := slices.DeleteFunc(slices.Clone(record.Values), metric.IsEventIDPart)
-		if len(samples) > metric.BatchSamplesMax || len(record.Values) > tiedValuesMax {
-			return nil, fault.Newf(fault.Unprocessable, ErrTooManyTies.Code(),
-				"%.300s has more than %d samples in the millisecond at %s, or too many with long IDs; "+
-					"export it as ndjson",
-				s.Series.Key(), metric.BatchSamplesMax, metric.Timestamp(record.Times[0]))
+		record, rest = rest.Cut(metric.Timestamp(rest.Times[0]).MillisecondEnd() + 1)
+		parts, err := splitMillisecond(record)
+		if err != nil {
+			return nil, err
 		}
-		records = append(records, record)
+		records = append(records, parts...)
+	}
+	return records, nil
+}
+
+// splitMillisecond divides a millisecond between its events. The values without IDs are compared as a whole by an
+// import, so they share the first record.
+func splitMillisecond(all rawdata.Run) ([]rawdata.Run, error) {
+	records := []rawdata.Run{{Series: all.Series}}
+	plain, first := 0, 0
+	for i, value := range all.Values {
+		if metric.IsEventIDPart(value) {
+			continue
+		}
+		to := 0
+		if first == i {
+			plain++
+		} else {
+			if len(records[len(records)-1].Values)+i-first >= metric.BatchSamplesMax {
+				records = append(records, rawdata.Run{Series: all.Series})
+			}
+			to = len(records) - 1
+		}
+		records[to].Times = append(records[to].Times, all.Times[first:i+1]...)
+		records[to].Values = append(records[to].Values, all.Values[first:i+1]...)
+		first = i + 1
+	}
+	if plain > metric.BatchSamplesMax {
+		return nil, fault.Newf(fault.Unprocessable, ErrTooManyTies.Code(),
+			"%.300s has more than %d samples without IDs in the millisecond at %s; export it as ndjson",
+			all.Series.Key(), metric.BatchSamplesMax, metric.Timestamp(all.Times[0]))
 	}
 	return records, nil
 }

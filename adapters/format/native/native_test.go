@@ -2,6 +2,7 @@ package native_test
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -86,5 +88,39 @@ func TestSplitKeepsMillisecondsWhole(t *testing.T) {
 	}
 	if _, err := split(0); err == nil || !strings.Contains(err.Error(), "ndjson") {
 		t.Errorf("too many ties: %v, want the way out", err)
+	}
+}
+
+func TestSplitDividesTiedEvents(t *testing.T) {
+	t.Parallel()
+	const events = 110_000
+	var all rawdata.Run
+	for i := range events {
+		id, _ := metric.NewEventID(fmt.Appendf(nil, "order-%d", i))
+		all.Times, all.Values = metric.AppendEvent(all.Times, all.Values, 0, id, 1)
+		if i%10_000 == 0 {
+			all.Times, all.Values = metric.AppendEvent(all.Times, all.Values, 0, metric.EventID{}, 1)
+		}
+	}
+	columns := []rawdata.Column{rawdata.ColumnOf(all.Times, all.Values)}
+	records, err := native.Split(rawdata.Series{Series: series, Columns: columns})
+	file := []byte(native.Magic)
+	for _, record := range records {
+		file = native.Append(file, record)
+	}
+	records, errRead := read(append(file, native.End...))
+	ids, plainInFirst := map[metric.EventID]bool{}, 0
+	for i, record := range records {
+		for _, row := range merge.AppendRows(nil, 0, rawdata.ColumnOf(record.Times, record.Values)) {
+			if !row.ID.IsZero() {
+				ids[row.ID] = true
+			} else if i == 0 {
+				plainInFirst++
+			}
+		}
+	}
+	if err != nil || errRead != nil || len(ids) != events || plainInFirst != 11 {
+		t.Errorf("%d events, and %d other samples in the first record (%v, %v); want %d and 11",
+			len(ids), plainInFirst, err, errRead, events)
 	}
 }
