@@ -65,7 +65,7 @@ func (s *Server) mergeMetrics(x *response.Exchange, r *http.Request, req inbound
 		}
 		e := eventError{Index: i, Reason: errEventConflict.Code()}
 		if fate == merge.Rejected {
-			e.Reason = rejection.Code()
+			e.Reason = fault.From(reply.Reasons[i]).Code()
 		}
 		if req.Identities != nil {
 			e.ID = req.Identities[i].ID.String()
@@ -81,7 +81,7 @@ func (s *Server) mergeMetrics(x *response.Exchange, r *http.Request, req inbound
 			WithDetail("errors", batch.Errors)
 	case many:
 		return x.SendValue(r, http.StatusCreated, batch)
-	case batch.Conflicts > 0:
+	case batch.Conflicts > 0 && !req.Rule.IsCorrection(): // The retry of a correction may follow a later one.
 		return errEventConflict
 	}
 	counts, err := json.Marshal(batch.mergeCounts)

@@ -23,7 +23,10 @@ func (f *fixedImporter) Import(_ context.Context, req inbound.ImportRequest) (re
 	}
 	reply.Overwritten = reply.Samples[merge.Replaced]
 	if reply.Samples[merge.Rejected] > 0 {
-		reply.Rejection = archive.ErrClosed
+		reply.Rejection, reply.Reasons = archive.ErrClosed, map[int]error{}
+		for i := range reply.Fates {
+			reply.Reasons[i] = archive.ErrClosed
+		}
 	}
 	return reply, nil
 }

@@ -44,26 +44,30 @@ func (b *batch) preview(ctx context.Context) error {
 		closed := b.Archive.Archive().Boundary().Closed
 		for _, i := range b.withFate(merge.Added, merge.Replaced) {
 			if b.req.Observations[i].At(0).Timestamp() < closed {
-				b.reply.Fates[i] = merge.Rejected
-				b.reply.Rejection = command.Archived.Fault()
+				b.reject(i, command.Archived.Fault())
 			}
 		}
 	}
 	return err
 }
 
-// findConflicts looks for those that a lost response would have named.
-func (b *batch) findConflicts(ctx context.Context) error {
-	if b.mode == merge.Replace {
+// checkUnknown looks at the rows whose fates the shards have not reported, after a lost response or for a known key. It
+// finds the conflicts, and the rows that a key keeps from being stored.
+func (b *batch) checkUnknown(ctx context.Context) error {
+	isKeyed := b.req.Idempotency != nil
+	if b.mode == merge.Replace && !isKeyed {
 		return nil
 	}
 	rows := b.rows(func(i int) bool {
-		return b.reply.Fates[i] == merge.Unknown && (b.hasID(i) || b.mode == merge.Restore)
+		return b.reply.Fates[i] == merge.Unknown && (b.hasID(i) || b.mode == merge.Restore || b.mode == merge.Replace)
 	})
 	found, err := b.compare(ctx, rows)
 	for i, fate := range found.Fates {
-		if fate == merge.Conflict {
-			b.reply.Fates[rows[i]] = fate
+		switch {
+		case fate == merge.Conflict, fate == merge.Replaced && isKeyed:
+			b.reply.Fates[rows[i]] = merge.Conflict
+		case fate == merge.Added && isKeyed:
+			b.reject(rows[i], errKeyApplied)
 		}
 	}
 	return err

@@ -5,6 +5,7 @@
 package importing
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -26,6 +27,9 @@ var (
 	errClosing = fault.New(fault.Unavailable, "archive_closing",
 		"a day was closed for the archive during the request; send the same request again, nothing is counted twice").
 		WithRetryAfter(time.Second)
+	errKeyApplied = fault.New(fault.Unprocessable, "idempotency_key_applied",
+		"the Idempotency-Key has been applied before, and these samples were rejected then, or have been deleted or "+
+			"have expired since; to store them, send only them, with a new key")
 	errBlindDryRun = fault.New(fault.Forbidden, "series_not_allowed",
 		"a dry run compares with stored samples; use a token that may read these series")
 )
@@ -54,6 +58,7 @@ type batch struct {
 func (s Service) Import(ctx context.Context, req inbound.ImportRequest) (inbound.ImportReply, error) {
 	b := &batch{Service: s, req: req, mode: req.Rule.Mode()}
 	b.reply.Fates = make([]merge.Fate, len(req.Observations))
+	b.reply.Reasons = map[int]error{}
 	if err := b.check(ctx); err != nil {
 		return inbound.ImportReply{}, err
 	}
@@ -115,6 +120,12 @@ func (b *batch) setFate(rows []int, fate merge.Fate) {
 	for _, i := range rows {
 		b.reply.Fates[i] = fate
 	}
+}
+
+func (b *batch) reject(row int, why error) {
+	b.reply.Fates[row] = merge.Rejected
+	b.reply.Reasons[row] = why
+	b.reply.Rejection = cmp.Or(b.reply.Rejection, why)
 }
 
 // note takes in the result for rows.

@@ -41,6 +41,7 @@ type shardRig struct {
 
 	t       *testing.T
 	service importing.Service
+	writer  *ingest.Recorder
 	store   *memory.Store
 	machine *apply.StateMachine
 	archive archive.State
@@ -64,7 +65,7 @@ func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
 		t.Fatal("cannot open the shard:", err)
 	}
 	shards, _ := shard.NewMap(1, 1)
-	writer := ingest.New(ingest.Options{
+	r.writer = ingest.New(ingest.Options{
 		Shards: shards, Series: r.store, Proposer: r, WriteGate: r.store, Clock: r, Timer: r, Entropy: r,
 		Features: level, Limits: outbound.SeriesLimits{Shard: 3}, Timeout: time.Minute, Leader: states.Replies(nil),
 	})
@@ -75,7 +76,7 @@ func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
 		}
 	}
 	filter := intake.New(intake.Config{
-		Next: writer, Features: level, Heartbeat: r, Checks: []intake.Check{expired, intake.Archived(r)},
+		Next: r.writer, Features: level, Heartbeat: r, Checks: []intake.Check{expired, intake.Archived(r)},
 	})
 	r.service = importing.Service{
 		Recorder: authz.NewRecorder(filter), Queries: r, Features: level, Archive: r, Heartbeat: r,
@@ -130,7 +131,7 @@ func (r *shardRig) Scan(req inbound.ScanRequest) inbound.Cursor {
 
 // send imports words of the form CUSTOMER,DAY,VALUE[,ID]. want has the initial of each fate, with X for Rejected, and
 // the code of an error or a rejection.
-func (r *shardRig) send(mode merge.Mode, words, want string) {
+func (r *shardRig) send(mode merge.Mode, words, want string) inbound.ImportReply {
 	r.t.Helper()
 	req := r.request
 	req.Rule = write.Merge(mode)
@@ -158,6 +159,7 @@ func (r *shardRig) send(mode merge.Mode, words, want string) {
 	if strings.TrimSpace(string(got)) != want || slices.Max(reply.Samples[:]) != 0 {
 		r.t.Errorf("%s: %s, with the counts off by %v, want %s", words, got, reply.Samples, want)
 	}
+	return reply
 }
 
 func (r *shardRig) expect(want string) {
@@ -317,6 +319,45 @@ func TestReplayIntoClosedDays(t *testing.T) {
 	r.send(merge.Remove, "a,1,5,x", "X timestamp_archived")
 	r.send(merge.Append, "a,1,5 a,3,5,z", "timestamp_archived")
 	r.expect("a,1,5,x a,1,5,y a,2,5,z")
+}
+
+func TestKnownKeyReportsNoMissingRowAsStored(t *testing.T) {
+	t.Parallel()
+	r := newShardRig(t, 6)
+	withKey := func(key string, mode merge.Mode, words, want string) {
+		t.Helper()
+		r.request.Idempotency = &inbound.Idempotency{Key: key}
+		r.send(mode, words, want)
+		r.request.Idempotency = nil
+	}
+	withKey("deleted", merge.Append, "a,3,5,x a,3,5,y", "AA")
+	r.send(merge.Remove, "a,3,5,y", "R")
+	withKey("deleted", merge.Append, "a,3,5,x a,3,5,y", "UX idempotency_key_applied")
+
+	withKey("corrected", merge.Replace, "a,3,6,x", "R")
+	withKey("corrected", merge.Replace, "a,3,6,x", "U")
+	r.send(merge.Replace, "a,3,7,x", "R")
+	withKey("corrected", merge.Replace, "a,3,6,x", "C")
+
+	r.archive.URL, r.archive.Closing, r.archive.Dropped = "file:///archive", 2, archive.DayMin
+	withKey("late", merge.Append, "b,1,1,z a,4,1,z a,4,2", "XAA timestamp_archived")
+	r.archive = archive.State{}
+	withKey("late", merge.Append, "b,1,1,z a,4,1,z a,4,2", "XUU idempotency_key_applied")
+	withKey("new", merge.Append, "b,1,1,z", "A")
+	r.expect("a,3,7,x a,4,1,z a,4,2 b,1,1,z")
+}
+
+func TestEachRejectionHasItsReason(t *testing.T) {
+	t.Parallel()
+	r := newShardRig(t, 6)
+	r.archive.URL, r.archive.Closing, r.archive.Dropped = "file:///archive", 2, archive.DayMin
+	r.send(merge.Append, "a,3,1,x b,3,1,x c,3,1,x", "AAA")
+	reply := r.send(merge.Append, "a,-1,1,y a,1,1,y d,3,1,y a,3,1,y", "XXXA series_limit")
+	for i, want := range []string{"timestamp_expired", "timestamp_archived", "series_limit"} {
+		if got := fault.From(reply.Reasons[i]).Code(); got != want {
+			t.Errorf("row %d is rejected for %s, want %s", i, got, want)
+		}
+	}
 }
 
 func TestCountsNeedTheRightToRead(t *testing.T) {

@@ -47,7 +47,7 @@ func (b *batch) store(ctx context.Context) error {
 	if err := b.write(ctx, apart, missing); err != nil {
 		return err
 	}
-	return b.findConflicts(ctx)
+	return b.checkUnknown(ctx)
 }
 
 func (b *batch) isRepeatable() bool {
@@ -117,28 +117,34 @@ func (b *batch) record(ctx context.Context, all inbound.RecordRequest, rows []in
 			return err
 		}
 		slices.Sort(rejections.Observations)
-		var rejected []int
+		var limited []int
 		stored := make([]int, 0, len(rows))
 		for i, row := range rows {
-			if _, is := slices.BinarySearch(rejections.Observations, i); is {
-				rejected = append(rejected, row)
-			} else {
+			switch _, isRejected := slices.BinarySearch(rejections.Observations, i); {
+			case !isRejected:
 				stored = append(stored, row)
+			case errors.Is(rejections.Why(i), command.SeriesLimit.Fault()):
+				limited = append(limited, row)
+			default:
+				b.reject(row, rejections.Why(i))
 			}
 		}
 		b.reply.Received = cmp.Or(b.reply.Received, reply.Received)
 		if reply.Merged != nil {
 			b.note(stored, *reply.Merged)
-			if slices.Contains(reply.Merged.Fates, merge.Rejected) {
-				b.reply.Rejection = command.SeriesLimit.Fault()
+		}
+		for _, row := range stored {
+			if b.reply.Fates[row] == merge.Rejected {
+				b.reject(row, command.SeriesLimit.Fault())
 			}
 		}
-		if len(stored) == 0 || !errors.Is(rejections.First, command.SeriesLimit.Fault()) {
-			b.setFate(rejected, merge.Rejected)
-			b.reply.Rejection = cmp.Or(b.reply.Rejection, rejections.First)
+		if len(stored) == 0 {
+			for _, row := range limited {
+				b.reject(row, command.SeriesLimit.Fault())
+			}
 			return nil
 		}
-		rows = rejected
+		rows = limited
 	}
 	return nil
 }

@@ -138,6 +138,10 @@ func (w *Write) deletionFailure(why *fault.Error, shards []uint32) error {
 }
 
 func (w *Write) advice(worst *Task) string {
+	if worst != nil && worst.lost() > 0 && worst.outcome.Verdict == command.KeyKnown {
+		return "the Idempotency-Key is known, and their series were rejected the first time or have been deleted " +
+			"since; to store them, send only them, with a new key"
+	}
 	if worst != nil && worst.lost() > 0 {
 		return adviceReduced
 	}

@@ -166,7 +166,8 @@ func (s *stepper) claimed(w *Write) {
 // known continues a write whose key is recorded in the shard home. Shards that have applied their part say so.
 func (s *stepper) known(w *Write, home shard.ID, record command.KeyRecord) {
 	w.received, w.settled = record.Received, true
-	if record.IsWhole() {
+	// The first attempt of a merge may have left out rows of closed days, so its count does not tell what is rejected.
+	if record.IsWhole() && (!w.request.Rule.IsMerge() || int(record.Stored) >= len(w.request.Observations)) {
 		w.succeed(int(record.Stored))
 		if w.reply.Stored < len(w.request.Observations) {
 			w.err = w.reducedBefore(w.reply.Stored)

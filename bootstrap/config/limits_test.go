@@ -22,6 +22,7 @@ var unlisted = map[string]string{
 	"rule_anchored":           "a rule that cannot be backfilled",
 	"rule_expression":         "a mistake in a rule",
 	"overflow":                "a sum that no number can hold",
+	"idempotency_key_applied": "events that a known key does not store again",
 	"idempotency_key_reused":  "another body under the same key",
 	"idempotency_window_full": "what other clients left behind",
 	"session_window_full":     "what other nodes left behind",

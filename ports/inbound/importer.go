@@ -30,6 +30,8 @@ type ImportReply struct {
 	Samples [merge.Rejected + 1]int
 	// Rejection says why the first rejected observation is not stored.
 	Rejection error
+	// Reasons says that of each rejected observation, by its index.
+	Reasons map[int]error
 }
 
 // Importer stores imports, corrections and events with IDs.
@@ -39,5 +41,8 @@ type Importer interface {
 	//
 	// Rows of archived days are compared, too, and rejected if they would change something. Unless the request has
 	// Rejections, that holds only for rows with IDs, and any other rejection but a series limit fails the request.
+	//
+	// A known idempotency key stores nothing again, so rows with IDs and corrections that are missing are rejected
+	// (idempotency_key_applied).
 	Import(ctx context.Context, req ImportRequest) (ImportReply, error)
 }

@@ -1,7 +1,9 @@
 package inbound
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/domain/merge"
@@ -70,6 +72,8 @@ func pick[T any](all []T, indexes []int) []T {
 type Rejections struct {
 	Observations []int // indexes in RecordRequest.Observations, in no particular order, each once
 	First        error // says why the first one is rejected
+
+	others map[int]error // by index: the reasons of another kind than First
 }
 
 // Note adds rejected observations.
@@ -78,7 +82,19 @@ func (r *Rejections) Note(why error, indexes ...int) {
 		r.First = why
 	}
 	r.Observations = append(r.Observations, indexes...)
+	if errors.Is(why, r.First) {
+		return
+	}
+	if r.others == nil {
+		r.others = map[int]error{}
+	}
+	for _, i := range indexes {
+		r.others[i] = why
+	}
 }
+
+// Why returns the reason for which the observation with this index is rejected.
+func (r *Rejections) Why(index int) error { return cmp.Or(r.others[index], r.First) }
 
 // RecordReply describes what was stored.
 type RecordReply struct {
@@ -89,6 +105,7 @@ type RecordReply struct {
 	Stored int
 	// Merged replaces Stored for a merge, unless nothing is known. Its fates are those of the observations
 	// that are not in Rejections, in their order. Without Rejections, a series limit gives the fate merge.Rejected.
+	// Under a known key, a row with an ID has the fate merge.Unknown even if it is not stored.
 	Merged *merge.Result
 }
 

@@ -229,7 +229,7 @@ func RecordOthers(
 	req.Rejections = &inbound.Rejections{}
 	reply, err := next.Record(ctx, req)
 	for _, i := range req.Rejections.Observations {
-		noted.Note(req.Rejections.First, indexes[i])
+		noted.Note(req.Rejections.Why(i), indexes[i])
 	}
 	return reply, err
 }
