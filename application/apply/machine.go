@@ -48,7 +48,8 @@ type machine struct {
 		applied outbound.AppliedState // without Machine and Pages
 		cut     uint64                // index of the newest cut, or of the restored state
 		read    int                   // values that slotRead has cost since then
-		broken  error                 // set once an entry was left half applied
+		crowds  crowds
+		broken  error // set once an entry was left half applied
 	}
 }
 
@@ -88,7 +89,8 @@ func (m *machine) apply(ctx context.Context, entries []inbound.Entry) (outcomes 
 			m.mu.broken = fmt.Errorf("apply entry %d of shard %v: %w", entries[i].Index, m.id, err)
 			return nil, cut, m.mu.broken
 		}
-		if m.keeper.NeedsCut(m.id) || m.ledger.keys.fresh >= freshPagesMax || m.mu.read >= readValuesMax {
+		read := m.mu.read + m.mu.crowds.scanned/scansPerRead
+		if m.keeper.NeedsCut(m.id) || m.ledger.keys.fresh >= freshPagesMax || read >= readValuesMax {
 			m.freeze()
 			cut = true
 		}
@@ -123,6 +125,9 @@ func (m *machine) command(ctx context.Context, index uint64, data []byte) (comma
 	h, body, err := command.DecodeHeader(data)
 	if err != nil {
 		return command.Outcome{Verdict: command.Malformed}, nil //nolint:nilerr // the outcome reports it
+	}
+	if h.Kind != command.Write && h.Kind != command.Register && h.Kind != command.Mark {
+		m.mu.crowds.list = nil // It may remove samples.
 	}
 	switch h.Kind {
 	case command.Register:
@@ -276,8 +281,14 @@ func (m *machine) store(ctx context.Context, columns outbound.Columns) (command.
 	return m.append(ctx, columns)
 }
 
-// append stores samples and returns Applied, or the verdict for a rejection by storage.
+// append is appendToStorage for any write but a merge.
 func (m *machine) append(ctx context.Context, columns outbound.Columns) (command.Outcome, error) {
+	m.mu.crowds.dropAt(columns.Timestamps)
+	return m.appendToStorage(ctx, columns)
+}
+
+// appendToStorage stores samples and returns Applied, or the verdict for a rejection by storage.
+func (m *machine) appendToStorage(ctx context.Context, columns outbound.Columns) (command.Outcome, error) {
 	err := m.writer.Append(ctx, m.id, columns)
 	var rejected *outbound.RejectedSeriesError
 	switch {
@@ -432,6 +443,7 @@ func (m *machine) freeze() {
 	m.keeper.Cut(m.id, m.state())
 	m.mu.cut = m.mu.applied.Index
 	m.mu.read = 0
+	m.mu.crowds = crowds{}
 }
 
 func (m *machine) state() outbound.AppliedState {

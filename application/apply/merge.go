@@ -22,7 +22,7 @@ func (m *machine) merge(ctx context.Context, columns outbound.Columns) (command.
 	if err != nil {
 		return command.Outcome{}, fmt.Errorf("find the series of a merge: %w", err)
 	}
-	stored := merge.Stored{Series: make([]merge.Extent, len(columns.Keys)), Read: m.slotRead(ctx)}
+	stored := merge.Stored{Series: make([]merge.Extent, len(columns.Keys)), Read: m.slotRead(ctx), Cache: &m.mu.crowds}
 	for _, s := range newest {
 		stored.Series[s.Key] = merge.Extent{Series: s.Series, Newest: s.At}
 	}
@@ -36,14 +36,21 @@ func (m *machine) merge(ctx context.Context, columns outbound.Columns) (command.
 		}
 	}
 	changes, keys := changesOf(columns, plan)
-	outcome, err := m.append(ctx, changes)
+	outcome, err := m.appendToStorage(ctx, changes)
 	if err != nil || outcome.Verdict != command.Applied {
 		for i, key := range outcome.Missing {
 			outcome.Missing[i] = keys[key]
 		}
 		return outcome, err
 	}
+	m.mu.crowds.update(changes, func(series uint32) string {
+		if s := stored.Series[keys[series]].Series; !s.IsZero() {
+			return s.Key()
+		}
+		return "" // It had no samples at these times.
+	})
 	for _, r := range plan.Emptied {
+		m.mu.crowds.dropAt([]int64{int64(r.At)})
 		series := stored.Series[r.Series].Series
 		d := outbound.Deletion{Metric: series.Name(), Keys: []string{series.Key()}}
 		if _, err := m.deleteSpan(ctx, d, metric.Between(r.At, r.At)); err != nil {
@@ -59,6 +66,8 @@ const (
 	readValuesMax = 32 << 20
 	// seriesReadValues is the cost of reading a series at all: about one chunk.
 	seriesReadValues = 1024
+	// scansPerRead is how many values of a crowd are searched for the cost of reading one.
+	scansPerRead = 64
 )
 
 // slotRead returns the Read of a rawdata.SlotReader for which no single slot is too large.
@@ -91,15 +100,29 @@ func changesOf(merged outbound.Columns, plan merge.Plan) (c outbound.Columns, ke
 	if plan.Rewrites {
 		c.Rule = write.Rewrite
 	}
-	c.Resize(len(plan.Write))
+	size := len(plan.Write)
+	for _, ties := range plan.Kept {
+		size += len(ties.Values)
+	}
+	c.Resize(size)
 	c.Resize(0)
-	rows := plan.Write
+	rows, kept := plan.Write, plan.Kept
+	keepUntil := func(key int, at metric.Timestamp) {
+		for ; len(kept) > 0 && int(kept[0].Series) == key && kept[0].At <= at; kept = kept[1:] {
+			c.Values = append(c.Values, kept[0].Values...)
+			for len(c.Timestamps) < len(c.Values) {
+				c.Timestamps = append(c.Timestamps, int64(kept[0].At))
+			}
+		}
+	}
 	for key, text := range merged.Keys {
 		before := len(c.Values)
 		for ; len(rows) > 0 && int(rows[0].Series) == key; rows = rows[1:] {
 			row := rows[0]
+			keepUntil(key, row.At)
 			c.Timestamps, c.Values = metric.AppendEvent(c.Timestamps, c.Values, int64(row.At), row.ID, row.Value)
 		}
+		keepUntil(key, metric.TimestampMax)
 		for len(c.Series) < len(c.Values) {
 			c.Series = append(c.Series, uint32(len(keys)))
 		}

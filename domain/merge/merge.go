@@ -79,8 +79,11 @@ type Result struct {
 type Plan struct {
 	Result
 
-	// Write has the rows to store, by series and time. With Rewrites they replace all values of their timestamps.
-	Write    []Row
+	// Write has the rows to store, by series and time. With Rewrites, they and Kept replace all values of their
+	// timestamps.
+	Write []Row
+	// Kept has values that precede the rows of their timestamps, by series and time. It is empty without Rewrites.
+	Kept     []Ties
 	Rewrites bool
 	// Emptied has a row for each timestamp that loses all values.
 	Emptied []Row
@@ -91,6 +94,35 @@ type Stored struct {
 	Series []Extent // by Row.Series
 	// Read is that of rawdata.SlotReader.
 	Read func(rawdata.Query) (_ rawdata.Result, release func(), _ error)
+	// Cache spares reads, unless it is nil.
+	Cache Cache
+}
+
+// Cache holds the values of some slots.
+type Cache interface {
+	// Get returns exactly what a read of the slot would, or false. The caller does not change it.
+	Get(rawdata.Slot) ([]rawdata.Column, bool)
+	// Offer shows what a read has returned, which is valid during the call.
+	Offer(rawdata.Slot, []rawdata.Column)
+}
+
+// read visits those of the slots that have values.
+func (s Stored) read(slots []rawdata.Slot, visit func(rawdata.Slot, []rawdata.Column)) error {
+	if s.Cache == nil {
+		return rawdata.SlotReader{Read: s.Read, Visit: visit}.ReadBySeries(slots)
+	}
+	missing := slots[:0]
+	for _, slot := range slots {
+		if columns, isCached := s.Cache.Get(slot); isCached {
+			visit(slot, columns)
+		} else {
+			missing = append(missing, slot)
+		}
+	}
+	return rawdata.SlotReader{Read: s.Read, Visit: func(slot rawdata.Slot, columns []rawdata.Column) {
+		s.Cache.Offer(slot, columns)
+		visit(slot, columns)
+	}}.ReadBySeries(missing)
 }
 
 // Extent is a series that has no values after Newest. The zero Extent has none at all.
@@ -111,12 +143,17 @@ func Decide(mode Mode, rows []Row, stored Stored) (Plan, error) {
 	sortStable(inputs, func(a, b input) int { return compareRows(*a.Row, *b.Row) })
 	slots, byKey := stored.slotsOf(inputs)
 	var have []Row
-	err := rawdata.SlotReader{Read: stored.Read, Visit: func(s rawdata.Slot, columns []rawdata.Column) {
+	err := stored.read(slots, func(s rawdata.Slot, columns []rawdata.Column) {
 		own := byKey[s.Key]
 		own = own[sort.Search(len(own), func(i int) bool { return own[i].At >= s.From }):]
-		have = AppendRows(have[:0], own[0].Series, columns...)
-		p.millisecond(takeMillisecond(&own), have)
-	}}.ReadBySeries(slots)
+		want := takeMillisecond(&own)
+		if mode != History && !slices.ContainsFunc(want, input.lacksID) {
+			p.eventsOnly(want, columns)
+			return
+		}
+		have = AppendRows(have[:0], want[0].Series, columns...)
+		p.millisecond(want, have)
+	})
 	if err != nil {
 		return Plan{}, err
 	}
@@ -126,6 +163,10 @@ func Decide(mode Mode, rows []Row, stored Stored) (Plan, error) {
 		}
 	}
 	sortStable(p.Write, compareRows)
+	if !p.Rewrites {
+		p.Kept = nil
+	}
+	sortStable(p.Kept, func(a, b Ties) int { return cmp.Or(cmp.Compare(a.Series, b.Series), cmp.Compare(a.At, b.At)) })
 	return p.Plan, nil
 }
 

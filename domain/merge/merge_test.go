@@ -64,11 +64,16 @@ func apply(t *testing.T, mode merge.Mode, stored, rows []merge.Row) ([]merge.Row
 	if err != nil {
 		t.Fatal(err)
 	}
+	var written []merge.Row
+	for _, kept := range plan.Kept {
+		written = merge.AppendRows(written, 0, rawdata.NewRegularColumn(int64(kept.At), 0, kept.Values))
+	}
+	written = append(written, plan.Write...)
 	stored = slices.DeleteFunc(slices.Clone(stored), func(r merge.Row) bool {
 		tied := func(o merge.Row) bool { return o.At == r.At }
-		return slices.ContainsFunc(plan.Emptied, tied) || (plan.Rewrites && slices.ContainsFunc(plan.Write, tied))
+		return slices.ContainsFunc(plan.Emptied, tied) || (plan.Rewrites && slices.ContainsFunc(written, tied))
 	})
-	return sorted(append(stored, plan.Write...)), plan.Result
+	return sorted(append(stored, written...)), plan.Result
 }
 
 func isSame(a, b merge.Row) bool {
@@ -160,6 +165,35 @@ func TestUnionInAnyBatches(t *testing.T) {
 		}
 		if !maps.Equal(got, want) {
 			t.Fatalf("seed %d: %v, want %v", seed, got, want)
+		}
+	}
+}
+
+// TestEventsAloneActAsBesideOtherRows compares the search for IDs with the general rules, which apply as soon as the
+// millisecond has a row without an ID.
+func TestEventsAloneActAsBesideOtherRows(t *testing.T) {
+	t.Parallel()
+	const seed = 82
+	random := rand.New(rand.NewPCG(seed, 0))
+	draw := func(ids ...string) []merge.Row {
+		var words []string
+		for range 1 + random.IntN(8) {
+			words = append(words, fmt.Sprintf("%s%d@%d", ids[random.IntN(len(ids))], random.IntN(3), random.IntN(3)))
+		}
+		return rowsOf(strings.Join(words, " "))
+	}
+	ids := []string{"a=", "b=", "order-000001=", "order-000002=", "0b9f1c52-7c1e-4f0a-9d57-3f6b1a2c4d5e="}
+	other := rowsOf("7@999")
+	for range 2000 {
+		stored, _ := apply(t, merge.Append, nil, slices.Concat(draw(append(ids, "")...), other))
+		rows := draw(ids...)
+		mode := merge.Union + merge.Mode(random.IntN(int(merge.Remove-merge.Union)+1))
+		got, gotResult := apply(t, mode, stored, rows)
+		want, wantResult := apply(t, mode, stored, slices.Concat(rows, other))
+		if !slices.EqualFunc(got, want, isSame) || !slices.Equal(gotResult.Fates, wantResult.Fates[:len(rows)]) ||
+			gotResult.Overwritten != wantResult.Overwritten {
+			t.Fatalf("seed %d, mode %d: %v over %v\n got %v %v\nwant %v %v",
+				seed, mode, rows, stored, got, gotResult, want, wantResult)
 		}
 	}
 }

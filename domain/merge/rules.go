@@ -202,6 +202,8 @@ func setFate(rows []input, f Fate) {
 
 func (i input) changes() bool { return *i.fate == Added || *i.fate == Replaced }
 
+func (i input) lacksID() bool { return i.ID.IsZero() }
+
 func (r Row) hasID() bool { return !r.ID.IsZero() }
 
 // isContinuation reports whether r belongs to a record of an earlier microsecond.
