@@ -1,7 +1,7 @@
 // Package backfill computes and stores what recording rules would have recorded in a past time range.
 //
-// It works through the range in slices, and through the rules of each slice in order, because a rule may read the
-// output of an earlier one. Its writes replace samples with the same series and timestamp, so an interrupted backfill
+// It works through the range in slices, and through the rules of each slice in the order in which they read each
+// other's output. Its writes replace samples with the same series and timestamp, so an interrupted backfill
 // can be repeated.
 package backfill
 
@@ -73,7 +73,7 @@ func (b *Backfiller) Backfill(ctx context.Context, req inbound.BackfillRequest) 
 	}
 	closed := b.config.View.State().Archive().Boundary().Closed
 	to := min(req.To, metric.Timestamp(b.config.Clock.Now().UnixMicro()))
-	r := &run{Backfiller: b, jobs: jobs, from: max(req.From, closed), to: to, leftover: leftovers{}}
+	r := &run{Backfiller: b, jobs: jobs, from: max(req.From, closed), to: to, closed: closed, leftover: leftovers{}}
 	if req.From < closed && to < closed {
 		return inbound.BackfillReply{}, archive.ClosedError("the backfill lies", req.From, closed)
 	}
@@ -97,6 +97,7 @@ type run struct {
 	*Backfiller
 	jobs     []*job
 	from, to metric.Timestamp
+	closed   metric.Timestamp // the end of the closed days
 	samples  int
 	leftover leftovers
 }
@@ -173,7 +174,13 @@ func (r *run) slice(ctx context.Context, at, end metric.Timestamp) error {
 		if err := r.refreshStart(j); err != nil {
 			return err
 		}
-		n, err := j.record(ctx, r.Backfiller, max(at, j.from), end)
+		var n int
+		var err error
+		if j.fillsOnly {
+			n, err = r.fill(ctx, j, max(at, j.from), end)
+		} else {
+			n, err = j.record(ctx, r.Backfiller, max(at, j.from), end)
+		}
 		if err != nil {
 			return err
 		}

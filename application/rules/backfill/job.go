@@ -19,6 +19,10 @@ type job struct {
 	known    bool
 	from     metric.Timestamp // no evaluation is earlier
 
+	// fillsOnly marks a rule that is only related to the requested ones. It adds results where existing has none.
+	fillsOnly bool
+	existing  storedTimes // around the current slice
+
 	open map[string]metric.Series // the series in the last evaluation of the previous slice
 	next map[string]metric.Series // the same for the current slice
 
@@ -35,7 +39,7 @@ func (j *job) record(ctx context.Context, b *Backfiller, at, end metric.Timestam
 		return 0, nil
 	}
 	j.next = map[string]metric.Series{}
-	w := &writer{ctx: ctx, recorder: b.config.Recorder}
+	w := &writer{ctx: ctx, recorder: b.config.Recorder, job: j}
 	began, ended := j.sampleTime(first), j.sampleTime(last)
 	continued := map[string]bool{} // series that continue from the previous slice
 	err = b.config.Engine.RecordRange(ctx, j.group, j.rule, first, last, func(c rule.SeriesResult) error {
@@ -95,11 +99,15 @@ func (j *job) write(w *writer, c rule.SeriesResult, ended metric.Timestamp) erro
 type writer struct {
 	ctx      context.Context //nolint:containedctx // it lives as long as a call
 	recorder inbound.Recorder
+	job      *job
 	batch    []metric.Observation
 	samples  int
 }
 
 func (w *writer) add(series metric.Series, at metric.Timestamp, value float64) error {
+	if w.job.existing.hasNear(series, at, metric.Timestamp(w.job.group.Interval.Microseconds())) {
+		return nil
+	}
 	o, err := metric.NewRawObservationAt(series, at, value)
 	if err != nil {
 		return err

@@ -60,7 +60,7 @@ func (r *run) findLeftovers(ctx context.Context, at, end metric.Timestamp) error
 			return other.rule.Record != name || !isOwn(other.group)
 		})
 		first, last := j.group.Next((max(at, j.from) - 1).Time()), j.group.Slot((end - 1).Time())
-		if siblings[0] != j || last.Before(first) {
+		if j.fillsOnly || siblings[0] != j || last.Before(first) {
 			continue
 		}
 		others := slices.DeleteFunc(r.groupsRecording(name), isOwn)

@@ -17,43 +17,56 @@ import (
 // expiryAhead is how early a sample counts as expired, because it must still exist when the slice is stored.
 const expiryAhead = 2 * time.Minute
 
-// find returns the requested recording rules in order.
-func (b *Backfiller) find(ctx context.Context, req inbound.BackfillRequest) (jobs []*job, err error) {
-	f, err := b.config.Files.File(ctx, req.File)
-	if err != nil && fault.KindOf(err) != fault.NotFound {
+// find returns the requested recording rules and the related ones, each after those whose results it reads.
+func (b *Backfiller) find(ctx context.Context, req inbound.BackfillRequest) ([]*job, error) {
+	own, others, err := b.groupsOf(ctx, req.File)
+	if err != nil {
 		return nil, err
 	}
-	groups := f.Groups
-	if err != nil {
-		configured, _ := b.config.Registry.Groups()
-		for _, g := range configured {
-			if g.File == req.File {
-				groups = append(groups, g)
-			}
-		}
-	}
-	for _, g := range groups {
-		if req.Group != "" && g.Name != req.Group {
-			continue
-		}
-		for i := range g.Rules {
-			if g.Rules[i].Record == "" {
+	var jobs, candidates []*job
+	for i, g := range slices.Concat(own, others) {
+		isRequested := i < len(own) && (req.Group == "" || g.Name == req.Group)
+		for k := range g.Rules {
+			if g.Rules[k].Record == "" {
 				continue
 			}
-			j := &job{group: &g, rule: &g.Rules[i], from: req.From}
-			if j.lookback, err = b.config.Engine.Lookback(j.rule); err != nil {
+			j := &job{group: &g, rule: &g.Rules[k], from: req.From, fillsOnly: !isRequested}
+			j.reads, j.known = b.config.Engine.Reads(j.rule)
+			switch j.lookback, err = b.config.Engine.Lookback(j.rule); {
+			case err != nil && isRequested:
 				return nil, fault.Wrap(err, fault.Unprocessable, fault.From(err).Code(),
 					"rule "+j.rule.Record+" of group "+g.Name+": "+fault.From(err).Message())
+			case isRequested:
+				jobs = append(jobs, j)
+			case err == nil:
+				candidates = append(candidates, j)
 			}
-			j.reads, j.known = b.config.Engine.Reads(j.rule)
-			jobs = append(jobs, j)
 		}
 	}
 	if len(jobs) == 0 {
 		return nil, fault.Newf(fault.NotFound, "no_recording_rules",
 			"there are no recording rules in %q; GET /api/v1/rules has the names of files and groups", req.File)
 	}
-	return jobs, nil
+	return inOrderOfReads(withRelated(jobs, candidates)), nil
+}
+
+// groupsOf returns the groups of a file, and those of all other files.
+func (b *Backfiller) groupsOf(ctx context.Context, file string) (own, others []rule.Group, _ error) {
+	f, err := b.config.Files.File(ctx, file)
+	if err != nil && fault.KindOf(err) != fault.NotFound {
+		return nil, nil, err
+	}
+	own = f.Groups
+	configured, _ := b.config.Registry.Groups()
+	for _, g := range configured {
+		switch {
+		case err != nil && g.File == file:
+			own = append(own, g)
+		case g.File != rule.FileOfAPI(file):
+			others = append(others, g)
+		}
+	}
+	return own, others, nil
 }
 
 // refreshStart moves the start of j past the samples that have expired meanwhile, and past the start of the rules that
@@ -91,7 +104,7 @@ func (r *run) rejectForeign(ctx context.Context, confirmed int64) error {
 	foreign, first := int64(0), ""
 	counted := map[string]bool{}
 	for _, j := range r.jobs {
-		if counted[j.rule.Record] {
+		if counted[j.rule.Record] || j.fillsOnly {
 			continue
 		}
 		counted[j.rule.Record] = true
@@ -144,6 +157,17 @@ func (r *run) groupsRecording(name string) (groups []*rule.Group) {
 func (r *run) eachStored(
 	ctx context.Context, name string, from, to metric.Timestamp, visit func(metric.Series, metric.Timestamp),
 ) error {
+	return r.eachValue(ctx, name, from, to, func(series metric.Series, at metric.Timestamp, value float64) {
+		if metric.IsFinite(value) {
+			visit(series, at)
+		}
+	})
+}
+
+// eachValue is eachStored for all stored values.
+func (r *run) eachValue(
+	ctx context.Context, name string, from, to metric.Timestamp, visit func(metric.Series, metric.Timestamp, float64),
+) error {
 	of, err := metric.New(name)
 	if err != nil {
 		return err
@@ -158,9 +182,7 @@ func (r *run) eachStored(
 	return inbound.Drain(ctx, stored, func(s *rawdata.Series) {
 		for _, c := range s.Columns {
 			for k, value := range c.Values() {
-				if metric.IsFinite(value) {
-					visit(s.Series, metric.Timestamp(c.At(k)))
-				}
+				visit(s.Series, metric.Timestamp(c.At(k)), value)
 			}
 		}
 	})
