@@ -22,6 +22,7 @@ type State struct {
 	noInput   map[string]time.Time   // by rule key: the last evaluation without input, see holdAlerts
 	streak    map[string]time.Time   // by rule key: since when scrape gaps affect it, see holder.held
 	down      downtime
+	overdue   downtime // the part of down in which evaluations did not run, see holder.absences
 	// failedAt passes the failures of a takeover to the first evaluation, which need not retry them as long.
 	failedAt map[errorClass]time.Duration
 }
@@ -83,6 +84,7 @@ func (e *Evaluator) newEvaluation(p *plan, before *State, at time.Time, tracker 
 			last: at, alerts: map[string]rule.Alerts{}, series: map[string]seriesSet{},
 			noInput: map[string]time.Time{}, suspended: map[string]*suspension{},
 			streak: map[string]time.Time{}, down: e.downtimeAt(&p.group, before, at),
+			overdue: before.overdue.observe(&p.group, before.last, at, e.config.Clock.Now()),
 		},
 	}
 }
@@ -228,6 +230,11 @@ func (v *evaluation) advanceAlerts(ctx context.Context, i int, found rule.Alerts
 	if o.noInput, err = v.holdAlerts(ctx, i, found, hold.Alerts); err != nil {
 		return err
 	}
+	absent, err := holder.absences(ctx, r, o.alerts, found, v.after.overdue, hold.Elapsed)
+	if err != nil {
+		return err
+	}
+	hold.Alerts = union(hold.Alerts, absent)
 	o.alerts, err = r.AdvanceExcept(hold, o.alerts, found, at, g.Limit)
 	return err
 }

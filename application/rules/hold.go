@@ -24,8 +24,9 @@ const (
 // scrape their series. It is safe for concurrent use.
 type holder struct {
 	*Evaluator
-	at   time.Time // the time of the evaluation minus the query offset
-	down downtime
+	at     time.Time // the time of the evaluation minus the query offset
+	offset time.Duration
+	down   downtime
 
 	mu struct { // held while the scrape log is read, so that it is read once
 		sync.Mutex
@@ -34,7 +35,7 @@ type holder struct {
 }
 
 func (e *Evaluator) newHolder(g *rule.Group, at time.Time, down downtime) *holder {
-	h := &holder{Evaluator: e, at: at.Add(-g.QueryOffset), down: down}
+	h := &holder{Evaluator: e, at: at.Add(-g.QueryOffset), offset: g.QueryOffset, down: down}
 	h.mu.gaps = map[time.Duration]map[target.Identity][]target.Gap{}
 	return h
 }

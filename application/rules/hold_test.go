@@ -33,6 +33,7 @@ type scenario struct {
 	input    rule.Input
 	recorded bool   // the rule reads input through a recording rule
 	pushed   bool   // its series are not those of the targets
+	pushes   []span // when a client pushes the metric of input, unless there is an outage
 	instance string // the label of its alert
 	wait     time.Duration
 	finds    []span
@@ -152,6 +153,11 @@ func (s *scenario) run(t *testing.T) string {
 			}
 		}
 		s.scrape(t, now)
+		if slices.ContainsFunc(s.pushes, func(in span) bool { return in.has(now) }) {
+			series, _ := metric.NewSeries(s.input.Metric, metric.Tags{})
+			pushed, _ := metric.NewObservationAt(series, metric.Timestamp(s.start.Add(now+time.Second).UnixMicro()), 1)
+			s.put(pushed)
+		}
 	}
 	return strings.Join(changes, " ")
 }
@@ -189,6 +195,19 @@ func TestScrapeGapsCauseNoFalseAlerts(t *testing.T) {
 	}, "")
 	f("pushed samples catch up", &scenario{outage: outage, pushed: true, finds: []span{{7 * m, 15 * m}}, wait: m},
 		"8m0s 15m0s")
+	name, _ := metric.New("pushed")
+	absent, threshold := rule.Input{Metric: name, Range: m, DetectsAbsence: true}, rule.Input{Metric: name}
+	pushing := func(input rule.Input, finds span, wait time.Duration, pushes ...span) *scenario {
+		return &scenario{outage: outage, pushed: true, input: input, finds: []span{finds}, wait: wait, pushes: pushes}
+	}
+	f(
+		"a client is back after the outage",
+		pushing(absent, span{6 * m, 21 * m}, 0, span{0, 5 * m}, span{21 * m, end}),
+		"",
+	)
+	f("a client stays away", pushing(absent, span{6 * m, end}, 3*m, span{0, 5 * m}), "24m15s")
+	f("a client was away before", pushing(absent, span{4 * m, end}, 3*m, span{0, 3 * m}), "23m15s")
+	f("a value was high before", pushing(threshold, span{4 * m, 10 * m}, 3*m, span{0, end}), "7m0s 10m0s")
 	f("scrapes are not stored", &scenario{
 		lost: span{5 * m, 35 * m}, instance: "a",
 		finds: []span{{m, 10 * m}, {35 * m, end}},

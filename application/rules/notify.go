@@ -129,6 +129,11 @@ func (gr *groupRunner) evalNow(
 	if err != nil {
 		return before
 	}
+	absent, err := holder.absences(ctx, r, before, found, holder.down, quietMax)
+	if err != nil {
+		return before
+	}
+	held = union(held, absent)
 	after, err := r.AdvanceExcept(rule.Hold{Alerts: held, Elapsed: quietMax}, before, found, at, gr.plan.group.Limit)
 	if err != nil {
 		return before

@@ -21,14 +21,21 @@ func (e *Engine) Inputs(r *rule.Rule) (inputs []rule.Input) {
 	if err != nil {
 		return nil
 	}
+	checksAge := false
 	parser.Inspect(expression, func(node parser.Node, path []parser.Node) error {
 		if selector, is := node.(*parser.VectorSelector); is {
 			if in, ok := inputOf(selector, path); ok {
 				inputs = append(inputs, in)
 			}
 		}
+		if call, is := node.(*parser.Call); is && call.Func.Name == "time" {
+			checksAge = true
+		}
 		return nil
 	})
+	for i := range inputs {
+		inputs[i].DetectsAbsence = inputs[i].DetectsAbsence || checksAge
+	}
 	return inputs
 }
 
@@ -46,6 +53,8 @@ func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input
 				return in, false
 			}
 			in.Range, in.Offset, inSubquery = in.Range+n.Range, in.Offset+n.OriginalOffset, true
+		case *parser.Call:
+			in.DetectsAbsence = in.DetectsAbsence || n.Func.Name == "absent" || n.Func.Name == "absent_over_time"
 		case *parser.MatrixSelector:
 			in.Range += n.Range
 			call, isCall := path[max(i-1, 0)].(*parser.Call)

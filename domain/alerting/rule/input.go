@@ -29,6 +29,8 @@ type Input struct {
 	// SpansGaps is set for functions such as rate, whose result is right if the range has samples on both sides of a
 	// gap.
 	SpansGaps bool
+	// DetectsAbsence is set below absent and absent_over_time, and in a rule that compares with time().
+	DetectsAbsence bool
 }
 
 // Through converts inner, an input of the recording rule that writes in at the given interval, into an input of the
@@ -37,6 +39,7 @@ func (in Input) Through(inner Input, interval time.Duration) Input {
 	inner.Range += in.Range
 	inner.Offset += in.Offset
 	inner.Delay += in.Delay + interval
+	inner.DetectsAbsence = inner.DetectsAbsence || in.DetectsAbsence
 	inner.SpansGaps = inner.SpansGaps && in.Range == 0
 	return inner
 }
