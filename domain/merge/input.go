@@ -13,8 +13,9 @@ type InputRow struct {
 	Series metric.Series
 	At     metric.Timestamp
 	Value  float64
-	// Source numbers the database of a point, the record of a native export, or the file of a row of a Union.
+	// Source numbers the database of a point, the record of a native export, or the file of any other row.
 	Source uint32
+	Line   uint32 // in that file; only rows with an ID keep it
 	Nanos  uint16 // of a point, after At
 	// IsPoint marks line protocol, in which the last row of a series and nanosecond wins.
 	IsPoint bool

@@ -4,19 +4,83 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // ImportInput is all files of one import. Its methods are called once each, in this order.
 type ImportInput interface {
 	// Read visits the rows that may be in any order, and validates what it can of the others.
 	Read(ctx context.Context, visit func(merge.InputRow) error) error
+	// Identity says what tells the rows of the files from stored samples.
+	Identity(ctx context.Context) ImportIdentity
 	// Stream visits the rows that are sent as they come: those of native exports, and those that a pipe appends.
 	Stream(ctx context.Context, visit func(merge.InputRow) error) error
 }
 
+// ImportIdentity says which rows of an input are the same as stored samples of another series or time.
+type ImportIdentity struct {
+	// NamedTags are the keys that the user has chosen. Events with one ID are distinct if they differ in one of them.
+	NamedTags []string
+	// NewTags has the keys, by metric, that were inferred from a file, and that some stored series lack.
+	NewTags map[metric.Metric][]string
+	// Moves has an event removed from its former series or time, once its row is stored.
+	Moves bool
+	// IsNew says that no row is a stored sample.
+	IsNew bool
+}
+
+// UploadReply says what an Uploader has found in an input that it has sent.
+type UploadReply struct {
+	Superseded int // points of line protocol that were dropped for later ones
+	// Repeated rows equal an earlier row with the same ID, in the same file or in another one. They count once.
+	RepeatedInFile, RepeatedAcrossFiles Matches
+	// Shared rows have the ID and the second of another row of their file, and other tags. Both count.
+	Shared Matches
+	// Elsewhere has rows whose ID is stored, or in another file, at another time. Both count.
+	Elsewhere Matches
+	// Moved has the rows whose events were removed from another series or time.
+	Moved Matches
+	// Unchecked says that a pipe was too long to look for its IDs.
+	Unchecked bool
+}
+
+// Matches are the rows of an input that may be the same as other rows or as stored samples.
+type Matches struct {
+	Count int
+	// Row and Other are the match with the first line. The Source of a stored sample is StoredSource.
+	Row, Other merge.InputRow
+	// Tags has the keys in which any of the matches differ, in ascending order.
+	Tags []string
+}
+
+// StoredSource is the merge.InputRow.Source of a stored sample.
+const StoredSource = ^uint32(0)
+
+// Doubling is the way in which an input would count twice, or lose a value.
+type Doubling uint8
+
+// The doublings.
+const (
+	// TwoValues are rows of one file with the same series, time and ID.
+	TwoValues Doubling = iota + 1
+	// KnownID is a row whose ID and second are stored, or in another file, with other tags or another fraction.
+	KnownID
+	// NewTag is a row that is a stored sample with further tags.
+	NewTag
+)
+
+// DoublingError is the error for an input of which nothing is stored.
+type DoublingError struct {
+	Doubling Doubling
+	Matches  Matches
+}
+
+// Error implements error.
+func (*DoublingError) Error() string { return "rows of the input would count twice, or be lost" }
+
 // Uploader is the client's side of an import: it turns an input of any size into requests for an Importer.
 type Uploader interface {
-	// Upload returns how many points of line protocol it has dropped for later ones. It sends nothing if Read fails,
-	// or if the rows would evidently be lost or count twice, for which it returns Invalid.
-	Upload(ctx context.Context, input ImportInput) (superseded int, _ error)
+	// Upload sends nothing if Read fails, or if the rows would evidently be lost or count twice, for which it returns
+	// Invalid or a *DoublingError.
+	Upload(ctx context.Context, input ImportInput) (UploadReply, error)
 }

@@ -15,6 +15,11 @@ type ImportTarget interface {
 	Send(ctx context.Context, rows []merge.InputRow) error
 	// Scan visits the stored values of a metric between two times, inclusive, as far as the client may read them.
 	Scan(ctx context.Context, name metric.Metric, from, to metric.Timestamp, visit func(rawdata.Run)) error
+	// CheckRemoval returns the error that Remove would return before any request, such as a lack of permission.
+	CheckRemoval(ctx context.Context, event merge.InputRow) error
+	// Remove deletes a stored event, but none of a series that also has one of the tags in lacks. It fails if a row
+	// that was sent has been rejected, since that may be the event's only other copy.
+	Remove(ctx context.Context, event merge.InputRow, lacks []string) error
 }
 
 // Spool is a temporary file, which is empty at first.

@@ -44,9 +44,34 @@ func (w *world) importRounded() error {
 	}
 	rows := append(w.open(oracle.Events, events.draw(w, 5)), rounded)
 	err := w.change(archived, w.textImport(oracle.Events, replacing, rows).attempt)
-	if !mentions(err, "exit status 2") || !mentions(err, "both would count") {
+	if !mentions(err, "exit status 2") || !mentions(err, "would count twice") {
 		return errors.Join(errors.New("an event with a rounded time is not refused"), err)
 	}
+	return w.audit(oracle.Events)
+}
+
+// importMoved gives a stored event another host, whose series exists, so that no limit rejects it.
+func (w *world) importMoved() error {
+	stored := w.open(oracle.Events, identified(w.samples[oracle.Events]))
+	if !w.hasMerges() || len(stored) == 0 {
+		return errSkip
+	}
+	original := pick(w, stored...)
+	moved := original
+	moved.Host = pick(w, stored...).Host
+	isOther := func(s oracle.Sample) bool { return s.ID == original.ID && s.Host != original.Host }
+	if moved.Host == original.Host || slices.ContainsFunc(w.samples[oracle.Events], isOther) {
+		return errSkip
+	}
+	rows := []oracle.Sample{moved}
+	file := w.writeFile(w.unique("import")+".ndjson", encodeNDJSON(oracle.Events, rows))
+	e := w.importing(&edit{name: "--move", kind: oracle.Events, mode: uniting}, rows, file, "--move")
+	if err := w.perform(local, e); err != nil {
+		return err
+	}
+	w.samples[oracle.Events] = slices.DeleteFunc(w.samples[oracle.Events], func(s oracle.Sample) bool {
+		return s.ID == original.ID && s.Host == original.Host && s.At.Equal(original.At)
+	})
 	return w.audit(oracle.Events)
 }
 
@@ -62,7 +87,7 @@ func (w *world) importEvents(m mode, samples []oracle.Sample) error {
 
 // textImport spreads rows over up to three files of NDJSON or CSV.
 func (w *world) textImport(kind oracle.Kind, m mode, rows []oracle.Sample) *edit {
-	var args []string
+	args := []string{"--tag", "host"} // Hosts share IDs.
 	format, files := pick(w, "ndjson", "csv"), pick(w, 1, 1, 2, 3)
 	for part := range slices.Chunk(rows, 1+len(rows)/files) {
 		text := encodeNDJSON(kind, part)
@@ -71,7 +96,7 @@ func (w *world) textImport(kind oracle.Kind, m mode, rows []oracle.Sample) *edit
 		}
 		args = append(args, w.writeFile(w.unique("import")+"."+format, text))
 	}
-	name := fmt.Sprint(len(args), " ", format)
+	name := fmt.Sprint(len(args)-2, " ", format)
 	if format == "csv" {
 		args = append(args, "--metric", string(kind))
 	}

@@ -19,7 +19,7 @@ type stage struct {
 }
 
 // newStage draws a pool for some series and timestamps of an open day. A cell gets equal values, different ones, or
-// events with IDs, which other cells have too.
+// events with IDs, which other series have too.
 func (w *world) newStage(kind oracle.Kind, series []string, timestamps int) *stage {
 	from := w.timeIn(w.daysAgo(1+w.rand.IntN(4)), time.Second)
 	for !w.isOpen(kind, from) {
@@ -35,7 +35,7 @@ func (w *world) newStage(kind oracle.Kind, series []string, timestamps int) *sta
 			values := []float64{w.value(), w.value()}
 			for _, id := range pick(w, [][]string{{""}, {""}, {"", "", ""}, {first}, {"", first, second}}...) {
 				at := from.Add(time.Duration(i) * interval)
-				if own := fmt.Sprint(i, "~"); id != "" && isRound(at, interval) {
+				if own := fmt.Sprint(i, "~"); id != "" { // An import stops at a known ID within a second.
 					id = own + id[len(own):]
 				}
 				s.pool = append(s.pool, oracle.Sample{Host: host, At: at, Value: pick(w, values...), ID: id})
@@ -43,15 +43,6 @@ func (w *world) newStage(kind oracle.Kind, series []string, timestamps int) *sta
 		}
 	}
 	return s
-}
-
-// isRound reports whether a spreadsheet could round neighbouring timestamps to this one. Its events need IDs of their
-// own, since an import rightly stops at a stored event's series and ID with a rounded time (importRounded).
-func isRound(at time.Time, interval time.Duration) bool {
-	if interval < time.Millisecond {
-		return at.Truncate(time.Millisecond).Equal(at)
-	}
-	return at.Second() == 0
 }
 
 // fill stores rows, and exports the range.

@@ -54,6 +54,7 @@ var operations = []row{
 	{name: "import", weight: 1, do: (*world).importNew},
 	{name: "import-replace", weight: 1, do: (*world).importEdited},
 	{name: "import-rounded", weight: 0.5, do: (*world).importRounded},
+	{name: "import-moved", weight: 0.5, do: (*world).importMoved},
 	{name: "import-history", weight: 1, do: (*world).importHistory},
 	{name: "undelete", weight: 2, do: (*world).undelete},
 	{name: "delete", weight: 3, do: (*world).deleteSamples},

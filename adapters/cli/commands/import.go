@@ -32,6 +32,7 @@ type importOptions struct {
 	timeZone, precision        string
 	decimalComma, decimalPoint bool
 	dryRun, replace, again     bool
+	move                       bool
 	normalizeBounds            bool
 	typesFrom, typesToken      string
 	normalizer                 *relabel.Normalizer
@@ -61,7 +62,8 @@ func (c *factory) importCommand() *cobra.Command {
 	flags.StringArrayVar(&o.file.Values, "value", nil,
 		"value `column` of a table; default: value, or all numeric columns that are not tags")
 	flags.StringArrayVar(&o.file.Tags, "tag", nil,
-		"tag `column` of a table; default: string columns, and numeric ones such as host_id.\n"+
+		"tag `column` of a table; default: string columns, and numeric ones such as host_id; '' for none.\n"+
+			"Events with the same ID are distinct if they differ in a tag that is named here.\n"+
 			"key=value adds a tag to all series instead; {file} in the value is the file's name,\n"+
 			"and {database} the database in an export of InfluxDB")
 	flags.StringVar(&o.file.ID, "id", "", "`column` of a table with event IDs; default: "+metric.EventIDColumn)
@@ -74,12 +76,17 @@ func (c *factory) importCommand() *cobra.Command {
 		"`zone` of times without an offset, such as Europe/Rome or +01:00; default: UTC")
 	flags.StringVar(&o.file.TimeFormat, "time-format", "",
 		"`order` of day, month and year, such as dd/mm/yyyy; excel for spreadsheet serial dates")
+	flags.StringVar(&o.file.RepeatedHour, "repeated-hour", "",
+		"`which` instant a local time is that clocks show twice: first, second, or both in turn; default: by row order")
+	flags.BoolVar(&o.file.NoComments, "no-comments", false, "rows of a table that begin with # are data")
 	flags.BoolVar(&o.decimalComma, "decimal-comma", false, "numbers in a table are written as 1.234,5")
 	flags.BoolVar(&o.decimalPoint, "decimal-point", false, "numbers in a table are written as 1,234.5")
 	flags.StringVar(&o.precision, "precision", "",
 		"`unit` of line protocol timestamps: ns, us, ms or s; default: by their magnitude")
 	flags.BoolVar(&o.replace, "replace", false,
 		"replace the stored samples of each series and time that differs; always on for line protocol")
+	flags.BoolVar(&o.move, "move", false,
+		"remove the stored events that the input has with other tags or another time; needs an admin token")
 	flags.StringVar(&c.flags.from, "from", "",
 		"start `time` for a data directory, such as -90d; default: the oldest sample")
 	flags.StringVar(&c.flags.to, "to", "", "end `time` for a data directory; default: the newest sample")
@@ -87,6 +94,7 @@ func (c *factory) importCommand() *cobra.Command {
 	cli.CompleteFlag(cmd, "format", cli.CompleteValues(samplefile.FormatTable, samplefile.FormatJSON,
 		samplefile.FormatInflux, samplefile.FormatPrometheus))
 	cli.CompleteFlag(cmd, "precision", cli.CompleteValues("ns", "us", "ms", "s"))
+	cli.CompleteFlag(cmd, "repeated-hour", cli.CompleteValues(samplefile.RepeatedHours...))
 	return c.clientCommand(cmd, o.run)
 }
 
@@ -101,6 +109,10 @@ func (o *importOptions) completeFileOptions(s *session) (err error) {
 		return fault.Field("--from", "is given for a file", "a Prometheus data directory")
 	case s.flags.to != "":
 		return fault.Field("--to", "is given for a file", "a Prometheus data directory")
+	case o.move && o.again:
+		return fault.Field("--move", "is given with --again", "one of them")
+	case o.file.RepeatedHour != "" && !slices.Contains(samplefile.RepeatedHours, o.file.RepeatedHour):
+		return fault.Field("--repeated-hour", "is "+o.file.RepeatedHour, "first, second or both")
 	case o.decimalComma && o.decimalPoint:
 		return fault.Field("--decimal-comma", "is given with --decimal-point", "one of them")
 	case o.decimalComma:

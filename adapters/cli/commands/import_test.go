@@ -66,6 +66,8 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if s.archiveDown && !r.URL.Query().Has("from") {
 			http.Error(w, `{"error":{"code":"object_store","message":"it is down"}}`, http.StatusServiceUnavailable)
 		}
+	case "/samples":
+		_, _ = io.WriteString(w, native.Magic+native.End)
 	case "/cluster/retention":
 		_, _ = io.WriteString(w, `{"default":"0","rules":[{"metric":"short*","keep":"30d"}]}`)
 	case "/health":
@@ -126,7 +128,8 @@ func TestImport(t *testing.T) {
 	}
 	const two = "timestamp,value,host\n1767323045,1.5,a\n1767323046,2,\n1767323047,,a\n"
 	const summary = " 2 samples of m in 2 series; from 2026-01-02T03:04:05Z to 2026-01-02T03:04:06Z; tags: host; " +
-		"skipped: 1 row without a value\n"
+		"skipped: 1 row without a value\ncolumns: time: timestamp; value: value; tags: host\nsum of value: 3.5\n" +
+		"first row without a value: line 4\n"
 	f(two, "--metric m --dry-run", 0, "would store"+summary, "")
 	f(two, "--metric m", 0, "stored"+summary, `m@1767323046=2 m{host="a"}@1767323045=1.5`)
 	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n", "--metric shorter", 0,
@@ -138,6 +141,10 @@ func TestImport(t *testing.T) {
 		`m{of="till"}@1767323045=-2.5`)
 	f("time,m\n1767323045,1\n#1767323046,2\n", "", 0, "\nskipped 1 comment below the header, the first on line 3;",
 		"m@1767323045=1")
+	f("time,tz,m\n2026-01-02 03:04:05,CET,1\n", "--tag a=b --dry-run --token secret", 2,
+		"file --dry-run --tag a=b --time-zone Europe/Berlin\n", "")
+	f("time,order,m\n1767323045,7,1\n1767323045,7,2\n", "--id order --replace", 2,
+		`line 2: m at 2026-01-02T03:04:05Z is 1, with the ID "7"`+"\n  line 3: m", "")
 	f("x", "", 2, "expected a table", "")
 	f("{}", "--format xml", 2, "ndjson, csv, influx or prometheus", "")
 	f(two, "--time-zone Rome", 2, "Europe/Rome", "")

@@ -42,7 +42,7 @@ func (o *importOptions) run(ctx context.Context, s *session) error {
 	}
 	s.noteIgnored("a data directory", o.file.Tags,
 		"format", "metric", "time", "value", "id", "time-zone", "time-format", "decimal-comma", "decimal-point",
-		"precision", "again")
+		"precision", "again", "move", "repeated-hour", "no-comments")
 	return s.importHistory(ctx, directories, o)
 }
 
@@ -58,8 +58,11 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	}
 	var spool tempFile
 	defer spool.close()
-	rows := &fileRows{session: s, options: o, paths: paths, report: report, databases: map[string]uint32{}}
-	superseded, err := o.newUploader(target, &spool).Upload(ctx, rows)
+	rows := &fileRows{
+		session: s, options: o, paths: paths, report: report,
+		databases: map[string]uint32{}, storedTags: map[string]storedTags{},
+	}
+	reply, err := o.newUploader(target, &spool).Upload(ctx, rows)
 	if target.progress != nil {
 		target.progress.End()
 	}
@@ -70,9 +73,10 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 				plural(report.Stored(), "sample"),
 			)
 		}
-		return err
+		return rows.explain(err)
 	}
-	report.superseded = superseded
+	report.found = reply
+	rows.warnOfMatches(reply)
 	return report.print(s, o)
 }
 
@@ -125,7 +129,17 @@ func (o *importOptions) checkPaths(paths []string) error {
 func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 	var flags, tags []string
 	if !in.IsTable() {
-		flags = []string{"time", "value", "time-format", "decimal-comma", "decimal-point"}
+		flags = []string{
+			"time",
+			"value",
+			"time-format",
+			"decimal-comma",
+			"decimal-point",
+			"repeated-hour",
+			"no-comments",
+		}
+	}
+	if !in.IsTable() && in.Format != formatNDJSON && in.Format != formatParquet { // These have events to tell apart.
 		tags = o.file.Tags
 	}
 	if !in.IsTable() && in.Format != formatParquet {

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 // importReport is what became of an input.
@@ -22,7 +23,8 @@ type importReport struct {
 
 	notes       samplefile.Notes
 	closed      closedDays
-	superseded  int
+	found       inbound.UploadReply
+	expired     samplefile.Skipped
 	annotations int // conflicts of exemplars and metadata
 	shared      int // rows that an earlier file has, too
 
@@ -83,9 +85,9 @@ func (r *importReport) print(s *session, o *importOptions) error {
 		s.warn([]string{"skipped the series that have text instead of numbers: " +
 			show.Abbreviate(sortedKeys(skipped))})
 	}
-	if r.notes.Comments > 0 {
-		s.notef("skipped %s below the header, the first on line %d; to import a row that begins with #, "+
-			"put its first cell in quotes", plural(r.notes.Comments, "comment"), r.notes.FirstComment)
+	if c := r.notes.Comments; c.Count > 0 {
+		s.notef("skipped %s below the header, the first on %s; --no-comments imports rows that begin with #",
+			plural(c.Count, "comment"), lineOf(s, c.File, c.Line))
 	}
 	if r.shared > 0 {
 		s.warn([]string{"the files have " + plural(r.shared, "row") + " in common, and every copy counts; " +
@@ -95,14 +97,14 @@ func (r *importReport) print(s *session, o *importOptions) error {
 		s.warn([]string{"the server has other samples at the series and time of " + plural(r.Differing, "new row") +
 			", and both count; --replace corrects samples, and --id tells events apart"})
 	}
-	if o.replace && r.Added > 0 {
+	if o.replace && !o.move && r.Added > 0 {
 		s.notef("no stored sample has the series, time and ID of %s; such rows are added", plural(r.Added, "row"))
 	}
 	if o.replace && r.Replaced > r.Overwritten {
 		s.warn([]string{"the input has more rows than it replaces at some times, and all count; " +
 			"if its files overlap, import them again one by one"})
 	}
-	return s.printSummary(r.summary(), o.dryRun, r.err())
+	return s.printSummary(r.summary()+r.details(s, o), o.dryRun, r.err())
 }
 
 // printSummary returns the error about the samples that are not stored, of which a dry run only warns.
@@ -166,11 +168,11 @@ func (r *importReport) summary() string {
 	parts.add(len(r.Tags), "tags: "+show.Abbreviate(sortedKeys(r.Tags)))
 	var left clauses
 	notes := r.notes
-	left.add(notes.Gaps, plural(notes.Gaps, "row")+" without a value")
-	left.add(notes.Untimed, plural(notes.Untimed, "row")+" without a time")
+	left.add(notes.Gaps.Count, plural(notes.Gaps.Count, "row")+" without a value")
+	left.add(notes.Untimed.Count, plural(notes.Untimed.Count, "row")+" without a time")
 	left.add(r.Expired, plural(r.Expired, "sample")+" outside the retention")
-	left.add(r.superseded, plural(r.superseded, "sample")+" that later lines replace")
-	left.add(notes.Strings, plural(notes.Strings, "text field"))
+	left.add(r.found.Superseded, plural(r.found.Superseded, "sample")+" that later lines replace")
+	left.add(notes.Strings.Count, plural(notes.Strings.Count, "text field"))
 	left.add(len(notes.Ignored), "the columns "+show.Abbreviate(notes.Ignored)+" (--value or --tag imports them)")
 	parts.add(len(left), "skipped: "+strings.Join(left, ", "))
 	parts.add(len(notes.Zone), "times taken as "+notes.Zone)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -30,6 +31,11 @@ type fileRows struct {
 	options *importOptions
 	paths   []string
 	report  *importReport
+
+	storedTags   map[string]storedTags // by metric
+	namedTags    []string              // see inbound.ImportIdentity
+	inferredTags []string
+	roles        samplefile.Roles // of the last table
 
 	streamed  []*input
 	databases map[string]uint32 // of line protocol, numbered from 0
@@ -72,11 +78,11 @@ func (f *fileRows) open(ctx context.Context, path string) (*input, error) {
 	options := f.options.file
 	options.Name = path
 	options.TagsOf = func(name string) ([]string, bool) { // The earlier files count as stored.
-		keys, stored := f.tagsOf(ctx, name)
+		stored := f.storedTagsOf(ctx, name)
 		earlier, isEarlier := f.report.Metrics[name]
-		return append(keys, sortedKeys(earlier)...), stored || isEarlier
+		return slices.Concat(stored.keys, sortedKeys(earlier)), stored.exists || isEarlier
 	}
-	return openInput(f.session, options, f.options.replace)
+	return openInput(f.session, options, f.options.replace || f.options.move)
 }
 
 func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.InputRow) error) (err error) {
@@ -86,6 +92,10 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 	defer in.progress.End()
 	if in.relabeler, err = relabel.New(in.path, in.ConstantTags, o.normalizer); err != nil {
 		return err
+	}
+	f.noteTags(in)
+	for _, d := range in.Doubts() {
+		f.warnOf(f.inFile(in.path, d.Problem).Error(), d.Choices...)
 	}
 	switch mode := o.modeOf(in); {
 	case mode == merge.Restore && (o.replace || o.again || o.normalizeBounds):
@@ -109,6 +119,7 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 // Stream implements inbound.ImportInput.
 func (f *fileRows) Stream(ctx context.Context, visit func(merge.InputRow) error) error {
 	for _, in := range f.streamed {
+		f.file = uint32(slices.Index(f.paths, in.path))
 		each := f.eachSample
 		if in.Format == formatNative {
 			each = f.eachStored
@@ -185,11 +196,14 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 			showRow(shown, one.Line, r)
 		}
 		f.report.AddRow(r)
+		if f.report.IsExpired(r) {
+			f.report.expired.Add(1, in.path, one.Line)
+		}
 		if err := visit(r); err != nil {
 			return err
 		}
 	}
-	f.report.notes.Add(in.Notes())
+	f.report.notes.Add(in.Notes(), in.path)
 	if !f.options.dryRun || ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -207,11 +221,10 @@ func (f *fileRows) rowOf(in *input, one samplefile.Sample) (r merge.InputRow, er
 				"no --metric; to copy a metric, pipe export -o csv")
 		}
 	}
-	if r.Mode == merge.Union {
-		r.Source = f.file
-	}
 	if r.IsPoint {
 		in.relabeler.SetDatabase(one.Database)
+	} else {
+		r.Source, r.Line = f.file, uint32(one.Line)
 	}
 	if one.Database != "" {
 		if _, known := f.databases[one.Database]; !known {

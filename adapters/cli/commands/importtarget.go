@@ -148,3 +148,38 @@ func (t *importTarget) Scan(
 	}
 	return t.tolerate(ctx, err)
 }
+
+// CheckRemoval implements outbound.ImportTarget.
+func (t *importTarget) CheckRemoval(ctx context.Context, event merge.InputRow) error {
+	if _, err := t.session.dryRun(ctx, eventDeletion(event, nil)); err != nil {
+		return fmt.Errorf("nothing was stored, because --move cannot delete events: %w", err)
+	}
+	return nil
+}
+
+// Remove implements outbound.ImportTarget.
+func (t *importTarget) Remove(ctx context.Context, event merge.InputRow, lacks []string) error {
+	if t.dryRun {
+		return nil
+	}
+	if t.report.Rejected+t.report.closed.skipped > 0 {
+		return fmt.Errorf("events may count twice until this command succeeds, since none was removed: %w",
+			t.report.err())
+	}
+	if _, err := t.Fetch(ctx, eventDeletion(event, lacks)); err != nil && fault.KindOf(err) != fault.NotFound {
+		return fmt.Errorf("events may count twice until this command succeeds: %w", err)
+	}
+	return nil
+}
+
+// eventDeletion returns the request that deletes an event, unless its series has one of the tags in lacks.
+func eventDeletion(event merge.InputRow, lacks []string) client.Request {
+	query := url.Values{"id": {event.ID.String()}, "from": {event.At.String()}, "to": {event.At.String()}}
+	for _, tag := range event.Series.Tags().All() {
+		query.Set("tag."+tag.Key, tag.Value)
+	}
+	for _, key := range lacks {
+		query.Set("match."+key, "")
+	}
+	return metricDeletion(event.Series.Name().String(), query)
+}

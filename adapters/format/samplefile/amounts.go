@@ -58,6 +58,12 @@ func isAmount(text string) bool {
 	return !isBare && isParsable(number) && isKnownUnit(unit)
 }
 
+// isNegative reports whether a cell is a number with any spelling of a minus sign.
+func isNegative(text string) bool {
+	number, unit := splitAmount(text)
+	return strings.HasPrefix(number, "-") && isParsable(number) && unit == ""
+}
+
 var (
 	// oneNumber matches a cell with a single run of digits and separators, and the text before and after it.
 	oneNumber = regexp.MustCompile(`^(\D*)(\d(?:[\d.,'’\pZ]*\d)?)(\D*)$`)

@@ -26,7 +26,9 @@ type columns struct {
 	stringColumns []int  // string columns, whose cells are skipped and counted
 	roles         []role // of numeric columns
 	export        bool   // the table is a RaftMetrics export
-	wide          bool   // no option or name says which columns have the values, so all numeric ones may
+	hasIDs        bool   // the rows are events
+	warnings      []Doubt
+	wide          bool // no option or name says which columns have the values, so all numeric ones may
 }
 
 // hasStates reports whether the table is Home Assistant's history, where a state can be any string.
@@ -38,6 +40,28 @@ func (c *columns) hasStates() bool {
 // hold values. Beside named value columns it stays a tag, so that a file keeps its series.
 func (c *columns) isNumber(cell string) bool {
 	return isNumber(cell) || (c.wide && isAmount(cell))
+}
+
+func (c *columns) namesOf(at []int) (names []string) {
+	for _, i := range at {
+		names = append(names, c.names[i])
+	}
+	return names
+}
+
+func (c *columns) valueIndexes() (at []int) {
+	for _, v := range c.values {
+		at = append(at, v.at)
+	}
+	return at
+}
+
+func (c *columns) isValue(at int) bool {
+	return slices.ContainsFunc(c.values, func(v valueColumn) bool { return v.at == at })
+}
+
+func (v valueColumn) hasColumnTag() bool {
+	return len(v.tags) == 1 && v.tags[0] == metric.Tag{Key: ColumnTag, Value: v.name}
 }
 
 type valueColumn struct {
@@ -70,6 +94,8 @@ type columnStats struct {
 	looseTimes, looseClocks                  int  // in formats that could also be names
 	minusOnes                                int  // cells with the value -1
 	long                                     int  // integers of five or more digits
+	padded                                   int  // integers with leading zeros
+	amounts                                  int  // cells that are not numeric, but look like money
 	lettered                                 bool // some cell has a letter, even if it marks a missing value
 	steps                                    int  // integers that differ by one from the previous cell
 	distinct                                 map[string]bool
@@ -113,6 +139,8 @@ func (c *columns) statsOf(rows [][]string, at int) columnStats {
 			}
 		case isClock(cell):
 			k.clocks++
+		case looksLikeMoney(cell) || (c.hasIDs && isNegative(cell)):
+			k.amounts++
 		default:
 			switch m, ok := parseMoment(cell); {
 			case ok && m.parts == 0:
@@ -123,6 +151,9 @@ func (c *columns) statsOf(rows [][]string, at int) columnStats {
 		}
 		if len(cell) >= 5 && strings.Trim(cell, "0123456789") == "" {
 			k.long++
+		}
+		if len(cell) > 1 && cell[0] == '0' && leadingDigits(cell) == len(cell) {
+			k.padded++
 		}
 	}
 	return k
@@ -168,14 +199,17 @@ func (k columnStats) isClock() bool { return k.filled > 0 && k.clocks == k.fille
 
 // columnsOf assigns roles to the columns, based on the options, the column names and the first rows. findRoles may read
 // all rows.
-func columnsOf(l layout, o Options, findRoles func(*columns, []columnStats) error) (columns, error) {
-	c := columns{names: l.header, metric: -1, field: -1, roles: make([]role, len(l.header))}
+func columnsOf(l layout, o Options, hasIDs bool, findRoles func(*columns, []columnStats) error) (columns, error) {
+	c := columns{names: l.header, metric: -1, field: -1, roles: make([]role, len(l.header)), hasIDs: hasIDs}
 	c.wide = len(o.Values) == 0 && valueColumnOf(c.names) < 0
 	stats := c.statsOfColumns(l.rows)
 	steps := []func([]columnStats, Options) error{c.findTimes, func(stats []columnStats, _ Options) error {
 		return findRoles(&c, stats)
 	}, c.findValues, func(stats []columnStats, o Options) error {
 		return c.findTags(stats, o, l.rows)
+	}, func(stats []columnStats, o Options) error {
+		c.warnOfValues(stats, o)
+		return c.checkTimeColumn(stats, o, l.rows)
 	}}
 	switch {
 	case l.annotated && o.infersColumns():
@@ -197,6 +231,9 @@ func columnsOf(l layout, o Options, findRoles func(*columns, []columnStats) erro
 // find returns the indexes of the columns that an option names.
 func (c *columns) find(option string, names ...string) (at []int, err error) {
 	for _, name := range names {
+		if name == "" && option == "--tag" {
+			continue
+		}
 		i := columnOf(c.names, name)
 		if i < 0 {
 			return nil, fault.Field(option, "is "+quote(name), "one of the columns "+quoteNames(c.names))
@@ -253,6 +290,9 @@ func (c *columns) likeliestTimeColumn(stats []columnStats) int {
 			(name == "timestamp" || stats[i].isTimed() || stats[i].isClock() || isYears(stats[i])) {
 			return i
 		}
+	}
+	if others := c.timeCandidates(stats); len(others) > 0 {
+		return others[0]
 	}
 	return slices.IndexFunc(stats, columnStats.isTimed)
 }
@@ -341,12 +381,16 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 		c.metric = -1 // it is a tag
 	}
 	if len(at) == 0 {
+		if err := c.checkAmounts(stats, o, tags); err != nil {
+			return err
+		}
 		for i, k := range stats {
 			if !unnamed.MatchString(c.names[i]) && !slices.Contains(c.times, i) && !slices.Contains(tags, i) &&
 				i != c.metric && k.isNumeric() && c.roles[i] == asValue {
 				at = append(at, i)
 			}
 		}
+		at = c.withoutIdentifiers(at, stats, o)
 	}
 	if len(at) == 0 {
 		return fault.Field("--value", "is missing", "the columns with numbers: some of "+quoteNames(c.names))
@@ -372,11 +416,11 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 	several := len(at) > 1
 	if o.Metric != "" && len(clocks) < 2 && len(names) == 0 && o.TagsOf != nil {
 		keys, stored := o.TagsOf(o.Metric)
-		if stored && several && !slices.Contains(keys, columnTag) {
-			return fault.Field("--value", "is missing", "one of the columns with values, because "+o.Metric+
-				" has no tag "+quote(columnTag)+" so far; or another --metric")
+		if stored && several && !slices.Contains(keys, ColumnTag) {
+			return stop(fault.Field("--value", "is missing", "one of the columns with values, because "+o.Metric+
+				" has no tag "+quote(ColumnTag)+" so far; or another --metric"), c.valueChoices(at)...)
 		}
-		several = several || slices.Contains(keys, columnTag)
+		several = several || slices.Contains(keys, ColumnTag)
 	}
 	for _, i := range at {
 		v := valueColumn{at: i, metric: o.Metric, numberParser: &numberParser{name: c.names[i]}}
@@ -386,7 +430,7 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 		case named:
 			v.metric, v.tags = series.Name().String(), series.Tags().All()
 		case (o.Metric != "" || c.metric >= 0) && several:
-			v.tags = []metric.Tag{{Key: columnTag, Value: c.names[i]}}
+			v.tags = []metric.Tag{{Key: ColumnTag, Value: c.names[i]}}
 		case o.Metric == "" && c.metric < 0:
 			v.metric = c.names[i]
 		}
@@ -413,8 +457,8 @@ func valueColumnOf(names []string) int {
 	return columnOf(names, "metric_value") // as k6 writes it
 }
 
-// columnTag is the tag that holds the column name when several columns have values of one metric.
-const columnTag = "column"
+// ColumnTag is the tag that holds the column name when several columns have values of one metric.
+const ColumnTag = "column"
 
 // seriesOf returns the series that a column is named after, in Grafana's style: cpu{host="a"} or {__name__="cpu",
 // host="a"}.
@@ -454,22 +498,17 @@ func (c *columns) findTags(stats []columnStats, o Options, rows [][]string) (err
 		c.tags, err = c.find("--tag", o.Tags...)
 		return err
 	}
-	sure := func(i int) bool { // existing tags of the metric stay tags
-		return o.TagsOf != nil && slices.ContainsFunc(c.values[:min(len(c.values), storedMax)],
-			func(v valueColumn) bool {
-				keys, _ := o.TagsOf(v.metric)
-				return slices.Contains(keys, c.names[i])
-			})
-	}
-	apart := c.hasUniqueTimes(rows)
+	keys, isStored := c.storedTags(o)
+	// Whether times repeat changes as a file grows, so it decides only about a new metric.
+	apart := isStored || areUnique(rows, c.times)
 	for i, k := range stats {
 		switch {
 		case unnamed.MatchString(c.names[i]) || k.filled == 0 && !k.lettered && len(rows) > 0 ||
-			slices.Contains(c.times, i) || i == c.metric || slices.ContainsFunc(c.values, func(v valueColumn) bool {
-			return v.at == i
-		}):
+			slices.Contains(c.times, i) || i == c.metric || c.isValue(i):
+		case slices.Contains(keys, c.names[i]):
+			c.tags = append(c.tags, i)
 		case k.isTimed() && !k.isNumeric() || k.isClock() || k.isNumeric() && c.roles[i] != asTag,
-			apart && (remarks.MatchString(c.names[i]) && k.isRemark(len(rows)) || k.isRowID(c.names[i])) && !sure(i):
+			apart && (remarks.MatchString(c.names[i]) && k.isRemark(len(rows)) || k.isRowID(c.names[i])):
 			c.ignored = append(c.ignored, c.names[i])
 		default:
 			c.tags = append(c.tags, i)
@@ -478,17 +517,33 @@ func (c *columns) findTags(stats []columnStats, o Options, rows [][]string) (err
 	return nil
 }
 
-// hasUniqueTimes reports whether no two rows have the same time.
-func (c *columns) hasUniqueTimes(rows [][]string) bool {
+// storedTags returns the existing tag keys of the value columns' metrics, and whether any of these exists.
+func (c *columns) storedTags(o Options) (keys []string, isStored bool) {
+	for _, v := range c.values[:min(len(c.values), storedMax)] {
+		if o.TagsOf != nil && v.metric != "" {
+			own, exists := o.TagsOf(v.metric)
+			keys, isStored = append(keys, own...), isStored || exists
+		}
+	}
+	return keys, isStored
+}
+
+// joinCells returns some cells of a row, separated by spaces.
+func joinCells(cells []string, at []int) string {
+	var some []string
+	for _, i := range at {
+		if i < len(cells) {
+			some = append(some, strings.TrimSpace(cells[i]))
+		}
+	}
+	return strings.Join(some, " ")
+}
+
+// areUnique reports whether no two rows agree in all of some columns.
+func areUnique(rows [][]string, columns []int) bool {
 	seen := map[string]bool{}
 	for _, cells := range rows {
-		var times []string
-		for _, i := range c.times {
-			if i < len(cells) {
-				times = append(times, strings.TrimSpace(cells[i]))
-			}
-		}
-		at := strings.Join(times, " ")
+		at := joinCells(cells, columns)
 		if seen[at] && strings.TrimSpace(at) != "" {
 			return false
 		}
@@ -536,8 +591,7 @@ func (c *columns) checkNames() error {
 				continue
 			}
 			used := func(i int) bool {
-				return slices.Contains(c.times, i) || i == c.metric ||
-					slices.ContainsFunc(c.values, func(v valueColumn) bool { return v.at == i })
+				return slices.Contains(c.times, i) || i == c.metric || c.isValue(i)
 			}
 			if used(i) || used(j) || name == c.names[j] && (slices.Contains(c.tags, i) || slices.Contains(c.tags, j)) {
 				return invalid("the columns %d and %d are both called %s; expected a name for each",

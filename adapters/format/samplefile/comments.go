@@ -35,20 +35,21 @@ type commentRule struct {
 	annotated    bool // InfluxDB's first column has nothing but annotations
 	beginsWithID bool // an event ID may be any string
 	hasPlain     bool // some rows have no #
-	hasDigits    bool // some rows begin with a digit, so #1001 may be one of them, commented out
+	hasNumbers   bool // some rows begin like 1002, so #1001 may be one of them, commented out
+	isOff        bool // the user says that all are rows
 }
 
 // newCommentRule inspects the rows below the header.
 func newCommentRule(l layout, rows []row, o Options) commentRule {
 	id, _ := idColumnOf(l.header, o) // tableOf reports the error
-	rule := commentRule{width: len(l.header), annotated: l.annotated, beginsWithID: id == 0}
+	rule := commentRule{width: len(l.header), annotated: l.annotated, beginsWithID: id == 0, isOff: o.NoComments}
 	for _, r := range rows {
 		first := strings.TrimSpace(r.cells[0])
 		if strings.HasPrefix(first, "#") {
 			continue
 		}
 		beginsWithDigit := first != "" && isDigit(first[0])
-		rule.hasDigits = rule.hasDigits || beginsWithDigit
+		rule.hasNumbers = rule.hasNumbers || (beginsWithDigit && orderName.MatchString("#"+first))
 		// A total has no time.
 		rule.hasPlain = rule.hasPlain || beginsWithDigit || isLooseTime(first) || r.hasTimeAfterFirst()
 	}
@@ -61,12 +62,12 @@ func (c commentRule) isComment(r row) bool {
 		return false
 	case c.annotated || len(r.cells) == 1:
 		return true
-	case c.beginsWithID:
+	case c.beginsWithID || c.isOff:
 		return false
 	case isGap(strings.TrimSpace(r.cells[0])): // a spreadsheet's #N/A
 		return !r.hasTimeAfterFirst()
 	case r.isNumbered():
-		return c.hasDigits || !c.fits(r)
+		return c.hasNumbers || !c.fits(r)
 	}
 	return c.hasPlain || strings.HasPrefix(r.cells[0], "# ") || !r.hasTimeAfterFirst()
 }

@@ -19,9 +19,10 @@ func TestRowsThatBeginWithHash(t *testing.T) {
 			words := strings.Fields(line)
 			values = append(values, words[len(words)-1])
 		}
-		if strings.Join(values, " ") != want || notes.Comments != comments || notes.FirstComment != firstComment {
+		if strings.Join(values, " ") != want || notes.Comments.Count != comments ||
+			notes.Comments.Line != firstComment {
 			t.Errorf("%s:\n got %s\nand %d comments from line %d, want %s and %d from line %d",
-				content, samples, notes.Comments, notes.FirstComment, want, comments, firstComment)
+				content, samples, notes.Comments.Count, notes.Comments.Line, want, comments, firstComment)
 		}
 	}
 	const header = "name,time,total|"
@@ -44,6 +45,11 @@ func TestRowsThatBeginWithHash(t *testing.T) {
 	f("#Logger,x,y|#1 calibrated,2025-01-01,0.5|time,temp,hum|2025-11-27,1,40", "1 40", 0, 0)
 	f("#2025-01-01,2025-02-01,30|time,total|2025-11-27,1", "1", 0, 0)
 	f("# by a logger|# time,total|2025-11-27,1", "1", 0, 0)
+
+	f(header+"#1001,2025-11-27,1|3M Europe,2025-11-28,2|#1003,2025-11-29,3", "1 2 3", 0, 0)
+	o.NoComments = true
+	f(header+"#1001,2025-11-27,1|1002,2025-11-28,2|#x,2025-11-29,3", "1 2 3", 0, 0)
+	o.NoComments = false
 
 	o.ID = "id"
 	f("name,time,total,id|#1001,2025-11-27,1,a|#1002,2025-11-28,2,b", "1 2", 0, 0)

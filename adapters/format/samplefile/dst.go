@@ -11,12 +11,15 @@ type dstResolver struct {
 	hasTransitions bool // whether the zone has transitions at all
 	bySeries       map[string]*wallClock
 	current        *wallClock // of the current row
+	row            cellAt     // its time, in the first pass
+	repeatedHour   string     // see Options
 }
 
 type wallClock struct {
 	last     time.Time // the last instant read
 	wallTime time.Time // its wall-clock time
 	same     int       // consecutive rows with that wall-clock time
+	repeated repeatedHour
 
 	// Statistics over all rows.
 	observed    bool
@@ -50,6 +53,7 @@ func (w *dstResolver) selectSeries(key []byte) {
 func (w *dstResolver) restart() {
 	for _, one := range w.bySeries {
 		one.last, one.wallTime, one.same, one.observed = time.Time{}, time.Time{}, 0, true
+		one.repeated.seen = nil
 	}
 }
 
@@ -130,9 +134,18 @@ func (t *timeParser) local(wallTime time.Time, zone string) (time.Time, error) {
 					"use --time-zone with their offset, such as +01:00", t.zone,
 			)
 	}
+	isTwice := len(candidates) == 2 // daylight saving time comes first
+	isRepeat := isTwice && t.current.repeated.see(wallTime)
+	if !t.current.observed {
+		t.current.repeated.observe(t.row, wallTime.Sub(t.current.wallTime), isTwice, isRepeat)
+	}
 	t.current.advance(wallTime)
 	at := candidates[0]
-	if len(candidates) == 2 { // daylight saving time comes first
+	switch {
+	case !isTwice:
+	case t.repeatedHour == hourSecond, t.repeatedHour == hourBoth && isRepeat:
+		at = candidates[1]
+	case t.repeatedHour == "":
 		at = t.current.choose(candidates[0], candidates[1])
 	}
 	t.current.last = at

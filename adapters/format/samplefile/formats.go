@@ -142,7 +142,7 @@ func newInfluxReader(d Decoders) *lineFormat {
 		}
 		d.lines.Reset()
 		samples, skipped, err := d.lines.Decode(strings.NewReader(line), d.options)
-		l.found.Strings += skipped.Fields
+		l.found.Strings.Add(skipped.Fields, "", l.line)
 		l.nanos = d.lines.Nanos()
 		return samples, err
 	}
@@ -177,7 +177,7 @@ func newPrometheusReader() *lineFormat {
 			return nil, errors.New("not a sample; expected a series, a value and a time")
 		}
 		if isGap(fields[0]) {
-			l.found.Gaps++
+			l.found.Gaps.Add(1, "", l.line)
 			return nil, nil
 		}
 		value, ok := parseNumber(fields[0], '.')

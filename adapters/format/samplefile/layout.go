@@ -58,15 +58,21 @@ func layoutOf(head string, o Options) (best layout, err error) {
 		}
 	}
 	var read []row
-	most, widest := 0, 1
+	most, widest, isNamed := 0, 1, false
+	named := withoutEmpty(slices.Concat(o.Times, o.Values, []string{o.ID}))
 	for _, separator := range []byte(";\t|,") {
 		if declared != 0 && separator != declared {
 			continue
 		}
 		found := headRows(head, separator)
-		if count, width := usualWidth(found); width > 1 && (count > most || count == most && width > widest) ||
-			read == nil {
-			most, widest, read, best.separator = count, width, found, separator
+		count, width := usualWidth(found)
+		hasNames := width > 1 && len(named) > 0 && rowWith(found, named) >= 0
+		isBetter := width > 1 && (count > most || (count == most && width > widest))
+		if hasNames != isNamed { // Decimal commas and quoted line breaks may look like more rows.
+			isBetter = hasNames
+		}
+		if isBetter || read == nil {
+			most, widest, read, best.separator, isNamed = count, width, found, separator, hasNames
 			if width == 1 {
 				most = 0
 			}
@@ -81,7 +87,7 @@ func layoutOf(head string, o Options) (best layout, err error) {
 				"or ndjson, influx or prometheus",
 				read[0].line, quote(read[0].cells[0]))
 	}
-	at := headerOf(read, widest, slices.Concat(o.Times, o.Values, o.Tags))
+	at := headerOf(read, widest, withoutEmpty(slices.Concat(o.Times, o.Values, o.Tags)))
 	if at < 0 {
 		return best, invalid("line %d is %s; expected a line with the names of the columns first",
 			read[0].line, quote(strings.Join(read[0].cells, string(best.separator))))
@@ -106,6 +112,10 @@ func layoutOf(head string, o Options) (best layout, err error) {
 		}
 	}
 	return best, nil
+}
+
+func withoutEmpty(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
 }
 
 // row is a non-empty row of a table.
@@ -147,16 +157,19 @@ func usualWidth(read []row) (count, width int) {
 	return count, width
 }
 
+// rowWith returns the index of the first row that has all names, or -1.
+func rowWith(read []row, names []string) int {
+	return slices.IndexFunc(read, func(r row) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return columnOf(r.cells, name) < 0 })
+	})
+}
+
 // headerOf returns the index of the header row, or -1. That is the row with all wanted names, or else the last one
 // before the first row with a time and a number. Rows of the usual width are preferred, because the preamble of a file
 // may be a table of its own.
 func headerOf(read []row, width int, wanted []string) int {
-	if len(wanted) > 0 {
-		if at := slices.IndexFunc(read, func(r row) bool {
-			return !slices.ContainsFunc(wanted, func(name string) bool { return columnOf(r.cells, name) < 0 })
-		}); at >= 0 {
-			return at
-		}
+	if at := rowWith(read, wanted); len(wanted) > 0 && at >= 0 {
+		return at
 	}
 	isTime := isTime
 	if !slices.ContainsFunc(read, func(r row) bool {

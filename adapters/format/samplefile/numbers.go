@@ -240,8 +240,10 @@ func decideNumbers(columns []*numberParser, separator, given byte) error {
 			number, _ := splitAmount(n.ambiguous)
 			point, _ := parseNumber(number, '.')
 			comma, _ := parseNumber(number, ',')
-			return n.reject(n.ambiguous, n.ambiguousLine,
-				fmt.Sprintf("%v (--decimal-point) or %v (--decimal-comma), whichever is meant", point, comma))
+			return stop(n.reject(n.ambiguous, n.ambiguousLine,
+				fmt.Sprintf("%v (--decimal-point) or %v (--decimal-comma), whichever is meant", point, comma)),
+				NewChoice(fmt.Sprint("for ", point), "decimal-point", "true"),
+				NewChoice(fmt.Sprint("for ", comma), "decimal-comma", "true"))
 		}
 	}
 	return nil

@@ -232,7 +232,7 @@ func (o *objectFormat) export(labels map[string]string, values []exportedValue, 
 	o.pending = make([]metric.Observation, 0, len(values))
 	for i, value := range values {
 		if math.IsNaN(float64(value)) || math.IsInf(float64(value), 0) {
-			o.found.Gaps++
+			o.found.Gaps.Add(1, "", o.line)
 			continue
 		}
 		one, err := metric.NewObservationAt(series, metric.Timestamp(times[i]), float64(value))

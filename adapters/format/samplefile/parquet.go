@@ -131,9 +131,9 @@ func (p *parquetExport) Next() (_ Sample, err error) {
 		case err != nil:
 			return Sample{}, atLine(p.row, err)
 		case p.times.null:
-			p.found.Untimed++
+			p.found.Untimed.Add(1, "", p.row)
 		case p.values.null || !metric.IsFinite(p.values.value):
-			p.found.Gaps++
+			p.found.Gaps.Add(1, "", p.row)
 		default:
 			return p.sample()
 		}

@@ -102,17 +102,17 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 		case c.isIdle(i) && !has:
 		case has:
 			c.roles[i] = asTag
-		case isKey[i] && len(o.Values) == 0 && (known || ambiguous):
-			return fault.Field("--tag", "is missing", "the columns that distinguish series, such as "+quote(name)+
+		case isKey[i] && len(o.Values) == 0 && (known || ambiguous) && !c.identifies(i, k):
+			return stop(fault.Field("--tag", "is missing", "the columns that distinguish series, such as "+quote(name)+
 				", whose numbers differ at equal times; or --value with those that have values; "+
-				"or --id with one that identifies events")
+				"or --id with one that identifies events"), c.valueChoices(c.valueCandidates(stats))...)
 		case k.integers < k.filled && k.isRowID(name):
 			c.roles[i] = asIgnored
 		case k.integers < k.filled:
 			if looksExported(c.names) && repeats && !settled {
 				c.roles[i] = asTag
 			}
-		case isKey[i] && !settled:
+		case isKey[i] && !settled && (!known || !c.identifies(i, k) || len(o.Values) > 0):
 			c.roles[i] = asTag
 		case k.isRowNumber(name) && !only && !own:
 			c.roles[i] = asIgnored
@@ -124,8 +124,9 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 				c.roles[i] = asIgnored
 			}
 		case identifierNames.MatchString(name):
-			return fault.Field("--tag", "is missing",
-				quote(name)+" if its numbers distinguish series; or --value with the columns that have values")
+			return stop(fault.Field("--tag", "is missing",
+				quote(name)+" if its numbers distinguish series; or --value with the columns that have values"),
+				c.valueChoices(c.valueCandidates(stats))...)
 		}
 	}
 	return nil

@@ -5,16 +5,14 @@
 // encoding.go and lines.go are common to all formats. A table is read in three steps: layout.go detects the separator
 // and header, columns.go assigns a role to each column, and times.go and numbers.go inspect whole columns before
 // parsing a cell, so that 02/03/2023 and 1,234 mean the same in every row. dst.go resolves ambiguous local times at
-// daylight saving transitions.
+// daylight saving transitions. A guess against which the file speaks is a Doubt.
 package samplefile
 
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"errors"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -29,11 +27,13 @@ type Options struct {
 	Name                string         // of the file
 	Format              string         // one of the format names
 	Metric              string         // the metric name
-	Times, Values, Tags []string       // names of columns
+	Times, Values, Tags []string       // names of columns; the tag "" names none, so that none is inferred
 	ID                  string         // name of the column with event IDs
 	Decimal             byte           // the decimal mark
 	Zone                *time.Location // of times without an offset; nil means the zone in the column name, or UTC
 	TimeFormat          string         // see newTimeParser
+	RepeatedHour        string         // one of RepeatedHours
+	NoComments          bool           // rows that begin with # are data
 	Decoders            Decoders
 	// TagsOf returns the existing tag keys of a metric, and whether the metric exists. It may be nil.
 	TagsOf func(metric string) (keys []string, stored bool)
@@ -53,52 +53,6 @@ type Sample struct {
 	// a slash and the retention policy unless that is autogen.
 	Nanos    uint16
 	Database string
-}
-
-// Notes tell the user how a file was interpreted.
-type Notes struct {
-	Gaps        int      // rows or cells without a value
-	Strings     int      // skipped string values
-	Untimed     int      // rows without a time, such as totals
-	Ignored     []string // ignored columns
-	Zone        string   // of times without an offset, "" if there were none
-	Windows1252 bool     // whether the file was decoded as Windows-1252
-
-	StringSeries map[string]bool // keys of the series of a table that were skipped because they have only strings
-	Comments     int             // below the header of a table; they may be meant as rows
-	FirstComment int             // its line
-}
-
-func (n *Notes) addStringSeries(key string) {
-	if n.StringSeries == nil {
-		n.StringSeries = map[string]bool{}
-	}
-	if len(n.StringSeries) < seriesCachedMax {
-		n.StringSeries[key] = true
-	}
-}
-
-// Add adds the notes of another file.
-func (n *Notes) Add(o Notes) {
-	n.Gaps += o.Gaps
-	n.Strings += o.Strings
-	n.Untimed += o.Untimed
-	n.Comments += o.Comments
-	n.FirstComment = cmp.Or(n.FirstComment, o.FirstComment)
-	for key := range o.StringSeries {
-		n.addStringSeries(key)
-	}
-	for _, name := range o.Ignored {
-		if !slices.Contains(n.Ignored, name) {
-			n.Ignored = append(n.Ignored, name)
-		}
-	}
-	if n.Zone == "" {
-		n.Zone = o.Zone
-	} else if !strings.Contains(n.Zone, o.Zone) {
-		n.Zone += " or " + o.Zone
-	}
-	n.Windows1252 = n.Windows1252 || o.Windows1252
 }
 
 // reader reads the samples of one format, in one or more passes.
@@ -286,10 +240,27 @@ func (f *File) IsTable() bool {
 	return is
 }
 
+// Doubts returns the guesses about a table of which the user should be warned.
+func (f *File) Doubts() []Doubt {
+	if t, is := f.reader.(*table); is {
+		return t.doubts
+	}
+	return nil
+}
+
+// Roles returns the use of a table's columns.
+func (f *File) Roles() Roles {
+	if t, is := f.reader.(*table); is {
+		return t.usedColumns()
+	}
+	return Roles{}
+}
+
 // Notes returns what the current pass has found so far.
 func (f *File) Notes() Notes {
 	n := f.notes()
 	n.Windows1252 = f.encoding.windows1252
+	n.Roles = f.Roles()
 	return n
 }
 

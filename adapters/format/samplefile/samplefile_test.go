@@ -406,8 +406,8 @@ func TestFiles(t *testing.T) {
 	f("states", states, `2025-11-27T10:30 m{entity_id="sensor.a"} 20.5`,
 		declared(func(o *samplefile.Options) { o.Values = []string{"state"} }))
 	f("states", states+"|sensor.a,warm,2025-11-27T10:31:00.000Z", `…line 5: state: is "warm"; expected a number`)
-	if _, notes := read(strings.ReplaceAll(states, "|", "\n"), options(t)); notes.Strings != 2 {
-		t.Errorf("skipped %d strings, want 2", notes.Strings)
+	if _, notes := read(strings.ReplaceAll(states, "|", "\n"), options(t)); notes.Strings.Count != 2 {
+		t.Errorf("skipped %d strings, want 2", notes.Strings.Count)
 	}
 	f("a table before",
 		"PRM;Type;Debut;Fin;Unite;Pas|123;Courbe de "+

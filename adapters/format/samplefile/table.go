@@ -1,7 +1,6 @@
 package samplefile
 
 import (
-	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -24,6 +23,7 @@ type table struct {
 	options      Options
 	idColumn     int             // in the layout, or -1; columns and rows lack it
 	stringSeries map[string]bool // keys of the series that have strings instead of numbers
+	doubts       []Doubt
 	// State of the current pass.
 	rows    *rowReader
 	series  map[string][]metric.Series // by the cells of the tags and the metric name
@@ -34,6 +34,7 @@ type table struct {
 	untimed int      // line of a row without a time that follows data rows, or 0
 	begun   bool
 	found   Notes
+	sums    []int // for each value column, its index in found.Sums
 }
 
 // newTable analyzes a table. head is its beginning, and text reopens as much of it as can be read twice.
@@ -51,25 +52,30 @@ func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err
 	if l, err = t.withoutIDs(l); err != nil {
 		return nil, err
 	}
-	if t.columns, err = columnsOf(l, o, func(c *columns, stats []columnStats) error {
+	if t.columns, err = columnsOf(l, o, t.idColumn >= 0, func(c *columns, stats []columnStats) error {
 		return t.findRoles(c, stats, text)
 	}); err != nil {
 		return nil, err
 	}
 	t.first = t.columns
+	t.doubts = t.columns.warnings
 	if t.hourly {
 		t.hours.name = t.names[t.columns.times[1]]
 	}
 	if t.times, err = newTimeParser(l.header[t.columns.times[0]], o.TimeFormat, o.Zone); err != nil {
 		return nil, err
 	}
+	t.times.repeatedHour = o.RepeatedHour
 	if err := t.observe(text); err != nil {
 		return nil, err
 	}
-	if t.times.hasTransitions {
-		err = t.observeLocalTimes(text)
+	if err := t.checkZoneColumn(l.rows); err != nil || !t.times.hasTransitions {
+		return t, err
 	}
-	return t, err
+	if err := t.observeLocalTimes(text); err != nil {
+		return nil, err
+	}
+	return t, t.checkRepeatedHour()
 }
 
 // eachRow reads the table from its first row and calls use with the cells of each. They are valid until use returns.
@@ -99,6 +105,7 @@ func (t *table) observeLocalTimes(text func() (io.Reader, error)) error {
 		if at := t.timeOf(cells); strings.ContainsAny(at, "0123456789") {
 			t.findKey(cells)
 			t.times.selectSeries(t.key)
+			t.times.row = cellAt{text: at, line: t.rows.first}
 			_, _ = t.times.read(at, t.rows.first) // Next reports errors
 		}
 		return nil
@@ -143,7 +150,7 @@ func (t *table) observe(text func() (io.Reader, error)) error {
 		return err
 	}
 	if err := checkUnits(t.values); err != nil {
-		return err
+		return stop(err, t.valueChoices(t.valueIndexes())...)
 	}
 	all := make([]*numberParser, len(t.values))
 	for i, v := range t.values {
@@ -196,8 +203,16 @@ func (t *table) restart(text io.Reader) {
 		t.rows.records.isHead = t.options.isHead
 	}
 	t.series, t.pending, t.begun, t.untimed, t.found = map[string][]metric.Series{}, nil, false, 0, Notes{}
-	t.columns = t.first
+	t.setColumns(t.first)
 	t.times.restart()
+}
+
+// setColumns sets the columns of the next rows.
+func (t *table) setColumns(c columns) {
+	t.columns, t.sums = c, nil
+	for _, v := range c.values {
+		t.sums = append(t.sums, t.found.sumOf(c.names[v.at]))
+	}
 }
 
 // next returns the cells of the next row that is not empty, a comment or a header.
@@ -217,6 +232,7 @@ func (t *table) next() ([]string, error) {
 			continue
 		}
 		if cells = t.takeID(cells); isEmptyRow(cells) {
+			t.found.Untimed.Add(1, "", t.rows.first)
 			continue
 		}
 		if len(cells) > len(t.names) {
@@ -240,8 +256,7 @@ func (t *table) next() ([]string, error) {
 func (t *table) skipComment(cells []string) error {
 	switch {
 	case !t.annotated:
-		t.found.Comments++
-		t.found.FirstComment = cmp.Or(t.found.FirstComment, t.rows.first)
+		t.found.Comments.Add(1, "", t.rows.first)
 	case cells[0] == "#datatype" || cells[0] == "#group":
 		return t.nextHeader(cells)
 	}
@@ -266,14 +281,15 @@ func (t *table) nextHeader(cells []string) (err error) {
 		}
 	}
 	next.header = slices.Clone(cells)
-	columns, err := columnsOf(next, t.options, func(*columns, []columnStats) error { return nil })
+	columns, err := columnsOf(next, t.options, false, func(*columns, []columnStats) error { return nil })
 	if err == nil {
 		if !t.options.infersColumns() {
 			for i := range min(len(columns.values), len(t.values)) {
 				columns.values[i].numberParser = t.values[i].numberParser
 			}
 		}
-		t.columns, t.series = columns, map[string][]metric.Series{}
+		t.setColumns(columns)
+		t.series = map[string][]metric.Series{}
 	}
 	return err
 }
@@ -313,7 +329,7 @@ func (t *table) read(cells []string) error {
 	line, text := t.rows.first, t.timeOf(cells)
 	if !strings.ContainsAny(text, "0123456789") && (t.begun || !t.hasValue(cells)) {
 		// a row with units, or one with a total
-		t.found.Untimed++
+		t.found.Untimed.Add(1, "", line)
 		if t.untimed == 0 && t.begun {
 			t.untimed = line
 		}
@@ -328,7 +344,7 @@ func (t *table) read(cells []string) error {
 	if err != nil && !slices.ContainsFunc(t.values, func(v valueColumn) bool {
 		return !hasNoValue(strings.TrimSpace(cells[v.at]))
 	}) {
-		t.found.Gaps += len(t.values) // such as the hour skipped at the start of DST
+		t.found.Gaps.Add(len(t.values), "", line) // such as the hour skipped at the start of DST
 		return nil
 	}
 	if err != nil {
@@ -348,17 +364,17 @@ func (t *table) read(cells []string) error {
 	}
 	for _, at := range t.columns.stringColumns {
 		if cells[at] != "" {
-			t.found.Strings++
+			t.found.Strings.Add(1, "", line)
 		}
 	}
 	for i, v := range t.values {
 		cell := strings.TrimSpace(cells[v.at])
 		if hasNoValue(cell) {
-			t.found.Gaps++
+			t.found.Gaps.Add(1, "", line)
 			continue
 		}
 		if t.stringSeries[string(t.key)] && t.isWord(cell) {
-			t.found.Strings++
+			t.found.Strings.Add(1, "", line)
 			t.found.addStringSeries(series[i].Key())
 			continue
 		}
@@ -378,6 +394,7 @@ func (t *table) read(cells []string) error {
 		if err != nil {
 			return invalid("line %d: %v", line, err)
 		}
+		t.found.Sums[t.sums[i]].add(value)
 		t.pending = append(t.pending, Sample{Observation: o, Line: line, ID: id})
 	}
 	return nil
@@ -457,6 +474,19 @@ func stripFormula(cell string) string {
 		return text[:len(text)-1]
 	}
 	return cell
+}
+
+func (t *table) usedColumns() Roles {
+	c := &t.first
+	r := Roles{Times: c.namesOf(c.times), Tags: c.namesOf(c.tags)}
+	for _, v := range c.values {
+		r.Values = append(r.Values, c.names[v.at])
+		r.HasColumnTag = r.HasColumnTag || v.hasColumnTag()
+	}
+	if t.idColumn >= 0 {
+		r.ID = t.layout.header[t.idColumn]
+	}
+	return r
 }
 
 // notes implements reader.

@@ -193,13 +193,17 @@ func (t *timeParser) decide() error {
 	}
 	m, _ := parseMoment(t.ambiguous)
 	var candidates []string
+	var choices []Choice
 	for o, format := range map[order]string{yearFirst: "yy-mm-dd", dayFirst: "dd/mm/yyyy", monthFirst: "mm/dd/yyyy"} {
 		if year, month, day, ok := m.day(o); ok && t.order&o != 0 {
-			candidates = append(candidates, fmt.Sprintf("%04d-%02d-%02d (--time-format %s)", year, month, day, format))
+			date := fmt.Sprintf("%04d-%02d-%02d", year, month, day)
+			candidates = append(candidates, date+" (--time-format "+format+")")
+			choices = append(choices, NewChoice("for "+date, "time-format", format))
 		}
 	}
 	slices.Sort(candidates)
-	return t.reject(t.ambiguous, t.line, strings.Join(candidates, " or ")+", whichever is meant")
+	slices.SortFunc(choices, func(a, b Choice) int { return strings.Compare(a.Meaning, b.Meaning) })
+	return stop(t.reject(t.ambiguous, t.line, strings.Join(candidates, " or ")+", whichever is meant"), choices...)
 }
 
 func (t *timeParser) reject(text string, line int, expected string) error {

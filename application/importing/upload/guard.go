@@ -23,13 +23,27 @@ const (
 // guard finds new rows that are stored samples after a trip through a spreadsheet, and so would count twice.
 type guard struct {
 	target  outbound.ImportTarget
-	pending map[metric.Metric][]row
-	count   int // of pending
+	moves   bool // rows replace the stored events with their IDs
+	pending pendingRows
 
 	added   int   // rows beyond the samples of their slots
 	similar int   // of these, in slots with an original of an equal value
 	paired  int   // of these, in slots with as many originals, or with one that lacks only the ID
 	suspect error // describes one of both
+}
+
+// pendingRows wait for a scan of their metrics.
+type pendingRows struct {
+	byMetric map[metric.Metric][]row
+	count    int
+}
+
+func (p *pendingRows) add(r row) {
+	if p.count == 0 {
+		p.byMetric = map[metric.Metric][]row{}
+	}
+	p.byMetric[r.Series.Name()] = append(p.byMetric[r.Series.Name()], r)
+	p.count++
 }
 
 // slot is what a correction must hit.
@@ -69,12 +83,8 @@ func (g *guard) add(ctx context.Context, r row) error {
 	if !isGuarded(r) {
 		return nil
 	}
-	if g.count == 0 {
-		g.pending = map[metric.Metric][]row{}
-	}
-	g.pending[r.Series.Name()] = append(g.pending[r.Series.Name()], r)
-	g.count++
-	if g.count < guardRowsMax {
+	g.pending.add(r)
+	if g.pending.count < guardRowsMax {
 		return nil
 	}
 	return g.check(ctx)
@@ -89,7 +99,7 @@ func (g *guard) finish(ctx context.Context) error {
 }
 
 func (g *guard) check(ctx context.Context) error {
-	for _, rows := range g.pending {
+	for _, rows := range g.pending.byMetric {
 		found, err := g.gather(ctx, rows)
 		if err != nil {
 			return err
@@ -100,8 +110,7 @@ func (g *guard) check(ctx context.Context) error {
 			}
 		}
 	}
-	g.pending = nil
-	g.count = 0
+	g.pending = pendingRows{}
 	return nil
 }
 
@@ -167,6 +176,9 @@ func (g *guard) gather(ctx context.Context, rows []row) (map[slot]*evidence, err
 			}
 			isPlaced := false // at a rounded time; only an equal value makes it the original of another
 			eachRewritten(original, keys, func(s slot) {
+				if g.moves && s.id != "" && s.id == original.id {
+					return
+				}
 				equal := samples[sample{s, r.Value}]
 				if original.id != "" && equal != found[s] {
 					equal = nil // The row has another ID.

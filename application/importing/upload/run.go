@@ -10,7 +10,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// An entry in the spool is a header, the packed ID, and the key of a series without a number. The header's offsets:
+// An entry in the spool is a header, the line and the packed ID if it has one, and the key of a series without a
+// number. The header's offsets:
 //
 //	0 time   8 value   16 number   20 source   24 key length   28 nanos   30 mode   31 is a point   32 ID length
 const headerBytes = 33
@@ -32,6 +33,9 @@ func (e *entry) append(data []byte) []byte {
 	data = le.AppendUint32(data, uint32(len(key)))
 	data = le.AppendUint16(data, e.Nanos)
 	data = append(data, byte(e.Mode), isPoint, byte(len(e.ID.Packed())))
+	if !e.ID.IsZero() {
+		data = le.AppendUint32(data, e.Line)
+	}
 	return append(append(data, e.ID.Packed()...), key...)
 }
 
@@ -41,6 +45,7 @@ type run struct {
 
 	in     *bufio.Reader
 	header [headerBytes]byte
+	line   [4]byte
 }
 
 // next returns io.EOF after the last entry.
@@ -57,6 +62,13 @@ func (r *run) next(dictionary []metric.Series) (err error) {
 	r.Mode = merge.Mode(h[30])
 	r.IsPoint = h[31] == 1
 	idBytes := uint32(h[32])
+	r.Line = 0
+	if idBytes > 0 {
+		if _, err := io.ReadFull(r.in, r.line[:]); err != nil {
+			return err
+		}
+		r.Line = le.Uint32(r.line[:])
+	}
 	rest := make([]byte, idBytes+le.Uint32(h[24:]))
 	if _, err := io.ReadFull(r.in, rest); err != nil {
 		return err

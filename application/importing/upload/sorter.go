@@ -20,21 +20,37 @@ const (
 	// rowBytes and seriesBytes estimate the memory of a row without its ID, and of a series without its key.
 	rowBytes    = 72
 	seriesBytes = 300
+	// readBytesMax bounds the buffer of a run.
+	readBytesMax = 256 << 10
 )
 
 // sorter is an external merge sort. Rows that compare equal keep their order. An input of one run needs no spool.
 type sorter struct {
-	spool  outbound.Spool
-	limits limits
+	spool   *sharedSpool
+	limits  limits
+	compare func(a, b *entry) int
 
 	pending      []entry
 	pendingBytes int
-	runEnds      []int64 // offsets in the spool
-	spoolBytes   int64
+	spooled      []section // the runs
 
 	dictionary      []metric.Series
 	numbers         map[string]uint32 // by key: 1 + the index in dictionary
 	dictionaryBytes int
+}
+
+// sharedSpool holds the runs of all sorters of an upload.
+type sharedSpool struct {
+	outbound.Spool
+
+	size int64
+}
+
+// section is a part of the spool.
+type section struct{ offset, length int64 }
+
+func newSorter(spool *sharedSpool, l limits, compare func(a, b *entry) int) *sorter {
+	return &sorter{spool: spool, limits: l, compare: compare, numbers: map[string]uint32{}}
 }
 
 type entry struct {
@@ -44,7 +60,8 @@ type entry struct {
 	order  uint32 // in the run while it is sorted, of the run while runs are merged
 }
 
-func compare(a, b *entry) int {
+// bySlot is the order in which rows are sent.
+func bySlot(a, b *entry) int {
 	switch {
 	case a.Mode != b.Mode:
 		return cmp.Compare(a.Mode, b.Mode)
@@ -92,8 +109,8 @@ func (s *sorter) add(r row) error {
 		return nil
 	}
 	n, err := s.spool.Write(s.encodePending())
-	s.spoolBytes += int64(n)
-	s.runEnds = append(s.runEnds, s.spoolBytes)
+	s.spooled = append(s.spooled, section{s.spool.size, int64(n)})
+	s.spool.size += int64(n)
 	s.pending = s.pending[:0]
 	s.pendingBytes = 0
 	return err
@@ -105,7 +122,7 @@ func (s *sorter) encodePending() []byte {
 	for i := range sorted {
 		sorted[i] = &s.pending[i]
 	}
-	slices.SortFunc(sorted, compare)
+	slices.SortFunc(sorted, s.compare)
 	data := make([]byte, 0, headerBytes*len(sorted))
 	for _, e := range sorted {
 		data = e.append(data)
@@ -116,10 +133,8 @@ func (s *sorter) encodePending() []byte {
 // each visits all rows in order. It may be called again.
 func (s *sorter) each(visit func(row) error) error {
 	var sources []io.Reader
-	start := int64(0)
-	for _, end := range s.runEnds {
-		sources = append(sources, io.NewSectionReader(s.spool, start, end-start))
-		start = end
+	for _, run := range s.spooled {
+		sources = append(sources, io.NewSectionReader(s.spool, run.offset, run.length))
 	}
 	sources = append(sources, bytes.NewReader(s.encodePending()))
 	var queue []*run // descending by their current entries
@@ -129,12 +144,12 @@ func (s *sorter) each(visit func(row) error) error {
 		} else if err != nil {
 			return err
 		}
-		i, _ := slices.BinarySearchFunc(queue, r, func(a, b *run) int { return compare(&b.entry, &a.entry) })
+		i, _ := slices.BinarySearchFunc(queue, r, func(a, b *run) int { return s.compare(&b.entry, &a.entry) })
 		queue = slices.Insert(queue, i, r)
 		return nil
 	}
 	for i, source := range sources {
-		r := &run{in: bufio.NewReaderSize(source, s.limits.runBytes/len(sources))}
+		r := &run{in: bufio.NewReaderSize(source, min(s.limits.runBytes/len(sources), readBytesMax))}
 		r.order = uint32(i)
 		if err := advance(r); err != nil {
 			return err

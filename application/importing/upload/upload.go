@@ -3,6 +3,7 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -36,57 +37,143 @@ func New(target outbound.ImportTarget, spool outbound.Spool) inbound.Uploader {
 }
 
 // Upload implements inbound.Uploader.
-func (u uploader) Upload(ctx context.Context, input inbound.ImportInput) (superseded int, err error) {
-	b := &batcher{target: u.target, limits: u.limits, sources: map[string]uint32{}}
-	p := u.newPart()
+func (u uploader) Upload(ctx context.Context, input inbound.ImportInput) (inbound.UploadReply, error) {
+	up := &upload{
+		uploader: u,
+		shared:   &sharedSpool{Spool: u.spool},
+		batcher:  &batcher{target: u.target, limits: u.limits, sources: map[string]uint32{}},
+	}
+	p := up.newPart()
 	if err := input.Read(ctx, func(r row) error {
-		if r.BeginsPart && p.spoolBytes == 0 { // The spool is for one part.
-			n, err := p.store(ctx, b)
-			if err != nil {
+		if r.BeginsPart && up.shared.size == 0 { // The spool would grow with each part.
+			if err := up.store(ctx, p); err != nil {
 				return err
 			}
-			superseded += n
-			p = u.newPart()
+			p = up.newPart()
 		}
-		p.needsCheck = p.needsCheck || (r.IsPoint && r.Source > 0) || isGuarded(r)
 		return p.add(r)
 	}); err != nil {
-		return 0, err
+		return inbound.UploadReply{}, err
 	}
-	n, err := p.store(ctx, b)
-	if err != nil {
-		return 0, err
+	up.identity = input.Identity(ctx)
+	if err := up.store(ctx, p); err != nil {
+		return inbound.UploadReply{}, err
 	}
-	if err := input.Stream(ctx, func(r row) error { return b.add(ctx, r) }); err != nil {
-		return 0, err
-	}
-	return superseded + n, b.flush(ctx)
+	err := up.stream(ctx, input)
+	return up.reply, err
+}
+
+// upload is one call of Upload.
+type upload struct {
+	uploader
+
+	shared   *sharedSpool
+	batcher  *batcher
+	identity inbound.ImportIdentity
+	reply    inbound.UploadReply
 }
 
 // part has the rows that are sorted and checked together: usually all.
 type part struct {
 	*sorter
-	needsCheck bool
+
+	needsGuard bool
+	events     int // rows with IDs
 }
 
-func (u uploader) newPart() part {
-	return part{sorter: &sorter{spool: u.spool, limits: u.limits, numbers: map[string]uint32{}}}
+func (u *upload) newPart() *part { return &part{sorter: newSorter(u.shared, u.limits, bySlot)} }
+
+func (p *part) add(r row) error {
+	p.needsGuard = p.needsGuard || (r.IsPoint && r.Source > 0) || isGuarded(r)
+	if !r.ID.IsZero() {
+		p.events++
+	}
+	return p.sorter.add(r)
 }
 
-func (p part) store(ctx context.Context, b *batcher) (superseded int, err error) {
-	if p.needsCheck {
-		g := &guard{target: b.target}
-		if _, err := eachWinner(p.sorter, func(r row) error { return g.add(ctx, r) }); err != nil {
-			return 0, err
+// store checks a part, and then sends it.
+func (u *upload) store(ctx context.Context, p *part) error {
+	events, err := u.checkIDs(ctx, p)
+	if err != nil {
+		return err
+	}
+	if err := u.checkSamples(ctx, p); err != nil {
+		return err
+	}
+	superseded, err := eachWinner(p.sorter, func(r row) error { return u.batcher.add(ctx, r) })
+	if err != nil {
+		return err
+	}
+	u.reply.Superseded += superseded
+	if err := u.batcher.flush(ctx); err != nil {
+		return err
+	}
+	return u.move(ctx, events)
+}
+
+// checkSamples looks for stored samples that come back with new tags, or changed by a spreadsheet.
+func (u *upload) checkSamples(ctx context.Context, p *part) error {
+	if !p.needsGuard && len(u.identity.NewTags) == 0 {
+		return nil
+	}
+	changes := &guard{target: u.target, moves: u.identity.Moves}
+	tags := &tagGuard{target: u.target, newTags: u.identity.NewTags}
+	if _, err := eachWinner(p.sorter, func(r row) error {
+		return cmp.Or(tags.add(ctx, r), changes.add(ctx, r))
+	}); err != nil {
+		return err
+	}
+	return cmp.Or(tags.finish(ctx), changes.finish(ctx))
+}
+
+// stream sends the rows that are not sorted. If a pipe ends within one request, it is checked like a file.
+func (u *upload) stream(ctx context.Context, input inbound.ImportInput) error {
+	var held []row
+	isLong := false
+	send := func(rows ...row) error {
+		for _, r := range rows {
+			isUnchecked := isLong && r.Mode == merge.Append && !r.ID.IsZero() && !u.identity.IsNew
+			u.reply.Unchecked = u.reply.Unchecked || isUnchecked
+			if err := u.batcher.add(ctx, r); err != nil {
+				return err
+			}
 		}
-		if err := g.finish(ctx); err != nil {
-			return 0, err
+		return nil
+	}
+	if err := input.Stream(ctx, func(r row) error {
+		switch {
+		case isLong || r.Mode == merge.Restore:
+			return send(r)
+		case len(held) < u.limits.requestRows:
+			held = append(held, r)
+			return nil
+		}
+		isLong = true
+		return send(append(held, r)...)
+	}); err != nil {
+		return err
+	}
+	if !isLong {
+		if err := u.checkPipe(ctx, held); err != nil {
+			return err
+		}
+		if err := send(held...); err != nil {
+			return err
 		}
 	}
-	if superseded, err = eachWinner(p.sorter, func(r row) error { return b.add(ctx, r) }); err != nil {
-		return 0, err
+	return u.batcher.flush(ctx)
+}
+
+// checkPipe checks the IDs of a short pipe.
+func (u *upload) checkPipe(ctx context.Context, rows []row) error {
+	p := u.newPart()
+	for _, r := range rows {
+		if err := p.add(r); err != nil {
+			return err
+		}
 	}
-	return superseded, b.flush(ctx)
+	_, err := u.checkIDs(ctx, p)
+	return err
 }
 
 // eachWinner visits the rows in order, except the points that a later one supersedes.

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 type memorySpool struct{ bytes.Buffer }
@@ -23,7 +24,12 @@ func (m *memorySpool) ReadAt(p []byte, at int64) (int, error) {
 	return bytes.NewReader(m.Bytes()).ReadAt(p, at)
 }
 
-type input struct{ read, streamed []row }
+type input struct {
+	read, streamed []row
+	identity       inbound.ImportIdentity
+}
+
+func (i input) Identity(context.Context) inbound.ImportIdentity { return i.identity }
 
 func (i input) Read(_ context.Context, visit func(row) error) error   { return each(i.read, visit) }
 func (i input) Stream(_ context.Context, visit func(row) error) error { return each(i.streamed, visit) }
@@ -41,6 +47,7 @@ func each(rows []row, visit func(row) error) error {
 type server struct {
 	values   map[slot][]float64
 	scanned  []row
+	removed  []string
 	requests []int // their sizes
 	failAt   int   // number of the request whose response is lost
 }
@@ -87,6 +94,13 @@ func (s *server) Scan(_ context.Context, _ metric.Metric, from, to metric.Timest
 	return nil
 }
 
+func (*server) CheckRemoval(context.Context, row) error { return nil }
+
+func (s *server) Remove(_ context.Context, event row, lacks []string) error {
+	s.removed = append(s.removed, fmt.Sprint(event.Series.Key(), lacks))
+	return nil
+}
+
 func newRow(tag string, at metric.Timestamp, value float64, id string) row {
 	r := row{At: at, Value: value, Mode: merge.Replace}
 	r.Series, _ = metric.ParseSeriesKey(fmt.Sprintf("m{c=%q}", tag))
@@ -104,6 +118,9 @@ func TestAnyLimitsActLikeOneRequest(t *testing.T) {
 				float64(rapid.IntRange(0, 2).Draw(t, "value")),
 				rapid.SampledFrom([]string{"", "", "", "x", "y"}).Draw(t, "id"))
 			r.Mode = mode
+			if !r.ID.IsZero() { // An ID with two values would stop the import.
+				r.Value = 1
+			}
 			return r
 		}), 40, 200)
 		before, file := rows.Draw(t, "before"), rows.Draw(t, "file")
@@ -147,7 +164,8 @@ func TestGuard(t *testing.T) {
 		s := newServer()
 		s.scanned = []row{stored}
 		_, err := New(s, nil).Upload(t.Context(), input{read: file})
-		if (fault.KindOf(err) == fault.Invalid) != stops || (len(s.requests) == 0) != stops {
+		_, isDoubling := errors.AsType[*inbound.DoublingError](err)
+		if (isDoubling || fault.KindOf(err) == fault.Invalid) != stops || (len(s.requests) == 0) != stops {
 			t.Errorf(
 				"%v over %v: %v after %d requests, want stops=%v",
 				slotOf(file[0]),
@@ -214,9 +232,10 @@ func TestPartsOfAPipeAreStoredOneByOne(t *testing.T) {
 		rows[i].IsPoint, rows[i].BeginsPart = true, i == 2
 	}
 	s := newServer()
-	superseded, err := New(s, nil).Upload(t.Context(), input{read: rows})
-	if err != nil || superseded != 1 || !slices.Equal(s.requests, []int{1, 2}) || s.values[slotOf(rows[0])][0] != 4 {
-		t.Errorf("%v in requests of %v rows, %d superseded, %v", s.values, s.requests, superseded, err)
+	reply, err := New(s, nil).Upload(t.Context(), input{read: rows})
+	if err != nil || reply.Superseded != 1 || !slices.Equal(s.requests, []int{1, 2}) ||
+		s.values[slotOf(rows[0])][0] != 4 {
+		t.Errorf("%v in requests of %v rows, %d superseded, %v", s.values, s.requests, reply.Superseded, err)
 	}
 }
 

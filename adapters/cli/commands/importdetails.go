@@ -1,0 +1,52 @@
+package commands
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+)
+
+// details returns the lines that follow the summary, by which a user can compare an import with its files.
+func (r *importReport) details(s *session, o *importOptions) string {
+	var lines, columns clauses
+	roles := r.notes.Roles
+	columns.add(len(roles.Times), "time: "+strings.Join(roles.Times, ", "))
+	columns.add(len(roles.Values), "value: "+show.Abbreviate(roles.Values))
+	columns.add(len(roles.ID), "ID: "+roles.ID)
+	columns.add(len(roles.Tags), "tags: "+strings.Join(roles.Tags, ", "))
+	lines.add(len(columns), "columns: "+strings.Join(columns, "; "))
+	for _, sum := range r.notes.Sums {
+		lines = append(lines, "sum of "+sum.Column+": "+formatSum(sum.Value()))
+	}
+	addSkipped := func(skipped samplefile.Skipped, what string) {
+		lines.add(skipped.Line, "first "+what+": "+lineOf(s, skipped.File, skipped.Line))
+	}
+	addSkipped(r.notes.Gaps, "row without a value")
+	addSkipped(r.notes.Untimed, "row without a time")
+	addSkipped(r.expired, "sample outside the retention")
+	addSkipped(r.notes.Strings, "text field")
+	repeated := r.found.RepeatedInFile.Count + r.found.RepeatedAcrossFiles.Count
+	lines.add(repeated, "repeated within the input, and counted as stored already: "+plural(repeated, "event"))
+	moved := "moved "
+	if o.dryRun {
+		moved = "would move "
+	}
+	lines.add(r.found.Moved.Count, moved+plural(r.found.Moved.Count, "event")+" that the server had"+
+		differences(r.found.Moved))
+	var text strings.Builder
+	for _, line := range lines {
+		text.WriteString("\n" + show.Plain(line))
+	}
+	return text.String()
+}
+
+// formatSum shows a fraction with the 15 digits of a spreadsheet, so that 0.1 and 0.2 make 0.3.
+func formatSum(sum float64) string {
+	if sum != math.Trunc(sum) {
+		sum, _ = strconv.ParseFloat(strconv.FormatFloat(sum, 'g', 15, 64), 64) // It is a number.
+	}
+	return strconv.FormatFloat(sum, 'f', -1, 64)
+}

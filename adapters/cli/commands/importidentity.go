@@ -1,0 +1,79 @@
+package commands
+
+import (
+	"context"
+	"net/url"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// storedTags are the tag keys that a metric had before an import.
+type storedTags struct {
+	keys   []string
+	exists bool
+}
+
+func (f *fileRows) storedTagsOf(ctx context.Context, name string) storedTags {
+	stored, known := f.storedTags[name]
+	if !known {
+		stored.keys, stored.exists = f.tagsOf(ctx, name)
+		f.storedTags[name] = stored
+	}
+	return stored
+}
+
+// noteTags records which tags of a file the user has named, and which are inferred.
+func (f *fileRows) noteTags(in *input) {
+	f.namedTags = append(f.namedTags, sortedKeys(in.relabeler.Constants())...)
+	given := slices.DeleteFunc(slices.Clone(f.options.file.Tags), func(tag string) bool {
+		return slices.Contains(in.ConstantTags, tag)
+	})
+	if !in.IsTable() {
+		f.namedTags = append(f.namedTags, given...)
+		return
+	}
+	f.roles = in.Roles()
+	if f.roles.HasColumnTag {
+		f.namedTags = append(f.namedTags, samplefile.ColumnTag)
+	}
+	if len(given) > 0 {
+		f.namedTags = append(f.namedTags, f.roles.Tags...)
+	} else {
+		f.inferredTags = append(f.inferredTags, f.roles.Tags...)
+	}
+}
+
+// Identity implements inbound.ImportInput.
+func (f *fileRows) Identity(ctx context.Context) inbound.ImportIdentity {
+	identity := inbound.ImportIdentity{
+		NamedTags: slices.Compact(slices.Sorted(slices.Values(f.namedTags))),
+		NewTags:   map[metric.Metric][]string{},
+		Moves:     f.options.move,
+		IsNew:     f.options.again,
+	}
+	for text, keys := range f.report.Metrics {
+		name, err := metric.New(text)
+		for _, key := range sortedKeys(keys) {
+			if err == nil && slices.Contains(f.inferredTags, key) && f.isLacking(ctx, text, key) {
+				identity.NewTags[name] = append(identity.NewTags[name], key)
+			}
+		}
+	}
+	return identity
+}
+
+// isLacking reports whether a metric has series without a tag since the start of the input, or may have.
+func (f *fileRows) isLacking(ctx context.Context, name, key string) bool {
+	stored := f.storedTagsOf(ctx, name)
+	if !stored.exists || !slices.Contains(stored.keys, key) {
+		return stored.exists
+	}
+	ctx, cancel := context.WithTimeout(ctx, previewWait)
+	defer cancel()
+	query := url.Values{"metric": {name}, "match." + key: {""}, "limit": {"1"}}
+	found, err := f.listFrom(ctx, query, f.report.First.String())
+	return err != nil || len(found.Series) > 0
+}

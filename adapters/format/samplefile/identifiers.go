@@ -1,0 +1,121 @@
+package samplefile
+
+import (
+	"regexp"
+	"slices"
+)
+
+// parties are the things of a business that have numbers.
+const parties = `(^|[_ ./-])(customer|client|account|member|user|merchant|vendor|order|invoice|receipt|transaction|` +
+	`contract|article|product|phone|kunden?|konto|rechnungs?|bestell|artikel)`
+
+var (
+	// numberNames matches names of columns whose integers identify something.
+	numberNames = regexp.MustCompile(
+		`(?i:` + parties + `[_ .-]?(id|no\.?|nr\.?|nummer|#)|(^|[_ ./-])id|(zip|postal|post)[_ -]?code)$|` +
+			`[a-z]I[dD]$`,
+	)
+	// countNames matches names of columns whose integers identify something, unless they count it.
+	countNames = regexp.MustCompile(`(?i)` + parties + `[_ .-]?(num|number)$`)
+	// partyNames matches names of columns whose integers identify or describe an event, but may be a sensor's values.
+	partyNames = regexp.MustCompile(`(?i)^` + parties + `$|^(reference|ref|sku|zip|plz|description|memo|year|month)$`)
+	// timeWords matches names of columns that may have times, although they end like an identifier.
+	timeWords = regexp.MustCompile(`(?i)time|date|day|epoch`)
+)
+
+// identifies reports whether the integers of a column evidently identify or describe something. Leading zeros alone do
+// not show that, since meters and banks pad their amounts.
+func (c *columns) identifies(at int, k columnStats) bool {
+	name := c.names[at]
+	isLikely := c.hasIDs || k.padded > 0
+	isNamed := numberNames.MatchString(name) ||
+		(isLikely && (partyNames.MatchString(name) || countNames.MatchString(name)))
+	return isNamed && k.filled > 0 && k.integers == k.filled && !c.isIdle(at)
+}
+
+// valueCandidates returns the numeric columns that may have values.
+func (c *columns) valueCandidates(stats []columnStats) (at []int) {
+	for i, k := range stats {
+		if k.isNumeric() && !unnamed.MatchString(c.names[i]) && !slices.Contains(c.times, i) && !c.identifies(i, k) {
+			at = append(at, i)
+		}
+	}
+	return at
+}
+
+func (c *columns) valueChoices(at []int) (choices []Choice) {
+	const choicesMax = 5
+	for _, name := range c.namesOf(at[:min(len(at), choicesMax)]) {
+		choices = append(choices, NewChoice("if "+quote(name)+" has the values", "value", name))
+	}
+	return choices
+}
+
+// withoutIdentifiers returns the inferred value columns without those that identify something, unless all do. In a new
+// metric, those whose numbers repeat become tags.
+func (c *columns) withoutIdentifiers(at []int, stats []columnStats, o Options) []int {
+	values := slices.DeleteFunc(slices.Clone(at), func(i int) bool { return c.identifies(i, stats[i]) })
+	if len(values) == 0 || len(values) == len(at) {
+		return at
+	}
+	isNew := len(c.stored(values, o)) == 0
+	for _, i := range at {
+		if !slices.Contains(values, i) && isNew && !stats[i].isUnique() {
+			c.roles[i] = asTag
+		}
+	}
+	return values
+}
+
+// checkAmounts stops at a column of amounts that would become a tag because they are not numbers.
+func (c *columns) checkAmounts(stats []columnStats, o Options, tags []int) error {
+	for i, k := range stats {
+		if k.amounts == 0 || k.isNumeric() || k.amounts+k.numeric < k.filled || slices.Contains(tags, i) {
+			continue
+		}
+		name := c.names[i]
+		for _, keys := range c.stored(c.valueCandidates(stats), o) {
+			if slices.Contains(keys, name) {
+				name = ""
+			}
+		}
+		if name != "" {
+			return &DoubtError{doubt(c.valueChoices(append([]int{i}, c.valueCandidates(stats)...)),
+				"the column ", quote(name), " has amounts that are not plain numbers; --value says whether they count")}
+		}
+	}
+	return nil
+}
+
+// warnOfValues names the guesses about numeric columns that may be right for sensors, but would change a bill.
+func (c *columns) warnOfValues(stats []columnStats, o Options) {
+	values := c.valueIndexes()
+	isPadded := slices.ContainsFunc(values, func(i int) bool { return stats[i].padded > 0 })
+	var unused []int
+	for i, k := range stats {
+		if slices.Contains(c.ignored, c.names[i]) && c.identifies(i, k) && partyTags.MatchString(c.names[i]) {
+			unused = append(unused, i)
+		}
+	}
+	candidates := c.valueCandidates(stats)
+	isGuessed := c.wide && len(candidates) > 1 && c.values[0].clock == ""
+	switch {
+	case isGuessed && (c.hasIDs || isPadded) && len(values) > 1 && c.values[0].hasColumnTag():
+		c.warnings = append(c.warnings, doubt(c.valueChoices(values),
+			"the columns ", quoteNames(c.namesOf(values)), " become one metric, whose sum adds them all"))
+	case isGuessed && c.hasIDs && len(o.Tags) == 0 && slices.ContainsFunc(candidates, c.isTag):
+		c.warnings = append(c.warnings, doubt(c.valueChoices(candidates),
+			"the numbers in ", quoteNames(c.namesOf(slices.DeleteFunc(slices.Clone(candidates), c.isValue))),
+			" are not taken as values"))
+	}
+	if _, isStored := c.storedTags(o); len(unused) > 0 && c.hasIDs && !isStored {
+		tags := c.namesOf(slices.Concat(c.tags, unused))
+		c.warnings = append(c.warnings, doubt([]Choice{NewChoice("to sum by them", "tag", tags...)},
+			"the numbers in ", quoteNames(c.namesOf(unused)), " are no tag, so their totals are lost"))
+	}
+}
+
+// partyTags matches names of identifiers by which bills are summed.
+var partyTags = regexp.MustCompile(`(?i)customer|client|account|member|user|merchant|vendor|kunde|konto`)
+
+func (c *columns) isTag(at int) bool { return slices.Contains(c.tags, at) }

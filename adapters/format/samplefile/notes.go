@@ -1,0 +1,130 @@
+package samplefile
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+)
+
+// Notes tell the user how a file was interpreted.
+type Notes struct {
+	Gaps     Skipped // rows or cells without a value
+	Strings  Skipped // string values
+	Untimed  Skipped // rows without a time, such as totals
+	Comments Skipped // below the header of a table; they may be meant as rows
+
+	Ignored      []string        // ignored columns
+	Zone         string          // of times without an offset, "" if there were none
+	Windows1252  bool            // whether the file was decoded as Windows-1252
+	StringSeries map[string]bool // keys of the series of a table that were skipped because they have only strings
+
+	Roles Roles // of a table
+	Sums  []Sum // of its value columns
+}
+
+// Skipped counts the rows or values that are skipped for one reason.
+type Skipped struct {
+	Count int
+	File  string // of the first
+	Line  int    // of the first, or 0 if that is unknown
+}
+
+// Add counts rows or values of a line.
+func (s *Skipped) Add(count int, file string, line int) {
+	if s.Count == 0 && count > 0 {
+		s.File, s.Line = file, line
+	}
+	s.Count += count
+}
+
+// Roles has the names of a table's columns by their use.
+type Roles struct {
+	Times, Values, Tags []string
+	ID                  string
+	// HasColumnTag says that the tag ColumnTag has the name of each value's column.
+	HasColumnTag bool
+}
+
+// Sum is that of the values in a column.
+type Sum struct {
+	Column string
+
+	rounded, lost float64 // as in Neumaier's summation
+}
+
+func (s *Sum) add(value float64) {
+	next := s.rounded + value
+	if math.Abs(s.rounded) >= math.Abs(value) {
+		s.lost += (s.rounded - next) + value
+	} else {
+		s.lost += (value - next) + s.rounded
+	}
+	s.rounded = next
+}
+
+// Value returns the sum.
+func (s *Sum) Value() float64 {
+	if math.IsInf(s.rounded, 0) {
+		return s.rounded
+	}
+	return s.rounded + s.lost
+}
+
+// sumOf returns the index of a column in Sums, to which it adds a new one.
+func (n *Notes) sumOf(column string) int {
+	i := slices.IndexFunc(n.Sums, func(s Sum) bool { return s.Column == column })
+	if i < 0 {
+		i = len(n.Sums)
+		n.Sums = append(n.Sums, Sum{Column: column})
+	}
+	return i
+}
+
+func (n *Notes) addStringSeries(key string) {
+	if n.StringSeries == nil {
+		n.StringSeries = map[string]bool{}
+	}
+	if len(n.StringSeries) < seriesCachedMax {
+		n.StringSeries[key] = true
+	}
+}
+
+// Add adds the notes of another file, which has this name.
+func (n *Notes) Add(o Notes, file string) {
+	n.Gaps.Add(o.Gaps.Count, file, o.Gaps.Line)
+	n.Strings.Add(o.Strings.Count, file, o.Strings.Line)
+	n.Untimed.Add(o.Untimed.Count, file, o.Untimed.Line)
+	n.Comments.Add(o.Comments.Count, file, o.Comments.Line)
+	for key := range o.StringSeries {
+		n.addStringSeries(key)
+	}
+	n.Ignored = union(n.Ignored, o.Ignored)
+	if n.Zone == "" {
+		n.Zone = o.Zone
+	} else if !strings.Contains(n.Zone, o.Zone) {
+		n.Zone += " or " + o.Zone
+	}
+	n.Windows1252 = n.Windows1252 || o.Windows1252
+	n.Roles = Roles{
+		Times:        union(n.Roles.Times, o.Roles.Times),
+		Values:       union(n.Roles.Values, o.Roles.Values),
+		Tags:         union(n.Roles.Tags, o.Roles.Tags),
+		ID:           cmp.Or(n.Roles.ID, o.Roles.ID),
+		HasColumnTag: n.Roles.HasColumnTag || o.Roles.HasColumnTag,
+	}
+	for _, sum := range o.Sums {
+		i := n.sumOf(sum.Column)
+		n.Sums[i].add(sum.Value())
+	}
+}
+
+// union appends the further names that are new.
+func union(names, further []string) []string {
+	for _, name := range further {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}

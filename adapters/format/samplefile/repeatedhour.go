@@ -1,0 +1,105 @@
+package samplefile
+
+import (
+	"strconv"
+	"time"
+)
+
+// The values of Options.RepeatedHour, which say what a local time means that clocks show twice.
+const (
+	hourBoth   = "both" // the first row of a series with that time has the earlier instant, and later rows the other
+	hourFirst  = "first"
+	hourSecond = "second"
+)
+
+// RepeatedHours has the values of Options.RepeatedHour. Without one, the order of the rows decides.
+var RepeatedHours = []string{hourBoth, hourFirst, hourSecond}
+
+// cellAt is a cell and its line.
+type cellAt struct {
+	text string
+	line int
+}
+
+// repeatedHour is what the rows of one series show about the hours that repeat.
+type repeatedHour struct {
+	first       cellAt // the first time in such an hour
+	seen        map[time.Time]bool
+	repeats     int  // rows with one of these times that an earlier row has
+	hasTies     bool // adjacent rows share another time
+	ahead, back int  // steps between two of these times
+	isInside    bool // whether the previous row has such a time
+}
+
+// observe inspects a row in the first pass. step is the time since the previous one.
+func (h *repeatedHour) observe(row cellAt, step time.Duration, isInside, isRepeat bool) {
+	isWithin := isInside && h.isInside && step.Abs() < time.Hour
+	switch {
+	case isWithin && step > 0:
+		h.ahead++
+	case isWithin && step < 0:
+		h.back++
+	case !isInside && step == 0:
+		h.hasTies = true
+	}
+	if isInside && h.first.line == 0 {
+		h.first = row
+	}
+	h.isInside = isInside
+	if isRepeat {
+		h.repeats++
+	}
+}
+
+// see reports whether the series has had a time of a repeated hour before, in this pass.
+func (h *repeatedHour) see(wallTime time.Time) (isRepeat bool) {
+	if h.seen == nil {
+		h.seen = map[time.Time]bool{}
+	}
+	isRepeat = h.seen[wallTime]
+	h.seen[wallTime] = true
+	return isRepeat
+}
+
+// isUndecided reports whether the order of a series leaves open which instants its times in a repeated hour are. It
+// decides if the rows are in order and the clock steps back, or if an hourly series has that hour twice.
+func (w *wallClock) isUndecided() bool {
+	against := (w.steps - max(w.ahead, -w.ahead)) / 2
+	isShuffled := against > 2 && 4*against > w.steps
+	stepsBack := w.repeated.back > 0
+	if w.ahead < 0 {
+		stepsBack = w.repeated.ahead > 0
+	}
+	isTold := stepsBack || (w.isHourly() && w.repeated.repeats > 0)
+	return w.repeated.first.line > 0 && (isShuffled || !isTold)
+}
+
+// checkRepeatedHour stops at a series that would get pairs of samples at one instant, which it has nowhere else. It warns
+// of other times that the order does not decide.
+func (t *table) checkRepeatedHour() error {
+	var first cellAt
+	stops := false
+	for _, w := range t.times.bySeries {
+		if t.options.RepeatedHour != "" || !w.isUndecided() {
+			continue
+		}
+		if first.line == 0 || w.repeated.first.line < first.line {
+			first = w.repeated.first
+		}
+		stops = stops || (w.repeated.repeats > 1 && !w.repeated.hasTies && !t.hasIDs)
+	}
+	if first.line == 0 {
+		return nil
+	}
+	d := doubt([]Choice{
+		NewChoice("if a time is the earlier one in its first row, and then the later one", "repeated-hour", hourBoth),
+		NewChoice("if all are before the clocks change", "repeated-hour", hourFirst),
+		NewChoice("if all are after it", "repeated-hour", hourSecond),
+	}, "line ", strconv.Itoa(first.line), ": clocks in ", t.times.zone.String(), " have shown ", quote(first.text),
+		" twice, and the order of the rows does not tell which is meant")
+	if stops {
+		return &DoubtError{d}
+	}
+	t.doubts = append(t.doubts, d)
+	return nil
+}

@@ -1,0 +1,76 @@
+package samplefile
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	// zoneNames matches names of columns with time zones.
+	zoneNames = regexp.MustCompile(
+		`(?i)^(time[ _-]?zone|tz|zeitzone|fuseau horaire|zona horaria|utc[ _-]?offset|zone)$`,
+	)
+	// zoneCell matches a place, an offset, or an abbreviation such as PDT.
+	zoneCell = regexp.MustCompile(`^(?:(` + zonePlace + `)|(?:GMT|UTC)?([+-]\d\d:?\d\d)|[A-Z]{1,3}[SDE]T)$`)
+	// utcCell matches the spellings of UTC.
+	utcCell = regexp.MustCompile(`(?i)^(Etc/)?(Z|UTC|GMT)?([+-]0?0(:?00)?)?$`)
+)
+
+const zonePlace = `(?:Africa|America|Antarctica|Asia|Atlantic|Australia|Europe|Indian|Pacific|US)/\S+`
+
+// placesByAbbreviation has a place whose clocks show an abbreviation. It only serves a suggestion.
+var placesByAbbreviation = map[string]string{
+	"PST": "America/Los_Angeles", "PDT": "America/Los_Angeles", "MST": "America/Denver", "MDT": "America/Denver",
+	"CST": "America/Chicago", "CDT": "America/Chicago", "EST": "America/New_York", "EDT": "America/New_York",
+	"BST": "Europe/London", "CET": "Europe/Berlin", "CEST": "Europe/Berlin", "EET": "Europe/Athens",
+	"EEST": "Europe/Athens", "JST": "Asia/Tokyo", "AEST": "Australia/Sydney", "AEDT": "Australia/Sydney",
+}
+
+// checkZoneColumn stops if times are about to be taken as UTC although a column names another zone. With several zones,
+// or as a named tag, the column may describe customers instead, so it only warns.
+func (t *table) checkZoneColumn(rows [][]string) error {
+	at := slices.IndexFunc(t.names, zoneNames.MatchString)
+	if at < 0 || t.options.Zone != nil || t.export || namesZone(t.times.name) {
+		return nil
+	}
+	zones, example := map[string]bool{}, ""
+	for _, cells := range rows {
+		cell := joinCells(cells, []int{at})
+		m, isTime := parseMoment(joinCells(cells, t.columns.times))
+		if !isTime || !m.timed || m.zoned || isGap(cell) || utcCell.MatchString(cell) {
+			continue
+		}
+		parts := zoneCell.FindStringSubmatch(cell)
+		if parts == nil && strings.EqualFold(t.names[at], "zone") {
+			return nil // of a building, or of a cloud
+		}
+		zone := placesByAbbreviation[cell]
+		if parts != nil {
+			zone += parts[1] + parts[2]
+		}
+		zones[zone], example = true, cell
+	}
+	if len(zones) == 0 {
+		return nil
+	}
+	var choices []Choice
+	if zone := slices.Collect(maps.Keys(zones))[0]; len(zones) == 1 && zone != "" {
+		choices = append(choices, NewChoice("if they are local times", "time-zone", zone))
+	}
+	d := doubt(append(choices, NewChoice("if they are in UTC", "time-zone", "UTC")),
+		"the times have no offset, and the column ", quote(t.names[at]), " has zones such as ", quote(example),
+		"; --time-zone sets one zone for a whole file")
+	if len(zones) > 1 || columnOf(t.options.Tags, t.names[at]) >= 0 {
+		t.doubts = append(t.doubts, d)
+		return nil
+	}
+	return &DoubtError{d}
+}
+
+// namesZone reports whether the name of a time column has its zone.
+func namesZone(name string) bool {
+	upper := strings.ToUpper(name)
+	return strings.Contains(upper, "UTC") || strings.Contains(upper, "GMT") || biasIn.MatchString(name)
+}

@@ -1,0 +1,198 @@
+package upload
+
+import (
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// idCheck applies the rules for IDs to the rows and stored events of one ID after another.
+type idCheck struct {
+	identity inbound.ImportIdentity
+	files    map[uint32]span
+	reply    *inbound.UploadReply
+
+	twoValues   inbound.Matches
+	inOtherFile inbound.Matches // within a second
+	movable     inbound.Matches // what Moves would remove
+	wouldDouble bool            // one of them is within a second of a new row
+}
+
+// eventSlot is a series and time at which the input or the server has an ID.
+type eventSlot struct {
+	row // the first of the input, or else the stored event
+
+	inInput, isStored bool
+}
+
+func (s eventSlot) isNew() bool { return !s.isStored }
+
+// slotsOf returns the slots of rows in the order of byID.
+func slotsOf(rows []row) (slots []eventSlot) {
+	for i, r := range rows {
+		if i == 0 || !r.IsTied(rows[i-1]) {
+			slots = append(slots, eventSlot{row: r})
+		}
+		s := &slots[len(slots)-1]
+		s.isStored = s.isStored || r.Source == inbound.StoredSource
+		s.inInput = s.inInput || r.Source != inbound.StoredSource
+	}
+	return slots
+}
+
+func (c *idCheck) add(rows []row) {
+	if len(rows) == 1 {
+		return
+	}
+	for i, r := range rows[1:] {
+		if earlier := rows[i]; r.Source != inbound.StoredSource && r.IsTied(earlier) {
+			c.addRepetition(r, earlier)
+		}
+	}
+	slots := slotsOf(rows)
+	if len(slots) == 1 || c.identity.IsNew {
+		return
+	}
+	for _, m := range formerSlots(slots, c.identity.NamedTags) {
+		if m.isMovable() {
+			note(&c.movable, m.input.row, m.stored)
+		}
+		switch {
+		case !m.input.isNew(), m.isMovable() && c.identity.Moves:
+		case isNear(m.input.row, m.stored):
+			c.wouldDouble = true
+		default:
+			note(&c.reply.Elsewhere, m.input.row, m.stored)
+		}
+	}
+	for _, inputs := range byScope(slots, c.identity.NamedTags) {
+		for i, s := range inputs[1:] {
+			c.addNeighbors(s, inputs[i])
+		}
+	}
+}
+
+// addRepetition looks at two rows of one slot. If a later file has another value, the shard reports a conflict or a
+// correction.
+func (c *idCheck) addRepetition(r, earlier row) {
+	switch {
+	case r.Source == earlier.Source && r.Value != earlier.Value:
+		note(&c.twoValues, r, earlier)
+	case r.Source == earlier.Source:
+		note(&c.reply.RepeatedInFile, r, earlier)
+	case r.Value == earlier.Value:
+		note(&c.reply.RepeatedAcrossFiles, r, earlier)
+	}
+}
+
+// addNeighbors looks at two slots of the input. One file may well have an ID at several times, as for a refund.
+func (c *idCheck) addNeighbors(a, b eventSlot) {
+	if (a.isStored && b.isStored) || isToldApart(a.row, b.row, c.identity.NamedTags) {
+		return
+	}
+	if a.Source < b.Source || (a.Source == b.Source && a.Line < b.Line) {
+		a, b = b, a
+	}
+	switch {
+	case a.Source == b.Source && isNear(a.row, b.row):
+		note(&c.reply.Shared, a.row, b.row)
+	case a.Source == b.Source:
+	case isNear(a.row, b.row):
+		note(&c.inOtherFile, a.row, b.row)
+	case c.files[a.Source].has(b.At):
+		note(&c.reply.Elsewhere, a.row, b.row)
+	}
+}
+
+// formerSlot is a stored event that the input lacks, and the row that may be the same event.
+type formerSlot struct {
+	stored row
+	input  eventSlot
+}
+
+// isMovable excludes an event with other tags and another time, which is more likely that of another shop.
+func (f formerSlot) isMovable() bool {
+	return isNear(f.input.row, f.stored) || f.input.Series.Key() == f.stored.Series.Key()
+}
+
+// formerSlots matches each stored event that the input lacks with a row that no named tag tells apart from it.
+func formerSlots(slots []eventSlot, named []string) (found []formerSlot) {
+	if !slices.ContainsFunc(slots, func(s eventSlot) bool { return !s.inInput }) {
+		return nil
+	}
+	common, scopes := commonTags(slots, named), byScope(slots, named)
+	for _, s := range slots {
+		if s.inInput {
+			continue
+		}
+		inputs := scopes[scopeOf(s.row, common)]
+		next := sort.Search(len(inputs), func(i int) bool { return inputs[i].At >= s.At })
+		best := -1
+		for i := max(0, next-neighborsMax); i < min(len(inputs), next+neighborsMax); i++ {
+			if !isToldApart(inputs[i].row, s.row, named) && (best < 0 || rank(inputs[i], s) > rank(inputs[best], s)) {
+				best = i
+			}
+		}
+		if best >= 0 {
+			found = append(found, formerSlot{stored: s.row, input: inputs[best]})
+		}
+	}
+	return found
+}
+
+// neighborsMax bounds the rows on either side of a stored event that are compared with it.
+const neighborsMax = 16
+
+// rank prefers a row of the same second, and then a new one.
+func rank(input, stored eventSlot) (n int) {
+	if isNear(input.row, stored.row) {
+		n += 2
+	}
+	if input.isNew() {
+		n++
+	}
+	return n
+}
+
+// byScope groups the slots of the input by the named tags that all slots have.
+func byScope(slots []eventSlot, named []string) map[string][]eventSlot {
+	common, scopes := commonTags(slots, named), map[string][]eventSlot{}
+	for _, s := range slots {
+		if s.inInput {
+			scope := scopeOf(s.row, common)
+			scopes[scope] = append(scopes[scope], s)
+		}
+	}
+	return scopes
+}
+
+func commonTags(slots []eventSlot, keys []string) []string {
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		return slices.ContainsFunc(slots, func(s eventSlot) bool {
+			_, has := s.Series.Tags().Get(key)
+			return !has
+		})
+	})
+}
+
+func scopeOf(r row, keys []string) string {
+	values := make([]string, len(keys))
+	for i, key := range keys {
+		values[i], _ = r.Series.Tags().Get(key)
+	}
+	return strings.Join(values, separator)
+}
+
+// isToldApart reports whether two events have different values of a named tag. A tag that one lacks tells nothing.
+func isToldApart(a, b row, named []string) bool {
+	return slices.ContainsFunc(named, func(key string) bool {
+		one, aHas := a.Series.Tags().Get(key)
+		other, bHas := b.Series.Tags().Get(key)
+		return aHas && bHas && one != other
+	})
+}
+
+// isNear reports whether two times agree to the second, whether that was cut off or rounded.
+func isNear(a, b row) bool { return max(a.At-b.At, b.At-a.At) < second }

@@ -1,0 +1,127 @@
+package upload
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// rowsOf parses words of the form TAGS/MILLISECOND/VALUE/ID, with tags such as a1b2 for a=1, b=2. A | ends a file.
+func rowsOf(text string) (rows []row) {
+	for source, file := range strings.Split(text, "|") {
+		for line, word := range strings.Fields(file) {
+			r := row{Mode: merge.Union, Source: uint32(source), Line: uint32(line + 1)}
+			var tags, id string
+			_, _ = fmt.Sscan(strings.ReplaceAll(word, "/", " "), &tags, &r.At, &r.Value, &id)
+			var pairs []string
+			for ; tags != ""; tags = tags[2:] {
+				pairs = append(pairs, fmt.Sprintf("%s=%q", tags[:1], tags[1:2]))
+			}
+			r.Series, _ = metric.ParseSeriesKey("m{" + strings.Join(pairs, ",") + "}")
+			r.At *= metric.Millisecond
+			r.ID, _ = metric.NewEventID([]byte(id))
+			rows = append(rows, r)
+		}
+	}
+	return rows
+}
+
+// outcomeOf uploads an input with limits that need the spool, and names what was found.
+func outcomeOf(t *testing.T, stored string, in input) string {
+	t.Helper()
+	s := newServer()
+	s.scanned = rowsOf(stored)
+	reply, err := uploader{s, &memorySpool{}, limits{runBytes: 150, requestRows: 3, tiesMax: 9}}.Upload(t.Context(), in)
+	if stop, is := errors.AsType[*inbound.DoublingError](err); is && len(s.requests) == 0 {
+		return fmt.Sprint([]string{"", "two values", "known ID", "new tag"}[stop.Doubling], stop.Matches.Tags)
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	words := s.removed
+	all := []inbound.Matches{reply.RepeatedInFile, reply.RepeatedAcrossFiles, reply.Shared, reply.Elsewhere}
+	for i, m := range all {
+		if m.Count > 0 {
+			name := []string{"repeated", "overlap", "shared", "elsewhere"}[i]
+			words = append(words, fmt.Sprintf("%s %d from line %d", name, m.Count, m.Row.Line))
+		}
+	}
+	if reply.Unchecked {
+		words = append(words, "unchecked")
+	}
+	return strings.Join(words, ", ")
+}
+
+func TestKnownIDs(t *testing.T) {
+	var identity inbound.ImportIdentity
+	f := func(stored, files, want string) {
+		t.Helper()
+		if got := outcomeOf(t, stored, input{read: rowsOf(files), identity: identity}); got != want {
+			t.Errorf("%s over %s with %+v: %q, want %q", files, stored, identity, got, want)
+		}
+	}
+	f("a1/0/5/x", "a1/0/5/x a2/0/5/y", "")
+	f("a1/0/5/x", "a2/0/5/x", "known ID[a]")
+	f("a1/250/5/x", "a1/0/5/x", "known ID[]")
+	f("a1/750/5/x", "a1/1000/5/x", "known ID[]")
+	f("a1/0/5/x", "a1/0/5/y a1/5000/5/x", "elsewhere 1 from line 2")
+	f("a1/0/5/x", "a1/5000/5/x", "")
+	f("a1/0/5/x", "a1/0/5/x a1/5000/-5/x", "")
+	f("a1/0/5/x a2/0/5/x", "a2/0/5/x", "")
+	f("", "a1/0/5/x a1/0/6/x", "two values[]")
+	f("", "a1/0/5/x a1/0/5/y a1/0/5/x | a1/0/5/y", "repeated 1 from line 3, overlap 1 from line 1")
+	f("", "a1/0/5/x a2/0/6/x", "shared 1 from line 2")
+	f("", "a1/0/5/x | a2/0/5/x", "known ID[a]")
+	f("", "a1/0/5/x | a1/5000/5/x", "")
+
+	identity.NamedTags = []string{"a"}
+	f("a1/0/5/x", "a2/0/5/x", "")
+	f("b1/0/5/x", "a2b1/0/5/x", "known ID[a]")
+	f("a1b1/0/5/x a2b1/0/5/x", "a2b2/0/5/x", "known ID[b]")
+
+	identity.Moves = true
+	f("a1b1/0/5/x a2b1/0/5/x", "a2b2/0/5/x", `m{a="2",b="1"}[]`)
+	f("a2b1/0/5/x a2b2/0/5/x", "a2b2/0/5/x", `m{a="2",b="1"}[]`) // after an interruption
+	f("a1/0/5/x", "a1b1/0/5/x", `m{a="1"}[b]`)
+	f("a1/0/5/x", "a1/0/5/y a1/5000/5/x", `m{a="1"}[]`)
+	f("b1/0/5/x", "b1/0/5/y b2/5000/5/x", "elsewhere 1 from line 2")
+
+	identity = inbound.ImportIdentity{IsNew: true}
+	f("a1/0/5/x", "a2/0/5/x", "")
+}
+
+func TestKnownIDsInAPipe(t *testing.T) {
+	for pipe, want := range map[string]string{
+		"a2/0/5/x": "known ID[a]", "a1/0/5/x a1/0/5/y a1/0/5/z a1/0/5/w": "unchecked",
+	} {
+		rows := rowsOf(pipe)
+		for i := range rows {
+			rows[i].Mode = merge.Append
+		}
+		if got := outcomeOf(t, "a1/0/5/x", input{streamed: rows}); got != want {
+			t.Errorf("%s: %q, want %q", pipe, got, want)
+		}
+	}
+}
+
+func TestNewTags(t *testing.T) {
+	name, _ := metric.New("m")
+	identity := inbound.ImportIdentity{NewTags: map[metric.Metric][]string{name: {"b"}}}
+	f := func(stored, file, want string) {
+		t.Helper()
+		if got := outcomeOf(t, stored, input{read: rowsOf(file), identity: identity}); got != want {
+			t.Errorf("%s over %s: %q, want %q", file, stored, got, want)
+		}
+	}
+	f("a1/0/5 a1/1/6", "a1b1/0/5 a1b2/1/6 a1b1/2/7", "new tag[b]")
+	f("a1/0/5/x", "a1b1/0/5", "new tag[b]")
+	f("a1/0/5 a1/1/6", "a1b1/2/5", "")
+	f("a1/0/5 a1/1/6 a1/2/7", "a1b1/0/5 a1b1/1/8 a1b1/2/9", "")
+	f("a1/0/5", "a1/0/5 a1b1/0/5", "")
+	f("a1/0/5 a1b1/0/5", "a1b1/0/5", "")
+	f("a1b2/0/5", "a1b1/0/5", "")
+}
