@@ -97,9 +97,10 @@ func (t *importTarget) compare(ctx context.Context, rows []merge.InputRow) (clie
 	return client.ImportResponse{Unknown: len(rows), Oldest: rows[0].At.Time()}, t.tolerate(ctx, err)
 }
 
-// tolerate reports the first failed read of a dry run, or of a token that may only write. It returns other errors.
+// tolerate reports the first failed read of a dry run or of a token that may only write, and one that exceeds a limit.
+// It returns other errors.
 func (t *importTarget) tolerate(ctx context.Context, err error) error {
-	if !t.dryRun && fault.KindOf(err) != fault.Forbidden && fault.From(err).Code() != native.ErrTooManyTies.Code() {
+	if kind := fault.KindOf(err); !t.dryRun && kind != fault.Forbidden && kind != fault.Unprocessable {
 		return err
 	}
 	if !t.isBlind {
