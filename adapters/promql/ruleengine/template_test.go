@@ -165,3 +165,13 @@ func TestInputs(t *testing.T) {
 		"a 5m0s 0s spans=true selects=false", "b 1m0s 1h0m0s spans=false selects=false")
 	f(`max_over_time(rate({__name__=~"a.*"}[1m])[10m:] offset 2m)`, " 11m0s 2m0s spans=false selects=true")
 }
+
+func TestInputsThatDetectAbsence(t *testing.T) {
+	for expression, want := range map[string]bool{
+		`absent(a)`: true, `absent_over_time(a[1m])`: true, `time() - max(a) > 60`: true, `rate(a[1m]) > 1`: false,
+	} {
+		if got := newEngine(nil).Inputs(&rule.Rule{Expression: expression})[0].DetectsAbsence; got != want {
+			t.Errorf("%s: %v, want %v", expression, got, want)
+		}
+	}
+}
