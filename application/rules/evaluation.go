@@ -23,6 +23,7 @@ type State struct {
 	streak    map[string]time.Time   // by rule key: since when scrape gaps affect it, see holder.held
 	down      downtime
 	overdue   downtime // the part of down in which evaluations did not run, see holder.absences
+	isLate    bool     // the evaluation began late
 	// failedAt passes the failures of a takeover to the first evaluation, which need not retry them as long.
 	failedAt map[errorClass]time.Duration
 }
@@ -77,6 +78,10 @@ func (e *Evaluator) Evaluate(
 func (e *Evaluator) newEvaluation(p *plan, before *State, at time.Time, tracker *progress) *evaluation {
 	failedAt := map[errorClass]time.Duration{}
 	maps.Copy(failedAt, before.failedAt)
+	now, overdue := e.config.Clock.Now(), before.overdue
+	if !before.isLate { // Otherwise the group is behind although it stores results, so clients can push.
+		overdue = overdue.observe(&p.group, before.last, at, now)
+	}
 	return &evaluation{
 		Evaluator: e, plan: p, before: before, began: e.config.Clock.Monotonic(), written: seriesSet{},
 		rules: make([]rule.Status, len(p.keys)), progress: tracker, failedAt: failedAt,
@@ -84,7 +89,7 @@ func (e *Evaluator) newEvaluation(p *plan, before *State, at time.Time, tracker 
 			last: at, alerts: map[string]rule.Alerts{}, series: map[string]seriesSet{},
 			noInput: map[string]time.Time{}, suspended: map[string]*suspension{},
 			streak: map[string]time.Time{}, down: e.downtimeAt(&p.group, before, at),
-			overdue: before.overdue.observe(&p.group, before.last, at, e.config.Clock.Now()),
+			overdue: overdue, isLate: isLate(&p.group, at, now),
 		},
 	}
 }

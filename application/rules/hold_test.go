@@ -39,6 +39,7 @@ type scenario struct {
 	finds    []span
 	outage   span                        // nothing is scraped or evaluated
 	missed   func(at time.Duration) bool // further scrapes of a
+	lag      time.Duration               // of each evaluation
 	lost     span                        // scrapes of a are not stored
 	orphaned span                        // no node that is up has target a
 	listing  error
@@ -142,7 +143,7 @@ func (s *scenario) run(t *testing.T) string {
 		if s.outage.has(now) {
 			continue
 		}
-		for ; due <= now; due += g.Interval {
+		for ; due <= now-s.lag; due += g.Interval {
 			after, statuses, err := e.Evaluate(t.Context(), g, state, s.start.Add(due))
 			if err != nil || statuses[0].Error != "" {
 				t.Fatalf("at %v: %v, %v", due, err, statuses)
@@ -207,6 +208,9 @@ func TestScrapeGapsCauseNoFalseAlerts(t *testing.T) {
 	)
 	f("a client stays away", pushing(absent, span{6 * m, end}, 3*m, span{0, 5 * m}), "24m15s")
 	f("a client was away before", pushing(absent, span{4 * m, end}, 3*m, span{0, 3 * m}), "23m15s")
+	late := &scenario{pushed: true, input: absent, finds: []span{{20 * m, end}}, lag: 3 * m}
+	late.input.Range = 5 * m
+	f("the group is always late", late, "20m0s")
 	f("a value was high before", pushing(threshold, span{4 * m, 10 * m}, 3*m, span{0, end}), "7m0s 10m0s")
 	f("scrapes are not stored", &scenario{
 		lost: span{5 * m, 35 * m}, instance: "a",

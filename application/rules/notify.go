@@ -129,7 +129,11 @@ func (gr *groupRunner) evalNow(
 	if err != nil {
 		return before
 	}
-	absent, err := holder.absences(ctx, r, before, found, holder.down, quietMax)
+	overdue := holder.down
+	if gr.state.isLate { // The group is catching up, so the outage is over.
+		overdue = gr.state.overdue
+	}
+	absent, err := holder.absences(ctx, r, before, found, overdue, quietMax)
 	if err != nil {
 		return before
 	}

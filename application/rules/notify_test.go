@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -79,6 +80,31 @@ func TestAlertsDoNotWaitForEvaluations(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		s.lead(1)
+	})
+}
+
+// TestAbsenceIsNotHeldDuringACatchUp has a client that falls silent after an outage, while the group is still behind.
+func TestAbsenceIsNotHeldDuringACatchUp(t *testing.T) {
+	t.Parallel()
+	inSite(t, 15*time.Second, func(s *site) {
+		const outage = 4 * time.Hour
+		name, _ := metric.New("pushed")
+		s.set(func() {
+			s.mu.inputs = []rule.Input{{Metric: name, Range: 5 * time.Minute, DetectsAbsence: true}}
+			s.mu.begins = time.Now().Add(outage + 3*time.Minute)
+		})
+		s.lead()
+		time.Sleep(outage)
+		s.took.Store(int64(2 * time.Second))
+		s.lead(0)
+		looked := time.Now()
+		time.Sleep(5 * time.Minute)
+		if s.evaluators[0].Local()[0].Missing == 0 {
+			s.t.Error("the group has caught up")
+		}
+		if fired(s.since(looked)).IsZero() {
+			s.t.Error("no notification within two minutes")
+		}
 	})
 }
 

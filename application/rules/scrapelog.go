@@ -26,10 +26,13 @@ const (
 // node to scrape them. The zero value means none.
 type downtime struct{ from, until time.Time }
 
+// isLate reports whether an evaluation for at that starts now indicates an outage.
+func isLate(g *rule.Group, at, now time.Time) bool { return now.Sub(at) > min(g.Interval, lateMax) }
+
 // observe returns the downtime given that the evaluation for at starts now. last is the previous evaluation.
 func (d downtime) observe(g *rule.Group, last, at, now time.Time) downtime {
 	// A group that is always late must not extend its downtime, or open gaps would never end.
-	if now.Sub(at) <= min(g.Interval, lateMax) || at.Sub(d.until) <= openGapGrace {
+	if !isLate(g, at, now) || at.Sub(d.until) <= openGapGrace {
 		return d
 	}
 	return downtime{from: last, until: now}

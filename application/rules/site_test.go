@@ -31,6 +31,7 @@ type site struct {
 		sync.Mutex
 		labels       []map[string]string // of the alerts
 		begins, ends time.Time
+		inputs       []rule.Input
 		// fail returns the error of a request: an inbound.RecordRequest, an inbound.SamplesRequest, or the time of a
 		// rule's evaluation.
 		fail     func(request any) error
@@ -148,7 +149,10 @@ type switched struct{ *site }
 func (s switched) Reads(*rule.Rule) ([]string, bool) { return nil, true }
 
 // Inputs implements outbound.RuleEngine.
-func (s switched) Inputs(*rule.Rule) []rule.Input { return nil }
+func (s switched) Inputs(*rule.Rule) (inputs []rule.Input) {
+	s.set(func() { inputs = s.mu.inputs })
+	return inputs
+}
 
 // HasNoInput implements outbound.RuleEngine.
 func (s switched) HasNoInput(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error) {
