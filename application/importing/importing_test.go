@@ -340,11 +340,15 @@ func TestKnownKeyReportsNoMissingRowAsStored(t *testing.T) {
 	withKey("corrected", merge.Replace, "a,3,6,x", "C")
 
 	r.archive.URL, r.archive.Closing, r.archive.Dropped = "file:///archive", 2, archive.DayMin
-	withKey("late", merge.Append, "b,1,1,z a,4,1,z a,4,2", "XAA timestamp_archived")
+	withKey("late", merge.Append, "a,1,1,z a,4,1,z a,4,2", "XAA timestamp_archived")
 	r.archive = archive.State{}
-	withKey("late", merge.Append, "b,1,1,z a,4,1,z a,4,2", "XUU idempotency_key_applied")
-	withKey("new", merge.Append, "b,1,1,z", "A")
-	r.expect("a,3,7,x a,4,1,z a,4,2 b,1,1,z")
+	withKey("late", merge.Append, "a,1,1,z a,4,1,z a,4,2", "XUU idempotency_key_applied")
+	withKey("new", merge.Append, "a,1,1,z", "A")
+	r.expect("a,1,1,z a,3,7,x a,4,1,z a,4,2")
+
+	r.send(merge.Append, "b,3,1,x c,3,1,x", "AA")
+	withKey("limited", merge.Append, "a,5,1,x d,5,1,x", "AX series_limit")
+	withKey("limited", merge.Append, "a,5,1,x d,5,1,x", "UX series_limit")
 }
 
 func TestEachRejectionHasItsReason(t *testing.T) {

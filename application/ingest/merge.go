@@ -63,11 +63,8 @@ func (w *Write) merged() *merge.Result {
 func (t *Task) fates() []merge.Fate {
 	fates := make([]merge.Fate, t.samples)
 	rejected, reported := t.rejectedSeries(), t.outcome.Merge.Fates
-	columns := t.columns()
-	for i, key := range columns.Series {
+	for i, key := range t.columns().Series {
 		switch {
-		case t.outcome.Verdict == command.KeyKnown && columns.Identities != nil && !columns.Identities[i].ID.IsZero():
-			// Its series may be missing for other reasons than a limit, and a query finds the event itself.
 		case rejected[key] && t.result != pending:
 			fates[i] = merge.Rejected
 		case t.outcome.Verdict == command.Merged && len(reported) > 0:

@@ -105,7 +105,7 @@ type RecordReply struct {
 	Stored int
 	// Merged replaces Stored for a merge, unless nothing is known. Its fates are those of the observations
 	// that are not in Rejections, in their order. Without Rejections, a series limit gives the fate merge.Rejected.
-	// Under a known key, a row with an ID has the fate merge.Unknown even if it is not stored.
+	// Under a known key, a row of an existing series has the fate merge.Unknown even if it is not stored.
 	Merged *merge.Result
 }
 
