@@ -136,7 +136,7 @@ func (f *fileRows) warnOfMatches(found inbound.UploadReply) {
 	}
 	if m := found.Elsewhere; m.Count > 0 {
 		choices := f.distinctChoices(m)
-		if len(m.Tags) == 0 {
+		if isRefund := m.Row.Value*m.Other.Value < 0; len(m.Tags) == 0 && !isRefund {
 			choices = []samplefile.Choice{moveChoice("if they are the same events, and the input is right")}
 		}
 		f.warnOf("the ID of "+plural(m.Count, "new row")+" is known at another time, and both count"+f.both(m),

@@ -112,9 +112,11 @@ type formerSlot struct {
 	input  eventSlot
 }
 
-// isMovable excludes an event with other tags and another time, which is more likely that of another shop.
+// isMovable excludes an event at another time that has other tags or the opposite sign. It is more likely that of
+// another shop, or the payment of a refund.
 func (f formerSlot) isMovable() bool {
-	return isNear(f.input.row, f.stored) || f.input.Series.Key() == f.stored.Series.Key()
+	isRefund := f.input.Value*f.stored.Value < 0
+	return isNear(f.input.row, f.stored) || (f.input.Series.Key() == f.stored.Series.Key() && !isRefund)
 }
 
 // formerSlots matches each stored event that the input lacks with a row that no named tag tells apart from it.

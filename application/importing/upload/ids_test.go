@@ -88,6 +88,7 @@ func TestKnownIDs(t *testing.T) {
 	f("a2b1/0/5/x a2b2/0/5/x", "a2b2/0/5/x", `m{a="2",b="1"}[]`) // after an interruption
 	f("a1/0/5/x", "a1b1/0/5/x", `m{a="1"}[b]`)
 	f("a1/0/5/x", "a1/0/5/y a1/5000/5/x", `m{a="1"}[]`)
+	f("a1/0/5/x", "a1/0/5/y a1/5000/-5/x", "elsewhere 1 from line 2") // a refund
 	f("b1/0/5/x", "b1/0/5/y b2/5000/5/x", "elsewhere 1 from line 2")
 
 	identity = inbound.ImportIdentity{IsNew: true}
