@@ -13,6 +13,9 @@ func (r row) isHashed() bool { return !r.quoted && strings.HasPrefix(r.cells[0],
 // notes or rows that are commented out.
 var orderName = regexp.MustCompile(`^#\d+(-[\dA-Z]+|[A-Z]+)?$`)
 
+// serialCell matches numbers, times and codes such as 1002, 1-1002A and 28FF01, but not names such as 3M Europe.
+var serialCell = regexp.MustCompile(`^[\dA-Za-f.,:/-]+$`)
+
 // isNumbered reports whether the first cell of a row is a name such as #1001.
 func (r row) isNumbered() bool {
 	return r.isHashed() && orderName.MatchString(strings.TrimSpace(r.cells[0]))
@@ -49,7 +52,7 @@ func newCommentRule(l layout, rows []row, o Options) commentRule {
 			continue
 		}
 		beginsWithDigit := first != "" && isDigit(first[0])
-		rule.hasNumbers = rule.hasNumbers || (beginsWithDigit && orderName.MatchString("#"+first))
+		rule.hasNumbers = rule.hasNumbers || (beginsWithDigit && serialCell.MatchString(first))
 		// A total has no time.
 		rule.hasPlain = rule.hasPlain || beginsWithDigit || isLooseTime(first) || r.hasTimeAfterFirst()
 	}

@@ -52,6 +52,7 @@ func TestDoubts(t *testing.T) {
 	f(valued, customers, "date/cents/ warn --tag customer")
 	f(plain, "date,Invoice No,cents|2025-11-27,17,10|2025-11-28,18,20", "date/cents/Invoice No")
 	f(plain, "date,user,system|2025-11-27,17,10|2025-11-28,18,20", "date/user,system/")
+	f(plain, "date,month,v|2025-01-27,01,10|2025-01-28,01,20", "date/month,v/ warn --value month")
 	f(plain, "date,direction|2025-11-27,045|2025-11-28,180", "date/direction/")
 	f(events, "order,date,cents,items|1,2025-11-27,10,1|2,2025-11-28,20,3", "date/cents,items/ warn --value cents")
 	f(plain, "date,total,items|2025-11-27,25.00 USD,1|2025-11-28,5.00 USD,3", "stop --value total")
@@ -59,6 +60,8 @@ func TestDoubts(t *testing.T) {
 	// Roles that are decided.
 	f(stored, "time,note,v|2025-11-27,a,1|2025-11-27,,2|2025-11-28,b,3", "time/v/")
 	f(stored, "time,due,v|2025-11-27,2025-12-27,1|2025-11-28,2025-12-28,2", "time/v/due")
+	f(stored, "time,sensor_id,v|2025-11-27,1,5.5|2025-11-27,2,6.5|2025-11-28,1,7.5|2025-11-28,2,8.5", "stop --value v")
+	f(stored, "time,Invoice No,v|2025-11-27,17,5.5|2025-11-27,18,6.5|2025-11-28,19,7.5", "time/v/")
 	untagged := plain
 	untagged.Tags = []string{""}
 	f(untagged, "time,host,v|2025-11-27,a,1", "time/v/")
@@ -86,6 +89,9 @@ func TestDoubts(t *testing.T) {
 	f(plain, "time,tz,v|2025-11-01T03:30:00Z,Asia/Tokyo,1", "time/v/tz")
 	f(plain, "time,tz,v|2025-11-01 03:30,UTC,1", "time/v/tz")
 	f(plain, "time,zone,v|2025-11-01 03:30,kitchen,1", "time/v/zone")
+	f(plain, "time,zone,v|2025-11-01 03:30,WEST,1|2025-11-01 03:30,EAST,1", "time/v/zone")
+	f(plain, "time,zone,v|2025-11-01 03:30,PDT,1", "stop --time-zone America/Los_Angeles")
+	f(plain, "time,tz,v|2025-11-01 03:30,IST,1|2025-11-03 03:30,HST,1", "time/v/tz warn --time-zone UTC")
 	f(local, "time,tz,v|2025-11-01 03:30,CET,1", "time/v/tz")
 
 	// The hour that repeats.

@@ -19,6 +19,10 @@ var (
 	countNames = regexp.MustCompile(`(?i)` + parties + `[_ .-]?(num|number)$`)
 	// partyNames matches names of columns whose integers identify or describe an event, but may be a sensor's values.
 	partyNames = regexp.MustCompile(`(?i)^` + parties + `$|^(reference|ref|sku|zip|plz|description|memo|year|month)$`)
+	// calendarNames matches names of columns whose leading zeros only align them.
+	calendarNames = regexp.MustCompile(`(?i)^(year|month)$`)
+	// businessNames matches names of columns that mention one of the parties.
+	businessNames = regexp.MustCompile(`(?i)` + parties)
 	// timeWords matches names of columns that may have times, although they end like an identifier.
 	timeWords = regexp.MustCompile(`(?i)time|date|day|epoch`)
 )
@@ -27,10 +31,17 @@ var (
 // not show that, since meters and banks pad their amounts.
 func (c *columns) identifies(at int, k columnStats) bool {
 	name := c.names[at]
-	isLikely := c.hasIDs || k.padded > 0
+	isLikely := c.hasIDs || (k.padded > 0 && !calendarNames.MatchString(name))
 	isNamed := numberNames.MatchString(name) ||
 		(isLikely && (partyNames.MatchString(name) || countNames.MatchString(name)))
 	return isNamed && k.filled > 0 && k.integers == k.filled && !c.isIdle(at)
+}
+
+// identifiesRows reports whether a column identifies or describes single rows, such as invoices, rather than series,
+// such as sensors.
+func (c *columns) identifiesRows(at int, k columnStats) bool {
+	isNamed := businessNames.MatchString(c.names[at]) || rowNumbers.MatchString(c.names[at])
+	return c.identifies(at, k) && (c.hasIDs || (isNamed && 2*len(k.distinct) > k.filled))
 }
 
 // valueCandidates returns the numeric columns that may have values.

@@ -98,11 +98,12 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 			has = has || slices.Contains(tags, name)
 		}
 		repeats := 2*len(k.distinct) <= k.filled
+		isInDoubt := (known && !c.identifiesRows(i, k)) || (ambiguous && !c.identifies(i, k))
 		switch {
 		case c.isIdle(i) && !has:
 		case has:
 			c.roles[i] = asTag
-		case isKey[i] && len(o.Values) == 0 && (known || ambiguous) && !c.identifies(i, k):
+		case isKey[i] && len(o.Values) == 0 && isInDoubt:
 			return stop(fault.Field("--tag", "is missing", "the columns that distinguish series, such as "+quote(name)+
 				", whose numbers differ at equal times; or --value with those that have values; "+
 				"or --id with one that identifies events"), c.valueChoices(c.valueCandidates(stats))...)

@@ -1,7 +1,7 @@
 package samplefile
 
 import (
-	"maps"
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,15 +12,15 @@ var (
 	zoneNames = regexp.MustCompile(
 		`(?i)^(time[ _-]?zone|tz|zeitzone|fuseau horaire|zona horaria|utc[ _-]?offset|zone)$`,
 	)
-	// zoneCell matches a place, an offset, or an abbreviation such as PDT.
-	zoneCell = regexp.MustCompile(`^(?:(` + zonePlace + `)|(?:GMT|UTC)?([+-]\d\d:?\d\d)|[A-Z]{1,3}[SDE]T)$`)
+	// zoneCell matches a place or an offset.
+	zoneCell = regexp.MustCompile(`^(?:(` + zonePlace + `)|(?:GMT|UTC)?([+-]\d\d:?\d\d))$`)
 	// utcCell matches the spellings of UTC.
 	utcCell = regexp.MustCompile(`(?i)^(Etc/)?(Z|UTC|GMT)?([+-]0?0(:?00)?)?$`)
 )
 
 const zonePlace = `(?:Africa|America|Antarctica|Asia|Atlantic|Australia|Europe|Indian|Pacific|US)/\S+`
 
-// placesByAbbreviation has a place whose clocks show an abbreviation. It only serves a suggestion.
+// placesByAbbreviation has a place whose clocks show an abbreviation.
 var placesByAbbreviation = map[string]string{
 	"PST": "America/Los_Angeles", "PDT": "America/Los_Angeles", "MST": "America/Denver", "MDT": "America/Denver",
 	"CST": "America/Chicago", "CDT": "America/Chicago", "EST": "America/New_York", "EDT": "America/New_York",
@@ -35,7 +35,8 @@ func (t *table) checkZoneColumn(rows [][]string) error {
 	if at < 0 || t.options.Zone != nil || t.export || namesZone(t.times.name) {
 		return nil
 	}
-	zones, example := map[string]bool{}, ""
+	zones := map[string]bool{}
+	var example, suggestion string
 	for _, cells := range rows {
 		cell := joinCells(cells, []int{at})
 		m, isTime := parseMoment(joinCells(cells, t.columns.times))
@@ -43,21 +44,22 @@ func (t *table) checkZoneColumn(rows [][]string) error {
 			continue
 		}
 		parts := zoneCell.FindStringSubmatch(cell)
-		if parts == nil && strings.EqualFold(t.names[at], "zone") {
-			return nil // of a building, or of a cloud
-		}
 		zone := placesByAbbreviation[cell]
 		if parts != nil {
-			zone += parts[1] + parts[2]
+			zone = parts[1] + parts[2]
 		}
-		zones[zone], example = true, cell
+		if zone == "" && strings.EqualFold(t.names[at], "zone") {
+			return nil // of a building, a grid or a cloud
+		}
+		zones[cmp.Or(zone, cell)] = true
+		example, suggestion = cell, zone
 	}
 	if len(zones) == 0 {
 		return nil
 	}
 	var choices []Choice
-	if zone := slices.Collect(maps.Keys(zones))[0]; len(zones) == 1 && zone != "" {
-		choices = append(choices, NewChoice("if they are local times", "time-zone", zone))
+	if len(zones) == 1 && suggestion != "" {
+		choices = append(choices, NewChoice("if they are local times", "time-zone", suggestion))
 	}
 	d := doubt(append(choices, NewChoice("if they are in UTC", "time-zone", "UTC")),
 		"the times have no offset, and the column ", quote(t.names[at]), " has zones such as ", quote(example),
