@@ -18,9 +18,20 @@ var grammar = map[string]string{
 		¦ SELECT {aggregate}, count(*) FROM {metric} WHERE {condition}
 		¦ SELECT {window} FROM {metric} {where} ORDER BY time
 		¦ SELECT {aggregate}, count(v) FROM {metric} {join} (SELECT time t, value v FROM rates) r ON {match} {where}`,
-	"where": `¦ WHERE {condition}`,
-	"join":  `JOIN ¦ LEFT JOIN`,
-	"match": `t = «{instant}» ¦ t::date = «{date}» ¦ «{instant}» BETWEEN t AND t + {interval}`,
+	"naming": `{session}{titled}`,
+	"titled": `SELECT {expression} AS {title} FROM {metric} {where} ORDER BY {timeName} DESC LIMIT 7
+		¦ SELECT {key} AS {title}, {aggregate} AS "Total" FROM {metric} {where} GROUP BY {title} ORDER BY {title}
+		¦ SELECT DISTINCT ON ({tag}) {key} AS {title}, value FROM {metric} {where} ORDER BY {tag}, {timeName} DESC
+		¦ SELECT min({title}), {aggregate} FROM (SELECT *, {unmarked} AS {title} FROM {metric}) titled {where}
+		¦ SELECT {key} AS {title}, count({row}) FROM {metric} {join} (SELECT time t, value v FROM rates) r ON {match}
+			GROUP BY {title} ORDER BY 1`,
+	"title":    `"Time" ¦ "Value" ¦ "VALUE" ¦ "{Tag}" ¦ "My column"`,
+	"timeName": `time ¦ time ¦ Time ¦ TIME ¦ "time"`,
+	"unmarked": `value * 2 ¦ time::date ¦ upper({tag})`,
+	"row":      `r ¦ r.* ¦ R.* ¦ DISTINCT r`,
+	"where":    `¦ WHERE {condition}`,
+	"join":     `JOIN ¦ LEFT JOIN`,
+	"match":    `t = «{instant}» ¦ t::date = «{date}» ¦ «{instant}» BETWEEN t AND t + {interval}`,
 	"window": `«{instant}» - lag(time) OVER (PARTITION BY {tag} ORDER BY time)
 		¦ sum({rounded}) OVER (PARTITION BY «{date}» ORDER BY time) ¦ rank() OVER (ORDER BY {key}) / 2
 		¦ round(avg(«{numeric}») OVER (ORDER BY time ROWS 1 PRECEDING), {digits})
@@ -78,21 +89,28 @@ var (
 	parameter = regexp.MustCompile(`‹.*?›`)
 )
 
-// generate returns a line like those of the corpus.
-func generate(dice *rand.Rand) string {
+// generate returns a line like those of the corpus, for the symbol {statement} or {naming}.
+func generate(dice *rand.Rand, root string) string {
 	metric := [][]string{{"sales", "store"}, {"usage", "host"}, {"usage", "host"}, {"rates", "currency"}}[dice.IntN(4)]
 	fixed := map[string]string{"{metric}": metric[0], "{tag}": metric[1]}
+	fixed["{Tag}"] = strings.ToUpper(metric[1][:1]) + metric[1][1:]
 	var expand func(name string) string
 	expand = func(name string) string {
 		if fixed[name] != "" {
 			return fixed[name]
 		}
 		alternatives := strings.Split(grammar[strings.Trim(name, "{}")], "¦")
-		return symbol.ReplaceAllStringFunc(strings.TrimSpace(alternatives[dice.IntN(len(alternatives))]), expand)
+		return symbol.ReplaceAllStringFunc(
+			strings.Join(strings.Fields(alternatives[dice.IntN(len(alternatives))]), " "),
+			expand,
+		)
 	}
 	fixed["{repeated}"] = expand("{key}")
+	if root == "{naming}" {
+		fixed["{title}"] = expand("{title}")
+	}
 	var values []string
-	line := parameter.ReplaceAllStringFunc(expand("{statement}"), func(value string) string {
+	line := parameter.ReplaceAllStringFunc(expand(root), func(value string) string {
 		values = append(values, strings.Trim(value, "‹›"))
 		return fmt.Sprint("$", len(values))
 	})

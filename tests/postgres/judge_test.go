@@ -51,13 +51,19 @@ func TestGenerated(t *testing.T) {
 		*seed = rand.Uint64()
 	}
 	t.Logf("-seed %d", *seed)
-	j, dice := newJudge(t), rand.New(rand.NewPCG(*seed, 0))
-	for seen := map[string]bool{}; len(seen) < *generated; {
-		if line := generate(dice); !seen[line] {
-			seen[line] = true
-			j.compare(line)
+	j := newJudge(t)
+	compare := func(root string, count int) {
+		dice := rand.New(rand.NewPCG(*seed, 0))
+		for seen := map[string]bool{}; len(seen) < count; {
+			if line := generate(dice, root); !seen[line] {
+				seen[line] = true
+				j.compare(line)
+			}
 		}
 	}
+	naming := *generated / 4
+	compare("{statement}", *generated-naming)
+	compare("{naming}", naming)
 }
 
 // judge has the same rows in a node and in PostgreSQL.
@@ -104,6 +110,9 @@ func (j *judge) compare(line string) {
 // moving half of it makes another statement.
 var splitsConversion = regexp.MustCompile(`AT TIME ZONE '[^']*'\)» AT TIME ZONE`)
 
+// groupsByTitle matches a title in GROUP BY that is the name of a column over HTTP, where case does not count.
+var groupsByTitle = regexp.MustCompile(`GROUP BY (ROLLUP \()?"(Time|Value|VALUE|Host|Store|Currency)"`)
+
 func (j *judge) verdict(c testCase) (verdict, why string) {
 	forms := c.forms()
 	if j.statements%*formsOf != 0 {
@@ -133,7 +142,7 @@ func (j *judge) verdict(c testCase) (verdict, why string) {
 	if splitsConversion.MatchString(c.sql) {
 		valid = valid[:min(len(valid), 2)]
 	}
-	if len(valid) > 1 && c.parameters == nil {
+	if len(valid) > 1 && c.parameters == nil && !groupsByTitle.MatchString(c.sql) {
 		if why := j.differenceOverHTTP(valid); why != "" {
 			return "different", why
 		}

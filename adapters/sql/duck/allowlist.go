@@ -137,7 +137,7 @@ func unknownTables(n node, metrics map[string][]column, own []string) (unknown [
 		unknown = append(unknown, unknownTables(clause.child(keyValue), metrics, own)...)
 		own = append(slices.Clip(own), clause.text(keyKey))
 	}
-	if name := n.text("cte_name"); name != "" { // a recursive CTE reads itself
+	if name := n.text(keyCTEName); name != "" { // a recursive CTE reads itself
 		own = append(slices.Clip(own), name)
 	}
 	if name := n.text(keyTableName); n.text(keyType) == typeTable {

@@ -38,7 +38,7 @@ func (r *run) newConstants(parsed node) *constants {
 	}
 	parsed.walk(func(n node) {
 		delete(c.keywords, strings.ToLower(n.text(keyAlias)))
-		for _, name := range append(n.list(keyColumnNameAlias), n.list("aliases")...) {
+		for _, name := range append(n.list(keyColumnNameAlias), n.list(keyAliases)...) {
 			delete(c.keywords, strings.ToLower(fmt.Sprint(name)))
 		}
 	})

@@ -18,7 +18,7 @@ var idColumn = column{name: metric.EventIDColumn, kind: mapping.TypeVarchar}
 func withIDs(columns []column, parsed node) []column {
 	isID := func(name any) bool { return sameName(fmt.Sprint(name), idColumn.name) }
 	uses := parsed.find(func(n node) bool {
-		return slices.ContainsFunc(n.list(keyColumnNames), isID) || slices.ContainsFunc(n.list("using_columns"), isID)
+		return slices.ContainsFunc(n.list(keyColumnNames), isID) || slices.ContainsFunc(n.list(keyUsingColumns), isID)
 	})
 	if len(uses) == 0 || slices.ContainsFunc(columns, func(c column) bool { return isID(c.name) }) {
 		return columns

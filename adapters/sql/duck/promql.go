@@ -37,6 +37,7 @@ func (r *run) definePromQL(parsed node, format statement.Format) error {
 	if len(found) == 0 {
 		return nil
 	}
+	r.labels = referencedNames(parsed)
 	hasParameter := func(call node) bool { return len(call.find(isParameter)) > 0 }
 	if format == statement.Schema && slices.ContainsFunc(found, hasParameter) {
 		r.results[statement.PromQL{}] = heldTable(columnsOf(nil), nil)
@@ -78,7 +79,7 @@ func (r *run) bindPromQL(arguments []mapping.Value) (*table, error) {
 	if len(labels) > statement.TagsMax {
 		return nil, statement.ErrTooWide
 	}
-	t := heldTable(columnsOf(slices.Sorted(maps.Keys(labels))), response.Series)
+	t := heldTable(r.columnsFor("promql()", slices.Sorted(maps.Keys(labels)), r.labels), response.Series)
 	r.results[query] = t
 	r.steps = append(r.steps, promQLStep(query, t.rows))
 	return t, nil

@@ -53,7 +53,7 @@ func planPushdown(query node, columns []column, c *constants) *pushdown {
 	}
 	p.visit(query[keySelectList], columnsFirst)
 	p.visit(query[keyGroupExpressions], columnsFirst)
-	p.visit(query["having"], aliasesFirst)
+	p.visit(query[keyHaving], aliasesFirst)
 	p.visit(query["qualify"], columnsFirst)
 	distinct := p.visitModifiers(query)
 	if !p.aggregates && len(query.list(keyGroupExpressions)) == 0 && (!distinct || hasWindow(query)) {
@@ -262,15 +262,4 @@ func (p *pushdown) columnOf(n node) (column, bool) {
 func (p *pushdown) isColumn(n node, name string) bool {
 	c, is := p.columnOf(n)
 	return is && c.name == name
-}
-
-// sameName compares names as DuckDB does, which ignores the case of ASCII letters only.
-func sameName(a, b string) bool {
-	lower := func(r rune) rune {
-		if r >= 'A' && r <= 'Z' {
-			return r - 'A' + 'a'
-		}
-		return r
-	}
-	return strings.Map(lower, a) == strings.Map(lower, b)
 }

@@ -267,12 +267,15 @@ func (r *run) replace(changed node) (node, error) {
 }
 
 // parseAgain returns the tree of r.sql, with the positions of the client's statement.
-func (r *run) parseAgain() (node, error) {
-	parsed, err := r.db.parse(r.sql)
+func (r *run) parseAgain() (node, error) { return r.parseInPlace(r.sql) }
+
+// parseInPlace is parseAgain for SQL that has the offsets of r.sql.
+func (r *run) parseInPlace(sql string) (node, error) {
+	parsed, err := r.db.parse(sql)
 	if err != nil {
 		return nil, err
 	}
-	locate(parsed, charactersOf(r.sql))
+	locate(parsed, charactersOf(sql))
 	wrapper := utf8.RuneCountInString(r.wrapper)
 	parsed.walk(func(n node) {
 		if at, err := strconv.Atoi(n.text(position)); err == nil {

@@ -60,10 +60,13 @@ type run struct {
 	tables   map[string]*table   // their samples, by the name of the view
 	numbered []*table            // all tables, see callFor
 	results  map[statement.PromQL]*table
+	labels   []string // the names of columns in a statement that calls promql()
 
 	steps []step // what the nodes computed, for EXPLAIN
 
-	maySearch bool // for the newest samples
+	maySearch   bool // for the newest samples
+	ignoresCase bool // of quoted names, although the dialect does not
+	respells    bool // some references are replaced because it does not
 
 	streams bool // the plan neither joins, groups nor sorts
 
@@ -79,18 +82,34 @@ type run struct {
 // Run writes the result of a statement to the output. Once it returns, the statement neither writes nor calls source.
 // After an Internal error the database must not be used again.
 func (d *Database) Run(start wire.Start, source Source) error {
-	err := errUnconfirmed
-	for attempt := 0; errors.Is(err, errUnconfirmed); attempt++ {
-		err = d.attempt(start, source, attempt)
+	var past restarts
+	for {
+		switch err := d.attempt(start, source, past); {
+		case errors.Is(err, errUnconfirmed):
+			past.unconfirmed++
+		case errors.Is(err, errInexactNames):
+			past.inexactNames = true
+		default:
+			return err
+		}
 	}
-	return err
 }
 
-func (d *Database) attempt(start wire.Start, source Source, number int) error {
+// restarts says why the earlier attempts of a statement have ended.
+type restarts struct {
+	unconfirmed  int
+	inexactNames bool
+}
+
+func (d *Database) attempt(start wire.Start, source Source, past restarts) error {
 	r := &run{
 		db: d, renderer: &renderer{instance: d.instance, templates: map[string]node{}},
 		columns: map[string][]column{}, tables: map[string]*table{}, results: map[statement.PromQL]*table{},
-		dialect: start.Dialect, now: start.Now, zone: zoneUTC, maySearch: number < searchAttemptsMax,
+		dialect: start.Dialect, now: start.Now, zone: zoneUTC,
+		maySearch: past.unconfirmed < searchAttemptsMax, ignoresCase: past.inexactNames,
+	}
+	if r.ignoresCase {
+		r.warn(warningInexactNames)
 	}
 	r.source.Source = source
 	r.heldBytesLeft.Store(HeldBytesMax(d.options.MemoryBytesMax))
@@ -146,19 +165,32 @@ func (r *run) prepare(text string, start wire.Start) (node, error) {
 	return r.bind(parsed, start.Parameters)
 }
 
-func (r *run) execute(start wire.Start) error {
-	text, explain := cutExplain(start.Text)
+// translate returns the tree of a statement with DuckDB's meaning, and sets r.sql.
+func (r *run) translate(text string, start wire.Start) (node, error) {
 	parsed, err := r.prepare(text, start)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := r.evaluatePromQL(parsed); err != nil {
-		return err
+		return nil, err
 	}
-	if r.dialect == statement.PostgreSQL {
-		if parsed, err = r.applyOverloads(parsed); err != nil {
-			return err
-		}
+	if r.dialect != statement.PostgreSQL {
+		return parsed, nil
+	}
+	if parsed, err = r.applyOverloads(parsed); err == nil && r.respells {
+		_, err = r.db.describe(r.sql)
+	}
+	return parsed, err
+}
+
+func (r *run) execute(start wire.Start) error {
+	text, explain := cutExplain(start.Text)
+	parsed, err := r.translate(text, start)
+	if r.respells && fault.KindOf(err) == fault.Invalid {
+		return errInexactNames
+	}
+	if err != nil {
+		return err
 	}
 	if parsed, err = r.separateReferences(parsed); err != nil {
 		return err
@@ -356,14 +388,8 @@ func (r *run) makeTables(parsed node) error {
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	known, err := r.do(wire.Request{Columns: names})
-	if err != nil {
+	if err := r.describeMetrics(names, parsed); err != nil {
 		return err
-	}
-	for n, name := range names {
-		if known.Tables[n].Exists {
-			r.columns[name] = withIDs(columnsOf(known.Tables[n].TagKeys), parsed)
-		}
 	}
 	if unknown := unknownTables(parsed, r.columns, nil); len(unknown) > 0 {
 		return r.unknownTable(unknown[0])
@@ -374,6 +400,25 @@ func (r *run) makeTables(parsed node) error {
 		}
 		if err := r.makeTable(parsed, name, name); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// describeMetrics adds to r.columns those of the metrics among names, as a statement sees them.
+func (r *run) describeMetrics(names []string, parsed node) error {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return r.columns[name] != nil })
+	if len(names) == 0 {
+		return nil
+	}
+	known, err := r.do(wire.Request{Columns: names})
+	if err != nil {
+		return err
+	}
+	referenced := referencedNames(parsed)
+	for n, name := range names {
+		if known.Tables[n].Exists {
+			r.columns[name] = withIDs(r.columnsFor(name, known.Tables[n].TagKeys, referenced), parsed)
 		}
 	}
 	return nil
