@@ -29,9 +29,9 @@ type TableSource interface {
 	TagKeys(ctx context.Context, name metric.Metric) (keys []string, exists bool, err error)
 	// Count returns the number of selected samples with a finite value.
 	Count(ctx context.Context, selector rawdata.Selector) (int64, error)
-	// Newest returns periods, each as its first and last microsecond, that have the newest finite samples of each
-	// group. They are in any order, and may overlap. Its errors are those of Aggregate.
-	Newest(ctx context.Context, req NewestRequest) (periods [][2]int64, err error)
+	// Newest finds the newest finite samples of each group. Its errors are those of Aggregate, and
+	// statement.ErrTooLarge if there are too many series to search.
+	Newest(ctx context.Context, req NewestRequest) (NewestSamples, error)
 	// Scan returns a scan of the selected samples. It reads nothing yet, and need not be read to its end.
 	Scan(selector rawdata.Selector) SampleScan
 	// Aggregate has the nodes aggregate samples, as inbound.Queries does, with the same errors. The caller must release
@@ -46,6 +46,20 @@ type NewestRequest struct {
 	aggregate.QuerySpec
 	Samples int              // of each group, or all if it has fewer
 	Now     metric.Timestamp // where to look first. A wrong time only makes the periods longer
+}
+
+// NewestSamples is the result of a NewestRequest.
+type NewestSamples struct {
+	// Periods have the samples. Each is its first and last microsecond. They are in any order, and may overlap.
+	Periods [][2]int64
+	// Filled are the groups that have as many samples as requested. The periods may lack their older ones.
+	Filled []FilledGroup
+}
+
+// FilledGroup is a group that had at least the requested samples from a time on, all of which are in the periods.
+type FilledGroup struct {
+	Values []string // of the query's GroupBy; "" for a missing tag
+	Since  int64
 }
 
 // SampleScan reads any number of samples in pages of bounded size.

@@ -2,8 +2,6 @@ package duck
 
 import (
 	"cmp"
-	"errors"
-	"math"
 	"slices"
 	"strings"
 
@@ -73,80 +71,19 @@ func (p *planner) search(t *table, within selection, groups wire.Aggregate, samp
 		return slices.ContainsFunc(within.tags, func(m wire.Match) bool { return m.Key == tag && len(m.Values) == 1 })
 	})
 	request := wire.Newest{Groups: groups, Samples: samples, Now: p.run.now}
-	if samples == math.MaxInt { // no other samples can replace deleted ones
-		return within.and(during(p.newest(request)...))
-	}
-	// Both the search and its repetition end at the newest sample, so that those that arrive later change neither.
-	first := request
-	if samples > 1 {
-		first = wire.Newest{Groups: wire.Aggregate{Select: groups.Select}, Samples: 1, Now: p.run.now}
-	}
-	found := during(p.newest(first)...)
-	if len(found.periods) > 0 {
-		request.Groups.Select.To = found.periods[len(found.periods)-1].To
-		if samples > 1 {
-			found = during(p.newest(request)...)
-		}
-		if found.lacks(metric.Interval{From: groups.Select.From, To: request.Groups.Select.To}) {
-			p.searches = append(p.searches, search{table: t, request: request, found: found})
-		}
-	}
-	return within.and(found)
-}
-
-// newest returns the periods that a search finds, or its whole range if it exceeds a limit.
-func (p *planner) newest(request wire.Newest) (periods []metric.Interval) {
 	found, err := p.run.do(wire.Request{Newest: &request})
-	p.failure = cmp.Or(p.failure, err)
-	if found.Declined != "" {
-		return []metric.Interval{{From: request.Groups.Select.From, To: request.Groups.Select.To}}
+	p.failure = err
+	if err != nil || found.Declined != "" {
+		return within
 	}
+	if len(found.Filled) > 0 { // otherwise no other samples can replace deleted ones
+		p.searches = append(p.searches, search{table: t, request: request, filled: found.Filled})
+	}
+	var periods []metric.Interval
 	for _, times := range found.Periods {
 		periods = append(periods, metric.Interval{From: times[0], To: times[1]})
 	}
-	return periods
-}
-
-// search is a request that has narrowed a table.
-type search struct {
-	table   *table
-	request wire.Newest
-	found   selection
-}
-
-// errUnconfirmed restarts a statement. After searchAttemptsMax attempts it runs without searches.
-var errUnconfirmed = errors.New("the newest samples are not confirmed")
-
-const searchAttemptsMax = 2
-
-// confirmSearches reads the narrowed tables into memory, and then repeats their searches. If samples were deleted in the
-// meantime, older ones take their place, which the tables lack.
-func (p *planner) confirmSearches() error {
-	for _, s := range p.searches {
-		if err := p.run.load(s.table); err != nil {
-			return err
-		}
-		if slices.ContainsFunc(p.newest(s.request), s.found.lacks) {
-			return errUnconfirmed
-		}
-	}
-	return p.failure
-}
-
-// load reads a table into memory if the statement scans it. Its partials are there already.
-func (r *run) load(t *table) error {
-	s := newScan(r, t)
-	defer s.close()
-	s.keptBytesMax = r.heldBytesLeft.Load()
-	for t.scanned && len(s.mu.reads) > 0 {
-		if err := s.nextPage(); err != nil {
-			return err
-		}
-		if s.mu.bytes > s.keptBytesMax {
-			return errUnconfirmed
-		}
-	}
-	return nil
+	return within.and(during(periods...))
 }
 
 // keepNewest narrows a reference to what an operator needs that keeps the newest rows for each value of keys.
@@ -199,9 +136,11 @@ func rankMax(window node, column int) int {
 }
 
 // keepLastOfGroups examines an aggregation, all of whose calls may depend only on the newest samples of a group.
+// Without calls it only lists the groups, which pushdown does for less than a search.
 func (p *planner) keepLastOfGroups(in row, keys, calls []node) {
 	for _, f := range in.references() {
-		if !slices.ContainsFunc(calls, func(call node) bool { return !p.takesNewest(f, in, call) }) {
+		needsOlder := func(call node) bool { return !p.takesNewest(f, in, call) }
+		if len(calls) > 0 && !slices.ContainsFunc(calls, needsOlder) {
 			p.keepNewest(f, in, keys, 1)
 		}
 		f.individual = true

@@ -132,6 +132,7 @@ func (r *run) pushDown(query node, p *pushdown, t *table) error {
 		t.obstacle = "a time zone had an unusual offset"
 		return err
 	}
+	t.partials = partials
 	r.steps = append(r.steps, partialsStep(&p.request, selected.describe(t.metric), partials.rows))
 	if err := r.nameColumns(nodes(query.list(keySelectList))); err != nil {
 		return err

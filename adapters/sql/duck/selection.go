@@ -63,9 +63,6 @@ func (s selection) or(other selection) selection {
 	return either
 }
 
-// lacks reports whether any part of p is not selected.
-func (s selection) lacks(p metric.Interval) bool { return !s.periods.Covers(p) }
-
 // lacksLowerBound also holds for a bound that comes from shifting the beginning of all time.
 func (s selection) lacksLowerBound() bool {
 	return len(s.periods) > 0 && s.periods[0].From < metric.AllTime.From/2

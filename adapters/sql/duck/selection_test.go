@@ -3,6 +3,7 @@ package duck_test
 import (
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"regexp"
 	"slices"
@@ -54,7 +55,7 @@ func (s *source) selected(read wire.Select) []wire.Series {
 }
 
 // newest returns no more than the times that were asked for.
-func (s *source) newest(n *wire.Newest) (periods [][2]int64) {
+func (s *source) newest(n *wire.Newest) (found wire.Trailer) {
 	times := map[string][]int64{}
 	for _, one := range s.selected(n.Groups.Select) {
 		var group []string
@@ -70,11 +71,30 @@ func (s *source) newest(n *wire.Newest) (periods [][2]int64) {
 			times[key] = append(times[key], one.Columns[0].At(0))
 		}
 	}
-	for _, all := range times {
+	for key, all := range times {
 		slices.Sort(all)
-		periods = append(periods, [2]int64{all[max(0, len(all)-n.Samples)], all[len(all)-1]})
+		since := all[max(0, len(all)-n.Samples)]
+		found.Periods = append(found.Periods, [2]int64{since, all[len(all)-1]})
+		if len(all) >= n.Samples {
+			values := strings.Split(key, ",")[:len(n.Groups.GroupBy)]
+			found.Filled = append(found.Filled, wire.FilledGroup{Values: values, Since: since})
+		}
 	}
-	return periods
+	return found
+}
+
+// partials returns a partial for each sample, with only the measures of the last one. It counts as a page.
+func (s *source) partials(a *wire.Aggregate) []wire.Series {
+	series, _ := s.page(wire.Page{Select: a.Select})
+	for i, one := range series {
+		measures := map[wire.Measure]uint64{
+			wire.Last: math.Float64bits(one.Columns[0].Values()[0]), wire.LastTime: uint64(one.Columns[0].At(0)),
+		}
+		for _, m := range a.Measures {
+			series[i].Measures = append(series[i].Measures, []uint64{measures[m]})
+		}
+	}
+	return series
 }
 
 // sessions returns weekSource for HTTP, and for the PostgreSQL port in UTC and in other zones.
@@ -134,7 +154,7 @@ func TestStatementsReadWhatTheyNeed(t *testing.T) {
 	f(2*newest, "FROM (SELECT *, rank() OVER (PARTITION BY host ORDER BY time DESC) n FROM @a) WHERE n <= 2")
 	f(newest, "SELECT host, max(time), arg_max(value, time), last(value ORDER BY time) FROM @a GROUP BY 1")
 	f(newest, "SELECT host, first(value ORDER BY time DESC) FROM @a GROUP BY 1")
-	f(2*newest, "FROM (SELECT DISTINCT host FROM @a) h, "+
+	f(2*newest, "FROM (SELECT host, max(time) FROM @a GROUP BY 1) h, "+
 		"LATERAL (SELECT value FROM @a WHERE host = h.host ORDER BY time DESC LIMIT 1)")
 	f(newest, "SELECT (SELECT value FROM @a WHERE host = h ORDER BY time DESC LIMIT 1) FROM (VALUES ('x'), ('X')) v(h)")
 	f(newest, "FROM unnest(['x', 'X']) v(h) "+
@@ -188,6 +208,49 @@ func TestNewestRowsAfterDeletions(t *testing.T) {
 	f("FROM b ORDER BY time DESC LIMIT 1", "1")
 	f("SELECT DISTINCT ON (host) * FROM b ORDER BY host, time DESC", "4")
 	f("SELECT b.value FROM d ASOF JOIN b ON d.host = b.host AND d.time + INTERVAL 3 HOUR >= b.time", "1")
+}
+
+// TestNewestRowsWhileTheyAreRewritten has every search see samples that every scan misses. Those of other hosts do not
+// make up for them.
+func TestNewestRowsWhileTheyAreRewritten(t *testing.T) {
+	f := func(text string) {
+		t.Helper()
+		s, without := weekSource(), weekSource()
+		all := s.tables["b"]
+		s.hasPartials = true
+		without.tables["b"] = slices.DeleteFunc(without.tables["b"], func(one wire.Series) bool {
+			host, _ := one.Tag("host")
+			return host == "x" && one.Columns[0].At(0) > s.now.Add(-12*time.Hour).UnixMicro()
+		})
+		s.beforeSearch = func() { s.tables["b"] = all }
+		s.beforePage = func() { s.tables["b"] = without.tables["b"] }
+		want, _ := run(t, without, text, statement.CSV)
+		if got, err := run(t, s, text, statement.CSV); got != want || err != nil {
+			t.Errorf("%s\n%s%v, want\n%s", text, got, err, want)
+		}
+	}
+	f("FROM b WHERE host = 'x' ORDER BY time DESC LIMIT 1")
+	f("FROM b WHERE host = 'x' AND value > 100 ORDER BY time DESC LIMIT 8")
+	f("SELECT DISTINCT ON (host) * FROM b ORDER BY host, time DESC")
+	f("SELECT host, arg_max(value, time) FROM b GROUP BY 1 ORDER BY 1")
+}
+
+func TestSearchesOfAStatement(t *testing.T) {
+	f := func(want int, text string) {
+		t.Helper()
+		s, searches := weekSource(), 0
+		s.hasPartials = true
+		s.beforeSearch = func() { searches++ }
+		if _, err := run(t, s, text, statement.CSV); err != nil || searches != want {
+			t.Errorf("%s: %v after %d searches, want %d", text, err, searches, want)
+		}
+	}
+	f(1, "FROM a ORDER BY time DESC LIMIT 10")
+	f(1, "SELECT host, max(time) FROM a GROUP BY 1")
+	f(1, "FROM (SELECT host, max(time) FROM a GROUP BY 1) JOIN (VALUES ('x')) v(host) USING (host)")
+	f(1, "SELECT last(value ORDER BY time) FROM a WHERE host = 'x'")
+	f(0, "SELECT DISTINCT host FROM a")
+	f(0, "SELECT host FROM a GROUP BY 1")
 }
 
 func TestArrivingSamplesRestartNoSearch(t *testing.T) {

@@ -23,11 +23,13 @@ import (
 // source serves metrics by name and records the requests. It declines to aggregate, and ignores what a scan selects.
 // The result of PromQL is the metric that the query names.
 type source struct {
-	tables     map[string][]wire.Series
-	paged      bool // each series is a page
-	now        time.Time
-	selects    bool // see weekSource
-	beforePage func()
+	tables       map[string][]wire.Series
+	paged        bool // each series is a page
+	now          time.Time
+	selects      bool // see weekSource
+	beforePage   func()
+	beforeSearch func()
+	hasPartials  bool // of the newest samples
 
 	dialect statement.Dialect
 	zone    string // of the session
@@ -53,10 +55,15 @@ func (s *source) Do(request wire.Request) (r wire.Response, err error) {
 		for _, one := range s.tables[request.Count.Metric] {
 			r.Count += 100 * int64(rawdata.LenOf(one.Columns)) // so that a few thousand get several threads
 		}
+	case request.Aggregate != nil && s.hasPartials:
+		r.Series = s.partials(request.Aggregate)
 	case request.Aggregate != nil:
 		s.aggregates, r.Declined = append(s.aggregates, *request.Aggregate), "too_many_cells"
 	case request.Newest != nil && s.selects:
-		r.Periods = s.newest(request.Newest)
+		if s.beforeSearch != nil {
+			s.beforeSearch()
+		}
+		r.Trailer = s.newest(request.Newest)
 	case request.Newest != nil:
 		r.Declined = "too_many_cells"
 	case request.PromQL != nil:

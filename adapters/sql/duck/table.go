@@ -51,6 +51,7 @@ type table struct {
 	metric   string
 	selected selection // its samples
 	scanned  bool      // the statement reads them
+	partials *table    // what it reads instead, if anything
 	obstacle string    // why, if it aggregates them
 
 	held atomic.Pointer[[]wire.Series] // all rows; set for a metric once a scan finds that it is small

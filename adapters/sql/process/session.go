@@ -115,13 +115,19 @@ func (c *session) count(ctx context.Context, s wire.Select) (int64, error) {
 
 func (c *session) newest(ctx context.Context, n *wire.Newest) (response wire.Trailer, err error) {
 	request := outbound.NewestRequest{Samples: n.Samples, Now: metric.Timestamp(n.Now.UnixMicro())}
+	var found outbound.NewestSamples
 	if request.QuerySpec, err = specOf(&n.Groups); err == nil {
-		response.Periods, err = c.source.Newest(ctx, request)
+		found, err = c.source.Newest(ctx, request)
 	}
 	if err != nil {
 		response.Declined, err = decline(err)
+		return response, err
 	}
-	return response, err
+	response.Periods = found.Periods
+	for _, group := range found.Filled {
+		response.Filled = append(response.Filled, wire.FilledGroup(group))
+	}
+	return response, nil
 }
 
 func (c *session) sendPage(ctx context.Context, page wire.Page) (more bool, err error) {

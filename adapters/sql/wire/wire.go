@@ -41,7 +41,7 @@ type Request struct {
 	Page      *Page             // the next page of a scan, in Response.Series and Response.More
 	CloseScan int               // ends the scan with this number before its last page
 	Aggregate *Aggregate        // partial aggregates, in Response.Series, unless Response.Declined is set
-	Newest    *Newest           // the times of these samples, in Response.Periods, unless Response.Declined is set
+	Newest    *Newest           // Response.Periods and Response.Filled, unless Response.Declined is set
 	PromQL    *statement.PromQL // the result, in Response.Series
 	Warnings  []string          // for the client; sent at most once, before the result begins
 	Done      *Outcome          // gets no response
@@ -62,9 +62,10 @@ type Trailer struct {
 	Tables   []Table
 	Count    int64
 	Periods  [][2]int64 // the first and last microsecond of each
-	Warnings []string   // of PromQL
-	More     bool       // the scan has more pages
-	Declined string     // the code of a limit that the aggregation exceeds; the series are incomplete then
+	Filled   []FilledGroup
+	Warnings []string // of PromQL
+	More     bool     // the scan has more pages
+	Declined string   // the code of a limit that the aggregation exceeds; the series are incomplete then
 }
 
 // Outcome is how a statement ended.
@@ -120,6 +121,12 @@ type Newest struct {
 	Groups  Aggregate // without a window and measures
 	Samples int
 	Now     time.Time
+}
+
+// FilledGroup is an outbound.FilledGroup.
+type FilledGroup struct {
+	Values []string
+	Since  int64
 }
 
 // Measure is a column of partial aggregates.

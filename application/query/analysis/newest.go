@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -19,7 +20,7 @@ const (
 	stepGrowth = 16
 	// restartsMax bounds how often it returns to short steps, after a long one has found far too many samples.
 	restartsMax = 4
-	// listedSeriesMax bounds the series from which it learns the groups. With more it visits the whole range.
+	// listedSeriesMax bounds the series from which it learns the groups. With more it would visit the whole range.
 	listedSeriesMax = 20_000
 )
 
@@ -28,28 +29,29 @@ type newestSearch struct {
 	outbound.NewestRequest
 	tables  *tables
 	counted map[string]int    // by group
-	pending map[string]string // the groups that lack samples, with the value of their first tag; nil if unknown
+	pending map[string]string // the groups that lack samples, with the value of their first tag
 }
 
 // groupExtent describes the samples of a group in one step.
 type groupExtent struct {
 	group       string
+	values      []string // of its tags
 	samples     int
 	first, last metric.Timestamp
 }
 
 // Newest implements outbound.TableSource.
-func (t *tables) Newest(ctx context.Context, req outbound.NewestRequest) (periods [][2]int64, err error) {
+func (t *tables) Newest(ctx context.Context, req outbound.NewestRequest) (found outbound.NewestSamples, err error) {
 	s := &newestSearch{NewestRequest: req, tables: t, counted: map[string]int{}}
 	if err := s.listGroups(ctx); err != nil {
-		return nil, err
+		return found, err
 	}
 	to, step, restarts := req.Range.To(), metric.Timestamp(stepMin), 0
-	for to >= req.Range.From() && (s.pending == nil || len(s.pending) > 0) {
+	for to >= req.Range.From() && len(s.pending) > 0 {
 		from := max(min(to, req.Now)-step, req.Range.From())
 		extents, newest, err := s.count(ctx, from, to)
 		if err != nil {
-			return nil, err
+			return found, err
 		}
 		if step > stepMin && restarts < restartsMax && slices.ContainsFunc(extents, s.isExcessive) {
 			to, step = newest, stepMin
@@ -57,15 +59,16 @@ func (t *tables) Newest(ctx context.Context, req outbound.NewestRequest) (period
 			continue
 		}
 		for _, e := range extents {
-			periods = append(periods, [2]int64{int64(e.first), int64(e.last)})
+			found.Periods = append(found.Periods, [2]int64{int64(e.first), int64(e.last)})
 			s.counted[e.group] += e.samples
 			if s.counted[e.group] >= req.Samples {
 				delete(s.pending, e.group)
+				found.Filled = append(found.Filled, outbound.FilledGroup{Values: e.values, Since: int64(e.first)})
 			}
 		}
 		to, step = from-1, min(step*stepGrowth, metric.TimestampMax)
 	}
-	return periods, nil
+	return found, nil
 }
 
 func (s *newestSearch) isExcessive(e groupExtent) bool { return e.samples/(2*stepGrowth) > s.Samples }
@@ -79,8 +82,11 @@ func (s *newestSearch) listGroups(ctx context.Context) error {
 	spec := metric.ListingSpec{Kind: metric.ListSeries, Metric: s.Metric, Matchers: s.Matchers, Limit: listedSeriesMax}
 	spec.Since = max(0, s.Range.From())
 	listed, err := s.tables.listFor(ctx, spec, s.Range)
-	if err != nil || listed.Truncated {
+	if err != nil {
 		return err
+	}
+	if listed.Truncated {
+		return statement.ErrTooLarge
 	}
 	s.pending = map[string]string{}
 	for _, key := range listed.Items {
@@ -88,21 +94,23 @@ func (s *newestSearch) listGroups(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.pending[s.groupOf(series.Tags().All())], _ = series.Tags().Get(s.GroupBy[0])
+		group, values := s.groupOf(series.Tags().All())
+		s.pending[group] = values[0]
 	}
 	return nil
 }
 
-func (s *newestSearch) groupOf(tags []metric.Tag) string {
-	var group []byte
+// groupOf returns the key of a series' group, and the values of its tags.
+func (s *newestSearch) groupOf(tags []metric.Tag) (group string, values []string) {
+	var quoted []byte
 	for _, key := range s.GroupBy {
 		var value string
 		if i := slices.IndexFunc(tags, func(tag metric.Tag) bool { return tag.Key == key }); i >= 0 {
 			value = tags[i].Value
 		}
-		group = strconv.AppendQuote(group, value)
+		quoted, values = strconv.AppendQuote(quoted, value), append(values, value)
 	}
-	return string(group)
+	return string(quoted), values
 }
 
 // pendingMatchers selects at least the pending groups, so that one that has ended does not cost the history of all.
@@ -139,13 +147,15 @@ func (s *newestSearch) count(
 	defer result.Release()
 	newest = from
 	for r := result.Read(); r.NextGroup(); {
-		group := s.groupOf(r.Tags)
+		group, values := s.groupOf(r.Tags)
 		lacking := s.Samples - s.counted[group]
 		if lacking <= 0 || !r.NextWindow() || r.Values[0].Number == 0 {
 			continue
 		}
 		ends := r.Ends()
-		e := groupExtent{group: group, samples: int(r.Values[0].Number), first: ends.First.At, last: ends.Last.At}
+		e := groupExtent{
+			group: group, values: values, samples: int(r.Values[0].Number), first: ends.First.At, last: ends.Last.At,
+		}
 		if lacking == 1 {
 			e.samples, e.first = 1, e.last
 		}
@@ -155,6 +165,6 @@ func (s *newestSearch) count(
 }
 
 // Newest implements outbound.TableSource.
-func (given) Newest(context.Context, outbound.NewestRequest) ([][2]int64, error) {
-	return nil, errors.ErrUnsupported
+func (given) Newest(context.Context, outbound.NewestRequest) (outbound.NewestSamples, error) {
+	return outbound.NewestSamples{}, errors.ErrUnsupported
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -63,21 +64,21 @@ func (h *history) Aggregate(_ context.Context, req inbound.AggregateRequest) (no
 	return search.Result()
 }
 
-func (h *history) newest(t *testing.T, req outbound.NewestRequest) [][2]int64 {
+func (h *history) newest(t *testing.T, req outbound.NewestRequest) outbound.NewestSamples {
 	t.Helper()
 	req.Metric, _ = metric.New("m")
-	periods, err := (&tables{reader: h}).Newest(t.Context(), req)
+	found, err := (&tables{reader: h}).Newest(t.Context(), req)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return periods
+	return found
 }
 
 func TestNewestSamplesAreFound(t *testing.T) {
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		anyTime := func() int64 { return (r.Int64N(200) - 150) * stepMin << (4 * r.IntN(4)) }
-		h := &history{times: map[string][]int64{}, truncates: r.IntN(4) == 0}
+		h := &history{times: map[string][]int64{}}
 		req := outbound.NewestRequest{Samples: 1 + r.IntN(5), Now: metric.Timestamp(anyTime())}
 		req.GroupBy = []string{"a", "b"}[:r.IntN(3)]
 		to := metric.Timestamp(anyTime())
@@ -94,15 +95,37 @@ func TestNewestSamplesAreFound(t *testing.T) {
 				}
 			}
 		}
-		periods := h.newest(t, req)
+		found := h.newest(t, req)
+		periods, since := found.Periods, map[string]int64{}
+		for _, g := range found.Filled {
+			since[fmt.Sprintf("%q", g.Values)] = g.Since
+		}
 		for group, times := range groups {
 			slices.Sort(times)
+			first, isFilled := since[group]
+			if isFilled != (len(times) >= req.Samples) || (isFilled && first > times[len(times)-req.Samples]) {
+				t.Fatalf("seed %d: the group %s with the times %v is among %v", seed, group, times, found.Filled)
+			}
 			for _, at := range times[max(0, len(times)-req.Samples):] {
 				if !slices.ContainsFunc(periods, func(p [2]int64) bool { return p[0] <= at && at <= p[1] }) {
 					t.Fatalf("seed %d: %v lacks %d of the group %s", seed, periods, at, group)
 				}
 			}
 		}
+	}
+}
+
+func TestTooManySeriesAreNotSearched(t *testing.T) {
+	h := &history{times: map[string][]int64{`m{a="1"}`: {0}}, truncates: true}
+	req := outbound.NewestRequest{Samples: 1}
+	req.Metric, _ = metric.New("m")
+	req.GroupBy, req.Range = []string{"a"}, aggregate.AllTime()
+	if _, err := (&tables{reader: h}).Newest(
+		t.Context(),
+		req,
+	); !errors.Is(err, statement.ErrTooLarge) ||
+		h.visited > 0 {
+		t.Errorf("%v after counting %d samples, want ErrTooLarge and none", err, h.visited)
 	}
 }
 
@@ -118,7 +141,7 @@ func TestNewestSamplesCostNoHistory(t *testing.T) {
 	}
 	req := outbound.NewestRequest{Samples: 3, Now: 30 * day * stepMin}
 	req.GroupBy, req.Range = []string{"host"}, aggregate.AllTime()
-	for _, p := range h.newest(t, req) {
+	for _, p := range h.newest(t, req).Periods {
 		if length := time.Duration(p[1]-p[0]) * time.Microsecond; length > time.Hour {
 			t.Errorf("a period of %v, want minutes", length)
 		}
