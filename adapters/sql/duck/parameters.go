@@ -93,13 +93,37 @@ func exampleOf(t statement.Type) statement.Parameter {
 	return statement.Parameter{Type: t, Text: cmp.Or(examples[t], "1")}
 }
 
+// takesUnit are the functions whose first argument is a unit of time, such as exampleUnit.
+var takesUnit = setOf("date_trunc date_trunc/3 datetrunc date_part datepart date_diff datediff date_sub datesub")
+
+const exampleUnit = "day"
+
+// unitParameters returns the indexes of the parameters that are units of time.
+func unitParameters(parsed node) map[int]bool {
+	units := map[int]bool{}
+	for _, call := range parsed.find(func(n node) bool { return takesUnit[n.text(keyFunctionName)] }) {
+		unit := call.item(keyChildren, 0)
+		if castsTo(unit, "VARCHAR") {
+			unit = unit.child(keyChild)
+		}
+		if isParameter(unit) {
+			units[parameterNumber(unit)-1] = true
+		}
+	}
+	return units
+}
+
 // bindExamples is bind for a statement that is only described. DuckDB does not describe a statement unless it can infer
 // the type of every parameter, so they get arbitrary values. NULL would change the type of many expressions, and serves
-// only where a string must have a meaning, as the unit of date_trunc does.
+// only where a string must have a meaning that is not known here, as the format of strptime does.
 func (r *run) bindExamples(original node, declared []statement.Parameter) (node, error) {
 	values := r.inferTypes(original, declared)
+	units := unitParameters(original)
 	for i, v := range values {
 		values[i] = exampleOf(v.Type)
+		if units[i] {
+			values[i].Text = exampleUnit
+		}
 	}
 	parsed, err := r.bind(original, values)
 	if err != nil || len(values) == 0 {
@@ -110,7 +134,7 @@ func (r *run) bindExamples(original node, declared []statement.Parameter) (node,
 		return parsed, nil
 	}
 	for i, v := range r.parameters {
-		values[i].Null = parameterCasts[v.Type] == ""
+		values[i].Null = parameterCasts[v.Type] == "" && !units[i]
 	}
 	parsed, err = r.bind(original, values)
 	if err != nil || r.widenEmptyResults() != nil {

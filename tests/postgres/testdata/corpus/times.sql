@@ -37,3 +37,7 @@ SET TIME ZONE 'Asia/Tokyo'; SET TIME ZONE DEFAULT; SHOW timezone;
 SELECT count(*) FROM usage WHERE time >= $1::date AND time < $2::timestamp; -- $ 2025-10-26 +09 | 2025-11-01 10:00:00+09
 SELECT time::timestamptz(0) AS t FROM sales ORDER BY 1;
 SET TIME ZONE 'Europe/Berlin'; SELECT time - interval '1 day 3 hours' AS t FROM usage ORDER BY time;
+SELECT date_trunc($1, time AT TIME ZONE 'Europe/Rome'), sum(value) FROM usage GROUP BY 1 ORDER BY 1; -- $ day
+SELECT date_trunc($1::text, time AT TIME ZONE $2), sum(value) FROM usage GROUP BY 1 ORDER BY 1; -- $ hour | Asia/Kolkata
+SET TIME ZONE 'Europe/Rome'; SELECT date_trunc($1, time), date_part($2, time), sum(value) FROM usage GROUP BY 1, 2 ORDER BY 1, 2; -- $ week | dow
+SELECT date_trunc($1, time, $2), sum(value) FROM usage GROUP BY 1 ORDER BY 1; -- $ month | America/New_York
