@@ -184,16 +184,16 @@ func isDeltaTag(t metric.Tag) bool {
 	return t.Key == metric.TemporalityTag && t.Value == metric.TemporalityDelta
 }
 
-// withoutDeltaTag returns the key of a series as PromQL shows it.
-func withoutDeltaTag(key string) (string, error) {
-	if !strings.Contains(key, metric.TemporalityTag) {
+// shownKey returns the key of a series as PromQL shows it.
+func shownKey(key string) (string, error) {
+	if !strings.Contains(key, metric.TemporalityTag) && !strings.Contains(key, model.MetricNameLabel) {
 		return key, nil
 	}
 	s, err := metric.ParseSeriesKey(key)
 	if err != nil {
 		return "", err
 	}
-	return keyWithout(s.Name(), s.Tags().All(), isDeltaTag)
+	return keyWithout(s.Name(), asLabels(s.Tags().All()), isDeltaTag)
 }
 
 // keyWithout returns the key of the series that has all tags but the dropped ones. It overwrites all.

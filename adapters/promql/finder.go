@@ -157,7 +157,7 @@ func (f *pushdownFinder) bareCall(n *parser.Call) (found pushdownExpr, ok bool) 
 	found.part.Aggregation, found.part.Without = rangefunc.Max, true
 	ok = f.call(&found, n)
 	if !found.part.Function.KeepsName() {
-		found.part.Tags = slices.Clone(reserved)
+		found.part.Tags = tagsOfLabels(reserved)
 	}
 	return found, ok
 }
@@ -186,6 +186,7 @@ func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushdownExp
 		p.Tags = slices.DeleteFunc(p.Tags, schema.IsMetadataLabel)
 	}
 	found.byName = !n.Without && slices.Contains(p.Tags, model.MetricNameLabel)
+	p.Tags = tagsOfLabels(p.Tags)
 	return found, ok
 }
 

@@ -112,7 +112,7 @@ func checkPatterns(matchers []*labels.Matcher) error {
 // tagMatcher converts a Prometheus matcher. Prometheus treats an empty label and a missing label alike; here only
 // patterns do.
 func tagMatcher(m *labels.Matcher) metric.Matcher {
-	t := metric.Matcher{Key: m.Name, Values: []string{m.Value}, Field: "label " + m.Name}
+	t := metric.Matcher{Key: TagOfLabel(m.Name), Values: []string{m.Value}, Field: "label " + m.Name}
 	set := m.SetMatches()
 	switch {
 	case m.Type == labels.MatchEqual && m.Value != "":
@@ -177,6 +177,9 @@ func PartOf(text string) (metric.Part, error) {
 	list := make([]metric.Matcher, len(matchers))
 	for i, m := range matchers {
 		list[i] = tagMatcher(m)
+		if isNameTag(m.Name) { // A part names tags by their keys, and __name__ is its metric.
+			list[i].Key = m.Name
+		}
 	}
 	return metric.NewPart(list)
 }

@@ -37,6 +37,9 @@ func (e *Engine) LabelNames(ctx context.Context, n Names) (inbound.Listed, error
 		listed.Items = slices.DeleteFunc(listed.Items, func(key string) bool {
 			return key == payload.MetricTag || key == metric.TemporalityTag
 		})
+		for i, key := range listed.Items {
+			listed.Items[i] = labelOfTag(key)
+		}
 		selected := listed
 		if err == nil && len(listed.Items) == 0 { // The selected series may have no tags.
 			selected, err = q.metricNames(ctx, matchers)
@@ -54,7 +57,8 @@ func (e *Engine) LabelValues(ctx context.Context, name string, n Names) (inbound
 		if name == model.MetricNameLabel {
 			return q.metricNames(ctx, matchers)
 		}
-		return q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagValues, Key: name, Limit: n.Limit})
+		spec := metric.ListingSpec{Kind: metric.ListTagValues, Key: TagOfLabel(name), Limit: n.Limit}
+		return q.listEach(ctx, matchers, spec)
 	})
 }
 
@@ -64,7 +68,7 @@ func (e *Engine) Series(ctx context.Context, n Names) (inbound.Listed, error) {
 		listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListSeries, Limit: n.Limit})
 		listed.Items = slices.DeleteFunc(listed.Items, isAnnotation)
 		for i := 0; i < len(listed.Items) && err == nil; i++ {
-			listed.Items[i], err = withoutDeltaTag(listed.Items[i])
+			listed.Items[i], err = shownKey(listed.Items[i])
 		}
 		return listed, err
 	})
@@ -187,6 +191,6 @@ func (q *querier) LabelNames(
 func (q *querier) LabelValues(
 	ctx context.Context, name string, _ *storage.LabelHints, matchers ...*labels.Matcher,
 ) ([]string, annotations.Annotations, error) {
-	listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagValues, Key: name})
+	listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagValues, Key: TagOfLabel(name)})
 	return listed.Items, nil, err
 }

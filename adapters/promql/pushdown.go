@@ -86,8 +86,9 @@ func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[par
 		for k, table := range result {
 			i := of[k]
 			q.samplesRead += table.SamplesRead
-			if f.found[i].byName {
-				for _, g := range table.Groups {
+			for _, g := range table.Groups {
+				g.Tags = asLabels(g.Tags)
+				if f.found[i].byName {
 					g.Tags = append(g.Tags, metric.Tag{Key: model.MetricNameLabel, Value: some[k].Metric.String()})
 				}
 			}

@@ -249,7 +249,7 @@ func labelsOf(b *labels.ScratchBuilder, s metric.Series) labels.Labels {
 	b.Add(model.MetricNameLabel, s.Name().String())
 	for _, t := range s.Tags().All() {
 		if !isDeltaTag(t) {
-			b.Add(t.Key, t.Value)
+			b.Add(labelOfTag(t.Key), t.Value)
 		}
 	}
 	b.Sort()
@@ -261,7 +261,7 @@ func SeriesOf(ls labels.Labels) (metric.Series, error) {
 	var tags []metric.Tag
 	ls.Range(func(l labels.Label) {
 		if l.Name != model.MetricNameLabel && l.Value != "" {
-			tags = append(tags, metric.Tag{Key: l.Name, Value: l.Value})
+			tags = append(tags, metric.Tag{Key: TagOfLabel(l.Name), Value: l.Value})
 		}
 	})
 	name, err := metric.New(ls.Get(model.MetricNameLabel))
