@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 	"github.com/raftmetrics/raftmetrics/adapters/format/sqlrows"
+	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -73,7 +73,7 @@ func (r *result) Describe(d statement.Description) error {
 		return err
 	}
 	if name := c.settings[pgsql.TimeZone]; name != c.zone.String() {
-		zone, err := time.LoadLocation(name)
+		zone, err := timezone.Load(name)
 		if err != nil {
 			return err
 		}

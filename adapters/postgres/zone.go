@@ -3,7 +3,8 @@ package postgres
 import (
 	"regexp"
 	"strings"
-	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
 )
 
 var (
@@ -30,7 +31,7 @@ func zoneNamed(value string) (string, error) {
 		if !namedZone.MatchString(name) {
 			continue
 		}
-		if _, err := time.LoadLocation(name); err == nil {
+		if _, err := timezone.Load(name); err == nil {
 			return name, nil
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -126,7 +127,7 @@ func zoneOf(text string) (*time.Location, error) {
 			return time.FixedZone(text, offset), nil
 		}
 	}
-	zone, err := time.LoadLocation(text)
+	zone, err := timezone.Load(text)
 	if err != nil || text == "Local" {
 		return nil, fault.Field("--time-zone", "is "+text, "a place such as Europe/Rome, or an offset such as +01:00")
 	}

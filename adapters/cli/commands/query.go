@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -200,7 +201,7 @@ func (s *session) printQuery(ctx context.Context, query url.Values) error {
 // queryZone returns the query's time zone, or nil.
 func queryZone(query url.Values) *time.Location {
 	if name := query.Get("timezone"); name != "" {
-		zone, _ := time.LoadLocation(name) // the server has validated it
+		zone, _ := timezone.Load(name) // the server has validated it
 		return zone
 	}
 	return nil

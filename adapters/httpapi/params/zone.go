@@ -4,9 +4,8 @@ import (
 	"path"
 	"strconv"
 	"sync"
-	"time"
-	_ "time/tzdata" // for machines and images without data of time zones; 450 KB
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -20,7 +19,7 @@ func Zone(field, name string) (aggregate.Zone, error) {
 	if known, ok := zones.Load(name); ok {
 		return known.(aggregate.Zone), nil //nolint:forcetypeassert,errcheck // nothing else is stored
 	}
-	location, err := time.LoadLocation(name)
+	location, err := timezone.Load(name)
 	if err != nil || name != path.Clean(name) || name == "Local" {
 		// the local zone would make results depend on the node
 		return aggregate.Zone{}, fault.Field(field, "is "+strconv.Quote(name),
