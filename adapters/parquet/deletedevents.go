@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -37,7 +38,7 @@ func (f *eventFilter) use(t *target, times []int64, values []float64) error {
 	if len(t.deleted) == 0 {
 		return f.next(t, times, values)
 	}
-	var kept columns
+	var kept chunk.Samples
 	for i, at := range times {
 		id, isSample := f.ids.Read(values[i])
 		hides := func(e deletedEvent) bool { return e.within.Contains(at) && e.id == id }
@@ -46,13 +47,13 @@ func (f *eventFilter) use(t *target, times []int64, values []float64) error {
 		case slices.ContainsFunc(t.deleted, hides):
 			f.omitted = true
 		default:
-			kept.times, kept.values = metric.AppendEvent(kept.times, kept.values, at, id, values[i])
+			kept.Times, kept.Values = metric.AppendEvent(kept.Times, kept.Values, at, id, values[i])
 		}
 	}
-	if len(kept.times) == 0 {
+	if len(kept.Times) == 0 {
 		return nil
 	}
-	return f.next(t, kept.times, kept.values)
+	return f.next(t, kept.Times, kept.Values)
 }
 
 // hasDeletedEvents reports whether the spans of the targets have any.

@@ -155,6 +155,7 @@ func TestFlippedBitInTheCacheHeals(t *testing.T) {
 	content[len(content)/2] ^= 1
 	check(t, errors.Join(os.WriteFile(path, content, 0o600), os.Chtimes(path, modified, modified)))
 	f.memo = newMemo(0)
+	f.cache.discard(object{Checksum: batchName(object{Checksum: checksum}, rows{0, 4000})})
 	if got := must(f.all(t.Context()))[0][0]; !slices.Equal(flatten(got), flatten(series)) {
 		t.Error("the samples differ")
 	}

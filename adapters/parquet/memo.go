@@ -16,21 +16,27 @@ type memoKey struct {
 }
 
 // memo keeps what was decoded of objects, up to a number of bytes. Objects never change, so entries are only evicted,
-// the least recently used first. Values are shared and must not be changed.
+// the least recently used of the larger shelf first. Values are shared and must not be changed.
 type memo struct {
 	bytesMax int64
 	mu       struct {
 		sync.Mutex
 		entries map[memoKey]*list.Element
-		recent  list.List // of memoEntry, the most recently used in front
-		bytes   int64
+		// Batches of samples are apart, so that a long scan does not evict the indexes that its next run needs.
+		batches, others shelf
 	}
+}
+
+type shelf struct {
+	recent list.List // of memoEntry, the most recently used in front
+	bytes  int64
 }
 
 type memoEntry struct {
 	key   memoKey
 	value any
 	bytes int64
+	shelf *shelf
 }
 
 func newMemo(bytesMax int64) *memo {
@@ -46,7 +52,7 @@ func remember[T any](m *memo, key memoKey, load func() (value T, bytes int, err 
 	}
 	value, bytes, err := load()
 	if err == nil {
-		m.put(memoEntry{key: key, value: value, bytes: int64(bytes + memoEntryBytes + len(key.metric))})
+		m.put(memoEntry{key: key, value: value, bytes: int64(bytes), shelf: &m.mu.others})
 	}
 	return value, err
 }
@@ -59,30 +65,41 @@ func (m *memo) get(key memoKey) any {
 	if element == nil {
 		return nil
 	}
-	m.mu.recent.MoveToFront(element)
 	entry, _ := element.Value.(memoEntry)
+	entry.shelf.recent.MoveToFront(element)
 	return entry.value
 }
 
+func (m *memo) putBatch(key memoKey, chunks []byte) {
+	m.put(memoEntry{key: key, value: chunks, bytes: int64(cap(chunks)), shelf: &m.mu.batches})
+}
+
 func (m *memo) put(entry memoEntry) {
+	entry.bytes += int64(memoEntryBytes + len(entry.key.metric))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.entries[entry.key] != nil || entry.bytes > m.bytesMax {
 		return
 	}
-	m.mu.entries[entry.key] = m.mu.recent.PushFront(entry)
-	for m.mu.bytes += entry.bytes; m.mu.bytes > m.bytesMax; {
-		oldest, _ := m.mu.recent.Remove(m.mu.recent.Back()).(memoEntry)
+	m.mu.entries[entry.key] = entry.shelf.recent.PushFront(entry)
+	for entry.shelf.bytes += entry.bytes; m.bytesLocked() > m.bytesMax; {
+		larger := &m.mu.batches
+		if m.mu.others.bytes > larger.bytes {
+			larger = &m.mu.others
+		}
+		oldest, _ := larger.recent.Remove(larger.recent.Back()).(memoEntry)
 		delete(m.mu.entries, oldest.key)
-		m.mu.bytes -= oldest.bytes
+		larger.bytes -= oldest.bytes
 	}
 }
+
+func (m *memo) bytesLocked() int64 { return m.mu.batches.bytes + m.mu.others.bytes }
 
 // ReclaimableBytes returns the memory of what is kept of decoded objects.
 func (a *Archive) ReclaimableBytes() int64 {
 	a.memo.mu.Lock()
 	defer a.memo.mu.Unlock()
-	return a.memo.mu.bytes
+	return a.memo.bytesLocked()
 }
 
 // Reclaim frees that memory.
@@ -90,6 +107,5 @@ func (a *Archive) Reclaim() {
 	a.memo.mu.Lock()
 	defer a.memo.mu.Unlock()
 	clear(a.memo.mu.entries)
-	a.memo.mu.recent.Init()
-	a.memo.mu.bytes = 0
+	a.memo.mu.batches, a.memo.mu.others = shelf{}, shelf{}
 }

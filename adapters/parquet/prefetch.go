@@ -62,28 +62,56 @@ func (f *prefetcher) delay(ctx context.Context, o object, targets []target, visi
 	}
 	ctx, cancel := context.WithCancel(workload.Background(ctx))
 	release := f.cache.hold(o)
-	f.targets += len(targets)
-	f.queue = append(f.queue, delayedVisit{targets: slices.Clone(targets), visit: visit, release: func() {
+	f.enqueue(targets, visit, func() {
 		cancel()
 		release()
 		f.cache.aheadBytes.Add(-o.Bytes)
-	}})
+	})
 	f.fetching.Go(func() {
 		_ = f.cache.load(ctx, o, f.fetch) // The visit tries again, and reports the error.
 	})
 	return nil
 }
 
+// delayReading is delay for a visit that reads samples. Their file is not fetched if they are remembered.
+func (f *prefetcher) delayReading(ctx context.Context, p *part, targets []target, visit func([]target) error) error {
+	if !f.remembers(p.Samples, targets) {
+		return f.delay(ctx, p.Samples, targets, visit)
+	}
+	if len(targets) == 0 {
+		return nil
+	}
+	for f.isFull() {
+		if err := f.visitNext(); err != nil {
+			return err
+		}
+	}
+	if len(f.queue) == 0 {
+		return visit(targets)
+	}
+	f.enqueue(targets, visit, func() {})
+	return nil
+}
+
+func (f *prefetcher) enqueue(targets []target, visit func([]target) error, release func()) {
+	f.targets += len(targets)
+	f.queue = append(f.queue, delayedVisit{targets: slices.Clone(targets), visit: visit, release: release})
+}
+
+func (f *prefetcher) isFull() bool {
+	return len(f.queue) == aheadPartsMax || f.targets >= aheadTargetsMax
+}
+
 // delaySamples is a delayed call of samples.
 func (f *prefetcher) delaySamples(
 	ctx context.Context, p *part, targets []target, use func(t *target, times []int64, values []float64) error,
 ) error {
-	return f.delay(ctx, p.Samples, targets, func(targets []target) error { return f.samples(ctx, p, targets, use) })
+	return f.delayReading(ctx, p, targets, func(targets []target) error { return f.samples(ctx, p, targets, use) })
 }
 
 // reserve accounts for one more file, and reports false if that would exceed a limit.
 func (f *prefetcher) reserve(o object) bool {
-	if len(f.queue) == aheadPartsMax || f.targets >= aheadTargetsMax {
+	if f.isFull() {
 		return false
 	}
 	if f.cache.aheadBytes.Add(o.Bytes) > f.bytesMax {

@@ -53,7 +53,7 @@ func (f *feeder) read(ctx context.Context, within metric.Interval) error {
 			return nil
 		}
 		targets = slices.DeleteFunc(targets, func(t target) bool { return !t.overlaps(f.selector.Windows) })
-		return f.delay(ctx, p.Samples, targets, func(targets []target) error { return f.add(ctx, p, targets) })
+		return f.delayReading(ctx, p, targets, func(targets []target) error { return f.add(ctx, p, targets) })
 	})
 }
 

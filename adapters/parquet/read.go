@@ -8,12 +8,11 @@ import (
 	"math"
 	"os"
 	"slices"
-	"sync"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // The statements take the file as $1. DuckDB skips the row groups outside a range of row numbers, and keeps the order
@@ -30,13 +29,8 @@ const (
 	ofMetric = " WHERE metric = $2"
 )
 
-const (
-	// batchRows bounds the rows of one statement.
-	batchRows = 2 * groupRows
-	// A batch of samples is remembered if the memo holds so many of its size: those of a year, with their series. For
-	// such a batch, starting the statement takes longer than the scan.
-	smallBatches = 512
-)
+// batchRows bounds the rows of one statement.
+const batchRows = 2 * groupRows
 
 // Estimates of memory, without keys.
 const (
@@ -51,15 +45,8 @@ type reader struct {
 	*Archive
 	view  archive.View
 	fetch func(ctx context.Context, o object, w io.Writer) error
-}
-
-// largeBatches has the columns for batches that are too large to be remembered.
-var largeBatches = sync.Pool{New: func() any { return new(columns) }}
-
-// columns are samples.
-type columns struct {
-	times  []int64
-	values []float64
+	// singlePass is set for copying days, which reads samples only from their files, and does not remember them.
+	singlePass bool
 }
 
 func (a *Archive) newReader(view archive.View) *reader {
@@ -191,36 +178,15 @@ func (r *reader) samples(
 func (r *reader) samplesInSpans(
 	ctx context.Context, p *part, targets []target, use func(t *target, times []int64, values []float64) error,
 ) error {
-	defer r.cache.hold(p.Samples)()
-	var loaded columns
-	var large *columns
-	defer func() {
-		if large != nil {
-			largeBatches.Put(large)
-		}
-	}()
-	load := func(batch rows) (err error) {
-		bytes := (batch.to - batch.from) * rawdata.SampleBytes
-		if bytes > r.memo.bytesMax/smallBatches {
-			if large == nil { // A query takes no batch while it waits for the store.
-				if err := r.cache.load(ctx, p.Samples, r.fetch); err != nil {
-					return err
-				}
-				large, _ = largeBatches.Get().(*columns)
-			}
-			err = r.loadSamples(ctx, p.Samples, batch, large)
-			loaded = *large
+	batches := &batchReader{reader: r, file: p.Samples}
+	defer batches.close()
+	load := func(batch rows) error { return batches.load(ctx, batch) }
+	return eachBatch(targets, samplesOf, load, func(t *target, lo, hi int) error {
+		loaded, err := batches.slice(lo, hi)
+		if err != nil {
 			return err
 		}
-		loaded, err = remember(r.memo, memoKey{checksum: p.Samples.Checksum, rows: batch},
-			func() (c columns, _ int, err error) {
-				err = r.loadSamples(ctx, p.Samples, batch, &c)
-				return c, int(bytes), err
-			})
-		return err
-	}
-	return eachBatch(targets, samplesOf, load, func(t *target, lo, hi int) error {
-		times, values := loaded.times[lo:hi], loaded.values[lo:hi]
+		times, values := loaded.Times, loaded.Values
 		if t.byRecord {
 			return useCounting(t, times, values, use)
 		}
@@ -254,15 +220,15 @@ func useCounting(t *target, times []int64, values []float64, use func(*target, [
 	return nil
 }
 
-func (r *reader) loadSamples(ctx context.Context, o object, batch rows, into *columns) error {
+func (r *reader) loadSamples(ctx context.Context, o object, batch rows, into *chunk.Samples) error {
 	n := int(batch.to - batch.from)
-	into.times, into.values = slices.Grow(into.times[:0], n)[:n], slices.Grow(into.values[:0], n)[:n]
+	into.Times, into.Values = slices.Grow(into.Times[:0], n)[:n], slices.Grow(into.Values[:0], n)[:n]
 	return r.scanRows(ctx, o, selectSamples, batch, func(c engine.DataChunk, offset int) error {
-		copy(into.times[offset:], c.Int64s(0))
-		copy(into.values[offset:], c.Float64s(1))
+		copy(into.Times[offset:], c.Int64s(0))
+		copy(into.Values[offset:], c.Float64s(1))
 		for i, mark := range c.Int64s(2) {
 			if mark != 0 {
-				into.values[offset+i] = math.Float64frombits(uint64(mark))
+				into.Values[offset+i] = math.Float64frombits(uint64(mark))
 			}
 		}
 		return nil

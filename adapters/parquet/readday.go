@@ -13,6 +13,7 @@ func (a *Archive) ReadDay(
 	ctx context.Context, url string, v archive.Version, hidden archive.Hidden, visit outbound.SampleVisitor,
 ) error {
 	r := a.newReader(archive.View{URL: url, Hidden: hidden})
+	r.singlePass = true
 	m, err := r.manifest(ctx, v)
 	if err != nil {
 		return err

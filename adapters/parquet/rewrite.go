@@ -11,6 +11,7 @@ func (a *Archive) Rewrite(
 	ctx context.Context, url string, old archive.Version, attempt string, hidden archive.Hidden,
 ) (archive.Version, bool, error) {
 	r := a.newReader(archive.View{URL: url, Hidden: hidden})
+	r.singlePass = true
 	m, err := r.manifest(ctx, old)
 	if err != nil {
 		return archive.Version{}, false, err

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -179,11 +180,11 @@ func (a *Archive) checkEncoding(ctx context.Context, o object, content []byte, b
 		return err
 	}}
 	var decoded digest
-	var loaded columns
+	var loaded chunk.Samples
 	all := []target{{piece: &piece{samples: rows{0, b.samples.rows}}, spans: metric.Intervals{metric.AllTime}}}
 	err := eachBatch(all, samplesOf, func(batch rows) error { return r.loadSamples(ctx, o, batch, &loaded) },
 		func(_ *target, lo, hi int) error {
-			decoded.add(loaded.times[lo:hi], loaded.values[lo:hi])
+			decoded.add(loaded.Times[lo:hi], loaded.Values[lo:hi])
 			return nil
 		})
 	if err == nil && decoded != b.digest {
