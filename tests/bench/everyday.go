@@ -54,6 +54,9 @@ func measureHosts(ctx context.Context, o options, hosts scrape.Hosts, folder str
 	if err := fleet.Pause(ctx, everydayWarmUp); err != nil {
 		return err
 	}
+	for _, s := range t.systems {
+		s.device = ownDevice(s, t.systems)
+	}
 	used := make([]usage, len(t.systems))
 	if err := t.profiled(ctx, fmt.Sprint(everydayShape, hosts.Count), t.systems, func() error {
 		return onAll(t.systems, func(i int, s *system) (err error) {
@@ -64,10 +67,10 @@ func measureHosts(ctx context.Context, o options, hosts scrape.Hosts, folder str
 		return err
 	}
 	for i, u := range used {
-		_, _ = fmt.Fprintf(out, "| %d \t| %s \t| %.1f \t| %.0f \t| %d (%d) \t| %.0f \t| %.0f \t|\n",
+		_, _ = fmt.Fprintf(out, "| %d \t| %s \t| %.1f \t| %.0f \t| %d (%d) \t| %.0f \t| %s \t|\n",
 			hosts.Count, t.systems[i].name, u.cpu.Seconds()/u.span.Hours(), float64(u.WakeUps)/u.span.Seconds(),
 			u.memory.Resident/mebi, u.memory.Anon/mebi, u.syncs/u.span.Minutes(),
-			float64(u.WrittenBytes)/1e6/u.span.Hours())
+			u.writtenAnHour())
 	}
 	return nil
 }

@@ -40,6 +40,7 @@ type system struct {
 	urls    []string // of its nodes
 	pids    []int
 	folder  string // its data, everything
+	device  device // that has its folder and no other system's, if that is measured
 	logs    []string
 	version string
 	// settle flushes and compacts everything that was written.

@@ -20,10 +20,15 @@ type usage struct {
 	span, cpu time.Duration
 	syncs     float64     // NaN if unknown
 	memory    node.Memory // at the end
+	atDevice  bool        // WrittenBytes is what the device was sent, and not the pages that were dirtied
 }
 
 // measureUsage returns what the system uses from now until span has passed.
 func (s *system) measureUsage(ctx context.Context, span time.Duration) (usage, error) {
+	sent, err := s.device.flushedBytes()
+	if err != nil {
+		return usage{}, err
+	}
 	syncs := make(chan float64, 1)
 	go func() { syncs <- s.countSyncs(ctx, span) }()
 	cpu, before := s.cpu(), node.ActivityOf(s.pids...)
@@ -31,10 +36,22 @@ func (s *system) measureUsage(ctx context.Context, span time.Duration) (usage, e
 	u := usage{span: span, cpu: s.cpu() - cpu, Activity: node.ActivityOf(s.pids...)}
 	u.WakeUps -= before.WakeUps
 	u.WrittenBytes -= before.WrittenBytes
+	total, errDevice := s.device.flushedBytes()
+	if s.device != "" {
+		u.WrittenBytes, u.atDevice = total-sent, true
+	}
 	u.syncs = <-syncs
-	var err error
 	u.memory, err = node.MemoryOf(s.pids...)
-	return u, errors.Join(interrupted, err)
+	return u, errors.Join(interrupted, errDevice, err)
+}
+
+// writtenAnHour returns the MB that were written in an hour, and says if these are only dirtied pages.
+func (u usage) writtenAnHour() string {
+	text := fmt.Sprintf("%.0f", float64(u.WrittenBytes)/1e6/u.span.Hours())
+	if !u.atDevice {
+		text += " (dirtied)"
+	}
+	return text
 }
 
 // countSyncs counts the calls of fsync and fdatasync. It returns NaN if perf is missing or may not trace system calls.

@@ -10,7 +10,7 @@ import (
 // Activity counts what processes have done since their start.
 type Activity struct {
 	WakeUps      int64 // voluntary context switches of the threads that still exist
-	WrittenBytes int64 // to storage, in whole pages
+	WrittenBytes int64 // the page cache that they have dirtied, which can be several times what a device is sent
 }
 
 // ActivityOf returns the sum of the activity of running processes (Linux only).
