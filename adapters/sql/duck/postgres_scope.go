@@ -66,6 +66,13 @@ func (l fields) has(name string) bool {
 // hasTitle is has for the columns with an alias.
 func (l fields) hasTitle(name string) bool { return l.where(field.isTitled).has(name) }
 
+// shows reports whether a result has the column with a spelling, under any title.
+func (l fields) shows(spelling string) bool {
+	return slices.ContainsFunc(l, func(f field) bool {
+		return f.spelling == spelling || foldCase(lastName(f.item)) == spelling
+	})
+}
+
 // position returns the index of the only column with a spelling, or -1 if that is not known.
 func (l fields) position(spelling string) int {
 	at := slices.IndexFunc(l, func(f field) bool { return f.spelling == spelling })

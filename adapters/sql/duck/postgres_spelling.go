@@ -62,8 +62,8 @@ func (t *translation) resolveSpellings(parsed node) error {
 		return nil
 	}
 	masked, err := t.parseInPlace(sql)
-	if err != nil {
-		return err
+	if err != nil { // The parser itself resolves the names of windows.
+		return errInexactNames
 	}
 	r := &resolver{translation: t, statement: parsed, originals: originals}
 	if _, r.err = tableNames(parsed); r.err == nil {
@@ -146,9 +146,20 @@ func (r *resolver) selectQuery(n node, s *scope) (columns fields) {
 	}
 	r.expressions(n[keyHaving], s, columns)
 	for _, key := range sortKeys(n) {
-		r.sortKey(key, columns, s)
+		if !sortsOnlyItems(n) || len(key.list(keyColumnNames)) != 1 || columns.shows(foldCase(lastName(key))) {
+			r.sortKey(key, columns, s)
+		}
 	}
 	return columns
+}
+
+// sortsOnlyItems reports whether a SELECT has DISTINCT or GROUP BY ALL. Sorting it by another column is invalid in
+// PostgreSQL, but DuckDB may not say so.
+func sortsOnlyItems(query node) bool {
+	return query.text("aggregate_handling") == "FORCE_AGGREGATES" ||
+		slices.ContainsFunc(nodes(query.list(keyModifiers)), func(modifier node) bool {
+			return modifier.text(keyType) == "DISTINCT_MODIFIER" && len(modifier.list(keyDistinctOnTargets)) == 0
+		})
 }
 
 // sortKeys returns the expressions of ORDER BY and DISTINCT ON.

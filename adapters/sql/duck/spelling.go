@@ -21,11 +21,17 @@ func foldCase(name string) string {
 // sameName compares names as DuckDB does.
 func sameName(a, b string) bool { return foldCase(a) == foldCase(b) }
 
+// allNames stands for a star among the names of a statement.
+const allNames = "*"
+
 // referencedNames returns the names by which a statement refers to columns.
 func referencedNames(parsed node) (names []string) {
 	parsed.walk(func(n node) {
 		if name := lastName(n); name != "" {
 			names = appendNew(names, name)
+		}
+		if isStar(n) {
+			names = appendNew(names, allNames)
 		}
 		for _, name := range n.list(keyUsingColumns) {
 			names = appendNew(names, fmt.Sprint(name))
@@ -35,25 +41,27 @@ func referencedNames(parsed node) (names []string) {
 }
 
 // columnsFor is columnsOf for a statement that refers to these names. Of tags that differ only in case, the one that it
-// spells exactly gets the name, unless it also spells the first of them, or uses a name with a prefix. Nothing says which
-// tag its author has in mind, so it gets a warning.
+// spells exactly gets the name, unless it also spells the first of them, or uses a name with a prefix. Nothing says
+// which tag its author has in mind, so it gets a warning.
 func (r *run) columnsFor(table string, tagKeys, names []string) []column {
 	columns := columnsOf(tagKeys)
 	refersTo := func(name string) bool {
 		return slices.ContainsFunc(names, func(other string) bool { return sameName(name, other) })
 	}
+	byName := map[string][]*column{}
+	for i, c := range columns {
+		byName[foldCase(c.tag)] = append(byName[foldCase(c.tag)], &columns[i])
+	}
 	for i := range columns {
 		owner := &columns[i]
-		if owner.name != owner.tag || !refersTo(owner.name) {
-			continue
-		}
 		var rivals []*column
-		for j := range columns {
-			if j != i && sameName(columns[j].tag, owner.tag) {
-				rivals = append(rivals, &columns[j])
+		for _, c := range byName[foldCase(owner.tag)] {
+			if c != owner {
+				rivals = append(rivals, c)
 			}
 		}
-		if len(rivals) == 0 || slices.ContainsFunc(rivals, func(c *column) bool { return refersTo(c.name) }) {
+		if len(rivals) == 0 || owner.name != owner.tag || !(refersTo(owner.name) || refersTo(allNames)) ||
+			slices.ContainsFunc(rivals, func(c *column) bool { return refersTo(c.name) }) {
 			continue
 		}
 		spelled := slices.IndexFunc(rivals, func(c *column) bool { return r.spells(names, c.tag) })

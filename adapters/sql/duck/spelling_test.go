@@ -16,13 +16,19 @@ func TestInexactNamesKeepTheirMeaning(t *testing.T) {
 	checkPostgres(t, `SELECT sum(value) AS "Total" FROM cpu GROUP BY host ORDER BY total DESC`, "10.0\n6.0")
 	checkPostgres(t, `SELECT upper(host) AS "Host" FROM cpu WHERE "Host" = 'b' LIMIT 1`, "B")
 	checkPostgres(t, `SELECT max(Value_1) FROM (SELECT *, -value AS "Value" FROM cpu) t`, "-1.0")
+	checkPostgres(t, `SELECT DISTINCT -second(time) AS "Time" FROM mem ORDER BY time`, "-2\n-1\n0")
+	checkPostgres(t, `SELECT hour(time) AS "Time", count(*) FROM mem GROUP BY ALL ORDER BY time`, "0,3")
 
-	s := newSource()
-	s.dialect = statement.PostgreSQL
-	got, err := run(t, s, `SELECT hour(time) AS "Time", count(*) AS n FROM cpu GROUP BY 1 ORDER BY time`, statement.CSV)
-	if got != "Time,n\n0,5\n" || err != nil || len(s.warnings) != 1 {
-		t.Errorf("%s%v %v, want the rows and a warning", got, err, s.warnings)
+	warned := func(text, want string) {
+		t.Helper()
+		s := newSource()
+		s.dialect = statement.PostgreSQL
+		if got, err := run(t, s, text, statement.CSV); got != want || err != nil || len(s.warnings) != 1 {
+			t.Errorf("%s\n%s%v %v, want a warning and\n%s", text, got, err, s.warnings, want)
+		}
 	}
+	warned(`SELECT hour(time) AS "Time", count(*) AS n FROM cpu GROUP BY 1 ORDER BY time`, "Time,n\n0,5\n")
+	warned(`SELECT count(*) OVER w AS n FROM mem WINDOW "W" AS () LIMIT 1`, "n\n3\n")
 }
 
 func TestTitlesBesideUnknownColumns(t *testing.T) {
@@ -74,7 +80,7 @@ func TestTagsThatDifferInCase(t *testing.T) {
 		f(dialect, "SELECT max(host) AS h FROM promql('mem')", "h\na", warned)
 		f(dialect, "SELECT max(host) AS h, max(tag_host) AS t FROM mem", "h,t\nw,a", silent)
 		f(dialect, "SELECT count(*) AS n FROM mem", "n\n4", silent)
-		f(dialect, "FROM mem LIMIT 0", "time,value,Host,tag_host", silent)
+		f(dialect, "FROM mem LIMIT 0", "time,value,Host,tag_host", warned)
 		f(dialect, "FROM mem WHERE host = '' LIMIT 0", "time,value,tag_Host,host", warned)
 	}
 	f(overHTTP, "SELECT max(HOST) AS h FROM mem", "h\nw", warned)
