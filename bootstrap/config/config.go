@@ -124,10 +124,6 @@ type Config struct {
 	quoted      map[string]secret // values in CONFIG_FILE with their quotes or trailing comment
 	secretsIn   string            // CONFIG_FILE, if it holds secrets
 	stores      *objectstore.Stores
-
-	// SealBytes and ScrubPeriod are those of duckdb.Options. They are no options: only tests set them.
-	SealBytes   int64
-	ScrubPeriod time.Duration
 }
 
 // FileOption is the option that names the configuration file. It is not in Config, because the file cannot contain it.
