@@ -76,7 +76,7 @@ func offlineCommands(getenv func(string) string) []*cobra.Command {
 				DataDir: c.DataDir, NodeID: c.NodeID, Storage: c.Storage,
 				Shards: c.Shards, MetricSpread: c.MetricSpread, ReplicationFactor: c.ReplicationFactor,
 				MemoryBytesMax: int64(c.DuckDBMemory), MemtableBytesMax: c.MemtableTarget(), Threads: c.Threads(),
-				IsSet: c.IsSet, Stores: c.ObjectStores(), SealBytes: c.SealBytes, ScrubPeriod: c.ScrubPeriod,
+				IsSet: c.IsSet, Stores: c.ObjectStores(), SealBytes: c.SealBytes, ScrubPeriod: c.SealedScrub,
 				Found: func(s offline.Settings, dir *datadir.Dir) error { return initDataDir(c, s, dir) },
 			}, err
 		},

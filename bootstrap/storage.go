@@ -95,7 +95,7 @@ func openStorage(
 		OnCorrupt:           corrupt,
 		Features:            view,
 		SealBytes:           c.SealBytes,
-		ScrubPeriod:         c.ScrubPeriod,
+		ScrubPeriod:         c.SealedScrub,
 	})
 	if err != nil {
 		return nil, err

@@ -21,8 +21,8 @@ func readTestVariables(c *Config, getenv func(string) string) (err error) {
 		}
 	}
 	if text := getenv(scrubPeriodVariable); text != "" {
-		c.ScrubPeriod, err = time.ParseDuration(text)
-		if err != nil || c.ScrubPeriod < 0 {
+		c.SealedScrub, err = time.ParseDuration(text)
+		if err != nil || c.SealedScrub < 0 {
 			return fault.Field(scrubPeriodVariable, "is "+strconv.Quote(text), "a duration, such as 10s")
 		}
 	}
