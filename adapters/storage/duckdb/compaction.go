@@ -1,6 +1,7 @@
 package duckdb
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -47,15 +48,15 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 	if !all && r.isPinned() {
 		return false, nil
 	}
-	worked := false
+	worked, errTidy := false, s.tidyIfNeeded(running, r) // It may need the disk space that this step frees.
 	// Expired days leave the head first, and on a full disk its free blocks do. Runs that are sealed need no compaction.
-	if plan := s.planCompaction(r, all); len(plan.expired) == 0 && !plan.release && !r.untidy.Load() {
+	if plan := s.planCompaction(r, all); len(plan.expired) == 0 && !plan.release {
 		worked, err = s.sealStep(running, r, all)
 	}
 	if !worked {
 		err = s.compactHead(running, r, all)
 	}
-	if err != nil {
+	if err = cmp.Or(err, errTidy); err != nil {
 		return false, fmt.Errorf("compact shard %d: %w", id, err)
 	}
 	return s.hasWork(r, all), nil
@@ -68,9 +69,8 @@ func (s *Store) compactHead(ctx context.Context, r *replica, all bool) error {
 	if r.retired {
 		return errClosedShard(r.id)
 	}
-	errTidy := s.tidy(ctx, r) // It may need the disk space that this step frees.
 	if !r.needsReopening() && s.planCompaction(r, all).isEmpty() {
-		return errTidy
+		return nil
 	}
 	step := func(ctx context.Context, c *engine.Conn) error {
 		switch plan := s.planCompaction(r, all); { // Reopening the file or finding a bad block changes the plan.
@@ -94,7 +94,7 @@ func (s *Store) compactHead(ctx context.Context, r *replica, all bool) error {
 	}
 	s.releaseDescriptors(ctx, r)
 	s.shrink(ctx)
-	return errTidy
+	return nil
 }
 
 // compactionPlan describes one compaction step.
@@ -146,10 +146,7 @@ func (r *replica) hasFailedFlush(runs []shardfile.Run) bool {
 
 // expiries returns the days before cut-offs that can be dropped from runs of the head.
 func (r *replica) expiries(runs []shardfile.Run) (expired []shardfile.Expiry, cutoffs []int64) {
-	cutoffs, isDurable := r.durableCutoffs()
-	if !isDurable {
-		return nil, nil
-	}
+	cutoffs = r.durableCutoffs()
 	oldest := int64(math.MaxInt64)
 	for _, x := range runs {
 		oldest = min(oldest, shardfile.FloorTo(x.From, shardfile.DayMicros)+shardfile.DayMicros)

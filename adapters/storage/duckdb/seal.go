@@ -95,11 +95,7 @@ func (s *Store) newSealJob(r *replica, all bool) *sealJob {
 	if !r.retired {
 		j.inputs = s.planSeal(r, all).inputs
 	}
-	if cutoffs, isDurable := r.durableCutoffs(); isDurable {
-		j.cutoffs = cutoffs
-	} else { // Without them, a rewrite would be planned again and again.
-		j.inputs = shardfile.HeadRuns(j.inputs)
-	}
+	j.cutoffs = r.durableCutoffs()
 	return j
 }
 

@@ -123,10 +123,7 @@ func (s *Store) isConverting(r *replica) bool {
 
 // planRewrite returns the next step that removes dead rows from sealed files, or merges small ones.
 func (s *Store) planRewrite(r *replica, files []shardfile.FileRuns, all bool) sealPlan {
-	cutoffs, isDurable := r.durableCutoffs()
-	if !isDurable {
-		return sealPlan{}
-	}
+	cutoffs := r.durableCutoffs()
 	version := versionOf(cutoffs)
 	var small []shardfile.FileRuns
 	smallWeight, isFull := int64(0), s.isDiskFull()
@@ -161,19 +158,22 @@ func isDead(f shardfile.FileRuns, cutoffs shardfile.Cutoffs) bool {
 	return !slices.ContainsFunc(f.Runs, func(r shardfile.Run) bool { return r.Live(cutoffs) != nil })
 }
 
-// durableCutoffs returns the days before which samples may be dropped. Cut-offs that are not durable must wait: after a
-// crash the log is replayed from the file's index, where those samples still counted.
-func (r *replica) durableCutoffs() (_ shardfile.Cutoffs, isDurable bool) {
+// durableCutoffs returns the days before which samples may be dropped. It returns none while the cut-offs are not
+// durable: after a crash the log is replayed from the file's index, where those samples still counted.
+func (r *replica) durableCutoffs() shardfile.Cutoffs {
 	isCurrent := func() bool {
 		durable := r.retention.Load()
 		return durable != nil && *durable == string(r.table.Retention().Encode())
 	}
 	if !isCurrent() {
-		return nil, false
+		return nil
 	}
 	cutoffs := r.expiredCutoffs()
 	for id, cutoff := range cutoffs {
 		cutoffs[id] = shardfile.FloorTo(cutoff, shardfile.DayMicros)
 	}
-	return cutoffs, isCurrent() // The state machine may have changed them meanwhile.
+	if !isCurrent() { // The state machine has changed them meanwhile.
+		return nil
+	}
+	return cutoffs
 }

@@ -81,6 +81,19 @@ func (s *Store) tidy(ctx context.Context, r *replica) error {
 	return nil
 }
 
+// tidyIfNeeded is tidy for a caller without the flush lock.
+func (s *Store) tidyIfNeeded(ctx context.Context, r *replica) error {
+	if !r.untidy.Load() {
+		return nil
+	}
+	r.flush.Lock()
+	defer r.flush.Unlock()
+	if r.retired {
+		return errClosedShard(r.id)
+	}
+	return s.tidy(ctx, r)
+}
+
 func (s *Store) removeUnused(r *replica) ([][sha256.Size]byte, error) {
 	f, runs := s.folder(r.id), r.runList()
 	used := shardfile.SealedFiles(runs)

@@ -112,10 +112,7 @@ func (r *reviews) set(f *shardfile.Sealed, v review, runs []shardfile.Run) {
 
 // reviewFile weighs a sealed file. It reads no samples.
 func (s *Store) reviewFile(ctx context.Context, r *replica, f shardfile.FileRuns) error {
-	cutoffs, isDurable := r.durableCutoffs()
-	if !isDurable {
-		return nil
-	}
+	cutoffs := r.durableCutoffs()
 	v, _ := r.reviews.of(f, versionOf(cutoffs))
 	source, series := s.sourceOf(r, f.Runs), r.table.Series()
 	isOfUsers := func(id catalog.MetricID) bool { return !series.HasMetric(id) || !series.Name(id).IsClusterState() }
@@ -141,12 +138,12 @@ func (s *Store) reviewFile(ctx context.Context, r *replica, f shardfile.FileRuns
 
 // eraseBacklog returns the size of the sealed files that may still hold deleted samples.
 func (r *replica) eraseBacklog(files []shardfile.FileRuns) (bytes int64) {
-	var version cutoffsVersion
-	for i, f := range slices.DeleteFunc(slices.Clone(files), func(f shardfile.FileRuns) bool { return !hasDeletions(f) }) {
-		if i == 0 {
-			cutoffs, _ := r.durableCutoffs()
-			version = versionOf(cutoffs)
-		}
+	files = slices.DeleteFunc(slices.Clone(files), func(f shardfile.FileRuns) bool { return !hasDeletions(f) })
+	if len(files) == 0 {
+		return 0
+	}
+	version := versionOf(r.durableCutoffs())
+	for _, f := range files {
 		if v, isCurrent := r.reviews.of(f, version); v.hasDeleted || (!isCurrent && r.deletesUsersSamples(f)) {
 			bytes += f.File.Bytes
 		}

@@ -73,9 +73,7 @@ func (s *Store) InstallSnapshot(ctx context.Context, id shard.ID, manifest []byt
 		return outbound.AppliedState{}, fmt.Errorf("install snapshot of shard %d: %w", id, err)
 	}
 	if r, err := s.replica(id); err == nil {
-		r.flush.Lock()
-		defer r.flush.Unlock()
-		_ = s.tidy(running, r) // as after a flush
+		_ = s.tidyIfNeeded(running, r) // as after a flush
 	}
 	return state, nil
 }
