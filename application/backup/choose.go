@@ -60,6 +60,9 @@ type Choice struct {
 //
 // The log with the newest last entry has every committed write that any of the replicas has. That is why Raft elects
 // its owner. Its last entries may not be committed: they are kept, because some of them may have been acknowledged.
+//
+// Sealed files without their head are the last resort, however far they reach: they lack samples of any age, and
+// deletions.
 func Choose(replicas []Replica) (best Choice, found bool) {
 	empty := Replica{}
 	for i := range replicas {
@@ -77,16 +80,28 @@ func Choose(replicas []Replica) (best Choice, found bool) {
 			}
 		}
 	}
-	return best, best.End.Index >= foundingIndex
+	return best, best.End.Index >= foundingIndex || best.Loss().HeadLost
 }
 
-// improve replaces c by a choice that reaches further, or as far with less loss, fewer replicas or less to replay.
+// improve replaces c by a choice of a higher rank, or one that reaches further, or as far with less loss, fewer replicas
+// or less to replay.
 func (c *Choice) improve(by Choice) {
-	order := cmp.Or(by.End.Compare(c.End), c.Loss().Compare(by.Loss()),
+	order := cmp.Or(cmp.Compare(by.rank(), c.rank()), by.End.Compare(c.End), c.Loss().Compare(by.Loss()),
 		cmp.Compare(by.simplicity(), c.simplicity()), by.from().Compare(c.from()))
 	if order > 0 {
 		*c = by
 	}
+}
+
+// rank is highest for a choice with a head, unless that has no write: sealed files alone are better than nothing.
+func (c *Choice) rank() int {
+	switch {
+	case c.Loss().HeadLost:
+		return 1
+	case c.End.Index <= foundingIndex:
+		return 0
+	}
+	return 2
 }
 
 // Loss returns what the chosen file lacks.

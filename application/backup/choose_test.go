@@ -1,6 +1,11 @@
 package backup
 
-import "testing"
+import (
+	"cmp"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
 
 func TestChoose(t *testing.T) {
 	file := func(source string, term, index uint64) Replica {
@@ -43,4 +48,28 @@ func TestChoose(t *testing.T) {
 	f("a file is ahead of an old log", []Replica{logged(file("a", 3, 8), 3, 2, 20)}, "a", "", Position{3, 8})
 	f("equal copies", []Replica{logged(file("a", 2, 5), 3, 2, 9), logged(file("b", 2, 7), 3, 2, 9)}, "b", "b",
 		Position{2, 9})
+}
+
+func TestSealedFilesAloneAreTheLastResort(t *testing.T) {
+	headless := Replica{
+		Source: "headless", Path: "rebuilt", File: Position{3, 90}, Loss: shard.Loss{HeadLost: true, LogUnusable: true},
+		HasLog: true, LogStart: 80, LogEnd: Position{3, 99},
+	}
+	f := func(other Replica, want string) {
+		t.Helper()
+		for _, replicas := range [][]Replica{{headless, other}, {other, headless}} {
+			got, found := Choose(replicas)
+			if !found || cmp.Or(got.File, got.Log).Source != want || (got.Loss().HeadLost && got.Log != nil) {
+				t.Errorf("beside %+v: chose %+v, %v, want %s", other, got, found, want)
+			}
+		}
+	}
+	f(Replica{}, "headless")
+	f(Replica{Source: "behind", Path: "head", File: Position{2, 5}}, "behind")
+	f(Replica{Source: "log", HasLog: true, LogStart: 1, LogEnd: Position{2, 5}}, "log")
+	f(Replica{Source: "empty", Path: "head", HasLog: true, LogStart: 1, LogEnd: Position{1, 1}}, "headless")
+	damaged := shard.Loss{Gaps: []shard.Gap{{Samples: 1000}}, LogUnusable: true}
+	f(Replica{Source: "damaged", Path: "head", File: Position{2, 5}, Loss: damaged}, "damaged")
+	headless.File = Position{}
+	f(Replica{}, "headless")
 }

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -24,6 +26,7 @@ type fakeSnapshotter struct {
 	outbound.Node
 	takes   time.Duration
 	content []byte
+	sealed  []shard.SealedFile
 	ending  error // returned instead of the last byte
 }
 
@@ -36,7 +39,7 @@ func (c fakeSnapshotter) TakeSnapshot(
 	}
 	snapshot := outbound.ShardSnapshot{
 		State: outbound.AppliedState{Index: 7, Term: 2}, Samples: 5, Bytes: int64(len(c.content)),
-		SHA256: sha256.Sum256(c.content),
+		SHA256: sha256.Sum256(c.content), Sealed: c.sealed,
 	}
 	data := io.Reader(bytes.NewReader(c.content))
 	if c.ending != nil {
@@ -85,6 +88,43 @@ func TestNewSnapshotArrives(t *testing.T) {
 	}
 	if snapshot.State.Index != 7 || snapshot.State.Term != 2 || snapshot.Samples != 5 {
 		t.Errorf("the manifest is %+v, want index 7, term 2 and 5 samples", snapshot)
+	}
+}
+
+// manyFiles is the number of sealed files of a shard of 25 TB.
+const manyFiles = 100_000
+
+func TestOfferListsManySealedFiles(t *testing.T) {
+	sealed := make([]shard.SealedFile, manyFiles)
+	for i := range sealed {
+		sealed[i] = shard.SealedFile{SHA256: sha256.Sum256([]byte(strconv.Itoa(i))), Bytes: 256<<20 + int64(i)}
+	}
+	snapshot, _, err := take(t, fakeSnapshotter{content: []byte("data"), sealed: sealed}, 3)
+	if err != nil || !slices.Equal(snapshot.Sealed, sealed) {
+		t.Errorf("%d sealed files came, %v, want the %d that were offered", len(snapshot.Sealed), err, len(sealed))
+	}
+}
+
+// echoSource has the manifest as the data of each snapshot.
+type echoSource struct{}
+
+func (echoSource) OpenSnapshot(_ context.Context, _ shard.ID, manifest []byte) (outbound.SnapshotData, error) {
+	return outbound.SnapshotData{ReadCloser: io.NopCloser(bytes.NewReader(manifest)), Bytes: int64(len(manifest))}, nil
+}
+
+func TestRequestListsManySealedFiles(t *testing.T) {
+	manifest := bytes.Repeat([]byte{1}, 100+40*manyFiles)
+	sender := stream.NewSnapshotSender(echoSource{}, nil, fast)
+	var work sync.WaitGroup
+	defer work.Wait()
+	fetcher := stream.NewSnapshotFetcher(func(context.Context, cluster.NodeID) (net.Conn, error) {
+		near, far := net.Pipe()
+		work.Go(func() { _ = sender.Serve(t.Context(), far) }) //nolint:contextcheck // the stream outlives the dialing
+		return near, nil
+	})
+	to := &memoryWriter{}
+	if err := fetcher.Fetch(t.Context(), nodeID(t, "b"), 3, manifest, to); err != nil || to.Len() != len(manifest) {
+		t.Errorf("the sender got a manifest of %d bytes, %v, want %d", to.Len(), err, len(manifest))
 	}
 }
 

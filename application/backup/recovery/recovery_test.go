@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -80,13 +81,16 @@ func (l *left) SalvageFile(_ context.Context, path, _ string, _ shard.ID) (strin
 	return path + ", salvaged", l.loss, nil
 }
 
+// sealedFiles are those of each head.
+var sealedFiles = []shard.SealedFile{{Bytes: 4}}
+
 // fileBytes is the size of each file.
 const fileBytes = 9
 
 func (l *left) FileBytes(string) int64 { return fileBytes }
 
 func (l *left) OpenFile(_ context.Context, path string) ([]shard.SealedFile, io.ReadCloser, error) {
-	return nil, io.NopCloser(strings.NewReader("file of " + path)), nil
+	return sealedFiles, io.NopCloser(strings.NewReader("file of " + path)), nil
 }
 
 // entries are a log from index 2 on: the entry that founds a Raft group has no command.
@@ -123,7 +127,10 @@ type builder struct {
 	archive  archive.State
 }
 
-func (b *builder) PlaceShard(_ context.Context, _ shard.ID, _ []shard.SealedFile, data io.Reader) error {
+func (b *builder) PlaceShard(_ context.Context, _ shard.ID, sealed []shard.SealedFile, data io.Reader) error {
+	if !slices.Equal(sealed, sealedFiles) {
+		return errors.New("the shard is placed without its sealed files")
+	}
 	content, err := io.ReadAll(data)
 	b.placed = append(b.placed, string(content))
 	return errors.Join(err, b.placeErr)
@@ -227,6 +234,9 @@ func TestTheLeastDamagedFileIsUsed(t *testing.T) {
 	f("file of c", "", lost(5), shard.Loss{LogUnusable: true}, shard.Loss{})
 	f("file of b, salvaged", "Shard 0 lacks 2 samples between 1970-01-01T00:00:00Z and", lost(5), lost(2), lost(3))
 	f("file of a, salvaged", "since its last flush", shard.Loss{LogUnusable: true})
+	headless := shard.Loss{HeadLost: true, LogUnusable: true}
+	f("file of a, salvaged", "Deleted samples may have returned", headless)
+	f("file of b, salvaged", "Shard 0 lacks 5 samples", headless, lost(5), headless)
 }
 
 // TestLateScrapesAreReplayed has a scrape after one of a later slot, for which the state machine reads what is stored.

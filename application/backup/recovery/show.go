@@ -58,7 +58,12 @@ func listLosses(plan []recovered) string {
 			fmt.Fprintf(&lines, "Shard %v lacks %d samples between %v and %v, whose blocks are damaged.\n",
 				r.shard, g.Samples, g.From, g.To)
 		}
-		if loss.LogUnusable {
+		switch {
+		case loss.HeadLost:
+			fmt.Fprintf(&lines, "Shard %v has lost its head, and lacks its idempotency keys and everything that was "+
+				"not sealed: recent days, late samples, and days of series that were corrected or partly deleted. "+
+				"Deleted samples may have returned, so repeat recent deletions.\n", r.shard)
+		case loss.LogUnusable:
 			fmt.Fprintf(&lines, "Shard %v lacks its idempotency keys, and the writes and deletions since its last "+
 				"flush, which refer to damaged blocks.\n", r.shard)
 		}
