@@ -125,7 +125,7 @@ func (m *member) buildAdministration() {
 func (m *member) buildBackup() {
 	n := m.node
 	c := backup.Config{
-		Self: n.self().ID(), View: m.view, Peers: m.members, Clock: n.clock, Version: version(),
+		Self: n.self().ID(), View: m.view, Peers: m.members, Clock: n.clock, Timer: n.clock, Version: version(),
 		InMemory: n.directory == "",
 		Format:   backupfile.Format{}, Documents: m.documents,
 		Pins: backup.Pins{

@@ -31,7 +31,7 @@ func (w *Writer) Abort(cause error) {
 	}
 	f := fault.From(cause)
 	content, err := json.Marshal(abortRecord{Code: f.Code(), Message: f.Message()})
-	if err == nil && w.begin(abortName, int64(len(content)), time.Time{}) == nil {
+	if err == nil && w.beginFile(headerOf(abortName, int64(len(content)), time.Time{})) == nil {
 		_, _ = w.tar.Write(content) // The backup is incomplete either way.
 	}
 }

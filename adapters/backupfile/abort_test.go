@@ -48,3 +48,15 @@ func TestAbortInsideAShardNamesTheCause(t *testing.T) {
 	f(iotest.ErrReader(fault.New(fault.Unavailable, "unreachable", "the node is down")), "unreachable")
 	f(bytes.NewReader(make([]byte, 200_000)), "snapshot_damaged")
 }
+
+func TestCauseIsToldBeforeTheFirstShard(t *testing.T) {
+	var to bytes.Buffer
+	w := NewWriter(&to)
+	if err := w.Begin(); err != nil || to.Len() > 0 {
+		t.Fatalf("Begin=%v after %d bytes, want none", err, to.Len())
+	}
+	w.Abort(fault.New(fault.DiskFull, "disk_full", "no room"))
+	if _, err := Open(bytes.NewReader(to.Bytes())); err == nil || fault.From(err).Code() != "disk_full" {
+		t.Errorf("Open=%v, want the cause", err)
+	}
+}

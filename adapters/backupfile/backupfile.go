@@ -1,14 +1,16 @@
 // Package backupfile reads and writes backups as tar files, which any tar program can extract.
 //
-//	shards/<n>.duckdb  the data of each shard, in ascending order
-//	manifest.json      describes the backup and its shards
-//	SHA256SUMS         the checksums of all preceding files, in the format of sha256sum -c
+//	shards/<n>/<sha256>.sealed  for each shard in ascending order: its sealed files, if any,
+//	shards/<n>.duckdb           and then its head
+//	manifest.json               describes the backup and its shards
+//	SHA256SUMS                  the checksums of all preceding files, in the format of sha256sum -c
 //
 // The manifest comes last because its content is only known at the end. A backup can therefore be streamed, and Open
 // rejects a truncated one.
 package backupfile
 
 import (
+	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -30,13 +32,50 @@ const (
 
 func shardName(id shard.ID) string { return "shards/" + id.String() + ".duckdb" }
 
+// sealedFolder begins the names of a shard's sealed files.
+func sealedFolder(id shard.ID) string { return "shards/" + id.String() + "/" }
+
+// shardBytesComment begins the PAX comment of a shard's first sealed file, which has the size of the whole shard. The
+// reader of a stream needs it for its estimates. Other programs ignore comments.
+const shardBytesComment = "shard_bytes="
+
+// metadataBytesMax bounds the manifest and the checksum list. In each, 4,096 shards take up to 1 MB, and 100,000 sealed
+// files 15 MB.
+const metadataBytesMax = 128 << 20
+
+// member is a file of a shard in a backup.
+type member struct {
+	name   string
+	bytes  int64
+	sha256 [sha256.Size]byte
+}
+
+// membersOf returns the files of a shard, in the order of its data.
+func membersOf(s outbound.BackupShard) []member {
+	members := make([]member, 0, len(s.Sealed)+1)
+	for _, f := range s.Sealed {
+		members = append(members, member{name: sealedFolder(s.Shard) + f.Name(), bytes: f.Bytes, sha256: f.SHA256})
+	}
+	return append(members, member{name: shardName(s.Shard), bytes: s.Bytes, sha256: s.SHA256})
+}
+
+// countMembers returns the number of files of all shards.
+func countMembers(b outbound.Backup) (count int) {
+	for _, s := range b.Shards {
+		count += len(s.Sealed) + 1
+	}
+	return count
+}
+
 // The format versions the layout of the tar file and the manifest, and the shard features that a reader must support.
 // A backup has the lowest format that fits it. Every release reads format 1. Format 2 adds the shard map version and
 // allows shards with samples in chunks. Format 3 adds the state of the archive: a reader that ignored it would restore
-// a cluster without its history.
+// a cluster without its history. Format 4 adds sealed files.
 const (
 	formatChunks  = 2
-	formatVersion = 3
+	formatArchive = 3
+	formatSealed  = 4
+	formatVersion = formatSealed // the newest
 )
 
 // manifest is the JSON form of outbound.Backup.
@@ -70,6 +109,46 @@ type shardManifest struct {
 	Samples int64     `json:"samples"`
 	Bytes   int64     `json:"bytes"`
 	SHA256  string    `json:"sha256"`
+
+	Sealed []sealedManifest `json:"sealed,omitempty"` // from format 4 on; Bytes and SHA256 are those of the head
+}
+
+type sealedManifest struct {
+	Bytes  int64  `json:"bytes"`
+	SHA256 string `json:"sha256"`
+}
+
+func shardManifestOf(s outbound.BackupShard) shardManifest {
+	m := shardManifest{
+		Shard: s.Shard, Index: s.Index, Time: s.Time, Samples: s.Samples, Bytes: s.Bytes,
+		SHA256: hex.EncodeToString(s.SHA256[:]),
+	}
+	for _, f := range s.Sealed {
+		m.Sealed = append(m.Sealed, sealedManifest{Bytes: f.Bytes, SHA256: hex.EncodeToString(f.SHA256[:])})
+	}
+	return m
+}
+
+// decode returns the shard, and whether its checksums are well-formed.
+func (m shardManifest) decode() (s outbound.BackupShard, ok bool) {
+	s = outbound.BackupShard{Shard: m.Shard, Index: m.Index, Time: m.Time, Samples: m.Samples, Bytes: m.Bytes}
+	for _, f := range m.Sealed {
+		sum, ok := parseSum(f.SHA256)
+		if !ok {
+			return s, false
+		}
+		s.Sealed = append(s.Sealed, shard.SealedFile{SHA256: sum, Bytes: f.Bytes})
+	}
+	s.SHA256, ok = parseSum(m.SHA256)
+	return s, ok
+}
+
+func parseSum(text string) (sum [sha256.Size]byte, ok bool) {
+	decoded, err := hex.DecodeString(text)
+	if err != nil || len(decoded) != len(sum) {
+		return sum, false
+	}
+	return [sha256.Size]byte(decoded), true
 }
 
 func encodeManifest(b outbound.Backup) ([]byte, error) {
@@ -84,16 +163,16 @@ func encodeManifest(b outbound.Backup) ([]byte, error) {
 		m.Format = formatChunks
 	}
 	if b.Archive.Used() {
-		m.Format, m.Archive = formatVersion, b.Archive
+		m.Format, m.Archive = formatArchive, b.Archive
 	}
 	for _, d := range b.Documents {
 		m.Documents = append(m.Documents, document{d.Kind, d.Name, d.Content})
 	}
 	for _, s := range b.Shards {
-		m.Shards = append(m.Shards, shardManifest{
-			Shard: s.Shard, Index: s.Index, Time: s.Time, Samples: s.Samples, Bytes: s.Bytes,
-			SHA256: hex.EncodeToString(s.SHA256[:]),
-		})
+		m.Shards = append(m.Shards, shardManifestOf(s))
+		if len(s.Sealed) > 0 {
+			m.Format = formatSealed
+		}
 	}
 	content, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
@@ -129,12 +208,10 @@ func decodeManifest(content []byte) (b outbound.Backup, err error) {
 		b.Documents = append(b.Documents, cluster.ConfigObject{Kind: d.Kind, Name: d.Name, Content: d.Content})
 	}
 	for i, s := range m.Shards {
-		data := outbound.BackupShard{Shard: s.Shard, Index: s.Index, Time: s.Time, Samples: s.Samples, Bytes: s.Bytes}
-		sum, err := hex.DecodeString(s.SHA256)
-		if err != nil || len(sum) != len(data.SHA256) || s.Shard != shard.ID(i) {
+		data, ok := s.decode()
+		if !ok || s.Shard != shard.ID(i) {
 			return b, corrupt("its manifest has an invalid entry for shard %d", i)
 		}
-		copy(data.SHA256[:], sum)
 		b.Shards = append(b.Shards, data)
 	}
 	return b, nil

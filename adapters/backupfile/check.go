@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -19,19 +20,28 @@ import (
 func Check(from io.Reader, begin func(id shard.ID, bytes int64)) (b outbound.Backup, mismatched []shard.ID, err error) {
 	var text []byte
 	var sums, listed bytes.Buffer
-	next := shard.ID(0)
+	next, begun := shard.ID(0), false
 	err = eachFile(from, func(h *tar.Header, data io.Reader) error {
 		hash := sha256.New()
 		keep := io.Discard
-		switch h.Name {
-		case shardName(next):
-			begin(next, h.Size)
+		switch {
+		case h.Name == shardName(next):
+			if !begun {
+				begin(next, h.Size)
+			}
 			next++
-		case manifestName:
+			begun = false
+		case strings.HasPrefix(h.Name, sealedFolder(next)):
+			if !begun {
+				begin(next, shardBytes(h))
+			}
+			begun = true
+		case h.Name == manifestName:
 			content := &bytes.Buffer{}
 			defer func() { text = content.Bytes() }()
 			keep = content
-		case sumsName:
+			data = io.LimitReader(data, metadataBytesMax)
+		case h.Name == sumsName:
 			_, err := io.Copy(&listed, io.LimitReader(data, metadataBytesMax))
 			return err
 		default:
@@ -55,6 +65,13 @@ func Check(from io.Reader, begin func(id shard.ID, bytes int64)) (b outbound.Bac
 	return compare(text, sums.String(), listed.String())
 }
 
+// shardBytes returns the size of the shard whose first sealed file has this header.
+func shardBytes(h *tar.Header) int64 {
+	// It is only an estimate, which no checksum covers.
+	bytes, _ := strconv.ParseInt(strings.TrimPrefix(h.PAXRecords["comment"], shardBytesComment), 10, 64)
+	return max(bytes, h.Size)
+}
+
 // compare checks the computed checksums against those in SHA256SUMS and in the manifest.
 func compare(manifest []byte, sums, listed string) (b outbound.Backup, mismatched []shard.ID, err error) {
 	got, want := strings.Split(sums, "\n"), strings.Split(listed, "\n")
@@ -64,11 +81,17 @@ func compare(manifest []byte, sums, listed string) (b outbound.Backup, mismatche
 	if b, err = decodeManifest(manifest); err != nil {
 		return b, nil, err
 	}
-	if len(b.Shards) != len(got)-2 {
-		return b, nil, corrupt("it has %d shards, and its manifest %d", len(got)-2, len(b.Shards))
+	if count := countMembers(b); count != len(got)-2 {
+		return b, nil, corrupt("it has %d files of shards, and its manifest %d", len(got)-2, count)
 	}
-	for i, s := range b.Shards {
-		if own := sumLine(shardName(s.Shard), s.SHA256); got[i] != want[i] || got[i]+"\n" != own {
+	line := 0
+	for _, s := range b.Shards {
+		intact := true
+		for _, m := range membersOf(s) {
+			intact = intact && got[line] == want[line] && got[line]+"\n" == sumLine(m.name, m.sha256)
+			line++
+		}
+		if !intact {
 			mismatched = append(mismatched, s.Shard)
 		}
 	}

@@ -9,11 +9,9 @@ import (
 	"hash"
 	"io"
 
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
-
-// metadataBytesMax bounds the manifest and the checksum list. 4,096 shards take 1 MB.
-const metadataBytesMax = 8 << 20
 
 // Reader reads a complete backup. It is not safe for concurrent use.
 type Reader struct {
@@ -27,7 +25,10 @@ func Open(from io.ReadSeeker) (*Reader, error) {
 	r := &Reader{from: from}
 	var content, sums []byte
 	count := 0
-	err := r.each(func(h *tar.Header, data io.Reader) (err error) {
+	if err := r.rewind(); err != nil {
+		return nil, err
+	}
+	err := eachFile(from, func(h *tar.Header, data io.Reader) (err error) {
 		count++
 		switch h.Name {
 		case manifestName:
@@ -49,8 +50,8 @@ func Open(from io.ReadSeeker) (*Reader, error) {
 	if r.backup, err = decodeManifest(content); err != nil {
 		return nil, err
 	}
-	if count != len(r.backup.Shards)+2 {
-		return nil, corrupt("it has %d files, and %d are expected", count, len(r.backup.Shards)+2)
+	if want := countMembers(r.backup) + 2; count != want {
+		return nil, corrupt("it has %d files, and %d are expected", count, want)
 	}
 	return r, nil
 }
@@ -66,70 +67,112 @@ func readMetadata(data io.Reader) ([]byte, error) {
 // Backup returns the backup's description. The caller must not modify its slices.
 func (r *Reader) Backup() outbound.Backup { return r.backup }
 
-// EachShard calls use with each shard and its data in ascending order, until use returns an error. If the data fails
-// its checksum, its reader returns Corrupt instead of io.EOF.
+// EachShard calls use with each shard and its data in ascending order, until use returns an error. The data's reader
+// returns Corrupt at the end of a file that fails its checksum.
 func (r *Reader) EachShard(use func(outbound.BackupShard, io.Reader) error) error {
-	next := 0
-	return r.each(func(h *tar.Header, data io.Reader) error {
-		if next == len(r.backup.Shards) {
-			return nil // the manifest or the checksums
-		}
-		s := r.backup.Shards[next]
-		next++
-		if h.Name != shardName(s.Shard) || h.Size != s.Bytes {
-			return corrupt("it has %s where %s with %d bytes is expected", h.Name, shardName(s.Shard), s.Bytes)
-		}
-		return use(s, &checkedReader{data: data, hash: sha256.New(), shard: s})
-	})
-}
-
-// checkedReader reads the data of a shard and verifies its checksum at EOF.
-type checkedReader struct {
-	data  io.Reader
-	hash  hash.Hash
-	shard outbound.BackupShard
-}
-
-// Read implements io.Reader.
-func (c *checkedReader) Read(b []byte) (int, error) {
-	n, err := c.data.Read(b)
-	c.hash.Write(b[:n])
-	switch {
-	case errors.Is(err, io.EOF) && [sha256.Size]byte(c.hash.Sum(nil)) != c.shard.SHA256:
-		err = corrupt("the data of shard %v fails its checksum", c.shard.Shard)
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		err = corrupt("it ends in the data of shard %v", c.shard.Shard)
+	if err := r.rewind(); err != nil {
+		return err
 	}
-	return n, err
+	files := tar.NewReader(r.from)
+	for _, s := range r.backup.Shards {
+		data := &shardReader{files: files, shard: s.Shard, left: membersOf(s), hash: sha256.New()}
+		if err := data.next(); err != nil {
+			return err
+		}
+		if err := use(s, data); err != nil {
+			return err
+		}
+		for len(data.left) > 0 { // what use has not read
+			if err := data.next(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
-// each calls use with each file of the backup.
-func (r *Reader) each(use func(*tar.Header, io.Reader) error) error {
+func (r *Reader) rewind() error {
 	if _, err := r.from.Seek(0, io.SeekStart); err != nil {
 		return fmt.Errorf("read the backup: %w", err)
 	}
-	return eachFile(r.from, use)
+	return nil
+}
+
+// shardReader reads the files of a shard as one stream, and verifies the checksum at the end of each.
+type shardReader struct {
+	files   *tar.Reader
+	shard   shard.ID
+	current member
+	hash    hash.Hash // of what was read of current
+	left    []member
+	err     error // ends the stream
+}
+
+// next moves to the next file of the shard.
+func (c *shardReader) next() error {
+	c.current, c.left = c.left[0], c.left[1:]
+	c.hash.Reset()
+	h, err := nextFile(c.files)
+	switch {
+	case errors.Is(err, io.EOF):
+		return corrupt("it ends before %s", c.current.name)
+	case err != nil:
+		return err
+	case h.Name != c.current.name || h.Size != c.current.bytes:
+		return corrupt("it has %s where %s with %d bytes is expected", h.Name, c.current.name, c.current.bytes)
+	}
+	return nil
+}
+
+// Read implements io.Reader.
+func (c *shardReader) Read(b []byte) (n int, _ error) {
+	for n == 0 && len(b) > 0 && c.err == nil {
+		n, c.err = c.files.Read(b)
+		c.hash.Write(b[:n])
+		switch {
+		case errors.Is(c.err, io.ErrUnexpectedEOF):
+			c.err = corrupt("it ends in the data of shard %v", c.shard)
+		case !errors.Is(c.err, io.EOF):
+		case [sha256.Size]byte(c.hash.Sum(nil)) != c.current.sha256:
+			c.err = corrupt("the data of shard %v fails its checksum", c.shard)
+		case len(c.left) > 0:
+			c.err = c.next()
+		}
+	}
+	return n, c.err
 }
 
 // eachFile calls use with each file of a backup.
 func eachFile(from io.Reader, use func(*tar.Header, io.Reader) error) error {
 	files := tar.NewReader(from)
 	for {
-		h, err := files.Next()
-		switch {
-		case errors.Is(err, io.EOF):
+		h, err := nextFile(files)
+		if errors.Is(err, io.EOF) {
 			return nil
-		case errors.Is(err, io.ErrUnexpectedEOF):
-			return corrupt("it ends in the middle of a file")
-		case errors.Is(err, tar.ErrHeader):
-			return corrupt("it is not a tar archive, or a part of it was changed")
-		case err != nil:
-			return fmt.Errorf("read the backup: %w", err)
-		case h.Name == abortName:
-			return readAbort(files)
+		}
+		if err != nil {
+			return err
 		}
 		if err := use(h, files); err != nil {
 			return err
 		}
 	}
+}
+
+// nextFile moves to the next file of a backup. After the last one it returns io.EOF.
+func nextFile(files *tar.Reader) (*tar.Header, error) {
+	h, err := files.Next()
+	switch {
+	case errors.Is(err, io.EOF):
+		return nil, io.EOF
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return nil, corrupt("it ends in the middle of a file")
+	case errors.Is(err, tar.ErrHeader):
+		return nil, corrupt("it is not a tar archive, or a part of it was changed")
+	case err != nil:
+		return nil, fmt.Errorf("read the backup: %w", err)
+	case h.Name == abortName:
+		return nil, readAbort(files)
+	}
+	return h, nil
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"strconv"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -16,6 +17,7 @@ const fileMode = 0o600
 
 // Writer writes a backup. It implements outbound.BackupWriter.
 type Writer struct {
+	to    io.Writer
 	tar   *tar.Writer
 	sums  bytes.Buffer // the content of SHA256SUMS
 	begun bool
@@ -24,24 +26,36 @@ type Writer struct {
 var _ outbound.BackupWriter = (*Writer)(nil)
 
 // NewWriter returns a Writer that streams a backup to to, without buffering.
-func NewWriter(to io.Writer) *Writer { return &Writer{tar: tar.NewWriter(to)} }
+func NewWriter(to io.Writer) *Writer { return &Writer{to: to, tar: tar.NewWriter(to)} }
+
+// Begin implements outbound.BackupWriter.
+func (w *Writer) Begin() error {
+	w.begun = true
+	_, err := w.to.Write(nil)
+	return err
+}
 
 // WriteShard implements outbound.BackupWriter.
 func (w *Writer) WriteShard(s outbound.BackupShard, data io.Reader) error {
-	name := shardName(s.Shard)
-	if err := w.begin(name, s.Bytes, s.Time); err != nil {
-		return err
+	for i, m := range membersOf(s) {
+		h := headerOf(m.name, m.bytes, s.Time)
+		if i == 0 && len(s.Sealed) > 0 {
+			h.PAXRecords = map[string]string{"comment": shardBytesComment + strconv.FormatInt(s.TotalBytes(), 10)}
+		}
+		if err := w.beginFile(h); err != nil {
+			return err
+		}
+		hash := sha256.New()
+		n, err := io.Copy(w.tar, io.TeeReader(io.LimitReader(data, m.bytes), hash))
+		if err != nil {
+			return fmt.Errorf("write %s: %w", m.name, err)
+		}
+		if n != m.bytes || [sha256.Size]byte(hash.Sum(nil)) != m.sha256 {
+			return fault.Newf(fault.Corrupt, "snapshot_damaged",
+				"the data of shard %v does not match its checksum", s.Shard)
+		}
+		w.addSum(m.name, m.sha256)
 	}
-	hash := sha256.New()
-	n, err := io.Copy(w.tar, io.TeeReader(io.LimitReader(data, s.Bytes), hash))
-	if err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
-	}
-	if n != s.Bytes || [sha256.Size]byte(hash.Sum(nil)) != s.SHA256 {
-		return fault.Newf(fault.Corrupt, "snapshot_damaged",
-			"the data of shard %v does not match its checksum", s.Shard)
-	}
-	w.addSum(name, s.SHA256)
 	return nil
 }
 
@@ -56,7 +70,10 @@ func (w *Writer) Finish(b outbound.Backup) error {
 		name    string
 		content []byte
 	}{{manifestName, content}, {sumsName, w.sums.Bytes()}} {
-		if err := w.begin(file.name, int64(len(file.content)), b.TakenAt); err != nil {
+		if len(file.content) > metadataBytesMax {
+			return fmt.Errorf("%s has %d bytes, and readers accept %d", file.name, len(file.content), metadataBytesMax)
+		}
+		if err := w.beginFile(headerOf(file.name, int64(len(file.content)), b.TakenAt)); err != nil {
 			return err
 		}
 		if _, err := w.tar.Write(file.content); err != nil {
@@ -69,11 +86,14 @@ func (w *Writer) Finish(b outbound.Backup) error {
 	return nil
 }
 
-func (w *Writer) begin(name string, bytes int64, at time.Time) error {
+func headerOf(name string, bytes int64, at time.Time) *tar.Header {
+	return &tar.Header{Name: name, Size: bytes, Mode: fileMode, ModTime: at.Truncate(time.Second)}
+}
+
+func (w *Writer) beginFile(h *tar.Header) error {
 	w.begun = true
-	err := w.tar.WriteHeader(&tar.Header{Name: name, Size: bytes, Mode: fileMode, ModTime: at.Truncate(time.Second)})
-	if err != nil {
-		return fmt.Errorf("begin %s: %w", name, err)
+	if err := w.tar.WriteHeader(h); err != nil {
+		return fmt.Errorf("begin %s: %w", h.Name, err)
 	}
 	return nil
 }

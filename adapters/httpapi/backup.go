@@ -29,11 +29,9 @@ func (s *Server) getBackup(x *response.Exchange, r *http.Request, _ map[string]s
 	// connection.
 	_ = http.NewResponseController(x).SetWriteDeadline(time.Time{})
 	err := s.ports.Storage.WriteBackup(r.Context(), to)
-	if err != nil {
-		_ = http.NewResponseController(x).SetWriteDeadline(time.Now().Add(backupStallMax)) // for the error response
-		if x.Status != 0 {
-			_ = http.NewResponseController(x).Flush() // The stream ends with the cause.
-		}
+	_ = http.NewResponseController(x).SetWriteDeadline(time.Now().Add(backupStallMax)) // for what is left to send
+	if err != nil && x.Status != 0 {
+		_ = http.NewResponseController(x).Flush() // The stream ends with the cause.
 	}
 	return err
 }
@@ -50,13 +48,19 @@ func (b *backupStream) begin() {
 	b.x.WriteHeader(http.StatusOK)
 }
 
-// Write implements io.Writer.
+// Write implements io.Writer. An empty write sends the headers.
 func (b *backupStream) Write(p []byte) (int, error) {
 	if b.x.Status == 0 {
 		b.begin()
 	}
-	_ = http.NewResponseController(b.x).SetWriteDeadline(time.Now().Add(backupStallMax)) // as in getBackup
+	control := http.NewResponseController(b.x)
+	_ = control.SetWriteDeadline(time.Now().Add(backupStallMax)) // as in getBackup
+	// The next snapshot may take long, and HTTP/2 ends a stream at its deadline even if no write is waiting.
+	defer func() { _ = control.SetWriteDeadline(time.Time{}) }()
 	n, err := b.x.Write(p)
+	if err == nil && len(p) == 0 {
+		err = control.Flush()
+	}
 	if err != nil {
 		return n, response.ErrNotRead.WithCause(err)
 	}

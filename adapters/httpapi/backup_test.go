@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"go.uber.org/mock/gomock"
 
@@ -56,4 +57,37 @@ func TestBackupIsStreamed(t *testing.T) {
 	f("GET", http.StatusOK, archive, false)
 	fails = fault.New(fault.Exhausted, "backup_running", "try again")
 	f("GET", http.StatusTooManyRequests, "", true)
+}
+
+func TestHeadersOfASlowBackupComeFirst(t *testing.T) {
+	rg := newRig(t, nil)
+	responded := make(chan struct{})
+	rg.storage.EXPECT().WriteBackup(gomock.Any(), gomock.Any()).
+		DoAndReturn(func(ctx context.Context, to io.Writer) error {
+			_, errBegin := to.Write(nil)
+			select {
+			case <-responded:
+			case <-ctx.Done():
+			}
+			_, err := io.WriteString(to, "archive")
+			return errors.Join(errBegin, err)
+		})
+	server := httptest.NewServer(rg)
+	defer server.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL+"/cluster/backup", http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("Authorization", "Bearer "+token)
+	resp, err := server.Client().Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeNow(t, resp.Body)
+	close(responded)
+	if got, err := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK || err != nil || string(got) != "archive" {
+		t.Errorf("%d %q, %v, want the archive", resp.StatusCode, got, err)
+	}
 }

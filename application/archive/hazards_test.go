@@ -372,6 +372,7 @@ func TestCollectorAfterAPause(t *testing.T) {
 type noFile struct{ outbound.BackupWriter }
 
 func (f noFile) NewWriter(io.Writer) outbound.BackupWriter { return f }
+func (noFile) Begin() error                                { return nil }
 func (noFile) Abort(error)                                 {}
 func (noFile) Finish(outbound.Backup) error                { return nil }
 
@@ -385,7 +386,7 @@ func TestCollectorHonoursBackups(t *testing.T) {
 	documents.EXPECT().Fence(gomock.Any()).AnyTimes()
 	clock.EXPECT().Now().DoAndReturn(func() time.Time { return w.now.Time() }).AnyTimes()
 	maker := backup.NewMaker(backup.Config{
-		View: view, Peers: peers, Format: noFile{}, Clock: clock, Documents: documents,
+		View: view, Peers: peers, Format: noFile{}, Clock: clock, Timer: states.Clock{}, Documents: documents,
 		Pins: backup.Pins{View: view, Stores: w, Replies: w},
 	})
 	backUpAfter := func(wait time.Duration, wantObjects int) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +22,10 @@ import (
 // fenceMax bounds the wait for the current cluster state.
 const fenceMax = 10 * time.Second
 
+// beginDelayMax is how long the reader of a backup hears nothing while the first shard is copied. It is above the time
+// that three replicas take to fail for lack of a leader, and below the minute after which proxies give up.
+const beginDelayMax = 45 * time.Second
+
 // Config is what a Maker needs.
 type Config struct {
 	Self    cluster.NodeID
@@ -28,6 +33,7 @@ type Config struct {
 	Peers   outbound.Peers
 	Format  outbound.BackupFormat
 	Clock   outbound.Clock
+	Timer   outbound.Timer
 	Version string // of this program
 	// Documents is used for its fence, which covers the whole cluster state.
 	Documents outbound.Documents
@@ -97,13 +103,19 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 	}
 	rewinds := state.Archive().Rewinds
 	file := m.c.Format.NewWriter(to)
+	stopWaiting := m.beginIfSlow(file)
 	defer func() {
+		stopWaiting()
 		if err != nil && kind == manualPin { // Nobody reads a scheduled backup that has failed.
 			file.Abort(err)
 		}
 	}()
 	for _, id := range b.Placement.All() {
-		s, err := m.copyShard(ctx, id, file, to)
+		s, err := m.copyShard(ctx, id, func(s outbound.BackupShard, data io.Reader) error {
+			stopWaiting()
+			outbound.AnnounceSize(to, s.TotalBytes()*int64(b.Placement.Count()))
+			return file.WriteShard(s, data)
+		})
 		if err != nil {
 			return fmt.Errorf("back up shard %v: %w", id, err)
 		}
@@ -128,6 +140,24 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 	return file.Finish(b)
 }
 
+// beginIfSlow begins the backup after beginDelayMax, unless stop is called first. Nothing else may use file until then.
+func (m *Maker) beginIfSlow(file outbound.BackupWriter) (stop func()) {
+	stopping, stopped := make(chan struct{}), make(chan struct{})
+	due := m.c.Timer.After(beginDelayMax)
+	go func() {
+		defer close(stopped)
+		select {
+		case <-due:
+			_ = file.Begin() // The next write fails, too.
+		case <-stopping:
+		}
+	}()
+	return sync.OnceFunc(func() {
+		close(stopping)
+		<-stopped
+	})
+}
+
 // finalState returns the cluster state after the last snapshot. Meanwhile the cluster may have been upgraded, and
 // shards may have dropped days. Without an archive a backup does not depend on the meta group's quorum.
 func (m *Maker) finalState(ctx context.Context) (*cluster.State, error) {
@@ -145,22 +175,21 @@ func (m *Maker) finalState(ctx context.Context) (*cluster.State, error) {
 }
 
 // copyShard copies a shard from the first of its replicas that works. Once some of the data is written, an error is
-// final. file writes to to.
+// final.
 func (m *Maker) copyShard(
-	ctx context.Context, id shard.ID, file outbound.BackupWriter, to io.Writer,
+	ctx context.Context, id shard.ID, write func(outbound.BackupShard, io.Reader) error,
 ) (s outbound.BackupShard, err error) {
 	begun := false
-	write := func(made outbound.ShardSnapshot, data io.Reader) error {
+	use := func(made outbound.ShardSnapshot, data io.Reader) error {
 		begun = true
 		s.Index, s.Samples, s.Bytes, s.SHA256 = made.State.Index, made.Samples, made.Bytes, made.SHA256
 		s.Sealed = made.Sealed
-		outbound.AnnounceSize(to, s.TotalBytes()*int64(m.c.View.State().Blueprint().Shards.Count()))
-		return file.WriteShard(s, data)
+		return write(s, data)
 	}
 	var errs []error
 	for _, node := range m.holders(id) {
 		s = outbound.BackupShard{Shard: id, Time: m.c.Clock.Now().UTC()}
-		err = m.c.Peers.At(node).TakeSnapshot(ctx, id, write)
+		err = m.c.Peers.At(node).TakeSnapshot(ctx, id, use)
 		if err == nil || begun || ctx.Err() != nil {
 			return s, err
 		}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"go.uber.org/mock/gomock"
 
@@ -25,7 +27,8 @@ import (
 type nodes struct {
 	results map[string]error
 	called  []string
-	ending  error // of the data, once a part of it was read
+	takes   time.Duration // for a snapshot
+	ending  error         // of the data, once a part of it was read
 }
 
 func (n *nodes) At(id cluster.NodeID) outbound.Node { return node{all: n, name: id.String()} }
@@ -42,10 +45,16 @@ func (n node) TakeSnapshot(_ context.Context, _ shard.ID, use func(outbound.Shar
 
 func (n *nodes) take(node string, use func(outbound.ShardSnapshot, io.Reader) error) error {
 	n.called = append(n.called, node)
+	time.Sleep(n.takes)
 	if err := n.results[node]; err != nil {
 		return err
 	}
-	made := outbound.ShardSnapshot{State: outbound.AppliedState{Index: 7}, Samples: 3, Bytes: 4}
+	made := outbound.ShardSnapshot{
+		State:   outbound.AppliedState{Index: 7},
+		Samples: 3,
+		Bytes:   4,
+		Sealed:  make([]shard.SealedFile, 2),
+	}
 	if err := use(made, strings.NewReader("data")); err != nil {
 		return err
 	}
@@ -54,6 +63,7 @@ func (n *nodes) take(node string, use func(outbound.ShardSnapshot, io.Reader) er
 
 // shelf is a BackupWriter that keeps what it gets.
 type shelf struct {
+	begun    bool
 	aborted  error
 	shards   []outbound.BackupShard
 	finished *outbound.Backup
@@ -61,6 +71,11 @@ type shelf struct {
 
 func (s *shelf) WriteShard(b outbound.BackupShard, _ io.Reader) error {
 	s.shards = append(s.shards, b)
+	return nil
+}
+
+func (s *shelf) Begin() error {
+	s.begun = true
 	return nil
 }
 
@@ -79,8 +94,9 @@ func newMaker(t *testing.T, n *nodes, change func(*backup.Config)) (*backup.Make
 	t.Helper()
 	state, to := states.New(t, "a", "b", "c"), &shelf{}
 	c := backup.Config{
-		Self: states.ID(t, "a"), View: meta.NewView(state), Peers: n, Clock: states.Clock{}, Version: "v1",
-		Format: format(func(io.Writer) outbound.BackupWriter { return to }),
+		Self: states.ID(t, "a"), View: meta.NewView(state), Peers: n, Clock: states.Clock{}, Timer: states.Clock{},
+		Version: "v1",
+		Format:  format(func(io.Writer) outbound.BackupWriter { return to }),
 	}
 	documents := outboundmock.NewMockDocuments(gomock.NewController(t))
 	documents.EXPECT().Fence(gomock.Any()).AnyTimes()
@@ -103,9 +119,26 @@ func TestABackupHasAllShards(t *testing.T) {
 		t.Fatalf("finished with %+v", b)
 	}
 	if s := b.Shards[0]; len(b.Shards) != 1 || s.Index != 7 || s.Samples != 3 || s.Bytes != 4 || s.Time.IsZero() ||
-		!slices.Equal(n.called, []string{"a"}) {
+		len(s.Sealed) != 2 || !slices.Equal(n.called, []string{"a"}) {
 		t.Errorf("shards %+v from %v, want one from this node", b.Shards, n.called)
 	}
+}
+
+func TestOnlyASlowBackupBeginsBeforeItsFirstShard(t *testing.T) {
+	f := func(n *nodes, wantBegun bool) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			m, to := newMaker(t, n, nil)
+			err := m.WriteBackup(t.Context(), io.Discard)
+			if to.begun != wantBegun || (err != nil) != (n.results != nil) {
+				t.Errorf("snapshots of %v: begun=%v, %v, want %v", n.takes, to.begun, err, wantBegun)
+			}
+		})
+	}
+	noLeader := fault.New(fault.Unavailable, "no_leader", "the shard has no leader")
+	f(&nodes{takes: time.Second}, false)
+	f(&nodes{takes: 10 * time.Second, results: map[string]error{"a": noLeader, "b": noLeader, "c": noLeader}}, false)
+	f(&nodes{takes: time.Hour}, true)
 }
 
 // TestABackupHasTheNewestForm upgrades the cluster while a backup is made: its data may have the new form.

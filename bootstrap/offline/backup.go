@@ -133,7 +133,7 @@ func printWarning(cmd *cobra.Command, b outbound.Backup) {
 func describe(out io.Writer, path string, b outbound.Backup) error {
 	samples, bytes := int64(0), int64(0)
 	for _, s := range b.Shards {
-		samples, bytes = samples+s.Samples, bytes+s.Bytes
+		samples, bytes = samples+s.Samples, bytes+s.TotalBytes()
 	}
 	_, err := fmt.Fprintf(out, "%s: %d shards with %d samples, %.1f MiB; it has all that was acknowledged before %s\n",
 		path, len(b.Shards), samples, float64(bytes)/(1<<20), b.TakenAt.Format(time.RFC3339))

@@ -45,6 +45,8 @@ func (s BackupShard) TotalBytes() int64 { return shard.SealedBytes(s.Sealed) + s
 
 // BackupWriter writes a backup, shard by shard. It is not safe for concurrent use.
 type BackupWriter interface {
+	// Begin tells the reader, by an empty write, that the backup has begun although no shard is ready. It is optional.
+	Begin() error
 	// WriteShard adds the data of a shard. It returns Corrupt if the data does not match s.
 	WriteShard(s BackupShard, data io.Reader) error
 	// Finish adds the description. Without it a backup is incomplete, which every reader detects.
@@ -58,7 +60,7 @@ type BackupReader interface {
 	// Backup returns the description. The caller must not change its slices.
 	Backup() Backup
 	// EachShard calls use with each shard and its data, ascending, until use returns an error. Reading the data to its
-	// end returns Corrupt, in place of io.EOF, if it is not what was written.
+	// end returns Corrupt, at the latest in place of io.EOF, if it is not what was written.
 	EachShard(use func(BackupShard, io.Reader) error) error
 }
 

@@ -21,7 +21,7 @@ import (
 
 const (
 	// serverTimeoutDefault is the longest that a server takes for a request without the parameter timeout, as for a
-	// flush. It also bounds the wait for the first shard of a backup.
+	// flush.
 	serverTimeoutDefault = 15 * time.Minute
 	// responseMargin is how much longer the client waits, so that the server's own error arrives first.
 	responseMargin = time.Minute
