@@ -44,9 +44,20 @@ func (m *member) buildCluster() {
 			Node: self.ID(), Incarnation: self.Incarnation(), Key: self.Key(), Role: self.Role(),
 			Address: self.Address(),
 		},
-		View: m.view, Peers: m.members, Replies: m.replies, Replicas: m.replication, Sync: m.replicaSync,
-		Leadership: m.leadership, Locator: m.locator, Witness: m.witness, Host: newHost(n), Version: release(),
-		Clock: n.clock, Timer: n.clock.Beat(), RepairAfter: n.config.RepairAfter, Observer: n.events,
+		View:        m.view,
+		Peers:       m.members,
+		Replies:     m.replies,
+		Replicas:    m.replication,
+		Sync:        m.replicaSync,
+		Leadership:  m.leadership,
+		Locator:     m.locator,
+		Witness:     m.witness,
+		Host:        newHost(n, m.storage),
+		Version:     release(),
+		Clock:       n.clock,
+		Timer:       n.clock.Beat(),
+		RepairAfter: n.config.RepairAfter,
+		Observer:    n.events,
 	})
 	m.recruiter = join.NewRecruiter(join.RecruiterConfig{
 		Self: self.ID(), Hosts: n.config.Hosts(), View: m.view, Founding: m.founding, Storage: n.config.Storage,
@@ -133,11 +144,12 @@ func (m *member) completeLocalNode() {
 // host implements member.Host.
 type host struct {
 	*node.Host
-	node *Node
+	node    *Node
+	storage *storage
 }
 
-func newHost(n *Node) host {
-	return host{node: n, Host: &node.Host{
+func newHost(n *Node, s *storage) host {
+	return host{node: n, storage: s, Host: &node.Host{
 		ID: n.self().ID(), Listen: n.Addr().String(), Store: n.identity, Disk: n.disk, Health: n.health,
 		Observer: n.events, Removal: n.removed,
 	}}
@@ -146,6 +158,14 @@ func newHost(n *Node) host {
 // IsReplaceable implements member.Host.
 func (h host) IsReplaceable(group cluster.RaftGroup) bool {
 	return h.node.quarantine.IsReplaceable(group)
+}
+
+// Upkeep implements member.Host.
+func (h host) Upkeep() cluster.Upkeep {
+	if files := h.storage.files(); files != nil {
+		return files.Upkeep()
+	}
+	return cluster.Upkeep{}
 }
 
 // Setup implements member.Host.

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -41,7 +42,9 @@ func overview(t *testing.T) inbound.ClusterOverview {
 				int64(1 << 40),
 			), ClockOffset: new(-30 * time.Millisecond), Version: "v1.2.0"},
 			{Node: g, State: inbound.NodeUnknown},
-			{Node: w, State: inbound.NodeDraining, DiskFree: new(int64(0)), Version: "v1.1.0"},
+			{Node: w, State: inbound.NodeDraining, DiskFree: new(int64(0)), Version: "v1.1.0", Upkeep: cluster.Upkeep{
+				SealedFiles: 2, SealedBytes: 600, ScrubbedBytes: 300, SealBacklogBytes: 50, EraseBacklogBytes: 280,
+			}},
 		},
 		Meta: inbound.MetaOverview{Leader: c.ID(), Members: []cluster.Replica{{ID: 1, Node: c.ID()}}},
 		Shards: []inbound.ShardOverview{
@@ -207,6 +210,21 @@ func TestGoldenCluster(t *testing.T) {
 		Return(fault.New(fault.Unavailable, "not_flushed", "not all did").WithDetail("nodes", []string{"worker-1"}))
 	f("POST", "/cluster/flush", "")
 
+	rg.storage.EXPECT().Verify(gomock.Any()).Return(inbound.Verification{
+		Result: inbound.ReplicasDifferent,
+		Shards: []inbound.ShardVerification{
+			{
+				Index:  12,
+				Result: inbound.ReplicasDifferent,
+				Days:   []archive.Day{20_000, 20_002},
+				Replicas: []inbound.ReplicaVerification{
+					{Node: w.ID(), Digest: []byte{1}},
+					{Node: member(t, "b", cluster.Worker).ID(), Digest: []byte{2}},
+				},
+			},
+		},
+	}, nil)
+	f("GET", "/cluster/verify", "")
 	rg.storage.EXPECT().Verify(gomock.Any()).Return(inbound.Verification{
 		Result: inbound.ReplicasIncomplete,
 		Shards: []inbound.ShardVerification{

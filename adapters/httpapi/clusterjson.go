@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/hex"
 
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -27,7 +28,15 @@ type (
 		ClockOffset *int64 `json:"clock_offset_ms,omitempty"`
 		Version     string `json:"version,omitempty"`
 
+		Sealed   sealedJSON        `json:"sealed,omitzero"`
 		Problems map[string]string `json:"problems,omitempty"`
+	}
+	sealedJSON struct {
+		Files             int   `json:"files"`
+		Bytes             int64 `json:"bytes"`
+		ScrubbedBytes     int64 `json:"scrubbed_bytes"`
+		SealBacklogBytes  int64 `json:"seal_backlog_bytes"`
+		EraseBacklogBytes int64 `json:"erase_backlog_bytes"`
 	}
 	replicaJSON struct {
 		ID   uint64 `json:"id"`
@@ -93,6 +102,7 @@ type (
 		Result  string            `json:"result"`
 		Digests map[string]string `json:"digests"`
 		Missing map[string]string `json:"missing,omitempty"`
+		Days    []archive.Day     `json:"differing_days,omitempty"`
 	}
 	verificationJSON struct {
 		Equal    bool                    `json:"equal"`
@@ -124,7 +134,7 @@ func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
 	for _, n := range o.Nodes {
 		node := nodeJSON{
 			identityJSON: identityJSONOf(n.Node), State: string(n.State), DiskFree: n.DiskFree, Version: n.Version,
-			Problems: n.Problems,
+			Sealed: sealedJSONOf(n.Upkeep), Problems: n.Problems,
 		}
 		response.MixedVersions = response.MixedVersions || n.Version != "" && version != "" && n.Version != version
 		version = cmp.Or(n.Version, version)
@@ -152,6 +162,13 @@ func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
 	return response
 }
 
+func sealedJSONOf(u cluster.Upkeep) sealedJSON {
+	return sealedJSON{
+		Files: u.SealedFiles, Bytes: u.SealedBytes, ScrubbedBytes: u.ScrubbedBytes,
+		SealBacklogBytes: u.SealBacklogBytes, EraseBacklogBytes: u.EraseBacklogBytes,
+	}
+}
+
 func replicaJSONOf(r inbound.ReplicaOverview) replicaJSON {
 	replica := replicaJSON{ID: uint64(r.Replica.ID), Node: r.Replica.Node.String(), Role: string(r.Role)}
 	if r.Reported {
@@ -177,7 +194,7 @@ func verificationJSONOf(v inbound.Verification) verificationJSON {
 	for _, s := range v.Shards {
 		shard := shardVerificationJSON{
 			Shard: uint32(s.Shard), Index: s.Index, Equal: s.Result == inbound.ReplicasEqual, Result: string(s.Result),
-			Digests: map[string]string{},
+			Digests: map[string]string{}, Days: s.Days,
 		}
 		for _, r := range s.Replicas {
 			if r.Digest != nil {

@@ -1414,6 +1414,10 @@ paths:
                         result: {$ref: "#/components/schemas/Verdict"}
                         digests: {type: object, additionalProperties: {type: string}}
                         missing: {type: object, additionalProperties: {type: string}}
+                        differing_days:
+                          type: array
+                          items: {type: string}
+                          description: The days in UTC on which the replicas differ, such as 2026-12-01; from format level 7 on
         default: {$ref: "#/components/responses/Error"}
   /cluster/flush:
     post:
@@ -2259,6 +2263,17 @@ components:
                 description: Free space on the disk of its DATA_DIR, from its last report; null before that, and with STORAGE=memory
               clock_offset_ms: {type: integer, description: "Positive if its clock is ahead of the cluster time, which is the median of all clocks; omitted if unknown"}
               version: {type: string, description: "The program version, from its last report"}
+              sealed:
+                type: object
+                description: Its sealed files and the work on them, from its last report; omitted if there are neither
+                required: [files, bytes, scrubbed_bytes, seal_backlog_bytes, erase_backlog_bytes]
+                additionalProperties: false
+                properties:
+                  files: {type: integer}
+                  bytes: {type: integer}
+                  scrubbed_bytes: {type: integer, description: The part whose checksum the node has checked since its start}
+                  seal_backlog_bytes: {type: integer, description: "What is due to be sealed, which includes the conversion after an upgrade"}
+                  erase_backlog_bytes: {type: integer, description: The size of the sealed files that still hold deleted samples}
               problems:
                 type: object
                 additionalProperties: {type: string}

@@ -285,10 +285,16 @@ func (c *Client) Flush(ctx context.Context) error {
 }
 
 // DigestAt implements outbound.Node. Only ctx and the node bound its duration.
-func (c *Client) DigestAt(ctx context.Context, id shard.ID, mark uint64) (outbound.ReplicaDigest, error) {
-	response, _, err := call(ctx, c, c.rpc.Digest, &workerpb.DigestRequest{Shard: uint32(id), Mark: mark})
+func (c *Client) DigestAt(
+	ctx context.Context,
+	id shard.ID,
+	mark uint64,
+	kind outbound.DigestKind,
+) (outbound.ReplicaDigest, error) {
+	request := &workerpb.DigestRequest{Shard: uint32(id), Mark: mark, ByDay: kind == outbound.DigestByDay}
+	response, _, err := call(ctx, c, c.rpc.Digest, request)
 	if err != nil {
 		return outbound.ReplicaDigest{}, fmt.Errorf("digest of shard %s on node %s: %w", id, c.node, err)
 	}
-	return outbound.ReplicaDigest{Index: response.GetIndex(), Digest: response.GetDigest()}, nil
+	return decodeDigest(response), nil
 }

@@ -30,16 +30,33 @@ func TestReport(t *testing.T) {
 	r := newRemote(t)
 	p := r.peers(t)
 	report := outbound.NodeReport{
-		Node: newNode(t, "local", 1).ID(), Incarnation: 1, Key: newRing(t, "local").Self().Key(), Role: cluster.Worker,
-		Address: "local:8080", Epoch: 5,
+		Node:        newNode(t, "local", 1).ID(),
+		Incarnation: 1,
+		Key:         newRing(t, "local").Self().Key(),
+		Role:        cluster.Worker,
+		Address:     "local:8080",
+		Epoch:       5,
 		Settled: []outbound.SettledGroup{
 			{Group: cluster.MetaGroup(), Epoch: 2}, {Group: cluster.ShardGroup(3), Epoch: 4},
 		},
 		Corrupt: []outbound.CorruptReplica{
 			{Group: cluster.MetaGroup(), Epoch: 2}, {Group: cluster.ShardGroup(7), Epoch: 6},
 		},
-		Shards: testStatus(), Clock: 1_700_000_000_000_000, DiskFree: new(int64(0)), Setup: "abc",
-		Version: "v2", FormatLevel: 3, Witness: outbound.Witness{Agree: 5, Differ: 6}, Confirmed: 1_700_000_000_000_001,
+		Shards:   testStatus(),
+		Clock:    1_700_000_000_000_000,
+		DiskFree: new(int64(0)),
+		Setup:    "abc",
+		Upkeep: cluster.Upkeep{
+			SealedFiles:       1,
+			SealedBytes:       2,
+			SealBacklogBytes:  3,
+			EraseBacklogBytes: 4,
+			ScrubbedBytes:     5,
+		},
+		Version:     "v2",
+		FormatLevel: 3,
+		Witness:     outbound.Witness{Agree: 5, Differ: 6},
+		Confirmed:   1_700_000_000_000_001,
 		Relocations: []outbound.Relocation{{Node: newNode(t, "a", 1).ID(), Address: "10.0.0.1:8080", Lasting: true}},
 	}
 	want := outbound.ReportReply{
@@ -71,9 +88,19 @@ func TestReportsOfAnotherNode(t *testing.T) {
 	r := newRemote(t)
 	p := r.peers(t)
 	want := []outbound.HeardReport{
-		{Node: newNode(t, "a", 1).ID(), Age: 3 * time.Second, Shards: testStatus(), DiskFree: new(
-			int64(1 << 40),
-		), ClockOffset: new(-time.Second), Version: "v2", FormatLevel: 3, Setup: "abc"},
+		{
+			Node:   newNode(t, "a", 1).ID(),
+			Age:    3 * time.Second,
+			Upkeep: cluster.Upkeep{SealedFiles: 2},
+			Shards: testStatus(),
+			DiskFree: new(
+				int64(1 << 40),
+			),
+			ClockOffset: new(-time.Second),
+			Version:     "v2",
+			FormatLevel: 3,
+			Setup:       "abc",
+		},
 		{Node: newNode(t, "b", 1).ID(), Age: time.Minute},
 		{Node: newNode(t, "c", 1).ID(), Shards: []outbound.ShardStatus{}},
 	}
@@ -116,22 +143,34 @@ func TestProposeMetaCarriesCommandAndOutcome(t *testing.T) {
 func TestFlushAndDigest(t *testing.T) {
 	r := newRemote(t)
 	p := r.peers(t)
-	want := outbound.ReplicaDigest{Index: 12, Digest: []byte("digest")}
+	want := outbound.ReplicaDigest{
+		Index:       12,
+		Digest:      []byte("digest"),
+		Days:        []outbound.DayDigest{{Day: -1, Sum: 1 << 63}, {Day: 20_000, Sum: 2}},
+		DaysOmitted: true,
+	}
 	r.EXPECT().Flush(gomock.Any()).Return(nil)
-	r.EXPECT().DigestAt(gomock.Any(), shard.ID(3), uint64(77)).Return(want, nil)
+	r.EXPECT().DigestAt(gomock.Any(), shard.ID(3), uint64(77), outbound.DigestByDay).Return(want, nil)
 	if err := p.Client(r.id).Flush(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if got, err := p.Client(r.id).DigestAt(t.Context(), 3, 77); err != nil || !cmp.Equal(got, want) {
+	if got, err := p.Client(r.id).
+		DigestAt(t.Context(), 3, 77, outbound.DigestByDay); err != nil ||
+		!cmp.Equal(got, want) {
 		t.Errorf("digest=%+v, %v", got, err)
 	}
 	r.EXPECT().Flush(gomock.Any()).Return(fmt.Errorf("flush: %w", fault.New(fault.DiskFull, "disk_full", "no room")))
 	unknown := fault.New(fault.Unavailable, "mark_unknown", "no such mark").WithDetail("shard", 3)
-	r.EXPECT().DigestAt(gomock.Any(), shard.ID(3), uint64(78)).Return(outbound.ReplicaDigest{}, unknown)
+	r.EXPECT().
+		DigestAt(gomock.Any(), shard.ID(3), uint64(78), outbound.DigestOfSeries).
+		Return(outbound.ReplicaDigest{}, unknown)
 	if err := p.Client(r.id).Flush(t.Context()); fault.KindOf(err) != fault.DiskFull {
 		t.Errorf("err=%v, want a full disk", err)
 	}
-	if _, err := p.Client(r.id).DigestAt(t.Context(), 3, 78); fault.From(err).Code() != "mark_unknown" {
+	if _, err := p.Client(r.id).
+		DigestAt(t.Context(), 3, 78, outbound.DigestOfSeries); fault.From(err).
+		Code() !=
+		"mark_unknown" {
 		t.Errorf("err=%v, want an unknown mark", err)
 	}
 	r.stop()
@@ -193,14 +232,14 @@ func TestLongCallsUseCallersDeadline(t *testing.T) {
 		return ctx.Err()
 	}
 	r.EXPECT().Flush(gomock.Any()).DoAndReturn(respond).Times(2)
-	r.EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
-		func(ctx context.Context, _ shard.ID, _ uint64) (outbound.ReplicaDigest, error) {
+	r.EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
+		func(ctx context.Context, _ shard.ID, _ uint64, _ outbound.DigestKind) (outbound.ReplicaDigest, error) {
 			return outbound.ReplicaDigest{}, respond(ctx)
 		}).Times(2)
 	for name, call := range map[string]func(context.Context) error{
 		"flush": func(ctx context.Context) error { return p.Client(r.id).Flush(ctx) },
 		"digest": func(ctx context.Context) error {
-			_, err := p.Client(r.id).DigestAt(ctx, 1, 2)
+			_, err := p.Client(r.id).DigestAt(ctx, 1, 2, outbound.DigestOfSeries)
 			return err
 		},
 	} {

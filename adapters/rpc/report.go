@@ -41,6 +41,7 @@ func encodeReport(r outbound.NodeReport) *workerpb.ReportRequest {
 		Shards: encodeStatus(r.Shards), Clock: int64(r.Clock), DiskFree: r.DiskFree,
 		Role: r.Role.String(), Version: r.Version, FormatLevel: uint32(r.FormatLevel),
 		SamplesAgree: r.Witness.Agree, SamplesDiffer: r.Witness.Differ, Confirmed: int64(r.Confirmed), Setup: r.Setup,
+		Upkeep: encodeUpkeep(r.Upkeep),
 	}
 	for _, moved := range r.Relocations {
 		m.Relocations = append(m.Relocations,
@@ -79,7 +80,7 @@ func decodeReport(m *workerpb.ReportRequest) (outbound.NodeReport, error) {
 		Shards: decodeStatus(m.GetShards()), Clock: clock, DiskFree: m.DiskFree,
 		Role: role, Version: m.GetVersion(), FormatLevel: cluster.FormatLevel(m.GetFormatLevel()),
 		Witness: outbound.Witness{Agree: m.GetSamplesAgree(), Differ: m.GetSamplesDiffer()}, Confirmed: confirmed,
-		Setup: m.GetSetup(),
+		Setup: m.GetSetup(), Upkeep: decodeUpkeep(m.GetUpkeep()),
 	}
 	for _, moved := range m.GetRelocations() {
 		id, err := cluster.NewNodeID(moved.GetNode())
@@ -141,6 +142,7 @@ func encodeHeard(reports []outbound.HeardReport) *workerpb.ReportsResponse {
 			Node: r.Node.String(), AgeNanos: int64(r.Age), Reported: r.Shards != nil, Shards: encodeStatus(r.Shards),
 			DiskFree: r.DiskFree, Version: r.Version, FormatLevel: uint32(r.FormatLevel),
 			ClockOffsetNanos: (*int64)(r.ClockOffset), Setup: r.Setup,
+			Upkeep: encodeUpkeep(r.Upkeep),
 		}
 	}
 	return m
@@ -157,10 +159,26 @@ func decodeHeard(m *workerpb.ReportsResponse) ([]outbound.HeardReport, error) {
 			Node: id, Age: time.Duration(r.GetAgeNanos()), DiskFree: r.DiskFree,
 			ClockOffset: (*time.Duration)(r.ClockOffsetNanos), //nolint:protogetter // nil where it is not known
 			Version:     r.GetVersion(), FormatLevel: cluster.FormatLevel(r.GetFormatLevel()), Setup: r.GetSetup(),
+			Upkeep: decodeUpkeep(r.GetUpkeep()),
 		}
 		if r.GetReported() {
 			reports[i].Shards = decodeStatus(r.GetShards())
 		}
 	}
 	return reports, nil
+}
+
+func encodeUpkeep(u cluster.Upkeep) *workerpb.Upkeep {
+	return &workerpb.Upkeep{
+		SealedFiles: int64(u.SealedFiles), SealedBytes: u.SealedBytes, SealBacklogBytes: u.SealBacklogBytes,
+		EraseBacklogBytes: u.EraseBacklogBytes, ScrubbedBytes: u.ScrubbedBytes,
+	}
+}
+
+func decodeUpkeep(m *workerpb.Upkeep) cluster.Upkeep {
+	return cluster.Upkeep{
+		SealedFiles: int(m.GetSealedFiles()), SealedBytes: m.GetSealedBytes(),
+		SealBacklogBytes: m.GetSealBacklogBytes(), EraseBacklogBytes: m.GetEraseBacklogBytes(),
+		ScrubbedBytes: m.GetScrubbedBytes(),
+	}
 }

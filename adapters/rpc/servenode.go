@@ -7,6 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Report implements workerpb.WorkerHandler. A node may only report about itself.
@@ -74,9 +75,13 @@ func (s *Server) Flush(ctx context.Context, _ *workerpb.FlushRequest) (*workerpb
 
 // Digest implements workerpb.WorkerHandler. Like Flush, it has no default timeout.
 func (s *Server) Digest(ctx context.Context, req *workerpb.DigestRequest) (*workerpb.DigestResponse, error) {
-	digest, err := s.local.DigestAt(ctx, shard.ID(req.GetShard()), req.GetMark())
+	kind := outbound.DigestOfSeries
+	if req.GetByDay() {
+		kind = outbound.DigestByDay
+	}
+	digest, err := s.local.DigestAt(ctx, shard.ID(req.GetShard()), req.GetMark(), kind)
 	if err != nil {
 		return nil, encodeFault(err)
 	}
-	return &workerpb.DigestResponse{Index: digest.Index, Digest: digest.Digest}, nil
+	return encodeDigest(digest), nil
 }

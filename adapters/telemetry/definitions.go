@@ -99,6 +99,11 @@ const (
 	WebhookBacklogAge    Metric = "raftmetrics_webhook_backlog_age_seconds"
 	WebhookNotifications Metric = "raftmetrics_webhook_notifications_total"
 
+	SealedFiles       Metric = "raftmetrics_storage_sealed_files"
+	SealedBytes       Metric = "raftmetrics_storage_sealed_bytes"
+	ScrubbedBytes     Metric = "raftmetrics_storage_scrubbed_bytes"
+	SealBacklogBytes  Metric = "raftmetrics_storage_seal_backlog_bytes"
+	EraseBacklogBytes Metric = "raftmetrics_storage_erase_backlog_bytes"
 	DiskFreeBytes     Metric = "raftmetrics_disk_free_bytes"
 	DiskReservedBytes Metric = "raftmetrics_disk_reserved_bytes"
 	DataBytes         Metric = "raftmetrics_data_bytes"
@@ -280,6 +285,11 @@ var definitions = map[Metric]definition{
 	ConfigFailures: {gauge, "Configured parts that fail: job, alerting, file or stored_rules.", []string{"part"}, nil},
 	ScrapeDropped:  {counter, "Samples of successful scrapes that were not stored; their targets say why.", nil, nil},
 
+	SealedFiles:       {gauge, "Sealed files of the node's replicas.", nil, nil},
+	SealedBytes:       {gauge, "Size of the sealed files.", nil, nil},
+	ScrubbedBytes:     {gauge, "Size of the sealed files whose checksum was checked since the start.", nil, nil},
+	SealBacklogBytes:  {gauge, "Bytes that are due to move from heads into sealed files.", nil, nil},
+	EraseBacklogBytes: {gauge, "Size of the sealed files that still hold deleted samples.", nil, nil},
 	DiskFreeBytes:     {gauge, "Free bytes on the disk of the data directory.", nil, nil},
 	DiskReservedBytes: {gauge, "Bytes of the disk that must stay free; below this, writes are rejected.", nil, nil},
 	DataBytes: {

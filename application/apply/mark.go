@@ -84,7 +84,12 @@ func (m *marks) take(number uint64) (found mark, ok bool, changed <-chan struct{
 }
 
 // DigestAt is that of outbound.Node.
-func (s *StateMachine) DigestAt(ctx context.Context, id shard.ID, number uint64) (outbound.ReplicaDigest, error) {
+func (s *StateMachine) DigestAt(
+	ctx context.Context,
+	id shard.ID,
+	number uint64,
+	kind outbound.DigestKind,
+) (outbound.ReplicaDigest, error) {
 	m, err := s.machine(id)
 	if err != nil {
 		return outbound.ReplicaDigest{}, fault.Wrap(err, fault.Unavailable, "no_replica",
@@ -93,7 +98,7 @@ func (s *StateMachine) DigestAt(ctx context.Context, id shard.ID, number uint64)
 	for {
 		found, ok, changed := m.marks.take(number)
 		if ok {
-			return s.digest(ctx, id, found)
+			return s.digest(ctx, id, found, kind)
 		}
 		select {
 		case <-changed:
@@ -106,7 +111,12 @@ func (s *StateMachine) DigestAt(ctx context.Context, id shard.ID, number uint64)
 var errMarkUnknown = fault.New(fault.Unavailable, "mark_unknown",
 	"the replica has not applied the mark yet, or has dropped it")
 
-func (s *StateMachine) digest(ctx context.Context, id shard.ID, m mark) (outbound.ReplicaDigest, error) {
+func (s *StateMachine) digest(
+	ctx context.Context,
+	id shard.ID,
+	m mark,
+	kind outbound.DigestKind,
+) (outbound.ReplicaDigest, error) {
 	switch {
 	case m.err != nil:
 		return outbound.ReplicaDigest{}, fmt.Errorf("pin the content of shard %v: %w", id, m.err)
@@ -119,9 +129,12 @@ func (s *StateMachine) digest(ctx context.Context, id shard.ID, m mark) (outboun
 	case <-ctx.Done():
 		return outbound.ReplicaDigest{}, fmt.Errorf("wait for other digests: %w", context.Cause(ctx))
 	}
-	content, err := m.digest(ctx, outbound.DigestOfSeries)
+	content, err := m.digest(ctx, kind)
 	if err != nil {
 		return outbound.ReplicaDigest{}, fmt.Errorf("compute the digest of shard %v: %w", id, err)
 	}
-	return outbound.ReplicaDigest{Index: m.index, Digest: content.Sum}, nil
+	if len(content.Days) > outbound.DigestDaysMax {
+		return outbound.ReplicaDigest{Index: m.index, Digest: content.Sum, DaysOmitted: true}, nil
+	}
+	return outbound.ReplicaDigest{Index: m.index, Digest: content.Sum, Days: content.Days}, nil
 }

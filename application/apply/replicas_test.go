@@ -101,7 +101,7 @@ func applyMarked(
 	done := make(chan error, 1)
 	var digests []outbound.ReplicaDigest
 	requestDigest := func() {
-		d, err := machine.DigestAt(ctx, shard.ID(0), uint64(len(digests)+1))
+		d, err := machine.DigestAt(ctx, shard.ID(0), uint64(len(digests)+1), outbound.DigestOfSeries)
 		digests = append(digests, d)
 		done <- err
 	}

@@ -108,6 +108,9 @@ func TestOverviewShowsTheDiskOfEachNode(t *testing.T) {
 		if want := int64(len(n.Node.Address())); n.DiskFree == nil || *n.DiskFree != want {
 			t.Errorf("%v is shown as %+v, want %d bytes free", n.Node.ID(), n, want)
 		}
+		if want := len(n.Node.Address()); n.Upkeep.SealedFiles != want {
+			t.Errorf("%v is shown as %+v, want %d sealed files", n.Node.ID(), n, want)
+		}
 	}
 }
 

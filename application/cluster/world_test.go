@@ -157,7 +157,7 @@ func (n *simNode) begin(founding []byte, state *cluster.State) {
 	events := events{failures: report, w: w}
 	n.locator = reach.New(reach.Config{Self: self.Node, View: n.view, Clock: n, Timer: n, Observer: events})
 	n.locator.Connect(n, n, n.balancer)
-	n.host = states.Host{Free: new(int64(len(n.name)))}
+	n.host = states.Host{Free: new(int64(len(n.name))), Sealed: cluster.Upkeep{SealedFiles: len(n.name)}}
 	replies := member.NewReplies(n, outbound.RetentionTime{})
 	n.heartbeat = member.NewHeartbeat(member.HeartbeatConfig{
 		Self: self, View: n.view, Peers: n, Replies: replies, Replicas: n, Sync: n.replicaSync,

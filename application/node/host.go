@@ -10,7 +10,7 @@ import (
 // codeUnreachable is the code of the problem that other nodes cannot connect to this one.
 const codeUnreachable = "unreachable"
 
-// Host acts on what the meta group's leader says about this node. With a Setup method it is a member.Host.
+// Host acts on what the meta group's leader says about this node. It is a part of a member.Host.
 type Host struct {
 	ID       cluster.NodeID
 	Listen   string // the address of the listener

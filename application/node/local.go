@@ -120,8 +120,13 @@ func (l *Local) Flush(ctx context.Context) error {
 }
 
 // DigestAt implements outbound.Node.
-func (l *Local) DigestAt(ctx context.Context, id shard.ID, mark uint64) (outbound.ReplicaDigest, error) {
-	return l.Machine.DigestAt(ctx, id, mark)
+func (l *Local) DigestAt(
+	ctx context.Context,
+	id shard.ID,
+	mark uint64,
+	kind outbound.DigestKind,
+) (outbound.ReplicaDigest, error) {
+	return l.Machine.DigestAt(ctx, id, mark, kind)
 }
 
 // TakeSnapshot implements outbound.Node.

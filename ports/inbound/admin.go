@@ -26,8 +26,9 @@ const (
 type NodeOverview struct {
 	Node      cluster.Node
 	State     NodeState
-	LastHeard time.Duration // since the node's last report or response; meaningless if State is NodeUnknown
-	DiskFree  *int64        // bytes free on the disk of the node's data, as last reported; nil if unknown
+	LastHeard time.Duration  // since the node's last report or response; meaningless if State is NodeUnknown
+	DiskFree  *int64         // bytes free on the disk of the node's data, as last reported; nil if unknown
+	Upkeep    cluster.Upkeep // as last reported
 	// ClockOffset is how far the node's clock is ahead of the cluster time, the median of all; nil if unknown.
 	ClockOffset *time.Duration
 	Version     string // of the node's program, as last reported; "" if unknown
@@ -169,6 +170,8 @@ type ShardVerification struct {
 	Index    uint64 // log index at which the digests were taken; 0 if no replica responded
 	Result   VerificationResult
 	Replicas []ReplicaVerification
+	// Days are those on which replicas differ, ascending. They are known from the level of cluster.DayDigests on.
+	Days []archive.Day
 }
 
 // Verification compares the replicas of all shards.
@@ -238,11 +241,12 @@ type Storage interface {
 	// returns Unavailable (not_flushed), which names the nodes that failed.
 	Flush(ctx context.Context) error
 	// Verify compares the digests of all replicas of every shard at one entry of the shard's log. It takes time in
-	// proportion to the stored data. A shard or replica that fails is part of the result, not an error.
+	// proportion to the data that is not sealed. A shard or replica that fails is part of the result, not an error.
 	Verify(ctx context.Context) (Verification, error)
 	// WriteBackup writes a backup of all shards to to. Each shard's part has every sample that was acknowledged
-	// before the call. Nothing is written before the first shard's snapshot is ready. After an error the backup is
-	// incomplete, which its readers detect. It returns Exhausted (backup_running) while this node makes another one,
+	// before the call. Nothing is written before the first shard's snapshot is ready; if that takes long, an empty
+	// write says that the backup has begun. After an error the backup is incomplete, which its readers detect.
+	// It returns Exhausted (backup_running) while this node makes another one,
 	// and Unavailable (no_replica) if no replica of a shard responds.
 	WriteBackup(ctx context.Context, to io.Writer) error
 }

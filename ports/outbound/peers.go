@@ -41,7 +41,7 @@ type Node interface {
 	// proposed that mark as a command to compare replicas at the same entry. DigestAt waits until the entry is applied.
 	// It returns Unavailable (mark_unknown) if the entry did not arrive before ctx ended or its digest is no longer
 	// kept, because the node restarted or newer marks came.
-	DigestAt(ctx context.Context, id shard.ID, mark uint64) (ReplicaDigest, error)
+	DigestAt(ctx context.Context, id shard.ID, mark uint64, kind DigestKind) (ReplicaDigest, error)
 	// TakeSnapshot passes use a new snapshot of the shard with its data. It has every write that was acknowledged by
 	// any node before the call. Writes continue meanwhile. The data is valid until use returns. Only Index and Term of
 	// the snapshot's state are set. It returns the error of use, or Unavailable if the shard has no leader.
@@ -108,4 +108,10 @@ func Read[R any](ctx context.Context, from Reader, target reads.Target, op reads
 type ReplicaDigest struct {
 	Index  uint64 // of the entry
 	Digest []byte
+	// Days are those of a DigestByDay, ascending. If there are more than DigestDaysMax, DaysOmitted is set instead.
+	Days        []DayDigest
+	DaysOmitted bool
 }
+
+// DigestDaysMax bounds the days of a ReplicaDigest.
+const DigestDaysMax = 100_000

@@ -28,6 +28,8 @@ type NodeReport struct {
 	Clock metric.Timestamp
 	// DiskFree is how many bytes are free on the disk of the node's data, for display. It is nil if unknown.
 	DiskFree *int64
+	// Upkeep is the state of the work on the node's sealed files, for display.
+	Upkeep cluster.Upkeep
 	// Version is the program's version, for display, and FormatLevel the highest level of formats that it reads.
 	Version     string
 	FormatLevel cluster.FormatLevel
@@ -127,7 +129,8 @@ type HeardReport struct {
 	// are "" and 0 without a report.
 	Version     string
 	FormatLevel cluster.FormatLevel
-	Setup       string // as reported
+	Setup       string         // as reported
+	Upkeep      cluster.Upkeep // as reported
 }
 
 // HeardClocks is what the meta group's leader knows of the time.

@@ -396,19 +396,6 @@ func runConfirmRetention(ctx context.Context, s *session) error {
 	return s.outf("Retention follows the clocks again.")
 }
 
-func (c *factory) flush() *cobra.Command {
-	return c.clientCommand(&cobra.Command{
-		Use: "flush", Short: "flush recent samples to the shard files on all nodes",
-	}, runFlush)
-}
-
-func runFlush(ctx context.Context, s *session) error {
-	if _, err := s.Fetch(ctx, client.Request{Method: http.MethodPost, Path: "/cluster/flush"}); err != nil {
-		return err
-	}
-	return s.outf("all samples are in the files of every node")
-}
-
 func (c *factory) rebalance() *cobra.Command {
 	return c.clientCommand(&cobra.Command{
 		Use: "rebalance", Short: "rebalance the replicas across the nodes now",

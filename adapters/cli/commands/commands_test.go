@@ -119,6 +119,31 @@ b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
 	}
 }
 
+func TestStatusShowsSealedFiles(t *testing.T) {
+	f := &fake{t: t, results: map[string]string{
+		"GET /health": `{"status":"healthy"}`,
+		"GET /cluster": `{"nodes":[{"id":"a","sealed":{"files":2,"bytes":4096,"scrubbed_bytes":1024,
+			"seal_backlog_bytes":2048,"erase_backlog_bytes":3072}},{"id":"b"}]}`,
+	}}
+	want := `
+
+NODE  SEALED FILES  SEALED  SCRUBBED  TO SEAL  TO ERASE
+a                2   4 KiB     1 KiB    2 KiB     3 KiB
+`
+	if code, out, _ := f.run("status", "-o", "table"); code != 0 || !strings.HasSuffix(out, want) {
+		t.Errorf("exit code %d, want 0 and the sealed files of a:\n%s", code, out)
+	}
+}
+
+func TestVerifyNamesDays(t *testing.T) {
+	many := strings.Repeat(`"2026-01-05",`, daysShownMax+1) + `"2026-01-05"`
+	f := &fake{t: t, results: map[string]string{"GET /cluster/verify": `{"result":"different","shards":[
+		{"shard":0},{"shard":1,"differing_days":["2026-01-02","2026-01-04"]},{"shard":2,"differing_days":[` + many + `]}]}`}}
+	for _, want := range []string{"different; shard 1 on 2026-01-02, 2026-01-04; shard 2 on", "-05 and 2 more days"} {
+		f.expect("verify", 1, want, "GET /cluster/verify?timeout=15m0s")
+	}
+}
+
 func TestStatusCoversAllNodes(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"GET /health": `{"status":"healthy","node_id":"a"}`,

@@ -28,6 +28,13 @@ type (
 			Since   time.Time `json:"since"`
 		} `json:"problems"`
 	}
+	sealedResponse struct {
+		Files        int        `json:"files"`
+		Bytes        show.Bytes `json:"bytes"`
+		Scrubbed     show.Bytes `json:"scrubbed_bytes"`
+		SealBacklog  show.Bytes `json:"seal_backlog_bytes"`
+		EraseBacklog show.Bytes `json:"erase_backlog_bytes"`
+	}
 	clusterResponse struct {
 		Retention retentionResponse `json:"retention"`
 		Nodes     []struct {
@@ -39,6 +46,7 @@ type (
 			DiskFree *show.Bytes `json:"disk_free_bytes"`
 			Clock    *int64      `json:"clock_offset_ms"`
 
+			Sealed   sealedResponse    `json:"sealed"`
 			Problems map[string]string `json:"problems"`
 		} `json:"nodes"`
 		Shards []struct {
@@ -171,6 +179,9 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 	if err := nodeTable(c).Text(s.stdout); err != nil {
 		return err
 	}
+	if err := s.showSealed(c); err != nil {
+		return err
+	}
 	for _, p := range h.Problems {
 		if err := s.outf("\nsince %s: %s", p.Since.UTC().Format("2006-01-02 15:04"),
 			show.Escape(p.Message+healthEntry(p.Code))); err != nil {
@@ -183,6 +194,23 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 		}
 	}
 	return nil
+}
+
+// showSealed lists the nodes that have sealed files or a backlog, if there are any.
+func (s *session) showSealed(c clusterResponse) error {
+	t := &show.Table{Columns: []string{"node", "sealed_files", "sealed", "scrubbed", "to_seal", "to_erase"}}
+	for _, n := range c.Nodes {
+		if u := n.Sealed; u != (sealedResponse{}) {
+			t.Add(n.ID, u.Files, u.Bytes, u.Scrubbed, u.SealBacklog, u.EraseBacklog)
+		}
+	}
+	if len(t.Rows) == 0 {
+		return nil
+	}
+	if err := s.outf(""); err != nil {
+		return err
+	}
+	return t.Text(s.stdout)
 }
 
 // nodeTable lists the nodes with their replicas.

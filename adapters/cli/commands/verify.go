@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"strings"
 	"time"
@@ -22,7 +23,7 @@ func (c *factory) verify() *cobra.Command {
 		Use: "verify", Short: "compare the replicas of every shard; exit code 0 if they are equal",
 	}, func(ctx context.Context, s *session) error { return runVerify(ctx, s, timeout) })
 	cmd.Flags().DurationVar(&timeout, "timeout", verifyTimeoutDefault,
-		"how long the nodes may take to read all replicas, such as 2h")
+		"how long the nodes may take to compare all replicas, such as 2h")
 	return cmd
 }
 
@@ -35,7 +36,27 @@ type verification struct {
 		Result       string
 		Digests      map[string]string
 		Missing      map[string]string
+		Days         []string `json:"differing_days"`
 	}
+}
+
+// daysShownMax bounds the days that are named for a shard. The JSON output has all.
+const daysShownMax = 10
+
+// differingDays returns a clause for each shard whose differing days are known.
+func (v verification) differingDays() string {
+	var text strings.Builder
+	for _, shard := range v.Shards {
+		if len(shard.Days) == 0 {
+			continue
+		}
+		shown := shard.Days[:min(len(shard.Days), daysShownMax)]
+		fmt.Fprintf(&text, "; shard %d on %s", shard.Shard, show.Escape(strings.Join(shown, ", ")))
+		if more := len(shard.Days) - len(shown); more > 0 {
+			text.WriteString(" and " + plural(more, "more day"))
+		}
+	}
+	return text.String()
 }
 
 func runVerify(ctx context.Context, s *session, timeout time.Duration) error {
@@ -57,7 +78,7 @@ func runVerify(ctx context.Context, s *session, timeout time.Duration) error {
 	case err != nil || v.Result == "equal":
 		return err
 	case v.Result != "incomplete":
-		return fault.New(fault.Corrupt, "not_equal", "the replicas are "+v.Result)
+		return fault.New(fault.Corrupt, "not_equal", "the replicas are "+v.Result+v.differingDays())
 	case v.TimedOut:
 		return fault.New(fault.Corrupt, "not_equal", "no replicas are known to differ, but "+outOfTime)
 	}

@@ -2767,6 +2767,7 @@ type ReportRequest struct {
 	SamplesDiffer uint64                 `protobuf:"varint,21,opt,name=samples_differ,json=samplesDiffer,proto3" json:"samples_differ,omitempty"`
 	Confirmed     int64                  `protobuf:"zigzag64,22,opt,name=confirmed,proto3" json:"confirmed,omitempty"` // the retention time that an operator confirmed; 0: none
 	Setup         string                 `protobuf:"bytes,23,opt,name=setup,proto3" json:"setup,omitempty"`            // digest of the files of PROMETHEUS_CONFIG; empty: there are none
+	Upkeep        *Upkeep                `protobuf:"bytes,24,opt,name=upkeep,proto3" json:"upkeep,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2920,6 +2921,90 @@ func (x *ReportRequest) GetSetup() string {
 	return ""
 }
 
+func (x *ReportRequest) GetUpkeep() *Upkeep {
+	if x != nil {
+		return x.Upkeep
+	}
+	return nil
+}
+
+// Upkeep is the state of the background work on a node's sealed files.
+type Upkeep struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	SealedFiles       int64                  `protobuf:"varint,1,opt,name=sealed_files,json=sealedFiles,proto3" json:"sealed_files,omitempty"`
+	SealedBytes       int64                  `protobuf:"varint,2,opt,name=sealed_bytes,json=sealedBytes,proto3" json:"sealed_bytes,omitempty"`
+	SealBacklogBytes  int64                  `protobuf:"varint,3,opt,name=seal_backlog_bytes,json=sealBacklogBytes,proto3" json:"seal_backlog_bytes,omitempty"`
+	EraseBacklogBytes int64                  `protobuf:"varint,4,opt,name=erase_backlog_bytes,json=eraseBacklogBytes,proto3" json:"erase_backlog_bytes,omitempty"`
+	ScrubbedBytes     int64                  `protobuf:"varint,5,opt,name=scrubbed_bytes,json=scrubbedBytes,proto3" json:"scrubbed_bytes,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *Upkeep) Reset() {
+	*x = Upkeep{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Upkeep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Upkeep) ProtoMessage() {}
+
+func (x *Upkeep) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Upkeep.ProtoReflect.Descriptor instead.
+func (*Upkeep) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *Upkeep) GetSealedFiles() int64 {
+	if x != nil {
+		return x.SealedFiles
+	}
+	return 0
+}
+
+func (x *Upkeep) GetSealedBytes() int64 {
+	if x != nil {
+		return x.SealedBytes
+	}
+	return 0
+}
+
+func (x *Upkeep) GetSealBacklogBytes() int64 {
+	if x != nil {
+		return x.SealBacklogBytes
+	}
+	return 0
+}
+
+func (x *Upkeep) GetEraseBacklogBytes() int64 {
+	if x != nil {
+		return x.EraseBacklogBytes
+	}
+	return 0
+}
+
+func (x *Upkeep) GetScrubbedBytes() int64 {
+	if x != nil {
+		return x.ScrubbedBytes
+	}
+	return 0
+}
+
 // Relocation is a member that responds at a different address than the one in the cluster state.
 type Relocation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2932,7 +3017,7 @@ type Relocation struct {
 
 func (x *Relocation) Reset() {
 	*x = Relocation{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2944,7 +3029,7 @@ func (x *Relocation) String() string {
 func (*Relocation) ProtoMessage() {}
 
 func (x *Relocation) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2957,7 +3042,7 @@ func (x *Relocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relocation.ProtoReflect.Descriptor instead.
 func (*Relocation) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{36}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Relocation) GetNode() string {
@@ -2992,7 +3077,7 @@ type CorruptReplica struct {
 
 func (x *CorruptReplica) Reset() {
 	*x = CorruptReplica{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3004,7 +3089,7 @@ func (x *CorruptReplica) String() string {
 func (*CorruptReplica) ProtoMessage() {}
 
 func (x *CorruptReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3017,7 +3102,7 @@ func (x *CorruptReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CorruptReplica.ProtoReflect.Descriptor instead.
 func (*CorruptReplica) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{37}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CorruptReplica) GetMeta() bool {
@@ -3052,7 +3137,7 @@ type SettledGroup struct {
 
 func (x *SettledGroup) Reset() {
 	*x = SettledGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3064,7 +3149,7 @@ func (x *SettledGroup) String() string {
 func (*SettledGroup) ProtoMessage() {}
 
 func (x *SettledGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3077,7 +3162,7 @@ func (x *SettledGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettledGroup.ProtoReflect.Descriptor instead.
 func (*SettledGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{38}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SettledGroup) GetMeta() bool {
@@ -3116,7 +3201,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3128,7 +3213,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3141,7 +3226,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{39}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ReportResponse) GetState() []byte {
@@ -3202,7 +3287,7 @@ type ProposeMetaRequest struct {
 
 func (x *ProposeMetaRequest) Reset() {
 	*x = ProposeMetaRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3214,7 +3299,7 @@ func (x *ProposeMetaRequest) String() string {
 func (*ProposeMetaRequest) ProtoMessage() {}
 
 func (x *ProposeMetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3227,7 +3312,7 @@ func (x *ProposeMetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeMetaRequest.ProtoReflect.Descriptor instead.
 func (*ProposeMetaRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{40}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ProposeMetaRequest) GetCommand() []byte {
@@ -3246,7 +3331,7 @@ type ProposeMetaResponse struct {
 
 func (x *ProposeMetaResponse) Reset() {
 	*x = ProposeMetaResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3258,7 +3343,7 @@ func (x *ProposeMetaResponse) String() string {
 func (*ProposeMetaResponse) ProtoMessage() {}
 
 func (x *ProposeMetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3271,7 +3356,7 @@ func (x *ProposeMetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeMetaResponse.ProtoReflect.Descriptor instead.
 func (*ProposeMetaResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{41}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ProposeMetaResponse) GetOutcome() []byte {
@@ -3289,7 +3374,7 @@ type ReportsRequest struct {
 
 func (x *ReportsRequest) Reset() {
 	*x = ReportsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3301,7 +3386,7 @@ func (x *ReportsRequest) String() string {
 func (*ReportsRequest) ProtoMessage() {}
 
 func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3314,7 +3399,7 @@ func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsRequest.ProtoReflect.Descriptor instead.
 func (*ReportsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{42}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{43}
 }
 
 type ReportsResponse struct {
@@ -3326,7 +3411,7 @@ type ReportsResponse struct {
 
 func (x *ReportsResponse) Reset() {
 	*x = ReportsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3338,7 +3423,7 @@ func (x *ReportsResponse) String() string {
 func (*ReportsResponse) ProtoMessage() {}
 
 func (x *ReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3351,7 +3436,7 @@ func (x *ReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsResponse.ProtoReflect.Descriptor instead.
 func (*ReportsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{43}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ReportsResponse) GetReports() []*HeardReport {
@@ -3372,13 +3457,14 @@ type HeardReport struct {
 	FormatLevel      uint32                 `protobuf:"varint,7,opt,name=format_level,json=formatLevel,proto3" json:"format_level,omitempty"`                        // 0: unknown
 	ClockOffsetNanos *int64                 `protobuf:"varint,8,opt,name=clock_offset_nanos,json=clockOffsetNanos,proto3,oneof" json:"clock_offset_nanos,omitempty"` // the node's clock relative to the cluster time; missing: unknown
 	Setup            string                 `protobuf:"bytes,9,opt,name=setup,proto3" json:"setup,omitempty"`
+	Upkeep           *Upkeep                `protobuf:"bytes,10,opt,name=upkeep,proto3" json:"upkeep,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *HeardReport) Reset() {
 	*x = HeardReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3390,7 +3476,7 @@ func (x *HeardReport) String() string {
 func (*HeardReport) ProtoMessage() {}
 
 func (x *HeardReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3403,7 +3489,7 @@ func (x *HeardReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardReport.ProtoReflect.Descriptor instead.
 func (*HeardReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{44}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *HeardReport) GetNode() string {
@@ -3469,6 +3555,13 @@ func (x *HeardReport) GetSetup() string {
 	return ""
 }
 
+func (x *HeardReport) GetUpkeep() *Upkeep {
+	if x != nil {
+		return x.Upkeep
+	}
+	return nil
+}
+
 type ShardsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -3477,7 +3570,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3489,7 +3582,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3502,7 +3595,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{45}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{46}
 }
 
 type ShardsResponse struct {
@@ -3514,7 +3607,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3526,7 +3619,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3539,7 +3632,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{46}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ShardsResponse) GetShards() []*ShardStatus {
@@ -3557,7 +3650,7 @@ type FlushRequest struct {
 
 func (x *FlushRequest) Reset() {
 	*x = FlushRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3569,7 +3662,7 @@ func (x *FlushRequest) String() string {
 func (*FlushRequest) ProtoMessage() {}
 
 func (x *FlushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3582,7 +3675,7 @@ func (x *FlushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushRequest.ProtoReflect.Descriptor instead.
 func (*FlushRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{47}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{48}
 }
 
 type FlushResponse struct {
@@ -3593,7 +3686,7 @@ type FlushResponse struct {
 
 func (x *FlushResponse) Reset() {
 	*x = FlushResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3605,7 +3698,7 @@ func (x *FlushResponse) String() string {
 func (*FlushResponse) ProtoMessage() {}
 
 func (x *FlushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3618,20 +3711,21 @@ func (x *FlushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushResponse.ProtoReflect.Descriptor instead.
 func (*FlushResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{48}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{49}
 }
 
 type DigestRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	Mark          uint64                 `protobuf:"varint,2,opt,name=mark,proto3" json:"mark,omitempty"`
+	ByDay         bool                   `protobuf:"varint,3,opt,name=by_day,json=byDay,proto3" json:"by_day,omitempty"` // since format level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3643,7 +3737,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3656,7 +3750,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{49}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DigestRequest) GetShard() uint32 {
@@ -3673,17 +3767,26 @@ func (x *DigestRequest) GetMark() uint64 {
 	return 0
 }
 
+func (x *DigestRequest) GetByDay() bool {
+	if x != nil {
+		return x.ByDay
+	}
+	return false
+}
+
 type DigestResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
+	Days          []*DayDigest           `protobuf:"bytes,3,rep,name=days,proto3" json:"days,omitempty"`                                   // ascending
+	DaysOmitted   bool                   `protobuf:"varint,4,opt,name=days_omitted,json=daysOmitted,proto3" json:"days_omitted,omitempty"` // there are too many
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3695,7 +3798,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3708,7 +3811,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{50}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DigestResponse) GetIndex() uint64 {
@@ -3725,6 +3828,72 @@ func (x *DigestResponse) GetDigest() []byte {
 	return nil
 }
 
+func (x *DigestResponse) GetDays() []*DayDigest {
+	if x != nil {
+		return x.Days
+	}
+	return nil
+}
+
+func (x *DigestResponse) GetDaysOmitted() bool {
+	if x != nil {
+		return x.DaysOmitted
+	}
+	return false
+}
+
+type DayDigest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Day           int64                  `protobuf:"zigzag64,1,opt,name=day,proto3" json:"day,omitempty"` // since 1970
+	Sum           uint64                 `protobuf:"fixed64,2,opt,name=sum,proto3" json:"sum,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DayDigest) Reset() {
+	*x = DayDigest{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DayDigest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DayDigest) ProtoMessage() {}
+
+func (x *DayDigest) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DayDigest.ProtoReflect.Descriptor instead.
+func (*DayDigest) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *DayDigest) GetDay() int64 {
+	if x != nil {
+		return x.Day
+	}
+	return 0
+}
+
+func (x *DayDigest) GetSum() uint64 {
+	if x != nil {
+		return x.Sum
+	}
+	return 0
+}
+
 type QueriesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -3733,7 +3902,7 @@ type QueriesRequest struct {
 
 func (x *QueriesRequest) Reset() {
 	*x = QueriesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3745,7 +3914,7 @@ func (x *QueriesRequest) String() string {
 func (*QueriesRequest) ProtoMessage() {}
 
 func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3758,7 +3927,7 @@ func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesRequest.ProtoReflect.Descriptor instead.
 func (*QueriesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{51}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{53}
 }
 
 type QueriesResponse struct {
@@ -3772,7 +3941,7 @@ type QueriesResponse struct {
 
 func (x *QueriesResponse) Reset() {
 	*x = QueriesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3784,7 +3953,7 @@ func (x *QueriesResponse) String() string {
 func (*QueriesResponse) ProtoMessage() {}
 
 func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3797,7 +3966,7 @@ func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesResponse.ProtoReflect.Descriptor instead.
 func (*QueriesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{52}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *QueriesResponse) GetRunning() []*WatchedQuery {
@@ -3840,7 +4009,7 @@ type WatchedQuery struct {
 
 func (x *WatchedQuery) Reset() {
 	*x = WatchedQuery{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +4021,7 @@ func (x *WatchedQuery) String() string {
 func (*WatchedQuery) ProtoMessage() {}
 
 func (x *WatchedQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +4034,7 @@ func (x *WatchedQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedQuery.ProtoReflect.Descriptor instead.
 func (*WatchedQuery) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{53}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *WatchedQuery) GetId() string {
@@ -3954,7 +4123,7 @@ type QueryTotal struct {
 
 func (x *QueryTotal) Reset() {
 	*x = QueryTotal{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3966,7 +4135,7 @@ func (x *QueryTotal) String() string {
 func (*QueryTotal) ProtoMessage() {}
 
 func (x *QueryTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3979,7 +4148,7 @@ func (x *QueryTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryTotal.ProtoReflect.Descriptor instead.
 func (*QueryTotal) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{54}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *QueryTotal) GetRoute() string {
@@ -4040,7 +4209,7 @@ type EndQueryRequest struct {
 
 func (x *EndQueryRequest) Reset() {
 	*x = EndQueryRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4052,7 +4221,7 @@ func (x *EndQueryRequest) String() string {
 func (*EndQueryRequest) ProtoMessage() {}
 
 func (x *EndQueryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4065,7 +4234,7 @@ func (x *EndQueryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQueryRequest.ProtoReflect.Descriptor instead.
 func (*EndQueryRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{55}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *EndQueryRequest) GetId() string {
@@ -4084,7 +4253,7 @@ type EndQueryResponse struct {
 
 func (x *EndQueryResponse) Reset() {
 	*x = EndQueryResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4096,7 +4265,7 @@ func (x *EndQueryResponse) String() string {
 func (*EndQueryResponse) ProtoMessage() {}
 
 func (x *EndQueryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4109,7 +4278,7 @@ func (x *EndQueryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQueryResponse.ProtoReflect.Descriptor instead.
 func (*EndQueryResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{56}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *EndQueryResponse) GetEnded() uint32 {
@@ -4127,7 +4296,7 @@ type RulesRequest struct {
 
 func (x *RulesRequest) Reset() {
 	*x = RulesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4139,7 +4308,7 @@ func (x *RulesRequest) String() string {
 func (*RulesRequest) ProtoMessage() {}
 
 func (x *RulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4152,7 +4321,7 @@ func (x *RulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesRequest.ProtoReflect.Descriptor instead.
 func (*RulesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{57}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{59}
 }
 
 // RulesResponse is rule.Report.
@@ -4167,7 +4336,7 @@ type RulesResponse struct {
 
 func (x *RulesResponse) Reset() {
 	*x = RulesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4179,7 +4348,7 @@ func (x *RulesResponse) String() string {
 func (*RulesResponse) ProtoMessage() {}
 
 func (x *RulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4192,7 +4361,7 @@ func (x *RulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesResponse.ProtoReflect.Descriptor instead.
 func (*RulesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{58}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RulesResponse) GetGroups() []*RuleGroup {
@@ -4236,7 +4405,7 @@ type RuleGroup struct {
 
 func (x *RuleGroup) Reset() {
 	*x = RuleGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4248,7 +4417,7 @@ func (x *RuleGroup) String() string {
 func (*RuleGroup) ProtoMessage() {}
 
 func (x *RuleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4261,7 +4430,7 @@ func (x *RuleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RuleGroup.ProtoReflect.Descriptor instead.
 func (*RuleGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{59}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RuleGroup) GetFile() string {
@@ -4362,7 +4531,7 @@ type Rule struct {
 
 func (x *Rule) Reset() {
 	*x = Rule{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4374,7 +4543,7 @@ func (x *Rule) String() string {
 func (*Rule) ProtoMessage() {}
 
 func (x *Rule) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4387,7 +4556,7 @@ func (x *Rule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rule.ProtoReflect.Descriptor instead.
 func (*Rule) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{60}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Rule) GetRecord() string {
@@ -4491,7 +4660,7 @@ type Alert struct {
 
 func (x *Alert) Reset() {
 	*x = Alert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4503,7 +4672,7 @@ func (x *Alert) String() string {
 func (*Alert) ProtoMessage() {}
 
 func (x *Alert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4516,7 +4685,7 @@ func (x *Alert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alert.ProtoReflect.Descriptor instead.
 func (*Alert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{61}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Alert) GetLabels() map[string]string {
@@ -4583,7 +4752,7 @@ type TargetsRequest struct {
 
 func (x *TargetsRequest) Reset() {
 	*x = TargetsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4595,7 +4764,7 @@ func (x *TargetsRequest) String() string {
 func (*TargetsRequest) ProtoMessage() {}
 
 func (x *TargetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4608,7 +4777,7 @@ func (x *TargetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetsRequest.ProtoReflect.Descriptor instead.
 func (*TargetsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{62}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{64}
 }
 
 // TargetsResponse is target.Report.
@@ -4623,7 +4792,7 @@ type TargetsResponse struct {
 
 func (x *TargetsResponse) Reset() {
 	*x = TargetsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4635,7 +4804,7 @@ func (x *TargetsResponse) String() string {
 func (*TargetsResponse) ProtoMessage() {}
 
 func (x *TargetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4648,7 +4817,7 @@ func (x *TargetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetsResponse.ProtoReflect.Descriptor instead.
 func (*TargetsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{63}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TargetsResponse) GetActive() []*Target {
@@ -4694,7 +4863,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4706,7 +4875,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4719,7 +4888,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{64}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Target) GetJob() string {
@@ -4823,7 +4992,7 @@ type DroppedTarget struct {
 
 func (x *DroppedTarget) Reset() {
 	*x = DroppedTarget{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4835,7 +5004,7 @@ func (x *DroppedTarget) String() string {
 func (*DroppedTarget) ProtoMessage() {}
 
 func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4848,7 +5017,7 @@ func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedTarget.ProtoReflect.Descriptor instead.
 func (*DroppedTarget) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{65}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DroppedTarget) GetJob() string {
@@ -4875,7 +5044,7 @@ type OwnershipRequest struct {
 
 func (x *OwnershipRequest) Reset() {
 	*x = OwnershipRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4887,7 +5056,7 @@ func (x *OwnershipRequest) String() string {
 func (*OwnershipRequest) ProtoMessage() {}
 
 func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4900,7 +5069,7 @@ func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
 func (*OwnershipRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *OwnershipRequest) GetKnown() []uint64 {
@@ -4926,7 +5095,7 @@ type OwnershipResponse struct {
 
 func (x *OwnershipResponse) Reset() {
 	*x = OwnershipResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4938,7 +5107,7 @@ func (x *OwnershipResponse) String() string {
 func (*OwnershipResponse) ProtoMessage() {}
 
 func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4951,7 +5120,7 @@ func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
 func (*OwnershipResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *OwnershipResponse) GetReports() []*OwnershipReport {
@@ -4995,7 +5164,7 @@ type OwnershipReport struct {
 
 func (x *OwnershipReport) Reset() {
 	*x = OwnershipReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5007,7 +5176,7 @@ func (x *OwnershipReport) String() string {
 func (*OwnershipReport) ProtoMessage() {}
 
 func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5020,7 +5189,7 @@ func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipReport.ProtoReflect.Descriptor instead.
 func (*OwnershipReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *OwnershipReport) GetNode() string {
@@ -5210,7 +5379,7 @@ type ConfigFailure struct {
 
 func (x *ConfigFailure) Reset() {
 	*x = ConfigFailure{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5222,7 +5391,7 @@ func (x *ConfigFailure) String() string {
 func (*ConfigFailure) ProtoMessage() {}
 
 func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5235,7 +5404,7 @@ func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigFailure.ProtoReflect.Descriptor instead.
 func (*ConfigFailure) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ConfigFailure) GetPart() string {
@@ -5268,7 +5437,7 @@ type TaskIDs struct {
 
 func (x *TaskIDs) Reset() {
 	*x = TaskIDs{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5280,7 +5449,7 @@ func (x *TaskIDs) String() string {
 func (*TaskIDs) ProtoMessage() {}
 
 func (x *TaskIDs) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5293,7 +5462,7 @@ func (x *TaskIDs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskIDs.ProtoReflect.Descriptor instead.
 func (*TaskIDs) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *TaskIDs) GetIds() []uint64 {
@@ -5315,7 +5484,7 @@ type TestAlertRequest struct {
 
 func (x *TestAlertRequest) Reset() {
 	*x = TestAlertRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5327,7 +5496,7 @@ func (x *TestAlertRequest) String() string {
 func (*TestAlertRequest) ProtoMessage() {}
 
 func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5340,7 +5509,7 @@ func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertRequest.ProtoReflect.Descriptor instead.
 func (*TestAlertRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *TestAlertRequest) GetSkipDirect() bool {
@@ -5373,7 +5542,7 @@ type TestAlertResponse struct {
 
 func (x *TestAlertResponse) Reset() {
 	*x = TestAlertResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5385,7 +5554,7 @@ func (x *TestAlertResponse) String() string {
 func (*TestAlertResponse) ProtoMessage() {}
 
 func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5398,7 +5567,7 @@ func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResponse.ProtoReflect.Descriptor instead.
 func (*TestAlertResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *TestAlertResponse) GetResults() []*TestAlertResult {
@@ -5418,7 +5587,7 @@ type TestAlertResult struct {
 
 func (x *TestAlertResult) Reset() {
 	*x = TestAlertResult{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5430,7 +5599,7 @@ func (x *TestAlertResult) String() string {
 func (*TestAlertResult) ProtoMessage() {}
 
 func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5443,7 +5612,7 @@ func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResult.ProtoReflect.Descriptor instead.
 func (*TestAlertResult) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *TestAlertResult) GetReceiver() string {
@@ -5468,7 +5637,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5480,7 +5649,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5493,7 +5662,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
 }
 
 type MetricsResponse struct {
@@ -5505,7 +5674,7 @@ type MetricsResponse struct {
 
 func (x *MetricsResponse) Reset() {
 	*x = MetricsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5517,7 +5686,7 @@ func (x *MetricsResponse) String() string {
 func (*MetricsResponse) ProtoMessage() {}
 
 func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5530,7 +5699,7 @@ func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsResponse.ProtoReflect.Descriptor instead.
 func (*MetricsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *MetricsResponse) GetText() []byte {
@@ -5549,7 +5718,7 @@ type AlertsRequest struct {
 
 func (x *AlertsRequest) Reset() {
 	*x = AlertsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5561,7 +5730,7 @@ func (x *AlertsRequest) String() string {
 func (*AlertsRequest) ProtoMessage() {}
 
 func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5574,7 +5743,7 @@ func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsRequest.ProtoReflect.Descriptor instead.
 func (*AlertsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *AlertsRequest) GetKnown() []uint64 {
@@ -5593,7 +5762,7 @@ type AlertsResponse struct {
 
 func (x *AlertsResponse) Reset() {
 	*x = AlertsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5605,7 +5774,7 @@ func (x *AlertsResponse) String() string {
 func (*AlertsResponse) ProtoMessage() {}
 
 func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5618,7 +5787,7 @@ func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsResponse.ProtoReflect.Descriptor instead.
 func (*AlertsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *AlertsResponse) GetSnapshots() []*AlertSnapshot {
@@ -5642,7 +5811,7 @@ type AlertSnapshot struct {
 
 func (x *AlertSnapshot) Reset() {
 	*x = AlertSnapshot{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5654,7 +5823,7 @@ func (x *AlertSnapshot) String() string {
 func (*AlertSnapshot) ProtoMessage() {}
 
 func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5667,7 +5836,7 @@ func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertSnapshot.ProtoReflect.Descriptor instead.
 func (*AlertSnapshot) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{78}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *AlertSnapshot) GetSource() uint64 {
@@ -5721,7 +5890,7 @@ type RoutedAlert struct {
 
 func (x *RoutedAlert) Reset() {
 	*x = RoutedAlert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5733,7 +5902,7 @@ func (x *RoutedAlert) String() string {
 func (*RoutedAlert) ProtoMessage() {}
 
 func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5746,7 +5915,7 @@ func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutedAlert.ProtoReflect.Descriptor instead.
 func (*RoutedAlert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{79}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RoutedAlert) GetLabels() map[string]string {
@@ -6037,7 +6206,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x06commit\x18\x05 \x01(\x04R\x06commit\x12\x18\n" +
 	"\aapplied\x18\x06 \x01(\x04R\aapplied\x12%\n" +
 	"\x0eleader_replica\x18\a \x01(\x04R\rleaderReplica\x12\x18\n" +
-	"\alearner\x18\b \x01(\bR\alearner\"\x8d\x05\n" +
+	"\alearner\x18\b \x01(\bR\alearner\"\xc4\x05\n" +
 	"\rReportRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x18\n" +
@@ -6056,9 +6225,16 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\rsamples_agree\x18\x14 \x01(\x04R\fsamplesAgree\x12%\n" +
 	"\x0esamples_differ\x18\x15 \x01(\x04R\rsamplesDiffer\x12\x1c\n" +
 	"\tconfirmed\x18\x16 \x01(\x12R\tconfirmed\x12\x14\n" +
-	"\x05setup\x18\x17 \x01(\tR\x05setupB\f\n" +
+	"\x05setup\x18\x17 \x01(\tR\x05setup\x125\n" +
+	"\x06upkeep\x18\x18 \x01(\v2\x1d.raftmetrics.worker.v1.UpkeepR\x06upkeepB\f\n" +
 	"\n" +
-	"_disk_free\"T\n" +
+	"_disk_free\"\xd3\x01\n" +
+	"\x06Upkeep\x12!\n" +
+	"\fsealed_files\x18\x01 \x01(\x03R\vsealedFiles\x12!\n" +
+	"\fsealed_bytes\x18\x02 \x01(\x03R\vsealedBytes\x12,\n" +
+	"\x12seal_backlog_bytes\x18\x03 \x01(\x03R\x10sealBacklogBytes\x12.\n" +
+	"\x13erase_backlog_bytes\x18\x04 \x01(\x03R\x11eraseBacklogBytes\x12%\n" +
+	"\x0escrubbed_bytes\x18\x05 \x01(\x03R\rscrubbedBytes\"T\n" +
 	"\n" +
 	"Relocation\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
@@ -6087,7 +6263,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aoutcome\x18\x01 \x01(\fR\aoutcome\"\x10\n" +
 	"\x0eReportsRequest\"O\n" +
 	"\x0fReportsResponse\x12<\n" +
-	"\areports\x18\x01 \x03(\v2\".raftmetrics.worker.v1.HeardReportR\areports\"\xe3\x02\n" +
+	"\areports\x18\x01 \x03(\v2\".raftmetrics.worker.v1.HeardReportR\areports\"\x9a\x03\n" +
 	"\vHeardReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1b\n" +
 	"\tage_nanos\x18\x02 \x01(\x03R\bageNanos\x12\x1a\n" +
@@ -6097,7 +6273,9 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aversion\x18\x06 \x01(\tR\aversion\x12!\n" +
 	"\fformat_level\x18\a \x01(\rR\vformatLevel\x121\n" +
 	"\x12clock_offset_nanos\x18\b \x01(\x03H\x01R\x10clockOffsetNanos\x88\x01\x01\x12\x14\n" +
-	"\x05setup\x18\t \x01(\tR\x05setupB\f\n" +
+	"\x05setup\x18\t \x01(\tR\x05setup\x125\n" +
+	"\x06upkeep\x18\n" +
+	" \x01(\v2\x1d.raftmetrics.worker.v1.UpkeepR\x06upkeepB\f\n" +
 	"\n" +
 	"_disk_freeB\x15\n" +
 	"\x13_clock_offset_nanos\"\x0f\n" +
@@ -6105,13 +6283,19 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x0eShardsResponse\x12:\n" +
 	"\x06shards\x18\x01 \x03(\v2\".raftmetrics.worker.v1.ShardStatusR\x06shards\"\x0e\n" +
 	"\fFlushRequest\"\x0f\n" +
-	"\rFlushResponse\"9\n" +
+	"\rFlushResponse\"P\n" +
 	"\rDigestRequest\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x12\n" +
-	"\x04mark\x18\x02 \x01(\x04R\x04mark\">\n" +
+	"\x04mark\x18\x02 \x01(\x04R\x04mark\x12\x15\n" +
+	"\x06by_day\x18\x03 \x01(\bR\x05byDay\"\x97\x01\n" +
 	"\x0eDigestResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\fR\x06digest\"\x10\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest\x124\n" +
+	"\x04days\x18\x03 \x03(\v2 .raftmetrics.worker.v1.DayDigestR\x04days\x12!\n" +
+	"\fdays_omitted\x18\x04 \x01(\bR\vdaysOmitted\"/\n" +
+	"\tDayDigest\x12\x10\n" +
+	"\x03day\x18\x01 \x01(\x12R\x03day\x12\x10\n" +
+	"\x03sum\x18\x02 \x01(\x06R\x03sum\"\x10\n" +
 	"\x0eQueriesRequest\"\xca\x01\n" +
 	"\x0fQueriesResponse\x12=\n" +
 	"\arunning\x18\x01 \x03(\v2#.raftmetrics.worker.v1.WatchedQueryR\arunning\x12=\n" +
@@ -6377,7 +6561,7 @@ func file_adapters_rpc_workerpb_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
+var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 96)
 var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(Outcome)(0),                 // 0: raftmetrics.worker.v1.Outcome
 	(*Fault)(nil),                // 1: raftmetrics.worker.v1.Fault
@@ -6416,64 +6600,66 @@ var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(*Sample)(nil),               // 34: raftmetrics.worker.v1.Sample
 	(*ShardStatus)(nil),          // 35: raftmetrics.worker.v1.ShardStatus
 	(*ReportRequest)(nil),        // 36: raftmetrics.worker.v1.ReportRequest
-	(*Relocation)(nil),           // 37: raftmetrics.worker.v1.Relocation
-	(*CorruptReplica)(nil),       // 38: raftmetrics.worker.v1.CorruptReplica
-	(*SettledGroup)(nil),         // 39: raftmetrics.worker.v1.SettledGroup
-	(*ReportResponse)(nil),       // 40: raftmetrics.worker.v1.ReportResponse
-	(*ProposeMetaRequest)(nil),   // 41: raftmetrics.worker.v1.ProposeMetaRequest
-	(*ProposeMetaResponse)(nil),  // 42: raftmetrics.worker.v1.ProposeMetaResponse
-	(*ReportsRequest)(nil),       // 43: raftmetrics.worker.v1.ReportsRequest
-	(*ReportsResponse)(nil),      // 44: raftmetrics.worker.v1.ReportsResponse
-	(*HeardReport)(nil),          // 45: raftmetrics.worker.v1.HeardReport
-	(*ShardsRequest)(nil),        // 46: raftmetrics.worker.v1.ShardsRequest
-	(*ShardsResponse)(nil),       // 47: raftmetrics.worker.v1.ShardsResponse
-	(*FlushRequest)(nil),         // 48: raftmetrics.worker.v1.FlushRequest
-	(*FlushResponse)(nil),        // 49: raftmetrics.worker.v1.FlushResponse
-	(*DigestRequest)(nil),        // 50: raftmetrics.worker.v1.DigestRequest
-	(*DigestResponse)(nil),       // 51: raftmetrics.worker.v1.DigestResponse
-	(*QueriesRequest)(nil),       // 52: raftmetrics.worker.v1.QueriesRequest
-	(*QueriesResponse)(nil),      // 53: raftmetrics.worker.v1.QueriesResponse
-	(*WatchedQuery)(nil),         // 54: raftmetrics.worker.v1.WatchedQuery
-	(*QueryTotal)(nil),           // 55: raftmetrics.worker.v1.QueryTotal
-	(*EndQueryRequest)(nil),      // 56: raftmetrics.worker.v1.EndQueryRequest
-	(*EndQueryResponse)(nil),     // 57: raftmetrics.worker.v1.EndQueryResponse
-	(*RulesRequest)(nil),         // 58: raftmetrics.worker.v1.RulesRequest
-	(*RulesResponse)(nil),        // 59: raftmetrics.worker.v1.RulesResponse
-	(*RuleGroup)(nil),            // 60: raftmetrics.worker.v1.RuleGroup
-	(*Rule)(nil),                 // 61: raftmetrics.worker.v1.Rule
-	(*Alert)(nil),                // 62: raftmetrics.worker.v1.Alert
-	(*TargetsRequest)(nil),       // 63: raftmetrics.worker.v1.TargetsRequest
-	(*TargetsResponse)(nil),      // 64: raftmetrics.worker.v1.TargetsResponse
-	(*Target)(nil),               // 65: raftmetrics.worker.v1.Target
-	(*DroppedTarget)(nil),        // 66: raftmetrics.worker.v1.DroppedTarget
-	(*OwnershipRequest)(nil),     // 67: raftmetrics.worker.v1.OwnershipRequest
-	(*OwnershipResponse)(nil),    // 68: raftmetrics.worker.v1.OwnershipResponse
-	(*OwnershipReport)(nil),      // 69: raftmetrics.worker.v1.OwnershipReport
-	(*ConfigFailure)(nil),        // 70: raftmetrics.worker.v1.ConfigFailure
-	(*TaskIDs)(nil),              // 71: raftmetrics.worker.v1.TaskIDs
-	(*TestAlertRequest)(nil),     // 72: raftmetrics.worker.v1.TestAlertRequest
-	(*TestAlertResponse)(nil),    // 73: raftmetrics.worker.v1.TestAlertResponse
-	(*TestAlertResult)(nil),      // 74: raftmetrics.worker.v1.TestAlertResult
-	(*MetricsRequest)(nil),       // 75: raftmetrics.worker.v1.MetricsRequest
-	(*MetricsResponse)(nil),      // 76: raftmetrics.worker.v1.MetricsResponse
-	(*AlertsRequest)(nil),        // 77: raftmetrics.worker.v1.AlertsRequest
-	(*AlertsResponse)(nil),       // 78: raftmetrics.worker.v1.AlertsResponse
-	(*AlertSnapshot)(nil),        // 79: raftmetrics.worker.v1.AlertSnapshot
-	(*RoutedAlert)(nil),          // 80: raftmetrics.worker.v1.RoutedAlert
-	nil,                          // 81: raftmetrics.worker.v1.Rule.LabelsEntry
-	nil,                          // 82: raftmetrics.worker.v1.Rule.AnnotationsEntry
-	nil,                          // 83: raftmetrics.worker.v1.Alert.LabelsEntry
-	nil,                          // 84: raftmetrics.worker.v1.Alert.AnnotationsEntry
-	nil,                          // 85: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	nil,                          // 86: raftmetrics.worker.v1.Target.LabelsEntry
-	nil,                          // 87: raftmetrics.worker.v1.Target.DiscoveredEntry
-	nil,                          // 88: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	nil,                          // 89: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	nil,                          // 90: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	nil,                          // 91: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	nil,                          // 92: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	nil,                          // 93: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	nil,                          // 94: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	(*Upkeep)(nil),               // 37: raftmetrics.worker.v1.Upkeep
+	(*Relocation)(nil),           // 38: raftmetrics.worker.v1.Relocation
+	(*CorruptReplica)(nil),       // 39: raftmetrics.worker.v1.CorruptReplica
+	(*SettledGroup)(nil),         // 40: raftmetrics.worker.v1.SettledGroup
+	(*ReportResponse)(nil),       // 41: raftmetrics.worker.v1.ReportResponse
+	(*ProposeMetaRequest)(nil),   // 42: raftmetrics.worker.v1.ProposeMetaRequest
+	(*ProposeMetaResponse)(nil),  // 43: raftmetrics.worker.v1.ProposeMetaResponse
+	(*ReportsRequest)(nil),       // 44: raftmetrics.worker.v1.ReportsRequest
+	(*ReportsResponse)(nil),      // 45: raftmetrics.worker.v1.ReportsResponse
+	(*HeardReport)(nil),          // 46: raftmetrics.worker.v1.HeardReport
+	(*ShardsRequest)(nil),        // 47: raftmetrics.worker.v1.ShardsRequest
+	(*ShardsResponse)(nil),       // 48: raftmetrics.worker.v1.ShardsResponse
+	(*FlushRequest)(nil),         // 49: raftmetrics.worker.v1.FlushRequest
+	(*FlushResponse)(nil),        // 50: raftmetrics.worker.v1.FlushResponse
+	(*DigestRequest)(nil),        // 51: raftmetrics.worker.v1.DigestRequest
+	(*DigestResponse)(nil),       // 52: raftmetrics.worker.v1.DigestResponse
+	(*DayDigest)(nil),            // 53: raftmetrics.worker.v1.DayDigest
+	(*QueriesRequest)(nil),       // 54: raftmetrics.worker.v1.QueriesRequest
+	(*QueriesResponse)(nil),      // 55: raftmetrics.worker.v1.QueriesResponse
+	(*WatchedQuery)(nil),         // 56: raftmetrics.worker.v1.WatchedQuery
+	(*QueryTotal)(nil),           // 57: raftmetrics.worker.v1.QueryTotal
+	(*EndQueryRequest)(nil),      // 58: raftmetrics.worker.v1.EndQueryRequest
+	(*EndQueryResponse)(nil),     // 59: raftmetrics.worker.v1.EndQueryResponse
+	(*RulesRequest)(nil),         // 60: raftmetrics.worker.v1.RulesRequest
+	(*RulesResponse)(nil),        // 61: raftmetrics.worker.v1.RulesResponse
+	(*RuleGroup)(nil),            // 62: raftmetrics.worker.v1.RuleGroup
+	(*Rule)(nil),                 // 63: raftmetrics.worker.v1.Rule
+	(*Alert)(nil),                // 64: raftmetrics.worker.v1.Alert
+	(*TargetsRequest)(nil),       // 65: raftmetrics.worker.v1.TargetsRequest
+	(*TargetsResponse)(nil),      // 66: raftmetrics.worker.v1.TargetsResponse
+	(*Target)(nil),               // 67: raftmetrics.worker.v1.Target
+	(*DroppedTarget)(nil),        // 68: raftmetrics.worker.v1.DroppedTarget
+	(*OwnershipRequest)(nil),     // 69: raftmetrics.worker.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),    // 70: raftmetrics.worker.v1.OwnershipResponse
+	(*OwnershipReport)(nil),      // 71: raftmetrics.worker.v1.OwnershipReport
+	(*ConfigFailure)(nil),        // 72: raftmetrics.worker.v1.ConfigFailure
+	(*TaskIDs)(nil),              // 73: raftmetrics.worker.v1.TaskIDs
+	(*TestAlertRequest)(nil),     // 74: raftmetrics.worker.v1.TestAlertRequest
+	(*TestAlertResponse)(nil),    // 75: raftmetrics.worker.v1.TestAlertResponse
+	(*TestAlertResult)(nil),      // 76: raftmetrics.worker.v1.TestAlertResult
+	(*MetricsRequest)(nil),       // 77: raftmetrics.worker.v1.MetricsRequest
+	(*MetricsResponse)(nil),      // 78: raftmetrics.worker.v1.MetricsResponse
+	(*AlertsRequest)(nil),        // 79: raftmetrics.worker.v1.AlertsRequest
+	(*AlertsResponse)(nil),       // 80: raftmetrics.worker.v1.AlertsResponse
+	(*AlertSnapshot)(nil),        // 81: raftmetrics.worker.v1.AlertSnapshot
+	(*RoutedAlert)(nil),          // 82: raftmetrics.worker.v1.RoutedAlert
+	nil,                          // 83: raftmetrics.worker.v1.Rule.LabelsEntry
+	nil,                          // 84: raftmetrics.worker.v1.Rule.AnnotationsEntry
+	nil,                          // 85: raftmetrics.worker.v1.Alert.LabelsEntry
+	nil,                          // 86: raftmetrics.worker.v1.Alert.AnnotationsEntry
+	nil,                          // 87: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	nil,                          // 88: raftmetrics.worker.v1.Target.LabelsEntry
+	nil,                          // 89: raftmetrics.worker.v1.Target.DiscoveredEntry
+	nil,                          // 90: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	nil,                          // 91: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	nil,                          // 92: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	nil,                          // 93: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	nil,                          // 94: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	nil,                          // 95: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	nil,                          // 96: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
 }
 var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	2,  // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
@@ -6510,89 +6696,92 @@ var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	3,  // 31: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
 	9,  // 32: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
 	34, // 33: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
-	39, // 34: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
+	40, // 34: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
 	35, // 35: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	38, // 36: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
-	37, // 37: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
-	45, // 38: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
-	35, // 39: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	35, // 40: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	54, // 41: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
-	54, // 42: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
-	55, // 43: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
-	60, // 44: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
-	61, // 45: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	81, // 46: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	82, // 47: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
-	62, // 48: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	83, // 49: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	84, // 50: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
-	65, // 51: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
-	66, // 52: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	85, // 53: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	86, // 54: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	87, // 55: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	88, // 56: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	69, // 57: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	89, // 58: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	71, // 59: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	90, // 60: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	70, // 61: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
-	91, // 62: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	74, // 63: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
-	1,  // 64: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	79, // 65: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
-	80, // 66: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
-	92, // 67: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	93, // 68: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	94, // 69: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
-	13, // 70: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	19, // 71: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	20, // 72: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
-	25, // 73: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	32, // 74: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	30, // 75: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	36, // 76: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	41, // 77: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	43, // 78: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	46, // 79: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	48, // 80: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	50, // 81: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	52, // 82: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	6,  // 83: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
-	56, // 84: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	58, // 85: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	63, // 86: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	75, // 87: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	67, // 88: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	72, // 89: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	77, // 90: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
-	14, // 91: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	22, // 92: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	21, // 93: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
-	27, // 94: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	33, // 95: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	31, // 96: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	40, // 97: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	42, // 98: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	44, // 99: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	47, // 100: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	49, // 101: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	51, // 102: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	53, // 103: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	7,  // 104: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
-	57, // 105: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	59, // 106: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	64, // 107: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	76, // 108: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	68, // 109: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	73, // 110: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	78, // 111: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
-	91, // [91:112] is the sub-list for method output_type
-	70, // [70:91] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	39, // 36: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
+	38, // 37: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
+	37, // 38: raftmetrics.worker.v1.ReportRequest.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
+	46, // 39: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
+	35, // 40: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	37, // 41: raftmetrics.worker.v1.HeardReport.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
+	35, // 42: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	53, // 43: raftmetrics.worker.v1.DigestResponse.days:type_name -> raftmetrics.worker.v1.DayDigest
+	56, // 44: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
+	56, // 45: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
+	57, // 46: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
+	62, // 47: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
+	63, // 48: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
+	83, // 49: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	84, // 50: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	64, // 51: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
+	85, // 52: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	86, // 53: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	67, // 54: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
+	68, // 55: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
+	87, // 56: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	88, // 57: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	89, // 58: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	90, // 59: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	71, // 60: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
+	91, // 61: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	73, // 62: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
+	92, // 63: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	72, // 64: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
+	93, // 65: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	76, // 66: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,  // 67: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	81, // 68: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
+	82, // 69: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
+	94, // 70: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	95, // 71: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	96, // 72: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	13, // 73: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	19, // 74: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	20, // 75: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
+	25, // 76: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	32, // 77: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	30, // 78: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	36, // 79: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	42, // 80: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	44, // 81: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	47, // 82: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	49, // 83: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	51, // 84: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	54, // 85: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	6,  // 86: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
+	58, // 87: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	60, // 88: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	65, // 89: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	77, // 90: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	69, // 91: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	74, // 92: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	79, // 93: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	14, // 94: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	22, // 95: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	21, // 96: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
+	27, // 97: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	33, // 98: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	31, // 99: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	41, // 100: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	43, // 101: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	45, // 102: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	48, // 103: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	50, // 104: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	52, // 105: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	55, // 106: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	7,  // 107: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
+	59, // 108: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	61, // 109: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	66, // 110: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	78, // 111: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	70, // 112: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	75, // 113: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	80, // 114: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	94, // [94:115] is the sub-list for method output_type
+	73, // [73:94] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }
@@ -6603,14 +6792,14 @@ func file_adapters_rpc_workerpb_worker_proto_init() {
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[2].OneofWrappers = []any{}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[7].OneofWrappers = []any{}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[35].OneofWrappers = []any{}
-	file_adapters_rpc_workerpb_worker_proto_msgTypes[44].OneofWrappers = []any{}
+	file_adapters_rpc_workerpb_worker_proto_msgTypes[45].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_rpc_workerpb_worker_proto_rawDesc), len(file_adapters_rpc_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   94,
+			NumMessages:   96,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -41,7 +41,7 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 		}
 		overview.Nodes = append(overview.Nodes, inbound.NodeOverview{
 			Node: n, State: stateOf(n, reachable, known), LastHeard: r.Age, DiskFree: r.DiskFree,
-			ClockOffset: r.ClockOffset, Version: r.Version, Problems: s.Health.Problems(n.ID()),
+			ClockOffset: r.ClockOffset, Version: r.Version, Problems: s.Health.Problems(n.ID()), Upkeep: r.Upkeep,
 		})
 	}
 	own := heard[s.Self]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -168,6 +169,13 @@ func markOutcome(data []byte) error {
 	return err
 }
 
+// digestRequest is what all replicas of a shard are asked for.
+type digestRequest struct {
+	shard shard.ID
+	mark  uint64
+	kind  outbound.DigestKind
+}
+
 // digestResult is the response of one replica.
 type digestResult struct {
 	node   cluster.NodeID
@@ -181,11 +189,15 @@ func (v *Verifier) compare(
 ) []digestResult {
 	ctx, cancel := context.WithTimeout(ctx, v.digestTimeout(ctx))
 	defer cancel()
+	request := digestRequest{shard: id, mark: mark, kind: outbound.DigestOfSeries}
+	if v.View.State().Enabled(cluster.DayDigests) {
+		request.kind = outbound.DigestByDay
+	}
 	results := make([]digestResult, len(replicas))
 	var wg sync.WaitGroup
 	for at, r := range replicas {
 		wg.Go(func() {
-			digest, err := v.digest(ctx, r.Node, id, mark, slow)
+			digest, err := v.digest(ctx, r.Node, request, slow)
 			results[at] = digestResult{node: r.Node, digest: digest, err: err}
 		})
 	}
@@ -224,7 +236,31 @@ func compareDigests(id shard.ID, results []digestResult) inbound.ShardVerificati
 		v.Index = max(v.Index, a.digest.Index)
 		v.Replicas = append(v.Replicas, r)
 	}
+	if v.Result == inbound.ReplicasDifferent {
+		v.Days = differingDays(results)
+	}
 	return v
+}
+
+// differingDays returns the days whose sum is not the same in all responses that list their days, ascending.
+func differingDays(results []digestResult) (days []archive.Day) {
+	lists, votes := 0, map[outbound.DayDigest]int{}
+	for _, a := range results {
+		if a.err != nil || a.digest.DaysOmitted {
+			continue
+		}
+		lists++
+		for _, day := range a.digest.Days {
+			votes[day]++
+		}
+	}
+	for day, count := range votes {
+		if count < lists {
+			days = append(days, day.Day)
+		}
+	}
+	slices.Sort(days)
+	return slices.Compact(days)
 }
 
 // digestTimeout returns how long the replicas may take.
@@ -237,12 +273,12 @@ func (v *Verifier) digestTimeout(ctx context.Context) time.Duration {
 }
 
 func (v *Verifier) digest(
-	ctx context.Context, node cluster.NodeID, id shard.ID, mark uint64, slow *timedOutNodes,
+	ctx context.Context, node cluster.NodeID, request digestRequest, slow *timedOutNodes,
 ) (outbound.ReplicaDigest, error) {
 	if node != v.Self && slow.has(node) {
 		return outbound.ReplicaDigest{}, errSkipped
 	}
-	digest, err := v.Peers.At(node).DigestAt(ctx, id, mark)
+	digest, err := v.Peers.At(node).DigestAt(ctx, request.shard, request.mark, request.kind)
 	// The called node has the same deadline, and may notice it first.
 	if err != nil && (errors.Is(ctx.Err(), context.DeadlineExceeded) || isTimeout(err)) {
 		slow.add(node)

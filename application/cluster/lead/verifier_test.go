@@ -32,7 +32,8 @@ type archive struct {
 	propose func(id shard.ID) error
 	digest  func(ctx context.Context, node string, id shard.ID, attempt int) (string, error)
 	flush   func(node string) error
-	calls   map[string]int // of each node and shard
+	days    map[string][]outbound.DayDigest // by node; the others have too many
+	calls   map[string]int                  // of each node and shard
 	numbers atomic.Uint64
 }
 
@@ -110,8 +111,14 @@ type archiveNode struct {
 
 func (n archiveNode) Flush(context.Context) error { return n.archive.flush(n.name) }
 
-func (n archiveNode) DigestAt(ctx context.Context, id shard.ID, mark uint64) (outbound.ReplicaDigest, error) {
-	return n.archive.respond(ctx, n.name, id, mark)
+func (n archiveNode) DigestAt(
+	ctx context.Context, id shard.ID, mark uint64, kind outbound.DigestKind,
+) (outbound.ReplicaDigest, error) {
+	digest, err := n.archive.respond(ctx, n.name, id, mark)
+	if days, listed := n.archive.days[n.name]; kind == outbound.DigestByDay {
+		digest.Days, digest.DaysOmitted = days, !listed
+	}
+	return digest, err
 }
 
 func verified(t *testing.T, i *lead.Verifier, result inbound.VerificationResult) inbound.Verification {
@@ -155,6 +162,30 @@ func TestReplicasThatDifferAreNamed(t *testing.T) {
 		string(of(v.Shards[1], "c").Digest) != "other" {
 		t.Errorf("shards %+v", v.Shards)
 	}
+}
+
+func TestDaysThatDifferAreNamed(t *testing.T) {
+	a, i := newArchive(t, 2)
+	a.digest = func(_ context.Context, node string, _ shard.ID, _ int) (string, error) { return node, nil }
+	f := func(want string) {
+		t.Helper()
+		if got := fmt.Sprint(verified(t, i, inbound.ReplicasDifferent).Shards[0].Days); got != want {
+			t.Errorf("the days are %s, want %s", got, want)
+		}
+	}
+	whole := []outbound.DayDigest{{Day: 0, Sum: 5}, {Day: 1, Sum: 6}, {Day: 2, Sum: 7}}
+	a.days = map[string][]outbound.DayDigest{
+		"a": whole, "b": whole, "c": {{Day: 1, Sum: 6}, {Day: 2, Sum: 8}, {Day: 9, Sum: 7}},
+	}
+	f("[]") // Nodes of an earlier release may run.
+	if err := a.state.SetFormatLevel(cluster.DayDigests.Level()); err != nil {
+		t.Fatal(err)
+	}
+	f("[1970-01-01 1970-01-03 1970-01-10]")
+	a.days["c"] = nil
+	f("[1970-01-01 1970-01-02 1970-01-03]")
+	delete(a.days, "c")
+	f("[]")
 }
 
 func TestALostMarkIsSetAgain(t *testing.T) {

@@ -52,6 +52,8 @@ type Identity struct {
 type Host interface {
 	// DiskFree returns the free bytes on the disk of the node's data, or nil if it has none or they are unknown.
 	DiskFree() *int64
+	// Upkeep returns the state of the work on the node's sealed files.
+	Upkeep() cluster.Upkeep
 	// Setup returns outbound.NodeReport.Setup.
 	Setup() string
 	// Listed receives the node's address in the cluster state, once that equals Identity.Address and after each change.
@@ -237,8 +239,8 @@ func (h *Heartbeat) report(state *cluster.State) outbound.NodeReport {
 		Address:     h.address(state),
 		Relocations: h.Locator.Relocations(), Version: h.Version, FormatLevel: meta.FormatLevel(),
 		Epoch: h.Sync.Stored(), Settled: h.Leadership.Settled(), Shards: h.Replicas.Shards(),
-		DiskFree: h.Host.DiskFree(),
-		Witness:  h.Witness.Seen(), Confirmed: h.takeConfirmed(), Setup: h.Host.Setup(),
+		DiskFree: h.Host.DiskFree(), Upkeep: h.Host.Upkeep(),
+		Witness: h.Witness.Seen(), Confirmed: h.takeConfirmed(), Setup: h.Host.Setup(),
 	}
 	for _, group := range h.Sync.Corrupt() {
 		// A replica whose placement is changing may be replaced already. It is reported later, if it is still there.

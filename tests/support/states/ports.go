@@ -42,6 +42,7 @@ func (f Failures) TaskFailed(action string, err error) { f(action, err) }
 
 // Host is a member.Host that remembers what it is told. It is not safe for concurrent use.
 type Host struct {
+	Sealed      cluster.Upkeep
 	Free        *int64
 	Address     string
 	IsUnreached bool
@@ -50,6 +51,9 @@ type Host struct {
 
 // DiskFree implements member.Host.
 func (h *Host) DiskFree() *int64 { return h.Free }
+
+// Upkeep implements member.Host.
+func (h *Host) Upkeep() cluster.Upkeep { return h.Sealed }
 
 // Setup implements member.Host.
 func (*Host) Setup() string { return "" }
