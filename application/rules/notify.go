@@ -129,6 +129,15 @@ func (gr *groupRunner) evalNow(
 	if err != nil {
 		return before
 	}
+	overdue := holder.down
+	if gr.state.isLate { // The group is catching up, so the outage is over.
+		overdue = gr.state.overdue
+	}
+	absent, err := holder.absences(ctx, r, before, found, overdue, quietMax)
+	if err != nil {
+		return before
+	}
+	held = union(held, absent)
 	after, err := r.AdvanceExcept(rule.Hold{Alerts: held, Elapsed: quietMax}, before, found, at, gr.plan.group.Limit)
 	if err != nil {
 		return before
