@@ -26,13 +26,14 @@ func TestSlicesOfEncodedBatches(t *testing.T) {
 			}
 		}
 		b := batchReader{buffer: new(chunk.Samples), chunks: encodeBatch(&all)}
-		for lo, hi := 0, 0; lo < all.Len(); lo = hi + r.IntN(1<<r.IntN(10)) {
-			hi = min(lo+1+r.IntN(1<<r.IntN(10)), all.Len())
+		for lo := 0; lo < all.Len(); {
+			hi := min(lo+1+r.IntN(1<<r.IntN(10)), all.Len())
 			got, want := must(b.slice(lo, hi)), all.Slice(lo, hi)
 			if !slices.Equal(got.Times, want.Times) || !slices.EqualFunc(got.Values, want.Values,
 				func(a, b float64) bool { return math.Float64bits(a) == math.Float64bits(b) }) {
 				t.Fatalf("seed %d: the rows %d to %d differ", seed, lo, hi)
 			}
+			lo = hi + r.IntN(1<<r.IntN(10))
 		}
 	}
 }

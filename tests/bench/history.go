@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
@@ -113,8 +114,14 @@ func (a *aging) measure(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		a.ingest, a.scan, a.flushOneSample, restart, a.queryLastDay, a.backUp, a.verify, a.deleteHost,
 	} {
+		known := maps.Clone(a.figures)
 		if err := step(ctx); err != nil {
 			return err
+		}
+		for _, row := range historyRows { // A run takes long, and a later step may fail.
+			if value, measured := a.figures[row.name]; measured && value != known[row.name] {
+				progress("%s: %s", row.name, formatFigure(value))
+			}
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func (f *flushServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		case f.backlog = <-f.polled:
 		default:
 		}
-		fmt.Fprintf(w, `{"nodes":[{"sealed":{"seal_backlog_bytes":%d}},{"sealed":{"erase_backlog_bytes":1}}]}`,
+		_, _ = fmt.Fprintf(w, `{"nodes":[{"sealed":{"seal_backlog_bytes":%d}},{"sealed":{"erase_backlog_bytes":1}}]}`,
 			f.backlog)
 		return
 	}
@@ -48,7 +48,7 @@ func (f *flushServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.WriteHeader(attempt.status)
 	codes := map[int]string{http.StatusServiceUnavailable: "not_flushed", http.StatusGatewayTimeout: "timeout"}
-	fmt.Fprintf(w, `{"error":{"code":%q,"message":"not done"}}`, codes[attempt.status])
+	_, _ = fmt.Fprintf(w, `{"error":{"code":%q,"message":"not done"}}`, codes[attempt.status])
 }
 
 func TestFlushGoesOnWhileTheBacklogFalls(t *testing.T) {

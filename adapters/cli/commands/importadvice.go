@@ -42,10 +42,12 @@ func (f *fileRows) explain(err error) error {
 		advice = f.advice(f.newTagChoices(m), f.args)
 	case m.Other.Source != inbound.StoredSource:
 		problem = plural(m.Count, "event") + " would count twice, because two files have their IDs" + differences(m)
+		move := []samplefile.Choice{moveChoice("if each file updates those before it")}
+		var commands []string
 		for _, path := range f.paths {
-			advice += f.advice([]samplefile.Choice{moveChoice("if each file updates those before it")}, []string{path})
+			commands = append(commands, f.advice(move, []string{path}))
 		}
-		advice += f.advice(f.distinctChoices(m), f.args)
+		advice = strings.Join(commands, "") + f.advice(f.distinctChoices(m), f.args)
 	default:
 		problem = plural(m.Count, "event") + " would count twice, because the server has their IDs" + differences(m)
 		advice = f.advice(f.knownIDChoices(m), f.args)

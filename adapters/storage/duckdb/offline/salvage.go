@@ -18,7 +18,7 @@ func (f *Files) Salvage(ctx context.Context, path, cluster string, id shard.ID) 
 	sealed := f.sealedBeside(path, id)
 	salvaged, loss, err := f.salvageHead(ctx, path, cluster, id, sealed)
 	if fault.KindOf(err) == fault.Corrupt && sealed.folder.HasManifestCopy() {
-		if err := f.restart(); err != nil {
+		if err := f.restart(); err != nil { //nolint:contextcheck // DuckDB outlives the call
 			return "", loss, err
 		}
 		salvaged = f.salvagedPath(path)

@@ -24,7 +24,7 @@ func (e *eraser) maskWindows(s metric.Interval, m *Mask) {
 
 // isAffectedBy reports whether a mask may remove further series from a sealed run. The cluster repeats the deletions
 // of its own state all the time, and their masks must not pile up.
-func (r *Run) isAffectedBy(m *Mask) bool {
+func (r Run) isAffectedBy(m *Mask) bool {
 	if r.Rows == 0 || !r.MayHave(m.Metrics) {
 		return false
 	}

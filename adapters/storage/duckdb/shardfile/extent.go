@@ -102,7 +102,7 @@ func (e *Extent) Of(metricID int64) *Extent {
 }
 
 // lists reports whether a run without hours may have samples of a metric.
-func (r *Run) lists(metricID int64) bool {
+func (r Run) lists(metricID int64) bool {
 	if r.File != nil {
 		return r.File.Metrics.Contains(metricID)
 	}

@@ -40,7 +40,7 @@ func TestLayout(t *testing.T) {
 		{"many samples a day", many, memtable.Retention{}, 0, 1},
 		{"a late sample among many", scraped, memtable.Retention{}, 0, 1},
 	} {
-		l := layoutOf(c.extent, c.retention, map[runKey]*Run{{1, daily.span().From}: &daily}, 310*DayMicros)
+		l := layoutOf(c.extent, c.retention, map[runKey]*Run{daily.key(): &daily}, 310*DayMicros)
 		if w, n := l.window([]memtable.Point{{At: c.at * DayMicros}, {At: c.at*DayMicros + 1}}); w.Days != c.want ||
 			n != 2 {
 			t.Errorf("%s: %d samples in %v, want 2 in %d days", c.name, n, w, c.want)

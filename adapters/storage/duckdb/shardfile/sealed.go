@@ -58,7 +58,7 @@ func has[T cmp.Ordered](ascending []T, wanted T) bool {
 }
 
 // Hides reports whether a series is removed from the run.
-func (r *Run) Hides(of Place) bool {
+func (r Run) Hides(of Place) bool {
 	return slices.ContainsFunc(r.Masks, func(m *Mask) bool {
 		if m.Series == nil {
 			return has(m.Metrics, MetricAt(of))
@@ -68,17 +68,17 @@ func (r *Run) Hides(of Place) bool {
 }
 
 // HidesMetric reports whether a whole metric is removed from the run.
-func (r *Run) HidesMetric(id catalog.MetricID) bool {
+func (r Run) HidesMetric(id catalog.MetricID) bool {
 	return slices.ContainsFunc(r.Masks, func(m *Mask) bool { return m.Series == nil && has(m.Metrics, id) })
 }
 
 // HidesSomeOf reports whether series of a metric may be removed from the run.
-func (r *Run) HidesSomeOf(id catalog.MetricID) bool {
+func (r Run) HidesSomeOf(id catalog.MetricID) bool {
 	return slices.ContainsFunc(r.Masks, func(m *Mask) bool { return has(m.Metrics, id) })
 }
 
 // MayHave reports whether the run may have samples of one of metrics that no mask removes. nil means any.
-func (r *Run) MayHave(metrics []catalog.MetricID) bool {
+func (r Run) MayHave(metrics []catalog.MetricID) bool {
 	if r.File == nil || metrics == nil {
 		return true
 	}
@@ -88,7 +88,7 @@ func (r *Run) MayHave(metrics []catalog.MetricID) bool {
 }
 
 // Live returns the metrics of a sealed run that are neither masked nor wholly before their cut-offs, ascending.
-func (r *Run) Live(cutoffs Cutoffs) (metrics []catalog.MetricID) {
+func (r Run) Live(cutoffs Cutoffs) (metrics []catalog.MetricID) {
 	for id := range r.File.EachMetric() {
 		if r.To >= cutoffs.Of(id) && r.Rows > 0 && !r.HidesMetric(id) {
 			metrics = append(metrics, id)
@@ -182,7 +182,7 @@ func sumOf(file *Sealed) fileSum {
 	return file.SHA256
 }
 
-func (r *Run) fileSum() fileSum { return sumOf(r.File) }
+func (r Run) fileSum() fileSum { return sumOf(r.File) }
 
 // Fingerprint returns a number that changes whenever the samples of runs do, within one process.
 func Fingerprint(runs []Run) (sum uint64) {
