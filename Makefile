@@ -135,7 +135,7 @@ bin/released: tests/cluster/release tests/build-release.sh
 MODEL = $(TEST) -count=1 -timeout 30m -v ./tests/model -seed 16
 .PHONY: test-model test-model-size test-model-upgrade
 test-model: ## compare real nodes with a model under random operations and faults: three minutes of fixed seeds
-	$(MODEL) -clusters 3 -duration 150s -with scrape -script 'testdata/*.txt'
+	$(MODEL) -clusters 3 -duration 150s -with scrape,seals -script 'testdata/*.txt'
 test-model-size:
 	$(MODEL) -size -skip '^TestModel$$'
 test-model-upgrade: bin/released

@@ -24,7 +24,8 @@ const repairDuration = 8 * time.Second
 type damage struct {
 	name    string
 	fixture *fixture
-	copies  int // how many nodes are damaged
+	only    string // if set, part of the names of all files that are damaged
+	copies  int    // how many nodes are damaged
 	check   func(*rig, context.Context, state) error
 }
 
@@ -39,6 +40,9 @@ var damages = []damage{
 func (d damage) discover(_ context.Context, r *rig) ([]point, error) {
 	var points []point
 	for kind, paths := range newestFiles(r.prepared.image) {
+		if !strings.Contains(kind, d.only) {
+			continue
+		}
 		parts := 1
 		if len(r.prepared.image[paths[0]]) > 4*pageBytes {
 			parts = min(2+*depth, 16)

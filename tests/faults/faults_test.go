@@ -62,10 +62,10 @@ type group struct {
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	var groups []group
-	for _, p := range phases {
+	for _, p := range slices.Concat(phases, sealedPhases) {
 		groups = append(groups, group{p.name, p.fixture, p.discover, 1})
 	}
-	for _, d := range damages {
+	for _, d := range slices.Concat(damages, sealedDamages) {
 		groups = append(groups, group{d.name, d.fixture, d.discover, 4})
 	}
 	results := &tally{}
@@ -168,7 +168,7 @@ func openRig(t *testing.T, f *fixture) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := newRig(t.Context(), dir, f.nodes)
+	r, err := newRig(t.Context(), dir, f.nodes, f.options...)
 	if err != nil {
 		t.Fatal(err)
 	}

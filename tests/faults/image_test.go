@@ -57,6 +57,8 @@ func (m image) writeTo(root string) error {
 
 var (
 	numbers = regexp.MustCompile(`\d+`)
+	// A sealed file is named by its checksum.
+	checksums = regexp.MustCompile(`[0-9a-f]{64}`)
 	// The node's records, such as node.json, share the code that writes and copies them.
 	recordCopies = regexp.MustCompile(`[a-z]+\.json\.(?:copy\.)?(new|copy)`)
 	// Either of c1 and w1 may lead, so their files are of the same kinds.
@@ -68,5 +70,6 @@ var (
 // kindOf returns the kind of a file: its relative path without numbers, in a form that suits the name of a test.
 func kindOf(path string) string {
 	path = recordCopies.ReplaceAllString(strings.TrimSuffix(path, " (deleted)"), "record.json.$1")
+	path = checksums.ReplaceAllString(path, "N")
 	return numbers.ReplaceAllString(kindNames.Replace(path), "N")
 }

@@ -93,9 +93,10 @@ func (p phase) includes(kind string) bool {
 
 // fixture says how the directories are prepared from which points start.
 type fixture struct {
-	base  *fixture // nil to begin with empty directories
-	nodes int
-	steps []step
+	base    *fixture // nil to begin with empty directories
+	nodes   int
+	options []string // of nodes and commands
+	steps   []step
 
 	// A single node starts at any address, so all rigs share its state.
 	once   sync.Once

@@ -27,6 +27,7 @@ const (
 // directories of a cluster record them.
 type rig struct {
 	root     string
+	options  []string // of nodes and commands
 	fleet    *fleet.Fleet
 	prepared state // from which each point starts
 	disk     *disk // nil while processes run without the hook
@@ -48,13 +49,13 @@ func ownHost() string {
 	return fmt.Sprintf("127.%d.%d.%d", 100+byte(pid>>16), byte(pid>>8), byte(pid))
 }
 
-func newRig(ctx context.Context, root string, nodes int) (*rig, error) {
+func newRig(ctx context.Context, root string, nodes int, options ...string) (*rig, error) {
 	f, err := fleet.New(ctx, fleet.Options{
 		Binary: nodetest.Binary(), Folder: root, Workers: nodes - 1, Direct: true, Host: ownHost(),
 		// Without a cache every query reads the file, and without a retained log an absent node needs a snapshot.
-		Environment: []string{
+		Environment: append([]string{
 			"SHARDS=" + strconv.Itoa(*shards), "QUERY_CACHE_MEMORY_LIMIT=0", "RAFT_LOG_RETENTION_LIMIT=0",
-		},
+		}, options...),
 	})
 	if err != nil {
 		return nil, err
@@ -63,7 +64,7 @@ func newRig(ctx context.Context, root string, nodes int) (*rig, error) {
 		f.Nodes[0].Role = ""
 		f.Nodes[0].Environment = nil
 	}
-	return &rig{root: root, fleet: f}, nil
+	return &rig{root: root, options: options, fleet: f}, nil
 }
 
 func (r *rig) close() {
@@ -256,7 +257,8 @@ func (r *rig) command(ctx context.Context, args ...string) (output string, err e
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), *patience)
 	defer cancel()
 	start := func() (*node.Process, error) {
-		return node.Spawn(ctx, nodetest.Binary(), []string{"AUTH_TOKEN=" + node.Token, "NODE_ID=c1"}, args...)
+		environment := append([]string{"AUTH_TOKEN=" + node.Token, "NODE_ID=c1"}, r.options...)
+		return node.Spawn(ctx, nodetest.Binary(), environment, args...)
 	}
 	var process *node.Process
 	if hooked := r.first().Disk; hooked != nil {

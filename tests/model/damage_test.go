@@ -1,6 +1,9 @@
 package model
 
 import (
+	"context"
+	"crypto/sha256"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -29,6 +32,30 @@ func damageShard(w *world, n *fleet.Node) fault {
 	return w.damage(n, pick(w, w.flipBit, w.flipBit, w.zeroEnd, w.cutEnd), "shards/*/*.duckdb")
 }
 
+func damageSealed(w *world, n *fleet.Node) fault {
+	return w.damage(n, pick(w, w.flipBit, w.flipBit, w.zeroEnd, w.cutEnd), "shards/*/*.sealed")
+}
+
+// awaitScrubbed waits until no replica has a damaged sealed file. A verification does not read those, but a scrub does.
+func (w *world) awaitScrubbed() error {
+	return fleet.Await(w.ctx, *patienceFlag, func(context.Context) error {
+		for _, n := range w.Nodes {
+			paths, err := filepath.Glob(filepath.Join(n.Dir, "shards", "?", "*.sealed"))
+			must(w.t, err)
+			for _, path := range paths {
+				content, err := os.ReadFile(path)
+				if err != nil {
+					return err
+				}
+				if fmt.Sprintf("%x.sealed", sha256.Sum256(content)) != filepath.Base(path) {
+					return fmt.Errorf("%s keeps the damaged file %s", n.Name, path)
+				}
+			}
+		}
+		return nil
+	})
+}
+
 func damageLog(w *world, n *fleet.Node) fault {
 	w.wiped = time.Now() // The node joins again, as with a new disk.
 	return w.damage(n, w.flipBit, "raftlog/*.log", "raftlog/*.sst", "raftlog/MANIFEST-*")
@@ -36,7 +63,7 @@ func damageLog(w *world, n *fleet.Node) fault {
 
 // damageRecord hits a file that even a single node must rebuild.
 func damageRecord(w *world, n *fleet.Node) fault {
-	return w.damage(n, pick(w, w.flipBit, w.zeroEnd, w.cutEnd), "*.json", "shards/*/CURRENT")
+	return w.damage(n, pick(w, w.flipBit, w.zeroEnd, w.cutEnd), "*.json", "shards/*/CURRENT", "shards/*/SEALED")
 }
 
 // damage kills a node, changes one of its files, and starts it. It repairs itself amid the next steps.

@@ -158,7 +158,7 @@ func (w *world) healNodes() error {
 		}
 	}
 	if wasDamaged { // Damage that no read has met must be found before another replica is lost.
-		return inOrder(w.awaitWhole, w.verifyReplicas, w.awaitWhole)
+		return inOrder(w.awaitScrubbed, w.awaitWhole, w.verifyReplicas, w.awaitWhole)
 	}
 	return w.awaitWhole()
 }

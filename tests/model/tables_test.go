@@ -25,6 +25,7 @@ var features = []feature{
 	{"routing", 50, []string{"ALERTMANAGER_CONFIG=$dir/alertmanager.yml"}},
 	{"scrape", 40, []string{"PROMETHEUS_CONFIG=$dir/prometheus.yml"}},
 	{"flushes", 30, []string{"FLUSH_EVERY=20s"}},
+	{"seals", 50, []string{"FLUSH_EVERY=5s", "RAFTMETRICS_TEST_SEAL_BYTES=1024", "RAFTMETRICS_TEST_SCRUB_PERIOD=10s"}},
 	{"no-cache", 40, []string{"QUERY_CACHE_MEMORY_LIMIT=0"}},
 	{"no-pushdown", 20, []string{"PROMQL_PUSHDOWN=false"}},
 }
@@ -114,6 +115,7 @@ var faults = []row{
 	{name: "disk-full", weight: 0.6, needs: "volumes", do: onNode(fillDisk)},
 	{name: "disk-exhausted", weight: 0.4, needs: "volumes", do: onNode(exhaustDisk)},
 	{name: "shard-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageShard)},
+	{name: "sealed-damaged", weight: 0.6, needs: "cluster seals", do: onFiles(damageSealed)},
 	{name: "log-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageLog)},
 	{name: "record-damaged", weight: 0.3, do: onFiles(damageRecord)},
 	{name: "directory-replaced", weight: 0.2, do: (*world).replaceDirectory},
