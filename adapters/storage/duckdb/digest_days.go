@@ -2,13 +2,16 @@ package duckdb
 
 import (
 	"context"
+	"errors"
 	"hash/maphash"
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/daysum"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -24,7 +27,11 @@ type windowSums struct {
 type windowSum struct {
 	version uint64 // of the window's runs and cut-offs
 	days    daysum.Sums
+	readAt  int64 // microseconds since 1970
 }
+
+// headSumsAge is how long the sums of the head's windows are remembered. No scrub finds decay there, so a digest does.
+const headSumsAge = time.Hour
 
 func (w *windowSums) load() map[metric.Interval]windowSum {
 	w.mu.Lock()
@@ -52,6 +59,9 @@ type dayDigester struct {
 func (s *Store) digestByDay(
 	ctx context.Context, r *replica, pinned *memtable.Pinned,
 ) (_ outbound.ContentDigest, next map[metric.Interval]windowSum, err error) {
+	if err := s.checkIntact(r); err != nil {
+		return outbound.ContentDigest{}, nil, err
+	}
 	d := dayDigester{store: s, replica: r, pinned: pinned, unflushed: pinned.UnflushedDays()}
 	var touched metric.Intervals
 	for _, days := range d.unflushed {
@@ -71,8 +81,10 @@ func (s *Store) digestByDay(
 		if err != nil {
 			continue
 		}
-		if isTouched := touched.Overlaps(span); isTouched || !isKnown || sum.version != version {
-			sum = windowSum{version: version}
+		now := s.options.now()
+		isOld := max(now-sum.readAt, sum.readAt-now) > headSumsAge.Microseconds() && len(shardfile.HeadRuns(runs)) > 0
+		if isTouched := touched.Overlaps(span); isTouched || !isKnown || isOld || sum.version != version {
+			sum = windowSum{version: version, readAt: now}
 			if sum.days, err = d.sumWindow(ctx, span, runs); err == nil && !isTouched {
 				next[span] = sum
 			}
@@ -85,6 +97,23 @@ func (s *Store) digestByDay(
 		err = d.read(ctx, shardfile.Source{}, metric.Intervals{shardfile.Always}.Without(stored...), nil, all)
 	}
 	return all.Digest(), next, err
+}
+
+// checkIntact returns an error if r is known to be damaged, or lacks a sealed file. Stored sums would hide that.
+func (s *Store) checkIntact(r *replica) error {
+	for _, f := range shardfile.BySealedFile(r.runList()) {
+		if !s.folder(r.id).HasSealed(f.File.SealedFile) {
+			if err := s.checkSealed(s.closing, r, f.File); errors.Is(err, folder.ErrDamaged) {
+				return errReplaced // A rewrite has just removed it.
+			} else if err != nil {
+				return err
+			}
+		}
+	}
+	if d := r.allDamage(); d != nil {
+		return d.fault(r.id)
+	}
+	return nil
 }
 
 // cutoffsVersion identifies what the cut-offs hide of a window.

@@ -48,14 +48,15 @@ type replica struct {
 	damage   atomic.Pointer[damage] // nil unless the file has bad blocks
 	reported atomic.Bool            // Options.OnCorrupt was called
 
-	sealing       sync.Mutex    // held during a step of compaction
-	sealConflicts int           // consecutive seals whose inputs have changed; guarded by sealing
-	openings      atomic.Uint64 // counts how often the head was attached again, maybe with other content
-	untidy        atomic.Bool   // the manifest has changed, or sealed files may be unused; see tidy
-	badFiles      badFiles
-	reviews       reviews
-	scrub         scrub
-	sums          windowSums
+	sealing         sync.Mutex    // held during a step of compaction
+	sealConflicts   int           // consecutive seals whose inputs have changed; guarded by sealing
+	openings        atomic.Uint64 // counts how often the head was attached again, maybe with other content
+	untidy          atomic.Bool   // the manifest has changed, or sealed files may be unused; see tidy
+	rewriteFailedAt atomic.Int64  // when a step on a sealed file last failed, in ns since 1970
+	badFiles        badFiles
+	reviews         reviews
+	scrub           scrub
+	sums            windowSums
 
 	removedSinceCut atomic.Bool  // samples were deleted or have expired
 	punched         atomic.Int64 // the free bytes of the head when they last became holes

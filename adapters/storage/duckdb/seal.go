@@ -30,15 +30,21 @@ var errSealOutdated = errors.New("the runs have changed since they were read")
 func (s *Store) sealStep(ctx context.Context, r *replica, all bool) (worked bool, err error) {
 	ctx, stop := untilEnded(ctx, []*replica{r})
 	defer stop()
-	switch plan := s.planSeal(r, all); {
+	plan := s.planSeal(r, all)
+	switch {
+	case plan.isEmpty():
+		return false, nil
 	case plan.scrub != nil:
 		return true, s.scrubFile(ctx, r, plan.scrub)
 	case plan.review != nil:
-		return true, s.reviewFile(ctx, r, *plan.review)
-	case plan.isEmpty():
-		return false, nil
+		err = s.reviewFile(ctx, r, *plan.review)
+	default:
+		err = s.seal(ctx, r, all)
 	}
-	return true, s.seal(ctx, r, all)
+	if err != nil && ctx.Err() == nil && (plan.review != nil || plan.inputs[0].File != nil) {
+		r.rewriteFailedAt.Store(time.Now().UnixNano())
+	}
+	return true, err
 }
 
 // seal replaces the runs of the next plan by new sealed files.

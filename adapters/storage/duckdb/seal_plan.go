@@ -3,6 +3,7 @@ package duckdb
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -20,6 +21,8 @@ const (
 	// Sealed files with less than 1/smallDivisor of the size of a seal are merged once there are smallFilesMin.
 	smallDivisor  = 4
 	smallFilesMin = 4
+	// rewritePause is how long other steps come first after a review or rewrite has failed.
+	rewritePause = 5 * time.Minute
 )
 
 // sealPlan is a step of compaction that concerns sealed files. At most one field is set.
@@ -38,7 +41,9 @@ func (s *Store) planSeal(r *replica, all bool) sealPlan {
 	if r.hasFailedFlush(runs) || r.needsReopening() {
 		return sealPlan{}
 	}
-	if len(files) > 0 {
+	// A file that cannot be read would be first in every plan, and the head would grow.
+	isPaused := !all && time.Since(time.Unix(0, r.rewriteFailedAt.Load())) < rewritePause
+	if len(files) > 0 && !isPaused {
 		if plan := s.planRewrite(r, files, all); !plan.isEmpty() {
 			return plan
 		}

@@ -238,6 +238,52 @@ func TestCorrectionOfASealedDay(t *testing.T) {
 	}
 }
 
+func TestDeletionErasesCorrectedSamples(t *testing.T) {
+	t.Parallel()
+	s := newSealedShard(t, duckdb.Options{})
+	s.compact()
+	first := s.fileOfDay(0)
+	corrected := columns(10, 1, 0)
+	corrected.Rule, corrected.Values[0] = rules.Overwrite, 1e6
+	must(t, s.Append(t.Context(), 0, corrected))
+	s.flush()
+	s.deleteDays(0, 1, corrected.Keys[0])
+	s.flush()
+	s.compact()
+	if slices.Contains(s.files(), first) {
+		t.Error("the file with the samples from before the correction is still there")
+	}
+}
+
+// TestTinyFileIsRewrittenOnce leaves one short series in a sealed file, whose rollups weigh more than its chunk.
+func TestTinyFileIsRewrittenOnce(t *testing.T) {
+	t.Parallel()
+	s := &sealedShard{T: t, node: newNode(t, duckdb.Options{SealBytes: daySealBytes})}
+	s.start()
+	appendNoise(t, s.Store, "cpu", 0, daySamples)
+	kept := outbound.Columns{Keys: []string{"keep"}, Series: make([]uint32, 100), Values: make([]float64, 100)}
+	for at := range int64(100) {
+		kept.Timestamps = append(kept.Timestamps, at)
+	}
+	must(t, s.Append(t.Context(), 0, kept))
+	s.flush()
+	appendNoise(t, s.Store, "cpu", 1, 10)
+	s.flush()
+	s.compact()
+	must(t, s.Retain(t.Context(), 0, metric.Cutoffs{
+		Default: metric.Timestamp(shardfile.DayMicros),
+		Rules:   []metric.CutoffRule{{Pattern: "keep", Before: metric.TimestampMin}},
+	}))
+	s.flush()
+	for range 10 {
+		_, err := s.Compact(t.Context(), 0, false)
+		must(t, err)
+	}
+	if s.NeedsCompaction(0) || len(s.files()) != 1 {
+		t.Errorf("compaction goes on with the files %q", s.files())
+	}
+}
+
 // freeSpace is an outbound.DiskGauge.
 type freeSpace struct{ atomic.Int64 }
 
@@ -298,6 +344,11 @@ func TestDamageStaysInItsSealedFile(t *testing.T) {
 			if _, err := readDay(t, s.Store, 3); fault.KindOf(err) != fault.Corrupt ||
 				fault.From(err).Message() != message || !slices.Equal(s.BadBlocks(), []string{message}) {
 				t.Fatalf("the damaged day: %v, %q, want %q", err, s.BadBlocks(), message)
+			}
+			pinned, err := s.PinContent(0)
+			must(t, err)
+			if _, err := pinned(t.Context(), outbound.DigestByDay); fault.KindOf(err) != fault.Corrupt {
+				t.Fatalf("the digest of a damaged replica: %v, want Corrupt", err)
 			}
 			appendNoise(t, s.Store, "cpu", sealedDays+1, daySamples)
 			s.flush()

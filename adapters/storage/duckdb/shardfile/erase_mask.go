@@ -16,8 +16,29 @@ import (
 // their numbers of samples become bounds.
 func (e *eraser) maskWindows(s metric.Interval, m *Mask) {
 	for _, r := range e.runs {
-		if r.File != nil && r.isWithin(s) && r.isAffectedBy(m) {
+		if r.File == nil || !s.Overlaps(r.times()) {
+			continue
+		}
+		e.eraseMoved(r, m)
+		if r.isWithin(s) && r.isAffectedBy(m) {
 			e.addMask(r, m)
+		}
+	}
+}
+
+// eraseMoved has the rows of a sealed run erased whose series have moved to the head, and are now being deleted there.
+func (e *eraser) eraseMoved(r *Run, deletion *Mask) {
+	isDeleted := func(id catalog.SeriesID) bool { return deletion.Series == nil || has(deletion.Series, id) }
+	for _, moved := range r.Masks {
+		if moved.Deletes || !slices.ContainsFunc(moved.Series, isDeleted) ||
+			!slices.ContainsFunc(moved.Metrics, func(id catalog.MetricID) bool { return has(deletion.Metrics, id) }) {
+			continue
+		}
+		if !slices.ContainsFunc(
+			r.Masks,
+			func(m *Mask) bool { return m.Deletes && slices.Equal(m.Series, moved.Series) },
+		) {
+			e.addMask(r, &Mask{Metrics: moved.Metrics, Series: moved.Series, Deletes: true})
 		}
 	}
 }

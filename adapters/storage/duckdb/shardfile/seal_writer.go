@@ -1,6 +1,7 @@
 package shardfile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -125,7 +126,8 @@ func (w *sealedWriter) endMetric() error {
 	if len(w.totals) == 0 {
 		return nil
 	}
-	if err := w.samples.write(); err != nil {
+	// The totals must add up to the weight, or a small file would seem to have dead rows after every rewrite.
+	if err := cmp.Or(w.samples.write(), w.samples.hours.end(), w.samples.minutes.end()); err != nil {
 		return err
 	}
 	run, bytes, samples := w.samples.runs[len(w.samples.runs)-1], w.weight()-w.before, int64(0)
