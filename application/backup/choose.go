@@ -83,8 +83,8 @@ func Choose(replicas []Replica) (best Choice, found bool) {
 	return best, best.End.Index >= foundingIndex || best.Loss().HeadLost
 }
 
-// improve replaces c by a choice of a higher rank, or one that reaches further, or as far with less loss, fewer replicas
-// or less to replay.
+// improve replaces c by a choice of a higher rank, or one that reaches further, or as far with less loss, fewer
+// replicas or less to replay.
 func (c *Choice) improve(by Choice) {
 	order := cmp.Or(cmp.Compare(by.rank(), c.rank()), by.End.Compare(c.End), c.Loss().Compare(by.Loss()),
 		cmp.Compare(by.simplicity(), c.simplicity()), by.from().Compare(c.from()))

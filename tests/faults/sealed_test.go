@@ -20,9 +20,17 @@ var (
 	}}
 	sealedBackupOnly = &fixture{nodes: 1, options: sealOptions, base: sealedNode, steps: backupOnly.steps}
 
-	sealedCluster = &fixture{
-		nodes: 3, options: sealOptions, steps: slices.Concat(wholeCluster.steps, []step{(*rig).checkSealed}),
-	}
+	// The logs of sealedCluster lack their beginning, like any whose shard has grown to a seal. Otherwise recover would
+	// replay them until the next flush truncates them, which may come before a read or the scrub meets the damage.
+	sealedCluster = &fixture{nodes: 3, options: sealOptions, steps: slices.Concat(
+		[]step{
+			(*rig).serveAll,
+			(*rig).lengthenLog,
+			retry((*rig).flush),
+		},
+		wholeCluster.steps,
+		[]step{(*rig).checkSealed},
+	)}
 	sealedLaggingCluster = &fixture{
 		nodes: 3, options: sealOptions, steps: slices.Concat(laggingCluster.steps, []step{(*rig).checkSealed}),
 	}
