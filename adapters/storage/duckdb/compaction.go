@@ -49,7 +49,8 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 		return false, nil
 	}
 	worked, errTidy := false, s.tidyIfNeeded(running, r) // It may need the disk space that this step frees.
-	// Expired days leave the head first, and on a full disk its free blocks do. Runs that are sealed need no compaction.
+	// Expired days leave the head first, and on a full disk its free blocks do. Runs that are sealed need no
+	// compaction.
 	if plan := s.planCompaction(r, all); len(plan.expired) == 0 && !plan.release {
 		worked, err = s.sealStep(running, r, all)
 	}

@@ -17,7 +17,8 @@ import (
 const readSamplesMax = 1 << 16
 
 // ReadShard passes all samples of an open shard to use: series by series, by time, and equal timestamps in log order.
-// With sealed files it does so for one window after another, so that each file is read once. Deleted and expired samples are omitted. The shard must not be written to during the call.
+// With sealed files it does so for one window after another, so that each file is read once. Deleted and expired
+// samples are omitted. The shard must not be written to during the call.
 func (s *Store) ReadShard(ctx context.Context, id shard.ID, use func(outbound.Columns) error) error {
 	running, end, err := s.begin(ctx)
 	if err != nil {

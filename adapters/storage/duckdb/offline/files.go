@@ -108,8 +108,8 @@ func shardFolder(directory string, id shard.ID) folder.Dir {
 	return folder.Dir{Path: filepath.Join(directory, folder.Shards, id.String())}
 }
 
-// Read describes a head, after it has read all of it and of its sealed files. It does not change the file. An error of kind Corrupt means that
-// the file cannot be used.
+// Read describes a head, after it has read all of it and of its sealed files. It does not change the file. An error of
+// kind Corrupt means that the file cannot be used.
 func (f *Files) Read(ctx context.Context, path, cluster string, id shard.ID) (file File, err error) {
 	file.Path = path
 	readable, done, err := f.withoutLog(path)

@@ -11,9 +11,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Salvage copies the intact blocks of a head that Read rejects into a new one in Options.Scratch, which lists the intact
-// sealed files. If nothing of the head can be read, the new one has only those. It returns the path of the new head,
-// and what it lacks. It changes no other file.
+// Salvage copies the intact blocks of a head that Read rejects into a new one in Options.Scratch, which lists the
+// intact sealed files. If nothing of the head can be read, the new one has only those. It returns the path of the new
+// head, and what it lacks. It changes no other file.
 func (f *Files) Salvage(ctx context.Context, path, cluster string, id shard.ID) (string, shard.Loss, error) {
 	sealed := f.sealedBeside(path, id)
 	salvaged, loss, err := f.salvageHead(ctx, path, cluster, id, sealed)
