@@ -143,7 +143,7 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, pla
 func (s *Store) swap(ctx context.Context, c *engine.Conn, r *replica, next uint64) error {
 	f, old, runs := s.folder(r.id), r.generation, r.runs.Load()
 	r.generation = next
-	err := shardfile.Detach(ctx, c, r.catalog)
+	err := r.detach(ctx, c)
 	if err == nil {
 		err = s.attachAgain(ctx, c, r)
 	}

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -29,9 +27,7 @@ func (s *Store) retire(r *replica) {
 
 // detachFile detaches the file. Prepared statements do not keep it open.
 func (s *Store) detachFile(r *replica) error {
-	err := s.with(s.closing, forFlushes, func(ctx context.Context, c *engine.Conn) error {
-		return shardfile.Detach(ctx, c, r.catalog)
-	})
+	err := s.with(s.closing, forFlushes, r.detach)
 	if errors.Is(err, errReplaced) {
 		return nil // DuckDB was restarted without that file.
 	}

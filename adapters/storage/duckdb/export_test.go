@@ -169,3 +169,15 @@ func (s *Store) ForgetPins() {
 		r.pinnedAt.Store(0)
 	}
 }
+
+// Reopen attaches the head of a shard again, as after a failed read.
+func (s *Store) Reopen(ctx context.Context, id shard.ID) error {
+	r, err := s.replica(id)
+	if err != nil {
+		return err
+	}
+	r.flush.Lock()
+	defer r.flush.Unlock()
+	r.invalid.Store(true)
+	return s.reopen(ctx, r)
+}

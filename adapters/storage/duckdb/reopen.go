@@ -29,7 +29,7 @@ func (s *Store) reopen(ctx context.Context, r *replica) error {
 		}
 		defer r.file.Unlock()
 		ctx = context.WithoutCancel(ctx)
-		if err := shardfile.Detach(ctx, c, r.catalog); err != nil {
+		if err := r.detach(ctx, c); err != nil {
 			return err
 		}
 		if r.unsynced.Load() {
@@ -37,6 +37,13 @@ func (s *Store) reopen(ctx context.Context, r *replica) error {
 		}
 		return s.attachAgain(ctx, c, r)
 	}, r)
+}
+
+// detach detaches the head of r, so that it can be attached again; see Store.measuring.
+func (r *replica) detach(ctx context.Context, c *engine.Conn) error {
+	r.measuring.Lock()
+	defer r.measuring.Unlock()
+	return shardfile.Detach(ctx, c, r.catalog)
 }
 
 func (r *replica) needsReopening() bool { return r.invalid.Load() || r.unsynced.Load() }

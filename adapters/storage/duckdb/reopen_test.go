@@ -1,9 +1,11 @@
 package duckdb_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -168,5 +170,27 @@ func TestOverwrittenHeadersAreRestored(t *testing.T) {
 	})
 	if state := open(t, start(t, n), 0); state.Index != 5 {
 		t.Fatalf("at %d, want 5", state.Index)
+	}
+}
+
+// A measurement holds on to all files, also to one that is detached meanwhile.
+func TestReopeningWhileAnotherShardIsMeasured(t *testing.T) {
+	s := start(t, newNode(t, duckdb.Options{}))
+	open(t, s, 0)
+	open(t, s, 1)
+	measuring, stopMeasuring := context.WithCancel(t.Context())
+	var measurer sync.WaitGroup
+	defer measurer.Wait()
+	defer stopMeasuring()
+	measurer.Go(func() {
+		for measuring.Err() == nil {
+			if err := s.MeasureFile(t.Context(), 1); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	for range 50 {
+		must(t, s.Reopen(t.Context(), 0))
 	}
 }
