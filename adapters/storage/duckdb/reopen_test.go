@@ -178,13 +178,14 @@ func TestReopeningWhileAnotherShardIsMeasured(t *testing.T) {
 	s := start(t, newNode(t, duckdb.Options{}))
 	open(t, s, 0)
 	open(t, s, 1)
-	measuring, stopMeasuring := context.WithCancel(t.Context())
+	ctx := t.Context()
+	measuring, stopMeasuring := context.WithCancel(ctx)
 	var measurer sync.WaitGroup
 	defer measurer.Wait()
 	defer stopMeasuring()
 	measurer.Go(func() {
 		for measuring.Err() == nil {
-			if err := s.MeasureFile(t.Context(), 1); err != nil {
+			if err := s.MeasureFile(ctx, 1); err != nil {
 				t.Error(err)
 				return
 			}
