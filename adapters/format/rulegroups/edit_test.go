@@ -219,6 +219,7 @@ func TestApplyToUnusualFiles(t *testing.T) {
 		`{a: "yes", b: "1e3", c: "0755", d: "1:30", e: "~", f: "2026-01-01", "on": x}`)
 	f(head+"  - {record: a, expr: x, labels: {mode: 0755, big: 1e3, page: yes}}\n", nil, b,
 		"labels: {mode: 0755, big: 1e3, page: yes}")
+	f(head+ruleA+"  - record: c\n    expr: |+\n      x\n\n# The end.\n", a, nil, `expr: "x\n\n" # The end.`)
 	f("---\n"+head+ruleA+"---\n", a, b, "record: b")
 	f(head+ruleA+"---\n---\n"+head+ruleA, a, nil, "several YAML documents")
 	f(head+"  -\n"+ruleA+"  - {record: c, expr: x}\n", a, nil, "replace the whole file")

@@ -133,7 +133,8 @@ func (d *Document) Write(to io.Writer) error {
 }
 
 // avoidEncoderDefects chooses a form that the encoder writes faithfully. It changes block scalars that begin with
-// white space or have unusual line breaks, adds lines to folded ones, quotes an empty null, and tags merge keys.
+// white space, end with an empty line or have unusual line breaks, adds lines to folded ones, quotes an empty null, and
+// tags merge keys.
 func avoidEncoderDefects(n *yaml.Node) {
 	switch {
 	case n.Kind != yaml.ScalarNode:
@@ -142,7 +143,7 @@ func avoidEncoderDefects(n *yaml.Node) {
 	case n.Tag == "!!null" && n.Value == "":
 		n.Value = "null"
 	case strings.TrimLeft(n.Value, " \t\n") != n.Value || strings.ContainsAny(n.Value, "\r\u0085\u2028\u2029"),
-		n.Value == "<<":
+		strings.HasSuffix(n.Value, "\n\n"), n.Value == "<<":
 		n.Style = yaml.DoubleQuotedStyle
 	case n.Style == yaml.FoldedStyle:
 		n.Style = yaml.LiteralStyle
