@@ -141,7 +141,8 @@ func (p *Proof) write(ctx context.Context, w *writer) error {
 func (p *Proof) store(ctx context.Context, w *writer, batch []sample) (stored bool, err error) {
 	rejections := []fault.Kind{fault.Invalid, fault.Unauthenticated, fault.Forbidden, fault.NotFound}
 	for ctx.Err() == nil {
-		err := p.request(ctx, w.node, func(ctx context.Context, c *client.Client) error {
+		// A canceled request could still be stored, after Remove.
+		err := p.request(context.WithoutCancel(ctx), w.node, func(ctx context.Context, c *client.Client) error {
 			return w.send(ctx, c, w.number, batch)
 		})
 		switch {
