@@ -61,35 +61,40 @@ var historyRows = []struct {
 // series. Both get their samples by remote write, so the memory that writing leaves behind counts.
 func measureHistory(ctx context.Context, o options, folder string, out io.Writer) error {
 	// Series whose newest sample is months old would end during the load, which they do not in real time.
-	o.environment = []string{"SHARDS=1", "ENDED_SERIES_PER_SHARD_MAX=0"}
+	o.environment = []string{"SHARDS=1", "ENDED_SERIES_PER_SHARD_MAX=0", "QUERY_TIMEOUT=" + settleDurationMax.String()}
 	young := history{
 		seed: o.seed, days: int(math.Ceil(o.gigabytes * 1e9 / historyDayBytes)), end: time.Now().Truncate(oneDay),
 	}
 	old := young
 	old.days *= historyFactor
+	var failures []error
 	for _, one := range o.singleNodes() {
 		if one.name == "peer" {
 			continue
 		}
-		var results []figures
-		for _, h := range []history{young, old} {
+		results := []figures{{}, {}}
+		for i, h := range []history{young, old} {
 			progress("%s: %d days", one.name, h.days)
 			if err := o.withSystems(ctx, folder, []starter{one}, func(t *trial) error {
-				results = append(results, figures{})
-				return (&aging{trial: t, history: h, figures: results[len(results)-1]}).measure(ctx)
+				return (&aging{trial: t, history: h, figures: results[i]}).measure(ctx)
 			}); err != nil {
-				return fmt.Errorf("%s, %d days: %w", one.name, h.days, err)
+				failures = append(failures, fmt.Errorf("%s, %d days: %w", one.name, h.days, err))
 			}
 		}
 		_, _ = fmt.Fprintf(out, "| %s \t| %d days \t| %d days \t| ratio \t| goal \t|\n", one.name, young.days, old.days)
 		printHistory(out, results[0], results[1])
 	}
-	return nil
+	return errors.Join(failures...)
 }
 
 func printHistory(out io.Writer, young, old figures) {
 	_, _ = fmt.Fprintln(out, "|---\t|---\t|---\t|---\t|---\t|")
 	for _, row := range historyRows {
+		_, hasYoung := young[row.name]
+		if _, hasOld := old[row.name]; !hasYoung || !hasOld {
+			_, _ = fmt.Fprintf(out, "| %s \t| \t| \t| failed \t| \t|\n", row.name)
+			continue
+		}
 		ratio, goal := old[row.name]/young[row.name], ""
 		if row.goal > 0 {
 			goal = fmt.Sprintf("%g: %s", row.goal, yes(ratio <= row.goal))
@@ -109,22 +114,25 @@ type aging struct {
 
 func (a *aging) system() *system { return a.trial.systems[0] }
 
-func (a *aging) measure(ctx context.Context) error {
+// measure goes on after a step has failed, since filling the node takes long.
+func (a *aging) measure(ctx context.Context) (failures error) {
 	restart := func(ctx context.Context) error { return a.trial.restart(ctx, []figures{a.figures}) }
 	for _, step := range []func(context.Context) error{
 		a.ingest, a.scan, a.flushOneSample, restart, a.queryLastDay, a.backUp, a.verify, a.deleteHost,
 	} {
 		known := maps.Clone(a.figures)
 		if err := step(ctx); err != nil {
-			return err
+			clear(a.figures)
+			maps.Copy(a.figures, known)
+			failures = errors.Join(failures, err)
 		}
-		for _, row := range historyRows { // A run takes long, and a later step may fail.
+		for _, row := range historyRows {
 			if value, measured := a.figures[row.name]; measured && value != known[row.name] {
 				progress("%s: %s", row.name, formatFigure(value))
 			}
 		}
 	}
-	return nil
+	return failures
 }
 
 // cost is what a system has used for some work.
