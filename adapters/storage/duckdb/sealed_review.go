@@ -114,15 +114,14 @@ func (r *reviews) set(f *shardfile.Sealed, v review, runs []shardfile.Run) {
 func (s *Store) reviewFile(ctx context.Context, r *replica, f shardfile.FileRuns) error {
 	cutoffs := r.durableCutoffs()
 	v, _ := r.reviews.of(f, versionOf(cutoffs))
-	source, series := s.sourceOf(r, f.Runs), r.table.Series()
-	isOfUsers := func(id catalog.MetricID) bool { return !series.HasMetric(id) || !series.Name(id).IsClusterState() }
+	source := s.sourceOf(r, f.Runs)
 	v.live = 0
 	masked := int64(0) // samples of users' metrics
 	err := source.EachLiveDay(ctx, func(_ *shardfile.Run, t, all shardfile.DayTotal) {
 		if int64(t.Day.Start()) >= cutoffs.Of(t.Metric) {
 			v.live += t.Bytes
 		}
-		if isOfUsers(t.Metric) {
+		if r.isOfUsers(t.Metric) {
 			masked += all.Samples - t.Samples
 		}
 	})
@@ -151,14 +150,17 @@ func (r *replica) eraseBacklog(files []shardfile.FileRuns) (bytes int64) {
 	return bytes
 }
 
-// deletesUsersSamples reports whether a mask of a file concerns another metric than those of the cluster's state.
-func (r *replica) deletesUsersSamples(f shardfile.FileRuns) bool {
+// isOfUsers reports whether a metric is not one of the cluster's state. One that was removed may have been either.
+func (r *replica) isOfUsers(id catalog.MetricID) bool {
 	series := r.table.Series()
+	return !series.HasMetric(id) || !series.Name(id).IsClusterState()
+}
+
+// deletesUsersSamples reports whether a mask of a file concerns a metric of users.
+func (r *replica) deletesUsersSamples(f shardfile.FileRuns) bool {
 	return slices.ContainsFunc(f.Runs, func(run shardfile.Run) bool {
 		return slices.ContainsFunc(run.Masks, func(m *shardfile.Mask) bool {
-			return m.Deletes && slices.ContainsFunc(m.Metrics, func(id catalog.MetricID) bool {
-				return !series.HasMetric(id) || !series.Name(id).IsClusterState()
-			})
+			return m.Deletes && slices.ContainsFunc(m.Metrics, r.isOfUsers)
 		})
 	})
 }

@@ -367,6 +367,29 @@ func TestDamageStaysInItsSealedFile(t *testing.T) {
 	}
 }
 
+func TestUnreadableSealedFileDoesNotStopSealing(t *testing.T) {
+	t.Parallel()
+	var isUnreadable atomic.Bool
+	s := newSealedShard(t, duckdb.Options{}.WithFault(func(statement string) string {
+		if isUnreadable.Load() && strings.Contains(statement, ".days WHERE") {
+			return "IO Error: injected"
+		}
+		return ""
+	}))
+	s.compact()
+	s.deleteDays(1, 2, columns(10, 1, 0).Keys[0])
+	appendNoise(t, s.Store, "cpu", sealedDays+1, daySamples)
+	s.flush()
+	isUnreadable.Store(true)
+	if _, err := s.Compact(t.Context(), 0, false); err == nil {
+		t.Fatal("the review of an unreadable file has succeeded")
+	}
+	s.compact()
+	if u := s.Upkeep(); u.SealedFiles != sealedDays+1 || u.EraseBacklogBytes == 0 {
+		t.Errorf("%+v, want one more file, and the deleted samples in the backlog", u)
+	}
+}
+
 func TestScrubFindsDecay(t *testing.T) {
 	t.Parallel()
 	var now, reports atomic.Int64

@@ -2,6 +2,7 @@ package shardfile
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 )
 
@@ -23,24 +24,37 @@ const (
 // window that are consecutive in the log: at least two, or one that is not yet in the form of the file's format. With
 // all, their sizes are ignored.
 func ChooseCompactions(runs []Run, format Format, all bool) (compactions [][]Run) {
-	sorted := slices.SortedFunc(slices.Values(HeadRuns(runs)), compareRuns)
 	isInHead := func(r Run) bool { return r.File == nil }
-	for len(sorted) > 0 && len(compactions) < stepWindowsMax {
-		n := 1
-		for n < len(sorted) && sorted[n].Day == sorted[0].Day && sorted[n].Days == sorted[0].Days {
-			n++
+	for window := range ofEqualWindows(HeadRuns(runs)) {
+		chosen := chooseRuns(withBarriers(window, runs, isInHead), all)
+		if i := slices.IndexFunc(window, func(r Run) bool { return r.Form != format.form() }); i >= 0 && chosen == nil {
+			chosen = window[i : i+1]
 		}
-		chosen := chooseRuns(withBarriers(sorted[:n], runs, isInHead), all)
-		if i := slices.IndexFunc(sorted[:n], func(r Run) bool { return r.Form != format.form() }); i >= 0 &&
-			chosen == nil {
-			chosen = sorted[i : i+1]
-		}
-		sorted = sorted[n:]
 		if len(chosen) > 0 {
 			compactions = append(compactions, chosen)
 		}
+		if len(compactions) == stepWindowsMax {
+			break
+		}
 	}
 	return compactions
+}
+
+// ofEqualWindows yields the runs of each window, ascending and sorted by generation.
+func ofEqualWindows(runs []Run) iter.Seq[[]Run] {
+	return func(yield func([]Run) bool) {
+		sorted := slices.SortedFunc(slices.Values(runs), compareRuns)
+		for len(sorted) > 0 {
+			n := 1
+			for n < len(sorted) && sorted[n].Window() == sorted[0].Window() {
+				n++
+			}
+			if !yield(sorted[:n:n]) {
+				return
+			}
+			sorted = sorted[n:]
+		}
+	}
 }
 
 // FirstStep returns the leading compactions that together have about stepRowsMax rows.

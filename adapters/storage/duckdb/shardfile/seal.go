@@ -65,14 +65,8 @@ func groupsOf(inputs, all []Run) (groups [][]Run) {
 	for _, r := range inputs {
 		isInput[r.key()] = true
 	}
-	sorted := slices.SortedFunc(slices.Values(inputs), compareRuns)
-	for len(sorted) > 0 {
-		n := 1
-		for n < len(sorted) && sorted[n].Window() == sorted[0].Window() {
-			n++
-		}
-		groups = append(groups, withBarriers(sorted[:n], all, func(r Run) bool { return isInput[r.key()] })...)
-		sorted = sorted[n:]
+	for window := range ofEqualWindows(inputs) {
+		groups = append(groups, withBarriers(window, all, func(r Run) bool { return isInput[r.key()] })...)
 	}
 	return groups
 }
