@@ -23,7 +23,8 @@ type ImportIdentity struct {
 	NamedTags []string
 	// NewTags has the keys, by metric, that were inferred from a file, and that some stored series lack.
 	NewTags map[metric.Metric][]string
-	// Moves has an event removed from its former series or time, once its row is stored.
+	// Moves has an event removed from its former series or time, once its row is stored. If one of them may be
+	// another event than its row, nothing is sent.
 	Moves bool
 	// IsNew says that no row is a stored sample.
 	IsNew bool
@@ -67,6 +68,10 @@ const (
 	KnownID
 	// NewTag is a row that is a stored sample with further tags.
 	NewTag
+	// DoubtfulID is a KnownID that may be another event, because the values differ or several events match.
+	DoubtfulID
+	// OtherSource is a KnownID that may be another event, because the input lacks further events with the stored tags.
+	OtherSource
 )
 
 // DoublingError is the error for an input of which nothing is stored.

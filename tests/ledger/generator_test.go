@@ -41,8 +41,12 @@ var mix = []struct {
 	{"zone", 2},
 }
 
+// twoShopsPercent is the share of the ledgers with a second shop. Half of their owners add --move to its import.
+const twoShopsPercent = 4
+
 // order is a payment, or a refund with an ID of its own.
 type order struct {
+	shop     string
 	number   int
 	at       time.Time
 	customer string
@@ -57,6 +61,7 @@ type ledger struct {
 	random *rand.Rand
 	has    map[trait]bool
 	orders []order // by time
+	others []order // of a second shop, with the same numbers
 
 	timeName, timeLayout string
 	spell                func(cents int) string
@@ -101,7 +106,31 @@ func newLedger(seed uint64) *ledger {
 		l.orders[i].number = 1001 + i
 	}
 	l.chooseSpellings()
+	l.addShop(rand.New(rand.NewPCG(seed, 2)))
 	return l
+}
+
+// addShop may add a shop whose orders have the numbers of the first one's. The first of them and some others also have
+// their times, and some of those their customers and amounts, or are refunds of these amounts.
+func (l *ledger) addShop(random *rand.Rand) {
+	if random.IntN(100) >= twoShopsPercent {
+		return
+	}
+	l.has["two shops"] = true
+	l.has["--move"] = random.IntN(2) == 0
+	for i := range l.orders {
+		l.orders[i].shop = "north"
+	}
+	for i, o := range l.orders[:10] {
+		other := pick(random, l.orders...)
+		o.shop = "south"
+		o.customer = pick(random, o.customer, other.customer)
+		o.cents = pick(random, o.cents, -o.cents, other.cents)
+		if i > 0 && random.IntN(4) > 0 {
+			o.at = other.at
+		}
+		l.others = append(l.others, o)
+	}
 }
 
 func (l *ledger) chooseSpellings() {
@@ -166,6 +195,7 @@ func (l *ledger) columns(export int) (all []column) {
 	add(l.has["billing period"], "BillingPeriod", func(order) string { return "2025-10-01" })
 	add(true, l.timeName, func(o order) string { return o.at.In(zone).Format(l.timeLayout) })
 	add(l.has["zone"], "TimeZone", func(order) string { return "PDT" })
+	add(l.has["two shops"], "shop", func(o order) string { return o.shop })
 	add(true, "customer", func(o order) string { return o.customer })
 	add(l.has["kind"], "Event Type", func(o order) string { return either(o.cents < 0, "Refund", "Payment") })
 	add(l.has["quantity"], "quantity", func(o order) string { return strconv.Itoa(o.quantity) })
@@ -187,24 +217,29 @@ func (l *ledger) exports() (files []string) {
 	for export := range count {
 		from := pick(l.random, 0, l.random.IntN(end+1))
 		end = len(l.orders) * (export + 1) / count
-		orders, columns := slices.Clone(l.orders[from:end]), l.columns(export)
-		if l.has["newest first"] {
-			slices.Reverse(orders)
-		}
-		records := make([][]string, 1+len(orders))
-		for _, c := range columns {
-			records[0] = append(records[0], c.name)
-			for i, o := range orders {
-				records[1+i] = append(records[1+i], c.cell(o))
-			}
-		}
-		var text strings.Builder
-		out := csv.NewWriter(&text)
-		out.Comma = l.separator
-		_ = out.WriteAll(records) // A strings.Builder does not fail.
-		files = append(files, text.String())
+		files = append(files, l.file(l.orders[from:end], export))
 	}
 	return files
+}
+
+// file returns some orders as the export with this number has them.
+func (l *ledger) file(orders []order, export int) string {
+	orders = slices.Clone(orders)
+	if l.has["newest first"] {
+		slices.Reverse(orders)
+	}
+	records := make([][]string, 1+len(orders))
+	for _, c := range l.columns(export) {
+		records[0] = append(records[0], c.name)
+		for i, o := range orders {
+			records[1+i] = append(records[1+i], c.cell(o))
+		}
+	}
+	var text strings.Builder
+	out := csv.NewWriter(&text)
+	out.Comma = l.separator
+	_ = out.WriteAll(records) // A strings.Builder does not fail.
+	return text.String()
 }
 
 // flags returns those that the ledger's owner types.
@@ -215,6 +250,9 @@ func (l *ledger) flags(metric string) []string {
 		if l.has[trait(flag[0])] {
 			flags = append(flags, flag...)
 		}
+	}
+	if l.has["--tag"] && l.has["two shops"] {
+		flags = append(flags, "--tag", "shop")
 	}
 	return flags
 }
@@ -229,17 +267,18 @@ func (t totals) add(customer string, at time.Time, cents int) {
 
 func (l *ledger) totals() totals {
 	all := totals{}
-	for _, o := range l.orders {
+	for _, o := range slices.Concat(l.orders, l.others) {
 		all.add(o.customer, o.at, o.cents)
 	}
 	return all
 }
 
 func (l *ledger) traits() (traits []string) {
-	for _, share := range mix {
-		if l.has[share.trait] {
-			traits = append(traits, string(share.trait))
+	for trait, has := range l.has {
+		if has {
+			traits = append(traits, string(trait))
 		}
 	}
+	slices.Sort(traits)
 	return traits
 }

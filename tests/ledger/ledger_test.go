@@ -14,7 +14,7 @@ import (
 
 var (
 	ledgers       = flag.Int("ledgers", 30, "how many ledgers to import")
-	showsWarnings = flag.Bool("warnings", false, "log the commands of the ledgers with warnings")
+	showsWarnings = flag.Bool("warnings", false, "log the commands of the ledgers with warnings or stops")
 	firstSeed     = flag.Uint64("seed", 1, "of the first ledger; the others have the next numbers")
 )
 
@@ -36,8 +36,8 @@ func TestImportsConserveMoney(t *testing.T) {
 		b := &bookkeeper{shop: s, ledger: newLedger(seed), metric: fmt.Sprint("ledger_", seed)}
 		v := b.importAll()
 		counts[v]++
-		if v == warned && *showsWarnings {
-			t.Logf("-seed %d: %s", seed, &b.log)
+		if (v == warned || v == stopped) && *showsWarnings {
+			t.Logf("-seed %d: %s; traits: %s\n%s", seed, v, strings.Join(b.ledger.traits(), ", "), &b.log)
 		}
 		if v == wrong || v == unsettled {
 			t.Errorf("-seed %d: %s; traits: %s\n%s", seed, v, strings.Join(b.ledger.traits(), ", "), &b.log)
@@ -59,6 +59,7 @@ type bookkeeper struct {
 
 	log                   strings.Builder
 	hasWarned, hasStopped bool
+	isOtherShop           bool // the running import is that of the second shop
 }
 
 func (b *bookkeeper) importAll() verdict {
@@ -76,8 +77,13 @@ func (b *bookkeeper) importAll() verdict {
 			return unsettled
 		}
 	}
+	if b.ledger.has["two shops"] && !b.importOtherShop() {
+		return unsettled
+	}
 	isRight := maps.Equal(b.totals(b.metric), b.ledger.totals())
 	switch {
+	case b.hasWarned && b.count() < len(b.ledger.orders)+len(b.ledger.others): // No warning excuses a lost order.
+		return wrong
 	case b.hasWarned:
 		return warned
 	case b.hasStopped && isRight:
@@ -88,6 +94,24 @@ func (b *bookkeeper) importAll() verdict {
 		return right
 	}
 	return wrong
+}
+
+func (b *bookkeeper) importOtherShop() bool {
+	b.isOtherShop = true
+	args := append([]string{"import", b.save("south.csv", b.ledger.file(b.ledger.others, 0))},
+		b.ledger.flags(b.metric)...)
+	if b.ledger.has["--move"] {
+		args = append(args, "--move")
+	}
+	return b.settle(args, 4)
+}
+
+// count returns the number of stored orders.
+func (b *bookkeeper) count() (n int) {
+	for _, total := range b.totals(b.metric) {
+		n += total[0]
+	}
+	return n
 }
 
 // routine matches the lines that warn of nothing: the progress, and what --replace says of every new row.
@@ -108,11 +132,17 @@ func (b *bookkeeper) settle(args []string, stopsLeft int) bool {
 	if code != cli.ExitUsage || !maps.Equal(b.totals(b.metric), before) || len(next) == 0 || stopsLeft == 0 {
 		return false
 	}
+	// The owner knows that the orders of one shop are the same, and deletes the stored one that the stop shows.
+	if m := unproven.FindStringSubmatch(stop); m != nil && !b.isOtherShop && !strings.Contains(stop, "to keep the") {
+		code, _ := b.run("rm", b.metric, "--id", m[2], "--from", m[1], "--to", m[1], "--yes")
+		return code == cli.ExitOK && b.settle(args, stopsLeft)
+	}
 	return !slices.ContainsFunc(next, func(args []string) bool { return !b.settle(args, stopsLeft-1) })
 }
 
 var (
 	advice    = regexp.MustCompile(`(?m)^(.*):\n  raftmetrics (import .*)$`)
+	unproven  = regexp.MustCompile(`(?s)  stored: .*? at (\S+) is \S+ with the ID "(\d+)".* with rm --id`)
 	shellWord = regexp.MustCompile(`'[^']*'|\S+`)
 )
 
@@ -165,6 +195,39 @@ func TestMoveLeavesOneEvent(t *testing.T) {
 	f(paid, "--tag shop=a --move", 0, 2)
 	f(plain, "--tag shop=a --move", 0, 2)
 	f(plain, "--tag shop=b", 0, 2)
+}
+
+// TestMoveKeepsOtherEvents imports rows with the ID and date of a stored event, which nothing shows them to be.
+func TestMoveKeepsOtherEvents(t *testing.T) {
+	s := newShop(t)
+	f := func(name, rows, flags string, wantCode, wantEvents, wantSum int) {
+		t.Helper()
+		content := "id,kind,amount,customer,date\n" + strings.ReplaceAll(rows+" ", " ", ",acme,2025-10-20\n")
+		args := []string{"import", s.save("orders.csv", content), "--id", "id", "--metric", name, "--value", "amount"}
+		code, stderr := s.run(append(args, strings.Fields(flags)...)...)
+		got, want := s.totals(name)["acme 2025-10-20"], [2]int{wantEvents, 100 * wantSum}
+		if code != wantCode || got != want || (flags == "" && strings.Contains(stderr, "--move")) {
+			t.Errorf("%s %s: exit code %d and %v, want %d and %v\n%s", rows, flags, code, got, wantCode, want, stderr)
+		}
+	}
+	for name, row := range map[string]string{"shops": "1001,south,70", "refund": "1001,refund,-50"} {
+		f(name, "1001,north,50", "", 0, 1, 50)
+		for _, flags := range []string{"", "--move", "--move --replace"} {
+			f(name, row, flags, 2, 1, 50)
+		}
+	}
+	f("shops", "1001,south,70", "--tag kind --tag customer --move", 0, 2, 120)
+	f("shops", "1001,south,70", "--move", 2, 2, 120)
+
+	f("price", "1001,north,50 1002,north,30", "", 0, 2, 80)
+	f("price", "1001,south,50", "", 2, 2, 80)
+	f("price", "1001,south,50", "--move", 2, 2, 80)
+
+	// The status of two orders has changed, and the amount of one.
+	f("both", "1001,open,50 1002,open,30", "", 0, 2, 80)
+	f("both", "1001,paid,45 1002,paid,30", "--move", 2, 2, 80)
+	s.run("rm", "both", "--id", "1001", "--from", "2025-10-20", "--to", "2025-10-20", "--yes")
+	f("both", "1001,paid,45 1002,paid,30", "--move", 0, 2, 75)
 }
 
 func TestMoveRemovesNothingAfterARejection(t *testing.T) {

@@ -59,7 +59,13 @@ func (w *world) importMoved() error {
 	original := pick(w, stored...)
 	moved := original
 	moved.Host = pick(w, stored...).Host
-	isOther := func(s oracle.Sample) bool { return s.ID == original.ID && s.Host != original.Host }
+	// Another event of the host at that time, which the file lacks, would stop the move.
+	isOther := func(s oracle.Sample) bool {
+		if s.ID == original.ID {
+			return s.Host != original.Host
+		}
+		return s.ID != "" && s.Host == original.Host && s.At.Equal(original.At)
+	}
 	if moved.Host == original.Host || slices.ContainsFunc(w.samples[oracle.Events], isOther) {
 		return errSkip
 	}

@@ -42,15 +42,20 @@ func (f *fileRows) explain(err error) error {
 		advice = f.advice(f.newTagChoices(m), f.args)
 	case m.Other.Source != inbound.StoredSource:
 		problem = plural(m.Count, "event") + " would count twice, because two files have their IDs" + differences(m)
-		move := []samplefile.Choice{moveChoice("if each file updates those before it")}
-		var commands []string
-		for _, path := range f.paths {
-			commands = append(commands, f.advice(move, []string{path}))
-		}
-		advice = strings.Join(commands, "") + f.advice(f.distinctChoices(m), f.args)
-	default:
+		advice = f.oneByOne(m) + f.advice(f.distinctChoices(m), f.args)
+	case d.Doubling == inbound.KnownID:
 		problem = plural(m.Count, "event") + " would count twice, because the server has their IDs" + differences(m)
-		advice = f.advice(f.knownIDChoices(m), f.args)
+		choices := append(f.keepingChoices(m), moveChoice("if they are the same events, and the input is right"))
+		advice = f.advice(append(choices, f.distinctChoices(m)...), f.args)
+	default:
+		reason := "their values differ, or several match"
+		if d.Doubling == inbound.OtherSource {
+			reason = "the input lacks other events with the stored tags in its time range"
+		}
+		problem = "the server has the IDs of " + plural(m.Count, "event") + differences(m) + ", but they may be " +
+			"those of another shop, or payments of refunds: " + reason
+		advice = f.advice(append(f.keepingChoices(m), f.distinctChoices(m)...), f.args) +
+			"\nonly if you know that they are the same events: delete the stored ones with rm --id, and import again"
 	}
 	return fault.New(fault.Invalid, "invalid_file", "nothing was stored: "+show.Plain(problem)+f.both(m)+advice)
 }
@@ -66,14 +71,27 @@ func moveChoice(meaning string) samplefile.Choice {
 	return samplefile.NewChoice(meaning, "move", "true")
 }
 
-func (f *fileRows) knownIDChoices(m inbound.Matches) (choices []samplefile.Choice) {
+// oneByOne returns the commands with which each file moves the events of those before it, unless the values differ.
+func (f *fileRows) oneByOne(m inbound.Matches) string {
+	if m.Row.Value != m.Other.Value {
+		return ""
+	}
+	var commands strings.Builder
+	move := []samplefile.Choice{moveChoice("if each file updates those before it")}
+	for _, path := range f.paths {
+		commands.WriteString(f.advice(move, []string{path}))
+	}
+	return commands.String()
+}
+
+// keepingChoices returns the way to ignore the columns that a file has gained, unless the values differ.
+func (f *fileRows) keepingChoices(m inbound.Matches) []samplefile.Choice {
 	stored := f.storedTags[m.Row.Series.Name().String()]
 	isOld := func(key string) bool { return slices.Contains(stored.keys, key) || !slices.Contains(f.roles.Tags, key) }
-	if len(m.Tags) > 0 && !slices.ContainsFunc(m.Tags, isOld) {
-		choices = append(choices, f.withoutTags(m.Tags))
+	if len(m.Tags) == 0 || slices.ContainsFunc(m.Tags, isOld) || m.Row.Value != m.Other.Value {
+		return nil
 	}
-	choices = append(choices, moveChoice("if they are the same events, and the input is right"))
-	return append(choices, f.distinctChoices(m)...)
+	return []samplefile.Choice{f.withoutTags(m.Tags)}
 }
 
 // distinctChoices returns the way to keep both events of a match.
@@ -138,7 +156,7 @@ func (f *fileRows) warnOfMatches(found inbound.UploadReply) {
 	}
 	if m := found.Elsewhere; m.Count > 0 {
 		choices := f.distinctChoices(m)
-		if isRefund := m.Row.Value*m.Other.Value < 0; len(m.Tags) == 0 && !isRefund {
+		if len(m.Tags) == 0 && m.Row.Value == m.Other.Value {
 			choices = []samplefile.Choice{moveChoice("if they are the same events, and the input is right")}
 		}
 		f.warnOf("the ID of "+plural(m.Count, "new row")+" is known at another time, and both count"+f.both(m),

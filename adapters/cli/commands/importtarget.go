@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -152,6 +153,9 @@ func (t *importTarget) Scan(
 
 // CheckRemoval implements outbound.ImportTarget.
 func (t *importTarget) CheckRemoval(ctx context.Context, event merge.InputRow) error {
+	if t.isBlind {
+		return errors.New("nothing was stored, because --move cannot read all events that it must compare")
+	}
 	if _, err := t.session.dryRun(ctx, eventDeletion(event, nil)); err != nil {
 		return fmt.Errorf("nothing was stored, because --move cannot delete events: %w", err)
 	}

@@ -18,6 +18,8 @@ type idCheck struct {
 	inOtherFile inbound.Matches // within a second
 	movable     inbound.Matches // what Moves would remove
 	wouldDouble bool            // one of them is within a second of a new row
+	doubtful    inbound.Matches // those of them that may be other events than their rows
+	origins     map[origin]bool // of the others
 }
 
 // eventSlot is a series and time at which the input or the server has an ID.
@@ -25,6 +27,7 @@ type eventSlot struct {
 	row // the first of the input, or else the stored event
 
 	inInput, isStored bool
+	hasTwoValues      bool
 }
 
 func (s eventSlot) isNew() bool { return !s.isStored }
@@ -38,6 +41,7 @@ func slotsOf(rows []row) (slots []eventSlot) {
 		s := &slots[len(slots)-1]
 		s.isStored = s.isStored || r.Source == inbound.StoredSource
 		s.inInput = s.inInput || r.Source != inbound.StoredSource
+		s.hasTwoValues = s.hasTwoValues || r.Value != s.Value
 	}
 	return slots
 }
@@ -57,7 +61,7 @@ func (c *idCheck) add(rows []row) {
 	}
 	for _, m := range formerSlots(slots, c.identity.NamedTags) {
 		if m.isMovable() {
-			note(&c.movable, m.input.row, m.stored)
+			c.addMovable(m)
 		}
 		switch {
 		case !m.input.isNew(), m.isMovable() && c.identity.Moves:
@@ -71,6 +75,20 @@ func (c *idCheck) add(rows []row) {
 		for i, s := range inputs[1:] {
 			c.addNeighbors(s, inputs[i])
 		}
+	}
+}
+
+func (c *idCheck) addMovable(m formerSlot) {
+	note(&c.movable, m.input.row, m.stored)
+	if !m.isOnlyTwin {
+		note(&c.doubtful, m.input.row, m.stored)
+		return
+	}
+	for _, key := range changedTags(m.input.row, m.stored) {
+		c.origins[originOf(m.stored, key, c.identity.NamedTags)] = true
+	}
+	if m.input.Series.Key() == m.stored.Series.Key() {
+		c.origins[origin{scope: m.stored.Series.Key()}] = true
 	}
 }
 
@@ -110,6 +128,8 @@ func (c *idCheck) addNeighbors(a, b eventSlot) {
 type formerSlot struct {
 	stored row
 	input  eventSlot
+	// isOnlyTwin says that both have the same value, and that neither could be paired with another.
+	isOnlyTwin bool
 }
 
 // isMovable excludes an event at another time that has other tags or the opposite sign. It is more likely that of
@@ -119,27 +139,45 @@ func (f formerSlot) isMovable() bool {
 	return isNear(f.input.row, f.stored) || (f.input.Series.Key() == f.stored.Series.Key() && !isRefund)
 }
 
+func (f formerSlot) isTwin() bool {
+	return f.isMovable() && f.input.Value == f.stored.Value && !f.input.hasTwoValues
+}
+
 // formerSlots matches each stored event that the input lacks with a row that no named tag tells apart from it.
 func formerSlots(slots []eventSlot, named []string) (found []formerSlot) {
 	if !slices.ContainsFunc(slots, func(s eventSlot) bool { return !s.inInput }) {
 		return nil
 	}
 	common, scopes := commonTags(slots, named), byScope(slots, named)
+	claims := map[slot]int{} // of the rows, by stored events
 	for _, s := range slots {
 		if s.inInput {
 			continue
 		}
 		inputs := scopes[scopeOf(s.row, common)]
 		next := sort.Search(len(inputs), func(i int) bool { return inputs[i].At >= s.At })
-		best := -1
-		for i := max(0, next-neighborsMax); i < min(len(inputs), next+neighborsMax); i++ {
-			if !isToldApart(inputs[i].row, s.row, named) && (best < 0 || rank(inputs[i], s) > rank(inputs[best], s)) {
-				best = i
+		var best formerSlot
+		twins := 0
+		for _, input := range inputs[max(0, next-neighborsMax):min(len(inputs), next+neighborsMax)] {
+			if isToldApart(input.row, s.row, named) {
+				continue
+			}
+			m := formerSlot{stored: s.row, input: input}
+			if m.isTwin() {
+				twins++
+				claims[slotOf(input.row)]++
+			}
+			if !best.input.inInput || m.rank() > best.rank() {
+				best = m
 			}
 		}
-		if best >= 0 {
-			found = append(found, formerSlot{stored: s.row, input: inputs[best]})
+		if best.input.inInput {
+			best.isOnlyTwin = best.isTwin() && twins == 1
+			found = append(found, best)
 		}
+	}
+	for i, m := range found {
+		found[i].isOnlyTwin = m.isOnlyTwin && claims[slotOf(m.input.row)] == 1
 	}
 	return found
 }
@@ -147,12 +185,15 @@ func formerSlots(slots []eventSlot, named []string) (found []formerSlot) {
 // neighborsMax bounds the rows on either side of a stored event that are compared with it.
 const neighborsMax = 16
 
-// rank prefers a row of the same second, and then a new one.
-func rank(input, stored eventSlot) (n int) {
-	if isNear(input.row, stored.row) {
+// rank prefers a row of the same second, then a new one, and then one with the same value.
+func (f formerSlot) rank() (n int) {
+	if isNear(f.input.row, f.stored) {
+		n += 4
+	}
+	if f.input.isNew() {
 		n += 2
 	}
-	if input.isNew() {
+	if f.isTwin() {
 		n++
 	}
 	return n

@@ -54,29 +54,35 @@ func (f idFilter) mayHave(id metric.EventID) bool {
 type events struct {
 	*sorter
 
-	files map[uint32]span // by Source
+	ids     idFilter
+	files   map[uint32]span // by Source
+	metrics map[metric.Metric]span
 }
 
 func (u *upload) gatherEvents(ctx context.Context, p *part) (*events, error) {
-	all := &events{sorter: newSorter(u.shared, u.limits, byID), files: map[uint32]span{}}
-	ids, metrics := newIDFilter(p.events), map[metric.Metric]span{}
+	all := &events{
+		sorter:  newSorter(u.shared, u.limits, byID),
+		ids:     newIDFilter(p.events),
+		files:   map[uint32]span{},
+		metrics: map[metric.Metric]span{},
+	}
 	err := p.each(func(r row) error {
 		if r.ID.IsZero() {
 			return nil
 		}
-		ids.add(r.ID)
-		extend(metrics, r.Series.Name(), r.At)
+		all.ids.add(r.ID)
+		extend(all.metrics, r.Series.Name(), r.At)
 		extend(all.files, r.Source, r.At)
 		return all.add(r)
 	})
-	for name, times := range metrics {
+	for name, times := range all.metrics {
 		if err != nil || u.identity.IsNew {
 			break
 		}
 		times = span{max(times.from-second, metric.TimestampMin), min(times.to+second, metric.TimestampMax)}
 		var errSpool error
 		err = eachStored(ctx, u.target, name, times, func(stored row) {
-			if errSpool == nil && !stored.ID.IsZero() && ids.mayHave(stored.ID) {
+			if errSpool == nil && !stored.ID.IsZero() && all.ids.mayHave(stored.ID) {
 				errSpool = all.add(stored)
 			}
 		})
@@ -116,7 +122,7 @@ func (u *upload) checkIDs(ctx context.Context, p *part) (*events, error) {
 	if err != nil {
 		return nil, err
 	}
-	check := idCheck{identity: u.identity, files: all.files, reply: &u.reply}
+	check := idCheck{identity: u.identity, files: all.files, reply: &u.reply, origins: map[origin]bool{}}
 	if err := all.eachID(func(rows []row) error {
 		check.add(rows)
 		return ctx.Err()
@@ -128,13 +134,21 @@ func (u *upload) checkIDs(ctx context.Context, p *part) (*events, error) {
 		return nil, &inbound.DoublingError{Doubling: inbound.TwoValues, Matches: check.twoValues}
 	case check.inOtherFile.Count > 0:
 		return nil, &inbound.DoublingError{Doubling: inbound.KnownID, Matches: check.inOtherFile}
-	case u.identity.Moves && check.movable.Count > 0:
-		u.reply.Moved = check.movable
-		return all, u.target.CheckRemoval(ctx, check.movable.Other)
-	case check.wouldDouble:
+	case check.movable.Count == 0, !u.identity.Moves && !check.wouldDouble:
+		return nil, nil
+	case check.doubtful.Count > 0:
+		return nil, &inbound.DoublingError{Doubling: inbound.DoubtfulID, Matches: check.doubtful}
+	}
+	switch omits, err := u.omitsEvents(ctx, all, &check); {
+	case err != nil:
+		return nil, err
+	case omits:
+		return nil, &inbound.DoublingError{Doubling: inbound.OtherSource, Matches: check.movable}
+	case !u.identity.Moves:
 		return nil, &inbound.DoublingError{Doubling: inbound.KnownID, Matches: check.movable}
 	}
-	return nil, nil
+	u.reply.Moved = check.movable
+	return all, u.target.CheckRemoval(ctx, check.movable.Other)
 }
 
 // move removes events from their former slots. Their rows are stored first, so an interruption loses none, and a

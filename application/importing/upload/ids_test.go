@@ -38,7 +38,8 @@ func outcomeOf(t *testing.T, stored string, in input) string {
 	s.scanned = rowsOf(stored)
 	reply, err := uploader{s, &memorySpool{}, limits{runBytes: 150, requestRows: 3, tiesMax: 9}}.Upload(t.Context(), in)
 	if stop, is := errors.AsType[*inbound.DoublingError](err); is && len(s.requests) == 0 {
-		return fmt.Sprint([]string{"", "two values", "known ID", "new tag"}[stop.Doubling], stop.Matches.Tags)
+		names := []string{"", "two values", "known ID", "new tag", "doubtful", "other source"}
+		return fmt.Sprint(names[stop.Doubling], stop.Matches.Tags, strings.Join(s.removed, ", "))
 	} else if err != nil {
 		t.Fatal(err)
 	}
@@ -93,6 +94,42 @@ func TestKnownIDs(t *testing.T) {
 
 	identity = inbound.ImportIdentity{IsNew: true}
 	f("a1/0/5/x", "a2/0/5/x", "")
+}
+
+func TestMoveNeedsEvidence(t *testing.T) {
+	identity := inbound.ImportIdentity{NamedTags: []string{"n"}}
+	f := func(stored, file, want, wantMoving string) {
+		t.Helper()
+		for moves, want := range map[bool]string{false: want, true: wantMoving} {
+			identity.Moves = moves
+			if got := outcomeOf(t, stored, input{read: rowsOf(file), identity: identity}); got != want {
+				t.Errorf("%s over %s with %+v: %q, want %q", file, stored, identity, got, want)
+			}
+		}
+	}
+	stops := func(stored, file, want string) {
+		t.Helper()
+		f(stored, file, want, want)
+	}
+	stops("a1/0/5/x", "a2/0/7/x", "doubtful[a]")
+	stops("a1/0/5/x", "a2/0/-5/x", "doubtful[a]")
+	stops("a1/0/5/x a1/0/6/y", "a2/0/5/x a2/0/7/y", "doubtful[a]")
+	stops("a1/0/5/x a2/0/5/x", "a3/0/5/x", "doubtful[a]")
+	stops("a1/0/5/x", "a2/0/5/x a3/0/5/x", "doubtful[a]")
+	f("a1/0/5/x a2/0/7/x", "a2/0/7/x", "", "doubtful[a]")
+	f("a1/0/5/x a2/0/7/x", "a2/0/5/x", "", "doubtful[a]") // The row would be a conflict.
+	f("a1/0/5/x", "a1/0/5/y a1/5000/7/x", "elsewhere 1 from line 2", "doubtful[]")
+
+	stops("a1/0/5/x a1/0/6/y", "a2/0/5/x", "other source[a]")
+	stops("a1b1/0/5/x a1b2/0/6/y", "a2b1/0/5/x", "other source[a]")
+	stops("a1/0/5/x a1/0/6/y", "a2/0/5/x a2/5000/6/y", "other source[a]")
+	stops("b1/0/5/x b2/0/6/y", "a2b1/0/5/x", "other source[a]")
+	f("a1/0/5/x a1/0/6/z", "a1/0/5/y a1/5000/5/x", "elsewhere 1 from line 2", "other source[]")
+
+	f("a1/0/5/x a1/0/6/y", "a2/0/5/x a1/0/6/y", "known ID[a]", `m{a="1"}[]`)
+	f("a1/0/5/x a1/1/6/y a3/0/7/z", "a2/0/5/x", "known ID[a]", `m{a="1"}[]`)
+	f("a1n1/0/5/x a1n2/0/6/y", "a2n1/0/5/x", "known ID[a]", `m{a="1",n="1"}[]`)
+	f("a1/0/5/x a2/0/-5/x a3/0/5/x", "a2/0/-5/x a3/0/5/x", "", `m{a="1"}[]`)
 }
 
 func TestKnownIDsInAPipe(t *testing.T) {

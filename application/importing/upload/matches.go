@@ -18,14 +18,23 @@ func note(m *inbound.Matches, r, other row) {
 		m.Row, m.Other = r, other
 	}
 	m.Count++
+	for _, key := range changedTags(r, other) {
+		if i, known := slices.BinarySearch(m.Tags, key); !known {
+			m.Tags = slices.Insert(m.Tags, i, key)
+		}
+	}
+}
+
+// changedTags returns the keys in which two rows differ, some of them twice.
+func changedTags(r, other row) (keys []string) {
 	a, b := r.Series.Tags(), other.Series.Tags()
 	for _, tag := range slices.Concat(a.All(), b.All()) {
 		own, _ := a.Get(tag.Key)
-		others, _ := b.Get(tag.Key)
-		if i, known := slices.BinarySearch(m.Tags, tag.Key); own != others && !known {
-			m.Tags = slices.Insert(m.Tags, i, tag.Key)
+		if others, _ := b.Get(tag.Key); own != others {
+			keys = append(keys, tag.Key)
 		}
 	}
+	return keys
 }
 
 // span is the range of times of some rows, both ends included.
