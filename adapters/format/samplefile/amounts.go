@@ -28,6 +28,9 @@ var negations = []*regexp.Regexp{
 
 // splitAmount is splitUnit for a cell whose sign may be anywhere. It moves the sign to the front of the number.
 func splitAmount(text string) (number, unit string) {
+	if isDecimal(text) {
+		return text, ""
+	}
 	if unsigned, isPositive := strings.CutPrefix(text, "+"); isPositive {
 		if number, unit = splitUnit(unsigned); isUnsigned(number) {
 			return number, unit

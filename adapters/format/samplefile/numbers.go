@@ -77,13 +77,21 @@ func splitUnit(text string) (number, unit string) {
 	return strings.TrimSpace(number[:end]), unit
 }
 
+// isDecimal reports whether a cell is spelled like -12.5, as most are. Those need no rule for units or signs.
+func isDecimal(text string) bool {
+	const bytesMax = 32 // far from an overflow
+	whole, fraction, hasPoint := strings.Cut(strings.TrimPrefix(text, "-"), ".")
+	isDigits := func(part string) bool { return part != "" && leadingDigits(part) == len(part) }
+	return len(text) <= bytesMax && isDigits(whole) && (!hasPoint || isDigits(fraction))
+}
+
 // parseNumber parses a number with the given decimal mark. The thousands separator may be the other mark, a space or an
 // apostrophe.
 func parseNumber(text string, mark byte) (value float64, ok bool) {
 	if text == "" {
 		return 0, false
 	}
-	if mark == '.' && strings.Trim(text, "0123456789.eE+-") == "" {
+	if mark == '.' && (isDecimal(text) || strings.Trim(text, "0123456789.eE+-") == "") {
 		value, err := strconv.ParseFloat(text, 64)
 		return value, err == nil && !math.IsInf(value, 0)
 	}

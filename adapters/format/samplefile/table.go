@@ -162,6 +162,9 @@ func (t *table) observe(text func() (io.Reader, error)) error {
 // isWord reports whether a cell holds a string that is neither a number nor meant as one. A bare (3) is a string, so it
 // is read as -3 only in a series that has other numbers.
 func (t *table) isWord(cell string) bool {
+	if isDecimal(cell) {
+		return false
+	}
 	if number, unit := splitUnit(cell); isParsable(number) {
 		return strings.ContainsAny(unit, "0123456789") && !isKnownUnit(unit)
 	}
