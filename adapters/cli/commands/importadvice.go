@@ -52,8 +52,8 @@ func (f *fileRows) explain(err error) error {
 		if d.Doubling == inbound.OtherSource {
 			reason = "the input lacks other events with the stored tags in its time range"
 		}
-		problem = "the server has the IDs of " + plural(m.Count, "event") + differences(m) + ", but they may be " +
-			"those of another shop, or payments of refunds: " + reason
+		problem = "the server has the IDs of " + plural(m.Count, "event") + differences(m) + "; the same events " +
+			"would count twice, but these may be another shop's, or payments of refunds: " + reason
 		advice = f.advice(append(f.keepingChoices(m), f.distinctChoices(m)...), f.args) +
 			"\nonly if you know that they are the same events: delete the stored ones with rm --id, and import again"
 	}
