@@ -62,9 +62,9 @@ var historyRows = []struct {
 func measureHistory(ctx context.Context, o options, folder string, out io.Writer) error {
 	// Series whose newest sample is months old would end during the load, which they do not in real time.
 	o.environment = []string{"SHARDS=1", "ENDED_SERIES_PER_SHARD_MAX=0", "QUERY_TIMEOUT=" + settleDurationMax.String()}
-	young := history{
-		seed: o.seed, days: int(math.Ceil(o.gigabytes * 1e9 / historyDayBytes)), end: time.Now().Truncate(oneDay),
-	}
+	// With whole seals, both nodes have equally full heads, and differ only in their history.
+	seals := int(math.Ceil(o.gigabytes * 1e9 / historyDayBytes / historySealDays))
+	young := history{seed: o.seed, days: seals * historySealDays, end: time.Now().Truncate(oneDay)}
 	old := young
 	old.days *= historyFactor
 	var failures []error

@@ -20,7 +20,9 @@ const (
 	historyStep = 20 * time.Minute
 	oneDay      = 24 * time.Hour
 	// historyDayBytes is about what a day takes in the files.
-	historyDayBytes = 7.3 * historyHosts * historyMetrics * float64(oneDay/historyInterval)
+	historyDayBytes = 8.4 * historyHosts * historyMetrics * float64(oneDay/historyInterval)
+	// historySealDays is how many days fill a sealed file.
+	historySealDays = 6
 )
 
 // history is some days of the same series.
