@@ -87,7 +87,7 @@ func (c *factory) importCommand() *cobra.Command {
 	flags.BoolVar(&o.replace, "replace", false,
 		"replace the stored samples of each series and time that differs; always on for line protocol")
 	flags.BoolVar(&o.move, "move", false,
-		"remove the stored events that the input has with the same value, but other tags or another time;\n"+
+		"remove the stored events that the input has with the same value, but other tags or another time; "+
 			"needs an admin token")
 	flags.StringVar(&c.flags.from, "from", "",
 		"start `time` for a data directory, such as -90d; default: the oldest sample")
