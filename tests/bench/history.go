@@ -126,6 +126,9 @@ func (a *aging) measure(ctx context.Context) (failures error) {
 			maps.Copy(a.figures, known)
 			failures = errors.Join(failures, err)
 		}
+		if ctx.Err() != nil || len(a.trial.systems) == 0 { // A restart that fails leaves none.
+			return errors.Join(failures, ctx.Err())
+		}
 		for _, row := range historyRows {
 			if value, measured := a.figures[row.name]; measured && value != known[row.name] {
 				progress("%s: %s", row.name, formatFigure(value))
