@@ -194,25 +194,31 @@ func TestReattachingDisturbsNothing(t *testing.T) {
 	}
 }
 
+// keepMeasuring measures a shard again and again, until the function that it returns is called.
+func keepMeasuring(t *testing.T, s *duckdb.Store, id shard.ID) func() {
+	t.Helper()
+	ctx := t.Context()
+	measuring, cancel := context.WithCancel(ctx)
+	var measurer sync.WaitGroup
+	measurer.Go(func() {
+		for measuring.Err() == nil {
+			if err := s.MeasureFile(ctx, id); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	return func() { cancel(); measurer.Wait() }
+}
+
 // TestReattachingDuringMeasuring measures another shard, for which DuckDB holds on to all attached files.
 func TestReattachingDuringMeasuring(t *testing.T) {
 	var a attachments
 	s := a.start(t, 1)
 	open(t, s, 0)
 	open(t, s, 1)
-	ctx := t.Context()
-	measuring, stopMeasuring := context.WithCancel(ctx)
-	var measurer sync.WaitGroup
-	defer measurer.Wait()
+	stopMeasuring := keepMeasuring(t, s, 1)
 	defer stopMeasuring()
-	measurer.Go(func() {
-		for measuring.Err() == nil {
-			if err := s.MeasureFile(ctx, 1); err != nil {
-				t.Error(err)
-				return
-			}
-		}
-	})
 	for round := range 20 {
 		a.advance()
 		s.Reclaim(t.Context())

@@ -1,11 +1,9 @@
 package duckdb_test
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -178,19 +176,8 @@ func TestReopeningWhileAnotherShardIsMeasured(t *testing.T) {
 	s := start(t, newNode(t, duckdb.Options{}))
 	open(t, s, 0)
 	open(t, s, 1)
-	ctx := t.Context()
-	measuring, stopMeasuring := context.WithCancel(ctx)
-	var measurer sync.WaitGroup
-	defer measurer.Wait()
+	stopMeasuring := keepMeasuring(t, s, 1)
 	defer stopMeasuring()
-	measurer.Go(func() {
-		for measuring.Err() == nil {
-			if err := s.MeasureFile(ctx, 1); err != nil {
-				t.Error(err)
-				return
-			}
-		}
-	})
 	for range 50 {
 		must(t, s.Reopen(t.Context(), 0))
 	}
