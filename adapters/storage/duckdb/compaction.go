@@ -20,7 +20,7 @@ func (s *Store) NeedsCompaction(id shard.ID) bool {
 	if err != nil {
 		return false
 	}
-	return r.table.WantsIndex() || (!r.isPinned() && s.hasWork(r, false))
+	return r.table.WantsIndex() || r.warming.isDue() || (!r.isPinned() && s.hasWork(r, false))
 }
 
 // hasWork reports whether there is a step of compaction to do.
@@ -28,8 +28,8 @@ func (s *Store) hasWork(r *replica, all bool) bool {
 	return r.needsReopening() || r.untidy.Load() || !s.planCompaction(r, all).isEmpty() || !s.planSeal(r, all).isEmpty()
 }
 
-// Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale. Unless all is
-// set, it does nothing else while a digest may need the rows.
+// Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale, and warms the
+// cache. Unless all is set, it does nothing else while a digest may need the rows.
 func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, err error) {
 	running, end, err := s.begin(ctx)
 	if err != nil {
@@ -45,6 +45,9 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 	}
 	r.sealing.Lock()
 	defer r.sealing.Unlock()
+	if r.warming.isDue() {
+		s.warmRecent(running, r)
+	}
 	if !all && r.isPinned() {
 		return false, nil
 	}

@@ -59,44 +59,53 @@ func (s *Store) recentBudget(r *replica, shards int64) int64 {
 // over if they are outdated or exceed the budget. Nothing else may write to the file during the call. After an error,
 // queries read the file and report the error themselves.
 func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, generation uint64, budget int64) {
-	unsealed := r.Extent().NewestSealedBy(s.options.now()) + 1 // A sealed run is a whole day, which would all be read.
-	with := func(old cache.Recent) *cache.Recent {
-		if old.Generation == 0 {
-			old.From = max(old.From, unsealed)
-		}
-		runs := shardfile.RunsIn(r.runList(), metric.Interval{From: old.From, To: math.MaxInt64}, int64(generation))
-		runs = slices.DeleteFunc(runs, func(x shardfile.Run) bool { return x.Gen <= int64(old.Generation) })
-		if r.invalid.Load() {
-			return nil
-		}
-		source := shardfile.Source{
-			Shard:   r.id,
-			Catalog: r.catalog,
-			Runs:    runs,
-			Stream:  c.Stream,
-			Sealed:  s.lookUpSealed(r),
-		}
-		kept, err := old.With(ctx, source, generation, budget)
-		if isIO(err) {
-			r.invalid.Store(true)
-		}
-		return kept
-	}
-	var kept *cache.Recent
 	changes := r.guard.changes.Load()
 	if old := r.Recent(); old != nil && old.Changes == changes {
-		kept = with(*old)
+		if extended := s.extendRecent(ctx, c, r, *old, generation, budget); extended != nil {
+			r.recent.Store(extended)
+			return
+		}
 	}
-	if kept == nil && budget > 0 {
+	unsealed := r.Extent().NewestSealedBy(s.options.now()) + 1 // A sealed run is a whole day, which would all be read.
+	since := func(from int64) *cache.Recent {
+		empty := cache.Recent{Version: cache.Version{Changes: changes}, From: max(from, unsealed)}
+		return s.extendRecent(ctx, c, r, empty, generation, budget)
+	}
+	var kept *cache.Recent
+	if budget > 0 {
 		older := max(r.startOfLast(min(recentBytesMin, budget/2)), r.table.NewestEvicted()+1)
-		from := min(r.Extent().NewestBy(s.options.now())-recentSpan, older)
-		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: from})
+		kept = since(min(r.Extent().NewestBy(s.options.now())-recentSpan, older))
 	}
 	for divisor := int64(2); kept == nil && budget > 0 && divisor <= 8; divisor *= 4 {
 		// Short chunks take more than estimated.
-		kept = with(cache.Recent{Version: cache.Version{Changes: changes}, From: r.startOfLast(budget / divisor)})
+		kept = since(r.startOfLast(budget / divisor))
 	}
 	r.recent.Store(kept)
+	r.warming.due.Store(kept != nil && kept.From > r.Extent().All.From)
+}
+
+// extendRecent returns old with the chunks of the later generations up to the given one, or nil if they exceed the
+// budget or cannot be read.
+func (s *Store) extendRecent(
+	ctx context.Context, c *engine.Conn, r *replica, old cache.Recent, generation uint64, budget int64,
+) *cache.Recent {
+	runs := shardfile.RunsIn(r.runList(), metric.Interval{From: old.From, To: math.MaxInt64}, int64(generation))
+	runs = slices.DeleteFunc(runs, func(x shardfile.Run) bool { return x.Gen <= int64(old.Generation) })
+	if r.invalid.Load() {
+		return nil
+	}
+	source := shardfile.Source{
+		Shard:   r.id,
+		Catalog: r.catalog,
+		Runs:    runs,
+		Stream:  c.Stream,
+		Sealed:  s.lookUpSealed(r),
+	}
+	extended, err := old.With(ctx, source, generation, budget)
+	if isIO(err) {
+		r.invalid.Store(true)
+	}
+	return extended
 }
 
 // startOfLast estimates the time from which the file's chunks add up to the given size.

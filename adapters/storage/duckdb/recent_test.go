@@ -2,6 +2,7 @@ package duckdb_test
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
@@ -90,4 +91,49 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 		runQuery(host, window(t, "1m"), flushes*ticks)
 		runQuery(host, aggregate.Window{}, flushes*ticks)
 	}
+}
+
+// TestCacheIsWarmedAfterAStart checks that a start reads no sealed file, and that the background then loads as many of
+// the newest days as fit, without their deleted samples.
+func TestCacheIsWarmedAfterAStart(t *testing.T) {
+	var statements atomic.Int64
+	s := newSealedShard(t, duckdb.Options{}.WithFault(func(statement string) string {
+		if strings.HasPrefix(statement, "SELECT") && strings.Contains(statement, ".packs") {
+			statements.Add(1)
+		}
+		return ""
+	}))
+	s.compact()
+	const deletedDay = 3
+	s.deleteDays(deletedDay, deletedDay+1)
+	s.flush()
+	check := func(day int64, samples uint64, wantCached bool) {
+		t.Helper()
+		before := statements.Load()
+		got, err := readDay(t, s.Store, day)
+		if cached := statements.Load() == before; got != samples || err != nil || cached != wantCached {
+			t.Fatalf("day %d has %d samples, %v, cached: %t; want %d, %t", day, got, err, cached, samples, wantCached)
+		}
+	}
+	// A shard gets an eighth of a quarter of the cache.
+	s.node.options.CacheBytesMax = 32 * 7 * daySealBytes
+	s.restart()
+	check(sealedDays-1, daySamples, false)
+	s.restart()
+	if !s.NeedsCompaction(0) {
+		t.Fatal("the shard requests no background work after a start")
+	}
+	s.compact()
+	check(sealedDays-1, daySamples, true)
+	check(deletedDay, 0, true)
+	check(deletedDay-1, daySamples, true)
+
+	appendNoise(t, s.Store, "cpu", sealedDays-1, daySamples)
+	s.flush()
+	check(sealedDays-1, 2*daySamples, true)
+
+	s.node.options.CacheBytesMax /= 2
+	s.restart()
+	s.compact()
+	check(0, daySamples, false)
 }

@@ -28,6 +28,7 @@ type replica struct {
 	pagesStored atomic.Uint64                   // see PagesStored
 	runs        atomic.Pointer[[]shardfile.Run] // see runList; immutable, replaced by open, flush and compaction
 	recent      atomic.Pointer[cache.Recent]    // see loadRecent
+	warming     warming                         // see warmRecent
 	rewriteFrom int64                           // Options.rewriteFrom
 	space       atomic.Pointer[space]           // used by the file, as of the newest checkpoint
 	measuring   *sync.RWMutex                   // Store.measuring

@@ -1,0 +1,66 @@
+package duckdb
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+)
+
+// warmIntervalMin bounds the cost of warming for a shard whose flushes keep discarding its recent chunks.
+const warmIntervalMin = time.Hour
+
+// warming schedules warmRecent for a shard. A start or a flush waits for loadRecent, which therefore reads little.
+type warming struct {
+	due  atomic.Bool               // loadRecent has started over, and has omitted older chunks
+	last atomic.Pointer[time.Time] // nil before the first time
+}
+
+func (w *warming) isDue() bool {
+	last := w.last.Load()
+	return w.due.Load() && (last == nil || time.Since(*last) >= warmIntervalMin)
+}
+
+// warmRecent reloads the recent chunks of r from as far back as its budget allows. If that fails they stay as they are,
+// and a query that needs the file reports the error.
+func (s *Store) warmRecent(ctx context.Context, r *replica) {
+	r.flush.Lock()
+	defer r.flush.Unlock()
+	r.warming.due.Store(false)
+	r.warming.last.Store(new(time.Now()))
+	old := r.Recent()
+	if r.retired || old == nil || old.Changes != r.guard.changes.Load() {
+		return
+	}
+	budget := s.recentBudget(r, shardsExpected)
+	_ = s.with(ctx, forCompactions, func(ctx context.Context, c *engine.Conn) error {
+		// The rest of the budget is for later flushes. Short chunks take more than estimated.
+		for _, bytes := range []int64{budget * 7 / 8, budget / 2} {
+			empty := cache.Recent{Version: cache.Version{Changes: old.Changes}, From: r.startOfWarm(bytes)}
+			if empty.From >= old.From {
+				break
+			}
+			if warm := s.extendRecent(ctx, c, r, empty, old.Generation, budget); warm != nil {
+				r.recent.Store(warm)
+				break
+			}
+		}
+		return nil
+	}, r)
+	s.shrink(ctx)
+}
+
+// startOfWarm estimates the time from which the chunks of the head and of whole sealed runs add up to the given size.
+// Loading a part of a sealed run would read all of it, which may be many times the budget.
+func (r *replica) startOfWarm(bytes int64) int64 {
+	runs, stored := r.runList(), int64(r.usedBytes())
+	for _, file := range shardfile.BySealedFile(runs) {
+		stored += file.File.Weight
+	}
+	sampleBytes := min(sampleBytesMax, float64(stored+1)/float64(shardfile.RowsOf(runs)+1))
+	from := max(r.Extent().StartOfLast(float64(bytes)/sampleBytes), r.table.NewestEvicted()+1)
+	return max(from, r.Extent().NewestSealedBy(from-1)+1)
+}
