@@ -101,7 +101,7 @@ func main() {
 	flag.DurationVar(&o.idle, "idle", 0, "how long the systems are idle before the shapes are sent, to measure that")
 	flag.BoolVar(&o.watched, "watched", false, "people look at dashboards every minute while a shape is sent")
 	flag.StringVar(&o.data, "data", "",
-		"keep the data of the shape month in this folder; what is there is not loaded again")
+		"keep the data of the shape month or hosts in this folder; what is there is not loaded again")
 	flag.StringVar(&o.dashboards, "dashboards", "",
 		"the shape month runs the queries of these Grafana dashboards, such as 'dir/*.json', over data made for them")
 	flag.StringVar(&o.memory, "memory", "", "run each system in a container with this much memory, such as 512m")

@@ -19,8 +19,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// monthShape names the shape of package month.
-const monthShape = "month"
+// The shapes of package month.
+const (
+	monthShape = "month"
+	hostsShape = "hosts"
+)
 
 // monthTrial is the shape month with one node, the other version and VictoriaMetrics.
 type monthTrial struct {
@@ -30,16 +33,16 @@ type monthTrial struct {
 
 // measureMonth loads the systems that do not have the month yet, runs the queries, and prints in Markdown what they
 // took. A wrong result is an error; a rejected query is only counted.
-func measureMonth(ctx context.Context, o options, folder string, out io.Writer) (err error) {
+func measureMonth(ctx context.Context, o options, shape, folder string, out io.Writer) (err error) {
 	t := &monthTrial{trial: trial{options: o}}
-	queries, err := t.generate()
+	queries, err := t.generate(shape)
 	if err == nil {
 		queries, err = t.chosenQueries(queries)
 	}
 	if err != nil {
 		return err
 	}
-	t.folder, err = filepath.Abs(cmp.Or(o.data, filepath.Join(folder, monthShape)))
+	t.folder, err = filepath.Abs(cmp.Or(o.data, filepath.Join(folder, shape)))
 	if err != nil {
 		return err
 	}
@@ -70,7 +73,12 @@ func measureMonth(ctx context.Context, o options, folder string, out io.Writer) 
 }
 
 // generate sets the samples, and returns all queries over them.
-func (t *monthTrial) generate() (queries []month.Query, err error) {
+func (t *monthTrial) generate(shape string) (queries []month.Query, err error) {
+	if shape == hostsShape {
+		t.environment = []string{"SHARDS=1"}
+		t.samples, queries = month.ManyHosts(t.seed, cmp.Or(t.span, month.HostsSpan))
+		return queries, nil
+	}
 	span := cmp.Or(t.span, month.Span)
 	if t.options.dashboards == "" {
 		t.samples = month.New(t.seed, span)

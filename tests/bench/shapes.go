@@ -50,7 +50,7 @@ func (o options) chosenShapes() (chosen []scrape.Shape, err error) {
 
 // otherShapes returns the names of the shapes that are not in scrape.Shapes.
 func otherShapes() []string {
-	names := []string{monthShape, agedShape, everydayShape, historyShape}
+	names := []string{monthShape, hostsShape, agedShape, everydayShape, historyShape}
 	for _, s := range cardinalityShapes {
 		names = append(names, s.name)
 	}
@@ -73,7 +73,10 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 		err = measureScraped(ctx, o, shapes, folder, out)
 	}
 	if err == nil && (o.shapes == "all" || slices.Contains(strings.Split(o.shapes, ","), monthShape)) {
-		err = measureMonth(ctx, o, folder, out)
+		err = measureMonth(ctx, o, monthShape, folder, out)
+	}
+	if err == nil && slices.Contains(strings.Split(o.shapes, ","), hostsShape) {
+		err = measureMonth(ctx, o, hostsShape, folder, out)
 	}
 	if err == nil && (o.shapes == "all" || slices.Contains(strings.Split(o.shapes, ","), agedShape)) {
 		err = measureAged(ctx, o, folder, out)

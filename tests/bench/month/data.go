@@ -3,7 +3,7 @@
 // data.go and values.go generate the series from a seed, load.go encodes them as remote writes, and queries.go lists
 // the queries. The expected result of each comes from the generator: in PromQL from Prometheus' engine (engine.go),
 // in SQL from a plain loop (grouping.go). grafana.go takes the queries from dashboard files instead, and schema.go
-// derives series that they select.
+// derives series that they select. hosts.go has many hosts for a short time.
 package month
 
 import (

@@ -18,7 +18,7 @@ type Query struct {
 	Method, Path, Body string
 	// PromQL says that VictoriaMetrics has the query, too.
 	PromQL bool
-	// OfDashboard says that it is from a dashboard file: one of hundreds that take milliseconds each.
+	// OfDashboard says that it is a small panel: one of many that take milliseconds each.
 	OfDashboard bool
 	// SameAs is the name of an earlier query that has the same result, and that this one is compared with.
 	SameAs string
