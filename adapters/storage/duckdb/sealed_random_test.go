@@ -19,7 +19,7 @@ import (
 
 var (
 	sealSeed  = flag.Uint64("seal-seed", 1, "the first seed of TestSealedEqualsMemory")
-	sealSeeds = flag.Uint64("seal-seeds", 2, "the number of its seeds")
+	sealSeeds = flag.Uint64("seal-seeds", 3, "the number of its seeds")
 )
 
 // TestSealedEqualsMemory changes few series at few timestamps, so that nearly every write meets ties in several sealed
@@ -29,7 +29,7 @@ func TestSealedEqualsMemory(t *testing.T) {
 	for seed := *sealSeed; seed < *sealSeed+*sealSeeds; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			o := duckdb.Options{SealBytes: 1500, CacheBytesMax: []int64{-1, 1 << 20}[seed%2]}
+			o := duckdb.Options{SealBytes: 1500, CacheBytesMax: []int64{-1, 1 << 20, 48 << 10}[seed%3]}
 			w := &sealingWorld{
 				sealedShard: &sealedShard{T: t, node: newNode(t, o)}, random: rand.New(rand.NewPCG(seed, 0)),
 				reference: memory.New(memory.Options{}),

@@ -16,6 +16,18 @@ func (p *selection) isRecent(s metric.Interval) bool {
 	return p.recent.Has(cache.Version{Generation: p.durable, Changes: p.since.Changes}, s.From)
 }
 
+// splitAtRecent divides a span into the part that needs the files and the part whose chunks are in memory. Either may
+// be empty. Chunks in memory are found by metric, so a selection of several metrics reads the files.
+func (p *selection) splitAtRecent(s metric.Interval) (stored, recent metric.Interval) {
+	switch {
+	case p.isRecent(s):
+		return metric.NoTime, s
+	case len(p.metrics.ids) > 1 || !p.isRecent(metric.Interval{From: s.To, To: s.To}):
+		return s, metric.NoTime
+	}
+	return metric.Interval{From: s.From, To: p.recent.From - 1}, metric.Interval{From: p.recent.From, To: s.To}
+}
+
 // areRecent reports whether all chunks of selections are in memory.
 func areRecent(selections []selection) bool {
 	for i := range selections {
@@ -42,12 +54,15 @@ func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func
 	f := &foundChunk{isStable: true}
 	for i := range selections {
 		p := &selections[i]
-		for _, span := range p.spans {
-			if p.isRecent(span) {
+		for _, whole := range p.spans {
+			span, recent := p.splitAtRecent(whole)
+			if !recent.IsEmpty() {
 				f.selection = i
-				if err := p.eachRecent(ctx, span, f, use); err != nil {
+				if err := p.eachRecent(ctx, recent, f, use); err != nil {
 					return err
 				}
+			}
+			if span.IsEmpty() {
 				s.recentHits.Add(1)
 				continue
 			}
