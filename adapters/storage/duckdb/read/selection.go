@@ -31,13 +31,12 @@ type filtering uint8
 const (
 	filterNone  filtering = iota // every series of the metric
 	filterOne                    // one series per file
-	filterFew                    // up to fewMax series per file, each a parameter, so that DuckDB can skip blocks
-	filterList                   // a list of series as one parameter
+	filterFew                    // a short list, which DuckDB checks before it reads the other columns
+	filterList                   // a long list, which DuckDB joins with the rows that it has read
 	filterRange                  // all series from the first to the last
-	filterBatch                  // the same, and a list that DuckDB checks before it reads the other columns
 )
 
-// fewMax bounds the series of filterFew, and the metrics of a selection.
+// fewMax bounds the metrics of a selection, and the lists with which each row is compared.
 const fewMax = 64
 
 // all reports whether the selection has every series of the metric, except perhaps evicted ones.
@@ -48,7 +47,7 @@ func (p *selection) all() bool {
 	return p.query.Matchers().IsZero() && len(p.ids) == len(p.view.OfMetric())
 }
 
-// batchListMax bounds the series of filterBatch, since each row is compared with all of them.
+// batchListMax replaces fewMax for the series of a batch, whose rows are chunks and cost more to read than rollups.
 const batchListMax = 256
 
 // areNeighbours reports whether the selection has most series of its metric from its first to its last.
@@ -74,9 +73,7 @@ func chooseSeriesFilter(selections []selection) filtering {
 		return filterNone
 	case selections[0].isBatch && selections[0].areNeighbours():
 		return filterRange
-	case selections[0].isBatch && len(selections[0].ids) <= batchListMax:
-		return filterBatch
-	case few:
+	case few, selections[0].isBatch && len(selections[0].ids) <= batchListMax:
 		return filterFew
 	}
 	return filterList
@@ -132,7 +129,7 @@ func (a *parameters) where(p *selection, f filtering) string {
 	}
 	text += " AND gen <= " + a.bind(int64(p.durable))
 	// The rows of evicted series that are not selected may be nearly all.
-	// DuckDB applies a list of series only after it has read the samples, unless their range lets it skip them.
+	// DuckDB skips blocks only by the range of the series, not by their list.
 	if (f != filterNone && f != filterOne) || !p.view.HasAllSince(p.spans[0].From) {
 		text += " AND series_id BETWEEN " + a.bind(int64(p.ids[0])) + " AND " + a.bind(int64(p.ids[len(p.ids)-1]))
 	}
@@ -140,30 +137,30 @@ func (a *parameters) where(p *selection, f filtering) string {
 	case filterOne:
 		text += " AND series_id = " + a.bind(int64(p.ids[0]))
 	case filterFew:
-		if len(p.metrics.ids) > 1 {
-			text += " AND list_contains(" + list(a, p.ids) + ", series_id)"
-			break
-		}
-		text += " AND series_id IN (" + few(a, p.ids) + ")"
-	case filterList:
-		text += " AND series_id IN (" + a.listed(p.ids) + ")"
-	case filterBatch:
 		text += " AND list_contains(" + list(a, p.ids) + ", series_id)"
+	case filterList:
+		if groups, shift := groupsOf(p.ids); groups != nil {
+			text += " AND list_contains(" + list(a, groups) + ", series_id >> " + a.bind(shift) + ")"
+		}
+		text += " AND series_id IN (" + a.listed(p.ids) + ")"
 	case filterNone, filterRange:
 	}
 	return text
 }
 
-// few returns placeholders for ids. It repeats the last ID up to a power of two, to keep the number of distinct
-// statements small.
-func few[T catalog.SeriesID | catalog.MetricID](a *parameters, ids []T) string {
-	names := make([]string, 0, fewMax)
-	for n := 1; len(names) < len(ids); n *= 2 {
-		for len(names) < n {
-			names = append(names, a.bind(int64(ids[min(len(names), len(ids)-1)])))
+// groupsOf returns at most fewMax distinct values of id >> shift that cover the ascending ids. With them DuckDB skips
+// the series between a few hosts, however many each host has. They are nil unless they skip half of the range.
+func groupsOf(ids []catalog.SeriesID) (groups []catalog.SeriesID, shift int64) {
+	for groups = slices.Clone(ids); len(groups) > fewMax; shift++ {
+		for i := range groups {
+			groups[i] >>= 1
 		}
+		groups = slices.Compact(groups)
 	}
-	return strings.Join(names, ", ")
+	if 2*len(groups) > int(groups[len(groups)-1]-groups[0]) {
+		return nil, 0
+	}
+	return groups, shift
 }
 
 // listed returns a subquery that selects ids.
