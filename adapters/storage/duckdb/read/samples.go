@@ -117,7 +117,7 @@ func (s *Reader) blocksOf(ctx context.Context, p *samplesPart, found [][]*sample
 	incomplete := func(of []*sampleBlock) bool { return len(of) == 0 || slices.Contains(of, nil) }
 	if len(found) == 0 || slices.ContainsFunc(found, incomplete) {
 		found = nil
-		if stored := withSpans(p.others); s.cachesSamples(p) && !areFewRecent(stored) {
+		if stored := withSpans(p.others); s.cachesSamples(p) && !areRecent(stored) {
 			found, err = s.samples(ctx, stored)
 		}
 	}
