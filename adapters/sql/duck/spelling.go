@@ -21,12 +21,16 @@ func foldCase(name string) string {
 // sameName compares names as DuckDB does.
 func sameName(a, b string) bool { return foldCase(a) == foldCase(b) }
 
-// allNames stands for a star among the names of a statement.
+// allNames stands for a star or a whole row among the names of a statement.
 const allNames = "*"
 
 // referencedNames returns the names by which a statement refers to columns.
 func referencedNames(parsed node) (names []string) {
+	tables := map[string]bool{}
 	parsed.walk(func(n node) {
+		if n[keyClass] == nil {
+			tables[foldCase(aliasOf(n))] = true
+		}
 		if name := lastName(n); name != "" {
 			names = appendNew(names, name)
 		}
@@ -37,6 +41,9 @@ func referencedNames(parsed node) (names []string) {
 			names = appendNew(names, fmt.Sprint(name))
 		}
 	})
+	if slices.ContainsFunc(names, func(name string) bool { return tables[foldCase(name)] }) {
+		names = appendNew(names, allNames)
+	}
 	return names
 }
 

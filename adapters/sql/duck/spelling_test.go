@@ -80,6 +80,7 @@ func TestTagsThatDifferInCase(t *testing.T) {
 		f(dialect, "SELECT max(host) AS h FROM promql('mem')", "h\na", warned)
 		f(dialect, "SELECT max(host) AS h, max(tag_host) AS t FROM mem", "h,t\nw,a", silent)
 		f(dialect, "SELECT count(*) AS n FROM mem", "n\n4", silent)
+		f(dialect, "SELECT max(to_json(m)->>'tag_host') AS h FROM mem m", "h\na", warned)
 		f(dialect, "FROM mem LIMIT 0", "time,value,Host,tag_host", warned)
 		f(dialect, "FROM mem WHERE host = '' LIMIT 0", "time,value,tag_Host,host", warned)
 	}
