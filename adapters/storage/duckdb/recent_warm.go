@@ -2,6 +2,7 @@ package duckdb
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 )
 
 // warmIntervalMin bounds the cost of warming for a shard whose flushes keep discarding its recent chunks.
-const warmIntervalMin = time.Hour
+const warmIntervalMin = 10 * time.Minute
 
 // warming schedules warmRecent for a shard. A start or a flush waits for loadRecent, which therefore reads little.
 type warming struct {
@@ -61,6 +62,6 @@ func (r *replica) startOfWarm(bytes int64) int64 {
 		stored += file.File.Weight
 	}
 	sampleBytes := min(sampleBytesMax, float64(stored+1)/float64(shardfile.RowsOf(runs)+1))
-	from := max(r.Extent().StartOfLast(float64(bytes)/sampleBytes), r.table.NewestEvicted()+1)
+	from := max(r.Extent().StartOfLast(float64(bytes)/sampleBytes), math.MinInt64+1)
 	return max(from, r.Extent().NewestSealedBy(from-1)+1)
 }
