@@ -34,7 +34,11 @@ type Options struct {
 	// MetadataEndpoint replaces the platform's address for InstanceCredentials.
 	MetadataEndpoint string
 
-	// StallTimeout is how long a transfer may make no progress; 0: 30 seconds.
+	// ConditionsOptional allows writes without If-None-Match to a service that does not implement it. That suits
+	// backups, but not the archive, whose writers rely on the condition to exclude each other.
+	ConditionsOptional bool
+
+	// StallTimeout is how long a transfer may make no progress, or be throttled; 0: 30 seconds.
 	StallTimeout time.Duration
 }
 

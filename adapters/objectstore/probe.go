@@ -38,7 +38,7 @@ func (b *bucket) probeConditions(ctx context.Context, name string) (honoured boo
 	u := &upload{store: b, name: name, key: b.prefix + name, token: rand.Text()}
 	content := []byte(u.token)
 	for range 2 {
-		err := u.putWhole(ctx, content)
+		err := u.put(ctx, content, ifAbsent(u.options()))
 		switch minio.ToErrorResponse(err).StatusCode {
 		case http.StatusPreconditionFailed, http.StatusConflict:
 			return true, nil

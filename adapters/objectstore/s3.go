@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -30,6 +32,9 @@ type bucket struct {
 	prefix    string // empty, or ends in a slash
 	partBytes int    // the least size of the parts of an upload
 	secrets   []string
+
+	conditionsOptional bool
+	lacksConditions    atomic.Bool // the service has said so, and they are optional
 }
 
 var _ outbound.ObjectStore = (*bucket)(nil)
@@ -49,7 +54,8 @@ func newBucket(name, prefix string, options Options) (outbound.ObjectStore, erro
 	b := &bucket{
 		address: address(strings.TrimSuffix("s3://"+name+"/"+prefix, "/")),
 		client:  client, name: name, partBytes: partBytesMin,
-		secrets: []string{options.SecretAccessKey, options.SessionToken},
+		secrets:            []string{options.SecretAccessKey, options.SessionToken},
+		conditionsOptional: options.ConditionsOptional,
 	}
 	if prefix != "" {
 		b.prefix = prefix + "/"
@@ -79,7 +85,9 @@ func newClient(options Options) (*minio.Core, error) {
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns // Queries fetch in bursts, and handshakes take round trips.
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
 		Creds: keys, Secure: secure, Region: options.Region, MaxRetries: requestAttempts,
-		Transport: stallTransport{next: transport, timeout: options.StallTimeout},
+		Transport: throttleTransport{
+			next: stallTransport{next: transport, timeout: options.StallTimeout}, timeout: options.StallTimeout,
+		},
 	})
 	if err != nil {
 		return nil, invalidURL("AWS_ENDPOINT_URL has no valid host; %s", expected)
@@ -136,12 +144,32 @@ func (b *bucket) Delete(ctx context.Context, name string) error {
 	return nil
 }
 
-func isNoSuchKey(err error) bool { return minio.ToErrorResponse(err).Code == minio.NoSuchKey }
+// isNoSuchKey reports whether the service itself has said that an object is missing. The client gives the same code to
+// any other 404, such as that of a proxy whose service is restarting.
+func isNoSuchKey(err error) bool {
+	response := minio.ToErrorResponse(err)
+	return response.Code == minio.NoSuchKey && hasDocument(response)
+}
+
+func hasDocument(response minio.ErrorResponse) bool { return response.XMLName.Local != "" }
+
+// describeResponse returns what an error response says, without the codes that the client has guessed from its status.
+func describeResponse(response minio.ErrorResponse) string {
+	status := response.StatusCode
+	if !hasDocument(response) && (status == http.StatusNotFound || status == http.StatusForbidden) {
+		return fmt.Sprintf(
+			"%d %s, without an error document of S3, perhaps from a proxy",
+			status,
+			http.StatusText(status),
+		)
+	}
+	return strings.TrimSuffix(response.Code+": "+response.Message, ": ")
+}
 
 // failed returns the error of a request. The response may be anybody's page, so it is cut, quoted and rid of secrets.
 func (b *bucket) failed(ctx context.Context, verb, name string, err error) error {
 	if response, ok := errors.AsType[minio.ErrorResponse](err); ok {
-		text := response.Code + ": " + response.Message
+		text := describeResponse(response)
 		for _, secret := range b.secrets {
 			if secret != "" {
 				text = strings.ReplaceAll(text, secret, "(hidden)")

@@ -63,11 +63,12 @@ func (b *bucket) Create(ctx context.Context, name string, write func(io.Writer) 
 		return err
 	}
 	u := &upload{store: b, name: name, key: b.prefix + name, token: rand.Text()}
-	// Asking first saves a transfer, and protects the object on services that ignore If-None-Match.
+	// Asking first saves a transfer, and protects the object on services that ignore If-None-Match. The response to a HEAD
+	// has no body, so the cause of a rejection is left to the write.
 	switch _, err := u.storedToken(ctx); {
 	case err == nil:
 		return b.exists(name)
-	case !isNoSuchKey(err):
+	case !isRejection(err):
 		return b.failed(ctx, "write", name, err)
 	}
 	defer u.abort(ctx)
@@ -84,12 +85,52 @@ func (b *bucket) Create(ctx context.Context, name string, write func(io.Writer) 
 		return err
 	}
 	if u.id == "" {
-		return u.settle(ctx, u.putWhole(ctx, rest))
+		return u.commit(ctx, u.options(), func(o minio.PutObjectOptions) error { return u.put(ctx, rest, o) })
 	}
 	if err := u.putPart(ctx, rest); err != nil {
 		return err
 	}
-	return u.settle(ctx, u.complete(ctx))
+	return u.commit(ctx, minio.PutObjectOptions{}, func(o minio.PutObjectOptions) error { return u.complete(ctx, o) })
+}
+
+// isRejection reports whether a response has a status of 4xx, and is not throttling.
+func isRejection(err error) bool {
+	status := minio.ToErrorResponse(err).StatusCode
+	return status >= http.StatusBadRequest && status < http.StatusInternalServerError && !isThrottling(status)
+}
+
+func isNotImplemented(err error) bool {
+	response := minio.ToErrorResponse(err)
+	return response.StatusCode == http.StatusNotImplemented || response.Code == minio.NotImplemented
+}
+
+// ifAbsent adds the condition that the name is free.
+func ifAbsent(options minio.PutObjectOptions) minio.PutObjectOptions {
+	options.SetMatchETagExcept("*")
+	return options
+}
+
+// commit sends the request that creates the object. If it has to go without its condition, the service must first say
+// that the name is free.
+func (u *upload) commit(
+	ctx context.Context, options minio.PutObjectOptions, send func(minio.PutObjectOptions) error,
+) error {
+	b := u.store
+	if !b.lacksConditions.Load() {
+		err := send(ifAbsent(options))
+		if !b.conditionsOptional || !isNotImplemented(err) {
+			return u.settle(ctx, err)
+		}
+		b.lacksConditions.Store(true) // Otherwise each object would be sent twice.
+	}
+	switch body, _, _, err := b.client.GetObject(ctx, b.name, u.key, minio.GetObjectOptions{}); {
+	case err == nil:
+		_ = body.Close() // Nothing was read.
+		return b.exists(u.name)
+	case !isNoSuchKey(err):
+		return b.failed(ctx, "write", u.name, err)
+	}
+	return u.settle(ctx, send(options))
 }
 
 func (u *upload) storedToken(ctx context.Context) (string, error) {
@@ -108,15 +149,9 @@ func contentMD5(content []byte) string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-func (u *upload) putWhole(ctx context.Context, content []byte) error {
-	options := u.options()
-	options.SetMatchETagExcept("*")
-	return u.put(ctx, content, options)
-}
-
 func (u *upload) put(ctx context.Context, content []byte, options minio.PutObjectOptions) error {
-	_, err := u.store.client.PutObject(ctx, u.store.name, u.key, bytes.NewReader(content), int64(len(content)),
-		contentMD5(content), "", options)
+	_, err := u.store.client.PutObject(withContent(ctx, content), u.store.name, u.key,
+		bytes.NewReader(content), int64(len(content)), contentMD5(content), "", options)
 	return err
 }
 
@@ -134,7 +169,7 @@ func (u *upload) putPart(ctx context.Context, content []byte) (err error) {
 			return b.failed(ctx, "write", u.name, err)
 		}
 	}
-	part, err := b.client.PutObjectPart(ctx, b.name, u.key, u.id, len(u.parts)+1,
+	part, err := b.client.PutObjectPart(withContent(ctx, content), b.name, u.key, u.id, len(u.parts)+1,
 		bytes.NewReader(content), int64(len(content)),
 		minio.PutObjectPartOptions{Md5Base64: contentMD5(content), DisableContentSha256: true})
 	if err != nil {
@@ -144,9 +179,7 @@ func (u *upload) putPart(ctx context.Context, content []byte) (err error) {
 	return nil
 }
 
-func (u *upload) complete(ctx context.Context) error {
-	var options minio.PutObjectOptions
-	options.SetMatchETagExcept("*")
+func (u *upload) complete(ctx context.Context, options minio.PutObjectOptions) error {
 	_, err := u.store.client.CompleteMultipartUpload(ctx, u.store.name, u.key, u.id, u.parts, options)
 	if err == nil {
 		u.id = ""
@@ -162,7 +195,7 @@ func (u *upload) settle(ctx context.Context, err error) error {
 	}
 	token, statErr := u.storedToken(ctx)
 	switch {
-	case isNoSuchKey(statErr) && minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented:
+	case isRejection(statErr) && isNotImplemented(err) && !u.store.conditionsOptional:
 		return u.refused(ctx, err)
 	case statErr != nil:
 		return u.store.failed(ctx, "write", u.name, err)

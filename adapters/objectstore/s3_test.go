@@ -73,10 +73,13 @@ func TestLastingFaultsAreUnavailable(t *testing.T) {
 		{Effect: s3test.ErrorIn200, Op: s3test.Complete},
 		{Effect: s3test.CutResponse, Op: s3test.Get},
 		{Effect: s3test.CutResponse, Op: s3test.List},
-		{Effect: s3test.SlowDown, Op: s3test.Part, After: 1},
+		{Effect: s3test.InternalError, Op: s3test.Part, After: 1},
 	}
 	for _, op := range ops {
-		for _, effect := range []s3test.Effect{s3test.InternalError, s3test.Denied, s3test.CutRequest} {
+		for _, effect := range []s3test.Effect{s3test.InternalError, s3test.Denied, s3test.CutRequest, s3test.ProxyNotFound} {
+			if op == s3test.Head && (effect == s3test.Denied || effect == s3test.ProxyNotFound) {
+				continue // See TestWriteNamesItsOwnError.
+			}
 			faults = append(faults, s3test.Fault{Effect: effect, Op: op})
 		}
 	}

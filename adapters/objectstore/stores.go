@@ -6,7 +6,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// storesMax bounds the stores that are kept open. A node uses two: its archive and its backups.
+// storesMax bounds the stores that are kept open. A node uses one, or two while its archive moves.
 const storesMax = 16
 
 // Stores opens stores with one set of options, and keeps them, with their connections and credentials.

@@ -196,8 +196,17 @@ func (w *world) disturbStore() error {
 		return errSkip
 	}
 	f := s3test.Fault{
-		Effect: pick(w, s3test.LoseResponse, s3test.CutRequest, s3test.CutResponse, s3test.SlowDown),
-		Op:     pick(w, s3test.Any, s3test.Put, s3test.Get), After: w.rand.IntN(8), Times: 1 + w.rand.IntN(6),
+		Effect: pick(
+			w,
+			s3test.LoseResponse,
+			s3test.CutRequest,
+			s3test.CutResponse,
+			s3test.SlowDown,
+			s3test.ProxyNotFound,
+		),
+		Op:    pick(w, s3test.Any, s3test.Put, s3test.Get),
+		After: w.rand.IntN(8),
+		Times: 1 + w.rand.IntN(6),
 	}
 	w.notef("%+v", f)
 	w.store.Inject(f)

@@ -34,7 +34,8 @@ type Effect string
 // The effects. The client makes four attempts of each request, so a shorter fault goes unnoticed by its caller.
 const (
 	InternalError Effect = "500"            // responds 500 InternalError
-	SlowDown      Effect = "503"            // responds 503 SlowDown
+	SlowDown      Effect = "503"            // responds 503 SlowDown, which is retried for the time of a stall
+	ProxyNotFound Effect = "404"            // responds 404 with a page that is not the service's
 	Denied        Effect = "403"            // responds 403 AccessDenied, which is not retried
 	ErrorIn200    Effect = "error in 200"   // responds 200 with an error as the body, as Complete may
 	Slow          Effect = "slow"           // responds after slowDelay
@@ -117,6 +118,8 @@ func (s *Server) serveWithFaults(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusInternalServerError, "InternalError")
 	case SlowDown:
 		writeError(w, http.StatusServiceUnavailable, "SlowDown")
+	case ProxyNotFound:
+		http.NotFound(w, r)
 	case Denied:
 		writeError(w, http.StatusForbidden, "AccessDenied")
 	case ErrorIn200:
