@@ -23,14 +23,15 @@ const scrubBytesPerSecond = 4 << 20
 // and restarts starve no day.
 type Scrubber struct {
 	Config
-	period  time.Duration
-	begun   bool
-	next    archive.Day   // the first dropped day from here on is next
-	due     time.Duration // monotonic
-	problem atomic.Pointer[string]
+	period   time.Duration
+	begun    bool
+	next     archive.Day             // the first dropped day from here on is next
+	due      time.Duration           // monotonic
+	rechecks map[archive.Day]recheck // of the marked days
+	problem  atomic.Pointer[string]
 }
 
-// NewScrubber returns a scrubber that reads each day once in a period, or never if that is 0.
+// NewScrubber returns a scrubber that reads each day once in a period, or only marked days if that is 0.
 func NewScrubber(c Config, period time.Duration) *Scrubber {
 	return &Scrubber{Config: c, period: period}
 }
@@ -57,6 +58,7 @@ func (s *Scrubber) FindFailing() string {
 // pass verifies the days that are due. One that cannot be read is tried again until its slot ends.
 func (s *Scrubber) pass(ctx context.Context) error {
 	for {
+		s.recheckMarked(ctx)
 		state := s.state()
 		days := state.View().Versions
 		now, leads := s.Time.RetentionTime()

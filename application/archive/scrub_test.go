@@ -44,7 +44,8 @@ func TestScrub(t *testing.T) {
 			t.Errorf("a scrub that is off has read %v", read)
 		}
 		_, read := w.scrubFor(period, 2*period, "")
-		if len(read) != 2*objects || !slices.Equal(w.state().Damaged, []archive.Day{today - 8}) {
+		read = slices.DeleteFunc(read, func(name string) bool { return strings.Contains(name, (today - 8).String()) })
+		if len(read) != 2*(objects-2) || !slices.Equal(w.state().Damaged, []archive.Day{today - 8}) {
 			t.Errorf("two periods have read %v, and marked %v", read, w.state().Damaged)
 		}
 
@@ -61,6 +62,31 @@ func TestScrub(t *testing.T) {
 		}
 		if s, _ := w.scrubFor(period, time.Hour, "day="); s.FindFailing() == "" || len(w.state().Damaged) > 0 {
 			t.Errorf("without a store: problem %q, marked %v", s.FindFailing(), w.state().Damaged)
+		}
+	})
+}
+
+func TestMarkedDayIsCheckedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := archived(t)
+		name := w.objectsOf(today - 8)[2]
+		saved := w.objects[name]
+		delete(w.objects, name)
+		for _, marked := range []archive.Day{today - 8, today - 7} {
+			v, _ := w.state().Version(marked)
+			must(0, w.ChangeArchive(t.Context(), archive.Change{Checked: &archive.Checked{Version: v, Damaged: true}}))
+		}
+		if w.scrubFor(0, 2*time.Minute, "day="); len(w.state().Damaged) != 2 {
+			t.Errorf("without a store, only %v stay marked", w.state().Damaged)
+		}
+		// A day has two objects. The sound one is read once, the other after 1, 2, 4, 8, 16 and 32 minutes.
+		_, read := w.scrubFor(0, time.Hour, "")
+		if len(read) != 2*(1+6) || !slices.Equal(w.state().Damaged, []archive.Day{today - 8}) {
+			t.Errorf("an hour has read %v, and left %v marked", read, w.state().Damaged)
+		}
+		w.objects[name] = saved
+		if w.scrubFor(0, 2*time.Minute, ""); len(w.state().Damaged) > 0 {
+			t.Errorf("%v stay marked", w.state().Damaged)
 		}
 	})
 }
