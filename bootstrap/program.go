@@ -27,6 +27,7 @@ func Run(ctx context.Context, args []string, getenv func(string) string, alerts 
 	if process.IsChild(args) {
 		return process.RunChild()
 	}
+	getenv = config.RememberStoreVariables(getenv)
 	return cli.Run(ctx, args, cli.Program{
 		Options:  config.Options(),
 		Limits:   config.Limits(),
@@ -63,6 +64,8 @@ func serve(
 	if err := logging.SetLevel(c.LogLevel); err != nil {
 		return err
 	}
+	restoreVariables := c.HideStoreVariables()
+	defer restoreVariables()
 	repeats := logging.NewRepeatFilter(c.LogWriter(stderr))
 	defer repeats.Close()
 	logger := logging.New(c.NodeID, repeats)

@@ -23,6 +23,7 @@ func (n *Node) watchRouting() {
 		return
 	}
 	n.routes.Trial = n.config.AlertTrial
+	n.routes.Keys = n.config
 	err := n.reloader.Watch(&config.Files{
 		Options: []string{monitoring.OptionRouting}, Paths: []string{path}, KeepEmptied: true,
 		More: func(content []byte) []string { return router.TemplateFiles(path, content) },

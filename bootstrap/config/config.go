@@ -124,6 +124,8 @@ type Config struct {
 	quoted      map[string]secret // values in CONFIG_FILE with their quotes or trailing comment
 	secretsIn   string            // CONFIG_FILE, if it holds secrets
 	stores      *objectstore.Stores
+
+	storeVariables []string // of the environment, which are meant for the store alone
 }
 
 // FileOption is the option that names the configuration file. It is not in Config, because the file cannot contain it.
@@ -195,6 +197,7 @@ func Load(flags map[string]string, getenv func(string) string) (Config, error) {
 	c.secretFlags = secretFlags(flags)
 	findQuotedData(&c)
 	c.stores = objectstore.NewStores(c.objectStoreOptions())
+	c.storeVariables = c.findStoreVariables(getenv)
 	err := complete(&c)
 	return c, err
 }

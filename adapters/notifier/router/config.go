@@ -78,7 +78,7 @@ func newLoadedConfig(file *config.Config) *loadedConfig {
 }
 
 // loadConfig reads an alertmanager.yml and its templates. Links in notifications lead to externalURL.
-func loadConfig(path string, externalURL *url.URL, logger *slog.Logger) (_ *loadedConfig, err error) {
+func loadConfig(path string, externalURL *url.URL, keys SNSKeys, logger *slog.Logger) (_ *loadedConfig, err error) {
 	defer func() { // a file must not end the process, whatever Alertmanager's parser makes of it
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("the file cannot be loaded: %v", cause)
@@ -111,7 +111,7 @@ func loadConfig(path string, externalURL *url.URL, logger *slog.Logger) (_ *load
 		if !used[r.Name] {
 			continue
 		}
-		c.integrations[r.Name], err = receiver.BuildReceiverIntegrations(r, c.templates, logger)
+		c.integrations[r.Name], err = receiver.BuildReceiverIntegrations(withSNSKeys(r, keys), c.templates, logger)
 		if err != nil {
 			return nil, fmt.Errorf("build receiver %q: %w", r.Name, err)
 		}

@@ -31,6 +31,8 @@ var _ outbound.AlertRouter = (*Router)(nil)
 type Source struct {
 	// Trial logs notifications instead of sending them. Set it before Load.
 	Trial bool
+	// Keys may be nil. Set it before Load.
+	Keys SNSKeys
 
 	current    atomic.Pointer[loadedConfig]
 	generation atomic.Uint64
@@ -43,7 +45,7 @@ func (s *Source) Load(path, digest, externalURL string, logger *slog.Logger) err
 	if err != nil {
 		return err
 	}
-	c, err := loadConfig(path, address, logger)
+	c, err := loadConfig(path, address, s.Keys, logger)
 	if err != nil {
 		return errors.New(path + ": " + redact(err))
 	}
