@@ -213,6 +213,7 @@ var attempts = map[string][]attempt{
 	"POST /cluster/retention/preview": {{"/cluster/retention/preview", "{}", rejected, false}},
 	"POST /cluster/retention/confirm": {{"/cluster/retention/confirm", "{}", rejected, false}},
 	"GET /cluster/backup":             {{"/cluster/backup", "", rejected, false}},
+	"POST /cluster/backup/increment":  {{"/cluster/backup/increment", "{}", rejected, false}},
 	"GET /cluster/verify":             {{"/cluster/verify", "", rejected, false}},
 	"GET /cluster/archive":            {{"/cluster/archive", "", rejected, false}},
 	"PUT /cluster/archive":            {{"/cluster/archive", `{"start":true}`, rejected, false}},

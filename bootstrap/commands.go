@@ -68,7 +68,7 @@ func offlineCommands(getenv func(string) string) []*cobra.Command {
 		Server: func(flags cli.ConnectionFlags) (client.Server, error) { return config.ServerOf(flags, getenv) },
 		Stores: func(flags map[string]string) (outbound.ObjectStores, error) {
 			c, err := config.LoadForCommand(flags, getenv)
-			return c.ObjectStores(), err
+			return c.BackupStores(), err
 		},
 		Settings: func(flags map[string]string) (offline.Settings, error) {
 			c, err := config.Load(flags, getenv)

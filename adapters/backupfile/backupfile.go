@@ -7,6 +7,8 @@
 //
 // The manifest comes last because its content is only known at the end. A backup can therefore be streamed, and Open
 // rejects a truncated one.
+//
+// A Folder holds incremental backups instead; see DESIGN.md.
 package backupfile
 
 import (

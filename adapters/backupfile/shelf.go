@@ -94,7 +94,9 @@ func (s *Shelf) Add(_ context.Context, at time.Time, write func(io.Writer) error
 	if err := s.removePartial(); err != nil {
 		return err
 	}
-	return WriteFile(s.path(at), func(to io.Writer) error { return write(&spaceCheckingWriter{to: to, shelf: s}) })
+	return WriteFile(s.path(at), func(to io.Writer) error {
+		return write(&spaceCheckingWriter{to: to, free: s.Free, freeBytesMin: s.FreeBytesMin})
+	})
 }
 
 // removePartial removes the partial files left by a killed process.
@@ -114,23 +116,24 @@ const spaceCheckBytes = 16 << 20
 
 // spaceCheckingWriter fails before the disk is full, because the node may need the space for ingestion.
 type spaceCheckingWriter struct {
-	to    io.Writer
-	shelf *Shelf
-	until int64 // bytes left before the next check
+	to           io.Writer
+	free         func() (int64, error)
+	freeBytesMin int64
+	until        int64 // bytes left before the next check
 }
 
 // Write implements io.Writer.
 func (w *spaceCheckingWriter) Write(b []byte) (int, error) {
 	w.until -= int64(len(b))
 	if w.until < 0 {
-		free, err := w.shelf.Free()
+		free, err := w.free()
 		if err != nil {
 			return 0, fmt.Errorf("read the free space of the backups' disk: %w", err)
 		}
-		if free-spaceCheckBytes-int64(len(b)) < w.shelf.FreeBytesMin {
+		if free-spaceCheckBytes-int64(len(b)) < w.freeBytesMin {
 			return 0, fault.Newf(fault.DiskFull, "backup_disk_full",
 				"the disk of BACKUP_DIR has only %d MiB free, and %d MiB must stay free",
-				free>>20, w.shelf.FreeBytesMin>>20)
+				free>>20, w.freeBytesMin>>20)
 		}
 		w.until = spaceCheckBytes
 	}

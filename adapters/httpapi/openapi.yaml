@@ -1442,6 +1442,26 @@ paths:
           description: A tar file for "raftmetrics backup restore"
           content: {application/x-tar: {schema: {type: string, format: binary}}}
         default: {$ref: "#/components/responses/Error"}
+  /cluster/backup/increment:
+    post:
+      operationId: downloadIncrement
+      tags: [Cluster]
+      summary: Take an online backup without the sealed files that the client has
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                sealed: {type: array, items: {type: string}, description: Names of the sealed files to omit}
+                nodes: {type: object, additionalProperties: {type: string}, description: "By shard, the node whose replica is preferred"}
+            example: {sealed: [], nodes: {"0": node-1}}
+      responses:
+        "200":
+          description: A stream for "raftmetrics backup create --incremental". It cannot be restored by itself.
+          content: {application/x-tar: {schema: {type: string, format: binary}}}
+        default: {$ref: "#/components/responses/Error"}
   /cluster/key:
     post:
       operationId: rotateClusterKey

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 // TestGoldenProtocols covers the successful exchanges whose request or response is binary. "…" replaces the binary
@@ -52,6 +53,15 @@ func TestGoldenProtocols(t *testing.T) {
 	f("POST", "/api/v2/write?org=o&bucket=b&precision=ms", "m a=1 1722513600000")
 	f("GET", "/api/v1/status/buildinfo", "")
 	f("GET", "/cluster/backup", "")
+	base := shard.Base{Sealed: shard.SealedSet{{}: true}, Nodes: map[shard.ID]string{1: "a"}}
+	rg.storage.EXPECT().WriteIncrement(gomock.Any(), base, gomock.Any()).
+		DoAndReturn(func(_ context.Context, _ shard.Base, to io.Writer) error {
+			_, err := io.WriteString(to, "increment")
+			return err
+		})
+	f("POST", "/cluster/backup/increment", `{"sealed":["`+shard.SealedFile{}.Name()+`"],"nodes":{"1":"a"}}`)
+	f("POST", "/cluster/backup/increment", `{"sealed":["a"]}`)
+	f("POST", "/cluster/backup/increment", `[]`)
 	f("GET", "/debug/pprof/heap", "")
 	golden(t, "protocols.txt", tr.String())
 }

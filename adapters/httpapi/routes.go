@@ -83,6 +83,8 @@ func (s *Server) route() {
 		"/cluster/backup": {Methods: routes.Get(access.Admin, s.needsPorts(s.getBackup))},
 		"/cluster/verify": {Methods: routes.Get(access.Admin, s.needsPorts(s.getVerify))},
 
+		"/cluster/backup/increment": {Methods: routes.Post(access.Admin, s.needsPorts(s.postIncrement))},
+
 		"/cluster/archive": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getArchive)).
 			Put(access.Admin, s.needsPorts(s.putArchive)).Delete(access.Admin, s.needsPorts(s.deleteArchive))},
 		"/cluster/archive/verify": {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveVerify))},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/bytesize"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -72,6 +73,13 @@ func (o Observer) FlushesAbandoned(shards int) {
 
 // BackupEnded implements outbound.Observer.
 func (o Observer) BackupEnded(began time.Time, err error) {
+	if err != nil && fault.From(err).Code() == "backup_folder_problem" {
+		o.Logger.Warn().
+			Err(err).
+			Str("directory", o.BackupDir).
+			Msg("scheduled backup made, but its folder has a problem")
+		return
+	}
 	if err != nil {
 		o.Logger.Error().Err(err).Str("directory", o.BackupDir).Msg("the scheduled backup failed; it is tried again")
 		return

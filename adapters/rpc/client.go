@@ -259,7 +259,7 @@ func (c *Client) Shards(ctx context.Context) ([]outbound.ShardStatus, error) {
 
 // TakeSnapshot implements outbound.Node. It uses a dedicated connection.
 func (c *Client) TakeSnapshot(
-	ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
+	ctx context.Context, id shard.ID, omit shard.SealedSet, use func(outbound.ShardSnapshot, io.Reader) error,
 ) error {
 	dial := func(ctx context.Context) (net.Conn, error) {
 		conn, err := c.dial(ctx, link.Snapshot)
@@ -268,7 +268,7 @@ func (c *Client) TakeSnapshot(
 		}
 		return conn, nil
 	}
-	return stream.TakeSnapshot(ctx, dial, id, use)
+	return stream.TakeSnapshot(ctx, dial, id, omit, use)
 }
 
 // Flush implements outbound.Node. Only ctx and the node bound its duration. It retries once if the connection breaks,

@@ -369,7 +369,10 @@ func TestCollectorAfterAPause(t *testing.T) {
 }
 
 // noFile is a format of backups that writes nothing.
-type noFile struct{ outbound.BackupWriter }
+type noFile struct {
+	outbound.BackupFormat
+	outbound.BackupWriter
+}
 
 func (f noFile) NewWriter(io.Writer) outbound.BackupWriter { return f }
 func (noFile) Begin() error                                { return nil }
@@ -382,7 +385,7 @@ func TestCollectorHonoursBackups(t *testing.T) {
 	peers, node := outboundmock.NewMockPeers(c), outboundmock.NewMockNode(c)
 	documents, clock, view := outboundmock.NewMockDocuments(c), outboundmock.NewMockClock(c), meta.NewView(nil)
 	peers.EXPECT().At(gomock.Any()).Return(node).AnyTimes()
-	node.EXPECT().TakeSnapshot(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes()
+	node.EXPECT().TakeSnapshot(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes()
 	documents.EXPECT().Fence(gomock.Any()).AnyTimes()
 	clock.EXPECT().Now().DoAndReturn(func() time.Time { return w.now.Time() }).AnyTimes()
 	maker := backup.NewMaker(backup.Config{

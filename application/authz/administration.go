@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -133,6 +134,11 @@ func (a *Administration) Flush(ctx context.Context) error {
 // Verify implements inbound.Storage.
 func (a *Administration) Verify(ctx context.Context) (inbound.Verification, error) {
 	return guard(ctx, a.next.Storage.Verify)
+}
+
+// WriteIncrement implements inbound.Storage.
+func (a *Administration) WriteIncrement(ctx context.Context, base shard.Base, to io.Writer) error {
+	return guardErr(ctx, func() error { return a.next.Storage.WriteIncrement(ctx, base, to) })
 }
 
 // WriteBackup implements inbound.Storage.

@@ -63,12 +63,25 @@ var errInMemory = fault.New(fault.Conflict, "backup_in_memory",
 
 // WriteBackup implements inbound.Storage.
 func (m *Maker) WriteBackup(ctx context.Context, to io.Writer) error {
-	return m.write(ctx, to, manualPin, m.c.Clock.Now())
+	return m.write(ctx, job{kind: manualPin, at: m.c.Clock.Now(), tar: to})
+}
+
+// WriteIncrement implements inbound.Storage.
+func (m *Maker) WriteIncrement(ctx context.Context, base shard.Base, to io.Writer) error {
+	file := m.c.Format.NewIncrementWriter(to, base.Sealed)
+	return m.write(ctx, job{kind: manualPin, at: m.c.Clock.Now(), base: base, file: file})
 }
 
 // WriteScheduled implements Source.
 func (m *Maker) WriteScheduled(ctx context.Context, at time.Time, to io.Writer) error {
-	return m.write(ctx, to, scheduledPin, at.Truncate(time.Second))
+	return m.write(ctx, job{kind: scheduledPin, at: at.Truncate(time.Second), tar: to})
+}
+
+// WriteScheduledIncrement implements Source.
+func (m *Maker) WriteScheduledIncrement(
+	ctx context.Context, at time.Time, base shard.Base, to outbound.BackupWriter,
+) error {
+	return m.write(ctx, job{kind: scheduledPin, at: at.Truncate(time.Second), base: base, file: to})
 }
 
 // ReleasePins implements Source. If the store has just failed, that is left to a later backup.
@@ -82,8 +95,17 @@ func (m *Maker) ReleasePins(ctx context.Context, kept Kept) error {
 	return nil
 }
 
-// write writes a backup, and pins the archive under the kind and the time.
-func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Time) (err error) {
+// job describes a backup to be made.
+type job struct {
+	kind string    // of its pin
+	at   time.Time // of its pin
+	base shard.Base
+	file outbound.BackupWriter // nil for a tar file
+	tar  io.Writer             // gets the tar file
+}
+
+// write writes a backup, and pins the archive.
+func (m *Maker) write(ctx context.Context, j job) (err error) {
 	if m.c.InMemory {
 		return errInMemory
 	}
@@ -102,19 +124,21 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 		Placement: state.Blueprint().Shards, ReplicationFactor: state.Blueprint().ReplicationFactor,
 	}
 	rewinds := state.Archive().Rewinds
-	file := m.c.Format.NewWriter(to)
-	stopWaiting := m.beginIfSlow(file)
+	if j.file == nil {
+		j.file = m.c.Format.NewWriter(j.tar)
+	}
+	stopWaiting := m.beginIfSlow(j.file)
 	defer func() {
 		stopWaiting()
-		if err != nil && kind == manualPin { // Nobody reads a scheduled backup that has failed.
-			file.Abort(err)
+		if err != nil && j.kind == manualPin { // Nobody reads a scheduled backup that has failed.
+			j.file.Abort(err)
 		}
 	}()
 	for _, id := range b.Placement.All() {
-		s, err := m.copyShard(ctx, id, func(s outbound.BackupShard, data io.Reader) error {
+		s, err := m.copyShard(ctx, id, j.base, func(s outbound.BackupShard, data io.Reader) error {
 			stopWaiting()
-			outbound.AnnounceSize(to, s.TotalBytes()*int64(b.Placement.Count()))
-			return file.WriteShard(s, data)
+			outbound.AnnounceSize(j.tar, s.TotalBytes()*int64(b.Placement.Count()))
+			return j.file.WriteShard(s, data)
 		})
 		if err != nil {
 			return fmt.Errorf("back up shard %v: %w", id, err)
@@ -128,16 +152,16 @@ func (m *Maker) write(ctx context.Context, to io.Writer, kind string, at time.Ti
 	if err != nil {
 		return fmt.Errorf("read the archive's state: %w", err)
 	}
-	warning := m.c.Pins.pin(ctx, state, kind, at)
+	warning := m.c.Pins.pin(ctx, state, j.kind, j.at)
 	m.warning.Store(warning)
 	if warning != nil {
 		b.Warning = warning.Message()
-	} else if kind == manualPin {
-		b.Warning = m.c.Pins.expiryWarning(state, at)
+	} else if j.kind == manualPin {
+		b.Warning = m.c.Pins.expiryWarning(state, j.at)
 	}
 	b.Archive = state.Archive()
 	b.Retention, b.Documents, b.Chunks = state.Retention(), state.ConfigObjects(), state.Enabled(cluster.Chunks)
-	return file.Finish(b)
+	return j.file.Finish(b)
 }
 
 // beginIfSlow begins the backup after beginDelayMax, unless stop is called first. Nothing else may use file until then.
@@ -177,7 +201,7 @@ func (m *Maker) finalState(ctx context.Context) (*cluster.State, error) {
 // copyShard copies a shard from the first of its replicas that works. Once some of the data is written, an error is
 // final.
 func (m *Maker) copyShard(
-	ctx context.Context, id shard.ID, write func(outbound.BackupShard, io.Reader) error,
+	ctx context.Context, id shard.ID, base shard.Base, write func(outbound.BackupShard, io.Reader) error,
 ) (s outbound.BackupShard, err error) {
 	begun := false
 	use := func(made outbound.ShardSnapshot, data io.Reader) error {
@@ -187,9 +211,9 @@ func (m *Maker) copyShard(
 		return write(s, data)
 	}
 	var errs []error
-	for _, node := range m.holders(id) {
-		s = outbound.BackupShard{Shard: id, Time: m.c.Clock.Now().UTC()}
-		err = m.c.Peers.At(node).TakeSnapshot(ctx, id, use)
+	for _, node := range m.holders(id, base.Nodes[id]) {
+		s = outbound.BackupShard{Shard: id, Node: node.String(), Time: m.c.Clock.Now().UTC()}
+		err = m.c.Peers.At(node).TakeSnapshot(ctx, id, base.Sealed, use)
 		if err == nil || begun || ctx.Err() != nil {
 			return s, err
 		}
@@ -210,15 +234,18 @@ func errNoCopy(id shard.ID, errs []error) error {
 		id, strings.Join(reasons, "; ")).WithCause(errors.Join(errs...))
 }
 
-// holders returns the nodes with a replica of the shard, this one first.
-func (m *Maker) holders(id shard.ID) []cluster.NodeID {
-	var nodes []cluster.NodeID
+// holders returns the nodes with a replica of the shard: first the preferred one, and then this one.
+func (m *Maker) holders(id shard.ID, preferred string) []cluster.NodeID {
+	var first, nodes []cluster.NodeID
 	for _, r := range m.c.View.State().Shard(id).Replicas {
-		if r.Node == m.c.Self {
+		switch {
+		case r.Node.String() == preferred:
+			first = append(first, r.Node)
+		case r.Node == m.c.Self:
 			nodes = slices.Insert(nodes, 0, r.Node)
-		} else {
+		default:
 			nodes = append(nodes, r.Node)
 		}
 	}
-	return nodes
+	return append(first, nodes...)
 }

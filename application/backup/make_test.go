@@ -27,6 +27,7 @@ import (
 type nodes struct {
 	results map[string]error
 	called  []string
+	omitted shard.SealedSet
 	takes   time.Duration // for a snapshot
 	ending  error         // of the data, once a part of it was read
 }
@@ -39,7 +40,13 @@ type node struct {
 	name string
 }
 
-func (n node) TakeSnapshot(_ context.Context, _ shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error {
+func (n node) TakeSnapshot(
+	_ context.Context,
+	_ shard.ID,
+	omit shard.SealedSet,
+	use func(outbound.ShardSnapshot, io.Reader) error,
+) error {
+	n.all.omitted = omit
 	return n.all.take(n.name, use)
 }
 
@@ -89,6 +96,10 @@ func (s *shelf) Finish(b outbound.Backup) error {
 type format func(io.Writer) outbound.BackupWriter
 
 func (f format) NewWriter(to io.Writer) outbound.BackupWriter { return f(to) }
+
+func (f format) NewIncrementWriter(to io.Writer, _ shard.SealedSet) outbound.BackupWriter {
+	return f(to)
+}
 
 func newMaker(t *testing.T, n *nodes, change func(*backup.Config)) (*backup.Maker, *shelf) {
 	t.Helper()
@@ -198,16 +209,16 @@ func TestBackupsThatCannotBeMade(t *testing.T) {
 	}
 	f("backup_in_memory", func(c *backup.Config) { c.InMemory = true })
 	f("not_adopted", func(c *backup.Config) { c.View = states.View(func() *cluster.State { return nil }) })
-	var m *backup.Maker
-	m, _ = newMaker(t, &nodes{}, func(c *backup.Config) {
-		c.Format = format(func(io.Writer) outbound.BackupWriter {
-			if err := m.WriteBackup(t.Context(), io.Discard); err == nil || fault.From(err).Code() != "backup_running" {
-				t.Errorf("a second backup at a time: %v", err)
-			}
-			return &shelf{}
-		})
+	synctest.Test(t, func(t *testing.T) {
+		m, _ := newMaker(t, &nodes{takes: time.Second}, nil)
+		first := make(chan error)
+		go func() { first <- m.WriteBackup(t.Context(), io.Discard) }()
+		synctest.Wait()
+		if err := m.WriteIncrement(t.Context(), shard.Base{}, io.Discard); !errors.Is(err, backup.ErrBusy) {
+			t.Errorf("a second backup at a time: %v", err)
+		}
+		if err := <-first; err != nil {
+			t.Error(err)
+		}
 	})
-	if err := m.WriteBackup(t.Context(), io.Discard); err != nil {
-		t.Error(err)
-	}
 }

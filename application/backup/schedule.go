@@ -7,10 +7,12 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -27,6 +29,8 @@ const (
 type Source interface {
 	// WriteScheduled writes the backup that is stored as of at, and pins what it needs of the archive.
 	WriteScheduled(ctx context.Context, at time.Time, to io.Writer) error
+	// WriteScheduledIncrement is like WriteScheduled, for a store that has the base already.
+	WriteScheduledIncrement(ctx context.Context, at time.Time, base shard.Base, to outbound.BackupWriter) error
 	// ReleasePins removes the pins of the backups that were pruned. It fails if the last backup will never have one.
 	ReleasePins(ctx context.Context, kept Kept) error
 }
@@ -35,8 +39,9 @@ type Source interface {
 type ScheduleConfig struct {
 	Source   Source
 	Store    outbound.BackupStore
-	Every    time.Duration // between the beginnings of two backups
-	Keep     int           // how many are kept
+	Folder   outbound.BackupFolder // if set, backups are incremental, and Store is not used
+	Every    time.Duration         // between the beginnings of two backups
+	Keep     int                   // how many are kept
 	Clock    outbound.Clock
 	Timer    outbound.Timer
 	Observer outbound.Observer
@@ -72,7 +77,7 @@ func (s *Schedule) Problem() string {
 // Run makes a backup whenever the newest one is old enough, until ctx ends.
 func (s *Schedule) Run(ctx context.Context) error {
 	next := s.c.Clock.Now().Add(firstWait)
-	stored, err := s.c.Store.List(ctx)
+	stored, err := s.list(ctx)
 	switch {
 	case ctx.Err() != nil:
 		return nil //nolint:nilerr // the end of ctx is the regular way to stop
@@ -80,9 +85,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 		s.ended(next, err)
 	case len(stored) > 0:
 		newest := stored[len(stored)-1]
-		s.mu.Lock()
-		s.mu.newest = newest
-		s.mu.Unlock()
+		s.setNewest(newest)
 		if due := newest.Add(s.c.Every); due.After(next) {
 			next = due
 		}
@@ -105,25 +108,78 @@ func (s *Schedule) Run(ctx context.Context) error {
 	}
 }
 
+func (s *Schedule) list(ctx context.Context) ([]time.Time, error) {
+	if s.c.Folder != nil {
+		return s.c.Folder.List(ctx)
+	}
+	return s.c.Store.List(ctx)
+}
+
 // make makes a backup, and returns when the next one is due.
 func (s *Schedule) make(ctx context.Context) time.Time {
 	at := s.c.Clock.Now()
-	err := s.c.Store.Add(ctx, at, func(to io.Writer) error { return s.c.Source.WriteScheduled(ctx, at, to) })
-	switch {
-	case ctx.Err() != nil:
-		return at.Add(s.c.Every) // the node stops
-	case err != nil:
-		s.ended(at, err)
-		return s.c.Clock.Now().Add(min(retryWait, s.c.Every))
+	add := s.addTar
+	if s.c.Folder != nil {
+		add = s.addIncremental
 	}
-	s.mu.Lock()
-	s.mu.newest = at
-	s.mu.Unlock()
-	if err = s.prune(ctx, at); err != nil {
-		err = fmt.Errorf("remove old backups: %w", err)
+	stored, err := add(ctx, at)
+	if ctx.Err() != nil {
+		return at.Add(s.c.Every) // the node stops
 	}
 	s.ended(at, err)
+	if !stored {
+		return s.c.Clock.Now().Add(min(retryWait, s.c.Every))
+	}
 	return at.Add(s.c.Every)
+}
+
+func (s *Schedule) setNewest(at time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.newest = at
+}
+
+// addTar stores a tar file and prunes. The backup may be stored in spite of an error.
+func (s *Schedule) addTar(ctx context.Context, at time.Time) (stored bool, err error) {
+	err = s.c.Store.Add(ctx, at, func(to io.Writer) error { return s.c.Source.WriteScheduled(ctx, at, to) })
+	if err != nil {
+		return false, err
+	}
+	s.setNewest(at)
+	if err := s.prune(ctx, at); err != nil {
+		return true, fmt.Errorf("remove old backups: %w", err)
+	}
+	return true, nil
+}
+
+// codeFolderProblem is the code of a complete incremental backup that has found damage, or could not prune.
+const codeFolderProblem = "backup_folder_problem"
+
+// addIncremental is like addTar, for the folder.
+func (s *Schedule) addIncremental(ctx context.Context, at time.Time) (stored bool, err error) {
+	added, err := s.c.Folder.Add(ctx, at, s.c.Keep, func(base shard.Base, to outbound.BackupWriter) error {
+		return s.c.Source.WriteScheduledIncrement(ctx, at, base, to)
+	})
+	if err != nil {
+		return false, err
+	}
+	s.setNewest(at)
+	err = added.PruneErr
+	if err == nil {
+		err = s.c.Source.ReleasePins(ctx, Kept{Times: added.Kept, Last: at, Count: s.c.Keep})
+	}
+	var problems []string
+	if added.Damage != "" {
+		problems = append(problems, added.Damage)
+	}
+	if err != nil {
+		problems = append(problems, outbound.FaultOf(err).Message())
+	}
+	if len(problems) == 0 {
+		return true, nil
+	}
+	return true, fault.New(fault.Unavailable, codeFolderProblem,
+		"the last scheduled backup is complete; "+strings.Join(problems, "; ")).WithCause(err)
 }
 
 // prune removes all backups but the newest ones, of which last is the latest, and then their pins.
@@ -163,7 +219,7 @@ func (s *Schedule) ended(at time.Time, err error) {
 			reason = f.Message()
 		}
 		problem = "the last scheduled backup failed: " + reason
-		if fault.From(err).Code() == codeUnpinned {
+		if code := fault.From(err).Code(); code == codeUnpinned || code == codeFolderProblem {
 			problem = reason
 		}
 	}

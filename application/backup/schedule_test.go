@@ -19,11 +19,12 @@ import (
 
 // rack is a BackupStore and a Source in memory.
 type rack struct {
-	begun   time.Time
-	stored  []time.Duration // when, since begun
-	removed []time.Duration
-	pinned  []time.Time
-	fails   []error // of the next backups
+	backup.Source // for incremental backups
+	begun         time.Time
+	stored        []time.Duration // when, since begun
+	removed       []time.Duration
+	pinned        []time.Time
+	fails         []error // of the next backups
 }
 
 func (r *rack) List(context.Context) (times []time.Time, _ error) {

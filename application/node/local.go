@@ -63,7 +63,12 @@ type Flusher interface {
 // Snapshots takes snapshots of this node's replicas.
 type Snapshots interface {
 	// TakeSnapshot is that of outbound.Node.
-	TakeSnapshot(ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error
+	TakeSnapshot(
+		ctx context.Context,
+		id shard.ID,
+		omit shard.SealedSet,
+		use func(outbound.ShardSnapshot, io.Reader) error,
+	) error
 }
 
 // Telemetry has the node's own metrics.
@@ -131,9 +136,9 @@ func (l *Local) DigestAt(
 
 // TakeSnapshot implements outbound.Node.
 func (l *Local) TakeSnapshot(
-	ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
+	ctx context.Context, id shard.ID, omit shard.SealedSet, use func(outbound.ShardSnapshot, io.Reader) error,
 ) error {
-	return l.Snapshots.TakeSnapshot(ctx, id, use)
+	return l.Snapshots.TakeSnapshot(ctx, id, omit, use)
 }
 
 // Shards implements outbound.Node.

@@ -54,7 +54,12 @@ type replicaHost struct {
 	votes, damaged bool
 }
 
-func (h replicaHost) TakeSnapshot(context.Context, shard.ID, func(outbound.ShardSnapshot, io.Reader) error) error {
+func (h replicaHost) TakeSnapshot(
+	context.Context,
+	shard.ID,
+	shard.SealedSet,
+	func(outbound.ShardSnapshot, io.Reader) error,
+) error {
 	if h.damaged {
 		return errors.New("a bad block")
 	}

@@ -112,5 +112,5 @@ func (q *quorums) hasIntact(ctx context.Context, id shard.ID, statuses map[clust
 func (q *quorums) verify(ctx context.Context, node cluster.NodeID, id shard.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, verificationMax)
 	defer cancel()
-	return q.peers.At(node).TakeSnapshot(ctx, id, func(outbound.ShardSnapshot, io.Reader) error { return nil })
+	return q.peers.At(node).TakeSnapshot(ctx, id, nil, func(outbound.ShardSnapshot, io.Reader) error { return nil })
 }

@@ -87,6 +87,7 @@ type Config struct {
 	BackupDir         string        `env:"BACKUP_DIR" expect:"a directory that can be created and written, or s3://bucket/prefix" help:"directory or s3://bucket/prefix for scheduled backups of the whole cluster; set it on one node, or on more for more copies; default: no backups"`
 	BackupEvery       time.Duration `env:"BACKUP_EVERY" envDefault:"24h" expect:"a duration of at least 1m, such as 24h" help:"time between two scheduled backups"`
 	BackupKeep        int           `env:"BACKUP_KEEP" envDefault:"7" expect:"a number of at least 1" help:"how many scheduled backups of this node are kept"`
+	BackupIncremental bool          `env:"BACKUP_INCREMENTAL" envDefault:"false" expect:"true or false" help:"true: scheduled backups share their files, and each uploads only what BACKUP_DIR lacks; false: each is a tar file"`
 	S3Endpoint        string        `env:"AWS_ENDPOINT_URL" expect:"http://host or https://host" help:"address of the service behind s3:// URLs, such as https://s3.eu-west-1.amazonaws.com; required for them"`
 	S3Region          string        `env:"AWS_REGION" expect:"a region such as eu-west-1" help:"region of the buckets; default: what the service reports"`
 	S3AccessKeyID     string        `env:"AWS_ACCESS_KEY_ID" expect:"the ID of an access key" help:"access key for s3:// URLs"`
@@ -111,6 +112,7 @@ type Config struct {
 	ArchiveSettings archive.Settings       // the options of the archive; zero without ARCHIVE_URL
 	Features        promconfig.Features    // ENABLE_FEATURE, parsed
 	BackupBucket    outbound.ObjectStore   // BACKUP_DIR, if it is a URL
+	BackupStore     outbound.ObjectStore   // BACKUP_DIR of either kind, if backups are incremental
 	ShardMap        int                    // version of the shard map of a cluster that this node founds; 0: the newest
 	Memory          MemoryPlan             // derived from the machine and the memory options
 	Disk            outbound.DiskGauge     // set by tests; nil: the disk of DATA_DIR
@@ -327,7 +329,10 @@ func checkBackups(c *Config) error {
 		return fault.Field("BACKUP_DIR", "is set while STORAGE is "+StorageMemory,
 			"STORAGE="+StorageDuckDB+", or no BACKUP_DIR")
 	}
-	return openBackupBucket(c)
+	if err := openBackupBucket(c); err != nil {
+		return err
+	}
+	return openBackupStore(c)
 }
 
 // checkNotifying validates the URLs of receivers, without revealing them.

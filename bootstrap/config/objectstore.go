@@ -1,6 +1,7 @@
 package config
 
 import (
+	"path/filepath"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/objectstore"
@@ -10,6 +11,13 @@ import (
 // ObjectStores returns the object stores that this configuration's credentials reach. The options of S3 are checked
 // only when an s3:// URL is opened, since the environment may have them for other programs.
 func (c Config) ObjectStores() *objectstore.Stores { return c.stores }
+
+// BackupStores is like ObjectStores, for backups, which also work on services without conditional writes.
+func (c Config) BackupStores() *objectstore.Stores {
+	options := c.objectStoreOptions()
+	options.ConditionsOptional = true
+	return objectstore.NewStores(options)
+}
 
 func (c Config) objectStoreOptions() objectstore.Options {
 	return objectstore.Options{
@@ -22,7 +30,7 @@ func (c Config) objectStoreOptions() objectstore.Options {
 func openBackupBucket(c *Config) (err error) {
 	switch scheme := objectstore.Scheme(c.BackupDir); {
 	case scheme == "s3":
-		c.BackupBucket, err = c.stores.Open(c.BackupDir)
+		c.BackupBucket, err = c.BackupStores().Open(c.BackupDir)
 		if err != nil {
 			return fault.Newf(fault.Invalid, "invalid_argument", "BACKUP_DIR: %v", err)
 		}
@@ -32,4 +40,20 @@ func openBackupBucket(c *Config) (err error) {
 		return invalid("BackupDir", "a URL without its two slashes")
 	}
 	return nil
+}
+
+// openBackupStore sets BackupStore if scheduled backups are incremental.
+func openBackupStore(c *Config) error {
+	if !c.BackupIncremental || c.BackupDir == "" {
+		return nil
+	}
+	if c.BackupBucket != nil {
+		c.BackupStore = c.BackupBucket
+		return nil
+	}
+	directory, err := filepath.Abs(c.BackupDir)
+	if err == nil {
+		c.BackupStore, err = c.BackupStores().Open(directory)
+	}
+	return err
 }

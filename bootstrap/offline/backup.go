@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -30,13 +31,27 @@ func backupCommand(p Program) *cobra.Command {
 		Use: "create FILE", Short: "back up a running cluster to a file",
 		Long: "Any node of the cluster can serve the backup. The server keeps running, " +
 			"and its clients are not interrupted.\n" + locationHelp + "standard output.",
-		RunE: func(cmd *cobra.Command, args []string) error { return createBackup(cmd, args[0], connection, p) },
+	}
+	incremental := create.Flags().Bool("incremental", false,
+		"FILE is a directory or s3://bucket/prefix, which gets only the files that it lacks")
+	keep := create.Flags().Int("keep", 0,
+		"with --incremental: how many of this command's backups of the cluster stay there; default: all")
+	create.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case cmd.Flags().Changed("keep") && !*incremental:
+			return fault.Field("--keep", "is given for a tar file", "--incremental with it")
+		case cmd.Flags().Changed("keep") && *keep < 1:
+			return fault.Field("--keep", "is "+strconv.Itoa(*keep), "a number of at least 1")
+		case *incremental:
+			return createIncremental(cmd, location{args[0], nil, p}, connection, *keep)
+		}
+		return createBackup(cmd, args[0], connection, p)
 	}
 	connection.AddTo(create)
 
 	verify := &cobra.Command{
 		Use: "verify FILE", Short: "check that a backup is complete and unchanged",
-		Long: locationHelp + "standard input.",
+		Long: locationHelp + "standard input.\n" + manifestHelp,
 	}
 	verifyFlags := cli.AddOptions(verify, p.Options())
 	verify.RunE = func(cmd *cobra.Command, args []string) error {
@@ -46,7 +61,7 @@ func backupCommand(p Program) *cobra.Command {
 	restore := &cobra.Command{
 		Use: "restore FILE", Short: "create the data directory of a new node from a backup",
 		Long: "Afterwards `raftmetrics` starts with that directory as a single node. It can grow into a cluster.\n" +
-			locationHelp + "standard input.",
+			locationHelp + "standard input.\n" + manifestHelp,
 	}
 	flags := cli.AddOptions(restore,
 		p.Options(append(nodeOptions, "DATA_DIR", "SHARDS", "METRIC_SPREAD", "REPLICATION_FACTOR")...))
@@ -56,8 +71,8 @@ func backupCommand(p Program) *cobra.Command {
 		return restoreBackup(cmd, args[0], flags, p, *samplesOnly)
 	}
 
-	cmd := &cobra.Command{Use: "backup", Short: "create, verify and restore backups"}
-	cmd.AddCommand(create, verify, restore)
+	cmd := &cobra.Command{Use: "backup", Short: "create, list, verify and restore backups"}
+	cmd.AddCommand(create, listCommand(p), verify, restore)
 	return cmd
 }
 
@@ -69,7 +84,7 @@ func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlag
 	}
 	from := client.New(server)
 	defer from.Close()
-	count, err := countShards(ctx, from)
+	overview, err := fetchOverview(ctx, from)
 	if err != nil {
 		return err
 	}
@@ -80,7 +95,10 @@ func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlag
 			p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 			defer p.End()
 			var wrong []shard.ID
-			made, wrong, err = backupfile.Check(io.TeeReader(p.Reader(from), to), estimating(p, to, count))
+			made, wrong, err = backupfile.Check(
+				io.TeeReader(p.Reader(from), to),
+				estimating(p, to, len(overview.Shards)),
+			)
 			if err == nil && len(wrong) > 0 {
 				err = wrongChecksums(wrong)
 			}
@@ -97,18 +115,21 @@ func createBackup(cmd *cobra.Command, path string, connection cli.ConnectionFlag
 	return describe(cmd.OutOrStdout(), path, made)
 }
 
-func countShards(ctx context.Context, server *client.Client) (int, error) {
+// clusterOverview is what a backup needs of GET /cluster.
+type clusterOverview struct {
+	ID     string            `json:"cluster_id"`
+	Shards []json.RawMessage `json:"shards"`
+}
+
+func fetchOverview(ctx context.Context, server *client.Client) (overview clusterOverview, _ error) {
 	response, err := server.Fetch(ctx, client.Request{Path: "/cluster"})
 	if err != nil {
-		return 0, err
+		return overview, err
 	}
-	var cluster struct {
-		Shards []json.RawMessage `json:"shards"`
+	if err := json.Unmarshal(response, &overview); err != nil {
+		return overview, fmt.Errorf("read the server's response: %w", err)
 	}
-	if err := json.Unmarshal(response, &cluster); err != nil {
-		return 0, fmt.Errorf("read the server's response: %w", err)
-	}
-	return len(cluster.Shards), nil
+	return overview, nil
 }
 
 // estimating returns a function to call before each of count shards, which estimates the total size. The size of a
@@ -129,12 +150,17 @@ func printWarning(cmd *cobra.Command, b outbound.Backup) {
 	}
 }
 
-// describe prints a summary of a backup.
-func describe(out io.Writer, path string, b outbound.Backup) error {
-	samples, bytes := int64(0), int64(0)
+// totalsOf returns the samples and the size of all shards.
+func totalsOf(b outbound.Backup) (samples, bytes int64) {
 	for _, s := range b.Shards {
 		samples, bytes = samples+s.Samples, bytes+s.TotalBytes()
 	}
+	return samples, bytes
+}
+
+// describe prints a summary of a backup.
+func describe(out io.Writer, path string, b outbound.Backup) error {
+	samples, bytes := totalsOf(b)
 	_, err := fmt.Fprintf(out, "%s: %d shards with %d samples, %.1f MiB; it has all that was acknowledged before %s\n",
 		path, len(b.Shards), samples, float64(bytes)/(1<<20), b.TakenAt.Format(time.RFC3339))
 	if a := b.Archive; err == nil && a.Enabled() && a.Dropped > archive.DayMin {
@@ -152,15 +178,28 @@ func wrongChecksums(shards []shard.ID) error {
 		"the data of these shards is not what was written: "+strings.Join(names, ", "))
 }
 
-func verifyBackup(cmd *cobra.Command, source location) (err error) {
+// checkBackup reads a whole backup of either kind, and returns the shards that fail their checksums.
+func checkBackup(cmd *cobra.Command, source location) (b outbound.Backup, wrong []shard.ID, err error) {
+	incremental, err := source.openIncremental(cmd.Context())
+	if err != nil {
+		return b, nil, err
+	}
+	if incremental != nil {
+		wrong, err = checkIncremental(cmd, incremental)
+		return incremental.Backup(), wrong, err
+	}
 	file, size, err := source.open(cmd)
 	if err != nil {
-		return err
+		return b, nil, err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	p := cli.NewProgress(cmd.ErrOrStderr(), size)
-	b, wrong, err := backupfile.Check(p.Reader(file), func(id shard.ID, _ int64) { p.Step("shard %v", id) })
-	p.End()
+	defer p.End()
+	return backupfile.Check(p.Reader(file), func(id shard.ID, _ int64) { p.Step("shard %v", id) })
+}
+
+func verifyBackup(cmd *cobra.Command, source location) error {
+	b, wrong, err := checkBackup(cmd, source)
 	if err != nil {
 		return err
 	}
@@ -179,7 +218,14 @@ func restoreBackup(
 	cmd *cobra.Command, path string, flags map[string]string, program Program, samplesOnly bool,
 ) (err error) {
 	source := location{path, flags, program}
-	file, size, err := source.openFile(cmd)
+	incremental, err := source.openIncremental(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if incremental != nil {
+		return restoreFrom(cmd, source, incremental.Reader(cmd.Context()), samplesOnly)
+	}
+	file, err := source.openFile(cmd)
 	if err != nil {
 		return err
 	}
@@ -188,11 +234,15 @@ func restoreBackup(
 	if err != nil {
 		return err
 	}
+	return restoreFrom(cmd, source, from, samplesOnly)
+}
+
+func restoreFrom(cmd *cobra.Command, source location, from outbound.BackupReader, samplesOnly bool) error {
 	b := from.Backup()
 	if samplesOnly {
 		b.Documents = nil
 	}
-	s, err := settingsFor(flags, program, b)
+	s, err := settingsFor(source.flags, source.program, b)
 	if err != nil {
 		return err
 	}
@@ -204,6 +254,7 @@ func restoreBackup(
 	if err != nil {
 		return err
 	}
+	_, size := totalsOf(b)
 	p := cli.NewProgress(cmd.ErrOrStderr(), size)
 	err = backup.Restore(cmd.Context(), progressReader{from, p}, to, to.state.Blueprint().Shards)
 	p.End()

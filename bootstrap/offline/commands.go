@@ -23,7 +23,7 @@ type Program struct {
 	Server func(cli.ConnectionFlags) (client.Server, error)
 	// Settings returns the settings of a new node from the options.
 	Settings func(flags map[string]string) (Settings, error)
-	// Stores returns the object stores that the options give access to.
+	// Stores returns the object stores that the options give backups access to.
 	Stores func(flags map[string]string) (outbound.ObjectStores, error)
 }
 

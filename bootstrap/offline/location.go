@@ -112,7 +112,7 @@ func (l location) open(cmd *cobra.Command) (_ io.ReadCloser, bytes int64, _ erro
 func (l location) errNoBackup(ctx context.Context, store outbound.ObjectStore, prefix string) error {
 	var newest []outbound.ObjectInfo
 	err := store.List(ctx, prefix, func(o outbound.ObjectInfo) error {
-		if strings.HasSuffix(o.Name, ".tar") {
+		if strings.HasSuffix(o.Name, ".tar") || backupfile.IsManifestName(o.Name) {
 			newest = append(newest, o)
 			slices.SortFunc(newest, func(a, b outbound.ObjectInfo) int {
 				return cmp.Or(b.Modified.Compare(a.Modified), strings.Compare(b.Name, a.Name))
@@ -136,6 +136,10 @@ func openPath(path string) (file *os.File, bytes int64, err error) {
 		return nil, 0, err
 	}
 	info, err := file.Stat()
+	if err == nil && info.IsDir() {
+		err = fault.Newf(fault.NotFound, outbound.CodeObjectMissing,
+			"%s is a directory; name one of the backups that `raftmetrics backup list` shows for it", path)
+	}
 	if err != nil {
 		return nil, 0, errors.Join(err, file.Close())
 	}
@@ -144,31 +148,32 @@ func openPath(path string) (file *os.File, bytes int64, err error) {
 
 // openFile returns the backup as a file, since a restore needs its end first. A stream is copied to a file without a
 // name on the disk of the new data directory.
-func (l location) openFile(cmd *cobra.Command) (_ *os.File, bytes int64, err error) {
+func (l location) openFile(cmd *cobra.Command) (*os.File, error) {
 	if l.name != standardStream && !l.isURL() {
-		return openPath(l.name)
+		file, _, err := openPath(l.name)
+		return file, err
 	}
 	settings, err := l.program.Settings(l.flags)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	content, _, err := l.open(cmd)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	defer func() { _ = content.Close() }() // only read
 	file, err := createSpool(settings.DataDir)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	p := cli.NewProgress(cmd.ErrOrStderr(), -1)
 	defer p.End()
 	p.Step("reading %v", l)
-	bytes, err = io.Copy(file, p.Reader(content))
+	_, err = io.Copy(file, p.Reader(content))
 	if err != nil {
-		return nil, 0, errors.Join(fmt.Errorf("copy the backup to the disk of DATA_DIR: %w", err), file.Close())
+		return nil, errors.Join(fmt.Errorf("copy the backup to the disk of DATA_DIR: %w", err), file.Close())
 	}
-	return file, bytes, nil
+	return file, nil
 }
 
 // createSpool creates a file that is gone when it is closed. It fails, before a long download, if no node can be

@@ -35,3 +35,16 @@ func SealedBytes(files []SealedFile) (bytes int64) {
 	}
 	return bytes
 }
+
+// SealedSet is a set of sealed files, by their checksums. The nil set is empty.
+type SealedSet map[[sha256.Size]byte]bool
+
+// Lacks returns those of files that are not in the set, in their order.
+func (s SealedSet) Lacks(files []SealedFile) (lacking []SealedFile) {
+	for _, f := range files {
+		if !s[f.SHA256] {
+			lacking = append(lacking, f)
+		}
+	}
+	return lacking
+}

@@ -23,3 +23,10 @@ func TestSealedNames(t *testing.T) {
 		t.Errorf("SealedBytes=%d, want 14", got)
 	}
 }
+
+func TestSealedSet(t *testing.T) {
+	files := []shard.SealedFile{{SHA256: [sha256.Size]byte{3}}, {SHA256: [sha256.Size]byte{2}}, {}}
+	if got := (shard.SealedSet{{2}: true}).Lacks(files); len(got) != 2 || got[0] != files[0] || got[1] != files[2] {
+		t.Errorf("Lacks=%v, want the first and the last", got)
+	}
+}

@@ -249,4 +249,6 @@ type Storage interface {
 	// It returns Exhausted (backup_running) while this node makes another one,
 	// and Unavailable (no_replica) if no replica of a shard responds.
 	WriteBackup(ctx context.Context, to io.Writer) error
+	// WriteIncrement is like WriteBackup, but writes what a client needs for an incremental backup beyond its base.
+	WriteIncrement(ctx context.Context, base shard.Base, to io.Writer) error
 }

@@ -32,6 +32,7 @@ type Backup struct {
 // and then that of the head.
 type BackupShard struct {
 	Shard   shard.ID
+	Node    string    // whose replica it is; tar files do not record it
 	Index   uint64    // of the newest entry of the shard's log that it contains
 	Time    time.Time // it has every sample that was acknowledged before
 	Samples int64     // expired ones included
@@ -90,6 +91,26 @@ type BackupStore interface {
 	Remove(ctx context.Context, at time.Time) error
 }
 
+// BackupFolder stores the incremental backups of one writer. They share their files, and each is complete by itself.
+type BackupFolder interface {
+	// List returns the times of the backups, ascending.
+	List(ctx context.Context) ([]time.Time, error)
+	// Add stores the backup that write writes, as of at, and then removes all backups but the last keep; 0 keeps all.
+	// The data of the shards must lack the sealed files of the base. After an error, the next call continues with the
+	// files that have arrived. It returns Conflict (backup_superseded) if another writer has begun meanwhile.
+	Add(ctx context.Context, at time.Time, keep int, write func(shard.Base, BackupWriter) error) (AddedBackup, error)
+}
+
+// AddedBackup describes a complete incremental backup, and the state of its folder.
+type AddedBackup struct {
+	Backup
+	URL           string // of its manifest
+	UploadedBytes int64
+	Kept          []time.Time // of the backups that are left
+	Damage        string      // describes the damaged and missing files that were found, or is ""
+	PruneErr      error       // why old backups or files were not removed
+}
+
 // LogExtent is the range of entries in a replica's log.
 type LogExtent struct {
 	Start uint64 // the index before the first entry
@@ -101,4 +122,7 @@ type LogExtent struct {
 type BackupFormat interface {
 	// NewWriter returns a writer of one backup to to.
 	NewWriter(to io.Writer) BackupWriter
+	// NewIncrementWriter returns a writer of the stream from which a client makes an incremental backup. The data of
+	// its shards lacks the sealed files in omit.
+	NewIncrementWriter(to io.Writer, omit shard.SealedSet) BackupWriter
 }

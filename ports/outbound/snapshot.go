@@ -64,6 +64,8 @@ type Snapshots interface {
 	// NotFound if the snapshot was deleted or another node made it. manifest is the snapshot's own, or the Request
 	// of a writer for it; the data has the sealed files that it lists, and then the head.
 	OpenSnapshot(ctx context.Context, id shard.ID, manifest []byte) (SnapshotData, error)
+	// OmitSealed returns the manifest by which OpenSnapshot omits some sealed files of a snapshot.
+	OmitSealed(manifest []byte, omit shard.SealedSet) ([]byte, error)
 	// ReleaseSnapshot releases a snapshot, which frees a slot for another one. It is deleted once its last reader has
 	// closed the data.
 	ReleaseSnapshot(id shard.ID, manifest []byte)

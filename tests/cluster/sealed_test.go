@@ -77,6 +77,21 @@ func awaitSealedReports(t *testing.T, f *fleet.Fleet) {
 	}))
 }
 
+// backUpThroughTwoNodes returns the second of two incremental backups, whose node gets only the heads from the first's.
+func backUpThroughTwoNodes(t *testing.T, f *fleet.Fleet) (manifest string) {
+	t.Helper()
+	dir := t.TempDir()
+	for _, n := range f.Nodes[:2] {
+		succeed(t, "backup", "create", "--incremental", "--keep", "1", dir,
+			"--server", "http://"+n.Address, "--token", node.Token)
+	}
+	found, err := filepath.Glob(filepath.Join(dir, "*", "*.json"))
+	if err != nil || len(found) != 1 {
+		t.Fatalf("manifests %v, %v, want one", found, err)
+	}
+	return found[0]
+}
+
 // TestSealedHistorySurvives takes sealed files through the replacement of a node, a backup, resharding, and the loss
 // of every head.
 func TestSealedHistorySurvives(t *testing.T) {
@@ -121,10 +136,12 @@ func TestSealedHistorySurvives(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "backup.tar")
 	succeed(t, "backup", "create", file, "--server", "http://"+replaced.Address, "--token", node.Token)
 	succeed(t, "backup", "verify", file)
-	for _, count := range []string{"2", "3"} {
-		dir := filepath.Join(t.TempDir(), "data")
-		succeed(t, "backup", "restore", file, "--data-dir", dir, "--shards", count)
-		single(t, dir, expect("restored with "+count+" shards", wantAll))
+	for _, source := range []string{file, backUpThroughTwoNodes(t, f)} {
+		for _, count := range []string{"2", "3"} {
+			dir := filepath.Join(t.TempDir(), "data")
+			succeed(t, "backup", "restore", source, "--data-dir", dir, "--shards", count)
+			single(t, dir, expect(source+" restored with "+count+" shards", wantAll))
+		}
 	}
 
 	recovered := filepath.Join(t.TempDir(), "data")

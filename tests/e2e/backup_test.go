@@ -59,6 +59,29 @@ func TestBackupLocations(t *testing.T) {
 		t.Errorf("the restored node returns %s, want the sum 7", got)
 	}
 
+	for _, place := range []string{s3.URL("nightly"), filepath.Join(t.TempDir(), "new")} {
+		first, _, _ := strings.Cut(f(create+"--incremental "+place, "", 0, summary), ": ")
+		second, _, _ := strings.Cut(f(create+"--incremental --keep 1 "+place, "", 0, "Uploaded"), ": ")
+		if listed := f("backup list "+place, "", 0, second); strings.Contains(listed, first) {
+			t.Errorf("the list has a pruned backup:\n%s", listed)
+		}
+		f("backup verify "+first, "", 1, "does not exist")
+		f("backup verify "+second, "", 0, "2 of 2 checksums right")
+		f("backup restore "+second+" --shards 3 --data-dir "+filepath.Join(t.TempDir(), "data"), "", 0, summary)
+	}
+	keys := s3.Keys("nightly/raftmetrics-") // the manifest, and then the files
+	for _, key := range keys[1:] {
+		s3.SetObject(key, []byte("decayed"))
+	}
+	f("backup verify "+s3.URL(keys[0]), "", 1, ".zst fails its checksum")
+	s3.SetObject(keys[0], []byte("decayed"))
+	f("backup list "+s3.URL("nightly"), "", 1, "unreadable")
+	f(create+"--incremental "+s3.URL("nightly"), "", 1, "the backup is complete, but pruning has failed")
+	s3.SetObject("tar.json", []byte(stream))
+	f("backup verify "+s3.URL("tar.json"), "", 0, "2 of 2 checksums right")
+	f(create+"--incremental -", "", 2, "expected a directory")
+	f(create+"--keep 1 a.tar", "", 2, "--incremental")
+
 	f(create+"gs://key:hunter2@bucket/a.tar", "", 2, "is a URL with gs://")
 	f("backup verify s3://key:hunter2@bucket/a.tar", "", 2, "has a user")
 	f("--backup-dir https://key:hunter2@127.0.0.1/a", "", 2, "BACKUP_DIR: is a URL with https://")

@@ -25,17 +25,44 @@ type backup struct {
 
 func (w *world) createBackup() error {
 	return w.change(local, func(ctx context.Context, c *node.Client) error {
-		b := backup{file: filepath.Join(w.dir, w.unique("backup")), at: w.now(), samples: oracle.Model{}}
+		b := backup{file: filepath.Join(w.dir, w.unique("backup")), at: w.now()}
 		if err := command("backup", "create", b.file)(ctx, c); err != nil {
 			return err
 		}
-		for kind, samples := range w.samples {
-			b.samples[kind] = slices.Clone(samples)
-		}
-		previous := w.backup.file
-		w.backup = b
-		return os.RemoveAll(previous)
+		return w.replaceBackup(b)
 	})
+}
+
+// createIncrementalBackup adds a backup to one directory, whose files outlive tar backups and restored clusters.
+func (w *world) createIncrementalBackup() error {
+	if w.isUpgrading() {
+		return errSkip
+	}
+	return w.change(local, func(ctx context.Context, c *node.Client) error {
+		dir, at := filepath.Join(w.dir, "incremental"), w.now()
+		pattern := filepath.Join(dir, "*", "*.json")
+		before, _ := filepath.Glob(pattern) // It is well-formed.
+		if err := command("backup", "create", "--incremental", dir)(ctx, c); err != nil {
+			return err
+		}
+		after, _ := filepath.Glob(pattern)
+		added := slices.DeleteFunc(after, func(name string) bool { return slices.Contains(before, name) })
+		if len(added) != 1 {
+			return fmt.Errorf("the backup has added the manifests %q", added)
+		}
+		return w.replaceBackup(backup{file: added[0], at: at})
+	})
+}
+
+// replaceBackup makes b the last backup, with the present samples, and removes the previous one.
+func (w *world) replaceBackup(b backup) error {
+	b.samples = oracle.Model{}
+	for kind, samples := range w.samples {
+		b.samples[kind] = slices.Clone(samples)
+	}
+	previous := w.backup.file
+	w.backup = b
+	return os.RemoveAll(previous)
 }
 
 func (w *world) restore(dir string, environment []string, args ...string) error {

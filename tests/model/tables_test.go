@@ -92,6 +92,7 @@ var operations = []row{
 	{name: "cache-remove", weight: 1.5, needs: "archive", do: (*world).removeCaches},
 
 	{name: "backup", weight: 1.5, do: (*world).createBackup},
+	{name: "backup-incremental", weight: 1.5, do: (*world).createIncrementalBackup},
 	{name: "restore-beside", weight: 0.5, do: (*world).restoreBeside},
 	{name: "restore-instead", weight: 0.3, do: (*world).restoreInstead},
 	{name: "restart", weight: 1, do: (*world).restart},

@@ -16,7 +16,7 @@ const fenceTimeout = 10 * time.Second
 
 // TakeSnapshot implements the method of outbound.Node with the same name.
 func (m *Manager) TakeSnapshot(
-	ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
+	ctx context.Context, id shard.ID, omit shard.SealedSet, use func(outbound.ShardSnapshot, io.Reader) error,
 ) (err error) {
 	if err := m.fence(ctx, id); err != nil {
 		return err
@@ -25,7 +25,11 @@ func (m *Manager) TakeSnapshot(
 	if err != nil {
 		return fmt.Errorf("take snapshot of shard %v: %w", id, err)
 	}
-	data, err := m.c.Storage.OpenSnapshot(ctx, id, made.Manifest)
+	request, err := m.c.Storage.OmitSealed(made.Manifest, omit)
+	if err != nil {
+		return err
+	}
+	data, err := m.c.Storage.OpenSnapshot(ctx, id, request)
 	if err != nil {
 		return err
 	}

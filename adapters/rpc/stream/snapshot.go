@@ -26,7 +26,7 @@ import (
 // A backup requests a new snapshot, which the sender has to create first. Until it is ready, empty chunks serve as
 // heartbeats:
 //
-//	request{shard, new}       →
+//	request{shard, new, omit} →
 //	                          ←  empty chunk …
 //	                          ←  offer{index, size, …}
 //	                          ←  chunk …
@@ -123,7 +123,7 @@ func (s *SnapshotSender) serve(ctx context.Context, w *snapshotWriter) error {
 		return errSending
 	}
 	if request.New {
-		return s.sendNew(ctx, w, request.Shard)
+		return s.sendNew(ctx, w, request)
 	}
 	data, err := s.source.OpenSnapshot(ctx, request.Shard, request.Manifest)
 	if err != nil {
@@ -160,6 +160,8 @@ type snapshotRequest struct {
 	Shard    shard.ID `json:"shard"`
 	Manifest []byte   `json:"manifest,omitempty"`
 	New      bool     `json:"new,omitempty"` // create a snapshot; there is no manifest
+	// Omit has the checksums of the sealed files that a new snapshot's data leaves out. Since format level 7.
+	Omit [][]byte `json:"omit,omitempty"`
 }
 
 type snapshotWriter struct {

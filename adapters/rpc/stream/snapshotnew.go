@@ -64,10 +64,17 @@ func decodeOffer(payload []byte) (outbound.ShardSnapshot, error) {
 }
 
 // sendNew creates a snapshot and sends it.
-func (s *SnapshotSender) sendNew(ctx context.Context, w *snapshotWriter, id shard.ID) error {
+func (s *SnapshotSender) sendNew(ctx context.Context, w *snapshotWriter, request snapshotRequest) error {
+	id, omit := request.Shard, shard.SealedSet{}
+	for _, sum := range request.Omit {
+		if len(sum) != sha256.Size {
+			return fmt.Errorf("send snapshot: checksum of a sealed file: %w", frame.ErrInvalid)
+		}
+		omit[[sha256.Size]byte(sum)] = true
+	}
 	stopHeartbeats := w.startHeartbeats()
 	defer stopHeartbeats()
-	return s.local.TakeSnapshot(ctx, id, func(snapshot outbound.ShardSnapshot, data io.Reader) error {
+	return s.local.TakeSnapshot(ctx, id, omit, func(snapshot outbound.ShardSnapshot, data io.Reader) error {
 		stopHeartbeats()
 		offer, err := encodeOffer(snapshot)
 		if err != nil {
@@ -115,7 +122,7 @@ func (w *snapshotWriter) startHeartbeats() (stop func()) {
 // TakeSnapshot calls use with a new snapshot of a shard, like outbound.Node. dial opens an authenticated connection to
 // the SnapshotSender of the node that creates it.
 func TakeSnapshot(
-	ctx context.Context, dial func(context.Context) (net.Conn, error), id shard.ID,
+	ctx context.Context, dial func(context.Context) (net.Conn, error), id shard.ID, omit shard.SealedSet,
 	use func(outbound.ShardSnapshot, io.Reader) error,
 ) error {
 	conn, done, err := connect(ctx, dial)
@@ -123,15 +130,24 @@ func TakeSnapshot(
 		return err
 	}
 	defer done()
-	err = receiveNew(conn, id, use)
+	err = receiveNew(conn, id, omit, use)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return err
 }
 
-func receiveNew(conn timedConn, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error {
-	body, err := json.Marshal(snapshotRequest{Shard: id, New: true})
+func receiveNew(
+	conn timedConn,
+	id shard.ID,
+	omit shard.SealedSet,
+	use func(outbound.ShardSnapshot, io.Reader) error,
+) error {
+	request := snapshotRequest{Shard: id, New: true}
+	for sum := range omit {
+		request.Omit = append(request.Omit, sum[:])
+	}
+	body, err := json.Marshal(request)
 	if err != nil {
 		return fmt.Errorf("encode request: %w", err)
 	}

@@ -31,7 +31,7 @@ type fakeSnapshotter struct {
 }
 
 func (c fakeSnapshotter) TakeSnapshot(
-	_ context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error,
+	_ context.Context, id shard.ID, _ shard.SealedSet, use func(outbound.ShardSnapshot, io.Reader) error,
 ) error {
 	time.Sleep(c.takes)
 	if id != 3 {
@@ -63,11 +63,17 @@ func take(t *testing.T, c fakeSnapshotter, id shard.ID) (snapshot outbound.Shard
 			work.Go(func() { _ = sender.Serve(ctx, far) })
 			return near, nil
 		}
-		err = stream.TakeSnapshot(t.Context(), dial, id, func(m outbound.ShardSnapshot, from io.Reader) (err error) {
-			snapshot = m
-			data, err = io.ReadAll(from)
-			return err
-		})
+		err = stream.TakeSnapshot(
+			t.Context(),
+			dial,
+			id,
+			nil,
+			func(m outbound.ShardSnapshot, from io.Reader) (err error) {
+				snapshot = m
+				data, err = io.ReadAll(from)
+				return err
+			},
+		)
 		work.Wait()
 	})
 	return snapshot, data, err
@@ -158,13 +164,13 @@ func TestSlowBackupsDoNotBlockReplicas(t *testing.T) {
 		}
 		for range stream.SnapshotsSentMax {
 			work.Go(func() {
-				if err := stream.TakeSnapshot(t.Context(), dial, 3, read); err != nil {
+				if err := stream.TakeSnapshot(t.Context(), dial, 3, nil, read); err != nil {
 					t.Errorf("a slow backup: %v", err)
 				}
 			})
 		}
 		synctest.Wait()
-		if err := stream.TakeSnapshot(t.Context(), dial, 3, read); fault.KindOf(err) != fault.Exhausted {
+		if err := stream.TakeSnapshot(t.Context(), dial, 3, nil, read); fault.KindOf(err) != fault.Exhausted {
 			t.Errorf("one backup more: %v, want exhausted", err)
 		}
 		if err := stream.NewSnapshotFetcher(func(ctx context.Context, _ cluster.NodeID) (net.Conn, error) {

@@ -106,5 +106,5 @@ func (s *Store) punchFreeBlocks(ctx context.Context, c *engine.Conn, r *replica)
 		return errReplaced.WithCause(fmt.Errorf("%d bytes are in use, but tables have %d", file.used(), listed))
 	}
 	r.punched.Store(file.free)
-	return s.folder(r.id).ReleaseBlocks(r.generation, file.bytes/folder.BlockBytes, used)
+	return folder.ReleaseBlocks(s.folder(r.id).File(r.generation), file.bytes/folder.BlockBytes, used)
 }

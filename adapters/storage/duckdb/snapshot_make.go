@@ -60,6 +60,10 @@ func (s *Store) makeSnapshot(ctx context.Context, r *replica) (outbound.ShardSna
 	if err != nil || made.Manifest != nil {
 		return made, err
 	}
+	if err := s.clearFreeBlocks(ctx, r, path); err != nil {
+		unpin()
+		return outbound.ShardSnapshot{}, errors.Join(err, lockedfs.Remove(path))
+	}
 	state, runs, err := s.inspect(ctx, r, path)
 	m := snapshot.Manifest{Format: snapshot.FormatDuckDB, Shard: r.id, Index: state.Index, Term: state.Term}
 	if err == nil {
@@ -192,25 +196,63 @@ func (s *Store) checkDiskSpace(bytes int64) error {
 // inspect reads the whole file at path, a copy of a head of shard r.id, and returns its state and its runs.
 // It returns Corrupt if any data in it is corrupt.
 func (s *Store) inspect(ctx context.Context, r *replica, path string) (outbound.AppliedState, []shardfile.Run, error) {
-	probe := &replica{id: r.id, catalog: "look" + strconv.FormatUint(s.serial.Add(1), 10)}
 	var state shardfile.State
 	var runs []shardfile.Run
-	err := s.with(ctx, forFlushes, func(ctx context.Context, c *engine.Conn) error {
+	err := s.withCopy(ctx, r, path,
+		func(ctx context.Context, c *engine.Conn, probe *replica, format shardfile.Format) (err error) {
+			state, err = shardfile.Verify(ctx, c, probe.catalog, format)
+			if err == nil {
+				runs, err = shardfile.LoadRuns(ctx, c, probe.catalog)
+			}
+			return err
+		})
+	return state.AppliedState, runs, err
+}
+
+// clearBytesMin is the free space of a head from which listing its blocks pays.
+const clearBytesMin = 4 << 20
+
+// clearFreeBlocks turns the free blocks in a copy of the head of r into holes. They hold what compactions and seals
+// have left behind, which an incremental backup would upload. The evidence is that of punchFreeBlocks.
+func (s *Store) clearFreeBlocks(ctx context.Context, r *replica, path string) error {
+	if r.space.Load().free < clearBytesMin {
+		return nil
+	}
+	var used map[int64]bool
+	var file *space
+	err := s.withCopy(ctx, r, path,
+		func(ctx context.Context, c *engine.Conn, probe *replica, format shardfile.Format) (err error) {
+			used, err = shardfile.UsedBlocks(ctx, c, probe.catalog, format)
+			if err == nil {
+				err = probe.measure(ctx, c)
+			}
+			file = probe.space.Load()
+			return err
+		})
+	if err != nil || int64(len(used))*folder.BlockBytes != file.used() {
+		return err
+	}
+	return folder.ReleaseBlocks(path, file.bytes/folder.BlockBytes, used)
+}
+
+// withCopy calls use while the file at path, a copy of a head of shard r.id, is attached as probe.
+func (s *Store) withCopy(
+	ctx context.Context, r *replica, path string,
+	use func(ctx context.Context, c *engine.Conn, probe *replica, format shardfile.Format) error,
+) error {
+	probe := &replica{id: r.id, catalog: "look" + strconv.FormatUint(s.serial.Add(1), 10), measuring: &s.measuring}
+	return s.with(ctx, forFlushes, func(ctx context.Context, c *engine.Conn) error {
 		err := shardfile.Attach(ctx, c, path, probe.catalog, "READ_ONLY")
 		var format shardfile.Format
 		if err == nil {
 			format, err = shardfile.CheckIdentity(ctx, c, probe.catalog, s.options.Cluster, probe.id)
 		}
 		if err == nil {
-			state, err = shardfile.Verify(ctx, c, probe.catalog, format)
-		}
-		if err == nil {
-			runs, err = shardfile.LoadRuns(ctx, c, probe.catalog)
+			err = use(ctx, c, probe, format)
 		}
 		err = asCorrupt(ctx, r.id, err)
-		return errors.Join(err, shardfile.Detach(ctx, c, probe.catalog))
+		return errors.Join(err, probe.detach(ctx, c))
 	}, probe)
-	return state.AppliedState, runs, err
 }
 
 // OpenSnapshot implements outbound.Snapshots.
@@ -220,6 +262,11 @@ func (s *Store) OpenSnapshot(_ context.Context, id shard.ID, manifest []byte) (o
 		return outbound.SnapshotData{}, fmt.Errorf("open snapshot of shard %d: %w", id, err)
 	}
 	return data, nil
+}
+
+// OmitSealed implements outbound.Snapshots.
+func (s *Store) OmitSealed(manifest []byte, omit shard.SealedSet) ([]byte, error) {
+	return snapshot.OmitSealed(manifest, omit)
 }
 
 // ReleaseSnapshot implements outbound.Snapshots.

@@ -56,6 +56,11 @@ func (s *Store) OpenSnapshot(_ context.Context, id shard.ID, manifest []byte) (o
 	return s.snapshots.Open(id, manifest)
 }
 
+// OmitSealed implements outbound.Snapshots.
+func (s *Store) OmitSealed(manifest []byte, omit shard.SealedSet) ([]byte, error) {
+	return snapshot.OmitSealed(manifest, omit)
+}
+
 // ReleaseSnapshot implements outbound.Snapshots.
 func (s *Store) ReleaseSnapshot(id shard.ID, manifest []byte) { s.snapshots.Release(id, manifest) }
 

@@ -58,6 +58,15 @@ func (m Manifest) Sealed() (files []shard.SealedFile) {
 	return files
 }
 
+// OmitSealed returns an encoded manifest without the sealed files in omit.
+func OmitSealed(manifest []byte, omit shard.SealedSet) ([]byte, error) {
+	m, err := Decode(manifest)
+	if err != nil {
+		return nil, err
+	}
+	return m.WithSealed(omit.Lacks(m.Sealed())).Encode(), nil
+}
+
 // includes reports whether part is m without some of its sealed files.
 func (m Manifest) includes(part Manifest) bool {
 	if m.WithSealed(nil) != part.WithSealed(nil) {

@@ -26,6 +26,7 @@ import (
 	running "github.com/raftmetrics/raftmetrics/domain/query/running"
 	statement "github.com/raftmetrics/raftmetrics/domain/query/statement"
 	rangefunc "github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	shard "github.com/raftmetrics/raftmetrics/domain/shard"
 	inbound "github.com/raftmetrics/raftmetrics/ports/inbound"
 	gomock "go.uber.org/mock/gomock"
 )
@@ -2370,6 +2371,44 @@ func (c *MockStorageWriteBackupCall) Do(f func(context.Context, io.Writer) error
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockStorageWriteBackupCall) DoAndReturn(f func(context.Context, io.Writer) error) *MockStorageWriteBackupCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// WriteIncrement mocks base method.
+func (m *MockStorage) WriteIncrement(ctx context.Context, base shard.Base, to io.Writer) error {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "WriteIncrement", ctx, base, to)
+	ret0, _ := ret[0].(error)
+	return ret0
+}
+
+// WriteIncrement indicates an expected call of WriteIncrement.
+func (mr *MockStorageMockRecorder) WriteIncrement(ctx, base, to any) *MockStorageWriteIncrementCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "WriteIncrement", reflect.TypeOf((*MockStorage)(nil).WriteIncrement), ctx, base, to)
+	return &MockStorageWriteIncrementCall{Call: call}
+}
+
+// MockStorageWriteIncrementCall wrap *gomock.Call
+type MockStorageWriteIncrementCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockStorageWriteIncrementCall) Return(arg0 error) *MockStorageWriteIncrementCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockStorageWriteIncrementCall) Do(f func(context.Context, shard.Base, io.Writer) error) *MockStorageWriteIncrementCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockStorageWriteIncrementCall) DoAndReturn(f func(context.Context, shard.Base, io.Writer) error) *MockStorageWriteIncrementCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

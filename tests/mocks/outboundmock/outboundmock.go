@@ -2750,17 +2750,17 @@ func (c *MockNodeShardsCall) DoAndReturn(f func(context.Context) ([]outbound.Sha
 }
 
 // TakeSnapshot mocks base method.
-func (m *MockNode) TakeSnapshot(ctx context.Context, id shard.ID, use func(outbound.ShardSnapshot, io.Reader) error) error {
+func (m *MockNode) TakeSnapshot(ctx context.Context, id shard.ID, omit shard.SealedSet, use func(outbound.ShardSnapshot, io.Reader) error) error {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "TakeSnapshot", ctx, id, use)
+	ret := m.ctrl.Call(m, "TakeSnapshot", ctx, id, omit, use)
 	ret0, _ := ret[0].(error)
 	return ret0
 }
 
 // TakeSnapshot indicates an expected call of TakeSnapshot.
-func (mr *MockNodeMockRecorder) TakeSnapshot(ctx, id, use any) *MockNodeTakeSnapshotCall {
+func (mr *MockNodeMockRecorder) TakeSnapshot(ctx, id, omit, use any) *MockNodeTakeSnapshotCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "TakeSnapshot", reflect.TypeOf((*MockNode)(nil).TakeSnapshot), ctx, id, use)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "TakeSnapshot", reflect.TypeOf((*MockNode)(nil).TakeSnapshot), ctx, id, omit, use)
 	return &MockNodeTakeSnapshotCall{Call: call}
 }
 
@@ -2776,13 +2776,13 @@ func (c *MockNodeTakeSnapshotCall) Return(arg0 error) *MockNodeTakeSnapshotCall 
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockNodeTakeSnapshotCall) Do(f func(context.Context, shard.ID, func(outbound.ShardSnapshot, io.Reader) error) error) *MockNodeTakeSnapshotCall {
+func (c *MockNodeTakeSnapshotCall) Do(f func(context.Context, shard.ID, shard.SealedSet, func(outbound.ShardSnapshot, io.Reader) error) error) *MockNodeTakeSnapshotCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockNodeTakeSnapshotCall) DoAndReturn(f func(context.Context, shard.ID, func(outbound.ShardSnapshot, io.Reader) error) error) *MockNodeTakeSnapshotCall {
+func (c *MockNodeTakeSnapshotCall) DoAndReturn(f func(context.Context, shard.ID, shard.SealedSet, func(outbound.ShardSnapshot, io.Reader) error) error) *MockNodeTakeSnapshotCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -7447,6 +7447,45 @@ func (c *MockSnapshotsMakeSnapshotCall) Do(f func(context.Context, shard.ID) (ou
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockSnapshotsMakeSnapshotCall) DoAndReturn(f func(context.Context, shard.ID) (outbound.ShardSnapshot, error)) *MockSnapshotsMakeSnapshotCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// OmitSealed mocks base method.
+func (m *MockSnapshots) OmitSealed(manifest []byte, omit shard.SealedSet) ([]byte, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "OmitSealed", manifest, omit)
+	ret0, _ := ret[0].([]byte)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// OmitSealed indicates an expected call of OmitSealed.
+func (mr *MockSnapshotsMockRecorder) OmitSealed(manifest, omit any) *MockSnapshotsOmitSealedCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "OmitSealed", reflect.TypeOf((*MockSnapshots)(nil).OmitSealed), manifest, omit)
+	return &MockSnapshotsOmitSealedCall{Call: call}
+}
+
+// MockSnapshotsOmitSealedCall wrap *gomock.Call
+type MockSnapshotsOmitSealedCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockSnapshotsOmitSealedCall) Return(arg0 []byte, arg1 error) *MockSnapshotsOmitSealedCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockSnapshotsOmitSealedCall) Do(f func([]byte, shard.SealedSet) ([]byte, error)) *MockSnapshotsOmitSealedCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockSnapshotsOmitSealedCall) DoAndReturn(f func([]byte, shard.SealedSet) ([]byte, error)) *MockSnapshotsOmitSealedCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

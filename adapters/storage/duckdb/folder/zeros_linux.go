@@ -44,8 +44,8 @@ func (f Dir) ReleaseZeros(generation uint64) error {
 }
 
 // ReleaseBlocks punches holes for those of a file's blocks that are not used, under the conditions of ReleaseZeros.
-func (f Dir) ReleaseBlocks(generation uint64, blocks int64, used map[int64]bool) error {
-	file, err := lockedfs.OpenFile(f.File(generation), os.O_RDWR, 0)
+func ReleaseBlocks(path string, blocks int64, used map[int64]bool) error {
+	file, err := lockedfs.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return fmt.Errorf("release blocks: %w", err)
 	}

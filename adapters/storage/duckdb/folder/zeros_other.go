@@ -6,4 +6,4 @@ package folder
 func (f Dir) ReleaseZeros(uint64) error { return nil }
 
 // ReleaseBlocks does nothing on this system.
-func (f Dir) ReleaseBlocks(uint64, int64, map[int64]bool) error { return nil }
+func ReleaseBlocks(string, int64, map[int64]bool) error { return nil }
