@@ -32,6 +32,9 @@ const (
 	rowSnapshotDisk = "backup, MB of extra disk"
 	rowBackupWait   = "backup, seconds until the first byte"
 	rowBackupMemory = "backup, MiB at most, anonymous"
+	rowNextBytes    = "second incremental backup, MB uploaded"
+	rowNextCPU      = "second incremental backup, CPU-seconds of node and command"
+	rowNextMemory   = "second incremental backup, MiB at most in both, anonymous"
 	rowVerify       = "repeated verify, CPU-seconds"
 	rowDelete       = "deleting a host until it is durable, CPU-ms"
 	rowErase        = "erasing its samples, CPU-seconds"
@@ -52,6 +55,9 @@ var historyRows = []struct {
 	{rowSnapshotDisk, 1.3},
 	{rowBackupWait, 0},
 	{rowBackupMemory, 0},
+	{rowNextBytes, 1.3},
+	{rowNextCPU, 1.3},
+	{rowNextMemory, 1.3},
 	{rowVerify, 2},
 	{rowDelete, 2},
 	{rowErase, 0},
@@ -64,7 +70,11 @@ func measureHistory(ctx context.Context, o options, folder string, out io.Writer
 	o.environment = []string{"SHARDS=1", "ENDED_SERIES_PER_SHARD_MAX=0", "QUERY_TIMEOUT=" + settleDurationMax.String()}
 	// With whole seals, both nodes have equally full heads, and differ only in their history.
 	seals := int(math.Ceil(o.gigabytes * 1e9 / historyDayBytes / historySealDays))
-	young := history{seed: o.seed, days: seals * historySealDays, end: time.Now().Truncate(oneDay)}
+	// The history ends a day early, since the backups add one.
+	young := history{seed: o.seed, days: seals * historySealDays, end: time.Now().Truncate(oneDay).Add(-oneDay)}
+	if days := int(math.Ceil(o.gigabytes * 1e9 / historyDayBytes)); days < historySealDays {
+		young.days = days // for trying the benchmark
+	}
 	old := young
 	old.days *= historyFactor
 	var failures []error
@@ -118,7 +128,8 @@ func (a *aging) system() *system { return a.trial.systems[0] }
 func (a *aging) measure(ctx context.Context) (failures error) {
 	restart := func(ctx context.Context) error { return a.trial.restart(ctx, []figures{a.figures}) }
 	for _, step := range []func(context.Context) error{
-		a.ingest, a.scan, a.flushOneSample, restart, a.queryLastDay, a.backUp, a.verify, a.deleteHost,
+		a.ingest, a.scan, a.flushOneSample, restart, a.queryLastDay, a.backUp, a.verify,
+		a.backUpNextDay, a.deleteHost,
 	} {
 		known := maps.Clone(a.figures)
 		if err := step(ctx); err != nil {
@@ -156,18 +167,21 @@ func (a *aging) client() *node.Client {
 	return node.NewClient(a.system().urls[0], 1).WithTimeout(settleDurationMax)
 }
 
+// write stores some days, and waits until they are compacted.
+func (a *aging) write(ctx context.Context, days history) error {
+	client, next := a.client(), days.requests()
+	defer client.Close()
+	for r := next(); r.Samples > 0; r = next() {
+		if err := post(ctx, client, remotePath, r.Body, remoteHeaders...); err != nil {
+			return err
+		}
+	}
+	return a.system().settle(ctx)
+}
+
 func (a *aging) ingest(ctx context.Context) error {
 	s := a.system()
-	used, err := a.costOf(func() error {
-		client, next := a.client(), a.history.requests()
-		defer client.Close()
-		for r := next(); r.Samples > 0; r = next() {
-			if err := post(ctx, client, remotePath, r.Body, remoteHeaders...); err != nil {
-				return err
-			}
-		}
-		return s.settle(ctx)
-	})
+	used, err := a.costOf(func() error { return a.write(ctx, a.history) })
 	data, _, errDisk := s.disk()
 	a.figures[rowFiles] = float64(data) / 1e9
 	a.figures[rowIngestCPU] = used.cpu.Seconds() / a.figures[rowFiles]
