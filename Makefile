@@ -123,6 +123,10 @@ test-large: ## run the tests that need a size or -long, at modest sizes
 	$(TEST) -count=1 -parallel 3 -timeout 30m -v ./tests/cluster -long \
 		-run '^Test(BytesToGateway|NodeWithoutWebhook|WorkThatNoNodeCanDo)$$'
 
+.PHONY: test-radosgw
+test-radosgw: ## run the archive and backups against Ceph's S3 gateway (apt install radosgw ceph-mon ceph-osd)
+	$(TEST) -count=1 -timeout 30m -v ./tests/cluster -run '^TestRadosgw$$' -radosgw
+
 .PHONY: test-latency
 test-latency: ## check the strict bounds on failover, and scrape beside a pair of Prometheus servers; needs an idle machine
 	$(TEST) -count=1 -parallel 1 -timeout 45m -v ./tests/cluster -long \
