@@ -24,12 +24,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// Options configure a StateMachine. All ports are required.
+// Options configure a StateMachine. All ports but Outbox are required.
 type Options struct {
 	Writer outbound.ShardWriter
 	Keeper outbound.ShardKeeper
 	// Reader pins the content at marks, reads the samples that a write is compared with, and counts those of deletions.
 	Reader outbound.ShardReader
+	// Outbox gets the samples for remote write. It is nil where a log is replayed outside a node.
+	Outbox outbound.Outbox
 	// Features decides only what outcomes tell clients. What a command stores never depends on it, since replicas
 	// learn of a format level at different times.
 	Features outbound.Features
@@ -69,6 +71,9 @@ func (s *StateMachine) Restore(ctx context.Context, id shard.ID, state outbound.
 	m, err := newMachine(ctx, id, s.options, state)
 	if err != nil {
 		return err
+	}
+	if m.outbox != nil {
+		m.outbox.Rewind(id, m.ledger.outbox.End) // The log decides what follows.
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

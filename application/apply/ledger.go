@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -26,6 +27,7 @@ type ledger struct {
 	// forgotten is, by home shard, the greatest number of an identity that was applied and has
 	// expired: at or below it an identity that is not remembered may have been applied.
 	forgotten map[shard.ID]uint64
+	outbox    outbox.State
 
 	// keysMu lets find run while the shard applies a large write. What applies commands also holds the machine's lock.
 	keysMu sync.Mutex

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -42,6 +43,9 @@ type machine struct {
 	// keysUsed has the bits of a float64, see StateMachine.KeysUsed.
 	keysUsed atomic.Uint64
 
+	outbox      outbound.Outbox // may be nil
+	outboxState atomic.Pointer[outbox.Page]
+
 	mu struct {
 		sync.Mutex
 		decoder command.Decoder
@@ -60,7 +64,9 @@ func newMachine(ctx context.Context, id shard.ID, o Options, state outbound.Appl
 	}
 	m := &machine{
 		id: id, writer: o.Writer, keeper: o.Keeper, reader: o.Reader, features: o.Features, timer: o.Timer, ledger: l,
+		outbox: o.Outbox,
 	}
+	m.publishOutbox()
 	m.marks.init(id, o.Reader)
 	m.mu.applied, m.mu.cut = state, state.Index
 	m.mu.applied.Machine, m.mu.applied.Pages = nil, nil
@@ -126,7 +132,7 @@ func (m *machine) command(ctx context.Context, index uint64, data []byte) (comma
 	if err != nil {
 		return command.Outcome{Verdict: command.Malformed}, nil //nolint:nilerr // the outcome reports it
 	}
-	if h.Kind != command.Write && h.Kind != command.Register && h.Kind != command.Mark {
+	if h.Kind != command.Write && h.Kind != command.Register && h.Kind != command.Mark && h.Kind != command.MoveCursor {
 		m.mu.crowds.list = nil // It may remove samples.
 	}
 	switch h.Kind {
@@ -146,6 +152,8 @@ func (m *machine) command(ctx context.Context, index uint64, data []byte) (comma
 		return m.bound(ctx, body)
 	case command.Load:
 		return m.load(ctx, body)
+	case command.MoveCursor:
+		return command.Outcome{Verdict: m.moveCursor(body)}, nil
 	default:
 	}
 	w := m.ledger.session(h.Session)
@@ -211,7 +219,8 @@ func (m *machine) body(
 		if f, err := command.DecodeFinish(body); err == nil {
 			return command.Outcome{Verdict: command.Applied}, m.ledger.finish(ctx, f)
 		}
-	case command.Register, command.Mark, command.Retain, command.RemoveEmpty, command.End, command.Bound, command.Load:
+	case command.Register, command.Mark, command.Retain, command.RemoveEmpty, command.End, command.Bound, command.Load,
+		command.MoveCursor:
 		// These have no session.
 	}
 	return command.Outcome{Verdict: command.Malformed}, nil
@@ -237,7 +246,7 @@ func (m *machine) write(ctx context.Context, h command.Header, body []byte) (com
 			return command.Outcome{}, err
 		}
 	}
-	outcome, err := m.store(ctx, columns)
+	outcome, err := m.storeAndQueue(ctx, columns)
 	if err == nil && outcome.Verdict.Fault() == nil {
 		m.ledger.applied(identity)
 	}

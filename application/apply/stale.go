@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -82,11 +81,13 @@ func (m *machine) findStoredValues(
 			covers[at] = true
 		}
 	}
-	rangeOf := func(s outbound.SeriesSample) (aggregate.TimeRange, error) {
-		return aggregate.NewTimeRange(&s.At, &s.At)
-	}
 	for some := range slices.Chunk(late, rawdata.SelectorsMax) {
-		err := m.eachValue(ctx, some, rangeOf, func(s outbound.SeriesSample) { covers[marker{s.Key, s.At}] = true })
+		err := m.eachValue(
+			ctx,
+			some,
+			timeOfSample,
+			func(s outbound.SeriesSample) { covers[marker{s.Key, s.At}] = true },
+		)
 		if errors.Is(err, rawdata.ErrTooMany) {
 			// That happens on all replicas or on none. Values matter more than markers.
 			for _, s := range some {

@@ -11,11 +11,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/decbuf"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // stateVersion is the format of a ledger's bytes; version 1, of release 301cb36, is still read.
 const stateVersion = 2
+
+// outboxVersion is stateVersion followed by an outbox.State. Only a shard that has had a destination writes it.
+const outboxVersion = 3
 
 // errState means that stored bytes are not a ledger.
 var errState = fault.New(fault.Corrupt, "machine_state_corrupt",
@@ -58,6 +62,10 @@ func (l *ledger) encode() []byte {
 	b = binary.AppendUvarint(b, uint64(len(l.forgotten)))
 	for _, home := range slices.Sorted(maps.Keys(l.forgotten)) {
 		b = appendUvarints(b, uint64(home), l.forgotten[home])
+	}
+	if !l.outbox.IsZero() {
+		b[0] = outboxVersion
+		b = l.outbox.Append(b)
 	}
 	return b
 }
@@ -134,8 +142,8 @@ func decodeLedger(ctx context.Context, state outbound.AppliedState, limits Limit
 	if len(data) == 0 {
 		return l, nil
 	}
-	if data[0] < 1 || data[0] > stateVersion {
-		return nil, errState.WithCause(fmt.Errorf("version %d, want up to %d", data[0], stateVersion))
+	if data[0] < 1 || data[0] > outboxVersion {
+		return nil, errState.WithCause(fmt.Errorf("version %d, want up to %d", data[0], outboxVersion))
 	}
 	r := stateReader{version: data[0], Reader: decbuf.Reader{Rest: data[1:]}, now: l.now, pages: state.Pages}
 	l.sessionLast, l.numberLast = r.Uvarint(), r.Uvarint()
@@ -164,6 +172,9 @@ func decodeLedger(ctx context.Context, state outbound.AppliedState, limits Limit
 	for range r.count() {
 		home := r.home()
 		l.forgotten[home] = r.Uvarint()
+	}
+	if r.version == outboxVersion {
+		l.outbox = outbox.ReadState(&r.Reader)
 	}
 	if r.Err() == nil && len(r.Rest) != 0 {
 		r.fail("bytes behind the end")

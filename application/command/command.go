@@ -65,6 +65,9 @@ const (
 	// Load stores samples that return from the archive. The boundary numbers them, so it belongs to no session. Since
 	// format level 5.
 	Load Kind = 13
+	// MoveCursor changes a cursor of the outbox, or is Absent if the cursor is not as expected. So it belongs to no
+	// session. Since format level 7.
+	MoveCursor Kind = 14
 )
 
 // Header precedes every command. A Register, a Mark and a Retain carry zeros but for the version.

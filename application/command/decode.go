@@ -38,7 +38,7 @@ func (h Header) isValid(gap uint64, bodyBytes int) bool {
 		return isOutside && bodyBytes == markBytes
 	case Retain:
 		return isOutside
-	case End, Bound, Load:
+	case End, Bound, Load, MoveCursor:
 		return isOutside && h.Version > 3
 	case RemoveEmpty:
 		return isOutside && bodyBytes == 0 && h.Version > 3

@@ -34,7 +34,7 @@ func flagsOfRule(rule write.Rule) byte {
 		return 0
 	}
 	for _, row := range &ruleFlags {
-		if row.rule(rule.Slot()) == rule {
+		if row.rule(rule.Slot()).Outgoing() == rule.Outgoing() {
 			return row.flags
 		}
 	}

@@ -13,6 +13,7 @@ import (
 // The body of a Write. Samples are stored in runs: adjacent samples of one series. Gateways sort the samples of a
 // write by series, so that a series takes a few bytes and a sample one to three.
 //
+//	outgoingPrefix                  byte, only if the rule is outgoing
 //	flags                           byte
 //	home, number of the key         uvarint each, only with identity
 //	key, digest, received           16 bytes, 8 bytes, varint, only in an opening
@@ -62,6 +63,9 @@ const (
 // valid timestamps. With an identity, their rule must not exclude a key.
 func (f *Frame) EncodeWrite(identity Identity, columns outbound.Columns) {
 	f.beginWrite(columns.Rule.Mode())
+	if columns.Rule.IsOutgoing() {
+		f.data = append(f.data, outgoingPrefix)
+	}
 	if identity.IsNone() {
 		f.data = append(f.data, flagsOf(columns))
 	} else {
@@ -230,6 +234,7 @@ func (d *Decoder) Write(_ Header, body []byte) (Identity, outbound.Columns, erro
 func DecodeOpening(h Header, body []byte) (Opening, bool) {
 	r := newReader(body)
 	r.mode()
+	r.skipOutgoing()
 	if h.Kind != Write || h.Version < 4 || len(r.Rest) == 0 || r.Rest[0]&flagOpening == 0 {
 		return Opening{}, false
 	}
@@ -240,6 +245,7 @@ func DecodeOpening(h Header, body []byte) (Opening, bool) {
 // origin reads the fields before the series of a Write, and sets those of c that the flags stand for.
 func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening) {
 	mode := r.mode()
+	isOutgoing := r.skipOutgoing()
 	flags := r.Byte()
 	ofRule := flags & (flagReplace | flagSlot | flagKeepValues)
 	if flags&flagOpening != 0 {
@@ -270,6 +276,9 @@ func (r *reader) origin(c *outbound.Columns) (identity Identity, opening Opening
 		copy(opening.Also[:], r.Take(len(opening.Also)))
 	}
 	c.Rule = r.rule(ofRule)
+	if isOutgoing {
+		c.Rule = c.Rule.Outgoing()
+	}
 	if (hasKey && c.Rule.ExcludesKey()) || (mode != 0 && c.Rule != write.Append) {
 		r.fail()
 	}

@@ -80,6 +80,8 @@ const (
 	SealedFiles
 	// DayDigests lets replicas be compared by a digest of each day.
 	DayDigests
+	// Outbox lets the logs and states of shards hold what remote write needs: outgoing writes, and cursors.
+	Outbox
 )
 
 var featureLevels = [...]FormatLevel{
@@ -101,7 +103,7 @@ var featureLevels = [...]FormatLevel{
 
 	SizeExemptions: 6, WholeRecords: 6, SlotsByLabels: 6, MergeWrites: 6,
 
-	SealedFiles: 7, DayDigests: 7,
+	SealedFiles: 7, DayDigests: 7, Outbox: 7,
 }
 
 // ErrLongMatchers rejects a deletion or silence that needs LongMatchers.

@@ -25,8 +25,9 @@ const (
 	// FailingTarget is a Target that the node knows and cannot scrape, so it can only store up 0. It is offered, and
 	// then owned as a Target.
 	FailingTarget
-	Router // routing the alerts of the whole cluster
-	Kinds  // the number of kinds
+	Router      // routing the alerts of the whole cluster
+	Destination // sending the samples of a shard to an entry of remote_write
+	Kinds       // the number of kinds
 )
 
 // Task is a piece of monitoring work that one node does at a time.

@@ -162,7 +162,9 @@ func compare(t Task, leader cluster.NodeID, a, b *node) int {
 }
 
 // losesResults reports whether the node's full disk keeps it from storing the samples of a task.
-func (n *node) losesResults(t Task) bool { return n.DiskFull && t.Kind != Heartbeat }
+func (n *node) losesResults(t Task) bool {
+	return n.DiskFull && t.Kind != Heartbeat && t.Kind != Destination
+}
 
 // receivers counts the kinds of receivers that a task needs and that are in this state on the node.
 func (n *node) receivers(t Task, state Delivery) (count int) {

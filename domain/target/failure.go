@@ -19,6 +19,11 @@ const (
 	PartStoredRules Part = "stored_rules"
 	// PartRuleGroup is a rule group that is loaded but not evaluated.
 	PartRuleGroup Part = "rule_group"
+	// PartRemoteWrite is the section remote_write.
+	PartRemoteWrite Part = "remote_write"
+	// PartSendingLag is one of its destinations that is behind, and PartSendingLoss one that has missed samples.
+	PartSendingLag  Part = "sending_lag"
+	PartSendingLoss Part = "sending_loss"
 )
 
 // Failure is a part of a node's Prometheus configuration that does not work on that node.

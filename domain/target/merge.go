@@ -10,7 +10,7 @@ import (
 // Merge combines the reports of several nodes. Each target appears once, sorted by job and URL, with the status from
 // the node that scraped it last.
 func Merge(reports ...Report) Report {
-	all := Report{DroppedCount: map[string]int{}}
+	all := Report{DroppedCount: map[string]int{}, Destinations: mergeDestinations(reports)}
 	dropped := map[string]Dropped{} // Every node may report all pods of a cluster, so each gets its key only once.
 	for _, r := range reports {
 		all.Active = append(all.Active, r.Active...)

@@ -42,4 +42,5 @@ type Report struct {
 	Active       []Status       // that the node scrapes, by job and URL
 	Dropped      []Dropped      // by job, at most as many as the job's configuration keeps
 	DroppedCount map[string]int // all of them, by job
+	Destinations []Destination  // of remote_write
 }

@@ -16,6 +16,7 @@ type Rule struct {
 	mode         merge.Mode  // only of a merge
 	isCorrection bool        // only of Correct, and of its replacing rule
 	slot         target.Slot // only of a scrape
+	isOutgoing   bool
 }
 
 type kind uint8
@@ -66,6 +67,16 @@ func (r Rule) WithoutKeepValues() Rule {
 	return r
 }
 
+// Outgoing returns the rule for samples that the cluster has scraped or computed itself, and sends by remote write. It
+// must not be a merge.
+func (r Rule) Outgoing() Rule {
+	r.isOutgoing = true
+	return r
+}
+
+// IsOutgoing reports whether the samples are sent by remote write.
+func (r Rule) IsOutgoing() bool { return r.isOutgoing }
+
 // Replacing returns the rule for those rows of a merge that replace samples. Gateways need it where the shards cannot
 // merge, and they compare the rows themselves.
 func (r Rule) Replacing() Rule {
@@ -90,7 +101,7 @@ func (r Rule) ReplacesEvents() bool { return r.kind == rewriting }
 
 // ExcludesKey reports whether a write with this rule cannot have an idempotency key, because commands have no bits for
 // both. Such a write can be repeated without one.
-func (r Rule) ExcludesKey() bool { return r.KeepsValues() || !r.slot.IsZero() }
+func (r Rule) ExcludesKey() bool { return r.KeepsValues() || !r.slot.IsZero() || r.isOutgoing }
 
 // IsMerge reports whether the shards compare the write with their samples.
 func (r Rule) IsMerge() bool { return r.kind == merging }

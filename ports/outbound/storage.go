@@ -86,6 +86,14 @@ type SeriesSample struct {
 	Value  float64
 }
 
+// SeriesHead is the key of a series, and its newest sample if it has any.
+type SeriesHead struct {
+	Key        []byte
+	HasSamples bool
+	At         metric.Timestamp
+	Value      float64
+}
+
 // SeriesLimits bound the active series of a shard. Beyond them new series are rejected, and beyond twice as many also
 // ended ones that return. Active ones never are.
 type SeriesLimits struct {
@@ -209,6 +217,9 @@ type ShardWriter interface {
 	// NewestSince returns the newest sample of each series of columns, where that is at or after a time. It is the same
 	// on every replica. Calls must be serial with Append. An error means that the shard's storage is broken.
 	NewestSince(ctx context.Context, id shard.ID, columns Columns, from metric.Timestamp) ([]SeriesSample, error)
+	// DescribeSeries calls visit with the index of each of numbers, as in Columns, that is an active series. The key is
+	// valid during the call. It is the same on every replica, and does not block. Calls must be serial with Append.
+	DescribeSeries(id shard.ID, numbers []uint32, visit func(int, SeriesHead))
 	// CountSeries returns, at once, how many of its series a shard stores; zero if it is not open here.
 	CountSeries(id shard.ID) SeriesCount
 	// LargestMetric returns, at once, the metric with most active series in a shard, and their number. It returns the
