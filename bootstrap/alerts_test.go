@@ -64,6 +64,8 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsBackupOld":          {`raftmetrics_backup_last_success_timestamp_seconds`: -1e6},
 	"RaftMetricsRulesBehind":        {`raftmetrics_rules_missing_evaluations`: 10},
 	"RaftMetricsRulesStalled":       {`raftmetrics_rules_stalled_groups`: 1},
+	"RaftMetricsRemoteWriteBehind":  {`raftmetrics_remote_write_lag_seconds{destination="a"}`: 600},
+	"RaftMetricsRemoteWriteLost":    {`raftmetrics_remote_write_recent_loss{destination="a"}`: 1},
 	"RaftMetricsMatchersOutdated":   {`raftmetrics_rules_outdated_matchers`: 1},
 	"RaftMetricsRulesFail":          {`raftmetrics_rules_failures_total`: 60},
 	"RaftMetricsTargetsDown":        {`raftmetrics_targets{health="down"}`: 3},

@@ -136,7 +136,7 @@ func (m *member) completeLocalNode() {
 		Monitoring: node.Monitoring{
 			Evaluator: mon.evaluator, Scraper: mon.scraper, Owners: m.owners,
 			Notifier: mon.notifying.notifier, Alertmanagers: &mon.notifying.managers, Feed: mon.feed,
-			Router: mon.routing,
+			Router: mon.routing, Sender: mon.sender,
 		},
 	}
 }

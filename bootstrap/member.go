@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
+	"github.com/raftmetrics/raftmetrics/adapters/sending/outboxfiles"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/archive"
@@ -58,6 +59,7 @@ type member struct {
 	flushFailures, compactionFailures health.Failures
 
 	diskMonitor *health.DiskMonitor // built in diskmonitor.go
+	outbox      *outboxfiles.Store  // opened in sending.go
 
 	// Built in api.go.
 	local             *node.Local
@@ -128,6 +130,7 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 			err = errors.Join(err, m.storage.close.run())
 		}
 	}()
+	m.openOutbox()
 	if err := m.buildReplication(bridge); err != nil {
 		return nil, err
 	}

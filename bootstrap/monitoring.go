@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
+	"github.com/raftmetrics/raftmetrics/adapters/sending/destinations"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/application/ingest/reserve"
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
@@ -25,6 +26,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
+	"github.com/raftmetrics/raftmetrics/application/sending"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -46,6 +48,9 @@ type monitor struct {
 	supervisor *monitoring.Supervisor
 	inspector  *monitoring.Inspector
 	matchers   *monitoring.MatcherWatch
+
+	destinations *destinations.Set
+	sender       *sending.Service
 }
 
 // slogger returns the logger for Prometheus' packages.
@@ -58,6 +63,7 @@ func (n *Node) watchPrometheus() {
 		return
 	}
 	n.setup = promconfig.NewSource(n.config.PrometheusConfig, n.slogger())
+	n.setup.Features = n.config.Features
 	logger := n.logger.With().Str("options", monitoring.OptionPrometheus).Logger()
 	files := &config.Files{
 		Options: []string{monitoring.OptionPrometheus}, Paths: []string{n.config.PrometheusConfig}, More: n.setup.Named,
@@ -99,12 +105,13 @@ func (m *member) buildMonitoring() (err error) {
 		return err
 	}
 	m.buildRouting(mon)
+	m.buildSending(mon, setup)
 	engine := m.newRuleEngine(setup, workload.Rules)
 	mon.evaluator = rules.New(rules.Config{
 		Node: n.self().ID().String(), Registry: n.registry, Engine: engine, Shards: m.view.State().Blueprint().Shards,
-		Ownership: m.owners, Recorder: m.ownRecorder(), Deleter: m.writer, Queries: m.queries.For(workload.State),
-		Notifier: mon.feed,
-		Clock:    m.clock, Timer: n.clock, Observer: n.metrics.Rules(n.events), Leaders: m.owners,
+		Ownership: m.owners, Recorder: m.outgoing(m.ownRecorder()), Deleter: m.writer,
+		Queries: m.queries.For(workload.State), Notifier: mon.feed,
+		Clock: m.clock, Timer: n.clock, Observer: n.metrics.Rules(n.events), Leaders: m.owners,
 	})
 	mon.backfiller = backfill.New(backfill.Config{
 		Files: m.ruleFiles, Registry: n.registry, Engine: m.newRuleEngine(setup, workload.Clients),
@@ -122,7 +129,14 @@ func (m *member) buildMonitoring() (err error) {
 	})
 	sources := []outbound.FailureSource{mon.loader}
 	if n.setup != nil {
-		sources = append(sources, rejectedFiles{n.setupFiles}, &mon.notifying.managers, n.setup, mon.scraper)
+		sources = append(
+			sources,
+			rejectedFiles{n.setupFiles},
+			&mon.notifying.managers,
+			mon.sender,
+			n.setup,
+			mon.scraper,
+		)
 	}
 	mon.inspector = &monitoring.Inspector{
 		Self: n.self().ID(), Evaluator: mon.evaluator, Scraper: mon.scraper, Sources: sources,
@@ -145,7 +159,7 @@ func (m *member) newScraper(setup *promconfig.Source) (*scrape.Scraper, error) {
 	n := m.node
 	plan := n.config.Memory
 	seriesBytes, refsBytes := plan.ScrapedSeries(debug.SetMemoryLimit(-1))
-	storage, err := appender.NewAppendable(m.scrapeRecorder(), refsBytes)
+	storage, err := appender.NewAppendable(m.outgoing(m.scrapeRecorder()), refsBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -153,19 +167,25 @@ func (m *member) newScraper(setup *promconfig.Source) (*scrape.Scraper, error) {
 	return scrape.New(scrape.Config{
 		Node: n.self().ID().String(), Setup: setup, Ownership: m.owners, Cluster: m.view, Clock: m.clock,
 		Storage: storage, History: scrape.NewHistory(m.queries.For(workload.State), n.registry),
-		Nodes: scrape.ClusterNodes{
-			Self: n.self().ID(), Listener: n.Addr().String(), Peers: m.members, View: m.view,
-			Embedded: n.config.Role() == cluster.Embedded,
-		},
+		Nodes:          m.clusterNodes(),
 		SeriesBytesMax: seriesBytes, Logger: n.slogger(),
 		ReserveBody: func(cut func()) (scrape.BodyReservation, bool) { return bodies.Admit(0, cut) },
 	}), nil
+}
+
+func (m *member) clusterNodes() scrape.ClusterNodes {
+	n := m.node
+	return scrape.ClusterNodes{
+		Self: n.self().ID(), Listener: n.Addr().String(), Peers: m.members, View: m.view,
+		Embedded: n.config.Role() == cluster.Embedded,
+	}
 }
 
 // startMonitoring starts the tasks of monitoring, which wait until they have work. Stop them in reverse order.
 func (m *member) startMonitoring(ctx context.Context, fail context.CancelCauseFunc) []*task {
 	mon, s := m.monitoring, m.monitoring.supervisor
 	return []*task{
+		startTask(ctx, "remote write", mon.sender.Run, fail),
 		startTask(ctx, "scraping", s.WhenScraping(mon.scraper.Run), fail),
 		startTask(ctx, "alertmanagers", s.WhenAlerting(m.runManagers), fail),
 		startTask(ctx, "notifications", s.WhenAlerting(mon.notifying.notifier.Run), fail),

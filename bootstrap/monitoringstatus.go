@@ -32,7 +32,11 @@ func (n *Node) findIgnoredConfig() string {
 	if n.setup == nil {
 		return ""
 	}
-	return health.ConfigIgnored(n.setup.Current().Skipped)
+	var unused []string
+	if m := n.member.Load(); m != nil {
+		unused = m.monitoring.destinations.Skipped()
+	}
+	return health.ConfigIgnored(append(unused, n.setup.Current().Skipped...))
 }
 
 func (m *member) findOutdatedMatchers() string { return m.monitoring.matchers.Problem() }
@@ -48,6 +52,8 @@ func (m *member) showMonitoring() {
 	t.Watch(telemetry.TargetsLoopback, func() float64 { return float64(len(m.monitoring.scraper.LoopbackTargets())) })
 	t.WatchEach(telemetry.Targets, telemetry.Counts(i.TargetsByHealth))
 	t.WatchEach(telemetry.ConfigFailures, telemetry.Counts(i.FailuresByPart))
+	t.WatchSending(m.monitoring.sender.Status)
+	t.Watch(telemetry.SendingBacklog, func() float64 { return float64(m.monitoring.sender.OutboxBytes()) })
 	t.WatchWebhook(m.monitoring.notifying.notifier.QueueStatus)
 	if m.node.config.AlertRouting != "" {
 		t.Include(m.monitoring.router.Metrics)

@@ -24,9 +24,9 @@ import (
 // buildReplication builds the state machine, the replicas, and the transport to the replicas of other nodes. It
 // completes bridge.
 func (m *member) buildReplication(bridge *raftBridge) (err error) {
-	n, shards := m.node, m.storage.shards
+	n, shards := m.node, m.outbox.SyncedWith(m.storage.shards)
 	m.machine = apply.New(apply.Options{
-		Writer: shards, Keeper: shards, Reader: shards, Timer: n.clock, Features: m.view,
+		Writer: shards, Keeper: shards, Reader: shards, Timer: n.clock, Features: m.view, Outbox: m.outbox,
 	})
 	m.peers = rpc.NewPeers(&link.Dialer{Keyring: n.keyring}, m.locator.Address, m.locator.Suspect, m.view)
 	m.transport, err = stream.New(stream.Config{

@@ -244,6 +244,18 @@ groups:
         annotations:
           summary: "rules or routes on {{ $labels.instance }} miss series by their le or quantile; GET /health says which"
           runbook: docs/reference/alerts.md#raftmetricsmatchersoutdated
+      - alert: RaftMetricsRemoteWriteBehind
+        expr: max by (job, destination) (raftmetrics_remote_write_lag_seconds) > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "remote write to {{ $labels.destination }} is over 5 minutes behind; GET /health says why"
+          runbook: docs/reference/alerts.md#raftmetricsremotewritebehind
+      - alert: RaftMetricsRemoteWriteLost
+        expr: max by (job, destination) (raftmetrics_remote_write_recent_loss) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "samples for {{ $labels.destination }} were rejected or dropped; GET /health says why"
+          runbook: docs/reference/alerts.md#raftmetricsremotewritelost
       - alert: RaftMetricsLoopbackTargets
         expr: max by (job) (raftmetrics_loopback_targets) > 0
         for: 5m

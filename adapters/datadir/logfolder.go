@@ -12,6 +12,9 @@ import (
 // LogFolder is the subdirectory that holds the Raft log.
 const LogFolder = "raftlog"
 
+// OutboxFolder is the subdirectory that holds the backlog of remote write.
+const OutboxFolder = "outbox"
+
 // DamagedLogFolder is where SetLogAside moves a corrupt log.
 const DamagedLogFolder = LogFolder + ".damaged"
 

@@ -84,6 +84,8 @@ type Ports struct {
 	Routing       inbound.Routing
 	// Features tells which formats the cluster may store.
 	Features outbound.Features
+	// SenderID is in the remote write requests that this cluster sends.
+	SenderID string
 	// Now returns the time for samples without a timestamp and for relative times such as from=-1h, so that a node with
 	// a skewed clock responds like the others.
 	Now func() time.Time

@@ -795,6 +795,10 @@ paths:
       operationId: promTargets
       tags: [Prometheus]
       summary: Scrape targets and their health
+      description: >-
+        While the cluster sends remote write, `data.remoteWrite` lists the destinations, each with `name`, `url`,
+        `lagSeconds`, `pendingSamples`, `sentSamples`, `repeatedSamples`, `rejectedSamples`, `droppedSamples`,
+        `lastError` and `lastLoss`.
       security: *agents
       parameters:
         - {name: state, in: query, schema: {type: string, enum: [any, active, dropped], default: any}}

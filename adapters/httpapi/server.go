@@ -124,7 +124,7 @@ func (s *Server) SetPorts(ports Ports) error {
 	s.influx.SetPorts(influx.Ports{Recorder: ports.Recorder, Now: ports.Now})
 	s.prometheus.SetPorts(prometheus.Ports{
 		Recorder: ports.Recorder, Queries: ports.Queries, Rules: ports.Rules, Targets: ports.Targets, Now: ports.Now,
-		Deletions: ports.Deletions, BeginRead: s.beginRead, Features: ports.Features,
+		Deletions: ports.Deletions, BeginRead: s.beginRead, Features: ports.Features, SenderID: ports.SenderID,
 	})
 	s.alertmanager.Notifications, s.alertmanager.Routing, s.alertmanager.Now = ports.Notifications,
 		ports.Routing, ports.Now

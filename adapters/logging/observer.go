@@ -107,3 +107,8 @@ func (o Observer) DaysTrimmed(to metric.Trimmed, used, limit bytesize.Size) {
 func (o Observer) RuleFilesFailed(err error) {
 	o.Logger.Error().Err(err).Msg("a rule file of the cluster cannot be read")
 }
+
+// SamplesNotSent implements outbound.SendingObserver.
+func (o Observer) SamplesNotSent(destination, reason string) {
+	o.Logger.Warn().Str("destination", destination).Str("reason", reason).Msg("remote_write has lost samples")
+}

@@ -25,7 +25,8 @@ func TestCompatibilityTable(t *testing.T) {
 		}
 		pattern := regexp.MustCompile("(?m)^\\|[^|]*`" + section + "`[^|]*\\| (Works|Differs|Absent) \\|")
 		row := pattern.FindSubmatch(page)
-		if ignored := slices.Contains(ignoredSections, section); row == nil || ignored != (string(row[1]) == "Absent") {
+		ignored := slices.Contains(ignoredSections, section) && section != "remote_write" // A feature enables it.
+		if row == nil || ignored != (string(row[1]) == "Absent") {
 			t.Errorf("%s has the row %q, and ignored=%v", section, row, ignored)
 		}
 	}

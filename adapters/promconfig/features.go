@@ -12,7 +12,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-const experimentalFunctions = "promql-experimental-functions"
+const (
+	experimentalFunctions = "promql-experimental-functions"
+	// RemoteWriteSender is the name of Features.RemoteWrite.
+	RemoteWriteSender = "remote-write-sender"
+)
 
 // alwaysOn are the features of Prometheus 2 and 3 that need no option here. Their names are accepted, so that an
 // existing command line can be copied.
@@ -27,6 +31,8 @@ var alwaysOn = []string{
 type Features struct {
 	// ExperimentalFunctions enables the functions and aggregations that PromQL marks as experimental.
 	ExperimentalFunctions bool
+	// RemoteWrite puts the section remote_write into effect, which earlier releases ignored.
+	RemoteWrite bool
 }
 
 // ParseFeatures returns the features that names enable. Unlike Prometheus it rejects a name that it does not support,
@@ -37,9 +43,12 @@ func ParseFeatures(names []string) (s Features, err error) {
 		switch {
 		case name == experimentalFunctions:
 			s.ExperimentalFunctions = true
+		case name == RemoteWriteSender:
+			s.RemoteWrite = true
 		case name != "" && !slices.Contains(alwaysOn, name):
 			return Features{}, fault.Field("ENABLE_FEATURE", "has the unsupported feature "+strconv.Quote(name),
-				experimentalFunctions+", or a feature that is always on: "+strings.Join(alwaysOn, ", "))
+				experimentalFunctions+", "+RemoteWriteSender+", or a feature that is always on: "+
+					strings.Join(alwaysOn, ", "))
 		}
 	}
 	return s, nil

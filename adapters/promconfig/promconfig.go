@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -27,7 +26,7 @@ import (
 
 // Setup is a parsed configuration file together with the files that it references. It is immutable.
 type Setup struct {
-	// Config has the sections global, alerting, otlp and scrape_configs, the latter including the jobs of
+	// Config has the sections global, alerting, otlp, remote_write and scrape_configs, the last including the jobs of
 	// scrape_config_files. Its paths are absolute. It is never nil.
 	Config *config.Config
 	// Own is the self-scrape job in Config, or nil.
@@ -63,29 +62,33 @@ var ignoredSections = []string{"runtime", "storage", "tracing", "remote_write", 
 
 // ignoredReasons explains the ignored sections for which samples are missing somewhere.
 var ignoredReasons = map[string]string{
-	"remote_write": ": sending samples is not supported, but others can fetch them from /federate and /api/v1/read",
+	"remote_write": ": samples are sent only with ENABLE_FEATURE=" + RemoteWriteSender,
 	"remote_read":  ": reading from other servers is not supported, so queries see only the samples stored here",
 }
 
-// parse parses the configuration file at path and the files that it references. A job, an included file or an alerting
+// parse parses the configuration file and the files that it references. A job, an included file or an alerting
 // section that has become invalid keeps its version from previous. A slip is an error, except in the first file.
-func parse(path string, content []byte, named []File, previous *Setup, logger *slog.Logger) (*Setup, error) {
+func (s *Source) parse(content []byte, named []File, previous *Setup) (*Setup, error) {
 	root, err := parseTree(content)
 	if err != nil {
 		return nil, err
 	}
 	r := &reader{
 		setup: &Setup{included: map[string][]*config.ScrapeConfig{}}, previous: previous,
-		dir: filepath.Dir(path), file: filepath.Base(path), jobs: map[string]bool{},
+		dir: filepath.Dir(s.path), file: filepath.Base(s.path), jobs: map[string]bool{},
 	}
 	r.findSkipped(root)
 	jobs, _ := take(root, "scrape_configs")
 	alerting, _ := take(root, "alerting")
 	otlp, _ := take(root, "otlp")
+	var remoteWrite *node
+	if s.Features.RemoteWrite {
+		remoteWrite, _ = take(root, "remote_write")
+	}
 	r.skipSections(root)
 	c := &config.Config{}
 	err = r.decode(subject{part: target.PartFile}, root, func(text []byte) (err error) {
-		c, err = config.Load(string(text), logger)
+		c, err = config.Load(string(text), s.logger)
 		return err
 	})
 	if err != nil {
@@ -95,6 +98,7 @@ func parse(path string, content []byte, named []File, previous *Setup, logger *s
 	r.setup.Config = c
 	r.addAlerting(alerting)
 	r.addOTLP(otlp)
+	r.addRemoteWrite(remoteWrite)
 	if err := r.addJobs("", r.dir, jobs); err != nil {
 		return nil, err
 	}

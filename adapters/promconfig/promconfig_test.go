@@ -117,8 +117,7 @@ func TestUnsupportedPartsAreSkipped(t *testing.T) {
 		t.Errorf("config %v", got.Config)
 	}
 	want := []string{
-		"line 8: remote_write has no effect here: sending samples is not supported, " +
-			"but others can fetch them from /federate and /api/v1/read",
+		"line 8: remote_write has no effect here: samples are sent only with ENABLE_FEATURE=remote-write-sender",
 		"line 5: unheard_of is not supported",
 		`job "cloud", line 20: moon_sd_configs is not supported`,
 		`job "wrong", line 23: the job is skipped: `,

@@ -57,7 +57,7 @@ func redact(value any, parent, field string) any {
 				v[i].Value = []string{secret}
 				continue
 			}
-			if field == "headers" { // of the sections that only Prometheus prints
+			if field == "headers" { // as in remote_write
 				v[i].Value = secret
 				continue
 			}

@@ -23,6 +23,9 @@ import (
 
 // Source holds the current setup. It is safe for concurrent use.
 type Source struct {
+	// Features may be set before the first Use.
+	Features Features
+
 	path   string // of the configuration file
 	logger *slog.Logger
 
@@ -153,7 +156,7 @@ func (s *Source) Use(content []byte, paths []string, contents [][]byte) error {
 	s.mu.Lock()
 	previous := s.mu.file
 	s.mu.Unlock()
-	next, err := parse(s.path, content, named, previous, s.logger)
+	next, err := s.parse(content, named, previous)
 	if err != nil {
 		return yamlhint.Add(err, content)
 	}

@@ -47,6 +47,12 @@ func encodeTargets(r target.Report) *workerpb.TargetsResponse {
 	for job, count := range r.DroppedCount {
 		m.DroppedCount[job] = int64(count)
 	}
+	for _, d := range r.Destinations {
+		m.Destinations = append(m.Destinations, &workerpb.Destination{
+			Name: d.Name, Url: d.URL, Pending: d.Pending, LagNanos: int64(d.Lag), Error: d.Error, Loss: d.Loss,
+			Sent: d.Sent, Repeated: d.Repeated, Rejected: d.Rejected, Dropped: d.Dropped,
+		})
+	}
 	return m
 }
 
@@ -67,6 +73,13 @@ func decodeTargets(m *workerpb.TargetsResponse) target.Report {
 	}
 	for job, count := range m.GetDroppedCount() {
 		r.DroppedCount[job] = int(count)
+	}
+	for _, d := range m.GetDestinations() {
+		r.Destinations = append(r.Destinations, target.Destination{
+			Name: d.GetName(), URL: d.GetUrl(), Pending: d.GetPending(), Lag: time.Duration(d.GetLagNanos()),
+			Error: d.GetError(), Loss: d.GetLoss(),
+			Sent: d.GetSent(), Repeated: d.GetRepeated(), Rejected: d.GetRejected(), Dropped: d.GetDropped(),
+		})
 	}
 	return r
 }

@@ -90,6 +90,12 @@ const (
 	ConfigFailures     Metric = "raftmetrics_prometheus_config_failures"
 	ScrapeDropped      Metric = "raftmetrics_scrape_samples_dropped_total"
 
+	SendingLag     Metric = "raftmetrics_remote_write_lag_seconds"
+	SendingPending Metric = "raftmetrics_remote_write_pending_samples"
+	SendingSamples Metric = "raftmetrics_remote_write_samples_total"
+	SendingLosing  Metric = "raftmetrics_remote_write_recent_loss"
+	SendingBacklog Metric = "raftmetrics_remote_write_backlog_bytes"
+
 	DiskFailed           Metric = "raftmetrics_disk_failed"
 	LinksDown            Metric = "raftmetrics_links_down"
 	MonitoringUnassigned Metric = "raftmetrics_monitoring_unassigned_tasks"
@@ -282,8 +288,20 @@ var definitions = map[Metric]definition{
 		nil,
 	},
 
-	ConfigFailures: {gauge, "Configured parts that fail: job, alerting, file or stored_rules.", []string{"part"}, nil},
-	ScrapeDropped:  {counter, "Samples of successful scrapes that were not stored; their targets say why.", nil, nil},
+	ConfigFailures: {
+		gauge, "Configured parts that fail: job, alerting, remote_write, file or stored_rules.", []string{"part"}, nil,
+	},
+	ScrapeDropped: {counter, "Samples of successful scrapes that were not stored; their targets say why.", nil, nil},
+
+	SendingLag:     {gauge, "Age of the oldest sample that this node has to send.", []string{"destination"}, nil},
+	SendingPending: {gauge, "Samples that this node has to send.", []string{"destination"}, nil},
+	SendingLosing:  {gauge, "1 for 15 minutes after samples were rejected or dropped.", []string{"destination"}, nil},
+	SendingBacklog: {gauge, "Size of this node's backlog for all destinations.", nil, nil},
+	SendingSamples: {
+		counter, "Samples for remote_write, by outcome: sent, repeated, rejected or dropped.",
+		[]string{"destination", "outcome"},
+		nil,
+	},
 
 	SealedFiles:       {gauge, "Sealed files of the node's replicas.", nil, nil},
 	SealedBytes:       {gauge, "Size of the sealed files.", nil, nil},

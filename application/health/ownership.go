@@ -43,6 +43,7 @@ func countTasks(tasks [ownership.Kinds]int) string {
 	add(tasks[ownership.RecordingGroup]+tasks[ownership.AlertingGroup], "rule group")
 	add(tasks[ownership.Heartbeat], "heartbeat URL")
 	add(tasks[ownership.Router], "alert router")
+	add(tasks[ownership.Destination], "remote_write destination")
 	return strings.Join(parts, " and ")
 }
 

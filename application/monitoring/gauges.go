@@ -42,13 +42,15 @@ func (i *Inspector) TargetsByHealth() map[target.Health]int {
 	return counts
 }
 
-// FailuresByPart counts Failures. It has an entry for every part.
+// FailuresByPart counts Failures. It has an entry for every part, but for remote_write only if that fails.
 func (i *Inspector) FailuresByPart() map[target.Part]int {
 	counts := map[target.Part]int{
 		target.PartJob: 0, target.PartAlerting: 0, target.PartFile: 0, target.PartStoredRules: 0,
 	}
 	for _, f := range i.Failures() {
-		counts[f.Part]++
+		if !hasOwnProblem(f) {
+			counts[f.Part]++
+		}
 	}
 	return counts
 }

@@ -65,7 +65,7 @@ func (i *Inspector) Failures() (failures []target.Failure) {
 	return failures[:min(len(failures), failuresMax)]
 }
 
-// ClusterFailures returns the failures of all live nodes that report them, without stalled groups.
+// ClusterFailures returns the failures of all live nodes that report them, without those of hasOwnProblem.
 func (i *Inspector) ClusterFailures() (reports []target.NodeFailures) {
 	for _, r := range i.Owners.View().Live {
 		if r.Legacy {
@@ -74,7 +74,7 @@ func (i *Inspector) ClusterFailures() (reports []target.NodeFailures) {
 		if r.Node == i.Self {
 			r.Failures = i.Failures() // The report may be a second old.
 		}
-		r.Failures = slices.DeleteFunc(slices.Clone(r.Failures), isStall)
+		r.Failures = slices.DeleteFunc(slices.Clone(r.Failures), hasOwnProblem)
 		reports = append(reports, target.NodeFailures{
 			Node: r.Node.String(), Configured: r.Settings[OptionPrometheus] != "", Failures: r.Failures,
 			Jobs: r.Jobs, Alerting: r.Delivery[ownership.Alertmanagers] != ownership.Unconfigured,

@@ -9,7 +9,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -22,6 +24,7 @@ type Monitoring struct {
 	Router        Router
 	Alertmanagers Alertmanagers
 	Owners        Owners
+	Sender        Sender
 }
 
 // Evaluator evaluates rules.
@@ -34,6 +37,14 @@ type Evaluator interface {
 type Scraper interface {
 	// Targets returns the status of the targets that this node knows.
 	Targets() target.Report
+}
+
+// Sender sends remote write: sending.Service.
+type Sender interface {
+	// Status returns the status of the destinations.
+	Status() []target.Destination
+	// Outbox is that of outbound.Node. It reads from the disk.
+	Outbox(ctx context.Context, id shard.ID, wanted outbox.Range) (outbox.Page, error)
 }
 
 // Notifier delivers notifications.
@@ -114,4 +125,13 @@ func (m *Monitoring) Alerts(_ context.Context, known []uint64) ([]routing.Snapsh
 }
 
 // Targets implements outbound.Node.
-func (m *Monitoring) Targets(context.Context) (target.Report, error) { return m.Scraper.Targets(), nil }
+func (m *Monitoring) Targets(context.Context) (target.Report, error) {
+	report := m.Scraper.Targets()
+	report.Destinations = m.Sender.Status()
+	return report, nil
+}
+
+// Outbox implements outbound.Node.
+func (m *Monitoring) Outbox(ctx context.Context, id shard.ID, wanted outbox.Range) (outbox.Page, error) {
+	return m.Sender.Outbox(ctx, id, wanted)
+}

@@ -94,13 +94,14 @@ type Config struct {
 	S3SessionToken    secret        `env:"AWS_SESSION_TOKEN" expect:"a session token" help:"session token of a temporary access key"`
 	S3InstanceRole    bool          `env:"S3_INSTANCE_CREDENTIALS" envDefault:"false" expect:"true or false" help:"true: without an access key, credentials come from the role of the EC2 instance, the ECS task or the EKS pod"`
 	PrometheusConfig  string        `env:"PROMETHEUS_CONFIG" expect:"a configuration file of Prometheus" help:"configuration file of Prometheus (prometheus.yml), the same on all nodes; read again when it or a file that it names changes; unsupported settings are ignored, and /health lists them"`
-	EnableFeature     []string      `env:"ENABLE_FEATURE" expect:"a comma list of features" help:"features as Prometheus' --enable-feature names them, the same on all nodes: promql-experimental-functions allows these in queries and rules; the names of features that are always on, such as exemplar-storage, are accepted"`
+	SendingBacklog    ByteSize      `env:"REMOTE_WRITE_BACKLOG_LIMIT" envDefault:"2GiB" expect:"a size of at least 1MiB, such as 10GiB" help:"maximum size of the samples that a node keeps for the destinations of remote_write, beyond which the oldest are not sent; 64MiB by default with STORAGE=memory"`
+	EnableFeature     []string      `env:"ENABLE_FEATURE" expect:"a comma list of features" help:"features as Prometheus' --enable-feature names them, the same on all nodes: promql-experimental-functions allows these in queries and rules, and remote-write-sender sends samples as remote_write says; the names of features that are always on, such as exemplar-storage, are accepted"`
 	AlertRouting      string        `env:"ALERTMANAGER_CONFIG" expect:"a configuration file of Alertmanager" help:"configuration file of Alertmanager (alertmanager.yml) by which alerts are grouped, inhibited and sent to e-mail, chats and pagers; the same on all nodes; reloaded when it or one of its templates changes"`
 	AlertWebhook      secret        `env:"ALERT_WEBHOOK_URL" expect:"http://host/path or https://host/path" help:"address that gets a POST request for each alert that fires and each that has ended, such as a chat service's; the same on all nodes"`
 	AlertTemplate     string        `env:"ALERT_WEBHOOK_TEMPLATE" expect:"a readable file" help:"file with a template, as of Alertmanager, that writes the requests of ALERT_WEBHOOK_URL; read again when it changes; default: JSON in the form of Alertmanager's webhooks"`
 	AlertHeartbeat    secret        `env:"ALERT_HEARTBEAT_URL" expect:"http://host/path or https://host/path" help:"address that gets a GET request each minute while rules are evaluated and notifications go out, for a service that raises the alarm when these stop; the same on all nodes"`
 	AlertLastResort   bool          `env:"ALERT_LAST_RESORT" envDefault:"true" expect:"true or false" help:"false: a node that has been unable to store or to evaluate rules for a minute does not send the built-in alert RaftMetricsMonitoringDown"`
-	AlertTrial        bool          `env:"ALERT_TRIAL" envDefault:"false" expect:"true or false" help:"true: trial mode, in which alerts are evaluated and routed, but notifications and heartbeats are logged instead of sent; the same on all nodes"`
+	AlertTrial        bool          `env:"ALERT_TRIAL" envDefault:"false" expect:"true or false" help:"true: trial mode, in which alerts are evaluated and routed, but notifications and heartbeats are logged instead of sent, and remote_write gets nothing; the same on all nodes"`
 	ExternalURL       string        `env:"EXTERNAL_URL" expect:"http://host/path or https://host/path" help:"address at which people reach this cluster, for links in notifications; default: http:// or https:// with this node's address"`
 	LogLevel          string        `env:"LOG_LEVEL" envDefault:"info" expect:"debug, info, warn or error" help:"lowest level to log: debug, info, warn or error"`
 	LogFormat         string        `env:"LOG_FORMAT" envDefault:"auto" expect:"auto, json or text" help:"format of log lines on standard error: json, text, or auto: text on a terminal, json elsewhere"`
@@ -228,6 +229,9 @@ func complete(c *Config) error {
 	}
 	if c.MetricSpread < 1 || c.MetricSpread > shard.CountMax {
 		return invalid("MetricSpread", strconv.Itoa(c.MetricSpread))
+	}
+	if c.SendingBacklog < 1<<20 {
+		return invalid("SendingBacklog", c.SendingBacklog.String())
 	}
 	if c.SnapshotRate < 1<<20 {
 		return invalid("SnapshotRate", c.SnapshotRate.String())

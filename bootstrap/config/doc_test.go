@@ -26,7 +26,7 @@ var topics = []struct{ title, pattern string }{
 	{"Cardinality", `SERIES_`},
 	{"Memory", `_MEMORY_LIMIT$`},
 	{"Queries and SQL", `^(QUERY|PROMQL|SQL|POSTGRES|DUCKDB)_`},
-	{"Scraping and alerting", `^(PROMETHEUS_|ENABLE_FEATURE|ALERT|EXTERNAL_URL)`},
+	{"Scraping and alerting", `^(PROMETHEUS_|ENABLE_FEATURE|REMOTE_WRITE_|ALERT|EXTERNAL_URL)`},
 	{"Archive", `^ARCHIVE_`},
 	{"Backups", `^BACKUP_`},
 	{"Object stores", `^(AWS|S3)_`},

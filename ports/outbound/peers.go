@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
@@ -83,6 +84,9 @@ type Node interface {
 	// Alerts returns the newest alerts of the rule groups that the node evaluates, and fails if its version has no
 	// router. A snapshot whose digest is in known comes without its alerts.
 	Alerts(ctx context.Context, known []uint64) ([]routing.Snapshot, error)
+	// Outbox returns what the node has of a shard's outbox, also without a replica. The records are those of Outbox.Read.
+	// It needs cluster.Outbox.
+	Outbox(ctx context.Context, id shard.ID, wanted outbox.Range) (outbox.Page, error)
 }
 
 // Reader serves reads of all kinds. A Node reads its own replicas or any archived days; the readers of a gateway take

@@ -125,10 +125,11 @@ func adapterFamily(rel string) string {
 }
 
 // sharedAdapters may be imported by every adapter: tokens, wire and file formats, the PromQL engine, Prometheus'
-// configuration file, the calls of DuckDB's C API, the compression of samples, and the functions that change files.
+// configuration file, the calls of DuckDB's C API, the compression of samples, the hiding of secrets, and the functions
+// that change files.
 var sharedAdapters = []string{
 	"adapters/access", "adapters/format", "adapters/promql", "adapters/promconfig", "adapters/storage/duckdb/engine",
-	"adapters/storage/chunk", lockedFS,
+	"adapters/storage/chunk", "adapters/notifier/secrets", lockedFS,
 }
 
 // plugins has the kinds of service discovery with large dependencies.

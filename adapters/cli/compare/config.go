@@ -25,7 +25,8 @@ var (
 	impliedSettings = anyOf(`regex=\(\.\*\)`, `(follow_redirects|enable_http2|enable_compression)=true`,
 		`(track_timestamps_staleness|.*_histograms.*|extra_scrape_metrics)=false`, `api_version=v[12]`,
 		`metric_name_validation_scheme=utf8`, `metric_name_escaping_scheme=allow-utf-8`,
-		`translation_strategy=UnderscoreEscapingWithSuffixes`, `label_name_.*underscore.*=true`)
+		`translation_strategy=UnderscoreEscapingWithSuffixes`, `label_name_.*underscore.*=true`,
+		`protobuf_message=prometheus\.WriteRequest`)
 	// pathSettings are compared by their file names, since the servers have their own directories.
 	pathSettings = anyOf(".*_file", "files")
 )
@@ -59,9 +60,29 @@ func (r *round) compareConfigs(ctx context.Context) error {
 	}
 	r.compareSection("", theirs.Global, ours.Global)
 	r.compareSection("", theirs.Alerting, ours.Alerting)
+	r.explainRemoteWrite(theirs.Others, ours.Others)
 	r.compareSection("", theirs.Others, ours.Others)
 	r.compareJobs(ctx, theirs, ours)
 	return nil
+}
+
+// explainRemoteWrite reports what the receivers of Prometheus would miss after the switch.
+func (r *round) explainRemoteWrite(theirs, ours section) {
+	const key = "remote_write"
+	switch {
+	case format(key, theirs[key]) == "":
+	case ours[key] == nil:
+		r.add(Difference{
+			Kind: "config", Subject: key, Prometheus: format(key, theirs[key]), Cluster: absent,
+			Explanation: "the nodes need this section, and ENABLE_FEATURE=" + promconfig.RemoteWriteSender,
+		})
+		delete(theirs, key)
+	default:
+		r.addKnown(Difference{
+			Kind: "config", Subject: "samples for " + key, Prometheus: "all", Cluster: "scraped and recorded",
+			Explanation: "the nodes do not send what clients push or import, and nothing in trial mode",
+		})
+	}
 }
 
 func (r *round) compareJobs(ctx context.Context, theirs, ours configuration) {

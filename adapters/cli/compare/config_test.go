@@ -79,3 +79,12 @@ func TestSettingsAreEqualHarmlessOrDifferent(t *testing.T) {
 	f(job, nil, "job j")
 	f(nil, shown{"problem": "targets_loopback"}, "loopback")
 }
+
+func TestRemoteWriteLacksPushedSamples(t *testing.T) {
+	both := shown{"config": "remote_write: [{url: 'http://a'}]"}
+	r := &round{theirs: serveSettings(t, both), ours: serveSettings(t, both)}
+	err := r.compareConfigs(t.Context())
+	if err != nil || r.Unexpected() != 0 || !strings.Contains(fmt.Sprint(r.Differences), "push or import") {
+		t.Errorf("got %+v, %v, want a known difference", r.Differences, err)
+	}
+}

@@ -45,6 +45,7 @@ type Ports struct {
 	Rules     inbound.Rules
 	Targets   inbound.Targets
 	Features  outbound.Features
+	SenderID  string // of this cluster, see remotewrite.SenderHeader
 	Now       func() time.Time
 	// BeginRead returns the context of a read, which is tracked until end is called with its error; end returns the
 	// error to respond with.

@@ -17,6 +17,20 @@ type (
 		Active        []targetJSON   `json:"activeTargets"`
 		Dropped       []droppedJSON  `json:"droppedTargets"`
 		DroppedCounts map[string]int `json:"droppedTargetCounts"` // null if excluded by the request
+		// Destinations is an extension to Prometheus' response.
+		Destinations []destinationJSON `json:"remoteWrite,omitempty"`
+	}
+	destinationJSON struct {
+		Name     string  `json:"name"`
+		URL      string  `json:"url"`
+		Lag      float64 `json:"lagSeconds"`
+		Pending  uint64  `json:"pendingSamples"`
+		Sent     uint64  `json:"sentSamples"`
+		Repeated uint64  `json:"repeatedSamples"`
+		Rejected uint64  `json:"rejectedSamples"`
+		Dropped  uint64  `json:"droppedSamples"`
+		Error    string  `json:"lastError"`
+		Loss     string  `json:"lastLoss"`
 	}
 	targetJSON struct {
 		Discovered map[string]string `json:"discoveredLabels"`
@@ -68,6 +82,12 @@ func (a *API) targets(x *response.Exchange, r *http.Request, _ map[string]string
 				response.Dropped = append(response.Dropped, droppedJSON{notNull(d.Discovered), d.Job})
 			}
 		}
+	}
+	for _, d := range all.Destinations {
+		response.Destinations = append(response.Destinations, destinationJSON{
+			Name: d.Name, URL: d.URL, Lag: d.Lag.Seconds(), Pending: d.Pending, Error: d.Error, Loss: d.Loss,
+			Sent: d.Sent, Repeated: d.Repeated, Rejected: d.Rejected, Dropped: d.Dropped,
+		})
 	}
 	return sendWithWarnings(x, r, all.Missing, "scrapes", response)
 }

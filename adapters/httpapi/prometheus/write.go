@@ -43,6 +43,10 @@ func (a *API) takeWrite() *write {
 
 // postWrite stores the samples of a Prometheus remote write request.
 func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]string) error {
+	if sender := r.Header.Get(remotewrite.SenderHeader); sender != "" && sender == a.ports.SenderID {
+		x.Header().Set(remotewrite.SenderHeader, sender)
+		return remotewrite.ErrOwnSamples
+	}
 	version, err := remotewrite.VersionOf(r.Header.Get("Content-Type"))
 	if err != nil {
 		return err

@@ -76,6 +76,8 @@ const (
 	WorkerTestAlertProcedure = "/raftmetrics.worker.v1.Worker/TestAlert"
 	// WorkerAlertsProcedure is the fully-qualified name of the Worker's Alerts RPC.
 	WorkerAlertsProcedure = "/raftmetrics.worker.v1.Worker/Alerts"
+	// WorkerOutboxProcedure is the fully-qualified name of the Worker's Outbox RPC.
+	WorkerOutboxProcedure = "/raftmetrics.worker.v1.Worker/Outbox"
 )
 
 // WorkerClient is a client for the raftmetrics.worker.v1.Worker service.
@@ -123,6 +125,8 @@ type WorkerClient interface {
 	TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error)
 	// Alerts returns the alerts of the rule groups that the called node evaluates. Release 078e8c6 lacks it.
 	Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error)
+	// Outbox returns a part of the called node's backlog of remote write; since format level 7.
+	Outbox(context.Context, *OutboxRequest) (*OutboxResponse, error)
 }
 
 // NewWorkerClient constructs a client for the raftmetrics.worker.v1.Worker service. By default, it
@@ -262,6 +266,12 @@ func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...conn
 			connect.WithSchema(workerMethods.ByName("Alerts")),
 			connect.WithClientOptions(opts...),
 		),
+		outbox: connect.NewClient[OutboxRequest, OutboxResponse](
+			httpClient,
+			baseURL+WorkerOutboxProcedure,
+			connect.WithSchema(workerMethods.ByName("Outbox")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -288,6 +298,7 @@ type workerClient struct {
 	ownership    *connect.Client[OwnershipRequest, OwnershipResponse]
 	testAlert    *connect.Client[TestAlertRequest, TestAlertResponse]
 	alerts       *connect.Client[AlertsRequest, AlertsResponse]
+	outbox       *connect.Client[OutboxRequest, OutboxResponse]
 }
 
 // Partials calls raftmetrics.worker.v1.Worker.Partials.
@@ -475,6 +486,15 @@ func (c *workerClient) Alerts(ctx context.Context, req *AlertsRequest) (*AlertsR
 	return nil, err
 }
 
+// Outbox calls raftmetrics.worker.v1.Worker.Outbox.
+func (c *workerClient) Outbox(ctx context.Context, req *OutboxRequest) (*OutboxResponse, error) {
+	response, err := c.outbox.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // WorkerHandler is an implementation of the raftmetrics.worker.v1.Worker service.
 type WorkerHandler interface {
 	// Partials aggregates the samples of shards that have a replica on the called node.
@@ -520,6 +540,8 @@ type WorkerHandler interface {
 	TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error)
 	// Alerts returns the alerts of the rule groups that the called node evaluates. Release 078e8c6 lacks it.
 	Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error)
+	// Outbox returns a part of the called node's backlog of remote write; since format level 7.
+	Outbox(context.Context, *OutboxRequest) (*OutboxResponse, error)
 }
 
 // NewWorkerHandler builds an HTTP handler from the service implementation. It returns the path on
@@ -655,6 +677,12 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 		connect.WithSchema(workerMethods.ByName("Alerts")),
 		connect.WithHandlerOptions(opts...),
 	)
+	workerOutboxHandler := connect.NewUnaryHandlerSimple(
+		WorkerOutboxProcedure,
+		svc.Outbox,
+		connect.WithSchema(workerMethods.ByName("Outbox")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/raftmetrics.worker.v1.Worker/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case WorkerPartialsProcedure:
@@ -699,6 +727,8 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 			workerTestAlertHandler.ServeHTTP(w, r)
 		case WorkerAlertsProcedure:
 			workerAlertsHandler.ServeHTTP(w, r)
+		case WorkerOutboxProcedure:
+			workerOutboxHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -790,4 +820,8 @@ func (UnimplementedWorkerHandler) TestAlert(context.Context, *TestAlertRequest) 
 
 func (UnimplementedWorkerHandler) Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Alerts is not implemented"))
+}
+
+func (UnimplementedWorkerHandler) Outbox(context.Context, *OutboxRequest) (*OutboxResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Outbox is not implemented"))
 }

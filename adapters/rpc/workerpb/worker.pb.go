@@ -4786,6 +4786,7 @@ type TargetsResponse struct {
 	Active        []*Target              `protobuf:"bytes,1,rep,name=active,proto3" json:"active,omitempty"`
 	Dropped       []*DroppedTarget       `protobuf:"bytes,2,rep,name=dropped,proto3" json:"dropped,omitempty"`
 	DroppedCount  map[string]int64       `protobuf:"bytes,3,rep,name=dropped_count,json=droppedCount,proto3" json:"dropped_count,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Destinations  []*Destination         `protobuf:"bytes,4,rep,name=destinations,proto3" json:"destinations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4841,6 +4842,130 @@ func (x *TargetsResponse) GetDroppedCount() map[string]int64 {
 	return nil
 }
 
+func (x *TargetsResponse) GetDestinations() []*Destination {
+	if x != nil {
+		return x.Destinations
+	}
+	return nil
+}
+
+// Destination is target.Destination.
+type Destination struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Url           string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
+	Pending       uint64                 `protobuf:"varint,3,opt,name=pending,proto3" json:"pending,omitempty"`
+	LagNanos      int64                  `protobuf:"varint,4,opt,name=lag_nanos,json=lagNanos,proto3" json:"lag_nanos,omitempty"`
+	Error         string                 `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
+	Loss          string                 `protobuf:"bytes,6,opt,name=loss,proto3" json:"loss,omitempty"`
+	Sent          uint64                 `protobuf:"varint,7,opt,name=sent,proto3" json:"sent,omitempty"`
+	Repeated      uint64                 `protobuf:"varint,8,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	Rejected      uint64                 `protobuf:"varint,9,opt,name=rejected,proto3" json:"rejected,omitempty"`
+	Dropped       uint64                 `protobuf:"varint,10,opt,name=dropped,proto3" json:"dropped,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Destination) Reset() {
+	*x = Destination{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Destination) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Destination) ProtoMessage() {}
+
+func (x *Destination) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Destination.ProtoReflect.Descriptor instead.
+func (*Destination) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *Destination) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Destination) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *Destination) GetPending() uint64 {
+	if x != nil {
+		return x.Pending
+	}
+	return 0
+}
+
+func (x *Destination) GetLagNanos() int64 {
+	if x != nil {
+		return x.LagNanos
+	}
+	return 0
+}
+
+func (x *Destination) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *Destination) GetLoss() string {
+	if x != nil {
+		return x.Loss
+	}
+	return ""
+}
+
+func (x *Destination) GetSent() uint64 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *Destination) GetRepeated() uint64 {
+	if x != nil {
+		return x.Repeated
+	}
+	return 0
+}
+
+func (x *Destination) GetRejected() uint64 {
+	if x != nil {
+		return x.Rejected
+	}
+	return 0
+}
+
+func (x *Destination) GetDropped() uint64 {
+	if x != nil {
+		return x.Dropped
+	}
+	return 0
+}
+
 // Target is target.Status. Its times are Unix microseconds, or 0.
 type Target struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4863,7 +4988,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4875,7 +5000,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4888,7 +5013,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Target) GetJob() string {
@@ -4992,7 +5117,7 @@ type DroppedTarget struct {
 
 func (x *DroppedTarget) Reset() {
 	*x = DroppedTarget{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5004,7 +5129,7 @@ func (x *DroppedTarget) String() string {
 func (*DroppedTarget) ProtoMessage() {}
 
 func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5017,7 +5142,7 @@ func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedTarget.ProtoReflect.Descriptor instead.
 func (*DroppedTarget) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DroppedTarget) GetJob() string {
@@ -5044,7 +5169,7 @@ type OwnershipRequest struct {
 
 func (x *OwnershipRequest) Reset() {
 	*x = OwnershipRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5056,7 +5181,7 @@ func (x *OwnershipRequest) String() string {
 func (*OwnershipRequest) ProtoMessage() {}
 
 func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5069,7 +5194,7 @@ func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
 func (*OwnershipRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *OwnershipRequest) GetKnown() []uint64 {
@@ -5095,7 +5220,7 @@ type OwnershipResponse struct {
 
 func (x *OwnershipResponse) Reset() {
 	*x = OwnershipResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5107,7 +5232,7 @@ func (x *OwnershipResponse) String() string {
 func (*OwnershipResponse) ProtoMessage() {}
 
 func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5120,7 +5245,7 @@ func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
 func (*OwnershipResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *OwnershipResponse) GetReports() []*OwnershipReport {
@@ -5164,7 +5289,7 @@ type OwnershipReport struct {
 
 func (x *OwnershipReport) Reset() {
 	*x = OwnershipReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5176,7 +5301,7 @@ func (x *OwnershipReport) String() string {
 func (*OwnershipReport) ProtoMessage() {}
 
 func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5189,7 +5314,7 @@ func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipReport.ProtoReflect.Descriptor instead.
 func (*OwnershipReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *OwnershipReport) GetNode() string {
@@ -5379,7 +5504,7 @@ type ConfigFailure struct {
 
 func (x *ConfigFailure) Reset() {
 	*x = ConfigFailure{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5391,7 +5516,7 @@ func (x *ConfigFailure) String() string {
 func (*ConfigFailure) ProtoMessage() {}
 
 func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5404,7 +5529,7 @@ func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigFailure.ProtoReflect.Descriptor instead.
 func (*ConfigFailure) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ConfigFailure) GetPart() string {
@@ -5437,7 +5562,7 @@ type TaskIDs struct {
 
 func (x *TaskIDs) Reset() {
 	*x = TaskIDs{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5449,7 +5574,7 @@ func (x *TaskIDs) String() string {
 func (*TaskIDs) ProtoMessage() {}
 
 func (x *TaskIDs) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5462,7 +5587,7 @@ func (x *TaskIDs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskIDs.ProtoReflect.Descriptor instead.
 func (*TaskIDs) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *TaskIDs) GetIds() []uint64 {
@@ -5484,7 +5609,7 @@ type TestAlertRequest struct {
 
 func (x *TestAlertRequest) Reset() {
 	*x = TestAlertRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5496,7 +5621,7 @@ func (x *TestAlertRequest) String() string {
 func (*TestAlertRequest) ProtoMessage() {}
 
 func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5509,7 +5634,7 @@ func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertRequest.ProtoReflect.Descriptor instead.
 func (*TestAlertRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *TestAlertRequest) GetSkipDirect() bool {
@@ -5542,7 +5667,7 @@ type TestAlertResponse struct {
 
 func (x *TestAlertResponse) Reset() {
 	*x = TestAlertResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5554,7 +5679,7 @@ func (x *TestAlertResponse) String() string {
 func (*TestAlertResponse) ProtoMessage() {}
 
 func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5567,7 +5692,7 @@ func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResponse.ProtoReflect.Descriptor instead.
 func (*TestAlertResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *TestAlertResponse) GetResults() []*TestAlertResult {
@@ -5587,7 +5712,7 @@ type TestAlertResult struct {
 
 func (x *TestAlertResult) Reset() {
 	*x = TestAlertResult{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5599,7 +5724,7 @@ func (x *TestAlertResult) String() string {
 func (*TestAlertResult) ProtoMessage() {}
 
 func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5612,7 +5737,7 @@ func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResult.ProtoReflect.Descriptor instead.
 func (*TestAlertResult) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *TestAlertResult) GetReceiver() string {
@@ -5637,7 +5762,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5649,7 +5774,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5662,7 +5787,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
 }
 
 type MetricsResponse struct {
@@ -5674,7 +5799,7 @@ type MetricsResponse struct {
 
 func (x *MetricsResponse) Reset() {
 	*x = MetricsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5686,7 +5811,7 @@ func (x *MetricsResponse) String() string {
 func (*MetricsResponse) ProtoMessage() {}
 
 func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5699,7 +5824,7 @@ func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsResponse.ProtoReflect.Descriptor instead.
 func (*MetricsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *MetricsResponse) GetText() []byte {
@@ -5718,7 +5843,7 @@ type AlertsRequest struct {
 
 func (x *AlertsRequest) Reset() {
 	*x = AlertsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5730,7 +5855,7 @@ func (x *AlertsRequest) String() string {
 func (*AlertsRequest) ProtoMessage() {}
 
 func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5743,7 +5868,7 @@ func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsRequest.ProtoReflect.Descriptor instead.
 func (*AlertsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{78}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *AlertsRequest) GetKnown() []uint64 {
@@ -5762,7 +5887,7 @@ type AlertsResponse struct {
 
 func (x *AlertsResponse) Reset() {
 	*x = AlertsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5774,7 +5899,7 @@ func (x *AlertsResponse) String() string {
 func (*AlertsResponse) ProtoMessage() {}
 
 func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5787,7 +5912,7 @@ func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsResponse.ProtoReflect.Descriptor instead.
 func (*AlertsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{79}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *AlertsResponse) GetSnapshots() []*AlertSnapshot {
@@ -5811,7 +5936,7 @@ type AlertSnapshot struct {
 
 func (x *AlertSnapshot) Reset() {
 	*x = AlertSnapshot{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5823,7 +5948,7 @@ func (x *AlertSnapshot) String() string {
 func (*AlertSnapshot) ProtoMessage() {}
 
 func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5836,7 +5961,7 @@ func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertSnapshot.ProtoReflect.Descriptor instead.
 func (*AlertSnapshot) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{80}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *AlertSnapshot) GetSource() uint64 {
@@ -5890,7 +6015,7 @@ type RoutedAlert struct {
 
 func (x *RoutedAlert) Reset() {
 	*x = RoutedAlert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5902,7 +6027,7 @@ func (x *RoutedAlert) String() string {
 func (*RoutedAlert) ProtoMessage() {}
 
 func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5915,7 +6040,7 @@ func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutedAlert.ProtoReflect.Descriptor instead.
 func (*RoutedAlert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{81}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RoutedAlert) GetLabels() map[string]string {
@@ -5965,6 +6090,203 @@ func (x *RoutedAlert) GetValidUntil() int64 {
 		return x.ValidUntil
 	}
 	return 0
+}
+
+type OutboxRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
+	Until         uint64                 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OutboxRequest) Reset() {
+	*x = OutboxRequest{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OutboxRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OutboxRequest) ProtoMessage() {}
+
+func (x *OutboxRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OutboxRequest.ProtoReflect.Descriptor instead.
+func (*OutboxRequest) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{83}
+}
+
+func (x *OutboxRequest) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *OutboxRequest) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *OutboxRequest) GetUntil() uint64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+// OutboxResponse is outbox.Page.
+type OutboxResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	HasReplica    bool                   `protobuf:"varint,1,opt,name=has_replica,json=hasReplica,proto3" json:"has_replica,omitempty"`
+	State         []byte                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // as outbox.State encodes it
+	LogTimeNanos  int64                  `protobuf:"varint,3,opt,name=log_time_nanos,json=logTimeNanos,proto3" json:"log_time_nanos,omitempty"`
+	Records       []*OutboxRecord        `protobuf:"bytes,4,rep,name=records,proto3" json:"records,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OutboxResponse) Reset() {
+	*x = OutboxResponse{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[84]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OutboxResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OutboxResponse) ProtoMessage() {}
+
+func (x *OutboxResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[84]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OutboxResponse.ProtoReflect.Descriptor instead.
+func (*OutboxResponse) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{84}
+}
+
+func (x *OutboxResponse) GetHasReplica() bool {
+	if x != nil {
+		return x.HasReplica
+	}
+	return false
+}
+
+func (x *OutboxResponse) GetState() []byte {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+func (x *OutboxResponse) GetLogTimeNanos() int64 {
+	if x != nil {
+		return x.LogTimeNanos
+	}
+	return 0
+}
+
+func (x *OutboxResponse) GetRecords() []*OutboxRecord {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+type OutboxRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	From          uint64                 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"`
+	Until         uint64                 `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"`
+	LogTimeNanos  int64                  `protobuf:"varint,3,opt,name=log_time_nanos,json=logTimeNanos,proto3" json:"log_time_nanos,omitempty"`
+	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OutboxRecord) Reset() {
+	*x = OutboxRecord{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OutboxRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OutboxRecord) ProtoMessage() {}
+
+func (x *OutboxRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OutboxRecord.ProtoReflect.Descriptor instead.
+func (*OutboxRecord) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{85}
+}
+
+func (x *OutboxRecord) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *OutboxRecord) GetUntil() uint64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *OutboxRecord) GetLogTimeNanos() int64 {
+	if x != nil {
+		return x.LogTimeNanos
+	}
+	return 0
+}
+
+func (x *OutboxRecord) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
 }
 
 var File_adapters_rpc_workerpb_worker_proto protoreflect.FileDescriptor
@@ -6386,14 +6708,27 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x10AnnotationsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x10\n" +
-	"\x0eTargetsRequest\"\xa8\x02\n" +
+	"\x0eTargetsRequest\"\xf0\x02\n" +
 	"\x0fTargetsResponse\x125\n" +
 	"\x06active\x18\x01 \x03(\v2\x1d.raftmetrics.worker.v1.TargetR\x06active\x12>\n" +
 	"\adropped\x18\x02 \x03(\v2$.raftmetrics.worker.v1.DroppedTargetR\adropped\x12]\n" +
-	"\rdropped_count\x18\x03 \x03(\v28.raftmetrics.worker.v1.TargetsResponse.DroppedCountEntryR\fdroppedCount\x1a?\n" +
+	"\rdropped_count\x18\x03 \x03(\v28.raftmetrics.worker.v1.TargetsResponse.DroppedCountEntryR\fdroppedCount\x12F\n" +
+	"\fdestinations\x18\x04 \x03(\v2\".raftmetrics.worker.v1.DestinationR\fdestinations\x1a?\n" +
 	"\x11DroppedCountEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xb6\x04\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xfa\x01\n" +
+	"\vDestination\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
+	"\apending\x18\x03 \x01(\x04R\apending\x12\x1b\n" +
+	"\tlag_nanos\x18\x04 \x01(\x03R\blagNanos\x12\x14\n" +
+	"\x05error\x18\x05 \x01(\tR\x05error\x12\x12\n" +
+	"\x04loss\x18\x06 \x01(\tR\x04loss\x12\x12\n" +
+	"\x04sent\x18\a \x01(\x04R\x04sent\x12\x1a\n" +
+	"\brepeated\x18\b \x01(\x04R\brepeated\x12\x1a\n" +
+	"\brejected\x18\t \x01(\x04R\brejected\x12\x18\n" +
+	"\adropped\x18\n" +
+	" \x01(\x04R\adropped\"\xb6\x04\n" +
 	"\x06Target\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12A\n" +
@@ -6519,11 +6854,26 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
 	"\x10AnnotationsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*S\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"O\n" +
+	"\rOutboxRequest\x12\x14\n" +
+	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
+	"\x05until\x18\x03 \x01(\x04R\x05until\"\xac\x01\n" +
+	"\x0eOutboxResponse\x12\x1f\n" +
+	"\vhas_replica\x18\x01 \x01(\bR\n" +
+	"hasReplica\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\fR\x05state\x12$\n" +
+	"\x0elog_time_nanos\x18\x03 \x01(\x03R\flogTimeNanos\x12=\n" +
+	"\arecords\x18\x04 \x03(\v2#.raftmetrics.worker.v1.OutboxRecordR\arecords\"r\n" +
+	"\fOutboxRecord\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x14\n" +
+	"\x05until\x18\x02 \x01(\x04R\x05until\x12$\n" +
+	"\x0elog_time_nanos\x18\x03 \x01(\x03R\flogTimeNanos\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data*S\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14OUTCOME_NOT_PROPOSED\x10\x01\x12\x15\n" +
-	"\x11OUTCOME_AMBIGUOUS\x10\x022\x84\x0f\n" +
+	"\x11OUTCOME_AMBIGUOUS\x10\x022\xdb\x0f\n" +
 	"\x06Worker\x12[\n" +
 	"\bPartials\x12&.raftmetrics.worker.v1.PartialsRequest\x1a'.raftmetrics.worker.v1.PartialsResponse\x12Z\n" +
 	"\aSamples\x12%.raftmetrics.worker.v1.SamplesRequest\x1a&.raftmetrics.worker.v1.SamplesResponse0\x01\x12[\n" +
@@ -6546,7 +6896,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aMetrics\x12%.raftmetrics.worker.v1.MetricsRequest\x1a&.raftmetrics.worker.v1.MetricsResponse\x12^\n" +
 	"\tOwnership\x12'.raftmetrics.worker.v1.OwnershipRequest\x1a(.raftmetrics.worker.v1.OwnershipResponse\x12^\n" +
 	"\tTestAlert\x12'.raftmetrics.worker.v1.TestAlertRequest\x1a(.raftmetrics.worker.v1.TestAlertResponse\x12U\n" +
-	"\x06Alerts\x12$.raftmetrics.worker.v1.AlertsRequest\x1a%.raftmetrics.worker.v1.AlertsResponseB:Z8github.com/raftmetrics/raftmetrics/adapters/rpc/workerpbb\x06proto3"
+	"\x06Alerts\x12$.raftmetrics.worker.v1.AlertsRequest\x1a%.raftmetrics.worker.v1.AlertsResponse\x12U\n" +
+	"\x06Outbox\x12$.raftmetrics.worker.v1.OutboxRequest\x1a%.raftmetrics.worker.v1.OutboxResponseB:Z8github.com/raftmetrics/raftmetrics/adapters/rpc/workerpbb\x06proto3"
 
 var (
 	file_adapters_rpc_workerpb_worker_proto_rawDescOnce sync.Once
@@ -6561,7 +6912,7 @@ func file_adapters_rpc_workerpb_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 96)
+var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 100)
 var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(Outcome)(0),                 // 0: raftmetrics.worker.v1.Outcome
 	(*Fault)(nil),                // 1: raftmetrics.worker.v1.Fault
@@ -6630,158 +6981,166 @@ var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(*Alert)(nil),                // 64: raftmetrics.worker.v1.Alert
 	(*TargetsRequest)(nil),       // 65: raftmetrics.worker.v1.TargetsRequest
 	(*TargetsResponse)(nil),      // 66: raftmetrics.worker.v1.TargetsResponse
-	(*Target)(nil),               // 67: raftmetrics.worker.v1.Target
-	(*DroppedTarget)(nil),        // 68: raftmetrics.worker.v1.DroppedTarget
-	(*OwnershipRequest)(nil),     // 69: raftmetrics.worker.v1.OwnershipRequest
-	(*OwnershipResponse)(nil),    // 70: raftmetrics.worker.v1.OwnershipResponse
-	(*OwnershipReport)(nil),      // 71: raftmetrics.worker.v1.OwnershipReport
-	(*ConfigFailure)(nil),        // 72: raftmetrics.worker.v1.ConfigFailure
-	(*TaskIDs)(nil),              // 73: raftmetrics.worker.v1.TaskIDs
-	(*TestAlertRequest)(nil),     // 74: raftmetrics.worker.v1.TestAlertRequest
-	(*TestAlertResponse)(nil),    // 75: raftmetrics.worker.v1.TestAlertResponse
-	(*TestAlertResult)(nil),      // 76: raftmetrics.worker.v1.TestAlertResult
-	(*MetricsRequest)(nil),       // 77: raftmetrics.worker.v1.MetricsRequest
-	(*MetricsResponse)(nil),      // 78: raftmetrics.worker.v1.MetricsResponse
-	(*AlertsRequest)(nil),        // 79: raftmetrics.worker.v1.AlertsRequest
-	(*AlertsResponse)(nil),       // 80: raftmetrics.worker.v1.AlertsResponse
-	(*AlertSnapshot)(nil),        // 81: raftmetrics.worker.v1.AlertSnapshot
-	(*RoutedAlert)(nil),          // 82: raftmetrics.worker.v1.RoutedAlert
-	nil,                          // 83: raftmetrics.worker.v1.Rule.LabelsEntry
-	nil,                          // 84: raftmetrics.worker.v1.Rule.AnnotationsEntry
-	nil,                          // 85: raftmetrics.worker.v1.Alert.LabelsEntry
-	nil,                          // 86: raftmetrics.worker.v1.Alert.AnnotationsEntry
-	nil,                          // 87: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	nil,                          // 88: raftmetrics.worker.v1.Target.LabelsEntry
-	nil,                          // 89: raftmetrics.worker.v1.Target.DiscoveredEntry
-	nil,                          // 90: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	nil,                          // 91: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	nil,                          // 92: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	nil,                          // 93: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	nil,                          // 94: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	nil,                          // 95: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	nil,                          // 96: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	(*Destination)(nil),          // 67: raftmetrics.worker.v1.Destination
+	(*Target)(nil),               // 68: raftmetrics.worker.v1.Target
+	(*DroppedTarget)(nil),        // 69: raftmetrics.worker.v1.DroppedTarget
+	(*OwnershipRequest)(nil),     // 70: raftmetrics.worker.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),    // 71: raftmetrics.worker.v1.OwnershipResponse
+	(*OwnershipReport)(nil),      // 72: raftmetrics.worker.v1.OwnershipReport
+	(*ConfigFailure)(nil),        // 73: raftmetrics.worker.v1.ConfigFailure
+	(*TaskIDs)(nil),              // 74: raftmetrics.worker.v1.TaskIDs
+	(*TestAlertRequest)(nil),     // 75: raftmetrics.worker.v1.TestAlertRequest
+	(*TestAlertResponse)(nil),    // 76: raftmetrics.worker.v1.TestAlertResponse
+	(*TestAlertResult)(nil),      // 77: raftmetrics.worker.v1.TestAlertResult
+	(*MetricsRequest)(nil),       // 78: raftmetrics.worker.v1.MetricsRequest
+	(*MetricsResponse)(nil),      // 79: raftmetrics.worker.v1.MetricsResponse
+	(*AlertsRequest)(nil),        // 80: raftmetrics.worker.v1.AlertsRequest
+	(*AlertsResponse)(nil),       // 81: raftmetrics.worker.v1.AlertsResponse
+	(*AlertSnapshot)(nil),        // 82: raftmetrics.worker.v1.AlertSnapshot
+	(*RoutedAlert)(nil),          // 83: raftmetrics.worker.v1.RoutedAlert
+	(*OutboxRequest)(nil),        // 84: raftmetrics.worker.v1.OutboxRequest
+	(*OutboxResponse)(nil),       // 85: raftmetrics.worker.v1.OutboxResponse
+	(*OutboxRecord)(nil),         // 86: raftmetrics.worker.v1.OutboxRecord
+	nil,                          // 87: raftmetrics.worker.v1.Rule.LabelsEntry
+	nil,                          // 88: raftmetrics.worker.v1.Rule.AnnotationsEntry
+	nil,                          // 89: raftmetrics.worker.v1.Alert.LabelsEntry
+	nil,                          // 90: raftmetrics.worker.v1.Alert.AnnotationsEntry
+	nil,                          // 91: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	nil,                          // 92: raftmetrics.worker.v1.Target.LabelsEntry
+	nil,                          // 93: raftmetrics.worker.v1.Target.DiscoveredEntry
+	nil,                          // 94: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	nil,                          // 95: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	nil,                          // 96: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	nil,                          // 97: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	nil,                          // 98: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	nil,                          // 99: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	nil,                          // 100: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
 }
 var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
-	2,  // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
-	0,  // 1: raftmetrics.worker.v1.Fault.outcome:type_name -> raftmetrics.worker.v1.Outcome
-	4,  // 2: raftmetrics.worker.v1.Read.archive:type_name -> raftmetrics.worker.v1.ArchiveView
-	5,  // 3: raftmetrics.worker.v1.ArchiveView.versions:type_name -> raftmetrics.worker.v1.ViewVersion
-	18, // 4: raftmetrics.worker.v1.ArchiveView.tombstones:type_name -> raftmetrics.worker.v1.Selector
-	8,  // 5: raftmetrics.worker.v1.ArchiveView.cutoffs:type_name -> raftmetrics.worker.v1.ViewCutoffs
-	5,  // 6: raftmetrics.worker.v1.ArchiveView.months:type_name -> raftmetrics.worker.v1.ViewVersion
-	5,  // 7: raftmetrics.worker.v1.ReadManifestRequest.version:type_name -> raftmetrics.worker.v1.ViewVersion
-	9,  // 8: raftmetrics.worker.v1.Query.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	12, // 9: raftmetrics.worker.v1.Query.narrowing:type_name -> raftmetrics.worker.v1.Narrowing
-	11, // 10: raftmetrics.worker.v1.Query.calendar:type_name -> raftmetrics.worker.v1.Calendar
-	3,  // 11: raftmetrics.worker.v1.PartialsRequest.read:type_name -> raftmetrics.worker.v1.Read
-	10, // 12: raftmetrics.worker.v1.PartialsRequest.query:type_name -> raftmetrics.worker.v1.Query
-	15, // 13: raftmetrics.worker.v1.PartialsResponse.table:type_name -> raftmetrics.worker.v1.Table
-	17, // 14: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
-	16, // 15: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
-	9,  // 16: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	3,  // 17: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	18, // 18: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
-	3,  // 19: raftmetrics.worker.v1.PlanPageRequest.read:type_name -> raftmetrics.worker.v1.Read
-	18, // 20: raftmetrics.worker.v1.PlanPageRequest.selector:type_name -> raftmetrics.worker.v1.Selector
-	23, // 21: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
-	24, // 22: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
-	3,  // 23: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
-	26, // 24: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
-	9,  // 25: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	28, // 26: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
-	29, // 27: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
-	3,  // 28: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,  // 29: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	9,  // 30: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
-	3,  // 31: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,  // 32: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	34, // 33: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
-	40, // 34: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
-	35, // 35: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	39, // 36: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
-	38, // 37: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
-	37, // 38: raftmetrics.worker.v1.ReportRequest.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
-	46, // 39: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
-	35, // 40: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	37, // 41: raftmetrics.worker.v1.HeardReport.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
-	35, // 42: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	53, // 43: raftmetrics.worker.v1.DigestResponse.days:type_name -> raftmetrics.worker.v1.DayDigest
-	56, // 44: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
-	56, // 45: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
-	57, // 46: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
-	62, // 47: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
-	63, // 48: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	83, // 49: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	84, // 50: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
-	64, // 51: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	85, // 52: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	86, // 53: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
-	67, // 54: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
-	68, // 55: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	87, // 56: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	88, // 57: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	89, // 58: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	90, // 59: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	71, // 60: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	91, // 61: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	73, // 62: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	92, // 63: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	72, // 64: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
-	93, // 65: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	76, // 66: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
-	1,  // 67: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	81, // 68: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
-	82, // 69: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
-	94, // 70: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	95, // 71: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	96, // 72: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
-	13, // 73: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	19, // 74: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	20, // 75: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
-	25, // 76: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	32, // 77: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	30, // 78: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	36, // 79: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	42, // 80: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	44, // 81: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	47, // 82: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	49, // 83: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	51, // 84: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	54, // 85: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	6,  // 86: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
-	58, // 87: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	60, // 88: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	65, // 89: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	77, // 90: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	69, // 91: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	74, // 92: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	79, // 93: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
-	14, // 94: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	22, // 95: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	21, // 96: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
-	27, // 97: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	33, // 98: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	31, // 99: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	41, // 100: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	43, // 101: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	45, // 102: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	48, // 103: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	50, // 104: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	52, // 105: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	55, // 106: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	7,  // 107: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
-	59, // 108: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	61, // 109: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	66, // 110: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	78, // 111: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	70, // 112: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	75, // 113: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	80, // 114: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
-	94, // [94:115] is the sub-list for method output_type
-	73, // [73:94] is the sub-list for method input_type
-	73, // [73:73] is the sub-list for extension type_name
-	73, // [73:73] is the sub-list for extension extendee
-	0,  // [0:73] is the sub-list for field type_name
+	2,   // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
+	0,   // 1: raftmetrics.worker.v1.Fault.outcome:type_name -> raftmetrics.worker.v1.Outcome
+	4,   // 2: raftmetrics.worker.v1.Read.archive:type_name -> raftmetrics.worker.v1.ArchiveView
+	5,   // 3: raftmetrics.worker.v1.ArchiveView.versions:type_name -> raftmetrics.worker.v1.ViewVersion
+	18,  // 4: raftmetrics.worker.v1.ArchiveView.tombstones:type_name -> raftmetrics.worker.v1.Selector
+	8,   // 5: raftmetrics.worker.v1.ArchiveView.cutoffs:type_name -> raftmetrics.worker.v1.ViewCutoffs
+	5,   // 6: raftmetrics.worker.v1.ArchiveView.months:type_name -> raftmetrics.worker.v1.ViewVersion
+	5,   // 7: raftmetrics.worker.v1.ReadManifestRequest.version:type_name -> raftmetrics.worker.v1.ViewVersion
+	9,   // 8: raftmetrics.worker.v1.Query.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	12,  // 9: raftmetrics.worker.v1.Query.narrowing:type_name -> raftmetrics.worker.v1.Narrowing
+	11,  // 10: raftmetrics.worker.v1.Query.calendar:type_name -> raftmetrics.worker.v1.Calendar
+	3,   // 11: raftmetrics.worker.v1.PartialsRequest.read:type_name -> raftmetrics.worker.v1.Read
+	10,  // 12: raftmetrics.worker.v1.PartialsRequest.query:type_name -> raftmetrics.worker.v1.Query
+	15,  // 13: raftmetrics.worker.v1.PartialsResponse.table:type_name -> raftmetrics.worker.v1.Table
+	17,  // 14: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
+	16,  // 15: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
+	9,   // 16: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	3,   // 17: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	18,  // 18: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
+	3,   // 19: raftmetrics.worker.v1.PlanPageRequest.read:type_name -> raftmetrics.worker.v1.Read
+	18,  // 20: raftmetrics.worker.v1.PlanPageRequest.selector:type_name -> raftmetrics.worker.v1.Selector
+	23,  // 21: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
+	24,  // 22: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
+	3,   // 23: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
+	26,  // 24: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
+	9,   // 25: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	28,  // 26: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
+	29,  // 27: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
+	3,   // 28: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,   // 29: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	9,   // 30: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
+	3,   // 31: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,   // 32: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	34,  // 33: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
+	40,  // 34: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
+	35,  // 35: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	39,  // 36: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
+	38,  // 37: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
+	37,  // 38: raftmetrics.worker.v1.ReportRequest.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
+	46,  // 39: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
+	35,  // 40: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	37,  // 41: raftmetrics.worker.v1.HeardReport.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
+	35,  // 42: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	53,  // 43: raftmetrics.worker.v1.DigestResponse.days:type_name -> raftmetrics.worker.v1.DayDigest
+	56,  // 44: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
+	56,  // 45: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
+	57,  // 46: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
+	62,  // 47: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
+	63,  // 48: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
+	87,  // 49: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	88,  // 50: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	64,  // 51: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
+	89,  // 52: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	90,  // 53: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	68,  // 54: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
+	69,  // 55: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
+	91,  // 56: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	67,  // 57: raftmetrics.worker.v1.TargetsResponse.destinations:type_name -> raftmetrics.worker.v1.Destination
+	92,  // 58: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	93,  // 59: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	94,  // 60: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	72,  // 61: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
+	95,  // 62: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	74,  // 63: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
+	96,  // 64: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	73,  // 65: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
+	97,  // 66: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	77,  // 67: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,   // 68: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	82,  // 69: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
+	83,  // 70: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
+	98,  // 71: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	99,  // 72: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	100, // 73: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	86,  // 74: raftmetrics.worker.v1.OutboxResponse.records:type_name -> raftmetrics.worker.v1.OutboxRecord
+	13,  // 75: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	19,  // 76: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	20,  // 77: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
+	25,  // 78: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	32,  // 79: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	30,  // 80: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	36,  // 81: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	42,  // 82: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	44,  // 83: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	47,  // 84: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	49,  // 85: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	51,  // 86: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	54,  // 87: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	6,   // 88: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
+	58,  // 89: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	60,  // 90: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	65,  // 91: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	78,  // 92: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	70,  // 93: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	75,  // 94: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	80,  // 95: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	84,  // 96: raftmetrics.worker.v1.Worker.Outbox:input_type -> raftmetrics.worker.v1.OutboxRequest
+	14,  // 97: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	22,  // 98: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	21,  // 99: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
+	27,  // 100: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	33,  // 101: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	31,  // 102: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	41,  // 103: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	43,  // 104: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	45,  // 105: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	48,  // 106: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	50,  // 107: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	52,  // 108: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	55,  // 109: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	7,   // 110: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
+	59,  // 111: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	61,  // 112: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	66,  // 113: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	79,  // 114: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	71,  // 115: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	76,  // 116: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	81,  // 117: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	85,  // 118: raftmetrics.worker.v1.Worker.Outbox:output_type -> raftmetrics.worker.v1.OutboxResponse
+	97,  // [97:119] is the sub-list for method output_type
+	75,  // [75:97] is the sub-list for method input_type
+	75,  // [75:75] is the sub-list for extension type_name
+	75,  // [75:75] is the sub-list for extension extendee
+	0,   // [0:75] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }
@@ -6799,7 +7158,7 @@ func file_adapters_rpc_workerpb_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_rpc_workerpb_worker_proto_rawDesc), len(file_adapters_rpc_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   96,
+			NumMessages:   100,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -22,6 +22,7 @@ import (
 	archive "github.com/raftmetrics/raftmetrics/domain/archive"
 	cluster "github.com/raftmetrics/raftmetrics/domain/cluster"
 	metric "github.com/raftmetrics/raftmetrics/domain/metric"
+	outbox "github.com/raftmetrics/raftmetrics/domain/outbox"
 	ownership "github.com/raftmetrics/raftmetrics/domain/ownership"
 	rawdata "github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	reads "github.com/raftmetrics/raftmetrics/domain/query/reads"
@@ -2320,6 +2321,45 @@ func (c *MockNodeMetricsCall) Do(f func(context.Context) ([]byte, error)) *MockN
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockNodeMetricsCall) DoAndReturn(f func(context.Context) ([]byte, error)) *MockNodeMetricsCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// Outbox mocks base method.
+func (m *MockNode) Outbox(ctx context.Context, id shard.ID, wanted outbox.Range) (outbox.Page, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Outbox", ctx, id, wanted)
+	ret0, _ := ret[0].(outbox.Page)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// Outbox indicates an expected call of Outbox.
+func (mr *MockNodeMockRecorder) Outbox(ctx, id, wanted any) *MockNodeOutboxCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Outbox", reflect.TypeOf((*MockNode)(nil).Outbox), ctx, id, wanted)
+	return &MockNodeOutboxCall{Call: call}
+}
+
+// MockNodeOutboxCall wrap *gomock.Call
+type MockNodeOutboxCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockNodeOutboxCall) Return(arg0 outbox.Page, arg1 error) *MockNodeOutboxCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockNodeOutboxCall) Do(f func(context.Context, shard.ID, outbox.Range) (outbox.Page, error)) *MockNodeOutboxCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockNodeOutboxCall) DoAndReturn(f func(context.Context, shard.ID, outbox.Range) (outbox.Page, error)) *MockNodeOutboxCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
@@ -6860,6 +6900,42 @@ func (c *MockShardWriterDeleteCall) Do(f func(context.Context, shard.ID, outboun
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockShardWriterDeleteCall) DoAndReturn(f func(context.Context, shard.ID, outbound.Deletion) (bool, error)) *MockShardWriterDeleteCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// DescribeSeries mocks base method.
+func (m *MockShardWriter) DescribeSeries(id shard.ID, numbers []uint32, visit func(int, outbound.SeriesHead)) {
+	m.ctrl.T.Helper()
+	m.ctrl.Call(m, "DescribeSeries", id, numbers, visit)
+}
+
+// DescribeSeries indicates an expected call of DescribeSeries.
+func (mr *MockShardWriterMockRecorder) DescribeSeries(id, numbers, visit any) *MockShardWriterDescribeSeriesCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "DescribeSeries", reflect.TypeOf((*MockShardWriter)(nil).DescribeSeries), id, numbers, visit)
+	return &MockShardWriterDescribeSeriesCall{Call: call}
+}
+
+// MockShardWriterDescribeSeriesCall wrap *gomock.Call
+type MockShardWriterDescribeSeriesCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardWriterDescribeSeriesCall) Return() *MockShardWriterDescribeSeriesCall {
+	c.Call = c.Call.Return()
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardWriterDescribeSeriesCall) Do(f func(shard.ID, []uint32, func(int, outbound.SeriesHead))) *MockShardWriterDescribeSeriesCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardWriterDescribeSeriesCall) DoAndReturn(f func(shard.ID, []uint32, func(int, outbound.SeriesHead))) *MockShardWriterDescribeSeriesCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

@@ -2,6 +2,7 @@
 // #/targets?job=node&health=down&find=zone%3Db.
 
 import { request, url } from "./api.js";
+import { destinationTable } from "./destinations.js";
 import { el, every } from "./dom.js";
 import { tags } from "./format.js";
 import { patch } from "./inplace.js";
@@ -45,8 +46,9 @@ class TargetsPage {
     this.controls = el("div", { class: "target-filter", hidden: true },
       this.find, el("label", {}, onlyDown, "Only down"), this.chips);
     this.list = el("div", { class: "jobs" });
+    this.destinations = el("div", {});
     main.append(el("div", { class: "row apart" }, el("h1", {}, "Targets"), this.note),
-      this.problem, this.controls, this.list, this.hostsProblem);
+      this.problem, this.controls, this.list, this.destinations, this.hostsProblem);
   }
 
   async loadTargets(signal) {
@@ -56,6 +58,7 @@ class TargetsPage {
       this.targets = data.activeTargets.sort(byHealthAndName);
       this.dropped = Object.values(data.droppedTargetCounts ?? {}).reduce((a, b) => a + b, 0);
       this.dueAt = performance.now() + pausePerTargetMs * this.targets.length;
+      patch(this.destinations, data.remoteWrite !== undefined && destinationTable(data.remoteWrite));
       say(this.problem, warnings.join("\n"));
       this.show();
     } catch (failure) {

@@ -1,0 +1,156 @@
+package destinations
+
+import (
+	"context"
+	"encoding/pem"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/mock/gomock"
+	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/outbox"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/writesink"
+)
+
+const version2 = ", protobuf_message: io.prometheus.write.v2.Request"
+
+var twoSamples = []outbox.Sample{{Key: []byte("a"), At: 1, Value: 1}, {Key: []byte("b"), At: 1, Value: 2}}
+
+type noNodes struct{}
+
+func (noNodes) NodeAt(context.Context, string, string) (string, bool) { return "", false }
+
+func newSet(t *testing.T) *Set {
+	t.Helper()
+	source := promconfig.NewSource("prometheus.yml", slog.New(slog.DiscardHandler))
+	source.Features.RemoteWrite = true
+	queries := inboundmock.NewMockQueries(gomock.NewController(t))
+	queries.EXPECT().Samples(gomock.Any(), gomock.Any()).Return(nil, nil, fault.New(fault.NotFound, "", "")).AnyTimes()
+	return New(Config{Setup: source, Queries: queries, Nodes: noNodes{}, SenderID: "sender", Clock: states.Clock{}})
+}
+
+func use(t *testing.T, s *Set, url, settings string) outbound.Destination {
+	t.Helper()
+	err := s.c.Setup.Use(fmt.Appendf(nil, "remote_write: [{url: %q%s}]", url, settings), nil, nil)
+	if err != nil || s.c.Setup.Current().Err != nil {
+		t.Fatal(err, s.c.Setup.Current().Err)
+	}
+	return s.Current()[0]
+}
+
+func TestResponses(t *testing.T) {
+	f := func(settings string, status int, header http.Header, want outbound.SendResult) {
+		t.Helper()
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost {
+				maps.Copy(w.Header(), header)
+				w.WriteHeader(status)
+			}
+		}))
+		defer server.Close()
+		got := use(t, newSet(t), server.URL, settings).Send(t.Context(), twoSamples, 0)
+		want.Err = got.Err
+		if got != want || (got.Err != nil) != (want.Retry || want.Rejected > 0) {
+			t.Errorf("Send=%+v, want %+v", got, want)
+		}
+	}
+	const written = "X-Prometheus-Remote-Write-Samples-Written"
+	f("", 204, nil, outbound.SendResult{Sent: 2})
+	f("", 500, nil, outbound.SendResult{Retry: true})
+	f("", 429, http.Header{"Retry-After": {"7"}}, outbound.SendResult{Retry: true, RetryAfter: 7 * time.Second})
+	f("", 503, http.Header{"Retry-After": {"Mon, 01 Jan 2001 00:01:00 GMT"}, "Date": {"Mon, 01 Jan 2001 00:00:00 GMT"}},
+		outbound.SendResult{Retry: true, RetryAfter: time.Minute})
+	f("", 302, http.Header{"Location": {"/login"}}, outbound.SendResult{Retry: true})
+	f("", 400, nil, outbound.SendResult{Rejected: 2, MayBeDuplicate: true})
+	f("", 401, nil, outbound.SendResult{Rejected: 2})
+	f(version2, 204, nil, outbound.SendResult{Rejected: 2})
+	f(version2, 204, http.Header{written: {"2"}}, outbound.SendResult{Sent: 2})
+	f(version2, 400, http.Header{written: {"1"}}, outbound.SendResult{Sent: 1, Rejected: 1, MayBeDuplicate: true})
+	f(", queue_config: {sample_age_limit: 1h}", 500, nil,
+		outbound.SendResult{Dropped: 2, DropReason: "they are older than sample_age_limit"})
+}
+
+func TestErrorsHaveNoSecrets(t *testing.T) {
+	sink := writesink.Start(t)
+	sink.Status.Store(http.StatusForbidden)
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte("hunter2-file"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d := use(t, newSet(t), sink.URL+"/hunter2-path?k=hunter2-query",
+		", headers: {X-Key: hunter2-header}, authorization: {credentials_file: "+file+"}")
+	got := fmt.Sprint(d.Send(t.Context(), twoSamples, 0).Err, d.Settings())
+	if strings.Contains(got, "hunter2") || strings.Count(got, "(hidden)") != 4 {
+		t.Errorf("the error is %q, want four hidden secrets", got)
+	}
+}
+
+func TestCertificateMayAppearLater(t *testing.T) {
+	server := httptest.NewTLSServer(writesink.Start(t))
+	defer server.Close()
+	file := filepath.Join(t.TempDir(), "ca.pem")
+	d := use(t, newSet(t), server.URL, ", tls_config: {ca_file: "+file+"}")
+	before := d.Send(t.Context(), twoSamples, 0)
+	err := os.WriteFile(
+		file,
+		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}),
+		0o600,
+	)
+	if after := d.Send(t.Context(), twoSamples, 1); err != nil || !before.Retry || after.Sent != 2 {
+		t.Errorf("Send=%+v, then %+v (%v), want a retry that succeeds", before, after, err)
+	}
+}
+
+func TestIdentityOutlastsReloads(t *testing.T) {
+	const relabeling = ", write_relabel_configs: [{regex: a.*, action: labeldrop}]"
+	s := newSet(t)
+	first := use(t, s, "http://127.0.0.1:1/?token=a", relabeling)
+	if use(t, s, "http://127.0.0.1:1/?token=a", relabeling) != first {
+		t.Error("an unchanged entry is a new destination")
+	}
+	if next := use(t, s, "http://127.0.0.1:1/?token=b", ""); next == first || next.Settings() != first.Settings() {
+		t.Error("a changed entry must be a new destination with the same ID")
+	}
+}
+
+func TestKeysAreSplitAsTheyAreParsed(t *testing.T) {
+	text := rapid.StringOfN(rapid.RuneFrom([]rune(`aaZZ_ü,={}"\`)), 1, 3, -1)
+	rapid.Check(t, func(t *rapid.T) {
+		want := rapid.MapOfN(text, text, 0, 3).Draw(t, "labels")
+		var list []metric.Tag
+		for key, value := range want {
+			list = append(list, metric.Tag{Key: key, Value: value})
+		}
+		want["__name__"] = text.Draw(t, "name")
+		name, nameErr := metric.New(want["__name__"])
+		tags, tagsErr := metric.NewTags(list)
+		if nameErr != nil || tagsErr != nil {
+			t.Skip("invalid")
+		}
+		got := map[string]string{}
+		var names []string
+		for _, l := range splitKey(nil, metric.AppendSeriesKey(nil, name, tags)) {
+			got[string(l.name)] = string(l.value)
+			names = append(names, string(l.name))
+		}
+		if !maps.Equal(got, want) || !slices.IsSorted(names) {
+			t.Fatalf("labels %q in the order %q, want %q", got, names, want)
+		}
+	})
+}
