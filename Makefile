@@ -149,6 +149,12 @@ DIFFERENTIAL = $(TEST) -count=1 -v ./tests/differential -reference $(CURDIR)/bin
 test-prometheus: bin/prometheus ## compare real nodes with Prometheus under random edits: two minutes of fixed seeds
 	$(DIFFERENTIAL) -timeout 30m -seed 1 -lanes 3 -steps 6 -duration 100s
 
+.PHONY: soak-sending bench-sending
+soak-sending: bin/prometheus ## send remote write for 30 minutes of kills, a replacement and an outage; SOAK passes flags
+	$(DIFFERENTIAL) -timeout 0 -run SendingUnderFaults -send-for 30m $(SOAK)
+bench-sending: bin/prometheus ## measure what sending remote write costs, beside Prometheus, in 5 minutes
+	$(DIFFERENTIAL) -timeout 0 -run '^$$' -bench Sending -benchtime 1x $(BENCH)
+
 .PHONY: soak soak-model soak-prometheus
 soak: ## run both with fresh seeds for an hour; SOAK='-duration 8h -clusters 4' and SOAK_PROMETHEUS pass flags
 	$(MAKE) --keep-going --jobs 2 soak-model soak-prometheus

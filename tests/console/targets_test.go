@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/writesink"
 )
 
 // scrapeConfig takes the address of a server, on which the path /flaky can fail.
@@ -82,4 +83,22 @@ func TestTargets(t *testing.T) {
 func (u *user) hurryTimers() {
 	u.t.Helper()
 	u.await("(window.setTimeout = ((later) => (f, ms) => later(f, ms === 5000 ? 300 : ms))(setTimeout)) !== null")
+}
+
+func TestDestinations(t *testing.T) {
+	nodetest.Long(t)
+	sink := writesink.Start(t)
+	sink.Status.Store(http.StatusServiceUnavailable)
+	text := fmt.Sprintf(scrapeConfig, sink.URL[len("http://"):]) +
+		"remote_write: [{name: central, url: '" + sink.URL + "', queue_config: {batch_send_deadline: 1s}}]"
+	config := filepath.Join(t.TempDir(), "prometheus.yml")
+	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	u := open(t, serve(t, "PROMETHEUS_CONFIG="+config, "ENABLE_FEATURE=remote-write-sender").URL)
+	u.hurryTimers()
+	u.visit("#/targets")
+	u.see("Remote write", "central", "0 sent", "503 Service Unavailable: not for")
+	sink.Status.Store(http.StatusForbidden)
+	u.see("lost samples", "samples were rejected")
 }

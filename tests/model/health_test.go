@@ -165,7 +165,7 @@ func (w *world) healNodes() error {
 
 // heal ends all faults.
 func (w *world) heal() error {
-	for _, part := range []string{theStore, theReceiver, theRules, theClients} {
+	for _, part := range []string{theStore, theReceiver, theRules, theClients, theDestination} {
 		w.endFaultOf(part)
 	}
 	return inOrder(w.healNodes, w.removeBadRules)
@@ -177,7 +177,8 @@ func (w *world) healAndAudit() error {
 
 // settle ends all faults, and expects that no trace of them is left.
 func (w *world) settle() error {
-	return inOrder(w.heal, w.checkMonitoring, w.awaitArchived, w.awaitHealthy, w.verifyReplicas, w.healAndAudit)
+	return inOrder(w.heal, w.checkMonitoring, w.checkSent, w.awaitArchived, w.awaitHealthy, w.verifyReplicas,
+		w.healAndAudit)
 }
 
 func (w *world) awaitHealthy() error {

@@ -110,7 +110,7 @@ func (w *world) writeConfig() {
 - job_name: inbox
   scrape_interval: 3s
   static_configs: [{targets: [%q], labels: {config: "%d"}}]
-`, strings.TrimPrefix(w.inbox.url, "http://"), w.config))
+`, strings.TrimPrefix(w.inbox.url, "http://"), w.config)+w.remoteWrite())
 	w.writeFile("alertmanager.yml", fmt.Sprintf(`route:
   {receiver: inbox, group_by: [alertname, file], group_wait: 1s, group_interval: 3s, repeat_interval: %dh}
 receivers: [{name: inbox, webhook_configs: [{url: %q}]}]

@@ -24,6 +24,7 @@ var features = []feature{
 	{"webhook", 75, []string{"ALERT_WEBHOOK_URL=$inbox/webhook"}},
 	{"routing", 50, []string{"ALERTMANAGER_CONFIG=$dir/alertmanager.yml"}},
 	{"scrape", 40, []string{"PROMETHEUS_CONFIG=$dir/prometheus.yml"}},
+	{"sending", 60, nil}, // with scrape, and without upgrade
 	{"flushes", 30, []string{"FLUSH_EVERY=20s"}},
 	{"seals", 50, []string{"FLUSH_EVERY=5s", "RAFTMETRICS_TEST_SEAL_BYTES=1024", "RAFTMETRICS_TEST_SCRUB_PERIOD=10s"}},
 	{"no-cache", 40, []string{"QUERY_CACHE_MEMORY_LIMIT=0"}},
@@ -131,6 +132,7 @@ var faults = []row{
 	{name: "receiver-slow", weight: 0.3, needs: "rules", do: onReceiver(receiverSlow)},
 	{name: "receiver-hangs", weight: 0.3, needs: "rules", do: onReceiver(receiverHangs)},
 	{name: "receiver-fails", weight: 0.4, needs: "rules", do: onReceiver(receiverFails)},
+	{name: "destination-fails", weight: 0.6, needs: "scrape sending", do: (*world).failDestination},
 	{name: "rule-slow", weight: 0.2, needs: "rules", do: onRule(slowExpr)},
 	{name: "rule-fails", weight: 0.5, needs: "rules", do: onRule(failingExpr)},
 	{name: "client-hangs", weight: 0.5, do: (*world).hangClients},

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
+	"github.com/raftmetrics/raftmetrics/tests/support/writesink"
 )
 
 // world is a cluster, its surroundings and the model of both. One goroutine uses it.
@@ -28,6 +29,7 @@ type world struct {
 	options  []string // of any node, without those of the features
 	store    *s3test.Server
 	inbox    *inbox
+	sink     *writesink.Sink
 	began    time.Time
 	total    *tally
 	growth   growth
@@ -41,6 +43,7 @@ type world struct {
 	faults      []fault
 	doomed      map[*fleet.Node]bool // their processes may exit
 	wiped       time.Time            // when a node last lost its disk
+	restored    time.Time            // when a backup last replaced the cluster, by its clock
 	disruptions []time.Time          // when nodes failed or stopped
 	backoff     time.Duration        // how long retries may pause after the faults so far
 
@@ -61,7 +64,7 @@ func newWorld(t *testing.T, s script, total *tally) *world {
 	t.Helper()
 	w := &world{
 		t: t, ctx: t.Context(), dir: t.TempDir(), features: s.features, store: s3test.Start(t),
-		inbox: startInbox(t),
+		inbox: startInbox(t), sink: writesink.Start(t),
 		began: time.Now(), total: total, growth: growth{}, pastLogs: map[*fleet.Node]string{}, step: &step{},
 		doomed: map[*fleet.Node]bool{}, samples: oracle.Model{},
 	}
@@ -82,6 +85,9 @@ func newWorld(t *testing.T, s script, total *tally) *world {
 				o.Environment = append(o.Environment, places.Replace(option))
 			}
 		}
+	}
+	if w.isSending() {
+		o.Environment = append(o.Environment, "ENABLE_FEATURE=remote-write-sender")
 	}
 	if w.has("cluster") {
 		o.Workers = 2
