@@ -141,7 +141,8 @@ func (w *outgoingWrite) collect(c outbound.Columns) {
 	for from, until := 0, 0; from < len(c.Series); from = until {
 		at := metric.Timestamp(c.Timestamps[from]).UnixMilli()
 		until = from + 1
-		for until < len(c.Series) && c.Series[until] == c.Series[from] && c.Timestamps[until] == c.Timestamps[until-1]+1 {
+		for until < len(c.Series) && c.Series[until] == c.Series[from] &&
+			c.Timestamps[until] == c.Timestamps[until-1]+1 {
 			until++ // The values of a payload are a microsecond apart.
 		}
 		newest := &w.newest[c.Series[from]]

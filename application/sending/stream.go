@@ -16,7 +16,7 @@ const (
 	// The bounds on the wait for more samples. Each batch costs two entries of the shard's log.
 	batchWaitMin = 200 * time.Millisecond
 	batchWaitMax = 5 * time.Second
-	// takeoverWait lets the writes that have waited for the shard's new leader, and arrive in any order, join one batch.
+	// takeoverWait lets the writes that have waited for a new leader, and arrive in any order, join one batch.
 	takeoverWait = 2 * time.Second
 	// exemplarWait lets the exemplars of a batch arrive in their own shards.
 	exemplarWait = 500 * time.Millisecond

@@ -84,8 +84,8 @@ type Node interface {
 	// Alerts returns the newest alerts of the rule groups that the node evaluates, and fails if its version has no
 	// router. A snapshot whose digest is in known comes without its alerts.
 	Alerts(ctx context.Context, known []uint64) ([]routing.Snapshot, error)
-	// Outbox returns what the node has of a shard's outbox, also without a replica. The records are those of Outbox.Read.
-	// It needs cluster.Outbox.
+	// Outbox returns what the node has of a shard's outbox, also without a replica. The records are those of
+	// Outbox.Read. It needs cluster.Outbox.
 	Outbox(ctx context.Context, id shard.ID, wanted outbox.Range) (outbox.Page, error)
 }
 

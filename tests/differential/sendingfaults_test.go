@@ -249,7 +249,7 @@ type pointKey struct {
 	millis       int64
 }
 
-// pointsOf returns the result of a query for a range vector, without NaNs, as which VictoriaMetrics shows stale markers.
+// pointsOf returns the result of a query for a range vector, without NaNs: VictoriaMetrics' stale markers.
 func pointsOf(ctx context.Context, c *node.Client, query string, at time.Time) (map[pointKey]float64, error) {
 	var response struct {
 		Data struct {

@@ -72,7 +72,7 @@ func (s *Set) readExemplars(ctx context.Context, samples []outbox.Sample) (exemp
 	return found, err
 }
 
-// readAnnotations visits the series of exemplars or metadata between two milliseconds, each with the name of its metric.
+// readAnnotations visits the series of exemplars or metadata between two milliseconds, each with its metric.
 func (s *Set) readAnnotations(
 	ctx context.Context, kind string, first, last int64, visit func(about string, series rawdata.Series),
 ) error {
