@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -60,7 +61,7 @@ func (m *machine) storeAndQueue(ctx context.Context, columns outbound.Columns) (
 		return command.Outcome{}, fmt.Errorf("look up the series of outgoing samples: %w", err)
 	}
 	w.collect(columns)
-	if err := m.dropStoredLate(ctx, w); err != nil {
+	if err := m.dropStoredLate(ctx, w, columns.Rule.Slot()); err != nil {
 		return command.Outcome{}, fmt.Errorf("look up late outgoing samples: %w", err)
 	}
 	outcome, err := m.store(ctx, columns)
@@ -170,15 +171,21 @@ func (w *outgoingWrite) collect(c outbound.Columns) {
 // dropStoredLate removes the samples that are older than the newest of their series and already stored, as after the
 // retry of a write. A receiver would reject them. It costs at most one read, so a write with many late samples keeps
 // some.
-func (m *machine) dropStoredLate(ctx context.Context, w *outgoingWrite) error {
+func (m *machine) dropStoredLate(ctx context.Context, w *outgoingWrite, slot target.Slot) error {
 	var late []outbound.SeriesSample
 	for i := 0; i < len(w.samples) && len(late) < rawdata.SelectorsMax; i++ {
 		s := &w.samples[i]
 		if s.At >= s.Previous {
 			continue
 		}
-		if series, err := metric.ParseSeriesKey(string(s.Key)); err == nil {
-			at := metric.Timestamp(s.At) * metric.Millisecond
+		at := metric.Timestamp(s.At) * metric.Millisecond
+		series, err := metric.ParseSeriesKey(string(s.Key))
+		if err != nil {
+			continue
+		}
+		isKnownNew := !slot.IsZero() && slot.IsScrapeTime(at) && !metric.IsStale(s.Value) &&
+			!slot.Replaces(series.Name(), 0, s.Value) // Otherwise settle would have dropped it.
+		if !isKnownNew {
 			late = append(late, outbound.SeriesSample{Key: uint32(i), Series: series, At: at})
 		}
 	}
