@@ -152,7 +152,7 @@ test-prometheus: bin/prometheus ## compare real nodes with Prometheus under rand
 .PHONY: soak-sending bench-sending
 soak-sending: bin/prometheus ## send remote write for 30 minutes of kills, a replacement and an outage; SOAK passes flags
 	$(DIFFERENTIAL) -timeout 0 -run SendingUnderFaults -send-for 30m $(SOAK)
-bench-sending: bin/prometheus ## measure what sending remote write costs, beside Prometheus, in 5 minutes
+bench-sending: bin/prometheus ## measure what sending remote write costs, beside Prometheus, in 8 minutes
 	$(DIFFERENTIAL) -timeout 0 -run '^$$' -bench Sending -benchtime 1x $(BENCH)
 
 .PHONY: soak soak-model soak-prometheus

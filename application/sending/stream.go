@@ -182,7 +182,7 @@ func (s *stream) sendBatch(ctx context.Context, records []outbox.Record) error {
 		return err
 	}
 	for _, request := range outbox.Requests(samples, int(next.RequestSamples)) {
-		result, attempts := s.deliver(ctx, request)
+		result, attempts := s.deliver(ctx, s.destination.NewRequest(request))
 		if result.Retry {
 			return ctx.Err()
 		}
@@ -195,9 +195,9 @@ func (s *stream) sendBatch(ctx context.Context, records []outbox.Record) error {
 }
 
 // deliver repeats a request until its result is final, or ctx ends.
-func (s *stream) deliver(ctx context.Context, request []outbox.Sample) (result outbound.SendResult, attempts int) {
+func (s *stream) deliver(ctx context.Context, request outbound.SendRequest) (result outbound.SendResult, attempts int) {
 	for {
-		result = s.destination.Send(ctx, request, attempts)
+		result = request.Send(ctx)
 		attempts++
 		if !result.Retry {
 			s.noteError(nil)

@@ -166,7 +166,15 @@ func (w *world) Settings() outbound.DestinationSettings {
 	}
 }
 
-func (w *world) Send(_ context.Context, samples []outbox.Sample, _ int) outbound.SendResult {
+type request struct {
+	to      *world
+	samples []outbox.Sample
+}
+
+func (w *world) NewRequest(samples []outbox.Sample) outbound.SendRequest { return request{w, samples} }
+
+func (r request) Send(context.Context) outbound.SendResult {
+	w, samples := r.to, r.samples
 	w.Lock()
 	defer w.Unlock()
 	if w.respond != nil {

@@ -51,9 +51,15 @@ type DestinationSettings struct {
 type Destination interface {
 	// Settings returns its settings, which never change.
 	Settings() DestinationSettings
-	// Send makes one attempt to deliver samples in one request, within the destination's timeout. It leaves out those
-	// that its configuration drops. attempt counts from 0.
-	Send(ctx context.Context, samples []outbox.Sample, attempt int) SendResult
+	// NewRequest returns, without blocking, one request for samples, which it keeps. It leaves out those that the
+	// destination's configuration drops.
+	NewRequest(samples []outbox.Sample) SendRequest
+}
+
+// SendRequest is a request to a destination, for one goroutine.
+type SendRequest interface {
+	// Send makes a further attempt to deliver it, within the destination's timeout.
+	Send(ctx context.Context) SendResult
 }
 
 // SendResult is the outcome of an attempt to deliver samples.

@@ -25,8 +25,8 @@ import (
 
 var (
 	steadyFlag  = flag.Duration("steady", time.Minute, "how long BenchmarkSending measures with a working receiver")
-	backlogFlag = flag.Duration("backlog", 15*time.Second, "its first outage; the second is ten times as long")
-	seriesFlag  = flag.Int("series", 1000, "the series of each of its targets")
+	backlogFlag = flag.Duration("backlog", 30*time.Second, "its first outage; the second is ten times as long")
+	seriesFlag  = flag.Int("series", 300, "the series of each of its targets")
 )
 
 // costSubject is a server that scrapes, and the receiver that counts what it sends.

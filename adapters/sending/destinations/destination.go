@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,38 +47,73 @@ func (d *destination) isVersion2() bool {
 	return d.entry.ProtobufMessage == remoteapi.WriteV2MessageType
 }
 
-// Send implements outbound.Destination.
-func (d *destination) Send(ctx context.Context, samples []outbox.Sample, attempt int) outbound.SendResult {
-	if err := d.prepare(ctx); err != nil {
-		return outbound.SendResult{Err: d.redact(err, nil), Retry: true}
+// NewRequest implements outbound.Destination.
+func (d *destination) NewRequest(samples []outbox.Sample) outbound.SendRequest {
+	return &request{to: d, samples: samples}
+}
+
+// request implements outbound.SendRequest.
+type request struct {
+	to       *destination
+	samples  []outbox.Sample
+	attempts int
+
+	// build sets these.
+	body       []byte
+	count      int // of the samples in body
+	dropped    int
+	dropReason string
+	families   []*family // to announce
+}
+
+// Send implements outbound.SendRequest.
+func (r *request) Send(ctx context.Context) (result outbound.SendResult) {
+	if r.body == nil || r.to.entry.QueueConfig.SampleAgeLimit > 0 { // Samples age between attempts.
+		if err := r.build(ctx); err != nil {
+			return outbound.SendResult{Err: r.to.redact(err, nil), Retry: true}
+		}
 	}
-	r := newRequest(d.entry.ProtobufMessage)
-	defer requests.Put(r)
-	if err := d.encode(ctx, r, samples); err != nil {
-		return outbound.SendResult{Err: err, Retry: true}
-	}
-	var result outbound.SendResult
-	if r.samples > 0 {
-		result = d.post(ctx, r.finish(), r.samples, attempt)
+	if r.count > 0 {
+		result = r.to.post(ctx, r.body, r.count, r.attempts)
+		r.attempts++
 	}
 	if result.Retry {
 		return result
 	}
 	result.Dropped = r.dropped
 	result.DropReason = r.dropReason
-	if result.Err == nil && !d.isVersion2() && d.entry.MetadataConfig.Send {
-		d.announce(ctx, r.families)
+	if result.Err == nil {
+		r.to.announce(ctx, r.families)
 	}
 	return result
 }
 
+func (r *request) build(ctx context.Context) error {
+	if err := r.to.prepare(ctx); err != nil {
+		return err
+	}
+	e := newEncoder(r.to.entry.ProtobufMessage)
+	defer encoders.Put(e)
+	if err := r.to.encode(ctx, e, r.samples); err != nil {
+		return err
+	}
+	r.body = e.finish()
+	r.count = e.samples
+	r.dropped = e.dropped
+	r.dropReason = e.dropReason
+	if !e.isVersion2 {
+		r.families = slices.Collect(maps.Keys(e.families))
+	}
+	return nil
+}
+
 // encode adds the samples that the destination gets to a request.
-func (d *destination) encode(ctx context.Context, r *request, samples []outbox.Sample) (err error) {
+func (d *destination) encode(ctx context.Context, e *encoder, samples []outbox.Sample) (err error) {
 	var exemplars exemplarsByKey
 	if d.entry.SendExemplars {
 		exemplars, err = d.set.readExemplars(ctx, samples)
 		if errors.Is(err, rawdata.ErrTooMany) {
-			r.dropReason = "exemplars were dropped, because there are too many to read"
+			e.dropReason = "exemplars were dropped, because there are too many to read"
 		} else if err != nil {
 			return fmt.Errorf("read exemplars: %w", err)
 		}
@@ -101,14 +138,14 @@ func (d *destination) encode(ctx context.Context, r *request, samples []outbox.S
 		switch {
 		case len(p.labels) == 0, isHistogramIn1 && !d.entry.SendNativeHistograms:
 		case isHistogramIn1 && histogram.IsCustomBucketsSchema(p.histogram.Schema):
-			r.drop("protocol 1.0 has no native histograms with custom buckets")
+			e.drop("protocol 1.0 has no native histograms with custom buckets")
 		case ageLimit > 0 && s.At < oldest:
-			r.drop("they are older than sample_age_limit")
+			e.drop("they are older than sample_age_limit")
 		default:
 			p.family = families[string(nameOf(s.Key))]
 			p.exemplars = exemplars.of(s)
-			r.add(&p)
+			e.add(&p)
 		}
 	}
-	return r.err
+	return e.err
 }

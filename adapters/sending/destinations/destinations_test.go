@@ -64,7 +64,7 @@ func TestResponses(t *testing.T) {
 			}
 		}))
 		defer server.Close()
-		got := use(t, newSet(t), server.URL, settings).Send(t.Context(), twoSamples, 0)
+		got := use(t, newSet(t), server.URL, settings).NewRequest(twoSamples).Send(t.Context())
 		want.Err = got.Err
 		if got != want || (got.Err != nil) != (want.Retry || want.Rejected > 0) {
 			t.Errorf("Send=%+v, want %+v", got, want)
@@ -95,7 +95,7 @@ func TestErrorsHaveNoSecrets(t *testing.T) {
 	}
 	d := use(t, newSet(t), sink.URL+"/hunter2-path?k=hunter2-query",
 		", headers: {X-Key: hunter2-header}, authorization: {credentials_file: "+file+"}")
-	got := fmt.Sprint(d.Send(t.Context(), twoSamples, 0).Err, d.Settings())
+	got := fmt.Sprint(d.NewRequest(twoSamples).Send(t.Context()).Err, d.Settings())
 	if strings.Contains(got, "hunter2") || strings.Count(got, "(hidden)") != 4 {
 		t.Errorf("the error is %q, want four hidden secrets", got)
 	}
@@ -106,13 +106,13 @@ func TestCertificateMayAppearLater(t *testing.T) {
 	defer server.Close()
 	file := filepath.Join(t.TempDir(), "ca.pem")
 	d := use(t, newSet(t), server.URL, ", tls_config: {ca_file: "+file+"}")
-	before := d.Send(t.Context(), twoSamples, 0)
+	before := d.NewRequest(twoSamples).Send(t.Context())
 	err := os.WriteFile(
 		file,
 		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}),
 		0o600,
 	)
-	if after := d.Send(t.Context(), twoSamples, 1); err != nil || !before.Retry || after.Sent != 2 {
+	if after := d.NewRequest(twoSamples).Send(t.Context()); err != nil || !before.Retry || after.Sent != 2 {
 		t.Errorf("Send=%+v, then %+v (%v), want a retry that succeeds", before, after, err)
 	}
 }

@@ -130,7 +130,7 @@ type announcements struct {
 }
 
 // announce sends metadata in requests of their own, as protocol 1.0 has it. The next interval repeats those that fail.
-func (d *destination) announce(ctx context.Context, families map[*family][]byte) {
+func (d *destination) announce(ctx context.Context, families []*family) {
 	var due []*family
 	now := d.set.c.Clock.Monotonic()
 	a := &d.announced
@@ -139,7 +139,7 @@ func (d *destination) announce(ctx context.Context, families map[*family][]byte)
 		a.names = map[string]bool{}
 		a.since = now
 	}
-	for f := range families {
+	for _, f := range families {
 		if !a.names[f.MetricFamilyName] {
 			a.names[f.MetricFamilyName] = true
 			due = append(due, f)
@@ -147,11 +147,11 @@ func (d *destination) announce(ctx context.Context, families map[*family][]byte)
 	}
 	a.Unlock()
 	for some := range slices.Chunk(due, max(d.entry.MetadataConfig.MaxSamplesPerSend, 1)) {
-		var r request
+		var e encoder
 		for _, f := range some {
-			r.body = r.appendMessage(r.body, requestMetadata1, f)
+			e.body = e.appendMessage(e.body, requestMetadata1, f)
 		}
-		if err := d.post(ctx, r.finish(), 0, 0).Err; err != nil && ctx.Err() == nil {
+		if err := d.post(ctx, e.finish(), 0, 0).Err; err != nil && ctx.Err() == nil {
 			d.set.c.Observer.TaskFailed("send metadata to remote_write "+d.settings.Name, err)
 			return
 		}
