@@ -117,6 +117,10 @@ func (a *response) parse(body []byte, contentType string) error {
 		meta *family
 		name []byte
 	)
+	enter := func(familyName []byte) {
+		name = append(name[:0], familyName...) // The protobuf parser reuses that memory for the next series.
+		meta = a.cache.familyOf(name)
+	}
 	for {
 		if !a.memory.grow(a.cache.bytes + a.sampleBytes) {
 			a.cache.overflowed = true
@@ -131,19 +135,16 @@ func (a *response) parse(body []byte, contentType string) error {
 		}
 		switch entry {
 		case textparse.EntryType:
-			var kind model.MetricType
-			name, kind = p.Type()
-			meta = a.cache.familyOf(name)
+			of, kind := p.Type()
+			enter(of)
 			meta.change(&meta.Type, kind)
 		case textparse.EntryHelp:
-			var help []byte
-			name, help = p.Help()
-			meta = a.cache.familyOf(name)
+			of, help := p.Help()
+			enter(of)
 			a.cache.describe(meta, &meta.Help, help)
 		case textparse.EntryUnit:
-			var unit []byte
-			name, unit = p.Unit()
-			meta = a.cache.familyOf(name)
+			of, unit := p.Unit()
+			enter(of)
 			a.cache.describe(meta, &meta.Unit, unit)
 		case textparse.EntrySeries, textparse.EntryHistogram:
 			if err := a.sample(p, entry == textparse.EntryHistogram, name, meta); err != nil {
