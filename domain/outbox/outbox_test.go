@@ -87,3 +87,29 @@ func TestRequestsCostNoNewSample(t *testing.T) {
 		}
 	})
 }
+
+func TestDistantTimestampsGetTheirOwnRequests(t *testing.T) {
+	const minute = 60_000
+	var batch []outbox.Sample
+	for i, minutes := range []int64{200, 20, 215, 201, 21, 200, 202} {
+		batch = append(batch, outbox.Sample{Key: []byte{byte(i)}, At: minutes * minute, Previous: outbox.NoPrevious})
+	}
+	f := func(want string) {
+		t.Helper()
+		var got [][]int64
+		for _, request := range outbox.Requests(batch, 3) {
+			var minutes []int64
+			for _, s := range request {
+				minutes = append(minutes, s.At/minute)
+			}
+			got = append(got, minutes)
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("the requests have the minutes %v, want %s", got, want)
+		}
+	}
+	f("[[20 21] [200 200 201] [202] [215]]")
+	batch[0].Previous = 201 * minute // These two are late.
+	batch[1].Previous = 201 * minute
+	f("[[21] [200 201 202] [215] [20] [200]]")
+}

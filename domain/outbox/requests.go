@@ -5,6 +5,10 @@ import (
 	"slices"
 )
 
+// requestSpanMillis bounds the difference between the timestamps of a request. Receivers reject a whole request for one
+// sample that is too old or too new; Prometheus allows an hour and ten minutes, respectively.
+const requestSpanMillis = 5 * 60 * 1000
+
 // Requests cuts a batch into requests of at most size samples, which must be sent one after the other. The result
 // depends only on the arguments, so a repeated batch has the same requests.
 //
@@ -21,7 +25,7 @@ func Requests(batch []Sample, size int) [][]Sample {
 	}
 	size = max(size, 1)
 	if len(disordered) == 0 {
-		return slices.Collect(slices.Chunk(batch, size))
+		return cut(batch, size)
 	}
 	var ordered, late []Sample
 	for _, s := range batch {
@@ -38,7 +42,7 @@ func Requests(batch []Sample, size int) [][]Sample {
 	for _, key := range keys {
 		series := disordered[key]
 		newest := series[0].Previous
-		slices.SortStableFunc(series, func(a, b Sample) int { return cmp.Compare(a.At, b.At) })
+		slices.SortStableFunc(series, byTime)
 		for i, s := range series {
 			s.Previous = newest
 			switch {
@@ -51,5 +55,23 @@ func Requests(batch []Sample, size int) [][]Sample {
 			}
 		}
 	}
-	return slices.AppendSeq(slices.Collect(slices.Chunk(ordered, size)), slices.Chunk(late, size))
+	return append(cut(ordered, size), cut(late, size)...)
 }
+
+// cut divides samples into requests within size and requestSpanMillis. Series that are in the order of time stay so.
+func cut(samples []Sample, size int) (requests [][]Sample) {
+	if len(samples) == 0 || slices.MaxFunc(samples, byTime).At-slices.MinFunc(samples, byTime).At <= requestSpanMillis {
+		return slices.Collect(slices.Chunk(samples, size))
+	}
+	for rest := slices.SortedStableFunc(slices.Values(samples), byTime); len(rest) > 0; {
+		count := 1
+		for count < min(size, len(rest)) && rest[count].At-rest[0].At <= requestSpanMillis {
+			count++
+		}
+		requests = append(requests, rest[:count])
+		rest = rest[count:]
+	}
+	return requests
+}
+
+func byTime(a, b Sample) int { return cmp.Compare(a.At, b.At) }
