@@ -19,7 +19,7 @@ import (
 )
 
 func unavailable() outbound.SendResult {
-	return outbound.SendResult{Err: errors.New("503"), Retry: true}
+	return outbound.SendResult{Err: errors.New("503"), Retry: true, MayBeStored: true}
 }
 
 // want checks the number of received samples, and a part of the nodes' failures; "" means none.
@@ -83,6 +83,26 @@ func TestRejectionIsReportedAndNotRetried(t *testing.T) {
 		w.pass(2 * time.Minute)
 		w.want(2, "")
 	})
+}
+
+func TestRejectedRetryIsALossUnlessItMayBeStored(t *testing.T) {
+	for mayBeStored, failure := range map[bool]string{false: "3 samples were rejected", true: ""} {
+		inWorld(t, func(w *world) {
+			results := []outbound.SendResult{
+				{Err: errors.New("first"), Retry: true, MayBeStored: mayBeStored},
+				{Err: errors.New("refused"), Retry: true},
+				{Err: errors.New("400"), Rejected: 3, MayBeDuplicate: true},
+			}
+			w.respond = func() outbound.SendResult {
+				next := results[0]
+				results = results[1:]
+				return next
+			}
+			w.store(3, 0, 1)
+			w.pass(time.Minute)
+			w.want(0, failure)
+		})
+	}
 }
 
 func TestBacklogFollowsItsShard(t *testing.T) {

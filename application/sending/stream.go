@@ -182,11 +182,10 @@ func (s *stream) sendBatch(ctx context.Context, records []outbox.Record) error {
 		return err
 	}
 	for _, request := range outbox.Requests(samples, int(next.RequestSamples)) {
-		result, attempts := s.deliver(ctx, s.destination.NewRequest(request))
+		result := s.deliver(ctx, s.destination.NewRequest(request), isRepeated)
 		if result.Retry {
 			return ctx.Err()
 		}
-		result.MayBeDuplicate = result.MayBeDuplicate && (isRepeated || attempts > 1)
 		s.count(result)
 	}
 	next.Done = end
@@ -194,18 +193,19 @@ func (s *stream) sendBatch(ctx context.Context, records []outbox.Record) error {
 	return s.store(ctx, next)
 }
 
-// deliver repeats a request until its result is final, or ctx ends.
-func (s *stream) deliver(ctx context.Context, request outbound.SendRequest) (result outbound.SendResult, attempts int) {
-	for {
-		result = request.Send(ctx)
-		attempts++
+// deliver repeats a request until its result is final, or ctx ends. mayBeStored says that the receiver may have it.
+func (s *stream) deliver(ctx context.Context, request outbound.SendRequest, mayBeStored bool) outbound.SendResult {
+	for attempts := 1; ; attempts++ {
+		result := request.Send(ctx)
 		if !result.Retry {
 			s.noteError(nil)
-			return result, attempts
+			result.MayBeDuplicate = result.MayBeDuplicate && mayBeStored
+			return result
 		}
+		mayBeStored = mayBeStored || result.MayBeStored
 		s.noteError(result.Err)
 		if !pause(ctx, s.c.Timer, max(s.settings.Backoff.Delay(attempts), min(result.RetryAfter, retryAfterMax))) {
-			return result, attempts
+			return result
 		}
 	}
 }

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -27,6 +29,12 @@ var (
 	errRedirected = errors.New("the receiver redirects to a page that takes no samples; use the final URL")
 	errVersion1   = errors.New("the receiver confirms no samples, so it seems to lack protocol 2.0; " +
 		"remove protobuf_message")
+)
+
+// The protocol has no status for a repetition, so only the text of a rejection tells it from a loss.
+var (
+	repetitionText = regexp.MustCompile(`(?i)out.of.order|duplicate.(sample|timestamp)|409 Conflict`)
+	boundsText     = regexp.MustCompile(`(?i)out.of.bounds|too.old|too.far`)
 )
 
 // prepare builds the client. It is tried for each request until it succeeds, since a certificate may appear later.
@@ -74,11 +82,13 @@ func (d *destination) prepare(ctx context.Context) error {
 	return nil
 }
 
-// exchange is what Prometheus' client does not tell about its last response. It is zero without one.
+// exchange is what Prometheus' client does not tell about its last request and the response, if there is one.
 type exchange struct {
 	status  int
 	header  http.Header
 	request *http.Request // with its credentials
+
+	hasDialFailed bool
 }
 
 type exchangeKey struct{}
@@ -89,8 +99,14 @@ type recordingTransport struct{ next http.RoundTripper }
 // RoundTrip implements http.RoundTripper.
 func (t recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.next.RoundTrip(r)
-	if x, ok := r.Context().Value(exchangeKey{}).(*exchange); ok && err == nil {
+	x, ok := r.Context().Value(exchangeKey{}).(*exchange)
+	if !ok {
+		return response, err
+	}
+	if err == nil {
 		*x = exchange{status: response.StatusCode, header: response.Header, request: cmp.Or(response.Request, r)}
+	} else if failure, is := errors.AsType[*net.OpError](err); is {
+		x.hasDialFailed = failure.Op == "dial"
 	}
 	return response, err
 }
@@ -106,13 +122,16 @@ func (d *destination) post(ctx context.Context, body []byte, samples, attempt in
 		d.isSelf.Store(true)
 		return outbound.SendResult{Err: errSelf, Retry: true}
 	case isRecoverable:
-		return outbound.SendResult{Err: d.redact(err, x.request), Retry: true, RetryAfter: retryAfter(x.header)}
+		return outbound.SendResult{
+			Err: d.redact(err, x.request), Retry: true, RetryAfter: retryAfter(x.header),
+			MayBeStored: !x.hasDialFailed && x.status != http.StatusTooManyRequests,
+		}
 	case x.request != nil && x.request.Method != http.MethodPost:
 		return outbound.SendResult{Err: errRedirected, Retry: true}
 	case err != nil:
 		return outbound.SendResult{
 			Err: d.redact(err, x.request), Sent: written, Rejected: samples - written,
-			MayBeDuplicate: x.status == http.StatusBadRequest || x.status == http.StatusConflict,
+			MayBeDuplicate: mayBeDuplicate(x.status, err.Error()),
 		}
 	case d.isVersion2() && !stats.Confirmed:
 		return outbound.SendResult{Err: errVersion1, Rejected: samples}
@@ -121,6 +140,12 @@ func (d *destination) post(ctx context.Context, body []byte, samples, attempt in
 		return outbound.SendResult{Err: err, Sent: written, Rejected: samples - written, MayBeDuplicate: true}
 	}
 	return outbound.SendResult{Sent: samples}
+}
+
+// mayBeDuplicate reports whether a rejection is one that receivers give for samples that they already have.
+func mayBeDuplicate(status int, text string) bool {
+	return (status == http.StatusBadRequest || status == http.StatusConflict) &&
+		repetitionText.MatchString(text) && !boundsText.MatchString(text)
 }
 
 // retryAfter returns the pause that a response asks for, or 0. A date counts from the receiver's own clock.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -72,18 +73,53 @@ func TestResponses(t *testing.T) {
 	}
 	const written = "X-Prometheus-Remote-Write-Samples-Written"
 	f("", 204, nil, outbound.SendResult{Sent: 2})
-	f("", 500, nil, outbound.SendResult{Retry: true})
+	f("", 500, nil, outbound.SendResult{Retry: true, MayBeStored: true})
 	f("", 429, http.Header{"Retry-After": {"7"}}, outbound.SendResult{Retry: true, RetryAfter: 7 * time.Second})
 	f("", 503, http.Header{"Retry-After": {"Mon, 01 Jan 2001 00:01:00 GMT"}, "Date": {"Mon, 01 Jan 2001 00:00:00 GMT"}},
-		outbound.SendResult{Retry: true, RetryAfter: time.Minute})
+		outbound.SendResult{Retry: true, RetryAfter: time.Minute, MayBeStored: true})
 	f("", 302, http.Header{"Location": {"/login"}}, outbound.SendResult{Retry: true})
-	f("", 400, nil, outbound.SendResult{Rejected: 2, MayBeDuplicate: true})
+	f("", 400, nil, outbound.SendResult{Rejected: 2})
+	f("", 409, nil, outbound.SendResult{Rejected: 2, MayBeDuplicate: true})
 	f("", 401, nil, outbound.SendResult{Rejected: 2})
 	f(version2, 204, nil, outbound.SendResult{Rejected: 2})
 	f(version2, 204, http.Header{written: {"2"}}, outbound.SendResult{Sent: 2})
-	f(version2, 400, http.Header{written: {"1"}}, outbound.SendResult{Sent: 1, Rejected: 1, MayBeDuplicate: true})
+	f(version2, 400, http.Header{written: {"1"}}, outbound.SendResult{Sent: 1, Rejected: 1})
 	f(", queue_config: {sample_age_limit: 1h}", 500, nil,
 		outbound.SendResult{Dropped: 2, DropReason: "they are older than sample_age_limit"})
+}
+
+func TestRepetitionsAreToldFromLosses(t *testing.T) {
+	for text, want := range map[string]bool{
+		"out of order sample":                 true,
+		"duplicate sample for timestamp":      true,
+		"out of bounds":                       false,
+		"out of order sample\ntoo old sample": false,
+		"duplicate label":                     false,
+		"series limit exceeded":               false,
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, text, http.StatusBadRequest)
+		}))
+		t.Cleanup(server.Close)
+		got := use(t, newSet(t), server.URL, "").NewRequest(twoSamples).Send(t.Context())
+		if got.MayBeDuplicate != want {
+			t.Errorf("Send=%+v for %q, want MayBeDuplicate=%v", got, text, want)
+		}
+	}
+}
+
+func TestFailedDialStoresNothing(t *testing.T) {
+	refusing := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return nil, &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded}
+	}}
+	d, _ := use(t, newSet(t), writesink.Start(t).URL, "").(*destination)
+	if err := d.prepare(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	d.client.Client.Transport = recordingTransport{refusing}
+	if got := d.NewRequest(twoSamples).Send(t.Context()); !got.Retry || got.MayBeStored {
+		t.Errorf("Send=%+v, want a retry of samples that are not stored", got)
+	}
 }
 
 func TestErrorsHaveNoSecrets(t *testing.T) {
