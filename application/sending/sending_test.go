@@ -174,9 +174,13 @@ func TestCursorIsRemovedOnlyWithProof(t *testing.T) {
 		w.isConfigured = false
 		w.isUnknown = true
 		f(time.Hour, 1)
+		w.store(5, 0, 1)
 		w.isUnknown = false
 		f(50*time.Second, 1)
 		f(30*time.Second, 0)
+		if len(w.logged) != 1 || !strings.HasPrefix(w.logged[0], "5 samples were dropped") {
+			w.t.Errorf("the log has %q, want the discarded backlog", w.logged)
+		}
 		w.level--
 		w.isConfigured = true
 		f(time.Minute, 0)

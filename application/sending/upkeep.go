@@ -91,12 +91,23 @@ func (s *Service) removeCursors(
 			if now-since < removedAfter || s.c.Owners.Leader(id) != s.c.Self {
 				continue
 			}
-			if err := s.move(ctx, id, outbox.Change{From: cursor}); err != nil {
-				s.c.Observer.TaskFailed(fmt.Sprintf("remove a destination of remote_write from shard %v", id), err)
-			}
+			s.removeCursor(ctx, id, cursor)
 		}
 	}
 	return unwanted
+}
+
+// removeCursor removes a cursor, and logs the backlog that goes with it. No node knows the destination's name any more.
+func (s *Service) removeCursor(ctx context.Context, id shard.ID, cursor outbox.Cursor) {
+	end := s.c.Machine.Outbox(id).State.End
+	if err := s.move(ctx, id, outbox.Change{From: cursor}); err != nil {
+		s.c.Observer.TaskFailed(fmt.Sprintf("remove a destination of remote_write from shard %v", id), err)
+		return
+	}
+	if end > cursor.Done {
+		reason := fmt.Sprintf("shard %v kept them for an entry that was removed, or has another name or URL", id)
+		s.c.Observer.SamplesNotSent("(removed)", fmt.Sprintf(droppedFormat, end-cursor.Done, reason))
+	}
 }
 
 // trimMoved frees what is done of the shards that have left this node.

@@ -41,6 +41,7 @@ type world struct {
 
 	respond  func() outbound.SendResult // before the destination looks at a request
 	received []int64
+	logged   []string
 }
 
 type member struct {
@@ -116,8 +117,13 @@ func (w *world) store(samples int, nodes ...int) {
 func (w *world) Changed() <-chan struct{}       { return nil }
 func (w *world) Offer(ownership.Kind, []uint64) {}
 func (w *world) TaskFailed(string, error)       {}
-func (w *world) SamplesNotSent(string, string)  {}
 func (w *world) NodeIDs() []cluster.NodeID      { return []cluster.NodeID{w.nodes[0].id, w.nodes[1].id} }
+
+func (w *world) SamplesNotSent(_, reason string) {
+	w.Lock()
+	defer w.Unlock()
+	w.logged = append(w.logged, reason)
+}
 
 func (w *world) IsShort() bool { return locked(w, func() bool { return w.isFull }) }
 
