@@ -55,6 +55,9 @@ type ShardStatus struct {
 	// CaughtUp is true once this replica votes and has applied what its leader has committed, so that a quorum can rely
 	// on it. It turns false again when the replica falls far behind or needs a snapshot.
 	CaughtUp bool
+	// SharesHistory is true while what this replica has applied is known to be in the present leader's log: it has
+	// applied an entry of that leader's term, and the leader has confirmed its commit index. Other nodes do not get it.
+	SharesHistory bool
 	// LeaderReplica is the Raft id of the leader, which may be this replica. 0 if no leader is known.
 	LeaderReplica uint64
 	Term          uint64

@@ -141,6 +141,9 @@ func (i logImage) apply(w *multiraft.LogWrite) error {
 		g.entries = append([]*raftpb.Entry(nil), g.entries[t.Index-g.state.Truncated.Index:]...)
 		g.state.Truncated = *t
 	}
+	if len(w.History) > 0 {
+		g.state.History = w.History
+	}
 	i[w.Group] = g
 	return nil
 }

@@ -1,6 +1,10 @@
 package multiraft
 
-import "go.etcd.io/raft/v3/raftpb"
+import (
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
 
 // Log stores the logs of all Raft groups of one node. Its reading methods may be called concurrently with each other
 // and with Write; Write is called by one goroutine at a time. The core never reads an entry before the Write that adds
@@ -25,10 +29,7 @@ type Log interface {
 }
 
 // LogPoint is a position in a log: an index and the term of the entry there.
-type LogPoint struct {
-	Index uint64
-	Term  uint64
-}
+type LogPoint = shard.LogPoint
 
 // LogIdentity identifies the replica that a log belongs to.
 type LogIdentity struct {
@@ -45,6 +46,7 @@ type LogState struct {
 	HardState *raftpb.HardState // nil when never written
 	Truncated LogPoint          // the point before the first entry; zero for a log that was never truncated
 	Last      uint64            // index of the last entry; Truncated.Index when there is none
+	History   shard.History     // as last written; callers must not change it
 }
 
 // First returns the index of the first entry, also when the log is still empty.
@@ -68,6 +70,8 @@ type LogWrite struct {
 	Entries []*raftpb.Entry
 	// Truncate deletes the entries up to and including this point, which becomes Truncated. It is inside the log.
 	Truncate *LogPoint
+	// History replaces the stored changes of term among the deleted entries. It comes only with Reset or Truncate.
+	History shard.History
 }
 
 // IsEmpty reports whether the write changes nothing.

@@ -1,11 +1,13 @@
 package multiraft
 
 import (
-	"slices"
+	"bytes"
 	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 // revealsLoss reports whether m shows that the log has lost entries that this replica acknowledged. A leader's
@@ -62,22 +64,53 @@ func (r *Replica) filterAfterLoss(m *raftpb.Message, out *Effects) bool {
 	}
 }
 
-// conflictsWithApplied reports whether a leader's entries differ from those this replica has applied. Every leader is
-// elected with all committed entries, so a conflict means that the quorum has lost some. Leaders of earlier terms may
-// legitimately differ.
-func (r *Replica) conflictsWithApplied(m *raftpb.Message) bool {
-	if m.GetType() != raftpb.MsgApp || m.GetTerm() < r.term {
+// conflictsWithCommitted reports whether a leader's entries, or the history of its snapshot, differ from what this
+// replica has applied or is replaying after its start. Every leader is elected with all committed entries, so a
+// conflict means that the quorum has lost some. Leaders of earlier terms may legitimately differ.
+func (r *Replica) conflictsWithCommitted(m *raftpb.Message) bool {
+	if m.GetTerm() < r.term {
 		return false
 	}
-	differs := func(index, term uint64) bool {
-		if index < r.view.truncated.Index || index > r.applied {
-			return false
-		}
-		have, err := r.view.Term(index)
-		return err == nil && have != term
+	committed := max(r.applied, r.recovered)
+	switch m.GetType() {
+	case raftpb.MsgSnap:
+		return offeredHistory(m).Contradicts(r.view.historyUpTo(committed))
+	case raftpb.MsgApp:
+		return r.appendConflicts(m, committed)
+	default:
+		return false
 	}
-	return differs(m.GetIndex(), m.GetLogTerm()) ||
-		slices.ContainsFunc(m.GetEntries(), func(e *raftpb.Entry) bool { return differs(e.GetIndex(), e.GetTerm()) })
+}
+
+// appendConflicts reports whether an append differs from the log up to a committed index.
+func (r *Replica) appendConflicts(m *raftpb.Message, committed uint64) bool {
+	differs := func(index, term uint64) bool {
+		switch {
+		case index > committed:
+			return false
+		case index < r.view.truncated.Index:
+			return r.view.history.Contradicts(shard.History{{Index: index, Term: term}})
+		}
+		return r.view.pointAt(index).Term != term
+	}
+	if differs(m.GetIndex(), m.GetLogTerm()) {
+		return true
+	}
+	var shared *raftpb.Entry // the last one with data that the log has too
+	for _, e := range m.GetEntries() {
+		if differs(e.GetIndex(), e.GetTerm()) {
+			return true
+		}
+		if e.GetIndex() > r.view.truncated.Index && e.GetIndex() <= committed && len(e.GetData()) > 0 {
+			shared = e
+		}
+	}
+	if shared == nil {
+		return false
+	}
+	// A reverted quorum has also forgotten its terms, and may use one again. Log times make the data differ.
+	own, err := r.view.Entries(shared.GetIndex(), shared.GetIndex()+1, 0)
+	return err == nil && !bytes.Equal(own[0].GetData(), shared.GetData())
 }
 
 // acksBeyondLog reports whether a follower acknowledges entries that this leader does not have. Such a follower has

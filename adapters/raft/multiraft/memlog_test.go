@@ -127,6 +127,9 @@ func (l *memLog) write(w *LogWrite) error {
 		have.entries = append(slices.Clone(have.entries[:from-s.First()]), w.Entries...)
 		s.Last = w.Entries[len(w.Entries)-1].GetIndex()
 	}
+	if len(w.History) > 0 {
+		s.History = w.History
+	}
 	if w.Truncate != nil {
 		at := *w.Truncate
 		if at.Index <= s.Truncated.Index || at.Index > s.Last || have.entries[at.Index-s.First()].GetTerm() != at.Term {

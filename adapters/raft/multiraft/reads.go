@@ -34,6 +34,8 @@ type reads struct {
 	// check is set when the leader changes. The replica then requests a confirmation without a read, to verify that the
 	// new leader has everything that was committed here.
 	check bool
+	// confirmed is set once the present leader has passed that check.
+	confirmed bool
 	// caughtUp is set once a confirmation was applied within caughtUpWithin. Until then the replica keeps requesting
 	// one, because heartbeats do not tell it how far the leader is ahead.
 	caughtUp  bool
@@ -104,6 +106,7 @@ func (r *Replica) readConfirmed(s raft.ReadState, out *Effects) {
 			r.markDiverged() // the leader does not know what was committed before the request
 			return
 		}
+		q.confirmed = true
 		if a.index <= r.applied {
 			r.completeRead(a, out)
 		} else {
@@ -167,7 +170,7 @@ func (r *Replica) tickReads(ticks int, out *Effects) {
 		a.age += ticks
 		if a.age >= readRetryTicks {
 			q.waiting = append(q.waiting, a.reads...)
-			q.check = q.check || len(a.reads) == 0 || !q.caughtUp
+			q.check = q.check || len(a.reads) == 0 || !q.caughtUp || !q.confirmed
 			continue
 		}
 		pending = append(pending, a)

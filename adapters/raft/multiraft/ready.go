@@ -28,6 +28,9 @@ func (r *Replica) collect(out *Effects) error {
 			if m.GetType() == raftpb.MsgHeartbeat {
 				r.announceNeeded(m)
 			}
+			if m.GetType() == raftpb.MsgSnap {
+				r.announceHistory(m)
+			}
 			out.Send = append(out.Send, m)
 		}
 	}
@@ -57,6 +60,7 @@ func (r *Replica) updateState(ready raft.Ready, out *Effects) {
 	r.role, r.leader, r.term = role, leader, term
 	if changed {
 		r.requeueReads()
+		r.reads.confirmed = false
 		r.reads.check = role == raft.StateFollower && leader != raft.None
 	}
 	if role == raft.StateLeader {
@@ -176,6 +180,7 @@ func (r *Replica) entriesApplied(e Applied, out *Effects) error {
 	}
 	last := entries[len(entries)-1]
 	r.applied = last.Index
+	r.appliedTerm = last.Term
 	r.view.markApplied(last.Index, r.isAlone())
 	r.deliver(e.Apply.responses, out)
 	if r.role == raft.StateLeader && !r.settled && last.Term == r.term {

@@ -62,9 +62,11 @@ type Status struct {
 	// configuration, and has applied what the leader had committed a moment earlier. It turns false again when the
 	// replica falls far behind or needs a snapshot.
 	CaughtUp bool
-	Term     uint64
-	Commit   uint64
-	Applied  uint64
+	// SharesHistory is that of outbound.ShardStatus.
+	SharesHistory bool
+	Term          uint64
+	Commit        uint64
+	Applied       uint64
 }
 
 // Replica is the core of one replica: a raft.RawNode and everything that the library leaves to its user, as a
@@ -83,6 +85,8 @@ type Replica struct {
 	term        uint64
 	commit      uint64
 	applied     uint64
+	appliedTerm uint64
+	recovered   uint64 // the commit index at the start
 	settled     bool
 	leaderAge   time.Duration            // when the Raft group last had a leader, as far as this replica knows
 	lastContact map[uint64]time.Duration // when the last message of each other replica arrived
@@ -151,6 +155,8 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 		lastContact: map[uint64]time.Duration{}, diskFailed: c.DiskFailed,
 	}
 	r.confIndex = rec.Applied.Index
+	r.appliedTerm = rec.Applied.Term
+	r.recovered = r.commit
 	r.logTime.seen = rec.Applied.LogTime
 	r.hardState.term, r.hardState.vote = r.term, rec.Stored.HardState.GetVote()
 	r.abstainIfFormerLeader()
@@ -159,7 +165,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r.view = &view{
 		log: c.Log, group: c.Group, hardState: rec.Stored.HardState, confState: confState,
 		truncated: rec.Stored.Truncated, last: rec.Stored.Last, bytesMax: c.Limits.CacheBytesMax,
-		snapshot: r.offerSnapshot,
+		snapshot: r.offerSnapshot, history: rec.Stored.History,
 	}
 	r.node, err = raft.NewRawNode(r.raftConfig(c.Logger))
 	if err != nil {
@@ -194,6 +200,8 @@ func (r *Replica) Status() Status {
 		Solo: r.settled && r.isSoleVoter(), Alone: r.settled && r.isAlone(), Voter: voter,
 		CaughtUp: r.reads.caughtUp && voter && len(r.confState.GetVotersOutgoing()) == 0,
 		Term:     r.term, Commit: r.commit, Applied: r.applied,
+		// A learner does not notice when its leader is gone.
+		SharesHistory: r.settled || (voter && r.reads.confirmed && r.appliedTerm == r.term),
 	}
 }
 
@@ -313,7 +321,7 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 	if r.filterAfterLoss(m, out) || r.filterWhileAbstaining(m) {
 		return
 	}
-	if r.conflictsWithApplied(m) {
+	if r.conflictsWithCommitted(m) {
 		r.markDiverged()
 		return
 	}

@@ -103,13 +103,10 @@ func (r *Replica) truncate(out *Effects) {
 	if to == r.view.truncated.Index {
 		return
 	}
-	term, err := r.view.Term(to)
-	if err != nil {
-		panic(logFailure{err})
-	}
-	at := LogPoint{Index: to, Term: term}
+	at := r.view.pointAt(to)
+	history := r.view.remember(r.view.termChanges(r.view.truncated, at))
 	r.view.truncate(at)
-	a := &Append{Write: LogWrite{Group: r.group, Truncate: &at}}
+	a := &Append{Write: LogWrite{Group: r.group, Truncate: &at, History: history}}
 	r.takeHardState(a)
 	out.Appends = append(out.Appends, a)
 }

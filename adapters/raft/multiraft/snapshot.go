@@ -4,6 +4,8 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 // snapshotRetryTicks is how often a leader repeats the offer of a snapshot to a follower that still needs it.
@@ -16,6 +18,7 @@ type snapshots struct {
 	offered    *Snapshot        // to a follower since the last Step
 	age        int              // ticks since the last offers were repeated
 	installing *InstallSnapshot // from the reset of the log until the state is replaced
+	history    shard.History    // of the snapshot that was fetched last
 }
 
 // offerSnapshot returns the snapshot that raft sends to a follower which needs entries that the log has dropped.
@@ -71,6 +74,7 @@ func (r *Replica) snapshotFetched(m *raftpb.Message) {
 	if r.snapshots.installing != nil {
 		return
 	}
+	r.snapshots.history = offeredHistory(m)
 	now := r.node.BasicStatus()
 	if m.GetTerm() < now.GetTerm() && now.RaftState == raft.StateFollower && now.Lead != raft.None {
 		m = &raftpb.Message{
@@ -85,6 +89,7 @@ func (r *Replica) resetToSnapshot(s *raftpb.Snapshot, a *Append) {
 	meta := s.GetMetadata()
 	at := LogPoint{Index: meta.GetIndex(), Term: meta.GetTerm()}
 	a.Write.Reset = &at
+	a.Write.History = r.view.remember(r.snapshots.history)
 	r.view.reset(at)
 	snapshot, err := snapshotOf(s)
 	if err != nil {
@@ -108,6 +113,7 @@ func snapshotOf(s *raftpb.Snapshot) (Snapshot, error) {
 func (r *Replica) snapshotInstalled(e SnapshotInstalled, out *Effects) {
 	r.snapshots.installing = nil
 	r.applied = max(r.applied, e.Install.Snapshot.Index)
+	r.appliedTerm = max(r.appliedTerm, e.Install.Snapshot.Term)
 	r.logTime.seen = max(r.logTime.seen, e.LogTime)
 	r.deliver(e.Install.responses, out)
 	r.completeReads(out)

@@ -7,6 +7,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 // view is the log as raft sees it: with all writes that were emitted, durable or not. It keeps the newest entries in
@@ -19,6 +21,7 @@ type view struct {
 	confState *raftpb.ConfState
 	truncated LogPoint
 	last      uint64
+	history   shard.History // of the truncated entries; replaced, never changed
 
 	recent      []*raftpb.Entry // contiguous, ends at last
 	recentBytes int

@@ -19,6 +19,7 @@ import (
 //	group 8 | 'i'                    1 | replica id 8 | founding …
 //	group 8 | 'l' | index 8          1 | type 1 | term 8 | data …
 //	group 8 | 't'                    1 | index 8 | term 8
+//	ff × 8  | 'p' | group 8 | id 8   1 | (index, term) …, as uvarints
 //	ff × 8  | 'v'                    1 | version of the store's layout 4
 const (
 	recordVersion = 1
@@ -27,6 +28,7 @@ const (
 	kindHardState  = 'h'
 	kindIdentity   = 'i'
 	kindEntry      = 'l'
+	kindHistory    = 'p'
 	kindTruncation = 't'
 	kindLayout     = 'v'
 

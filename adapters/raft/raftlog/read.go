@@ -81,6 +81,9 @@ func (s *Store) readState(group multiraft.GroupID, sizes *sizeIndex) (state mult
 	if err := asFault(it.Error()); err != nil {
 		return state, err
 	}
+	if state.History, err = s.readHistory(group, state.Identity.ReplicaID); err != nil {
+		return state, err
+	}
 	return state, checkState(&state, first, last)
 }
 

@@ -40,6 +40,9 @@ func (s *Store) Write(writes []multiraft.LogWrite) (err error) {
 		if state, err = stage(batch, state, w); err != nil {
 			return fmt.Errorf("write the log of %s: %w", w.Group, err)
 		}
+		if err := stageHistory(batch, &state, w); err != nil {
+			return fmt.Errorf("write the history of %s: %w", w.Group, err)
+		}
 		staged[w.Group] = state
 	}
 	if len(writes) == 0 { // Pebble does not sync an empty batch
@@ -82,7 +85,7 @@ func sizeOf(writes []multiraft.LogWrite) int {
 // stage adds w to batch and returns the state of the Raft group after it. It does not change what state points to.
 func stage(batch *pebble.Batch, state multiraft.LogState, w *multiraft.LogWrite) (multiraft.LogState, error) {
 	if w.Destroy {
-		return multiraft.LogState{}, destroy(batch, w.Group)
+		return multiraft.LogState{}, destroy(batch, w.Group, state.Identity.ReplicaID)
 	}
 	if w.Create != nil {
 		if state.Identity.ReplicaID != 0 {
@@ -134,9 +137,9 @@ func stage(batch *pebble.Batch, state multiraft.LogState, w *multiraft.LogWrite)
 }
 
 // destroy deletes every record of the Raft group.
-func destroy(batch *pebble.Batch, group multiraft.GroupID) error {
+func destroy(batch *pebble.Batch, group multiraft.GroupID, replica uint64) error {
 	start, end := groupBounds(group)
-	return batch.DeleteRange(start, end, nil)
+	return errors.Join(batch.DeleteRange(start, end, nil), batch.Delete(historyKey(group, replica), nil))
 }
 
 func copyHardState(hs *raftpb.HardState) *raftpb.HardState {

@@ -68,6 +68,16 @@ func (l *StoppedLogs) Extent(id shard.ID) (extent outbound.LogExtent, has bool, 
 	return outbound.LogExtent{Start: stored.Truncated.Index, Last: stored.Last, Term: term}, err == nil, err
 }
 
+// History returns the history of the entries of a shard's log that the replica knew to be committed.
+func (l *StoppedLogs) History(id shard.ID) (shard.History, error) {
+	group := multiraft.GroupOf(id)
+	stored, err := l.store.Load(group)
+	if err != nil {
+		return nil, err
+	}
+	return multiraft.CommittedHistory(l.store, group, stored)
+}
+
 // Replay passes the entries of a shard's log to apply, see multiraft.Replay.
 func (l *StoppedLogs) Replay(
 	id shard.ID, after uint64, logTime time.Duration, apply func([]inbound.Entry) error,
