@@ -14,6 +14,21 @@ type SeriesNumbering struct {
 	numbers []uint32
 }
 
+// Highest returns the highest of outbound.Columns.Numbers in a Write. It returns 0 for a Write without numbers, and for
+// all other data. It does not read keys or samples.
+func (c *SeriesNumbering) Highest(data []byte) uint32 {
+	h, body, err := DecodeHeader(data)
+	if err != nil || h.Kind != Write {
+		return 0
+	}
+	r := newReader(body)
+	r.origin(&outbound.Columns{})
+	if told := c.decoder.tableNumbers(&r); told == 0 || r.failed() {
+		return 0
+	}
+	return slices.Max(c.decoder.numbers)
+}
+
 // Compact returns data or, if that is a Write with keys whose numbers are known, a new command with the numbers in
 // their place, otherwise equal. number looks keys up as outbound.ShardWriter.NumberSeries does, and is called only if
 // there are any. Data that cannot be decoded is returned as it is: the state machine rejects it.

@@ -294,12 +294,29 @@ func (r *reader) limit() int {
 
 // table reads the series into Keys and Numbers.
 func (d *Decoder) table(r *reader) {
+	told := d.tableNumbers(r)
+	if r.failed() {
+		return
+	}
+	d.columns.Keys = resize(d.columns.Keys, len(d.numbers))
+	d.columns.Numbers = d.numbers
+	if told == 0 {
+		d.columns.Numbers = nil
+	}
+	if told == len(d.numbers) {
+		clear(d.columns.Keys)
+		return
+	}
+	d.keys(r, d.columns.Numbers)
+}
+
+// tableNumbers reads the numbers with which a table begins, and returns how many series have one.
+func (d *Decoder) tableNumbers(r *reader) int {
 	count := r.Uvarint()
 	if r.failed() || count == 0 || count > uint64(len(r.Rest)) {
 		r.fail()
-		return
+		return 0
 	}
-	d.columns.Keys = resize(d.columns.Keys, int(count))
 	d.numbers = resize(d.numbers, int(count))
 	last, told := int64(0), 0
 	for i := range d.numbers {
@@ -312,20 +329,12 @@ func (d *Decoder) table(r *reader) {
 		last += int64(z>>1) ^ -int64(z&1)
 		if last < 0 || last > numberMax {
 			r.fail()
-			return
+			return 0
 		}
 		d.numbers[i] = uint32(last) + 1
 		told++
 	}
-	d.columns.Numbers = d.numbers
-	if told == 0 {
-		d.columns.Numbers = nil
-	}
-	if told == len(d.numbers) {
-		clear(d.columns.Keys)
-		return
-	}
-	d.keys(r, d.columns.Numbers)
+	return told
 }
 
 // numberMax is the greatest series number: 1 + number must fit into 32 bits.

@@ -13,7 +13,8 @@ import (
 
 // Numberer proposes the commands of other nodes' gateways, with series numbers in place of keys. It also serves
 // gateways without a replica of the shard, whose writes come in an envelope: it returns the numbers of their series
-// with the outcome, and rejects numbers that are not from its current epoch. It is safe for concurrent use.
+// with the outcome, and rejects numbers that are not from its current epoch. From any gateway it rejects numbers that
+// the shard has not assigned. It is safe for concurrent use.
 type Numberer struct {
 	outbound.BatchProposer
 
@@ -35,10 +36,10 @@ func NewNumberer(
 	return c
 }
 
-// staleNumbers is the outcome of a write with numbers of another epoch. It makes the gateway send keys.
+// staleNumbers is the outcome of a write whose numbers may be invalid. It makes the gateway send keys.
 var staleNumbers = command.AppendOutcome(nil, command.Outcome{Verdict: command.SeriesRemoved})
 
-// rejectStale responds to a write with numbers of another epoch. Only the leader returns an outcome: the gateway takes
+// rejectStale responds to a write with such numbers. Only the leader returns an outcome: the gateway takes
 // its sender for the leader, and the numbers may be valid on the real one.
 func (c *Numberer) rejectStale(id shard.ID) ([]byte, error) {
 	if status, _ := c.replicas.Shard(id); !status.Leader {
@@ -104,6 +105,9 @@ func (c *Numberer) prepare(id shard.ID, data []byte) (p proposal, ok bool) {
 	}
 	scratch, _ := c.scratch.Get().(*command.SeriesNumbering)
 	defer c.scratch.Put(scratch)
+	if highest := scratch.Highest(inner); highest > 0 && highest > c.series.SeriesNumbered(id) {
+		return p, false // In the log, it would stop every replica.
+	}
 	p.Shard = id
 	p.Command = scratch.Compact(inner, func(keys []string, numbers []uint32) {
 		p.epoch = c.series.NumberSeries(id, keys, numbers)

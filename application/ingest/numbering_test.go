@@ -85,3 +85,36 @@ func TestOnlyTheLeaderRejectsStaleNumbers(t *testing.T) {
 		c.ProposeEach(t.Context(), []outbound.ShardCommand{{Shard: 3, Command: data}}, check)
 	}
 }
+
+func TestUnknownNumbersAreNotProposed(t *testing.T) {
+	ctrl := gomock.NewController(t)
+	proposer, series := outboundmock.NewMockBatchProposer(ctrl), outboundmock.NewMockShardWriter(ctrl)
+	series.EXPECT().SeriesNumbered(shard.ID(3)).AnyTimes().Return(uint32(8))
+	proposer.EXPECT().Propose(gomock.Any(), shard.ID(3), gomock.Any()).
+		Return(command.AppendOutcome(nil, command.Outcome{Verdict: command.Applied}), nil)
+	c := ingest.NewNumberer(proposer, role{leader: true}, series, rand.NewPCG(1, 1))
+	for number, want := range map[uint32]command.Verdict{8: command.Applied, 9: command.SeriesRemoved} {
+		var f command.Frame
+		f.EncodeWrite(command.Identity{}, outbound.Columns{
+			Keys: []string{"", ""}, Numbers: []uint32{number, 1},
+			Series: []uint32{0, 1}, Timestamps: []int64{1, 2}, Values: []float64{3, 4},
+		})
+		outcome, err := c.Propose(t.Context(), 3, f.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1}))
+		if o, _ := command.DecodeOutcome(outcome); err != nil || o.Verdict != want {
+			t.Errorf("number %d: verdict %v, %v, want %v", number, o.Verdict, err, want)
+		}
+	}
+}
+
+func TestLocalNumbersNeedTheLeadersHistory(t *testing.T) {
+	ctrl := gomock.NewController(t)
+	replicas, series := outboundmock.NewMockReplication(ctrl), outboundmock.NewMockShardWriter(ctrl)
+	series.EXPECT().SeriesEpoch(shard.ID(3)).AnyTimes().Return(uint32(7))
+	trusted := ingest.TrustedSeries{ShardWriter: series, Replicas: replicas}
+	for shares, want := range map[bool]uint32{true: 7, false: 0} {
+		replicas.EXPECT().Shard(shard.ID(3)).Return(outbound.ShardStatus{Serving: true, SharesHistory: shares}, true)
+		if got := trusted.SeriesEpoch(3); got != want {
+			t.Errorf("SharesHistory=%v: epoch %d, want %d", shares, got, want)
+		}
+	}
+}

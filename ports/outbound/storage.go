@@ -196,12 +196,16 @@ type ShardWriter interface {
 	// A series has the same number on every replica, because it is numbered where it first appears in the log. So a
 	// number that one replica has learnt by applying the log may be used in any later proposal to any leader: every
 	// replica has applied the definition before it applies that proposal. If it has removed the series meanwhile,
-	// Append says so.
+	// Append says so. That does not hold for a replica with entries that the quorum has lost, see
+	// ShardStatus.SharesHistory.
 
 	// SeriesEpoch returns, at once, an identifier of the storage that holds the shard's series on this node. Series
 	// numbers that were read in an epoch are valid as long as SeriesEpoch returns it. Removing or ending series ends an
 	// epoch. Epochs are unique within a process. 0 means that the shard is not open here.
 	SeriesEpoch(id shard.ID) uint32
+	// SeriesNumbered returns, at once, how many numbers the shard has assigned here, which is the highest that
+	// Columns.Numbers may have; 0 if the shard is not open here.
+	SeriesNumbered(id shard.ID) uint32
 	// NumberSeries sets numbers[i] to the number of the series keys[i] plus one, or to 0 if the shard has not applied
 	// that series here yet, or it has ended. Both slices must have the same length. It returns the epoch in which the
 	// numbers are valid.

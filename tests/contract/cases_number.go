@@ -60,6 +60,9 @@ func testNumbers(t env) {
 	if n := s.store.CountSeries(0); n != (outbound.SeriesCount{Stored: 3}) {
 		t.Fatalf("%+v series, want 3", n)
 	}
+	if open, closed := s.store.SeriesNumbered(0), s.store.SeriesNumbered(1); open != 3 || closed != 0 {
+		t.Fatalf("%d numbers are assigned, and %d in a shard that is not open; want 3 and 0", open, closed)
+	}
 	s.check(rampSpec(t), stored, 0)
 	byNumber.Numbers[0] = 4
 	if err := s.store.Append(s.ctx, 0, byNumber); fault.KindOf(err) != fault.Corrupt {

@@ -21,6 +21,17 @@ func (open Numbering) SeriesEpoch(id shard.ID) uint32 {
 	return t.Epoch()
 }
 
+// SeriesNumbered implements outbound.ShardWriter.
+func (open Numbering) SeriesNumbered(id shard.ID) uint32 {
+	t, err := open(id)
+	if err != nil {
+		return 0
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return uint32(t.mu.catalog.Len())
+}
+
 // NumberSeries implements outbound.ShardWriter.
 func (open Numbering) NumberSeries(id shard.ID, keys []string, numbers []uint32) uint32 {
 	t, err := open(id)

@@ -7172,6 +7172,44 @@ func (c *MockShardWriterSeriesEpochCall) DoAndReturn(f func(shard.ID) uint32) *M
 	return c
 }
 
+// SeriesNumbered mocks base method.
+func (m *MockShardWriter) SeriesNumbered(id shard.ID) uint32 {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "SeriesNumbered", id)
+	ret0, _ := ret[0].(uint32)
+	return ret0
+}
+
+// SeriesNumbered indicates an expected call of SeriesNumbered.
+func (mr *MockShardWriterMockRecorder) SeriesNumbered(id any) *MockShardWriterSeriesNumberedCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "SeriesNumbered", reflect.TypeOf((*MockShardWriter)(nil).SeriesNumbered), id)
+	return &MockShardWriterSeriesNumberedCall{Call: call}
+}
+
+// MockShardWriterSeriesNumberedCall wrap *gomock.Call
+type MockShardWriterSeriesNumberedCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardWriterSeriesNumberedCall) Return(arg0 uint32) *MockShardWriterSeriesNumberedCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardWriterSeriesNumberedCall) Do(f func(shard.ID) uint32) *MockShardWriterSeriesNumberedCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardWriterSeriesNumberedCall) DoAndReturn(f func(shard.ID) uint32) *MockShardWriterSeriesNumberedCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // MockSnapshotWriter is a mock of SnapshotWriter interface.
 type MockSnapshotWriter struct {
 	ctrl     *gomock.Controller
