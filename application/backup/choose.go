@@ -30,6 +30,9 @@ type Replica struct {
 	LogStart uint64   // the index before the first entry in the log
 	LogEnd   Position // of the last entry in the log, committed or not
 
+	History  shard.History // of the entries in file and log that are known to be committed
+	Diverged bool          // its node has found that the quorum went on without some of its entries
+
 	Newest metric.Timestamp // the greatest timestamp in file and log
 	Damage error            // why a part of the replica cannot be used
 }
@@ -40,6 +43,11 @@ func (c Replica) End() Position {
 		return c.LogEnd
 	}
 	return c.File
+}
+
+// divergesFrom reports whether the replicas may have committed different entries at one index.
+func (c Replica) divergesFrom(other *Replica) bool {
+	return other != nil && (c.Diverged != other.Diverged || c.History.Contradicts(other.History))
 }
 
 // continues reports whether the log of c continues the file of base. One that ends before that file does not.
@@ -72,7 +80,7 @@ func Choose(replicas []Replica) (best Choice, found bool) {
 		}
 		for j := range replicas {
 			log := &replicas[j]
-			if base.Path != "" && log.continues(*base) {
+			if base.Path != "" && log.continues(*base) && (log == base || !log.divergesFrom(base)) {
 				best.improve(Choice{File: base, Log: log, End: log.LogEnd})
 			}
 			if log.continues(empty) {
@@ -102,6 +110,15 @@ func (c *Choice) rank() int {
 		return 0
 	}
 	return 2
+}
+
+// Omits reports whether a replica is of another history than the chosen ones, so that it may have acknowledged writes
+// which they lack, however far they reach.
+func (c *Choice) Omits(r *Replica) bool {
+	if r == c.File || r == c.Log || max(r.File.Index, r.LogEnd.Index) <= foundingIndex {
+		return false
+	}
+	return r.divergesFrom(c.File) || r.divergesFrom(c.Log)
 }
 
 // Loss returns what the chosen file lacks.

@@ -126,8 +126,7 @@ func fillNode(ctx context.Context, s Settings, from *sources, cmd *cobra.Command
 	if err != nil {
 		return errors.Join(err, to.discard())
 	}
-	if _, err := fmt.Fprintln(cmd.OutOrStdout(),
-		"Never start the old directories again: their cluster is gone, and this one has what they had."); err != nil {
+	if err := from.ShowResult(cmd.OutOrStdout()); err != nil {
 		return err
 	}
 	return printStartCommand(cmd.OutOrStdout(), to)

@@ -20,6 +20,10 @@ import (
 
 // StoppedNode is the data directory of a stopped node. Its methods do not change it.
 type StoppedNode interface {
+	// Path returns the path of the directory.
+	Path() string
+	// Diverged returns the shards whose replica the node has marked as diverged.
+	Diverged() ([]shard.ID, error)
 	// NodeID returns the id of the node.
 	NodeID() (string, error)
 	// Membership returns the stored membership and whether there is one.
@@ -57,6 +61,8 @@ type File struct {
 type Logs interface {
 	// Extent returns which entries the log of a shard has, and whether the node had a replica of the shard.
 	Extent(id shard.ID) (outbound.LogExtent, bool, error)
+	// History returns the history of the entries that the replica of a shard knew to be committed.
+	History(id shard.ID) (shard.History, error)
 	// Replay passes apply the entries behind the index after, in order, also those that are not known to be committed.
 	// logTime is the log time of the entry at after.
 	Replay(id shard.ID, after uint64, logTime time.Duration, apply func([]inbound.Entry) error) error

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/application/apply"
+	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -20,6 +21,16 @@ type rebuilding struct {
 	machine *apply.StateMachine
 	// boundary is the highest of the shards so far. It is complete only in a cluster with an archive.
 	boundary archive.Boundary
+
+	numbering command.SeriesNumbering
+	skipped   []skippedWrite
+}
+
+// skippedWrite is a command in a log that cannot be applied.
+type skippedWrite struct {
+	shard   shard.ID
+	index   uint64
+	samples int
 }
 
 // rebuild places the file that was chosen for a shard, if any, and applies what the chosen log has in addition.
@@ -70,8 +81,11 @@ func (b *rebuilding) replay(ctx context.Context, id shard.ID, state outbound.App
 		return fmt.Errorf("restore shard %v: %w", id, err)
 	}
 	err := logs.Replay(id, max(state.Index, 1), state.LogTime, func(entries []inbound.Entry) error {
-		if _, err := b.machine.Apply(ctx, id, entries); err != nil {
-			return err
+		for _, entry := range entries {
+			entry.Commands = b.applicable(id, entry)
+			if _, err := b.machine.Apply(ctx, id, []inbound.Entry{entry}); err != nil {
+				return err
+			}
 		}
 		return b.flush(ctx)
 	})
@@ -80,6 +94,22 @@ func (b *rebuilding) replay(ctx context.Context, id shard.ID, state outbound.App
 	}
 	b.machine.Cut(id)
 	return b.flush(ctx)
+}
+
+// applicable returns the commands of the next entry without the writes that name series by numbers which the shard has
+// not assigned. Leaders of earlier releases logged those for the gateway of a diverged replica.
+func (b *rebuilding) applicable(id shard.ID, entry inbound.Entry) [][]byte {
+	numbered := b.storage.SeriesNumbered(id)
+	commands := make([][]byte, 0, len(entry.Commands))
+	for _, data := range entry.Commands {
+		if b.numbering.Highest(data) <= numbered {
+			commands = append(commands, data)
+			continue
+		}
+		samples := len(timestampsIn(data, &command.Decoder{}))
+		b.skipped = append(b.skipped, skippedWrite{shard: id, index: entry.Index, samples: samples})
+	}
+	return commands
 }
 
 // flush writes what the state machine has cut.

@@ -22,8 +22,9 @@ type Recovery struct {
 	// Timer paces the repetition of reads that fail while a log is replayed.
 	Timer outbound.Timer
 
-	from salvage
-	plan []recovered
+	from    salvage
+	plan    []recovered
+	skipped []skippedWrite // by Fill
 }
 
 // Progress shows how far the work is.
@@ -108,6 +109,7 @@ func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
 		}
 		p.Count(r.from.chosenBytes(one))
 	}
+	r.skipped = b.skipped
 	state := r.from.state.Archive().Reconciled(b.boundary)
 	if state.Enabled() {
 		if slices.ContainsFunc(r.plan, recovered.isIncomplete) {

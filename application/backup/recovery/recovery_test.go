@@ -34,6 +34,7 @@ type left struct {
 	file       *recovery.File // nil: none
 	log        entries
 	logErr     error
+	diverged   []shard.ID
 	loss       shard.Loss // of the file, which is damaged unless this is zero
 }
 
@@ -45,6 +46,9 @@ func newLeft(t *testing.T, node string, log entries) *left {
 	}
 	return &left{node: node, membership: outbound.Membership{ClusterID: "c1", Founding: founding}, log: log}
 }
+
+func (l *left) Path() string                  { return "/data/" + l.node }
+func (l *left) Diverged() ([]shard.ID, error) { return l.diverged, nil }
 
 func (l *left) NodeID() (string, error) { return l.node, nil }
 func (l *left) State() ([]byte, error)  { return nil, nil }
@@ -98,6 +102,13 @@ type entries []inbound.Entry
 
 func (e entries) Extent(shard.ID) (outbound.LogExtent, bool, error) {
 	return outbound.LogExtent{Start: 1, Last: uint64(len(e) + 1), Term: 1}, true, nil
+}
+
+func (e entries) History(shard.ID) (history shard.History, _ error) {
+	for _, entry := range e {
+		history = append(history, shard.LogPoint{Index: entry.Index, Term: entry.Term})
+	}
+	return history, nil
 }
 
 func (e entries) Replay(_ shard.ID, after uint64, _ time.Duration, apply func([]inbound.Entry) error) error {

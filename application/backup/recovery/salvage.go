@@ -29,6 +29,9 @@ type source struct {
 	cluster string // its id
 	logs    Logs   // nil if they cannot be read
 	logErr  error
+
+	diverged    []shard.ID
+	divergedErr error
 }
 
 // add adds a directory, which must be of the same cluster as the others.
@@ -62,6 +65,7 @@ func (s *salvage) add(ctx context.Context, name string, old StoppedNode) error {
 		return err
 	}
 	from.logs, from.logErr = old.Logs()
+	from.diverged, from.divergedErr = old.Diverged()
 	s.sources = append(s.sources, from)
 	return nil
 }
@@ -84,12 +88,12 @@ func (s *salvage) replicas(ctx context.Context, id shard.ID) ([]backup.Replica, 
 	var all []backup.Replica
 	for _, from := range s.sources {
 		paths, err := from.old.Paths(id)
-		c := backup.Replica{Source: from.name}
-		c.Damage = errors.Join(err, from.logErr, from.readLog(id, &c))
+		c := backup.Replica{Source: from.name, Diverged: slices.Contains(from.diverged, id)}
+		c.Damage = errors.Join(err, from.divergedErr, from.logErr, from.readLog(id, &c))
 		if len(paths) > 0 {
 			from.readFile(ctx, id, paths[0], &c)
 			for _, received := range paths[1:] { // such as a snapshot that was not installed, or a quarantined file
-				other := backup.Replica{Source: from.name}
+				other := backup.Replica{Source: from.name, Diverged: c.Diverged}
 				from.readFile(ctx, id, received, &other)
 				all = append(all, other)
 			}
@@ -131,6 +135,7 @@ func (from *source) readFile(ctx context.Context, id shard.ID, path string, c *b
 		return
 	}
 	c.Path, c.File, c.Newest = path, backup.Position{Term: file.Term, Index: file.Index}, max(c.Newest, file.Newest)
+	c.History = append(c.History, shard.LogPoint{Index: file.Index, Term: file.Term})
 }
 
 func (from *source) readLog(id shard.ID, c *backup.Replica) error {
@@ -142,31 +147,33 @@ func (from *source) readLog(id shard.ID, c *backup.Replica) error {
 		return err
 	}
 	c.HasLog, c.LogStart, c.LogEnd = true, extent.Start, backup.Position{Term: extent.Term, Index: extent.Last}
+	if c.History, err = from.logs.History(id); err != nil {
+		return err
+	}
 	var decoder command.Decoder
 	return from.logs.Replay(id, extent.Start, 0, func(entries []inbound.Entry) error {
 		for i := range entries {
 			for _, data := range entries[i].Commands {
-				c.Newest = max(c.Newest, newestIn(data, &decoder))
+				for _, at := range timestampsIn(data, &decoder) {
+					c.Newest = max(c.Newest, metric.Timestamp(at))
+				}
 			}
 		}
 		return nil
 	})
 }
 
-// newestIn returns the greatest timestamp of the samples that a command writes.
-func newestIn(data []byte, decoder *command.Decoder) (newest metric.Timestamp) {
+// timestampsIn returns the timestamps of the samples that a command writes, in the decoder's memory.
+func timestampsIn(data []byte, decoder *command.Decoder) []int64 {
 	h, body, err := command.DecodeHeader(data)
 	if err != nil || h.Kind != command.Write {
-		return 0
+		return nil
 	}
 	_, columns, err := decoder.Write(h, body)
 	if err != nil {
-		return 0
+		return nil
 	}
-	for _, at := range columns.Timestamps {
-		newest = max(newest, metric.Timestamp(at))
-	}
-	return newest
+	return columns.Timestamps
 }
 
 // of returns the source with this name.

@@ -38,14 +38,18 @@ func showPlan(out io.Writer, from *salvage, plan []recovered) (missing []string,
 	unsure := slices.ContainsFunc(plan, func(r recovered) bool {
 		return r.mayMiss(len(from.state.Shard(r.shard).Replicas))
 	})
-	if lost := from.missingNodes(); len(lost) > 0 {
+	omitted := listOmitted(from, plan)
+	switch lost := from.missingNodes(); {
+	case len(lost) > 0:
 		text = "Not here: " + strings.Join(lost, ", ") +
-			". What only lost nodes had acknowledged may be missing: at most what was written after the times above."
-	} else if unsure || losses != "" {
+			". What only lost nodes had acknowledged may be missing: the writes that had not reached these replicas."
+	case omitted != "":
+		text = "All nodes of the cluster are here, but their replicas have diverged."
+	case unsure || losses != "":
 		text = "All nodes of the cluster are here, but most replicas of some shards are damaged: " +
 			"what only those had may be missing."
 	}
-	_, err = fmt.Fprintf(out, "%d of %d shards have a replica. %s\n%s", found, len(plan), text, losses)
+	_, err = fmt.Fprintf(out, "%d of %d shards have a replica. %s\n%s", found, len(plan), text, losses+omitted)
 	return missing, err
 }
 
@@ -69,6 +73,45 @@ func listLosses(plan []recovered) string {
 		}
 	}
 	return lines.String()
+}
+
+// listOmitted names each directory with replicas of another history than the chosen ones, and the command that reads it.
+func listOmitted(from *salvage, plan []recovered) string {
+	var lines strings.Builder
+	for _, source := range from.sources {
+		var shards []string
+		for _, r := range plan {
+			for i := range r.replicas {
+				if c := &r.replicas[i]; c.Source == source.name && r.choice.Omits(c) {
+					shards = append(shards, r.shard.String())
+					break
+				}
+			}
+		}
+		if len(shards) > 0 {
+			fmt.Fprintf(&lines, "%s has diverged, and may have acknowledged samples that the new node lacks, in these "+
+				"shards: %s. Keep it, and make another node of it alone, from which raftmetrics export reads them:\n"+
+				"  raftmetrics recover --from %q --to DIRECTORY --allow-missing-shards\n",
+				source.name, strings.Join(shards, ", "), source.old.Path())
+		}
+	}
+	return lines.String()
+}
+
+// ShowResult prints what Fill has skipped, and whether the old directories have more than the new node.
+func (r *Recovery) ShowResult(out io.Writer) error {
+	var lines strings.Builder
+	for _, s := range r.skipped {
+		fmt.Fprintf(&lines, "Shard %v: skipped a write of %d samples in log entry %d, which names series that the "+
+			"shard does not have.\n", s.shard, s.samples, s.index)
+	}
+	omitted := listOmitted(&r.from, r.plan)
+	lines.WriteString(omitted + "Never start the old directories again: their cluster is gone")
+	if omitted == "" && len(r.skipped) == 0 {
+		lines.WriteString(", and this one has what they had")
+	}
+	_, err := fmt.Fprintln(out, lines.String()+".")
+	return err
 }
 
 // mayMiss reports whether so many replicas are damaged that an acknowledged write, which a quorum had, may be in none
@@ -95,7 +138,7 @@ func (r recovered) name() string {
 	return log.Source + " (file of " + file.Source + ")"
 }
 
-// newest returns the time of the last sample.
+// newest returns the greatest timestamp.
 func (r recovered) newest() string {
 	at := time.UnixMicro(0)
 	for _, c := range []*backup.Replica{r.choice.File, r.choice.Log} {
@@ -118,6 +161,8 @@ func (r recovered) others() string {
 		switch {
 		case c.Damage != nil:
 			list = append(list, c.Source+" damaged ("+reasonOf(c.Damage)+")")
+		case r.choice.Omits(c):
+			list = append(list, fmt.Sprintf("%s at %d, diverged", c.Source, end.Index))
 		case c == r.choice.File || c == r.choice.Log || end == backup.Position{}:
 		case end == r.choice.End:
 			list = append(list, fmt.Sprintf("%s at %d, equal", c.Source, end.Index))
