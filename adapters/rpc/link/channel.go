@@ -27,6 +27,7 @@ type exchange struct {
 	binding  []byte          // a secret shared only by the two ends of this channel
 	key      cluster.NodeKey // the peer's key, verified by TLS
 	own      cluster.NodeKey // this end's key; only the server sets it
+	process  string          // this end's; only the server sets it
 }
 
 // channelConfig returns a node's TLS configuration, as both client and server. The certificate is self-signed and has

@@ -28,7 +28,13 @@ type Dialer struct {
 func (d *Dialer) Dial(ctx context.Context, address string, node cluster.NodeID, purpose Purpose) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, DialMax+HandshakeMax)
 	defer cancel()
-	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) { return x.connect(d.Keyring, node, purpose) })
+	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) {
+		peer, err := x.connect(d.Keyring, node, purpose)
+		if err != nil {
+			return peer, err
+		}
+		return peer, d.Keyring.admitCallee(peer, address)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("link to %s: %w", address, err)
 	}

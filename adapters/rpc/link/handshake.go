@@ -67,9 +67,9 @@ func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpos
 	if member == nil {
 		return Peer{}, Reject(NotAdopted, "node %s belongs to no cluster yet", self.ID())
 	}
-	i, err := x.sendHello(hello{
-		Purpose: purpose, identity: identityOf(self, member.clusterID), Expects: expects.String(),
-	}, member.keys()...)
+	own := identityOf(self, member.clusterID)
+	own.Process = ring.process
+	i, err := x.sendHello(hello{Purpose: purpose, identity: own, Expects: expects.String()}, member.keys()...)
 	if err != nil {
 		return Peer{}, ring.verifyRejection(err, expects, x.key)
 	}
@@ -84,7 +84,7 @@ func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpos
 	if !expects.IsZero() && node.ID() != expects {
 		return Peer{}, Reject(WrongNode, "node %s responded where %s was expected", node.ID(), expects)
 	}
-	return Peer{ClusterID: i.ClusterID, Node: node, Purpose: purpose}, ring.admit(node)
+	return Peer{ClusterID: i.ClusterID, Node: node, Purpose: purpose, process: i.Process}, ring.admit(node)
 }
 
 // accept is the server side of a link's handshake after hello h. admit decides whether to accept the client once it is
@@ -94,7 +94,7 @@ func (x *exchange) accept(h hello, self cluster.Node, member *membership, admit 
 	if err != nil {
 		return Peer{}, err
 	}
-	peer := Peer{ClusterID: member.clusterID, Node: node, Purpose: h.Purpose}
+	peer := Peer{ClusterID: member.clusterID, Node: node, Purpose: h.Purpose, process: h.Process}
 	key := x.keyOf(h, member.keys()...)
 	if key == nil {
 		return peer, Reject(WrongKey,
@@ -108,6 +108,7 @@ func (x *exchange) accept(h hello, self cluster.Node, member *membership, admit 
 	if err := admit(peer); err != nil {
 		return peer, rejectionOf(err)
 	}
-	return peer, writeMessage(x, greeting,
-		verdict{Proof: x.proof(key, endServer), identity: identityOf(self, member.clusterID)})
+	own := identityOf(self, member.clusterID)
+	own.Process = x.process
+	return peer, writeMessage(x, greeting, verdict{Proof: x.proof(key, endServer), identity: own})
 }

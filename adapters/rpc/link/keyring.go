@@ -27,12 +27,17 @@ func NewClusterKey() []byte {
 // Keyring holds this node's identity and node key and, once the node is a member of a cluster, the cluster key. It is
 // safe for concurrent use.
 type Keyring struct {
+	// process is random. It tells this process from one on a copy of the data directory, which has the same keys.
+	process string
+
 	mu struct {
 		sync.Mutex
 		self       cluster.Node
 		channel    *tls.Config
 		membership *membership
-		links      map[*Conn]struct{} // open
+		links      map[*Conn]struct{}        // open
+		processes  map[cluster.NodeID]string // the one of each member that may have links
+		contenders map[string]contender      // by process
 	}
 }
 
@@ -45,7 +50,9 @@ type membership struct {
 // NewKeyring returns the keyring of a node that belongs to no cluster yet. seed is the node's private key, as for
 // SetSelf.
 func NewKeyring(self cluster.Node, seed []byte) (*Keyring, error) {
-	k := &Keyring{}
+	k := &Keyring{process: rand.Text()}
+	k.mu.processes = map[cluster.NodeID]string{}
+	k.mu.contenders = map[string]contender{}
 	k.mu.links = map[*Conn]struct{}{}
 	return k, k.SetSelf(self, seed)
 }

@@ -12,6 +12,7 @@ package link
 import (
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -71,6 +72,8 @@ type Peer struct {
 	ClusterID string
 	Node      cluster.Node
 	Purpose   Purpose
+
+	process string // see Keyring; "" for earlier releases
 }
 
 // Conn is an authenticated and encrypted connection without deadlines. Close may be called more than once. After a
@@ -82,10 +85,12 @@ type Conn struct {
 	peer   Peer
 	closed chan struct{}
 	once   sync.Once
+	opened time.Time
+	heard  atomic.Int64 // the time from opened to the last read
 }
 
 func newConn(secured, raw net.Conn, ring *Keyring, peer Peer) *Conn {
-	c := &Conn{Conn: secured, raw: raw, ring: ring, peer: peer, closed: make(chan struct{})}
+	c := &Conn{Conn: secured, raw: raw, ring: ring, peer: peer, closed: make(chan struct{}), opened: time.Now()}
 	if peer.Purpose != adoption {
 		ring.track(c)
 	}

@@ -24,6 +24,7 @@ type identity struct {
 	Role        string `json:"role"`
 	Address     string `json:"address"`
 	Incarnation uint64 `json:"incarnation"`
+	Process     string `json:"process,omitempty"` // not in an adoption
 }
 
 type hello struct {

@@ -127,6 +127,7 @@ func (s *Server) serve(raw net.Conn) {
 		return
 	}
 	x.own = own
+	x.process = s.options.Keyring.process
 	peer, err := s.handshake(x)
 	if err != nil {
 		x.reject(err)
@@ -172,6 +173,10 @@ func (s *Server) handshake(x *exchange) (Peer, error) {
 	counted := false
 	peer, err := x.accept(h, self, member, func(p Peer) error {
 		err := s.admit(p.Node)
+		if err == nil {
+			host, _, _ := net.SplitHostPort(x.RemoteAddr().String()) // only for a message
+			err = s.options.Keyring.admitCaller(p, host)
+		}
 		if err == nil {
 			err = s.addPeerConn(p)
 		}

@@ -39,8 +39,10 @@ func (k *Keyring) Revoke() []cluster.NodeID {
 func (k *Keyring) track(c *Conn) {
 	k.mu.Lock()
 	k.mu.links[c] = struct{}{}
+	chosen := k.isChosenLocked(c.peer)
 	k.mu.Unlock()
-	if k.admit(c.peer.Node) != nil { // removed since the handshake, perhaps by a Revoke that missed this link
+	// The peer may have been replaced or removed since the handshake, by a call that missed this link.
+	if !chosen || k.admit(c.peer.Node) != nil {
 		_ = c.Close()
 	}
 }

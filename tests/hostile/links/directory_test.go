@@ -17,6 +17,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
+// wantValidKeys checks that a link was opened, or rejected only because the member itself is running.
+func wantValidKeys(t *testing.T, err error) {
+	t.Helper()
+	if err != nil && link.ReasonOf(err) != link.Busy {
+		t.Fatalf("the keys in a member's directory are rejected, so this test shows nothing: %v", err)
+	}
+}
+
 // TestRemovedNodeOpensNothing uses the directory of a node that was removed: under its own name, an invented one and
 // that of a member.
 func TestRemovedNodeOpensNothing(t *testing.T) {
@@ -28,9 +36,7 @@ func TestRemovedNodeOpensNothing(t *testing.T) {
 	must(t, removed.Launch(t.Context()))
 	add(t, f, removed)
 	stolen := copyRecords(t, removed)
-	if err := enter(t, stolen, "w3", control); err != nil {
-		t.Fatalf("a member's directory does not open a link, so this test shows nothing: %v", err)
-	}
+	wantValidKeys(t, enter(t, stolen, "w3", control))
 	must(t, fleet.Await(t.Context(), 2*waitMax, func(ctx context.Context) error {
 		a, err := control.Client.Do(ctx, http.MethodDelete, "/cluster/nodes/w3", "")
 		if err != nil || a.Status != http.StatusNoContent {
@@ -53,7 +59,7 @@ func TestOldCopyOpensNothingAfterAKeyChange(t *testing.T) {
 	f := form(t, 2)
 	control := f.Nodes[0]
 	stolen := copyRecords(t, f.Node("w1"))
-	must(t, enter(t, stolen, "w1", control))
+	wantValidKeys(t, enter(t, stolen, "w1", control))
 	load, err := f.StartLoad(context.Background(),
 		fleet.LoadOptions{Shards: 2, Spread: 8, Writers: 4, Pace: 5 * time.Millisecond, Tag: "k"})
 	must(t, err)
@@ -78,7 +84,7 @@ func TestOldCopyOpensNothingAfterAKeyChange(t *testing.T) {
 	worker := f.Node("w1")
 	worker.Kill()
 	must(t, worker.Restart(t.Context()))
-	must(t, enter(t, copyRecords(t, worker), "w1", control))
+	wantValidKeys(t, enter(t, copyRecords(t, worker), "w1", control))
 }
 
 // copyRecords copies what a thief of a node's directory needs.
