@@ -58,14 +58,17 @@ func (m *member) buildRequests(placement shard.Map) {
 		m.deletionGate = &ingest.DeletionGate{Self: n.self().ID(), View: m.view, Files: files, Damage: m}
 	}
 	m.writer = ingest.New(ingest.Options{
-		Shards: placement, Series: m.storage.shards, Proposer: m.proposer, WriteGate: m.storage.shards,
+		Shards: placement, Proposer: m.proposer, WriteGate: m.rivals.GuardWrites(m.storage.shards),
+		Series:       ingest.TrustedSeries{ShardWriter: m.storage.shards, Replicas: m.replication},
 		DeletionGate: m.deletionGate,
 		Limits:       n.config.SeriesLimits(), Ending: n.config.EndingPolicy(),
 		Clock: m.clock, Timer: n.clock, Entropy: system.Entropy{}, Features: m.view,
 		Leader: m.replies,
 	})
 	m.shards = route.NewQuerier(routes, m.members, n.clock, n.clock)
-	everything := span.New(span.Config{Shards: m.shards, Peers: m.members, View: m.view, Leader: leaderPort{m}})
+	everything := span.New(span.Config{
+		Shards: m.rivals.GuardReads(m.shards), Peers: m.members, View: m.view, Leader: leaderPort{m},
+	})
 	m.queries = query.New(placement, everything, memory, m.view)
 	m.authorizedQueries = n.metrics.Queries(m.queries.Over(authz.NewReader(everything, m.view)))
 	m.sandboxes = process.New(process.Options{

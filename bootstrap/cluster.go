@@ -61,8 +61,8 @@ func (m *member) buildCluster() {
 	})
 	m.recruiter = join.NewRecruiter(join.RecruiterConfig{
 		Self: self.ID(), Hosts: n.config.Hosts(), View: m.view, Founding: m.founding, Storage: n.config.Storage,
-		Balancer: m.balancer,
-		Locator:  m.locator, Contact: rpc.NewRecruiter(&link.Dialer{Keyring: n.keyring}, n.adoptionKey),
+		Balancer: m.balancer, Peers: m.members, Damage: m.owners,
+		Locator: m.locator, Contact: n.contact(),
 		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
 	})
 }

@@ -46,6 +46,7 @@ type member struct {
 	clock    *clustermember.Clock
 	witness  *retention.Witness
 	locator  *reach.Locator
+	rivals   *join.Rivals
 
 	// Built in storage.go and replication.go.
 	storage                           *storage
@@ -115,6 +116,10 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 	m.witness = retention.NewWitness(retention.WitnessConfig{Clock: n.clock, Replies: m.replies})
 	m.locator = reach.New(reach.Config{
 		Self: n.self().ID(), View: view, Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
+	})
+	m.rivals = join.NewRivals(join.RivalsConfig{
+		Hosts: n.config.Hosts(), View: view, Locator: m.locator, Contact: n.contact(),
+		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
 	})
 	bridge := &raftBridge{node: n, view: view}
 	// All replicas may have moved to other nodes since.
@@ -202,6 +207,7 @@ func (m *member) run(ctx context.Context, serving func()) error {
 		{"archive", m.archiver.Run},
 		{"archive scrub", m.scrubber.Run},
 		{"recruiter", m.recruiter.Run},
+		{"rivals", m.rivals.Run},
 		{"SQL sandboxes", m.sandboxes.Run},
 		{"scheduled backups", m.runSchedule},
 	} {

@@ -29,11 +29,16 @@ func (n *Node) buildNewcomer() error {
 		Store: n.identity, Keyring: n.keyring,
 		Plan:      cluster.Blueprint{Shards: shards, ReplicationFactor: c.ReplicationFactor},
 		Retention: c.RetentionPolicy, Hosts: c.Hosts(), Storage: c.Storage,
-		Contact: rpc.NewRecruiter(&link.Dialer{Keyring: n.keyring}, n.adoptionKey),
+		Contact: n.contact(),
 		Clock:   n.clock, Timer: n.clock, Entropy: system.Entropy{},
 		Health: n.health, Observer: n.events,
 	})
 	return nil
+}
+
+// contact returns the client for nodes outside the cluster.
+func (n *Node) contact() outbound.Recruiter {
+	return rpc.NewRecruiter(&link.Dialer{Keyring: n.keyring}, n.adoptionKey)
 }
 
 // adopt makes the node a member of the cluster that offers it.
@@ -49,6 +54,9 @@ func (n *Node) adopt(_ context.Context, offer link.Offer) error {
 
 // rejected logs why another node does not add this one to its cluster.
 func (n *Node) rejected(r link.Rejection) {
+	if m := n.member.Load(); m != nil && m.rivals.Hear(join.Rejection(r)) {
+		return // It becomes a problem, which is logged.
+	}
 	if !n.newcomer.Reject(join.Rejection(r)) {
 		return
 	}
@@ -87,7 +95,7 @@ func (n *Node) runMember(ctx context.Context) error {
 	err := n.server.SetPorts(ports)
 	if err == nil {
 		err = m.run(ctx, func() {
-			n.health.Joined(m.heartbeat)
+			n.health.Joined(clusterStatus{ClusterStatus: m.heartbeat, rivals: m.rivals})
 			n.health.Opened()
 			n.logger.WithLevel(n.config.StartLogLevel()).Str("cluster", n.keyring.ClusterID()).
 				Uint64("replayed", m.replicas.Replayed()).Msg("member of the cluster")

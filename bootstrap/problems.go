@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
+	"github.com/raftmetrics/raftmetrics/application/cluster/join"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
@@ -36,7 +37,8 @@ func (n *Node) checks() []health.Check {
 			func(m *member) string { return health.TokensDiffer(m.owners.View()) },
 		)},
 		{Code: "trial_mode", Informational: true, Find: n.inspect((*monitoring.Inspector).TrialMode)},
-		{Code: "link_down", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).LinksDown)},
+		{Code: "duplicate_node", Find: func() string { return health.DuplicateNodes(n.keyring.Duplicates()) }},
+		{Code: "second_cluster", Rejects: true, Find: n.ofMember(func(m *member) string { return m.rivals.Find() })},
 		{Code: "prometheus_failing", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).ConfigurationFails)},
 		{Code: "jobs_without_targets", After: downAfter, Informational: true, Find: n.inspect(
 			(*monitoring.Inspector).EmptyJobs,
@@ -98,8 +100,18 @@ func (m *member) buildHealth() {
 		Reports: m.owners, LogTailDiscarded: m.storage.log.TailDiscarded(),
 		AuxiliaryMetrics: []string{payload.ExemplarsMetric, payload.MetadataMetric},
 		Files:            m.storage.files(),
+		Self:             m.node.self().ID(),
 	}
 }
+
+// clusterStatus implements health.ClusterStatus.
+type clusterStatus struct {
+	health.ClusterStatus
+	rivals *join.Rivals
+}
+
+// Bypassed implements health.ClusterStatus.
+func (c clusterStatus) Bypassed() bool { return c.ClusterStatus.Bypassed() || c.rivals.Err() != nil }
 
 // credentials implements health.Credentials.
 type credentials struct {

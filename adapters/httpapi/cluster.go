@@ -45,7 +45,10 @@ func (s *Server) postNode(x *response.Exchange, r *http.Request, _ map[string]st
 	if added.New {
 		status = http.StatusCreated
 	}
-	return x.SendValue(r, status, identityJSONOf(added.Node))
+	return x.SendValue(r, status, struct {
+		identityJSON
+		Warnings []string `json:"warnings,omitempty"`
+	}{identityJSONOf(added.Node), added.Warnings})
 }
 
 // deleteNode drains a node and removes it.

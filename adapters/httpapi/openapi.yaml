@@ -1134,7 +1134,11 @@ paths:
                 type: object
                 required: [id, role, address]
                 additionalProperties: false
-                properties: {id: {type: string}, role: {$ref: "#/components/schemas/Role"}, address: {type: string}}
+                properties:
+                  id: {type: string}
+                  role: {$ref: "#/components/schemas/Role"}
+                  address: {type: string}
+                  warnings: {type: array, items: {type: string}}
         "201": *member
         default: {$ref: "#/components/responses/Error"}
   /cluster/nodes/{id}:

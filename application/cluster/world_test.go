@@ -168,6 +168,7 @@ func (n *simNode) begin(founding []byte, state *cluster.State) {
 	})
 	n.recruiter = join.NewRecruiter(join.RecruiterConfig{
 		Self: self.Node, Hosts: n.hosts, View: n.view, Founding: founding, Storage: "duckdb", Balancer: n.balancer,
+		Peers: n, Damage: states.Cuts{},
 		Locator: n.locator, Contact: n, Clock: n, Timer: n, Observer: report,
 	})
 	n.admin = admin.New(admin.Config{

@@ -68,6 +68,7 @@ func (i *Inspector) Checks() []Check {
 		{Code: "catching_up", After: ClusterAfter, Find: i.Reporter.findCatchingUp},
 		{Code: "copies_made", Informational: true, After: ClusterAfter, Find: i.ofMember((*Member).findCopying)},
 		{Code: "nodes_silent", After: ClusterAfter, Find: i.ofMember((*Member).findUnreachable)},
+		{Code: "link_down", After: ClusterAfter, Find: i.ofMember((*Member).findLinksDown)},
 		{Code: "clock_offset", After: ClusterAfter, Find: i.ofMember((*Member).findClockOffset)},
 		{Code: "samples_ahead", Informational: true, Find: i.findAhead()},
 		{Code: "clock_jumped", After: ClusterAfter, Find: i.ofMember((*Member).findClockJump)},

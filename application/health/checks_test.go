@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
@@ -27,6 +28,7 @@ type membership struct {
 	times  outbound.Times
 }
 
+func (*membership) Rejection() string                { return "" }
 func (*membership) HasLeader() bool                  { return true }
 func (m *membership) Times() outbound.Times          { return m.times }
 func (m *membership) SilentNodes() []cluster.NodeID  { return m.silent }
@@ -155,4 +157,30 @@ func TestMemoryShortSaysWhatIsNeeded(t *testing.T) {
 		"has 1GiB of memory but needs 3GiB for about 2000000 active series")
 	f(outbound.SeriesCount{}, seriesCache{held: 1_000_000, overflow: 3_000_000},
 		"needs 4GiB for about 4000000 active series")
+}
+
+// liveNodes are the reports that this node has polled.
+type liveNodes []ownership.Report
+
+func (l liveNodes) View() *ownership.View { return ownership.NewView(ownership.Reports{Live: l}) }
+
+func TestLinkIsDownToANodeThatOnlySendsHeartbeats(t *testing.T) {
+	a, b := states.ID(t, "a"), states.ID(t, "b")
+	f := func(unreachableFor time.Duration, silent []cluster.NodeID, live liveNodes, want bool) {
+		t.Helper()
+		locator := outboundmock.NewMockLocator(gomock.NewController(t))
+		locator.EXPECT().Contact(a).Return(false, unreachableFor, true)
+		locator.EXPECT().Contact(b)
+		got := finder(&health.Member{
+			Self: b, View: meta.NewView(states.New(t, "a", "b")), Cluster: &membership{silent: silent},
+			Locator: locator, Reports: live,
+		})("link_down")
+		if strings.Contains(got, "between a and b") != want {
+			t.Errorf("%q, want the link: %v", got, want)
+		}
+	}
+	f(time.Minute, nil, nil, true)
+	f(time.Second, nil, nil, false)
+	f(time.Minute, []cluster.NodeID{a}, nil, false)
+	f(time.Minute, nil, liveNodes{{Node: a}}, false)
 }

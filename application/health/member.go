@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -55,6 +56,7 @@ type Storage interface {
 
 // Member holds the parts of a cluster member that the checks inspect. The methods that it calls return at once.
 type Member struct {
+	Self        cluster.NodeID
 	View        outbound.ClusterView
 	Cluster     Membership
 	Locator     outbound.Locator
@@ -123,6 +125,9 @@ func (m *Member) findUnderReplicated() string {
 }
 
 func (m *Member) findUnreachable() string {
+	if m.Cluster.Rejection() != "" {
+		return "" // They respond, and not_a_member has their reason.
+	}
 	var silent []cluster.Node
 	for _, id := range m.Cluster.SilentNodes() {
 		if err, ok := errors.AsType[outbound.AdviceError](m.Locator.Failure(id)); ok && err.Advice() != "" {
@@ -133,6 +138,30 @@ func (m *Member) findUnreachable() string {
 		}
 	}
 	return NodesUnreachable(silent, m.Cluster.HasLeader())
+}
+
+// findLinksDown finds the cut links between nodes whose reports arrive. A node that accepts no connections at all is
+// not among those, but its heartbeats show that it is up.
+func (m *Member) findLinksDown() string {
+	view := m.Reports.View()
+	links := slices.Clone(view.CutLinks())
+	if !m.Cluster.HasLeader() {
+		return LinksDown(links)
+	}
+	silent := m.Cluster.SilentNodes()
+	for _, id := range m.View.NodeIDs() {
+		reachable, age, probed := m.Locator.Contact(id)
+		polled := slices.ContainsFunc(view.Live, func(r ownership.Report) bool { return r.Node == id })
+		if !probed || reachable || age < ClusterAfter || polled || slices.Contains(silent, id) {
+			continue
+		}
+		link := ownership.Link{m.Self, id}
+		if id.String() < m.Self.String() {
+			link = ownership.Link{id, m.Self}
+		}
+		links = append(links, link)
+	}
+	return LinksDown(links)
 }
 
 // findMixedVersions finds something on the leader of the meta group only, which gets the reports of all nodes.

@@ -24,7 +24,8 @@ func QuarantineChecks(q QuarantineLister) []Check {
 			"the node removes it once a quorum serves those shards; until then raftmetrics recover reads it",
 			outbound.QuarantinedReplica, outbound.QuarantinedNode)},
 		{Code: "quarantine_kept", Find: findQuarantined(q,
-			"it may hold samples that no replica has; save them with raftmetrics recover before you delete it",
+			"it may hold samples that no replica has; save them with raftmetrics recover before you delete it. "+
+				"If it has a file DIVERGED, "+divergedRemedy,
 			outbound.QuarantinedUnique)},
 		{Code: "damaged_log_kept", Informational: true, Find: findQuarantined(q,
 			"RECOVER_WITHOUT_LOG has replaced that Raft log; send recent samples again, repeat recent deletions, "+

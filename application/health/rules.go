@@ -97,6 +97,19 @@ func NotAMember(why string) string {
 	return "the cluster does not accept this node as a member: " + why
 }
 
+// DuplicateNodes checks the descriptions of processes that have a running member's identity.
+func DuplicateNodes(duplicates []string) string {
+	if len(duplicates) == 0 {
+		return ""
+	}
+	return strings.Join(duplicates, "; ") + "; it was started on a copy of that node's DATA_DIR, and is rejected " +
+		"while the first runs: stop it"
+}
+
+// divergedRemedy says how to save the samples of a diverged replica.
+const divergedRemedy = "stop the node, keep its DATA_DIR, and start it with an empty one; raftmetrics recover makes " +
+	"a single node of the kept one alone, from which raftmetrics export reads the samples"
+
 // ReplicaCorrupt checks replicas that are corrupt or have lost entries, and those that alone have acknowledged samples.
 func ReplicaCorrupt(corrupt, apart []cluster.RaftGroup) string {
 	if len(apart) > 0 {
@@ -107,8 +120,7 @@ func ReplicaCorrupt(corrupt, apart []cluster.RaftGroup) string {
 		slices.Sort(names)
 		return "most replicas have lost what was acknowledged, as when disks are set back, " +
 			"and the cluster goes on without it; only this node still has it, of " + strings.Join(names, ", ") +
-			": stop it, keep its DATA_DIR, and start it with an empty one; raftmetrics recover makes a single node " +
-			"of the kept one, from which raftmetrics export reads the samples"
+			": " + divergedRemedy
 	}
 	if len(corrupt) > 0 {
 		return fmt.Sprintf(

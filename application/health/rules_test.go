@@ -58,6 +58,8 @@ func TestRules(t *testing.T) {
 	f(KeysFull(3, 0.79), none)
 	f(KeysFull(3, 0.85), "will soon get 429: shard 3 remembers 85 %")
 	f(KeysFull(3, 1), "Idempotency-Key get 429")
+	f(DuplicateNodes(nil), none)
+	f(DuplicateNodes([]string{"a second b"}), "a second b; it was started on a copy")
 	f(NotAMember(""), none)
 	f(NotAMember("its name is in use"), "as a member: its name is in use")
 	f(MixedVersions([]outbound.HeardReport{{Version: "v1"}, {Version: "v1"}, {}}), none)

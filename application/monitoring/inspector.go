@@ -106,9 +106,6 @@ func (i *Inspector) LoopbackTargets() string { return health.LoopbackTargets(i.O
 // Unassigned finds work that no node can do.
 func (i *Inspector) Unassigned() string { return health.Unassigned(i.Owners.View().Gaps()) }
 
-// LinksDown finds live nodes that cannot reach each other.
-func (i *Inspector) LinksDown() string { return health.LinksDown(i.Owners.View().CutLinks()) }
-
 // Rerouted finds nodes whose notifications other nodes deliver.
 func (i *Inspector) Rerouted() string { return health.Rerouted(i.Owners.View()) }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -48,20 +47,11 @@ func (q *quorums) beginRound() {
 func (q *quorums) poll(ctx context.Context, state *cluster.State) map[cluster.NodeID][]outbound.ShardStatus {
 	ctx, cancel := context.WithTimeout(ctx, quarantineInterval)
 	defer cancel()
-	statuses := map[cluster.NodeID][]outbound.ShardStatus{}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, n := range state.Nodes() {
-		wg.Go(func() {
-			if shards, err := q.peers.At(n.ID()).Shards(ctx); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				statuses[n.ID()] = shards
-			}
-		})
+	nodes := make([]cluster.NodeID, len(state.Nodes()))
+	for i, n := range state.Nodes() {
+		nodes[i] = n.ID()
 	}
-	wg.Wait()
-	return statuses
+	return outbound.ShardStatuses(ctx, q.peers, nodes)
 }
 
 // hasQuorum reports whether most of a shard's replicas vote and know a leader.

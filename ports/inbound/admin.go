@@ -89,6 +89,8 @@ type ClusterOverview struct {
 type AddedNode struct {
 	Node cluster.Node
 	New  bool // false: it was a member already
+	// Warnings say what the operator should do next.
+	Warnings []string
 }
 
 // Removal is the result of Cluster.RemoveNode.

@@ -55,11 +55,15 @@ func runNodeAdd(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	type added struct{ ID, Role, Address string }
+	type added struct {
+		ID, Role, Address string
+		Warnings          []string
+	}
 	n, err := fetchJSON[added](ctx, s, client.Request{Method: http.MethodPost, Path: "/cluster/nodes", Body: body})
 	if err != nil {
 		return err
 	}
+	s.warn(n.Warnings)
 	return s.outf("%s (%s) is a member of the cluster, at %s", n.ID, n.Role, n.Address)
 }
 

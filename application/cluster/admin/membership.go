@@ -61,14 +61,47 @@ func (s *Service) AddNode(ctx context.Context, address string) (inbound.AddedNod
 		}
 	}
 	known, member := state.Node(who.Node)
-	if now, _ := s.View.State().Node(who.Node); now.Incarnation() == who.Incarnation && now.Address() != address {
-		if err := s.relocate(ctx, now, address); err != nil {
-			return inbound.AddedNode{}, err
-		}
+	if err := s.confirm(ctx, who, address); err != nil {
+		return inbound.AddedNode{}, err
 	}
 	added := inbound.AddedNode{New: !member || known.Incarnation() != who.Incarnation}
 	added.Node, _ = s.View.State().Node(who.Node)
+	if self, _ := state.Node(s.Self); added.New && self.Role() == cluster.Control && len(s.Recruiter.Hosts) == 0 {
+		added.Warnings = []string{"add " + address + " to WORKER_HOSTS of " + s.Self.String() +
+			": a control node without hosts founds a second cluster if it ever starts with an empty DATA_DIR"}
+	}
 	return added, nil
+}
+
+// confirm returns nil once the cluster has the node that responded at address as a member, with that address.
+func (s *Service) confirm(ctx context.Context, who outbound.Introduction, address string) error {
+	// The leader may have readmitted it a moment ago.
+	if err := s.awaitViewFor(ctx, reportsMax, func(state *cluster.State) bool {
+		n, _ := state.Node(who.Node)
+		return n.Incarnation() == who.Incarnation
+	}, fault.Newf(fault.Conflict, "other_incarnation",
+		"the cluster knows node %s by another data directory than the one at %s; start it on the directory that it "+
+			"had last, or keep this one and start it on an empty one", who.Node, address)); err != nil {
+		return err
+	}
+	node, _ := s.View.State().Node(who.Node)
+	switch {
+	case node.Address() != address:
+		return s.relocate(ctx, node, address)
+	case who.ClusterID != "" && who.Node != s.Self: // It only says that it is a member.
+		return s.prove(ctx, who.Node, address)
+	}
+	return nil
+}
+
+// prove returns nil if a link to the member can be opened at address.
+func (s *Service) prove(ctx context.Context, id cluster.NodeID, address string) error {
+	if err := s.Prober.Probe(ctx, id, address); err != nil {
+		return fault.Wrap(err, fault.Unavailable, "node_unproven",
+			"node "+id.String()+" did not prove at "+address+" that it is this member of the cluster; try again when "+
+				"it runs, on its newest DATA_DIR and as the only process with that NODE_ID")
+	}
+	return nil
 }
 
 // relocate changes the address of a member, which must prove its identity there.
@@ -77,10 +110,8 @@ func (s *Service) relocate(ctx context.Context, node cluster.Node, address strin
 	if err != nil {
 		return err
 	}
-	if err := s.Prober.Probe(ctx, node.ID(), address); err != nil {
-		return fault.Wrap(err, fault.Unavailable, "node_unproven",
-			"node "+node.ID().String()+" did not prove at "+address+
-				" that it is this member of the cluster; try again when it runs")
+	if err := s.prove(ctx, node.ID(), address); err != nil {
+		return err
 	}
 	if err := s.propose(ctx, meta.Command{Join: &moved}); err != nil {
 		return err
@@ -125,6 +156,9 @@ func (s *Service) join(
 		}
 		if !silentFor(who.Node, lead.SilentAfter) {
 			return join.ErrLivingNode(known, address)
+		}
+		if err := s.Recruiter.CheckRefill(ctx, who.Node); err != nil {
+			return err
 		}
 	}
 	node, err := who.At(address)

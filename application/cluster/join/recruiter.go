@@ -42,6 +42,8 @@ type RecruiterConfig struct {
 	Founding []byte // the encoded state that the cluster was founded with
 	Storage  string // STORAGE of this node, which must be the same on all nodes
 	Balancer *lead.Balancer
+	Peers    outbound.Peers
+	Damage   Damage
 	Locator  outbound.Locator // learns the addresses at which members respond
 	Contact  outbound.Recruiter
 	Clock    outbound.Clock
@@ -175,8 +177,13 @@ func (r *Recruiter) join(
 	if !r.Balancer.LeadsMeta() {
 		return outbound.ErrNotProposed
 	}
-	if member && !r.Balancer.Silent(who.Node) {
-		return ErrLivingNode(known, address)
+	if member {
+		if !r.Balancer.Silent(who.Node) {
+			return ErrLivingNode(known, address)
+		}
+		if err := r.CheckRefill(ctx, who.Node); err != nil {
+			return err
+		}
 	}
 	node, err := who.At(address)
 	if err != nil {

@@ -45,6 +45,9 @@ func newRig(t *testing.T, leads bool) *rig {
 		prober: outboundmock.NewMockMemberProber(ctrl), peers: &states.Members{},
 		proposer: outboundmock.NewMockMetaGroup(ctrl),
 	}
+	idle := outboundmock.NewMockNode(ctrl)
+	idle.EXPECT().Shards(gomock.Any()).AnyTimes()
+	r.peers.Any = idle
 	r.proposer.EXPECT().LeadsMeta().Return(leads).AnyTimes()
 	observer := outboundmock.NewMockObserver(ctrl)
 	observer.EXPECT().TaskFailed(gomock.Any(), gomock.Any()).AnyTimes().

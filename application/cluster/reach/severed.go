@@ -3,7 +3,6 @@ package reach
 import (
 	"context"
 	"maps"
-	"sync"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -23,24 +22,24 @@ func (l *Locator) Severed() map[shard.ID]cluster.NodeID {
 	return maps.Clone(l.mu.severed)
 }
 
-// findSevered checks whether reachable nodes follow a leader that this node cannot reach.
+// findSevered checks whether reachable nodes follow a leader that this node cannot reach. It is one of them itself:
+// if it can open no connections, its replicas still hear their leaders.
 func (l *Locator) findSevered(ctx context.Context) {
 	state := l.View.State()
-	var others []cluster.NodeID
+	var reached []cluster.NodeID
 	unreached := map[cluster.NodeID]bool{}
 	for _, n := range state.Nodes() {
 		reachable, age, known := l.Contact(n.ID())
 		switch {
-		case n.ID() == l.Self:
-		case !known || reachable:
-			others = append(others, n.ID())
+		case n.ID() == l.Self || !known || reachable:
+			reached = append(reached, n.ID())
 		case age >= severedAfter:
 			unreached[n.ID()] = true
 		}
 	}
 	severed := map[shard.ID]cluster.NodeID{}
 	if len(unreached) > 0 {
-		for _, s := range l.fetchShards(ctx, others) {
+		for _, s := range l.fetchShards(ctx, reached) {
 			leader, placed := state.Placement(cluster.ShardGroup(s.Shard)).Locate(cluster.ReplicaID(s.LeaderReplica))
 			// A learner holds on to its last leader.
 			if s.Serving && !s.Learner && placed && unreached[leader] {
@@ -60,17 +59,7 @@ func (l *Locator) findSevered(ctx context.Context) {
 func (l *Locator) fetchShards(ctx context.Context, nodes []cluster.NodeID) (all []outbound.ShardStatus) {
 	ctx, cancel := context.WithTimeout(ctx, probeMax)
 	defer cancel()
-	results := make([][]outbound.ShardStatus, len(nodes))
-	var calls sync.WaitGroup
-	for i, node := range nodes {
-		calls.Go(func() {
-			if list, err := l.peers.At(node).Shards(ctx); err == nil {
-				results[i] = list
-			}
-		})
-	}
-	calls.Wait()
-	for _, list := range results {
+	for _, list := range outbound.ShardStatuses(ctx, l.peers, nodes) {
 		all = append(all, list...)
 	}
 	return all

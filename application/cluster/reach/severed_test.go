@@ -1,6 +1,7 @@
 package reach_test
 
 import (
+	"cmp"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,10 +21,12 @@ func TestSeveredIsWhatOthersReach(t *testing.T) {
 	for name, c := range map[string]struct {
 		says   outbound.ShardStatus
 		leader string // of the replica that c follows
+		from   string // the node that says it, if not c
 		err    error
 		want   bool
 	}{
 		"c follows b":  {says: outbound.ShardStatus{Serving: true}, leader: "b", want: true},
+		"a hears b":    {says: outbound.ShardStatus{Serving: true}, from: "a", leader: "b", want: true},
 		"c leads":      {says: outbound.ShardStatus{Serving: true, Leader: true}, leader: "c"},
 		"nobody leads": {says: outbound.ShardStatus{}},
 		"c is a learner, which forgets no leader": {
@@ -41,7 +44,7 @@ func TestSeveredIsWhatOthersReach(t *testing.T) {
 				}
 				third := outboundmock.NewMockNode(gomock.NewController(t))
 				third.EXPECT().Shards(gomock.Any()).Return([]outbound.ShardStatus{c.says}, c.err).MinTimes(1)
-				r.peers.Nodes = map[cluster.NodeID]outbound.Node{states.ID(t, "c"): third}
+				r.peers.Nodes = map[cluster.NodeID]outbound.Node{states.ID(t, cmp.Or(c.from, "c")): third}
 				probes := r.prober.EXPECT().Probe(gomock.Any(), b, "b:1").Return(errUnreachable).Times(3)
 				r.prober.EXPECT().Probe(gomock.Any(), b, "b:1").Return(nil).After(probes)
 				r.Suspect(b)
