@@ -142,7 +142,8 @@ func (m *member) buildBackup() {
 // ports returns the use cases of the HTTP API.
 func (m *member) ports() httpapi.Ports {
 	a := authz.NewAdministration(authz.UseCases{
-		Cluster: clusterPort{m.admin, m.retention}, Storage: storagePort{m.verifier, m.backup}, Running: m.queryAdmin,
+		Cluster: clusterPort{m.admin, m.retention}, Running: m.queryAdmin,
+		Storage:    m.rivals.GuardVerification(storagePort{m.verifier, m.backup}),
 		Rules:      rulesPort{m.monitors, m.ruleFiles, m.monitoring.backfiller},
 		Dashboards: dashboards.New(m.documents), Notifications: m.notificationsPort(),
 		Targets: m.monitors,

@@ -75,7 +75,8 @@ func newRing(tb testing.TB, id string) *link.Keyring {
 type remote struct {
 	*outboundmock.MockNode
 
-	newClaims atomic.Bool // as local believes
+	caller    *link.Keyring // of local, whose clients are all in one process
+	newClaims atomic.Bool   // as local believes
 
 	// plain, when not nil, replaces the mock in benchmarks: a mock is slow.
 	plain   outbound.BatchProposer
@@ -89,8 +90,8 @@ func newRemote(tb testing.TB) *remote {
 	tb.Helper()
 	ctrl := gomock.NewController(tb)
 	r := &remote{
-		MockNode: outboundmock.NewMockNode(ctrl),
-		id:       newNode(tb, "remote", 1).ID(), address: "127.0.0.1:0",
+		MockNode: outboundmock.NewMockNode(ctrl), caller: newRing(tb, "local"),
+		id: newNode(tb, "remote", 1).ID(), address: "127.0.0.1:0",
 	}
 	r.start(tb)
 	return r
@@ -160,7 +161,7 @@ func newStoppedPeer(t *testing.T) (c *rpc.Client, end func()) {
 // peers returns the peers of a node called local, which reach r.
 func (r *remote) peers(tb testing.TB) *rpc.Peers {
 	tb.Helper()
-	p := rpc.NewPeers(&link.Dialer{Keyring: newRing(tb, "local")}, func(id cluster.NodeID) (string, bool) {
+	p := rpc.NewPeers(&link.Dialer{Keyring: r.caller}, func(id cluster.NodeID) (string, bool) {
 		return r.address, id == r.id
 	}, func(cluster.NodeID) {}, states.Gate(cluster.Claims, r.newClaims.Load))
 	tb.Cleanup(p.Close)

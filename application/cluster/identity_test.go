@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
@@ -48,6 +49,7 @@ func TestAddNodeReportsARejectedNode(t *testing.T) {
 		w.wipe(worker1)
 		w.quiet()
 		w.nodes[worker1].walled = true
+		w.now += time.Minute // without a report
 		_, err := w.nodes[control].admin.AddNode(t.Context(), worker1)
 		wantCode(t, err, "node_unproven")
 		w.nodes[worker1] = volume

@@ -18,7 +18,7 @@ func (c *testCluster) commit(command string, times int) {
 		c.step(l, Propose{Ticket: Ticket(1000 + len(l.done)), Command: []byte(command)})
 		c.settle()
 	}
-	c.pass(2 * heartbeatTicks)
+	c.pass(2 * readRetryTicks)
 }
 
 // TestSnapshotReplacesNoDivergedReplica has a replica return after the others have truncated their logs and restarted.
@@ -64,7 +64,7 @@ func TestSnapshotReplacesNoDivergedReplica(t *testing.T) {
 	}
 }
 
-// TestReusedTermRevealsDivergence sends a follower an applied entry again, and then another one with its index and term.
+// TestReusedTermRevealsDivergence sends a follower an applied entry again, and then another with its index and term.
 func TestReusedTermRevealsDivergence(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	c.quorumLostEntries = true

@@ -64,8 +64,8 @@ func (k *Keyring) admitCaller(peer Peer, remote string) error {
 	return Reject(NotAMember, "%s, while the first still runs; its DATA_DIR is a copy, so stop it", c.description)
 }
 
-// admitCallee is admitCaller for a member that has responded at address. The process at the address in the cluster state
-// is always admitted, so that all nodes choose the same one, whichever they met first.
+// admitCallee is admitCaller for a member that has responded at address. The process at the address in the cluster
+// state is always admitted, so that all nodes choose the same one, whichever they met first.
 func (k *Keyring) admitCallee(peer Peer, address string) error {
 	listed, _ := k.member(peer.Node.ID())
 	k.mu.Lock()

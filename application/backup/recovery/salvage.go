@@ -135,7 +135,9 @@ func (from *source) readFile(ctx context.Context, id shard.ID, path string, c *b
 		return
 	}
 	c.Path, c.File, c.Newest = path, backup.Position{Term: file.Term, Index: file.Index}, max(c.Newest, file.Newest)
-	c.History = append(c.History, shard.LogPoint{Index: file.Index, Term: file.Term})
+	if !c.Loss.HeadLost { // A rebuilt head has no position in the log.
+		c.History = append(c.History, shard.LogPoint{Index: file.Index, Term: file.Term})
+	}
 }
 
 func (from *source) readLog(id shard.ID, c *backup.Replica) error {

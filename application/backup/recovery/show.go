@@ -75,7 +75,7 @@ func listLosses(plan []recovered) string {
 	return lines.String()
 }
 
-// listOmitted names each directory with replicas of another history than the chosen ones, and the command that reads it.
+// listOmitted names each directory with replicas of another history than the chosen ones, and how to read it.
 func listOmitted(from *salvage, plan []recovered) string {
 	var lines strings.Builder
 	for _, source := range from.sources {
@@ -105,9 +105,11 @@ func (r *Recovery) ShowResult(out io.Writer) error {
 		fmt.Fprintf(&lines, "Shard %v: skipped a write of %d samples in log entry %d, which names series that the "+
 			"shard does not have.\n", s.shard, s.samples, s.index)
 	}
-	omitted := listOmitted(&r.from, r.plan)
-	lines.WriteString(omitted + "Never start the old directories again: their cluster is gone")
-	if omitted == "" && len(r.skipped) == 0 {
+	lines.WriteString("Never start the old directories again: their cluster is gone")
+	switch {
+	case listOmitted(&r.from, r.plan) != "":
+		lines.WriteString(". Keep those that have diverged until you have saved their samples")
+	case len(r.skipped) == 0:
 		lines.WriteString(", and this one has what they had")
 	}
 	_, err := fmt.Fprintln(out, lines.String()+".")

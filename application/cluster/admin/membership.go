@@ -85,13 +85,16 @@ func (s *Service) confirm(ctx context.Context, who outbound.Introduction, addres
 		return err
 	}
 	node, _ := s.View.State().Node(who.Node)
-	switch {
-	case node.Address() != address:
+	if node.Address() != address {
 		return s.relocate(ctx, node, address)
-	case who.ClusterID != "" && who.Node != s.Self: // It only says that it is a member.
-		return s.prove(ctx, who.Node, address)
 	}
-	return nil
+	if who.ClusterID == "" || who.Node == s.Self { // It was adopted just now, or is this node.
+		return nil
+	}
+	if silentFor, err := s.silentFor(ctx); err == nil && !silentFor(who.Node, lead.SilentAfter) {
+		return nil
+	}
+	return s.prove(ctx, who.Node, address) // It only says that it is a member, perhaps with an old key.
 }
 
 // prove returns nil if a link to the member can be opened at address.

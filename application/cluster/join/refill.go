@@ -23,8 +23,8 @@ type Damage interface {
 // CheckRefill returns Conflict (replicas_needed) unless other nodes can refill all replicas of a silent member. A new
 // incarnation evicts these for good, although their volume may only be unmounted.
 //
-// It calls the nodes, because the last report of one that ended together with the member may still count. The meta group
-// needs no check: it commits the change only with a quorum.
+// It calls the nodes, because the last report of one that ended together with the member may still count. The meta
+// group needs no check: it commits the change only with a quorum.
 func (r *Recruiter) CheckRefill(ctx context.Context, member cluster.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, ContactMax)
 	defer cancel()
@@ -49,14 +49,19 @@ func (r *Recruiter) CheckRefill(ctx context.Context, member cluster.NodeID) erro
 	}
 	return fault.Newf(fault.Conflict, "replicas_needed",
 		"node %s has come back without its data, and these shards have no intact quorum without it: %s; start it on "+
-			"its former DATA_DIR, or start the other nodes; if most replicas are lost for good, use raftmetrics recover",
+			"its former DATA_DIR, or start the other nodes; if most replicas are lost for good, "+
+			"use raftmetrics recover",
 		member, strings.Join(needed, ", "))
 }
 
 // canRefill reports whether the nodes with these statuses are a quorum of a shard, under a leader that can send
 // snapshots. While a placement changes it does not tell who votes, but a leader without a quorum steps down sooner than
 // a node counts as silent.
-func (r *Recruiter) canRefill(id shard.ID, p cluster.Placement, statuses map[cluster.NodeID][]outbound.ShardStatus) bool {
+func (r *Recruiter) canRefill(
+	id shard.ID,
+	p cluster.Placement,
+	statuses map[cluster.NodeID][]outbound.ShardStatus,
+) bool {
 	voters, intactLeader := 0, false
 	for _, replica := range slices.Concat(p.Replicas, p.Departing) {
 		for _, s := range statuses[replica.Node] {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -42,4 +43,23 @@ func (g guardedWriter) Admit(ctx context.Context, bytes int) error {
 		return err
 	}
 	return g.ShardWriter.Admit(ctx, bytes)
+}
+
+// GuardVerification returns a storage whose Verify fails with Err, since a lone replica is always equal to itself.
+func (r *Rivals) GuardVerification(next inbound.Storage) inbound.Storage {
+	return guardedStorage{Storage: next, rivals: r}
+}
+
+type guardedStorage struct {
+	inbound.Storage
+
+	rivals *Rivals
+}
+
+// Verify implements inbound.Storage.
+func (g guardedStorage) Verify(ctx context.Context) (inbound.Verification, error) {
+	if err := g.rivals.Err(); err != nil {
+		return inbound.Verification{}, err
+	}
+	return g.Storage.Verify(ctx)
 }

@@ -18,7 +18,7 @@ const (
 	rivalInterval = 2 * time.Second
 	// rivalKept is how long a second cluster counts after the last contact with it.
 	rivalKept = 10 * time.Second
-	// rivalReason is the rejection by which a node learns of the other cluster. Nodes compare it, so it must not change.
+	// rivalReason is the rejection by which a node learns of the other cluster. Nodes compare it, so it is fixed.
 	rivalReason = "this node has the name and the address of a member of another cluster"
 	// rivalRemedy ends the messages on both sides.
 	rivalRemedy = "; stop the nodes of the cluster that was not meant, keep their DATA_DIR for raftmetrics recover, " +

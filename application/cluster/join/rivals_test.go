@@ -13,12 +13,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// search has node a of cluster c1 find somebody at the address of its unreachable member b. It returns the problem of a,
-// and the reason that a has sent there.
+// search has node a of cluster c1 find somebody at the address of its unreachable member b. It returns the problem
+// of a, and the reason that a has sent there.
 func search(t *testing.T, who outbound.Introduction) (problem, reason string) {
 	t.Helper()
 	ctrl := gomock.NewController(t)
@@ -66,6 +67,8 @@ func TestOnlyALoneFounderStopsServing(t *testing.T) {
 		reader, writer := outboundmock.NewMockReader(ctrl), outboundmock.NewMockShardWriter(ctrl)
 		reader.EXPECT().Read(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes()
 		writer.EXPECT().Admit(gomock.Any(), 1).AnyTimes()
+		storage := inboundmock.NewMockStorage(ctrl)
+		storage.EXPECT().Verify(gomock.Any()).AnyTimes()
 		f := func(stops bool, hosts []string, members ...string) {
 			t.Helper()
 			r := join.NewRivals(join.RivalsConfig{
@@ -73,6 +76,9 @@ func TestOnlyALoneFounderStopsServing(t *testing.T) {
 			})
 			check := func(problem, stopped bool) {
 				t.Helper()
+				if _, err := r.GuardVerification(storage).Verify(t.Context()); (err != nil) != stopped {
+					t.Errorf("Verify=%v, want an error: %v", err, stopped)
+				}
 				_, errRead := r.GuardReads(reader).Read(t.Context(), reads.Target{}, nil)
 				errWrite := r.GuardWrites(writer).Admit(t.Context(), 1)
 				if (r.Find() != "") != problem || (errRead != nil) != stopped || (errWrite != nil) != stopped {
