@@ -36,6 +36,8 @@ type reads struct {
 	check bool
 	// confirmed is set once the present leader has passed that check.
 	confirmed bool
+	// unanswered counts the ticks for which a follower has requested confirmations without any response.
+	unanswered int
 	// caughtUp is set once a confirmation was applied within caughtUpWithin. Until then the replica keeps requesting
 	// one, because heartbeats do not tell it how far the leader is ahead.
 	caughtUp  bool
@@ -95,6 +97,7 @@ func (r *Replica) readConfirmed(s raft.ReadState, out *Effects) {
 	if len(s.RequestCtx) != 16 || binary.LittleEndian.Uint64(s.RequestCtx) != q.nonce {
 		return
 	}
+	q.unanswered = 0
 	id := binary.LittleEndian.Uint64(s.RequestCtx[8:])
 	for i, a := range q.requested {
 		if a.id != id {
@@ -165,12 +168,15 @@ func (r *Replica) tickReads(ticks int, out *Effects) {
 	if q.count == 0 && len(q.requested) == 0 {
 		return
 	}
+	if len(q.requested) > 0 && r.role == raft.StateFollower {
+		q.unanswered += min(ticks, readRetryTicks) // More at once mean that this process was paused.
+	}
 	pending := q.requested[:0]
 	for _, a := range q.requested {
 		a.age += ticks
 		if a.age >= readRetryTicks {
 			q.waiting = append(q.waiting, a.reads...)
-			q.check = q.check || len(a.reads) == 0 || !q.caughtUp || !q.confirmed
+			q.check = true // also if its reads end meanwhile
 			continue
 		}
 		pending = append(pending, a)
@@ -178,10 +184,12 @@ func (r *Replica) tickReads(ticks int, out *Effects) {
 	clear(q.requested[len(pending):])
 	q.requested = pending
 	resigning := r.isResigning() // its reads fail over to other replicas
+	// So do those of a follower that hears a leader which does not hear it.
+	unheard := time.Duration(q.unanswered)*TickInterval >= r.limits.LeaderWaitMax
 	leaderless := r.leader == raft.None && r.now-r.leaderAge >= r.limits.LeaderWaitMax
-	q.waiting = r.rejectLate(q.waiting, leaderless || resigning, out)
+	q.waiting = r.rejectLate(q.waiting, leaderless || unheard || resigning, out)
 	for i := range q.requested {
-		q.requested[i].reads = r.rejectLate(q.requested[i].reads, resigning, out)
+		q.requested[i].reads = r.rejectLate(q.requested[i].reads, unheard || resigning, out)
 	}
 	for i := range q.indexed {
 		q.indexed[i].reads = r.rejectLate(q.indexed[i].reads, resigning, out)

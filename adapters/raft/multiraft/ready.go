@@ -61,6 +61,7 @@ func (r *Replica) updateState(ready raft.Ready, out *Effects) {
 	if changed {
 		r.requeueReads()
 		r.reads.confirmed = false
+		r.reads.unanswered = 0
 		r.reads.check = role == raft.StateFollower && leader != raft.None
 	}
 	if role == raft.StateLeader {
