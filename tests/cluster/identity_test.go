@@ -67,7 +67,7 @@ func TestSecondCluster(t *testing.T) {
 	awaitResponse(t, control, "GET /readyz", "", http.StatusServiceUnavailable, "")
 	awaitResponse(t, control, "POST /metrics", sample, http.StatusServiceUnavailable, "second_cluster")
 	awaitResponse(t, control, "GET /aggregate?metric=cpu", "", http.StatusServiceUnavailable, "second_cluster")
-	awaitResponse(t, control, "GET /cluster/verify", "", http.StatusConflict, "second_cluster")
+	awaitResponse(t, control, "GET /cluster/verify", "", http.StatusServiceUnavailable, "second_cluster")
 	awaitResponse(t, f.Node("w1"), "POST /metrics", sample, http.StatusCreated, "")
 	replace(withHosts)
 	awaitResponse(t, control, "GET /aggregate?metric=cpu", "", http.StatusOK, "")

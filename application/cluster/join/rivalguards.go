@@ -3,7 +3,6 @@ package join
 import (
 	"context"
 
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -60,8 +59,7 @@ type guardedStorage struct {
 // Verify implements inbound.Storage.
 func (g guardedStorage) Verify(ctx context.Context) (inbound.Verification, error) {
 	if err := g.rivals.Err(); err != nil {
-		// As Unavailable, raftmetrics verify would retry until its timeout.
-		return inbound.Verification{}, fault.New(fault.Conflict, "second_cluster", fault.From(err).Message())
+		return inbound.Verification{}, err
 	}
 	return g.Storage.Verify(ctx)
 }
