@@ -72,6 +72,7 @@ func (s *StateMachine) Restore(ctx context.Context, id shard.ID, state outbound.
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.endMarksLocked(id)
 	s.mu.machines[id] = m
 	s.listLocked()
 	return nil
@@ -81,6 +82,7 @@ func (s *StateMachine) Restore(ctx context.Context, id shard.ID, state outbound.
 func (s *StateMachine) Forget(id shard.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.endMarksLocked(id)
 	delete(s.mu.machines, id)
 	s.listLocked()
 	s.mu.cut = slices.DeleteFunc(s.mu.cut, func(cut shard.ID) bool { return cut == id })

@@ -25,6 +25,7 @@ const (
 type marks struct {
 	id     shard.ID
 	reader outbound.ShardReader
+	ended  chan struct{} // closed when the machine is replaced or forgotten
 	mu     struct {
 		sync.Mutex
 		kept    []mark
@@ -43,6 +44,7 @@ type mark struct {
 
 func (m *marks) init(id shard.ID, reader outbound.ShardReader) {
 	m.id, m.reader = id, reader
+	m.ended = make(chan struct{})
 	m.mu.changed = make(chan struct{})
 }
 
@@ -102,9 +104,18 @@ func (s *StateMachine) DigestAt(
 		}
 		select {
 		case <-changed:
+		case <-m.marks.ended: // A snapshot may have skipped the mark.
+			return outbound.ReplicaDigest{}, errMarkUnknown
 		case <-ctx.Done():
 			return outbound.ReplicaDigest{}, errMarkUnknown.WithCause(context.Cause(ctx))
 		}
+	}
+}
+
+// endMarksLocked ends the waits for marks of a shard's machine, which is about to be dropped.
+func (s *StateMachine) endMarksLocked(id shard.ID) {
+	if m := s.mu.machines[id]; m != nil {
+		close(m.marks.ended)
 	}
 }
 
