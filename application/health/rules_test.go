@@ -37,7 +37,7 @@ func TestRules(t *testing.T) {
 	groups := []cluster.RaftGroup{cluster.ShardGroup(2), cluster.ShardGroup(1)}
 	f(ReplicaCorrupt(nil, nil), none)
 	f(ReplicaCorrupt(groups, nil), "2 replicas on this node are corrupt")
-	f(ReplicaCorrupt(groups, groups), "of shard 1, shard 2: stop it, keep its DATA_DIR")
+	f(ReplicaCorrupt(groups, groups), "of shard 1, shard 2: stop the node, keep its DATA_DIR")
 	f(LogShortened(nil), none)
 	f(LogShortened(groups), "seen at 2 replicas")
 	f(ReplicasAdded(nil, 8), none)
@@ -58,6 +58,8 @@ func TestRules(t *testing.T) {
 	f(KeysFull(3, 0.79), none)
 	f(KeysFull(3, 0.85), "will soon get 429: shard 3 remembers 85 %")
 	f(KeysFull(3, 1), "Idempotency-Key get 429")
+	f(DuplicateNodes(nil), none)
+	f(DuplicateNodes([]string{"a second b"}), "a second b; it was started on a copy")
 	f(NotAMember(""), none)
 	f(NotAMember("its name is in use"), "as a member: its name is in use")
 	f(MixedVersions([]outbound.HeardReport{{Version: "v1"}, {Version: "v1"}, {}}), none)
