@@ -34,6 +34,14 @@ const overheadBytes = 512 << 20
 // pageBytes is the memory for the pages of scans in a process. Most have 16 MiB, but an export is a single page.
 const pageBytes = 320 << 20
 
+const (
+	// workerBytesMin is the part of DuckDB's memory that a worker thread needs for its own hash tables and buffers.
+	workerBytesMin = 32 << 20
+	// workerStackBytes is for the stacks of a worker thread and of a thread of Go's runtime. They are hardly used, but
+	// count in full against the limit of the process.
+	workerStackBytes = 2 * (8 << 20)
+)
+
 // Options configure an Engine.
 type Options struct {
 	// MemoryBytesMax bounds DuckDB's memory for one statement. All other limits on memory are multiples of it.
@@ -45,7 +53,7 @@ type Options struct {
 	IdleBytesMax int64
 	// IdleAccount is charged with their memory, and they end when it cannot cover them. It may be nil.
 	IdleAccount aggregate.MemoryBudget
-	// Threads is the number of worker threads of a statement.
+	// Threads bounds the worker threads of a statement. It gets fewer if MemoryBytesMax is too small for them.
 	Threads int
 	// Now returns the time for now() in statements. Nil means the system clock.
 	Now func() time.Time
@@ -68,9 +76,11 @@ func New(o Options) *Engine {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+	threads := max(1, min(int64(o.Threads), o.MemoryBytesMax/workerBytesMin))
 	setup := wire.Setup{
-		Threads: o.Threads, MemoryBytesMax: o.MemoryBytesMax,
-		ProcessBytesMax: o.MemoryBytesMax + duck.HeldBytesMax(o.MemoryBytesMax) + pageBytes + overheadBytes,
+		Threads: int(threads), MemoryBytesMax: o.MemoryBytesMax,
+		ProcessBytesMax: o.MemoryBytesMax + duck.HeldBytesMax(o.MemoryBytesMax) + pageBytes + overheadBytes +
+			threads*workerStackBytes,
 	}
 	return &Engine{options: o, pool: newPool(setup, o.IdleBytesMax, o.IdleAccount)}
 }

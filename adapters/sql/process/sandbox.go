@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strconv"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
@@ -42,6 +43,8 @@ func startSandbox(setup wire.Setup) (_ *sandbox, err error) {
 	}
 	//nolint:gosec,noctx // this program itself, and the process outlives the statement
 	s := &sandbox{cmd: exec.Command(program, Command)}
+	// Go's runtime cannot read the container's limits in the sandbox, and would use all CPUs of the host.
+	s.cmd.Env = []string{"GOMAXPROCS=" + strconv.Itoa(max(2, setup.Threads))}
 	if err := s.start(); err != nil {
 		s.closePipes()
 		return nil, fmt.Errorf("start a process for the statement: %w", err)
@@ -59,7 +62,7 @@ func (s *sandbox) start() (err error) {
 	if s.result, result, err = os.Pipe(); err != nil {
 		return err
 	}
-	s.cmd.Env, s.cmd.Dir = []string{}, "/"
+	s.cmd.Dir = "/"
 	s.cmd.ExtraFiles, s.cmd.Stdout, s.cmd.Stderr = []*os.File{requests}, result, &s.stderr
 	s.cmd.WaitDelay = waitAfterKill
 	messages, err := s.cmd.StdinPipe()
