@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime"
 	"runtime/debug"
 	"sync"
 	"syscall"
@@ -37,6 +38,7 @@ func Run(ctx context.Context, args []string, getenv func(string) string, alerts 
 			err := serve(ctx, func() (config.Config, error) { return config.Load(flags, getenv) }, getenv, stderr)
 			if errors.Is(err, health.ErrNoSpace) && ctx.Err() == nil {
 				// After a failed write, only a new process knows what is on the disk.
+				signal.Ignore(syscall.SIGHUP) // which it inherits, unlike a handler
 				err = errors.Join(err, system.Restart())
 			}
 			return err
@@ -44,18 +46,18 @@ func Run(ctx context.Context, args []string, getenv func(string) string, alerts 
 	}, stdout, stderr)
 }
 
-// Environment variables of Go's garbage collector. When one is set, the node does not override it.
+// Environment variables of Go's runtime. When one is set, the node does not override it.
 const (
 	goMemoryLimit = "GOMEMLIMIT"
 	goHeapGrowth  = "GOGC"
+	goThreads     = "GOMAXPROCS"
 )
 
 // serve runs a node with the configuration that read returns, until ctx ends. SIGHUP reloads the configuration.
 func serve(
 	ctx context.Context, read func() (config.Config, error), getenv func(string) string, stderr io.Writer,
 ) error {
-	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP) // never unregistered, so that SIGHUP cannot end the process
+	hangups := catchServerSignals(stderr)
 	c, err := read()
 	if err != nil {
 		return err
@@ -69,6 +71,9 @@ func serve(
 	system.BoundForeignRetention()
 	if limit := c.Memory.GoLimit; limit > 0 && getenv(goMemoryLimit) == "" {
 		debug.SetMemoryLimit(limit)
+	}
+	if runtime.GOMAXPROCS(0) > c.Memory.ThreadsMax() && getenv(goThreads) == "" {
+		runtime.GOMAXPROCS(c.Memory.ThreadsMax()) // Pools of buffers and the workers of Raft follow it.
 	}
 	if getenv(goHeapGrowth) == "" {
 		var pacing sync.WaitGroup

@@ -81,5 +81,5 @@ func (c Config) Threads() int {
 	if c.DuckDBThreads > 0 {
 		return min(c.DuckDBThreads, duckDBThreadsMax)
 	}
-	return runtime.GOMAXPROCS(0)
+	return min(runtime.GOMAXPROCS(0), c.Memory.ThreadsMax())
 }

@@ -92,6 +92,13 @@ func (c Config) planMemory(machine int64) MemoryPlan {
 	return p
 }
 
+// ThreadsMax returns how many threads may compute at once. Each has its own buffers and allocator caches, and a
+// container with little memory may see all CPUs of a large host.
+func (p MemoryPlan) ThreadsMax() int {
+	const threadsMin, bytesPerThread = 2, 128 << 20
+	return max(threadsMin, int(p.Machine/bytesPerThread))
+}
+
 // LendingCapacity returns the memory in use beyond which nothing is lent. The shares of rules and their state stay
 // free. On a machine of unknown size only the limits apply.
 func (p MemoryPlan) LendingCapacity() int64 {

@@ -49,6 +49,15 @@ systemctl reload raftmetrics
 grep --quiet --max-count 1 'configuration reloaded' < <(exec timeout 10 journalctl --follow --lines all --unit raftmetrics)
 expect "process after a reload" "$(property MainPID)" "$pid"
 
+systemctl restart raftmetrics
+systemctl reload raftmetrics
+ready
+expect "restarts after a reload that follows the start" "$(property NRestarts)" 0
+pid=$(property MainPID)
+for signal in HUP PIPE USR1 USR2 ALRM; do kill -s "$signal" "$pid"; done
+ready
+expect "process after stray signals" "$(property MainPID)" "$pid"
+
 token=$(cat /etc/raftmetrics/token)
 dpkg -i "$package"
 ready

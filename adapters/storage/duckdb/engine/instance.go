@@ -43,7 +43,6 @@ type Options struct {
 func (o Options) settings() []string {
 	return []string{
 		"SET checkpoint_threshold = '1KB'",
-		"SET threads = " + strconv.Itoa(o.Threads),
 		"SET write_buffer_row_group_count = 1",
 		setMemory(o.MemoryBytesMax),
 		"SET temp_directory = " + QuoteString(o.TempDirectory),
@@ -81,6 +80,10 @@ func Open(o Options) (*Instance, error) {
 		return nil, newError(mapping.ErrorTypeSettings, "no configuration object")
 	}
 	defer mapping.DestroyConfig(&config)
+	// Without this, DuckDB starts a thread for each CPU of the host before any statement can run.
+	if mapping.SetConfig(config, "threads", strconv.Itoa(o.Threads)) == mapping.StateError {
+		return nil, newError(mapping.ErrorTypeSettings, "invalid number of threads: "+strconv.Itoa(o.Threads))
+	}
 	i := &Instance{
 		directories:    []string{o.Directory, o.TempDirectory},
 		fault:          o.Fault,
