@@ -2,9 +2,6 @@
 # there is to type, and any one of the three may die. Each has its API on a port of this machine; set
 # AUTH_TOKEN and CLUSTER_SECRET before you open those ports to others. The same image, with --build after a change.
 x-node: &node
-  build:
-    context: .
-    args: {VERSION: "${VERSION:-}"} # the version that the nodes report; default: the commit
   image: ${RAFTMETRICS_IMAGE:-raftmetrics}
   healthcheck: # as in the image; nothing waits for it, because workers are ready once control has adopted them
     test: [CMD, raftmetrics, health]
@@ -39,6 +36,10 @@ x-options: &options
 services:
   control:
     <<: *node
+    # Only this service builds the image, because parallel builds of one tag collide. docker-compose 1 needs it first.
+    build:
+      context: .
+      args: {VERSION: "${VERSION:-}"} # the version that the nodes report; default: the commit
     hostname: control
     environment:
       <<: *options

@@ -51,6 +51,8 @@ spec:
   # Scale by editing this number. Applying a lower one stops pods at once, so first remove their nodes from the cluster.
   replicas: 3
   podManagementPolicy: Parallel # for the same reason as publishNotReadyAddresses
+  # A rollout can stop a pod while another is down. Unless the cluster is HEALTHY, set OnDelete before you edit the template.
+  updateStrategy: {type: RollingUpdate}
   selector: {matchLabels: {app: raftmetrics}}
   template:
     metadata: {labels: {app: raftmetrics}}
