@@ -81,6 +81,7 @@ func (w *world) restoreInstead() error {
 	for _, n := range w.Nodes {
 		w.wipe(n)
 	}
+	clear(w.snapshots)  // They are of another cluster.
 	first := w.Nodes[0] // Without its address, the others would try the default port.
 	if err := w.restore(first.Dir, []string{"ADVERTISE_ADDR=" + first.Peers}, "--node-id", first.Name); err != nil {
 		return err

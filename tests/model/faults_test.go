@@ -25,6 +25,8 @@ type fault struct {
 	full     bool     // the node rejects the writes of clients
 	late     bool     // a write that needs the node may miss its deadline
 	damaged  bool     // the node may lack data until it has repaired itself
+	outdated bool     // the cluster may reject the node's directory, so that an operator must replace it
+	mayVote  bool     // the node is down, and may yet complete a quorum
 	cutFrom  string   // a node that this one may not reach
 	problems []string // /health must show one of these codes
 	end      func()
@@ -47,6 +49,13 @@ func (w *world) begin(f fault) error {
 	}
 	w.notef("(lasts)")
 	return w.endure(f)
+}
+
+// linger draws how long a state lasts before the step continues. No check depends on that time.
+func (w *world) linger(most time.Duration) {
+	duration := w.durationUpTo(most).Round(time.Millisecond)
+	w.notef("for %v", duration)
+	must(w.t, fleet.Pause(w.ctx, duration))
 }
 
 func (w *world) faultOf(part string) (f fault) {

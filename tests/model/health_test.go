@@ -49,10 +49,12 @@ func (w *world) awaitLeaders() error {
 	if err := fleet.Pause(w.ctx, 3*time.Second); err != nil { // Some faults strike with a delay.
 		return err
 	}
-	return w.await(0, func(ctx context.Context, c *node.Client) error {
-		_, err := c.PromQL(ctx, `count({host="a"})`, w.now())
-		return err
-	})
+	return w.await(0, w.readAllShards)
+}
+
+func (w *world) readAllShards(ctx context.Context, c *node.Client) error {
+	_, err := c.PromQL(ctx, `count({host="a"})`, w.now())
+	return err
 }
 
 func (w *world) keepWriting() error {
@@ -121,6 +123,10 @@ type health struct {
 
 func (h health) isHealthy() bool { return h.Status == "healthy" }
 
+func (h health) shows(code string) bool {
+	return slices.ContainsFunc(h.Problems, func(p problem) bool { return p.Code == code })
+}
+
 func healthOf(ctx context.Context, n *fleet.Node) (h health, err error) {
 	response, err := n.Client.Do(ctx, http.MethodGet, "/health", "")
 	if err == nil {
@@ -145,6 +151,7 @@ func (w *world) endFaultOf(part string) {
 // healNodes ends the faults of nodes, and starts those that do not run.
 func (w *world) healNodes() error {
 	wasDamaged := w.hasDamage()
+	outdated := w.nodesWithout(func(name string) bool { return !w.faultOf(name).outdated })
 	var stopped []*fleet.Node
 	for _, n := range w.Nodes {
 		w.endFaultOf(n.Name)
@@ -156,6 +163,9 @@ func (w *world) healNodes() error {
 		if err := w.start(stopped...); err != nil {
 			return err
 		}
+	}
+	if err := w.applyRemedies(outdated); err != nil {
+		return err
 	}
 	if wasDamaged { // Damage that no read has met must be found before another replica is lost.
 		return inOrder(w.awaitScrubbed, w.awaitWhole, w.verifyReplicas, w.awaitWhole)
@@ -201,12 +211,12 @@ func (w *world) awaitHealthy() error {
 	})
 }
 
-func (w *world) verifyReplicas() error {
-	return w.await(0, func(ctx context.Context, _ *node.Client) error {
-		err := w.Nodes[0].Verify(ctx)
-		if errors.Is(err, fleet.ErrMissing) {
-			return fmt.Errorf("%w: %w", errNotYet, err)
-		}
-		return err
-	})
+func (w *world) verifyReplicas() error { return w.await(0, w.checkReplicas) }
+
+func (w *world) checkReplicas(ctx context.Context, _ *node.Client) error {
+	err := w.Nodes[0].Verify(ctx)
+	if errors.Is(err, fleet.ErrMissing) {
+		return fmt.Errorf("%w: %w", errNotYet, err)
+	}
+	return err
 }

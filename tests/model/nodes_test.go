@@ -44,6 +44,13 @@ func (w *world) start(nodes ...*fleet.Node) error {
 	return nil
 }
 
+// awaitListening waits for a node that need not become ready.
+func (w *world) awaitListening(n *fleet.Node) error {
+	return w.await(0, func(ctx context.Context, _ *node.Client) error {
+		return call(http.MethodGet, "/livez", "")(ctx, n.Client)
+	})
+}
+
 func (w *world) kill(n *fleet.Node) {
 	w.pastLogs[n] = n.Process.Log()
 	n.Kill()
@@ -82,21 +89,21 @@ func (w *world) awaitExit(n *fleet.Node) error {
 }
 
 // awaitWhole waits until the cluster tolerates the loss of a node.
-func (w *world) awaitWhole() error {
-	return w.await(0, func(ctx context.Context, _ *node.Client) error {
-		for _, n := range w.Nodes {
-			view, err := n.View(ctx)
-			if err != nil {
-				return err
-			}
-			want := min(replicas, len(w.Nodes))
-			voters := view.Meta.Members
-			if err := view.Whole(want, 100); err != nil || len(view.Nodes) != len(w.Nodes) || len(voters) != want {
-				return fmt.Errorf("%s %w sees %v, meta voters %v: %w", n.Name, errNotYet, view.Nodes, voters, err)
-			}
+func (w *world) awaitWhole() error { return w.await(0, w.checkWhole) }
+
+func (w *world) checkWhole(ctx context.Context, _ *node.Client) error {
+	for _, n := range w.Nodes {
+		view, err := n.View(ctx)
+		if err != nil {
+			return err
 		}
-		return nil
-	})
+		want := min(replicas, len(w.Nodes))
+		voters := view.Meta.Members
+		if err := view.Whole(want, 100); err != nil || len(view.Nodes) != len(w.Nodes) || len(voters) != want {
+			return fmt.Errorf("%s %w sees %v, meta voters %v: %w", n.Name, errNotYet, view.Nodes, voters, err)
+		}
+	}
+	return nil
 }
 
 // restartWith stops a node and starts it with a binary. Faults of other parts than nodes go on.

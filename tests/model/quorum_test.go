@@ -31,7 +31,10 @@ func (w *world) quorumWithout(isUnfit func(part string) bool) []*fleet.Node {
 
 func (w *world) mayLackQuorum() bool { return len(w.quorumWithout(w.isDown)) == 0 }
 
-func (w *world) lacksQuorum() bool { return 2*len(w.nodesWithout(w.isDown)) < len(w.Nodes) }
+func (w *world) lacksQuorum() bool {
+	voters := w.nodesWithout(func(name string) bool { return w.isDown(name) && !w.faultOf(name).mayVote })
+	return 2*len(voters) < len(w.Nodes)
+}
 
 // timelyNodes returns the nodes whose quorum commits entries within the deadlines of requests.
 func (w *world) timelyNodes() []*fleet.Node {

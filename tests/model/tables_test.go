@@ -16,8 +16,10 @@ type feature struct {
 
 var features = []feature{
 	{"cluster", 60, nil},
-	{"proxies", 60, nil}, // between the nodes; they cost CPU time
-	{"volumes", 50, nil}, // that can fill up
+	{"proxies", 60, nil},    // between the nodes; they cost CPU time
+	{"volumes", 50, nil},    // that can fill up
+	{"machines", 50, nil},   // that are restored, cloned, started without their volumes, and firewalled
+	{"four-nodes", 30, nil}, // from the start, so that the meta group and the shards have different quorums
 	{"archive", 70, nil},
 	{"rules", 70, nil},
 	{"upgrade", 25, nil}, // with -release
@@ -94,6 +96,7 @@ var operations = []row{
 	{name: "backup", weight: 1.5, do: (*world).createBackup},
 	{name: "restore-beside", weight: 0.5, do: (*world).restoreBeside},
 	{name: "restore-instead", weight: 0.3, do: (*world).restoreInstead},
+	{name: "snapshot", weight: 1, needs: "cluster machines", do: (*world).snapshotAll},
 	{name: "restart", weight: 1, do: (*world).restart},
 	{name: "restart-faulty", weight: 1.5, do: (*world).restartFaulty},
 	{name: "node-add", weight: 0.3, needs: "cluster", do: (*world).addNode},
@@ -119,6 +122,14 @@ var faults = []row{
 	{name: "log-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageLog)},
 	{name: "record-damaged", weight: 0.3, do: onFiles(damageRecord)},
 	{name: "directory-replaced", weight: 0.2, do: (*world).replaceDirectory},
+	{name: "empty-start", weight: 0.6, needs: "machines", do: (*world).startEmpty},
+	{name: "mounted-late", weight: 0.3, needs: "machines", do: (*world).mountLate},
+	{name: "revert-node", weight: 0.6, needs: "cluster machines", do: (*world).revertNode},
+	{name: "revert-all", weight: 0.6, needs: "machines", do: (*world).revertAll},
+	{name: "clone", weight: 0.5, needs: "cluster machines", do: (*world).cloneNode},
+	{name: "block-outgoing", weight: 0.4, needs: "cluster proxies machines", do: onFirewall(blockOutgoing)},
+	{name: "block-incoming", weight: 0.4, needs: "cluster proxies machines", do: onFirewall(blockIncoming)},
+	{name: "block-link", weight: 0.3, needs: "cluster proxies machines", do: onFirewall(blockLink)},
 	{name: "two-faults", weight: 0.3, needs: "cluster", do: (*world).breakTwo},
 	{name: "store-slow", weight: 0.5, needs: "archive", do: onStore(s3test.Slow)},
 	{name: "store-hangs", weight: 0.5, needs: "archive", do: onStore(s3test.Hang, s3test.StallResponse)},

@@ -43,6 +43,8 @@ type world struct {
 	wiped       time.Time            // when a node last lost its disk
 	disruptions []time.Time          // when nodes failed or stopped
 	backoff     time.Duration        // how long retries may pause after the faults so far
+	snapshots   map[*fleet.Node]snapshot
+	kept        []string // the directories of nodes that had to be replaced
 
 	samples   oracle.Model
 	retention map[oracle.Kind]time.Duration
@@ -63,7 +65,7 @@ func newWorld(t *testing.T, s script, total *tally) *world {
 		t: t, ctx: t.Context(), dir: t.TempDir(), features: s.features, store: s3test.Start(t),
 		inbox: startInbox(t),
 		began: time.Now(), total: total, growth: growth{}, pastLogs: map[*fleet.Node]string{}, step: &step{},
-		doomed: map[*fleet.Node]bool{}, samples: oracle.Model{},
+		doomed: map[*fleet.Node]bool{}, snapshots: map[*fleet.Node]snapshot{}, samples: oracle.Model{},
 	}
 	w.options = []string{"DUCKDB_THREADS=1", "QUERY_TIMEOUT=50s", "CLOCK_OFFSET_FILE=" + w.writeFile("clock", "0s")}
 	w.options = append(w.options, "POSTGRES_PORT=0", fmt.Sprint("SERIES_PER_METRIC_MAX=", seriesPerMetricMax))
@@ -85,6 +87,9 @@ func newWorld(t *testing.T, s script, total *tally) *world {
 	}
 	if w.has("cluster") {
 		o.Workers = 2
+		if w.has("four-nodes") {
+			o.Workers = 3
+		}
 	}
 	var err error
 	w.Fleet, err = fleet.New(w.ctx, o)

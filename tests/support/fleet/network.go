@@ -28,7 +28,8 @@ type Network struct {
 		closed    bool
 		frozen    map[link]bool
 		cut       map[link]bool
-		changed   chan struct{} // closed and replaced at each change of frozen
+		blocked   map[link]bool // by the direction in which connections are opened
+		changed   chan struct{} // closed and replaced at each change of the links
 		pipes     map[*pipe]bool
 		received  map[string]int64 // bytes by node
 		rates     map[string]int   // bytes a second of each connection to a node; none: unlimited
@@ -57,6 +58,7 @@ func newNetwork(identify func(source, target net.Addr) string) *Network {
 	n := &Network{identify: identify}
 	n.mu.frozen, n.mu.cut, n.mu.pipes = map[link]bool{}, map[link]bool{}, map[*pipe]bool{}
 	n.mu.changed, n.mu.received = make(chan struct{}), map[string]int64{}
+	n.mu.blocked = map[link]bool{}
 	n.mu.rates = map[string]int{}
 	return n
 }
@@ -162,7 +164,8 @@ func (n *Network) pump(p *pipe, l link, from io.Reader, to io.Writer) {
 func (n *Network) passage(p *pipe, l link) bool {
 	for {
 		n.mu.Lock()
-		frozen, changed := n.mu.frozen[l], n.mu.changed
+		frozen := n.mu.frozen[l] || n.mu.blocked[link{p.from, p.to}]
+		changed := n.mu.changed
 		n.mu.Unlock()
 		if !frozen {
 			return true
@@ -199,6 +202,11 @@ func (n *Network) Freeze(a, b string) {
 	n.change(func() { n.mu.frozen[link{a, b}], n.mu.frozen[link{b, a}] = true, true })
 }
 
+// Block freezes the connections that one node opens to another, as a firewall does. Those that the other opens work.
+func (n *Network) Block(from, to string) {
+	n.change(func() { n.mu.blocked[link{from, to}] = true })
+}
+
 // Cut closes the connections between the nodes and rejects new ones.
 func (n *Network) Cut(a, b string) {
 	n.change(func() { n.mu.cut[link{a, b}] = true })
@@ -214,6 +222,7 @@ func (n *Network) Restore() {
 	n.change(func() {
 		clear(n.mu.frozen)
 		clear(n.mu.cut)
+		clear(n.mu.blocked)
 		clear(n.mu.rates)
 	})
 }
