@@ -132,7 +132,8 @@ test-latency: ## check the strict bounds on failover, and scrape beside a pair o
 bin/released: tests/cluster/release tests/build-release.sh
 	tests/build-release.sh $$(cat $<) $@
 
-MODEL = $(TEST) -count=1 -timeout 30m -v ./tests/model -seed 16
+# One fault of a machine would take much of a fixed seed's time, so a script in testdata has those.
+MODEL = $(TEST) -count=1 -timeout 30m -v ./tests/model -seed 16 -without machines,four-nodes
 .PHONY: test-model test-model-size test-model-upgrade
 test-model: ## compare real nodes with a model under random operations and faults: three minutes of fixed seeds
 	$(MODEL) -clusters 3 -duration 150s -with scrape,seals -script 'testdata/*.txt'
@@ -184,6 +185,25 @@ test-package: package ## install the package, alone and as a cluster of three, o
 test-upgrade: bin/released ## upgrade a cluster of the last release to this version, node by node under load, and roll back
 	tests/cluster/upgrade.sh bin/released
 	$(TEST) -count=1 ./tests/promql -run '^TestNodesAgreeWithPrometheus$$/nodes=3' -release $(CURDIR)/bin/released
+
+# The packages that compute results or stored bytes from floats, and need no C compiler.
+NUMERIC = ./domain/aggregate ./domain/rangefunc ./domain/metric ./domain/merge ./domain/query/rawdata \
+	./application/command ./adapters/storage/chunk ./adapters/storage/daysum ./adapters/format/decimal
+.PHONY: test-arm-numeric
+test-arm-numeric: ## run the numeric tests for arm64 (needs Debian's qemu-user)
+	CGO_ENABLED=0 GOARCH=arm64 $(GO) test -vet=off -short -timeout 30m -exec qemu-aarch64 $(NUMERIC)
+
+# Everything is compiled again, which is faster without debug information and the plugins for service discovery.
+ARM = $(CURDIR)/bin/arm64/raftmetrics
+EMULATED = tests/emulate-arm64.sh $(TEST) -count=1 -parallel 2 -timeout 45m -v
+.PHONY: build-arm test-arm
+build-arm: ARCH = arm64
+build-arm:
+	$(CROSS) $(GO) build -tags nosdplugins -gcflags=all=-dwarf=false -ldflags=-w -o $(ARM) .
+test-arm: build-arm ## run the program for arm64 (needs Linux 6.7, and Debian's qemu-user and g++-aarch64-linux-gnu)
+	$(EMULATED) ./tests/e2e -run '^TestReleaseArchive$$' -binary $(ARM)
+	$(EMULATED) ./tests/releases -run '^TestStored$$' -binary $(ARM)
+	$(EMULATED) ./tests/cluster -run '^TestMixedArchitectures$$' -foreign $(ARM)
 
 .PHONY: demo
 demo: build ## fill the running node with real data, and show example queries

@@ -102,4 +102,5 @@ need curl curl # for the examples of the documentation
 need openssl openssl # for those, too
 need promtool prometheus # for the alerts in deploy
 need chromium chromium # for tests/console
+need qemu-aarch64 qemu-user # for arm64
 need ip iproute2 # for network namespaces
