@@ -28,6 +28,9 @@ func run(t *testing.T, s script, total *tally) (first string) {
 	defer func() {
 		total.addRun(time.Since(w.began))
 		t.Logf("%d steps with %v; %v", len(done.steps), s.features, w.growth)
+		if !s.drawn && first == "" {
+			t.Logf("what the script did:\n%s", done)
+		}
 	}()
 	var failed []string
 	for i, st := range slices.Concat(s.steps, []step{{name: "settle"}}) {
