@@ -7,10 +7,12 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 mkdir "$scratch/formats"
 
-# Programs are told that pages have 16 KiB, as on a Raspberry Pi 5, whose CPU this is.
+# Programs are told that pages have 16 KiB, as on a Raspberry Pi 5, whose CPU this is. Each SQL process
+# translates DuckDB's code again, which on a busy machine takes longer than a query may by default.
 qemu=$(command -v qemu-aarch64)
 cat >"$scratch/emulator" <<EOF
 #!/bin/sh
+export QUERY_TIMEOUT=10m
 exec $qemu -cpu cortex-a76 -p 16384 -L /usr/aarch64-linux-gnu "\$@"
 EOF
 chmod +x "$scratch/emulator"
