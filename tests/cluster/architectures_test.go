@@ -81,7 +81,7 @@ func insist(t *testing.T, n *fleet.Node, method, path, body string) string {
 	t.Helper()
 	var response node.Response
 	must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) (err error) {
-		response, err = n.Client.Do(ctx, method, path, body)
+		response, err = n.Client.WithTimeout(healMax).Do(ctx, method, path, body)
 		if err == nil && response.Status >= http.StatusMultipleChoices {
 			err = &node.StatusError{Request: n.Name + ": " + path, Response: response}
 		}
@@ -90,7 +90,7 @@ func insist(t *testing.T, n *fleet.Node, method, path, body string) string {
 	return response.Body
 }
 
-// recordNaNs has rules compute NaN, whose sign depends on the CPU. There are enough groups for every shard's leader.
+// recordNaNs has rules compute NaN, whose sign depends on the CPU. The groups spread over the shards' leaders.
 func recordNaNs(t *testing.T, n *fleet.Node) {
 	t.Helper()
 	const groups = 12
@@ -108,6 +108,7 @@ func recordNaNs(t *testing.T, n *fleet.Node) {
 		}
 		return err
 	}))
+	insist(t, n, http.MethodDelete, "/rules/undefined", "")
 }
 
 // writeAwkward writes a day of each series, and appends its values to written. The day is the seed.
