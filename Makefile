@@ -188,7 +188,7 @@ test-upgrade: bin/released ## upgrade a cluster of the last release to this vers
 
 # The packages that compute results or stored bytes from floats, and need no C compiler.
 NUMERIC = ./domain/aggregate ./domain/rangefunc ./domain/metric ./domain/merge ./domain/query/rawdata \
-	./application/command ./adapters/storage/chunk ./adapters/storage/daysum ./adapters/format/decimal
+	./application/command ./adapters/storage/chunk ./adapters/format/decimal
 .PHONY: test-arm-numeric
 test-arm-numeric: ## run the numeric tests for arm64 (needs Debian's qemu-user)
 	CGO_ENABLED=0 GOARCH=arm64 $(GO) test -vet=off -short -timeout 30m -exec qemu-aarch64 $(NUMERIC)

@@ -25,7 +25,7 @@ var awkwardValues = []func(*rand.Rand) float64{
 	func(r *rand.Rand) float64 { return 1<<40 + float64(r.IntN(5)) }, // large beside their spread
 	func(r *rand.Rand) float64 { return float64(r.IntN(1e6)) / 100 },
 	func(r *rand.Rand) float64 { return r.NormFloat64() },
-	func(r *rand.Rand) float64 { return math.Ldexp(float64(r.IntN(5)-2), 50+r.IntN(16)) },       // around the end of int64
+	func(r *rand.Rand) float64 { return math.Ldexp(float64(r.IntN(5)-2), 50+r.IntN(16)) },       // around 2^63
 	func(r *rand.Rand) float64 { return math.Float64frombits(r.Uint64N(4) | r.Uint64N(2)<<63) }, // ±0 and subnormal
 	func(r *rand.Rand) float64 { return math.Ldexp(r.NormFloat64(), r.IntN(2000)-1000) },
 }

@@ -21,7 +21,7 @@ type reversion struct {
 	held     []oracle.Sample // those of them that are in the shard files of a snapshot
 }
 
-// revertAll takes snapshots while series begin, reverts all nodes, and starts one of them after the others or with them.
+// revertAll takes snapshots while series begin, reverts all nodes, and often starts one after the others.
 func (w *world) revertAll() error {
 	// What the archive and the receivers have got is not reverted, so nothing may be due.
 	if err := inOrder(w.heal, w.checkMonitoring, w.awaitArchived); err != nil {
