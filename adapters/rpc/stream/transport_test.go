@@ -164,6 +164,17 @@ func (s *sink) dial(tb testing.TB) func(context.Context, cluster.NodeID) (net.Co
 	}
 }
 
+// dialPipe is like dial, for synctest. By the real clock, a machine that stalls for PeerSilenceMax breaks the stream,
+// and the test has no Raft that would send the lost messages again.
+func (s *sink) dialPipe(tb testing.TB) func(context.Context, cluster.NodeID) (net.Conn, error) {
+	tb.Helper()
+	return func(context.Context, cluster.NodeID) (net.Conn, error) {
+		near, far := net.Pipe()
+		s.serve(tb, far) //nolint:contextcheck // the stream outlives the dialing
+		return near, nil
+	}
+}
+
 // counter is an observer that counts.
 type counter struct {
 	sent, messages, received, dropped, connected, disconnected, pongs atomic.Int64
@@ -180,79 +191,86 @@ func (c *counter) Disconnected(cluster.NodeID, error)      { c.disconnected.Add(
 func (c *counter) RoundTrip(cluster.NodeID, time.Duration) { c.pongs.Add(1) }
 
 func TestMessagesOfManyGroupsArriveInOrder(t *testing.T) {
-	b := newSink(t)
-	seen := &counter{}
-	const count = 20_000
-	a := start(t, stream.Config{Dial: b.dial(t), Observer: seen, Limits: stream.Limits{QueueMessagesMax: count}})
-	var batch []message
-	for i := range uint64(count) {
-		batch = append(batch, appendTo(2, i+1, []byte("entry")))
-		if len(batch) == 100 {
-			send(a, batch...)
-			batch = nil
+	synctest.Test(t, func(t *testing.T) {
+		b := newSink(t)
+		seen := &counter{}
+		const count = 20_000
+		limits := stream.Limits{QueueMessagesMax: count}
+		a := start(t, stream.Config{Dial: b.dialPipe(t), Observer: seen, Limits: limits})
+		var batch []message
+		for i := range uint64(count) {
+			batch = append(batch, appendTo(2, i+1, []byte("entry")))
+			if len(batch) == 100 {
+				send(a, batch...)
+				batch = nil
+			}
 		}
-	}
-	for i := range uint64(count) {
-		got := <-b.got
-		want := appendTo(2, i+1, []byte("entry"))
-		if got.Group != want.Group || !proto.Equal(got.Message, want.Message) {
-			t.Fatalf("message %d=%v %v, want %v", i, got.Group, got.Message, want.Message)
+		for i := range uint64(count) {
+			got := <-b.got
+			want := appendTo(2, i+1, []byte("entry"))
+			if got.Group != want.Group || !proto.Equal(got.Message, want.Message) {
+				t.Fatalf("message %d=%v %v, want %v", i, got.Group, got.Message, want.Message)
+			}
 		}
-	}
-	if frames := seen.sent.Load(); frames > count/10 {
-		t.Errorf("%d messages took %d frames: they do not share them", count, frames)
-	}
-	if n := seen.dropped.Load(); n != 0 {
-		t.Errorf("dropped %d messages", n)
-	}
+		if frames := seen.sent.Load(); frames > count/10 {
+			t.Errorf("%d messages took %d frames: they do not share them", count, frames)
+		}
+		if n := seen.dropped.Load(); n != 0 {
+			t.Errorf("dropped %d messages", n)
+		}
+	})
 }
 
 func TestLargeMessageArrives(t *testing.T) {
-	b := newSink(t)
-	a := start(t, stream.Config{Dial: b.dial(t)})
-	data := bytes.Repeat([]byte("0123456789abcdef"), 40<<20/16)
-	send(a, appendTo(2, 1, data), appendTo(2, 2, nil))
-	if got := <-b.got; !bytes.Equal(got.Message.GetEntries()[0].GetData(), data) {
-		t.Error("the large message differs")
-	}
-	if got := <-b.got; got.Message.GetIndex() != 2 {
-		t.Errorf("index=%d, want 2", got.Message.GetIndex())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newSink(t)
+		a := start(t, stream.Config{Dial: b.dialPipe(t)})
+		data := bytes.Repeat([]byte("0123456789abcdef"), 40<<20/16)
+		send(a, appendTo(2, 1, data), appendTo(2, 2, nil))
+		if got := <-b.got; !bytes.Equal(got.Message.GetEntries()[0].GetData(), data) {
+			t.Error("the large message differs")
+		}
+		if got := <-b.got; got.Message.GetIndex() != 2 {
+			t.Errorf("index=%d, want 2", got.Message.GetIndex())
+		}
+	})
 }
 
 func TestDeadPeerDoesNotAffectOthers(t *testing.T) {
-	c := newSink(t)
-	alive := c.dial(t)
-	var lost atomic.Int64
-	seen := &counter{}
-	a := start(t, stream.Config{
-		Dial: func(ctx context.Context, node cluster.NodeID) (net.Conn, error) {
-			if node.String() == "b" {
-				<-ctx.Done() // a host that drops packets
-				return nil, ctx.Err()
+	synctest.Test(t, func(t *testing.T) {
+		c := newSink(t)
+		alive := c.dialPipe(t)
+		var lost atomic.Int64
+		seen := &counter{}
+		a := start(t, stream.Config{
+			Dial: func(ctx context.Context, node cluster.NodeID) (net.Conn, error) {
+				if node.String() == "b" {
+					<-ctx.Done() // a host that drops packets
+					return nil, ctx.Err()
+				}
+				return alive(ctx, node)
+			},
+			Lost:     func(uint64, *raftpb.Message) { lost.Add(1) },
+			Observer: seen,
+			Limits:   stream.Limits{QueueMessagesMax: 10, QueueBytesMax: 10_000},
+		})
+		for i := range uint64(100) {
+			send(a, appendTo(2, i, []byte("x")))
+			send(a, appendTo(3, i, []byte("x")))
+			if got := <-c.got; got.Message.GetIndex() != i {
+				t.Fatalf("index=%d, want %d", got.Message.GetIndex(), i)
 			}
-			return alive(ctx, node)
-		},
-		Lost:     func(uint64, *raftpb.Message) { lost.Add(1) },
-		Observer: seen,
-		Limits:   stream.Limits{QueueMessagesMax: 10, QueueBytesMax: 10_000},
-	})
-	for i := range uint64(100) {
-		send(a, appendTo(2, i, []byte("x")))
-		send(a, appendTo(3, i, []byte("x")))
-		if got := <-c.got; got.Message.GetIndex() != i {
-			t.Fatalf("index=%d, want %d", got.Message.GetIndex(), i)
 		}
-	}
-	if got := lost.Load(); got != 90 {
-		t.Errorf("lost %d messages to the dead peer, want all beyond the queue's 10", got)
-	}
-	// Messages to an unknown replica are lost, too; only those that raft waits for are reported.
-	send(a, appendTo(9, 1, nil),
-		message{Message: &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), To: proto.Uint64(9)}})
-	if got, dropped := lost.Load(), seen.dropped.Load(); got != 91 || dropped != 92 {
-		t.Errorf("lost=%d dropped=%d, want 91 and 92", got, dropped)
-	}
+		if got := lost.Load(); got != 90 {
+			t.Errorf("lost %d messages to the dead peer, want all beyond the queue's 10", got)
+		}
+		// Messages to an unknown replica are lost, too; only those that raft waits for are reported.
+		send(a, appendTo(9, 1, nil),
+			message{Message: &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), To: proto.Uint64(9)}})
+		if got, dropped := lost.Load(), seen.dropped.Load(); got != 91 || dropped != 92 {
+			t.Errorf("lost=%d dropped=%d, want 91 and 92", got, dropped)
+		}
+	})
 }
 
 func TestQueueBoundsBytes(t *testing.T) {
