@@ -123,6 +123,12 @@ func (w *folderWriter) store(file member, content io.Reader) error {
 		return nil
 	}
 	if r.damaged[file.name] {
+		// Read errors may have come from trouble that has passed. Older backups need the file if the upload fails.
+		if intact, _ := r.objects.isIntact(w.ctx, file); intact {
+			r.stored[file.name] = true
+			r.reported = slices.DeleteFunc(r.reported, func(name string) bool { return name == file.name })
+			return nil
+		}
 		if err := r.removeAsWriter(w.ctx, file.name); err != nil {
 			return err
 		}
