@@ -201,7 +201,7 @@ func (m *member) buildSchedule(maker *backup.Maker) {
 	}
 	m.schedule = backup.NewSchedule(backup.ScheduleConfig{
 		Source: maker, Observer: n.events, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
-		Store: store, Folder: m.backupFolder(owner),
+		Store: store, Folder: m.backupFolder(owner), Incremental: c.BackupIncremental,
 	})
 	n.metrics.Watch(telemetry.BackupLastSuccess, func() float64 {
 		if at := m.schedule.Newest(); !at.IsZero() {
@@ -211,14 +211,12 @@ func (m *member) buildSchedule(maker *backup.Maker) {
 	})
 }
 
-// backupFolder returns the folder of the scheduled backups, or nil unless they are incremental.
+// backupFolder returns the folder of the scheduled incremental backups.
 func (m *member) backupFolder(owner backupfile.Owner) outbound.BackupFolder {
 	c := m.node.config
-	if c.BackupStore == nil {
-		return nil
-	}
 	folder := backupfile.Folder{Store: c.BackupStore, Owner: owner, FreeBytesMin: backupFreeBytesMin}
 	if c.BackupBucket == nil {
+		folder.Dir = c.BackupDir
 		folder.Free = duckdb.FileSystem{Path: c.BackupDir}.FreeBytes
 	}
 	return folder

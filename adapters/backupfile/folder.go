@@ -2,6 +2,9 @@ package backupfile
 
 import (
 	"context"
+	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -29,7 +32,8 @@ const (
 type Folder struct {
 	Store outbound.ObjectStore
 	Owner
-	// Free and FreeBytesMin are as in Shelf. Free may be nil.
+	// Dir, Free and FreeBytesMin are as in Shelf, if Store is the directory of a schedule.
+	Dir          string
 	Free         func() (int64, error)
 	FreeBytesMin int64
 	// ReadBackBytes is how many bytes of older files a run reads back, rounded up to whole files; 0: 512 MiB.
@@ -59,10 +63,12 @@ func isManifest(name string) bool {
 	return strings.HasSuffix(name, manifestSuffix) && !strings.Contains(name, "/")
 }
 
-// List implements outbound.BackupFolder.
+// List implements outbound.BackupFolder. It writes nothing, since the directory may be meant for tar files alone.
 func (f Folder) List(ctx context.Context) (times []time.Time, _ error) {
-	if err := f.Store.Init(ctx); err != nil {
-		return nil, err
+	if f.Dir != "" { // The store rejects an empty directory until the first backup has initialized it.
+		if _, err := os.Stat(filepath.Join(f.Dir, f.objects().prefix)); errors.Is(err, os.ErrNotExist) {
+			return nil, nil
+		}
 	}
 	listed, err := f.objects().list(ctx, "")
 	if err != nil {

@@ -337,3 +337,18 @@ func TestAbortedIncrementHasItsCause(t *testing.T) {
 		t.Errorf("%v, and %v are stored; want the server's error and no file", err, r.names(""))
 	}
 }
+
+func TestListOfAnUnusedDirectory(t *testing.T) {
+	r := newFolderRig(t)
+	r.folder.Dir = t.TempDir()
+	r.killAt(0)
+	if times, err := r.folder.List(t.Context()); err != nil || len(times) > 0 {
+		t.Errorf("listed %v, %v, want nothing", times, err)
+	}
+	if err := os.Mkdir(r.folder.Dir+"/raftmetrics-c1-n", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := r.folder.List(t.Context()); !errors.Is(err, errKilled) {
+		t.Errorf("%v, want the store's error once there is a folder", err)
+	}
+}

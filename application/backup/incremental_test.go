@@ -45,9 +45,12 @@ type folder struct {
 	added outbound.AddedBackup
 	err   error
 	keeps []int
+
+	listed  []time.Time
+	listErr error
 }
 
-func (*folder) List(context.Context) ([]time.Time, error) { return nil, nil }
+func (f *folder) List(context.Context) ([]time.Time, error) { return f.listed, f.listErr }
 
 func (f *folder) Add(
 	_ context.Context, _ time.Time, keep int, write func(shard.Base, outbound.BackupWriter) error,
@@ -80,7 +83,7 @@ func TestIncrementalSchedule(t *testing.T) {
 			to.added.Kept = []time.Time{time.Now()}
 			s := backup.NewSchedule(backup.ScheduleConfig{
 				Source: source, Observer: observer, Folder: to, Every: time.Hour, Keep: 2, Clock: states.Clock{},
-				Timer: states.Clock{},
+				Timer: states.Clock{}, Store: &rack{}, Incremental: true,
 			})
 			if err := s.Run(ctx); err != nil || to.finished == nil || to.keeps[0] != 2 {
 				t.Errorf("%v; finished=%v, keeping %v", err, to.finished, to.keeps)
@@ -102,4 +105,41 @@ func TestIncrementalSchedule(t *testing.T) {
 	f(&folder{err: denied}, 2, false, "the last scheduled backup failed: denied")
 	f(&folder{added: outbound.AddedBackup{Damage: "decay"}}, 1, true, "the last scheduled backup is complete; decay")
 	f(&folder{added: outbound.AddedBackup{PruneErr: denied}}, 1, false, "the last scheduled backup is complete; denied")
+}
+
+func TestBackupsOfTheOtherKindKeepTheirPins(t *testing.T) {
+	f := func(incremental bool, listErr error) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
+			defer cancel()
+			observer := outboundmock.NewMockObserver(gomock.NewController(t))
+			observer.EXPECT().BackupEnded(gomock.Any(), gomock.Any())
+			m, _ := newMaker(t, &nodes{}, nil)
+			source := &releases{Maker: m}
+			old := time.Now().Add(-24 * time.Hour)
+			tars, increments := &rack{begun: old}, &folder{listErr: listErr}
+			if incremental {
+				tars.stored = []time.Duration{0}
+			} else {
+				increments.listed = []time.Time{old}
+			}
+			s := backup.NewSchedule(backup.ScheduleConfig{
+				Source: source, Observer: observer, Store: tars, Folder: increments, Incremental: incremental,
+				Every: time.Hour, Keep: 1, Clock: states.Clock{}, Timer: states.Clock{},
+			})
+			if err := s.Run(ctx); err != nil || (s.Problem() == "") != (listErr == nil) {
+				t.Fatalf("%v, problem %q", err, s.Problem())
+			}
+			if listErr != nil && source.kept != nil {
+				t.Error("pins were released without a list of the backups")
+			}
+			if listErr == nil && !slices.ContainsFunc(source.kept, old.Equal) {
+				t.Errorf("incremental=%v: pins are kept for %v, want also %v", incremental, source.kept, old)
+			}
+		})
+	}
+	f(true, nil)
+	f(false, nil)
+	f(false, errors.New("down"))
 }

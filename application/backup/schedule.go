@@ -39,12 +39,14 @@ type Source interface {
 type ScheduleConfig struct {
 	Source   Source
 	Store    outbound.BackupStore
-	Folder   outbound.BackupFolder // if set, backups are incremental, and Store is not used
-	Every    time.Duration         // between the beginnings of two backups
-	Keep     int                   // how many are kept
+	Folder   outbound.BackupFolder
+	Every    time.Duration // between the beginnings of two backups
+	Keep     int           // how many are kept
 	Clock    outbound.Clock
 	Timer    outbound.Timer
 	Observer outbound.Observer
+	// Incremental makes backups in Folder instead of Store. Those in the other one stay, with their pins.
+	Incremental bool
 }
 
 // Schedule makes backups at intervals. Run does its work. The other methods are safe for concurrent use.
@@ -109,7 +111,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 }
 
 func (s *Schedule) list(ctx context.Context) ([]time.Time, error) {
-	if s.c.Folder != nil {
+	if s.c.Incremental {
 		return s.c.Folder.List(ctx)
 	}
 	return s.c.Store.List(ctx)
@@ -119,7 +121,7 @@ func (s *Schedule) list(ctx context.Context) ([]time.Time, error) {
 func (s *Schedule) make(ctx context.Context) time.Time {
 	at := s.c.Clock.Now()
 	add := s.addTar
-	if s.c.Folder != nil {
+	if s.c.Incremental {
 		add = s.addIncremental
 	}
 	stored, err := add(ctx, at)
@@ -166,7 +168,7 @@ func (s *Schedule) addIncremental(ctx context.Context, at time.Time) (stored boo
 	s.setNewest(at)
 	err = added.PruneErr
 	if err == nil {
-		err = s.c.Source.ReleasePins(ctx, Kept{Times: added.Kept, Last: at, Count: s.c.Keep})
+		err = s.releasePins(ctx, Kept{Times: added.Kept, Last: at, Count: s.c.Keep})
 	}
 	var problems []string
 	if added.Damage != "" {
@@ -196,7 +198,21 @@ func (s *Schedule) prune(ctx context.Context, last time.Time) error {
 		}
 		err = errors.Join(err, failed)
 	}
-	return errors.Join(err, s.c.Source.ReleasePins(ctx, kept))
+	return errors.Join(err, s.releasePins(ctx, kept))
+}
+
+// releasePins removes the pins of the backups that are gone. Those from before a change of Incremental are not.
+func (s *Schedule) releasePins(ctx context.Context, kept Kept) error {
+	listOthers := s.c.Folder.List
+	if s.c.Incremental {
+		listOthers = s.c.Store.List
+	}
+	others, err := listOthers(ctx)
+	if err != nil {
+		return err
+	}
+	kept.Times = slices.Concat(kept.Times, others)
+	return s.c.Source.ReleasePins(ctx, kept)
 }
 
 // surplus returns all ascending times but the newest count. last is the newest: later times are from before it, by a

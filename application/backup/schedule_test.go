@@ -80,7 +80,7 @@ func TestSchedule(t *testing.T) {
 				})
 				s := backup.NewSchedule(backup.ScheduleConfig{
 					Source: r, Observer: observer, Store: r, Every: 24 * time.Hour, Keep: 2, Clock: states.Clock{},
-					Timer: states.Clock{},
+					Timer: states.Clock{}, Folder: &folder{},
 				})
 				if err := s.Run(ctx); err != nil || failed != failures || !slices.Equal(r.stored, want) {
 					t.Errorf("%v, %d failures, backups at %v; want %v", err, failed, r.stored, want)

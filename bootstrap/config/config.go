@@ -112,7 +112,7 @@ type Config struct {
 	ArchiveSettings archive.Settings       // the options of the archive; zero without ARCHIVE_URL
 	Features        promconfig.Features    // ENABLE_FEATURE, parsed
 	BackupBucket    outbound.ObjectStore   // BACKUP_DIR, if it is a URL
-	BackupStore     outbound.ObjectStore   // BACKUP_DIR of either kind, if backups are incremental
+	BackupStore     outbound.ObjectStore   // BACKUP_DIR of either kind, for incremental backups
 	ShardMap        int                    // version of the shard map of a cluster that this node founds; 0: the newest
 	Memory          MemoryPlan             // derived from the machine and the memory options
 	Disk            outbound.DiskGauge     // set by tests; nil: the disk of DATA_DIR

@@ -42,9 +42,9 @@ func openBackupBucket(c *Config) (err error) {
 	return nil
 }
 
-// openBackupStore sets BackupStore if scheduled backups are incremental.
+// openBackupStore sets BackupStore if backups are scheduled.
 func openBackupStore(c *Config) error {
-	if !c.BackupIncremental || c.BackupDir == "" {
+	if c.BackupDir == "" {
 		return nil
 	}
 	if c.BackupBucket != nil {
