@@ -205,7 +205,7 @@ func (s *stepper) registered(t *Task, o command.Outcome) {
 
 // handleOutcome handles the outcome of a task's command.
 func (s *stepper) handleOutcome(t *Task, o command.Outcome) {
-	if o.Verdict == command.SessionUnknown && t.session != 0 {
+	if t.session != 0 && t.hasLostSession(o.Verdict) {
 		s.expired(t)
 		return
 	}
@@ -221,8 +221,8 @@ func (s *stepper) handleOutcome(t *Task, o command.Outcome) {
 		// A Numberer gives this verdict without looking at the log, which may have an earlier proposal.
 		t.failure = rejection
 		s.finish(t, unknown)
-	case o.Verdict == command.SequenceResolved || o.Verdict == command.SequenceAhead:
-		// The shard has forgotten a sequence whose outcome is still awaited, so nobody knows it any more.
+	case o.Verdict == command.SequenceAhead:
+		// The shard's window does not hold the sequence, so nobody knows its outcome.
 		t.failure = rejection
 		s.finish(t, unknown)
 	default:
@@ -231,8 +231,8 @@ func (s *stepper) handleOutcome(t *Task, o command.Outcome) {
 	}
 }
 
-// expired handles a session that the shard no longer knows. A command that may have been applied in it must not move to
-// another session, which could not detect the duplicate.
+// expired handles a session that the shard no longer knows as this gateway's. A command that may have been applied in
+// it must not move to another session, which could not detect the duplicate.
 func (s *stepper) expired(t *Task) {
 	l := s.lane(t)
 	l.close(t.session)

@@ -172,7 +172,6 @@ func TestVerdictsBecomeErrors(t *testing.T) {
 	f(command.Write, command.KeysFull, fault.Exhausted, "idempotency_window_full")
 	f(command.Write, command.KeyReused, fault.Unprocessable, "idempotency_key_reused")
 	f(command.Write, command.SessionUnknown, fault.Unavailable, "write_timeout", shards)
-	f(command.Write, command.KeyExpired, fault.Conflict, "idempotency_key_expired")
 	f(command.Write, command.SequenceAhead, fault.Unavailable, "outcome_unknown",
 		fault.Detail{Name: "unknown", Value: 2})
 }

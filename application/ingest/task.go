@@ -66,6 +66,19 @@ func (t *Task) reset(w *Write, id shard.ID, samples int) {
 	*t = Task{write: w, shard: id, samples: samples, frame: t.frame}
 }
 
+// hasLostSession reports whether a verdict shows that the task's session has expired, or that another gateway uses its
+// sequences. A quorum that was reverted gives out the ids of the sessions that it has forgotten again.
+func (t *Task) hasLostSession(v command.Verdict) bool {
+	switch v {
+	case command.SessionUnknown, command.SequenceResolved:
+		return true
+	case command.Duplicate, command.KeyExpired: // Without an identity, only a repeated sequence gets these.
+		return !t.inDoubt && t.write.identity.IsNone()
+	default:
+		return false
+	}
+}
+
 // retryBackoff is the delay before a command is proposed again.
 var retryBackoff = backoff.Exponential{First: 2 * time.Millisecond, Max: 250 * time.Millisecond}
 
