@@ -21,9 +21,11 @@ type contender struct {
 	first, last time.Time // of its attempts
 }
 
-// isDuplicate reports whether the other process was heard after this one had appeared. Until then, this one may be its
-// successor on a machine that went down without closing its links.
-func (c contender) isDuplicate() bool { return c.last.Sub(c.first) > runningWithin }
+// isDuplicate reports whether this process still runs, and the other one was heard after it had appeared. Until then,
+// it may be the other's successor on a machine that went down without closing its links.
+func (c contender) isDuplicate() bool {
+	return c.last.Sub(c.first) > runningWithin && time.Since(c.last) < contenderKept
+}
 
 // Duplicates describes the processes that are being rejected because they run on a copy of a running member's data
 // directory. It does not block.
@@ -32,7 +34,7 @@ func (k *Keyring) Duplicates() []string {
 	defer k.mu.Unlock()
 	var found []string
 	for _, c := range k.mu.contenders {
-		if c.isDuplicate() && time.Since(c.last) < contenderKept {
+		if c.isDuplicate() {
 			found = append(found, c.description)
 		}
 	}
@@ -44,7 +46,7 @@ func (k *Keyring) Duplicates() []string {
 func (k *Keyring) admitCaller(peer Peer, remote string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if !k.runsElsewhereLocked(peer) {
+	if !k.isSecondLocked(peer) {
 		k.chooseLocked(peer)
 		return nil
 	}
@@ -61,7 +63,8 @@ func (k *Keyring) admitCaller(peer Peer, remote string) error {
 	if !c.isDuplicate() {
 		return Reject(Busy, "node %s still has links of another process; try again", peer.Node.ID())
 	}
-	return Reject(NotAMember, "%s, while the first still runs; its DATA_DIR is a copy, so stop it", c.description)
+	return Reject(NotAMember,
+		"%s; its DATA_DIR is a copy, so stop it, or restart it if the first is gone for good", c.description)
 }
 
 // admitCallee is admitCaller for a member that has responded at address. The process at the address in the cluster
@@ -70,11 +73,18 @@ func (k *Keyring) admitCallee(peer Peer, address string) error {
 	listed, _ := k.member(peer.Node.ID())
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if address != listed.Address() && k.runsElsewhereLocked(peer) {
+	if address != listed.Address() && k.isSecondLocked(peer) {
 		return Reject(WrongNode, "another process runs as node %s than the one at %s", peer.Node.ID(), address)
 	}
 	k.chooseLocked(peer)
 	return nil
+}
+
+// isSecondLocked reports whether the peer runs, or has run, beside another process of its node. A known duplicate must
+// not take the place of an original that pauses or restarts.
+func (k *Keyring) isSecondLocked(peer Peer) bool {
+	known := peer.process != "" && k.mu.contenders[peer.process].isDuplicate()
+	return known || k.runsElsewhereLocked(peer)
 }
 
 // runsElsewhereLocked reports whether the chosen process of the peer's node is another one, and is still heard.

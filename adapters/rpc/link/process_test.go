@@ -77,6 +77,28 @@ func TestASecondProcessIsRejectedAndNamed(t *testing.T) {
 	})
 }
 
+func TestADuplicateStaysRejectedWhileTheOriginalIsAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTwins(t)
+		for elapsed := time.Duration(0); elapsed < 3*contenderKept; elapsed += time.Second {
+			if elapsed < 2*runningWithin {
+				w.ping()
+			}
+			if w.admitCaller(w.second, "host-2") == nil || w.admitCallee(w.second, "host-2:1") == nil {
+				t.Fatalf("the duplicate is admitted after %v", elapsed)
+			}
+			time.Sleep(time.Second)
+		}
+		restarted := Peer{Node: w.second.Node, Purpose: Raft, process: "third"}
+		if err := w.admitCaller(restarted, "host-1"); err != nil {
+			t.Errorf("the restarted original: %v", err)
+		}
+		if w.admitCallee(w.second, "b:1") != nil || w.admitCaller(w.second, "host-2") != nil {
+			t.Error("the process at the member's address is rejected")
+		}
+	})
+}
+
 func TestASuccessorIsAdmitted(t *testing.T) {
 	for name, before := range map[string]func(twins) error{
 		"the first has closed its links": func(w twins) error { return w.link.Close() },
