@@ -144,6 +144,8 @@ func TestGapWaitsForANodeAndIsThenReported(t *testing.T) {
 func TestBacklogIsBounded(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.respond = unavailable
+		w.store(1, 0, 1)
+		w.pass(5 * time.Second) // The stream now retries, so it cannot find the gap before the receiver is back.
 		for w.nodes[0].service.OutboxBytes() < 3<<19 {
 			w.store(10_000, 0, 1)
 		}
