@@ -11,7 +11,7 @@ import (
 // DuckDB keeps the descriptor of every column segment that it has written or read until the file is detached. They take
 // about 20 MiB for each GB, and its memory limit does not count them.
 const (
-	// reattachBytesMin is the growth after which a file is attached again. Smaller files never are.
+	// reattachBytesMin is the change of size after which a file is attached again. Smaller files never are.
 	reattachBytesMin = 32 << 20
 	// reattachInterval is the time after which a file is attached again although it has not grown. Reads load
 	// descriptors too, and so do writes that reuse the blocks of expired days.
@@ -35,9 +35,10 @@ func (s *Store) wantsReattach(r *replica) bool {
 		return false
 	}
 	used := r.space.Load().used()
-	hasGrown := used-r.attachment.usedBytes >= s.options.reattachFrom
+	// A file shrinks by a seal, which has read all that it removes.
+	hasChanged := max(used-r.attachment.usedBytes, r.attachment.usedBytes-used) >= s.options.reattachFrom
 	isOld := s.options.now()-r.attachment.triedAt >= reattachInterval.Microseconds()
-	return hasGrown || (isOld && used >= s.options.reattachFrom)
+	return hasChanged || (isOld && used >= s.options.reattachFrom)
 }
 
 // releaseDescriptors detaches the file of r and attaches it again, if that is due. Unlike after reopen, the content is

@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -22,12 +23,14 @@ type attachments struct {
 	count   atomic.Int64
 	now     atomic.Int64
 	failing failing
+
+	sealBytes int64 // 0: the default
 }
 
 // start returns a store that attaches files again from the given size on.
 func (a *attachments) start(t *testing.T, from int64) *duckdb.Store {
 	t.Helper()
-	options := duckdb.Options{CacheBytesMax: -1}.WithReattachFrom(from).WithClock(a.now.Load)
+	options := duckdb.Options{CacheBytesMax: -1, SealBytes: a.sealBytes}.WithReattachFrom(from).WithClock(a.now.Load)
 	return start(t, newNode(t, options.WithFault(func(statement string) string {
 		if strings.HasPrefix(statement, "ATTACH") && !strings.Contains(statement, "READ_ONLY") {
 			a.count.Add(1)
@@ -78,6 +81,26 @@ func TestLargeFilesAreReattached(t *testing.T) {
 	f("small flush a minute later", flushOf(1), 1)
 	a.advance()
 	f("reclaiming a minute later", reclaim, 1)
+}
+
+// TestHeadIsReattachedWhileItRefills checks that its size before a seal does not count as the one to grow from.
+func TestHeadIsReattachedWhileItRefills(t *testing.T) {
+	var a attachments
+	a.now.Store(100 * shardfile.DayMicros)
+	a.sealBytes = 3 << 20
+	s := a.start(t, 1<<20)
+	open(t, s, 0)
+	flushDay := func(day int64) {
+		appendNoise(t, s, "cpu", day, 250_000)
+		cutAndFlush(t, s, uint64(day)+1)
+	}
+	for day := range int64(3) {
+		flushDay(day)
+	}
+	compactFully(t, s, false)
+	if got := a.during(func() { flushDay(3) }); got != 1 || s.Upkeep().SealedFiles == 0 {
+		t.Errorf("attached %d times beside %d sealed files, want once beside some", got, s.Upkeep().SealedFiles)
+	}
 }
 
 func TestReattachingKeepsPins(t *testing.T) {
