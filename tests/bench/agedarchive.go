@@ -30,7 +30,7 @@ func (t *agedTrial) measureYear(ctx context.Context) error {
 		if traffic := s.cold(ctx, d.YearRate(), "cold"); traffic.Requests > 0 {
 			t.note("year-rate, cold: round trips in sequence", traffic.RoundTrips)
 		}
-		s.once(ctx, d.YearRate(), "warm")
+		s.repeated(ctx, d.YearRate(), "warm")
 		s.repeated(ctx, d.MonthRate(), "warm")
 		s.options.environment = append(s.options.environment, "ARCHIVE_CACHE=64MiB")
 		if traffic := s.cold(ctx, d.MonthRate(), "64 MiB cache"); traffic.Requests > 0 {
@@ -61,10 +61,11 @@ func (t *agedTrial) measureTenth(ctx context.Context) error {
 
 func (t *agedTrial) measurePeer(ctx context.Context) error {
 	return t.with(ctx, startPeer, func(s *agedSystem) {
-		q := t.year.MonthRate()
-		s.load(ctx, t.year, aged.Wide)
-		s.repeated(ctx, q, s.name)
-		t.noteRatio(q.Name+": warm / "+s.name, cpuRow(q, "warm"), cpuRow(q, s.name))
+		s.load(ctx, t.year, aged.Wide, aged.Steady)
+		for _, q := range []month.Query{t.year.MonthRate(), t.year.YearRate()} {
+			s.repeated(ctx, q, s.name)
+			t.noteRatio(q.Name+": warm / "+s.name, cpuRow(q, "warm"), cpuRow(q, s.name))
+		}
 	})
 }
 
