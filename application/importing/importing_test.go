@@ -53,11 +53,13 @@ type shardRig struct {
 	lags       bool // days close just after the first look at the archive
 
 	applying sync.Mutex
+	hasLost  bool // the outcome of the last proposal
+	began    time.Time
 }
 
 func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
 	t.Helper()
-	r := &shardRig{t: t, store: memory.New(memory.Options{})}
+	r := &shardRig{t: t, store: memory.New(memory.Options{}), began: time.Now()}
 	r.request.MayRead = true
 	r.machine = apply.New(apply.Options{Writer: r.store, Keeper: r.store, Reader: r.store, Features: level, Timer: r})
 	state, err := r.store.Open(t.Context(), 0)
@@ -85,7 +87,7 @@ func newShardRig(t *testing.T, level cluster.FormatLevel) *shardRig {
 }
 
 func (r *shardRig) Now() time.Time                         { return time.Unix(1e9, 0) }
-func (r *shardRig) Monotonic() time.Duration               { return 0 }
+func (r *shardRig) Monotonic() time.Duration               { return time.Since(r.began) }
 func (r *shardRig) After(d time.Duration) <-chan time.Time { return time.After(d) }
 func (r *shardRig) State() *cluster.State                  { return nil }
 func (r *shardRig) Uint64() uint64                         { return 1 }
@@ -108,14 +110,15 @@ func (r *shardRig) Propose(ctx context.Context, id shard.ID, data []byte) ([]byt
 	r.applying.Lock()
 	defer r.applying.Unlock()
 	entry := inbound.Entry{Index: r.machine.Applied(id) + 1, Commands: [][]byte{data}}
-	if r.loses {
-		entry.Commands = append(entry.Commands, data)
-	}
 	outcomes, err := r.machine.Apply(ctx, id, []inbound.Entry{entry})
 	if err != nil {
 		return nil, err
 	}
-	return outcomes[len(outcomes)-1], nil
+	r.hasLost = r.loses && !r.hasLost
+	if r.hasLost {
+		return nil, outbound.ErrAmbiguous
+	}
+	return outcomes[0], nil
 }
 
 func (r *shardRig) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
