@@ -125,6 +125,9 @@ func (s *Store) reviewFile(ctx context.Context, r *replica, f shardfile.FileRuns
 			masked += all.Samples - t.Samples
 		}
 	})
+	s.forgetSealed(ctx, func(catalog string) bool { // Only queries are likely to read a file again soon.
+		return catalog == f.File.Catalog(r.id) && s.heldSession().attached.users[catalog] == 0
+	})
 	v.hasDeleted = masked > 0
 	if errors.Is(err, errBadSealed) { // It is reported. A rewrite may not need the damaged part.
 		v.live, v.hasDeleted, err = f.File.Weight, true, nil
