@@ -101,8 +101,8 @@ func TestOthersBackupsAreNotPruned(t *testing.T) {
 func TestWrongClockPrunesInOrder(t *testing.T) {
 	r := newFolderRig(t)
 	r.add("a")
-	for i, hours := range []time.Duration{90_000, -90_000, -1, -1, -400_000, 0, 400_000} { // -1 repeats a time
-		r.now = r.now.Add(hours * time.Hour)
+	for i, hours := range []int{90_000, -90_000, -1, -1, -400_000, 0, 400_000} { // -1 repeats a time
+		r.now = r.now.Add(time.Duration(hours) * time.Hour)
 		r.add("a")
 		r.wantKept(i, i+1)
 	}

@@ -15,8 +15,8 @@ import (
 
 const (
 	// The pauses between throttled attempts double, unless Retry-After asks for more.
-	throttlePauseMin = 100 * time.Millisecond
-	throttlePauseMax = 5 * time.Second
+	throttlePauseFirst = 100 * time.Millisecond
+	throttlePauseMax   = 5 * time.Second
 	// errorBytesMax bounds what is read of an error document.
 	errorBytesMax = 64 << 10
 )
@@ -40,7 +40,7 @@ func (t throttleTransport) RoundTrip(request *http.Request) (*http.Response, err
 		return nil, err
 	}
 	var end time.Time
-	for pause := throttlePauseMin; ; pause = min(2*pause, throttlePauseMax) {
+	for pause := throttlePauseFirst; ; pause = min(2*pause, throttlePauseMax) {
 		attempt := request.WithContext(ctx)
 		if len(content) > 0 {
 			attempt.Body = io.NopCloser(bytes.NewReader(content))

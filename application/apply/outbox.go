@@ -139,7 +139,8 @@ func isInternal(key []byte) bool {
 // collect sets w.samples.
 func (w *outgoingWrite) collect(c outbound.Columns) {
 	w.samples = w.samples[:0]
-	for from, until := 0, 0; from < len(c.Series); from = until {
+	var until int
+	for from := 0; from < len(c.Series); from = until {
 		at := metric.Timestamp(c.Timestamps[from]).UnixMilli()
 		until = from + 1
 		for until < len(c.Series) && c.Series[until] == c.Series[from] &&

@@ -502,6 +502,8 @@ func decodeAny(name string, data []byte) error {
 		_, _, err = new(command.Decoder).Load(body)
 	case command.End:
 		_, err = command.DecodeEnd(body)
+	case command.MoveCursor:
+		_, err = command.DecodeMoveCursor(body)
 	case command.Register, command.Mark, command.RemoveEmpty:
 	}
 	return err

@@ -14,8 +14,8 @@ const (
 	// batchBytes is the size of the records at which a batch is full. A stream has one batch in memory.
 	batchBytes = 1 << 20
 	// The bounds on the wait for more samples. Each batch costs two entries of the shard's log.
-	batchWaitMin = 200 * time.Millisecond
-	batchWaitMax = 5 * time.Second
+	batchWaitShortest = 200 * time.Millisecond
+	batchWaitMax      = 5 * time.Second
 	// takeoverWait lets the writes that have waited for a new leader, and arrive in any order, join one batch.
 	takeoverWait = 2 * time.Second
 	// exemplarWait lets the exemplars of a batch arrive in their own shards.
@@ -62,7 +62,7 @@ func (s *stream) run(ctx context.Context) {
 		failures = 0
 		if !hasMore {
 			s.note(func(p *progress) { *p = progress{} })
-			pause(ctx, s.c.Beat, min(max(s.settings.BatchWait, batchWaitMin), batchWaitMax))
+			pause(ctx, s.c.Beat, min(max(s.settings.BatchWait, batchWaitShortest), batchWaitMax))
 		}
 	}
 }

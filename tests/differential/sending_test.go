@@ -50,7 +50,8 @@ func startRichExporter(t *testing.T) string {
 		histogram.Observe(2)
 		summary := prometheus.NewSummary(prometheus.SummaryOpts{Name: "size", Help: "Size."})
 		registry := prometheus.NewRegistry()
-		registry.MustRegister(counter, histogram, summary, prometheus.NewGauge(prometheus.GaugeOpts{Name: "private"}))
+		private := prometheus.NewGauge(prometheus.GaugeOpts{Name: "private", Help: "Private."})
+		registry.MustRegister(counter, histogram, summary, private)
 		if time.Now().Unix()%4 < 2 {
 			registry.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: "flapping", Help: "Flaps."}))
 		}
@@ -179,12 +180,14 @@ func TestBadDestinationsAreNamed(t *testing.T) {
 	down, strict, working := writesink.Start(t), writesink.Start(t), writesink.Start(t)
 	down.Status.Store(http.StatusServiceUnavailable)
 	strict.Status.Store(http.StatusUnauthorized)
+	var entries strings.Builder
 	for name, address := range map[string]string{
 		"direct": c.URL(), "balanced": balancer.URL, "down": down.URL, "strict": strict.URL, "working": working.URL,
 	} {
 		r := receiver{Client: node.NewClient(address, 1), name: name, protocol: protocol1}
-		config += r.entry() + sendingSettings
+		entries.WriteString(r.entry() + sendingSettings)
 	}
+	config += entries.String()
 	writeFile(t, folder, mainFile, config)
 	awaitStatus(t, c, http.MethodPost, "/-/reload", "", http.StatusOK)
 	awaitText(t, c, "/health", "remote_write_lost")

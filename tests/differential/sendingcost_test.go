@@ -63,7 +63,7 @@ func BenchmarkSending(b *testing.B) {
 	}
 	measureSending(b, subjects, 5**intervalFlag, false) // warms up
 	table := tabwriter.NewWriter(b.Output(), 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "phase\tserver\tsamples sent\tCPU s\tadded\tMiB of memory\tadded\tMiB written\tadded")
+	_, _ = fmt.Fprintln(table, "phase\tserver\tsamples sent\tCPU s\tadded\tMiB of memory\tadded\tMiB written\tadded")
 	for b.Loop() {
 		for i, length := range []time.Duration{*steadyFlag, *backlogFlag, 10 * *backlogFlag} {
 			phase := []string{"steady", "backlog", "backlog*10"}[i]
@@ -75,7 +75,7 @@ func BenchmarkSending(b *testing.B) {
 				}
 				c, base := costs[s], costs[s.baseline]
 				added[s.name] = (c.cpu - base.cpu).Seconds()
-				fmt.Fprintf(table, "%s\t%s\t%d\t%.2f\t%.2f\t%d\t%d\t%d\t%d\n", phase, s.name, c.received,
+				_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%.2f\t%.2f\t%d\t%d\t%d\t%d\n", phase, s.name, c.received,
 					c.cpu.Seconds(), added[s.name], c.memory>>20, (c.memory-base.memory)>>20,
 					c.written>>20, (c.written-base.written)>>20)
 			}

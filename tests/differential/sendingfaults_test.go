@@ -93,9 +93,9 @@ func newSendingRun(t *testing.T) *sendingRun {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 		now := time.Now().UnixMilli()
 		for i := range int64(10) {
-			fmt.Fprintf(w, "work{kind=\"%d\"} %d\n", i, now%1e8+i)
+			_, _ = fmt.Fprintf(w, "work{kind=\"%d\"} %d\n", i, now%1e8+i)
 		}
-		fmt.Fprintf(w, "changing{phase=\"%d\"} 1\n", now/intervalFlag.Milliseconds()/4%3)
+		_, _ = fmt.Fprintf(w, "changing{phase=\"%d\"} 1\n", now/intervalFlag.Milliseconds()/4%3)
 	}))
 	t.Cleanup(exporter.Close)
 	var config strings.Builder

@@ -103,17 +103,18 @@ func TestRecoverState(t *testing.T) {
 		want{kind: fault.Corrupt})
 	f("log of a learner ends before the state", LogState{Truncated: founded, Last: 5, HardState: hard(3, 5)}, of(2), 0,
 		want{kind: fault.Corrupt})
-	f("log starts at the state", LogState{Truncated: LogPoint{8, 3}, Last: 8, HardState: hard(3, 8)}, at(8, 3), 3,
+	eighth := LogPoint{Index: 8, Term: 3}
+	f("log starts at the state", LogState{Truncated: eighth, Last: 8, HardState: hard(3, 8)}, at(8, 3), 3,
 		want{applied: 8, commit: 8, term: 3, vote: 1})
-	f("log starts after the state", LogState{Truncated: LogPoint{8, 3}, Last: 9, HardState: hard(3, 9)}, at(7, 3), 0,
+	f("log starts after the state", LogState{Truncated: eighth, Last: 9, HardState: hard(3, 9)}, at(7, 3), 0,
 		want{applied: 7, snapshot: true})
-	f("log starts after a lost state", LogState{Truncated: LogPoint{8, 3}, Last: 9, HardState: hard(3, 9)}, at(0, 0), 0,
+	f("log starts after a lost state", LogState{Truncated: eighth, Last: 9, HardState: hard(3, 9)}, at(0, 0), 0,
 		want{applied: 1, snapshot: true})
 	f("log cut below its commit index", LogState{Truncated: founded, Last: 5, HardState: hard(3, 6)}, at(4, 3), 3,
 		want{kind: fault.Corrupt})
 	joined := LogIdentity{ReplicaID: 4}
 	f("just joined", LogState{Identity: joined}, at(0, 0), 0, want{})
-	f("joined, membership lost", LogState{Identity: joined, Truncated: LogPoint{8, 3}, Last: 8, HardState: hard(3, 8)},
+	f("joined, membership lost", LogState{Identity: joined, Truncated: eighth, Last: 8, HardState: hard(3, 8)},
 		at(8, 3), 3,
 		want{kind: fault.Corrupt})
 }

@@ -21,10 +21,8 @@ type label struct{ name, value []byte }
 
 // nameOf returns the metric name as it is written in a series key.
 func nameOf(key []byte) []byte {
-	if end := bytes.IndexByte(key, '{'); end >= 0 {
-		return key[:end]
-	}
-	return key
+	name, _, _ := bytes.Cut(key, []byte("{"))
+	return name
 }
 
 // labelsOf returns the sorted labels with which a series is sent, or none if it is dropped. It reuses list.

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// Metadata is read again after metadataKeptMax, or after metadataKeptMin for a new metric.
-	metadataKeptMax = time.Minute
-	metadataKeptMin = 5 * time.Second
+	// Metadata is read again after metadataKeptMax, or after metadataKeptShortest for a new metric.
+	metadataKeptMax      = time.Minute
+	metadataKeptShortest = 5 * time.Second
 	// metadataDelayMax is how long a metric is new: its metadata goes to another shard, and may be stored later.
 	metadataDelayMax = 30 * time.Second
 	// missedMax bounds the metrics that are remembered to have no metadata.
@@ -55,7 +55,7 @@ func (s *Set) familiesOf(ctx context.Context, samples []outbox.Sample) map[strin
 		c.resolve(samples, now)
 		kept := metadataKeptMax
 		if c.readAt-c.missedAt < metadataDelayMax {
-			kept = metadataKeptMin
+			kept = metadataKeptShortest
 		}
 		if now-c.readAt < kept {
 			return c.byMetric

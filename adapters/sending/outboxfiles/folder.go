@@ -52,8 +52,8 @@ func (f *folder) load() error {
 		err = errors.Join(err, f.loadSegment(name))
 	}
 	slices.SortFunc(f.segments, func(a, b *segment) int { return cmp.Compare(a.From, b.From) })
-	for i := len(f.segments) - 1; i >= 0; i-- {
-		end := f.segments[i].Until
+	for i, s := range slices.Backward(f.segments) {
+		end := s.Until
 		if i+1 < len(f.segments) { // A crash may have undone the shortening of a segment.
 			end = min(end, f.segments[i+1].From)
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
-// warmIntervalMin bounds the cost of warming for a shard whose flushes keep discarding its recent chunks.
-const warmIntervalMin = 10 * time.Minute
+// warmInterval bounds the cost of warming for a shard whose flushes keep discarding its recent chunks.
+const warmInterval = 10 * time.Minute
 
 // warming schedules warmRecent for a shard. A start or a flush waits for loadRecent, which therefore reads little.
 type warming struct {
@@ -22,7 +22,7 @@ type warming struct {
 
 func (w *warming) isDue() bool {
 	last := w.last.Load()
-	return w.due.Load() && (last == nil || time.Since(*last) >= warmIntervalMin)
+	return w.due.Load() && (last == nil || time.Since(*last) >= warmInterval)
 }
 
 // warmRecent reloads the recent chunks of r from as far back as its budget allows. If that fails they stay as they are,
