@@ -1,3 +1,4 @@
+// @ts-check
 // The table of the destinations of remote_write, on the Targets page.
 
 import { el } from "./dom.js";
