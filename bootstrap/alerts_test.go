@@ -135,6 +135,7 @@ func scrapeMetrics(t *testing.T) string {
 		t.Fatal(err)
 	}
 	environment["ALERTMANAGER_CONFIG"] = routes
+	environment["ENABLE_FEATURE"], environment["PROMETHEUS_CONFIG"] = "remote-write-sender", remoteWriteConfig(t)
 	c, err := load(environment, map[string]string{"PORT": "0"})
 	if err != nil {
 		t.Fatal(err)
@@ -176,7 +177,9 @@ func scrapeMetrics(t *testing.T) string {
 			w := httptest.NewRecorder()
 			n.metrics.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", http.NoBody))
 			text = w.Body.String()
-			if strings.Contains(text, `raftmetrics_shard_serving{shard="meta"} 1`) || time.Now().After(deadline) {
+			hasLeader := strings.Contains(text, `raftmetrics_shard_serving{shard="meta"} 1`)
+			sends := strings.Contains(text, "remote_write_lag_seconds{") && strings.Contains(text, "recent_loss{")
+			if (hasLeader && sends) || time.Now().After(deadline) {
 				break
 			}
 		}
@@ -185,6 +188,19 @@ func scrapeMetrics(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return text
+}
+
+// remoteWriteConfig returns the path of a prometheus.yml whose destination "a" accepts everything.
+func remoteWriteConfig(t *testing.T) string {
+	t.Helper()
+	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(receiver.Close)
+	path := filepath.Join(t.TempDir(), "prometheus.yml")
+	text := fmt.Appendf(nil, "remote_write: [{name: a, url: %q}]", receiver.URL)
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }
 
 // seriesOf reads from Prometheus text the series that the rules need, and adds what Prometheus itself knows of its
