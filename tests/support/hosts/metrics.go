@@ -61,6 +61,11 @@ func (s *Site) hostSamples(i int, at time.Time) []sample {
 		{"node_load1", nil, math.Round(level*240) / 100},
 		{"node_memory_MemTotal_bytes", nil, 16 * gib},
 		{"node_memory_MemAvailable_bytes", nil, math.Round((13 - float64(i%5) - 6*level) * gib)},
+		{"node_memory_SwapTotal_bytes", nil, 4 * gib},
+		{"node_memory_SwapFree_bytes", nil, math.Round((4 - float64(i%5)/8 - level/2) * gib)},
+		{"node_pressure_cpu_waiting_seconds_total", nil, busy * 0.2},
+		{"node_pressure_memory_waiting_seconds_total", nil, busy * 0.01},
+		{"node_pressure_io_waiting_seconds_total", nil, busy * 0.08},
 		{"node_filesystem_size_bytes", root, 200 * gib},
 		{"node_filesystem_avail_bytes", root, math.Round(float64(22+i*37%150)*gib - 2000*uptime)},
 		{"node_disk_read_bytes_total", disk, math.Round(busy * 3e6)},
@@ -72,7 +77,9 @@ func (s *Site) hostSamples(i int, at time.Time) []sample {
 	for _, cpu := range []string{"cpu=0", "cpu=1"} {
 		samples = append(samples,
 			sample{"node_cpu_seconds_total", []string{cpu, "mode=idle"}, uptime - busy},
-			sample{"node_cpu_seconds_total", []string{cpu, "mode=user"}, busy})
+			sample{"node_cpu_seconds_total", []string{cpu, "mode=user"}, busy * 0.7},
+			sample{"node_cpu_seconds_total", []string{cpu, "mode=system"}, busy * 0.22},
+			sample{"node_cpu_seconds_total", []string{cpu, "mode=iowait"}, busy * 0.08})
 	}
 	return samples
 }

@@ -36,6 +36,12 @@ const interfaces = `device!~"lo|.+[.].+|(bond|br|virbr|vmbr|vlan|veth|vnet|tap|t
 // Not 1 - rate(idle): rates fall where a series starts or ends, so a host that goes down would seem to be overloaded.
 const cpuTime = (...matchers) => perInstance(rate("node_cpu_seconds_total", ...matchers));
 const cpuBusy = `1 - ${cpuTime(`mode="idle"`)} / ${cpuTime()}`;
+const busyByMode = `sum by (mode) (${rate("node_cpu_seconds_total", `mode!="idle"`)})`;
+const cpuByMode = `${busyByMode} / on () group_left sum(${rate("node_cpu_seconds_total")})`;
+const swapTotal = of("node_memory_SwapTotal_bytes");
+const swapUsed = `(${swapTotal} - ${of("node_memory_SwapFree_bytes")}) / clamp_min(${swapTotal}, 1)`; // 0 without swap
+// The share of the time in which some task waited for a resource.
+const pressure = (resource) => rate(`node_pressure_${resource}_waiting_seconds_total`);
 const leastAvailable = `min_over_time(${of("node_memory_MemAvailable_bytes")}[$__rate_interval])`;
 
 const hosts = {
@@ -51,6 +57,8 @@ const hosts = {
     chart("CPU busy", cpuBusy, { unit: "ratio" }),
     chart("Memory used, peak", `1 - ${leastAvailable} / ${peak("node_memory_MemTotal_bytes")}`, { unit: "ratio" }),
     chart("1-minute load average, peak", peak("node_load1")),
+    chart("CPU by mode", cpuByMode, { unit: "ratio", legend: "{{mode}}" }),
+    chart("Swap used", swapUsed, { unit: "ratio" }),
     chart("Filesystem used", filesystemUsed, { unit: "ratio", legend: "{{instance}} {{mountpoint}}" }),
     chart("Disk reads", perInstance(rate("node_disk_read_bytes_total", disks)), { unit: "bytespersecond" }),
     chart("Disk writes", perInstance(rate("node_disk_written_bytes_total", disks)), { unit: "bytespersecond" }),
@@ -59,6 +67,9 @@ const hosts = {
     chart("Network sent", perInstance(rate("node_network_transmit_bytes_total", interfaces)),
       { unit: "bytespersecond" }),
     chart("Busiest disk", `max by (instance) (${rate("node_disk_io_time_seconds_total", disks)})`, { unit: "ratio" }),
+    chart("CPU pressure", pressure("cpu"), { unit: "ratio" }),
+    chart("Memory pressure", pressure("memory"), { unit: "ratio" }),
+    chart("I/O pressure", pressure("io"), { unit: "ratio" }),
     table("Fullest filesystems", `topk(10, ${filesystemUsed})`, "ratio"),
   ],
 };
