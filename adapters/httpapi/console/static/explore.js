@@ -8,8 +8,8 @@ import { explain } from "./explain.js";
 import { form, updateForm } from "./form.js";
 import { milliseconds } from "./format.js";
 import { patch } from "./inplace.js";
-import { address, expand, functionFor, hasInput, inWords, queries, read } from "./query.js";
-import { newRuleAddress } from "./rulelinks.js";
+import { address, functionFor, hasInput, inWords, queries, read } from "./query.js";
+import { chartRuleAddress } from "./rulelinks.js";
 import { saveChartButton } from "./savechart.js";
 import { firstSample } from "./start.js";
 import { Suggestions } from "./suggest.js";
@@ -140,7 +140,7 @@ class Explorer {
     const all = queries(this.query).filter(hasInput);
     patch(this.command, requests.map((one) => curl(one.path, one)).join("\n"));
     const link = (query, i) => query.mode !== "sql" &&
-      el("a", { href: newRuleAddress(expand(query)) }, all.length === 1 ? "Alert on this" : `Alert on query ${i + 1}`);
+      el("a", { href: chartRuleAddress(query) }, all.length === 1 ? "Alert on this" : `Alert on query ${i + 1}`);
     const advice = ({ metric }) => el("span", { class: "soft" }, `To alert on ${metric}, choose sum, count or avg`);
     patch(this.alertLinks, all.map((query, i) => (untranslatable[i] ? advice(query) : link(query, i))));
     updateForm(this.form, this.query);

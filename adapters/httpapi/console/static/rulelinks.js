@@ -1,6 +1,7 @@
 // The addresses of the rule list and the rule editor, for links from other pages.
 
 import { url } from "./api.js";
+import { expand } from "./query.js";
 
 // rulesAddress returns the address of the list of rules, filtered by a search string if there is one.
 export const rulesAddress = (search = "") => url("#/alerts", [["view", "rules"], ["find", search]]);
@@ -9,6 +10,9 @@ export const rulesAddress = (search = "") => url("#/alerts", [["view", "rules"],
 export function newRuleAddress(promql = "") {
   return url("#/alerts", [["view", "rules"], ["new", "alert"], ["expr", promql]]);
 }
+
+// chartRuleAddress returns the address of the editor for a new alerting rule on one query of a chart.
+export const chartRuleAddress = (query) => newRuleAddress(expand(query));
 
 // ruleAddress returns the address of a rule. file, group and name are as in /api/v1/rules. Rules of a group may share a
 // name, often one for each severity: nth counts those before this one.
