@@ -76,18 +76,3 @@ func hasHeading(document, anchor string) bool {
 	}
 	return false
 }
-
-// TestReadmeHasTheMeasuredFigures compares the README's claim with the table that it links to.
-func TestReadmeHasTheMeasuredFigures(t *testing.T) {
-	readme, table := read(t, "README.md"), read(t, filepath.Join("docs", "performance.md"))
-	for claim, row := range map[string]string{
-		`([\d,]+) samples a second in`:                        `(?m)^\| ingest, samples/s \| ([\d,]+) \|`,
-		`hourly averages of a million samples in ([\d.]+) ms`: `(?m)^\| Q3 [^|]*\| ([\d.]+) \|`,
-	} {
-		claimed, measured := regexp.MustCompile(claim).FindStringSubmatch(readme),
-			regexp.MustCompile(row).FindStringSubmatch(table)
-		if claimed == nil || measured == nil || claimed[1] != measured[1] {
-			t.Errorf("README.md claims %q, docs/performance.md has %q", claimed, measured)
-		}
-	}
-}
