@@ -1,7 +1,7 @@
 // Package finder runs Prometheus' service discovery mechanisms and collects their targets.
 //
 // It replaces Prometheus' discovery.Manager, which reports a failing discovery only to the log, where /health cannot
-// see it, and which polls for updates ten times a second. docs/performance.md has the cost of that.
+// see it, and which polls for updates ten times a second. adapters/scrape/DESIGN.md has the cost of that.
 package finder
 
 import (
