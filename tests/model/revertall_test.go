@@ -77,6 +77,12 @@ func (r *reversion) takeSnapshots(order []*fleet.Node) error {
 		if len(w.Nodes) <= replicas || n.Role == "worker" { // It has every shard.
 			r.held = flushed
 		}
+		if w.oneIn(3) { // The later snapshots then have later terms.
+			w.notef("restart")
+			if err := w.killAll(); err != nil {
+				return err
+			}
+		}
 		samples, do := r.request(r.newSeries())
 		if err := w.change(local, do); err != nil {
 			return err

@@ -16,6 +16,7 @@ type election struct {
 	unsyncedVote *Append // the newest write of a term or vote, until it is durable
 	termTicks    int     // since the term began
 	backoffTicks int     // that are still to be withheld from raft while it is a candidate
+	termsToSkip  uint64  // see skipTerms
 }
 
 // isStalled reports whether a vote takes longer than any candidate waits. The replica then stops responding to

@@ -46,7 +46,7 @@ func CommittedHistory(log Log, group GroupID, stored LogState) (_ shard.History,
 	return v.historyUpTo(stored.HardState.GetCommit()), nil
 }
 
-// historyUpTo returns the history of the truncated entries, and of those in the log up to a committed index.
+// historyUpTo returns the history of the truncated entries, and of those in the log up to an index.
 func (v *view) historyUpTo(index uint64) shard.History {
 	end := v.pointAt(max(index, v.truncated.Index))
 	return slices.Concat(v.history, v.termChanges(v.truncated, end), shard.History{v.truncated, end})
@@ -85,12 +85,27 @@ func (v *view) remember(points shard.History) shard.History {
 	return v.history
 }
 
-// announceHistory adds the leader's history to the offer of a snapshot, in a field that raft does not use there.
-func (r *Replica) announceHistory(offer *raftpb.Message) {
-	offer.Context = AppendHistory(nil, r.view.historyUpTo(offer.GetSnapshot().GetMetadata().GetIndex()))
+// announceHistory adds the history up to an index to a pre-vote or to the offer of a snapshot, in a field that raft
+// does not use there.
+func (r *Replica) announceHistory(m *raftpb.Message, index uint64) {
+	m.Context = AppendHistory(nil, r.view.historyUpTo(index))
 }
 
-// offeredHistory reads what announceHistory added. Leaders of earlier releases add nothing.
+// readableIndex returns an index up to which the log can be read: its end, unless entries are still being written.
+func (r *Replica) readableIndex() uint64 {
+	if r.unsyncedResponses > 0 {
+		return r.applied
+	}
+	return r.view.last
+}
+
+// contradictsCommitted reports whether the history in a message differs from what this replica has applied or is
+// replaying after its start.
+func (r *Replica) contradictsCommitted(m *raftpb.Message) bool {
+	return offeredHistory(m).Contradicts(r.view.historyUpTo(max(r.applied, r.recovered)))
+}
+
+// offeredHistory reads what announceHistory added. Earlier releases add nothing.
 func offeredHistory(offer *raftpb.Message) shard.History {
 	history, _ := ParseHistory(offer.GetContext()) // Without one, there is nothing to compare.
 	return history

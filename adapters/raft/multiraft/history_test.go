@@ -122,3 +122,43 @@ func TestHistoryIsBoundedAndRoundTrips(t *testing.T) {
 		}
 	}
 }
+
+// TestDivergedReplicaWinsNoElection has a replica return with elections that the reverted quorum has forgotten. Both
+// sides have held one at the same index. Raft's election timeouts are random, so the test repeats.
+func TestDivergedReplicaWinsNoElection(t *testing.T) {
+	for round := range 40 {
+		c := newCluster(t, Limits{}, 1, 2, 3)
+		c.quorumLostEntries = true
+		first := c.leader()
+		begin, term := first.core.view.last, first.core.term
+		for range 5 {
+			l := c.leader()
+			c.start(l)
+			if round%2 == 1 { // A restart of all replicas skips terms, so that this side stays ahead.
+				for _, m := range c.others(l) {
+					c.start(m)
+				}
+			}
+			c.commit("early", 1)
+		}
+		late := c.others(c.leader())[0]
+		late.checkpoint()
+		late.down = true
+		for _, m := range c.others(late) {
+			m.cutLog(begin)
+			m.log.mu.groups[testGroup].state.HardState.Term = new(term)
+			c.start(m)
+		}
+		c.commit("late", 1)
+		c.start(late)
+		c.pass(20 * electionTicks)
+		for _, m := range c.others(late) {
+			if m.diverged || !late.diverged {
+				t.Fatalf("diverged: %v in the quorum, %v outside; want only the latter", m.diverged, late.diverged)
+			}
+		}
+		c.commit("later", 1)
+		c.wantApplied(c.leader(), "late", "later")
+		c.wantApplied(late, slices.Repeat([]string{"early"}, 5)...)
+	}
+}

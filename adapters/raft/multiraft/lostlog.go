@@ -71,12 +71,11 @@ func (r *Replica) conflictsWithCommitted(m *raftpb.Message) bool {
 	if m.GetTerm() < r.term {
 		return false
 	}
-	committed := max(r.applied, r.recovered)
 	switch m.GetType() {
 	case raftpb.MsgSnap:
-		return offeredHistory(m).Contradicts(r.view.historyUpTo(committed))
+		return r.contradictsCommitted(m)
 	case raftpb.MsgApp:
-		return r.appendConflicts(m, committed)
+		return r.appendConflicts(m, max(r.applied, r.recovered))
 	default:
 		return false
 	}

@@ -25,16 +25,28 @@ func (r *Replica) collect(out *Effects) error {
 				return err
 			}
 		default:
-			if m.GetType() == raftpb.MsgHeartbeat {
-				r.announceNeeded(m)
-			}
-			if m.GetType() == raftpb.MsgSnap {
-				r.announceHistory(m)
-			}
-			out.Send = append(out.Send, m)
+			r.emitMessage(m, out)
 		}
 	}
 	return nil
+}
+
+// emitMessage sends a message of raft to another replica, with what this package adds to it.
+func (r *Replica) emitMessage(m *raftpb.Message, out *Effects) {
+	switch m.GetType() {
+	case raftpb.MsgHeartbeat:
+		r.announceNeeded(m)
+	case raftpb.MsgSnap:
+		r.announceHistory(m, m.GetSnapshot().GetMetadata().GetIndex())
+	case raftpb.MsgPreVote:
+		r.announceHistory(m, r.readableIndex())
+	case raftpb.MsgVote:
+		if m.GetTerm() < r.term {
+			return // That candidacy is over, as after skipTerms, and a vote for it would cost an fsync.
+		}
+	default:
+	}
+	out.Send = append(out.Send, m)
 }
 
 // updateState updates leader, term and commit index.

@@ -31,6 +31,7 @@ type ReplicaConfig struct {
 	Recovery Recovery
 	// ReadNonce is a random number that distinguishes this run's read contexts from those of earlier runs of the
 	// replica, whose responses may still arrive.
+	// It also chooses the terms that skipTerms skips.
 	ReadNonce uint64
 	// RetentionBudget returns how many bytes of entries that storage has on disk may stay in the log for replicas that
 	// are absent or catching up. Nil means none.
@@ -160,6 +161,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r.logTime.seen = rec.Applied.LogTime
 	r.hardState.term, r.hardState.vote = r.term, rec.Stored.HardState.GetVote()
 	r.abstainIfFormerLeader()
+	r.planTermSkip(c.ReadNonce)
 	r.reads.nonce = c.ReadNonce
 	r.retention = retention{budget: c.RetentionBudget, diskShort: c.DiskShort, durable: rec.Applied.Index}
 	r.view = &view{
@@ -243,6 +245,7 @@ func (r *Replica) Step(now time.Duration, events []Event, out *Effects) (err err
 		if r.diverged {
 			return nil
 		}
+		r.skipTerms()
 		r.proposeWaiting(out)
 		r.requestReads()
 		if !r.node.HasReady() {
@@ -346,6 +349,8 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 		if r.unsyncedResponses < unsyncedResponsesMax {
 			r.step(m)
 		}
+	case raftpb.MsgPreVote:
+		r.receivePreVote(m)
 	case raftpb.MsgVoteResp:
 		r.backOff(m)
 		r.step(m)
