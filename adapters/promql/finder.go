@@ -157,7 +157,7 @@ func (f *pushdownFinder) bareCall(n *parser.Call) (found pushdownExpr, ok bool) 
 	found.part.Aggregation, found.part.Without = rangefunc.Max, true
 	ok = f.call(&found, n)
 	if !found.part.Function.KeepsName() {
-		found.part.Tags = tagsOfLabels(reserved)
+		found.part.Tags = withoutName(reserved)
 	}
 	return found, ok
 }
@@ -166,7 +166,7 @@ func (f *pushdownFinder) bareCall(n *parser.Call) (found pushdownExpr, ok bool) 
 func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushdownExpr, ok bool) {
 	p := &found.part
 	p.Aggregation, ok = pushdownAggregations[n.Op]
-	if !ok {
+	if !ok || slices.ContainsFunc(n.Grouping, mayBeNameTag) {
 		return found, false
 	}
 	p.Without, p.Tags = n.Without, slices.Clone(n.Grouping)
@@ -186,8 +186,13 @@ func (f *pushdownFinder) aggregation(n *parser.AggregateExpr) (found pushdownExp
 		p.Tags = slices.DeleteFunc(p.Tags, schema.IsMetadataLabel)
 	}
 	found.byName = !n.Without && slices.Contains(p.Tags, model.MetricNameLabel)
-	p.Tags = tagsOfLabels(p.Tags)
+	p.Tags = withoutName(p.Tags)
 	return found, ok
+}
+
+// withoutName returns the labels that are tags.
+func withoutName(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == model.MetricNameLabel })
 }
 
 // call sets the function of a pushdown, and reports whether package rangefunc can compute it.
@@ -243,9 +248,12 @@ func (f *pushdownFinder) selector(to *pushdownExpr, s *parser.VectorSelector) bo
 	var tags []metric.Matcher
 	var names []*labels.Matcher
 	for _, m := range s.LabelMatchers {
-		if m.Name == model.MetricNameLabel {
+		switch {
+		case m.Name == model.MetricNameLabel:
 			names = append(names, m)
-		} else {
+		case mayBeNameTag(m.Name): // the selection has several branches
+			return false
+		default:
 			tags = append(tags, tagMatcher(m))
 		}
 	}

@@ -112,7 +112,10 @@ func checkPatterns(matchers []*labels.Matcher) error {
 // tagMatcher converts a Prometheus matcher. Prometheus treats an empty label and a missing label alike; here only
 // patterns do.
 func tagMatcher(m *labels.Matcher) metric.Matcher {
-	t := metric.Matcher{Key: TagOfLabel(m.Name), Values: []string{m.Value}, Field: "label " + m.Name}
+	t := metric.Matcher{Key: m.Name, Values: []string{m.Value}, Field: "label " + m.Name}
+	if m.Name == nameTag {
+		t.Key, t.Field = model.MetricNameLabel, "label "+exportedName
+	}
 	set := m.SetMatches()
 	switch {
 	case m.Type == labels.MatchEqual && m.Value != "":
@@ -177,22 +180,31 @@ func PartOf(text string) (metric.Part, error) {
 	list := make([]metric.Matcher, len(matchers))
 	for i, m := range matchers {
 		list[i] = tagMatcher(m)
-		if isNameTag(m.Name) { // A part names tags by their keys, and __name__ is its metric.
-			list[i].Key = m.Name
-		}
 	}
 	return metric.NewPart(list)
 }
 
-// SeriesSelector parses a selector such as up{job="a"} or {host=~"old-.*"}, which must have a matcher.
-func (e *Engine) SeriesSelector(text string) (s metric.Selector, err error) {
+// SeriesSelectors parses a selector such as up{job="a"} or {host=~"old-.*"}, which must have a matcher. It selects the
+// union of the results.
+func (e *Engine) SeriesSelectors(text string) ([]metric.Selector, error) {
 	matchers, err := e.Selector(text)
 	if err != nil {
-		return s, err
+		return nil, err
 	}
 	if len(matchers) == 0 {
-		return s, fault.Field("match[]", "selects nothing", `a name or a matcher, such as {host="a"}`)
+		return nil, fault.Field("match[]", "selects nothing", `a name or a matcher, such as {host="a"}`)
 	}
+	branches := branchesOf(matchers)
+	selectors := make([]metric.Selector, len(branches))
+	for i, b := range branches {
+		if selectors[i], err = seriesSelector(b.matchers); err != nil {
+			return nil, err
+		}
+	}
+	return selectors, nil
+}
+
+func seriesSelector(matchers []*labels.Matcher) (s metric.Selector, err error) {
 	var names, tags []metric.Matcher
 	for _, m := range matchers {
 		if m.Name == model.MetricNameLabel {

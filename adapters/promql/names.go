@@ -37,8 +37,8 @@ func (e *Engine) LabelNames(ctx context.Context, n Names) (inbound.Listed, error
 		listed.Items = slices.DeleteFunc(listed.Items, func(key string) bool {
 			return key == payload.MetricTag || key == metric.TemporalityTag
 		})
-		for i, key := range listed.Items {
-			listed.Items[i] = labelOfTag(key)
+		if err == nil && slices.Contains(listed.Items, model.MetricNameLabel) {
+			listed.Items, err = q.withLabelOfNameTag(ctx, matchers, listed.Items)
 		}
 		selected := listed
 		if err == nil && len(listed.Items) == 0 { // The selected series may have no tags.
@@ -51,13 +51,23 @@ func (e *Engine) LabelNames(ctx context.Context, n Names) (inbound.Listed, error
 	})
 }
 
+// withLabelOfNameTag adds to the keys of the selected series the label of the tag __name__, if it is none of them.
+func (q *querier) withLabelOfNameTag(ctx context.Context, matchers []*labels.Matcher, keys []string) ([]string, error) {
+	label := freeLabel(func(label string) bool { return slices.Contains(keys, label) })
+	values, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagValues, Key: label, Limit: 1})
+	if len(values.Items) > 0 {
+		keys = append(keys, label)
+	}
+	return keys, err
+}
+
 // LabelValues returns the sorted values of a label of the selected series.
 func (e *Engine) LabelValues(ctx context.Context, name string, n Names) (inbound.Listed, error) {
 	return e.union(n, func(q *querier, matchers []*labels.Matcher) (inbound.Listed, error) {
 		if name == model.MetricNameLabel {
 			return q.metricNames(ctx, matchers)
 		}
-		spec := metric.ListingSpec{Kind: metric.ListTagValues, Key: TagOfLabel(name), Limit: n.Limit}
+		spec := metric.ListingSpec{Kind: metric.ListTagValues, Key: name, Limit: n.Limit}
 		return q.listEach(ctx, matchers, spec)
 	})
 }
@@ -129,7 +139,18 @@ func distinct(all *inbound.Listed) {
 }
 
 // metricNames returns the names of the metrics that matchers select.
-func (q *querier) metricNames(ctx context.Context, matchers []*labels.Matcher) (inbound.Listed, error) {
+func (q *querier) metricNames(ctx context.Context, matchers []*labels.Matcher) (all inbound.Listed, err error) {
+	for _, b := range branchesOf(matchers) {
+		listed, err := q.metricsOfBranch(ctx, b.matchers)
+		if err != nil {
+			return all, err
+		}
+		add(&all, listed)
+	}
+	return all, nil
+}
+
+func (q *querier) metricsOfBranch(ctx context.Context, matchers []*labels.Matcher) (inbound.Listed, error) {
 	s, err := q.selectSeries(ctx, matchers)
 	if err == nil && len(s.metrics) == 1 { // A matcher may have named it, which does not mean that it has series.
 		return q.list(ctx, metric.ListingSpec{Kind: metric.ListMetrics, Metric: s.metrics[0], Matchers: s.tags})
@@ -141,9 +162,26 @@ func (q *querier) metricNames(ctx context.Context, matchers []*labels.Matcher) (
 	return listed, err
 }
 
-// listEach lists items of the series that matchers select. If they do not restrict the metric name, a single listing
-// suffices.
+// listEach lists items of the series that matchers select. The key of spec is a label.
 func (q *querier) listEach(
+	ctx context.Context, matchers []*labels.Matcher, spec metric.ListingSpec,
+) (all inbound.Listed, err error) {
+	for _, b := range branchesOf(matchers, spec.Key) {
+		ofTags := spec
+		if spec.Key != "" && spec.Key == b.nameLabel {
+			ofTags.Key = model.MetricNameLabel
+		}
+		listed, err := q.listBranch(ctx, b.matchers, ofTags)
+		if err != nil {
+			return all, err
+		}
+		add(&all, listed)
+	}
+	return all, nil
+}
+
+// listBranch is listEach for one branch. If matchers do not restrict the metric name, a single listing suffices.
+func (q *querier) listBranch(
 	ctx context.Context, matchers []*labels.Matcher, spec metric.ListingSpec,
 ) (all inbound.Listed, err error) {
 	ofMetric := func(m *labels.Matcher) bool { return m.Name == model.MetricNameLabel }
@@ -191,6 +229,6 @@ func (q *querier) LabelNames(
 func (q *querier) LabelValues(
 	ctx context.Context, name string, _ *storage.LabelHints, matchers ...*labels.Matcher,
 ) ([]string, annotations.Annotations, error) {
-	listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagValues, Key: TagOfLabel(name)})
+	listed, err := q.listEach(ctx, matchers, metric.ListingSpec{Kind: metric.ListTagValues, Key: name})
 	return listed.Items, nil, err
 }

@@ -1,58 +1,90 @@
 package promql
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// The label __name__ is the metric, so a tag with that key gets the prefix that Prometheus gives to conflicting labels.
-// So does a tag that has the resulting key, and each label stands for one tag.
-const exportedPrefix = "exported_"
+// The label __name__ is the metric. So a tag with that key gets the prefix that Prometheus gives to conflicting labels,
+// as often as it takes to find a name that its series does not have. All other tags keep their names.
+const (
+	exportedPrefix = "exported_"
+	exportedName   = exportedPrefix + model.MetricNameLabel
+)
 
-// isNameTag reports whether a key is __name__ after any number of prefixes.
-func isNameTag(key string) bool {
-	prefixes, found := strings.CutSuffix(key, model.MetricNameLabel)
-	return found && strings.ReplaceAll(prefixes, exportedPrefix, "") == ""
+// nameTag stands for the tag __name__ in a matcher. It is not UTF-8, so no label has this name.
+const nameTag = "\xff"
+
+// mayBeNameTag reports whether a label can be the tag __name__ of some series.
+func mayBeNameTag(label string) bool {
+	prefixes, found := strings.CutSuffix(label, exportedName)
+	return found && len(label) <= metric.NameBytesMax && strings.ReplaceAll(prefixes, exportedPrefix, "") == ""
 }
 
-// labelOfTag returns the name of the label for a tag.
-func labelOfTag(key string) string {
-	if isNameTag(key) {
-		return exportedPrefix + key
+// freeLabel returns the first of the names for the tag __name__ that is not taken.
+func freeLabel(isTaken func(label string) bool) string {
+	label := exportedName
+	for isTaken(label) {
+		label = exportedPrefix + label
 	}
-	return key
+	return label
 }
 
-// TagOfLabel returns the key of the tag for a label other than __name__.
-func TagOfLabel(name string) string {
-	if isNameTag(name) {
-		return strings.TrimPrefix(name, exportedPrefix)
-	}
-	return name
-}
-
-// tagsOfLabels returns the keys of the tags for some labels.
-func tagsOfLabels(names []string) (keys []string) {
-	for _, name := range names {
-		if name != model.MetricNameLabel {
-			keys = append(keys, TagOfLabel(name))
-		}
-	}
-	return keys
-}
-
-// asLabels returns tags with the names of their labels, in the same order.
+// asLabels returns sorted tags with the names of their labels.
 func asLabels(tags []metric.Tag) []metric.Tag {
-	if !slices.ContainsFunc(tags, func(t metric.Tag) bool { return isNameTag(t.Key) }) {
+	index := func(key string) int {
+		return slices.IndexFunc(tags, func(t metric.Tag) bool { return t.Key == key })
+	}
+	at := index(model.MetricNameLabel)
+	if at < 0 {
 		return tags
 	}
 	renamed := slices.Clone(tags)
-	for i := range renamed {
-		renamed[i].Key = labelOfTag(renamed[i].Key)
-	}
+	renamed[at].Key = freeLabel(func(label string) bool { return index(label) >= 0 })
+	slices.SortFunc(renamed, func(a, b metric.Tag) int { return cmp.Compare(a.Key, b.Key) })
 	return renamed
+}
+
+// branch is a part of a selection in which each label stands for one tag.
+type branch struct {
+	matchers  []*labels.Matcher
+	nameLabel string // the label that stands for the tag __name__, if any
+}
+
+// branchesOf splits a selection into disjoint branches. There is only one, unless the label of a matcher or one of the
+// listed labels may be the tag __name__.
+func branchesOf(matchers []*labels.Matcher, listed ...string) (branches []branch) {
+	longest := 0
+	for _, m := range matchers {
+		listed = append(listed, m.Name)
+	}
+	for _, label := range listed {
+		if mayBeNameTag(label) {
+			longest = max(longest, len(label))
+		}
+	}
+	for label := exportedName; len(label) <= longest; label = exportedPrefix + label {
+		lacking := []*labels.Matcher{{Type: labels.MatchEqual, Name: label}}
+		for _, m := range matchers {
+			renamed := *m
+			if m.Name == label {
+				renamed.Name = nameTag
+			}
+			lacking = append(lacking, &renamed)
+		}
+		branches = append(branches, branch{matchers: lacking, nameLabel: label})
+		matchers = havingLabel(matchers, label)
+	}
+	return append(branches, branch{matchers: matchers})
+}
+
+// havingLabel returns matchers that also require a label.
+func havingLabel(matchers []*labels.Matcher, label string) []*labels.Matcher {
+	return append(slices.Clip(matchers), &labels.Matcher{Type: labels.MatchNotEqual, Name: label})
 }

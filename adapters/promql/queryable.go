@@ -158,12 +158,14 @@ func (q *querier) fetch(ctx context.Context) {
 func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 	var requests []request
 	for _, s := range sets {
-		sources, err := q.sourcesOf(ctx, s)
-		if err != nil {
-			return err
-		}
-		for i := range sources {
-			requests = append(requests, request{source: &sources[i], span: metric.AllTime})
+		for _, b := range branchesOf(s.matchers) {
+			sources, err := q.sourcesOf(ctx, s, b)
+			if err != nil {
+				return err
+			}
+			for i := range sources {
+				requests = append(requests, request{source: &sources[i], span: metric.AllTime})
+			}
 		}
 	}
 	result, err := q.read(ctx, requests, q.batchSamples, q.memory)
@@ -212,10 +214,10 @@ func (q *querier) takeHistograms(s *series, found rawdata.Series) error {
 	return q.take(float64(min(s.points, int64(max(found.Len(), s.samples())))) * histogramBytes)
 }
 
-// sourcesOf returns a source for each metric that a set selects.
-func (q *querier) sourcesOf(ctx context.Context, s *seriesSet) ([]source, error) {
+// sourcesOf returns a source for each metric that a branch of a set selects.
+func (q *querier) sourcesOf(ctx context.Context, s *seriesSet, b branch) ([]source, error) {
 	from, to := micros(s.from, 0), micros(s.to, microsPerMilli-1)
-	selected, err := q.selectAll(ctx, s.matchers, metric.Between(from, to))
+	selected, err := q.selectAll(ctx, b.matchers, metric.Between(from, to))
 	if err != nil || from > to {
 		return nil, err
 	}
@@ -247,9 +249,9 @@ func micros(ms millis, offset int64) metric.Timestamp {
 func labelsOf(b *labels.ScratchBuilder, s metric.Series) labels.Labels {
 	b.Reset()
 	b.Add(model.MetricNameLabel, s.Name().String())
-	for _, t := range s.Tags().All() {
+	for _, t := range asLabels(s.Tags().All()) {
 		if !isDeltaTag(t) {
-			b.Add(labelOfTag(t.Key), t.Value)
+			b.Add(t.Key, t.Value)
 		}
 	}
 	b.Sort()
@@ -261,7 +263,7 @@ func SeriesOf(ls labels.Labels) (metric.Series, error) {
 	var tags []metric.Tag
 	ls.Range(func(l labels.Label) {
 		if l.Name != model.MetricNameLabel && l.Value != "" {
-			tags = append(tags, metric.Tag{Key: TagOfLabel(l.Name), Value: l.Value})
+			tags = append(tags, metric.Tag{Key: l.Name, Value: l.Value})
 		}
 	})
 	name, err := metric.New(ls.Get(model.MetricNameLabel))

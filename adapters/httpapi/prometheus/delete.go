@@ -33,11 +33,11 @@ func (a *API) deleteSeries(x *response.Exchange, r *http.Request, _ map[string]s
 	}
 	var d inbound.SeriesDeletion
 	for _, text := range r.Form["match[]"] {
-		selector, err := a.promql.SeriesSelector(text)
+		selectors, err := a.promql.SeriesSelectors(text)
 		if err != nil {
 			return err
 		}
-		d.Selectors = append(d.Selectors, selector)
+		d.Selectors = append(d.Selectors, selectors...)
 	}
 	if d.Range, err = deletedRange(x, p); err != nil {
 		return err

@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -111,7 +110,7 @@ func seriesOf(name metric.Metric, from labels.Labels, r *rule.Rule) (metric.Seri
 		b.Set(key, value)
 	}
 	var tags []metric.Tag
-	b.Range(func(l labels.Label) { tags = append(tags, metric.Tag{Key: adapter.TagOfLabel(l.Name), Value: l.Value}) })
+	b.Range(func(l labels.Label) { tags = append(tags, metric.Tag{Key: l.Name, Value: l.Value}) })
 	set, err := metric.NewTags(tags)
 	if err != nil {
 		return metric.Series{}, err

@@ -15,7 +15,6 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
-	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -83,9 +82,7 @@ func (e *Engine) Record(ctx context.Context, g *rule.Group, r *rule.Rule, at tim
 			b.Set(key, value)
 		}
 		tags = tags[:0]
-		b.Range(func(l labels.Label) {
-			tags = append(tags, metric.Tag{Key: promql.TagOfLabel(l.Name), Value: l.Value})
-		})
+		b.Range(func(l labels.Label) { tags = append(tags, metric.Tag{Key: l.Name, Value: l.Value}) })
 		set, err := metric.NewTags(tags)
 		if err != nil {
 			return nil, err

@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -96,5 +95,5 @@ func matcherOf(m *labels.Matcher) metric.Matcher {
 	if m.Type == labels.MatchNotEqual || m.Type == labels.MatchNotRegexp {
 		op = metric.MatchNotPattern
 	}
-	return metric.Matcher{Key: promql.TagOfLabel(m.Name), Op: op, Values: []string{pattern}}
+	return metric.Matcher{Key: m.Name, Op: op, Values: []string{pattern}}
 }
