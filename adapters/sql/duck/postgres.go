@@ -29,10 +29,10 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 	}
 	r.written = written{sql: r.sql, tree: parsed.clone(), rounded: map[string]bool{}}
 	r.parameterCount = countParameters(parsed)
-	t := &translation{run: r, start: start, withNames: withNames(parsed), optional: optionalTables(parsed)}
+	t := &translation{run: r, start: start, withNames: withNames(parsed)}
 	for _, step := range []func(node) error{
-		t.foldTableNames, t.resolveSpellings, t.foldEmpty, t.resolveImplicitNames, t.expressions, r.db.rejectCalls,
-		r.defineMacros, t.catalog,
+		t.foldTableNames, t.resolveSpellings, t.foldEmpty, t.resolveImplicitNames, t.markWholeRows, t.expressions,
+		t.joinWitnesses, r.db.rejectCalls, r.defineMacros, t.catalog,
 	} {
 		if err := step(parsed); err != nil {
 			return nil, err
@@ -70,7 +70,7 @@ type translation struct {
 	*run
 	start     wire.Start
 	withNames map[string]bool // which hide catalog tables
-	optional  map[string]bool // see optionalTables
+	witnesses int             // how many joinWitnesses has to add
 }
 
 // wrapper is the key under which an expression has the SQL that must enclose it, as $1.

@@ -153,10 +153,14 @@ func (t *translation) isEmpty(query node) bool {
 
 // hasAggregate reports whether an expression has a value even without rows.
 func hasAggregate(n node) bool {
-	name := n.text(keyFunctionName)
-	found := n.text(keyClass) != "WINDOW" && (aggregateFunctions[name] || isMacro("pg_aggregate_"+name))
+	found := isAggregateCall(n)
 	if n.text(keyClass) != "SUBQUERY" {
 		n.each(func(child node) { found = found || hasAggregate(child) })
 	}
 	return found
+}
+
+func isAggregateCall(n node) bool {
+	name := n.text(keyFunctionName)
+	return n.text(keyClass) != "WINDOW" && (aggregateFunctions[name] || isMacro("pg_aggregate_"+name))
 }

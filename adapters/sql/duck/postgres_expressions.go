@@ -24,7 +24,6 @@ var takesArray = setOf("unnest pg_any pg_all && @> <@ " + operatorPath + " " + o
 
 // markOperands records at the children of n what their place requires of them.
 func (t *translation) markOperands(n node) {
-	t.markOptionalRow(n)
 	switch name := n.text(keyFunctionName); {
 	case n.text(keyClass) == "CAST":
 		t.markCast(n, n.child(keyChild))
@@ -119,7 +118,7 @@ func (t *translation) replacementOf(n node) (sql string, arguments []node) {
 	switch cast := "::" + strings.ToLower(n.child(keyCastType).child(keyTypeInfo).text(keyName)); {
 	case n[respelled] != nil:
 		return n.text(respelled), nil
-	case t.countedTable(n) != "":
+	case n[countedInstead] != nil:
 		return t.countOfRows(n)
 	case isMacro(cast) && (stringOf(operand) != "" || isParameter(operand)):
 		return callOf("literal"+cast, operand)

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 )
 
 func isRow(n node) bool { return n.text(keyFunctionName) == "row" && len(n.list(keyChildren)) > 0 }
@@ -109,77 +107,4 @@ func (t *translation) namesTable(reference node) bool {
 	return len(reference.list(keyColumnNames)) == 1 && len(t.written.tree.find(func(n node) bool {
 		return n[keyClass] == nil && sameName(aliasOf(n), lastName(reference))
 	})) > 0
-}
-
-// optionalTables returns the names, in lower case, of the tables in which an outer join may find no row. PostgreSQL's
-// whole row is NULL then, and DuckDB's a struct of NULLs.
-func optionalTables(parsed node) map[string]bool {
-	names := map[string]bool{}
-	var add func(item node)
-	add = func(item node) {
-		if item.text(keyType) == "JOIN" {
-			add(item.child(keyLeft))
-			add(item.child(keyRight))
-		} else if alias := aliasOf(item); alias != "" {
-			names[foldCase(alias)] = true
-		}
-	}
-	parsed.walk(func(n node) {
-		kind := n.text(keyJoinType)
-		if kind == "RIGHT" || kind == "FULL" {
-			add(n.child(keyLeft))
-		}
-		if kind == "LEFT" || kind == "FULL" {
-			add(n.child(keyRight))
-		}
-	})
-	return names
-}
-
-var takesRow = setOf("count array_agg json_agg to_json row_to_json")
-
-// markOptionalRow makes the argument of a call NULL if it is a whole row that a join has not found.
-func (t *translation) markOptionalRow(call node) {
-	argument := call.item(keyChildren, 0)
-	if takesRow[call.text(keyFunctionName)] && len(argument.list(keyColumnNames)) == 1 &&
-		t.optional[foldCase(lastName(argument))] {
-		wrap(argument, "pg_found($1)")
-	}
-}
-
-// countedTable returns the o of count(o.*) if that is an optional table. DuckDB's parser drops the argument, unless it
-// follows DISTINCT.
-func (t *translation) countedTable(call node) (table string) {
-	name, at := call.text(keyFunctionName), call.number(keyQueryLocation)
-	if len(t.optional) == 0 || (name != "count" && name != "count_star") {
-		return ""
-	}
-	table = call.item(keyChildren, 0).text(keyRelationName)
-	if len(call.list(keyChildren)) == 0 && at >= 0 && at < len(t.sql) {
-		var tokens tokenList // up to the closing bracket
-		for token := range pgsql.Tokens(t.sql[at:]) {
-			if token.Is(")") {
-				break
-			}
-			tokens = append(tokens, token)
-		}
-		if star := len(tokens) - 1; tokens.has(star-1, ".", "*") {
-			table = tokens[star-2].Value()
-		}
-	}
-	if !t.optional[foldCase(table)] {
-		return ""
-	}
-	return table
-}
-
-// countOfRows returns the replacement for count(o.*), with the same filter and window.
-func (t *translation) countOfRows(call node) (sql string, arguments []node) {
-	row, err := t.renderer.parseExpression("pg_found(" + quoteName(t.countedTable(call)) + ")")
-	if err != nil {
-		return "", nil
-	}
-	count := call.clone()
-	count[keyFunctionName], count[keyChildren] = "count", []any{map[string]any(row)}
-	return "$1", []node{count}
 }

@@ -227,4 +227,4 @@ func (r *resolver) columnsOfItem(item node, s *scope) fields {
 }
 
 // starClauses are DuckDB's ways to change the columns of a star.
-var starClauses = []string{"exclude_list", "qualified_exclude_list", "replace_list", "rename_list"}
+var starClauses = []string{keyExcludeList, "qualified_exclude_list", "replace_list", "rename_list"}

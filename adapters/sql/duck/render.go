@@ -67,10 +67,10 @@ func (r *renderer) expression(expression node) (string, error) {
 // statement returns the SQL of a statement, and a map from positions in it to positions in the client's statement.
 // DuckDB does not reproduce every tree, so the SQL is parsed again and compared. It modifies parsed.
 func (r *renderer) statement(parsed node) (sql string, positions map[string]string, err error) {
-	if err := r.castConstants(parsed); err != nil {
+	if err := cmp.Or(r.castConstants(parsed), r.replaceCrossJoins(parsed)); err != nil {
 		return "", nil, err
 	}
-	if sql, err = r.deserialize(parsed); err != nil {
+	if sql, err = r.deserializeJoins(parsed); err != nil {
 		return "", nil, err
 	}
 	again, err := r.instance.parse(sql)
@@ -135,6 +135,8 @@ func normalize(parsed node) map[string]any {
 		if len(n.list(keyGroupSets)) > 1 {
 			sortGroups(n)
 		}
+		// DuckDB keeps these in an unordered set.
+		slices.SortFunc(n.list(keyExcludeList), func(a, b any) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 	})
 	return parsed
 }

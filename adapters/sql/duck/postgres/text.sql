@@ -85,4 +85,4 @@ CREATE MACRO pg_aggregate_every(items) AS list_bool_and(items);
 -- Whether each field of a row is NULL. A column may have the name of its table, and is then the only field.
 CREATE MACRO pg_null_fields(x) AS if(typeof(x) LIKE 'STRUCT%' AND x IS NOT NULL,
   list_transform(json_type(system.to_json(x), '$.*'), lambda _t: _t = 'NULL'), [x IS NULL]);
-CREATE MACRO pg_found(x) AS if(pg_all(pg_null_fields(x)), NULL, x);
+CREATE MACRO pg_found(x, witness) AS if(witness IS NULL AND pg_all(pg_null_fields(x)), NULL, x);

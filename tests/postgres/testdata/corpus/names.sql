@@ -26,3 +26,28 @@ SELECT count("S".*) OVER (ORDER BY r.time) FROM sales "S" RIGHT JOIN rates r ON 
 SELECT currency FROM rates r LEFT JOIN (SELECT time, promo FROM sales) s ON r.time = s.time GROUP BY 1 HAVING count(s.*) = 0 ORDER BY 1;
 SELECT json_agg(s), count(to_json(s)) FROM (SELECT 1 AS n) one LEFT JOIN (SELECT promo FROM sales) s ON false;
 SELECT count(s.*), count(s) FROM (SELECT promo FROM sales) s;
+-- Rows that were found, and have only NULLs.
+SELECT count(o.*), count(o), count(DISTINCT o.*), count(DISTINCT o) FROM sales a LEFT JOIN (SELECT promo FROM sales WHERE promo IS NULL LIMIT 1) o ON true;
+SELECT count(o.*), count(o), count(*) FROM generate_series(1, 3) n LEFT JOIN (SELECT promo FROM sales) o ON n = 2;
+SELECT count(promo.*), count(promo), count(DISTINCT promo.*) FROM generate_series(1, 3) n LEFT JOIN (SELECT promo, value FROM sales) promo ON n = 2;
+SELECT count(promo.*), count(promo), count(DISTINCT promo.*) FROM generate_series(1, 3) n LEFT JOIN sales promo ON n = 2;
+SELECT *, o.*, to_json(o), row_to_json(o), o IS NULL, count(o.*) OVER (ORDER BY n) FROM generate_series(1, 3) n LEFT JOIN (SELECT NULL::text AS a, NULL::int AS b) o ON n = 2 ORDER BY n;
+SELECT json_agg(t ORDER BY n) FROM (SELECT *, count(o.*) OVER () AS found FROM generate_series(1, 3) n LEFT JOIN (VALUES (NULL::int)) o(a) ON n = 2) t;
+WITH o AS (SELECT NULL::int AS a) SELECT *, count(o.*) OVER (), count(p.*) OVER (), count(q.*) OVER () FROM o FULL JOIN o p USING (a) NATURAL FULL JOIN o q;
+WITH sales AS (SELECT NULL::int AS a) SELECT n, count(sales.*), json_agg(sales), json_agg(to_json(sales)) FROM sales RIGHT JOIN generate_series(1, 3) n ON n = 2 GROUP BY n ORDER BY count(sales.*), n;
+SELECT n, count(o.*) FROM generate_series(1, 3) n LEFT JOIN LATERAL (SELECT promo FROM sales WHERE promo IS NULL AND n > 1 LIMIT 2) o ON true GROUP BY n ORDER BY n;
+SELECT count(o.*), count(p.*) FROM generate_series(1, 3) n LEFT JOIN ((SELECT NULL::int AS a) o LEFT JOIN (SELECT 1 AS b) p ON a = b) ON n > 1;
+SELECT count(o.*), (SELECT count(o.*) + count(o) FROM (SELECT promo FROM sales) o) FROM rates LEFT JOIN (SELECT 1) o ON false;
+SELECT n, (SELECT to_json(o)) FROM generate_series(1, 3) n LEFT JOIN (SELECT NULL::int AS a) o ON n = 2 ORDER BY n;
+SELECT to_json(o), count(*) FROM generate_series(1, 3) n LEFT JOIN (SELECT NULL::int AS a) o ON n = 2 GROUP BY o ORDER BY 2;
+SELECT to_json(o)::text, count(*) FROM generate_series(1, 3) n LEFT JOIN (SELECT NULL::int AS a) o ON n = 2 GROUP BY 1 ORDER BY 2;
+SELECT count(promo.*), max(n) FROM rates LEFT JOIN (SELECT count(promo) AS n FROM sales) promo ON true;
+SELECT count(d.*) / 2, count(s.*) FROM generate_series(1, 9) n LEFT JOIN generate_series(2, 6) d ON n = d LEFT JOIN sales s(moment) ON n = 1;
+SELECT n, count(c.*) FROM generate_series(1, 2) n LEFT JOIN information_schema.columns c ON n = 1 AND c.table_name = 'sales' AND c.column_name = 'promo' GROUP BY n ORDER BY n;
+SELECT count(o.*) FROM generate_series(1, 3) n LEFT JOIN (SELECT NULL::int AS a) o ON n > $1; -- $ 1
+SELECT count(o.*) FROM rates CROSS JOIN (SELECT NULL::int AS a) o RIGHT JOIN generate_series(1, 3) n ON n = 2;
+SELECT count(DISTINCT o.*), count(DISTINCT o) / 2 FROM (SELECT promo, NULL::int AS a FROM sales) o;
+SELECT count(u.*), count(u), count(DISTINCT u.*) / 2 FROM generate_series(1, 3) n LEFT JOIN unnest(ARRAY[1, NULL, 2]) u ON n > 1;
+SELECT count(u.*), count(v.*) FROM unnest(ARRAY[1, NULL]) u(a), unnest(ARRAY[1, NULL]) WITH ORDINALITY v(b, i);
+SELECT count(o.*) FROM generate_series(1, 2) k, generate_series(1, 3) m CROSS JOIN generate_series(1, 3) n LEFT JOIN (SELECT NULL::int AS a) o ON n = m;
+SELECT d, h.host, count(u.*) FROM generate_series(date '2025-03-08', date '2025-03-11', '1 day') d CROSS JOIN (SELECT DISTINCT host FROM usage) h LEFT JOIN usage u ON u.host = h.host AND u.time::date = d GROUP BY 1, 2 ORDER BY 1, 2;
