@@ -39,7 +39,7 @@ func TestAnEmptyStoreLeadsToTheFirstChart(t *testing.T) {
 	u.see("91.25")
 
 	u.visit("#/")
-	u.see("Nothing is firing", "Alerts notify nobody")
+	u.see("No alerting rules", "Add host alerts", "Alerts notify nobody")
 }
 
 func TestTrialModeIsShown(t *testing.T) {

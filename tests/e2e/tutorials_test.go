@@ -28,9 +28,11 @@ func typeMonitorHost(t *testing.T) {
 	page := substitute(t, readPage(t, "docs/tutorials/monitor-a-host.md"), documentedChat, in.url+"/slack")
 	// Some default collectors query the machine's services.
 	page = substitute(t, page, exporter+" --", exporter+" --collector.disable-defaults --collector.uname --")
-	cleanUp, steps := cutSection(t, page, "6. Clean up")
+	cleanUp, steps := cutSection(t, page, "7. Clean up")
 	r.follow(steps)
-	awaitText(t, "[FIRING:1] HostDown", func() string { return strings.Join(in.await(t, 1), "") })
+	for _, want := range []string{"TestAlert", "[FIRING:1] HostDown"} {
+		awaitText(t, want, func() string { return strings.Join(in.await(t, 1), "") })
+	}
 	r.follow(cleanUp)
 }
 

@@ -69,7 +69,7 @@ func (c *factory) rules() *cobra.Command {
 	c.addYesFlag(rm)
 
 	cmd := &cobra.Command{Use: "rules", Short: "check, set and show Prometheus rule files"}
-	cmd.AddCommand(check, set, get, rm)
+	cmd.AddCommand(check, set, get, rm, c.addHostAlerts())
 	return cmd
 }
 

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/hostalerts"
 )
 
 func TestRules(t *testing.T) {
@@ -40,4 +42,20 @@ func TestRules(t *testing.T) {
 		t.Errorf("exit code %d\n%swant %s", code, stderr, removal)
 	}
 	f.expect("rules rm a/b", 0, "removed a/b; its recorded samples are kept", "DELETE /rules/a%2Fb")
+}
+
+func TestAddHostAlerts(t *testing.T) {
+	const get, put = "GET /rules/host-alerts", "PUT /rules/host-alerts"
+	upload := put + " " + strings.TrimSpace(hostalerts.Rules)
+	f := &fake{t: t, results: map[string]string{get: `404 {"error":{"code":"not_found","message":"none"}}`, put: "{}"}}
+	const stored = "stored the rule file host-alerts; `raftmetrics alerts test` shows who gets the alerts"
+	f.expect("rules add-host-alerts", 0, stored, get, upload)
+	f.results[get] = hostalerts.Rules
+	f.expect("rules add-host-alerts", 0, "the rule file host-alerts already has these alerts", get)
+	f.results[get] = strings.Replace(hostalerts.Rules, "0.9", "0.8", 1)
+	f.expect("rules add-host-alerts", 0,
+		"kept the rule file host-alerts, which was edited or is from another version; --replace overwrites it", get)
+	f.expect("rules add-host-alerts --replace", 0, stored, get, upload)
+	f.results[get] = `403 {"error":{"code":"missing_scope","message":"not allowed"}}`
+	f.expect("rules add-host-alerts", 1, "not allowed", get)
 }

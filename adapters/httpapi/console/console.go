@@ -12,6 +12,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/promconfig/hostalerts"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 )
 
@@ -41,7 +42,7 @@ var static embed.FS
 
 // Files returns all files by name; the page itself is index.html.
 func Files() (map[string]File, error) {
-	files := make(map[string]File)
+	files := map[string]File{"hostalerts.yml": newFile([]byte(hostalerts.Rules), "application/yaml")}
 	err := fs.WalkDir(static, "static", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -55,11 +56,13 @@ func Files() (map[string]File, error) {
 		if !ok {
 			return fmt.Errorf("console: %s has no content type", name)
 		}
-		digest := sha256.Sum256(body)
-		files[strings.TrimPrefix(name, "static/")] = File{
-			Body: body, ContentType: contentType, ETag: `"` + hex.EncodeToString(digest[:8]) + `"`,
-		}
+		files[strings.TrimPrefix(name, "static/")] = newFile(body, contentType)
 		return nil
 	})
 	return files, err
+}
+
+func newFile(body []byte, contentType string) File {
+	digest := sha256.Sum256(body)
+	return File{Body: body, ContentType: contentType, ETag: `"` + hex.EncodeToString(digest[:8]) + `"`}
 }

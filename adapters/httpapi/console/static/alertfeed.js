@@ -101,6 +101,11 @@ export class AlertFeed {
     return [...this.#alertProblems, ...this.#healthProblems];
   }
 
+  // notifiesNobody is true if a firing alert is known to reach nobody.
+  get notifiesNobody() {
+    return this.#trial.length > 0 || this.delivery?.notifies === false;
+  }
+
   problemList() {
     const items = [...this.#trial, ...this.problems].map((text) => el("p", { class: "problem" }, text));
     const more = items.splice(problemsAtFirst);

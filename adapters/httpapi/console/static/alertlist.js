@@ -1,6 +1,7 @@
 // The cluster's alerts: what the rules know (Prometheus' API), joined with what routing does (Alertmanager's API).
 
 import { now, request } from "./api.js";
+import { fetchDelivery } from "./alertdelivery.js";
 import { el } from "./dom.js";
 import { duration } from "./format.js";
 
@@ -47,7 +48,7 @@ export function tally(alerts) {
 }
 
 // loadAlerts returns the pending and firing alerts, sorted by severity, and the problems for which that list may be
-// incomplete. It throws if neither API responds. delivery is that of /api/v2/status, and groups are the rule groups;
+// incomplete. It throws if neither API responds. delivery is that of fetchDelivery, and groups are the rule groups;
 // each is undefined if it could not be read. An alert has:
 //   name, severity, annotations, state ("firing" or "pending"), activeAt (RFC 3339)
 //   labels, value, rule     as its rule made them; a posted alert has neither value nor rule
@@ -85,9 +86,9 @@ export async function loadAlerts(signal) {
 }
 
 async function fetchRouting(signal) {
-  const [{ text, headers }, { delivery }] = await Promise.all([
+  const [{ text, headers }, delivery] = await Promise.all([
     request("/api/v2/alerts/groups", { signal, deadline, raw: true }),
-    request("/api/v2/status", { signal, deadline }),
+    fetchDelivery({ signal, deadline }),
   ]);
   return { routes: JSON.parse(text), delivery, warning: /"(.*)"/.exec(headers.get("Warning") ?? "")?.[1] };
 }

@@ -2,7 +2,9 @@
 
 import { nodeURL, quote, url } from "./api.js";
 import { AlertCard } from "./alertcard.js";
+import { noReceiverNotice } from "./alertdelivery.js";
 import { AlertFeed } from "./alertfeed.js";
+import { hostAlertsButton } from "./alerthosts.js";
 import { countOf, isSuppressed, naturalOrder, severityRank, tally } from "./alertlist.js";
 import { el, options, snippet } from "./dom.js";
 import { tags } from "./format.js";
@@ -142,28 +144,23 @@ function summary({ alerts, groups }) {
   ].filter(Boolean).join(" · ");
 }
 
-function deliveryNotice({ delivery, groups, restricted }) {
+function deliveryNotice({ delivery, restricted }) {
   if (restricted) {
     return el("p", { class: "note" }, "This token is restricted to some series. It sees their firing alerts, " +
       "but no rules, pending alerts or details of silences.");
   }
-  return groups?.length === 0 ? null : noReceiverNotice(delivery);
-}
-
-// noReceiverNotice returns a warning if the delivery of /api/v2/status has no way to notify, and otherwise null.
-export function noReceiverNotice(delivery) {
-  if (!delivery || delivery.router || delivery.webhook || delivery.alertmanagers) return null;
-  return el("p", { class: "alarm" }, el("strong", {}, "Alerts notify nobody."), "Start the nodes with ",
-    el("code", {}, "ALERTMANAGER_CONFIG"), " or ", el("code", {}, "ALERT_WEBHOOK_URL"),
-    ", or name a reachable Alertmanager in prometheus.yml.");
+  return noReceiverNotice(delivery);
 }
 
 // placeholder stands for an empty list. It gives the all-clear only if nothing can be missing.
 function placeholder(feed) {
   if (feed.alerts.length > 0) return el("p", { class: "note" }, "No alerts match.");
   if (feed.problems.length > 0) return el("p", { class: "state poor" }, "Alerts may be missing: see above.");
+  if (feed.groups?.every((group) => group.rules.every((rule) => rule.type !== "alerting"))) return firstRule();
+  if (feed.notifiesNobody) {
+    return el("p", { class: "state poor" }, "No alerts are firing, but nobody would be notified.");
+  }
   if (feed.restricted) return el("p", { class: "state good" }, "No alerts of these series are firing.");
-  if (!feed.groups.some((group) => group.rules.some((rule) => rule.type === "alerting"))) return firstRule();
   return el("p", { class: "state good" }, "No alerts are firing or pending.");
 }
 
@@ -172,7 +169,13 @@ function firstRule() {
   const command = `curl -X PUT -H "Authorization: Bearer \${AUTH_TOKEN:-local-dev-token-123}" \\
   ${quote(`${nodeURL}/rules/first`)} \\
   --data-binary ${quote(file)}`;
-  return el("section", { class: "first-rule" }, el("h2", {}, "Write your first alert"),
+  return el("section", { class: "first-rule" },
+    el("p", { class: "state poor" }, "No alerting rules exist, so nothing is being watched."),
+    el("h2", {}, "Watch your hosts"),
+    el("p", {}, "Get an alert when a host with node_exporter is down, is short of CPU or memory, or has a disk that " +
+      "is full or filling. You can edit the rules afterwards."),
+    el("p", {}, hostAlertsButton()),
+    el("h2", {}, "Write your own alert"),
     el("p", {}, el("a", { href: newRuleAddress() }, "Create a rule in the editor"),
       ", or paste this into a shell. It fires while a value of cpu_usage is above 90."),
     snippet(command),

@@ -1,16 +1,18 @@
 // The Overview page: firing alerts, targets that are down, the cluster's health, ingest, dashboards and charts.
 
 import { request, url } from "./api.js";
+import { fetchDelivery, noReceiverNotice } from "./alertdelivery.js";
+import { hostAlertsButton } from "./alerthosts.js";
 import { naturalOrder, severityBadge, severityRank } from "./alertlist.js";
-import { noReceiverNotice } from "./alerts.js";
 import { clusterFacts, problemList } from "./cluster.js";
 import { availableBuiltIn } from "./dashboards.js";
 import { el, facts, update } from "./dom.js";
 import { number } from "./format.js";
 import { glance } from "./glance.js";
 import { matchersOf, writeMatchers } from "./matchers.js";
+import { newRuleAddress } from "./rulelinks.js";
 import { firstSample, hasMetrics, waysIn } from "./start.js";
-import { isForbidden, poll, status, watch } from "./status.js";
+import { isForbidden, isTrial, poll, status, watch } from "./status.js";
 
 const rowsMax = 8; // of a list; its page has the others
 const count = (n) => n.toLocaleString("en");
@@ -31,15 +33,17 @@ export async function overview(main, query, signal) {
 }
 
 function showSections(main, signal) {
-  const [alerts, delivery, targets, health, nodes, ingest, dashboards] = Array.from({ length: 7 }, () => el("div"));
+  const [alerts, targets, health, nodes, ingest, dashboards] = Array.from({ length: 6 }, () => el("div"));
   main.append(el("h1", {}, "Overview"), el("div", { class: "overview" },
-    section("Alerts", "#/alerts", alerts, delivery),
+    section("Alerts", "#/alerts", alerts),
     section("Targets", "#/targets", targets),
     section("Cluster", "#/cluster", health, nodes),
     el("div", {}, section("Ingest", "#/metrics", ingest), section("Dashboards", "#/dashboards", dashboards))),
   glance(signal));
+  let setup = {};
+  const showAlerts = () => fill(alerts, status.alerts, (summary) => alertsView(summary, setup));
   watch(signal, () => {
-    fill(alerts, status.alerts, alertsView);
+    showAlerts();
     fill(targets, status.targets, targetsView);
     fill(health, status.health, healthView);
   });
@@ -47,8 +51,10 @@ function showSections(main, signal) {
     fill(root, {});
     poll(seconds, signal, load, (part) => fill(root, part, view));
   };
-  poll(60, signal, () => request("/api/v2/status", { signal, deadline: 10 }),
-    ({ value }) => update(delivery, noReceiverNotice(value?.delivery) ?? ""));
+  poll(15, signal, () => loadSetup({ signal, deadline: 10 }), (part) => {
+    setup = part;
+    showAlerts();
+  });
   follow(nodes, 5, () => request("/cluster", { signal, deadline: 10 }), (state) => facts(clusterFacts(state)));
   follow(ingest, 15, () => request("/summary/ingest?freshness=5s", { signal, deadline: 35 }), ingestView);
   follow(dashboards, 15, () => availableBuiltIn(signal), dashboardsView);
@@ -88,7 +94,7 @@ function line(lead, link, example, figure) {
 
 const exampleOf = ({ summary, active }) => summary && (active > 1 ? `For example: ${summary}` : summary);
 
-function alertsView({ rows, active, suppressed, gap }) {
+function alertsView({ rows, active, suppressed, gap }, setup) {
   const order = (a, b) => severityRank(a.severity) - severityRank(b.severity) || naturalOrder(a.name, b.name);
   const listOf = (field) => list(rows.filter((row) => row[field] > 0).sort(order), (row) => {
     const find = writeMatchers(matchersOf({ alertname: row.name }));
@@ -99,14 +105,35 @@ function alertsView({ rows, active, suppressed, gap }) {
     .map(([name, same]) => `${count(same.reduce((sum, row) => sum + row.active, 0))} ${name || "without severity"}`);
   const failing = status.health.value?.problems?.some(({ code }) => /^rules_|^monitoring_/.test(code));
   const doubt = gap || (failing ? "Some rules are not being evaluated. See the cluster's problems." : "");
-  let head = headline("good", "Nothing is firing");
+  let head = quietHeadline(setup);
   if (active > 0) head = headline("bad", `${count(active)} firing`, bySeverity.join(" · "));
   else if (doubt) head = headline("poor", "None is known to fire");
   else if (suppressed > 0) head = headline("", "Only suppressed alerts are firing");
   return [
     head, warning(doubt), listOf("active"),
     suppressed > 0 && el("h3", {}, `${count(suppressed)} silenced, inhibited or muted`), listOf("suppressed"),
+    setup.value?.hasRules === false &&
+      el("p", { class: "row wrap" }, hostAlertsButton(), el("a", { href: newRuleAddress() }, "Write your own rule")),
+    noReceiverNotice(setup.value?.delivery),
   ];
+}
+
+// loadSetup returns the delivery of alerts, and whether there are alerting rules, if the token may know that.
+async function loadSetup(options) {
+  const [delivery, rules] = await Promise.all([
+    fetchDelivery(options),
+    request("/api/v1/rules?type=alert&exclude_alerts=true&group_limit=1", { ...options, also: 403 }),
+  ]);
+  return { delivery, hasRules: rules.data && rules.data.groups.length > 0 };
+}
+
+// quietHeadline is green only if an alert could fire, and would reach somebody.
+function quietHeadline({ value, failure }) {
+  if (failure) return headline("poor", "Nothing is firing", `Rules and receivers are unknown. ${failure.message}`);
+  if (value === undefined) return note("Loading…");
+  if (value.hasRules === false) return headline("poor", "No alerting rules", "nothing is being watched");
+  if (!value.delivery.notifies || isTrial()) return headline("poor", "Quiet, but nobody would be notified");
+  return headline("good", "Nothing is firing");
 }
 
 function targetsView({ rows, down, up, targets, gap }) {

@@ -1,5 +1,7 @@
 // The list of all rule groups with their rules and the status of their evaluation, failing ones first.
 
+import { fetchDelivery, noReceiverNotice } from "./alertdelivery.js";
+import { hostAlertsButton } from "./alerthosts.js";
 import { severityBadge } from "./alertlist.js";
 import { now, request } from "./api.js";
 import { el, every, keepFocus, update } from "./dom.js";
@@ -16,9 +18,11 @@ export function ruleList(root, search, signal) {
     "aria-label": "Find rules", oninput: onSearch });
   const note = el("p", { class: "note", role: "status" }, "…");
   const problem = el("p", { class: "problem", role: "status" });
+  const notices = el("div", { class: "notices" });
   const list = el("div", { class: "view" });
-  root.append(el("div", { class: "row wrap rule-tools" }, find, note,
-    el("button", { type: "button", onclick: () => location.assign(newRuleAddress()) }, "New rule")), problem, list);
+  root.append(el("div", { class: "row wrap rule-tools" }, find, note, hostAlertsButton("quiet"),
+    el("button", { type: "button", onclick: () => location.assign(newRuleAddress()) }, "New rule")),
+  problem, notices, list);
   let groups = null;
   let cards = new Map(); // by group, so that what is open stays open
 
@@ -43,7 +47,12 @@ export function ruleList(root, search, signal) {
   }
   every(5, signal, async () => {
     try {
-      const { data, warnings = [] } = await request("/api/v1/rules?exclude_alerts=true", { signal });
+      const [{ data, warnings = [] }, delivery] = await Promise.all([
+        request("/api/v1/rules?exclude_alerts=true", { signal }),
+        fetchDelivery({ signal, deadline: 3 }).catch(() => undefined), // the list is useful without it
+      ]);
+      const hasAlerts = data.groups.some((group) => group.rules.some((rule) => rule.type === "alerting"));
+      update(notices, hasAlerts && noReceiverNotice(delivery));
       groups = data.groups.map(prepare).sort((a, b) => a.state.rank - b.state.rank);
       update(problem, warnings.join("\n"));
       show();

@@ -1,0 +1,58 @@
+// @ts-check
+// The button that installs the alerts for hosts, as `raftmetrics rules add-host-alerts` does.
+
+import { request } from "./api.js";
+import { dialog, el } from "./dom.js";
+import { rulesAddress } from "./rulelinks.js";
+
+const file = "host-alerts";
+const path = `/rules/${file}`;
+
+/** @param {string} [kind] the class of the button */
+export function hostAlertsButton(kind) {
+  return el("button", { type: "button", class: kind, onclick }, "Add host alerts");
+}
+
+/** @param {Event} event */
+async function onclick(event) {
+  const button = /** @type {HTMLElement} */ (event.currentTarget);
+  if (button.ariaDisabled) return;
+  button.ariaDisabled = "true"; // a disabled button would lose the focus
+  try {
+    const [{ text: rules }, stored] = await Promise.all([request("/ui/hostalerts.yml", { raw: true }), fetchStored()]);
+    if (stored === null) await install(rules);
+    else if (stored === rules) tell("The host alerts are already there", `They are in the rule file ${file}.`);
+    else offerReplacement(rules);
+  } catch (failure) {
+    tell("Adding the host alerts failed", /** @type {Error} */ (failure).message);
+  }
+  button.ariaDisabled = null;
+}
+
+/** @returns {Promise<string | null>} the cluster's file, if it has one */
+async function fetchStored() {
+  /** @type {{ files: { name: string }[] }} */
+  const { files } = await request("/rules");
+  return files.some(({ name }) => name === file) ? (await request(path, { raw: true })).text : null;
+}
+
+/** @param {string} rules */
+async function install(rules) {
+  await request(path, { method: "PUT", body: rules });
+  document.dispatchEvent(new Event("status-changed"));
+  location.assign(rulesAddress(file));
+}
+
+/** @param {string} rules */
+function offerReplacement(rules) {
+  dialog({ title: "Replace your host alerts?", action: "Replace", onSubmit: () => install(rules) },
+    el("p", {}, `The rule file ${file} was edited, or is from another version. Replacing it discards all changes.`));
+}
+
+/**
+ * @param {string} title
+ * @param {string} text
+ */
+function tell(title, text) {
+  dialog({ title, action: undefined, onSubmit: undefined }, el("p", {}, text));
+}
