@@ -1,4 +1,4 @@
-// Command raftmetrics is a metrics store that loses nothing.
+// Command raftmetrics is a replicated metrics store.
 package main
 
 import (

@@ -40,15 +40,14 @@ func healthCommand(getenv func(string) string) *cobra.Command {
 		all[i].Hidden = !slices.Contains(shown, all[i].Name)
 	}
 	cmd := &cobra.Command{
-		Use: "health", Short: "show the health of the local server; exit code 0 unless it rejects requests",
+		Use: "health", Short: "show the health of a server; exit code 0 unless it rejects requests",
 	}
 	flags := cli.AddOptions(cmd, all)
+	var connection cli.ConnectionFlags
+	connection.AddTo(cmd)
+	cmd.Flag("server").Usage = "`URL` of the server; default: the local server at PORT"
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := config.LoadForCommand(flags, getenv)
-		if err != nil {
-			return err
-		}
-		server, err := c.Local()
+		server, err := config.ServerToProbe(connection, flags, getenv)
 		if err != nil {
 			return err
 		}

@@ -119,8 +119,8 @@ func (p Program) root() *cobra.Command {
 	for i := range hidden {
 		hidden[i].Hidden = true // so that the list of commands fits on the screen
 	}
-	root := p.serveCommand("raftmetrics", "a metrics store that loses nothing", hidden)
-	root.Long = "raftmetrics: a metrics store that loses nothing. Without a command it starts the server, " +
+	root := p.serveCommand("raftmetrics", "a replicated metrics store", hidden)
+	root.Long = "raftmetrics: a replicated metrics store. Without a command it starts the server, " +
 		"as serve does.\n" +
 		"raftmetrics serve --help lists the server's limits and options, which this form accepts too."
 	root.Args = rootArgs

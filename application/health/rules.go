@@ -178,11 +178,11 @@ func NodesUnreachable(nodes []cluster.Node, hasLeader bool) string {
 		names[i], places[i] = n.ID().String(), n.ID().String()+" at "+n.Address()
 	}
 	if !hasLeader {
-		return "this node hears of no leader, and gets no response from " + strings.Join(places, ", ") +
+		return "this node knows no leader, and gets no response from " + strings.Join(places, ", ") +
 			"; start them again; if they have new addresses, name all of these in WORKER_HOSTS of a control node and " +
 			"start it again, or each with raftmetrics node add HOST:PORT"
 	}
-	return "the cluster does not hear of " + strings.Join(names, ", ") +
+	return "the cluster gets no heartbeat from " + strings.Join(names, ", ") +
 		"; start it again, or remove it: raftmetrics node rm " + names[0]
 }
 

@@ -87,6 +87,26 @@ func ServerOf(flags cli.ConnectionFlags, getenv func(string) string) (client.Ser
 	return server, nil
 }
 
+// ServerToProbe is like ServerOf for a health check, which also has the server's options as flags. It ignores
+// RAFTMETRICS_SERVER, so that a container always checks its own node.
+func ServerToProbe(
+	flags cli.ConnectionFlags, options map[string]string, getenv func(string) string,
+) (client.Server, error) {
+	if flags == (cli.ConnectionFlags{}) {
+		c, err := LoadForCommand(options, getenv)
+		if err != nil {
+			return client.Server{}, err
+		}
+		return c.Local()
+	}
+	return ServerOf(flags, func(name string) string {
+		if name == serverVariable {
+			return ""
+		}
+		return cmp.Or(options[name], getenv(name))
+	})
+}
+
 // selectServer is ServerOf without the client certificate of the flags.
 func selectServer(flags cli.ConnectionFlags, getenv func(string) string) (client.Server, error) {
 	server := client.Server{URL: flags.Server, Token: flags.Token}

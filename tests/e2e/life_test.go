@@ -100,6 +100,17 @@ func TestCommands(t *testing.T) {
 		!strings.Contains(output, "operational") {
 		t.Errorf("health: exit code %d, %s", code, output)
 	}
+	for _, flags := range [][]string{
+		{"--server", p.URL},
+		{"--server", p.URL, "--auth-token", node.Token},
+		{"--port", port},
+		{"--port", port, "--token", node.Token},
+	} {
+		code, output := runToEnd(t, []string{"RAFTMETRICS_SERVER=no URL"}, append([]string{"health"}, flags...)...)
+		if code != 0 || !strings.Contains(output, "operational") {
+			t.Errorf("health %v: exit code %d, %s", flags, code, output)
+		}
+	}
 	stop(t, p)
 	if code, _ := runToEnd(t, []string{"PORT=" + port}, "health"); code != 1 {
 		t.Errorf("health without a server: exit code %d, want 1", code)

@@ -127,7 +127,7 @@ func TestSession(t *testing.T) {
 			t.Errorf("%s: exit code %d, want 0 and %q in\n%s", line, code, want, text)
 		}
 	}
-	f("status", `HEALTHY +1 node, 8 shards with 1 replica, everything is kept\n\nNODE`)
+	f("status", `HEALTHY +1 node, 8 shards with 1 replica, unlimited retention\n\nNODE`)
 	f("write cpu_usage=75.5 host=web-1", `stored cpu_usage=75.5 host=web-1`)
 	f("query cpu_usage", `AVG +MIN +MAX +COUNT\n75\.5 +75\.5 +75\.5 +1\n`)
 	f("demo", `Stored 28922 samples`)
@@ -135,7 +135,13 @@ func TestSession(t *testing.T) {
 	f("query demo_request_count --agg sum --window 1h --since 3d",
 		`(?s)┤.*└┬.*■ sum of demo_request_count.*SUM\n *\d+\n`)
 	f("query demo_cpu_utilization --by instance --since 7d", `(?s)■ 24ae8d.*INSTANCE +AVG +MIN +MAX +COUNT\n24ae8d`)
-	f("retention set 5w demo_*=3w", `(?s)METRICS +KEPT FOR\ndemo_\* +21d\nall others +35d`)
+	f("query demo_request_count --agg sum,count --window 1mo --time-zone Europe/Rome",
+		`^START +SUM +COUNT\n(\d+-\d+-01 00:00:00 +\d+ +\d+\n){1,2}\n *SUM +COUNT\n`)
+	f("query cpu_usage --agg max --since 1h", `^START +MAX\n.* 75\.5\n\n *MAX\n75\.5\n`)
+	f("promql 7 --from 2025-10-01 --to 2025-10-02 --step 1d --timezone Europe/Rome",
+		`^TIME +VALUE\n2025-10-01 00:00:00 +7\n2025-10-02 00:00:00 +7\n$`)
+	f("promql time() --since 1h", `┤`)
+	f("retention set 5w demo_*=3w", `(?s)METRICS +RETENTION\ndemo_\* +21d\nall others +35d`)
 	f("queries --slow", `(?s)ID +NODE +STARTED.*metric=demo_cpu_utilization`)
 	f("verify", `(?s)SHARD +RESULT.*0 +equal +1`)
 	f("flush", `all samples are in the files`)

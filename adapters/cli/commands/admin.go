@@ -223,15 +223,19 @@ func (c *factory) retention() *cobra.Command {
 }
 
 func runShowRetention(ctx context.Context, s *session) error {
-	_, err := fetchAndPrint(ctx, s, client.Request{Path: "/cluster/retention"}, retentionTable)
+	_, err := fetchAndPrint(ctx, s, client.Request{Path: "/cluster/retention"}, s.retentionTable)
 	return err
 }
 
-func retentionTable(r retentionResponse) *show.Table {
-	t := &show.Table{Columns: []string{"metrics", "kept_for"}}
+func (s *session) retentionTable(r retentionResponse) *show.Table {
+	column, unlimited := "retention", "unlimited"
+	if s.flags.output == formatCSV { // Programs rely on these words.
+		column, unlimited = "kept_for", "ever"
+	}
+	t := &show.Table{Columns: []string{"metrics", column}}
 	for _, rule := range append(r.Rules, retentionRule{Metric: "all others", Keep: r.Default}) {
 		if rule.Keep == "0" {
-			rule.Keep = "ever"
+			rule.Keep = unlimited
 		}
 		t.Add(rule.Metric, rule.Keep)
 	}
@@ -277,7 +281,7 @@ func runSetRetention(ctx context.Context, s *session, size string) error {
 		return err
 	}
 	_, err = fetchAndPrint(ctx, s, client.Request{Method: http.MethodPut, Path: "/cluster/retention", Body: body},
-		retentionTable)
+		s.retentionTable)
 	return err
 }
 

@@ -71,6 +71,7 @@ type sharedFlags struct {
 	output          string
 	yes             bool
 	since, from, to string
+	zone            string
 	tags            []string
 }
 
@@ -80,6 +81,7 @@ type session struct {
 	cmd            *cobra.Command
 	args           []string
 	flags          *sharedFlags
+	zone           *time.Location // of --timezone, or nil
 	stdin          io.Reader
 	stdout, stderr io.Writer
 }
@@ -102,6 +104,9 @@ func (c *factory) withSession(cmd *cobra.Command, args []string, run runFunc) er
 	}
 	s := c.newSession(cmd, args, client.New(server))
 	defer s.Close()
+	if s.zone, err = zoneOf("--timezone", c.flags.zone); err != nil {
+		return err
+	}
 	return run(cmd.Context(), s)
 }
 

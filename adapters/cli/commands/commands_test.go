@@ -413,8 +413,9 @@ func TestAdministration(t *testing.T) {
 		"DELETE /queries/r-1":      "204 ",
 		"GET /aggregate?metric=no": "",
 	}}
-	f.expect("retention show -o table", 0, "METRICS     KEPT FOR\ndebug_*     7d\nall others  ever",
+	f.expect("retention show -o table", 0, "METRICS     RETENTION\ndebug_*     7d\nall others  unlimited",
 		"GET /cluster/retention")
+	f.expect("retention show -o csv", 0, "metrics,kept_for\ndebug_*,7d\nall others,ever", "GET /cluster/retention")
 	const preview, policy = "POST /cluster/retention/preview", ` {"default":"30d","rules":[{"metric":"debug_*","keep":"7d"}]}`
 	for response, want := range map[string]string{
 		`{"samples":0,"exact":true,"spans":[]}`: "No sample would expire.",
@@ -424,7 +425,7 @@ func TestAdministration(t *testing.T) {
 			`such path"}}`: "The number of samples that would expire is unknown",
 	} {
 		f.results[preview] = response
-		f.expect("retention set 30d debug_*=7d -o table", 0, "METRICS     KEPT FOR\nall others  30d",
+		f.expect("retention set 30d debug_*=7d -o table", 0, "METRICS     RETENTION\nall others  30d",
 			"GET /cluster/retention", preview+policy, "PUT /cluster/retention"+policy)
 		if _, _, errs := f.run("retention", "set", "30d", "debug_*=7d", "--yes"); !strings.HasPrefix(errs, want) {
 			t.Errorf("%s: says %q, want %q", response, errs, want)

@@ -20,6 +20,10 @@ const (
 	pointsMin = 40
 	// sparkColumns is the width of the sparklines in a table.
 	sparkColumns = 30
+	// fewValuesMax is the most values of a line that are printed instead of drawn: the months that a year touches.
+	fewValuesMax = 13
+	// fewRowsMax is the most such values of all lines together.
+	fewRowsMax = 40
 )
 
 // widths are the windows that charts use.
@@ -50,7 +54,21 @@ func windowFor(span time.Duration) string {
 	return widths[len(widths)-1].text
 }
 
+// hasFewValues reports whether the lines have values, but so few that rows tell more than a chart.
+func hasFewValues(lines []show.Line) bool {
+	rows := 0
+	for _, line := range lines {
+		values := len(slices.DeleteFunc(slices.Clone(line.Values), math.IsNaN))
+		if values > fewValuesMax {
+			return false
+		}
+		rows += values
+	}
+	return rows > 0 && rows <= fewRowsMax
+}
+
 // drawQuery prints each group's aggregations over the whole range, and a chart of the first aggregation over time.
+// A few windows get rows instead of the chart.
 func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 	whole := maps.Clone(query)
 	whole.Del("window")
@@ -61,17 +79,33 @@ func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 	s.explain(ctx, query, total)
 	keys, names := groupKeys(query), aggregations(query)
 	t := windowTable(total, keys, names)
+	if !query.Has("window") {
+		span, known, err := s.span(ctx)
+		if err != nil {
+			return err
+		}
+		if !known {
+			return t.Text(s.stdout)
+		}
+		query = maps.Clone(query)
+		query.Set("window", windowFor(span))
+	}
 	lines, from, to, err := s.lines(ctx, query, total, names[0])
 	if err != nil {
 		return err
 	}
-	if len(lines) > show.LinesMax {
+	switch {
+	case hasFewValues(lines):
+		if err := s.printWindows(ctx, query); err != nil {
+			return err
+		}
+	case len(lines) > show.LinesMax:
 		t.Columns = append(t.Columns, names[0]+"_over_time")
 		for i := range t.Rows {
 			t.Rows[i] = append(t.Rows[i], show.Spark(lines[i].Values, sparkColumns))
 		}
-	} else if len(lines) > 0 {
-		if chart := show.Chart(lines, from, to, queryZone(query), cli.Columns(s.stdout)); chart != "" {
+	case len(lines) > 0:
+		if chart := show.Chart(lines, from, to, s.zone, cli.Columns(s.stdout)); chart != "" {
 			if err := s.outf("%s\n", chart); err != nil {
 				return err
 			}
@@ -80,18 +114,25 @@ func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 	return t.Text(s.stdout)
 }
 
-// lines returns a line for each group of total, in order, or none if the query has no time range.
+// printWindows prints a row for each group and window, and an empty line.
+func (s *session) printWindows(ctx context.Context, query url.Values) error {
+	windows, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
+	if err != nil {
+		return err
+	}
+	t := windowTable(windows, groupKeys(query), aggregations(query))
+	t.Zone = s.zone
+	if err := t.Text(s.stdout); err != nil {
+		return err
+	}
+	return s.outf("")
+}
+
+// lines returns a line for each group of total, in order.
 func (s *session) lines(
 	ctx context.Context, query url.Values, total aggregateResponse, name string,
 ) (lines []show.Line, from, to time.Time, err error) {
 	query = maps.Clone(query)
-	if !query.Has("window") {
-		span, known, err := s.span(ctx)
-		if !known || err != nil {
-			return nil, from, to, err
-		}
-		query.Set("window", windowFor(span))
-	}
 	query.Set("fill", "null")
 	query.Set("agg", name)
 	query.Del("top") // the groups may have changed

@@ -44,6 +44,7 @@ func (c *factory) export() *cobra.Command {
 	c.addOutputFlag(cmd, "output `format`: ndjson, csv, parquet, openmetrics or native (lossless); default: ndjson",
 		formatNDJSON, formatCSV, formatParquet, formatOpenMetrics, formatNative)
 	c.addFilterFlags(cmd)
+	c.addZoneFlag(cmd, "--from, --to and --since")
 	return c.clientCommand(cmd, func(ctx context.Context, s *session) error {
 		if o.silences {
 			return s.exportSilences(ctx)
@@ -55,6 +56,9 @@ func (c *factory) export() *cobra.Command {
 func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	query, err := s.filter()
 	if err != nil {
+		return err
+	}
+	if err := s.applyZone(ctx, query); err != nil {
 		return err
 	}
 	format, given := s.flags.output, s.isSet("output")

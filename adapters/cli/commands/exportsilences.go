@@ -31,7 +31,7 @@ type exportedSilence struct {
 // exportSilences prints the silences that have not expired. Alertmanager compares bounds as strings, so their matchers
 // name each spelling.
 func (s *session) exportSilences(ctx context.Context) error {
-	forSamples := []string{"all", "output", "spreadsheet", "bounds-from", "since", "from", "to", "tag"}
+	forSamples := []string{"all", "output", "spreadsheet", "bounds-from", "since", "from", "to", "timezone", "tag"}
 	if len(s.args) > 0 || slices.ContainsFunc(forSamples, s.isSet) {
 		return fault.Field("--silences", "is given with a metric or with flags for samples", "it alone")
 	}

@@ -3,14 +3,12 @@ package commands
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
-	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -75,6 +73,7 @@ func (c *factory) importCommand() *cobra.Command {
 	flags.StringVar(&o.typesToken, "prometheus-token", "", "bearer `token` for --types-from")
 	flags.StringVar(&o.timeZone, "time-zone", "",
 		"`zone` of times without an offset, such as Europe/Rome or +01:00; default: UTC")
+	acceptZoneSpellings(cmd, "time-zone")
 	flags.StringVar(&o.file.TimeFormat, "time-format", "",
 		"`order` of day, month and year, such as dd/mm/yyyy; excel for spreadsheet serial dates")
 	flags.StringVar(&o.file.RepeatedHour, "repeated-hour", "",
@@ -122,27 +121,9 @@ func (o *importOptions) completeFileOptions(s *session) (err error) {
 	case o.decimalPoint:
 		o.file.Decimal = '.'
 	}
-	if o.file.Zone, err = zoneOf(o.timeZone); err != nil {
+	if o.file.Zone, err = zoneOf("--time-zone", o.timeZone); err != nil {
 		return err
 	}
 	o.file.Decoders, err = samplefile.NewDecoders(o.precision)
 	return err
-}
-
-// zoneOf parses a time zone name or offset. It returns nil for the empty string.
-func zoneOf(text string) (*time.Location, error) {
-	if text == "" {
-		return nil, nil // the file may specify it
-	}
-	for _, layout := range []string{"-07:00", "-0700", "-07"} {
-		if at, err := time.Parse(layout, text); err == nil {
-			_, offset := at.Zone()
-			return time.FixedZone(text, offset), nil
-		}
-	}
-	zone, err := timezone.Load(text)
-	if err != nil || text == "Local" {
-		return nil, fault.Field("--time-zone", "is "+text, "a place such as Europe/Rome, or an offset such as +01:00")
-	}
-	return zone, nil
 }

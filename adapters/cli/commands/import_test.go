@@ -148,6 +148,7 @@ func TestImport(t *testing.T) {
 	f("x", "", 2, "expected a table", "")
 	f("{}", "--format xml", 2, "ndjson, csv, influx or prometheus", "")
 	f(two, "--time-zone Rome", 2, "Europe/Rome", "")
+	f(two, "--timezone Rome", 2, "Europe/Rome", "")
 	f(two, "--decimal-comma --decimal-point", 2, "one of them", "")
 
 	const at = "@1767323045="

@@ -183,6 +183,7 @@ func (c *factory) list() *cobra.Command {
 		"list the metrics or the values of --key with the most series, or the tags with the most values")
 	cmd.Flags().StringVar(&o.limit, "limit", "", "maximum `number` of results; default: 1000, or 20 with --top")
 	cmd.Flags().StringVar(&c.flags.from, "from", "", "only what has samples from this `time` on, such as -7d")
+	c.addZoneFlag(cmd, "--from")
 	cli.CompleteFlag(cmd, "metric", c.completeMetrics())
 	cli.CompleteFlag(cmd, "key", c.completeTagKeys())
 	return c.tableCommand(cmd, o.run)

@@ -136,12 +136,13 @@ func (c *factory) promql() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "promql EXPRESSION", Short: "run a PromQL query",
 		Long: "It runs an instant query, now or at --time. With a time range it runs a range query, " +
-			"and draws a chart in a terminal.",
+			"and draws a chart in a terminal.\nA few values are printed instead.",
 	}
 	cmd.Flags().StringVar(&o.time, "time", "", "evaluation `time` of an instant query; default: now")
 	cmd.Flags().StringVar(&o.step, "step", "",
 		"`duration` between the points of a range query, such as 5m; default: chosen to fit the range")
 	c.addSinceFlags(cmd)
+	c.addZoneFlag(cmd, "printed times and of times without an offset")
 	return c.tableCommand(cmd, o.run)
 }
 
@@ -191,7 +192,11 @@ func (o *promQLOptions) run(ctx context.Context, s *session) error {
 			return err
 		}
 	}
-	return s.print(text, func() *show.Table { return response.table(span > 0) })
+	return s.print(text, func() *show.Table {
+		t := response.table(span > 0)
+		t.Zone = s.zone
+		return t
+	})
 }
 
 // promRange returns the time parameters of the query and the length of its range, which is 0 for an instant query.
@@ -275,6 +280,9 @@ func (s *session) drawPromQL(a promResponse, query url.Values) (drawn bool, err 
 		lines[i] = show.Line{Name: formatLabels(one.Labels), Values: values}
 		newest.series[i] = promSeries{Labels: one.Labels, Value: &points[len(points)-1]}
 	}
+	if hasFewValues(lines) {
+		return false, nil
+	}
 	if len(lines) > show.LinesMax {
 		t := newest.table(false)
 		t.Columns = append(t.Columns, "over_time")
@@ -285,7 +293,7 @@ func (s *session) drawPromQL(a promResponse, query url.Values) (drawn bool, err 
 	}
 	chart := ""
 	if len(lines) > 0 {
-		chart = show.Chart(lines, time.Unix(int64(start), 0), time.Unix(int64(end), 0), nil, cli.Columns(s.stdout))
+		chart = show.Chart(lines, time.Unix(int64(start), 0), time.Unix(int64(end), 0), s.zone, cli.Columns(s.stdout))
 	}
 	if chart == "" {
 		return false, nil

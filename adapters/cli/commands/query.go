@@ -11,7 +11,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
-	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -112,7 +111,10 @@ func isSpan(text string) bool {
 // aggregationNames are offered by shell completion; other quantiles are valid too.
 var aggregationNames = append(aggregate.AggregationNames(), "p50", "p90", "p95", "p99", "p99.9")
 
-type queryOptions struct{ by, where, watch string }
+type queryOptions struct {
+	by, where, watch string
+	spreadsheet      bool
+}
 
 func (c *factory) query() *cobra.Command {
 	var o queryOptions
@@ -120,15 +122,16 @@ func (c *factory) query() *cobra.Command {
 		Use: "query METRIC", Short: "query averages, quantiles and other aggregations of a metric, with a chart",
 		Long: "With a time range it draws a chart in a terminal, with windows that fit the range unless " +
 			"--window is given.\n" +
-			"With -o table each window has a row.",
+			"With only a few values, or with -o table, each window has a row.",
 		ValidArgsFunction: c.completeMetrics(),
 	}
 	flags := cmd.Flags()
 	flags.String("agg", "", "comma-separated `list` of "+strings.Join(aggregate.AggregationNames(), ", ")+
 		", p50 to p99.99; default: avg,min,max,count")
 	flags.String("window", "", "one result per window of this `duration`, such as 5m, 1h, 1d, 1w, 1mo or 1y")
-	flags.String("timezone", "",
-		"time `zone` of calendar windows and of times without an offset, such as Europe/Rome; default: UTC")
+	c.addZoneFlag(cmd, "calendar windows and of times without an offset")
+	flags.BoolVar(&o.spreadsheet, "spreadsheet", false,
+		"with -o csv: write days as 2025-11-27, and other times without an offset, which spreadsheets read as dates")
 	flags.StringVar(&o.by, "by", "", "group by these comma-separated `tags`")
 	flags.String("top", "", "with --by: only this `number` of groups, those with the greatest values")
 	flags.StringVar(&o.where, "where", "", "only samples whose value meets a `condition` such as '>90'")
@@ -144,6 +147,9 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
+	if o.spreadsheet && form != formatCSV {
+		return fault.Field("--spreadsheet", "is given without -o csv", "both")
+	}
 	query, err := s.filter()
 	if err != nil {
 		return err
@@ -156,7 +162,7 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 	if s.isSet("where") {
 		query.Set("where", "value"+strings.TrimPrefix(o.where, "value"))
 	}
-	once := func() error { return s.printQuery(ctx, query) }
+	once := func() error { return o.printRows(ctx, s, query) }
 	if s.flags.output == "" && form == formatTable {
 		once = func() error { return s.drawQuery(ctx, query) }
 	}
@@ -183,12 +189,15 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 	}
 }
 
-// printQuery prints a row for each group and window.
-func (s *session) printQuery(ctx context.Context, query url.Values) error {
+// printRows prints a row for each group and window.
+func (o *queryOptions) printRows(ctx context.Context, s *session, query url.Values) error {
 	response, err := fetchAndPrint(ctx, s, client.Request{Path: "/aggregate", Query: query},
 		func(a aggregateResponse) *show.Table {
 			t := windowTable(a, groupKeys(query), aggregations(query))
-			t.Zone = queryZone(query)
+			t.Zone = s.zone
+			if o.spreadsheet {
+				t.CSVTimeLayout = spreadsheetLayout(query.Get("window"))
+			}
 			return t
 		})
 	if err != nil {
@@ -198,13 +207,14 @@ func (s *session) printQuery(ctx context.Context, query url.Values) error {
 	return nil
 }
 
-// queryZone returns the query's time zone, or nil.
-func queryZone(query url.Values) *time.Location {
-	if name := query.Get("timezone"); name != "" {
-		zone, _ := timezone.Load(name) // the server has validated it
-		return zone
+// spreadsheetLayout returns the format in which spreadsheets recognize the starts of windows.
+func spreadsheetLayout(window string) string {
+	const day = 24 * time.Hour
+	w, err := aggregate.ParseWindowIn(window, aggregate.Zone{})
+	if err == nil && w.Width()%day.Microseconds() == 0 {
+		return time.DateOnly
 	}
-	return nil
+	return time.DateTime
 }
 
 func groupKeys(query url.Values) []string {

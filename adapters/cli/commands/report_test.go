@@ -14,12 +14,17 @@ func TestMonthlyReport(t *testing.T) {
 		"-o csv --timezone Europe/Berlin":   "2025-10-01T00:00:00+02:00,123456.78\n2025-11-01T00:00:00+01:00,0.05\n",
 		"-o table --timezone Europe/Berlin": "2025-10-01 00:00:00  123456.78\n",
 		"-o csv":                            "start,sum\n2025-09-30T22:00:00Z,123456.78\n",
+
+		"-o csv --time-zone Europe/Berlin --spreadsheet":            "\n2025-10-01,123456.78\n2025-11-01,0.05\n",
+		"-o csv --timezone Europe/Berlin --spreadsheet --window 1d": "\n2025-10-01,123456.78\n",
+		"-o csv --timezone Europe/Berlin --spreadsheet --window 6h": "\n2025-10-01 00:00:00,123456.78\n",
 	} {
 		code, out, errs := f.run(strings.Fields("query eur --agg sum --window 1mo " + flags)...)
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("%s: exit code %d\n%s%s, want\n%s", flags, code, out, errs, want)
 		}
 	}
+	f.expect("query eur --spreadsheet", 2, "--spreadsheet: is given without -o csv")
 }
 
 func TestSQLTablesAreVerbatim(t *testing.T) {

@@ -147,7 +147,7 @@ func (r retentionResponse) summary() string {
 	if r.Size != "" {
 		limits = append(limits, "up to "+r.Size+" a node")
 	}
-	text := "everything is kept"
+	text := "unlimited retention"
 	if len(limits) > 0 {
 		text = "samples are kept " + strings.Join(limits, ", ")
 	}

@@ -5,8 +5,8 @@ import "testing"
 func TestRetentionSummary(t *testing.T) {
 	rules := []retentionRule{{Metric: "debug_*", Keep: "7d"}}
 	for want, policy := range map[string]retentionResponse{
-		"everything is kept":                          {Default: "0"},
-		"everything is kept, with exceptions":         {Default: "0", Rules: rules},
+		"unlimited retention":                         {Default: "0"},
+		"unlimited retention, with exceptions":        {Default: "0", Rules: rules},
 		"samples are kept up to 1GiB a node":          {Default: "0", Size: "1GiB"},
 		"samples are kept for 30d, up to 1GiB a node": {Default: "30d", Size: "1GiB"},
 	} {

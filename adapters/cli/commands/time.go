@@ -1,7 +1,9 @@
 package commands
 
 import (
+	"cmp"
 	"context"
+	"net/url"
 	"strings"
 	"time"
 
@@ -17,7 +19,22 @@ func (s *session) parseTime(ctx context.Context, flag, value string) (at metric.
 			return 0, err
 		}
 	}
-	return aggregate.ParseTime("--"+flag, value, now, flag == "to")
+	return aggregate.ParseTimeIn("--"+flag, value, now, flag == "to", aggregate.NewZone(cmp.Or(s.zone, time.UTC)))
+}
+
+// applyZone converts a query's from and to from --timezone to UTC, for a route that takes no zone.
+func (s *session) applyZone(ctx context.Context, query url.Values) error {
+	for _, name := range []string{"from", "to"} {
+		if s.zone == nil || !query.Has(name) {
+			continue
+		}
+		at, err := s.parseTime(ctx, name, query.Get(name))
+		if err != nil {
+			return err
+		}
+		query.Set(name, at.String())
+	}
+	return nil
 }
 
 // rangeMillis returns --from and --to in Unix milliseconds, or else the given defaults.

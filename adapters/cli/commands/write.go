@@ -40,6 +40,7 @@ func (c *factory) write() *cobra.Command {
 	cmd.Flags().BoolVar(&o.replace, "replace", false,
 		"replace the event with this --id, or else all samples of the series at --time that have no ID")
 	cmd.Flags().StringVar(&o.id, "id", "", "event `ID`, with which the sample counts once; needs --time")
+	c.addZoneFlag(cmd, "--time")
 	return c.clientCommand(cmd, o.run)
 }
 
@@ -116,6 +117,7 @@ func (c *factory) remove() *cobra.Command {
 		ValidArgsFunction: c.completeMetrics(),
 	}
 	c.addRangeFlags(cmd)
+	c.addZoneFlag(cmd, "--from and --to")
 	c.addTagFlag(cmd)
 	c.addYesFlag(cmd)
 	id := cmd.Flags().String("id", "", "delete only the event with this `ID`; needs METRIC, --from and --to")

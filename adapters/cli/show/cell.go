@@ -96,6 +96,9 @@ func (t *Table) csvCell(cell any) string {
 		return strconv.FormatInt(int64(c), 10)
 	case time.Time:
 		local := c.In(cmp.Or(t.Zone, time.UTC))
+		if t.CSVTimeLayout != "" {
+			return local.Format(t.CSVTimeLayout)
+		}
 		if _, offset := local.Zone(); offset%60 != 0 { // RFC 3339 cannot express some historical offsets
 			local = c.UTC()
 		}

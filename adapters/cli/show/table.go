@@ -18,6 +18,8 @@ type Table struct {
 	Columns []string
 	Rows    [][]any
 	Zone    *time.Location // of times; nil: UTC
+	// CSVTimeLayout is the format of times in CSV. The default is RFC 3339.
+	CSVTimeLayout string
 }
 
 // Add appends a row.

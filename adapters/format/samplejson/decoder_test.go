@@ -140,7 +140,7 @@ func TestDecodeBatchReportsEachBadSample(t *testing.T) {
 	want := []SampleFault{
 		{Index: 1, Field: "value", Reason: "value: is missing; expected a finite number"},
 		{Index: 2, Reason: "is not an object; expected a sample"},
-		{Index: 3, Field: "value", Reason: "value: is a string; expected a finite number"},
+		{Index: 3, Field: "value", Reason: "value: is a string; expected a finite number without quotes, such as 75.5"},
 	}
 	for i, w := range want {
 		if reported[i] != w {

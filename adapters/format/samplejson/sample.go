@@ -148,7 +148,11 @@ func (s *scanner) readName(f *fields) error {
 
 func (s *scanner) readValue(f *fields) error {
 	if c := s.peek(); c != '-' && !isDigit(c) {
-		f.bad("value", "is "+s.kind(), "a finite number")
+		expected := "a finite number"
+		if c == '"' {
+			expected += " without quotes, such as 75.5"
+		}
+		f.bad("value", "is "+s.kind(), expected)
 		return s.skipValue(0)
 	}
 	value, finite, err := s.number()
