@@ -56,7 +56,7 @@ func TestResponsesMoveNoButtons(t *testing.T) {
 		u.await(watchButtons)
 		f(width, "#/explore?metric=load&by=host", "3 lines")
 		f(width, "#/explore?metric=load&by=host&view=table", "3 values")
-		f(width, "#/explore?metric=load&from=-3h&to=-2h", "show that time")
+		f(width, "#/explore?metric=load&from=-3h&to=-2h", "show the whole range")
 		f(width, "#/metrics?metric=load", "host has 3 values", "Delete the metric…", "3 series with 3 samples")
 		f(width, "#/cluster", "Reachable nodes", "How long samples are kept", "/cluster/retention",
 			"Change it", "All shards keep samples that long now.")

@@ -70,6 +70,10 @@ func seriesNames(t *testing.T, u *user) {
 	f(`{job: "j", host: "a"}, {metric: "load", job: "j", host: "a"}`, "", "up|job=j, host=a; load|job=j, host=a")
 	f(`{job: "j", host: "$&{{job}}"}`, "{{ host }} of {{__name__}}{{constructor}}", "$&{{job}} of up|")
 	f(`{host: "a"}, {host: "b"}`, "{{missing}}", "a|; b|")
+	f(`{host: "a", cpu: "0"}, {host: "a", cpu: "1"}, {host: "b", cpu: "0"}`, "{{host}}", "a 0|; a 1|; b|")
+	f(`{host: "a", cpu: "0"}, {host: "b", cpu: "1"}`, "x", "x host=a, cpu=0|; x host=b, cpu=1|")
+	f(`{host: "a"}, {metric: "load", host: "a"}`, "{{host}}", "a up|; a load|")
+	f(`{host: "without host"}, {}`, "", "without host|; without host (2)|")
 }
 
 // selectorsOfExpressions puts random selectors into random expressions, and finds them again.

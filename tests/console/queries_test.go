@@ -123,7 +123,7 @@ func TestTimeAndZoneAreChosen(t *testing.T) {
 	day := time.Date(2026, 11, 20, 12, 0, 0, 0, time.UTC)
 	loadAt(t, p, day, "load value=42")
 	u := open(t, p.URL)
-	u.visit("#/explore?metric=load")
+	u.visit("#/explore?metric=load&span=1h")
 	u.see("No samples in this span")
 	u.write("[name=to]", "2026-11-20")
 	u.press(kb.Enter)

@@ -82,7 +82,8 @@ func TestTargets(t *testing.T) {
 // hurryTimers shortens the pauses between polls, until the next page load.
 func (u *user) hurryTimers() {
 	u.t.Helper()
-	u.await("(window.setTimeout = ((later) => (f, ms) => later(f, ms === 5000 ? 300 : ms))(setTimeout)) !== null")
+	u.await("(window.setTimeout = ((later) => (f, ms) => later(f, [5e3, 15e3].includes(ms) ? 300 : ms))" +
+		"(setTimeout)) !== null")
 }
 
 func TestDestinations(t *testing.T) {

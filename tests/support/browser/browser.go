@@ -103,6 +103,15 @@ func (p *Page) Look(width, height int64, dark bool) error {
 		}))
 }
 
+// SetTimeZone sets the browser's time zone, such as Europe/Rome, or the machine's for "".
+func (p *Page) SetTimeZone(name string) error {
+	return p.do("set the time zone", chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		zone := emulation.SetTimezoneOverrideParams{TimezoneID: name}
+		_, err := chromedp.Call(ctx, emulation.SetTimezoneOverride, zone)
+		return err
+	}))
+}
+
 // Go opens an address, and returns once the page has reacted to it. If only the fragment changes, the browser tells the
 // page in a later task, which the caller's next step could otherwise overtake.
 func (p *Page) Go(url string) error {

@@ -3,22 +3,26 @@
 import { now } from "./api.js";
 import { BoardEditor, createDashboard } from "./boardeditor.js";
 import { copyButton, el, every, keepFocus } from "./dom.js";
+import { isRecent, wholeRange, youngRange } from "./fit.js";
 import { milliseconds, moment } from "./format.js";
 import { Panel, loadPanels } from "./panel.js";
 import { picker } from "./picker.js";
-import { moves, read } from "./query.js";
+import { dependsOnZone, hasRange, moves, queries, read } from "./query.js";
 import { sameChart } from "./saved.js";
+import { metricsOf, namesAllMetrics } from "./selector.js";
 import { canRefresh, timeRange, zoomed } from "./times.js";
 import { chosenIn } from "./variables.js";
 import { preferredZone, useZone, zoneName } from "./zone.js";
 
-const timeOf = ({ span, from, to }) => ({ span, from, to });
+const automaticRefresh = "15s";
+
+const timeOf = ({ span, hasSpan, from, to }) => ({ span, hasSpan, from, to });
 const sameTime = (a, b) => a.span === b.span && a.from === b.from && a.to === b.to;
 
 export class Board {
   // A dashboard without a revision is built in.
   constructor(dashboard, parameters, signal) {
-    Object.assign(this, { parameters, panels: [], turn: new AbortController() });
+    Object.assign(this, { parameters, panels: [], fitted: null, turn: new AbortController() });
     this.note = el("span", { class: "soft" });
     this.controls = el("div", { class: "board-controls" });
     this.grid = el("div", { class: "panels" });
@@ -66,55 +70,119 @@ export class Board {
   }
 
   // show applies the parameters of a URL. Without a time range in it, each panel has the one it was saved with.
+  // If none was saved with one either, the range is automatic: it fits the samples, and refreshes.
   show(parameters) {
     this.turn.abort();
     this.turn = new AbortController();
     const { signal } = this.turn;
-    useZone(this.panels.find(({ zone }) => zone !== null)?.zone ?? preferredZone());
+    const zoned = this.panels.filter(({ zone }) => zone !== null);
+    const zone = (zoned.find(({ window }) => window !== "auto") ?? zoned[0])?.zone ?? parameters.get("zone");
+    if (zone === null || !useZone(zone)) useZone(preferredZone());
     const saved = this.panels.map((panel) => timeOf(panel.template));
     const inURL = timeOf(read(parameters.toString()));
     this.parameters = parameters;
     this.override = ["span", "from", "to"].some((name) => parameters.has(name)) ? inURL : null;
     this.differ = saved.some((time) => !sameTime(time, saved[0]));
-    const refresh = parameters.get("refresh") ?? "";
-    this.time = { ...(this.override ?? saved.find(moves) ?? saved[0] ?? inURL), refresh };
-    this.chosen = chosenIn(parameters, this.dashboard.variables);
-    for (const panel of this.panels) {
-      panel.select(this.chosen, this.override);
-      panel.showRange(this.differ && this.override === null);
-    }
-    keepFocus(this.controls, () => {
-      this.replacing = true;
-      this.controls.replaceChildren(this.timeControls(), ...this.pickers(signal));
-      this.replacing = false;
-    });
+    this.hasSavedRange = this.panels.some(({ template }) => hasRange(template));
+    this.automatic = this.override === null && !this.hasSavedRange;
+    if (!this.automatic) this.fitted = null;
+    const refresh = parameters.get("refresh") ?? (this.automatic ? automaticRefresh : "");
     const seconds = milliseconds(refresh) / 1000;
+    this.time = { ...(this.override ?? saved.find(moves) ?? saved[0] ?? inURL), refresh: seconds > 0 ? refresh : "" };
+    this.chosen = chosenIn(parameters, this.dashboard.variables);
+    this.selectPanels();
+    if (zone === null && this.panels.some(({ query }) => dependsOnZone(query))) { // for those who get the link
+      parameters.set("zone", zoneName());
+      history.replaceState(null, "", `#/dashboards?${parameters}`);
+    }
+    this.replaceControls(() => this.controls.replaceChildren(this.timeControls(), ...this.pickers(signal)));
     if (seconds > 0 && canRefresh(this.time)) every(seconds, signal, () => this.load(signal));
     else this.load(signal);
   }
 
+  get shownTime() {
+    return { ...this.time, ...this.fitted };
+  }
+
+  // showsHistory reports whether the automatic range has moved into the past.
+  get showsHistory() {
+    return this.fitted !== null && !canRefresh(this.fitted);
+  }
+
+  selectPanels() {
+    this.loaded = false;
+    for (const panel of this.panels) {
+      panel.select(this.chosen, this.override ?? this.fitted);
+      panel.showRange(this.differ && this.override === null);
+    }
+  }
+
+  replaceControls(replace) {
+    keepFocus(this.controls, () => {
+      this.replacing = true;
+      replace();
+      this.replacing = false;
+    });
+  }
+
   async load(signal) {
     const at = now();
+    if (this.automatic) await this.fit(signal);
+    if (signal.aborted || (this.showsHistory && this.loaded)) return;
     await loadPanels(this.panels, signal);
     if (signal.aborted) return;
-    this.note.textContent = `${this.editor === null ? "built in · " : ""}loaded ${moment(at)} ${zoneName()}`;
+    this.loaded = true;
+    const state = this.showsHistory ? "no samples since" : "loaded";
+    const time = moment(this.showsHistory ? Date.parse(this.fitted.to) : at);
+    this.note.textContent = `${this.editor === null ? "built in · " : ""}${state} ${time} ${zoneName()}`;
+    this.note.classList.toggle("problem", this.showsHistory);
+  }
+
+  // fit updates the automatic range. If that fails the range stays, and the panels show what is wrong with the node.
+  async fit(signal) {
+    const fitted = await this.fittingRange(signal).catch(() => this.fitted);
+    if (signal.aborted || sameTime(fitted ?? {}, this.fitted ?? {})) return;
+    const showedHistory = this.showsHistory;
+    this.fitted = fitted;
+    this.selectPanels();
+    const hasOtherSeries = showedHistory || this.showsHistory;
+    this.replaceControls(() => {
+      if (hasOtherSeries) this.controls.replaceChildren(this.timeControls(), ...this.pickers(signal));
+      else this.controls.firstChild.replaceWith(this.timeControls());
+    });
+  }
+
+  // fittingRange returns the ends of the automatic range, or null for the last hour. Only a built-in dashboard moves
+  // into the past, and only when it opens: a panel such as "errors in the last hour" is meant to be empty at times, and
+  // old values must not cover up an outage.
+  async fittingRange(signal) {
+    const all = this.panels.flatMap(({ query }) => queries(query));
+    if (!all.every(namesAllMetrics) || this.panels.some(({ template }) => template.window !== "auto")) return null;
+    const metrics = all.flatMap(metricsOf);
+    const { needs } = this.dashboard;
+    const { span } = this.time;
+    if (needs === undefined) return youngRange(metrics, span, signal);
+    const mayShowHistory = this.showsHistory || !this.loaded;
+    if (mayShowHistory && !await isRecent(metrics, span, signal)) return wholeRange([needs], signal);
+    return youngRange([needs], span, signal);
   }
 
   timeControls() {
-    const controls = timeRange(this.time, (next) => {
-      if (next.refresh !== this.time.refresh && sameTime(next, this.time)) this.go({ refresh: [next.refresh] });
+    const time = this.shownTime;
+    const controls = timeRange(time, (next) => {
+      if (next.refresh !== time.refresh && sameTime(next, time)) this.go({ refresh: [next.refresh || "off"] });
       else this.setTime(next);
     });
-    if (!this.differ) return controls;
-    if (this.override === null) { // no single range describes the panels
-      controls.querySelector("[aria-current]")?.removeAttribute("aria-current");
+    if (!this.differ && this.hasSavedRange) return controls;
+    if (this.override === null) controls.querySelector("[aria-current]")?.removeAttribute("aria-current");
+    if (this.override === null && this.differ) { // no single range describes the panels
       for (const end of controls.querySelectorAll("input")) Object.assign(end, { value: "", placeholder: "as saved" });
     }
     controls.querySelector(".tabs").prepend(el("button", {
       type: "button",
       "aria-current": this.override === null ? "true" : null,
       onclick: () => this.go({ span: [], from: [], to: [] }),
-    }, "as saved"));
+    }, this.differ ? "as saved" : "auto"));
     return controls;
   }
 
@@ -122,14 +190,16 @@ export class Board {
     return this.dashboard.variables.map((variable, i) => picker(variable, {
       values: this.chosen.get(variable.name),
       earlier: new Map([...this.chosen].slice(0, i)),
-      time: this.time,
+      time: this.showsHistory ? this.shownTime : this.time,
       signal,
       onChoose: (values) => this.go({ [`var-${variable.name}`]: values }),
     }));
   }
 
+  // setTime keeps a refresh that was chosen. The automatic one would be costly for a long range.
   setTime({ span, from, to, refresh }) {
-    this.go({ span: from === "" ? [span] : [], from: [from], to: [to], refresh: [refresh] });
+    const kept = this.parameters.has("refresh") ? [refresh] : [];
+    this.go({ span: from === "" ? [span] : [], from: [from], to: [to], refresh: kept });
   }
 
   // go replaces the values of some parameters, or reloads if they are the same. Back returns here. A field that is

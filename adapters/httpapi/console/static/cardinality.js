@@ -15,7 +15,7 @@ export function cardinalityAddress({ metric, label, ended }) {
   return url("#/metrics", [["metric", metric], ["label", label], ["ended", ended ? "true" : ""]]);
 }
 
-export const chartAddress = (metric) => address({ ...read(""), metric, agg: functionFor(metric), span: "6h" });
+export const chartAddress = (metric) => address({ ...read(""), metric, agg: functionFor(metric) });
 
 // bars shows links with counts, which are in descending order, as parts of the greatest.
 export function bars(rows) {

@@ -1,11 +1,13 @@
 // Says why a query of Explore failed or found nothing, and what to do about it.
 
-import { now, request } from "./api.js";
+import { now } from "./api.js";
 import { el } from "./dom.js";
 import { markError } from "./editor.js";
-import { duration, milliseconds } from "./format.js";
+import { overRange, wholeRange } from "./fit.js";
+import { duration } from "./format.js";
 import { missing } from "./missing.js";
-import { address, expand, hasInput, iso, queries } from "./query.js";
+import { address, expand, hasInput, queries, range } from "./query.js";
+import { metricsOf } from "./selector.js";
 
 // explain returns a paragraph for each query of a chart that needs one. It marks parse errors in the form's editors.
 export async function explain(chart, { all, results }, { form, suggestions, signal }) {
@@ -24,7 +26,7 @@ export async function explain(chart, { all, results }, { form, suggestions, sign
     if (failure !== undefined) {
       return problem(...failed(chart, query, failure, form.querySelector(`[data-part="${parts[i]}"] .editor`)));
     }
-    return found.length === 0 && query.mode === "form" && pointToNewest(chart, query, signal).catch(() => false);
+    return found.length === 0 && pointToSamples(chart, query, signal).catch(() => false);
   }));
   return texts.filter(Boolean);
 }
@@ -38,12 +40,17 @@ function failed(chart, query, { message }, editor) {
   return [isUnchanged ? markError(editor, message, (promql) => expand({ ...query, promql })) : message];
 }
 
-// pointToNewest links to the time of a metric's newest sample.
-async function pointToNewest(chart, query, signal) {
-  const newest = await request(`/metrics/${encodeURIComponent(query.metric)}`, { signal });
-  const at = Date.parse(newest.timestamp);
-  const href = address({ ...chart, from: iso(at - milliseconds(chart.span)), to: iso(at + 1) });
-  return el("p", { class: "note" }, `No samples${query.filters.length > 0 ? " with these tags" : ""} `,
-    `${chart.view === "" ? "in this span" : "at this time"}. The newest is ${duration(now() - at)} old: `,
-    el("a", { href }, "show that time"));
+// pointToSamples links to the whole range of a query's metrics. PromQL may filter samples away, so it gets the link
+// only if they are all outside the chart's range.
+async function pointToSamples(chart, query, signal) {
+  const ends = await wholeRange(metricsOf(query), signal);
+  if (ends === null) return false;
+  const whole = overRange(chart, ends);
+  const [shown, stored] = [chart, whole].map(range);
+  if (query.mode !== "form" && stored.from <= shown.to && stored.to >= shown.from) return false;
+  const hasFilters = query.mode === "form" && query.filters.length > 0;
+  const href = address(whole);
+  return el("p", { class: "note" }, `No samples${hasFilters ? " with these tags" : ""} `,
+    `${chart.view === "" ? "in this span" : "at this time"}. `,
+    `The newest is ${duration(Math.max(0, now() - stored.to))} old: `, el("a", { href }, "show the whole range"));
 }

@@ -5,10 +5,11 @@ import { needsSingleDeltas } from "./caveats.js";
 import { csvButton } from "./csv.js";
 import { copyButton, el, every, keepFocus } from "./dom.js";
 import { explain } from "./explain.js";
+import { historyOf } from "./fit.js";
 import { form, updateForm } from "./form.js";
 import { milliseconds } from "./format.js";
 import { patch } from "./inplace.js";
-import { address, functionFor, hasInput, inWords, queries, read } from "./query.js";
+import { address, dependsOnZone, functionFor, hasInput, inWords, queries, read } from "./query.js";
 import { chartRuleAddress } from "./rulelinks.js";
 import { saveChartButton } from "./savechart.js";
 import { firstSample } from "./start.js";
@@ -97,6 +98,7 @@ class Explorer {
     if (!useZone(query.zone)) query.zone = "local";
     if (!Object.hasOwn(viewLabels, query.view)) query.view = "";
     if (query.mode === "form" && query.metric === "") Object.assign(query, this.first);
+    if (dependsOnZone(query)) history.replaceState(null, "", address(query)); // a copied link needs the zone
     this.query = query;
     this.view = query.view === "" ? this.lines : this.instant;
     this.fillForm();
@@ -163,6 +165,14 @@ class Explorer {
     const [outcome, ...untranslatable] = await Promise.all([view.run(query, signal), ...checks]);
     if (signal.aborted) return;
     const took = `${Math.round(performance.now() - began)}\u00a0ms`;
+    const isEmpty = outcome.results.every(({ series, failure }) =>
+      failure === undefined && series.every(({ points = [] }) => points.every(([, value]) => !value)));
+    const whole = isEmpty ? await historyOf(query, signal).catch(() => null) : null; // else it shows the empty chart
+    if (signal.aborted) return;
+    if (whole !== null) {
+      location.replace(address(whole));
+      return;
+    }
     const problems = await explain(query, outcome, { form: this.form, suggestions, signal });
     if (signal.aborted) return;
     this.fillDerived(outcome.results.flatMap(({ requests }) => requests), untranslatable);

@@ -5,7 +5,7 @@ import { el, field, options } from "./dom.js";
 import { promqlEditor } from "./editor.js";
 import { patch } from "./inplace.js";
 import {
-  address, another, functionFor, functions, hasInput, parseFilter, queries, queriesMax, together,
+  address, another, functionFor, functions, hasInput, parseFilter, queries, queriesMax, together, unitAfterEdit,
 } from "./query.js";
 import { automaticWindow, times } from "./times.js";
 import { translatedView, translation } from "./translate.js";
@@ -19,7 +19,8 @@ export function form(chart, { suggestions, go, disclosure }) {
   const all = queries(chart);
   const rows = all.map((_, i) => {
     const remove = all.length > 1 && (() => go(together(all.toSpliced(i, 1))));
-    return row(chart, i, { suggestions, go: (next) => go(together(all.with(i, next))), remove });
+    const edit = (next) => go(together(all.with(i, { ...next, unit: unitAfterEdit(all[i], next) })));
+    return row(chart, i, { suggestions, go: edit, remove });
   });
   const add = all.length < queriesMax && all.every(hasInput) && el("button", {
     type: "button", class: "quiet more", onclick: () => go(together([...all, another(chart)])),
@@ -104,9 +105,11 @@ function languageTabs(chart, i) {
 
 // inMode switches the query language, starting from the form's query unless that editor has the user's own text.
 function inMode(query, mode) {
-  const next = translatedView(query) === undefined ? { ...query, mode } : { ...query, mode, [query.mode]: "" };
-  if (mode === "form" || next[mode] !== "" || query.metric === "") return next;
-  return { ...next, [mode]: translation(query, mode) };
+  const before = translatedView(query) === undefined ? query : { ...query, mode: "form", [query.mode]: "" };
+  const next = { ...before, mode };
+  const translates = mode !== "form" && next[mode] === "" && query.metric !== "";
+  if (!translates) return { ...next, unit: unitAfterEdit(before, next) };
+  return { ...next, [mode]: translation(query, mode), unit: unitAfterEdit(before, { ...next, mode: "form" }) };
 }
 
 function choice(query, suggestions, open, called) {

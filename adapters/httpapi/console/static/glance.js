@@ -3,10 +3,12 @@
 
 import { request } from "./api.js";
 import { el } from "./dom.js";
+import { isRecent, wholeRange, youngRange } from "./fit.js";
 import { functionFor, labelOf } from "./functions.js";
 import { loadPanels, Panel } from "./panel.js";
 import { isForbidden, poll } from "./status.js";
 
+const span = "1d";
 const chartsMax = 3;
 const seriesMax = 100; // of a metric, so that an open page adds little load
 const omitted = [
@@ -26,11 +28,26 @@ async function chooseMetrics(signal) {
 /** @param {string} metric */
 function panelOf(metric) {
   const agg = functionFor(metric);
-  const questions = new URLSearchParams({ metric, agg, legend: labelOf(agg), span: "1d" }).toString();
+  const questions = new URLSearchParams({ metric, agg, legend: labelOf(agg), span }).toString();
   const panel = new Panel({ title: metric, questions });
   panel.select(new Map(), null);
   panel.showRange(true);
   return panel;
+}
+
+/**
+ * fit gives a panel the whole range of its metric if that is young, or has no recent samples.
+ * @param {Panel} panel
+ * @param {AbortSignal} signal
+ */
+async function fit(panel, signal) {
+  const metrics = [panel.template.metric];
+  const recent = await isRecent(metrics, span, signal);
+  const ends = await (recent ? youngRange(metrics, span, signal) : wholeRange(metrics, signal));
+  const { from, to } = ends ?? panel.template;
+  if (from === panel.query.from && to === panel.query.to) return;
+  panel.select(new Map(), ends);
+  panel.showRange(true);
 }
 
 /**
@@ -50,6 +67,7 @@ export function glance(signal) {
   poll(15, signal, async () => {
     const names = await chooseMetrics(signal);
     if (panels.length === 0 || names.join() !== panels.map((panel) => panel.saved.title).join()) show(names);
+    await Promise.allSettled(panels.map((panel) => fit(panel, signal))); // a panel reports its own failures
     await loadPanels(panels, signal);
   }, (/** @type {{failure: Error | undefined}} */ part) => {
     if (part.failure === undefined) return;

@@ -9,17 +9,53 @@ import { tags } from "./format.js";
 export function named(series, { mode, metric: queried, legend = "" }) {
   const [first] = series;
   if (first === undefined) return [];
-  const keys = [...new Set(series.flatMap(({ labels }) => Object.keys(labels)))];
-  const differing = keys.filter((key) => series.some(({ labels }) => labels[key] !== first.labels[key]));
-  const shown = keys.length === 1 ? keys : differing;
+  const keys = keysOf(series);
+  const shown = keys.length === 1 ? keys : differingKeys(series);
   const shared = tags(pick(first.labels, keys.filter((key) => !shown.includes(key))));
   const severalMetrics = series.some(({ metric }) => metric !== first.metric);
-  return series.map((one) => {
+  return distinct(series.map((one) => {
     const { labels, metric = mode === "form" ? queried : "value" } = one;
     const nameBy = (used) => [severalMetrics && metric, describe(labels, used)].filter(Boolean).join(" ") || metric;
     const custom = fill(legend, { __name__: metric, ...labels });
     return { ...one, name: custom || nameBy(shown), fullName: nameBy(keys), shared: custom === "" ? shared : "" };
+  }));
+}
+
+const keysOf = (series) => [...new Set(series.flatMap(({ labels }) => Object.keys(labels)))];
+
+function differingKeys(series) {
+  return keysOf(series).filter((key) => series.some(({ labels }) => labels[key] !== series[0].labels[key]));
+}
+
+// What may tell series of one name apart, the most telling first. Each returns a text for each of the series.
+const distinctions = [
+  (series) => series.map(({ metric }) => metric),
+  (series) => {
+    const keys = differingKeys(series);
+    return series.map(({ labels }) => describe(labels, keys));
+  },
+  (series) => series.map(({ query }) => `(query ${query + 1})`),
+];
+
+// distinct extends the names that several series share by what differs between them, or at last by a number. Series of
+// several queries have the index of theirs in query.
+export function distinct(series, property = "name") {
+  const all = series.map((one) => ({ ...one }));
+  for (const textsOf of distinctions) {
+    for (const namesakes of Map.groupBy(all, (one) => one[property]).values()) {
+      const texts = textsOf(namesakes);
+      if (new Set(texts).size === 1) continue;
+      namesakes.forEach((one, i) => {
+        if (texts[i]) one[property] += ` ${texts[i]}`;
+      });
+    }
+  }
+  const taken = new Set();
+  all.forEach((one, i) => {
+    while (taken.has(one[property])) one[property] += ` (${i + 1})`;
+    taken.add(one[property]);
   });
+  return all;
 }
 
 function pick(labels, keys) {

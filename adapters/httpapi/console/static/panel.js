@@ -4,7 +4,9 @@ import { Chart } from "./chart.js";
 import { el, keepFocus } from "./dom.js";
 import { moment } from "./format.js";
 import { names } from "./legend.js";
-import { address, calendar, hasInput, inWords, isLog, iso, queries, range, read, shortly } from "./query.js";
+import {
+  address, calendar, dependsOnZone, hasInput, inWords, isLog, iso, queries, range, read, shortly,
+} from "./query.js";
 import { isRelative } from "./range.js";
 import { runInstant, runQueries } from "./run.js";
 import { rowsTable } from "./sqlrows.js";
@@ -24,7 +26,8 @@ export class Panel {
     // Days and months are what such a panel is about, so it keeps them in any time range, and in their zone.
     this.window = this.template.window in calendar ? this.template.window : "auto";
     const zone = new URLSearchParams(saved.questions).get("zone");
-    this.zone = this.window === "auto" || zone === "local" ? null : zone;
+    const keepsZone = this.window !== "auto" || dependsOnZone(this.template);
+    this.zone = keepsZone && zone !== "local" ? zone : null;
     this.cost = Math.max(1, queries(this.template).filter(hasInput).length);
     this.tableState = {};
     this.link = el("a");
@@ -61,15 +64,16 @@ export class Panel {
       this.failure = failure;
     }
     this.link.textContent = fillTitle(this.saved.title, chosen) || inWords(this.query);
-    this.link.href = address({ ...this.query, zone: this.zone ?? read("").zone });
+    this.link.href = address({ ...this.query, zone: this.zone ?? "local" });
     this.root.classList.add("outdated");
   }
 
   // showRange names the panel's time range, for a dashboard whose panels differ in it.
   showRange(shown) {
     const { from, to } = range(this.query);
-    const isPreset = this.query.from === "" && this.query.to === "";
-    const text = isPreset ? `last ${this.query.span}` : `${moment(from)} – ${moment(to)}`;
+    const start = this.query.from || `-${this.query.span}`;
+    const endsNow = start.startsWith("-") && this.query.to === "";
+    const text = endsNow ? `last ${start.slice(1)}` : `${moment(from)} – ${moment(to)}`;
     this.ownRange.textContent = shown ? text : "";
   }
 
@@ -134,7 +138,7 @@ export class Panel {
   explain({ results }, hasData) {
     const failures = new Set(results.flatMap(({ failure }) => failure?.message ?? []));
     const warnings = new Set(results.flatMap((result) => result.warnings ?? []));
-    if (this.zone !== null && this.zone !== zoneName()) {
+    if (this.zone !== null && this.zone !== zoneName() && dependsOnZone(this.query)) {
       warnings.add(`The windows are those of ${zoneName()}. The title leads to those of ${this.zone}.`);
     }
     if (this.content.scrollHeight > this.content.clientHeight + 20) warnings.add("Scroll for more rows.");

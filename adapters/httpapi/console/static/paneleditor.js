@@ -6,7 +6,9 @@ import { complete } from "./complete.js";
 import { el, field, options } from "./dom.js";
 import { promqlEditor } from "./editor.js";
 import { Panel, loadPanels } from "./panel.js";
-import { another, functions, hasInput, parseFilter, queries, queriesMax, read, together } from "./query.js";
+import {
+  another, functions, hasInput, parseFilter, queries, queriesMax, read, together, unitAfterEdit,
+} from "./query.js";
 import { questionsOf } from "./savechart.js";
 import { Suggestions } from "./suggest.js";
 import { unitChoices } from "./unit.js";
@@ -16,8 +18,8 @@ const views = [["", "lines"], "stat", "table"];
 // editPanel edits a saved chart, or a new one if that is null, and returns the dialog. The preview has the board's
 // variables and time range. If onSave(chart) throws, the dialog stays open with its text.
 export function editPanel(saved, board, onSave) {
-  const { span, from, to } = board.panels[0]?.template ?? read("");
-  const chart = saved === null ? { ...read("mode=promql"), span, from, to } : read(saved.questions);
+  const { span, hasSpan, from, to } = board.panels[0]?.template ?? read("");
+  const chart = saved === null ? { ...read("mode=promql"), span, hasSpan, from, to } : read(saved.questions);
   chart.zone = new URLSearchParams(saved?.questions).get("zone") ?? "local"; // not this browser's preference
   const heading = { title: saved?.title ?? "" };
   const drafts = queries(chart);
@@ -102,13 +104,30 @@ function queryFields(query, i, { suggestions, run, remove }) {
       field("Function", select("agg", functions)), field("By", input("by")),
       grow(field("Filters, one per line", area("filters", Math.max(1, query.filters.length), asLines)))),
   };
+  const fields = (source[query.mode] ?? source.form)();
+  const unit = select("unit", [["", "auto"], ...unitChoices]);
+  tieUnit(query, unit, fields.querySelector("input, textarea"));
   const label = `Remove query ${i + 1}`;
   return el("div", { class: "query", role: "group", "aria-label": `Query ${i + 1}` },
-    (source[query.mode] ?? source.form)(),
+    fields,
     el("div", { class: "fields" },
       grow(field("Legend", input("legend", "{{instance}}"))),
-      field("Unit", select("unit", [["", "auto"], ...unitChoices])),
+      field("Unit", unit),
       remove && el("button", { type: "button", class: "quiet", onclick: remove, "aria-label": label }, "Remove")));
+}
+
+// tieUnit resets the unit of a draft for as long as its source names other metrics than when the unit was chosen.
+function tieUnit(draft, select, source) {
+  let chosen = { ...draft };
+  select.addEventListener("change", () => {
+    chosen = { ...draft };
+  });
+  for (const event of ["input", "change"]) {
+    source.addEventListener(event, () => {
+      draft.unit = unitAfterEdit(chosen, { ...draft, unit: chosen.unit });
+      select.value = draft.unit;
+    });
+  }
 }
 
 class Preview {
@@ -128,7 +147,7 @@ class Preview {
     }
     this.turn = new AbortController();
     this.panel = new Panel(chart);
-    this.panel.select(this.board.chosen, this.board.override);
+    this.panel.select(this.board.chosen, this.board.override ?? this.board.fitted);
     this.panel.link.removeAttribute("href"); // following it would leave the dialog open over another page
     this.root.replaceChildren(this.panel.root);
     loadPanels([this.panel], this.turn.signal);

@@ -1,13 +1,13 @@
 // The queries of a chart. They are stored entirely in the URL, so that a link shows the same chart.
 
 import { url } from "./api.js";
-import { milliseconds } from "./format.js";
+import { milliseconds, units } from "./format.js";
 import { functionFor, labelOf } from "./functions.js";
 import { oneLine } from "./lexer.js";
 import { range } from "./range.js";
-import { parseFilter } from "./selector.js";
-import { widthOf } from "./windows.js";
-import { preferredZone } from "./zone.js";
+import { metricsOf, parseFilter, selectorsInSQL } from "./selector.js";
+import { hasWindows, widthOf } from "./windows.js";
+import { preferredZone, zoneName } from "./zone.js";
 
 // Pages import all that concerns a query from here.
 export { functionFor, functions } from "./functions.js";
@@ -39,6 +39,7 @@ export function read(search) {
   const also = parameters.getAll("also").slice(0, queriesMax - 1).map((text) => readPart(new URLSearchParams(text)));
   const query = { ...chartDefaults, ...readPart(parameters), also };
   for (const name of Object.keys(chartDefaults)) query[name] = parameters.get(name) ?? query[name];
+  query.hasSpan = parameters.has("span"); // chosen, even if it is the default
   query.zone = parameters.get("zone") ?? preferredZone();
   if (Number.isNaN(milliseconds(query.span))) query.span = chartDefaults.span;
   if (!(widthOf(query.window) > 0)) query.window = chartDefaults.window;
@@ -47,12 +48,33 @@ export function read(search) {
   return query;
 }
 
-// address is the inverse of read. Default values are omitted.
+// address is the inverse of read. Default values are omitted, except for a chosen span and a zone that matters.
 export function address(chart) {
   const changed = (of, defaults) => Object.keys(defaults).filter((n) => of[n] !== defaults[n]).map((n) => [n, of[n]]);
   const part = (of) => [...changed(of, queryDefaults), ...of.filters.map((f) => ["filter", f])];
   const also = chart.also.map((of) => ["also", new URLSearchParams(part(of)).toString() || "mode=form"]);
-  return url("#/explore", [...changed(chart, chartDefaults), ...part(chart), ...also]);
+  const zone = chart.zone === "local" && dependsOnZone(chart) ? zoneName() : chart.zone;
+  const defaults = chart.hasSpan && chart.from === "" ? { ...chartDefaults, span: "" } : chartDefaults;
+  return url("#/explore", [...changed({ ...chart, zone }, defaults), ...part(chart), ...also]);
+}
+
+// hasRange reports whether somebody has chosen the time range of a chart.
+export const hasRange = ({ hasSpan, from, to }) => hasSpan || from !== "" || to !== "";
+
+// dependsOnZone reports whether a chart may have other values in another time zone. An automatic window also depends
+// on the samples and on the reader's screen, so the length of the range decides for it.
+export function dependsOnZone(chart) {
+  if (!queries(chart).some(hasWindows)) return false;
+  if (chart.window !== "auto") return widthOf(chart.window) >= 2 * units.h;
+  const { from, to } = range(chart);
+  return chart.view === "" && to - from > units.d;
+}
+
+// unitAfterEdit returns the unit of an edited query. That of the query before holds only for the same metrics.
+export function unitAfterEdit(before, after) {
+  const sources = (query) => (query.mode === "sql" ? selectorsInSQL(query.sql) : metricsOf(query));
+  const [old, current] = [before, after].map((query) => [...new Set(sources(query))].sort().join());
+  return old === "" || old === current ? after.unit : "";
 }
 
 // queries returns each query of a chart as if it were alone.

@@ -5,7 +5,7 @@ import { partialWindows, runsMax, windowsMax } from "./calendar.js";
 import { caveatsOf } from "./caveats.js";
 import { addsOverTime, isAggregate } from "./functions.js";
 import { align, greatest, ofRows, seriesOf } from "./lines.js";
-import { named } from "./naming.js";
+import { distinct, named } from "./naming.js";
 import { isTruncation, omissionOf } from "./omitted.js";
 import { counted } from "./pager.js";
 import { hasInput, instantRequest, linesMax, queries, range, requests, shortly, widthOf, windowOf } from "./query.js";
@@ -20,8 +20,9 @@ import { hasWindows } from "./windows.js";
 export async function runQueries(chart, signal) {
   const all = queries(chart).filter(hasInput);
   const results = await Promise.all(all.map((query) => run(query, requests, linesOf, signal)));
-  const data = align(results.flatMap(({ series }, i) =>
-    (all.length === 1 ? series : series.map((one) => ofSeveral(one, all[i], i)))));
+  const lines = results.flatMap(({ series }, i) =>
+    (all.length === 1 ? series : series.map((one) => ofSeveral(one, all[i], i))));
+  const data = align(distinct(distinct(lines), "fullName"));
   const rows = sqlRowsOf(all, results);
   const span = rows === null || all[0].sql.includes("$from") ? range(chart) : spanOf(data, chart);
   return { all, results, data, rows, span };
@@ -157,6 +158,7 @@ function ofSeveral(series, query, index) {
     fullName: prefixed(series.fullName),
     key: index === 0 ? series.key : `${index} ${series.key}`,
     source: shortly(query),
+    query: index,
   };
 }
 

@@ -17,7 +17,7 @@ export function timeRange(chart, go, extra = []) {
   const presets = [...new Set([...spans, chart.span])].sort((a, b) => milliseconds(a) - milliseconds(b));
   const preset = (span) => el("button", {
     type: "button", "aria-current": isPreset && span === chart.span ? "true" : null,
-    onclick: () => go({ ...chart, span, from: "", to: "" }),
+    onclick: () => go({ ...chart, span, hasSpan: true, from: "", to: "" }),
   }, span);
   const shift = (text, label, direction) => {
     const onclick = () => {
@@ -104,7 +104,7 @@ function withEnd(chart, name, text, ms) {
   const { from, to } = range(chart);
   const next = { ...chart, [name]: text === "" || isMoving(text) ? text : iso(ms), window: "auto" };
   const isPreset = name === "from" && text.startsWith("-") && spans.includes(text.slice(1)) && chart.to === "";
-  if (isPreset) return { ...next, span: text.slice(1), from: "" };
+  if (isPreset) return { ...next, span: text.slice(1), hasSpan: true, from: "" };
   const ends = range(next);
   if (ends.from < ends.to) return next;
   if (name === "from" && isMoving(text)) return { ...next, to: "" };
