@@ -119,6 +119,7 @@ var attempts = map[string][]attempt{
 	},
 	"GET /api/v1/query_exemplars":  {{"/api/v1/query_exemplars?query=shared", "", ok, true}},
 	"GET /api/v1/format_query":     {{"/api/v1/format_query?query=shared", "", ok, false}},
+	"GET /api/v1/analyze_query":    {{"/api/v1/analyze_query?query=shared", "", ok, false}},
 	"GET /api/v1/status/buildinfo": {{"/api/v1/status/buildinfo", "", ok, false}},
 	"GET /api/v1/rules":            {{"/api/v1/rules", "", rejected, false}},
 	"GET /api/v1/alerts":           {{"/api/v1/alerts", "", rejected, false}},

@@ -568,6 +568,16 @@ paths:
       parameters: [*expression]
       responses: *promResponses
     post: {<<: *promFormat, operationId: promFormatQueryPost}
+  /api/v1/analyze_query:
+    get: &promAnalyze
+      operationId: promAnalyzeQuery
+      tags: [Prometheus]
+      summary: Describe a PromQL expression as the condition of a rule
+      description: An addition to Prometheus' API. The fields of `data` are described in docs/api/rules.md.
+      security: *agents
+      parameters: [*expression]
+      responses: *promResponses
+    post: {<<: *promAnalyze, operationId: promAnalyzeQueryPost}
   /api/v1/status/buildinfo:
     get: &promBuild
       operationId: promBuildInfo

@@ -96,6 +96,7 @@ func TestCostlyPatternsAreRejected(t *testing.T) {
 		{"query", "query", `cpu{host!~"` + repeated + `"}`, "more than 100000 states"},
 		{"query", "query", "cpu{host=~`" + repeated + "`}", "more than 100000 states"},
 		{"format_query", "query", `cpu{host=~"` + repeated + `"}`, "more than 100000 states"},
+		{"analyze_query", "query", `cpu{host=~"` + repeated + `"}`, "more than 100000 states"},
 		{"series", "match[]", `cpu{host=~"` + repeated + `"}`, "more than 100000 states"},
 		{"series", "match[]", `{__name__=~"x(?:` + strings.Repeat(".?", 80) + `){100}"}`, "at most 10000"},
 		{"query", "query", `{__name__=~"x(?:` + strings.Repeat(".?", 80) + `){100}"}`, "at most 10000"},

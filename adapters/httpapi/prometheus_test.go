@@ -155,6 +155,8 @@ func TestGoldenPrometheus(t *testing.T) {
 	post("/api/v1/query_exemplars", "query=1")
 	get("/api/v1/query_exemplars?query=cpu&end=later")
 	get("/api/v1/format_query?query=sum(cpu)by(host)")
+	get("/api/v1/analyze_query?query=rate(cpu[5m])==0")
+	get("/api/v1/analyze_query?query=rate(cpu)")
 	failure = fault.New(fault.Exhausted, "question_memory", "no memory")
 	get("/api/v1/query?query=cpu" + at)
 	failure = fault.New(fault.Unavailable, "no_replica", "no replica of shards [0]")

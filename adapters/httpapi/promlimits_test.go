@@ -33,7 +33,7 @@ func TestComplexQueriesAreRejected(t *testing.T) {
 		"a" + strings.Repeat("[1m:]", parts),
 		"a" + strings.Repeat(" or a", parts),
 	} {
-		for _, path := range []string{"format_query", "query"} {
+		for _, path := range []string{"format_query", "analyze_query", "query"} {
 			if w := rg.prom(path, url.Values{"query": {query}}); w.Code != http.StatusBadRequest ||
 				!strings.Contains(w.Body.String(), "more than 1000 operators") {
 				t.Errorf("%s of %.20s…: %d %.200s", path, query, w.Code, w.Body)

@@ -96,6 +96,7 @@ func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 		"/api/v1/metadata":            {Methods: routes.Both(access.Read, ready(a.metadata)), Dialect: dialect},
 		"/api/v1/query_exemplars":     {Methods: routes.Both(access.Read, ready(a.exemplars)), Dialect: dialect},
 		"/api/v1/format_query":        {Methods: routes.Both(access.Read, ready(a.format)), Dialect: dialect},
+		"/api/v1/analyze_query":       {Methods: routes.Both(access.Read, ready(a.analyze)), Dialect: dialect},
 		"/api/v1/status/buildinfo":    {Methods: routes.Both(access.Read, ready(a.buildInfo)), Dialect: dialect},
 		"/api/v1/rules":               {Methods: routes.Get(access.ReadAll, ready(a.rules)), Dialect: dialect},
 		"/api/v1/alerts":              {Methods: routes.Get(access.ReadAll, ready(a.alerts)), Dialect: dialect},

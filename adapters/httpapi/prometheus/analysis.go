@@ -1,0 +1,47 @@
+package prometheus
+
+import (
+	"net/http"
+
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+)
+
+// The JSON form of promql.Analysis.
+type (
+	analysisResponseJSON struct {
+		Status string       `json:"status"`
+		Data   analysisJSON `json:"data"`
+	}
+	analysisJSON struct {
+		Type       string          `json:"type"`
+		Operator   string          `json:"operator,omitempty"`
+		Filters    bool            `json:"filters"`
+		Comparison *comparisonJSON `json:"comparison,omitempty"`
+		Range      float64         `json:"range,omitempty"` // seconds
+	}
+	comparisonJSON struct {
+		Expression string  `json:"expr"`
+		Operator   string  `json:"operator"`
+		Threshold  float64 `json:"threshold"`
+	}
+)
+
+// analyze serves what a rule editor needs to know about an expression.
+func (a *API) analyze(x *response.Exchange, r *http.Request, _ map[string]string) error {
+	p, err := a.formParams(x, r)
+	if err != nil {
+		return err
+	}
+	text, _ := p.Get("query")
+	if err := a.promql.ReservePatterns(r.Context(), text); err != nil {
+		return err
+	}
+	found, err := a.promql.Analyze(text)
+	if err != nil {
+		return err
+	}
+	return x.SendValue(r, http.StatusOK, analysisResponseJSON{Status: "success", Data: analysisJSON{
+		Type: found.Type, Operator: found.Operator, Filters: found.Filters,
+		Comparison: (*comparisonJSON)(found.Comparison), Range: found.Range.Seconds(),
+	}})
+}

@@ -1,0 +1,104 @@
+package promql
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/promql/parser"
+)
+
+// Analysis describes an expression as the condition of a rule.
+type Analysis struct {
+	// Type is the type of its result: vector, scalar, matrix or string.
+	Type string
+	// Operator is its outermost binary operator, if it has one.
+	Operator string
+	// Filters reports whether it is a condition, which has a result only while something holds.
+	Filters bool
+	// Comparison is nil unless its outermost operator filters series by a finite number.
+	Comparison *Comparison
+	// Range is the shortest time that one of its ranges covers in an evaluation, or 0 if it has none.
+	Range time.Duration
+}
+
+// Comparison is a condition of the form Expression Operator Threshold.
+type Comparison struct {
+	Expression string
+	Operator   string
+	Threshold  float64
+}
+
+// Analyze describes an expression without evaluating it.
+func (e *Engine) Analyze(text string) (Analysis, error) {
+	expression, err := e.parser.ParseExpr(text)
+	if err != nil {
+		return Analysis{}, invalidQuery(err)
+	}
+	a := Analysis{Type: string(expression.Type()), Filters: isCondition(expression), Range: shortestRange(expression)}
+	if binary, ok := unwrapParentheses(expression).(*parser.BinaryExpr); ok {
+		a.Operator, a.Comparison = binary.Op.String(), comparisonOf(binary)
+	}
+	return a, nil
+}
+
+// isCondition does not look into arithmetic, where a comparison is a guard, as in a / (b > 0).
+func isCondition(expression parser.Expr) bool {
+	switch e := unwrapParentheses(expression).(type) {
+	case *parser.AggregateExpr:
+		return isCondition(e.Expr)
+	case *parser.SubqueryExpr:
+		return isCondition(e.Expr)
+	case *parser.Call:
+		absence := e.Func.Name == "absent" || e.Func.Name == "absent_over_time"
+		always := e.Type() == parser.ValueTypeScalar
+		return absence || !always && slices.ContainsFunc(e.Args, isCondition)
+	case *parser.BinaryExpr:
+		switch e.Op {
+		case parser.LUNLESS:
+			return true
+		case parser.LAND:
+			return isCondition(e.LHS) || isCondition(e.RHS)
+		case parser.LOR:
+			return isCondition(e.LHS) && isCondition(e.RHS)
+		default:
+			return e.Op.IsComparisonOperator() && !e.ReturnBool
+		}
+	default:
+		return false
+	}
+}
+
+// mirroredComparisons has the operator that means the same with swapped operands.
+var mirroredComparisons = map[string]string{">": "<", ">=": "<=", "<": ">", "<=": ">=", "==": "==", "!=": "!="}
+
+func comparisonOf(e *parser.BinaryExpr) *Comparison {
+	if !e.Op.IsComparisonOperator() || e.ReturnBool {
+		return nil
+	}
+	compared, operator, limit := e.LHS, e.Op.String(), e.RHS
+	if compared.Type() == parser.ValueTypeScalar {
+		compared, operator, limit = limit, mirroredComparisons[operator], compared
+	}
+	number, ok := unwrapParentheses(limit).(*parser.NumberLiteral)
+	if !ok || math.IsNaN(number.Val) || math.IsInf(number.Val, 0) {
+		return nil
+	}
+	return &Comparison{Expression: compared.String(), Operator: operator, Threshold: number.Val}
+}
+
+// shortestRange takes a subquery to cover its own range, or that of its expression if that is longer.
+func shortestRange(node parser.Node) (shortest time.Duration) {
+	switch n := node.(type) {
+	case *parser.MatrixSelector:
+		return n.Range
+	case *parser.SubqueryExpr:
+		return max(n.Range, shortestRange(n.Expr))
+	}
+	for child := range parser.ChildrenIter(node) {
+		if own := shortestRange(child); own > 0 && (shortest == 0 || own < shortest) {
+			shortest = own
+		}
+	}
+	return shortest
+}
