@@ -89,7 +89,7 @@ func typesAndHelp(t *testing.T, u *user) {
 	u.see("counter · Jobs that <b>ended.")
 	u.press(kb.ArrowDown + kb.Enter)
 	u.see("rate of jobs_done by job", "counter · Jobs that <b>ended.")
-	u.await("document.querySelector('[href*=\"new=alert\"]').hash.match(/rate%28jobs_done%5B\\d+[sm]%5D/) !== null")
+	u.await("document.querySelector('[href*=\"new=alert\"]').hash.includes('jobs_done%26agg%3Dseries_rate')")
 
 	u.click("Options")
 	u.write("[name=legend]", "of {{job}}")

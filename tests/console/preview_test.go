@@ -173,19 +173,25 @@ func previewOfTooMuch(t *testing.T, u *user) {
 func ruleExpressions(t *testing.T, u *user) {
 	t.Helper()
 	u.module("ruleexpr")
+	u.module("quantity")
 	f := func(call, want string) {
 		t.Helper()
-		got, err := browser.Evaluate[string](u.page, "String(ruleexpr."+call+")")
+		got, err := browser.Evaluate[string](u.page, "String({ ...ruleexpr, ...quantity }."+call+")")
 		if err != nil || got != want {
 			t.Errorf("%s = %q, %v; want %q", call, got, err, want)
 		}
 	}
-	f(`needsThreshold('a{b!="<"} # > 1')`, "true")
-	f(`needsThreshold('a > bool 1')`, "true")
-	f(`needsThreshold('sum(a > 1)')`, "false")
-	f(`needsThreshold('absent(a)')`, "false")
-	f(`withThreshold('a / b', '>', 1)`, "a / b > 1")
-	f(`withThreshold('a or b # why', '<', -1)`, "(a or b # why\n) < -1")
+	f(`operandOf('a / b', { operator: '/' })`, "a / b")
+	f(`operandOf('a or b # why', { operator: 'or' })`, "(a or b # why\n)")
+	f(`parseQuantity('90 %', 'percent')`, "90")
+	f(`parseQuantity('1.5GiB', 'bytes')`, "1610612736")
+	f(`parseQuantity('2 MB/s', 'bytespersecond')`, "2000000")
+	f(`parseQuantity('1.1 s', 'milliseconds')`, "1100")
+	f(`parseQuantity('5m', 'seconds')`, "300")
+	f(`parseQuantity('-1e3k', 'own')`, "-1000000")
+	for _, text := range []string{"", "90%", "1,5", "5/s", "1e999", "1 constructor"} {
+		f(`parseQuantity('`+text+`', 'number')`, "NaN")
+	}
 	f(`parseDuration('1h30m5ms')`, "5400005")
 	f(`parseDuration('5')`, "NaN")
 }

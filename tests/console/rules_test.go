@@ -42,8 +42,10 @@ func TestRules(t *testing.T) {
 	u.run("the preview agrees with the state machine", previewAgreesWithAdvance)
 	u.run("the preview finds what would fail", failingRules)
 	u.run("the preview says what it omits", previewOfTooMuch)
-	u.run("expressions", ruleExpressions)
 	u.run("a thousand rules", manyRules)
+	u.run("the preview draws the group's evaluations", previewDrawsEvaluations)
+	u.run("the condition of a chart", conditionOfChart)
+	u.run("expressions", ruleExpressions)
 	u.run("a token that may only read saves nothing", func(_ *testing.T, u *user) {
 		u.module("api")
 		u.await(fmt.Sprintf("(api.setToken(%q), true)", reader))
@@ -92,12 +94,12 @@ func createAndDeleteRule(t *testing.T, u *user) {
 	u.ruleRequest(http.MethodPost, "/write", "fresh value=1") // no evaluation would have seen it yet
 	u.write("[name=expr]", "fresh > 50")
 	u.press(kb.Enter)
-	u.see("Would not have fired")
+	u.await("/Has no values yet|Would not have fired/.test(document.body.innerText)") // the latter if one was just due
 	u.write("[name=expr]", "heat / fresh > 0")
 	u.press(kb.Enter)
-	u.see("Has no values")
+	u.see("Has no values", "computes nothing")
 	u.write("[name=expr]", "heat * 1")
-	u.see("has no comparison")
+	u.see("Without a threshold")
 	u.write("[name=threshold]", "30")
 	u.press(kb.Enter)
 	u.write("[name=interval]", "1s")

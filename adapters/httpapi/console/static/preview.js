@@ -1,24 +1,22 @@
 // The preview of a rule: the values of its expression over a past range, and when it would have fired.
 
-import { comparison } from "./alertchart.js";
+import { analyze } from "./analysis.js";
 import { now, request, url } from "./api.js";
 import { Chart } from "./chart.js";
 import { el, options } from "./dom.js";
-import { duration, milliseconds, number } from "./format.js";
+import { milliseconds } from "./format.js";
 import { names } from "./legend.js";
-import { oneLine } from "./lexer.js";
 import { align, seriesOf } from "./lines.js";
 import { missing } from "./missing.js";
-import { isTruncation } from "./omitted.js";
-import { identity, replay, seriesMax } from "./replay.js";
+import { identity, replay, stepOf } from "./replay.js";
+import { RuleValues, pointsWanted } from "./rulevalues.js";
 import { selectorsIn } from "./selector.js";
 import { fired, timeline } from "./timeline.js";
-import { unitOf } from "./unit.js";
-import { caveats, failureOf, seriesCount, verdict } from "./verdict.js";
+import { unitOf, withUnit } from "./unit.js";
+import { caveats, doubts, failureOf, seriesCount, verdict } from "./verdict.js";
 
 const spans = [["1h", "Last hour"], ["6h", "Last 6 hours"], ["1d", "Last day"], ["7d", "Last 7 days"],
   ["30d", "Last 30 days"]];
-const pointsWanted = 288;
 const linesMax = 10;
 
 export class Preview {
@@ -49,10 +47,11 @@ export class Preview {
     this.zoomed = range !== null && range.from < to - 1000 ? { from: Math.floor(range.from), to } : null;
     if (document.activeElement === this.back) this.span.focus();
     this.back.hidden = this.zoomed === null;
-    this.show(this.rule, this.group);
+    if (this.rule !== undefined) this.show(this.rule, this.group);
   }
 
   // show previews a rule of a group, both as replay takes them. The rule also has alerting, and the group has limit.
+  // A rule of the editor has the unit and lacking of Condition.apply, and the operator that is chosen (direction).
   async show(rule, group) {
     this.turn.abort();
     Object.assign(this, { rule, group, turn: new AbortController() });
@@ -64,16 +63,20 @@ export class Preview {
     const to = Math.floor(now());
     const range = this.zoomed ?? { from: to - milliseconds(this.span.value), to };
     try {
-      const { data: formatted } = await request(url("/api/v1/format_query", [["query", rule.expr]]), { signal });
-      const [past, unmatched] = await Promise.all([
-        rule.alerting ? replay(rule, group, range, signal) : null,
+      const analysis = await analyze(rule.expr, signal);
+      const [{ past, values }, unmatched] = await Promise.all([
+        evaluate(rule, analysis, group, range, signal),
         unmatchedSelectors(rule.expr, range, this.suggestions, signal),
       ]);
-      const values = await valuesOf(oneLine(formatted), rule, group, past ?? range, signal);
-      if (!signal.aborted) this.draw({ past, unmatched, values, range });
+      if (!signal.aborted) this.draw({ analysis, past, unmatched, values, range });
     } catch (failure) {
-      if (!signal.aborted) this.say(el("p", { class: "problem" }, this.explain(failure.message)));
+      if (!signal.aborted) this.fail(failure);
     }
+  }
+
+  fail({ message }) {
+    this.turn.abort();
+    this.say(el("p", { class: "problem" }, this.explain(message)));
   }
 
   say(...verdict) {
@@ -82,21 +85,23 @@ export class Preview {
     this.result.hidden = true;
   }
 
-  draw({ past, unmatched, values, range }) {
+  draw({ analysis, past, unmatched, values, range }) {
     const { rule, group } = this;
-    const notes = [...unmatched, ...values.warnings, ...(past === null ? [] : caveats(rule, group, past, range))];
-    this.say(...verdict(past, values, unmatched, failureOf(rule, group, past, values)),
+    const notes = [...unmatched, ...doubts(analysis, group, values), ...values.warnings,
+      ...(past === null ? [] : caveats(rule, group, past, range))];
+    this.say(...verdict(rule, past, values, unmatched, failureOf(rule, group, past, values)),
       ...notes.map((text) => el("p", { class: "alarm" }, text)));
     if (values.result.length === 0 && !past?.series.length) return;
     const result = chosen(values, past, rule.labels);
+    const { threshold, unit } = values;
     const query = { mode: "promql", promql: values.compared, unit: "" };
-    const data = align(seriesOf({ data: { result } }, query).map((series) => ({ ...series, unit: unitOf(query) })));
+    const data = align(seriesOf({ data: { result } }, query).map((series) => ({ ...series, unit })));
     const { from, to } = past ?? range;
-    const about = [values.reading, values.threshold !== undefined && `threshold ${number(values.threshold, 8)}`,
+    const about = [values.reading, threshold !== undefined && `threshold ${withUnit(threshold, unit, 8)}`,
       result.length < values.result.length && `${result.length} of ${seriesCount(values.result)}`].filter(Boolean);
     const label = `${values.compared}: ${about.join(", ")}. Arrow keys read the values.`;
     this.result.hidden = false;
-    this.chart.show(data, { from, to, limit: values.threshold, label });
+    this.chart.show(data, { from, to, limit: threshold, label });
     this.caption.replaceChildren(el("div", { class: "names" }, names(data, this.chart)),
       el("p", { class: "soft" }, about.join(" · ")));
     this.timeline.replaceChildren(past?.series.length ? timeline(past) : "");
@@ -109,38 +114,45 @@ function obstacleOf({ expr, pendingFor, keepFiringFor }, { interval }) {
   return Number.isNaN(pendingFor + keepFiringFor + interval) ? "Enter durations such as 30s, 5m or 1h30m." : "";
 }
 
-// valuesOf queries what a rule compares with its threshold, or else its whole expression. Of the evaluations that share
-// a point, it takes the one nearest to firing: otherwise the chart would miss the spikes that fire.
-async function valuesOf(expr, { alerting }, { interval }, { from, to }, signal) {
-  const { compared = expr, threshold } = (alerting && comparison(expr)) || {};
-  const step = Math.ceil((to - from) / pointsWanted / interval) * interval;
-  const operator = expr.slice(compared.length).trim()[0];
-  const extreme = step > interval && { ">": ["max", "highest"], "<": ["min", "lowest"] }[operator];
-  const start = to - Math.floor((to - from) / step) * step;
-  const parameters = [["start", start / 1000], ["end", to / 1000], ["step", `${step}ms`], ["limit", seriesMax + 1]];
-  const read = async (query, reading) => {
-    const response = await request(url("/api/v1/query_range", [["query", query], ...parameters]), { signal });
-    const warnings = response.warnings?.filter((text) => !isTruncation(text)) ?? [];
-    return { result: response.data.result, warnings, compared, threshold, reading, below: operator === "<" };
-  };
-  const sampled = () => read(compared, `A value every ${duration(step)}`);
-  if (!extreme) return sampled();
-  // The second operand has the series that began after the subquery's last step.
-  const extremes = `${extreme[0]}_over_time((${compared})[${step}ms:${interval}ms]) or (${compared}) + 0`;
-  try {
-    return await read(extremes, `The ${extreme[1]} value of each ${duration(step)}`);
-  } catch (failure) {
-    if (failure.status !== 422) throw failure;
-    return sampled(); // it is too large, or has series that differ only in their names, which functions drop
-  }
+// evaluate returns the replay of a complete alerting rule (past), and the values that a rule compares with its
+// threshold, or else those of its whole expression.
+async function evaluate(rule, analysis, group, range, signal) {
+  const { expr: compared = rule.expr, operator = rule.direction ?? ">", threshold } =
+    (rule.alerting && analysis.comparison) || {};
+  const step = rule.alerting ? stepOf(rule, group, range) :
+    Math.ceil((range.to - range.from) / pointsWanted / group.interval) * group.interval;
+  const nearness = nearnessTo(operator, threshold);
+  const points = new RuleValues(group, { ...range, step }, nearness);
+  const replays = rule.alerting && !rule.lacking;
+  const past = replays ? await replay(rule, group, range, signal, (result) => points.add(result)) : null;
+  const read = await points.read(compared, signal);
+  const unit = rule.unit ?? unitOf({ mode: "promql", promql: compared, unit: "" });
+  const empty = read.result.length === 0 && await whyEmpty(compared, range, signal);
+  return { past, values: { ...read, compared, threshold, unit, nearness, ...empty } };
+}
+
+// nearnessTo returns a function that grows as a value comes nearer to satisfying a comparison.
+function nearnessTo(operator, threshold = 0) {
+  if (operator === "==") return (value) => -Math.abs(value - threshold);
+  if (operator === "!=") return (value) => Math.abs(value - threshold);
+  return operator.startsWith("<") ? (value) => -value : (value) => value;
+}
+
+// whyEmpty says whether an expression without values has its first ones since the last evaluation (young), or filters.
+async function whyEmpty(expr, { to }, signal) {
+  const [{ data }, { filters }] = await Promise.all([
+    request(url("/api/v1/query", [["query", expr], ["time", to / 1000], ["limit", 1]]), { signal }),
+    analyze(expr, signal),
+  ]);
+  return { young: data.result.length > 0, filters };
 }
 
 // chosen returns the series to draw: those that would have fired, or else those that came nearest.
-function chosen({ result, below }, past, ruleLabels) {
+function chosen({ result, nearness }, past, ruleLabels) {
   const firing = past?.series.filter(({ alerts }) => fired(alerts).length > 0) ?? [];
   const keys = new Set(firing.map(({ labels }) => JSON.stringify(labels)));
   const alerting = result.filter(({ metric }) => keys.has(JSON.stringify(identity(metric, ruleLabels))));
-  const peak = ({ values = [] }) => Math.max(...values.map(([, v]) => (below ? -v : +v)).filter(Number.isFinite));
+  const peak = ({ values = [] }) => Math.max(...values.map(([, v]) => nearness(+v)).filter(Number.isFinite));
   return (alerting.length > 0 ? alerting : result).map((series) => [peak(series), series])
     .sort(([a], [b]) => b - a).slice(0, linesMax).map(([, series]) => series);
 }

@@ -18,6 +18,33 @@ export function slotOffset({ file, name, interval }) {
   return Number(hash % BigInt(interval / grain)) * grain;
 }
 
+// slotOf returns the last time up to time at which a group is due, if it is evaluated only once in each step.
+export function slotOf(group, step, time) {
+  const offset = slotOffset(group);
+  return Math.floor((time - offset) / step) * step + offset;
+}
+
+// leadOf returns how long before a range its alerts may begin.
+const leadOf = (rule, { interval }) => rule.pendingFor + rule.keepFiringFor + interval;
+
+// stepOf returns the time between the evaluations of a replay.
+export function stepOf(rule, group, { from, to }) {
+  return Math.ceil((to - from + leadOf(rule, group)) / group.interval / stepsMax) * group.interval;
+}
+
+// evaluations yields { start, result, warnings } for chunks of the evaluations from first to last, the newest first.
+// A subquery costs the same whatever the step, so a chunk covers the same time as one with the step finest.
+export async function* evaluations(expr, { queryOffset }, { first, last, step, finest = step }, signal) {
+  const count = Math.ceil(chunkSteps * finest / step);
+  for (let end = last; end >= first; end -= count * step) {
+    const start = Math.max(first, end - (count - 1) * step);
+    const times = [["start", (start - queryOffset) / 1000], ["end", (end - queryOffset) / 1000]];
+    const parameters = [["query", expr], ...times, ["step", `${step}ms`], ["limit", seriesMax + 1]];
+    const { data, warnings = [] } = await request(url("/api/v1/query_range", parameters), { signal });
+    yield { start, result: data.result, warnings };
+  }
+}
+
 // alertsOf returns the alerts of one series, as rule.Rule.Advance makes them: [{ activeAt, firedAt, endedAt }], where
 // firedAt is null for one that stayed pending. runs are the [first, last] of consecutive evaluations with a result.
 export function alertsOf(runs, { step, pendingFor, keepFiringFor }) {
@@ -39,33 +66,31 @@ export function alertsOf(runs, { step, pendingFor, keepFiringFor }) {
 // - from and to, the range that it covers: from is later than requested if the results were too large;
 // - step, the time between evaluations: more than the interval if there would be too many;
 // - incomplete, whether series were dropped, and collides, whether two series made the same alert at once.
-export async function replay(rule, group, { from, to }, signal) {
-  const lead = rule.pendingFor + rule.keepFiringFor + group.interval; // alerts may begin before the range
-  const step = Math.ceil((to - from + lead) / group.interval / stepsMax) * group.interval;
-  const offset = slotOffset(group);
-  const slot = (time) => Math.floor((time - offset) / step) * step + offset;
-  const first = slot(from - lead);
+// onResult receives the result of each range query.
+export async function replay(rule, group, { from, to }, signal, onResult = () => {}) {
+  const lead = leadOf(rule, group);
+  const step = stepOf(rule, group, { from, to });
+  const [first, last] = [slotOf(group, step, from - lead), slotOf(group, step, to)];
   const found = new Map();
   let incomplete = false;
   let points = 0;
-  let end = slot(to);
-  while (end >= first && points < pointsMax) {
-    const start = Math.max(first, end - (chunkSteps - 1) * step);
-    const times = [["start", (start - group.queryOffset) / 1000], ["end", (end - group.queryOffset) / 1000]];
-    const parameters = [["query", rule.expr], ...times, ["step", `${step}ms`], ["limit", seriesMax + 1]];
-    const { data } = await request(url("/api/v1/query_range", parameters), { signal });
-    incomplete ||= data.result.length > seriesMax;
-    for (const { metric, values = [], histograms = [] } of data.result.slice(0, seriesMax)) {
+  let covered = from;
+  for await (const { start, result } of evaluations(rule.expr, group, { first, last, step }, signal)) {
+    onResult(result);
+    incomplete ||= result.length > seriesMax;
+    for (const { metric, values = [], histograms = [] } of result.slice(0, seriesMax)) {
       const labels = identity(metric, rule.labels);
       const key = JSON.stringify(labels);
       if (!found.has(key)) found.set(key, { labels, runs: [] });
-      const evaluations = values.concat(histograms).map(([time]) => Math.round(time * 1000) + group.queryOffset);
-      found.get(key).runs.push(...runsOf(evaluations, step));
-      points += evaluations.length;
+      const times = values.concat(histograms).map(([time]) => Math.round(time * 1000) + group.queryOffset);
+      found.get(key).runs.push(...runsOf(times, step));
+      points += times.length;
     }
-    end = start - step;
+    if (points >= pointsMax && start > first) {
+      covered = Math.min(last, Math.max(from, start + lead));
+      break;
+    }
   }
-  const covered = end < first ? from : Math.min(slot(to), Math.max(from, end + step + lead));
   const all = [...found.values()].map(({ labels, runs }) => ({ labels, runs: runs.sort(([a], [b]) => a - b) }));
   const collides = all.some(({ runs }) => runs.some(([start], i) => i > 0 && start <= runs[i - 1][1]));
   const inRange = (runs) => alertsOf(runs, { ...rule, step }).filter(({ endedAt }) => endedAt > covered);

@@ -1,6 +1,7 @@
 // The rule editor: a form that creates, changes or deletes one rule, next to its preview.
 
 import { request } from "./api.js";
+import { Condition } from "./condition.js";
 import { announce, dialog, el } from "./dom.js";
 import { markError } from "./editor.js";
 import { tags, units } from "./format.js";
@@ -14,21 +15,24 @@ import {
 import { Suggestions } from "./suggest.js";
 
 const defaultPlace = { file: "console", group: "default" };
-const typingPause = 300; // milliseconds after which the preview follows the threshold
+const typingPause = 300; // milliseconds after which the editor follows the expression and the threshold
 
 // Unsaved changes by address. They outlast a visit to another page, and the reload after entering another token.
 const drafts = new Map();
 
-// ruleEditor opens the editor for a stored rule, or for a new one with the expression expr.
-export async function ruleEditor(root, { stored, expr }, signal) {
+// ruleEditor opens the editor for a stored rule, or for a new one with the expression expr. chart is the result of
+// watchedOf, if that is where expr comes from.
+export async function ruleEditor(root, { stored, expr, chart }, signal) {
   const { files } = await request("/rules", { signal });
   const fresh = { stored, rule: stored?.rule ?? { alert: "", expr }, place: stored?.place ?? defaultPlace };
-  new Editor(root, files, fresh, signal).open(drafts.get(location.hash) ?? fresh);
+  const editor = new Editor({ files, fresh, chart }, signal);
+  await editor.open(drafts.get(location.hash) ?? fresh); // so that no field appears later and moves the others
+  root.append(el("div", { class: "rule-editor" }, editor.form, editor.preview.root));
 }
 
 class Editor {
-  constructor(root, files, fresh, signal) {
-    Object.assign(this, { files, fresh, signal, address: location.hash, suggestions: new Suggestions() });
+  constructor({ files, fresh, chart }, signal) {
+    Object.assign(this, { files, fresh, chart, signal, address: location.hash, suggestions: new Suggestions() });
     const explain = (message) => markError(this.definition.editor, message);
     this.preview = new Preview({ suggestions: this.suggestions, explain }, signal);
     const onsubmit = (event) => {
@@ -39,17 +43,25 @@ class Editor {
       this.keep();
       clearTimeout(this.typing);
       if (target.name === "threshold") this.typing = setTimeout(() => this.showPreview(), typingPause);
+      // An expression is mostly invalid while it is typed. The preview reports that when it is complete.
+      if (target.name === "expr") this.typing = setTimeout(() => this.compose().catch(() => {}), typingPause);
     };
-    this.form = el("form", { class: "rule-form", onsubmit, oninput, onchange: () => this.commit() });
-    root.append(el("div", { class: "rule-editor" }, this.form, this.preview.root));
+    const onkeydown = (event) => {
+      if (event.key !== "Enter" || event.target.name !== "threshold") return;
+      event.preventDefault(); // it previews, as in the expression
+      this.showPreview(true);
+    };
+    this.form = el("form", { class: "rule-form", onsubmit, oninput, onkeydown, onchange: () => this.commit() });
   }
 
   // open fills the form. stored is the rule that saving replaces.
   open(state) {
-    const { stored, rule, place } = state;
+    const { stored, rule, place, typed } = state;
     const quiet = (label, onclick) => el("button", { type: "button", class: "quiet", onclick }, label);
     this.stored = stored;
-    this.definition = definitionFields(rule, { suggestions: this.suggestions, onRun: () => this.showPreview(true) });
+    this.condition = new Condition(this.chart, typed);
+    this.definition = definitionFields(rule,
+      { suggestions: this.suggestions, onRun: () => this.showPreview(true), below: this.condition.root });
     this.place = placeFields(place, this.files);
     this.inherited = el("p", { class: "soft" });
     this.warning = el("p", { class: "alarm", role: "status" });
@@ -62,7 +74,7 @@ class Editor {
       el("div", { class: "row" }, this.button, quiet("Cancel", () => this.leave("")),
         stored && quiet("Delete", () => this.confirmDelete())),
       this.warning, this.problem, this.inherited);
-    this.showPreview();
+    return this.showPreview(true);
   }
 
   discard() {
@@ -80,7 +92,7 @@ class Editor {
   keep() {
     const { stored } = this;
     const [rule, place] = [this.definition.read(), this.place.read()];
-    drafts.set(this.address, { stored, rule, place });
+    drafts.set(this.address, { stored, rule, place, typed: this.condition.read() });
     const restarts = stored?.rule.alert !== undefined && (!samePlace(stored.place, place) ||
       differences(stored.rule, rule).some((name) => /^(alert$|labels\.)/.test(name)));
     const text = restarts ? "With another name, other labels or another group, its active alerts start over." : "";
@@ -92,38 +104,51 @@ class Editor {
     this.showPreview();
   }
 
+  // compose returns the rule to save, its place, its group if that exists, and what Condition.apply says about it.
+  async compose() {
+    const [rule, place] = [this.definition.read(), this.place.read()];
+    const group = this.files.some(({ name }) => name === place.file) ? await fetchGroup(place) : undefined;
+    const given = parseDuration((group ?? place).interval);
+    const interval = given === 0 ? units.m : given;
+    const { expr, unit, lacking } = await this.condition.apply(rule, interval);
+    return { rule: { ...rule, expr }, place, group, interval, unit, lacking };
+  }
+
   // showPreview runs the preview if something that it depends on has changed, or if always is set.
   async showPreview(always = false) {
-    const [rule, place] = [this.definition.read(), this.place.read()];
-    const key = JSON.stringify([rule.expr, rule.for, rule.keep_firing_for, rule.labels, place]);
+    const rule = this.definition.read();
+    const key = JSON.stringify(
+      [rule.expr, rule.for, rule.keep_firing_for, rule.labels, this.place.read(), this.condition.read()]);
     if (key === this.previewed && !always) return;
     this.previewed = key;
-    let group;
     try {
-      if (this.files.some(({ name }) => name === place.file)) group = await fetchGroup(place, this.signal);
+      const composed = await this.compose();
+      if (this.previewed === key && !this.signal.aborted) this.startPreview(composed);
     } catch (failure) {
-      if (this.previewed === key) this.preview.say(el("p", { class: "problem" }, failure.message));
-      return;
+      if (this.previewed === key) this.preview.fail(failure);
     }
-    if (this.previewed !== key || this.signal.aborted) return;
-    const interval = parseDuration((group ?? place).interval);
+  }
+
+  startPreview({ rule, place, group, interval, unit, lacking }) {
     this.inherited.textContent = group?.labels ? `The group adds the labels ${tags(group.labels)}.` : "";
     this.preview.show({
-      alerting: "alert" in rule, expr: rule.expr, labels: { ...group?.labels, ...rule.labels },
+      alerting: "alert" in rule, expr: rule.expr, labels: { ...group?.labels, ...rule.labels }, unit, lacking,
+      direction: this.condition.read().operator,
       pendingFor: parseDuration(rule.for), keepFiringFor: parseDuration(rule.keep_firing_for),
     }, {
-      file: apiFolder + place.file, name: place.group, interval: interval === 0 ? units.m : interval,
+      file: apiFolder + place.file, name: place.group, interval,
       queryOffset: parseDuration(group?.query_offset), limit: group?.limit ?? 0,
     });
   }
 
   async save() {
     if (this.button.ariaDisabled) return;
-    const rule = this.definition.read();
     this.button.ariaDisabled = "true"; // a disabled button would lose the focus
     this.problem.replaceChildren();
     try {
-      await saveRule(this.stored, this.place.read(), rule);
+      const { rule, place, lacking } = await this.compose();
+      if (lacking !== "") throw new Error(`Not saved. ${lacking}`);
+      await saveRule(this.stored, place, rule);
       announce(`Saved ${nameOf(rule)}`);
       this.leave(nameOf(rule));
     } catch (failure) {

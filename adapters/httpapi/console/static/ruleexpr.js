@@ -1,24 +1,26 @@
-// What the rule editor needs to know about expressions and durations.
+// Writes the expressions of rules, and reads their durations.
 
 import { units } from "./format.js";
-import { significant, tokenize } from "./lexer.js";
+import { tokenize } from "./lexer.js";
+import { promDuration } from "./windows.js";
 
-const isComparison = ({ kind, text, scope }) => kind === "operator" && scope === "" && /^([<>]=?|[=!]=)$/.test(text);
+const overlap = 15 * units.s; // of consecutive evaluations, for samples that are stored a little after their time
 
-// needsThreshold reports whether an expression has nothing that filters, so that all its series would always fire.
-export function needsThreshold(expr) {
-  const tokens = significant(tokenize(expr));
-  const filters = (token, i) => (isComparison(token) && tokens[i + 1]?.text.toLowerCase() !== "bool") ||
-    (token.scope === "" && /^(absent|absent_over_time|unless)$/i.test(token.text));
-  return tokens.length > 0 && !tokens.some(filters);
+// operandOf returns an expression in a form that a comparison can follow, given its analysis.
+export function operandOf(expr, { type, operator = "" }) {
+  const text = expr.trim() + (tokenize(expr.trim()).at(-1).kind === "comment" ? "\n" : "");
+  if (type === "scalar") return `vector(${text})`;
+  return ["and", "or", "unless"].includes(operator) ? `(${text})` : text;
 }
 
-// withThreshold appends a comparison that applies to the whole expression.
-export function withThreshold(expr, operator, threshold) {
-  const tokens = tokenize(expr.trim());
-  const text = expr.trim() + (tokens.at(-1).kind === "comment" ? "\n" : "");
-  const bindsLess = tokens.some(({ kind, text }) => kind === "keyword" && /^(and|or|unless)$/i.test(text));
-  return `${bindsLess ? `(${text})` : text} ${operator} ${threshold}`;
+// withPeaks returns a condition that holds if a comparison did at any step since the previous evaluation. If the
+// threshold is NaN, it returns the values that would be compared.
+export function withPeaks({ expr, operator, threshold }, { interval, step }) {
+  const range = `[${promDuration(interval + Math.min(interval, overlap))}:${promDuration(Math.min(step, interval))}]`;
+  const test = Number.isNaN(threshold) ? "" : ` ${operator} ${threshold}`;
+  const extreme = { ">": "max", "<": "min" }[operator[0]];
+  if (extreme === undefined) return `last_over_time((${expr}${test})${range})${test}`;
+  return `${extreme}_over_time((${expr})${range})${test}`;
 }
 
 // durationPattern matches a duration of a rule file, such as 90s or 1h30m.

@@ -2,10 +2,8 @@
 
 import { el, field, options } from "./dom.js";
 import { promqlEditor } from "./editor.js";
-import { durationPattern, needsThreshold, withThreshold } from "./ruleexpr.js";
+import { durationPattern } from "./ruleexpr.js";
 
-const operators = [[">", "above"], [">=", "at least"], ["<", "below"], ["<=", "at most"], ["==", "equal to"],
-  ["!=", "other than"]];
 const durationField = { pattern: durationPattern, title: "A duration such as 30s, 5m or 1h30m" };
 
 const originals = new WeakMap(); // by control: the string that it was given, and what it made of it
@@ -27,14 +25,13 @@ const area = (name, text, more = {}) => fill(el("textarea", { name, rows: 1, ...
 const datalist = (id, choices) => el("datalist", { id }, options(choices));
 
 // definitionFields returns { root, editor, read() }. read returns the rule; onRun is called when its expression is
-// ready.
-export function definitionFields(rule, { suggestions, onRun }) {
+// ready. below is shown under the expression.
+export function definitionFields(rule, { suggestions, onRun, below }) {
   const kind = el("select", { name: "kind", onchange: () => adapt() },
     options([["alert", "Alerting rule"], ["record", "Recording rule"]], "record" in rule ? "record" : "alert"));
   const name = input("name", rule.alert ?? rule.record, { required: true });
   const editor = promqlEditor({ name: "expr", suggestions, onRun });
   const expr = fill(editor.querySelector("textarea"), rule.expr);
-  const threshold = thresholdFields(expr, onRun);
   const pendingFor = input("for", rule.for, { ...durationField, placeholder: "fire at once" });
   const keepFiringFor = input("keep_firing_for", rule.keep_firing_for,
     { ...durationField, placeholder: "resolve at once" });
@@ -57,55 +54,21 @@ export function definitionFields(rule, { suggestions, onRun }) {
     name.placeholder = recording ? "job:requests:rate5m" : "HighLoad";
     for (const part of [timing, texts]) Object.assign(part, { hidden: recording, disabled: recording });
     severityField.hidden = recording && severity.value === "";
-    threshold.setVisible(!recording && needsThreshold(expr.value));
   }
   function read() {
-    const common = { [kind.value]: valueOf(name), expr: threshold.read(), labels: labels.read() };
+    const common = { [kind.value]: valueOf(name), expr: valueOf(expr), labels: labels.read() };
     if (kind.value === "record") return common;
     return { ...common, for: valueOf(pendingFor), keep_firing_for: valueOf(keepFiringFor),
       annotations: annotations.read() };
   }
   expr.required = true;
-  expr.addEventListener("input", adapt);
   expr.dispatchEvent(new Event("change")); // repaints the editor
   adapt();
   const root = [el("div", { class: "columns" }, field("Name", name), field("Type", kind)), field("Expression", editor),
-    threshold.root, timing,
+    below, timing,
     el("fieldset", {}, el("legend", {}, "Labels"), severityField,
       datalist("severities", ["critical", "warning", "info"]), labels.root), texts];
   return { root, editor, read };
-}
-
-// thresholdFields returns { root, setVisible(visible), read() }. read returns the expression, with the threshold if one
-// is visible.
-function thresholdFields(expr, onAdd) {
-  const operator = el("select", { name: "operator" }, options(operators));
-  const value = el("input", { name: "threshold", type: "number", step: "any", onkeydown: addOnEnter });
-  function read() {
-    return root.hidden || value.value === "" ? valueOf(expr) : withThreshold(expr.value, operator.value, value.value);
-  }
-  function setVisible(visible) {
-    root.hidden = !visible;
-    value.disabled = !visible;
-  }
-  function add() {
-    if (value.value === "") return value.focus();
-    expr.value = read();
-    value.value = "";
-    expr.dispatchEvent(new Event("input", { bubbles: true }));
-    expr.form.elements.for.focus(); // these fields are hidden now
-    onAdd();
-  }
-  function addOnEnter(event) {
-    if (event.key !== "Enter") return;
-    event.preventDefault();
-    add();
-  }
-  const root = el("div", { class: "threshold" },
-    el("p", {}, "This expression has no comparison. Without a threshold each of its series fires all the time."),
-    el("div", { class: "row" }, field("Fire when it is", operator), field("Threshold", value),
-      el("button", { type: "button", class: "quiet", onclick: add }, "Add threshold")));
-  return { root, setVisible, read };
 }
 
 // pairFields edits the labels or annotations in values: those named in known with these controls, and the others in

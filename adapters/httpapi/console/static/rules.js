@@ -1,9 +1,11 @@
 // The Rules view of the Alerts page: the list of rules, the editor, or a rule that cannot be edited here.
 
 import { request, url } from "./api.js";
+import { watchedOf } from "./chartrule.js";
 import { el } from "./dom.js";
 import { duration } from "./format.js";
 import { Preview } from "./preview.js";
+import { read } from "./query.js";
 import { ruleEditor } from "./ruleeditor.js";
 import { newRuleAddress, rulesAddress } from "./rulelinks.js";
 import { ruleList } from "./rulelist.js";
@@ -15,12 +17,17 @@ export async function rules(root, parameters, signal) {
   const view = el("div", { class: "view rules" });
   root.append(view);
   try {
-    if (parameters.has("new")) await ruleEditor(view, { expr: parameters.get("expr") ?? "" }, signal);
+    if (parameters.has("new")) await newRule(view, parameters, signal);
     else if (parameters.has("rule")) await openRule(view, Object.fromEntries(parameters), signal);
     else ruleList(view, parameters.get("find") ?? "", signal);
   } catch (failure) {
     if (!signal.aborted) view.append(el("p", { class: "problem", role: "alert" }, failure.message));
   }
+}
+
+async function newRule(view, parameters, signal) {
+  const chart = parameters.has("chart") ? await watchedOf(read(parameters.get("chart"))) : undefined;
+  await ruleEditor(view, { chart, expr: chart?.expr ?? parameters.get("expr") ?? "" }, signal);
 }
 
 async function openRule(view, { file = "", group = "", rule: name, nth = 0 }, signal) {

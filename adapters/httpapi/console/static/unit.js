@@ -89,7 +89,7 @@ export function unitOf(query) {
 }
 
 // skeleton returns an expression without its comments, strings, labels and ranges.
-function skeleton(promql) {
+export function skeleton(promql) {
   const outside = ({ kind, scope }) => scope === "" && kind !== "string";
   return significant(tokenize(promql)).filter(outside).map(({ text }) => text).join(" ").replace(/ [}\]]/g, "");
 }

@@ -1,23 +1,28 @@
-// The words of a rule's preview. past is the result of replay, or null for a recording rule.
+// The words of a rule's preview. past is the result of replay, or null for a recording rule and for one that lacks
+// its threshold.
 
 import { el } from "./dom.js";
 import { duration, moment } from "./format.js";
 import { counted } from "./pager.js";
 import { mostAtOnce, seriesMax } from "./replay.js";
-import { needsThreshold } from "./ruleexpr.js";
 import { fired } from "./timeline.js";
+import { wholeOf, withUnit } from "./unit.js";
+
+const far = 10; // the factor between a threshold and all values that suggests a wrong unit
 
 export const seriesCount = ({ length }) => `${length > seriesMax ? `more than ${seriesMax}` : length} series`;
 
 // verdict returns the headline of the preview and its explanation. failure is the result of failureOf.
-export function verdict(past, values, unmatched, failure) {
+export function verdict(rule, past, values, unmatched, failure) {
   const say = (kind, headline, detail) => [el("strong", { class: `state ${kind}` }, headline),
     el("p", { class: "note" }, detail)];
+  if (rule.lacking) return say("poor", "Needs a threshold", rule.lacking);
   if (failure !== "") return say("bad", "Would have failed", failure);
   const alerts = past?.series.flatMap((series) => series.alerts) ?? [];
   if (alerts.length === 0 && values.result.length === 0) {
     if (unmatched.length > 0) return say("poor", "Matches no series", "Check its metric names and labels.");
-    if (needsThreshold(values.compared)) { // nothing filters it, so it should have values
+    if (values.young) return say("poor", "Has no values yet", "Its first ones are newer than the last evaluation.");
+    if (!values.filters) {
       return say("poor", "Has no values", "Its selectors match series, but it computes nothing from them. Check " +
         "that the labels of operands match, and that ranges cover at least two samples.");
     }
@@ -62,6 +67,30 @@ function recorded(result, ruleLabels) {
     collides: all.some((keys) => new Set(keys).size < keys.length),
     most: Math.max(0, ...all.map((keys) => keys.length)),
   };
+}
+
+// doubts says why a rule may not do what its author means.
+export function doubts({ range }, { interval }, values) {
+  const isShort = range * 1000 < interval;
+  return [
+    isShort && `A range of ${duration(range * 1000)} is shorter than the ${duration(interval)} between evaluations, ` +
+      "so the rule misses the samples in between. Make the range longer than the interval.",
+    farThreshold(values),
+  ].filter(Boolean);
+}
+
+function farThreshold({ result, threshold, unit }) {
+  const seen = result.flatMap(({ values }) => values.map(([, value]) => Number(value))).filter(Number.isFinite);
+  if (!threshold || seen.length === 0) return ""; // zero is the same in any unit
+  const [least, greatest] = [Math.min, Math.max].map((pick) => seen.reduce((a, b) => pick(a, b)));
+  const size = Math.max(-least, greatest);
+  const isShare = size <= wholeOf(unit); // 90 % is a sound threshold for an idle host, too
+  const tooLarge = Math.abs(threshold) > (isShare ? wholeOf(unit) : far * size || Infinity);
+  const tooSmall = far * Math.abs(threshold) < Math.max(least, -greatest);
+  if (!tooLarge && !tooSmall) return "";
+  const ends = new Set([withUnit(least, unit), withUnit(greatest, unit)]);
+  return `The threshold ${withUnit(threshold, unit)} is far ${threshold > greatest ? "above" : "below"} all values ` +
+    `in this preview (${[...ends].join(" to ")}). Check its unit.`;
 }
 
 // caveats says where the preview differs from what the node would have done.

@@ -1,0 +1,24 @@
+// @ts-check
+// What the node's parser says about an expression.
+
+import { request, url } from "./api.js";
+
+/**
+ * @typedef {{ expr: string, operator: string, threshold: number }} Comparison
+ * @typedef {object} Analysis
+ * @property {string} type of the result
+ * @property {string} [operator] the outermost binary one
+ * @property {boolean} filters whether it has a result only while a condition holds
+ * @property {Comparison} [comparison] its parts, if it compares series with a number
+ * @property {number} [range] the shortest time that one of its ranges covers, in seconds
+ */
+
+/**
+ * analyze throws the parser's error for an invalid expression.
+ * @param {string} expr
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Analysis>}
+ */
+export async function analyze(expr, signal) {
+  return (await request(url("/api/v1/analyze_query", [["query", expr]]), { signal })).data;
+}

@@ -1,0 +1,61 @@
+// @ts-check
+// Turns the query of a chart into the values that a rule watches. They do not depend on the chart's time range.
+
+import { milliseconds, units } from "./format.js";
+import { addsOverTime } from "./functions.js";
+import { spans } from "./range.js";
+import { expand } from "./request.js";
+import { measureSpacing, spacingOf } from "./spacing.js";
+import { unitOf } from "./unit.js";
+import { widthOf, windowOf, windows } from "./windows.js";
+
+/**
+ * @typedef {object} Watched
+ * @property {string} expr without variables
+ * @property {string} unit
+ * @property {number} step the milliseconds between the values that the rule must look at to miss none
+ * @property {number} total the milliseconds that each value adds up, or 0 if it is no total
+ */
+
+const totalWidth = 5 * units.m;
+const stepMax = 15 * units.s;
+const unscheduledStepMax = 5 * units.s;
+const ofSeveralSamples = /\b(i?rate|increase|i?delta|deriv|predict_linear|changes|resets)\s*\([^[]*\[\$\{?__window/;
+
+/**
+ * watchedOf takes the window that the user chose, or else that of the shortest time range, which has the highest peaks.
+ * @param {Query} chart
+ * @returns {Promise<Watched>}
+ */
+export async function watchedOf(chart) {
+  const promql = chart.promql.replace(/(\$\{?__)interval/g, "$1window"); // a rule has no partial windows
+  const query = { ...chart, promql, span: spans[0], from: "", to: "", view: "", top: "" };
+  const subquery = { ...query, promql: `(${promql}\n)[$__interval:]` }; // depends on the spacing in any case
+  const failure = await measureSpacing(subquery);
+  if (failure !== undefined) throw failure;
+  const window = query.window === "auto" ? automaticWindow(query) : query.window;
+  return {
+    expr: expand({ ...query, window }, { step: widthOf(window) }),
+    unit: unitOf(chart),
+    step: Math.min(stepFor(spacingOf(subquery)), query.window === "auto" ? Infinity : widthOf(window)),
+    total: addsOverTime(query) ? widthOf(window) : 0,
+  };
+}
+
+/** @param {Query} query */
+function automaticWindow(query) {
+  const samples = query.mode === "promql" && ofSeveralSamples.test(query.promql) ? 4 : 0;
+  const finest = windowOf(query);
+  const least = Math.max(widthOf(finest), samples * spacingOf(query).interval, addsOverTime(query) ? totalWidth : 0);
+  return windows.find((window) => milliseconds(window) >= least) ?? finest;
+}
+
+/**
+ * stepFor returns a step that meets each sample before the next one replaces it, in whole seconds.
+ * @param {{ interval: number, regular: boolean, jitter: boolean }} spacing
+ */
+function stepFor({ interval, regular, jitter }) {
+  if (interval === 0) return unscheduledStepMax;
+  const step = regular && !jitter ? Math.min(stepMax, interval) : Math.min(unscheduledStepMax, interval / 2);
+  return Math.max(1, Math.floor(step / units.s)) * units.s;
+}

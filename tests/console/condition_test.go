@@ -1,0 +1,69 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp/kb"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+)
+
+func (u *user) seeSaved(expression string) {
+	u.t.Helper()
+	u.await(fmt.Sprintf("document.querySelector('.threshold code')?.textContent === %q", expression))
+}
+
+func conditionOfChart(t *testing.T, u *user) {
+	t.Helper()
+	var lines strings.Builder
+	start := time.Now().Add(-20 * time.Minute)
+	for i := range 80 {
+		fmt.Fprintln(&lines, "fill value=0.5", start.Add(time.Duration(i)*15*time.Second).UnixNano())
+	}
+	u.ruleRequest(http.MethodPost, "/write", lines.String())
+	u.visit(inPromQL + "fill&unit=ratio&span=7d")
+	u.click("Alert on this")
+	u.see("Threshold (%)", "Needs a threshold")
+	u.write("[name=name]", "Full")
+	u.click("Save")
+	u.see("Not saved. Enter a threshold such as 90 %.")
+	u.write("[name=threshold]", "0.9")
+	u.see("The threshold 0.9 % is far below all values in this preview (50 %)")
+	u.write("[name=threshold]", "900")
+	u.see("The threshold 900 % is far above")
+	u.write("[name=threshold]", "57%")
+	u.see("threshold 57 %", "Would not have fired")
+	u.await("document.querySelector('.verdict .alarm') === null")
+	u.seeSaved("max_over_time((fill)[75s:15s]) > 0.57")
+
+	u.write("[name=interval]", "10m")
+	u.write("[name=expr]", `fill{tank=""}`)
+	u.seeSaved(`max_over_time((fill{tank=""})[615s:15s]) > 0.57`)
+	u.write("[name=expr]", "100 * fill") // which is no ratio
+	u.click("Save")
+	u.see("Not saved. Enter a threshold such as 0.5 or 20k.")
+	u.write("[name=expr]", "0.1 > fill")
+	u.seeSaved("min_over_time((fill)[615s:15s]) < 0.1")
+	u.await("(document.querySelector('[name=peaks]').click(), true)")
+	u.seeSaved("0.1 > fill")
+}
+
+// previewDrawsEvaluations has an event that only the group's times see, and one that they miss.
+func previewDrawsEvaluations(t *testing.T, u *user) {
+	t.Helper()
+	g := &rule.Group{File: "api/console", Name: "default", Interval: time.Minute}
+	slot := g.Slot(time.Now().Add(-30 * time.Minute))
+	u.ruleRequest(http.MethodPost, "/write", fmt.Sprintf("blip value=1 %d\nblip value=99 %d",
+		slot.UnixNano(), slot.Truncate(time.Minute).UnixNano()))
+	u.visit("#/alerts?view=rules&new=alert&expr=sum_over_time(blip[1s])")
+	u.write("[name=threshold]", "50")
+	u.see("Would not have fired", "all values in this preview (1)", "A range of 1 s is shorter than the 1 min")
+	u.write("[name=expr]", "sum_over_time(blip[1m])")
+	u.press(kb.Enter)
+	u.see("Would have fired 1 alert")
+	u.await("document.querySelector('.verdict .alarm') === null")
+}
