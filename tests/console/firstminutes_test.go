@@ -40,6 +40,7 @@ func youngHost(now time.Time) string {
 	for seconds := 0.0; seconds <= 150; seconds += 5 {
 		for series, value := range map[string]float64{
 			"node_uname_info":                            1,
+			"up":                                         1,
 			"node_load1":                                 23,
 			"node_memory_SwapTotal_bytes":                1000,
 			"node_memory_SwapFree_bytes":                 750,

@@ -3,7 +3,7 @@
 import { now } from "./api.js";
 import { BoardEditor, createDashboard } from "./boardeditor.js";
 import { copyButton, el, every, keepFocus } from "./dom.js";
-import { isRecent, wholeRange, youngRange } from "./fit.js";
+import { isMonitored, wholeRange, youngRange } from "./fit.js";
 import { milliseconds, moment } from "./format.js";
 import { Panel, loadPanels } from "./panel.js";
 import { picker } from "./picker.js";
@@ -158,12 +158,11 @@ export class Board {
   async fittingRange(signal) {
     const all = this.panels.flatMap(({ query }) => queries(query));
     if (!all.every(namesAllMetrics) || this.panels.some(({ template }) => template.window !== "auto")) return null;
-    const metrics = all.flatMap(metricsOf);
     const { needs } = this.dashboard;
     const { span } = this.time;
-    if (needs === undefined) return youngRange(metrics, span, signal);
+    if (needs === undefined) return youngRange(all.flatMap(metricsOf), span, signal);
     const mayShowHistory = this.showsHistory || !this.loaded;
-    if (mayShowHistory && !await isRecent(metrics, span, signal)) return wholeRange([needs], signal);
+    if (mayShowHistory && !await isMonitored(needs, span, signal)) return wholeRange([needs], signal);
     return youngRange([needs], span, signal);
   }
 

@@ -17,15 +17,17 @@ const deadline = 10; // seconds; the charts wait for it
 /** @param {string[]} metrics */
 const selectorFor = (metrics) => `{${matcher({ key: "__name__", comparison: "=~", value: anyOf(metrics) })}}`;
 
+/** @param {string} span */
+const last = (span) => ({ from: now() - milliseconds(span), to: now() });
+
 /**
- * hasSeries reports whether one of the metrics has a series in a range. It reads no samples.
- * @param {string[]} metrics
+ * hasSeries reports whether a selector matches a series in a range. It reads no samples.
+ * @param {string} selector
  * @param {TimeRange} range
  * @param {AbortSignal} signal
  */
-async function hasSeries(metrics, { from, to }, signal) {
-  if (metrics.length === 0) return false;
-  const parameters = [["match[]", selectorFor(metrics)], ["start", iso(from)], ["end", iso(to)], ["limit", 1]];
+async function hasSeries(selector, { from, to }, signal) {
+  const parameters = [["match[]", selector], ["start", iso(from)], ["end", iso(to)], ["limit", 1]];
   const { data } = await request(url("/api/v1/series", parameters), { signal, deadline });
   return data.length > 0;
 }
@@ -36,8 +38,21 @@ async function hasSeries(metrics, { from, to }, signal) {
  * @param {string} span
  * @param {AbortSignal} signal
  */
-export function isRecent(metrics, span, signal) {
-  return hasSeries(metrics, { from: now() - milliseconds(span), to: now() }, signal);
+export async function isRecent(metrics, span, signal) {
+  return metrics.length > 0 && await hasSeries(selectorFor(metrics), last(span), signal);
+}
+
+/**
+ * isMonitored is like isRecent for one metric, but also true if its jobs are still scraped and all targets are down.
+ * @param {string} metric
+ * @param {string} span
+ * @param {AbortSignal} signal
+ */
+export async function isMonitored(metric, span, signal) {
+  if (await isRecent([metric], span, signal)) return true;
+  const path = url("/api/v1/label/job/values", [["match[]", selectorFor([metric])]]);
+  const { data: jobs } = await request(path, { signal, deadline });
+  return hasSeries(`up{${matcher({ key: "job", comparison: "=~", value: anyOf(jobs) })}}`, last(span), signal);
 }
 
 /**
@@ -48,10 +63,11 @@ export function isRecent(metrics, span, signal) {
  * @returns {Promise<Ends | null>}
  */
 export async function youngRange(metrics, span, signal) {
-  const from = now() - milliseconds(span) - units.d; // the end of an outage is no beginning
+  if (metrics.length === 0) return null;
+  const from = last(span).from - units.d; // the end of an outage is no beginning
   let ends = null;
   for (const shorter of shorterSpans.filter((text) => milliseconds(text) < milliseconds(span))) {
-    if (await hasSeries(metrics, { from, to: now() - milliseconds(shorter) }, signal)) return ends;
+    if (await hasSeries(selectorFor(metrics), { from, to: last(shorter).from }, signal)) return ends;
     ends = { from: `-${shorter}`, to: "" };
   }
   return await isRecent(metrics, span, signal) ? ends : null;

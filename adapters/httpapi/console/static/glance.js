@@ -51,6 +51,12 @@ async function fit(panel, signal) {
 }
 
 /**
+ * needsLoading is false for a range in the past that is already drawn, which may be years long.
+ * @param {Panel} panel
+ */
+const needsLoading = ({ query, root }) => query.to === "" || root.matches(".outdated, .empty");
+
+/**
  * glance returns the charts, and keeps them up to date until signal ends.
  * @param {AbortSignal} signal
  */
@@ -68,7 +74,7 @@ export function glance(signal) {
     const names = await chooseMetrics(signal);
     if (panels.length === 0 || names.join() !== panels.map((panel) => panel.saved.title).join()) show(names);
     await Promise.allSettled(panels.map((panel) => fit(panel, signal))); // a panel reports its own failures
-    await loadPanels(panels, signal);
+    await loadPanels(panels.filter(needsLoading), signal);
   }, (/** @type {{failure: Error | undefined}} */ part) => {
     if (part.failure === undefined) return;
     show([]);
