@@ -231,6 +231,7 @@ func manyRules(t *testing.T, u *user) {
 		fmt.Fprintf(&file, "  - {alert: A%d, expr: metric_%[1]d > 1}\n", i)
 	}
 	file.WriteString("- {name: last, interval: 1s, rules: [{record: same, expr: heat, labels: {room: all}}]}\n")
+	u.ruleRequest(http.MethodPost, "/write", "heat,room=hall value=20\nheat,room=cellar value=12") // within lookback
 	u.ruleRequest(http.MethodPut, "/rules/many", file.String())
 	u.awaitResponse("/api/v1/rules?rule_name[]=same", "lastError")
 	u.visit("#/alerts?view=rules")
