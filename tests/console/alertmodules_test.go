@@ -70,31 +70,3 @@ func patchKeepsTheFocus(t *testing.T, u *user) {
 		}
 		root.remove()`)
 }
-
-// thresholds finds what an expression compares, and with which number.
-func thresholds(t *testing.T, u *user) {
-	t.Helper()
-	f := func(expression, compared string) {
-		t.Helper()
-		got, err := browser.Evaluate[string](u.page, "comparison("+quoted(expression)+")?.compared ?? ''")
-		u.must(err)
-		if got != compared {
-			t.Errorf("%s compares %q, want %q", expression, got, compared)
-		}
-	}
-	u.await(
-		"import('./alertchart.js').then((m) => { window.comparison = m.comparison; " +
-			"}) && window.comparison !== undefined",
-	)
-	f("sum by (host) (load) > 5", "sum by (host) (load)")
-	f("a / b >= -1.5e-3", "a / b")
-	f("(a > 1 and b > 2) != 0", "(a > 1 and b > 2)")
-	f(`a{x="(] or "} < 3`, `a{x="(] or "}`)
-	f("a > 1 and b > 2", "")
-	f("a > 1 or on (host) b == 2", "")
-	f("a > b", "")
-	f("absent(up)", "")
-	f("sum(a > 5)", "")
-}
-
-func quoted(text string) string { return "`" + text + "`" }

@@ -29,7 +29,6 @@ func TestModules(t *testing.T) {
 	u := open(t, serve(t).URL)
 	u.run("typed times are those of the API", typedTimes)
 	u.run("each function of PromQL has help", helpForFunctions)
-	u.run("thresholds", thresholds)
 	u.run("windows are those of the API", windowBounds)
 	u.run("tables keep cents", tableNumbers)
 	u.run("axes", axes)

@@ -1,5 +1,6 @@
 // The chart of a rule: the values that it compares, and the threshold.
 
+import { analyze } from "./analysis.js";
 import { now, request, url } from "./api.js";
 import { Chart } from "./chart.js";
 import { el, update } from "./dom.js";
@@ -13,22 +14,6 @@ const linesMax = 10;
 const linesRead = 500; // to find those of alerts among them
 const pointsWanted = 240;
 const reloadAfter = 15_000; // milliseconds
-
-// comparison splits an expression, as Prometheus writes it, into what it compares and the number at its end. It returns
-// null for other expressions.
-export function comparison(expression) {
-  const match = /^(.+) (?:>=?|<=?|==|!=) (-?[0-9.]+(?:e[+-]?[0-9]+)?)$/s.exec(expression);
-  if (match === null) return null;
-  const [, compared, threshold] = match;
-  let depth = 0;
-  const outside = compared.replace(/"(?:[^"\\]|\\.)*"/g, '""').replace(/[(){}[\]]|[^(){}[\]]+/g, (part) => {
-    if ("({[".includes(part)) depth++;
-    else if (")}]".includes(part)) depth--;
-    else if (depth === 0) return part;
-    return "";
-  });
-  return depth !== 0 || / (and|or|unless) /.test(` ${outside} `) ? null : { compared, threshold: Number(threshold) };
-}
 
 export class AlertChart {
   #loaded = null; // the last response, with its range
@@ -57,27 +42,27 @@ export class AlertChart {
 
   // show draws the series of these alerts of a rule, from shortly before the first of them.
   async show(expression, alerts) {
-    const parts = comparison(expression);
-    this.query = parts?.compared ?? expression;
-    this.threshold = parts?.threshold;
     this.alerts = alerts;
-    if (now() >= this.#dueAt) await this.#load();
+    if (now() >= this.#dueAt) await this.#load(expression);
     const keys = this.alerts.map((alert) => alert.key).join();
     if (this.#loaded === null || keys === this.#drawn) return;
     this.#drawn = keys;
     this.#draw();
   }
 
-  async #load() {
+  async #load(expression) {
     this.#dueAt = Infinity;
     const to = now();
     const active = this.alerts.reduce((most, alert) => Math.max(most, to - Date.parse(alert.activeAt)), 0);
     const span = Math.min(7 * units.d, Math.max(units.h, 1.5 * active));
     const step = Math.max(15, Math.ceil(span / pointsWanted / 15_000) * 15);
     const from = to - span;
-    const path = url("/api/v1/query_range",
-      [["query", this.query], ["start", from / 1000], ["end", to / 1000], ["step", step], ["limit", linesRead]]);
     try {
+      const { comparison } = await analyze(expression, this.signal);
+      this.query = comparison?.expr ?? expression;
+      this.threshold = comparison?.threshold;
+      const path = url("/api/v1/query_range",
+        [["query", this.query], ["start", from / 1000], ["end", to / 1000], ["step", step], ["limit", linesRead]]);
       const { data, warnings = [] } = await request(path, { signal: this.signal });
       this.#loaded = { result: data.result, warnings: warnings.filter((text) => !isTruncation(text)), from, to };
       this.#drawn = "";
