@@ -136,7 +136,7 @@ func (c *factory) setRules(ctx context.Context, s *session, history string) (err
 	if err != nil {
 		return err
 	}
-	if err := s.outf("the cluster follows %s: %s", f.Name, plural(len(f.Groups), "group")); err != nil ||
+	if err := s.outf("stored the rule file %s: %s", f.Name, plural(len(f.Groups), "group")); err != nil ||
 		history == "" {
 		return err
 	}

@@ -24,11 +24,11 @@ func TestRules(t *testing.T) {
 	f.expect("rules check "+good, 0, good+": 3 rules in 1 group")
 	f.expect("rules check "+good+" "+bad, 1, bad+": line 1 is wrong")
 	f.expect("rules set a/b "+bad, 1, bad+": line 1 is wrong")
-	f.expect("rules set a/b "+good, 0, "the cluster follows a/b: 1 group", "PUT /rules/a%2Fb groups: []")
+	f.expect("rules set a/b "+good, 0, "stored the rule file a/b: 1 group", "PUT /rules/a%2Fb groups: []")
 	f.expect("rules show -o csv", 0, "file,group,every,rules\na/b,g,15s,2", "GET /rules")
 	f.expect("rules show a/b", 0, "groups: []", "GET /rules/a%2Fb")
 	f.results["POST /rules/a%2Fb/evaluate"] = `{"samples":5,"complete":true}`
-	f.expect("rules set a/b "+good+" --history 30d", 0, "the cluster follows a/b: 1 group\nbackfilled 5 samples",
+	f.expect("rules set a/b "+good+" --history 30d", 0, "stored the rule file a/b: 1 group\nbackfilled 5 samples",
 		"PUT /rules/a%2Fb groups: []", "POST /rules/a%2Fb/evaluate?from=-30d&timeout=5s")
 	f.results["POST /rules/a%2Fb/evaluate"] = `409 {"error":{"code":"samples_of_others","message":"others","samples":7}}`
 	f.expect("rules set a/b "+good+" --history 30d", 2, "--yes: is missing", "PUT /rules/a%2Fb groups: []",
