@@ -191,7 +191,7 @@ func zonesInLinks(u *user, p *node.Process) {
 	u.putDashboard(p, "unzoned", "", savedChart{"Sales", daily})
 	u.visit("#/dashboards?name=unzoned")
 	u.await(inBerlin)
-	u.wantCSV(daily, "2024-03-06,3")
+	u.wantCSV(daily, "2024-03-06T00:00:00.000+01:00,3")
 	u.await(inBerlin)
 	u.click("Save this chart")
 	u.write("[name=dashboard]", "daily")
@@ -203,7 +203,7 @@ func zonesInLinks(u *user, p *node.Process) {
 	}
 
 	moveTo("America/New_York")
-	u.wantCSV(daily, "2024-03-05,3")
+	u.wantCSV(daily, "2024-03-05T00:00:00.000-05:00,3")
 	for _, search := range []string{"name=daily", "name=unzoned&zone=Europe/Berlin"} {
 		u.visit("#/dashboards?" + search)
 		u.see("Europe/Berlin")

@@ -20,7 +20,7 @@ const (
 	// Berlin's October 26 has 25 hours.
 	threeDays = "zone=Europe/Berlin&from=2025-10-25&to=2025-10-27&window=1d&"
 	twoMonths = "zone=Europe/Berlin&from=2025-10&to=2025-11&window=1mo&"
-	dayRows   = "2025-10-25,%v 2025-10-26,%v 2025-10-27,%v"
+	dayRows   = "2025-10-25T00:00:00.000+02:00,%v 2025-10-26T00:00:00.000+02:00,%v 2025-10-27T00:00:00.000+01:00,%v"
 
 	warningsText = "document.querySelector('.warnings').innerText"
 )
@@ -65,6 +65,7 @@ func TestReports(t *testing.T) {
 	u := open(t, p.URL)
 	u.run("all functions use calendar windows", calendarFunctions)
 	u.run("the tabs give the form's values", exactTabs)
+	u.run("days can be saved as dates", plainDates)
 	u.run("differences are explained", explainedDifferences)
 	u.run("missing series are counted", missingSeries)
 	u.run("SQL results are exact", exactSQL)
@@ -144,8 +145,9 @@ func calendarFunctions(t *testing.T, u *user) {
 		u.wantText(fmt.Sprintf("[...document.querySelector('[name=agg]').options].find((o) => o.text === %q).value",
 			name), name)
 	}
-	u.wantCSV(twoMonths+"metric=heat&agg=series_avg", "2025-10-01,23.125")
-	u.wantCSV(twoMonths+"metric=orders&agg=sum", "2025-10-01,1635064.25 2025-11-01,0.5")
+	u.wantCSV(twoMonths+"metric=heat&agg=series_avg", "2025-10-01T00:00:00.000+02:00,23.125")
+	u.wantCSV(twoMonths+"metric=orders&agg=sum",
+		"2025-10-01T00:00:00.000+02:00,1635064.25 2025-11-01T00:00:00.000+01:00,0.5")
 	u.wantCSV("zone=Europe/Berlin&from=2025-10-26T01:00&to=2025-10-26T06:30&window=6h&metric=heat&agg=count",
 		"2025-10-26T00:00:00.000+02:00,12 2025-10-26T06:00:00.000+01:00,2")
 	u.see("first and last window partial")
@@ -161,8 +163,30 @@ func calendarFunctions(t *testing.T, u *user) {
 	u.see("more than 11,000 windows")
 }
 
+func plainDates(t *testing.T, u *user) {
+	t.Helper()
+	const want = "2025-10-01,1635064.25 2025-11-01,0.5"
+	check := func(language string) {
+		t.Helper()
+		records, err := u.page.CSVOf("CSV with dates")
+		u.must(err)
+		if got := joinRecords(records[1:]); got != want {
+			t.Errorf("%s has %s, want %s", language, got, want)
+		}
+	}
+	u.export(twoMonths + "metric=orders&agg=sum")
+	check("the form")
+	for _, language := range []string{"PromQL", "SQL"} {
+		u.switchTab(language)
+		check(language)
+	}
+	u.export("zone=Europe/Berlin&from=2025-10-25&to=2025-10-27&window=6h&metric=orders&agg=sum")
+	u.await("!document.querySelector('.result-actions').innerText.includes('CSV with dates')")
+}
+
 func exactTabs(t *testing.T, u *user) {
 	t.Helper()
+	wallClock := strings.NewReplacer(".000+02:00", "", ".000+01:00", "", ".000000", "")
 	for _, search := range []string{
 		threeDays + "metric=orders&agg=avg",
 		threeDays + "metric=calls_total&agg=avg",
@@ -171,9 +195,9 @@ func exactTabs(t *testing.T, u *user) {
 		twoMonths + "metric=orders&agg=sum&view=table",
 		"zone=Europe/Berlin&from=2025-10-25T09:30&to=2025-10-27T05:00&window=1w&metric=orders&agg=max",
 	} {
-		want := joinRecords(u.export(search))
+		want := wallClock.Replace(joinRecords(u.export(search)))
 		for _, language := range []string{"PromQL", "SQL"} {
-			if got := u.switchTab(language); got != want {
+			if got := wallClock.Replace(u.switchTab(language)); got != want {
 				t.Errorf("%s in %s has\n%s, want\n%s", search, language, got, want)
 			}
 			u.wantText(warningsText, "")

@@ -6,29 +6,34 @@ import { units } from "./format.js";
 import { isNumber } from "./sqlrows.js";
 import { isoInZone, zoneName } from "./zone.js";
 
-// csvButton downloads what data() returns: the lines of a chart, or the rows of an SQL result.
-export function csvButton(data, title) {
+// csvButton downloads what data() returns: the lines of a chart, or the rows of an SQL result. With dates, it writes
+// days as 2025-11-27, because spreadsheets take a time with an offset for text.
+export function csvButton(data, title, { dates = false } = {}) {
   const save = () => {
     const all = data();
-    const table = Array.isArray(all) ? ofRows(all) : ofLines(all);
+    const [header, ...rows] = Array.isArray(all) ? ofRows(all) : ofLines(all);
+    const daily = dates ? dailyColumns(all) : [];
+    const table = [header, ...rows.map((row) => row.map((value, i) => (daily[i] ? value?.split("T")[0] : value)))];
     const link = el("a", { download: `${title().replace(/[^\w.-]+/g, "-").slice(0, 80)}.csv`, href: URL.createObjectURL(new Blob([table.map(line).join("")], { type: "text/csv" })) });
     link.click();
     setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
   };
-  return el("button", { type: "button", class: "quiet", onclick: save }, "Save as CSV");
+  return el("button", { type: "button", class: "quiet", onclick: save }, dates ? "CSV with dates" : "Save as CSV");
 }
 
-// ofLines has a row for each time with a value, in the zone in use, and a column for each line. Windows of whole
-// days have plain dates, because spreadsheets take a time with an offset for text.
-function ofLines({ times, lines }) {
-  const daily = lines.every(({ width }) => width >= units.d) &&
-    times.every((time) => windowAt(time, "1d").start === time);
-  const write = (time) => (daily ? dateOf(isoInZone(time)) : isoInZone(time));
-  const rows = times.map((time, i) => [write(time), ...lines.map(({ allValues }) => allValues[i])]);
-  return [["time", ...lines.map(({ fullName }) => fullName)], ...rows.filter(([, ...values]) => values.some((value) => value !== null))];
-}
+// isDaily reports whether such data has a column that can be written as dates.
+export const isDaily = (data) => dailyColumns(data).includes(true);
 
-const dateOf = (time) => time.split("T")[0];
+// dailyColumns says for each column whether it has only starts of days.
+function dailyColumns(data) {
+  if (Array.isArray(data)) {
+    return Object.keys(data[0] ?? {}).map((name) =>
+      data.every((row) => row[name] === null || isMidnight(row[name])) && data.some((row) => row[name] !== null));
+  }
+  const { times, lines } = data;
+  return [lines.length > 0 && lines.every(({ width }) => width >= units.d) &&
+    times.every((time) => windowAt(time, "1d").start === time)];
+}
 
 // isMidnight reports whether a value of SQL is the start of a day: as a local time, or in UTC if that is in use.
 function isMidnight(value) {
@@ -36,12 +41,15 @@ function isMidnight(value) {
   return Boolean(match) && (match[1] === "" || zoneName() === "UTC");
 }
 
-// ofRows writes plain dates in a column that has only starts of days.
+// ofLines has a row for each time with a value, in the zone in use, and a column for each line.
+function ofLines({ times, lines }) {
+  const rows = times.map((time, i) => [isoInZone(time), ...lines.map(({ allValues }) => allValues[i])]);
+  return [["time", ...lines.map(({ fullName }) => fullName)], ...rows.filter(([, ...values]) => values.some((value) => value !== null))];
+}
+
 function ofRows(rows) {
   const columns = Object.keys(rows[0] ?? {});
-  const daily = columns.map((name) => rows.every((row) => row[name] === null || isMidnight(row[name])));
-  const cells = (row) => columns.map((name, i) => (daily[i] && row[name] !== null ? dateOf(row[name]) : row[name]));
-  return [columns, ...rows.map(cells)];
+  return [columns, ...rows.map((row) => columns.map((name) => row[name]))];
 }
 
 const line = (cells) => `${cells.map(cell).join(",")}\r\n`;

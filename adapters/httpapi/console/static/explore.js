@@ -2,7 +2,7 @@
 
 import { curl } from "./api.js";
 import { needsSingleDeltas } from "./caveats.js";
-import { csvButton } from "./csv.js";
+import { csvButton, isDaily } from "./csv.js";
 import { copyButton, el, every, keepFocus } from "./dom.js";
 import { explain } from "./explain.js";
 import { historyOf } from "./fit.js";
@@ -69,11 +69,15 @@ class Explorer {
     this.warnings = el("div", { class: "explanations warnings", role: "status" });
     this.alertLinks = el("div", { class: "row wrap" });
     this.command = el("code");
-    this.csv = csvButton(() => this.view.exported(), () => (this.incomplete ? "part of " : "") + inWords(this.query));
+    const fileName = () => (this.incomplete ? "part of " : "") + inWords(this.query);
+    this.csv = csvButton(() => this.view.exported(), fileName);
+    this.datedCSV = csvButton(() => this.view.exported(), fileName, { dates: true });
+    this.datedCSV.hidden = true;
     this.result = el("div", { class: "result" },
       el("section", { class: "view" },
         el("div", { class: "result-head" }, this.title,
-          el("div", { class: "row result-actions" }, this.alertLinks, saveChartButton(() => this.query), this.csv),
+          el("div", { class: "row result-actions" },
+            this.alertLinks, saveChartButton(() => this.query), this.csv, this.datedCSV),
           this.tabs, this.note),
         this.warnings, this.problems, this.lines.root, this.instant.root),
       this.lines.values,
@@ -126,7 +130,7 @@ class Explorer {
     const { query } = this;
     this.result.hidden = !queries(query).some(hasInput);
     this.result.classList.add("loading"); // dimmed, because it still shows another query
-    this.csv.disabled = true;
+    this.csv.disabled = this.datedCSV.disabled = true;
     this.title.replaceChildren(el("span", { title: inWords(query) }, inWords(query)));
     this.note.replaceChildren("Loading…");
     const tab = ([view, label]) =>
@@ -152,7 +156,8 @@ class Explorer {
     const { results } = outcome;
     this.view.show(this.query, outcome);
     this.incomplete = results.some(({ incomplete }) => incomplete);
-    this.csv.disabled = false;
+    this.csv.disabled = this.datedCSV.disabled = false;
+    this.datedCSV.hidden = !isDaily(this.view.exported());
     patch(this.warnings, results.flatMap(({ warnings }, i) =>
       warnings.map((text) => el("p", { class: "alarm" }, results.length > 1 && `Query ${i + 1}: `, text))));
   }
