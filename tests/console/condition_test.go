@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 )
 
 func (u *user) seeSaved(expression string) {
@@ -38,18 +40,48 @@ func conditionOfChart(t *testing.T, u *user) {
 	u.write("[name=threshold]", "57%")
 	u.see("threshold 57 %", "Would not have fired")
 	u.await("document.querySelector('.verdict .alarm') === null")
-	u.seeSaved("max_over_time((fill)[75s:15s]) > 0.57")
+	u.seeSaved("max_over_time((fill)[2m:15s]) > 0.57")
 
 	u.write("[name=interval]", "10m")
 	u.write("[name=expr]", `fill{tank=""}`)
-	u.seeSaved(`max_over_time((fill{tank=""})[615s:15s]) > 0.57`)
+	u.seeSaved(`max_over_time((fill{tank=""})[11m:15s]) > 0.57`)
 	u.write("[name=expr]", "100 * fill") // which is no ratio
 	u.click("Save")
 	u.see("Not saved. Enter a threshold such as 0.5 or 20k.")
 	u.write("[name=expr]", "0.1 > fill")
-	u.seeSaved("min_over_time((fill)[615s:15s]) < 0.1")
+	u.seeSaved("min_over_time((fill)[11m:15s]) < 0.1")
 	u.await("(document.querySelector('[name=peaks]').click(), true)")
 	u.seeSaved("0.1 > fill")
+}
+
+// slowAndLateSamples makes rules from samples that come every 5 seconds, and evaluates them on others.
+func slowAndLateSamples(t *testing.T, u *user) {
+	t.Helper()
+	now := time.Now().Truncate(time.Second)
+	ago := func(seconds int) int64 { return now.Add(-time.Duration(seconds) * time.Second).UnixNano() }
+	var lines strings.Builder
+	for age := 300; age >= 0; age -= 5 {
+		fmt.Fprintf(&lines, "sent_total,host=old value=%d %d\nwait,host=old value=1 %[2]d\n", 300-age, ago(age))
+	}
+	u.ruleRequest(http.MethodPost, "/write", lines.String())
+	f := func(chart, samples string) {
+		t.Helper()
+		u.alertOn(chartAlert{address: "#/explore?by=host&" + chart, condition: "> 50"}, "High")
+		const saved = "document.querySelector('.threshold code').textContent"
+		u.await(saved + ".endsWith('> 50')")
+		expression, err := browser.Evaluate[string](u.page, saved)
+		u.must(err)
+		u.ruleRequest(http.MethodPost, "/write", samples)
+		path := fmt.Sprintf("/api/v1/query?time=%d&query=%s", now.Unix(), url.QueryEscape(expression))
+		got := u.ruleRequest(http.MethodGet, path, "")
+		if !strings.Contains(got, `"new"`) || strings.Contains(got, `"old"`) {
+			t.Errorf("%s gives %s, want only the new host", expression, got)
+		}
+	}
+	f("metric=sent_total&agg=series_rate",
+		fmt.Sprintf("sent_total,host=new value=0 %d\nsent_total,host=new value=6000 %d", ago(90), ago(30)))
+	// It arrives 55 seconds late, just after the previous evaluation.
+	f("metric=wait&agg=max", fmt.Sprint("wait,host=new value=99 ", ago(114)))
 }
 
 // previewDrawsEvaluations has an event that only the group's times see, and one that they miss.

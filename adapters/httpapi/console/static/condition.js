@@ -6,7 +6,7 @@ import { analyze } from "./analysis.js";
 import { el, field, options } from "./dom.js";
 import { duration } from "./format.js";
 import { notationOf, parseQuantity } from "./quantity.js";
-import { operandOf, withPeaks } from "./ruleexpr.js";
+import { operandOf, withPeaks, withSlowSeries } from "./ruleexpr.js";
 import { skeleton, unitOf } from "./unit.js";
 
 /**
@@ -87,7 +87,8 @@ export class Condition {
   compose(expr, analysis, threshold, interval) {
     const typed = { expr: operandOf(expr, analysis), operator: this.operator.value, threshold };
     if (this.chart !== undefined && this.peaks.checked && interval > 0) {
-      return withPeaks(analysis.comparison ?? typed, { interval, step: this.chart.step });
+      const values = analysis.filters ? typed.expr : withSlowSeries(typed.expr); // a filter's gaps are intended
+      return withPeaks(analysis.comparison ?? { ...typed, expr: values }, { interval, step: this.chart.step });
     }
     return Number.isNaN(threshold) ? expr : `${typed.expr} ${typed.operator} ${threshold}`;
   }

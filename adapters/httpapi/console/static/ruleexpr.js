@@ -4,7 +4,9 @@ import { units } from "./format.js";
 import { tokenize } from "./lexer.js";
 import { promDuration } from "./windows.js";
 
-const overlap = 15 * units.s; // of consecutive evaluations, for samples that are stored a little after their time
+const overlap = units.m; // of consecutive evaluations, for samples that are sent in batches after their time
+const rateRangeSafe = 2 * units.m; // has two samples at Prometheus' default scrape interval
+const rateOfSelector = /\bi?rate\(((?:[^()[\]"]|"(?:[^"\\]|\\.)*")+)\[(\w+)\]\)/g;
 
 // operandOf returns an expression in a form that a comparison can follow, given its analysis.
 export function operandOf(expr, { type, operator = "" }) {
@@ -13,13 +15,21 @@ export function operandOf(expr, { type, operator = "" }) {
   return ["and", "or", "unless"].includes(operator) ? `(${text})` : text;
 }
 
+// withSlowSeries extends an expression to series that have no two samples in the ranges of its rates. A chart adapts its
+// ranges to a longer scrape interval, but a saved rule cannot. The "and" ends a series at its stale marker.
+export function withSlowSeries(expr) {
+  const slow = expr.replace(rateOfSelector, (call, selector, range) =>
+    (parseDuration(range) < rateRangeSafe ? `(irate(${selector}[5m]) and ${selector})` : call));
+  return slow === expr ? expr : `${expr} or ${slow}`;
+}
+
 // withPeaks returns a condition that holds if a comparison did at any step since the previous evaluation. If the
 // threshold is NaN, it returns the values that would be compared.
 export function withPeaks({ expr, operator, threshold }, { interval, step }) {
   const range = `[${promDuration(interval + Math.min(interval, overlap))}:${promDuration(Math.min(step, interval))}]`;
   const test = Number.isNaN(threshold) ? "" : ` ${operator} ${threshold}`;
   const extreme = { ">": "max", "<": "min" }[operator[0]];
-  if (extreme === undefined) return `last_over_time((${expr}${test})${range})${test}`;
+  if (extreme === undefined) return `last_over_time(((${expr})${test})${range})${test}`;
   return `${extreme}_over_time((${expr})${range})${test}`;
 }
 
