@@ -101,12 +101,12 @@ func TestChartAlerts(t *testing.T) {
 
 	var table strings.Builder
 	columns := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(columns, "chart\tcondition\t%s", strings.Join(spans, "\t"))
+	_, _ = fmt.Fprintf(columns, "chart\tcondition\t%s", strings.Join(spans, "\t"))
 	for i, chart := range charts[0] {
-		fmt.Fprintf(columns, "\n%s\t%s", chart.title, chart.condition)
+		_, _ = fmt.Fprintf(columns, "\n%s\t%s", chart.title, chart.condition)
 		for s, span := range spans {
 			starts := hook.startsOf(name(i, s))
-			fmt.Fprintf(columns, "\t%d", len(starts))
+			_, _ = fmt.Fprintf(columns, "\t%d", len(starts))
 			if len(starts) != 1 || !starts[0].Equal(due) {
 				t.Errorf("%s at %s: notified of alerts since %v, want one since %v", chart.title, span, starts, due)
 			}
