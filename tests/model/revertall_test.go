@@ -79,7 +79,7 @@ func (r *reversion) takeSnapshots(order []*fleet.Node) error {
 		}
 		if w.oneIn(3) { // The later snapshots then have later terms.
 			w.notef("restart")
-			if err := w.killAll(); err != nil {
+			if err := r.restartAll(); err != nil {
 				return err
 			}
 		}
@@ -97,6 +97,15 @@ func (r *reversion) takeSnapshots(order []*fleet.Node) error {
 		}
 	}
 	return nil
+}
+
+// restartAll writes nothing, unlike world.start, whose samples the model would expect to survive.
+func (r *reversion) restartAll() error {
+	for _, n := range r.w.Nodes {
+		r.w.kill(n)
+	}
+	r.w.launch(r.w.Nodes...)
+	return r.w.awaitWhole()
 }
 
 func (r *reversion) newSeries() (names []string) {
