@@ -28,12 +28,8 @@ type (
 
 // analyze serves what a rule editor needs to know about an expression.
 func (a *API) analyze(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	p, err := a.formParams(x, r)
+	text, err := a.expressionToParse(x, r)
 	if err != nil {
-		return err
-	}
-	text, _ := p.Get("query")
-	if err := a.promql.ReservePatterns(r.Context(), text); err != nil {
 		return err
 	}
 	found, err := a.promql.Analyze(text)

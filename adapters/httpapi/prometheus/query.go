@@ -264,14 +264,20 @@ func (a *API) series(x *response.Exchange, r *http.Request, _ map[string]string)
 	}, writeLabelSets)
 }
 
-// format serves a PromQL expression as Prometheus formats it.
-func (a *API) format(x *response.Exchange, r *http.Request, _ map[string]string) error {
+// expressionToParse returns the parameter query, and reserves memory for its regular expressions.
+func (a *API) expressionToParse(x *response.Exchange, r *http.Request) (string, error) {
 	p, err := a.formParams(x, r)
 	if err != nil {
-		return err
+		return "", err
 	}
 	text, _ := p.Get("query")
-	if err := a.promql.ReservePatterns(r.Context(), text); err != nil {
+	return text, a.promql.ReservePatterns(r.Context(), text)
+}
+
+// format serves a PromQL expression as Prometheus formats it.
+func (a *API) format(x *response.Exchange, r *http.Request, _ map[string]string) error {
+	text, err := a.expressionToParse(x, r)
+	if err != nil {
 		return err
 	}
 	if text, err = a.promql.Format(text); err != nil {
