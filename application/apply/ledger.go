@@ -59,11 +59,11 @@ func (l *ledger) advance(now time.Duration) {
 	l.keys.expire(l.now - l.limits.KeyAgeMax)
 }
 
-func (l *ledger) register() command.Outcome {
+func (l *ledger) register(skippedIDs uint64) command.Outcome {
 	if l.unused.len()+l.sessions.len() >= l.limits.SessionsMax {
 		return command.Outcome{Verdict: command.SessionsFull}
 	}
-	l.sessionLast++
+	l.sessionLast += 1 + skippedIDs
 	l.unused.add(l.sessionLast, struct{}{}, l.now)
 	return command.Outcome{Verdict: command.Registered, Session: l.sessionLast}
 }

@@ -137,7 +137,7 @@ func (m *machine) command(ctx context.Context, index uint64, data []byte) (comma
 	}
 	switch h.Kind {
 	case command.Register:
-		return m.ledger.register(), nil
+		return m.ledger.register(h.Session), nil
 	case command.Mark:
 		m.marks.set(command.DecodeMark(body), index, m.ledger.now)
 		return command.Outcome{Verdict: command.Applied}, nil

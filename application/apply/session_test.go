@@ -20,6 +20,17 @@ func TestSessionsOfOneEntryDiffer(t *testing.T) {
 	}
 }
 
+func TestRegistrationSkipsIDs(t *testing.T) {
+	r := newRig(t, apply.Limits{})
+	skipping := command.EncodeRegisterSkipping(1<<32 - 1)
+	got := r.apply(skipping, skipping, command.EncodeRegister())
+	if got[0].Session != 1<<32 || got[1].Session != 2<<32 || got[2].Session != 2<<32+1 {
+		t.Fatalf("sessions %+v", got)
+	}
+	r.verdict(write(at(1, 1, 1), none, 1, "a"), command.SessionUnknown)
+	r.verdict(write(at(1<<32, 1, 1), none, 1, "a"), command.Applied)
+}
+
 func TestRepeatedCommandAppliesOnce(t *testing.T) {
 	r := newRig(t, apply.Limits{})
 	s := r.register()

@@ -78,6 +78,7 @@ func vectors() (names []string, data [][]byte) {
 	add("claim also", command.EncodeClaim(command.Claim{
 		Key: key, Digest: command.Digest{1, 2, 3}, Also: command.KeyOfCaller("a", "order-1"),
 	}))
+	add("register skipping", command.EncodeRegisterSkipping(0x01234567))
 	add("remove empty", command.EncodeRemoveEmpty())
 	add("end", command.EncodeEnd(outbound.Ending{Before: 1_700_000_000_000_000, Limit: 20_000_000}))
 	c = grouped()
@@ -536,6 +537,8 @@ func TestHostileCommandsAreRejected(t *testing.T) {
 	f("more rules than bytes", 2, 7, 0, 0, 0, 0, 9)
 	f("an unknown kind", 2, 10, 1, 1, 0)
 	f("a registration in a session", 2, 1, 5, 0, 0)
+	f("a registration with a sequence", 4, 1, 5, 1, 0)
+	f("a registration that skips 2^32 ids", 4, 1, 0x80, 0x80, 0x80, 0x80, 0x10, 0, 0)
 	f("no session", 2, 2, 0, 1, 0)
 	f("sequence 0", 2, 2, 1, 0, 0)
 	f("a lowest of 0", 2, 2, 1, 1, 1)

@@ -70,13 +70,14 @@ const (
 	MoveCursor Kind = 14
 )
 
-// Header precedes every command. A Register, a Mark and a Retain carry zeros but for the version.
+// Header precedes every command. Commands outside sessions have no Sequence and no Lowest.
 type Header struct {
 	// Version is the format of the body, from versionLeast to Version. Only DecodeHeader sets it: what is written
 	// is always the newest.
 	Version uint8
 	Kind    Kind
-	// Session is what a Register's outcome gave; 0 only outside sessions.
+	// Session is what a Register's outcome gave; 0 only outside sessions. In a Register it is the number of ids to
+	// skip, which is 0 below format level 7.
 	Session uint64
 	// Sequence numbers the session's commands from 1. A command that is proposed again keeps it.
 	Sequence uint64

@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/binary"
+	"math"
 	"errors"
 
 	"github.com/raftmetrics/raftmetrics/domain/decbuf"
@@ -33,7 +34,8 @@ func (h Header) isValid(gap uint64, bodyBytes int) bool {
 	isOutside := h == Header{Version: h.Version, Kind: h.Kind}
 	switch h.Kind {
 	case Register:
-		return isOutside && bodyBytes == 0
+		skips := h.Version > 3 && h.Session <= math.MaxUint32 && h.Sequence == 0 && gap == 0
+		return (isOutside || skips) && bodyBytes == 0
 	case Mark:
 		return isOutside && bodyBytes == markBytes
 	case Retain:

@@ -53,6 +53,14 @@ func (f *Frame) begin(kind Kind) {
 // EncodeRegister returns a command that opens a session.
 func EncodeRegister() []byte { return outside(Register) }
 
+// EncodeRegisterSkipping returns a command that opens a session after it has left so many ids unused. It needs format
+// level 7.
+func EncodeRegisterSkipping(ids uint32) []byte {
+	var f Frame
+	f.begin(Register)
+	return f.Seal(Header{Session: uint64(ids)})
+}
+
 // EncodeMark returns a Mark with a number that identifies its position in the log.
 func EncodeMark(mark uint64) []byte {
 	return binary.LittleEndian.AppendUint64(outside(Mark), mark)

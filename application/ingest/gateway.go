@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -12,20 +13,18 @@ import (
 // within that session, and runs the stages of writes with an Idempotency-Key. It has no clock, goroutine, lock or I/O:
 // its driver passes events to Step, one at a time, and carries out the effects that Step returns.
 type Gateway struct {
-	shards  shard.Map
-	entropy outbound.Entropy
-	lanes   []lane
+	shards   shard.Map
+	entropy  outbound.Entropy
+	features outbound.Features
+	lanes    []lane
 }
 
-// NewGateway returns a gateway without sessions. entropy randomizes its pauses.
-func NewGateway(shards shard.Map, entropy outbound.Entropy) *Gateway {
-	return &Gateway{shards: shards, entropy: entropy, lanes: make([]lane, shards.Count())}
+// NewGateway returns a gateway without sessions. entropy randomizes its pauses and the ids of its sessions.
+func NewGateway(shards shard.Map, entropy outbound.Entropy, features outbound.Features) *Gateway {
+	return &Gateway{shards: shards, entropy: entropy, features: features, lanes: make([]lane, shards.Count())}
 }
 
-var (
-	registerCommand    = command.EncodeRegister()
-	removeEmptyCommand = command.EncodeRemoveEmpty()
-)
+var removeEmptyCommand = command.EncodeRemoveEmpty()
 
 // Step processes ev and appends the resulting effects to effects. Late events, for writes or tasks that are over, have
 // none.
@@ -77,13 +76,23 @@ func (s *stepper) start(t *Task) {
 	switch {
 	case l.session == 0 && l.opening == nil:
 		l.opening = t
-		s.propose(t, registering, registerCommand)
+		s.register(t)
 	case l.session == 0 || l.full():
 		t.state = parked
 		l.parked = append(l.parked, t)
 	default:
 		s.attach(t)
 	}
+}
+
+// register proposes a new session. Its id is random, because a quorum that was reverted has forgotten which ids other
+// gateways still use.
+func (s *stepper) register(t *Task) {
+	if !s.features.Enabled(cluster.RandomSessions) {
+		s.propose(t, registering, command.EncodeRegister())
+		return
+	}
+	s.propose(t, registering, command.EncodeRegisterSkipping(uint32(s.entropy.Uint64())))
 }
 
 // attach gives a task the next sequence of the session and proposes its command.
@@ -126,7 +135,7 @@ func (s *stepper) resume(t *Task) {
 	case t.session != 0:
 		s.propose(t, proposing, t.command)
 	case s.lane(t).opening == t:
-		s.propose(t, registering, registerCommand)
+		s.register(t)
 	default:
 		s.start(t)
 	}

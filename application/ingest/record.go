@@ -86,7 +86,7 @@ func New(o Options) *Recorder {
 	}
 	r := &Recorder{options: o, keys: newKeyForms(o)}
 	r.leaders.shards = make([]atomic.Pointer[leaderEpoch], o.Shards.Count())
-	r.mu.gateway = NewGateway(o.Shards, o.Entropy)
+	r.mu.gateway = NewGateway(o.Shards, o.Entropy, o.Features)
 	r.calls.New = func() any { return newCall(r) }
 	return r
 }

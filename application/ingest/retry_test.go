@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -371,7 +372,7 @@ func TestEndedBeforePreparedStoresNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := ingest.NewGateway(shards, stub{})
+	g := ingest.NewGateway(shards, stub{}, meta.FormatLevel())
 	effects := g.Step(ingest.Event{Kind: ingest.Submitted, Write: w}, nil)
 	if len(effects) != 1 || effects[0].Kind != ingest.Prepare {
 		t.Fatalf("effects %+v", effects)

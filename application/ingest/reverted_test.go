@@ -2,6 +2,7 @@ package ingest_test
 
 import (
 	"context"
+	"math/rand/v2"
 	"strconv"
 	"testing"
 	"testing/synctest"
@@ -56,6 +57,37 @@ func TestGatewayOutlivesARevertedShard(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestWriteInDoubtOutlivesARevertedShard loses a proposal while its shard is reverted. Before the retry, another
+// gateway registers and writes under the same sequence.
+func TestWriteInDoubtOutlivesARevertedShard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, reverted := newNode(t, 1), newNode(t, 1)
+		req := inbound.RecordRequest{Observations: observations(t, 2)}
+		o := reverted.options()
+		o.Entropy = rand.NewPCG(1, 1)
+		if _, err := ingest.New(o).Record(t.Context(), req); err != nil {
+			t.Fatal(err)
+		}
+
+		o.Entropy = rand.NewPCG(2, 2)
+		o.Proposer = proposer{n, func(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {
+			if kindOf(data) == command.Write && n != reverted {
+				n = reverted
+				return nil, outbound.ErrAmbiguous
+			}
+			return n.options().Proposer.Propose(ctx, id, data)
+		}}
+		survivor := ingest.New(o)
+		if _, err := survivor.Record(t.Context(), req); err == nil || fault.From(err).Code() != "outcome_unknown" {
+			t.Fatalf("a write that was not stored ended with %v", err)
+		}
+		if _, err := survivor.Record(t.Context(), req); err != nil {
+			t.Fatal(err)
+		}
+		reverted.wantSamples(t, req.Observations, 2)
+	})
 }
 
 func TestKeyExpiresWhileItsWriteIsInDoubt(t *testing.T) {

@@ -84,7 +84,7 @@ func newWorld(t *rapid.T, shards int) *world {
 	if w.shards, err = shard.NewMap(shards, shards); err != nil {
 		t.Fatal(err)
 	}
-	w.gateway = ingest.NewGateway(w.shards, w)
+	w.gateway = ingest.NewGateway(w.shards, w, meta.FormatLevel())
 	w.machine = apply.New(apply.Options{
 		Writer: w, Keeper: w, Reader: w, Features: meta.FormatLevel(), Timer: states.Clock{}, Limits: worldLimits,
 	})

@@ -82,6 +82,8 @@ const (
 	DayDigests
 	// Outbox lets the logs and states of shards hold what remote write needs: outgoing writes, and cursors.
 	Outbox
+	// RandomSessions lets the registration of a session skip a random number of ids.
+	RandomSessions
 )
 
 var featureLevels = [...]FormatLevel{
@@ -103,7 +105,7 @@ var featureLevels = [...]FormatLevel{
 
 	SizeExemptions: 6, WholeRecords: 6, SlotsByLabels: 6, MergeWrites: 6,
 
-	SealedFiles: 7, DayDigests: 7, Outbox: 7,
+	SealedFiles: 7, DayDigests: 7, Outbox: 7, RandomSessions: 7,
 }
 
 // ErrLongMatchers rejects a deletion or silence that needs LongMatchers.

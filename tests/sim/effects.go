@@ -43,6 +43,9 @@ type effects map[shard.ID]*effect
 // commandOf returns the ID of a command, whose session is 0 if it has none.
 func commandOf(id shard.ID, data []byte) (commandID, error) {
 	header, _, err := command.DecodeHeader(data)
+	if header.Kind == command.Register {
+		return commandID{shard: id}, err
+	}
 	return commandID{shard: id, session: header.Session, sequence: header.Sequence}, err
 }
 
