@@ -31,6 +31,8 @@ type member struct {
 	durableState []string
 	heldAppends  []*Append
 	holdAppends  bool
+	heldApplies  []*Apply
+	holdApplies  bool
 	done         map[Ticket]ProposalDone
 	reads        map[Ticket]ReadReady
 	readAt       map[Ticket]int // commands applied when the read completed
@@ -151,6 +153,10 @@ func (c *testCluster) do(m *member, out *Effects) (events []Event) {
 		events = append(events, c.write(m, a))
 	}
 	for _, a := range out.Applies {
+		if m.holdApplies {
+			m.heldApplies = append(m.heldApplies, a)
+			continue
+		}
 		events = append(events, Applied{Apply: a, Outcomes: m.apply(c.t, a.Entries)})
 	}
 	for _, s := range out.Send {
@@ -232,6 +238,17 @@ func (c *testCluster) release(m *member) {
 		c.step(m, c.write(m, a))
 	}
 	m.holdAppends = false
+}
+
+// releaseApplies applies the delayed entries.
+func (c *testCluster) releaseApplies(m *member) {
+	c.t.Helper()
+	for len(m.heldApplies) > 0 {
+		a := m.heldApplies[0]
+		m.heldApplies = m.heldApplies[1:]
+		c.step(m, Applied{Apply: a, Outcomes: m.apply(c.t, a.Entries)})
+	}
+	m.holdApplies = false
 }
 
 func (m *member) apply(t *testing.T, entries []inbound.Entry) (outcomes [][]byte) {

@@ -17,6 +17,7 @@ type election struct {
 	termTicks    int     // since the term began
 	backoffTicks int     // that are still to be withheld from raft while it is a candidate
 	termsToSkip  uint64  // see skipTerms
+	skippedTo    uint64  // the term of that candidacy
 }
 
 // isStalled reports whether a vote takes longer than any candidate waits. The replica then stops responding to

@@ -94,15 +94,15 @@ func (r *Replica) announceHistory(m *raftpb.Message, index uint64) {
 // readableIndex returns an index up to which the log can be read: its end, unless entries are still being written.
 func (r *Replica) readableIndex() uint64 {
 	if r.unsyncedResponses > 0 {
-		return r.applied
+		return max(r.applied, r.recovered)
 	}
 	return r.view.last
 }
 
-// contradictsCommitted reports whether the history in a message differs from what this replica has applied or is
-// replaying after its start.
+// contradictsCommitted reports whether the history in a message differs from what this replica knows to be
+// committed, applied or not.
 func (r *Replica) contradictsCommitted(m *raftpb.Message) bool {
-	return offeredHistory(m).Contradicts(r.view.historyUpTo(max(r.applied, r.recovered)))
+	return offeredHistory(m).Contradicts(r.view.historyUpTo(min(r.commit, r.readableIndex())))
 }
 
 // offeredHistory reads what announceHistory added. Earlier releases add nothing.

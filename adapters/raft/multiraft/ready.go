@@ -44,6 +44,9 @@ func (r *Replica) emitMessage(m *raftpb.Message, out *Effects) {
 		if m.GetTerm() < r.term {
 			return // That candidacy is over, as after skipTerms, and a vote for it would cost an fsync.
 		}
+		if m.GetTerm() == r.election.skippedTo {
+			m.Context = nil // It is no transfer, so replicas that have a leader ignore it.
+		}
 	default:
 	}
 	out.Send = append(out.Send, m)

@@ -10,9 +10,9 @@ import (
 const skippedTermsMax = 9973
 
 // planTermSkip chooses how many terms the replica skips if it campaigns before it has seen a leader. A new group has no
-// terms to forget, and with fewer than three voters no replica is outside the quorum.
+// terms to forget.
 func (r *Replica) planTermSkip(random uint64) {
-	if r.term > foundingPoint.Term && len(r.confState.GetVoters()) > 2 {
+	if r.term > foundingPoint.Term {
 		r.election.termsToSkip = 1 + random%skippedTermsMax
 	}
 }
@@ -27,11 +27,11 @@ func (r *Replica) skipTerms() {
 	switch s := r.node.BasicStatus(); {
 	case s.Lead != raft.None:
 		e.termsToSkip = 0
-	case s.RaftState == raft.StateCandidate:
+	case s.RaftState == raft.StateCandidate && len(r.confState.GetVoters()) > 2: // Else all are in the quorum.
 		// This message starts an election without repeating the pre-vote.
 		term := s.GetTerm() + e.termsToSkip
 		r.step(&raftpb.Message{Type: raftpb.MsgTimeoutNow.Enum(), To: new(r.id), Term: &term})
-		e.termsToSkip = 0
+		e.termsToSkip, e.skippedTo = 0, term+1
 	}
 }
 
