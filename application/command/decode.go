@@ -2,8 +2,8 @@ package command
 
 import (
 	"encoding/binary"
-	"math"
 	"errors"
+	"math"
 
 	"github.com/raftmetrics/raftmetrics/domain/decbuf"
 	"github.com/raftmetrics/raftmetrics/domain/metric"

@@ -63,7 +63,7 @@ func (s *stepper) propose(t *Task, state taskState, data []byte) {
 }
 
 func (s *stepper) pause(t *Task) {
-	t.state = waiting
+	t.state, t.delayed = waiting, true
 	t.attempts++
 	s.effects = append(s.effects, Effect{
 		Kind: Wait, Write: t.write, Task: t, Wait: retryBackoff.Jittered(t.attempts, s.entropy.Uint64()),
@@ -78,7 +78,7 @@ func (s *stepper) start(t *Task) {
 		l.opening = t
 		s.register(t)
 	case l.session == 0 || l.full():
-		t.state = parked
+		t.state, t.delayed = parked, true
 		l.parked = append(l.parked, t)
 	default:
 		s.attach(t)
@@ -101,6 +101,17 @@ func (s *stepper) attach(t *Task) {
 	sequence, lowest := l.take()
 	t.session, t.sequence, t.lowest = l.session, sequence, lowest
 	t.command = t.frame.Seal(command.Header{Session: l.session, Sequence: sequence, Lowest: lowest})
+	s.proposeCommand(t)
+}
+
+// proposeCommand proposes the command of a task in its session. After a delay it names all series by their keys: the
+// shard may have been reverted meanwhile, and have given the local replica's numbers to other series.
+func (s *stepper) proposeCommand(t *Task) {
+	if t.delayed && t.hasLocalNumbers() {
+		t.reduction.keyed = true
+		s.encode(t)
+		return
+	}
 	s.propose(t, proposing, t.command)
 }
 
@@ -133,7 +144,7 @@ func (s *stepper) resume(t *Task) {
 	case t == &t.write.control:
 		s.claim(t.write)
 	case t.session != 0:
-		s.propose(t, proposing, t.command)
+		s.proposeCommand(t)
 	case s.lane(t).opening == t:
 		s.register(t)
 	default:
@@ -256,6 +267,7 @@ func (s *stepper) expired(t *Task) {
 		return
 	}
 	t.attempts++
+	t.delayed = true
 	s.start(t)
 }
 

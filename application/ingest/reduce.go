@@ -140,6 +140,12 @@ func (s *stepper) encoded(t *Task) {
 // columns returns the samples of the task before any reduction.
 func (t *Task) columns() outbound.Columns { return t.write.splitter.parts[t.part].columns }
 
+// hasLocalNumbers reports whether the task's command has series numbers from this node's replica.
+func (t *Task) hasLocalNumbers() bool {
+	return t.write.deletion == nil && !t.reduction.keyed && !t.write.splitter.parts[t.part].forwarded &&
+		hasNumbers(t.columns())
+}
+
 // Encode re-encodes the task's command, for the effect Encode. Drivers call it without a lock.
 func (t *Task) Encode() {
 	columns := t.columns()

@@ -93,12 +93,24 @@ func (r *Registrar) catchUp(ctx context.Context, id shard.ID, term uint64) error
 	return nil
 }
 
+// findKey ignores the record of a replica that may have diverged: its shard may have lost the samples. If it has not,
+// it recognizes the key itself.
+func (r *Registrar) findKey(ctx context.Context, key command.KeyID, digest command.Digest) (command.Outcome, error) {
+	outcome, err := r.keys.FindKey(ctx, key, digest)
+	if outcome.Verdict == command.KeyHeld {
+		if status, _ := r.replicas.Shard(outcome.Home); !status.Leader && !status.SharesHistory {
+			return command.Outcome{}, nil
+		}
+	}
+	return outcome, err
+}
+
 // claim returns KeyHeld if the request was recorded before, KeyReused if another one has the key, else Applied.
 func (r *Registrar) claim(ctx context.Context, c command.Claim) (command.Outcome, error) {
-	outcome, err := r.keys.FindKey(ctx, c.Key, c.Digest)
+	outcome, err := r.findKey(ctx, c.Key, c.Digest)
 	if err == nil && outcome.Verdict != command.KeyHeld && c.Also != (command.KeyID{}) {
 		var other command.Outcome
-		if other, err = r.keys.FindKey(ctx, c.Also, c.Digest); other.Verdict == command.KeyHeld {
+		if other, err = r.findKey(ctx, c.Also, c.Digest); other.Verdict == command.KeyHeld {
 			// else it may be another caller's
 			outcome = other
 		}

@@ -3,6 +3,7 @@ package ingest_test
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"testing"
 	"testing/synctest"
@@ -87,6 +88,83 @@ func TestWriteInDoubtOutlivesARevertedShard(t *testing.T) {
 			t.Fatal(err)
 		}
 		reverted.wantSamples(t, req.Observations, 2)
+	})
+}
+
+// TestDelayedWriteHasNoNumbersOfAnotherHistory reverts a shard after a write has looked its series numbers up.
+func TestDelayedWriteHasNoNumbersOfAnotherHistory(t *testing.T) {
+	for name, c := range map[string]struct {
+		at  command.Kind
+		err error
+	}{
+		"no leader for the write":   {command.Write, outbound.ErrNotProposed},
+		"no leader for the session": {command.Register, outbound.ErrNotProposed},
+		"the session is lost":       {command.Write, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, reverted, batch := newNode(t, 1), newNode(t, 1), observations(t, 2)
+				record := func(r *ingest.Recorder, i int) {
+					req := inbound.RecordRequest{Observations: batch[i : i+1]}
+					if _, err := r.Record(t.Context(), req); err != nil {
+						t.Fatal(err)
+					}
+				}
+				record(n.recorder, 0)
+				record(reverted.recorder, 1) // Another series gets the number 1.
+				reverted.mu.columns = func(stored outbound.Columns) {
+					if slices.Contains(stored.Numbers, 1) {
+						t.Errorf("stored under the other series' number: %+v", stored)
+					}
+				}
+				o := n.options()
+				o.Series = n
+				o.Proposer = proposer{n, func(ctx context.Context, id shard.ID, data []byte) ([]byte, error) {
+					if kindOf(data) == c.at && n != reverted {
+						n = reverted
+						if c.err != nil {
+							return nil, c.err
+						}
+					}
+					return n.Propose(ctx, id, data)
+				}}
+				record(ingest.New(o), 0)
+				reverted.wantSamples(t, batch, 1)
+			})
+		})
+	}
+}
+
+// divergedReplica is a node whose replica of one shard does not share its leader's history.
+type divergedReplica struct {
+	*node
+
+	diverged shard.ID
+}
+
+func (d divergedReplica) Shard(id shard.ID) (outbound.ShardStatus, bool) {
+	return outbound.ShardStatus{Shard: id, Leader: id != d.diverged, Term: 1}, true
+}
+
+// TestLostWriteIsStoredWhenSentAgain has a key recorded only by the replica that a reverted quorum has left behind.
+func TestLostWriteIsStoredWhenSentAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, reverted := newNode(t, 8), newNode(t, 8)
+		req, survivor := keyed("k", 1, observations(t, 1)...), divergedReplica{node: n}
+		n.onPropose(func(_ context.Context, id shard.ID, _ []byte, _ bool) error {
+			survivor.diverged = id
+			return nil
+		})
+		if _, err := n.recorder.Record(t.Context(), req); err != nil {
+			t.Fatal(err)
+		}
+		reverted.Registrar = ingest.NewRegistrar(survivor, n.machine)
+		for range 2 {
+			if _, err := reverted.recorder.Record(t.Context(), req); err != nil {
+				t.Fatal(err)
+			}
+			reverted.wantSamples(t, req.Observations, 1)
+		}
 	})
 }
 

@@ -265,11 +265,16 @@ func (w *Write) encodeColumns(part int, columns outbound.Columns) {
 	}
 	switch p := &w.splitter.parts[part]; {
 	case !p.forwarded:
-	case slices.ContainsFunc(columns.Numbers, func(n uint32) bool { return n > 0 }):
+	case hasNumbers(columns):
 		frame.Forward(p.leaderEpoch)
 	default:
 		frame.Forward(command.Epoch{})
 	}
+}
+
+// hasNumbers reports whether any series is named by its number.
+func hasNumbers(c outbound.Columns) bool {
+	return slices.ContainsFunc(c.Numbers, func(n uint32) bool { return n > 0 })
 }
 
 // prepareDeletion encodes a command for each shard, with the metrics that it may have.

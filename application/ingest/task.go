@@ -25,6 +25,7 @@ type Task struct {
 	lowest   uint64 // of the lane when the command got its sequence
 	command  []byte // the sealed command, while it has a session
 	attempts int    // number of failed attempts
+	delayed  bool   // it has paused, was parked, or has lost its session
 
 	// inDoubt is set once a proposal of the command ended without a definite outcome.
 	inDoubt bool
