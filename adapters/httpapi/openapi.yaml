@@ -572,7 +572,7 @@ paths:
     get: &promAnalyze
       operationId: promAnalyzeQuery
       tags: [Prometheus]
-      summary: Describe a PromQL expression as the condition of a rule
+      summary: Describe a PromQL expression for a chart or a rule
       description: An addition to Prometheus' API. The fields of `data` are described in docs/api/rules.md.
       security: *agents
       parameters: [*expression]

@@ -20,6 +20,9 @@ func TestAnalyzeQuery(t *testing.T) {
 		if err := json.Unmarshal([]byte("{"+fields+"}"), &want); err != nil {
 			t.Fatal(err)
 		}
+		if want["unit"] == nil {
+			delete(got.Data, "unit") // nearly every expression has one
+		}
 		if !reflect.DeepEqual(got.Data, want) {
 			t.Errorf("%s: got %s, want %v", query, body, want)
 		}
@@ -42,7 +45,9 @@ func TestAnalyzeQuery(t *testing.T) {
 	f(`(a/b >= (-1.5e-3))`,
 		`"operator":">=","filters":true,"comparison":{"expr":"a / b","operator":">=","threshold":-0.0015}`)
 	f(`1h < (a or b)`, `"operator":"<","filters":true,"comparison":{"expr":"(a or b)","operator":">","threshold":3600}`)
-	f(`rate(a[5m]) / rate(b[10s]) / c`, `"operator":"/","range":10`)
+	f(`rate(a[5m]) / rate(b[10s]) / c`, `"operator":"/","range":10,"changeRanges":[300,10],
+		"withSlowSeries":"rate(a[5m]) / (rate(b[10s]) or (irate(b[5m]) and b)) / c"`)
+	f(`time() - timestamp(a)`, `"operator":"-","unit":{"metrics":["a"],"timestamp":true,"difference":true}`)
 	f(`max_over_time(sum_over_time(a[5s])[75s:5s])`, `"range":75`)
 	f(`max_over_time(sum_over_time(a[5m])[10s:5s])`, `"range":300`)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-// Analysis describes an expression as the condition of a rule.
+// Analysis describes an expression for a chart, or as the condition of a rule.
 type Analysis struct {
 	// Type is the type of its result: vector, scalar, matrix or string.
 	Type string
@@ -20,6 +20,13 @@ type Analysis struct {
 	Comparison *Comparison
 	// Range is the shortest time that one of its ranges covers in an evaluation, or 0 if it has none.
 	Range time.Duration
+	// ChangeRanges are those of its ranges that need two samples, such as that of a rate.
+	ChangeRanges []time.Duration
+	// WithSlowSeries is the expression extended to series that have no two samples in the short ranges of its rates,
+	// or "" if it has no such rate.
+	WithSlowSeries string
+	// Unit is zero if its values are plain numbers.
+	Unit Unit
 }
 
 // Comparison is a condition of the form Expression Operator Threshold.
@@ -35,7 +42,11 @@ func (e *Engine) Analyze(text string) (Analysis, error) {
 	if err != nil {
 		return Analysis{}, invalidQuery(err)
 	}
-	a := Analysis{Type: string(expression.Type()), Filters: isCondition(expression), Range: shortestRange(expression)}
+	a := Analysis{
+		Type: string(expression.Type()), Filters: isCondition(expression), Unit: unitOf(expression),
+		Range: shortestRange(expression), ChangeRanges: changeRanges(expression),
+		WithSlowSeries: withSlowSeries(text, expression),
+	}
 	if binary, ok := unwrapParentheses(expression).(*parser.BinaryExpr); ok {
 		a.Operator, a.Comparison = binary.Op.String(), comparisonOf(binary)
 	}
@@ -101,4 +112,29 @@ func shortestRange(node parser.Node) (shortest time.Duration) {
 		}
 	}
 	return shortest
+}
+
+// appendNodes appends a node and all below it.
+func appendNodes(nodes []parser.Node, root parser.Node) []parser.Node {
+	nodes = append(nodes, root)
+	for child := range parser.ChildrenIter(root) {
+		nodes = appendNodes(nodes, child)
+	}
+	return nodes
+}
+
+// operationOf returns the function or operator that a node applies, or "".
+func operationOf(node parser.Node) string {
+	switch n := node.(type) {
+	case *parser.Call:
+		return n.Func.Name
+	case *parser.AggregateExpr:
+		return n.Op.String()
+	case *parser.BinaryExpr:
+		return n.Op.String()
+	case *parser.UnaryExpr:
+		return n.Op.String()
+	default:
+		return ""
+	}
 }

@@ -52,6 +52,17 @@ func conditionOfChart(t *testing.T, u *user) {
 	u.seeSaved("min_over_time((fill)[11m:15s]) < 0.1")
 	u.await("(document.querySelector('[name=peaks]').click(), true)")
 	u.seeSaved("0.1 > fill")
+
+	u.module("chartrule")
+	u.module("query")
+	f := func(promql, want string) {
+		t.Helper()
+		chart := "mode=promql&promql=" + url.QueryEscape(promql)
+		u.wantResolved(fmt.Sprintf("chartrule.watchedOf(query.read(%q)).then((w) => [w.expr, w.unit])", chart), want)
+	}
+	f(`deriv(fill{tank!~"[ab]"}[$__interval])`, `deriv(fill{tank!~"[ab]"}[1m]),persecond`) // four samples
+	f(`max_over_time(fill[$__interval]) * deriv(fill[1h])`, `max_over_time(fill[15s]) * deriv(fill[1h]),number`)
+	f(`deriv(fill)`, `deriv(fill),number`) // invalid
 }
 
 // slowAndLateSamples makes rules from samples that come every 5 seconds, and evaluates them on others.
@@ -62,6 +73,7 @@ func slowAndLateSamples(t *testing.T, u *user) {
 	var lines strings.Builder
 	for age := 300; age >= 0; age -= 5 {
 		fmt.Fprintf(&lines, "sent_total,host=old value=%d %d\nwait,host=old value=1 %[2]d\n", 300-age, ago(age))
+		fmt.Fprintf(&lines, "mixed_total,host=new,job=fast value=%d %d\n", 300-age, ago(age))
 	}
 	u.ruleRequest(http.MethodPost, "/write", lines.String())
 	f := func(chart, samples string) {
@@ -80,6 +92,10 @@ func slowAndLateSamples(t *testing.T, u *user) {
 	}
 	f("metric=sent_total&agg=series_rate",
 		fmt.Sprintf("sent_total,host=new value=0 %d\nsent_total,host=new value=6000 %d", ago(90), ago(30)))
+	// A slow series joins a sum that has a fast one.
+	f("metric=mixed_total&agg=series_rate",
+		fmt.Sprintf("mixed_total,host=new,job=slow value=0 %d\nmixed_total,host=new,job=slow value=6000 %d",
+			ago(90), ago(30)))
 	// It arrives 55 seconds late, just after the previous evaluation.
 	f("metric=wait&agg=max", fmt.Sprint("wait,host=new value=99 ", ago(114)))
 }

@@ -23,27 +23,40 @@ func (u *user) wantText(expression, want string) {
 	}
 }
 
+// wantResolved is wantText for a promise.
+func (u *user) wantResolved(promise, want string) {
+	u.t.Helper()
+	u.script("window.resolved = undefined; " + promise + ".then(String, String).then((text) => { resolved = text; })")
+	u.await("resolved !== undefined")
+	got, err := browser.Evaluate[string](u.page, "resolved")
+	u.must(err)
+	if got != want {
+		u.t.Errorf("%s gives %q, want %q", promise, got, want)
+	}
+}
+
 func inferredUnits(t *testing.T, u *user) {
 	t.Helper()
 	u.module("unit")
+	u.module("analysis")
 	for promql, want := range map[string]string{
-		"node_boot_time_seconds":                                                  "timestamp",
-		"max(backup_last_success_timestamp_seconds) > 0":                          "timestamp",
-		"timestamp(up)":                                                           "timestamp",
-		"time() - node_boot_time_seconds":                                         "seconds",
-		"node_disk_io_time_seconds_total":                                         "seconds",
-		`free_bytes{path="/"} offset 5m # in 1/2 of hosts`:                        "bytes",
-		"sum by (a_seconds) (rate(sent_bytes_total[5m]))":                         "bytespersecond",
-		"instance:sent_bytes:rate5m":                                              "bytespersecond",
-		"job:errors:ratio_rate5m":                                                 "ratio",
-		"rate(a_seconds_sum[1m]) / rate(a_seconds_count[1m])":                     "seconds",
-		"sum(sum_over_time(a_bytes[1m])) / sum(count_over_time(a_bytes[1m]))":     "bytes",
-		"histogram_quantile(0.9, sum by (le) (rate(a_seconds_bucket[$__range])))": "seconds",
-		"free_bytes > bool 0":                                                     "number",
-		"free_bytes / 1024":                                                       "number",
-		"count(free_bytes)":                                                       "number",
+		"node_boot_time_seconds":                                              "timestamp",
+		"max(backup_last_success_timestamp_seconds) > 0":                      "timestamp",
+		"timestamp(up)":                                                       "timestamp",
+		"time() - node_boot_time_seconds":                                     "seconds",
+		"node_disk_io_time_seconds_total":                                     "seconds",
+		`free_bytes{path="/"} offset 5m # in 1/2 of hosts`:                    "bytes",
+		"sum by (a_seconds) (rate(sent_bytes_total[5m]))":                     "bytespersecond",
+		"instance:sent_bytes:rate5m":                                          "bytespersecond",
+		"job:errors:ratio_rate5m":                                             "ratio",
+		"rate(a_seconds_sum[1m]) / rate(a_seconds_count[1m])":                 "seconds",
+		"sum(sum_over_time(a_bytes[1m])) / sum(count_over_time(a_bytes[1m]))": "bytes",
+		"histogram_quantile(0.9, sum by (le) (rate(a_seconds_bucket[1h])))":   "seconds",
+		"free_bytes > bool 0":                                                 "number",
+		"free_bytes / 1024":                                                   "number",
+		"count(free_bytes)":                                                   "number",
 	} {
-		u.wantText(fmt.Sprintf("unit.unitOf({mode: 'promql', promql: %q})", promql), want)
+		u.wantResolved(fmt.Sprintf("analysis.analyze(%q).then(unit.unitOfExpression)", promql), want)
 	}
 	u.wantText("unit.unitOf({mode: 'form', metric: 'a_bytes', agg: 'series_count'})", "number")
 	u.wantText("unit.unitOf({mode: 'form', metric: 'a_bytes_total', agg: 'series_rate'})", "bytespersecond")

@@ -13,11 +13,20 @@ type (
 		Data   analysisJSON `json:"data"`
 	}
 	analysisJSON struct {
-		Type       string          `json:"type"`
-		Operator   string          `json:"operator,omitempty"`
-		Filters    bool            `json:"filters"`
-		Comparison *comparisonJSON `json:"comparison,omitempty"`
-		Range      float64         `json:"range,omitempty"` // seconds
+		Type           string          `json:"type"`
+		Operator       string          `json:"operator,omitempty"`
+		Filters        bool            `json:"filters"`
+		Comparison     *comparisonJSON `json:"comparison,omitempty"`
+		Range          float64         `json:"range,omitempty"`        // seconds
+		ChangeRanges   []float64       `json:"changeRanges,omitempty"` // seconds
+		WithSlowSeries string          `json:"withSlowSeries,omitempty"`
+		Unit           unitJSON        `json:"unit,omitzero"`
+	}
+	unitJSON struct {
+		Metrics    []string `json:"metrics,omitempty"`
+		Timestamp  bool     `json:"timestamp,omitempty"`
+		PerSecond  bool     `json:"perSecond,omitempty"`
+		Difference bool     `json:"difference,omitempty"`
 	}
 	comparisonJSON struct {
 		Expression string  `json:"expr"`
@@ -26,7 +35,7 @@ type (
 	}
 )
 
-// analyze serves what a rule editor needs to know about an expression.
+// analyze serves what a chart or a rule editor needs to know about an expression.
 func (a *API) analyze(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	text, err := a.expressionToParse(x, r)
 	if err != nil {
@@ -36,8 +45,13 @@ func (a *API) analyze(x *response.Exchange, r *http.Request, _ map[string]string
 	if err != nil {
 		return err
 	}
+	changeRanges := make([]float64, len(found.ChangeRanges))
+	for i, length := range found.ChangeRanges {
+		changeRanges[i] = length.Seconds()
+	}
 	return x.SendValue(r, http.StatusOK, analysisResponseJSON{Status: "success", Data: analysisJSON{
 		Type: found.Type, Operator: found.Operator, Filters: found.Filters,
 		Comparison: (*comparisonJSON)(found.Comparison), Range: found.Range.Seconds(),
+		ChangeRanges: changeRanges, WithSlowSeries: found.WithSlowSeries, Unit: unitJSON(found.Unit),
 	}})
 }

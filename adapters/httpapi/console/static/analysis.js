@@ -1,7 +1,7 @@
 // @ts-check
 // What the node's parser says about an expression.
 
-import { request, url } from "./api.js";
+import { RequestError, request, url } from "./api.js";
 
 /**
  * @typedef {{ expr: string, operator: string, threshold: number }} Comparison
@@ -11,6 +11,9 @@ import { request, url } from "./api.js";
  * @property {boolean} filters whether it has a result only while a condition holds
  * @property {Comparison} [comparison] its parts, if it compares series with a number
  * @property {number} [range] the shortest time that one of its ranges covers, in seconds
+ * @property {number[]} [changeRanges] the ranges that need two samples, in seconds
+ * @property {string} [withSlowSeries] the expression with a fallback for each rate over a short range
+ * @property {{ metrics?: string[], timestamp?: boolean, perSecond?: boolean, difference?: boolean }} [unit]
  */
 
 /**
@@ -21,4 +24,17 @@ import { request, url } from "./api.js";
  */
 export async function analyze(expr, signal) {
   return (await request(url("/api/v1/analyze_query", [["query", expr]]), { signal })).data;
+}
+
+/**
+ * analyzeIfValid returns undefined for an invalid expression.
+ * @param {string} expr
+ */
+export async function analyzeIfValid(expr) {
+  try {
+    return await analyze(expr);
+  } catch (failure) {
+    if (failure instanceof RequestError && failure.status === 400) return undefined;
+    throw failure;
+  }
 }

@@ -1,6 +1,7 @@
 // @ts-check
 // Turns the query of a chart into the values that a rule watches. They do not depend on the chart's time range.
 
+import { analyzeIfValid } from "./analysis.js";
 import { milliseconds, units } from "./format.js";
 import { addsOverTime } from "./functions.js";
 import { spans } from "./range.js";
@@ -20,7 +21,7 @@ import { widthOf, windowOf, windows } from "./windows.js";
 const totalWidth = 5 * units.m;
 const stepMax = 15 * units.s;
 const unscheduledStepMax = 5 * units.s;
-const ofSeveralSamples = /\b(i?rate|increase|i?delta|deriv|predict_linear|changes|resets)\s*\([^[]*\[\$\{?__window/;
+const markerSeconds = 7919; // stands for $__window in an analysis, as a range that nobody writes
 
 /**
  * watchedOf takes the window that the user chose, or else that of the shortest time range, which has the highest peaks.
@@ -33,18 +34,23 @@ export async function watchedOf(chart) {
   const subquery = { ...query, promql: `(${promql}\n)[$__interval:]` }; // depends on the spacing in any case
   const failure = await measureSpacing(subquery);
   if (failure !== undefined) throw failure;
-  const window = query.window === "auto" ? automaticWindow(query) : query.window;
+  const marked = expand(query, { covered: markerSeconds * units.s });
+  const analysis = query.mode === "promql" ? await analyzeIfValid(marked) : undefined; // the editor shows the error
+  const samples = analysis?.changeRanges?.includes(markerSeconds) ? 4 : 0;
+  const window = query.window === "auto" ? automaticWindow(query, samples) : query.window;
   return {
     expr: expand({ ...query, window }, { step: widthOf(window) }),
-    unit: unitOf(chart),
+    unit: unitOf(chart, analysis),
     step: Math.min(stepFor(spacingOf(subquery)), query.window === "auto" ? Infinity : widthOf(window)),
     total: addsOverTime(query) ? widthOf(window) : 0,
   };
 }
 
-/** @param {Query} query */
-function automaticWindow(query) {
-  const samples = query.mode === "promql" && ofSeveralSamples.test(query.promql) ? 4 : 0;
+/**
+ * @param {Query} query
+ * @param {number} samples how many of each series the window must hold
+ */
+function automaticWindow(query, samples) {
   const finest = windowOf(query);
   const least = Math.max(widthOf(finest), samples * spacingOf(query).interval, addsOverTime(query) ? totalWidth : 0);
   return windows.find((window) => milliseconds(window) >= least) ?? finest;

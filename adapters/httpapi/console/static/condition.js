@@ -5,9 +5,10 @@
 import { analyze } from "./analysis.js";
 import { el, field, options } from "./dom.js";
 import { duration } from "./format.js";
+import { skeleton } from "./lexer.js";
 import { notationOf, parseQuantity } from "./quantity.js";
-import { operandOf, withPeaks, withSlowSeries } from "./ruleexpr.js";
-import { skeleton, unitOf } from "./unit.js";
+import { operandOf, withPeaks } from "./ruleexpr.js";
+import { unitOfExpression } from "./unit.js";
 
 /**
  * @typedef {import("./analysis.js").Analysis} Analysis
@@ -48,16 +49,16 @@ export class Condition {
    * the user has yet to enter. It throws if the node cannot analyze the expression.
    * @param {{ expr: string }} rule
    * @param {number} interval of its group, in milliseconds
-   * @returns {Promise<{ expr: string, unit: string, lacking: string }>}
+   * @returns {Promise<{ expr: string, unit?: string, lacking: string }>} a recording rule has only a chart's unit
    */
   async apply(rule, interval) {
     const turn = ++this.turn;
     if (!("alert" in rule) || rule.expr === "") {
       this.root.hidden = this.fields.disabled = true;
-      return { expr: rule.expr, unit: this.unitFor(rule.expr), lacking: "" };
+      return { expr: rule.expr, unit: this.chartUnitFor(rule.expr), lacking: "" };
     }
     const analysis = await analyze(rule.expr);
-    const unit = this.unitFor(rule.expr, analysis.comparison?.expr);
+    const unit = this.chartUnitFor(rule.expr, analysis.comparison?.expr) ?? unitOfExpression(analysis);
     const asks = !analysis.filters || (this.chart !== undefined && analysis.comparison === undefined);
     const text = asks ? this.threshold.value.trim() : "";
     const threshold = parseQuantity(text, unit);
@@ -73,9 +74,9 @@ export class Condition {
    * @param {string} expr
    * @param {string} compared the part of it that is compared with a number
    */
-  unitFor(expr, compared = expr) {
-    if (this.chart && [expr, compared].map(skeleton).includes(skeleton(this.chart.expr))) return this.chart.unit;
-    return unitOf({ mode: "promql", promql: compared, unit: "" });
+  chartUnitFor(expr, compared = expr) {
+    const { chart } = this;
+    return chart && [expr, compared].map(skeleton).includes(skeleton(chart.expr)) ? chart.unit : undefined;
   }
 
   /**
@@ -87,7 +88,8 @@ export class Condition {
   compose(expr, analysis, threshold, interval) {
     const typed = { expr: operandOf(expr, analysis), operator: this.operator.value, threshold };
     if (this.chart !== undefined && this.peaks.checked && interval > 0) {
-      const values = analysis.filters ? typed.expr : withSlowSeries(typed.expr); // a filter's gaps are intended
+      // A chart adapts its ranges to a longer scrape interval, but a saved rule cannot. A filter's gaps are intended.
+      const values = analysis.filters ? typed.expr : operandOf(analysis.withSlowSeries ?? expr, analysis);
       return withPeaks(analysis.comparison ?? { ...typed, expr: values }, { interval, step: this.chart.step });
     }
     return Number.isNaN(threshold) ? expr : `${typed.expr} ${typed.operator} ${threshold}`;

@@ -71,6 +71,12 @@ export function metricNames(promql) {
   return [...new Set(tokenize(promql).filter(({ kind }) => kind === "metric").map(({ text }) => text))];
 }
 
+// skeleton returns an expression without its comments, strings, labels and ranges.
+export function skeleton(promql) {
+  const outside = ({ kind, scope }) => scope === "" && kind !== "string";
+  return significant(tokenize(promql)).filter(outside).map(({ text }) => text).join(" ").replace(/ [}\]]/g, "");
+}
+
 // oneLine returns an equivalent expression without comments and line breaks, for titles.
 export function oneLine(promql) {
   const spaced = (token, i, all) => {

@@ -12,7 +12,7 @@ import { identity, replay, stepOf } from "./replay.js";
 import { RuleValues, pointsWanted } from "./rulevalues.js";
 import { selectorsIn } from "./selector.js";
 import { fired, timeline } from "./timeline.js";
-import { unitOf, withUnit } from "./unit.js";
+import { unitOfExpression, withUnit } from "./unit.js";
 import { caveats, doubts, failureOf, seriesCount, verdict } from "./verdict.js";
 
 const spans = [["1h", "Last hour"], ["6h", "Last 6 hours"], ["1d", "Last day"], ["7d", "Last 7 days"],
@@ -126,7 +126,7 @@ async function evaluate(rule, analysis, group, range, signal) {
   const replays = rule.alerting && !rule.lacking;
   const past = replays ? await replay(rule, group, range, signal, (result) => points.add(result)) : null;
   const read = await points.read(compared, signal);
-  const unit = rule.unit ?? unitOf({ mode: "promql", promql: compared, unit: "" });
+  const unit = rule.unit ?? unitOfExpression(analysis);
   const empty = read.result.length === 0 && await whyEmpty(compared, range, signal);
   return { past, values: { ...read, compared, threshold, unit, nearness, ...empty } };
 }

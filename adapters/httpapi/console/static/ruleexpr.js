@@ -5,22 +5,12 @@ import { tokenize } from "./lexer.js";
 import { promDuration } from "./windows.js";
 
 const overlap = units.m; // of consecutive evaluations, for samples that are sent in batches after their time
-const rateRangeSafe = 2 * units.m; // has two samples at Prometheus' default scrape interval
-const rateOfSelector = /\bi?rate\(((?:[^()[\]"]|"(?:[^"\\]|\\.)*")+)\[(\w+)\]\)/g;
 
 // operandOf returns an expression in a form that a comparison can follow, given its analysis.
 export function operandOf(expr, { type, operator = "" }) {
   const text = expr.trim() + (tokenize(expr.trim()).at(-1).kind === "comment" ? "\n" : "");
   if (type === "scalar") return `vector(${text})`;
   return ["and", "or", "unless"].includes(operator) ? `(${text})` : text;
-}
-
-// withSlowSeries extends an expression to series that have no two samples in the ranges of its rates. A chart adapts its
-// ranges to a longer scrape interval, but a saved rule cannot. The "and" ends a series at its stale marker.
-export function withSlowSeries(expr) {
-  const slow = expr.replace(rateOfSelector, (call, selector, range) =>
-    (parseDuration(range) < rateRangeSafe ? `(irate(${selector}[5m]) and ${selector})` : call));
-  return slow === expr ? expr : `${expr} or ${slow}`;
 }
 
 // withPeaks returns a condition that holds if a comparison did at any step since the previous evaluation. If the

@@ -1,5 +1,6 @@
 // Runs the queries of a chart and turns their results into lines, or into one value for each series.
 
+import { analyze } from "./analysis.js";
 import { now, request } from "./api.js";
 import { partialWindows, runsMax, windowsMax } from "./calendar.js";
 import { caveatsOf } from "./caveats.js";
@@ -9,9 +10,9 @@ import { distinct, named } from "./naming.js";
 import { isTruncation, omissionOf } from "./omitted.js";
 import { counted } from "./pager.js";
 import { hasInput, instantRequest, linesMax, queries, range, requests, shortly, widthOf, windowOf } from "./query.js";
-import { chartRange } from "./request.js";
+import { chartRange, expand } from "./request.js";
 import { measureSpacing, spacingOf } from "./spacing.js";
-import { unitOf } from "./unit.js";
+import { needsAnalysis, unitOf } from "./unit.js";
 import { hasWindows } from "./windows.js";
 
 // runQueries runs all queries of a chart concurrently. It returns the queries (all), what run returns for each
@@ -34,13 +35,10 @@ export async function runQueries(chart, signal) {
 export async function runInstant(chart, signal) {
   const all = queries(chart).filter(hasInput);
   const results = await Promise.all(all.map((query) => run(query, () => [instantRequest(query)], instantOf, signal)));
-  const rows = results.flatMap(({ series }, i) => {
-    const unit = unitOf(all[i]);
-    return series.flatMap(({ labels, metric, name, samples }) => {
-      const withName = metric === undefined ? labels : { __name__: metric, ...labels };
-      return samples.map((sample) => ({ labels: withName, name, ...sample, unit, query: i }));
-    });
-  });
+  const rows = results.flatMap(({ series }, i) => series.flatMap(({ labels, metric, name, samples, unit }) => {
+    const withName = metric === undefined ? labels : { __name__: metric, ...labels };
+    return samples.map((sample) => ({ labels: withName, name, ...sample, unit, query: i }));
+  }));
   return { all, results, rows, sqlRows: chart.view === "table" ? sqlRowsOf(all, results) : null };
 }
 
@@ -52,11 +50,12 @@ async function run(query, requestsOf, convert, signal) {
   const unmeasured = await measureSpacing(query);
   const sent = requestsOf(query);
   try {
-    const [response, caveats] = await Promise.all([
+    const [response, caveats, analysis] = await Promise.all([
       send(sent, signal),
       caveatsOf(query, signal).catch(({ message }) => [`This function may not suit the samples: ${message}`]),
+      needsAnalysis(query) ? analyze(expand(query), signal).catch(() => {}) : undefined, // plain numbers will do
     ]);
-    const { series, received, collapsed } = convert(response, query);
+    const { series, received, collapsed } = convert(response, query, unitOf(query, analysis));
     const { warnings: ofNode = [] } = response;
     const truncated = ofNode.some(isTruncation);
     const omission = await omissionOf(query, { shown: series.length, received, truncated }, signal);
@@ -111,10 +110,10 @@ function spanOf({ times }, chart) {
 // linesOf returns the series to draw, how many were received, and how many values share their series and time with
 // another (collapsed). Each series has the times whose values cover only a part of their window (partial), and says
 // whether that makes them smaller (additive). width is that of the windows, if there are any.
-function linesOf(response, query) {
+function linesOf(response, query, unit) {
   const all = seriesOf(response, query);
   const width = hasWindows(query) ? widthOf(windowOf(query)) : undefined;
-  const common = { unit: unitOf(query), width, partial: partialTimes(query, all), additive: addsOverTime(query) };
+  const common = { unit, width, partial: partialTimes(query, all), additive: addsOverTime(query) };
   const series = greatest(all, linesMax(query)).map((one) =>
     ({ ...one, ...common, omit: isAggregate(query) ? incomparable(one.points, query, common.partial) : [] }));
   const repeated = ({ points }) => points.length - new Map(points).size;
@@ -165,8 +164,8 @@ function ofSeveral(series, query, index) {
 const valueOf = ([, value]) => (typeof value === "string" ? Number(value.replace("Inf", "Infinity")) : value);
 
 // instantOf is like linesOf for the response to an instantRequest.
-function instantOf(response, query) {
-  const series = named(valuesOf(response, query), query);
+function instantOf(response, query, unit) {
+  const series = named(valuesOf(response, query), query).map((one) => ({ ...one, unit }));
   const collapsed = series.reduce((sum, { samples, points = samples }) => sum + points.length - samples.length, 0);
   return { series, received: series.length, collapsed };
 }

@@ -1,7 +1,6 @@
 // The units of values: as chosen, or by the suffixes of metrics' names, such as _seconds and _bytes.
 
 import { bytes, moment, number } from "./format.js";
-import { metricNames, significant, tokenize } from "./lexer.js";
 
 const day = 86400;
 const timeSteps = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200]
@@ -77,39 +76,26 @@ export function unitOfName(name) {
   return base === metric ? unit : difference(unit);
 }
 
+// needsAnalysis reports whether unitOf needs the analysis of a query's expression.
+export const needsAnalysis = (query) => query.mode === "promql" && !(query.unit in known);
+
 // unitOf returns the unit of a query's values: the chosen one, or what the names say.
-export function unitOf(query) {
+export function unitOf(query, analysis) {
   if (query.unit in known) return query.unit;
   if (query.mode === "sql") return "number";
-  if (query.mode === "promql") return unitOfExpression(query.promql);
+  if (query.mode === "promql") return unitOfExpression(analysis);
   if (query.agg.endsWith("count")) return "number";
   const unit = unitOfName(query.metric);
   if (query.agg.endsWith("rate")) return perSecond(unit);
   return ["increase", "delta", "stddev"].includes(query.agg) ? difference(unit) : unit;
 }
 
-// skeleton returns an expression without its comments, strings, labels and ranges.
-export function skeleton(promql) {
-  const outside = ({ kind, scope }) => scope === "" && kind !== "string";
-  return significant(tokenize(promql)).filter(outside).map(({ text }) => text).join(" ").replace(/ [}\]]/g, "");
-}
-
-const thresholds = /([<>]=?|[=!]=)[ -]*[\d.]+(e[+-]?\d+)?/g; // which filter values, and keep their unit
-const unitless = /[*/%^<>=]|\b(count|count_values|changes|resets|absent|group|sgn|(count|absent|present)_over_time)\b/;
-
-// unitOfExpression knows sums and the like of one unit, and averages of a sum and its count. Anything else that is
-// multiplied, divided or counted is a number.
-function unitOfExpression(promql) {
-  const plain = skeleton(promql).replace(thresholds, "");
-  const [dividend, divisor, ...more] = plain.split("/");
-  const isCount = more.length === 0 && /_count\b|\bcount_over_time\b/.test(divisor ?? "") && !/[*+-]/.test(plain);
-  if (isCount && /_sum\b|\bsum_over_time\b/.test(dividend)) return commonUnit(metricNames(dividend));
-  if (unitless.test(plain)) return "number";
-  const names = metricNames(promql);
-  if (/\bhistogram_quantile\b/.test(plain)) return commonUnit(names.map((name) => name.replace(/_bucket$/, "")));
-  const unit = /\btimestamp\s*\(/.test(plain) ? "timestamp" : commonUnit(names);
-  if (/\b(rate|irate|deriv)\b/.test(plain)) return perSecond(unit);
-  return /-|\b(i?delta|increase)\b/.test(plain) ? difference(unit) : unit;
+// unitOfExpression returns the unit of an expression's values, given its analysis. Without one they are numbers.
+export function unitOfExpression(analysis) {
+  const found = analysis?.unit ?? {};
+  const unit = found.timestamp ? "timestamp" : commonUnit(found.metrics ?? []);
+  if (found.perSecond) return perSecond(unit);
+  return found.difference ? difference(unit) : unit;
 }
 
 function commonUnit(names) {

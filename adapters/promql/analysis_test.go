@@ -1,0 +1,74 @@
+package promql
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/promql/parser"
+)
+
+func mustParse(t *testing.T, text string) parser.Expr {
+	t.Helper()
+	expression, err := parser.NewParser(parser.Options{}).ParseExpr(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return expression
+}
+
+func TestUnitOf(t *testing.T) {
+	f := func(text string, want Unit, metrics ...string) {
+		t.Helper()
+		want.Metrics = metrics
+		if got := unitOf(mustParse(t, text)); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, want %+v", text, got, want)
+		}
+	}
+	f(`a{path="/"} offset -5m # 1/2`, Unit{}, "a")
+	f(`1h < max by (count) (b + a + b) > -1`, Unit{}, "a", "b")
+	f(`rate`, Unit{}, "rate")
+	f(`sum(rate(a[1m]))`, Unit{PerSecond: true}, "a")
+	f(`increase(a[1m])`, Unit{Difference: true}, "a")
+	f(`time() - timestamp(a)`, Unit{Timestamp: true, Difference: true}, "a")
+	f(`histogram_quantile(0.9, rate(a_bucket[1m]))`, Unit{}, "a")
+	f(`rate(a_sum[1m]) / (rate(a_count[1m]) > 0)`, Unit{}, "a_sum")
+	f(`sum(sum_over_time(a[1m])) / sum(count_over_time(a[1m]))`, Unit{}, "a")
+	f(`1000 * a_sum / a_count`, Unit{})
+	f(`a_sum / a_count * 1000`, Unit{})
+	f(`a_count / a_sum`, Unit{})
+	f(`rate(a[1m]) / 1024`, Unit{})
+	f(`a > bool 0`, Unit{})
+	f(`COUNT(a)`, Unit{})
+	f(`{job="a"}`, Unit{})
+}
+
+func TestChangeRanges(t *testing.T) {
+	f := func(text string, want ...time.Duration) {
+		t.Helper()
+		if got := changeRanges(mustParse(t, text)); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", text, got, want)
+		}
+	}
+	f(`max_over_time(a[1m]) # rate(a[1m])`)
+	f(`rate(a{b=~"[0-9]"}[1m]) / predict_linear(a[1h], 60)`, time.Minute, time.Hour)
+	f(`deriv(avg_over_time(a[1m])[1h:])`, time.Hour)
+}
+
+func TestWithSlowSeries(t *testing.T) {
+	f := func(text, want string) {
+		t.Helper()
+		if got := withSlowSeries(text, mustParse(t, text)); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+	f(`rate(a[2m]) + increase(a[1m]) + rate(a[1m:]) + rate(a[1m] anchored)`, ``)
+	f(`a{b="rate(a[1m])"} # rate(a[1m])`, ``)
+	f(`(sum(rate(a[1m]))) # c`, `(sum((rate(a[1m]) or (irate(a[5m]) and a)))) # c`)
+	f(`irate (a{b='ä)'}[20s] ) * 8`, `(irate (a{b='ä)'}[20s] ) or (irate(a{b="ä)"}[5m]) and a{b="ä)"})) * 8`)
+	f(`rate(a[1m] offset 1h)`, `(rate(a[1m] offset 1h) or (irate(a[5m] offset 1h) and a offset 1h))`)
+	f(`rate(rate(a[1m])[1m:])`, `rate((rate(a[1m]) or (irate(a[5m]) and a))[1m:])`)
+	f(`topk(scalar(rate(a[1m])), rate(b[1m]))`,
+		`topk(scalar((rate(a[1m]) or (irate(a[5m]) and a))), (rate(b[1m]) or (irate(b[5m]) and b)))`)
+}
