@@ -233,6 +233,9 @@ func manyRules(t *testing.T, u *user) {
 	}
 	file.WriteString("- {name: last, interval: 1s, rules: [{record: same, expr: heat, labels: {room: all}}]}\n")
 	u.ruleRequest(http.MethodPost, "/write", "heat,room=hall value=20\nheat,room=cellar value=12") // within lookback
+	// The preview of a recording rule has a value every 5 minutes, so its last one may be that old.
+	u.ruleRequest(http.MethodPost, "/write", fmt.Sprintf("heat,room=hall value=20 %d\nheat,room=cellar value=12 %[1]d",
+		time.Now().Add(-10*time.Minute).UnixNano()))
 	u.ruleRequest(http.MethodPut, "/rules/many", file.String())
 	u.awaitResponse("/api/v1/rules?rule_name[]=same", "lastError")
 	u.visit("#/alerts?view=rules")
