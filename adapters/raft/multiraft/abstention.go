@@ -13,38 +13,47 @@ const (
 // abstention keeps a former leader out of elections. Its times are ticks since the replica's start.
 type abstention struct {
 	now, until int
+	startTerm  uint64         // that was stored at the start
+	mayHaveLed bool           // in that term or a later one; only then does it abstain
 	responded  map[uint64]int // when each other replica last responded to a pre-vote
 	rejected   bool           // one rejected it, and so may have entries that this replica lost
 }
 
-// abstainIfFormerLeader keeps a replica that may have led its last term out of the next election. No leader is left to
+// planAbstention keeps a replica that may have led the last term out of the next election. No leader is left to
 // reveal a lost tail of its log, and with its vote a lagging follower could win against the only one that has the
 // entries. With fewer than three voters every election needs all of them anyway.
-func (r *Replica) abstainIfFormerLeader() {
-	if r.hardState.vote == r.id && len(r.confState.GetVoters()) > 2 {
-		r.abstention = abstention{until: abstainTicks, responded: map[uint64]int{}}
+func (r *Replica) planAbstention() {
+	r.abstention = abstention{
+		until: abstainTicks, startTerm: r.term, mayHaveLed: r.hardState.vote == r.id, responded: map[uint64]int{},
 	}
 }
 
 // filterWhileAbstaining reports whether a message must be hidden from raft because it would let the replica vote or
-// win. A message from a leader ends that.
+// win. That ends when there is a leader.
 func (r *Replica) filterWhileAbstaining(m *raftpb.Message) bool {
-	if r.abstention.now >= r.abstention.until {
+	a := &r.abstention
+	if r.leader == r.id {
+		a.until = 0
+	}
+	if a.now >= a.until {
 		return false
 	}
 	switch m.GetType() {
 	case raftpb.MsgPreVoteResp:
 		r.extendAbstention(m)
-		return true
-	case raftpb.MsgVote, raftpb.MsgPreVote, raftpb.MsgVoteResp:
-		return true
+	case raftpb.MsgVote, raftpb.MsgPreVote:
+		// A reverted disk does not show the terms that the replica led after its snapshot.
+		a.mayHaveLed = a.mayHaveLed || m.GetLogTerm() > a.startTerm
+	case raftpb.MsgVoteResp:
 	case raftpb.MsgApp, raftpb.MsgHeartbeat:
 		if m.GetTerm() >= r.term {
-			r.abstention.until = 0
+			a.until = 0
 		}
+		return false
 	default:
+		return false
 	}
-	return false
+	return a.mayHaveLed && len(r.confState.GetVoters()) > 2
 }
 
 // extendAbstention gives the others more time while those that respond to pre-votes are a quorum. A replica with a slow

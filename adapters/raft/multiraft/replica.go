@@ -160,7 +160,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r.recovered = r.commit
 	r.logTime.seen = rec.Applied.LogTime
 	r.hardState.term, r.hardState.vote = r.term, rec.Stored.HardState.GetVote()
-	r.abstainIfFormerLeader()
+	r.planAbstention()
 	r.planTermSkip(c.ReadNonce)
 	r.reads.nonce = c.ReadNonce
 	r.retention = retention{budget: c.RetentionBudget, diskShort: c.DiskShort, durable: rec.Applied.Index}

@@ -413,7 +413,7 @@ func TestVoteIsPersistedBeforeResponse(t *testing.T) {
 	m.holdAppends = true
 	c.step(m, Receive{&raftpb.Message{
 		Type: raftpb.MsgVote.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(5)),
-		Index: new(uint64(9)), LogTerm: new(uint64(4)),
+		Index: new(uint64(9)), LogTerm: new(foundingPoint.Term),
 	}})
 	if len(c.wire) != 0 || len(m.heldAppends) != 1 {
 		t.Fatalf("%d messages and %d writes, want only the write", len(c.wire), len(m.heldAppends))

@@ -70,6 +70,8 @@ func TestLateVoteRequestRespectsLeader(t *testing.T) {
 		t.Helper()
 		c, late := revertQuorum(t)
 		c.start(late)
+		c.drop = func(*raftpb.Message) bool { return true }
+		c.pass(abstainTicks)
 		var delayed []*raftpb.Message
 		c.drop = func(m *raftpb.Message) bool {
 			if m.GetType() != raftpb.MsgVote {
@@ -130,5 +132,29 @@ func TestRestartedFollowerDeposesNobody(t *testing.T) {
 		if got := c.leader().core.term; got != term {
 			t.Fatalf("term %d, want %d", got, term)
 		}
+	})
+}
+
+// TestLeaderRevertedToFollowerElectsNoLaggingReplica restarts a leader at once from a snapshot that precedes its
+// election. Only one follower has its last entry.
+func TestLeaderRevertedToFollowerElectsNoLaggingReplica(t *testing.T) {
+	forSeeds(t, func(t *testing.T, _ int) {
+		t.Helper()
+		c := newCluster(t, Limits{}, 1, 2, 3)
+		intact := c.leader()
+		lost, lags := c.others(intact)[0], c.others(intact)[1]
+		snapshot := lost.log.mu.groups[testGroup].state
+		c.step(intact, TransferLeader{To: lost.id})
+		c.pass(electionTicks)
+		c.commitWithout(lost, lags)
+		lost.down = true
+		lost.cutLog(snapshot.Last)
+		lost.log.mu.groups[testGroup].state.HardState = snapshot.HardState
+		c.start(lost)
+		if next := c.leader(); next != intact {
+			t.Fatalf("member %d leads, want %d, which alone has the acknowledged entry", next.id, intact.id)
+		}
+		c.pass(electionTicks)
+		c.wantApplied(lost, "x")
 	})
 }
