@@ -108,7 +108,8 @@ func DuplicateNodes(duplicates []string) string {
 
 // divergedRemedy says how to save the samples of a diverged replica.
 const divergedRemedy = "stop the node, keep its DATA_DIR, and start it with an empty one; raftmetrics recover makes " +
-	"a single node of the kept one alone, from which raftmetrics export reads the samples"
+	"a single node of the kept one alone, from which raftmetrics export reads the samples; but if several nodes " +
+	"report this, empty none: stop all nodes, and run raftmetrics recover on their directories"
 
 // ReplicaCorrupt checks replicas that are corrupt or have lost entries, and those that alone have acknowledged samples.
 func ReplicaCorrupt(corrupt, apart []cluster.RaftGroup) string {

@@ -38,6 +38,7 @@ func TestRules(t *testing.T) {
 	f(ReplicaCorrupt(nil, nil), none)
 	f(ReplicaCorrupt(groups, nil), "2 replicas on this node are corrupt")
 	f(ReplicaCorrupt(groups, groups), "of shard 1, shard 2: stop the node, keep its DATA_DIR")
+	f(ReplicaCorrupt(nil, groups), "if several nodes report this, empty none")
 	f(LogShortened(nil), none)
 	f(LogShortened(groups), "seen at 2 replicas")
 	f(ReplicasAdded(nil, 8), none)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
@@ -63,26 +64,46 @@ func (w *world) awaitVerdict(nodes []*fleet.Node) (rejected *fleet.Node, err err
 	return rejected, err
 }
 
-func (h health) asksForReplacement() bool {
-	isDiverged := func(p problem) bool { return p.Code == "replica_corrupt" && strings.Contains(p.Message, "set back") }
-	return h.shows("not_a_member") || h.shows("quarantine_kept") || slices.ContainsFunc(h.Problems, isDiverged)
+// divergenceReportMax is how long the manual says to run reverted nodes before their /health counts.
+const divergenceReportMax = 15 * time.Second
+
+// countDiverged returns how many nodes report a diverged replica at a time.
+func (w *world) countDiverged(at time.Time) (count int, err error) {
+	err = w.await(0, func(ctx context.Context, _ *node.Client) error {
+		if time.Now().Before(at) {
+			return errNotYet
+		}
+		count = 0
+		for _, n := range w.Nodes {
+			h, err := healthOf(ctx, n)
+			if err != nil {
+				return err
+			}
+			if h.hasDiverged() {
+				count++
+			}
+		}
+		return nil
+	})
+	return count, err
 }
 
-// recoverSamples makes a single node of one directory, and reads from it.
-func (w *world) recoverSamples(from string, q oracle.Query) (samples []oracle.Sample, err error) {
+func (h health) asksForReplacement() bool { return h.shows("not_a_member") || h.hasDiverged() }
+
+func (h health) hasDiverged() bool {
+	isDiverged := func(p problem) bool { return p.Code == "replica_corrupt" && strings.Contains(p.Message, "set back") }
+	return h.shows("quarantine_kept") || slices.ContainsFunc(h.Problems, isDiverged)
+}
+
+// recoverSamples makes a single node of directories, and reads from it.
+func (w *world) recoverSamples(q oracle.Query, from ...string) (samples []oracle.Sample, err error) {
 	dir := filepath.Join(w.dir, w.unique("recovered"))
 	defer func() { must(w.t, os.RemoveAll(dir)) }()
-	if err := command(
-		"recover",
-		"--from",
-		from,
-		"--to",
-		dir,
-		"--allow-missing-shards",
-	)(
-		w.ctx,
-		w.Nodes[0].Client,
-	); err != nil {
+	args := []string{"recover", "--to", dir, "--allow-missing-shards"}
+	for _, source := range from {
+		args = append(args, "--from", source)
+	}
+	if err := command(args...)(w.ctx, w.Nodes[0].Client); err != nil {
 		return nil, err
 	}
 	recovered, err := node.Start(w.ctx, nodetest.Binary(), dir, w.options...)

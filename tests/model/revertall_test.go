@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -16,6 +17,7 @@ import (
 type reversion struct {
 	w        *world
 	recent   oracle.Query    // selects the samples of this step
+	started  time.Time       // when all nodes listened again
 	series   []string        // that began during this step
 	doubtful []oracle.Sample // some snapshot lacks them
 	held     []oracle.Sample // those of them that are in the shard files of a snapshot
@@ -56,7 +58,33 @@ func (w *world) revertAll() error {
 		w.notef("(%s is late)", late.Name)
 		w.launch(late)
 	}
-	return inOrder(r.writeThroughAll, func() error { return w.audit(untimed) }, w.healAndAudit, r.checkRecoverable)
+	return inOrder(
+		r.writeThroughAll, func() error { return w.audit(untimed) },
+		r.recoverIfSeveralDiverge, w.healAndAudit, r.checkRecoverable,
+	)
+}
+
+// recoverIfSeveralDiverge follows the manual: it watches /health, and gives the cluster up if several nodes have
+// diverged, each in another Raft group. Their directories must then yield the samples of this step.
+func (r *reversion) recoverIfSeveralDiverge() error {
+	w := r.w
+	diverged, err := w.countDiverged(r.started.Add(divergenceReportMax))
+	if err != nil || diverged < 2 {
+		return err
+	}
+	w.notef("(%d have diverged; recovers)", diverged)
+	for _, n := range w.Nodes {
+		w.kill(n)
+		w.kept = append(w.kept, n.Dir)
+	}
+	recovered, err := w.recoverSamples(r.recent, w.kept...)
+	if err != nil {
+		return err
+	}
+	acknowledged := slices.DeleteFunc(slices.Clone(w.samples[r.recent.Kind]), func(s oracle.Sample) bool {
+		return s.At.Before(r.recent.From)
+	})
+	return cmp.Or(r.checkKept(without(slices.Concat(acknowledged, r.held), recovered)), errClusterEnded)
 }
 
 func (w *world) shuffledNodes() (nodes []*fleet.Node) {
@@ -143,6 +171,7 @@ func (r *reversion) writeThroughAll() error {
 			return err
 		}
 	}
+	r.started = time.Now()
 	for range 3 {
 		for _, n := range r.w.Nodes {
 			if err := r.write(n, r.series); err != nil {
@@ -170,10 +199,14 @@ func (r *reversion) adoptSurvivors() error {
 
 // checkRecoverable expects what a snapshot held in the cluster, or in a directory that /health has said to keep.
 func (r *reversion) checkRecoverable() error {
+	return r.checkKept(without(r.held, r.w.samples[r.recent.Kind]))
+}
+
+// checkKept expects each missing sample in one of the kept directories.
+func (r *reversion) checkKept(missing []oracle.Sample) error {
 	stored := r.w.samples[r.recent.Kind]
-	missing := without(r.held, stored)
 	for _, dir := range r.w.kept {
-		recovered, err := r.w.recoverSamples(dir, r.recent)
+		recovered, err := r.w.recoverSamples(r.recent, dir)
 		if err != nil {
 			return err
 		}

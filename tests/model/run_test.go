@@ -15,6 +15,8 @@ import (
 var (
 	errSkip  = errors.New("the step does not apply")
 	errCrash = errors.New("a node crashed")
+	// errClusterEnded is no finding: the manual's remedy has saved the samples, and left no cluster for further steps.
+	errClusterEnded = errors.New("the cluster was replaced by recover")
 )
 
 // run executes a script, and then settles. It returns "" or the kind of its first finding: "crash" or a step's name.
@@ -46,6 +48,10 @@ func run(t *testing.T, s script, total *tally) (first string) {
 		total.count(st.name)
 		if err == nil {
 			continue
+		}
+		if errors.Is(err, errClusterEnded) {
+			t.Logf("%s: %v", st.name, err)
+			break
 		}
 		if errors.Is(err, errCrash) {
 			st.name = "crash"
