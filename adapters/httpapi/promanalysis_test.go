@@ -46,8 +46,12 @@ func TestAnalyzeQuery(t *testing.T) {
 		`"operator":">=","filters":true,"comparison":{"expr":"a / b","operator":">=","threshold":-0.0015}`)
 	f(`1h < (a or b)`, `"operator":"<","filters":true,"comparison":{"expr":"(a or b)","operator":">","threshold":3600}`)
 	f(`rate(a[5m]) / rate(b[10s]) / c`, `"operator":"/","range":10,"changeRanges":[300,10],
-		"withSlowSeries":"rate(a[5m]) / (rate(b[10s]) or (irate(b[5m]) and b)) / c"`)
+		"withSlowSeries":"(rate(a[5m]) / rate(b[10s]) / c) or (rate(a[5m]) / rate(b[5m]) / c) `+
+		`unless last_over_time((rate(a[5m]) / rate(b[10s]) / c)[5m:15s])"`)
 	f(`time() - timestamp(a)`, `"operator":"-","unit":{"metrics":["a"],"timestamp":true,"difference":true}`)
-	f(`max_over_time(sum_over_time(a[5s])[75s:5s])`, `"range":75`)
-	f(`max_over_time(sum_over_time(a[5m])[10s:5s])`, `"range":300`)
+	f(`max_over_time(sum_over_time(a[5s])[75s:5s])`, `"range":75,"totalRanges":[5]`)
+	f(`max_over_time(sum_over_time(a[5m])[10s:5s])`, `"range":300,"totalRanges":[300]`)
+	f(`topk(3, a @ END())`, `"sorts":true,"usesStartOrEnd":true`)
+	f(`max_over_time(a[1m:] @ start())`, `"range":60,"usesStartOrEnd":true`)
+	f(`sorted_items{user="a@end.example"}`, ``)
 }

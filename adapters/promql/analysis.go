@@ -22,8 +22,14 @@ type Analysis struct {
 	Range time.Duration
 	// ChangeRanges are those of its ranges that need two samples, such as that of a rate.
 	ChangeRanges []time.Duration
-	// WithSlowSeries is the expression extended to series that have no two samples in the short ranges of its rates,
-	// or "" if it has no such rate.
+	// TotalRanges are those of its ranges that its values grow with, such as that of a sum_over_time.
+	TotalRanges []time.Duration
+	// UsesStartOrEnd reports whether it refers to the start or the end of the query.
+	UsesStartOrEnd bool
+	// Sorts reports whether it orders series.
+	Sorts bool
+	// WithSlowSeries is the expression extended to results whose series have no two samples in the short ranges of
+	// its rates, or "" if it has no such rate.
 	WithSlowSeries string
 	// Unit is zero if its values are plain numbers.
 	Unit Unit
@@ -42,15 +48,37 @@ func (e *Engine) Analyze(text string) (Analysis, error) {
 	if err != nil {
 		return Analysis{}, invalidQuery(err)
 	}
+	nodes := appendNodes(nil, expression)
 	a := Analysis{
 		Type: string(expression.Type()), Filters: isCondition(expression), Unit: unitOf(expression),
-		Range: shortestRange(expression), ChangeRanges: changeRanges(expression),
-		WithSlowSeries: withSlowSeries(text, expression),
+		Range: shortestRange(expression), ChangeRanges: changeRanges(expression), TotalRanges: totalRanges(expression),
+		UsesStartOrEnd: slices.ContainsFunc(nodes, usesStartOrEnd), Sorts: slices.ContainsFunc(nodes, sortsSeries),
+		WithSlowSeries: withSlowSeries(expression),
 	}
 	if binary, ok := unwrapParentheses(expression).(*parser.BinaryExpr); ok {
 		a.Operator, a.Comparison = binary.Op.String(), comparisonOf(binary)
 	}
 	return a, nil
+}
+
+func usesStartOrEnd(node parser.Node) bool {
+	switch n := node.(type) {
+	case *parser.VectorSelector:
+		return n.StartOrEnd != 0
+	case *parser.SubqueryExpr:
+		return n.StartOrEnd != 0
+	default:
+		return false
+	}
+}
+
+func sortsSeries(node parser.Node) bool {
+	switch operationOf(node) {
+	case "sort", "sort_desc", "sort_by_label", "sort_by_label_desc", "topk", "bottomk":
+		return true
+	default:
+		return false
+	}
 }
 
 // isCondition does not look into arithmetic, where a comparison is a guard, as in a / (b > 0).

@@ -56,19 +56,19 @@ func TestChangeRanges(t *testing.T) {
 	f(`deriv(avg_over_time(a[1m])[1h:])`, time.Hour)
 }
 
-func TestWithSlowSeries(t *testing.T) {
-	f := func(text, want string) {
+func TestTotalRanges(t *testing.T) {
+	f := func(text string, want ...time.Duration) {
 		t.Helper()
-		if got := withSlowSeries(text, mustParse(t, text)); got != want {
-			t.Errorf("%s: got %s, want %s", text, got, want)
+		if got := totalRanges(mustParse(t, text)); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", text, got, want)
 		}
 	}
-	f(`rate(a[2m]) + increase(a[1m]) + rate(a[1m:]) + rate(a[1m] anchored)`, ``)
-	f(`a{b="rate(a[1m])"} # rate(a[1m])`, ``)
-	f(`(sum(rate(a[1m]))) # c`, `(sum((rate(a[1m]) or (irate(a[5m]) and a)))) # c`)
-	f(`irate (a{b='ä)'}[20s] ) * 8`, `(irate (a{b='ä)'}[20s] ) or (irate(a{b="ä)"}[5m]) and a{b="ä)"})) * 8`)
-	f(`rate(a[1m] offset 1h)`, `(rate(a[1m] offset 1h) or (irate(a[5m] offset 1h) and a offset 1h))`)
-	f(`rate(rate(a[1m])[1m:])`, `rate((rate(a[1m]) or (irate(a[5m]) and a))[1m:])`)
-	f(`topk(scalar(rate(a[1m])), rate(b[1m]))`,
-		`topk(scalar((rate(a[1m]) or (irate(a[5m]) and a))), (rate(b[1m]) or (irate(b[5m]) and b)))`)
+	f(`sum(sum_over_time(a{path="a / b"}[1m])) / 1024`, time.Minute)
+	f(`round(increase(a[1m])) - count_over_time(b[1h:]) > 0`, time.Minute, time.Hour)
+	f(`increase(a[1m]) / increase(a[1d])`, time.Minute)
+	f(`sum_over_time(a[1m])/count_over_time(a[1m])`)
+	f(`increase(a[1m]) / 60 + increase(a[1m]) / 1m + increase(a[1m]) / (60000 / 1000)`)
+	f(`histogram_quantile(0.9, increase(a[1m]))`)
+	f(`max_over_time(delta[1m]) and count_over_time(a[1m]) > 3`)
+	f(`increase(a[1m]) > bool 0`)
 }

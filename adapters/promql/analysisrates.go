@@ -1,17 +1,19 @@
 package promql
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
 const (
 	rateRangeSafe = 2 * time.Minute // has two samples at Prometheus' default scrape interval
 	slowRateRange = 5 * time.Minute
+	presenceStep  = 15 * time.Second
 )
 
 // changeFunctions compare the samples in the range that is their first argument.
@@ -21,51 +23,71 @@ var changeFunctions = []string{
 
 func changeRanges(expression parser.Expr) (ranges []time.Duration) {
 	for _, call := range callsOf(expression, changeFunctions...) {
-		switch argument := unwrapParentheses(call.Args[0]).(type) {
-		case *parser.MatrixSelector:
-			ranges = append(ranges, argument.Range)
-		case *parser.SubqueryExpr:
-			ranges = append(ranges, argument.Range)
-		}
+		ranges = append(ranges, rangeOfCall(call))
 	}
 	return ranges
 }
 
-// withSlowSeries gives each short rate a fallback of its own: one for the whole expression would not apply to a sum
-// that has any fast series. The "and" ends a series at its stale marker.
-func withSlowSeries(text string, expression parser.Expr) string {
-	var extended []byte
-	copied := 0
-	for _, call := range callsOf(expression, "rate", "irate") {
-		matrix, ok := unwrapParentheses(call.Args[0]).(*parser.MatrixSelector)
-		if !ok || !needsSlowFallback(matrix) {
-			continue
-		}
-		start, end := int(call.PosRange.Start), int(call.PosRange.End)
-		slow := &parser.MatrixSelector{VectorSelector: matrix.VectorSelector, Range: slowRateRange}
-		extended = append(extended, text[copied:start]...)
-		extended = fmt.Appendf(extended, "(%s or (irate(%s) and %s))", text[start:end], slow, matrix.VectorSelector)
-		copied = end
+// rangeOfCall returns the range that is the first argument of a call.
+func rangeOfCall(call *parser.Call) time.Duration {
+	switch argument := unwrapParentheses(call.Args[0]).(type) {
+	case *parser.MatrixSelector:
+		return argument.Range
+	case *parser.SubqueryExpr:
+		return argument.Range
+	default:
+		return 0
 	}
-	if copied == 0 {
+}
+
+// withSlowSeries adds the results that an expression has only with longer rates. A result that it had itself within
+// that longer range has ended, and gets no fallback.
+func withSlowSeries(expression parser.Expr) string {
+	short := shortRates(expression)
+	if len(short) == 0 || expression.Type() != parser.ValueTypeVector {
 		return ""
 	}
-	return string(extended) + text[copied:]
+	for matrix := range short {
+		matrix.Range = slowRateRange
+	}
+	slow := expression.String()
+	for matrix, length := range short {
+		matrix.Range = length
+	}
+	return fmt.Sprintf("(%[1]s) or (%[2]s) unless last_over_time((%[1]s)[%[3]s:%[4]s])",
+		expression, slow, model.Duration(slowRateRange), model.Duration(presenceStep))
+}
+
+// shortRates returns the arguments of the rates that need a fallback, each with its range.
+func shortRates(expression parser.Expr) map[*parser.MatrixSelector]time.Duration {
+	short := map[*parser.MatrixSelector]time.Duration{}
+	for _, call := range callsOf(expression, "rate", "irate") {
+		matrix, ok := unwrapParentheses(call.Args[0]).(*parser.MatrixSelector)
+		if ok && needsSlowFallback(matrix) {
+			short[matrix] = matrix.Range
+		}
+	}
+	return short
 }
 
 // needsSlowFallback excludes computed ranges, whose length is unknown, and those that look beyond their ends anyway.
+// It also excludes selectors of several metrics, whose rate fails if the range has two with the same labels.
 func needsSlowFallback(matrix *parser.MatrixSelector) bool {
 	selector, ok := matrix.VectorSelector.(*parser.VectorSelector)
-	return ok && !selector.Anchored && !selector.Smoothed && matrix.RangeExpr == nil && matrix.Range < rateRangeSafe
+	if !ok || selector.Anchored || selector.Smoothed || matrix.RangeExpr != nil {
+		return false
+	}
+	return matrix.Range < rateRangeSafe && slices.ContainsFunc(selector.LabelMatchers, func(m *labels.Matcher) bool {
+		return m.Name == model.MetricNameLabel && m.Type == labels.MatchEqual
+	})
 }
 
-// callsOf returns the calls of some functions in the order of the text.
+// callsOf returns the calls of some functions.
 func callsOf(expression parser.Expr, functions ...string) (calls []*parser.Call) {
 	for _, node := range appendNodes(nil, expression) {
 		if call, ok := node.(*parser.Call); ok && slices.Contains(functions, call.Func.Name) {
 			calls = append(calls, call)
 		}
 	}
-	slices.SortFunc(calls, func(a, b *parser.Call) int { return cmp.Compare(a.PosRange.Start, b.PosRange.Start) })
 	return calls
 }

@@ -162,7 +162,7 @@ func previewOfTooMuch(t *testing.T, u *user) {
 			return { ok: true, status: 200, text: async () => '{"data":{"result":[' + result + "]}}" };
 		};
 		replay.replay(rule, group, range).then((past) => {
-			window.notes = verdict.caveats(rule, group, past, range).join(" ");
+			window.notes = verdict.caveats(rule, {}, group, past, range).join(" ");
 			window.days = Math.round((past.to - past.from) / 86400e3);
 		});
 		0 }`)

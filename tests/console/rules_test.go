@@ -45,6 +45,7 @@ func TestRules(t *testing.T) {
 	u.run("a thousand rules", manyRules)
 	u.run("the preview draws the group's evaluations", previewDrawsEvaluations)
 	u.run("the condition of a chart", conditionOfChart)
+	u.run("failing analysis", failingAnalysis)
 	u.run("the rule of a chart sees slow and late samples", slowAndLateSamples)
 	u.run("expressions", ruleExpressions)
 	u.run("a token that may only read saves nothing", func(_ *testing.T, u *user) {

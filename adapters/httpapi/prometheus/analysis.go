@@ -2,6 +2,7 @@ package prometheus
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 )
@@ -19,6 +20,9 @@ type (
 		Comparison     *comparisonJSON `json:"comparison,omitempty"`
 		Range          float64         `json:"range,omitempty"`        // seconds
 		ChangeRanges   []float64       `json:"changeRanges,omitempty"` // seconds
+		TotalRanges    []float64       `json:"totalRanges,omitempty"`  // seconds
+		UsesStartOrEnd bool            `json:"usesStartOrEnd,omitempty"`
+		Sorts          bool            `json:"sorts,omitempty"`
 		WithSlowSeries string          `json:"withSlowSeries,omitempty"`
 		Unit           unitJSON        `json:"unit,omitzero"`
 	}
@@ -45,13 +49,19 @@ func (a *API) analyze(x *response.Exchange, r *http.Request, _ map[string]string
 	if err != nil {
 		return err
 	}
-	changeRanges := make([]float64, len(found.ChangeRanges))
-	for i, length := range found.ChangeRanges {
-		changeRanges[i] = length.Seconds()
-	}
 	return x.SendValue(r, http.StatusOK, analysisResponseJSON{Status: "success", Data: analysisJSON{
 		Type: found.Type, Operator: found.Operator, Filters: found.Filters,
 		Comparison: (*comparisonJSON)(found.Comparison), Range: found.Range.Seconds(),
-		ChangeRanges: changeRanges, WithSlowSeries: found.WithSlowSeries, Unit: unitJSON(found.Unit),
+		ChangeRanges: inSeconds(found.ChangeRanges), TotalRanges: inSeconds(found.TotalRanges),
+		UsesStartOrEnd: found.UsesStartOrEnd, Sorts: found.Sorts,
+		WithSlowSeries: found.WithSlowSeries, Unit: unitJSON(found.Unit),
 	}})
+}
+
+func inSeconds(ranges []time.Duration) []float64 {
+	lengths := make([]float64, len(ranges))
+	for i, length := range ranges {
+		lengths[i] = length.Seconds()
+	}
+	return lengths
 }

@@ -12,7 +12,10 @@ import { RequestError, request, url } from "./api.js";
  * @property {Comparison} [comparison] its parts, if it compares series with a number
  * @property {number} [range] the shortest time that one of its ranges covers, in seconds
  * @property {number[]} [changeRanges] the ranges that need two samples, in seconds
- * @property {string} [withSlowSeries] the expression with a fallback for each rate over a short range
+ * @property {number[]} [totalRanges] the ranges that its values grow with, in seconds
+ * @property {boolean} [usesStartOrEnd] whether it refers to the start or the end of the query
+ * @property {boolean} [sorts] whether it orders series
+ * @property {string} [withSlowSeries] the expression with a fallback for results that its rates are too short for
  * @property {{ metrics?: string[], timestamp?: boolean, perSecond?: boolean, difference?: boolean }} [unit]
  */
 
@@ -29,10 +32,11 @@ export async function analyze(expr, signal) {
 /**
  * analyzeIfValid returns undefined for an invalid expression.
  * @param {string} expr
+ * @param {AbortSignal} [signal]
  */
-export async function analyzeIfValid(expr) {
+export async function analyzeIfValid(expr, signal) {
   try {
-    return await analyze(expr);
+    return await analyze(expr, signal);
   } catch (failure) {
     if (failure instanceof RequestError && failure.status === 400) return undefined;
     throw failure;

@@ -1,9 +1,8 @@
 // @ts-check
 // Turns the query of a chart into the values that a rule watches. They do not depend on the chart's time range.
 
-import { analyzeIfValid } from "./analysis.js";
 import { milliseconds, units } from "./format.js";
-import { addsOverTime } from "./functions.js";
+import { addsOverTime, analyzeQuery, comparesSamples } from "./queryanalysis.js";
 import { spans } from "./range.js";
 import { expand } from "./request.js";
 import { measureSpacing, spacingOf } from "./spacing.js";
@@ -21,7 +20,6 @@ import { widthOf, windowOf, windows } from "./windows.js";
 const totalWidth = 5 * units.m;
 const stepMax = 15 * units.s;
 const unscheduledStepMax = 5 * units.s;
-const markerSeconds = 7919; // stands for $__window in an analysis, as a range that nobody writes
 
 /**
  * watchedOf takes the window that the user chose, or else that of the shortest time range, which has the highest peaks.
@@ -34,25 +32,24 @@ export async function watchedOf(chart) {
   const subquery = { ...query, promql: `(${promql}\n)[$__interval:]` }; // depends on the spacing in any case
   const failure = await measureSpacing(subquery);
   if (failure !== undefined) throw failure;
-  const marked = expand(query, { covered: markerSeconds * units.s });
-  const analysis = query.mode === "promql" ? await analyzeIfValid(marked) : undefined; // the editor shows the error
-  const samples = analysis?.changeRanges?.includes(markerSeconds) ? 4 : 0;
-  const window = query.window === "auto" ? automaticWindow(query, samples) : query.window;
+  const analysis = await analyzeQuery(query);
+  const window = query.window === "auto" ? automaticWindow(query, analysis) : query.window;
   return {
     expr: expand({ ...query, window }, { step: widthOf(window) }),
     unit: unitOf(chart, analysis),
     step: Math.min(stepFor(spacingOf(subquery)), query.window === "auto" ? Infinity : widthOf(window)),
-    total: addsOverTime(query) ? widthOf(window) : 0,
+    total: addsOverTime(query, analysis) ? widthOf(window) : 0,
   };
 }
 
 /**
  * @param {Query} query
- * @param {number} samples how many of each series the window must hold
+ * @param {import("./analysis.js").Analysis} [analysis]
  */
-function automaticWindow(query, samples) {
+function automaticWindow(query, analysis) {
   const finest = windowOf(query);
-  const least = Math.max(widthOf(finest), samples * spacingOf(query).interval, addsOverTime(query) ? totalWidth : 0);
+  const forSamples = comparesSamples(analysis) ? 4 * spacingOf(query).interval : 0;
+  const least = Math.max(widthOf(finest), forSamples, addsOverTime(query, analysis) ? totalWidth : 0);
   return windows.find((window) => milliseconds(window) >= least) ?? finest;
 }
 

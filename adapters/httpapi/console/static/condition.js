@@ -89,7 +89,7 @@ export class Condition {
     const typed = { expr: operandOf(expr, analysis), operator: this.operator.value, threshold };
     if (this.chart !== undefined && this.peaks.checked && interval > 0) {
       // A chart adapts its ranges to a longer scrape interval, but a saved rule cannot. A filter's gaps are intended.
-      const values = analysis.filters ? typed.expr : operandOf(analysis.withSlowSeries ?? expr, analysis);
+      const values = analysis.filters ? typed.expr : analysis.withSlowSeries ?? typed.expr;
       return withPeaks(analysis.comparison ?? { ...typed, expr: values }, { interval, step: this.chart.step });
     }
     return Number.isNaN(threshold) ? expr : `${typed.expr} ${typed.operator} ${threshold}`;

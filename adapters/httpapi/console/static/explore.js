@@ -137,7 +137,7 @@ class Explorer {
       el("a", { href: address({ ...query, view }), "aria-current": view === query.view ? "true" : null }, label);
     patch(this.tabs, Object.entries(viewLabels).map(tab));
     for (const view of [this.lines, this.instant]) view.setVisible(view === this.view);
-    this.fillDerived(queries(query).filter(hasInput).flatMap(this.view.requests));
+    this.fillDerived(queries(query).filter(hasInput).flatMap((one) => this.view.requests(one)));
   }
 
   // fillDerived shows what depends on the window, which can change once the spacing of the samples is known.

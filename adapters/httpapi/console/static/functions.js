@@ -32,11 +32,3 @@ export function followsWindows({ mode, promql }) {
 
 // coversRange reports whether the table of a query covers the whole time range, and not only its end.
 export const coversRange = (query) => followsWindows(query) && !isAcrossSeries(query);
-
-// addsOverTime reports whether a query's value for a window grows until that window ends.
-export function addsOverTime(query) {
-  if (query.mode === "form") return ["sum", "count", "increase", "delta"].includes(query.agg);
-  if (query.mode === "sql") return /\b(sum|count)\(/i.test(query.sql);
-  const adds = followsWindows(query) ? /\b((sum|count)_over_time|increase|delta)\b/ : /\b(sum|count)_over_time\b/;
-  return adds.test(query.promql) && /\$\{?__(interval|window)/.test(query.promql) && !query.promql.includes(" / ");
-}

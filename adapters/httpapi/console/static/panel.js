@@ -119,13 +119,13 @@ export class Panel {
     return true;
   }
 
-  showValues({ all, rows, sqlRows }) {
+  showValues({ all, results, rows, sqlRows }) {
     if (sqlRows?.length > 0) {
       this.fill(rowsTable(sqlRows, { unit: all[0].unit, state: this.tableState }), false);
       return true;
     }
     // Unless a query orders them, series come in any order, and would change places with each refresh.
-    const ordered = all.some(({ mode, promql }) => mode !== "promql" || /\b(sort\w*|topk|bottomk)\b/.test(promql));
+    const ordered = results.some((result) => result.ordered);
     if (!ordered) rows.sort((a, b) => a.query - b.query || collator.compare(a.name, b.name));
     const columns = all.length === 1 ? [] : all.map((one) => one.legend || shortly(one));
     const draw = this.view === "stat" ? statTiles : instantTable;

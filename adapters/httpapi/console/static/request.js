@@ -2,7 +2,8 @@
 
 import { now, url } from "./api.js";
 import { isLocal, monthsIn, runsOf, windowAt } from "./calendar.js";
-import { addsOverTime, coversRange, followsWindows, isAcrossSeries, isAggregate } from "./functions.js";
+import { coversRange, followsWindows, isAcrossSeries, isAggregate } from "./functions.js";
+import { addsOverTime } from "./queryanalysis.js";
 import { iso, isRelative, range } from "./range.js";
 import { parseFilter } from "./selector.js";
 import { spacingOf } from "./spacing.js";
@@ -39,10 +40,10 @@ export function chartRange(query) {
 
 // requests returns the path, method and body of each request for the chart of a query, or none if it has too many
 // windows. The values in the response to a request with an offset are dated that many milliseconds earlier.
-export function requests(query) {
+export function requests(query, analysis) {
   if (query.mode === "sql") return [sqlRequest(query)];
   if (isAggregate(query)) return [aggregateRequest(query)];
-  return followsWindows(query) ? windowRequests(query) : stepRequests(query);
+  return followsWindows(query) ? windowRequests(query) : stepRequests(query, analysis);
 }
 
 // isoEnd writes the end of a range. Samples have microseconds, so a day does not end with 23:59:59.999.
@@ -87,14 +88,13 @@ function windowRequests(query) {
 
 // stepRequests evaluates at multiples of the step, so that a refresh changes no earlier value, and once more at the
 // end of the range.
-function stepRequests(query) {
+function stepRequests(query, analysis) {
   const step = widthOf(windowOf(query));
   const end = endOf(query);
   const steps = rangeRequest(query, expand(query), { start: Math.floor(range(query).from / step) * step, end, step });
-  const anchored = /@\s*(start|end)\b/.test(query.promql); // would mean another time in a request of its own
-  if (end % step === 0 || anchored) return [steps];
+  if (end % step === 0 || analysis?.usesStartOrEnd) return [steps]; // a second request has another start and end
   // A whole step would overlap the one before, and count its samples twice.
-  const last = expand(query, { step: addsOverTime(query) ? end % step : step });
+  const last = expand(query, { step: addsOverTime(query, analysis) ? end % step : step });
   return [steps, rangeRequest(query, last, { start: end, end, step })];
 }
 

@@ -1,18 +1,18 @@
 // Runs the queries of a chart and turns their results into lines, or into one value for each series.
 
-import { analyze } from "./analysis.js";
 import { now, request } from "./api.js";
 import { partialWindows, runsMax, windowsMax } from "./calendar.js";
 import { caveatsOf } from "./caveats.js";
-import { addsOverTime, isAggregate } from "./functions.js";
+import { isAggregate } from "./functions.js";
 import { align, greatest, ofRows, seriesOf } from "./lines.js";
 import { distinct, named } from "./naming.js";
 import { isTruncation, omissionOf } from "./omitted.js";
 import { counted } from "./pager.js";
 import { hasInput, instantRequest, linesMax, queries, range, requests, shortly, widthOf, windowOf } from "./query.js";
-import { chartRange, expand } from "./request.js";
+import { addsOverTime, analyzeQuery } from "./queryanalysis.js";
+import { chartRange } from "./request.js";
 import { measureSpacing, spacingOf } from "./spacing.js";
-import { needsAnalysis, unitOf } from "./unit.js";
+import { unitOf } from "./unit.js";
 import { hasWindows } from "./windows.js";
 
 // runQueries runs all queries of a chart concurrently. It returns the queries (all), what run returns for each
@@ -45,26 +45,31 @@ export async function runInstant(chart, signal) {
 const sqlRowsOf = (all, results) => (all.length === 1 && all[0].mode === "sql" ? results[0].response ?? null : null);
 
 // run sends the requests that requestsOf makes once the spacing of the samples is known. It returns them, the response
-// or failure, the series that convert finds in it, the warnings, and whether series are missing (incomplete).
+// or failure, the series that convert finds in it, the warnings, whether series are missing (incomplete), and whether
+// the query orders them.
 async function run(query, requestsOf, convert, signal) {
-  const unmeasured = await measureSpacing(query);
-  const sent = requestsOf(query);
+  const [unmeasured, { value: analysis, reason: unanalyzed }] = await Promise.all([
+    measureSpacing(query),
+    analyzeQuery(query, signal).then((value) => ({ value }), (reason) => ({ reason })),
+  ]);
+  const sent = requestsOf(query, analysis);
   try {
-    const [response, caveats, analysis] = await Promise.all([
+    const [response, caveats] = await Promise.all([
       send(sent, signal),
       caveatsOf(query, signal).catch(({ message }) => [`This function may not suit the samples: ${message}`]),
-      needsAnalysis(query) ? analyze(expand(query), signal).catch(() => {}) : undefined, // plain numbers will do
     ]);
-    const { series, received, collapsed } = convert(response, query, unitOf(query, analysis));
+    const { series, received, collapsed } = convert(response, query, analysis);
     const { warnings: ofNode = [] } = response;
     const truncated = ofNode.some(isTruncation);
     const omission = await omissionOf(query, { shown: series.length, received, truncated }, signal);
     const warnings = [
       ...ofNode.filter((text) => !isTruncation(text)), ...caveats, omission,
       collapsed > 0 && `This view omits ${counted(collapsed, "value")} of the statement. Table has all rows.`,
+      unanalyzed && `The unit and the last value may be wrong, since the analysis failed: ${unanalyzed.message}`,
       unmeasured && `The window may be too short for the samples: ${unmeasured.message}`,
     ].filter(Boolean);
-    return { requests: sent, response, series, warnings, incomplete: omission !== undefined };
+    const ordered = query.mode !== "promql" || analysis?.sorts;
+    return { requests: sent, response, series, warnings, incomplete: omission !== undefined, ordered };
   } catch (failure) {
     return { requests: sent, failure, series: [], warnings: [] };
   }
@@ -110,10 +115,12 @@ function spanOf({ times }, chart) {
 // linesOf returns the series to draw, how many were received, and how many values share their series and time with
 // another (collapsed). Each series has the times whose values cover only a part of their window (partial), and says
 // whether that makes them smaller (additive). width is that of the windows, if there are any.
-function linesOf(response, query, unit) {
+function linesOf(response, query, analysis) {
+  const unit = unitOf(query, analysis);
   const all = seriesOf(response, query);
   const width = hasWindows(query) ? widthOf(windowOf(query)) : undefined;
-  const common = { unit, width, partial: partialTimes(query, all), additive: addsOverTime(query) };
+  const additive = addsOverTime(query, analysis);
+  const common = { unit, width, partial: partialTimes(query, all, additive), additive };
   const series = greatest(all, linesMax(query)).map((one) =>
     ({ ...one, ...common, omit: isAggregate(query) ? incomparable(one.points, query, common.partial) : [] }));
   const repeated = ({ points }) => points.length - new Map(points).size;
@@ -121,11 +128,11 @@ function linesOf(response, query, unit) {
   return { series, received: all.length, collapsed };
 }
 
-function partialTimes(query, series) {
+function partialTimes(query, series, additive) {
   const { from, to } = chartRange(query);
   const window = windowOf(query);
   if (hasWindows(query)) return partialWindows({ from, to: from < now() ? Math.min(to, now()) : to }, window);
-  if (query.mode === "sql" || !addsOverTime(query)) return [];
+  if (query.mode === "sql" || !additive) return [];
   const lastTimes = new Set(series.flatMap(({ points }) => points.at(-1)?.[0] ?? []));
   return [...lastTimes].filter((time) => time % widthOf(window) !== 0);
 }
@@ -164,7 +171,8 @@ function ofSeveral(series, query, index) {
 const valueOf = ([, value]) => (typeof value === "string" ? Number(value.replace("Inf", "Infinity")) : value);
 
 // instantOf is like linesOf for the response to an instantRequest.
-function instantOf(response, query, unit) {
+function instantOf(response, query, analysis) {
+  const unit = unitOf(query, analysis);
   const series = named(valuesOf(response, query), query).map((one) => ({ ...one, unit }));
   const collapsed = series.reduce((sum, { samples, points = samples }) => sum + points.length - samples.length, 0);
   return { series, received: series.length, collapsed };

@@ -76,9 +76,6 @@ export function unitOfName(name) {
   return base === metric ? unit : difference(unit);
 }
 
-// needsAnalysis reports whether unitOf needs the analysis of a query's expression.
-export const needsAnalysis = (query) => query.mode === "promql" && !(query.unit in known);
-
 // unitOf returns the unit of a query's values: the chosen one, or what the names say.
 export function unitOf(query, analysis) {
   if (query.unit in known) return query.unit;

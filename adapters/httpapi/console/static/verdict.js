@@ -94,7 +94,7 @@ function farThreshold({ result, threshold, unit }) {
 }
 
 // caveats says where the preview differs from what the node would have done.
-export function caveats(rule, group, past, range) {
+export function caveats(rule, analysis, group, past, range) {
   const byValue = Object.keys(rule.labels).find((name) => /\{\{.*(\$value|\.Value)\b/s.test(rule.labels[name]));
   return [
     past.step > group.interval && `The group is evaluated every ${duration(group.interval)}, but this preview only ` +
@@ -103,6 +103,6 @@ export function caveats(rule, group, past, range) {
     past.incomplete && `More than ${seriesMax} series have alerts. The others are missing here, also from the counts.`,
     byValue && `The label ${byValue} contains the value, so each new value starts a new alert, which this preview ` +
       "does not show. Put the value in an annotation.",
-    /@\s*(start|end)\b/.test(rule.expr) && "In a rule, @ start() and @ end() mean each evaluation's time; here not.",
+    analysis.usesStartOrEnd && "In a rule, @ start() and @ end() mean each evaluation's time; here not.",
   ].filter(Boolean);
 }
