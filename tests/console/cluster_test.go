@@ -62,3 +62,24 @@ func TestClusterPageShowsFailover(t *testing.T) {
 	u.see("3 of 3")
 	u.await("document.querySelectorAll('.nodes .missing, .nodes .silent').length === 0")
 }
+
+// TestRetentionDialogKeepsInput delays the current values, which must not replace what the user has typed.
+func TestRetentionDialogKeepsInput(t *testing.T) {
+	u := open(t, serve(t).URL)
+	u.visit("#/cluster")
+	u.see("forever")
+	u.script(`window.realFetch = fetch; window.held = new Promise((resolve) => { window.release = resolve; });
+		window.fetch = (...request) => held.then(() => realFetch(...request))`)
+	u.click("How long samples are kept")
+	u.see("Older samples are deleted permanently")
+	u.press("30d")
+	u.wantText("document.querySelector('dialog [name=default]').value", "")
+
+	u.script("release()")
+	u.await("document.activeElement.name === 'default' && document.activeElement.value === '0'")
+	u.write("dialog [name=default]", "30d")
+	u.click("Change it")
+	u.see("All shards keep samples that long now.")
+	u.click("Close")
+	u.see("30d")
+}

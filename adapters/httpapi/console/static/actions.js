@@ -91,12 +91,16 @@ async function open(task) {
     fields.map(([name, [label]]) => field(label, inputs[name])),
     el("div", { class: "row" }, el("pre", { class: "command" }, command), copyButton(() => command.textContent)));
   element.addEventListener("input", showCommand);
+  const controls = Object.values(inputs);
+  for (const input of controls) input.disabled = !loaded; // the current values would replace what is typed
   try {
     await task.load?.(inputs);
     loaded = true;
   } catch (failure) {
     fail(failure);
   }
+  for (const input of controls) input.disabled = false;
+  controls[0]?.focus();
   showCommand();
 }
 
