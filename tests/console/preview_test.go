@@ -156,8 +156,9 @@ func previewOfTooMuch(t *testing.T, u *user) {
 		const { fetch } = window;
 		window.fetch = async (address, options) => {
 			if (!address.includes("query_range")) return fetch(address, options);
-			const start = Number(new URL(address).searchParams.get("start"));
-			const values = JSON.stringify(Array.from({ length: 1440 }, (_, i) => [start + 60 * i, "1"]));
+			const [start, end] = ["start", "end"].map((name) => Number(new URL(address).searchParams.get(name)));
+			const length = (end - start) / 60 + 1;
+			const values = JSON.stringify(Array.from({ length }, (_, i) => [start + 60 * i, "1"]));
 			const result = Array.from({ length: 501 }, (_, i) => '{"metric":{"i":"' + i + '"},"values":' + values + "}");
 			return { ok: true, status: 200, text: async () => '{"data":{"result":[' + result + "]}}" };
 		};
@@ -167,7 +168,7 @@ func previewOfTooMuch(t *testing.T, u *user) {
 		});
 		0 }`)
 	u.must(err)
-	u.await(`window.days === 5 && notes.includes("begins only at") && notes.includes("More than 500 series")`)
+	u.await(`window.days === 4 && notes.includes("begins only at") && notes.includes("More than 500 series")`)
 }
 
 func ruleExpressions(t *testing.T, u *user) {

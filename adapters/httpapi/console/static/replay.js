@@ -4,7 +4,7 @@
 import { request, url } from "./api.js";
 
 const stepsMax = 45_000; // 30 days of minutes, or 7 days of 15 seconds
-const chunkSteps = 1440; // with seriesMax, this bounds a response
+const chunkSteps = 360; // bounds the time of a query, and with seriesMax its response
 export const seriesMax = 500;
 const pointsMax = 3_000_000; // about 60 MB; older chunks are not read
 

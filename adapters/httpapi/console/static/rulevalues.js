@@ -63,10 +63,11 @@ export class RuleValues {
    * @param {AbortSignal} signal
    */
   async read(expr, signal) {
-    await this.readEvery(this.width, expr, signal);
+    // A subquery costs the same at any step, so the last evaluation alone estimates the number of series.
+    await this.readEvery(this.step, this.last, expr, signal);
     const count = Math.max(1, this.#series.size) * Math.max(1, (this.last - this.from) / this.step);
     const step = Math.min(this.width, Math.ceil(count / valuesMax) * this.step);
-    if (step < this.width) await this.readEvery(step, expr, signal);
+    await this.readEvery(step, this.from, expr, signal);
     const result = [...this.#series.values()].slice(0, seriesMax + 1).map(({ metric, points }) =>
       ({ metric, values: [...points].sort(([a], [b]) => a - b).map(([time, value]) => [time / 1000, value]) }));
     const reading = this.width === this.step ? "A value every" : "The value nearest to firing of each";
@@ -76,11 +77,12 @@ export class RuleValues {
 
   /**
    * @param {number} step
+   * @param {number} from
    * @param {string} expr
    * @param {AbortSignal} signal
    */
-  async readEvery(step, expr, signal) {
-    const first = this.last - Math.max(0, Math.floor((this.last - this.from) / step)) * step;
+  async readEvery(step, from, expr, signal) {
+    const first = this.last - Math.max(0, Math.floor((this.last - from) / step)) * step;
     const times = { first, last: this.last, step, finest: this.step };
     for await (const { result, warnings } of evaluations(expr, this.group, times, signal)) {
       this.add(result);
