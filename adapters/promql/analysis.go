@@ -28,8 +28,8 @@ type Analysis struct {
 	UsesStartOrEnd bool
 	// Sorts reports whether it orders series.
 	Sorts bool
-	// WithSlowSeries is the expression extended to results whose series have no two samples in the short ranges of
-	// its rates, or "" if it has no such rate.
+	// WithSlowSeries is the expression extended to series that have no two samples in the short ranges of its rates,
+	// or "" if it has no such rate.
 	WithSlowSeries string
 	// Unit is zero if its values are plain numbers.
 	Unit Unit
@@ -53,7 +53,9 @@ func (e *Engine) Analyze(text string) (Analysis, error) {
 		Type: string(expression.Type()), Filters: isCondition(expression), Unit: unitOf(expression),
 		Range: shortestRange(expression), ChangeRanges: changeRanges(expression), TotalRanges: totalRanges(expression),
 		UsesStartOrEnd: slices.ContainsFunc(nodes, usesStartOrEnd), Sorts: slices.ContainsFunc(nodes, sortsSeries),
-		WithSlowSeries: withSlowSeries(expression),
+	}
+	if a.WithSlowSeries, err = e.withSlowSeries(expression); err != nil {
+		return Analysis{}, err
 	}
 	if binary, ok := unwrapParentheses(expression).(*parser.BinaryExpr); ok {
 		a.Operator, a.Comparison = binary.Op.String(), comparisonOf(binary)

@@ -63,11 +63,11 @@ func TestTotalRanges(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", text, got, want)
 		}
 	}
-	f(`sum(sum_over_time(a{path="a / b"}[1m])) / 1024`, time.Minute)
+	f(`sum(sum_over_time(a{path="a / b"}[1m])) * 8`, time.Minute)
 	f(`round(increase(a[1m])) - count_over_time(b[1h:]) > 0`, time.Minute, time.Hour)
-	f(`increase(a[1m]) / increase(a[1d])`, time.Minute)
+	f(`count(count_over_time(a[1m]))`)
 	f(`sum_over_time(a[1m])/count_over_time(a[1m])`)
-	f(`increase(a[1m]) / 60 + increase(a[1m]) / 1m + increase(a[1m]) / (60000 / 1000)`)
+	f(`count_over_time(a[1h]) / 60`)
 	f(`histogram_quantile(0.9, increase(a[1m]))`)
 	f(`max_over_time(delta[1m]) and count_over_time(a[1m]) > 3`)
 	f(`increase(a[1m]) > bool 0`)

@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -8,12 +9,13 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 const (
-	rateRangeSafe = 2 * time.Minute // has two samples at Prometheus' default scrape interval
-	slowRateRange = 5 * time.Minute
-	presenceStep  = 15 * time.Second
+	rateRangeSafe = 2 * time.Minute   // has two samples at Prometheus' default scrape interval
+	slowRateRange = 150 * time.Second // has them even if they come late
 )
 
 // changeFunctions compare the samples in the range that is their first argument.
@@ -40,34 +42,41 @@ func rangeOfCall(call *parser.Call) time.Duration {
 	}
 }
 
-// withSlowSeries adds the results that an expression has only with longer rates. A result that it had itself within
-// that longer range has ended, and gets no fallback.
-func withSlowSeries(expression parser.Expr) string {
-	short := shortRates(expression)
-	if len(short) == 0 || expression.Type() != parser.ValueTypeVector {
-		return ""
+// withSlowSeries returns the text of an expression with a fallback for each short rate, or "" if it has none.
+func (e *Engine) withSlowSeries(expression parser.Expr) (string, error) {
+	text := expression.String() // has no bare group_left, which would take an inserted parenthesis for its own
+	printed, err := e.parser.ParseExpr(text)
+	if err != nil {
+		return "", fmt.Errorf("parse the formatted expression: %w", err)
 	}
-	for matrix := range short {
-		matrix.Range = slowRateRange
-	}
-	slow := expression.String()
-	for matrix, length := range short {
-		matrix.Range = length
-	}
-	return fmt.Sprintf("(%[1]s) or (%[2]s) unless last_over_time((%[1]s)[%[3]s:%[4]s])",
-		expression, slow, model.Duration(slowRateRange), model.Duration(presenceStep))
-}
-
-// shortRates returns the arguments of the rates that need a fallback, each with its range.
-func shortRates(expression parser.Expr) map[*parser.MatrixSelector]time.Duration {
-	short := map[*parser.MatrixSelector]time.Duration{}
-	for _, call := range callsOf(expression, "rate", "irate") {
-		matrix, ok := unwrapParentheses(call.Args[0]).(*parser.MatrixSelector)
-		if ok && needsSlowFallback(matrix) {
-			short[matrix] = matrix.Range
+	calls := callsOf(printed, "rate", "irate")
+	slices.SortFunc(calls, func(a, b *parser.Call) int { return cmp.Compare(b.PosRange.Start, a.PosRange.Start) })
+	extended := text
+	for _, call := range calls { // from the last one, so that the positions of the others stay valid
+		if matrix, ok := unwrapParentheses(call.Args[0]).(*parser.MatrixSelector); ok && needsSlowFallback(matrix) {
+			before, after := extended[:call.PosRange.Start], extended[call.PosRange.End:]
+			extended = fmt.Sprintf("%s(%s or %s)%s", before, call, slowRate(matrix), after)
 		}
 	}
-	return short
+	if extended == text {
+		return "", nil
+	}
+	return extended, nil
+}
+
+// slowRate returns the long rate of the series that have too few samples to rely on two in a short range. It counts
+// them over twice the long range, so that a fast series that has ended does not look slow while it has a long rate. The
+// plain selector drops a series at its stale marker. Delta series are never slow: a gap means that nothing happened.
+func slowRate(short *parser.MatrixSelector) string {
+	const countRange = 2 * slowRateRange
+	selector, _ := short.VectorSelector.(*parser.VectorSelector)
+	cumulative := *selector
+	cumulative.LabelMatchers = append(slices.Clip(selector.LabelMatchers),
+		labels.MustNewMatcher(labels.MatchEqual, metric.TemporalityTag, ""))
+	samplesMax := int64(2*countRange/short.Range) + 1 // one more for jitter
+	return fmt.Sprintf("rate(%s) and count_over_time(%s) <= %d and %s",
+		&parser.MatrixSelector{VectorSelector: &cumulative, Range: slowRateRange},
+		&parser.MatrixSelector{VectorSelector: &cumulative, Range: countRange}, samplesMax, &cumulative)
 }
 
 // needsSlowFallback excludes computed ranges, whose length is unknown, and those that look beyond their ends anyway.

@@ -1,26 +1,25 @@
 package promql
 
 import (
-	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-// totalRanges returns the ranges that the values of an expression grow with.
+// totalRanges returns the ranges that the values of an expression grow with. A quotient has none, because even a plain
+// number may stand for the length of the range, as in count_over_time(a[1m]) / 60.
 func totalRanges(node parser.Node) (ranges []time.Duration) {
 	switch n := node.(type) {
 	case *parser.BinaryExpr:
 		switch {
-		case n.ReturnBool:
+		case n.ReturnBool || n.Op == parser.DIV:
 			return nil
 		case n.Op == parser.LAND || n.Op == parser.LUNLESS:
 			return totalRanges(n.LHS)
-		case n.Op == parser.DIV:
-			divisors := append(totalRanges(n.RHS), durationsIn(n.RHS)...)
-			return slices.DeleteFunc(totalRanges(n.LHS), func(length time.Duration) bool {
-				return slices.Contains(divisors, length)
-			})
+		}
+	case *parser.AggregateExpr:
+		if n.Op == parser.COUNT || n.Op == parser.COUNT_VALUES || n.Op == parser.GROUP {
+			return nil
 		}
 	case *parser.Call:
 		switch n.Func.Name {
@@ -34,15 +33,4 @@ func totalRanges(node parser.Node) (ranges []time.Duration) {
 		ranges = append(ranges, totalRanges(child)...)
 	}
 	return ranges
-}
-
-// durationsIn returns what the numbers in an expression would mean as seconds, and as milliseconds.
-func durationsIn(expression parser.Expr) (durations []time.Duration) {
-	for _, node := range appendNodes(nil, expression) {
-		if number, ok := node.(*parser.NumberLiteral); ok {
-			durations = append(durations,
-				time.Duration(number.Val*float64(time.Second)), time.Duration(number.Val*float64(time.Millisecond)))
-		}
-	}
-	return durations
 }

@@ -222,6 +222,9 @@ func constantsAreFlat(t *testing.T, u *user) {
 			t.Errorf("%s has %v, want 3 at the end", of, values)
 		}
 	}
+	// A total that is divided by its window keeps the whole window in the last step.
+	perSecond := url.QueryEscape("sum(count_over_time(odd[$__interval])) / 60")
+	u.wantFlat("span=15m&window=1m&mode=promql&promql="+perSecond, "", 0.15, 0)
 	warnings := u.draw("metric=minutely&window=10s", "").Warnings
 	if len(warnings) != 1 || !strings.HasPrefix(warnings[0], "The samples are 1 min apart") {
 		t.Errorf("windows of 10s have the warnings %q", warnings)

@@ -62,7 +62,7 @@ func conditionOfChart(t *testing.T, u *user) {
 	}
 	f(`deriv(fill{tank!~"[ab]"}[$__interval])`, `deriv(fill{tank!~"[ab]"}[1m]),persecond`) // four samples
 	f(`max_over_time(fill[$__interval]) * deriv(fill[1h])`, `max_over_time(fill[15s]) * deriv(fill[1h]),number`)
-	f(`sum_over_time(fill[$__interval]) / 1024`, `sum_over_time(fill[5m]) / 1024,number`) // a total
+	f(`sum_over_time(fill[$__interval]) * 8`, `sum_over_time(fill[5m]) * 8,number`) // a total
 	f(`sum_over_time(fill[$__interval])/$__interval_s`, `sum_over_time(fill[15s])/15,number`)
 	f(`deriv(fill)`, `deriv(fill),number`) // invalid
 }
@@ -95,6 +95,7 @@ func slowAndLateSamples(t *testing.T, u *user) {
 	var lines strings.Builder
 	for age := 300; age >= 0; age -= 5 {
 		fmt.Fprintf(&lines, "sent_total,host=old value=%d %d\nwait,host=old value=1 %[2]d\n", 300-age, ago(age))
+		fmt.Fprintf(&lines, "mixed_total,host=new,job=fast value=%d %d\n", 300-age, ago(age))
 	}
 	u.ruleRequest(http.MethodPost, "/write", lines.String())
 	f := func(chart, samples string) {
@@ -111,11 +112,12 @@ func slowAndLateSamples(t *testing.T, u *user) {
 			t.Errorf("%s gives %s, want only the new host", expression, got)
 		}
 	}
-	var slow strings.Builder
-	for age := 330; age > 0; age -= 60 {
-		fmt.Fprintf(&slow, "sent_total,host=new value=%d %d\n", 100*(330-age), ago(age))
-	}
-	f("metric=sent_total&agg=series_rate", slow.String())
+	f("metric=sent_total&agg=series_rate",
+		fmt.Sprintf("sent_total,host=new value=0 %d\nsent_total,host=new value=6000 %d", ago(90), ago(30)))
+	// A slow series joins a sum that has a fast one.
+	f("metric=mixed_total&agg=series_rate",
+		fmt.Sprintf("mixed_total,host=new,job=slow value=0 %d\nmixed_total,host=new,job=slow value=6000 %d",
+			ago(90), ago(30)))
 	// It arrives 55 seconds late, just after the previous evaluation.
 	f("metric=wait&agg=max", fmt.Sprint("wait,host=new value=99 ", ago(114)))
 }

@@ -64,7 +64,10 @@ export class Condition {
     const threshold = parseQuantity(text, unit);
     const needed = text !== "" || (this.chart !== undefined && !analysis.filters);
     const lacking = needed && Number.isNaN(threshold) ? `Enter a threshold such as ${notationOf(unit).example}.` : "";
-    const result = { expr: this.compose(rule.expr, analysis, threshold, interval), unit, lacking };
+    // A chart adapts its ranges to a longer scrape interval, but a saved rule cannot.
+    const watched = (this.chart && analysis.withSlowSeries) ?? rule.expr;
+    const parts = watched !== rule.expr && analysis.comparison ? await analyze(watched) : analysis;
+    const result = { expr: this.compose(watched, parts, threshold, interval), unit, lacking };
     if (turn === this.turn) this.show(result, asks, this.adviceOn(rule.expr, analysis));
     return result;
   }
@@ -88,9 +91,7 @@ export class Condition {
   compose(expr, analysis, threshold, interval) {
     const typed = { expr: operandOf(expr, analysis), operator: this.operator.value, threshold };
     if (this.chart !== undefined && this.peaks.checked && interval > 0) {
-      // A chart adapts its ranges to a longer scrape interval, but a saved rule cannot. A filter's gaps are intended.
-      const values = analysis.filters ? typed.expr : analysis.withSlowSeries ?? typed.expr;
-      return withPeaks(analysis.comparison ?? { ...typed, expr: values }, { interval, step: this.chart.step });
+      return withPeaks(analysis.comparison ?? typed, { interval, step: this.chart.step });
     }
     return Number.isNaN(threshold) ? expr : `${typed.expr} ${typed.operator} ${threshold}`;
   }
