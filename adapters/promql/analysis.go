@@ -53,9 +53,7 @@ func (e *Engine) Analyze(text string) (Analysis, error) {
 		Type: string(expression.Type()), Filters: isCondition(expression), Unit: unitOf(expression),
 		Range: shortestRange(expression), ChangeRanges: changeRanges(expression), TotalRanges: totalRanges(expression),
 		UsesStartOrEnd: slices.ContainsFunc(nodes, usesStartOrEnd), Sorts: slices.ContainsFunc(nodes, sortsSeries),
-	}
-	if a.WithSlowSeries, err = e.withSlowSeries(expression); err != nil {
-		return Analysis{}, err
+		WithSlowSeries: e.withSlowSeries(expression),
 	}
 	if binary, ok := unwrapParentheses(expression).(*parser.BinaryExpr); ok {
 		a.Operator, a.Comparison = binary.Op.String(), comparisonOf(binary)
