@@ -112,11 +112,12 @@ func slowAndLateSamples(t *testing.T, u *user) {
 			t.Errorf("%s gives %s, want only the new host", expression, got)
 		}
 	}
+	// Over 4 minutes, the range that a chart uses for such a series, these two samples give 56 per second.
 	f("metric=sent_total&agg=series_rate",
-		fmt.Sprintf("sent_total,host=new value=0 %d\nsent_total,host=new value=6000 %d", ago(90), ago(30)))
+		fmt.Sprintf("sent_total,host=new value=0 %d\nsent_total,host=new value=9000 %d", ago(90), ago(30)))
 	// A slow series joins a sum that has a fast one.
 	f("metric=mixed_total&agg=series_rate",
-		fmt.Sprintf("mixed_total,host=new,job=slow value=0 %d\nmixed_total,host=new,job=slow value=6000 %d",
+		fmt.Sprintf("mixed_total,host=new,job=slow value=0 %d\nmixed_total,host=new,job=slow value=9000 %d",
 			ago(90), ago(30)))
 	// It arrives 55 seconds late, just after the previous evaluation.
 	f("metric=wait&agg=max", fmt.Sprint("wait,host=new value=99 ", ago(114)))
