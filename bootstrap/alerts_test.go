@@ -67,6 +67,7 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsRemoteWriteBehind":  {`raftmetrics_remote_write_lag_seconds{destination="a"}`: 600},
 	"RaftMetricsRemoteWriteLost":    {`raftmetrics_remote_write_recent_loss{destination="a"}`: 1},
 	"RaftMetricsMatchersOutdated":   {`raftmetrics_rules_outdated_matchers`: 1},
+	"RaftMetricsRangesTooShort":     {`raftmetrics_rules_short_ranges`: 1},
 	"RaftMetricsRulesFail":          {`raftmetrics_rules_failures_total`: 60},
 	"RaftMetricsTargetsDown":        {`raftmetrics_targets{health="down"}`: 3},
 	"RaftMetricsLoopbackTargets":    {`raftmetrics_loopback_targets`: 1},

@@ -48,6 +48,7 @@ type monitor struct {
 	supervisor *monitoring.Supervisor
 	inspector  *monitoring.Inspector
 	matchers   *monitoring.MatcherWatch
+	ranges     *monitoring.RangeWatch
 
 	destinations *destinations.Set
 	sender       *sending.Service
@@ -119,6 +120,10 @@ func (m *member) buildMonitoring() (err error) {
 	})
 	mon.matchers = &monitoring.MatcherWatch{
 		Registry: n.registry, Router: mon.router, Checker: engine, Clock: m.clock, Timer: n.clock, Observer: n.events,
+	}
+	mon.ranges = &monitoring.RangeWatch{
+		Registry: n.registry, Counter: promql.New(m.queries.For(workload.Clients), n.config.PromQLOptions()),
+		Clock: m.clock, Timer: n.clock, Observer: n.events,
 	}
 	m.buildLastResort(mon)
 	mon.supervisor = monitoring.NewSupervisor(monitoring.SupervisorConfig{
@@ -193,6 +198,7 @@ func (m *member) startMonitoring(ctx context.Context, fail context.CancelCauseFu
 		startTask(ctx, "alert heartbeat", s.WhenAlerting(mon.notifying.heartbeat.Run), fail),
 		startTask(ctx, "rules", s.WhenAlerting(mon.evaluator.Run), fail),
 		startTask(ctx, "matcher checks", s.WhenAlerting(mon.matchers.Run), fail),
+		startTask(ctx, "range checks", s.WhenAlerting(mon.ranges.Run), fail),
 		startTask(ctx, "page of last resort", s.WhenAlerting(m.runLastResort), fail),
 		startTask(ctx, "monitoring supervisor", s.Run, fail),
 	}

@@ -41,12 +41,15 @@ func (n *Node) findIgnoredConfig() string {
 
 func (m *member) findOutdatedMatchers() string { return m.monitoring.matchers.Problem() }
 
+func (m *member) findShortRanges() string { return m.monitoring.ranges.Problem() }
+
 // showMonitoring adds the metrics of rules, targets and ownership. Call it once.
 func (m *member) showMonitoring() {
 	t, i := m.node.metrics, m.monitoring.inspector
 	t.Watch(telemetry.RulesMissing, i.OverdueEvaluations)
 	t.Watch(telemetry.RulesStalled, i.StalledGroups)
 	t.Watch(telemetry.RulesOutdated, m.monitoring.matchers.Count)
+	t.Watch(telemetry.RulesShortRanges, m.monitoring.ranges.Count)
 	t.Watch(telemetry.MonitoringUnassigned, i.UnassignedTasks)
 	t.Watch(telemetry.MonitoringDiffers, i.SettingsDiffer)
 	t.Watch(telemetry.TargetsLoopback, func() float64 { return float64(len(m.monitoring.scraper.LoopbackTargets())) })

@@ -48,6 +48,7 @@ func (n *Node) checks() []health.Check {
 		{Code: "rules_behind", After: behindAfter, Find: n.inspect((*monitoring.Inspector).RulesBehind)},
 		{Code: "rules_failing", Find: n.inspect((*monitoring.Inspector).RulesFailing)},
 		{Code: "matchers_outdated", Find: n.ofMember((*member).findOutdatedMatchers)},
+		{Code: "ranges_too_short", Informational: true, Find: n.ofMember((*member).findShortRanges)},
 		{Code: "remote_write_behind", Find: n.inspect((*monitoring.Inspector).SendingBehind)},
 		{Code: "remote_write_lost", Find: n.inspect((*monitoring.Inspector).SendingLoses)},
 		{Code: "targets_down", After: downAfter, Informational: true, Find: n.inspect(

@@ -244,6 +244,13 @@ groups:
         annotations:
           summary: "rules or routes on {{ $labels.instance }} miss series by their le or quantile; GET /health says which"
           runbook: docs/reference/alerts.md#raftmetricsmatchersoutdated
+      - alert: RaftMetricsRangesTooShort
+        expr: max by (job) (raftmetrics_rules_short_ranges) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "rules may miss series that have too few samples for their ranges; GET /health says which"
+          runbook: docs/reference/alerts.md#raftmetricsrangestooshort
       - alert: RaftMetricsRemoteWriteBehind
         expr: max by (job, destination) (raftmetrics_remote_write_lag_seconds) > 300
         labels: {severity: warning}

@@ -84,6 +84,7 @@ const (
 	QueriesInFlight    Metric = "raftmetrics_queries_in_flight"
 	RulesMissing       Metric = "raftmetrics_rules_missing_evaluations"
 	RulesStalled       Metric = "raftmetrics_rules_stalled_groups"
+	RulesShortRanges   Metric = "raftmetrics_rules_short_ranges"
 	RulesOutdated      Metric = "raftmetrics_rules_outdated_matchers"
 	Targets            Metric = "raftmetrics_targets"
 	TargetsLoopback    Metric = "raftmetrics_loopback_targets"
@@ -269,8 +270,9 @@ var definitions = map[Metric]definition{
 	RulesStalled: {gauge, "Rule groups that this node fails to evaluate, or that have no owner.", nil, nil},
 	Targets:      {gauge, "Targets that this node scrapes, by health: up, down or unknown.", []string{"health"}, nil},
 
-	TargetsLoopback: {gauge, "Loopback targets that this node knows in a cluster of several hosts.", nil, nil},
-	RulesOutdated:   {gauge, "Matchers of rules and routing that spell le or quantile unlike the series.", nil, nil},
+	TargetsLoopback:  {gauge, "Loopback targets that this node knows in a cluster of several hosts.", nil, nil},
+	RulesShortRanges: {gauge, "Ranges in rules that have too few samples of a series, or cannot be checked.", nil, nil},
+	RulesOutdated:    {gauge, "Matchers of rules and routing that spell le or quantile unlike the series.", nil, nil},
 	DiskFailed: {
 		gauge, "1 if the disk of a live node has stalled or is much slower than the others, otherwise 0.",
 		[]string{"node"},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -60,7 +61,7 @@ func (w *MatcherWatch) check(ctx context.Context) error {
 				return err
 			}
 			for _, text := range advice {
-				found = append(found, r.Record+r.Alert+" ("+g.Name+" in "+g.File+"): "+text)
+				found = append(found, nameOf(&g, &r)+": "+text)
 			}
 		}
 	}
@@ -75,6 +76,11 @@ func (w *MatcherWatch) check(ctx context.Context) error {
 	}
 	w.found.Store(&found)
 	return nil
+}
+
+// nameOf names a rule in a message.
+func nameOf(g *rule.Group, r *rule.Rule) string {
+	return r.Record + r.Alert + " (" + g.Name + " in " + g.File + ")"
 }
 
 func (w *MatcherWatch) last() []string {

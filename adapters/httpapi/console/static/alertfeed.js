@@ -11,8 +11,8 @@ const hostsSeconds = 60;
 const problemsAtFirst = 3;
 
 // The problems in /health that keep alerts from firing or from being delivered.
-const alertingProblems =
-  /^(matchers_outdated|routing_fails|notifications_\w+|file_refused|template_fails|monitoring_unassigned)$/;
+const alertingProblems = new RegExp("^(matchers_outdated|ranges_too_short|routing_fails|notifications_\\w+|" +
+  "file_refused|template_fails|monitoring_unassigned)$");
 
 export class AlertFeed {
   alerts = null; // as of loadAlerts, like the next four; null until they are known
