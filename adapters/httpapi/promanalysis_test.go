@@ -45,9 +45,7 @@ func TestAnalyzeQuery(t *testing.T) {
 	f(`(a/b >= (-1.5e-3))`,
 		`"operator":">=","filters":true,"comparison":{"expr":"a / b","operator":">=","threshold":-0.0015}`)
 	f(`1h < (a or b)`, `"operator":"<","filters":true,"comparison":{"expr":"(a or b)","operator":">","threshold":3600}`)
-	f(`rate(a[5m]) / rate(b[10s]) / c`, `"operator":"/","range":10,"changeRanges":[300,10],
-		"withSlowSeries":"rate(a[5m]) / (rate(b[10s]) or rate(b{__temporality__=\"\"}[3m10s]) `+
-		`and count_over_time(b{__temporality__=\"\"}[6m20s]) <= 77 and b{__temporality__=\"\"}) / c"`)
+	f(`rate(a[5m]) / rate(b[10s]) / c`, `"operator":"/","range":10,"changeRanges":[300,10]`)
 	f(`time() - timestamp(a)`, `"operator":"-","unit":{"metrics":["a"],"timestamp":true,"difference":true}`)
 	f(`max_over_time(sum_over_time(a[5s])[75s:5s])`, `"range":75,"totalRanges":[5]`)
 	f(`max_over_time(sum_over_time(a[5m])[10s:5s])`, `"range":300,"totalRanges":[300]`)

@@ -28,9 +28,6 @@ type Analysis struct {
 	UsesStartOrEnd bool
 	// Sorts reports whether it orders series.
 	Sorts bool
-	// WithSlowSeries is the expression extended to series that have no two samples in the short ranges of its rates,
-	// or "" if it has no such rate.
-	WithSlowSeries string
 	// Unit is zero if its values are plain numbers.
 	Unit Unit
 }
@@ -53,7 +50,6 @@ func (e *Engine) Analyze(text string) (Analysis, error) {
 		Type: string(expression.Type()), Filters: isCondition(expression), Unit: unitOf(expression),
 		Range: shortestRange(expression), ChangeRanges: changeRanges(expression), TotalRanges: totalRanges(expression),
 		UsesStartOrEnd: slices.ContainsFunc(nodes, usesStartOrEnd), Sorts: slices.ContainsFunc(nodes, sortsSeries),
-		WithSlowSeries: e.withSlowSeries(expression),
 	}
 	if binary, ok := unwrapParentheses(expression).(*parser.BinaryExpr); ok {
 		a.Operator, a.Comparison = binary.Op.String(), comparisonOf(binary)

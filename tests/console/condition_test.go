@@ -87,40 +87,67 @@ func failingAnalysis(t *testing.T, u *user) {
 	f("vector(2)", "1,false")
 }
 
-// slowAndLateSamples makes rules from samples that come every 5 seconds, and evaluates them on others.
-func slowAndLateSamples(t *testing.T, u *user) {
-	t.Helper()
-	now := time.Now().Truncate(time.Second)
-	ago := func(seconds int) int64 { return now.Add(-time.Duration(seconds) * time.Second).UnixNano() }
+// writeCounter writes a series that rises by 1 a second, from one age in seconds to another.
+func (u *user) writeCounter(series string, now time.Time, oldest, newest, interval int) {
+	u.t.Helper()
 	var lines strings.Builder
-	for age := 300; age >= 0; age -= 5 {
-		fmt.Fprintf(&lines, "sent_total,host=old value=%d %d\nwait,host=old value=1 %[2]d\n", 300-age, ago(age))
-		fmt.Fprintf(&lines, "mixed_total,host=new,job=fast value=%d %d\n", 300-age, ago(age))
+	for age := oldest; age >= newest; age -= interval {
+		fmt.Fprintf(&lines, "%s value=%d %d\n", series, oldest-age, now.Add(-time.Duration(age)*time.Second).UnixNano())
 	}
 	u.ruleRequest(http.MethodPost, "/write", lines.String())
-	f := func(chart, samples string) {
-		t.Helper()
-		u.alertOn(chartAlert{address: "#/explore?by=host&" + chart, condition: "> 50"}, "High")
-		const saved = "document.querySelector('.threshold code').textContent"
-		u.await(saved + ".endsWith('> 50')")
-		expression, err := browser.Evaluate[string](u.page, saved)
-		u.must(err)
-		u.ruleRequest(http.MethodPost, "/write", samples)
-		path := fmt.Sprintf("/api/v1/query?time=%d&query=%s", now.Unix(), url.QueryEscape(expression))
-		got := u.ruleRequest(http.MethodGet, path, "")
-		if !strings.Contains(got, `"new"`) || strings.Contains(got, `"old"`) {
-			t.Errorf("%s gives %s, want only the new host", expression, got)
-		}
-	}
-	// Over 4 minutes, the range that a chart uses for such a series, these two samples give 56 per second.
-	f("metric=sent_total&agg=series_rate",
-		fmt.Sprintf("sent_total,host=new value=0 %d\nsent_total,host=new value=9000 %d", ago(90), ago(30)))
-	// A slow series joins a sum that has a fast one.
-	f("metric=mixed_total&agg=series_rate",
-		fmt.Sprintf("mixed_total,host=new,job=slow value=0 %d\nmixed_total,host=new,job=slow value=9000 %d",
-			ago(90), ago(30)))
+}
+
+// expressionOfAlert fills in an alert on a chart of Explore, and returns the expression that it would save.
+func (u *user) expressionOfAlert(chart, condition string) string {
+	u.t.Helper()
+	u.alertOn(chartAlert{address: "#/explore?by=host&" + chart, condition: condition}, "High")
+	const saved = "document.querySelector('.threshold code').textContent"
+	u.await(fmt.Sprintf("%s.endsWith(%q)", saved, condition))
+	expression, err := browser.Evaluate[string](u.page, saved)
+	u.must(err)
+	return expression
+}
+
+func (u *user) queryAt(expression string, at time.Time) string {
+	u.t.Helper()
+	path := fmt.Sprintf("/api/v1/query?time=%d&query=%s", at.Unix(), url.QueryEscape(expression))
+	return u.ruleRequest(http.MethodGet, path, "")
+}
+
+func lateSample(t *testing.T, u *user) {
+	t.Helper()
+	now := time.Now().Truncate(time.Second)
+	u.writeCounter("wait,host=old", now, 300, 0, 5)
+	expression := u.expressionOfAlert("metric=wait&agg=max", "> 500")
 	// It arrives 55 seconds late, just after the previous evaluation.
-	f("metric=wait&agg=max", fmt.Sprint("wait,host=new value=99 ", ago(114)))
+	sampled := now.Add(-114 * time.Second)
+	u.ruleRequest(http.MethodPost, "/write", fmt.Sprint("wait,host=new value=999 ", sampled.UnixNano()))
+	if got := u.queryAt(expression, now); !strings.Contains(got, `"new"`) || strings.Contains(got, `"old"`) {
+		t.Errorf("%s gives %s, want only the new host", expression, got)
+	}
+}
+
+// endedAndSlowSeries makes a rule from samples that come every 5 seconds. No series has a stale marker.
+func endedAndSlowSeries(t *testing.T, u *user) {
+	t.Helper()
+	now := time.Now().Truncate(time.Second)
+	u.writeCounter("sent_total,host=a,pod=old", now, 600, 180, 5)
+	u.writeCounter("sent_total,host=a,pod=brief", now, 175, 150, 5)
+	u.writeCounter("sent_total,host=a,pod=new", now, 145, 0, 5)
+	expression := u.expressionOfAlert("metric=sent_total&agg=series_rate", "> 0.5")
+	if got := u.queryAt(expression, now); !strings.Contains(got, `,"1"]`) {
+		t.Errorf("%s gives %s, want the rate of the new pod alone", expression, got)
+	}
+
+	u.writeCounter("sent_total,host=a,pod=slow", now, 600, 0, 60)
+	u.click("Save")
+	u.awaitResponse("/metrics", "raftmetrics_rules_short_ranges 1")
+	u.awaitResponse("/health", "ranges_too_short")
+	u.visit("#/alerts")
+	u.see(`the rule High (default in api/console) misses 1 series, such as {host="a", pod="slow"}`,
+		"sent_total[20s]; lengthen that range to 4m")
+	u.ruleRequest(http.MethodDelete, "/rules/console", "")
+	u.awaitResponse("/metrics", "raftmetrics_rules_short_ranges 0")
 }
 
 // previewDrawsEvaluations has an event that only the group's times see, and one that they miss.

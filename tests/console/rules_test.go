@@ -37,6 +37,7 @@ func TestRules(t *testing.T) {
 	u.expected = []string{"status of 400", "status of 403", "status of 409"}
 	u.ruleRequest(http.MethodPut, "/rules/blink", blinkingRule) // it runs during the first subtests
 	u.run("a rule is created and deleted", createAndDeleteRule)
+	u.run("the rule of a chart drops ended series, and slow ones are reported", endedAndSlowSeries)
 	u.run("an edit keeps the file, the alerts and concurrent changes", editRule)
 	u.run("the preview agrees with the evaluator", previewAgreesWithEvaluator)
 	u.run("the preview agrees with the state machine", previewAgreesWithAdvance)
@@ -46,7 +47,7 @@ func TestRules(t *testing.T) {
 	u.run("the preview draws the group's evaluations", previewDrawsEvaluations)
 	u.run("the condition of a chart", conditionOfChart)
 	u.run("failing analysis", failingAnalysis)
-	u.run("the rule of a chart sees slow and late samples", slowAndLateSamples)
+	u.run("the rule of a chart sees a late sample", lateSample)
 	u.run("expressions", ruleExpressions)
 	u.run("a token that may only read saves nothing", func(_ *testing.T, u *user) {
 		u.module("api")

@@ -23,7 +23,6 @@ type (
 		TotalRanges    []float64       `json:"totalRanges,omitempty"`  // seconds
 		UsesStartOrEnd bool            `json:"usesStartOrEnd,omitempty"`
 		Sorts          bool            `json:"sorts,omitempty"`
-		WithSlowSeries string          `json:"withSlowSeries,omitempty"`
 		Unit           unitJSON        `json:"unit,omitzero"`
 	}
 	unitJSON struct {
@@ -53,8 +52,7 @@ func (a *API) analyze(x *response.Exchange, r *http.Request, _ map[string]string
 		Type: found.Type, Operator: found.Operator, Filters: found.Filters,
 		Comparison: (*comparisonJSON)(found.Comparison), Range: found.Range.Seconds(),
 		ChangeRanges: inSeconds(found.ChangeRanges), TotalRanges: inSeconds(found.TotalRanges),
-		UsesStartOrEnd: found.UsesStartOrEnd, Sorts: found.Sorts,
-		WithSlowSeries: found.WithSlowSeries, Unit: unitJSON(found.Unit),
+		UsesStartOrEnd: found.UsesStartOrEnd, Sorts: found.Sorts, Unit: unitJSON(found.Unit),
 	}})
 }
 

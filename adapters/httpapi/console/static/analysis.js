@@ -15,7 +15,6 @@ import { RequestError, request, url } from "./api.js";
  * @property {number[]} [totalRanges] the ranges that its values grow with, in seconds
  * @property {boolean} [usesStartOrEnd] whether it refers to the start or the end of the query
  * @property {boolean} [sorts] whether it orders series
- * @property {string} [withSlowSeries] the expression with a fallback for series that its rates are too short for
  * @property {{ metrics?: string[], timestamp?: boolean, perSecond?: boolean, difference?: boolean }} [unit]
  */
 

@@ -64,10 +64,7 @@ export class Condition {
     const threshold = parseQuantity(text, unit);
     const needed = text !== "" || (this.chart !== undefined && !analysis.filters);
     const lacking = needed && Number.isNaN(threshold) ? `Enter a threshold such as ${notationOf(unit).example}.` : "";
-    // A chart adapts its ranges to a longer scrape interval, but a saved rule cannot.
-    const watched = (this.chart && analysis.withSlowSeries) ?? rule.expr;
-    const parts = watched !== rule.expr && analysis.comparison ? await analyze(watched) : analysis;
-    const result = { expr: this.compose(watched, parts, threshold, interval), unit, lacking };
+    const result = { expr: this.compose(rule.expr, analysis, threshold, interval), unit, lacking };
     if (turn === this.turn) this.show(result, asks, this.adviceOn(rule.expr, analysis));
     return result;
   }
