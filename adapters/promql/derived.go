@@ -12,14 +12,14 @@ import (
 
 // The engine matches and groups series again at each step, which costs more than reading them. Results of Pushdown have
 // a value or a stale marker at every step of their lifetime, so the expressions that dashboards commonly derive from
-// them are computed here, with series matched or grouped only once: see arithmetic.go, filter.go, setoperators.go,
-// aggregation.go, top.go and quantile.go.
+// them are computed here, with series matched or grouped only once: see arithmetic.go, aggregation.go, top.go and
+// quantile.go.
 
 // operandsOf returns what an expression is derived from, or nil if it is left to the engine.
 func operandsOf(e parser.Expr) []*parser.Expr {
 	switch n := e.(type) {
 	case *parser.BinaryExpr:
-		if _, filters := thresholdOf(n); filters || isArithmetic(n) || isPairwiseSetOperation(n) {
+		if isArithmetic(n) {
 			return []*parser.Expr{&n.LHS, &n.RHS}
 		}
 	case *parser.AggregateExpr:
@@ -41,14 +41,7 @@ func (q *queryable) derive(e parser.Expr, steps int, results map[parser.Expr]*se
 	first := results[unwrapParentheses(*operands[0])]
 	switch n := e.(type) {
 	case *parser.BinaryExpr:
-		switch threshold, filters := thresholdOf(n); {
-		case filters:
-			set = filtered(first, n.Op, threshold)
-		case n.Op.IsSetOperator():
-			set = setOperation(n.Op, first, results[unwrapParentheses(n.RHS)])
-		default:
-			set, err = q.arithmetic(n, steps, results)
-		}
+		set, err = q.arithmetic(n, steps, results)
 	case *parser.AggregateExpr:
 		switch {
 		case first == nil:
@@ -87,10 +80,6 @@ func (r row) next() int { return r.first + len(r.values) }
 // has reports whether there is a value at a step.
 func (r row) has(step int) bool {
 	return step >= r.first && step < r.next() && !metric.IsStale(r.values[step-r.first])
-}
-
-func hasNoValues(s *series) bool {
-	return !slices.ContainsFunc(s.row().values, func(v float64) bool { return !metric.IsStale(v) })
 }
 
 // rowsOf returns the rows of a group, and the steps that they span together.

@@ -33,7 +33,9 @@ func keepTop(n *parser.AggregateExpr, set *seriesSet) {
 			t.keep(k, rows, step)
 		}
 	}
-	set.series = slices.DeleteFunc(set.series, hasNoValues)
+	set.series = slices.DeleteFunc(set.series, func(s *series) bool {
+		return !slices.ContainsFunc(s.columns[0].Values(), func(v float64) bool { return !metric.IsStale(v) })
+	})
 }
 
 // top is a heap of the values kept at a step, with the next one to be evicted first. Among equal values it keeps the

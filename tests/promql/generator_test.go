@@ -133,7 +133,7 @@ func (r random) one(of ...string) string { return of[r.IntN(len(of))] }
 
 func (r random) query() adapter.Query {
 	text := r.aggregation()
-	switch r.IntN(20) {
+	switch r.IntN(18) {
 	case 0:
 		text += " " + r.one("+", "/", "* on (dc) group_left", "and", "or", "> bool") + " " + r.aggregation()
 	case 1:
@@ -156,8 +156,6 @@ func (r random) query() adapter.Query {
 		text = r.relabeled(r.one(text, text, r.arithmetic(1), r.top()))
 	case 13, 14:
 		text = r.regrouped()
-	case 15, 16:
-		text = fmt.Sprintf(r.one("%s", "%s", "count by (__name__, dc) (%s)", "2 * %s", "abs(%s)"), r.setOperation(3))
 	}
 	q := adapter.Query{
 		Text: text, Start: time.UnixMilli(r.Int64N(4 * hour)), Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute,
@@ -265,20 +263,6 @@ func (r random) arithmetic(depth int) string {
 		matching += " ()"
 	}
 	return side() + " " + op + " " + matching + " " + side()
-}
-
-// setOperation returns set operators, so many deep at most, of series with gaps and with or without their names.
-func (r random) setOperation(depth int) string {
-	side := func() string {
-		if depth > 1 && r.IntN(3) == 0 {
-			return r.setOperation(depth - 1)
-		}
-		of := r.one(randomMetrics...) + r.one("", "", `{dc="d1"}`, `{host=~"h[1-3]"}`, `{dc="none"}`)
-		return fmt.Sprintf(r.one("%s", "%s offset 47m", "count_over_time(%s[20s])", "last_over_time(%s[20s])",
-			"count_over_time(%s[5m])", "max by (host) (%s)", "%s * NaN", "%s > 50", "%s != 0", "abs(%s)"), of)
-	}
-	matching := r.one("", "", "", "", "ignoring ()", "on ()", "ignoring (host)")
-	return fmt.Sprintf("(%s %s %s %s)", side(), r.one("and", "or", "or", "unless"), matching, side())
 }
 
 // top returns a topk or bottomk, also of equal values and NaNs.
