@@ -1,11 +1,4 @@
 package model
 
 // fixedSinceRelease lists the steps that the last release lacks or gets wrong. They wait until no node runs it.
-var fixedSinceRelease = []string{
-	"empty-start",
-	"mounted-late",
-	"revert-all",
-	"clone",
-	"block-outgoing",
-	"block-incoming",
-}
+var fixedSinceRelease = []string{}

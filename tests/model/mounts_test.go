@@ -31,9 +31,6 @@ func (w *world) mount(n *fleet.Node) {
 // without writing there, and lose nothing once its own directory is back.
 func (w *world) replaceDirectory() error {
 	n := pick(w, w.Nodes...)
-	if runsRelease(n) {
-		return errSkip
-	}
 	w.notef("%s", n.Name)
 	if err := w.healNodes(); err != nil {
 		return err

@@ -17,8 +17,8 @@ const (
 	sentFact       = `{__name__="scraped"} 1`
 )
 
-// isSending reports whether the nodes have a destination. The last release would reject the feature's name.
-func (w *world) isSending() bool { return w.has("sending") && w.has("scrape") && !w.has("upgrade") }
+// isSending reports whether the nodes have a destination.
+func (w *world) isSending() bool { return w.has("sending") && w.has("scrape") }
 
 // remoteWrite returns that section of prometheus.yml. It would let the samples of clients pass.
 func (w *world) remoteWrite() string {

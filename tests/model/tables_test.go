@@ -26,7 +26,7 @@ var features = []feature{
 	{"webhook", 75, []string{"ALERT_WEBHOOK_URL=$inbox/webhook"}},
 	{"routing", 50, []string{"ALERTMANAGER_CONFIG=$dir/alertmanager.yml"}},
 	{"scrape", 40, []string{"PROMETHEUS_CONFIG=$dir/prometheus.yml"}},
-	{"sending", 60, nil}, // with scrape, and without upgrade
+	{"sending", 60, nil}, // with scrape
 	{"flushes", 30, []string{"FLUSH_EVERY=20s"}},
 	{"seals", 50, []string{"FLUSH_EVERY=5s", "RAFTMETRICS_TEST_SEAL_BYTES=1024", "RAFTMETRICS_TEST_SCRUB_PERIOD=10s"}},
 	{"no-cache", 40, []string{"QUERY_CACHE_MEMORY_LIMIT=0"}},

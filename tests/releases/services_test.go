@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
+	"github.com/raftmetrics/raftmetrics/tests/support/writesink"
 )
 
 // storedArchive is the file in the folder of a release that holds the objects of its archive, by key.
@@ -27,13 +28,15 @@ receivers: [{name: hook, webhook_configs: [{url: %q}]}]
 type services struct {
 	hook, routed *webhook
 	bucket       *s3test.Server
-	environment  []string // of a node that uses them
+	destination  *writesink.Sink // of remote write
+	environment  []string        // of a node that uses them
 }
 
 // serviceOptions configure startServices.
 type serviceOptions struct {
 	rejected string // the alert whose notifications fail
 	routing  bool
+	sending  bool
 }
 
 func startServices(t *testing.T, o serviceOptions) *services {
@@ -47,6 +50,12 @@ func startServices(t *testing.T, o serviceOptions) *services {
 		file := filepath.Join(t.TempDir(), "alertmanager.yml")
 		must(t, os.WriteFile(file, fmt.Appendf(nil, routingFile, s.routed.url), 0o600))
 		s.environment = append(s.environment, "ALERTMANAGER_CONFIG="+file)
+	}
+	if o.sending {
+		s.destination = writesink.Start(t)
+		file := filepath.Join(t.TempDir(), "prometheus.yml")
+		must(t, os.WriteFile(file, fmt.Appendf(nil, sendingFile, s.destination.URL), 0o600))
+		s.environment = append(s.environment, "PROMETHEUS_CONFIG="+file, "ENABLE_FEATURE=remote-write-sender")
 	}
 	return s
 }

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -35,8 +34,7 @@ const versions = "../testdata/versions"
 
 // Names in the folder of a release.
 const (
-	storedData    = "data.tar.zst" // the data directory as the release left it when it was killed
-	storedBackup  = "backup.tar.zst"
+	storedData    = "data.tar.zst"  // the data directory as the release left it when it was killed
 	exchangesFile = "exchanges.txt" // idempotent writes, and queries for all stored data
 )
 
@@ -158,35 +156,33 @@ func TestStored(t *testing.T) {
 			t.Parallel()
 			data := filepath.Join(t.TempDir(), "data")
 			must(t, decompress(filepath.Join(folder, storedData), func(r io.Reader) error { return unpack(r, data) }))
-			checkStored(t, folder, data, recorded)
+			checkStored(t, folder, data, recorded, loadBacklog(t, folder))
 		})
-		backup := filepath.Join(folder, storedBackup)
-		if _, err := os.Stat(backup); errors.Is(err, os.ErrNotExist) {
-			continue // the release made none
-		}
-		t.Run(filepath.Base(folder)+" backup", func(t *testing.T) {
-			nodetest.Long(t)
-			t.Parallel()
-			file, data := filepath.Join(t.TempDir(), "backup.tar"), filepath.Join(t.TempDir(), "data")
-			must(t, decompress(backup, func(r io.Reader) error { return writeFile(file, r) }))
-			restore := exec.CommandContext(t.Context(), nodetest.Binary(), "backup", "restore", file,
-				"--data-dir", data)
-			if out, err := restore.CombinedOutput(); err != nil {
-				t.Fatalf("restore: %v\n%s", err, out)
+		for _, name := range []string{storedBackup, storedIncremental} {
+			backup := filepath.Join(folder, name)
+			if _, err := os.Stat(backup); errors.Is(err, os.ErrNotExist) {
+				continue // the release made none
 			}
-			restored, err := parse(revision.ReplaceAllString(string(text), `"revision":"<number>"`))
-			must(t, err)
-			checkStored(t, folder, data, restored)
-		})
+			t.Run(filepath.Base(folder)+" "+strings.TrimSuffix(name, ".tar.zst"), func(t *testing.T) {
+				nodetest.Long(t)
+				t.Parallel()
+				restored, err := parse(revision.ReplaceAllString(string(text), `"revision":"<number>"`))
+				must(t, err)
+				checkStored(t, folder, restore(t, backup), restored, nil) // A backup has no sending backlog.
+			})
+		}
 	}
 }
 
 // checkStored starts the program twice on a directory. The first run writes and flushes at the release's format level,
 // at which a cluster may stay for ever. The second reads those files, and raises the level.
-func checkStored(t *testing.T, folder, data string, recorded []exchange) {
+func checkStored(t *testing.T, folder, data string, recorded []exchange, backlog []int64) {
 	t.Helper()
 	monitored := loadMonitoring(t, folder)
-	deps := startServices(t, serviceOptions{routing: monitored != nil && monitored.Unrouted != nil})
+	deps := startServices(t, serviceOptions{
+		routing: monitored != nil && monitored.Unrouted != nil,
+		sending: backlog != nil,
+	})
 	deps.loadArchive(t, folder)
 	start := func() *server {
 		s := startOn(t, data, deps.environment...)
@@ -196,6 +192,7 @@ func checkStored(t *testing.T, folder, data string, recorded []exchange) {
 		return s
 	}
 	s := start()
+	deps.awaitSent(t, backlog)
 	level := s.formatLevel(t)
 	s.expectRecorded(t, folder, recorded, "after the start")
 	s.succeed(t, writeLater, "POST /cluster/flush")
@@ -334,8 +331,11 @@ func store(t *testing.T, folder string) {
 	t.Helper()
 	must(t, os.MkdirAll(folder, 0o700))
 	data := filepath.Join(t.TempDir(), "data")
-	deps := startServices(t, serviceOptions{rejected: "Undelivered", routing: true})
-	s := startOn(t, data, deps.environment...)
+	deps := startServices(t, serviceOptions{rejected: "Undelivered", routing: true, sending: true})
+	deps.destination.Status.Store(http.StatusServiceUnavailable)
+	// What this first run flushes is sealed. Later runs leave their samples in the heads.
+	s := startOn(t, data, append(deps.environment, "RAFTMETRICS_TEST_SEAL_BYTES=64")...)
+	s.storeBacklog(t, folder)
 	var kept []string
 	record := func(request string) {
 		t.Helper()
@@ -381,20 +381,11 @@ func store(t *testing.T, folder string) {
 	}
 	must(t, os.WriteFile(filepath.Join(folder, exchangesFile), []byte(strings.Join(kept, "\n")), 0o600))
 	s.storeExport(t, folder)
-	backup, err := c.Do(t.Context(), http.MethodGet, "/cluster/backup", "")
-	must(t, err)
-	if backup.Status == http.StatusOK {
-		must(t, compress(filepath.Join(folder, storedBackup), func(w io.Writer) error {
-			_, err := io.WriteString(w, backup.Body)
-			return err
-		}))
-	}
+	s.storeBackups(t, c, folder)
 	s.process.Kill()
 	deps.saveArchive(t, folder)
-	must(t, compress(filepath.Join(folder, storedData), func(w io.Writer) error {
-		archive := tar.NewWriter(w)
-		return errors.Join(archive.AddFS(os.DirFS(data)), archive.Close())
-	}))
+	firstMatch(t, filepath.Join(data, "shards", "*", "*.sealed"))
+	must(t, compressDirectory(filepath.Join(folder, storedData), data))
 }
 
 // awaitExpiry waits until the sample that is older than what is kept is gone: some releases take a minute.
@@ -495,6 +486,14 @@ func compress(path string, write func(io.Writer) error) error {
 		err = errors.Join(write(w), w.Close())
 	}
 	return errors.Join(err, file.Close())
+}
+
+// compressDirectory makes a directory a compressed tar file.
+func compressDirectory(path, directory string) error {
+	return compress(path, func(w io.Writer) error {
+		archive := tar.NewWriter(w)
+		return errors.Join(archive.AddFS(os.DirFS(directory)), archive.Close())
+	})
 }
 
 // decompress has use read what compress wrote.
