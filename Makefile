@@ -1,4 +1,4 @@
-# RaftMetrics: `make help` lists the targets. A machine needs Go 1.26 and a C++ compiler.
+# RaftMetrics: `make help` lists the main targets. A machine needs Go 1.26 and a C++ compiler.
 GO ?= go
 # The version that the program reports.
 VERSION ?= $(shell git describe --tags --always --dirty)
@@ -9,14 +9,20 @@ NFPM = $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 GOLANGCI = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 ACTIONLINT = $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 COVER_MIN = 90
+# Without this tag Pebble compiles a C library for zstd, which the Raft log does not use. Every go command gets it, so
+# that they share one build cache.
+BASE_TAGS = pebblegozstd
+export GOFLAGS := $(filter-out -tags=%,$(shell $(GO) env GOFLAGS)) -tags=$(BASE_TAGS)
+# For builds that compile everything again anyway, and whose debug information nobody reads.
+NO_DWARF = -gcflags=all=-dwarf=false
 
 .PHONY: help
-help: ## list the targets
+help: ## list the main targets; tests/README.md and the Makefile have the others
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-16s %s\n", $$1, $$2}'
 
 .PHONY: build
-build: ## build bin/raftmetrics; TAGS=nosdplugins leaves out the service discovery for Kubernetes, Docker and Consul
-	$(GO) build -tags '$(TAGS)' -ldflags '$(STAMP)' -o bin/raftmetrics .
+build: ## build bin/raftmetrics; DEBUG=1 keeps the symbols, TAGS=nosdplugins omits discovery for Kubernetes, Docker and Consul
+	$(GO) build -tags '$(BASE_TAGS),$(TAGS)' -ldflags '$(if $(DEBUG),,-s -w) $(STAMP)' -o bin/raftmetrics .
 
 PREFIX ?= /usr/local
 .PHONY: install
@@ -42,14 +48,14 @@ PACKAGE_GO = $(if $(PACKAGE_CACHE),GOCACHE='$(PACKAGE_CACHE)') $(GO)
 package: ## build bin/raftmetrics_VERSION_ARCH.deb, with a service for systemd
 	@rm -rf bin/raftmetrics_*.deb bin/package/_manual
 	deploy/manual.sh bin/package/_manual
-	$(CROSS) $(PACKAGE_GO) build -trimpath -buildmode=pie -ldflags '-s -w $(STAMP)' -o bin/package/raftmetrics .
+	$(CROSS) $(PACKAGE_GO) build -trimpath -buildmode=pie $(NO_DWARF) -ldflags '-s -w $(STAMP)' -o bin/package/raftmetrics .
 	$(CROSS) GO=$(GO) deploy/notices.sh >bin/package/THIRD_PARTY_NOTICES
 	PACKAGE_VERSION='$(PACKAGE_VERSION)' PACKAGE_ARCH=$(ARCH) \
 	LIBC=$$(readelf --version-info bin/package/raftmetrics | grep -o 'GLIBC_[0-9.]*' | sort -V | tail -n 1 | cut -d _ -f 2) \
 	$(NFPM) package --config deploy/nfpm.yaml --packager deb --target bin/
 
 .PHONY: release
-release: ## make archives, packages, checksums and the image of this commit's tag; SKIP='arm64 image' omits steps
+release: # make archives, packages, checksums and the image of this commit's tag; SKIP='arm64 image' omits steps
 	deploy/release.sh $(VERSION) $(SKIP)
 
 .PHONY: run
@@ -64,13 +70,14 @@ PACKAGES = ./tests/cluster ./adapters/storage/duckdb ./bootstrap ./tests/release
 SHORT = $(TEST) -short -parallel 4 -timeout 30m
 OWN_TARGET = ./tests/differential ./tests/discovery ./tests/faults
 
-# make test has three minutes on two cores, so it leaves three things to .ci/run:
+# make test has five minutes on two cores, so it leaves three things to .ci/run:
 # - In COSTLY, whose tests start nodes or write shard files, all but the golden files and the guarantees' tests, which
 #   the table in CONTRIBUTING.md names.
 # - NOT_QUICK: the suites with third-party programs or hostile input, and the tests of the benchmarks and of the model.
 # - HEAVY: the tests of other packages that take seconds each.
 COSTLY = ./tests/cluster ./adapters/storage/duckdb ./tests/releases ./tests/promql
 GUARANTEES = $(shell grep '^|' CONTRIBUTING.md | grep -o '`Test[A-Za-z0-9]*`' | tr -d '`')
+QUICK_OF_COSTLY = $(GUARANTEES) TestGoldenFile TestGoldenEndedFile
 NOT_QUICK = $(OWN_TARGET) ./tests/console ./tests/e2e ./tests/hostile% ./tests/postgres ./adapters/promconfig/plugins \
 	./tests/bench% ./tests/decoders ./tests/docker ./tests/model
 HEAVY = TestAgentsMaySendLargeBodies TestCorpusAgrees TestEqualsShards TestOperatorConfirmsAClockJump \
@@ -85,20 +92,24 @@ any_of = '^($(shell echo $(1) | tr ' ' '|'))$$'
 test: ## run the quick tests, including one for each guarantee
 	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-guarantees test-units
 test-guarantees:
-	@$(SHORT) -p 2 -run $(call any_of,$(GUARANTEES) TestGoldenFile TestGoldenEndedFile) $(COSTLY)
+	@$(SHORT) -p 2 -run $(call any_of,$(QUICK_OF_COSTLY)) $(COSTLY)
 test-units:
 	@$(SHORT) -p 3 -skip $(call any_of,$(HEAVY)) $(filter-out $(COSTLY) $(NOT_QUICK),$(PACKAGES))
 
 .PHONY: test-long
-test-long: cover test-suites test-cluster test-slow test-discovery ## run the unit, end-to-end and cluster tests without -short
+test-long: cover test-suites test-cluster test-slow test-discovery # run the unit, end-to-end and cluster tests without -short
 
 # The packages whose tests do less with -short. .ci/run runs SUITES in full and SLOW with -short, and .ci/long runs SLOW
 # in full.
 SUITES = ./tests/e2e ./tests/postgres ./tests/releases ./bootstrap ./tests/hostile/links ./tests/wire ./adapters/promconfig/plugins ./adapters/storage/memory ./tests/arch ./tests/sim
 SLOW = ./adapters/storage/duckdb ./tests/console ./tests/promql ./tests/hostile ./adapters/parquet
+# test-short runs what make test leaves out of the packages that no other step of .ci/run covers.
+REMAINING = $(filter-out $(OWN_TARGET) $(SUITES) ./tests/cluster ./tests/model ./domain/% ./application/%,$(PACKAGES))
+WITH_HEAVY = $(patsubst %/,%,$(dir $(shell grep -rlw --include='*_test.go' $(addprefix -e ,$(HEAVY)) .)))
 .PHONY: test-short test-suites test-cluster test-slow
-test-short: # what no other step of .ci/run covers
-	@$(SHORT) -p 4 $(filter-out $(OWN_TARGET) $(SUITES) ./tests/cluster ./tests/model ./domain/% ./application/%,$(PACKAGES))
+test-short:
+	@$(SHORT) -p 4 -skip $(call any_of,$(QUICK_OF_COSTLY)) $(filter $(COSTLY) $(NOT_QUICK),$(REMAINING))
+	@$(SHORT) -p 4 -run $(call any_of,$(HEAVY)) $(filter $(WITH_HEAVY),$(filter-out $(COSTLY) $(NOT_QUICK),$(REMAINING)))
 	$(TEST) -tags clockoffset ./adapters/system -run Offset
 test-suites:
 	$(TEST) -p 3 -parallel 3 -timeout 30m $(SUITES)
@@ -116,7 +127,7 @@ test-discovery: bin/prometheus
 	$(TEST) -count=1 -timeout 30m ./tests/discovery -prometheus $(CURDIR)/bin/prometheus
 
 .PHONY: test-large
-test-large: ## run the tests that need a size or -long, at modest sizes
+test-large: # run the tests that need a size or -long, at modest sizes
 	$(TEST) -count=1 -timeout 30m -v ./adapters/storage/duckdb -run '^Test(Churn|ReplacedSeries)$$' -churn 100000
 	$(TEST) -count=1 -parallel 3 -timeout 30m -v ./tests/cluster -shard-mb 50 -outage-mb 20 -archive-size-pods 100 \
 		-run '^Test(LargeShardMoves|BytesAfterAnOutage|ArchiveBoundsLocalSize)$$'
@@ -124,11 +135,11 @@ test-large: ## run the tests that need a size or -long, at modest sizes
 		-run '^Test(BytesToGateway|NodeWithoutWebhook|WorkThatNoNodeCanDo)$$'
 
 .PHONY: test-radosgw
-test-radosgw: ## run the archive and backups against Ceph's S3 gateway (apt install radosgw ceph-mon ceph-osd)
+test-radosgw: # run the archive and backups against Ceph's S3 gateway (apt install radosgw ceph-mon ceph-osd)
 	$(TEST) -count=1 -timeout 30m -v ./tests/cluster -run '^TestRadosgw$$' -radosgw
 
 .PHONY: test-latency
-test-latency: ## check the strict bounds on failover, and scrape beside a pair of Prometheus servers; needs an idle machine
+test-latency: # check the strict bounds on failover, and scrape beside a pair of Prometheus servers; needs an idle machine
 	$(TEST) -count=1 -parallel 1 -timeout 45m -v ./tests/cluster -long \
 		-run '^Test(Failures|Kills|RollingRestart|QuorumLoss|Levels)$$'
 	$(TEST) -count=1 -timeout 15m -v ./tests/cluster -pair -run '^TestScrapesWhileNodesFail$$'
@@ -139,7 +150,7 @@ bin/released: tests/cluster/release tests/build-release.sh
 # One fault of a machine would take much of a fixed seed's time, so a script in testdata has those.
 MODEL = $(TEST) -count=1 -timeout 30m -v ./tests/model -seed 16 -without machines,four-nodes
 .PHONY: test-model test-model-size test-model-upgrade
-test-model: ## compare real nodes with a model under random operations and faults: three minutes of fixed seeds
+test-model: # compare real nodes with a model under random operations and faults: three minutes of fixed seeds
 	$(MODEL) -clusters 3 -duration 150s -with scrape,seals -script 'testdata/*.txt'
 test-model-size:
 	$(MODEL) -size -skip '^TestModel$$'
@@ -151,17 +162,17 @@ bin/prometheus: go.mod tests/build-prometheus.sh
 
 DIFFERENTIAL = $(TEST) -count=1 -v ./tests/differential -reference $(CURDIR)/bin/prometheus
 .PHONY: test-prometheus
-test-prometheus: bin/prometheus ## compare real nodes with Prometheus under random edits: two minutes of fixed seeds
+test-prometheus: bin/prometheus # compare real nodes with Prometheus under random edits: two minutes of fixed seeds
 	$(DIFFERENTIAL) -timeout 30m -seed 1 -lanes 3 -steps 6 -duration 100s
 
 .PHONY: soak-sending bench-sending
-soak-sending: bin/prometheus ## send remote write for 30 minutes of kills, a replacement and an outage; SOAK passes flags
+soak-sending: bin/prometheus # send remote write for 30 minutes of kills, a replacement and an outage; SOAK passes flags
 	$(DIFFERENTIAL) -timeout 0 -run SendingUnderFaults -send-for 30m $(SOAK)
-bench-sending: bin/prometheus ## measure what sending remote write costs, beside Prometheus, in 8 minutes
+bench-sending: bin/prometheus # measure what sending remote write costs, beside Prometheus, in 8 minutes
 	$(DIFFERENTIAL) -timeout 0 -run '^$$' -bench Sending -benchtime 1x $(BENCH)
 
 .PHONY: soak soak-model soak-prometheus
-soak: ## run both with fresh seeds for an hour; SOAK='-duration 8h -clusters 4' and SOAK_PROMETHEUS pass flags
+soak: # run both with fresh seeds for an hour; SOAK='-duration 8h -clusters 4' and SOAK_PROMETHEUS pass flags
 	$(MAKE) --keep-going --jobs 2 soak-model soak-prometheus
 soak-model:
 	$(TEST) -count=1 -timeout 0 -v ./tests/model -duration 1h -clusters 2 -steps 1000 -continue \
@@ -170,29 +181,29 @@ soak-prometheus: bin/prometheus
 	$(DIFFERENTIAL) -timeout 0 -duration 1h -lanes 2 -continue $(SOAK_PROMETHEUS)
 
 .PHONY: test-faults
-test-faults: ## inject I/O errors, power cuts and flipped bits into real nodes: a fixed sample of the points
+test-faults: # inject I/O errors, power cuts and flipped bits into real nodes: a fixed sample of the points
 	$(TEST) -count=1 -parallel 6 -timeout 30m -v ./tests/faults
 
 .PHONY: test-faults-all
-test-faults-all: ## the same at every point; FAULTS='-depth 8 -seed 2' passes flags
+test-faults-all: # the same at every point; FAULTS='-depth 8 -seed 2' passes flags
 	$(TEST) -count=1 -parallel 4 -timeout 0 -v ./tests/faults -percent 100 -lanes 3 $(FAULTS)
 
 .PHONY: test-docker
-test-docker: ## build the image, start the three containers and break each of them (needs a container engine)
+test-docker: # build the image, start the three containers and break each of them (needs a container engine)
 	tests/docker/standin-images.sh
 	RAFTMETRICS_DOCKER=1 $(GO) test -count=1 -timeout 45m -v ./tests/docker -build-cache '$(PACKAGE_CACHE)'
 
 .PHONY: test-compose
-test-compose: build ## start the three containers once, with bin/raftmetrics in the image (needs Debian 12)
+test-compose: build # start the three containers once, with bin/raftmetrics in the image (needs Debian 12)
 	tests/docker/prebuilt.sh bin/raftmetrics
 
 .PHONY: test-package
-test-package: package ## install the package, alone and as a cluster of three, on copies of this machine (needs root and Debian)
+test-package: package # install the package, alone and as a cluster of three, on copies of this machine (needs root and Debian)
 	tests/package/run.sh bin/raftmetrics_*.deb
 	tests/package/cluster.sh bin/raftmetrics_*.deb
 
 .PHONY: test-upgrade
-test-upgrade: bin/released ## upgrade a cluster of the last release to this version, node by node under load, and roll back
+test-upgrade: bin/released # upgrade a cluster of the last release to this version, node by node under load, and roll back
 	tests/cluster/upgrade.sh bin/released
 	$(TEST) -count=1 ./tests/promql -run '^TestNodesAgreeWithPrometheus$$/nodes=3' -release $(CURDIR)/bin/released
 
@@ -200,7 +211,7 @@ test-upgrade: bin/released ## upgrade a cluster of the last release to this vers
 NUMERIC = ./domain/aggregate ./domain/rangefunc ./domain/metric ./domain/merge ./domain/query/rawdata \
 	./application/command ./adapters/storage/chunk ./adapters/format/decimal
 .PHONY: test-arm-numeric
-test-arm-numeric: ## run the numeric tests for arm64 (needs Debian's qemu-user)
+test-arm-numeric: # run the numeric tests for arm64 (needs Debian's qemu-user)
 	CGO_ENABLED=0 GOARCH=arm64 $(GO) test -vet=off -short -timeout 30m -exec qemu-aarch64 $(NUMERIC)
 
 # Everything is compiled again, which is faster without debug information and the plugins for service discovery.
@@ -209,18 +220,14 @@ EMULATED = tests/emulate-arm64.sh $(TEST) -count=1 -parallel 2 -timeout 45m -v
 .PHONY: build-arm test-arm
 build-arm: ARCH = arm64
 build-arm:
-	$(CROSS) $(GO) build -tags nosdplugins -gcflags=all=-dwarf=false -ldflags=-w -o $(ARM) .
-test-arm: build-arm ## run the program for arm64 (needs Linux 6.7, and Debian's qemu-user and g++-aarch64-linux-gnu)
+	$(CROSS) $(GO) build -tags $(BASE_TAGS),nosdplugins $(NO_DWARF) -ldflags=-w -o $(ARM) .
+test-arm: build-arm # run the program for arm64 (needs Linux 6.7, and Debian's qemu-user and g++-aarch64-linux-gnu)
 	$(EMULATED) ./tests/e2e -run '^TestReleaseArchive$$' -binary $(ARM)
 	$(EMULATED) ./tests/releases -run '^TestStored$$' -binary $(ARM)
 	$(EMULATED) ./tests/cluster -run '^TestMixedArchitectures$$' -foreign $(ARM)
 
-.PHONY: demo
-demo: build ## fill the running node with real data, and show example queries
-	@exec ./bin/raftmetrics demo
-
 .PHONY: screenshots
-screenshots: build ## take the screenshots of the console in docs/images (needs Debian's chromium, pngquant and fonts-inter)
+screenshots: build # take the screenshots of the console in docs/images (needs Debian's chromium, pngquant and fonts-inter)
 	$(GO) run ./tests/console/pictures
 
 PEER = bin/victoria-metrics
@@ -235,23 +242,23 @@ bench: bench-peers bench-shapes bench-everyday bench-failover bench-sql ## measu
 	$(GO) run ./tests/bench/targets -prometheus $(PROMETHEUS)
 
 .PHONY: bench-everyday
-bench-everyday: build $(PEER) ## measure 0, 5 and 50 scraped hosts beside Prometheus and VictoriaMetrics, in 7 minutes
+bench-everyday: build $(PEER) # measure 0, 5 and 50 scraped hosts beside Prometheus and VictoriaMetrics, in 7 minutes
 	$(GO) run ./tests/bench -shapes everyday -peer $(PEER) -prometheus $(PROMETHEUS) $(BENCH)
 
 .PHONY: bench-failover
-bench-failover: ## kill a node 20 times, and print how long writes pause
+bench-failover: # kill a node 20 times, and print how long writes pause
 	$(GO) test ./tests/cluster -run '^$$' -bench Failover -benchtime 20x
 
 .PHONY: bench-sql
-bench-sql: ## run the same SQL against PostgreSQL (apt install postgresql), and print the ratios
+bench-sql: # run the same SQL against PostgreSQL (apt install postgresql), and print the ratios
 	$(GO) test ./tests/bench/tsbs -v -bench Statements -benchtime 1x -timeout 30m $(BENCH)
 
 .PHONY: bench-peers
-bench-peers: build $(PEER) ## run the same writes and queries against VictoriaMetrics, and print the ratios
+bench-peers: build $(PEER) # run the same writes and queries against VictoriaMetrics, and print the ratios
 	$(GO) run ./tests/bench -peer $(PEER) -loads 5 $(BENCH)
 
 .PHONY: bench-shapes
-bench-shapes: build $(PEER) ## the same with realistic data shapes; BENCH='-shapes pace,year -scale 10' selects some
+bench-shapes: build $(PEER) # the same with realistic data shapes; BENCH='-shapes pace,year -scale 10' selects some
 	$(GO) run ./tests/bench -shapes all -peer $(PEER) $(BENCH)
 
 .PHONY: lint
@@ -262,14 +269,14 @@ lint: lint-js ## run golangci-lint over everything, and lint-js
 # NODE_PATH lets a Node.js from another source find Debian's modules.
 CONSOLE = adapters/httpapi/console
 .PHONY: lint-js
-lint-js: ## lint and type-check the console's typed modules (needs Debian's eslint and node-typescript)
+lint-js: # lint and type-check the console's typed modules (needs Debian's eslint and node-typescript)
 	@cd $(CONSOLE) && if grep -Lx '// @ts-check' static/*.js | grep -vxFf .eslintignore; then \
 	echo 'these files must begin with "// @ts-check"'; exit 1; fi
 	cd $(CONSOLE) && NODE_PATH=/usr/share/nodejs eslint --format unix static
 	tsc --project $(CONSOLE)
 
 .PHONY: lint-workflows
-lint-workflows: ## check the GitHub workflows
+lint-workflows: # check the GitHub workflows
 	$(ACTIONLINT) .github/workflows/*.yml
 
 .PHONY: fmt
@@ -277,7 +284,7 @@ fmt: ## format the Go code as make lint expects: gofumpt, sorted imports, lines 
 	$(GOLANGCI) fmt ./...
 
 .PHONY: sbom
-sbom: build ## write bin/raftmetrics.cdx.json: the modules in the binary (CycloneDX)
+sbom: build # write bin/raftmetrics.cdx.json: the modules in the binary (CycloneDX)
 	$(SBOM) bin -json -std -version $(VERSION) -output bin/raftmetrics.cdx.json bin/raftmetrics
 
 bin/govulncheck:
@@ -285,7 +292,7 @@ bin/govulncheck:
 
 # Exit code 3 means vulnerabilities. Other failures say nothing about the code: mostly the database cannot be reached.
 .PHONY: vulncheck
-vulncheck: bin/govulncheck ## fail when the code calls something with a known vulnerability
+vulncheck: bin/govulncheck # fail when the code calls something with a known vulnerability
 	@bin/govulncheck ./...; code=$$?; \
 	if [ $$code = 3 ]; then exit 1; fi; \
 	if [ $$code != 0 ]; then echo "vulnerabilities: SKIPPED, because govulncheck could not look them up"; fi
@@ -293,13 +300,19 @@ vulncheck: bin/govulncheck ## fail when the code calls something with a known vu
 # The race detector makes code ten times slower, so it runs only on the packages whose code or tests start goroutines
 # or synchronize.
 CONCURRENT = ^\s*go \w|\.Go\W|"sync(/atomic)?"|AfterFunc|httptest\.New\w*Server|contract\.Run
-RACE = $(sort $(dir $(shell grep -rlE --include='*.go' '$(CONCURRENT)' ./application ./adapters ./bootstrap)))
-# Most of the time goes into compiling everything again, which is faster without debug information, and without
-# optimizing the Kubernetes client.
-RACE_FLAGS = -race -gcflags=all=-dwarf=false -gcflags='k8s.io/...=-dwarf=false -N -l'
+# The discovery plugins alone would add 359 packages to this build, so .ci/long tests them.
+PLUGINS = ./adapters/promconfig/plugins/
+RACE = $(filter-out $(PLUGINS), \
+	$(sort $(dir $(shell grep -rlE --include='*.go' '$(CONCURRENT)' ./application ./adapters ./bootstrap))))
+# Most of the time goes into compiling everything again, which is faster without optimizing the Kubernetes client.
+RACE_FLAGS = -race $(NO_DWARF) -gcflags='k8s.io/...=-dwarf=false -N -l'
 .PHONY: race
-race: ## run the tests of concurrent packages under the race detector
+race: # run the tests of concurrent packages under the race detector
 	$(TEST) $(RACE_FLAGS) -short -p 3 -timeout 30m ./adapters/storage/duckdb ./bootstrap $(RACE)
+
+.PHONY: race-plugins
+race-plugins:
+	$(TEST) $(RACE_FLAGS) -short -timeout 30m $(PLUGINS)
 
 .PHONY: compile-race
 compile-race: # fills the build cache for race; .ci/run calls it in the background
@@ -317,13 +330,13 @@ reference: ## regenerate docs/configuration.md and docs/reference
 		-run 'Reference$$|ConfigurationIsDocumented' -rewrite
 
 .PHONY: check-generated
-check-generated: ## fail when the committed mocks and code are out of date
+check-generated: # fail when the committed mocks and code are out of date
 	@before=$$(mktemp -d) && trap 'rm -rf "$$before"' EXIT && cp -r tests/mocks adapters/rpc/workerpb "$$before" && \
 	$(MAKE) --no-print-directory generate && diff -r "$$before/mocks" tests/mocks && \
 	diff -r "$$before/workerpb" adapters/rpc/workerpb && echo "generated code is up to date"
 
 .PHONY: cover
-cover: ## fail when the tests cover less than 90 % of domain and application
+cover: # fail when the tests cover less than 90 % of domain and application
 	@mkdir -p bin
 	$(TEST) -timeout 20m -coverpkg=./domain/...,./application/... -coverprofile=bin/cover.out ./domain/... ./application/...
 	@$(GO) tool cover -func=bin/cover.out | awk -v min=$(COVER_MIN) '/^total:/ { \

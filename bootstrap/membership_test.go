@@ -126,7 +126,7 @@ func TestRepeatedNodeIDIsLoggedOnBothNodes(t *testing.T) {
 	if got := second.message(); !strings.Contains(got, "waits to be adopted by a control node; rejected: "+reason) {
 		t.Errorf("the rejected node says %q", got)
 	}
-	if got := first.message(); strings.Contains(got, "refused") {
+	if got := first.message(); strings.Contains(got, "rejected") {
 		t.Errorf("the first node says %q", got)
 	}
 }
@@ -188,10 +188,10 @@ func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
 	}
 	runLogged(t, "control-1", cluster.Control, "WORKER_HOSTS", worker.Addr().String())
 	workerLog.await(t, "member of the cluster")
-	if got := worker.message(); strings.Contains(got, "refused") {
+	if got := worker.message(); strings.Contains(got, "rejected") {
 		t.Errorf("the adopted node says %q", got)
 	}
-	if got := worker.newcomer.Waiting(); strings.Contains(got, "refused") {
+	if got := worker.newcomer.Waiting(); strings.Contains(got, "rejected") {
 		t.Errorf("the adopted node remembers %q", got)
 	}
 	for range 2 {

@@ -18,11 +18,24 @@ import (
 var binary = flag.String("binary", "", "the server to test; built when empty")
 
 // shared is where all packages build the server for tests: linking it takes long, and go install leaves a binary alone
-// that is up to date, which go build does not. It is named as seen from the package under test.
-const (
-	shared = "../../bin/test"
-	lock   = shared + "/lock"
+// that is up to date, which go build does not.
+var (
+	shared = filepath.Join(moduleRoot(), "bin", "test")
+	lock   = filepath.Join(shared, "lock")
 )
+
+// moduleRoot returns the directory with go.mod, as seen from the package under test.
+func moduleRoot() string {
+	const depthMax = 8
+	root := "."
+	for range depthMax {
+		if _, err := os.Stat(filepath.Join(root, "go.mod")); err == nil {
+			return root
+		}
+		root = filepath.Join(root, "..")
+	}
+	return "."
+}
 
 // Binary returns the path of the server to test, while Run runs.
 func Binary() string {
@@ -69,7 +82,7 @@ func build() (folder string, err error) {
 	if err != nil {
 		return "", err
 	}
-	install := exec.Command("go", "install", "-buildvcs=false", "-tags=clockoffset", "-ldflags=-w",
+	install := exec.Command("go", "install", "-buildvcs=false", "-tags=clockoffset,pebblegozstd", "-ldflags=-s -w",
 		"github.com/raftmetrics/raftmetrics")
 	install.Env = append(os.Environ(), "GOBIN="+filepath.Dir(server))
 	if out, err := install.CombinedOutput(); err != nil {
