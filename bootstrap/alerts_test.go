@@ -25,6 +25,9 @@ import (
 
 const alertsFile = "../deploy/alerts.yml"
 
+// otherTarget is a target that is no node.
+const otherTarget = `up{job="web",instance="b"}`
+
 // causes make the condition of each alert true. They name series that a real node exposes, and the value that each
 // reaches within an hour.
 var causes = map[string]map[string]float64{
@@ -67,9 +70,9 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsRemoteWriteBehind":  {`raftmetrics_remote_write_lag_seconds{destination="a"}`: 600},
 	"RaftMetricsRemoteWriteLost":    {`raftmetrics_remote_write_recent_loss{destination="a"}`: 1},
 	"RaftMetricsMatchersOutdated":   {`raftmetrics_rules_outdated_matchers`: 1},
-	"RaftMetricsRangesTooShort":     {`raftmetrics_rules_short_ranges`: 1},
 	"RaftMetricsRulesFail":          {`raftmetrics_rules_failures_total`: 60},
-	"RaftMetricsTargetsDown":        {`raftmetrics_targets{health="down"}`: 3},
+	"RaftMetricsTargetsDown":        {otherTarget: 0},
+	"RaftMetricsScrapesFail":        {`raftmetrics_targets{health="down"}`: 3},
 	"RaftMetricsLoopbackTargets":    {`raftmetrics_loopback_targets`: 1},
 	"RaftMetricsMixedVersions":      {`raftmetrics_build_info{version="another"}`: 1},
 	"RaftMetricsSlowDisk": {
@@ -207,7 +210,7 @@ func remoteWriteConfig(t *testing.T) string {
 // seriesOf reads from Prometheus text the series that the rules need, and adds what Prometheus itself knows of its
 // target.
 func seriesOf(text, rules string) map[string]float64 {
-	series := map[string]float64{"up{}": 1}
+	series := map[string]float64{"up{}": 1, otherTarget: 1}
 	for line := range strings.Lines(text) {
 		if strings.Contains(line, "integration=") && !strings.Contains(line, `integration="webhook"`) {
 			continue // hundreds of equal series would slow promtool down
@@ -276,6 +279,9 @@ func writeAlertTests(t *testing.T, series map[string]float64, alerts []string) s
 
 // ofTarget adds the labels that Prometheus gives to what it scrapes.
 func ofTarget(series string) string {
+	if series == otherTarget {
+		return series
+	}
 	name, labels, _ := strings.Cut(strings.TrimSuffix(series, "}"), "{")
 	if labels != "" {
 		labels = "," + labels

@@ -12,8 +12,14 @@ groups:
   - name: raftmetrics
     rules:
       # Requests are being rejected.
+      # HostDown of the host alerts stands for all targets with its host name, unless one of them responds.
       - alert: RaftMetricsDown
-        expr: up{job="raftmetrics"} == 0
+        expr: |-
+          up{job="raftmetrics"} == 0 unless on (job, instance) (
+            label_replace(up == 0, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
+            and on (host) label_replace(ALERTS{alertname="HostDown"}, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
+            unless on (host) label_replace(up == 1, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
+          )
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -98,15 +104,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} needs {{ $value | humanize1024 }}B of memory for its active series"
           runbook: docs/reference/alerts.md#raftmetricsmemoryshort
+      # A node that is down has its own alert, which names it.
       - alert: RaftMetricsUnderReplicated
-        expr: max(raftmetrics_under_replicated_shards) > 0
+        expr: max(raftmetrics_under_replicated_shards) > 0 unless on () raftmetrics_nodes{state="silent"} > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} shards are under-replicated"
           runbook: docs/reference/alerts.md#raftmetricsunderreplicated
       - alert: RaftMetricsNodeSilent
-        expr: max(raftmetrics_nodes{state="silent"}) > 0
+        expr: max(raftmetrics_nodes{state="silent"}) > (count(up{job="raftmetrics"} == 0) or vector(0))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -244,13 +251,6 @@ groups:
         annotations:
           summary: "rules or routes on {{ $labels.instance }} miss series by their le or quantile; GET /health says which"
           runbook: docs/reference/alerts.md#raftmetricsmatchersoutdated
-      - alert: RaftMetricsRangesTooShort
-        expr: max by (job) (raftmetrics_rules_short_ranges) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "rules may miss series that have too few samples for their ranges; GET /health says which"
-          runbook: docs/reference/alerts.md#raftmetricsrangestooshort
       - alert: RaftMetricsRemoteWriteBehind
         expr: max by (job, destination) (raftmetrics_remote_write_lag_seconds) > 300
         labels: {severity: warning}
@@ -271,12 +271,25 @@ groups:
           summary: "the series of loopback targets change machines at a failover; GET /health names them"
           runbook: docs/reference/alerts.md#raftmetricsloopbacktargets
       - alert: RaftMetricsTargetsDown
-        expr: raftmetrics_targets{health="down"} > 0
+        expr: |-
+          up{job!="raftmetrics"} == 0 unless on (instance) ALERTS{alertname="HostDown"} unless on (job, instance) (
+            label_replace(up == 0, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
+            and on (host) label_replace(ALERTS{alertname="HostDown"}, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
+            unless on (host) label_replace(up == 1, "host", "$1", "instance", "(.*?)(:[0-9]+)?")
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of the job {{ $labels.job }} is down"
+          runbook: docs/reference/alerts.md#raftmetricstargetsdown
+      # For a Prometheus server, which does not have the series "up" of the cluster's targets.
+      - alert: RaftMetricsScrapesFail
+        expr: raftmetrics_targets{health="down"} > 0 unless on () up == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot scrape {{ $value }} of its targets; raftmetrics targets says which"
-          runbook: docs/reference/alerts.md#raftmetricstargetsdown
+          runbook: docs/reference/alerts.md#raftmetricsscrapesfail
       - alert: RaftMetricsMonitoringUnassigned
         expr: max by (job) (raftmetrics_monitoring_unassigned_tasks) > 0
         for: 1m

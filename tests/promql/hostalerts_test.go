@@ -3,6 +3,7 @@ package promql
 import (
 	"fmt"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +25,7 @@ import (
 type hostHistory struct {
 	step, from, to time.Duration
 	input          ruleTest
+	files          []string // the host alerts if nil
 }
 
 func (h *hostHistory) add(name, labels, values string) {
@@ -62,9 +64,16 @@ func (h *hostHistory) expect(t *testing.T, want ...string) {
 		Engine:   ruleengine.New(ruleengine.Config{Querier: env, Labels: env, ExternalURL: &url.URL{}}),
 		Recorder: recorder{to: s}, Queries: s, Clock: states.Clock{}, Ownership: states.SoleOwner{},
 	})
-	groups, err := rulefile.Parse(hostalerts.Name, []byte(hostalerts.Rules), rulefile.Defaults{Interval: time.Minute})
-	if err != nil {
-		t.Fatal(err)
+	if h.files == nil {
+		h.files = []string{hostalerts.Rules}
+	}
+	var groups []rule.Group
+	for _, text := range h.files {
+		parsed, err := rulefile.Parse("shipped", []byte(text), rulefile.Defaults{Interval: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		groups = append(groups, parsed...)
 	}
 	after, shown := make([]*rules.State, len(groups)), make([][]rule.Status, len(groups))
 	var got, before []string
@@ -73,6 +82,7 @@ func (h *hostHistory) expect(t *testing.T, want ...string) {
 			if at%g.Interval != 0 {
 				continue
 			}
+			var err error
 			if after[i], shown[i], err = evaluator.Evaluate(t.Context(), g, after[i], start.Add(at)); err != nil {
 				t.Fatal(err)
 			}
@@ -177,4 +187,50 @@ func TestHostDisks(t *testing.T) {
 		"5 +HostDiskFull: /full on a is 95% full", "60 -HostDiskFull: /full on a is 95% full",
 		"65 +HostDiskFilling: /filling on a will be full within a day",
 		"270 -HostDiskFilling: /filling on a will be full within a day")
+}
+
+func TestHostDisksAsDfCountsThem(t *testing.T) {
+	t.Parallel()
+	h := hostHistory{step: 5 * time.Minute, to: 10 * time.Minute}
+	f := func(mountpoint string, readOnly, available, free, inodes, freeInodes int) {
+		h.disk(mountpoint, "ext4", readOnly, fmt.Sprint(available, "x2"))
+		labels := fmt.Sprintf(`job="any",instance="a",mountpoint=%q,fstype="ext4"`, mountpoint)
+		for name, value := range map[string]int{"free_bytes": free, "files": inodes, "files_free": freeInodes} {
+			h.add("node_filesystem_"+name, labels, fmt.Sprint(value, "x2"))
+		}
+	}
+	f("/reserved", 0, 80, 880, 100, 50)
+	f("/full", 0, 40, 240, 100, 50)
+	f("/inodes", 0, 500, 500, 100, 0)
+	f("/uncounted", 0, 500, 500, 0, 0)
+	f("/image", 1, 0, 0, 100, 0)
+	h.expect(t, "5 +HostDiskFull: /full on a is 95% full", "5 +HostInodesFull: /inodes on a uses 100% of its inodes")
+}
+
+// TestOneAlertForEachOutage evaluates the cluster's alerts with and without those for hosts.
+func TestOneAlertForEachOutage(t *testing.T) {
+	t.Parallel()
+	own, err := os.ReadFile("../../deploy/alerts.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const dies, ends = "1x1 0x20", "1x1 stale"
+	h := hostHistory{step: time.Minute, to: 20 * time.Minute, files: []string{hostalerts.Rules, string(own)}}
+	h.target("node", "dead:9100", dies, ends)
+	h.target("db", "dead:9187", dies, "")
+	h.target("raftmetrics", "dead", dies, "")
+	h.target("node", "alive:9100", dies, ends)
+	h.target("db", "alive:9187", dies, "")
+	h.target("raftmetrics", "alive", "1x20", "")
+	h.target("raftmetrics", "node-3", dies, "")
+	h.add("raftmetrics_nodes", `state="silent"`, "0x1 2x20")
+	h.add("raftmetrics_targets", `health="down"`, "0x1 6x20")
+	h.add("raftmetrics_under_replicated_shards", "", "0x1 8x20")
+	const node3, target = "4 +RaftMetricsDown: node-3 is unreachable", "7 +RaftMetricsTargetsDown: "
+	h.expect(t, "3 +HostDown: alive:9100 is down", "3 +HostDown: dead:9100 is down", node3,
+		target+"alive:9187 of the job db is down")
+	h.files = h.files[1:]
+	h.expect(t, "4 +RaftMetricsDown: dead is unreachable", node3,
+		target+"alive:9100 of the job node is down", target+"alive:9187 of the job db is down",
+		target+"dead:9100 of the job node is down", target+"dead:9187 of the job db is down")
 }

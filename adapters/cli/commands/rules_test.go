@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -48,14 +49,21 @@ func TestAddHostAlerts(t *testing.T) {
 	const get, put = "GET /rules/host-alerts", "PUT /rules/host-alerts"
 	upload := put + " " + strings.TrimSpace(hostalerts.Rules)
 	f := &fake{t: t, results: map[string]string{get: `404 {"error":{"code":"not_found","message":"none"}}`, put: "{}"}}
+	count := "GET /api/v1/query?query=" + url.QueryEscape(hostalerts.Watched)
 	const stored = "stored the rule file host-alerts; `raftmetrics alerts test` shows who gets the alerts"
-	f.expect("rules add-host-alerts", 0, stored, get, upload)
+	for hosts, want := range map[string]string{"": "no host until", "{},{}": "2 hosts"} {
+		f.results["GET /api/v1/query"] = `{"data":{"result":[` + hosts + `]}}`
+		if _, _, errs := f.run("rules", "add-host-alerts"); !strings.Contains(errs, "node_exporter, and watch "+want) {
+			t.Errorf("%q, want %s", errs, want)
+		}
+	}
+	f.expect("rules add-host-alerts", 0, stored, get, upload, count)
 	f.results[get] = hostalerts.Rules
-	f.expect("rules add-host-alerts", 0, "the rule file host-alerts already has these alerts", get)
+	f.expect("rules add-host-alerts", 0, "the rule file host-alerts already has these alerts", get, count)
 	f.results[get] = strings.Replace(hostalerts.Rules, "0.9", "0.8", 1)
-	f.expect("rules add-host-alerts", 0,
-		"kept the rule file host-alerts, which was edited or is from another version; --replace overwrites it", get)
-	f.expect("rules add-host-alerts --replace", 0, stored, get, upload)
+	f.expect("rules add-host-alerts", 0, "kept the rule file host-alerts, which was edited or is from another "+
+		"version; --replace overwrites it", get, count)
+	f.expect("rules add-host-alerts --replace", 0, stored, get, upload, count)
 	f.results[get] = `403 {"error":{"code":"missing_scope","message":"not allowed"}}`
 	f.expect("rules add-host-alerts", 1, "not allowed", get)
 }

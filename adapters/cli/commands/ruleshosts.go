@@ -3,10 +3,12 @@ package commands
 import (
 	"context"
 	"net/http"
+	"net/url"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/hostalerts"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -25,13 +27,32 @@ func (c *factory) addHostAlerts() *cobra.Command {
 		case err != nil && fault.KindOf(err) != fault.NotFound:
 			return err
 		case err != nil, replace:
-			return installHostAlerts(ctx, s)
+			err = installHostAlerts(ctx, s)
 		case string(stored) == hostalerts.Rules:
-			return s.outf("the rule file %s already has these alerts", hostalerts.Name)
+			err = s.outf("the rule file %s already has these alerts", hostalerts.Name)
+		default:
+			err = s.outf("kept the rule file %s, which was edited or is from another version; --replace overwrites it",
+				hostalerts.Name)
 		}
-		return s.outf("kept the rule file %s, which was edited or is from another version; --replace overwrites it",
-			hostalerts.Name)
+		if err == nil {
+			s.notef("the alerts need node_exporter, and %s", watchedHosts(ctx, s))
+		}
+		return err
 	})
+}
+
+// watchedHosts says how many hosts the alerts watch. They are stored by now, so a failed query is no error.
+func watchedHosts(ctx context.Context, s *session) string {
+	response, err := fetchJSON[struct{ Data struct{ Result []struct{} } }](ctx, s,
+		client.Request{Path: "/api/v1/query", Query: url.Values{"query": {hostalerts.Watched}}})
+	switch hosts := len(response.Data.Result); {
+	case err != nil:
+		return "the number of hosts is unknown: " + show.Escape(err.Error())
+	case hosts == 0:
+		return "watch no host until one is scraped (docs/tutorials/monitor-a-host.md)"
+	default:
+		return "watch " + plural(hosts, "host")
+	}
 }
 
 func installHostAlerts(ctx context.Context, s *session) error {

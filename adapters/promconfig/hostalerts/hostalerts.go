@@ -10,3 +10,7 @@ const Name = "host-alerts"
 //
 //go:embed hostalerts.yml
 var Rules string
+
+// Watched is a query with a series for each host that the rules watch, also if it is down.
+const Watched = `group by (instance) (node_uname_info or ALERTS{alertname="HostDown"}` +
+	` or (up == 0 and on (job, instance) present_over_time(node_uname_info[1d])))`

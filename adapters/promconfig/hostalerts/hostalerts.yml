@@ -34,15 +34,27 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory"
-      # Blocks that are reserved for root count as used, since services cannot write to them.
+      # As in df, reserved blocks are neither used nor available. They count as used if the free bytes are dropped.
       - alert: HostDiskFull
         expr: |-
-          1 - node_filesystem_avail_bytes{fstype!~"(dev)?tmpfs|ramfs|overlay|efivarfs"}
-            / (node_filesystem_size_bytes unless node_filesystem_readonly == 1) > 0.9
+          1 - node_filesystem_avail_bytes{fstype!~"(dev)?tmpfs|ramfs|overlay|efivarfs"} / (
+            node_filesystem_size_bytes - (node_filesystem_free_bytes or node_filesystem_avail_bytes)
+              + node_filesystem_avail_bytes
+            unless node_filesystem_readonly == 1
+          ) > 0.9
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.mountpoint }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+      # Some file systems, such as btrfs and vfat, count no inodes.
+      - alert: HostInodesFull
+        expr: |-
+          1 - node_filesystem_files_free{fstype!~"(dev)?tmpfs|ramfs|overlay|efivarfs"}
+            / (node_filesystem_files > 0 unless node_filesystem_readonly == 1) > 0.9
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.mountpoint }} on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its inodes"
 
   - name: host-history
     interval: 5m
@@ -50,8 +62,11 @@ groups:
       # One large copy leaves the short range before the alert can fire. Regular clean-ups flatten the long one.
       - alert: HostDiskFilling
         expr: |-
-          1 - node_filesystem_avail_bytes{fstype!~"(dev)?tmpfs|ramfs|overlay|efivarfs"}
-            / (node_filesystem_size_bytes unless node_filesystem_readonly == 1) > 0.5
+          1 - node_filesystem_avail_bytes{fstype!~"(dev)?tmpfs|ramfs|overlay|efivarfs"} / (
+            node_filesystem_size_bytes - (node_filesystem_free_bytes or node_filesystem_avail_bytes)
+              + node_filesystem_avail_bytes
+            unless node_filesystem_readonly == 1
+          ) > 0.5
           and predict_linear(node_filesystem_avail_bytes[6h], 86400) < 0
           and predict_linear(node_filesystem_avail_bytes[30m], 86400) < 0
         for: 1h
