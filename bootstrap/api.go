@@ -117,7 +117,7 @@ func (m *member) buildAdministration() {
 	m.ruleFiles = rulefiles.New(m.documents, rulefile.Parser{Enabled: n.config.Features, Cluster: m.view})
 	m.queryAdmin = running.NewAdmin(n.journal, m.view, m.members)
 	m.silences = notify.NewSilences(m.documents, m.view, m.clock, m.replies, system.Entropy{})
-	m.monitors = rules.NewOverview(m.view, m.members)
+	m.monitors = rules.NewOverview(m.view, m.members, m.owners)
 	m.verifier = lead.NewVerifier(lead.VerifierConfig{
 		Self: self.ID(), View: m.view, Proposer: m.proposer,
 		Peers: m.members, Entropy: system.Entropy{}, Clock: n.clock, Timer: n.clock,

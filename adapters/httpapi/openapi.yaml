@@ -808,7 +808,7 @@ paths:
       description: >-
         While the cluster sends remote write, `data.remoteWrite` lists the destinations, each with `name`, `url`,
         `lagSeconds`, `pendingSamples`, `sentSamples`, `repeatedSamples`, `rejectedSamples`, `droppedSamples`,
-        `lastError` and `lastLoss`.
+        `lastError` and `lastLoss`. `data.takenOverNodes` names the nodes that are down while others scrape all targets.
       security: *agents
       parameters:
         - {name: state, in: query, schema: {type: string, enum: [any, active, dropped], default: any}}

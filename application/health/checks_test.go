@@ -36,6 +36,8 @@ func (*membership) Overdue() ([]shard.ID, time.Time) { return nil, time.Time{} }
 func (*membership) UnderReplicated() []shard.ID      { return []shard.ID{0} }
 func (*membership) ShardCount() int                  { return 1 }
 
+func (*membership) Impeded([]outbound.ShardStatus) []shard.ID { return nil }
+
 type mockedStorage struct{ outbound.ShardWriter }
 
 func (mockedStorage) MemtableBytes() int64 { return 0 }
@@ -58,7 +60,7 @@ func TestMemberChecksWaitForAttach(t *testing.T) {
 
 func TestMissingReplicasAreAProblemOnlyAfterAFailure(t *testing.T) {
 	members := &membership{}
-	find := finder(&health.Member{Cluster: members})
+	find := finder(&health.Member{Cluster: members, View: meta.NewView(states.New(t, "a", "b"))})
 	if find("copies_made") == "" || find("under_replicated") != "" {
 		t.Errorf("while all nodes are up: %q and %q, want only the first",
 			find("copies_made"), find("under_replicated"))
@@ -76,9 +78,11 @@ func (e adviceError) Advice() string { return string(e) }
 
 func TestAdviceReplacesTheListOfUnreachableNodes(t *testing.T) {
 	b, locator := states.ID(t, "b"), outboundmock.NewMockLocator(gomock.NewController(t))
+	replicas := outboundmock.NewMockReplication(gomock.NewController(t))
+	replicas.EXPECT().Shards().AnyTimes()
 	find := finder(&health.Member{
 		View: meta.NewView(states.New(t, "a", "b")), Cluster: &membership{silent: []cluster.NodeID{b}},
-		Locator: locator,
+		Locator: locator, Replicas: replicas, Reports: liveNodes{},
 	})
 	const advice = "stop all nodes"
 	for _, failure := range []error{nil, errors.New("no response"), adviceError("")} {

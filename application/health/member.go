@@ -121,7 +121,11 @@ func (m *Member) findUnderReplicated() string {
 	if m.isGrowing() {
 		return ""
 	}
-	return UnderReplicated(m.Cluster.UnderReplicated(), m.Cluster.HasLeader(), m.RepairAfter)
+	silent := m.Cluster.SilentNodes()
+	return UnderReplicated(m.Cluster.UnderReplicated(), Repair{
+		HasLeader: m.Cluster.HasLeader(), After: m.RepairAfter,
+		Possible: m.View.State().Repairable(func(id cluster.NodeID) bool { return slices.Contains(silent, id) }),
+	})
 }
 
 func (m *Member) findUnreachable() string {
@@ -137,7 +141,13 @@ func (m *Member) findUnreachable() string {
 			silent = append(silent, n)
 		}
 	}
-	return NodesUnreachable(silent, m.Cluster.HasLeader())
+	if len(silent) == 0 {
+		return ""
+	}
+	return NodesUnreachable(Outage{
+		Nodes: silent, HasLeader: m.Cluster.HasLeader(), Impeded: m.Cluster.Impeded(m.Replicas.Shards()),
+		Unassigned: len(m.Reports.View().Gaps()) > 0,
+	})
 }
 
 // findLinksDown finds the cut links between nodes whose reports arrive. A node that accepts no connections at all is

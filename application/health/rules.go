@@ -144,47 +144,12 @@ func LogShortened(groups []cluster.RaftGroup) string {
 		"send them again if you can, and see that the disk keeps what it reports as written", len(groups), groups[0])
 }
 
-// UnderReplicated checks for shards with too few live replicas. New ones are created once a node has been unreachable
-// for repairAfter.
-func UnderReplicated(ids []shard.ID, hasLeader bool, repairAfter time.Duration) string {
-	switch {
-	case len(ids) == 0:
-		return ""
-	case !hasLeader:
-		return fmt.Sprintf("there are too few live replicas of %s, and none are made while the cluster has no leader",
-			NameShards(ids))
-	}
-	return fmt.Sprintf(
-		"there are too few live replicas of %s; new ones are made once a node has been unreachable for %v; "+
-			"start it again, or add another", NameShards(ids), repairAfter,
-	)
-}
-
 // ReplicasAdded reports the progress of shards that are getting more replicas.
 func ReplicasAdded(ids []shard.ID, all int) string {
 	if len(ids) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("replicas are being added: %d of %d shards have all of theirs", all-len(ids), all)
-}
-
-// NodesUnreachable describes nodes that do not respond. If all have moved, no node leads, and none finds another until
-// an operator supplies the addresses.
-func NodesUnreachable(nodes []cluster.Node, hasLeader bool) string {
-	if len(nodes) == 0 {
-		return ""
-	}
-	names, places := make([]string, len(nodes)), make([]string, len(nodes))
-	for i, n := range nodes {
-		names[i], places[i] = n.ID().String(), n.ID().String()+" at "+n.Address()
-	}
-	if !hasLeader {
-		return "this node knows no leader, and gets no response from " + strings.Join(places, ", ") +
-			"; start them again; if they have new addresses, name all of these in WORKER_HOSTS of a control node and " +
-			"start it again, or each with raftmetrics node add HOST:PORT"
-	}
-	return "the cluster gets no heartbeat from " + strings.Join(names, ", ") +
-		"; start it again, or remove it: raftmetrics node rm " + names[0]
 }
 
 // MixedVersions checks the versions that nodes report.

@@ -43,9 +43,14 @@ func TestRules(t *testing.T) {
 	f(LogShortened(groups), "seen at 2 replicas")
 	f(ReplicasAdded(nil, 8), none)
 	f(ReplicasAdded([]shard.ID{4, 5}, 8), "6 of 8 shards")
-	f(UnderReplicated(nil, false, 0), none)
-	f(UnderReplicated([]shard.ID{4}, false, 0), "while the cluster has no leader")
-	f(UnderReplicated([]shard.ID{4}, true, time.Minute), "unreachable for 1m0s")
+	f(UnderReplicated(nil, Repair{}), none)
+	f(UnderReplicated([]shard.ID{4}, Repair{}), "while the cluster has no leader")
+	f(UnderReplicated([]shard.ID{4}, Repair{HasLeader: true, Possible: true, After: time.Minute}), "for 1m0s")
+	f(UnderReplicated([]shard.ID{4}, Repair{HasLeader: true}), "cannot replace them")
+	down := states.New(t, "w1").Nodes()
+	f(NodesUnreachable(Outage{Nodes: down, HasLeader: true}), "w1 is down; reads, writes, scrapes and alerts continue")
+	f(NodesUnreachable(Outage{Nodes: down, HasLeader: true, Unassigned: true}), "some scrapes or alerts do not")
+	f(NodesUnreachable(Outage{Nodes: down, HasLeader: true, Impeded: []shard.ID{4}}), "down; shard 4 cannot be read")
 	f(ClockOffset(-time.Second), none)
 	f(ClockOffset(-2*time.Second), "differs from the cluster's by -2s")
 	f(ClockJumped(0, 2*time.Hour), none)
@@ -84,14 +89,11 @@ func TestRules(t *testing.T) {
 // TestAdviceOnUnreachableNodesIsAValidCommand reads the command as it is typed.
 func TestAdviceOnUnreachableNodesIsAValidCommand(t *testing.T) {
 	nodes := states.New(t, "w1", "w2").Nodes()
-	if got := NodesUnreachable(nil, true) + NodesUnreachable(nil, false); got != "" {
-		t.Errorf("%q without silent nodes", got)
-	}
-	got := NodesUnreachable(nodes, true)
+	got := NodesUnreachable(Outage{Nodes: nodes, HasLeader: true})
 	if _, command, _ := strings.Cut(got, "raftmetrics "); !strings.Contains(got, "w1, w2") || command != "node rm w1" {
 		t.Errorf("%q, want the names and a command as it is typed", got)
 	}
-	got = NodesUnreachable(nodes, false)
+	got = NodesUnreachable(Outage{Nodes: nodes})
 	for _, want := range []string{
 		"w1 at " + nodes[0].Address() + ", w2 at " + nodes[1].Address(), "WORKER_HOSTS", "raftmetrics node add",
 	} {

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
@@ -49,7 +50,7 @@ func TestEachGroupIsShownOnce(t *testing.T) {
 	serve("a", local, nil)
 	serve("b", remote, nil)
 	serve("c", rule.Report{}, fault.New(fault.Unavailable, "node_unreachable", "node c is unreachable"))
-	s := rules.NewOverview(meta.NewView(states.New(t, "a", "b", "c")), peers)
+	s := rules.NewOverview(meta.NewView(states.New(t, "a", "b", "c")), peers, ownerReports{})
 	got, err := s.Groups(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -72,4 +73,42 @@ func TestEachGroupIsShownOnce(t *testing.T) {
 		scraped.Missing["c"] == "" {
 		t.Errorf("targets: %+v, %v, want those of a and b, without c", scraped, err)
 	}
+}
+
+type ownerReports ownership.Reports
+
+func (r ownerReports) View() *ownership.View { return ownership.NewView(ownership.Reports(r)) }
+
+func TestOnlyWorkWithoutOwnerIsMissing(t *testing.T) {
+	tasks := func(id uint64) ownership.Inventory {
+		return ownership.Inventory{}.With(ownership.Target, []uint64{id}).With(ownership.AlertingGroup, []uint64{id})
+	}
+	a, b := states.ID(t, "a"), states.ID(t, "b")
+	// evaluated is 0 until a has started its target and its group.
+	f := func(name string, evaluated int64, down []ownership.Report, want int) {
+		t.Helper()
+		ctrl := gomock.NewController(t)
+		live, dead := outboundmock.NewMockNode(ctrl), outboundmock.NewMockNode(ctrl)
+		groups := []rule.GroupStatus{groupStatus("f", "g", "a", evaluated)}
+		live.EXPECT().Rules(gomock.Any()).Return(rule.Report{Groups: groups}, nil)
+		live.EXPECT().Targets(gomock.Any()).Return(target.Report{Active: make([]target.Status, evaluated)}, nil)
+		unreachable := fault.New(fault.Unavailable, "node_unreachable", "node b is unreachable")
+		dead.EXPECT().Rules(gomock.Any()).Return(rule.Report{}, unreachable)
+		dead.EXPECT().Targets(gomock.Any()).Return(target.Report{}, unreachable)
+		peers := outboundmock.NewMockPeers(ctrl)
+		peers.EXPECT().At(a).Return(live).Times(2)
+		peers.EXPECT().At(b).Return(dead).Times(2)
+		s := rules.NewOverview(meta.NewView(states.New(t, "a", "b")), peers,
+			ownerReports{Live: []ownership.Report{{Node: a, Inventory: tasks(1)}}, Down: down})
+		if got, err := s.Groups(t.Context()); err != nil || len(got.Missing) != want {
+			t.Errorf("%s: groups of %v are missing (%v), want %d nodes", name, got.Missing, err, want)
+		}
+		if got, err := s.Targets(t.Context()); err != nil || len(got.Missing) != want || len(got.TakenOver) != 1-want {
+			t.Errorf("%s: targets %+v (%v), want %d missing nodes", name, got, err, want)
+		}
+	}
+	f("taken over", 1, []ownership.Report{{Node: b}}, 0)
+	f("not started yet", 0, []ownership.Report{{Node: b}}, 1)
+	f("configured only there", 1, []ownership.Report{{Node: b, Inventory: tasks(2)}}, 1)
+	f("unknown configuration", 1, nil, 1)
 }

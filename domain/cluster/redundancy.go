@@ -1,6 +1,10 @@
 package cluster
 
-import "github.com/raftmetrics/raftmetrics/domain/shard"
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
 
 // UnderReplicated returns the shards with fewer live replicas than wanted, ascending. Wanted is the replication factor,
 // or the number of nodes that are not draining if that is lower.
@@ -13,6 +17,19 @@ func (s *State) UnderReplicated(unreachable func(NodeID) bool) []shard.ID {
 	}
 	wanted = min(wanted, s.blueprint.ReplicationFactor)
 	return s.shardsWith(func(p Placement) bool { return p.live(unreachable) < wanted })
+}
+
+// Repairable reports whether each under-replicated shard has a quorum, and is getting a new replica or has a reachable
+// node that could take one.
+func (s *State) Repairable(unreachable func(NodeID) bool) bool {
+	moving := s.Moving(unreachable)
+	for _, id := range s.UnderReplicated(unreachable) {
+		_, found := s.bestTarget(id, Liveness{Lost: unreachable, Unreachable: unreachable}, nil)
+		if !found && !slices.Contains(moving, id) {
+			return false
+		}
+	}
+	return len(s.WithoutQuorum(unreachable)) == 0
 }
 
 // WithoutQuorum returns the shards with too few live replicas to elect a leader, ascending.

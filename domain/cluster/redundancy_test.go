@@ -28,9 +28,19 @@ func TestRedundancy(t *testing.T) {
 	f("all live", unreachable(), false, false)
 	f("one unreachable", unreachable("b"), true, false)
 	f("two unreachable", unreachable("a", "b"), true, true)
+	repairable := func(when string, want bool, down ...string) {
+		t.Helper()
+		if got := s.Repairable(unreachable(down...)); got != want {
+			t.Errorf("%s: repairable %v, want %v", when, got, want)
+		}
+	}
+	repairable("three nodes", false, "b")
 	if err := s.AddNode(mustNode(t, "d", cluster.Worker, 4)); err != nil {
 		t.Fatal(err)
 	}
+	repairable("a spare node", true, "b")
+	repairable("the spare node is down", false, "b", "d")
+	repairable("no quorum", false, "a", "b")
 	apply := func(m cluster.Move) {
 		t.Helper()
 		m.Group, m.Epoch = cluster.ShardGroup(0), s.Shard(0).Epoch
@@ -40,6 +50,7 @@ func TestRedundancy(t *testing.T) {
 	}
 	apply(cluster.Move{From: mustID(t, "c"), To: mustID(t, "d")})
 	f("moving away from a living node", unreachable(), false, false)
+	repairable("under repair", true, "c")
 	f("moving away from an unreachable node", unreachable("c"), true, false)
 	if err := s.Settle(cluster.ShardGroup(0), s.Shard(0).Epoch); err != nil {
 		t.Fatal(err)

@@ -97,3 +97,22 @@ func (v *View) Delivering(receiver Receiver, state Delivery) (nodes []cluster.No
 	}
 	return nodes
 }
+
+// TakenOver reports whether a node is down, and live nodes have all its tasks of these kinds.
+func (v *View) TakenOver(node string, kinds ...Kind) bool {
+	return slices.ContainsFunc(v.Down, func(r Report) bool {
+		hasOwn := func(kind Kind) bool { return len(r.Inventory.IDs[kind]) > 0 }
+		return r.Node.String() == node && !r.Legacy && !slices.ContainsFunc(kinds, hasOwn)
+	})
+}
+
+// CountTargets returns the number of distinct targets that the live nodes know.
+func (v *View) CountTargets() int {
+	var ids []uint64
+	for _, r := range v.Live {
+		ids = append(ids, r.Inventory.IDs[Target]...)
+		ids = append(ids, r.Inventory.IDs[FailingTarget]...)
+	}
+	slices.Sort(ids)
+	return len(slices.Compact(ids))
+}

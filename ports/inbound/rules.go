@@ -10,7 +10,7 @@ import (
 // RuleOverview is what the cluster's nodes know of their rules.
 type RuleOverview struct {
 	rule.Report // merged
-	// nodes that did not respond, with the reasons: the groups that they evaluate have no state
+	// nodes that did not respond, with the reasons, unless others have taken over all their groups
 	Missing map[string]string
 }
 

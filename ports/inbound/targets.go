@@ -11,6 +11,8 @@ type TargetOverview struct {
 	target.Report // merged
 	// nodes that did not respond, with the reasons: the targets that they scrape are missing
 	Missing map[string]string
+	// nodes that are down, ascending, and not Missing because others scrape all their targets
+	TakenOver []string
 }
 
 // Targets shows what is scraped.

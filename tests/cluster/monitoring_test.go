@@ -62,10 +62,10 @@ func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 			err := errors.Join(f.Nodes[i].Client.Get(ctx, "/api/v1/alerts", &alerts),
 				f.Nodes[i].Client.Get(ctx, "/api/v1/targets", &targets))
 			if err != nil || len(alerts.Data.Alerts) == 7 && len(targets.Data.ActiveTargets) == 1 &&
-				targets.Data.ActiveTargets[0].Health == "up" {
+				targets.Data.ActiveTargets[0].Health == "up" && len(alerts.Warnings)+len(targets.Warnings) == 0 {
 				return err
 			}
-			return fmt.Errorf("node %s shows %+v and %+v, want 7 alerts and a target that is up",
+			return fmt.Errorf("node %s shows %+v and %+v, want 7 alerts, a target that is up, and no warning",
 				f.Nodes[i].Name, alerts, targets)
 		})
 		if err != nil {
@@ -77,11 +77,7 @@ func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 	}
 	f.Nodes[2].Kill()
 	see(0)
-	var left response
-	if err := f.Nodes[1].Client.Get(t.Context(), "/api/v1/alerts", &left); err != nil || len(left.Warnings) != 1 ||
-		!strings.Contains(left.Warnings[0], "w2") {
-		t.Errorf("without w2: %+v, %v, want a warning that names it", left, err)
-	}
+	see(1)
 }
 
 // TestClusterScrapesItself sets the rule file of `raftmetrics monitor`. Nodes that join later are scraped, too, and one

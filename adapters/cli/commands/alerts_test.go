@@ -77,6 +77,10 @@ up      web  web:80             -                    2026-01-02 03:04:05  250ms 
 	f.results[request] = `{"data":{"activeTargets":[]},"warnings":["what node c scrapes is missing: ` +
 		`it does not answer"]}`
 	f.expect("targets", 1, "some nodes did not respond", request)
+	f.results[request] = `{"data":{"activeTargets":[` + up + `],"takenOverNodes":["c"]}}`
+	if code, _, errs := f.run("targets"); code != 0 || !strings.Contains(errs, "c is down; the other nodes scrape") {
+		t.Errorf("after a failover: exit code %d, %q; want 0 and the node's name", code, errs)
+	}
 }
 
 func TestTestAlert(t *testing.T) {

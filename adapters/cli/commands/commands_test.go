@@ -117,6 +117,13 @@ b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
 		"since 2026-01-02 03:04: the disk is full (docs/reference/health.md#disk_full)") {
 		t.Errorf("no problem in %s", out)
 	}
+	f.results["GET /health"] = `{"status":"degraded","problems":[{"code":"under_replicated","message":"too few"},` +
+		`{"code":"nodes_silent","message":"b is down"}]}`
+	_, out, _ := f.run("status", "--output", "table")
+	if above, below, _ := strings.Cut(out, "NODE"); !strings.Contains(above, "b is down") ||
+		!strings.Contains(below, "too few") {
+		t.Errorf("the node that is down does not come first in %s", out)
+	}
 }
 
 func TestStatusShowsSealedFiles(t *testing.T) {

@@ -176,19 +176,22 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 		nodes, plural(len(c.Shards), "shard"), pluralOf(replicas, "replica", "replicas"), keeps); err != nil {
 		return err
 	}
+	var others []string
+	for _, p := range h.Problems {
+		line := "since " + p.Since.UTC().Format("2006-01-02 15:04") + ": " + p.Message + healthEntry(p.Code)
+		if p.Code != "nodes_silent" { // which explains the rest
+			others = append(others, line)
+		} else if err := s.outf("%s\n", show.Escape(line)); err != nil {
+			return err
+		}
+	}
 	if err := nodeTable(c).Text(s.stdout); err != nil {
 		return err
 	}
 	if err := s.showSealed(c); err != nil {
 		return err
 	}
-	for _, p := range h.Problems {
-		if err := s.outf("\nsince %s: %s", p.Since.UTC().Format("2006-01-02 15:04"),
-			show.Escape(p.Message+healthEntry(p.Code))); err != nil {
-			return err
-		}
-	}
-	for _, line := range peerProblems(h, c) {
+	for _, line := range append(others, peerProblems(h, c)...) {
 		if err := s.outf("\n%s", show.Escape(line)); err != nil {
 			return err
 		}

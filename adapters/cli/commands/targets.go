@@ -3,6 +3,8 @@ package commands
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"fmt"
 	"slices"
 	"time"
 
@@ -17,7 +19,8 @@ import (
 // targetsResponse is the displayed part of the response to GET /api/v1/targets.
 type targetsResponse struct {
 	Data struct {
-		ActiveTargets []targetResponse
+		ActiveTargets  []targetResponse
+		TakenOverNodes []string
 	}
 	Warnings []string
 }
@@ -38,8 +41,22 @@ func (c *factory) targets() *cobra.Command {
 }
 
 func runTargets(ctx context.Context, s *session) error {
-	response, err := fetchAndPrint(ctx, s, client.Request{Path: "/api/v1/targets"}, targetTable)
+	if _, err := s.outputFormat(); err != nil {
+		return err
+	}
+	text, err := s.Fetch(ctx, client.Request{Path: "/api/v1/targets"})
 	if err != nil {
+		return err
+	}
+	var response targetsResponse
+	if err := json.Unmarshal(text, &response); err != nil {
+		return fmt.Errorf("read the server's response: %w", err)
+	}
+	for _, node := range response.Data.TakenOverNodes {
+		s.notef("%s is down; the other nodes scrape all targets", show.Escape(node))
+	}
+	s.warn(response.Warnings)
+	if err := s.print(text, func() *show.Table { return targetTable(response) }); err != nil {
 		return err
 	}
 	down := 0
@@ -48,7 +65,6 @@ func runTargets(ctx context.Context, s *session) error {
 			down++
 		}
 	}
-	s.warn(response.Warnings)
 	switch {
 	case down > 0:
 		return cli.FoundError(pluralOf(down, "target is down", "targets are down"))

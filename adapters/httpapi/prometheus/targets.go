@@ -17,8 +17,9 @@ type (
 		Active        []targetJSON   `json:"activeTargets"`
 		Dropped       []droppedJSON  `json:"droppedTargets"`
 		DroppedCounts map[string]int `json:"droppedTargetCounts"` // null if excluded by the request
-		// Destinations is an extension to Prometheus' response.
+		// Destinations and TakenOver are extensions to Prometheus' response.
 		Destinations []destinationJSON `json:"remoteWrite,omitempty"`
+		TakenOver    []string          `json:"takenOverNodes,omitempty"`
 	}
 	destinationJSON struct {
 		Name     string  `json:"name"`
@@ -67,7 +68,7 @@ func (a *API) targets(x *response.Exchange, r *http.Request, _ map[string]string
 	job, _ := p.Get("scrapePool")
 	state, _ := p.Get("state")
 	state = strings.ToLower(state)
-	response := targetsJSON{Active: []targetJSON{}, Dropped: []droppedJSON{}}
+	response := targetsJSON{Active: []targetJSON{}, Dropped: []droppedJSON{}, TakenOver: all.TakenOver}
 	if state == "" || state == "any" || state == "active" {
 		for _, t := range all.Active {
 			if job == "" || t.Job == job {
