@@ -90,7 +90,7 @@ func (s *Store) compactHead(ctx context.Context, r *replica, all bool) error {
 					plan.expired[i].Except = r.damage.Load().spans()
 				}
 			}
-			return s.withUndo(ctx, c, r, func() error { return s.compactInPlace(ctx, c, r, plan) })
+			return s.compactInPlace(ctx, c, r, plan)
 		}
 	}
 	if err := s.writeFile(ctx, r, fileWrite{connections: forCompactions, run: step}); err != nil {
@@ -199,30 +199,20 @@ func (r *replica) expiredCutoffs() []int64 {
 	return cutoffs
 }
 
-// compactInPlace executes a plan within the file, in one transaction followed by a checkpoint. Readers wait only for
-// the commit.
+// compactInPlace executes a plan within the file.
 func (s *Store) compactInPlace(ctx context.Context, c *engine.Conn, r *replica, plan compactionPlan) error {
-	var runs []shardfile.Run
 	dropped := int64(0)
-	err := c.TransactAround(ctx, func() error {
-		var err error
-		if runs, dropped, err = shardfile.Compact(ctx, c, r.catalog, plan.compactions, plan.expired); err != nil {
-			return err
-		}
-		return shardfile.LoadMetrics(ctx, c, r.catalog, runs, r.runList())
-	}, func(commit func() error) error {
-		return r.guard.rearrange(ctx, func() error { return r.publish(commit(), runs) })
+	err := s.commit(ctx, c, r, func() (done change, err error) {
+		done.effect = rearranges
+		done.runs, dropped, err = shardfile.Compact(ctx, c, r.catalog, plan.compactions, plan.expired)
+		return done, err
 	})
 	if err != nil {
-		return fmt.Errorf("compact: %w", err)
-	}
-	if err := shardfile.Checkpoint(context.WithoutCancel(ctx), c, r.catalog); err != nil {
-		return fmt.Errorf("checkpoint: %w", err)
+		return err
 	}
 	if plan.cutoffs != nil {
 		r.expired.Store(&plan.cutoffs)
 	}
-	r.released.Store(false)
 	s.totals.add(plan, dropped)
-	return r.measure(context.WithoutCancel(ctx), c)
+	return nil
 }

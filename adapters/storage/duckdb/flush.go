@@ -33,7 +33,7 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 		return durable, nil
 	}
 	write := func(ctx context.Context, c *engine.Conn) error {
-		err := s.withUndo(ctx, c, r, func() error { return r.write(ctx, c, *cut, frozen, s.lookUpSealed(r)) })
+		err := s.writeCut(ctx, c, r, *cut, frozen)
 		if err == nil && len(frozen) > 0 {
 			s.loadRecent(ctx, c, r, frozen[len(frozen)-1].Last(), s.recentBudget(r, 1))
 		}
@@ -71,41 +71,24 @@ func (r *replica) markDurable(state *outbound.AppliedState) {
 	}
 }
 
-// write makes cut and frozen durable. An earlier flush may have failed after its commit: what the file already has
+// writeCut makes cut and frozen durable. An earlier flush may have failed after its commit: what the file already has
 // is not written again.
-func (r *replica) write(
-	ctx context.Context, c *engine.Conn, cut outbound.AppliedState, frozen []*memtable.Generation,
-	sealed shardfile.SealedStream,
+func (s *Store) writeCut(
+	ctx context.Context, c *engine.Conn, r *replica, cut outbound.AppliedState, frozen []*memtable.Generation,
 ) error {
-	var done shardfile.Flushed
-	err := c.TransactAround(ctx, func() (err error) {
-		if done, err = shardfile.WriteFlush(ctx, c, r.catalog, cut, frozen, sealed); err != nil {
-			return err
-		}
-		return shardfile.LoadMetrics(ctx, c, r.catalog, done.Runs, r.runList())
-	}, func(commit func() error) error {
-		// Compaction may already have removed deleted samples from the file, but not from the cache.
-		if !done.Erased && len(memtable.Erasures(frozen)) == 0 {
-			if len(memtable.Reopened(frozen)) > 0 { // Their rows leave the index, in which a query may expect them.
-				return r.guard.reindex(ctx, commit)
-			}
-			return commit()
-		}
-		r.released.Store(false)
-		if done.Masked {
-			r.untidy.Store(true)
-		}
-		return r.guard.remove(ctx, func() error { return r.publish(commit(), done.Runs) })
-	})
-	if err != nil {
-		return fmt.Errorf("write: %w", err)
-	}
 	if memtable.CutoffsLowered(frozen) {
 		r.expired.Store(nil) // Days that were dropped may hold samples again.
 	}
-	// The checkpoint is not interrupted either: one that fails detaches the file.
-	if err := shardfile.Checkpoint(context.WithoutCancel(ctx), c, r.catalog); err != nil {
-		return fmt.Errorf("checkpoint: %w", err)
+	var done shardfile.Flushed
+	err := s.commit(ctx, c, r, func() (_ change, err error) {
+		done, err = shardfile.WriteFlush(ctx, c, r.catalog, cut, frozen, s.lookUpSealed(r))
+		if done.Masked {
+			r.untidy.Store(true)
+		}
+		return change{runs: done.Runs, effect: effectOfFlush(done, frozen)}, err
+	})
+	if err != nil {
+		return err
 	}
 	r.recordRetention(done.State)
 	if len(frozen) > 0 {
@@ -113,8 +96,18 @@ func (r *replica) write(
 		r.series.Store(&series)
 	}
 	r.recordPages(cut.Pages)
-	_ = r.publish(nil, done.Runs) // Must precede any view that needs these runs.
-	return r.measure(context.WithoutCancel(ctx), c)
+	return nil
+}
+
+func effectOfFlush(done shardfile.Flushed, frozen []*memtable.Generation) effect {
+	switch {
+	// Compaction may already have removed deleted samples from the file, but not from the cache.
+	case done.Erased || len(memtable.Erasures(frozen)) > 0:
+		return removes
+	case len(memtable.Reopened(frozen)) > 0:
+		return reindexes
+	}
+	return adds
 }
 
 // recordRetention records the cut-offs stored in the file.

@@ -201,7 +201,7 @@ func (j *sealJob) commit(ctx context.Context) error {
 			return nil
 		}
 		r.untidy.Store(true)
-		return s.withUndo(ctx, c, r, func() error { return j.replaceRuns(ctx, c) })
+		return j.replaceRuns(ctx, c)
 	}
 	if j.isOutdated() {
 		return errSealOutdated
@@ -216,25 +216,14 @@ func (j *sealJob) commit(ctx context.Context) error {
 }
 
 func (j *sealJob) replaceRuns(ctx context.Context, c *engine.Conn) error {
-	r := j.replica
-	var runs []shardfile.Run
-	err := c.TransactAround(ctx, func() (err error) {
-		if runs, err = shardfile.CommitSeal(ctx, c, r.catalog, j.inputs, j.outputs); err != nil {
-			return err
-		}
-		return shardfile.LoadMetrics(ctx, c, r.catalog, runs, r.runList())
-	}, func(commit func() error) error {
-		return r.guard.rearrange(ctx, func() error { return r.publish(commit(), runs) })
+	err := j.store.commit(ctx, c, j.replica, func() (change, error) {
+		runs, err := shardfile.CommitSeal(ctx, c, j.replica.catalog, j.inputs, j.outputs)
+		return change{runs: runs, effect: rearranges}, err
 	})
-	if err != nil {
-		return fmt.Errorf("commit: %w", err)
+	if err == nil {
+		j.store.totals.addSeal(j.inputs, j.outputs)
 	}
-	if err := shardfile.Checkpoint(context.WithoutCancel(ctx), c, r.catalog); err != nil {
-		return fmt.Errorf("checkpoint: %w", err)
-	}
-	r.released.Store(false)
-	j.store.totals.addSeal(j.inputs, j.outputs)
-	return r.measure(context.WithoutCancel(ctx), c)
+	return err
 }
 
 // explain returns the result of the step. A job whose inputs have changed has not failed: the next step starts over.
